@@ -57,7 +57,7 @@ func TestTheMiddleStaysSmall(t *testing.T) {
 func TestProblemsAreDefinedInActions(t *testing.T) {
 	t.Parallel()
 	eachSource(t, func(name string, file *ast.File) {
-		if !below(name, "views") || name == "views/screen/things/system.go" { // it derives them from the signs of a plain system
+		if !below(name, "views") || name == "views/screen/plain/system.go" { // it derives them from the signs of a plain system
 			return
 		}
 		ast.Inspect(file, func(n ast.Node) bool {

@@ -43,10 +43,10 @@ type Ledger interface {
 	Unacknowledge(ctx context.Context, problem string) error
 	Acks(ctx context.Context) ([]Ack, error)
 
-	// Late returns the proxies that missed a switch, oldest first. SetLate replaces the list
+	// MissedSwitches returns the proxies that missed a switch, oldest first. SetLate replaces the list
 	// for one service.
-	Late(ctx context.Context) ([]Late, error)
-	SetLate(ctx context.Context, service string, list []Late) error
+	MissedSwitches(ctx context.Context) ([]MissedSwitch, error)
+	SetMissedSwitches(ctx context.Context, service string, list []MissedSwitch) error
 	Close() error
 }
 

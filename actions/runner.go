@@ -50,13 +50,13 @@ type Approval struct {
 	plan *Plan // the approved plan, when adopting a run
 }
 
-// Past reports whether the approval overrides the given run's lock.
-func (a Approval) Past(run string) bool {
-	return a.plan != nil && past(a.Override, a.plan.Findings, run)
+// Overrides reports whether the approval overrides the given run's lock.
+func (a Approval) Overrides(run string) bool {
+	return a.plan != nil && overrides(a.Override, a.plan.Findings, run)
 }
 
-// Past reports whether r overrides the given run's lock.
-func (r RunRecord) Past(run string) bool { return past(r.Override, r.Findings, run) }
+// Overrides reports whether r overrides the given run's lock.
+func (r RunRecord) Overrides(run string) bool { return overrides(r.Override, r.Findings, run) }
 
 // yieldGuard is the guard name of the finding about a lock that yields to a rollback.
 const yieldGuard = "building"
@@ -64,9 +64,9 @@ const yieldGuard = "building"
 // GivesWay is the last part of that finding's text.
 const GivesWay = "it is still building, so the rollback goes first and that run will not deploy"
 
-// past reports whether the user saw the given run's lock in the plan, and either overrode
+// overrides reports whether the user saw the given run's lock in the plan, and either overrode
 // it or was told that it yields to the rollback.
-func past(override string, seen []Finding, run string) bool {
+func overrides(override string, seen []Finding, run string) bool {
 	return slices.ContainsFunc(seen, func(f Finding) bool {
 		overridden := override != "" && strings.HasSuffix(f.Guard, "lock") && f.Level == Block
 		return (overridden || f.Guard == yieldGuard) && f.Run == run

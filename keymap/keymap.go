@@ -113,7 +113,7 @@ func (m *Map) settle(table []Binding, chosen map[ID][]string) (faults []error) {
 	users := func(i int, key string) bool {
 		return slices.Contains(chosen[table[i].ID], key) && !slices.Contains(table[i].Keys, key)
 	}
-	for _, place := range Places {
+	for _, place := range ScopeSets {
 		seen := map[string][]int{} // the rows that have a key, innermost first
 		for _, s := range append(slices.Clip(place), Global) {
 			for i, b := range m.bindings {

@@ -2,43 +2,43 @@ package keymap
 
 // Scopes. A screen lists the scopes of its focused view, innermost first.
 const (
-	Global     Scope = "everywhere"
-	Movement   Scope = "lists and text"
-	List       Scope = "lists"
-	Pages      Scope = "pages"
-	Home       Scope = "home"
-	Power      Scope = "power"
-	Host       Scope = "host detail"
-	Hosts      Scope = "hosts"
-	HostFacts  Scope = "host facts"
-	HostOutput Scope = "command output"
-	Changes    Scope = "changes"
-	Installs   Scope = "installs"
-	Instances  Scope = "instances"
-	Instance   Scope = "instance detail"
-	Containers Scope = "containers"
-	Builds     Scope = "builds"
-	Sandboxes  Scope = "sandboxes"
-	Detail     Scope = "container detail"
-	Logs       Scope = "logs"
-	Images     Scope = "images"
-	Trace      Scope = "image trace"
-	Volumes    Scope = "volumes"
-	Swift      Scope = "swift"
-	SwiftNodes Scope = "storage nodes"
-	SwiftDisks Scope = "Swift disks"
-	SwiftNode  Scope = "storage node detail"
-	Registries Scope = "registries"
-	Tags       Scope = "registry tags"
-	Tag        Scope = "tag detail"
-	Services   Scope = "services"
-	Service    Scope = "service detail"
-	Endpoints  Scope = "endpoints"
-	Things     Scope = "things" // a plain system's list view
-	Thing      Scope = "thing detail"
-	Runs       Scope = "runs"
-	Run        Scope = "run detail"
-	Holds      Scope = "holds"
+	Global      Scope = "everywhere"
+	Movement    Scope = "lists and text"
+	List        Scope = "lists"
+	Pages       Scope = "pages"
+	Home        Scope = "home"
+	Power       Scope = "power"
+	Host        Scope = "host detail"
+	Hosts       Scope = "hosts"
+	HostFacts   Scope = "host facts"
+	HostOutput  Scope = "command output"
+	Changes     Scope = "changes"
+	Installs    Scope = "installs"
+	Instances   Scope = "instances"
+	Instance    Scope = "instance detail"
+	Containers  Scope = "containers"
+	Builds      Scope = "builds"
+	Sandboxes   Scope = "sandboxes"
+	Detail      Scope = "container detail"
+	Logs        Scope = "logs"
+	Images      Scope = "images"
+	Trace       Scope = "image trace"
+	Volumes     Scope = "volumes"
+	Swift       Scope = "swift"
+	SwiftNodes  Scope = "storage nodes"
+	SwiftDisks  Scope = "Swift disks"
+	SwiftNode   Scope = "storage node detail"
+	Registries  Scope = "registries"
+	Tags        Scope = "registry tags"
+	Tag         Scope = "tag detail"
+	Services    Scope = "services"
+	Service     Scope = "service detail"
+	Endpoints   Scope = "endpoints"
+	Plain       Scope = "things" // a plain system's list view
+	PlainDetail Scope = "thing detail"
+	Runs        Scope = "runs"
+	Run         Scope = "run detail"
+	Holds       Scope = "holds"
 )
 
 // Scopes for the selected line on the home screen, one for each kind of item.
@@ -51,9 +51,9 @@ const (
 	HomeProblem   Scope = "home: problems"
 )
 
-// Places lists the sets of scopes that are active together, innermost first. Global is
+// ScopeSets lists the sets of scopes that are active together, innermost first. Global is
 // always active.
-var Places = [][]Scope{
+var ScopeSets = [][]Scope{
 	{Containers, List, Movement, Pages},
 	{Home, Movement},
 	{Power, List, Movement, Pages},
@@ -87,8 +87,8 @@ var Places = [][]Scope{
 	{Services, List, Movement, Pages},
 	{Service, Movement},
 	{Endpoints, Movement, Pages},
-	{Things, List, Movement, Pages},
-	{Thing, Movement},
+	{Plain, List, Movement, Pages},
+	{PlainDetail, Movement},
 	{Runs, List, Movement, Pages},
 	{Run, Movement},
 	{Holds, List, Movement, Pages},
@@ -519,10 +519,10 @@ var Table = []Binding{
 	{Copy, Endpoints, []string{"c"}, "copy", "copy the details and what to fix", 30},
 	{Filter, Endpoints, []string{"/"}, "filter", "filter: words, ~fuzzy, !not", 40},
 
-	{Acts, Things, []string{"a"}, "actions", "show actions for the selection", 50},
-	{Acts, Thing, []string{"a"}, "actions", "show actions", 10},
-	{Wrap, Thing, []string{"w"}, "wrap", "wrap long lines", 20},
-	{Copy, Thing, []string{"c"}, "copy", "copy this text", 30},
+	{Acts, Plain, []string{"a"}, "actions", "show actions for the selection", 50},
+	{Acts, PlainDetail, []string{"a"}, "actions", "show actions", 10},
+	{Wrap, PlainDetail, []string{"w"}, "wrap", "wrap long lines", 20},
+	{Copy, PlainDetail, []string{"c"}, "copy", "copy this text", 30},
 
 	{Open, Runs, []string{"enter"}, "open", "show the run's steps", 10},
 	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run", 40},

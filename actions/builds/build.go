@@ -27,11 +27,11 @@ const (
 	RebuildID = "build.rebuild" // takes services
 )
 
-// Set holds the dependencies of builds. Book is a function because actions are declared
+// Set holds the dependencies of builds. Store is a function because actions are declared
 // before a fleet is loaded.
 type Set struct {
 	deploy.Ahead
-	Book func() *build.Book
+	Store func() *build.Store
 }
 
 // Actions returns the build actions.
@@ -112,7 +112,7 @@ func (x Set) build(ctx context.Context, env *actions.Env, targets []fleet.Target
 	deploys, _ := strconv.ParseBool(args["deploy"])
 	var orders []order
 	for _, t := range targets {
-		b, err := x.Book().Find(t.Name)
+		b, err := x.Store().Find(t.Name)
 		if err != nil {
 			return nil, &actions.ArgumentError{Err: err}
 		}
@@ -187,11 +187,11 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 
 // judge adds the findings for one build.
 func (x Set) judge(ctx context.Context, env *actions.Env, t *services.Tell, kind string, b fleet.Build, tag string) error {
-	sources, err := x.Book().Check(ctx, b)
+	sources, err := x.Store().Check(ctx, b)
 	if err != nil {
 		return err
 	}
-	records, err := x.Book().Records(b.Name)
+	records, err := x.Store().Records(b.Name)
 	if err != nil {
 		return err
 	}

@@ -91,7 +91,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 
 func (x Set) deploy(env *actions.Env, p params, d deployed) (*actions.Plan, error) {
 	return x.Plan(env, d.Params, func() (string, error) {
-		r, err := x.Book().Record(d.Build, p.Run)
+		r, err := x.Store().Record(d.Build, p.Run)
 		return r.Digest, err
 	})
 }

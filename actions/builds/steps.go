@@ -26,7 +26,7 @@ const (
 
 // job is one build in one run.
 type job struct {
-	book     *build.Book
+	store    *build.Store
 	env      *actions.Env
 	spec     fleet.Build
 	engine   *docker.Engine // nil if the build produces no container image
@@ -34,7 +34,7 @@ type job struct {
 }
 
 func (x Set) job(env *actions.Env, run string, b built) (*job, error) {
-	spec, err := x.Book().Find(b.Name)
+	spec, err := x.Store().Find(b.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -42,12 +42,12 @@ func (x Set) job(env *actions.Env, run string, b built) (*job, error) {
 	if spec.Engine != "" && !ok {
 		return nil, fmt.Errorf("engine %s is not in the fleet any more", spec.Engine)
 	}
-	return &job{x.Book(), env, spec, e, run, b.Tag}, nil
+	return &job{x.Store(), env, spec, e, run, b.Tag}, nil
 }
 
 func (j *job) ref() string { return j.spec.Repository + ":" + j.tag }
 
-func (j *job) record() (build.Record, error) { return j.book.Record(j.spec.Name, j.run) }
+func (j *job) record() (build.Record, error) { return j.store.Record(j.spec.Name, j.run) }
 
 func (j *job) limit() time.Duration { return cmp.Or(j.spec.Timeout, buildLimit) }
 
@@ -62,7 +62,7 @@ func (j *job) steps() []actions.Step {
 			if err != nil {
 				return err
 			}
-			return j.book.Withdraw(r)
+			return j.store.Withdraw(r)
 		},
 		Undone: func(context.Context) (bool, error) {
 			r, err := j.record()
@@ -103,7 +103,7 @@ func (j *job) tagged(ctx context.Context) (bool, error) {
 
 func (j *job) sweep(ctx context.Context, pr actions.Progress, run string) {
 	waiting := func() { pr.Log("waiting for an earlier build to end and clean up") }
-	if err := j.book.Sweep(ctx, j.spec.Name, run, waiting); err != nil {
+	if err := j.store.Sweep(ctx, j.spec.Name, run, waiting); err != nil {
 		pr.Log("could not clean up after an earlier build: %v", err)
 	}
 }
@@ -114,17 +114,17 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 		return actions.NothingDone(ctx.Err())
 	}
 	r := build.Record{Build: j.spec.Name, Run: j.run, By: j.env.Actor.User, State: build.Running, Began: j.env.Now(), Environment: j.spec.Environment}
-	if err := j.book.Put(r); err != nil {
+	if err := j.store.Put(r); err != nil {
 		return actions.NothingDone(err)
 	}
 	var left error
-	a, err := j.book.Begin(j.spec, j.run, j.engine.Environ)
+	a, err := j.store.Begin(j.spec, j.run, j.engine.Environ)
 	if err == nil {
 		if err = j.make(ctx, pr, a, &r); err == nil {
 			// Record this before cleaning up, so that a finished build is not lost if the process
 			// is killed.
 			r.State, r.Ended = build.Built, j.env.Now()
-			err = j.book.Put(r)
+			err = j.store.Put(r)
 		}
 		log := a.Log()
 		if r.Tail = log[max(0, len(log)-40):]; len(log) > 0 {
@@ -140,7 +140,7 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 		pr.Log("%s", cleaned)
 	}
 	if err == nil {
-		return j.book.Put(r)
+		return j.store.Put(r)
 	}
 	switch r.State, r.Ended = build.Failed, j.env.Now(); {
 	case errors.Is(ctx.Err(), context.Canceled):
@@ -150,12 +150,12 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 	}
 	err = fmt.Errorf("%w; %s", err, cleaned)
 	r.Error = sanitize.Line(err.Error())
-	return actions.NothingDone(errors.Join(err, j.book.Put(r)))
+	return actions.NothingDone(errors.Join(err, j.store.Put(r)))
 }
 
 // make runs the program and collects its result.
 func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r *build.Record) error {
-	sources, err := j.book.Check(ctx, j.spec)
+	sources, err := j.store.Check(ctx, j.spec)
 	if err != nil {
 		return err
 	}
@@ -256,5 +256,5 @@ func (j *job) push(ctx context.Context, pr actions.Progress) error {
 		return fmt.Errorf("the registry does not serve the pushed image: %w", err)
 	}
 	pr.Log("pushed %s", r.Pinned())
-	return j.book.Put(r)
+	return j.store.Put(r)
 }

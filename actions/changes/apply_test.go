@@ -30,7 +30,7 @@ func TestHangingPreviewBlocksNobody(t *testing.T) {
 	defer pool.Close()
 	s := NewSet(f, survey.NewSource(f, pool), t.TempDir())
 	s.patience = 0
-	b, at := s.Books[0], change.Situation{Now: time.Now()}
+	b, at := s.Stores[0], change.Situation{Now: time.Now()}
 	facts, err := b.Facts(t.Context())
 	if err == nil {
 		err = s.previewAll(t.Context(), b, facts.Revision, b.Hosts, at, silent{})

@@ -97,7 +97,7 @@ func taken(f *change.Facts, host string, at change.Situation) bool {
 }
 
 func (s *Set) lookPlan(env *actions.Env, p lookParams) (*actions.Plan, error) {
-	b, err := s.Book(p.Change)
+	b, err := s.Store(p.Change)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (s *Set) lookPlan(env *actions.Env, p lookParams) (*actions.Plan, error) {
 // look previews the change on the hosts and logs the result, one line per group. The result
 // includes hosts whose preview failed. look fails only if the preview failed on every host,
 // or if a unit on hold was started.
-func (s *Set) look(ctx context.Context, env *actions.Env, b *change.Book, p lookParams, progress actions.Progress) error {
+func (s *Set) look(ctx context.Context, env *actions.Env, b *change.Store, p lookParams, progress actions.Progress) error {
 	at, err := Present(ctx, env, b)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 // One previews a change on a host that was just installed, and applies it as a step of the
 // install run. The checks are the same as for any other apply, and cannot be overridden.
 func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Host, progress actions.Progress) error {
-	b, err := s.Book(name)
+	b, err := s.Store(name)
 	if err != nil {
 		return err
 	}
@@ -52,11 +52,11 @@ func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Ho
 
 // finish follows the job that an interrupted install left on a host, and returns its result.
 // A new preview would miss a failure that came after the files were written.
-func (s *Set) finish(ctx context.Context, env *actions.Env, b *change.Book, host string, r change.Record, progress actions.Progress) error {
+func (s *Set) finish(ctx context.Context, env *actions.Env, b *change.Store, host string, r change.Record, progress actions.Progress) error {
 	if !r.Open {
 		return nil
 	}
-	x := &hostStep{set: s, env: env, book: b, run: NewRun(b, s.hosts[host].Host, "", r.Run, nil)} // the next preview finds the revision
+	x := &hostStep{set: s, env: env, store: b, run: NewRun(b, s.hosts[host].Host, "", r.Run, nil)} // the next preview finds the revision
 	if x.settle = b.Change.Settling(); r.Wave != "" {
 		newWave(b, b.Change, r.Run, r.Wave, false).add(x)
 	}
@@ -70,7 +70,7 @@ func (s *Set) finish(ctx context.Context, env *actions.Env, b *change.Book, host
 
 // Unverified returns the reason that a change cannot be applied in production yet, or "".
 func (s *Set) Unverified(ctx context.Context, name string) string {
-	b, err := s.Book(name)
+	b, err := s.Store(name)
 	if err != nil {
 		return fleet.Reason(err)
 	}

@@ -95,8 +95,8 @@ var hostsArg = actions.Arg{Name: "hosts", Help: "only these hosts, as a range (d
 var partialArg = actions.Arg{Name: "partial", Flag: true, Help: "accept a preview that does not show everything, as when Ansible's dry run stops at a failed task"}
 
 // choose returns a change and the subset of its hosts named by hostsArg.
-func (s *Set) choose(name string, args actions.Args) (*change.Book, []fleet.Host, error) {
-	b, err := s.Book(name)
+func (s *Set) choose(name string, args actions.Args) (*change.Store, []fleet.Host, error) {
+	b, err := s.Store(name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -115,7 +115,7 @@ func among(hosts []fleet.Host, names []string) []fleet.Host {
 }
 
 // current reads the state that Judge needs.
-func current(ctx context.Context, env *actions.Env, b *change.Book) (*change.Facts, change.Situation, error) {
+func current(ctx context.Context, env *actions.Env, b *change.Store) (*change.Facts, change.Situation, error) {
 	f, err := b.Facts(ctx)
 	if err != nil {
 		return nil, change.Situation{}, err
@@ -187,7 +187,7 @@ func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
 		return ""
 	}
 	var others []*change.Facts
-	for _, b := range s.Books {
+	for _, b := range s.Stores {
 		if !fleet.IsProduction(b.Change.Environment) {
 			if o, err := b.Facts(ctx); err == nil {
 				others = append(others, o)
@@ -224,7 +224,7 @@ func (s *Set) waves(waves [][]string, earlier map[string]actions.StepRecord, ste
 }
 
 func (s *Set) plan(env *actions.Env, p *params, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
-	b, err := s.Book(p.Change.Name)
+	b, err := s.Store(p.Change.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -237,7 +237,7 @@ func (s *Set) plan(env *actions.Env, p *params, earlier map[string]actions.StepR
 	}
 	var delegates []fleet.Target
 	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, was actions.StepRecord) actions.Step {
-		x := &hostStep{set: s, env: env, book: b, run: NewRun(b, h, p.Revision, p.ID, p.effects(h.Spec().Name)), effects: p.effects(h.Spec().Name), canary: canary, was: was}
+		x := &hostStep{set: s, env: env, store: b, run: NewRun(b, h, p.Revision, p.ID, p.effects(h.Spec().Name)), effects: p.effects(h.Spec().Name), canary: canary, was: was}
 		x.run.Change, x.settle, x.strict = p.Change, p.Settle, p.Strict
 		if p.Change.Playbook != "" {
 			waves[x.name()].add(x)
@@ -271,7 +271,7 @@ func where(hosts []fleet.Target) string {
 
 // NewRun returns the run that applies a change to a host. The run backs up the files named
 // in the preview and the files of the change's units.
-func NewRun(b *change.Book, h *ssh.Host, revision, id string, effects []change.Effect) change.Run {
+func NewRun(b *change.Store, h *ssh.Host, revision, id string, effects []change.Effect) change.Run {
 	r := change.Run{Change: b.Change, Revision: revision, Host: h, ID: id, Several: len(b.Hosts) > 1}
 	for _, e := range effects {
 		r.Become = r.Become || e.Become && e.Host == ""

@@ -34,7 +34,7 @@ func await(ctx context.Context, play change.Play, progress actions.Progress) (ss
 // dryRun is the preview of a playbook: one run of Ansible for all hosts.
 type dryRun struct {
 	*meeting
-	book  *change.Book
+	store *change.Store
 	id    string
 	order change.Order
 
@@ -65,7 +65,7 @@ func identify(ctx context.Context, h *ssh.Host) (string, error) {
 
 func (d *dryRun) run(ctx context.Context, hosts map[string]string) error {
 	d.order.Hosts = hosts
-	part := func(name string) change.Play { return d.book.Play(d.book.Change, d.id, name) }
+	part := func(name string) change.Play { return d.store.Play(d.store.Change, d.id, name) }
 	list, facts, play := part("list"), part("facts"), part("preview")
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
@@ -128,7 +128,7 @@ func (w *wave) add(x *hostStep) {
 	}
 }
 
-func newWave(b *change.Book, c fleet.Change, run, part string, facts bool) *wave {
+func newWave(b *change.Store, c fleet.Change, run, part string, facts bool) *wave {
 	return &wave{meeting: newMeeting(0), part: part, play: b.Play(c, run, part), facts: facts,
 		steps: map[string]*hostStep{}, unreadable: map[string][]string{}, looks: map[string]func() error{}}
 }
@@ -207,7 +207,7 @@ func (w *wave) start(ctx context.Context, x *hostStep, hosts map[string]string) 
 	if err != nil {
 		return err
 	}
-	order := change.Order{Hosts: hosts, Holds: describe(x.env.Fleet, x.book.Fleet, x.book.Units, holds, x.env.Now()), Facts: w.facts,
+	order := change.Order{Hosts: hosts, Holds: describe(x.env.Fleet, x.store.Fleet, x.store.Units, holds, x.env.Now()), Facts: w.facts,
 		Before: map[string]map[string]int{}, Unreadable: w.unreadable}
 	for _, host := range slices.Sorted(maps.Keys(hosts)) {
 		for _, d := range w.steps[host].delegates() {
@@ -230,10 +230,10 @@ func (w *wave) start(ctx context.Context, x *hostStep, hosts map[string]string) 
 // delegates returns a step for each host that x's tasks are delegated to. They are never run, but
 // can check, back up and restore their hosts.
 func (x *hostStep) delegates() (out []*hostStep) {
-	by := x.book.Delegates(x.effects)
+	by := x.store.Delegates(x.effects)
 	for _, name := range slices.Sorted(maps.Keys(by)) {
-		d := &hostStep{set: x.set, env: x.env, book: x.book, effects: by[name], settle: x.settle}
-		d.run = NewRun(x.book, x.set.hosts[name].Host, x.run.Revision, x.run.ID, d.effects)
+		d := &hostStep{set: x.set, env: x.env, store: x.store, effects: by[name], settle: x.settle}
+		d.run = NewRun(x.store, x.set.hosts[name].Host, x.run.Revision, x.run.ID, d.effects)
 		d.run.Change = x.run.Change
 		out = append(out, d)
 	}

@@ -22,8 +22,8 @@ func TestSilentDelegateIsReported(t *testing.T) {
 	pool := ssh.NewPool(f.Hosts, "")
 	defer pool.Close()
 	s := NewSet(f, survey.NewSource(f, pool), filepath.Join(t.TempDir(), "state"))
-	b, effects := s.Books[0], []change.Effect{{Kind: change.File, Name: "/etc/lb.conf", Host: "lb"}}
-	x := &hostStep{set: s, book: b, effects: effects, run: NewRun(b, s.hosts["web"].Host, "revision", "run", effects)}
+	b, effects := s.Stores[0], []change.Effect{{Kind: change.File, Name: "/etc/lb.conf", Host: "lb"}}
+	x := &hostStep{set: s, store: b, effects: effects, run: NewRun(b, s.hosts["web"].Host, "revision", "run", effects)}
 	newWave(b, b.Change, "run", "wave0", false).add(x)
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()

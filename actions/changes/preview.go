@@ -26,7 +26,7 @@ import (
 
 // Set holds a fleet's changes and the hosts they apply to.
 type Set struct {
-	Books []*change.Book
+	Stores []*change.Store
 
 	hosts    map[string]*survey.Host
 	patience time.Duration // minimum time a preview waits for its slowest hosts
@@ -36,16 +36,16 @@ type Set struct {
 
 // NewSet prepares the changes of a fleet without reading anything.
 func NewSet(f *fleet.Fleet, source *survey.Source, stateDir string) *Set {
-	s := &Set{Books: change.Books(f, stateDir), hosts: map[string]*survey.Host{}, patience: time.Minute}
+	s := &Set{Stores: change.Stores(f, stateDir), hosts: map[string]*survey.Host{}, patience: time.Minute}
 	for _, h := range source.Hosts {
 		s.hosts[h.Spec().Name] = h
 	}
 	return s
 }
 
-// Book finds a change by name.
-func (s *Set) Book(name string) (*change.Book, error) {
-	for _, b := range s.Books {
+// Store finds a change by name.
+func (s *Set) Store(name string) (*change.Store, error) {
+	for _, b := range s.Stores {
 		if b.Change.Name == name {
 			return b, nil
 		}
@@ -59,7 +59,7 @@ const callLimit = time.Minute // timeout for one short script
 func limit(c fleet.Change) time.Duration { return cmp.Or(c.Timeout, 30*time.Minute) }
 
 // Situation describes the holds and runs that affect the hosts of a change.
-func Situation(f *fleet.Fleet, b *change.Book, holds []actions.Hold, runs []actions.RunRecord, now time.Time) change.Situation {
+func Situation(f *fleet.Fleet, b *change.Store, holds []actions.Hold, runs []actions.RunRecord, now time.Time) change.Situation {
 	hosts := b.Hosts
 	if b.Change.Playbook != "" {
 		hosts = b.Fleet
@@ -74,7 +74,7 @@ func Situation(f *fleet.Fleet, b *change.Book, holds []actions.Hold, runs []acti
 }
 
 // Present is like Situation, but reads the ledger.
-func Present(ctx context.Context, env *actions.Env, b *change.Book) (change.Situation, error) {
+func Present(ctx context.Context, env *actions.Env, b *change.Store) (change.Situation, error) {
 	holds, err := env.Ledger.Holds(ctx)
 	if err != nil {
 		return change.Situation{}, err
@@ -126,7 +126,7 @@ func (s *Set) grace(elapsed, age time.Duration) time.Duration {
 // previewAll runs a change in dry-run mode on all the given hosts concurrently and records
 // each result as it arrives. It skips hosts that are on hold or busy. One hung host barely
 // delays the others: see grace.
-func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, hosts []fleet.Host, at change.Situation, progress actions.Progress) error {
+func (s *Set) previewAll(ctx context.Context, b *change.Store, revision string, hosts []fleet.Host, at change.Situation, progress actions.Progress) error {
 	f, bundle, err := b.Pack(ctx)
 	if err != nil {
 		return err
@@ -156,7 +156,7 @@ func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, h
 		return previewOnHost(running, b, run, bundle, p)
 	}
 	if b.Change.Playbook != "" {
-		all := &dryRun{meeting: newMeeting(len(hosts)), book: b, id: id, order: change.Order{Preview: true, Holds: at.Holds, Facts: bundle.NeedsFacts()}}
+		all := &dryRun{meeting: newMeeting(len(hosts)), store: b, id: id, order: change.Order{Preview: true, Holds: at.Holds, Facts: bundle.NeedsFacts()}}
 		preview = func(run change.Run, p *change.Preview, admitted error) error {
 			return all.preview(running, run.Host, p, admitted)
 		}
@@ -219,7 +219,7 @@ func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, h
 }
 
 // admit checks a host before its preview, and begins to fill in p.
-func (s *Set) admit(ctx context.Context, b *change.Book, run change.Run, bundle change.Bundle, was change.Record, p *change.Preview) error {
+func (s *Set) admit(ctx context.Context, b *change.Store, run change.Run, bundle change.Bundle, was change.Record, p *change.Preview) error {
 	spec := run.Host.Spec()
 	facts, err := s.facts(ctx, spec.Name)
 	if err != nil {
@@ -247,7 +247,7 @@ func (s *Set) admit(ctx context.Context, b *change.Book, run change.Run, bundle 
 }
 
 // previewOnHost sends the files to a host and runs the tool there.
-func previewOnHost(ctx context.Context, b *change.Book, run change.Run, bundle change.Bundle, p *change.Preview) error {
+func previewOnHost(ctx context.Context, b *change.Store, run change.Run, bundle change.Bundle, p *change.Preview) error {
 	if err := run.Stage(ctx, bundle); err != nil {
 		return err
 	}
@@ -260,7 +260,7 @@ func previewOnHost(ctx context.Context, b *change.Book, run change.Run, bundle c
 
 // note stores a preview in a record. A preview with no effects proves that the host is up to
 // date, unless the last run failed and the host has not recovered: a restart may then be an outage.
-func note(r *change.Record, b *change.Book, host, revision string, p *change.Preview, suffers bool) {
+func note(r *change.Record, b *change.Store, host, revision string, p *change.Preview, suffers bool) {
 	if r.Preview = p; p.Error+p.Refused != "" {
 		return
 	}

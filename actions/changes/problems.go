@@ -13,7 +13,7 @@ import (
 // Problems reports the hosts that a run damaged or missed. Pending restarts and wrong
 // markers are reported by the Hosts page, which monitors them continuously.
 func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string, now time.Time) (out []impact.Problem) {
-	for _, b := range s.Books {
+	for _, b := range s.Stores {
 		add := func(severity impact.Severity, id, text, do string) {
 			out = append(out, impact.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
 				Text: text, Why: "based on its preview and run history", Do: do})

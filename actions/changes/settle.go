@@ -32,7 +32,7 @@ func (x *hostStep) compare(ctx context.Context, before map[string]int) (o outcom
 	if err != nil {
 		return o, err
 	}
-	fed := x.book.Fed(x.name())
+	fed := x.store.Fed(x.name())
 	for try := 0; try == 0 || o.broken != nil && try < 5 && retry.Rest(ctx, x.set.patience/60, nil); try++ {
 		facts, err := x.set.facts(ctx, x.name())
 		if err != nil {
@@ -40,7 +40,7 @@ func (x *hostStep) compare(ctx context.Context, before map[string]int) (o outcom
 		}
 		o = outcome{lives: map[string]int{}}
 		for i, u := range facts.Units {
-			spec := x.book.Units[x.name()][i]
+			spec := x.store.Units[x.name()][i]
 			pid, known := before[u.Name]
 			held, ours := holds[x.name()+"/"+u.Name] != "", slices.ContainsFunc(fed, func(f fleet.Unit) bool { return f.Name == u.Name })
 			if ours && !held && u.Life() != 0 {
@@ -108,7 +108,7 @@ func (x *hostStep) settled(ctx context.Context, before map[string]int) (outcome,
 			return o, ctx.Err()
 		}
 		o, err = x.compare(ctx, before)
-		for _, u := range x.book.Fed(x.name()) {
+		for _, u := range x.store.Fed(x.name()) {
 			switch was, now := lives[u.Name], o.lives[u.Name]; {
 			case err != nil, was == 0, now == was, now == 0 && x.foresees(u, change.Stop):
 			case now != 0 && was == before[u.Name] && x.foresees(u, change.Restart): // the change did not wait for its restart
@@ -125,7 +125,7 @@ func (o outcome) fine() bool { return o.broken == nil && o.started == nil && o.d
 
 // unwell returns why a host whose last run did not succeed cannot count as up to date, although
 // nothing is left to change there. A daemon that keeps crashing is running most of the time.
-func (s *Set) unwell(ctx context.Context, b *change.Book, run change.Run) error {
+func (s *Set) unwell(ctx context.Context, b *change.Store, run change.Run) error {
 	host := run.Host.Spec().Name
 	facts, err := s.facts(ctx, host)
 	if err != nil {

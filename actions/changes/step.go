@@ -23,7 +23,7 @@ import (
 type hostStep struct {
 	set     *Set
 	env     *actions.Env
-	book    *change.Book
+	store   *change.Store
 	run     change.Run
 	effects []change.Effect // as previewed
 	canary  bool
@@ -83,7 +83,7 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 	if len(job.Output) > 0 && len(x.was.Output) == 0 {
 		progress.Log("%s", strings.TrimSpace(sanitize.Lines(string(job.Output))))
 	}
-	made, failed := x.run.Result(ctx, job, x.book.Units[x.name()])
+	made, failed := x.run.Result(ctx, job, x.store.Units[x.name()])
 	if errors.Is(failed, change.ErrRolledBack) {
 		return actions.NothingDone(failed)
 	}
@@ -92,7 +92,7 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 
 // leftAlone records why the tool did not start.
 func (x *hostStep) leftAlone(err error) error {
-	return actions.NothingDone(errors.Join(errors.New(why(err)), x.book.Update(x.name(), func(r *change.Record) {
+	return actions.NothingDone(errors.Join(errors.New(why(err)), x.store.Update(x.name(), func(r *change.Record) {
 		if r.Preview != nil {
 			r.Preview = &change.Preview{Key: r.Preview.Key, At: r.Preview.At, Held: r.Preview.Held, Error: why(err)}
 		}
@@ -111,7 +111,7 @@ func (x *hostStep) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return x.book.Update(x.name(), func(r *change.Record) {
+	return x.store.Update(x.name(), func(r *change.Record) {
 		r.Running = x.running
 		if r.Run, r.Wave, r.Open, r.Before, r.Preview, r.Lasting = x.run.ID, "", true, before, nil, nil; x.wave != nil {
 			r.Wave = x.wave.part
@@ -129,7 +129,7 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	if hold := holds[x.name()]; hold != "" {
 		return nil, errors.New("left alone: " + hold)
 	}
-	x.run.Held, _ = holds.Units(x.name(), x.book.Units[x.name()])
+	x.run.Held, _ = holds.Units(x.name(), x.store.Units[x.name()])
 	for _, u := range x.run.Held {
 		if x.run.Change.Puppet == "" && x.foresees(u, change.Start, change.Restart, change.Stop) {
 			return nil, fmt.Errorf("left alone: %s is now %s", u.Name, holds[x.name()+"/"+u.Name])
@@ -157,7 +157,7 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 
 func (x *hostStep) holds(ctx context.Context) (change.Holds, error) {
 	holds, err := x.env.Ledger.Holds(ctx)
-	return describe(x.env.Fleet, []fleet.Host{x.run.Host.Spec()}, x.book.Units, holds, x.env.Now()), err
+	return describe(x.env.Fleet, []fleet.Host{x.run.Host.Spec()}, x.store.Units, holds, x.env.Now()), err
 }
 
 func (x *hostStep) foresees(u fleet.Unit, kinds ...change.Kind) bool {
@@ -167,7 +167,7 @@ func (x *hostStep) foresees(u fleet.Unit, kinds ...change.Kind) bool {
 // check inspects the host after the tool exits, successfully or not, and closes the host's
 // record. made is what the tool reported.
 func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []change.Effect, failed error) error {
-	r, err := x.book.Record(x.name())
+	r, err := x.store.Record(x.name())
 	if err != nil {
 		return err
 	}
@@ -201,7 +201,7 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 	if failed != nil {
 		o.stale, o.held = nil, nil // a restart would load what may be broken
 	}
-	if err := x.book.Update(x.name(), func(r *change.Record) {
+	if err := x.store.Update(x.name(), func(r *change.Record) {
 		r.Lasting, r.Down = x.run.Lasting(x.effects, made, x.unreadable), nil
 		if r.Preview, r.Open, r.Failed, r.Owed, r.Started = nil, false, "", o.stale, o.started; failed != nil {
 			r.Failed, r.Applied = why(failed), ""

@@ -23,7 +23,7 @@ func Guards(set func() *Set) []actions.Guard {
 		if plan.Kind != ApplyID || !plan.Undo || json.Unmarshal(plan.Params, &p) != nil {
 			return actions.DoesNotApply
 		}
-		b, err := set().Book(p.Change.Name)
+		b, err := set().Store(p.Change.Name)
 		if err != nil {
 			return actions.Answer{} // unreachable: rebuilding the plan would have failed
 		}
@@ -53,7 +53,7 @@ func lastingFindings(subject string, effects []change.Effect, units []fleet.Unit
 }
 
 // lasting returns what a run did on a host or, if that is unknown, what it was to do.
-func lasting(b *change.Book, host, run string, previewed []change.Effect) []change.Effect {
+func lasting(b *change.Store, host, run string, previewed []change.Effect) []change.Effect {
 	if r, err := b.Record(host); err == nil && r.Run == run && r.Lasting != nil {
 		return r.Lasting
 	}
@@ -85,7 +85,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	left := x.restoreDelegates(ctx, progress)
 	var files, others []string
 	if job.Phase != ssh.Absent {
-		files, others = change.Lasting(lasting(x.book, x.name(), x.run.ID, x.effects), x.book.Units[x.name()])
+		files, others = change.Lasting(lasting(x.store, x.name(), x.run.ID, x.effects), x.store.Units[x.name()])
 	}
 	for _, name := range slices.Concat(files, others) {
 		progress.Log("not undone: %s", name)
@@ -107,7 +107,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 // killed while working on this host, the units on hold have not been checked yet. whole says
 // that no file was left as the run wrote it.
 func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress, whole bool) error {
-	r, err := x.book.Record(x.name())
+	r, err := x.store.Record(x.name())
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 		failed, o.stale, o.held, o.down = r.Failed, nil, nil, nil
 	}
 	o.log(progress, o.down)
-	return x.book.Update(x.name(), func(r *change.Record) {
+	return x.store.Update(x.name(), func(r *change.Record) {
 		*r = change.Record{Owed: o.stale, Started: o.started, Down: o.down, Failed: failed, Run: r.Run, Before: r.Before, Running: r.Running, Lasting: r.Lasting}
 	})
 }

@@ -166,10 +166,10 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 	if conflict := facts.Marker.Conflict(spec); conflict != "" {
 		return actions.NothingDone(errors.New("left alone: its " + conflict))
 	}
-	books := slices.DeleteFunc(slices.Clone(s.Books), func(b *change.Book) bool {
+	books := slices.DeleteFunc(slices.Clone(s.Stores), func(b *change.Store) bool {
 		return !slices.ContainsFunc(b.Hosts, func(h fleet.Host) bool { return h.Name == spec.Name })
 	})
-	sudo := spec.SSH.Sudo || slices.ContainsFunc(books, func(b *change.Book) bool { return b.Change.Sudo })
+	sudo := spec.SSH.Sudo || slices.ContainsFunc(books, func(b *change.Store) bool { return b.Change.Sudo })
 	now, err := state(ctx, job)
 	if err != nil {
 		return err

@@ -35,7 +35,7 @@ type Set struct {
 	Changes    *changes.Set
 	Installs   *plans.Set
 	Clouds     *cloud.Set
-	Builds     *build.Book
+	Builds     *build.Store
 	Sandboxes  *sandbox.Set
 	Traffic    *traffic.Set
 	Swift      *swift.Set
@@ -70,7 +70,7 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 	s.SSH = ssh.NewPool(f.Hosts, o.Cache)
 	s.Survey = survey.NewSource(f, s.SSH)
 	s.Changes = changes.NewSet(f, s.Survey, o.Records)
-	s.Builds = build.NewBook(f, o.Records, o.Builder)
+	s.Builds = build.NewStore(f, o.Records, o.Builder)
 	s.Installs = s.newInstalls(f, o)
 	s.Clouds = s.newClouds(f, o)
 	s.Docker, s.BMCs, s.Traffic, s.Swift = docker.NewSet(f.Engines).WithLogins(f), bmc.NewSet(f), traffic.NewSet(f.Services, s.SSH.All()...), swift.NewSet(f)

@@ -18,7 +18,7 @@ import (
 )
 
 func (s *Set) newInstalls(f *fleet.Fleet, o Options) *plans.Set {
-	book := install.NewBook(f, o.Records)
+	book := install.NewStore(f, o.Records)
 	if book.Learnt.Given = o.UUIDs; o.Shared != "" {
 		book.Notes = machine.NewNotes(o.Shared)
 	}
@@ -29,7 +29,7 @@ func (s *Set) newInstalls(f *fleet.Fleet, o Options) *plans.Set {
 			survey.ReadAll(ctx, source.Hosts[i:i+1], func(fleet.Reading) {})
 		}
 	}
-	return &plans.Set{Book: book, Reread: reread, Current: o.Current, Apply: s.Changes.One, Unverified: s.Changes.Unverified, Probes: s.probeCluster,
+	return &plans.Set{Store: book, Reread: reread, Current: o.Current, Apply: s.Changes.One, Unverified: s.Changes.Unverified, Probes: s.probeCluster,
 		Reach: func(host string) (plans.BMC, plans.Shell) {
 			controller, _ := s.BMCs.Controller(host)
 			shell, _ := s.SSH.Host(host)

@@ -130,12 +130,12 @@ func (p *Ledger) Acks(ctx context.Context) ([]actions.Ack, error) {
 	return with(ctx, p, func(l actions.Ledger) ([]actions.Ack, error) { return l.Acks(ctx) })
 }
 
-func (p *Ledger) Late(ctx context.Context) ([]actions.Late, error) {
-	return with(ctx, p, func(l actions.Ledger) ([]actions.Late, error) { return l.Late(ctx) })
+func (p *Ledger) MissedSwitches(ctx context.Context) ([]actions.MissedSwitch, error) {
+	return with(ctx, p, func(l actions.Ledger) ([]actions.MissedSwitch, error) { return l.MissedSwitches(ctx) })
 }
 
-func (p *Ledger) SetLate(ctx context.Context, service string, list []actions.Late) error {
-	return p.do(ctx, func(l actions.Ledger) error { return l.SetLate(ctx, service, list) })
+func (p *Ledger) SetMissedSwitches(ctx context.Context, service string, list []actions.MissedSwitch) error {
+	return p.do(ctx, func(l actions.Ledger) error { return l.SetMissedSwitches(ctx, service, list) })
 }
 
 // Close waits until the ledger is open and then closes it.

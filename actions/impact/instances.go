@@ -25,12 +25,12 @@ func Instances(s *watch.State, name string) (cloud.List, watch.Entry) {
 	return cloud.List{}, e
 }
 
-// Places maps an instance's addresses and name to the corresponding hosts and engines.
-type Places map[string][]fleet.Target
+// AddressIndex maps an instance's addresses and name to the corresponding hosts and engines.
+type AddressIndex map[string][]fleet.Target
 
-// PlacesOf indexes a fleet. A host with a BMC is physical, so it is never an instance.
-func PlacesOf(f *fleet.Fleet) Places {
-	p := Places{}
+// IndexAddresses indexes a fleet. A host with a BMC is physical, so it is never an instance.
+func IndexAddresses(f *fleet.Fleet) AddressIndex {
+	p := AddressIndex{}
 	add := func(t fleet.Target, addresses ...string) {
 		for _, a := range addresses {
 			if ip, err := netip.ParseAddr(a); err == nil {
@@ -61,7 +61,7 @@ func PlacesOf(f *fleet.Fleet) Places {
 // Of returns the hosts that correspond to an instance, and any engines on it that have no
 // configured host. Private addresses are not unique across sites, so targets in other sites
 // never match.
-func (p Places) Of(in *cloud.Instance, site string) (out []fleet.Target) {
+func (p AddressIndex) Of(in *cloud.Instance, site string) (out []fleet.Target) {
 	name, _, _ := strings.Cut(strings.ToLower(in.Name), ".")
 	for _, key := range append([]string{name}, in.Addresses...) {
 		for _, t := range p[key] {
@@ -78,7 +78,7 @@ func (p Places) Of(in *cloud.Instance, site string) (out []fleet.Target) {
 // loss apply to instances too. A target is an instance or a hypervisor host.
 func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fleet, []string) {
 	var hosts []string
-	var places Places
+	var places AddressIndex
 	for _, c := range fleet.Clouds.Of(f) {
 		list, _ := Instances(s, c.Name)
 		whole := c.Host != "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == c.Host })
@@ -90,7 +90,7 @@ func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fle
 			if places == nil {
 				copied := *f
 				copied.Hosts, copied.Engines = slices.Clone(f.Hosts), slices.Clone(f.Engines)
-				f, places = &copied, PlacesOf(f)
+				f, places = &copied, IndexAddresses(f)
 			}
 			hosts = append(hosts, adopt(f, c.Name+"/"+in.Name, in, places.Of(in, c.Site))...)
 		}

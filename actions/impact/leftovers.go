@@ -34,7 +34,7 @@ func leftovers(s *Service) (out []Problem) {
 	}
 	var rivals []string
 	for _, c := range fleet.Colours {
-		for _, p := range s.Colour(c).Places {
+		for _, p := range s.Colour(c).Engines {
 			for _, x := range p.Rivals() {
 				rivals = append(rivals, p.Engine+"/"+x.Name)
 			}

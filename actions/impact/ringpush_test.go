@@ -36,8 +36,8 @@ func pushed(t *testing.T) *swift.Overview {
 		o.Files = append(o.Files, swift.Agreement{Name: n.Name, Ours: "a", Groups: []swift.Group{{MD5: "a", Members: []string{"n1", "n2", "n3", "n4", "proxy p"}}}})
 	}
 	seen := func(f *swift.Node, last time.Time) {
-		f.Replication.Object = swift.Seen[swift.Replication]{Value: swift.Replication{Last: last, Took: 30 * time.Minute}, At: noon}
-		f.Reconstruction = swift.Seen[swift.Reconstruction]{Value: swift.Reconstruction{Last: last, Took: 30 * time.Minute}, At: noon}
+		f.Replication.Object = swift.Timed[swift.Replication]{Value: swift.Replication{Last: last, Took: 30 * time.Minute}, At: noon}
+		f.Reconstruction = swift.Timed[swift.Reconstruction]{Value: swift.Reconstruction{Last: last, Took: 30 * time.Minute}, At: noon}
 	}
 	for _, name := range []string{"n1", "n2", "n3", "n4"} {
 		n := &swift.NodeView{Name: name, State: swift.Up, Facts: &swift.Node{}}
@@ -46,7 +46,7 @@ func pushed(t *testing.T) *swift.Overview {
 		o.Nodes = append(o.Nodes, n)
 	}
 	p := &swift.ProxyView{Address: "p", State: swift.Up, Facts: &swift.Proxy{}}
-	p.Facts.RingMD5 = swift.Seen[map[string]string]{Value: map[string]string{}, At: noon}
+	p.Facts.RingMD5 = swift.Timed[map[string]string]{Value: map[string]string{}, At: noon}
 	o.Proxies = []*swift.ProxyView{p}
 	return o
 }

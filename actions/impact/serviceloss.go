@@ -34,7 +34,7 @@ func serviceLoss(svc *Service, away map[string]bool) Loss {
 		return l
 	}
 	live := svc.Colour(svc.Live)
-	left, gone := live.serving(func(p Place) bool { return !away[p.Engine] }), live.serving(func(p Place) bool { return away[p.Engine] })
+	left, gone := live.serving(func(p EngineColour) bool { return !away[p.Engine] }), live.serving(func(p EngineColour) bool { return away[p.Engine] })
 	rel, _ := live.Release()
 	what := strings.TrimSpace(fmt.Sprintf("%s %s", svc.Live, rel.Version))
 	switch {
@@ -54,9 +54,9 @@ func serviceLoss(svc *Service, away map[string]bool) Loss {
 // idle handles hosts that run no containers of the live colour.
 func (l *Loss) idle(svc *Service, away map[string]bool) {
 	other := svc.Colour(svc.Live.Other())
-	gone := other.serving(func(p Place) bool { return away[p.Engine] })
+	gone := other.serving(func(p EngineColour) bool { return away[p.Engine] })
 	switch rel, _ := other.Release(); {
-	case slices.ContainsFunc(other.Places, func(p Place) bool { return away[p.Engine] && (!p.Known || p.Err != nil) }):
+	case slices.ContainsFunc(other.Engines, func(p EngineColour) bool { return away[p.Engine] && (!p.Known || p.Err != nil) }):
 		l.Text = "it may be running there: cannot read the engine"
 	case len(gone) > 0:
 		l.ID, l.Text = "services/idle", fmt.Sprintf("no swap or rollback until the host is back: idle %s runs there", strings.TrimSpace(string(other.Colour)+" "+rel.Version))
@@ -66,13 +66,13 @@ func (l *Loss) idle(svc *Service, away map[string]bool) {
 }
 
 // Serving returns the engines on which the colour is known to be running and healthy.
-func (c *ColourState) Serving() []string { return c.serving(func(Place) bool { return true }) }
+func (c *ColourState) Serving() []string { return c.serving(func(EngineColour) bool { return true }) }
 
 // serving is like Serving, but includes only the places for which the counts function
 // returns true.
-func (c *ColourState) serving(counts func(Place) bool) (out []string) {
-	for _, p := range c.Places {
-		one := ColourState{Colour: c.Colour, Places: []Place{p}}
+func (c *ColourState) serving(counts func(EngineColour) bool) (out []string) {
+	for _, p := range c.Engines {
+		one := ColourState{Colour: c.Colour, Engines: []EngineColour{p}}
 		if up, _ := one.Up(); up && counts(p) {
 			out = append(out, p.Engine)
 		}
@@ -83,18 +83,18 @@ func (c *ColourState) serving(counts func(Place) bool) (out []string) {
 // LiveLoss returns one Loss for each service affected by losing the given containers, keyed
 // by ID. effect describes what happens to them, such as "goes away".
 func LiveLoss(list []Service, containers map[string]bool, effect string) (out []Loss) {
-	takes := func(p Place) bool {
+	takes := func(p EngineColour) bool {
 		return p.Container != nil && containers[p.Container.ID] && p.Container.State == docker.Running
 	}
 	for i := range list {
 		svc := &list[i]
 		for _, c := range []*ColourState{&svc.Blue, &svc.Green} {
-			if !slices.ContainsFunc(c.Places, takes) {
+			if !slices.ContainsFunc(c.Engines, takes) {
 				continue
 			}
 			rel, _ := c.Release()
 			l := Loss{ID: "services/unknown", Level: "warn", Subject: svc.Name}
-			left := c.serving(func(p Place) bool { return !takes(p) })
+			left := c.serving(func(p EngineColour) bool { return !takes(p) })
 			name := strings.TrimSpace(string(c.Colour) + " " + rel.Version)
 			switch {
 			case svc.Live == "":

@@ -77,24 +77,24 @@ type ProxyState struct {
 // ColourState is one colour of a service across all its engines.
 type ColourState struct {
 	Colour   fleet.Colour
-	Places   []Place    // one per engine of this colour, in the service's order
-	Strays   []Place    // running containers of this colour on the other colour's engines
-	Refused  bool       // according to the ledger, its release failed its last gate
-	Lingers  *Lingering // according to the ledger, it is idle and no longer needed; otherwise nil
-	Sessions int        // total across proxies; -1 if unknown
+	Engines  []EngineColour // one per engine of this colour, in the service's order
+	Strays   []EngineColour // running containers of this colour on the other colour's engines
+	Refused  bool           // according to the ledger, its release failed its last gate
+	Lingers  *Lingering     // according to the ledger, it is idle and no longer needed; otherwise nil
+	Sessions int            // total across proxies; -1 if unknown
 	Rate     traffic.Rate
 }
 
 // On returns the colour's place on an engine. ok is false if it does not run there.
-func (c *ColourState) On(engine string) (p Place, ok bool) {
-	if i := slices.IndexFunc(c.Places, func(p Place) bool { return p.Engine == engine }); i >= 0 {
-		return c.Places[i], true
+func (c *ColourState) On(engine string) (p EngineColour, ok bool) {
+	if i := slices.IndexFunc(c.Engines, func(p EngineColour) bool { return p.Engine == engine }); i >= 0 {
+		return c.Engines[i], true
 	}
-	return Place{Engine: engine}, false
+	return EngineColour{Engine: engine}, false
 }
 
-// Place is a colour on one engine.
-type Place struct {
+// EngineColour is a colour on one engine.
+type EngineColour struct {
 	Engine    string
 	Known     bool // the engine was polled
 	Err       error
@@ -104,7 +104,7 @@ type Place struct {
 
 // Rivals returns the replaced containers that would race for the port at the engine's next
 // boot.
-func (p Place) Rivals() (out []*docker.Container) {
+func (p EngineColour) Rivals() (out []*docker.Container) {
 	for _, c := range p.Others {
 		if c.StartsAtBoot() && !c.Created.After(p.Container.Created) {
 			out = append(out, c)
@@ -128,7 +128,7 @@ type Release struct {
 func (c *ColourState) Release() (r Release, same bool) {
 	same = true
 	read := 0
-	for _, p := range c.Places {
+	for _, p := range c.Engines {
 		var x Release
 		if p.Container != nil {
 			x = ReleaseOf(p.Container)
@@ -159,12 +159,12 @@ func ReleaseOf(c *docker.Container) Release {
 
 // Empty reports whether no polled engine has a container of this colour.
 func (c *ColourState) Empty() bool {
-	return !slices.ContainsFunc(c.Places, func(p Place) bool { return p.Container != nil })
+	return !slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Container != nil })
 }
 
 // Up reports whether the colour is running and healthy on every engine and, if not, why.
 func (c *ColourState) Up() (bool, string) {
-	for _, p := range c.Places {
+	for _, p := range c.Engines {
 		switch {
 		case p.Err != nil:
 			return false, fmt.Sprintf("%s cannot be read", p.Engine)
@@ -184,7 +184,7 @@ func (c *ColourState) Up() (bool, string) {
 // Migration reports whether the release includes a migration that prevents an instant
 // rollback.
 func (c *ColourState) Migration() bool {
-	return slices.ContainsFunc(c.Places, func(p Place) bool {
+	return slices.ContainsFunc(c.Engines, func(p EngineColour) bool {
 		return p.Container != nil && p.Container.Labels[fleet.LabelMigration] == fleet.MigrationContract
 	})
 }
@@ -203,10 +203,10 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container],
 	for _, e := range s.Engines {
 		r := engines[e]
 		for _, c := range []*ColourState{&out.Blue, &out.Green} {
-			p := Place{Engine: e, Known: !r.At.IsZero(), Err: r.Err}
+			p := EngineColour{Engine: e, Known: !r.At.IsZero(), Err: r.Err}
 			p.choose(s.Name, c.Colour, r.Facts)
 			if slices.Contains(s.EnginesOf(c.Colour), e) {
-				c.Places = append(c.Places, p)
+				c.Engines = append(c.Engines, p)
 			} else if p.Container != nil && p.Container.State == docker.Running {
 				c.Strays = append(c.Strays, p)
 			}
@@ -227,7 +227,7 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container],
 }
 
 // choose picks the containers of a colour.
-func (p *Place) choose(service string, c fleet.Colour, all []*docker.Container) {
+func (p *EngineColour) choose(service string, c fleet.Colour, all []*docker.Container) {
 	var found []*docker.Container
 	for _, x := range all {
 		if x.Labels[fleet.LabelService] == service && x.Labels[fleet.LabelColour] == string(c) {
@@ -282,9 +282,9 @@ func Live(proxies []ProxyState) (fleet.Colour, string) {
 	return out, ""
 }
 
-// Seen is like Live but ignores unreachable proxies. It returns "" if the rest disagree or
+// LiveWhereRead is like Live but ignores unreachable proxies. It returns "" if the rest disagree or
 // none is reachable.
-func (s *Service) Seen() fleet.Colour {
+func (s *Service) LiveWhereRead() fleet.Colour {
 	live, _ := Live(slices.DeleteFunc(slices.Clone(s.Proxies), func(p ProxyState) bool { return p.View == nil }))
 	return live
 }
@@ -380,7 +380,7 @@ func ServiceProblems(list []Service) (out []Problem) {
 			continue
 		}
 		c := svc.Colour(svc.Live)
-		if slices.ContainsFunc(c.Places, func(p Place) bool { return p.Err != nil || !p.Known }) {
+		if slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Err != nil || !p.Known }) {
 			continue // already reported as an engine problem
 		}
 		if ok, why := c.Up(); !ok {

@@ -133,7 +133,7 @@ func TestSwiftProblems(t *testing.T) {
 			want: []string{"warning objects/sw006: # more in quarantine"}},
 		"the deadly pair": {again: true, fault: func(c *lab.Cluster) { c.Drift("sw006", true); c.Quarantine("sw006", "0", 88) },
 			want: []string{"critical objects/sw006: stop its auditors: swift.conf differs and objects are being quarantined"}},
-		"an old pass": {fault: func(c *lab.Cluster) { c.Late("sw007", 5*time.Hour) },
+		"an old pass": {fault: func(c *lab.Cluster) { c.Delay("sw007", 5*time.Hour) },
 			want: []string{"warning objects: object replication: sw# finished its last pass # h ago"}},
 		"a wrong clock": {fault: func(c *lab.Cluster) { c.Skew("sw008", 90*time.Second) },
 			want: []string{"warning objects/sw008: its clock is off by # min"}},
@@ -195,7 +195,7 @@ func TestDeadServer(t *testing.T) {
 	o := r.look()
 	for i, n := range o.Nodes {
 		r.told(n, func(f *swift.Node) {
-			refused := swift.Seen[string]{Err: &fleet.Error{Trouble: swift.Refused, Why: "connection refused"}}
+			refused := swift.Timed[string]{Err: &fleet.Error{Trouble: swift.Refused, Why: "connection refused"}}
 			f.Servers = []swift.Server{{Port: f.Servers[0].Port, Kinds: []swift.Kind{swift.Container}}, {Port: 1, Kinds: []swift.Kind{swift.Object}, Up: refused}}
 		})
 		want := map[int]string{0: "warning objects/sw001: object server does not answer", 2: "warning objects: # of # nodes have object servers that do not answer"}[i]

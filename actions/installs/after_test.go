@@ -36,7 +36,7 @@ func TestALateHostIsNotErased(t *testing.T) {
 func TestALateHostWithoutAReportIsNotErased(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "late")
-		r.set.Book.Profiles[0].Report = ""
+		r.set.Store.Profiles[0].Report = ""
 		r.wait(r.start(RunID, "h1", actions.Args{}))
 		time.Sleep(time.Hour)
 		for _, fault := range []string{"key", "mute", "unmarked", ""} {
@@ -106,7 +106,7 @@ func TestAHostThatFinishesWhileItsRetryWaitsIsNotErased(t *testing.T) {
 		t.Run("report "+report, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				r := newRig(t, "cable", "late")
-				r.set.Book.Profiles[0].Report = report
+				r.set.Store.Profiles[0].Report = report
 				r.wait(r.start(RunID, "h[1-2]", actions.Args{}))
 				if report != "" { // only the log shows it
 					r.with("h2", func(m *machine) { m.fault = "firewall" })

@@ -12,9 +12,9 @@ import (
 // aside returns the step that gives up on a host. It also clears the boot device if an
 // interrupted run has left it set.
 func (j *job) aside() actions.Step {
-	book := j.set.Book
+	store := j.set.Store
 	mark := func(ctx context.Context, aside bool) error {
-		r, err := book.Known(ctx, j.Name)
+		r, err := store.Known(ctx, j.Name)
 		if err != nil && !errors.Is(err, install.ErrNotes) {
 			return err
 		}
@@ -22,18 +22,18 @@ func (j *job) aside() actions.Step {
 			return actions.NothingDone(fmt.Errorf("run %s has taken over", r.Run))
 		}
 		r.Aside = aside
-		return book.Put(r)
+		return store.Put(r)
 	}
 	return actions.Step{Target: Target(j.host), Name: "set " + j.Name + " aside",
 		Done: func(context.Context) (bool, error) {
-			r, err := book.Record(j.Name)
+			r, err := store.Record(j.Name)
 			return r.Aside && !r.Armed, err
 		},
 		Do: func(ctx context.Context, _ actions.Progress) (err error) {
 			if err := mark(ctx, true); err != nil {
 				return err
 			}
-			if j.record, err = book.Record(j.Name); err != nil || !j.record.Armed {
+			if j.record, err = store.Record(j.Name); err != nil || !j.record.Armed {
 				return err
 			}
 			if err := j.disarm(ctx); err != nil {
@@ -43,7 +43,7 @@ func (j *job) aside() actions.Step {
 		},
 		Undo: func(ctx context.Context, _ actions.Progress) error { return mark(ctx, false) },
 		Undone: func(context.Context) (bool, error) {
-			r, err := book.Record(j.Name)
+			r, err := store.Record(j.Name)
 			return !r.Aside, err
 		},
 	}
@@ -58,10 +58,10 @@ func (j *job) disarm(ctx context.Context) error {
 	if err := j.pxeOff(ctx); err != nil {
 		return err
 	}
-	r, err := j.set.Book.Record(j.Name)
+	r, err := j.set.Store.Record(j.Name)
 	if err != nil || r.Run != j.record.Run || !r.Armed {
 		return err
 	}
 	r.Armed = false
-	return j.set.Book.Put(r)
+	return j.set.Store.Put(r)
 }

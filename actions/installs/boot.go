@@ -238,7 +238,7 @@ func (j *job) outsider(logs *install.Evidence) string {
 		if slices.ContainsFunc(j.params.Hosts, func(e entry) bool { return e.Name == host && e.Boot }) {
 			return true
 		}
-		r, _ := j.set.Book.Record(host) // an unreadable record explains nothing
+		r, _ := j.set.Store.Record(host) // an unreadable record explains nothing
 		return !r.Began.IsZero() && (r.Stage <= install.Installed && !r.Stuck() || r.Since.After(j.record.Began))
 	})
 	if other == "" {
@@ -315,7 +315,7 @@ func (j *job) peers() (out []string) {
 		if h.Site != j.host.Site || h.Rack != j.host.Rack {
 			continue
 		}
-		if r, _ := j.set.Book.Record(h.Name); r.Profile == j.Profile && r.Stage > install.Answers && r.Address != "" { // a host with an unreadable record is not a peer
+		if r, _ := j.set.Store.Record(h.Name); r.Profile == j.Profile && r.Stage > install.Answers && r.Address != "" { // a host with an unreadable record is not a peer
 			out = append(out, r.Address)
 		}
 	}

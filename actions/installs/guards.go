@@ -44,7 +44,7 @@ func Guards(set func() *Set) []actions.Guard {
 			if e.Lent {
 				lent = append(lent, impact.HostTarget(h))
 			}
-			r, err := set().Book.Known(ctx, e.Name)
+			r, err := set().Store.Known(ctx, e.Name)
 			if err != nil && !errors.Is(err, install.ErrNotes) {
 				out = append(out, refuse("history-unread", e.Name, "cannot read its install history: "+fleet.Reason(err)))
 				continue
@@ -70,7 +70,7 @@ func Guards(set func() *Set) []actions.Guard {
 		}
 		var out []actions.Finding
 		for _, t := range plan.Targets {
-			if r, err := set().Book.Known(ctx, t.Name); errors.Is(err, install.ErrNotes) && !r.Armed {
+			if r, err := set().Store.Known(ctx, t.Name); errors.Is(err, install.ErrNotes) && !r.Armed {
 				out = append(out, actions.NotChecked("network boot/unread", t.Name, "may be set to boot from the network: "+fleet.Reason(err)))
 			} else if err != nil && !r.Armed {
 				out = append(out, actions.NotChecked("network boot/unread", t.Name, "may be set to boot from the network: cannot read its install history: "+fleet.Reason(err)))
@@ -192,7 +192,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 	findings := make([]actions.Finding, len(p.Hosts))
 	lists := map[string]install.Machines{}
 	for name, hosts := range byProfile {
-		profile, _ := s.Book.Profile(name) // already looked up by the plan
+		profile, _ := s.Store.Profile(name) // already looked up by the plan
 		if err := Check(env.Fleet, profile, hosts); err != nil {
 			return nil, err
 		}
@@ -207,7 +207,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 			findings = append(findings, actions.Finding{Guard: "verification", Level: actions.Warn, Subject: profile.Change, Text: "the hosts will be stuck at this change: " + why})
 		}
 	}
-	learnt, _ := s.Book.Learnt.Read() // a host whose file is unreadable has no proof
+	learnt, _ := s.Store.Learnt.Read() // a host whose file is unreadable has no proof
 	var wg safe.Group
 	for i := range p.Hosts {
 		if e := &p.Hosts[i]; e.Boot {
@@ -223,7 +223,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				if err != nil {
 					findings[i] = actions.Finding{Guard: "power", Key: "unread", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off, and to be the listed machine"}
 				}
-				r, _ := s.Book.Record(e.Name) // the guard reports an unreadable record
+				r, _ := s.Store.Record(e.Name) // the guard reports an unreadable record
 				last := cmp.Or(r.Earlier, &r)
 				e.Other = !e.Tried.IsZero() && (last.Unlit || last.Stage == install.Power || !last.Describes(lists[e.Profile].IDs(e.Name)))
 				if e.On && !e.Released && !e.Tried.IsZero() {

@@ -49,7 +49,7 @@ func (s *Set) identify(ctx context.Context, h fleet.Host, machines install.Machi
 		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 		defer cancel()
 		s.Reread(ctx, h.Name)
-		if learnt, err := s.Book.Learnt.Read(); err == nil {
+		if learnt, err := s.Store.Learnt.Read(); err == nil {
 			id = compare(h, said, machines, learnt)
 		}
 	}
@@ -88,7 +88,7 @@ func identityGuard(set func() *Set) actions.Guard {
 		var out []actions.Finding
 		proven := 0
 		for _, e := range p.Hosts {
-			switch r, err := set().Book.Record(e.Name); {
+			switch r, err := set().Store.Record(e.Name); {
 			case err == nil && !p.erases(e, &r):
 			case e.Identity.Stranger != "":
 				f := actions.NewFinding("identity/stranger", actions.Block, e.Name, e.Identity.Stranger+correct)
@@ -115,7 +115,7 @@ func identityGuard(set func() *Set) actions.Guard {
 // mismatch can be overridden, so that a hung host can always be reset.
 func (s *Set) switched(ctx context.Context, env *actions.Env, targets []fleet.Target) actions.Answer {
 	machines := install.Machines{}
-	for _, p := range s.Book.Profiles {
+	for _, p := range s.Store.Profiles {
 		list, _ := p.ReadMachines() // reported by check, and by any install
 		maps.Copy(machines, list)
 	}
@@ -123,7 +123,7 @@ func (s *Set) switched(ctx context.Context, env *actions.Env, targets []fleet.Ta
 	for _, host := range machines {
 		listed[host] = true
 	}
-	learnt, unread := s.Book.Learnt.Read()
+	learnt, unread := s.Store.Learnt.Read()
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	found := make([]actions.Finding, len(targets))
@@ -182,7 +182,7 @@ func (j *job) sameMachine(ctx context.Context) error {
 		return err
 	}
 	was := j.Identity
-	learnt, _ := j.set.Book.Learnt.Read() // a host whose file is unreadable has no proof
+	learnt, _ := j.set.Store.Learnt.Read() // a host whose file is unreadable has no proof
 	switch now, err := j.set.identify(ctx, j.host, machines, learnt); {
 	case err != nil:
 		return err

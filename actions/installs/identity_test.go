@@ -97,7 +97,7 @@ func TestARunningHostIsRetriedOnlyOnEvidence(t *testing.T) {
 		"someone else lit it": {"legacy", func(m *machine) { m.fault, m.on = "", true }, true},
 		"it is another machine": {"hang", func(m *machine) {
 			m.reports = &bmc.Identity{MACs: []string{"52:54:00:00:00:99"}}
-			m.must(os.WriteFile(m.set.Book.Profiles[0].Machines, []byte("h1 52:54:00:00:00:99\n"), 0o600))
+			m.must(os.WriteFile(m.set.Store.Profiles[0].Machines, []byte("h1 52:54:00:00:00:99\n"), 0o600))
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -165,8 +165,8 @@ func (n *notes) Read(_ context.Context, ids []string) ([]byte, error) {
 func TestAnotherAccountSeesWhatProtectsADisk(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r, other := newRig(t, "", "cable", "late", ""), newRig(t, "", "", "hang", "")
-		r.set.Book.Notes = new(notes)
-		other.set.Book.Notes = r.set.Book.Notes
+		r.set.Store.Notes = new(notes)
+		other.set.Store.Notes = r.set.Store.Notes
 		r.wait(r.start(RunID, "h[1-3]", actions.Args{}))
 		time.Sleep(time.Hour)
 		r.record("h3") // sees the late report
@@ -207,7 +207,7 @@ func TestAnotherMachineIsNotSwitched(t *testing.T) {
 func TestUnreadNotesAreNotChecked(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "")
-		r.set.Book.Notes = &notes{broken: errors.New("timed out")}
+		r.set.Store.Notes = &notes{broken: errors.New("timed out")}
 		plan, err := r.build(RunID, "h1", actions.Args{})
 		r.must(err)
 		if _, err := r.runner.Start(t.Context(), plan, confirmed); !errors.Is(err, actions.ErrBlocked) ||
@@ -227,11 +227,11 @@ func TestAnIdentityLearntOverSSH(t *testing.T) {
 		r := newRig(t, "", "", "", "", "")
 		uuid := func(n int) string { return fmt.Sprintf("4c4c4544-0042-3510-8052-%012d", n) }
 		for i, h := range r.env.Fleet.Hosts[:4] {
-			r.set.Book.Learnt.Learn(h, uuid(i+1), nil)
+			r.set.Store.Learnt.Learn(h, uuid(i+1), nil)
 		}
 		r.set.Reread = func(_ context.Context, host string) {
 			if host == "h4" { // it is up, with a new board
-				r.set.Book.Learnt.Learn(r.env.Fleet.Hosts[3], uuid(14), nil)
+				r.set.Store.Learnt.Learn(r.env.Fleet.Hosts[3], uuid(14), nil)
 			}
 		}
 		cases := []struct {
@@ -260,7 +260,7 @@ func TestAnIdentityLearntOverSSH(t *testing.T) {
 				t.Errorf("erase %s: %+v", c.host, plan.Findings)
 			}
 		}
-		r.set.Book.Profiles = nil
+		r.set.Store.Profiles = nil
 		for _, c := range cases {
 			if a := r.set.switched(t.Context(), r.env, []fleet.Target{{Name: c.host}}); !slices.Equal(levels(a.Findings), c.switches) {
 				t.Errorf("switch %s: %+v", c.host, a)
@@ -316,7 +316,7 @@ func TestAnOutsiderStopsAnUnprovenRun(t *testing.T) {
 func TestOnlyStagesThatRanAreLogged(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "", "")
-		p := r.set.Book.Profiles[0]
+		p := r.set.Store.Profiles[0]
 		p.Tests = ""
 		for i, host := range []string{"h1", "h2"} {
 			log := fmt.Sprint(r.ended(r.start(RunID, host, actions.Args{})).Steps)

@@ -49,10 +49,10 @@ type Shell interface {
 
 // Set holds the dependencies of installs.
 type Set struct {
-	Book *install.Book
+	Store *install.Store
 	// Reach returns the clients for a host that has both a BMC and an SSH address.
 	Reach func(host string) (BMC, Shell)
-	// Reread reads a host's facts over SSH, which updates Book.Learnt; it may be nil.
+	// Reread reads a host's facts over SSH, which updates Store.Learnt; it may be nil.
 	Reread func(ctx context.Context, host string)
 	// Current returns the configuration as it is now; it is nil if that cannot change.
 	Current func(context.Context) (*fleet.Fleet, error)
@@ -200,7 +200,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 	p.Wave, _ = strconv.Atoi(args["wave"])
 	p.StopAt, _ = strconv.Atoi(args["max-failures"])
 	for _, t := range targets {
-		r, err := s.Book.Record(t.Name)
+		r, err := s.Store.Record(t.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -276,7 +276,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 				Text: "skips the stage \"" + e.Skips + "\", which has not passed; to give up on the host instead, set it aside"})
 		}
 		names = append(names, e.Name)
-		switch r, _ := s.Book.Record(e.Name); { // an unreadable record is reported by the step
+		switch r, _ := s.Store.Record(e.Name); { // an unreadable record is reported by the step
 		case p.Kind == AsideID:
 		case r.Run != e.After && r.Stage == install.Done:
 			finished = append(finished, e.Name)

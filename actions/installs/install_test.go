@@ -61,7 +61,7 @@ func TestEachBrokenLinkIsNamed(t *testing.T) {
 func TestTooFewTestsAreRed(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "")
-		r.set.Book.Profiles[0].TestsAtLeast = 3
+		r.set.Store.Profiles[0].TestsAtLeast = 3
 		r.wait(r.start(RunID, "h1", actions.Args{}))
 		if got, want := r.record("h1").Cause, "expected at least 3 tests, found 2"; got != want {
 			t.Errorf("the cause is %q, want %q", got, want)
@@ -127,14 +127,14 @@ func TestTestsAreCountedAsTheyArrive(t *testing.T) {
 func TestProbesAreTests(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "")
-		r.set.Book.Profiles[0].Probes = "tokyo"
+		r.set.Store.Profiles[0].Probes = "tokyo"
 		if _, err := r.build(RunID, "h1", actions.Args{}); err == nil {
 			t.Error("an unknown cluster was accepted")
 		}
-		r.set.Book.Profiles[0].Probes = ""
+		r.set.Store.Profiles[0].Probes = ""
 		run, failed := r.start(RunID, "h1", actions.Args{}), "2 nodes have not\nok 2 replicated"
 		synctest.Wait()
-		r.set.Book.Profiles[0].Probes = "tokyo"
+		r.set.Store.Profiles[0].Probes = "tokyo"
 		r.set.Probes = func(context.Context, string) []Probe { return []Probe{{Name: "write"}, {"settled # TODO", failed}} }
 		if r.wait(run); !strings.HasPrefix(r.record("h1").Cause, "2 planned, 1 passed, 1 failed; first: 2 settled") {
 			t.Errorf("%+v", r.record("h1"))
@@ -149,7 +149,7 @@ func TestProbesAreTests(t *testing.T) {
 func TestRetrySkipAside(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "kernel", "tests", "tests", "environment", "hang")
-		r.set.Book.Profiles[0].Limits[install.Installed] = 5 * time.Minute
+		r.set.Store.Profiles[0].Limits[install.Installed] = 5 * time.Minute
 		first := r.start(RunID, "h[1-5]", actions.Args{})
 		time.Sleep(2 * time.Minute) // h5 keeps the run, and its locks, alive
 		r.with("h1", func(m *machine) { m.fault = "" })
@@ -187,7 +187,7 @@ func TestUnknownIsNotEmpty(t *testing.T) {
 		r.with("h3", func(m *machine) { m.on = false })
 		r.with("h2", func(m *machine) { m.on = true })
 		r.env.Fleet.Hosts[0].Tags = nil
-		r.set.Book.Profiles[0].Change = ""
+		r.set.Store.Profiles[0].Change = ""
 		for host, why := range map[string]string{"h1": "not tagged new", "h2": "but powered on", "h3": "an operating system has been seen", "h4": "an operating system has been seen"} {
 			for release, blocked := range map[string]bool{"": true, "h5": true, "h[1-4]": false} {
 				plan, err := r.build(RunID, host, actions.Args{"release": release})

@@ -61,7 +61,7 @@ func (x *run) job(e entry) (j *job, err error) {
 	if x.params.Kind == AsideID {
 		return j, nil
 	}
-	if j.profile, err = x.set.Book.Profile(e.Profile); err != nil {
+	if j.profile, err = x.set.Store.Profile(e.Profile); err != nil {
 		return nil, &actions.ArgumentError{Err: err}
 	}
 	return j, nil
@@ -90,13 +90,13 @@ func (j *job) takeTurn() {
 }
 
 func (j *job) done(context.Context) (bool, error) {
-	r, err := j.set.Book.Record(j.Name)
+	r, err := j.set.Store.Record(j.Name)
 	return r.Run != j.After && r.Stage == install.Done, err
 }
 
 // untouched prevents a rollback from reporting that it has undone an unfinished install.
 func (j *job) untouched(context.Context) (bool, error) {
-	r, err := j.set.Book.Record(j.Name)
+	r, err := j.set.Store.Record(j.Name)
 	return r.Run == j.After || r.Run == j.params.ID && r.Began.IsZero(), err
 }
 
@@ -128,7 +128,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 		earlier := *r.Earlier
 		earlier.Used = r.Used
 		j.failed.Add(1)
-		return actions.NothingDone(errors.Join(err, j.set.Book.Put(earlier)))
+		return actions.NothingDone(errors.Join(err, j.set.Store.Put(earlier)))
 	}
 	if !r.Began.IsZero() && r.Stage <= install.SSH {
 		defer func() { // deferred so that a slow BMC cannot delay saving the verdict
@@ -156,7 +156,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 
 // adopt assigns the host's record to this run.
 func (j *job) adopt(ctx context.Context) (err error) {
-	if j.saved, err = j.set.Book.Known(ctx, j.Name); err != nil && !errors.Is(err, install.ErrNotes) { // the guard has reported that one
+	if j.saved, err = j.set.Store.Known(ctx, j.Name); err != nil && !errors.Is(err, install.ErrNotes) { // the guard has reported that one
 		return err
 	}
 	r := &j.record
@@ -206,7 +206,7 @@ func (j *job) save() error {
 		j.progress.Amount(int64(j.record.Stage), int64(install.Done), "stages")
 	}
 	j.saved, j.savedAt = j.record, time.Now()
-	return j.set.Book.Put(j.record)
+	return j.set.Store.Put(j.record)
 }
 
 // update saves a stage change immediately. Other changes, such as new console lines, are

@@ -108,7 +108,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 func (r *rig) killAndResume(m *machine, point string, away time.Duration) {
 	p := &mortal{machine: m, point: point, dead: make(chan struct{}), calls: map[string]int{}}
 	living := *r.set
-	r.set = &Set{Book: living.Book, Unverified: living.Unverified, Reach: func(string) (BMC, Shell) { return p, p },
+	r.set = &Set{Store: living.Store, Unverified: living.Unverified, Reach: func(string) (BMC, Shell) { return p, p },
 		Apply: func(ctx context.Context, env *actions.Env, change string, h fleet.Host, progress actions.Progress) error {
 			_, err := through(ctx, p, "change", func() (any, error) { return nil, living.Apply(ctx, env, change, h, progress) })
 			return err
@@ -124,7 +124,7 @@ func (r *rig) killAndResume(m *machine, point string, away time.Duration) {
 		r.Fatalf("the install never came to the point %q", point)
 	}
 	resume := r.restart()
-	r.must(living.Book.Put(*p.left))
+	r.must(living.Store.Put(*p.left))
 	time.Sleep(away)
 	r.set = &living
 	resume(run)

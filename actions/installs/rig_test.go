@@ -66,7 +66,7 @@ func newRig(t *testing.T, faults ...string) *rig {
 		DHCPWithin: time.Minute, KernelWithin: time.Minute, AnswersWithin: time.Minute, InstallWithin: time.Minute, SSHWithin: time.Minute})
 	l, err := ledger.Open(t.Context(), filepath.Join(dir, "ledger.db"))
 	r.must(errors.Join(err, os.WriteFile(r.log, nil, 0o600), os.WriteFile(filepath.Join(dir, "machines"), []byte(list), 0o600)))
-	r.set = &Set{Book: install.NewBook(f, dir), Reach: func(host string) (BMC, Shell) { return r.machines[host], r.machines[host] },
+	r.set = &Set{Store: install.NewStore(f, dir), Reach: func(host string) (BMC, Shell) { return r.machines[host], r.machines[host] },
 		Unverified: func(context.Context, string) string { return "" },
 		Apply: func(_ context.Context, _ *actions.Env, _ string, h fleet.Host, _ actions.Progress) error {
 			r.mu.Lock()
@@ -126,7 +126,7 @@ func (r *rig) ended(run string) actions.RunRecord {
 }
 
 func (r *rig) record(host string) *install.Record {
-	rec, err := r.set.Book.Record(host)
+	rec, err := r.set.Store.Record(host)
 	r.must(err)
 	return &rec
 }

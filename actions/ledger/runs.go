@@ -32,7 +32,7 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 				return err
 			}
 		}
-		return lock(ctx, tx, run, run.Past)
+		return lock(ctx, tx, run, run.Overrides)
 	})
 	if err == nil {
 		l.owned.Store(run.ID, run.Actor.Session)
@@ -105,7 +105,7 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 		if err != nil {
 			return err
 		}
-		return lock(ctx, tx, run, a.Past)
+		return lock(ctx, tx, run, a.Overrides)
 	})
 	if err != nil {
 		return actions.RunRecord{}, l.held("adopt run "+id, err)

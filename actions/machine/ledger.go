@@ -14,8 +14,8 @@ import (
 	"ringside/actions"
 )
 
-// Place is the directory where a machine's accounts publish their posts.
-const Place = "/var/tmp"
+// SharedDir is the directory where a machine's accounts publish their posts.
+const SharedDir = "/var/tmp"
 
 // Ledger wraps one account's ledger so that it also honours the locks and holds of the
 // machine's other accounts.
@@ -39,7 +39,7 @@ func Share(own actions.Ledger, place string, env func() *actions.Env) *Ledger {
 
 // Begin implements actions.Ledger.
 func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
-	return l.take(ctx, run, run.Past, func() error { return l.Ledger.Begin(ctx, run) })
+	return l.take(ctx, run, run.Overrides, func() error { return l.Ledger.Begin(ctx, run) })
 }
 
 // Adopt implements actions.Ledger.
@@ -48,7 +48,7 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 		return run, err
 	}
 	run.Actor = actor
-	err = l.take(ctx, run, a.Past, func() error { run, err = l.Ledger.Adopt(ctx, id, actor, a, back); return err })
+	err = l.take(ctx, run, a.Overrides, func() error { run, err = l.Ledger.Adopt(ctx, id, actor, a, back); return err })
 	return run, err
 }
 

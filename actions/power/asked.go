@@ -64,10 +64,10 @@ func asksOf(r *actions.RunRecord) []impact.Asked {
 	return out
 }
 
-// Book is a caching version of Asks for repeated calls. It remembers requests from runs that
+// AskCache is a caching version of Asks for repeated calls. It remembers requests from runs that
 // are no longer passed in, so that a host turned off last week does not look like an
 // unexpected outage. The zero value is ready to use. It is not safe for concurrent use.
-type Book struct {
+type AskCache struct {
 	runs map[string]page
 	list []impact.Asked
 }
@@ -86,7 +86,7 @@ const keptPerHost = 4
 
 // Read merges in the given runs and returns all requests, newest first. The slice is shared,
 // and is reused until something changes.
-func (b *Book) Read(runs []actions.RunRecord) []impact.Asked {
+func (b *AskCache) Read(runs []actions.RunRecord) []impact.Asked {
 	if b.runs == nil {
 		b.runs = map[string]page{}
 	}
@@ -111,7 +111,7 @@ func (b *Book) Read(runs []actions.RunRecord) []impact.Asked {
 }
 
 // settle rebuilds the list, dropping requests over the per-host limit.
-func (b *Book) settle() {
+func (b *AskCache) settle() {
 	var all []impact.Asked
 	for _, p := range b.runs {
 		all = append(all, p.asks...)

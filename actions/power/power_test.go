@@ -537,7 +537,7 @@ func TestAsks(t *testing.T) {
 	})
 }
 
-// A Book holds the requests of the given runs and remembers earlier ones.
+// An AskCache holds the requests of the given runs and remembers earlier ones.
 func TestBook(t *testing.T) {
 	now := time.Now()
 	run := func(id, kind string, at time.Time, status actions.Status) actions.RunRecord {
@@ -549,7 +549,7 @@ func TestBook(t *testing.T) {
 		r.Steps = append(r.Steps, s)
 		return r
 	}
-	var b power.Book
+	var b power.AskCache
 	said := func(runs ...actions.RunRecord) string {
 		var out []string
 		for _, a := range b.Read(runs) {
@@ -589,7 +589,7 @@ func BenchmarkBook(b *testing.B) {
 		}
 		runs = append(runs, r)
 	}
-	var book power.Book
+	var book power.AskCache
 	b.ReportAllocs()
 	for b.Loop() {
 		if len(book.Read(runs)) != 4*240 {

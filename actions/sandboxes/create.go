@@ -101,7 +101,7 @@ func (c creation) reserve(ctx context.Context) error {
 		}
 		var r sandbox.Recipe
 		if r, err = c.template(ctx); err == nil {
-			err = c.Place.Reserve(ctx, r, c.lease)
+			err = c.Provider.Reserve(ctx, r, c.lease)
 		}
 	}
 	if err != nil {
@@ -109,7 +109,7 @@ func (c creation) reserve(ctx context.Context) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, sandbox.ReadLimit)
 	defer cancel()
-	all := c.Set.Survey(limited, slices.DeleteFunc(c.Set.Used(), func(p sandbox.Place) bool { return slices.Contains(c.Silent, p.Target().Name) })).Sandboxes
+	all := c.Set.Survey(limited, slices.DeleteFunc(c.Set.Used(), func(p sandbox.Provider) bool { return slices.Contains(c.Silent, p.Target().Name) })).Sandboxes
 	why := ""
 	if twin := namesake(all, &sandbox.Sandbox{Lease: c.lease}); twin != nil && !twin.Deleting {
 		why = fmt.Sprintf("someone else is creating %s at the same time", twin.Target())
@@ -152,7 +152,7 @@ func (c creation) build(ctx context.Context, p actions.Progress) error {
 	if err != nil {
 		return actions.NothingDone(err)
 	}
-	failed, dropped := c.Place.Build(ctx, r, s, p.Log), false
+	failed, dropped := c.Provider.Build(ctx, r, s, p.Log), false
 	_, err = c.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {
 		if dropped = s.Deleting || s.Lost != ""; dropped {
 			return errors.New("the sandbox was deleted while it was being created")
@@ -175,7 +175,7 @@ func (c creation) await(ctx context.Context) error {
 		return err
 	}
 	for pause := (retry.Backoff{Min: 50 * time.Millisecond, Max: time.Second}); ; {
-		waits, err := c.Place.Awaited(ctx, s)
+		waits, err := c.Provider.Awaited(ctx, s)
 		if waits == "" {
 			return err
 		}

@@ -185,7 +185,7 @@ func TestJobStartedTwice(t *testing.T) {
 	contains(t, story(other.start(rival)()), "someone else is creating a/eval-7")
 	contains(t, other.do(plans.UpID, "job", "7", "engine", "b"), "it already exists")
 	contains(t, one.do(plans.UpID, "job", "7"), "it already exists")
-	if s := one.only(); s.Place.Name != "a" || !s.Running() || len(s.Parts) != 5 {
+	if s := one.only(); s.RunsOn.Name != "a" || !s.Running() || len(s.Parts) != 5 {
 		t.Errorf("%+v", s)
 	}
 	one.do(plans.DropID)

@@ -80,7 +80,7 @@ func TestInstanceFromStartToEnd(t *testing.T) {
 			}
 			w.add(day)
 			contains(t, other.do(plans.ReapID), "deletes 1 instance: eval-wang-13")
-			past, _ := other.set.Past("2026-11")
+			past, _ := other.set.EarlierCharges("2026-11")
 			if left := one.instances(); len(left) != 2 || left[0].Name != "its-clone" || left[1].State != cloud.Running || len(past) != 1 || past[0].Units != 192 {
 				t.Errorf("%+v\n%+v", left, past)
 			}
@@ -119,7 +119,7 @@ func TestInstanceExtendedAtTheLastMoment(t *testing.T) {
 			continue
 		}
 		s := other.only()
-		place, _ := other.set.Place("c")
+		place, _ := other.set.Provider("c")
 		l := s.Lease
 		l.Deleting = true
 		w.must(place.Write(t.Context(), s, l)) // the reap is now free to delete it

@@ -62,7 +62,7 @@ var extend = verb{
 			it.To = b.set.Now().Add(by).Truncate(time.Second)
 		}
 		b.tooLong(s, it.To)
-		if why := b.Facts[s.Place.Name].Skewed(); why != "" {
+		if why := b.Facts[s.RunsOn.Name].Skewed(); why != "" {
 			b.say("clock", actions.Warn, s, "the new end time may be wrong: %s", why)
 		}
 		if !s.Running() {

@@ -92,8 +92,8 @@ var reap = verb{
 			return b.say("in-use", actions.Note, s, "left alone: %s", strings.Join(s.InUse(), "; "))
 		case it.Chore == "", it.Chore == sandbox.Warn && sandbox.LimitsOf(b.set.Fleet, s.Owner).Command == "":
 			return false
-		case b.Facts[s.Place.Name].Skewed() != "":
-			return b.say("clock", actions.Warn, s, "left alone: %s", b.Facts[s.Place.Name].Skewed())
+		case b.Facts[s.RunsOn.Name].Skewed() != "":
+			return b.say("clock", actions.Warn, s, "left alone: %s", b.Facts[s.RunsOn.Name].Skewed())
 		}
 		// Anything that blocks one sandbox would block the whole reap.
 		if held := actions.Held(b.ctx, b.env, append(it.Touches, it.Target)); len(held) > 0 {
@@ -151,7 +151,7 @@ func (c chore) read(ctx context.Context) (*sandbox.Sandbox, error) {
 }
 
 func (c chore) notify(ctx context.Context, s *sandbox.Sandbox, event, format string, args ...any) error {
-	text := fmt.Sprintf("Your sandbox %s on %s %s. To keep it, run: ringside sandbox extend %[1]s", s.Name, s.Place.Name, fmt.Sprintf(format, args...))
+	text := fmt.Sprintf("Your sandbox %s on %s %s. To keep it, run: ringside sandbox extend %[1]s", s.Name, s.RunsOn.Name, fmt.Sprintf(format, args...))
 	return sandbox.LimitsOf(c.Set.Fleet, s.Owner).Notify(ctx, s, event, text)
 }
 

@@ -127,7 +127,7 @@ func (w *world) bastion(change ...func(*fleet.Fleet)) *bastion {
 }
 
 func (b *bastion) list() []*sandbox.Sandbox {
-	return b.set.Survey(b.t.Context(), b.set.Places).Sandboxes
+	return b.set.Survey(b.t.Context(), b.set.Providers).Sandboxes
 }
 
 // only returns the single existing sandbox.

@@ -90,7 +90,7 @@ type planner struct {
 	doomed   []*sandbox.Sandbox // sandboxes that the plan deletes
 }
 
-func (b *planner) survey(places []sandbox.Place) {
+func (b *planner) survey(places []sandbox.Provider) {
 	ctx, cancel := context.WithTimeout(b.ctx, sandbox.ReadLimit)
 	defer cancel()
 	b.Survey = b.set.Survey(ctx, places)
@@ -121,12 +121,12 @@ func left(t, now time.Time) string {
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 func (v verb) build(b *planner, targets []fleet.Target) (*actions.Plan, error) {
-	var places []sandbox.Place
+	var places []sandbox.Provider
 	if v.wide {
 		places = b.set.Used()
 	}
 	for _, t := range targets {
-		p, err := b.set.Place(t.Scope)
+		p, err := b.set.Provider(t.Scope)
 		if err != nil {
 			return nil, err
 		}
@@ -143,7 +143,7 @@ func (v verb) build(b *planner, targets []fleet.Target) (*actions.Plan, error) {
 	}
 	for _, s := range b.Sandboxes {
 		it := item{Target: s.Target(), ID: s.ID, Touches: touches(s), Ends: s.Ends}
-		if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Scope == s.Place.Name && t.Name == s.Name }) && v.plan(b, s, &it) {
+		if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Scope == s.RunsOn.Name && t.Name == s.Name }) && v.plan(b, s, &it) {
 			p.Items = append(p.Items, it)
 		}
 	}
@@ -174,11 +174,11 @@ func nothing(findings []actions.Finding) error {
 
 // touches returns the targets whose holds also protect the sandbox.
 func touches(s *sandbox.Sandbox) []fleet.Target {
-	out := []fleet.Target{s.Place}
+	out := []fleet.Target{s.RunsOn}
 	for _, p := range s.Parts {
 		if p.Kind != sandbox.Network {
-			t := s.Place
-			t.Kind, t.Scope, t.Name = p.Kind, s.Place.Name, p.Name
+			t := s.RunsOn
+			t.Kind, t.Scope, t.Name = p.Kind, s.RunsOn.Name, p.Name
 			if p.Kind != sandbox.Volume {
 				t.ID = p.ID
 			}
@@ -196,11 +196,11 @@ func (v verb) assemble(set *sandbox.Set, p params) (*actions.Plan, error) {
 	// A failure in one sandbox must not prevent the others from being processed.
 	plan := &actions.Plan{Kind: v.ID, Params: raw, Parallel: 4, StopAt: len(p.Items) + 1, Harmless: v.harmless}
 	for _, it := range p.Items {
-		place, err := set.Place(it.Target.Scope)
+		place, err := set.Provider(it.Target.Scope)
 		if err != nil {
 			return nil, err
 		}
-		step := v.step(sandbox.Handle{Set: set, Place: place, ID: it.ID}, it)
+		step := v.step(sandbox.Handle{Set: set, Provider: place, ID: it.ID}, it)
 		step.Target, step.Timeout = it.Target, stepLimit
 		plan.Targets, plan.Steps = append(plan.Targets, it.Target), append(plan.Steps, refreshing(set, step))
 	}

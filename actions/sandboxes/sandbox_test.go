@@ -66,7 +66,7 @@ func TestTwoStepsToTheEnd(t *testing.T) {
 	w.add(time.Second)
 	contains(t, other.do(plans.ReapID), "deletes 2 containers", "deletes 2 volumes", "deletes 1 network")
 	w.has()
-	past, err := other.set.Past("2026-11")
+	past, err := other.set.EarlierCharges("2026-11")
 	if bill := sandbox.Bill("2026-11", nil, past, w.now()); err != nil || len(bill) != 1 || bill[0].Units != 144 || strings.Count(w.mail(), "\n") != 2 {
 		t.Errorf("%+v, %v, %s", bill, err, w.mail())
 	}
@@ -112,8 +112,8 @@ func TestLimitsAndRoom(t *testing.T) {
 	blocked("wang may keep a sandbox for at most 5 days", plans.UpID, "keep", "6d")
 	b.do(plans.UpID, "name", "one")
 	b.do(plans.UpID, "name", "two")
-	if list := b.list(); list[0].Place.Name != "a" || list[1].Place.Name != "b" {
-		t.Errorf("they are on %s and %s", list[0].Place, list[1].Place)
+	if list := b.list(); list[0].RunsOn.Name != "a" || list[1].RunsOn.Name != "b" {
+		t.Errorf("they are on %s and %s", list[0].RunsOn, list[1].RunsOn)
 	}
 	blocked("wang may keep a sandbox for at most 5 days", plans.ExtendID, "by", "3d")
 	blocked("wang is limited to 629.1 MB of memory but would use 943.7 MB", plans.UpID)
@@ -168,7 +168,7 @@ func TestHoldsProtect(t *testing.T) {
 	b.do(plans.UpID, "job", "1")
 	b.add(4 * day)
 	s := b.only()
-	for _, target := range []fleet.Target{s.Target(), s.Place, {Kind: fleet.KindContainer, Scope: "a", ID: s.Parts[0].ID, Name: s.Parts[0].Name}} {
+	for _, target := range []fleet.Target{s.Target(), s.RunsOn, {Kind: fleet.KindContainer, Scope: "a", ID: s.Parts[0].ID, Name: s.Parts[0].Name}} {
 		b.must(b.env.Ledger.Hold(t.Context(), actions.Hold{Target: target, By: "mika", Why: "evidence"}))
 		contains(t, b.idle(), "left alone", "evidence")
 		if !b.planned(plans.DropID).Blocked() {

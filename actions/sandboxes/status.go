@@ -21,13 +21,13 @@ type Row struct {
 	Stale bool // its engine or cloud does not answer, so this is the last known state
 }
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (r *Row) Key() string { return r.ID }
 
 // Rows returns all known sandboxes, sorted by end time.
 func Rows(state *watch.State, now time.Time) (out []*Row) {
 	for e, f := range watch.Latest[*sandbox.Facts](state) {
-		measured, _ := state.Entry(sandbox.UseSource + f.Place.Name)
+		measured, _ := state.Entry(sandbox.UseSource + f.Provider.Name)
 		uses, _ := measured.Facts.(map[string]sandbox.Use)
 		for _, b := range f.Sandboxes {
 			out = append(out, &Row{b, uses[b.ID], now, e.Err != nil})
@@ -72,13 +72,13 @@ func Problems(state *watch.State, now time.Time) (out []impact.Problem) {
 	for _, r := range Rows(state, now) {
 		if text, do := r.trouble(); text != "" {
 			out = append(out, impact.Problem{ID: fmt.Sprintf("sandboxes/%s/%s", r.State(r.Now), r.ID), System: "sandboxes", Severity: impact.Warning,
-				Subject: r.Target(), Scope: sandbox.Source + r.Place.Name, Text: "sandbox " + text, Do: do,
+				Subject: r.Target(), Scope: sandbox.Source + r.RunsOn.Name, Text: "sandbox " + text, Do: do,
 				Why: cmp.Or(r.Lost, strings.Join(r.InUse(), "; "), strings.TrimSuffix("it belongs to "+r.Owner+": "+r.Purpose, ": "))})
 		}
 	}
 	for e, f := range watch.Latest[*sandbox.Facts](state) {
 		if why := f.Skewed(); why != "" {
-			out = append(out, impact.Problem{ID: "sandboxes/clock/" + f.Place.Name, System: "sandboxes", Severity: impact.Warning, Subject: f.Place, Scope: e.Source,
+			out = append(out, impact.Problem{ID: "sandboxes/clock/" + f.Provider.Name, System: "sandboxes", Severity: impact.Warning, Subject: f.Provider, Scope: e.Source,
 				Text: "no sandboxes are created or reaped here", Why: why, Do: "fix the incorrect clock"})
 		}
 	}

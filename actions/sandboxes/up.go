@@ -75,8 +75,8 @@ func Ordered(set *sandbox.Set, p *actions.Plan) (sandbox.Handle, error) {
 	if err := json.Unmarshal(p.Params, &o); err != nil {
 		return sandbox.Handle{}, err
 	}
-	place, err := set.Place(o.Items[0].Target.Scope)
-	return sandbox.Handle{Set: set, Place: place, ID: o.Items[0].ID}, err
+	place, err := set.Provider(o.Items[0].Target.Scope)
+	return sandbox.Handle{Set: set, Provider: place, ID: o.Items[0].ID}, err
 }
 
 // lease returns the lease specified by the arguments.
@@ -119,7 +119,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		}
 		s, o.Exists = earlier, true
 	} else {
-		if s.Place, err = b.choose(t); err != nil {
+		if s.RunsOn, err = b.choose(t); err != nil {
 			return nil, err
 		}
 		b.tooLong(s, s.Ends)
@@ -136,7 +136,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		}
 	}
 	b.uncounted(s)
-	o.Lease, o.Items = s.Labels(), []item{{Target: s.Target(), ID: s.ID, Touches: []fleet.Target{s.Place}}}
+	o.Lease, o.Items = s.Labels(), []item{{Target: s.Target(), ID: s.ID, Touches: []fleet.Target{s.RunsOn}}}
 	plan, err := o.assemble(b.set)
 	if err == nil {
 		plan.Findings = b.findings
@@ -206,10 +206,10 @@ func (b *planner) join(earlier, asked *sandbox.Sandbox) error {
 
 // choose returns the place for a new sandbox.
 func (b *planner) choose(t fleet.Template) (fleet.Target, error) {
-	var able []sandbox.Place
+	var able []sandbox.Provider
 	var allowed []string
 	problems := b.Silent
-	for _, p := range b.set.Places {
+	for _, p := range b.set.Providers {
 		name := p.Target().Name
 		if !p.Takes(t) {
 			continue

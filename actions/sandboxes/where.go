@@ -11,7 +11,7 @@ import (
 
 // locate adds the account and region of each cloud in which a plan acts.
 func (b *planner) locate(plan *actions.Plan, items []item) error {
-	for _, p := range b.set.Places {
+	for _, p := range b.set.Providers {
 		name := p.Target().Name
 		c, ok := p.(interface {
 			Where(context.Context) (cloud.Where, error)

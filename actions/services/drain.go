@@ -66,8 +66,8 @@ func sessions(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (su
 
 // Cut warns about the requests and streams that removing a colour will cut off.
 func (t *Tell) Cut(st impact.Service, c *impact.ColourState) {
-	runs := func(p impact.Place) bool { return p.Container != nil && p.Container.State == docker.Running }
-	if c.Sessions == 0 || !slices.ContainsFunc(c.Places, runs) {
+	runs := func(p impact.EngineColour) bool { return p.Container != nil && p.Container.State == docker.Running }
+	if c.Sessions == 0 || !slices.ContainsFunc(c.Engines, runs) {
 		return
 	}
 	if c.Sessions > 0 {

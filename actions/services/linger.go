@@ -70,7 +70,7 @@ func lingers(s *impact.Service, holds []actions.Hold, runs []actions.RunRecord, 
 
 // running reports whether any engine is known to run a colour.
 func running(c *impact.ColourState) bool {
-	return slices.ContainsFunc(c.Places, func(p impact.Place) bool {
+	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
 		return p.Err == nil && p.Container != nil && (p.Container.State == docker.Running || p.Container.State == docker.Restarting)
 	})
 }
@@ -79,6 +79,6 @@ func running(c *impact.ColourState) bool {
 func held(c *impact.ColourState, holds []actions.Hold, now time.Time) bool {
 	return slices.ContainsFunc(holds, func(h actions.Hold) bool {
 		return h.Target.Kind == fleet.KindContainer && (h.Until.IsZero() || h.Until.After(now)) &&
-			slices.ContainsFunc(c.Places, func(p impact.Place) bool { return p.Container != nil && p.Container.ID == h.Target.ID })
+			slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool { return p.Container != nil && p.Container.ID == h.Target.ID })
 	})
 }

@@ -15,18 +15,18 @@ import (
 	"ringside/backends/fleet"
 )
 
-// lockImage is the empty image from which marker containers are created.
+// lockImage is the empty image from which lock containers are created.
 const lockImage = "ringside-lock:1"
 
-// lockFor is how long a marker is assumed to belong to a live run. A run that dies leaves
-// its marker behind; after this time, other runs may take it over.
+// lockFor is how long a lock container is assumed to belong to a live run. A run that dies leaves
+// its lock container behind; after this time, other runs may take it over.
 const lockFor = 2 * time.Hour
 
 // claimLimit is the timeout for checking the lock after a build. It is long because no user
 // is waiting.
 const claimLimit = 30 * time.Second
 
-// Marker labels, in addition to fleet.LabelLock and fleet.LabelRun.
+// Its labels, in addition to fleet.LabelLock and fleet.LabelRun.
 const (
 	lockTitle    = "ringside.lock.title"
 	lockUser     = "ringside.lock.user"
@@ -34,17 +34,17 @@ const (
 	lockPID      = "ringside.lock.pid"
 	lockConsole  = "ringside.lock.console"
 	lockSince    = "ringside.lock.since"
-	lockBuilding = "ringside.lock.building" // set while the marker yields to a rollback
+	lockBuilding = "ringside.lock.building" // set while the lock container yields to a rollback
 )
 
-// Lock is an actions.Mutex implemented as a marker container on each of a service's
-// reachable engines. The marker is never started and has a fixed name, so only one creator
+// Lock is an actions.Mutex implemented as a lock container on each of a service's
+// reachable engines. The lock container is never started and has a fixed name, so only one creator
 // can succeed. The lock is advisory: `docker container prune` removes it, so every step
 // still checks the current state.
 type Lock struct {
 	World   World
 	Service fleet.Service
-	// Takeover lists the IDs of markers that may be removed, as shown to the user in the
+	// Takeover lists the IDs of lock containers that may be removed, as shown to the user in the
 	// plan.
 	Takeover []string
 	// Back is set for rollbacks, which proceed even if no engine is reachable to hold the
@@ -71,7 +71,7 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 		var held *actions.HeldError
 		switch {
 		case errors.As(err, &held):
-			_ = l.Unlock(ctx, run) // release the markers acquired so far
+			_ = l.Unlock(ctx, run) // release the lock containers acquired so far
 			return err
 		case err != nil:
 			silent = append(silent, err) // an engine that is down must not prevent a rollback
@@ -85,22 +85,22 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 	return nil
 }
 
-// marker is the state of the lock on one engine.
-type marker struct {
+// lockContainer is the state of the lock on one engine.
+type lockContainer struct {
 	engine *docker.Engine
-	is     *docker.Container // nil if there is no marker
+	is     *docker.Container // nil if there is no lock container
 	err    error             // the engine is unreachable
 }
 
 // read queries all engines concurrently, so that a hung engine costs only one timeout.
 // Results are in the order of l.engines.
-func (l Lock) read(ctx context.Context, limit time.Duration) []marker {
+func (l Lock) read(ctx context.Context, limit time.Duration) []lockContainer {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var out []marker
+	var out []lockContainer
 	for _, name := range l.engines() {
 		if e, ok := l.World.Engine(name); ok {
-			out = append(out, marker{engine: e})
+			out = append(out, lockContainer{engine: e})
 		}
 	}
 	var wg safe.Group
@@ -116,7 +116,7 @@ func (l Lock) read(ctx context.Context, limit time.Duration) []marker {
 	return out
 }
 
-// take creates the marker on an engine that has just responded.
+// take creates the lock container on an engine that has just responded.
 func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*AnswerLimit)
 	defer cancel()
@@ -167,7 +167,7 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	return s
 }
 
-// Claim replaces the markers of a run that has finished building with ones that no longer
+// Claim replaces the lock containers of a run that has finished building with ones that no longer
 // yield to a rollback. It fails if a rollback has, or may have, taken one of them.
 func (l Lock) Claim(ctx context.Context, run string) error {
 	gone := fmt.Errorf("it gave way to a rollback of %s, or its lock was removed; check the service, then deploy the image", l.Service.Name)
@@ -196,7 +196,7 @@ func (l Lock) Claim(ctx context.Context, run string) error {
 	return nil
 }
 
-// heldBy returns the lock described by a marker's labels.
+// heldBy returns the lock described by a lock container's labels.
 func heldBy(s fleet.Service, c *docker.Container) actions.Lock {
 	pid, _ := strconv.Atoi(c.Labels[lockPID])
 	since, err := time.Parse(time.RFC3339, c.Labels[lockSince])
@@ -225,13 +225,13 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 }
 
 // Locks adds a finding for each other run that has locked the service. It returns the
-// markers that the plan may take over: those of dead runs, those that have expired and,
+// lock containers that the plan may take over: those of dead runs, those that have expired and,
 // with an override, all others.
 func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Service) (takeover []string) {
 	seen := map[string]bool{}
 	for _, m := range (Lock{World: w, Service: s}).read(ctx, AnswerLimit) {
 		if m.is == nil {
-			continue // no marker, or an engine error that is reported elsewhere
+			continue // no lock container, or an engine error that is reported elsewhere
 		}
 		takeover = append(takeover, m.is.ID)
 		lock := heldBy(s, m.is)
@@ -266,8 +266,8 @@ func inLedger(ctx context.Context, env *actions.Env, run string) bool {
 	return slices.ContainsFunc(held, func(l actions.Lock) bool { return l.Run == run })
 }
 
-// judge returns the finding level and advice for a marker. The ledger knows whether local
-// runs are alive; for other machines, only the marker's age is known.
+// judge returns the finding level and advice for a lock container. The ledger knows whether local
+// runs are alive; for other machines, only the lock container's age is known.
 func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level, string) {
 	if env.Ledger != nil && l.Actor.Host == env.Actor.Host {
 		if run, err := env.Ledger.Run(ctx, l.Run); err == nil && run.ID == l.Run {

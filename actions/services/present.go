@@ -85,7 +85,7 @@ func missedBy(ctx context.Context, env *actions.Env, service string) map[string]
 	}
 	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
 	defer cancel()
-	all, _ := env.Ledger.Late(ctx) // an unreadable ledger must not block a rollback
+	all, _ := env.Ledger.MissedSwitches(ctx) // an unreadable ledger must not block a rollback
 	for _, x := range all {
 		if x.Proxy.Scope == service {
 			out[x.Proxy.Name] = x.Want
@@ -143,12 +143,12 @@ func Switched(env *actions.Env, s fleet.Service, x *traffic.Proxy, want fleet.Co
 	defer cancel()
 	switched.Lock()
 	defer switched.Unlock()
-	all, err := env.Ledger.Late(ctx)
+	all, err := env.Ledger.MissedSwitches(ctx)
 	if err != nil {
 		return err
 	}
-	all = slices.DeleteFunc(all, func(l actions.Late) bool { return l.Proxy.Scope != s.Name })
-	next, since := []actions.Late(nil), env.Now()
+	all = slices.DeleteFunc(all, func(l actions.MissedSwitch) bool { return l.Proxy.Scope != s.Name })
+	next, since := []actions.MissedSwitch(nil), env.Now()
 	for _, l := range all {
 		if l.Proxy.Name == x.Spec().Name {
 			since = l.Since
@@ -158,12 +158,12 @@ func Switched(env *actions.Env, s fleet.Service, x *traffic.Proxy, want fleet.Co
 		next = append(next, l)
 	}
 	if why != nil {
-		next = append(next, actions.Late{Proxy: x.Target(s.Environment), Want: want, Why: sanitize.Line(why.Error()), Since: since})
+		next = append(next, actions.MissedSwitch{Proxy: x.Target(s.Environment), Want: want, Why: sanitize.Line(why.Error()), Since: since})
 	}
-	if slices.EqualFunc(all, next, func(a, b actions.Late) bool { return a.Proxy == b.Proxy && a.Want == b.Want && a.Why == b.Why }) {
+	if slices.EqualFunc(all, next, func(a, b actions.MissedSwitch) bool { return a.Proxy == b.Proxy && a.Want == b.Want && a.Why == b.Why }) {
 		return nil
 	}
-	return env.Ledger.SetLate(ctx, s.Name, next)
+	return env.Ledger.SetMissedSwitches(ctx, s.Name, next)
 }
 
 // Without is a World that omits unreachable proxies and engines, so that callers do not wait
@@ -222,7 +222,7 @@ func (t *Tell) Silent(p Present, level actions.Level, effect string) {
 // Mark annotates services with information from the ledger: releases that failed their last
 // gate, and late proxies. A proxy known to be late is ignored when determining the live
 // colour.
-func Mark(list []impact.Service, late []actions.Late, runs []actions.RunRecord) {
+func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.RunRecord) {
 	gates := Gates(runs)
 	for i := range list {
 		s := &list[i]
@@ -234,7 +234,7 @@ func Mark(list []impact.Service, late []actions.Late, runs []actions.RunRecord) 
 		var rest []impact.ProxyState
 		for k := range s.Proxies {
 			p := &s.Proxies[k]
-			at := slices.IndexFunc(late, func(l actions.Late) bool { return l.Proxy.Scope == s.Name && l.Proxy.Name == p.Name })
+			at := slices.IndexFunc(late, func(l actions.MissedSwitch) bool { return l.Proxy.Scope == s.Name && l.Proxy.Name == p.Name })
 			if at < 0 {
 				rest = append(rest, *p)
 			} else if p.View == nil || p.Err != nil || p.View.Live != late[at].Want {

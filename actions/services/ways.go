@@ -76,12 +76,12 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 	if err != nil {
 		return asker{}, err
 	}
-	door, err := e.Door(at)
+	route, err := e.RouteTo(at)
 	if err != nil {
 		return asker{}, err
 	}
-	ask := traffic.At(door.Dial, cmp.Or(s.Gate.Host, userHost(s, at.String())), header)
-	return asker{func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }, door.Close, inside}, nil
+	ask := traffic.At(route.Dial, cmp.Or(s.Gate.Host, userHost(s, at.String())), header)
+	return asker{func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }, route.Close, inside}, nil
 }
 
 // owns checks that the address belongs to one of the colour's containers, since a response
@@ -187,9 +187,9 @@ func reachable(w World, st impact.Service, engine string) error {
 	if !ok || err != nil {
 		return errors.Join(fmt.Errorf("engine %s has no address for it", engine), err)
 	}
-	door, err := e.Door(at)
+	route, err := e.RouteTo(at)
 	if err == nil {
-		door.Close()
+		route.Close()
 	}
 	return err
 }
@@ -250,14 +250,14 @@ func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colou
 	if err != nil {
 		return err
 	}
-	door, err := e.Door(at)
+	route, err := e.RouteTo(at)
 	if err != nil {
 		return nil // the gate cannot reach it there either
 	}
-	defer door.Close()
+	defer route.Close()
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
-	if _, err := traffic.At(door.Dial, at.String(), nil)(ctx, s.Gate.Path); err == nil {
+	if _, err := traffic.At(route.Dial, at.String(), nil)(ctx, s.Gate.Path); err == nil {
 		return fmt.Errorf("another program is already listening on %s: stop it, or give %s a different port", at, c)
 	}
 	return nil

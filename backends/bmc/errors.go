@@ -104,10 +104,10 @@ func badName(address string, err error) *reason {
 	return &reason{trouble: Other, why: "the name " + sanitize.Line(dns.Name) + " cannot be resolved: " + sanitize.Line(dns.Err), hint: "check bmc.address", err: err}
 }
 
-// door throttles logins. After a refused login it blocks new attempts for a while, to avoid
+// loginThrottle throttles logins. After a refused login it blocks new attempts for a while, to avoid
 // locking the account or hammering a BMC with no free sessions. Callers in the meantime get
 // the last error.
-type door struct {
+type loginThrottle struct {
 	until time.Time
 	was   *reason
 }
@@ -116,7 +116,7 @@ type door struct {
 var shutFor = map[Trouble]time.Duration{WrongPassword: time.Minute, SessionsFull: 20 * time.Second}
 
 // enter returns an error if logins are currently blocked.
-func (d *door) enter(now time.Time) error {
+func (d *loginThrottle) enter(now time.Time) error {
 	if d.was == nil || !now.Before(d.until) {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (d *door) enter(now time.Time) error {
 }
 
 // left records the result of a login.
-func (d *door) left(err error, now time.Time) {
+func (d *loginThrottle) left(err error, now time.Time) {
 	var r *reason
 	d.was = nil
 	if errors.As(err, &r) && shutFor[r.trouble] > 0 {

@@ -42,7 +42,7 @@ type ipmi struct {
 	// The following fields are guarded by turn.
 	session *ipmiSession // nil if not logged in
 	stale   bool         // the last command was abandoned without a response
-	door    door
+	logins  loginThrottle
 
 	known     sync.Mutex
 	suite     int // the suite that worked; 0 until then
@@ -155,14 +155,14 @@ func unheard(err error) bool { return strings.Contains(err.Error(), "IPMI LAN: "
 
 // open logs in and sets d.session.
 func (d *ipmi) open(ctx context.Context) error {
-	if err := d.door.enter(time.Now()); err != nil {
+	if err := d.logins.enter(time.Now()); err != nil {
 		return err
 	}
 	err := d.login(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	d.door.left(err, time.Now())
+	d.logins.left(err, time.Now())
 	if troubleOf(err) == WrongPassword {
 		d.secrets.refused(d.cred)
 	}

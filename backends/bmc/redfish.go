@@ -45,7 +45,7 @@ type redfish struct {
 	turn turn
 	// The following fields are guarded by turn.
 	login   loginState
-	door    door
+	logins  loginThrottle
 	slashes bool // this BMC needs trailing slashes
 
 	known sync.Mutex

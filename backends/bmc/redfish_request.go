@@ -115,7 +115,7 @@ func (d *redfish) ask(ctx context.Context, r request, out any) (answer, error) {
 // refuses a session for any reason, requests use basic authentication instead: some
 // services support nothing else, and others have run out of sessions.
 func (d *redfish) enter(ctx context.Context) error {
-	if err := d.door.enter(time.Now()); err != nil {
+	if err := d.logins.enter(time.Now()); err != nil {
 		return err
 	}
 	root, err := d.service(ctx)
@@ -146,7 +146,7 @@ func (d *redfish) enter(ctx context.Context) error {
 
 // left records the result of a login and returns err.
 func (d *redfish) left(err error) error {
-	d.door.left(err, time.Now())
+	d.logins.left(err, time.Now())
 	if err != nil && troubleOf(err) == WrongPassword {
 		d.secrets.refused(d.cred)
 	}

@@ -21,7 +21,7 @@ import (
 // directory. Close removes that directory, along with anything the build started that is
 // not part of its result.
 type Attempt struct {
-	book    *Book
+	store   *Store
 	spec    fleet.Build
 	run     string
 	scratch scratch
@@ -34,8 +34,8 @@ const scratchPrefix = "scratch-"
 
 // Begin prepares an attempt. engine returns the environment variables that point the docker
 // CLI at the build's engine; it may write files to dir.
-func (b *Book) Begin(spec fleet.Build, run string, engine func(dir string) ([]string, error)) (*Attempt, error) {
-	a := &Attempt{book: b, spec: spec, run: run, release: func() {}, log: log{packer: spec.Packer != "", secrets: learnSecrets(spec)}, scratch: scratch{Began: time.Now()}}
+func (b *Store) Begin(spec fleet.Build, run string, engine func(dir string) ([]string, error)) (*Attempt, error) {
+	a := &Attempt{store: b, spec: spec, run: run, release: func() {}, log: log{packer: spec.Packer != "", secrets: learnSecrets(spec)}, scratch: scratch{Began: time.Now()}}
 	s := &a.scratch
 	err := ownfile.Dir(filepath.Join(b.dir, spec.Name))
 	if err == nil {
@@ -70,14 +70,14 @@ func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func
 	}
 	env := append([]string{"RINGSIDE_BUILD=" + a.spec.Name, "RINGSIDE_ENVIRONMENT=" + a.spec.Environment, "RINGSIDE_REVISION=" + labels[fleet.LabelRevision],
 		"TMPDIR=" + a.scratch.Temp, "PACKER_TMP_DIR=" + a.scratch.dir, "CHECKPOINT_DISABLE=1", "PACKER_NO_COLOR=1",
-		"PACKER_CACHE_DIR=" + cmp.Or(os.Getenv("PACKER_CACHE_DIR"), filepath.Join(a.book.dir, ".cache"))}, a.scratch.Docker...)
+		"PACKER_CACHE_DIR=" + cmp.Or(os.Getenv("PACKER_CACHE_DIR"), filepath.Join(a.store.dir, ".cache"))}, a.scratch.Docker...)
 	out := &splitter{each: a.log.add}
 	ended := make(chan error, 1)
 	safe.Go("build "+a.spec.Name, func() {
 		defer close(ended)
 		defer out.flush()
-		if a.book.simulated != nil {
-			ended <- a.book.simulated.Run(ctx, command, dir, out)
+		if a.store.simulated != nil {
+			ended <- a.store.simulated.Run(ctx, command, dir, out)
 		} else {
 			ended <- a.supervised(ctx, command, dir, env, out)
 		}
@@ -102,7 +102,7 @@ func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func
 
 // prepare returns the build's command and working directory.
 func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (command []string, dir string, _ error) {
-	file, dir := a.spec.Paths(a.book.fleet)
+	file, dir := a.spec.Paths(a.store.fleet)
 	if a.spec.Packer == "" {
 		command = []string{"docker", "build", "--force-rm", "--iidfile", a.scratch.path(imageFile), "--file", file}
 		for _, name := range slices.Sorted(maps.Keys(labels)) {
@@ -119,7 +119,7 @@ func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (comman
 	}
 	template, err := filepath.Rel(dir, file)
 	if err == nil {
-		err = copyTree(ctx, dir, a.scratch.path(copyDir), a.book.dir)
+		err = copyTree(ctx, dir, a.scratch.path(copyDir), a.store.dir)
 	}
 	if err == nil {
 		err = os.RemoveAll(a.manifestFile()) // left over from a manual build
@@ -144,7 +144,7 @@ func (a *Attempt) Close() error {
 // example in a power cut. It covers the attempts of the given run, or of all runs if run is
 // "". It waits for any attempt that is still alive, because killing Packer while it cleans
 // up would leave its cloud instance behind.
-func (b *Book) Sweep(ctx context.Context, name, run string, waiting func()) error {
+func (b *Store) Sweep(ctx context.Context, name, run string, waiting func()) error {
 	dirs, err := b.entries(name, scratchPrefix+run, "")
 	for _, dir := range dirs {
 		if dir = filepath.Join(b.dir, name, dir); held(dir) {

@@ -62,7 +62,7 @@ func TestLog(t *testing.T) {
 
 func TestDeclaredSecretThatIsAWord(t *testing.T) {
 	t.Parallel()
-	a, err := NewBook(&fleet.Fleet{}, t.TempDir(), nil).Begin(fleet.Build{Name: "x", Packer: "x", Secrets: []string{"A", "B"}, Variables: []string{"A=zebraquux", "B=902817"}}, "1", nil)
+	a, err := NewStore(&fleet.Fleet{}, t.TempDir(), nil).Begin(fleet.Build{Name: "x", Packer: "x", Secrets: []string{"A", "B"}, Variables: []string{"A=zebraquux", "B=902817"}}, "1", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func TestResult(t *testing.T) {
 		`{"packer_run_uuid": "0"}`:                                                                                                   "lists nothing",
 		`{`:                                                                                                                          "cannot read",
 	} {
-		a := &Attempt{book: &Book{}, spec: fleet.Build{Packer: "x"}, scratch: scratch{dir: t.TempDir()}}
+		a := &Attempt{store: &Store{}, spec: fleet.Build{Packer: "x"}, scratch: scratch{dir: t.TempDir()}}
 		os.Mkdir(a.scratch.path(copyDir), 0o700)
 		os.WriteFile(a.scratch.path(copyDir, "disk"), []byte("hello"), 0o600)
 		os.WriteFile(a.manifestFile(), []byte(`{"builds": [`+builds+`]}`), 0o600)
@@ -98,7 +98,7 @@ func TestResult(t *testing.T) {
 
 func TestOldRecordsStayWithTheirImages(t *testing.T) {
 	t.Parallel()
-	b := NewBook(&fleet.Fleet{}, t.TempDir(), nil)
+	b := NewStore(&fleet.Fleet{}, t.TempDir(), nil)
 	own, outside := filepath.Join(b.dir, "x", "00", "disk"), filepath.Join(t.TempDir(), "disk")
 	os.MkdirAll(filepath.Dir(own), 0o700)
 	os.WriteFile(own, nil, 0o600)
@@ -117,7 +117,7 @@ func TestOldRecordsStayWithTheirImages(t *testing.T) {
 
 func TestMachineImageIsVerified(t *testing.T) {
 	t.Parallel()
-	b, file := NewBook(&fleet.Fleet{}, t.TempDir(), nil), filepath.Join(t.TempDir(), "disk")
+	b, file := NewStore(&fleet.Fleet{}, t.TempDir(), nil), filepath.Join(t.TempDir(), "disk")
 	want := func(text string) {
 		t.Helper()
 		if _, m, err := b.MachineImage(t.Context(), "x"); !strings.Contains(fmt.Sprint(m.File, " ", err), text) {
@@ -136,7 +136,7 @@ func TestMachineImageIsVerified(t *testing.T) {
 
 func TestCloudImage(t *testing.T) {
 	t.Parallel()
-	b := NewBook(&fleet.Fleet{}, t.TempDir(), nil)
+	b := NewStore(&fleet.Fleet{}, t.TempDir(), nil)
 	want := func(c fleet.Cloud, text string) {
 		t.Helper()
 		if id, err := b.CloudImage("x", c); !strings.Contains(fmt.Sprintf("%q %v", id, err), text) {

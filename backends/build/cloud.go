@@ -9,7 +9,7 @@ import (
 
 // CloudImage returns the ID of the image that a build's newest successful run produced for
 // the given cloud.
-func (b *Book) CloudImage(name string, c fleet.Cloud) (string, error) {
+func (b *Store) CloudImage(name string, c fleet.Cloud) (string, error) {
 	if _, err := b.Find(name); err != nil {
 		return "", err
 	}

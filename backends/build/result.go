@@ -99,7 +99,7 @@ func (a *Attempt) collect(ctx context.Context, name string) (Machine, error) {
 	case name != sanitize.Line(name):
 		return Machine{}, errors.New("its name contains control characters or a secret")
 	case filepath.IsLocal(name):
-		path, final = a.scratch.path(keepDir, name), filepath.Join(a.book.files(a.spec.Name, a.run), name)
+		path, final = a.scratch.path(keepDir, name), filepath.Join(a.store.files(a.spec.Name, a.run), name)
 		if _, err := os.Lstat(path); err == nil {
 			break // listed twice
 		}
@@ -133,7 +133,7 @@ func Measure(ctx context.Context, path string) (Machine, error) {
 
 // Keep moves the Result's files to their final location.
 func (a *Attempt) Keep() error {
-	to := a.book.files(a.spec.Name, a.run)
+	to := a.store.files(a.spec.Name, a.run)
 	if err := os.RemoveAll(to); err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (a *Attempt) Keep() error {
 
 // MachineImage returns the largest file produced by a build's newest successful run. It
 // fails if the file has changed since then.
-func (b *Book) MachineImage(ctx context.Context, name string) (r Record, m Machine, err error) {
+func (b *Store) MachineImage(ctx context.Context, name string) (r Record, m Machine, err error) {
 	records, err := b.Records(name)
 	r, _ = Newest(records)
 	for _, other := range r.Machines {

@@ -35,7 +35,7 @@ func Program(spec fleet.Build) string {
 }
 
 // Check reads the sources of a build and checks that it can start.
-func (b *Book) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error) {
+func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error) {
 	file, dir := spec.Paths(b.fleet)
 	text, err := ownfile.Read(file) // the file can run commands as this user
 	if err != nil {

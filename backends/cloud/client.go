@@ -39,7 +39,7 @@ type Client struct {
 	Kind string // "openstack", "ec2" or "kvm"
 
 	driver  driver
-	book    *book
+	book    *usageLog
 	refresh func() // tells the source to fetch a new list
 
 	mu        sync.Mutex

@@ -90,9 +90,9 @@ func TestObservedHours(t *testing.T) {
 		boot  string
 	}{{1, Running, "a"}, {3, Running, "a"}, {5, Running, "b"}, {6, Running, "b"}, {7, Stopped, ""}, {9, Running, "c"}, {10, Running, "c"}} {
 		// Each list comes from a different process.
-		newBook(dir, fleet.Cloud{}).note(List{Items: []Instance{{ID: "1", Owner: "li", State: seen.state, boot: seen.boot}}}, Where{}, at(seen.hour))
+		newUsageLog(dir, fleet.Cloud{}).note(List{Items: []Instance{{ID: "1", Owner: "li", State: seen.state, boot: seen.boot}}}, Where{}, at(seen.hour))
 	}
-	b := newBook(dir, fleet.Cloud{})
+	b := newUsageLog(dir, fleet.Cloud{})
 	b.note(List{}, Where{}, at(12))
 	pages, _ := b.all()
 	if left, _ := b.last(); len(left.Items) != 0 || pages[0].Owner != "li" || hoursOf(pages[0].Ran) != "1-3 5-6 9-10" {

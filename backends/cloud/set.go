@@ -38,7 +38,7 @@ func NewSet(f *fleet.Fleet, o Options) *Set {
 	s := &Set{}
 	for _, spec := range fleet.Clouds.Of(f) {
 		spec.File = spec.Path(f)
-		c := &Client{Spec: spec, book: newBook(o.Dir, spec), requested: map[string]request{}}
+		c := &Client{Spec: spec, book: newUsageLog(o.Dir, spec), requested: map[string]request{}}
 		switch {
 		case spec.OpenStack != "":
 			c.Kind, c.driver = OpenStack, &nova{spec: spec, getenv: o.Getenv, gate: make(gate, 1)}

@@ -160,19 +160,19 @@ func TestLiveSSHDoor(t *testing.T) {
 	}()
 	e := opened(t, sshSpec(t))
 	before := len(children(t))
-	door, err := e.Door(netip.MustParseAddrPort(ln.Addr().String()))
+	route, err := e.RouteTo(netip.MustParseAddrPort(ln.Addr().String()))
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for range 2 {
-		c, err := door.Dial(ctx)
+		c, err := route.Dial(ctx)
 		must(t, err)
 		if said, err := io.ReadAll(c); string(said) != "hello" {
 			t.Errorf("%q, %v", said, err)
 		}
 		c.Close()
 	}
-	door.Close()
+	route.Close()
 	if n := len(children(t)); n != before {
 		t.Errorf("%d processes are left of %d", n, before)
 	}
@@ -188,7 +188,7 @@ func TestDoor(t *testing.T) {
 		{"unix:///run/docker.sock", "127.0.0.1:19002", ""},
 	} {
 		e := New(fleet.Engine{Name: "tokyo-1", Address: c.engine, Plain: true})
-		_, err := e.Door(netip.MustParseAddrPort(c.published))
+		_, err := e.RouteTo(netip.MustParseAddrPort(c.published))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s at %s: %v, want %q", c.published, c.engine, err, c.want)
 		}

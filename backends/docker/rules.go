@@ -24,9 +24,9 @@ var rules = []struct {
 	{regexp.MustCompile(`/containers/json$`), bound.Rule{What: "its list of containers", Most: 64 << 20}}, // 10,000 take 20 MB
 	{regexp.MustCompile(`/images/json$`), bound.Rule{What: "its list of images", Most: 64 << 20}},
 	{regexp.MustCompile(`/volumes$`), bound.Rule{What: "its list of volumes", Most: 64 << 20}},
-	{regexp.MustCompile(`/events$`), bound.Rule{What: "one event", Kind: bound.Values}},
-	{regexp.MustCompile(`/images/create$`), bound.Rule{What: "one message", Kind: bound.Values, Within: time.Minute}},
-	{regexp.MustCompile(`/images/.+/push$`), bound.Rule{What: "one message", Kind: bound.Values, Within: time.Minute}},
+	{regexp.MustCompile(`/events$`), bound.Rule{What: "one event", Kind: bound.JSONStream}},
+	{regexp.MustCompile(`/images/create$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
+	{regexp.MustCompile(`/images/.+/push$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
 	{regexp.MustCompile(`/containers/[^/]+/logs$`), bound.Rule{Kind: bound.Free}}, // the splitter limits line length
 	{regexp.MustCompile(`/containers/[^/]+/json$`), bound.Rule{What: "one container"}},
 	// A container may have changed millions of files, which is not the engine's fault.

@@ -42,7 +42,7 @@ var (
 // recipes returns the recipe for the endpoint's server, or all recipes if the server is
 // unknown. HAProxy forwards the Server header of its backends, so "nginx" in that header is
 // only a hint, and the HAProxy recipe is included too.
-func (r *Report) recipes(book cookbook) (out []Recipe) {
+func (r *Report) recipes(store cookbook) (out []Recipe) {
 	header, six := "", false
 	for a, l := range r.Legs() {
 		header, six = cmp.Or(header, l.server), six || a.At.Addr().Is6() && a.Translated != "NAT64"
@@ -52,7 +52,7 @@ func (r *Report) recipes(book cookbook) (out []Recipe) {
 		kind := strings.ToLower(name)
 		if r.server == kind || r.server == "" && (!hinted || kind == "haproxy" || strings.HasPrefix(header, kind)) {
 			recipe := Recipe{Server: name}
-			for _, line := range strings.Split(strings.ReplaceAll(book[i], "PORT", fmt.Sprint(r.Port)), "\n") {
+			for _, line := range strings.Split(strings.ReplaceAll(store[i], "PORT", fmt.Sprint(r.Port)), "\n") {
 				if line, only := strings.CutPrefix(line, "6 "); six || !only {
 					recipe.Lines = append(recipe.Lines, line)
 				}

@@ -20,7 +20,7 @@ type lateLogs struct {
 //
 // The report is stored at once, since the logs will be rotated. It gets a file of its own, so that
 // a reader never overwrites the record of a run that has just begun.
-func (b *Book) late(path string, r Record) *Record {
+func (b *Store) late(path string, r Record) *Record {
 	if !r.Stuck() || r.Began.IsZero() || r.Stage > Installed {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (b *Book) late(path string, r Record) *Record {
 }
 
 // logged looks for a late report in the logs.
-func (b *Book) logged(r Record) *Record {
+func (b *Store) logged(r Record) *Record {
 	p, err := b.Profile(r.Profile)
 	if err != nil || p.Report == "" {
 		return nil

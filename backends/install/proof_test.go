@@ -91,12 +91,12 @@ func TestACopiedLogRepeatsNothing(t *testing.T) {
 	}
 }
 
-// book returns the Book of a configuration that lists h1 with a MAC address.
-func book(t *testing.T, dir, name, mac string) *Book {
+// store returns the Store of a configuration that lists h1 with a MAC address.
+func store(t *testing.T, dir, name, mac string) *Store {
 	f := &fleet.Fleet{File: filepath.Join(dir, name), Hosts: h1}
 	fleet.Profiles.Set(f, fleet.Profile{Name: "p", Machines: name + ".machines", Logs: []string{"log"}, Report: "/report"})
 	must(t, os.WriteFile(f.File+".machines", []byte("h1 "+mac), 0o600))
-	return NewBook(f, dir)
+	return NewStore(f, dir)
 }
 
 func TestRecordsBelongToMachines(t *testing.T) {
@@ -105,18 +105,18 @@ func TestRecordsBelongToMachines(t *testing.T) {
 	dir := t.TempDir()
 	want := func(name, mac, run string) {
 		t.Helper()
-		b := book(t, dir, name, mac)
+		b := store(t, dir, name, mac)
 		r, err := b.Record("h1")
 		must(t, err)
 		if f, err := b.Facts(); err != nil || r.Run != run || (f.Records["h1"] != nil) != (run != "") {
 			t.Errorf("%s with %s sees the run %q, want %q (%v)", name, mac, r.Run, run, err)
 		}
 	}
-	must(t, book(t, dir, "east", mac).Put(Record{Host: "h1", Run: "old"}))
+	must(t, store(t, dir, "east", mac).Put(Record{Host: "h1", Run: "old"}))
 	want("west", other, "old") // it names no machine
-	must(t, book(t, dir, "east", mac).Put(Record{Host: "h1", Run: "e", Machine: []string{mac}}))
+	must(t, store(t, dir, "east", mac).Put(Record{Host: "h1", Run: "e", Machine: []string{mac}}))
 	want("west", other, "")
-	must(t, book(t, dir, "west", other).Put(Record{Host: "h1", Run: "w", Machine: []string{other}}))
+	must(t, store(t, dir, "west", other).Put(Record{Host: "h1", Run: "w", Machine: []string{other}}))
 	want("east", mac, "e")
 	want("west", other, "w")
 	want("copy", other, "w")
@@ -127,16 +127,16 @@ func TestALateReportOutlivesTheLogs(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	stuck := Record{Host: "h1", Profile: "p", Run: "r", Began: time.Now().Add(-time.Hour), Stage: Installed, Missing: "the installer did not finish"}
-	must(t, book(t, dir, "f", mac).Put(stuck))
+	must(t, store(t, dir, "f", mac).Put(stuck))
 	for _, log := range []string{get("/report", time.Minute), ""} {
 		must(t, os.WriteFile(filepath.Join(dir, "log"), []byte(log), 0o600))
-		if r, err := book(t, dir, "f", mac).Record("h1"); err != nil || !r.Used || r.Stage != SSH {
+		if r, err := store(t, dir, "f", mac).Record("h1"); err != nil || !r.Used || r.Stage != SSH {
 			t.Errorf("with the log %q: %+v, %v", log, r, err)
 		}
 	}
 	stuck.Began = time.Now()
-	must(t, book(t, dir, "f", mac).Put(stuck))
-	if r, err := book(t, dir, "f", mac).Record("h1"); err != nil || r.Used {
+	must(t, store(t, dir, "f", mac).Put(stuck))
+	if r, err := store(t, dir, "f", mac).Record("h1"); err != nil || r.Used {
 		t.Errorf("a later install has the earlier one's report: %+v, %v", r, err)
 	}
 }

@@ -24,7 +24,7 @@ type note struct {
 
 // share tells other accounts what a record says about its machine. If notes do not work, neither
 // do shared locks, and the plan has said so. The caller holds b.mu.
-func (b *Book) share(r *Record) {
+func (b *Store) share(r *Record) {
 	n := note{r.Run, r.Used, r.Armed, !r.Began.IsZero() && !r.Stuck() && r.Stage < SSH}
 	if b.Notes == nil || b.shared[r.Host] == n {
 		return
@@ -44,7 +44,7 @@ var ErrNotes = errors.New("cannot read what other accounts know about it")
 
 // Known returns a host's record, with the warnings that installs under another account or host
 // name have left about its machine. With ErrNotes, the record holds only this account's.
-func (b *Book) Known(ctx context.Context, host string) (Record, error) {
+func (b *Store) Known(ctx context.Context, host string) (Record, error) {
 	r, err := b.Record(host)
 	if err != nil || b.Notes == nil {
 		return r, err

@@ -62,8 +62,8 @@ func (l *Lab) AddBuilds(f *fleet.Fleet) (_ *Packer, err error) {
 	return p, err
 }
 
-// Past returns the builds that ran before the demo started.
-func (p *Packer) Past() []byte { return p.past }
+// EarlierBuilds returns the builds that ran before the demo started.
+func (p *Packer) EarlierBuilds() []byte { return p.past }
 
 // Run runs "packer build -machine-readable" in dir.
 func (p *Packer) Run(ctx context.Context, command []string, dir string, out io.Writer) error {

@@ -36,7 +36,7 @@ func (l *Lab) AddInstalls(f *fleet.Fleet) error {
 			startSSH := func() {}
 			if n == hangs { // a retry needs the host's own word that it has no system
 				var err error
-				if h.SSH, startSSH, err = l.sshd.Late(h.Name); err != nil {
+				if h.SSH, startSSH, err = l.sshd.Booting(h.Name); err != nil {
 					return err
 				}
 			}

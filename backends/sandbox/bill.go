@@ -132,8 +132,8 @@ func (s *Set) settle(l *Lease) error {
 	return nil
 }
 
-// Past returns a month's charges for the sandboxes that this account deleted.
-func (s *Set) Past(month string) (out []Charge, err error) {
+// EarlierCharges returns a month's charges for the sandboxes that this account deleted.
+func (s *Set) EarlierCharges(month string) (out []Charge, err error) {
 	text, err := bound.File(s.billFile(month), 64<<20)
 	if errors.Is(err, fs.ErrNotExist) || s.dir == "" {
 		return nil, nil

@@ -13,14 +13,14 @@ import (
 
 // Handle refers to one sandbox. Each of its methods rereads the sandbox.
 type Handle struct {
-	Set   *Set
-	Place Place
-	ID    string
+	Set      *Set
+	Provider Provider
+	ID       string
 }
 
 // Read returns the sandbox and the facts about its place, or ErrGone.
 func (h Handle) Read(ctx context.Context) (*Sandbox, *Facts, error) {
-	f, err := h.Set.Read(ctx, h.Place)
+	f, err := h.Set.Read(ctx, h.Provider)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -47,7 +47,7 @@ func (h Handle) Update(ctx context.Context, change Change) (*Sandbox, error) {
 		if err := change(&s, f); err != nil || maps.Equal(s.Labels(), was.Labels()) {
 			return &s, err
 		}
-		if err = h.Place.Write(ctx, was, s.Lease); !errors.Is(err, ErrChanged) || !pause.Wait(ctx) {
+		if err = h.Provider.Write(ctx, was, s.Lease); !errors.Is(err, ErrChanged) || !pause.Wait(ctx) {
 			return &s, err
 		}
 	}
@@ -88,7 +88,7 @@ func (h Handle) Delete(ctx context.Context, may Change, log Log) error {
 			if asked[p.ID] && !pause.Wait(ctx) { // a removal may take a while
 				return fmt.Errorf("%s %s is still there: %w", p.Kind, p.Name, ctx.Err())
 			}
-			if err = errors.Join(err, h.Place.Remove(ctx, p)); err == nil && !asked[p.ID] {
+			if err = errors.Join(err, h.Provider.Remove(ctx, p)); err == nil && !asked[p.ID] {
 				log("deleted %s %s", p.Kind, p.Name)
 			}
 			asked[p.ID] = true
@@ -124,14 +124,14 @@ func (h Handle) finish(ctx context.Context, s *Sandbox, log Log) error {
 		_, err := h.Update(ctx, func(s *Sandbox, _ *Facts) error { s.Shared = true; return nil })
 		return err
 	}
-	return h.Place.Forget(ctx, s)
+	return h.Provider.Forget(ctx, s)
 }
 
 // Sleep stops the sandbox and stops counting its hours.
 func (h Handle) Sleep(ctx context.Context) error {
 	s, _, err := h.Read(ctx)
 	if err == nil {
-		err = h.Place.Stop(ctx, s)
+		err = h.Provider.Stop(ctx, s)
 	}
 	if err == nil && s.Lost == "" {
 		_, err = h.Update(ctx, func(s *Sandbox, _ *Facts) error { s.Sleep(h.Set.Now()); return nil })
@@ -154,7 +154,7 @@ func (h Handle) Wake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return h.Place.Start(ctx, s)
+	return h.Provider.Start(ctx, s)
 }
 
 // Usable returns the reason the sandbox is not allowed to run, or nil.

@@ -15,7 +15,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// engine implements Place for a Docker engine.
+// engine implements Provider for a Docker engine.
 type engine struct{ *docker.Engine }
 
 // Labels used only on engines.
@@ -62,7 +62,7 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 	of := func(name string, labels map[string]string) *Sandbox {
 		id := belongs(name, labels)
 		if id != "" && found[id] == nil {
-			found[id] = &Sandbox{Lease: Lease{ID: id, Name: labels[Label], Owner: labels[labelOwner], Job: labels[labelJob]}, Place: e.Target()}
+			found[id] = &Sandbox{Lease: Lease{ID: id, Name: labels[Label], Owner: labels[labelOwner], Job: labels[labelJob]}, RunsOn: e.Target()}
 		}
 		return found[id]
 	}

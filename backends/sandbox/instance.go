@@ -12,7 +12,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// inCloud implements Place for a cloud. Each sandbox is one instance, whose tags hold the
+// inCloud implements Provider for a cloud. Each sandbox is one instance, whose tags hold the
 // lease.
 type inCloud struct{ *cloud.Client }
 
@@ -49,12 +49,12 @@ func (c inCloud) Read(ctx context.Context) (out []*Sandbox, _ time.Time, err err
 func (c inCloud) sandbox(in cloud.Instance) *Sandbox {
 	s := OfInstance(in)
 	if s != nil {
-		s.Place = c.Target()
+		s.RunsOn = c.Target()
 	}
 	return s
 }
 
-// OfInstance returns the sandbox that an instance belongs to, with Place unset, or nil.
+// OfInstance returns the sandbox that an instance belongs to, with RunsOn unset, or nil.
 // After its first update, the lease identifies the instance by ID, so a clone with the same
 // name and tags is not mistaken for it.
 func OfInstance(in cloud.Instance) *Sandbox {

@@ -1,7 +1,7 @@
 // Package sandbox manages sandboxes: temporary environments created for an owner from a
 // template. All of a sandbox's state is in its lease, which is stored with the sandbox, so
 // every console sees the same state. Leases, limits and billing are independent of where a
-// sandbox runs; a Place handles the differences.
+// sandbox runs; a Provider handles the differences.
 package sandbox
 
 import (

@@ -167,7 +167,7 @@ func CheckSet(set string) error {
 
 // Check reads a template as if for a new sandbox, and describes it.
 func (s *Set) Check(ctx context.Context, t fleet.Template) (string, error) {
-	if !slices.ContainsFunc(s.Places, func(p Place) bool { return p.Takes(t) }) {
+	if !slices.ContainsFunc(s.Providers, func(p Provider) bool { return p.Takes(t) }) {
 		return "", Nowhere(t)
 	}
 	r, err := s.Recipe(ctx, &Lease{Name: "check", Template: t.Name})

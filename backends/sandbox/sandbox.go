@@ -15,7 +15,7 @@ import (
 // Sandbox is a lease and everything that belongs to it, as reported by its engine or cloud.
 type Sandbox struct {
 	Lease
-	Place  fleet.Target // the engine or cloud
+	RunsOn fleet.Target // the engine or cloud
 	Parts  []Part       // containers in start order, then volumes and networks
 	Shares []Common
 
@@ -65,7 +65,7 @@ type Address struct {
 // Target returns the sandbox as a target. Its key is the name alone, so that one machine
 // never creates the same sandbox in two places at once.
 func (s *Sandbox) Target() fleet.Target {
-	return fleet.Target{Kind: fleet.KindSandbox, Scope: s.Place.Name, ID: s.Name, Name: s.Name, Site: s.Place.Site, Environment: s.Place.Environment}
+	return fleet.Target{Kind: fleet.KindSandbox, Scope: s.RunsOn.Name, ID: s.Name, Name: s.Name, Site: s.RunsOn.Site, Environment: s.RunsOn.Environment}
 }
 
 // Running reports whether any part is running.

@@ -17,9 +17,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Place is where sandboxes run: an engine or a cloud. It reports only objects that carry a
+// Provider is where sandboxes run: an engine or a cloud. It reports only objects that carry a
 // sandbox's labels, and it changes only objects that it has reported.
-type Place interface {
+type Provider interface {
 	Target() fleet.Target
 	// Takes reports whether sandboxes may be created here from the template.
 	Takes(fleet.Template) bool
@@ -60,9 +60,9 @@ var (
 
 // Set holds the places of a fleet.
 type Set struct {
-	Fleet  *fleet.Fleet
-	Places []Place
-	Now    func() time.Time
+	Fleet     *fleet.Fleet
+	Providers []Provider
+	Now       func() time.Time
 	// BuiltImage returns the newest image that a build produced for a cloud. It resolves
 	// "image: build:NAME".
 	BuiltImage func(build string, c fleet.Cloud) (id string, _ error)
@@ -75,20 +75,20 @@ type Set struct {
 func NewSet(f *fleet.Fleet, engines *docker.Set, clouds *cloud.Set, dir string) *Set {
 	s := &Set{Fleet: f, Now: time.Now, dir: dir}
 	for _, e := range engines.All() {
-		s.Places = append(s.Places, engine{e})
+		s.Providers = append(s.Providers, engine{e})
 	}
 	for _, c := range clouds.All() {
 		if p := (inCloud{c}); slices.ContainsFunc(fleet.Templates.Of(f), p.Takes) { // listing a cloud is slow
-			s.Places = append(s.Places, p)
+			s.Providers = append(s.Providers, p)
 		}
 	}
 	s.watch()
 	return s
 }
 
-// Place returns the place with the given name.
-func (s *Set) Place(name string) (Place, error) {
-	for _, p := range s.Places {
+// Provider returns the place with the given name.
+func (s *Set) Provider(name string) (Provider, error) {
+	for _, p := range s.Providers {
 		if p.Target().Name == name {
 			return p, nil
 		}
@@ -97,8 +97,8 @@ func (s *Set) Place(name string) (Place, error) {
 }
 
 // Used returns the places that at least one template can use.
-func (s *Set) Used() []Place {
-	return slices.DeleteFunc(slices.Clone(s.Places), func(p Place) bool { return !slices.ContainsFunc(fleet.Templates.Of(s.Fleet), p.Takes) })
+func (s *Set) Used() []Provider {
+	return slices.DeleteFunc(slices.Clone(s.Providers), func(p Provider) bool { return !slices.ContainsFunc(fleet.Templates.Of(s.Fleet), p.Takes) })
 }
 
 // path resolves a path given in the configuration file.
@@ -111,7 +111,7 @@ func (s *Set) path(p string) string {
 
 // Facts is one reading of a place.
 type Facts struct {
-	Place     fleet.Target
+	Provider  fleet.Target
 	Sandboxes []*Sandbox
 	Skew      time.Duration // how far its clock is ahead of ours
 }
@@ -121,20 +121,20 @@ func (f *Facts) Skewed() string {
 	if f.Skew.Abs() <= MaxSkew {
 		return ""
 	}
-	return fmt.Sprintf("the clocks of %s and this machine differ by %s", f.Place.Name, human.Span(f.Skew.Abs()))
+	return fmt.Sprintf("the clocks of %s and this machine differ by %s", f.Provider.Name, human.Span(f.Skew.Abs()))
 }
 
 // ReadLimit is the timeout for reading a place. Tests increase it.
 var ReadLimit = 15 * time.Second
 
 // Read reads one place.
-func (s *Set) Read(ctx context.Context, p Place) (*Facts, error) {
+func (s *Set) Read(ctx context.Context, p Provider) (*Facts, error) {
 	before := s.Now()
 	list, clock, err := p.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	f := &Facts{Place: p.Target(), Sandboxes: list}
+	f := &Facts{Provider: p.Target(), Sandboxes: list}
 	if !clock.IsZero() { // the clock was read at some point during the call
 		f.Skew = max(0, clock.Sub(s.Now())) + min(0, clock.Sub(before))
 	}
@@ -150,16 +150,16 @@ type Survey struct {
 }
 
 // Survey reads places concurrently.
-func (s *Set) Survey(ctx context.Context, places []Place) Survey {
+func (s *Set) Survey(ctx context.Context, places []Provider) Survey {
 	facts, errs := make([]*Facts, len(places)), make([]error, len(places))
-	each(places, func(i int, p Place) { facts[i], errs[i] = s.Read(ctx, p) })
+	each(places, func(i int, p Provider) { facts[i], errs[i] = s.Read(ctx, p) })
 	out := Survey{Facts: map[string]*Facts{}}
 	for i, f := range facts {
 		if f == nil {
 			out.Silent = append(out.Silent, errs[i])
 			continue
 		}
-		out.Facts[f.Place.Name], out.Sandboxes = f, append(out.Sandboxes, f.Sandboxes...)
+		out.Facts[f.Provider.Name], out.Sandboxes = f, append(out.Sandboxes, f.Sandboxes...)
 	}
 	Sort(out.Sandboxes)
 	return out
@@ -169,8 +169,8 @@ func (s *Set) Survey(ctx context.Context, places []Place) Survey {
 func (s *Set) Measure(ctx context.Context, list []*Sandbox) map[string]Use {
 	var mu sync.Mutex
 	out := map[string]Use{}
-	each(s.Places, func(_ int, p Place) {
-		here := slices.DeleteFunc(slices.Clone(list), func(b *Sandbox) bool { return b.Place != p.Target() })
+	each(s.Providers, func(_ int, p Provider) {
+		here := slices.DeleteFunc(slices.Clone(list), func(b *Sandbox) bool { return b.RunsOn != p.Target() })
 		if len(here) == 0 {
 			return
 		}
@@ -185,14 +185,14 @@ func (s *Set) Measure(ctx context.Context, list []*Sandbox) map[string]Use {
 }
 
 // Roomiest returns the place with the most room, among those that answer.
-func Roomiest(ctx context.Context, places []Place) (Place, error) {
+func Roomiest(ctx context.Context, places []Provider) (Provider, error) {
 	if len(places) == 1 {
 		return places[0], nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, ReadLimit)
 	defer cancel()
 	rooms, errs := make([]int64, len(places)), make([]error, len(places))
-	each(places, func(i int, p Place) { rooms[i], errs[i] = p.Room(ctx) })
+	each(places, func(i int, p Provider) { rooms[i], errs[i] = p.Room(ctx) })
 	best := -1
 	for i := range places {
 		if errs[i] == nil && (best < 0 || rooms[i] > rooms[best]) {
@@ -205,7 +205,7 @@ func Roomiest(ctx context.Context, places []Place) (Place, error) {
 	return places[best], nil
 }
 
-func each(places []Place, do func(int, Place)) {
+func each(places []Provider, do func(int, Provider)) {
 	var wg safe.Group
 	for i, p := range places {
 		wg.Go("sandboxes on "+p.Target().Name, func() { do(i, p) })

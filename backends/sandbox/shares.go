@@ -29,7 +29,7 @@ func (s *Sandbox) Sharing(outlets []docker.Outlet, all []*Sandbox) (out []Common
 		}
 		share := Common{Outlet: o}
 		for _, other := range all {
-			if other.ID != s.ID && other.Place.Name == s.Place.Name && slices.ContainsFunc(other.outlets, o.Overlaps) {
+			if other.ID != s.ID && other.RunsOn.Name == s.RunsOn.Name && slices.ContainsFunc(other.outlets, o.Overlaps) {
 				share.With = append(share.With, other.Name)
 			}
 		}

@@ -43,7 +43,7 @@ func (s *Set) watch() {
 			}))
 	}
 	s.sources = append(s.sources, poll.New(BillSource, measureEvery, ReadLimit, func(context.Context) (any, error) {
-		return s.Past(s.Now().UTC().Format(MonthLayout))
+		return s.EarlierCharges(s.Now().UTC().Format(MonthLayout))
 	}))
 }
 

@@ -130,7 +130,7 @@ type sum struct {
 	told, has bool
 }
 
-func sumOf(s Seen[map[string]string], name string) sum {
+func sumOf(s Timed[map[string]string], name string) sum {
 	md5, has := s.Value[name]
 	return sum{md5, true, has}
 }

@@ -36,7 +36,7 @@ type API struct {
 	Features []string // sorted names of the proxy's middlewares: "bulk_delete", "slo"
 	MaxFile  int64    // maximum size of an unsegmented object, in bytes
 
-	Totals Seen[Totals] // for the whole account
+	Totals Timed[Totals] // for the whole account
 }
 
 // PolicyInfo is a storage policy offered by the proxy.
@@ -119,7 +119,7 @@ func (a *api) ask(ctx context.Context) (*API, error) {
 			_, _ = io.Copy(io.Discard, res.Body)
 			res.Body.Close()
 			header = res.Header
-			out.Totals = Seen[Totals]{Value: totals(header, "X-Account-"), At: time.Now()}
+			out.Totals = Timed[Totals]{Value: totals(header, "X-Account-"), At: time.Now()}
 			return nil
 		})
 		if err != nil {

@@ -31,18 +31,18 @@ type reader struct {
 	node    *Node
 	at      time.Time     // when the response was read
 	skew    time.Duration // the node's clock skew
-	past    *past
+	past    *history
 	cluster *Cluster
 }
 
 // ask returns the check for one field of the facts. If a response cannot be parsed, the
 // field keeps its previous value.
-func ask[T any](path string, every time.Duration, of func(*Node) *Seen[T], parse func(*reader, []byte) (T, bool, error)) check {
+func ask[T any](path string, every time.Duration, of func(*Node) *Timed[T], parse func(*reader, []byte) (T, bool, error)) check {
 	return check{path: path, every: every,
 		read: func(r *reader, b []byte) error {
 			v, ok, err := parse(r, b)
 			if err == nil {
-				*of(r.node) = Seen[T]{Value: v, At: r.at, Null: !ok}
+				*of(r.node) = Timed[T]{Value: v, At: r.at, Null: !ok}
 			}
 			return err
 		},
@@ -52,7 +52,7 @@ func ask[T any](path string, every time.Duration, of func(*Node) *Seen[T], parse
 
 // asKind is like ask, for facts that exist once per kind of server.
 func asKind[T any](path string, every time.Duration, of func(*Node) *PerKind[T], k Kind, parse func([]byte, Kind, time.Duration) (T, bool, error)) check {
-	return ask(path+"/"+string(k), every, func(n *Node) *Seen[T] { return of(n).Of(k) },
+	return ask(path+"/"+string(k), every, func(n *Node) *Timed[T] { return of(n).Of(k) },
 		func(r *reader, b []byte) (T, bool, error) { return parse(b, k, r.skew) }).only(k)
 }
 
@@ -79,30 +79,30 @@ var checks = func() []check {
 	updaterOf := func(n *Node) *PerKind[Updater] { return &n.Updater }
 	auditorOf := func(n *Node) *PerKind[Auditor] { return &n.Auditor }
 	return []check{
-		ask("unmounted", often, func(n *Node) *Seen[[]Mount] { return &n.Unmounted }, plain(parseUnmounted)).ofDisks(),
-		ask("devices", usual, func(n *Node) *Seen[Directories] { return &n.Directories }, plain(parseDirectories)).ofDisks(),
-		ask("diskusage", usual, func(n *Node) *Seen[[]Usage] { return &n.Usage }, (*reader).usage).ofDisks(),
-		ask("quarantined", usual, func(n *Node) *Seen[Quarantine] { return &n.Quarantined }, (*reader).quarantined).ofDisks(),
-		ask("ringmd5", time.Minute, func(n *Node) *Seen[map[string]string] { return &n.RingMD5 }, (*reader).ringMD5),
-		ask("swiftconfmd5", usual, func(n *Node) *Seen[string] { return &n.SwiftConf }, plain(parseConfMD5)),
-		ask("async", time.Minute, func(n *Node) *Seen[Async] { return &n.Async }, (*reader).async).only(Object),
+		ask("unmounted", often, func(n *Node) *Timed[[]Mount] { return &n.Unmounted }, plain(parseUnmounted)).ofDisks(),
+		ask("devices", usual, func(n *Node) *Timed[Directories] { return &n.Directories }, plain(parseDirectories)).ofDisks(),
+		ask("diskusage", usual, func(n *Node) *Timed[[]Usage] { return &n.Usage }, (*reader).usage).ofDisks(),
+		ask("quarantined", usual, func(n *Node) *Timed[Quarantine] { return &n.Quarantined }, (*reader).quarantined).ofDisks(),
+		ask("ringmd5", time.Minute, func(n *Node) *Timed[map[string]string] { return &n.RingMD5 }, (*reader).ringMD5),
+		ask("swiftconfmd5", usual, func(n *Node) *Timed[string] { return &n.SwiftConf }, plain(parseConfMD5)),
+		ask("async", time.Minute, func(n *Node) *Timed[Async] { return &n.Async }, (*reader).async).only(Object),
 		asKind("replication", time.Minute, replicationOf, Account, parseReplication),
 		asKind("replication", time.Minute, replicationOf, Container, parseReplication),
 		asKind("replication", time.Minute, replicationOf, Object, parseReplication),
-		ask("reconstruction/object", time.Minute, func(n *Node) *Seen[Reconstruction] { return &n.Reconstruction }, skewed(parseReconstruction)).only(Object).whenEC(),
-		ask("load", time.Minute, func(n *Node) *Seen[Load] { return &n.Load }, plain(parseLoad)),
+		ask("reconstruction/object", time.Minute, func(n *Node) *Timed[Reconstruction] { return &n.Reconstruction }, skewed(parseReconstruction)).only(Object).whenEC(),
+		ask("load", time.Minute, func(n *Node) *Timed[Load] { return &n.Load }, plain(parseLoad)),
 		asKind("updater", rare, updaterOf, Container, parseUpdater),
 		asKind("updater", rare, updaterOf, Object, parseUpdater),
 		asKind("auditor", rare, auditorOf, Account, parseAuditor),
 		asKind("auditor", rare, auditorOf, Container, parseAuditor),
 		asKind("auditor", rare, auditorOf, Object, parseAuditor),
-		ask("sharding", rare, func(n *Node) *Seen[Sharding] { return &n.Sharding }, skewed(parseSharding)).only(Container),
-		ask("relinker", rare, func(n *Node) *Seen[Relinker] { return &n.Relinker }, plain(parseRelinker)).only(Object),
-		ask("driveaudit", rare, func(n *Node) *Seen[int64] { return &n.DriveErrors }, plain(parseDriveErrors)).only(Object),
-		ask("expirer/object", rare, func(n *Node) *Seen[Expirer] { return &n.Expirer }, plain(parseExpirer)).only(Object),
-		ask("version", 10*time.Minute, func(n *Node) *Seen[string] { return &n.Version }, plain(parseVersion)),
-		ask("mem", usual, func(n *Node) *Seen[Memory] { return &n.Memory }, plain(parseMemory)).whenLooked(),
-		ask("sockstat", usual, func(n *Node) *Seen[Sockets] { return &n.Sockets }, plain(parseSockets)).whenLooked(),
+		ask("sharding", rare, func(n *Node) *Timed[Sharding] { return &n.Sharding }, skewed(parseSharding)).only(Container),
+		ask("relinker", rare, func(n *Node) *Timed[Relinker] { return &n.Relinker }, plain(parseRelinker)).only(Object),
+		ask("driveaudit", rare, func(n *Node) *Timed[int64] { return &n.DriveErrors }, plain(parseDriveErrors)).only(Object),
+		ask("expirer/object", rare, func(n *Node) *Timed[Expirer] { return &n.Expirer }, plain(parseExpirer)).only(Object),
+		ask("version", 10*time.Minute, func(n *Node) *Timed[string] { return &n.Version }, plain(parseVersion)),
+		ask("mem", usual, func(n *Node) *Timed[Memory] { return &n.Memory }, plain(parseMemory)).whenLooked(),
+		ask("sockstat", usual, func(n *Node) *Timed[Sockets] { return &n.Sockets }, plain(parseSockets)).whenLooked(),
 	}
 }()
 

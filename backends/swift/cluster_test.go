@@ -86,7 +86,7 @@ func (w *world) overview() *Overview { return w.overviewAt(time.Now()) }
 func (w *world) overviewAt(now time.Time) *Overview {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Join(Input{Fleet: w.fleet, Cluster: w.spec, Now: now, Memo: &w.memo,
+	return Join(JoinInput{Fleet: w.fleet, Cluster: w.spec, Now: now, Memo: &w.memo,
 		Read: func(source string) (Entry, bool) { e, ok := w.entries[source]; return e, ok }})
 }
 
@@ -311,7 +311,7 @@ func TestFaults(t *testing.T) {
 			return n.Host == "sw007" && (n.Drift-90*time.Second).Abs() < time.Second && o.Clock.Ours.Abs() < time.Second &&
 				n.Facts.Replication.Object.Value.Last.Before(time.Now())
 		}},
-		{"late replication", func(w *world) { w.lab.Late("sw007", 12*24*time.Hour) }, func(t *testing.T, o *Overview) bool {
+		{"late replication", func(w *world) { w.lab.Delay("sw007", 12*24*time.Hour) }, func(t *testing.T, o *Overview) bool {
 			r := o.Replication[2]
 			return r.Oldest.Host == "sw007" && o.Now.Sub(r.OldestAt) > 12*24*time.Hour
 		}},

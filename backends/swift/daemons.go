@@ -88,7 +88,7 @@ func (c *Cluster) CheckAuditors(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return Join(Input{Fleet: c.fleet, Cluster: c.spec, Now: time.Now(), Read: func(source string) (Entry, bool) {
+	return Join(JoinInput{Fleet: c.fleet, Cluster: c.spec, Now: time.Now(), Read: func(source string) (Entry, bool) {
 		e, ok := read[source]
 		return e, ok
 	}}).auditors()

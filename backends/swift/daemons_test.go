@@ -11,7 +11,7 @@ import (
 func TestAuditors(t *testing.T) {
 	o := &Overview{Now: time.Now()}
 	add := func(change func(*Node)) {
-		running := Seen[Auditor]{At: o.Now, Value: Auditor{Started: o.Now.Add(-100 * time.Hour), Latest: o.Now.Add(-2 * time.Hour)}}
+		running := Timed[Auditor]{At: o.Now, Value: Auditor{Started: o.Now.Add(-100 * time.Hour), Latest: o.Now.Add(-2 * time.Hour)}}
 		n := &Node{Servers: []Server{{Kinds: []Kind{Container, Object}}}, Auditor: PerKind[Auditor]{Container: running, Object: running}}
 		change(n)
 		o.Nodes = append(o.Nodes, &NodeView{Host: fmt.Sprint("n", len(o.Nodes)+1), Facts: n})
@@ -24,11 +24,11 @@ func TestAuditors(t *testing.T) {
 	}
 	add(func(n *Node) { n.Auditor.Object.Null = true })
 	add(func(n *Node) {
-		n.Auditor.Object.Null, n.Replication.Object = true, Seen[Replication]{At: o.Now, Value: Replication{Attempted: 1}}
+		n.Auditor.Object.Null, n.Replication.Object = true, Timed[Replication]{At: o.Now, Value: Replication{Attempted: 1}}
 	})
 	add(func(n *Node) { n.Auditor.Container.Value.Latest = o.Now.Add(-7 * time.Hour) })
 	add(func(n *Node) { n.Auditor.Object.Value.Errors = 1 })
-	add(func(n *Node) { n.Auditor.Object = Seen[Auditor]{Err: errors.New("500")} })
+	add(func(n *Node) { n.Auditor.Object = Timed[Auditor]{Err: errors.New("500")} })
 	want := "n[4-5]: the object auditor has never reported; n6: the container auditor has not reported for over 6 h; n7: the object auditor reports errors; n8: the object auditor cannot be read"
 	if got := fmt.Sprint(o.auditors()); got != want {
 		t.Error(got)

@@ -20,9 +20,9 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// Seen holds the result of one check and the time it was read. A failed attempt keeps the
+// Timed holds the result of one check and the time it was read. A failed attempt keeps the
 // previous value.
-type Seen[T any] struct {
+type Timed[T any] struct {
 	Value T
 	At    time.Time // when it was read; zero if never
 	Null  bool      // the node returned null: the daemon never ran, or its cache file is broken
@@ -30,10 +30,10 @@ type Seen[T any] struct {
 }
 
 // Known reports whether Value is valid.
-func (s Seen[T]) Known() bool { return !s.At.IsZero() && !s.Null }
+func (s Timed[T]) Known() bool { return !s.At.IsZero() && !s.Null }
 
 // Why returns the reason the value is unknown, or "" if it is known.
-func (s Seen[T]) Why() string {
+func (s Timed[T]) Why() string {
 	switch {
 	case s.Known():
 		return ""
@@ -59,10 +59,10 @@ const (
 var Kinds = []Kind{Account, Container, Object}
 
 // PerKind holds one result per kind of server.
-type PerKind[T any] struct{ Account, Container, Object Seen[T] }
+type PerKind[T any] struct{ Account, Container, Object Timed[T] }
 
 // Of returns the result for kind k.
-func (p *PerKind[T]) Of(k Kind) *Seen[T] {
+func (p *PerKind[T]) Of(k Kind) *Timed[T] {
 	switch k {
 	case Account:
 		return &p.Account
@@ -81,28 +81,28 @@ type Node struct {
 	// Unserved lists the replication addresses that refuse connections, with their ports.
 	Unserved []string
 
-	Version     Seen[string] // "2.30.1"
-	Clock       Seen[Clock]
-	Directories Seen[Directories] // contents of /srv/node
-	Unmounted   Seen[[]Mount]
-	Usage       Seen[[]Usage] // sorted by device
-	Quarantined Seen[Quarantine]
-	Async       Seen[Async]
-	RingMD5     Seen[map[string]string] // by ring name, such as "object-1"; "" if the node cannot read the file
-	Arrived     map[string]Arrival      // by ring name
-	SwiftConf   Seen[string]            // MD5 of swift.conf
-	Load        Seen[Load]
-	Memory      Seen[Memory]
-	Sockets     Seen[Sockets]
-	DriveErrors Seen[int64] // counted by swift-drive-audit
+	Version     Timed[string] // "2.30.1"
+	Clock       Timed[Clock]
+	Directories Timed[Directories] // contents of /srv/node
+	Unmounted   Timed[[]Mount]
+	Usage       Timed[[]Usage] // sorted by device
+	Quarantined Timed[Quarantine]
+	Async       Timed[Async]
+	RingMD5     Timed[map[string]string] // by ring name, such as "object-1"; "" if the node cannot read the file
+	Arrived     map[string]Arrival       // by ring name
+	SwiftConf   Timed[string]            // MD5 of swift.conf
+	Load        Timed[Load]
+	Memory      Timed[Memory]
+	Sockets     Timed[Sockets]
+	DriveErrors Timed[int64] // counted by swift-drive-audit
 
-	Replication    PerKind[Replication] // the Object field covers only replicated policies
-	Reconstruction Seen[Reconstruction] // for erasure-coded policies
-	Updater        PerKind[Updater]     // Container, Object
+	Replication    PerKind[Replication]  // the Object field covers only replicated policies
+	Reconstruction Timed[Reconstruction] // for erasure-coded policies
+	Updater        PerKind[Updater]      // Container, Object
 	Auditor        PerKind[Auditor]
-	Sharding       Seen[Sharding]
-	Relinker       Seen[Relinker]
-	Expirer        Seen[Expirer]
+	Sharding       Timed[Sharding]
+	Relinker       Timed[Relinker]
+	Expirer        Timed[Expirer]
 }
 
 // Arrival records when a node was first seen with its current copy of a ring.
@@ -115,8 +115,8 @@ type Arrival struct {
 // Server is a port on a node where the rings expect a server.
 type Server struct {
 	Port  int
-	Kinds []Kind       // what the rings expect there
-	Up    Seen[string] // its self-reported type, such as "object-server"; Err is set if unreachable
+	Kinds []Kind        // what the rings expect there
+	Up    Timed[string] // its self-reported type, such as "object-server"; Err is set if unreachable
 }
 
 // Clock compares a node's clock with ours.
@@ -295,10 +295,10 @@ type Expirer struct {
 type Proxy struct {
 	Cluster   string
 	Address   string // "proxy.tyo.example:8080"
-	Healthy   Seen[bool]
-	Version   Seen[string]            // Swift version, from /info
-	Clock     Seen[Clock]             // this field and the next two require recon in the proxy's pipeline
-	RingMD5   Seen[map[string]string] // by ring name
-	SwiftConf Seen[string]
+	Healthy   Timed[bool]
+	Version   Timed[string]            // Swift version, from /info
+	Clock     Timed[Clock]             // this field and the next two require recon in the proxy's pipeline
+	RingMD5   Timed[map[string]string] // by ring name
+	SwiftConf Timed[string]
 	Insecure  string // why TLS is unverified; "" if verified or plain HTTP
 }

@@ -22,7 +22,7 @@ type memory struct {
 }
 
 type remembered struct {
-	Nodes    map[string]*past
+	Nodes    map[string]*history
 	Versions map[string]map[string]int // see Rings.Versions
 }
 
@@ -49,21 +49,21 @@ func (m *memory) load() {
 	if records.Load(m.path, &was) != nil {
 		return
 	}
-	maps.DeleteFunc(was.Nodes, func(_ string, p *past) bool { return p == nil })
+	maps.DeleteFunc(was.Nodes, func(_ string, p *history) bool { return p == nil })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.remembered = was
 }
 
 // of returns a node's history.
-func (m *memory) of(node string) *past {
+func (m *memory) of(node string) *history {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.Nodes == nil {
-		m.Nodes = map[string]*past{}
+		m.Nodes = map[string]*history{}
 	}
 	if m.Nodes[node] == nil {
-		m.Nodes[node] = &past{}
+		m.Nodes[node] = &history{}
 	}
 	return m.Nodes[node]
 }

@@ -81,7 +81,7 @@ type node struct {
 	due     []time.Time
 	servers map[int]time.Time // when to probe each port next
 	slow    []int             // per check: consecutive timeouts while the node was up
-	past    *past
+	past    *history
 
 	dedicatedDue time.Time
 }
@@ -252,7 +252,7 @@ func (n *node) found(s sign, missed []sign, asked []port) {
 			n.missed(m.port, m.err)
 		}
 	}
-	n.port, n.facts.Clock = s.port, Seen[Clock]{Value: s.clock, At: s.answer.read}
+	n.port, n.facts.Clock = s.port, Timed[Clock]{Value: s.clock, At: s.answer.read}
 	n.answered(s.port, s.answer)
 }
 
@@ -337,7 +337,7 @@ func (n *node) answered(number int, a answer) {
 	if says == "" {
 		says = s.Up.Value // recon responses lack this header
 	}
-	s.Up = Seen[string]{Value: says, At: a.read}
+	s.Up = Timed[string]{Value: says, At: a.read}
 	n.setServer(s)
 	n.servers[number] = time.Now().Add(pace(serversEvery))
 }

@@ -19,8 +19,8 @@ type Entry struct {
 	Since time.Time // start of the current streak of failures
 }
 
-// Input is the input to Join.
-type Input struct {
+// JoinInput is the input to Join.
+type JoinInput struct {
 	Fleet   *fleet.Fleet
 	Cluster fleet.Cluster
 	Read    func(source string) (Entry, bool)
@@ -201,7 +201,7 @@ func (o *Overview) Policy(name string) (*PolicyView, bool) {
 }
 
 // Join builds an Overview. It is deterministic and does no I/O.
-func Join(in Input) *Overview {
+func Join(in JoinInput) *Overview {
 	o := &Overview{Cluster: in.Cluster, Now: in.Now}
 	if e, ok := in.Read(RingsSource(in.Cluster.Name)); ok {
 		o.Rings, _ = e.Facts.(*Rings)
@@ -254,7 +254,7 @@ func why(err error) string {
 	return sanitize.Line(err.Error())
 }
 
-func (o *Overview) proxies(in Input) {
+func (o *Overview) proxies(in JoinInput) {
 	for _, url := range in.Cluster.Proxies {
 		source := ProxySource(in.Cluster.Name, url)
 		e, known := in.Read(source)
@@ -268,7 +268,7 @@ func (o *Overview) proxies(in Input) {
 	}
 }
 
-func (o *Overview) nodes(in Input) {
+func (o *Overview) nodes(in JoinInput) {
 	hosts := in.Fleet.Addresses()
 	tried := 0
 	for _, f := range o.Rings.frameOf(in.Cluster).nodes {

@@ -89,7 +89,7 @@ func TestJudge(t *testing.T) {
 // If three or more nodes agree on the time, our own clock is considered wrong.
 func TestClocks(t *testing.T) {
 	node := func(name string, skew time.Duration) *NodeView {
-		return &NodeView{Name: name, State: Up, Facts: &Node{Clock: Seen[Clock]{At: t0, Value: Clock{Skew: skew, Round: 4 * time.Millisecond}}}}
+		return &NodeView{Name: name, State: Up, Facts: &Node{Clock: Timed[Clock]{At: t0, Value: Clock{Skew: skew, Round: 4 * time.Millisecond}}}}
 	}
 	o := &Overview{Nodes: []*NodeView{node("a", 40*time.Second), node("b", 40*time.Second), node("c", 41*time.Second)}}
 	o.clocks()
@@ -111,7 +111,7 @@ func TestAccuser(t *testing.T) {
 		if err != nil || !ok {
 			t.Fatal(err)
 		}
-		return PerKind[Replication]{Object: Seen[Replication]{Value: r, At: t0}}
+		return PerKind[Replication]{Object: Timed[Replication]{Value: r, At: t0}}
 	}
 	o := &Overview{}
 	for i, file := range []string{"faults/own-disk-unmounted-replication", "faults/object-server-dead", "faults/host-dead", "healthy"} {
@@ -133,7 +133,7 @@ func TestAccuser(t *testing.T) {
 // A cluster without rings has no nodes, and reports why.
 func TestJoinWithoutRings(t *testing.T) {
 	f := &fleet.Fleet{Clusters: []fleet.Cluster{{Name: "a", Proxies: []string{"http://p:8080"}}}}
-	o := Join(Input{Fleet: f, Cluster: f.Clusters[0], Now: t0, Read: func(source string) (Entry, bool) {
+	o := Join(JoinInput{Fleet: f, Cluster: f.Clusters[0], Now: t0, Read: func(source string) (Entry, bool) {
 		return Entry{Err: errors.New("no such directory"), Since: t0}, source == RingsSource("a")
 	}})
 	if o.Rings != nil || o.RingsErr == nil || len(o.Nodes) != 0 || !slices.Equal([]State{o.Proxies[0].State}, []State{Unknown}) || o.Proxies[0].Address != "p:8080" {
@@ -148,7 +148,7 @@ func TestStates(t *testing.T) {
 		}
 	}
 	node := &NodeView{Name: "a", State: Up, Facts: &Node{Servers: []Server{
-		{Port: 6200, Up: Seen[string]{Err: &fleet.Error{Trouble: Refused}}}, {Port: 6201, Up: Seen[string]{At: t0}}, {Port: 6202, Up: Seen[string]{Err: &fleet.Error{Trouble: Garbled}}}}}}
+		{Port: 6200, Up: Timed[string]{Err: &fleet.Error{Trouble: Refused}}}, {Port: 6201, Up: Timed[string]{At: t0}}, {Port: 6202, Up: Timed[string]{Err: &fleet.Error{Trouble: Garbled}}}}}}
 	d := &DeviceView{Node: node, State: DeviceOK}
 	for port, want := range map[int]State{6200: Down, 6201: Up, 6202: Unknown} {
 		if got := d.StateIn(Member{Port: port}); got != want {

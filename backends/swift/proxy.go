@@ -99,7 +99,7 @@ func (p *proxy) ask(ctx context.Context) error {
 		return p.fail("GET healthcheck", err)
 	}
 	// A proxy that was manually taken out of service returns 503.
-	p.facts.Healthy = Seen[bool]{Value: a.code == http.StatusOK, At: a.read}
+	p.facts.Healthy = Timed[bool]{Value: a.code == http.StatusOK, At: a.read}
 	if time.Now().Before(p.rare) && !p.cluster.pushing() {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (p *proxy) version(ctx context.Context) {
 	if err == nil {
 		var info *info
 		if info, err = parseInfo(a.body); err == nil {
-			p.facts.Version = Seen[string]{Value: info.Version, At: a.read}
+			p.facts.Version = Timed[string]{Value: info.Version, At: a.read}
 			return
 		}
 	}
@@ -127,7 +127,7 @@ func (p *proxy) recon(ctx context.Context) {
 	if err == nil {
 		var c Clock
 		if c, err = clock(a); err == nil {
-			p.facts.Clock = Seen[Clock]{Value: c, At: a.read}
+			p.facts.Clock = Timed[Clock]{Value: c, At: a.read}
 		}
 	}
 	if err != nil { // without recon, the proxy treats the path as an account
@@ -140,7 +140,7 @@ func (p *proxy) recon(ctx context.Context) {
 		var ok bool
 		if sums, ok, err = parseRingMD5(a.body); err == nil {
 			p.cluster.compareSums(p.facts.RingMD5.Value, sums)
-			p.facts.RingMD5 = Seen[map[string]string]{Value: sums, At: a.read, Null: !ok}
+			p.facts.RingMD5 = Timed[map[string]string]{Value: sums, At: a.read, Null: !ok}
 			p.cluster.rings.hear(sums)
 		}
 	}
@@ -149,7 +149,7 @@ func (p *proxy) recon(ctx context.Context) {
 		var sum string
 		var ok bool
 		if sum, ok, err = parseConfMD5(a.body); err == nil {
-			p.facts.SwiftConf = Seen[string]{Value: sum, At: a.read, Null: !ok}
+			p.facts.SwiftConf = Timed[string]{Value: sum, At: a.read, Null: !ok}
 		}
 	}
 	p.facts.SwiftConf.Err = p.fail("GET recon/swiftconfmd5", err)

@@ -216,7 +216,7 @@ func FuzzRecon(f *testing.F) {
 	f.Fuzz(func(t *testing.T, path string, body []byte) {
 		for _, c := range checks {
 			if c.path == path {
-				r := &reader{node: &Node{}, at: time.Now(), past: &past{}, cluster: New(&fleet.Fleet{}, fleet.Cluster{})}
+				r := &reader{node: &Node{}, at: time.Now(), past: &history{}, cluster: New(&fleet.Fleet{}, fleet.Cluster{})}
 				_ = c.read(r, body) // must not panic on any input
 				if text := fmt.Sprintf("%+v", r.node); strings.ContainsRune(text, 0x1b) {
 					t.Errorf("an escape came through: %q", text)

@@ -38,7 +38,7 @@ func TestPassesThatSkipData(t *testing.T) {
 		d := &DeviceView{In: c.in, Usage: &Usage{}}
 		d.Usage.Mounted, d.Usage.Size, d.Usage.Used = true, 100, c.used
 		n := &NodeView{Facts: &Node{}, Devices: []*DeviceView{d}, place: &place{}}
-		n.Facts.Replication.Object = Seen[Replication]{Value: pass, At: pass.Last}
+		n.Facts.Replication.Object = Timed[Replication]{Value: pass, At: pass.Last}
 		(&Overview{Rings: &Rings{Rings: rings}, Nodes: []*NodeView{n}}).skipped()
 		if _, counts := n.PassBegan(rings[0]); n.Skips(rings[0]) != c.skips || counts == c.skips || n.Skips(rings[1]) {
 			t.Errorf("%s: skipping %v, the pass counts: %v", name, n.Skipping, counts)

@@ -15,7 +15,7 @@ type Facts struct {
 	Service, Proxy, Kind string
 	*View
 	BlueRate, GreenRate Rate
-	Past                []Sample // up to pastLen recent samples, oldest first
+	Samples             []Sample // up to pastLen recent samples, oldest first
 }
 
 // Sample holds the rates between two polls.
@@ -120,7 +120,7 @@ func (p *Proxy) Read(ctx context.Context) fleet.Reading {
 	r := fleet.Reading{Source: p.Name(), At: began, Took: time.Since(began), Err: err}
 	if err == nil {
 		f := &Facts{Service: p.service, Proxy: p.spec.Name, Kind: p.spec.Kind(), View: v}
-		f.BlueRate, f.GreenRate, f.Past = p.rates.next(began, v)
+		f.BlueRate, f.GreenRate, f.Samples = p.rates.next(began, v)
 		r.Facts = f
 	}
 	return r

@@ -139,5 +139,5 @@ func (s *Screen) Resize(w, h int) {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.theme = l.Theme
-	s.list.Restyle(l.Theme, l.Marker)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 }

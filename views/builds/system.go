@@ -18,11 +18,11 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // System returns the system for a fleet's builds.
-func System(book *build.Book) screen.System {
+func System(store *build.Store) screen.System {
 	y := screen.System{
 		Name: "builds", Room: "containers", Kinds: []string{fleet.KindBuild},
 		Screen:   func(func()) screen.Screen { return New() },
@@ -40,8 +40,8 @@ func System(book *build.Book) screen.System {
 			return out
 		},
 	}
-	if len(book.Builds) > 0 {
-		y.Sources = []watch.Source{book}
+	if len(store.Builds) > 0 {
+		y.Sources = []watch.Source{store}
 	}
 	return y
 }
@@ -61,7 +61,7 @@ type Item struct {
 	Log          []string           // the end of the latest log
 }
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (it *Item) Key() string { return it.Spec.Target().Key() }
 
 // Items returns the builds in fleet order.
@@ -103,17 +103,17 @@ func (it *Item) settle(r *build.Record, runs []actions.RunRecord) {
 	}
 }
 
-var signs = map[build.State]glance.Sign{build.Running: glance.Busy, build.Built: glance.Good, build.Failed: glance.Bad, build.Killed: glance.Warn,
-	build.Cancelled: glance.Off, build.RolledBack: glance.Off, never: glance.Off, unknown: glance.Unknown}
+var signs = map[build.State]summary.Sign{build.Running: summary.Busy, build.Built: summary.Good, build.Failed: summary.Bad, build.Killed: summary.Warn,
+	build.Cancelled: summary.Off, build.RolledBack: summary.Off, never: summary.Off, unknown: summary.Unknown}
 
 // unpushed reports whether the image was built but not pushed, and no push is pending.
 func (it *Item) unpushed() bool {
 	return it.State == build.Built && it.Image != "" && it.Digest == "" && (it.Going == nil || !it.Going.Alive)
 }
 
-func (it *Item) sign() glance.Sign {
+func (it *Item) sign() summary.Sign {
 	if it.unpushed() {
-		return glance.Warn
+		return summary.Warn
 	}
 	return signs[it.State]
 }
@@ -174,12 +174,12 @@ func counts(items []*Item) (parts []string) {
 	return parts
 }
 
-func homeLine(s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
+func homeLine(s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
 	items := Items(s)
 	for _, state := range []build.State{build.Failed, build.Running} {
 		if i := slices.IndexFunc(items, func(it *Item) bool { return it.State == state }); i >= 0 {
-			return glance.Row{Key: "builds", Target: items[i].Spec.Target(), Sign: signs[state], Cells: []string{"builds"},
-				Line: "builds  " + strings.Join(counts(items), ", ")}, glance.Census{Things: human.Count(len(items), "build")}, true
+			return summary.Row{Key: "builds", Target: items[i].Spec.Target(), Sign: signs[state], Cells: []string{"builds"},
+				Line: "builds  " + strings.Join(counts(items), ", ")}, summary.Census{Counted: human.Count(len(items), "build")}, true
 		}
 	}
 	return r, c, false

@@ -7,30 +7,30 @@ import (
 	"ringside/actions/changes"
 	"ringside/backends/ssh/change"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // urgency lists the states, most urgent first.
 var urgency = []change.State{change.Failed, change.Applying, change.Previewing, change.Ready, change.Unknown, change.Owing, change.Refused, change.Due, change.Current, change.Held}
 
-var homeSigns = map[change.State]glance.Sign{
-	change.Failed: glance.Bad, change.Applying: glance.Busy, change.Previewing: glance.Busy, change.Ready: glance.Busy,
-	change.Unknown: glance.Unknown, change.Owing: glance.Warn, change.Refused: glance.Warn, change.Due: glance.Off,
+var homeSigns = map[change.State]summary.Sign{
+	change.Failed: summary.Bad, change.Applying: summary.Busy, change.Previewing: summary.Busy, change.Ready: summary.Busy,
+	change.Unknown: summary.Unknown, change.Owing: summary.Warn, change.Refused: summary.Warn, change.Due: summary.Off,
 }
 
 // homeLine shows the most urgent change in the room's pane on the home screen.
-func homeLine(set *changes.Set, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
-	if len(set.Books) == 0 {
+func homeLine(set *changes.Set, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
+	if len(set.Stores) == 0 {
 		return r, c, false
 	}
 	var all []row
-	for _, b := range set.Books {
+	for _, b := range set.Stores {
 		all = append(all, row{count(b, s), b})
 	}
 	first := slices.MinFunc(all, func(a, b row) int {
 		return cmp.Compare(slices.Index(urgency, a.worst()), slices.Index(urgency, b.worst()))
 	})
-	r = glance.Row{Key: "changes", Target: first.book.Target(), Sign: homeSigns[first.worst()], Cells: []string{"changes"}, Line: "changes  " + first.Name + ": " + first.Says()}
+	r = summary.Row{Key: "changes", Target: first.store.Target(), Sign: homeSigns[first.worst()], Cells: []string{"changes"}, Line: "changes  " + first.Name + ": " + first.Says()}
 	if !slices.ContainsFunc(all, func(r row) bool { return r.Hosts == 0 || r.States[change.Current] < r.Hosts }) {
 		r.Line = "changes  all up to date"
 	}

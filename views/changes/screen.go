@@ -72,7 +72,7 @@ func (s *Screen) Close()                       {}
 func (s *Screen) Scopes() []keymap.Scope { return []keymap.Scope{keymap.Changes, keymap.Movement} }
 
 func (s *Screen) Strip() screen.Strip {
-	return screen.Strip{Pages: []string{"Changes"}, Over: s.focus == onDiff, Note: s.theme.Dim.Paint(human.Count(len(s.set.Books), "change"))}
+	return screen.Strip{Pages: []string{"Changes"}, Over: s.focus == onDiff, Note: s.theme.Dim.Paint(human.Count(len(s.set.Stores), "change"))}
 }
 
 // Selection returns the hosts of the selected groups, or else the change.
@@ -82,7 +82,7 @@ func (s *Screen) Selection() (out []fleet.Target) {
 		return nil
 	}
 	if s.focus == onChanges {
-		return []fleet.Target{r.book.Target()}
+		return []fleet.Target{r.store.Target()}
 	}
 	for _, h := range hostsOf(r, s.groups.Items()) {
 		out = append(out, impact.HostTarget(h))
@@ -91,7 +91,7 @@ func (s *Screen) Selection() (out []fleet.Target) {
 }
 
 func hostsOf(r *row, groups []*group) []fleet.Host {
-	return slices.DeleteFunc(slices.Clone(r.book.Hosts), func(h fleet.Host) bool {
+	return slices.DeleteFunc(slices.Clone(r.store.Hosts), func(h fleet.Host) bool {
 		return !slices.ContainsFunc(groups, func(g *group) bool { return slices.Contains(g.Hosts, h.Name) })
 	})
 }
@@ -101,7 +101,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if !ok {
 		return nil
 	}
-	hosts := r.book.Hosts
+	hosts := r.store.Hosts
 	if marked := s.groups.Marked(); len(marked) > 0 {
 		hosts = hostsOf(r, marked)
 	}
@@ -111,7 +111,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case id == keymap.ApplyChange:
 		return s.apply(r, hosts)
 	case id == keymap.RestartOwed:
-		holds := plans.Situation(s.snap.Fleet, r.book, s.snap.Holds, nil, s.snap.Now).Holds
+		holds := plans.Situation(s.snap.Fleet, r.store, s.snap.Holds, nil, s.snap.Now).Holds
 		return s.units(r, hosts, plans.RestartID, "no restart is pending, or the units are on hold", func(host string, r change.Record) []string { return holds.Free(host, r.Owed) })
 	case id == keymap.StopStarted:
 		return s.units(r, hosts, plans.StopID, "nothing to stop: no unit was started despite a hold", func(_ string, r change.Record) []string { return r.Started })
@@ -136,14 +136,14 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 // request asks the console to plan an action on the change, limited to some of its hosts.
 func request(action string, r *row, hosts []fleet.Host) tea.Cmd {
 	args := actions.Args{}
-	if len(hosts) < len(r.book.Hosts) {
+	if len(hosts) < len(r.store.Hosts) {
 		var names []string
 		for _, h := range hosts {
 			names = append(names, h.Name)
 		}
 		args["hosts"] = fleet.Fold(names)
 	}
-	return screen.Send(screen.Act{Action: action, Targets: []fleet.Target{r.book.Target()}, Args: args})
+	return screen.Send(screen.Act{Action: action, Targets: []fleet.Target{r.store.Target()}, Args: args})
 }
 
 // preview starts a run in the background. The results arrive as readings of the change.
@@ -168,7 +168,7 @@ func (s *Screen) apply(r *row, hosts []fleet.Host) tea.Cmd {
 // units requests a plan for an action on the units named in the records.
 func (s *Screen) units(r *row, hosts []fleet.Host, action, none string, of func(string, change.Record) []string) tea.Cmd {
 	var targets []fleet.Target
-	if f := facts(r.book, &s.snap); f != nil {
+	if f := facts(r.store, &s.snap); f != nil {
 		for _, h := range hosts {
 			for _, unit := range of(h.Name, f.Records[h.Name]) {
 				targets = append(targets, plans.UnitTarget(h, unit))
@@ -207,7 +207,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	basis := []any{snap.Now.Truncate(10 * time.Second), snap.Holds}
-	for _, b := range s.set.Books {
+	for _, b := range s.set.Stores {
 		e, _ := snap.State.Entry(b.Name())
 		basis = append(basis, e.Facts, fmt.Sprint(e.Err), plans.Situation(snap.Fleet, b, nil, snap.Runs, snap.Now).Alive)
 	}
@@ -216,7 +216,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	}
 	s.basis = basis
 	var rows []*row
-	for _, b := range s.set.Books {
+	for _, b := range s.set.Stores {
 		rows = append(rows, &row{Summarize(s.set, b, &snap), b})
 	}
 	s.changes.Load(rows)
@@ -246,9 +246,9 @@ func (s *Screen) Resize(w, h int) {
 }
 
 func (s *Screen) Restyle(l screen.Look) {
-	s.theme, s.marker = l.Theme, l.Marker
-	s.changes.Restyle(l.Theme, l.Marker)
-	s.groups.Restyle(l.Theme, l.Marker)
+	s.theme, s.marker = l.Theme, l.GlyphCursor
+	s.changes.Restyle(l.Theme, l.GlyphCursor)
+	s.groups.Restyle(l.Theme, l.GlyphCursor)
 	s.diff.Restyle(l.Theme)
 	s.layOut()
 }

@@ -82,7 +82,7 @@ func TestDemo(t *testing.T) {
 		t.Errorf("marked hosts: %+v", act)
 	}
 	for _, host := range []string{"sw025", "sw027"} { // the second one is on hold
-		if err := set.Books[1].Update(host, func(r *change.Record) { r.Owed = []string{"swiftd"} }); err != nil {
+		if err := set.Stores[1].Update(host, func(r *change.Record) { r.Owed = []string{"swiftd"} }); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // System returns the system for a fleet's changes.
@@ -25,29 +25,29 @@ func System(set *changes.Set, readOnly bool) screen.System {
 		Problems: func(s *screen.Snapshot) []impact.Problem {
 			return set.Problems(s.Fleet, s.State, s.Runs, s.Quiet, s.Now)
 		},
-		Line: func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(set, s) },
+		Line: func(s *screen.Snapshot) (summary.Row, summary.Census, bool) { return homeLine(set, s) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
-			for _, b := range set.Books {
+			for _, b := range set.Stores {
 				if facts(b, s) != nil {
 					scope(b.Change.Name)
 				}
 			}
 		},
 		Find: func(*screen.Snapshot) (out []screen.Found) {
-			for _, b := range set.Books {
+			for _, b := range set.Stores {
 				out = append(out, screen.Found{Name: b.Change.Name, Note: "change for " + b.Change.Environment, Target: b.Target()})
 			}
 			return out
 		},
 	}
-	for _, b := range set.Books {
+	for _, b := range set.Stores {
 		y.Sources = append(y.Sources, b)
 	}
 	return y
 }
 
 // facts returns a change's facts, or nil if its last reading did not succeed.
-func facts(b *change.Book, s *screen.Snapshot) *change.Facts {
+func facts(b *change.Store, s *screen.Snapshot) *change.Facts {
 	e, _ := s.State.Entry(b.Name())
 	if f, _ := e.Facts.(*change.Facts); e.Err == nil {
 		return f
@@ -72,7 +72,7 @@ type Summary struct {
 }
 
 // count returns a summary that only counts the hosts in each state.
-func count(b *change.Book, s *screen.Snapshot) Summary {
+func count(b *change.Store, s *screen.Snapshot) Summary {
 	sum := Summary{Name: b.Change.Name, Environment: b.Change.Environment, Hosts: len(b.Hosts)}
 	if e, _ := s.State.Entry(b.Name()); e.Err != nil {
 		sum.Error = fleet.Short(e.Err)
@@ -83,13 +83,13 @@ func count(b *change.Book, s *screen.Snapshot) Summary {
 }
 
 // Summarize evaluates a change on all its hosts.
-func Summarize(set *changes.Set, b *change.Book, s *screen.Snapshot) Summary {
+func Summarize(set *changes.Set, b *change.Store, s *screen.Snapshot) Summary {
 	sum, f := count(b, s), facts(b, s)
 	if f == nil {
 		return sum
 	}
 	var all []*change.Facts
-	for _, other := range set.Books {
+	for _, other := range set.Stores {
 		if o := facts(other, s); o != nil {
 			all = append(all, o)
 		}

@@ -16,10 +16,10 @@ import (
 // row is one change.
 type row struct {
 	Summary
-	book *change.Book
+	store *change.Store
 }
 
-func (r *row) Key() string { return r.book.Target().Key() }
+func (r *row) Key() string { return r.store.Target().Key() }
 
 // group is a set of hosts with the same result for the selected change.
 type group struct {

@@ -237,7 +237,7 @@ func (a *App) Ledger() actions.Ledger {
 }
 
 // sharedPlace returns the directory where the machine's accounts post to each other.
-func (a *App) sharedPlace() string { return cmp.Or(a.Getenv("RINGSIDE_SHARED"), machine.Place) }
+func (a *App) sharedPlace() string { return cmp.Or(a.Getenv("RINGSIDE_SHARED"), machine.SharedDir) }
 
 // closeLedger closes the ledger, and reports a migration now that no screen hides the message.
 func (a *App) closeLedger() error {

@@ -106,7 +106,7 @@ func (a *App) leftBehind(ctx context.Context, rec actions.RunRecord) error {
 	if len(skipped) == 0 {
 		return nil
 	}
-	late := slices.DeleteFunc(a.LateProxies(ctx), func(l actions.Late) bool { return !skipped[l.Proxy.Key()] })
+	late := slices.DeleteFunc(a.MissedSwitches(ctx), func(l actions.MissedSwitch) bool { return !skipped[l.Proxy.Key()] })
 	if len(late) == 0 {
 		return nil
 	}

@@ -46,11 +46,11 @@ func (a *App) Holds(ctx context.Context) []actions.Hold {
 	return list
 }
 
-// LateProxies returns the proxies that the ledger records as having missed a switch.
-func (a *App) LateProxies(ctx context.Context) []actions.Late {
+// MissedSwitches returns the proxies that the ledger records as having missed a switch.
+func (a *App) MissedSwitches(ctx context.Context) []actions.MissedSwitch {
 	ctx, cancel := a.WithReadLimit(ctx, ledgerLimit)
 	defer cancel()
-	list, err := a.Ledger().Late(ctx)
+	list, err := a.Ledger().MissedSwitches(ctx)
 	if err != nil {
 		a.Log.Warn("cannot read the ledger", "error", err)
 	}

@@ -144,7 +144,7 @@ func runNotes(list []actions.RunRecord) (out []handoverRow) {
 func holdNotes(snap *screen.Snapshot, soon time.Time) (out []handoverRow) {
 	kept := map[string]bool{} // IDs of the old colours' containers; each has a hold
 	for _, s := range snap.Services {
-		live := cmp.Or(s.Live, s.Seen())
+		live := cmp.Or(s.Live, s.LiveWhereRead())
 		if live == "" {
 			continue
 		}
@@ -153,7 +153,7 @@ func holdNotes(snap *screen.Snapshot, soon time.Time) (out []handoverRow) {
 		if !ok {
 			continue
 		}
-		for _, p := range old.Places {
+		for _, p := range old.Engines {
 			if p.Container != nil {
 				kept[p.Container.ID] = true
 			}

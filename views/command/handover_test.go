@@ -30,7 +30,7 @@ func TestHandoverMarkdown(t *testing.T) {
 			{ID: "r2", Title: "turn on sw017", Status: actions.Running, Actor: actions.Actor{User: "ken"}, Created: at(-1)},
 		},
 		Services: []impact.Service{{Service: fleet.Service{Name: "web"}, Live: fleet.Green,
-			Blue: impact.ColourState{Colour: fleet.Blue, Places: []impact.Place{{Known: true, Container: old}}}}},
+			Blue: impact.ColourState{Colour: fleet.Blue, Engines: []impact.EngineColour{{Known: true, Container: old}}}}},
 		Holds: []actions.Hold{
 			{Target: host("sw017"), By: "ken", Why: "mainboard"},
 			{Target: host("sw018"), By: "ken", Why: "burn-in", Until: at(48)},

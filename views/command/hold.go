@@ -151,8 +151,8 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 		if kind, name, _ := strings.Cut(arg, ":"); kind == fleet.KindSandbox && name != "" {
 			found, _, err = new(sandboxescli.SandboxChoice).Targets(ctx, a, []string{name})
 		} else if name != "" && len(found) == 0 && err == nil {
-			if y := a.PlainSystem(a.Systems().Place(fleet.Target{Kind: kind}).Screen); y.Things != nil {
-				found, _, err = cli.ThingChoice{System: y.Name, Kind: kind}.Targets(ctx, a, []string{name})
+			if y := a.PlainSystem(a.Systems().Locate(fleet.Target{Kind: kind}).Screen); y.Items != nil {
+				found, _, err = cli.ItemChoice{System: y.Name, Kind: kind}.Targets(ctx, a, []string{name})
 			} else if kind == fleet.KindImage || kind == fleet.KindVolume {
 				found, _, err = (&imagescli.StockChoice{Kind: kind}).Targets(ctx, a, []string{name})
 			}

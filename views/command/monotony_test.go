@@ -88,7 +88,7 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	}
 	faults := l.Faults()
 	if err := errors.Join(faults[slices.IndexFunc(faults, func(f lab.Fault) bool { return f.ID == "hand/search" })].Toggle(),
-		w.Installs.Book.Put(install.Record{Host: "sw122", Profile: "storage", Run: "earlier", Began: w.now, Stage: install.Installed, Missing: "no report"})); err != nil {
+		w.Installs.Store.Put(install.Record{Host: "sw122", Profile: "storage", Run: "earlier", Began: w.now, Stage: install.Installed, Missing: "no report"})); err != nil {
 		t.Fatal(err)
 	}
 	w.read(t)

@@ -137,7 +137,7 @@ func TestTheExamplesOfSections(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, y := range a.Systems() {
-		if y.Things != nil && len(y.Sources) == 0 {
+		if y.Items != nil && len(y.Sources) == 0 {
 			t.Errorf("%s has no Sources with the example of its section", y.Name)
 		}
 	}

@@ -117,7 +117,7 @@ func TestSandboxesInCI(t *testing.T) {
 		if !regexp.MustCompile(`made test DB=127\.0\.0\.1:\d+\n`).MatchString(out) || !strings.Contains(out, "deleted container") {
 			t.Errorf("%s:\n%s", system, out)
 		}
-		if set := w.set(); len(set.Survey(t.Context(), set.Places).Sandboxes) > 0 {
+		if set := w.set(); len(set.Survey(t.Context(), set.Providers).Sandboxes) > 0 {
 			t.Errorf("%s left its sandbox behind", system)
 		}
 	}
@@ -138,7 +138,7 @@ func TestJobStartedManyTimesAtOnce(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if set := w.set(); len(slices.Compact(outs)) != 1 || len(set.Survey(t.Context(), set.Places).Sandboxes) != 1 {
+	if set := w.set(); len(slices.Compact(outs)) != 1 || len(set.Survey(t.Context(), set.Providers).Sandboxes) != 1 {
 		t.Error(outs)
 	}
 }
@@ -206,15 +206,15 @@ volumes: {data: {}, fifty-external: {external: true}}`})
 		killed(i, up(i), takes)
 	}
 	set := w.set()
-	all := set.Survey(t.Context(), set.Places).Sandboxes
+	all := set.Survey(t.Context(), set.Providers).Sandboxes
 	whole := map[string]int{}
 	for _, s := range all {
 		if s.State(time.Now()) == sandbox.Running && len(s.Parts) == 6 {
-			whole[s.Place.Name]++
+			whole[s.RunsOn.Name]++
 		}
-		place, _ := set.Place(s.Place.Name)
+		place, _ := set.Provider(s.RunsOn.Name)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		_, err := sandbox.Handle{Set: set, Place: place, ID: s.ID}.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error { s.Ends = time.Now(); return nil })
+		_, err := sandbox.Handle{Set: set, Provider: place, ID: s.ID}.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error { s.Ends = time.Now(); return nil })
 		if cancel(); err != nil {
 			t.Error(err)
 		}
@@ -224,7 +224,7 @@ volumes: {data: {}, fifty-external: {external: true}}`})
 		t.Errorf("whole sandboxes: %v of %d; their volumes: %s", whole, len(all), mounts)
 	}
 	upKills, upTook := kills.Swap(0), time.Since(began)
-	for round := 0; len(set.Survey(t.Context(), set.Places).Sandboxes) > 0 && round < 300; round++ {
+	for round := 0; len(set.Survey(t.Context(), set.Providers).Sandboxes) > 0 && round < 300; round++ {
 		for machine := range 2 {
 			wg.Go(func() { killed(machine, "reap --yes", 4*time.Second+2*takes) })
 		}

@@ -78,6 +78,6 @@ func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot
 		defer cancel()
 	}
 	state := watch.Once(reading, systems.Sources()...)
-	snap := screen.NewPainter(f, systems).Paint(state, screen.Ledger{Runs: a.RecentRuns(ctx), Holds: a.Holds(ctx), Acks: a.Acks(ctx), Late: a.LateProxies(ctx)}, time.Now())
+	snap := screen.NewPainter(f, systems).Paint(state, screen.Ledger{Runs: a.RecentRuns(ctx), Holds: a.Holds(ctx), Acks: a.Acks(ctx), Missed: a.MissedSwitches(ctx)}, time.Now())
 	return &snap, ctx.Err()
 }

@@ -131,9 +131,9 @@ func (l fakeLedger) Runs(_ context.Context, q actions.RunQuery) ([]actions.RunRe
 	return nil, nil
 }
 
-func (l fakeLedger) Holds(context.Context) ([]actions.Hold, error) { return nil, nil }
-func (l fakeLedger) Acks(context.Context) ([]actions.Ack, error)   { return nil, nil }
-func (l fakeLedger) Late(context.Context) ([]actions.Late, error)  { return nil, nil }
+func (l fakeLedger) Holds(context.Context) ([]actions.Hold, error)                  { return nil, nil }
+func (l fakeLedger) Acks(context.Context) ([]actions.Ack, error)                    { return nil, nil }
+func (l fakeLedger) MissedSwitches(context.Context) ([]actions.MissedSwitch, error) { return nil, nil }
 
 func (l fakeLedger) Run(_ context.Context, id string) (actions.RunRecord, error) {
 	for _, r := range l.unfinished {

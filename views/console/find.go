@@ -40,7 +40,7 @@ func (m *model) problemEntries() (out []entry) {
 	const word = "certificate"
 	tls := false
 	for _, p := range impact.Causes(m.snap.Problems) {
-		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func(m *model) tea.Cmd { return m.goTo(m.o.Systems.Place(p.Subject)) })
+		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func(m *model) tea.Cmd { return m.goTo(m.o.Systems.Locate(p.Subject)) })
 		if text := p.Text + p.Why; strings.Contains(text, word) || strings.Contains(text, "TLS") {
 			e.lower, tls = e.lower+" certificates tls", true
 		}
@@ -150,7 +150,7 @@ func (m *model) seek() tea.Cmd {
 		return nil
 	}
 	e := p.entries[found[0]]
-	place := m.o.Systems.Place(e.target)
+	place := m.o.Systems.Locate(e.target)
 	if e.target.ID != "" && how != byID && !m.heardAll(place.Screen) {
 		return nil // another engine may have a container with the same name
 	}

@@ -27,7 +27,7 @@ type history struct {
 	hosts  map[string]string // hosts currently on hold, with the reason; used to detect expiry
 	held   []actions.Hold
 	acked  []actions.Ack
-	missed []actions.Late
+	missed []actions.MissedSwitch
 
 	fleet *fleet.Fleet
 	now   func() time.Time
@@ -54,7 +54,7 @@ func (h *history) acks() []actions.Ack {
 }
 
 // late returns the proxies that missed a switch.
-func (h *history) late() []actions.Late {
+func (h *history) late() []actions.MissedSwitch {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.missed
@@ -90,7 +90,7 @@ func (h *history) read(ctx context.Context, changed func()) {
 	if err != nil {
 		return
 	}
-	late, err := h.ledger.Late(ctx)
+	late, err := h.ledger.MissedSwitches(ctx)
 	if err != nil {
 		return
 	}
@@ -109,7 +109,7 @@ func sameHold(a, b actions.Hold) bool {
 	return a.Target == b.Target && a.By == b.By && a.Why == b.Why && a.Until.Equal(b.Until)
 }
 
-func sameLate(a, b actions.Late) bool { return a.Proxy == b.Proxy && a.Want == b.Want }
+func sameLate(a, b actions.MissedSwitch) bool { return a.Proxy == b.Proxy && a.Want == b.Want }
 
 // sameRun reports whether two records of a run would be displayed the same.
 func sameRun(a, b actions.RunRecord) bool {

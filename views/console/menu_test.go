@@ -34,7 +34,7 @@ func TestMenuKeysNeverContradictDirectKeys(t *testing.T) {
 			}
 		}
 	})
-	for _, here.scopes = range keymap.Places {
+	for _, here.scopes = range keymap.ScopeSets {
 		for _, it := range r.menuItems([]fleet.Target{{Kind: fleet.KindHost, Name: "sw001"}}) {
 			own := r.o.Keys.Key(keymap.ID(it.ID))
 			direct, _ := r.o.Keys.Lookup(r.room().Scopes(), own)

@@ -120,7 +120,7 @@ func (m *model) restyle() {
 	if !m.colours { // without colour most styles become bold; these must stand out
 		t.Selected, t.TabActive, t.Chrome = "7", "1;4", "7"
 	}
-	m.look = screen.Look{Theme: t, Marker: m.slow, Keys: m.o.Keys}
+	m.look = screen.Look{Theme: t, GlyphCursor: m.slow, Keys: m.o.Keys}
 	for _, r := range m.rooms {
 		r.Restyle(m.look)
 	}

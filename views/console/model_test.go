@@ -340,13 +340,13 @@ func BenchmarkKey10000(b *testing.B) {
 func TestTabsFit(t *testing.T) {
 	r := newRig(t, func(o *Options) {
 		o.Rooms = nil
-		for _, p := range screen.Places {
+		for _, p := range screen.RoomNames {
 			o.Rooms = append(o.Rooms, screen.NewRoom(p.Name, &fakeScreen{name: p.Name}))
 		}
 	})
 	r.press("3")
 	r.resize(80, 24)
-	for i, p := range screen.Places { // the tabs do not move when the user switches rooms
+	for i, p := range screen.RoomNames { // the tabs do not move when the user switches rooms
 		r.press(fmt.Sprint(i + 1))
 		line, here := kittest.Plain(r.tabs()), fmt.Sprintf("[%d %s]", i+1, p.Title)
 		if strings.NewReplacer("[", " ", "]", " ").Replace(line) != fmt.Sprintf("%-80s", " 1 Home  2 Machines  3 Containers  4 Swift  5 Registries  6 Services  7 Runs") || !strings.Contains(line, here) {

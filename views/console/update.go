@@ -251,7 +251,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.Redraw:    func(*model) tea.Cmd { return tea.ClearScreen },
 		keymap.Acts:      func(m *model) tea.Cmd { return m.menu(m.selection()) },
 	}
-	for _, p := range screen.Places {
+	for _, p := range screen.RoomNames {
 		commands[keymap.GoTo(p.Name)] = func(m *model) tea.Cmd { return m.jump(p.Name) }
 	}
 }

@@ -12,30 +12,30 @@ import (
 	"ringside/backends/watch"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // atHome is the home screen pane: the engines with their containers, followed by the
 // containers with problems.
-var atHome = screen.Glance{
-	Pane: glance.Pane{Heading: true, Why: true, Half: true, Good: 6,
+var atHome = screen.HomePane{
+	Pane: summary.Pane{Heading: true, Why: true, Half: true, Good: 6,
 		Columns: []kit.Column{
 			{Min: 1, Want: 1}, {Title: "ENGINE", Min: 14, Want: 22, Flex: true}, {Title: "SITE", Min: 8, Want: 10, Priority: 3},
 			{Title: "UP", Min: 5, Want: 9, Right: true}, {Title: "PROBLEMS", Min: 12, Want: 13}, {Title: "CONTAINERS", Min: 24, Want: 60, Priority: 5}, {Title: "VERSION", Min: 8, Want: 9, Priority: 2},
 			{Title: "SIZE", Min: 11, Want: 11, Priority: 4}, {Title: "AGE", Min: 4, Want: 4, Right: true, Priority: 1}}},
-	Read: func(s screen.Snapshot) glance.Content {
+	Read: func(s screen.Snapshot) summary.Content {
 		rows, n := engines(s)
-		c := glance.Content{Rows: rows, More: worst(s), Census: engineCensus(s, n)}
+		c := summary.Content{Rows: rows, More: worst(s), Census: engineCensus(s, n)}
 		c.None = len(s.Fleet.Engines) == 0
 		up := fmt.Sprintf("%d of %d up", n.up, n.all)
 		if n.unknown > 0 {
 			up += fmt.Sprintf(", %d unknown", n.unknown)
 		}
 		if n.all > 0 {
-			c.Notes = glance.Says(up)
+			c.Notes = summary.Says(up)
 		}
 		if n.unhealthy > 0 {
-			c.Notes = glance.Says(fmt.Sprintf("%s, %d unhealthy", up, n.unhealthy), up)
+			c.Notes = summary.Says(fmt.Sprintf("%s, %d unhealthy", up, n.unhealthy), up)
 		}
 		return c
 	},
@@ -43,10 +43,10 @@ var atHome = screen.Glance{
 
 // engineCensus counts the watched engines and containers, and reports the age of their
 // data.
-func engineCensus(s screen.Snapshot, n census) glance.Census {
-	c := glance.Census{Source: "engine", All: len(s.Fleet.Engines)}
+func engineCensus(s screen.Snapshot, n census) summary.Census {
+	c := summary.Census{Source: "engine", All: len(s.Fleet.Engines)}
 	if c.All > 0 {
-		c.Things = fmt.Sprintf("%s on %s", human.Count(n.all, "container"), human.Count(c.All, "engine"))
+		c.Counted = fmt.Sprintf("%s on %s", human.Count(n.all, "container"), human.Count(c.All, "engine"))
 	}
 	for _, e := range s.Fleet.Engines {
 		entry, _ := s.State.Entry("docker/" + e.Name)
@@ -57,9 +57,9 @@ func engineCensus(s screen.Snapshot, n census) glance.Census {
 
 // strip counts containers by status. It is drawn as one glyph per container, worst first,
 // so that only healthy ones are cut off on the right.
-type strip [glance.Unknown + 1]int
+type strip [summary.Unknown + 1]int
 
-var stripOrder = []glance.Sign{glance.Bad, glance.Warn, glance.Busy, glance.Unknown, glance.Off, glance.Good}
+var stripOrder = []summary.Sign{summary.Bad, summary.Warn, summary.Busy, summary.Unknown, summary.Off, summary.Good}
 
 // text renders the strip in at most w columns.
 func (s strip) text(t *kit.Theme, w int) string {
@@ -91,23 +91,23 @@ func (t *census) add(c *docker.Container) {
 	t.strip[signFor(c)]++
 }
 
-func signFor(c *docker.Container) glance.Sign {
+func signFor(c *docker.Container) summary.Sign {
 	switch {
 	case c.State == docker.Dead, c.Health == docker.Unhealthy, c.Known && c.OOM && c.State == docker.Exited:
-		return glance.Bad
+		return summary.Bad
 	case c.State == docker.Restarting:
-		return glance.Warn
+		return summary.Warn
 	case c.State == docker.Paused, c.State == docker.Removing:
-		return glance.Busy
+		return summary.Busy
 	case c.State == docker.Running:
-		return glance.Good
+		return summary.Good
 	}
-	return glance.Off
+	return summary.Off
 }
 
 // engines returns a row per engine, in fleet order: name, site, containers up, problems,
 // container strip, version, size and data age.
-func engines(s screen.Snapshot) ([]glance.Row, census) {
+func engines(s screen.Snapshot) ([]summary.Row, census) {
 	var total census
 	troubled := map[string]int{}
 	for _, p := range s.Problems {
@@ -115,10 +115,10 @@ func engines(s screen.Snapshot) ([]glance.Row, census) {
 			troubled[p.Subject.Scope]++
 		}
 	}
-	out := make([]glance.Row, 0, len(s.Fleet.Engines))
+	out := make([]summary.Row, 0, len(s.Fleet.Engines))
 	for _, e := range s.Fleet.Engines {
 		target := impact.EngineTarget(e)
-		r := glance.Row{Key: target.Key(), Target: target}
+		r := summary.Row{Key: target.Key(), Target: target}
 		entry, read := s.State.Entry("docker/" + e.Name)
 		facts, _ := entry.Facts.(*docker.Facts)
 		var n census
@@ -129,11 +129,11 @@ func engines(s screen.Snapshot) ([]glance.Row, census) {
 			}
 			up = fmt.Sprintf("%d/%d", n.up, n.all)
 			if impact.Stale(entry, s.Now) {
-				n = census{all: n.all, unknown: n.all, strip: strip{glance.Unknown: n.all}}
+				n = census{all: n.all, unknown: n.all, strip: strip{summary.Unknown: n.all}}
 				up = fmt.Sprintf("?/%d", n.all)
 			}
 			total.up, total.all, total.unhealthy, total.unknown = total.up+n.up, total.all+n.all, total.unhealthy+n.unhealthy, total.unknown+n.unknown
-			r.Drawn = glance.Drawn{At: 4, Text: n.strip.text}
+			r.Drawn = summary.Drawn{At: 4, Text: n.strip.text}
 			version = facts.Version
 			if facts.CPUs > 0 {
 				size = fmt.Sprintf("%d cpu %s", facts.CPUs, bytes(facts.Memory))
@@ -142,16 +142,16 @@ func engines(s screen.Snapshot) ([]glance.Row, census) {
 		trouble, age := "", ""
 		switch {
 		case !read:
-			r.Sign, trouble = glance.Unknown, "connecting"
+			r.Sign, trouble = summary.Unknown, "connecting"
 		case entry.Err != nil:
-			r.Sign, trouble, r.Dim = glance.Bad, "no answer", true
+			r.Sign, trouble, r.Dim = summary.Bad, "no answer", true
 			r.Why = strings.Join(strings.Fields(entry.Err.Error()), " ")
 			age = screen.Since(latest(entry), s.Now)
 		case impact.Stale(entry, s.Now):
-			r.Sign, trouble, r.Dim = glance.Warn, "silent", true
+			r.Sign, trouble, r.Dim = summary.Warn, "silent", true
 			age = screen.Since(entry.At, s.Now)
 		case troubled[e.Name] > 0:
-			r.Sign, trouble = glance.Warn, human.Count(troubled[e.Name], "problem")
+			r.Sign, trouble = summary.Warn, human.Count(troubled[e.Name], "problem")
 		}
 		if facts != nil && facts.Insecure != "" && r.Why == "" {
 			r.Why = "not verified: " + facts.Insecure
@@ -167,15 +167,15 @@ const worstMost = 5
 
 // worst lists the containers that have problems, in the same order as the problems. The
 // list has a heading and uses the same columns as the engines.
-func worst(s screen.Snapshot) []glance.Row {
+func worst(s screen.Snapshot) []summary.Row {
 	byID := map[string]*docker.Container{}
-	var out []glance.Row
+	var out []summary.Row
 	for _, p := range s.Problems {
 		if p.Subject.Kind != fleet.KindContainer {
 			continue
 		}
 		if len(out) == 0 {
-			out = append(out, glance.Row{Key: "worst", Group: "problems"})
+			out = append(out, summary.Row{Key: "worst", Group: "problems"})
 			for _, f := range watch.Latest[*docker.Facts](s.State) {
 				for _, c := range f.Containers {
 					byID[c.ID] = c
@@ -186,9 +186,9 @@ func worst(s screen.Snapshot) []glance.Row {
 		if c == nil || len(out) > worstMost {
 			continue
 		}
-		r := glance.Row{Key: p.Subject.Key(), Target: p.Subject, Sign: glance.Warn, Why: p.Text}
+		r := summary.Row{Key: p.Subject.Key(), Target: p.Subject, Sign: summary.Warn, Why: p.Text}
 		if p.Severity == impact.Critical {
-			r.Sign = glance.Bad
+			r.Sign = summary.Bad
 		}
 		state := string(c.State)
 		if c.State == docker.Running && c.Health == docker.Unhealthy {

@@ -14,7 +14,7 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (it *item) Key() string { return it.c.ID }
 
 // kind defines the container list.
@@ -65,7 +65,7 @@ func (l *list) key(msg tea.Msg) tea.Cmd { return l.Type(msg) }
 func (l *list) back() bool              { return l.Back() }
 func (l *list) cursor() *tea.Cursor     { return l.Cursor() }
 func (l *list) items() []*item          { return l.Items() }
-func (l *list) restyle()                { l.Restyle(l.s.look.Theme, l.s.look.Marker) }
+func (l *list) restyle()                { l.Restyle(l.s.look.Theme, l.s.look.GlyphCursor) }
 func (l *list) close()                  {}
 
 func (l *list) do(id keymap.ID) tea.Cmd {

@@ -132,7 +132,7 @@ func resetWeb(p *player) {
 		p.wait("web to be read", func() bool {
 			all := impact.Services(p.Env.Fleet, p.Env.State())
 			svc = all[slices.IndexFunc(all, func(s impact.Service) bool { return s.Name == "web" })]
-			return svc.Live != "" && svc.Blue.Places[0].Known
+			return svc.Live != "" && svc.Blue.Engines[0].Known
 		})
 		if p.err != nil {
 			return

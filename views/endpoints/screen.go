@@ -195,7 +195,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 // fill reloads the rows if any endpoint has a new result.
 func (s *Screen) fill() {
 	defer s.layout()
-	all := Seen(s.targets, s.snap.State)
+	all := States(s.targets, s.snap.State)
 	for _, e := range s.typed {
 		all = append(all, *e.Load())
 	}
@@ -232,7 +232,7 @@ func (s *Screen) layout() {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.theme = l.Theme
-	s.list.Restyle(l.Theme, l.Marker)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.text.Restyle(l.Theme)
 	s.prompt.Restyle(l.Theme)
 	s.layout()

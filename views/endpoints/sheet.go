@@ -10,8 +10,8 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/endpoint"
 	"ringside/views/kit"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 // Sheet writes the parts of a report as lines of text, for the page and the command line.
@@ -25,7 +25,7 @@ func NewSheet(t *kit.Theme, width int, now time.Time) *Sheet {
 	return &Sheet{lists.Page{Theme: t, Width: width}, now}
 }
 
-var legSigns = map[endpoint.State]glance.Sign{endpoint.Works: glance.Good, endpoint.Fails: glance.Bad, endpoint.NotOffered: glance.Off, endpoint.Unmeasured: glance.Unknown}
+var legSigns = map[endpoint.State]summary.Sign{endpoint.Works: summary.Good, endpoint.Fails: summary.Bad, endpoint.NotOffered: summary.Off, endpoint.Unmeasured: summary.Unknown}
 
 func (s *Sheet) say(label, text string) {
 	if text != "" {

@@ -14,7 +14,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 const name = "endpoints"
@@ -27,9 +27,11 @@ func System(f *fleet.Fleet) screen.System {
 		Sources:  watch.Sources(endpoint.Sources(targets)),
 		Screen:   func(func()) screen.Screen { return New(targets) },
 		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.Endpoints(targets, s.State) },
-		Line:     func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(Seen(targets, s.State)) },
+		Line: func(s *screen.Snapshot) (summary.Row, summary.Census, bool) {
+			return homeLine(States(targets, s.State))
+		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
-			for _, e := range Seen(targets, s.State) {
+			for _, e := range States(targets, s.State) {
 				if e.Report != nil {
 					scope(e.Source())
 				}
@@ -64,8 +66,8 @@ type Endpoint struct {
 	Err    error            // why the last probe failed
 }
 
-// Seen returns the current state of targets.
-func Seen(targets []endpoint.Target, state *watch.State) []Endpoint {
+// States returns the current state of targets.
+func States(targets []endpoint.Target, state *watch.State) []Endpoint {
 	out := make([]Endpoint, len(targets))
 	for i, t := range targets {
 		e, _ := state.Entry(t.Source())
@@ -75,7 +77,7 @@ func Seen(targets []endpoint.Target, state *watch.State) []Endpoint {
 	return out
 }
 
-var signs = map[endpoint.Level]glance.Sign{endpoint.Note: glance.Good, endpoint.Warning: glance.Warn, endpoint.Critical: glance.Bad}
+var signs = map[endpoint.Level]summary.Sign{endpoint.Note: summary.Good, endpoint.Warning: summary.Warn, endpoint.Critical: summary.Bad}
 
 // tally counts the legs of the endpoints whose state is current.
 func tally(all []Endpoint) endpoint.Tally {
@@ -90,11 +92,11 @@ func tally(all []Endpoint) endpoint.Tally {
 
 // homeLine returns a row for the Services pane only while users' requests are failing.
 // Warnings appear in Attention.
-func homeLine(all []Endpoint) (r glance.Row, c glance.Census, ok bool) {
+func homeLine(all []Endpoint) (r summary.Row, c summary.Census, ok bool) {
 	i := slices.IndexFunc(all, func(e Endpoint) bool { return e.Err == nil && e.Report != nil && e.Report.Level() == endpoint.Critical })
 	if i < 0 {
 		return r, c, false
 	}
-	return glance.Row{Key: name, Target: all[i].Subject(), Sign: glance.Bad, Cells: []string{name}, Line: name + "  " + tally(all).String()},
-		glance.Census{Things: human.Count(len(all), "endpoint")}, true
+	return summary.Row{Key: name, Target: all[i].Subject(), Sign: summary.Bad, Cells: []string{name}, Line: name + "  " + tally(all).String()},
+		summary.Census{Counted: human.Count(len(all), "endpoint")}, true
 }

@@ -11,8 +11,8 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 // level returns the level of the row's worst finding.
@@ -26,7 +26,7 @@ func (r *row) level() endpoint.Level {
 func (r *row) sign(t *kit.Theme) (string, kit.Style) {
 	switch {
 	case r.Err != nil, r.address != nil && r.address.Main().State == endpoint.Unmeasured:
-		return glance.Unknown.Look(t)
+		return summary.Unknown.Look(t)
 	case r.Report == nil:
 		return t.Glyph.Bullet, t.Dim
 	}
@@ -68,7 +68,7 @@ func columns(rows []*row) []column {
 		columns = append(columns, ofAddress(kit.Column{Key: string(p), Title: string(p), Min: len(p), Want: len(p)}, func(s *Screen, r *row) kit.Cell {
 			glyph, style := legSigns[r.address.Legs[i].State].Look(s.theme)
 			if r.Err != nil {
-				glyph, style = glance.Unknown.Look(s.theme)
+				glyph, style = summary.Unknown.Look(s.theme)
 			}
 			return kit.Cell{Text: strings.Repeat(" ", (len(p)-1)/2) + glyph, Style: style}
 		}))

@@ -135,7 +135,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case id == keymap.Release:
 		return s.release(s.list.Items())
 	case id == keymap.Open && ok:
-		return screen.Send(s.systems.Place(it.Target))
+		return screen.Send(s.systems.Locate(it.Target))
 	case id == keymap.Copy && ok:
 		return screen.Send(screen.Copy{What: it.Target.String(), Text: it.Target.String()})
 	}
@@ -184,7 +184,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.theme = l.Theme
-	s.list.Restyle(l.Theme, l.Marker)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 }
 
 func (s *Screen) Name() string                 { return "holds" }

@@ -6,37 +6,37 @@ import (
 	"ringside/actions"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // activityPane shows recent runs.
-var activityPane = screen.Glance{
-	Pane: glance.Pane{Name: "Activity", Good: 4, Spare: true, Fills: true,
+var activityPane = screen.HomePane{
+	Pane: summary.Pane{Name: "Activity", Good: 4, Spare: true, Fills: true,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 16, Want: 24, Flex: true}, {Min: 6, Want: 10, Priority: 2}, {Min: 10, Want: 11}, {Min: 4, Want: 4, Right: true}}},
-	Read: func(s screen.Snapshot) glance.Content {
-		return glance.Content{Rows: activity(s), Empty: "no runs yet"}
+	Read: func(s screen.Snapshot) summary.Content {
+		return summary.Content{Rows: activity(s), Empty: "no runs yet"}
 	},
 }
 
 // activity returns a row for each recent run: title, user, status and age.
-func activity(s screen.Snapshot) []glance.Row {
-	out := make([]glance.Row, 0, len(s.Runs))
+func activity(s screen.Snapshot) []summary.Row {
+	out := make([]summary.Row, 0, len(s.Runs))
 	for _, r := range s.Runs {
 		status, look := string(r.Status), runSigns[r.Status]
 		switch {
 		case r.Unfinished():
-			status, look = "unfinished", glance.Warn
+			status, look = "unfinished", summary.Warn
 		case r.Alive && !r.Status.Final():
 			count := r.Tally()
-			status, look = fmt.Sprintf("%d of %d", count.Good, count.All), glance.Busy
+			status, look = fmt.Sprintf("%d of %d", count.Good, count.All), summary.Busy
 		}
-		out = append(out, glance.Row{Key: "run/" + r.ID, Run: r.ID, Sign: look,
+		out = append(out, summary.Row{Key: "run/" + r.ID, Run: r.ID, Sign: look,
 			Cells: []string{r.Title, r.Actor.User, status, screen.Since(r.Created, s.Now)}, Why: r.Error})
 	}
 	return out
 }
 
-var runSigns = map[actions.Status]glance.Sign{
-	actions.Succeeded: glance.Good, actions.Failed: glance.Bad, actions.Cancelled: glance.Off, actions.Interrupted: glance.Warn,
-	actions.RolledBack: glance.Off, actions.Running: glance.Busy, actions.Pending: glance.Busy, actions.Sent: glance.Warn,
+var runSigns = map[actions.Status]summary.Sign{
+	actions.Succeeded: summary.Good, actions.Failed: summary.Bad, actions.Cancelled: summary.Off, actions.Interrupted: summary.Warn,
+	actions.RolledBack: summary.Off, actions.Running: summary.Busy, actions.Pending: summary.Busy, actions.Sent: summary.Warn,
 }

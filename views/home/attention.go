@@ -10,17 +10,17 @@ import (
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // attentionPane shows the problems of all systems.
-var attentionPane = screen.Glance{
-	Pane: glance.Pane{Name: "Attention", Why: true, Good: 3,
+var attentionPane = screen.HomePane{
+	Pane: summary.Pane{Name: "Attention", Why: true, Good: 3,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 14, Want: 26}, {Min: 20, Want: 30, Flex: true}, {Min: 4, Want: 4, Right: true}}},
-	Read: func(s screen.Snapshot) glance.Content {
-		c := glance.Content{Rows: attention(s)}
+	Read: func(s screen.Snapshot) summary.Content {
+		c := summary.Content{Rows: attention(s)}
 		if n := len(c.Rows); n > 0 {
-			c.Notes = glance.Says(human.Count(n, "problem"))
+			c.Notes = summary.Says(human.Count(n, "problem"))
 		}
 		return c
 	},
@@ -28,17 +28,17 @@ var attentionPane = screen.Glance{
 
 // attention lists the root-cause problems with their subject, description and age. Their
 // effects are nested under them.
-func attention(s screen.Snapshot) (out []glance.Row) {
+func attention(s screen.Snapshot) (out []summary.Row) {
 	follow := map[string][]impact.Problem{}
 	for _, p := range s.Problems {
 		follow[p.Cause] = append(follow[p.Cause], p)
 	}
 	for _, p := range follow[""] {
-		r := glance.Row{Key: p.ID, Problem: p.ID, Dim: p.Acked != "", Target: p.Subject, Sign: glance.Warn,
+		r := summary.Row{Key: p.ID, Problem: p.ID, Dim: p.Acked != "", Target: p.Subject, Sign: summary.Warn,
 			Cells: []string{p.Subject.String(), p.Line(), screen.Since(p.Since, s.Now)},
 			Why:   strings.Join(strings.Fields(p.Why), " ")}
 		if p.Severity == impact.Critical {
-			r.Sign = glance.Bad
+			r.Sign = summary.Bad
 		}
 		if p.Do != "" {
 			r.Why += "; " + p.Do
@@ -66,22 +66,22 @@ func attention(s screen.Snapshot) (out []glance.Row) {
 // remedies maps problem ID prefixes to the suggested key.
 var remedies = []struct {
 	problem string
-	glance.Remedy
+	summary.Remedy
 }{
-	{"bmc/unasked/", glance.Remedy{Key: keymap.ActOn, Does: "power on"}},
-	{"bmc/lost/", glance.Remedy{Key: keymap.ActOn, Does: "power on"}},
-	{"bmc/off/", glance.Remedy{Key: keymap.ActOn, Does: "power on"}},
+	{"bmc/unasked/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
+	{"bmc/lost/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
+	{"bmc/off/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{"docker/loop/", readLogs},
 	{"docker/unhealthy/", readLogs},
 	{"docker/oom/", readLogs},
 	{"docker/restart", readLogs},
 	{"docker/exited/", readLogs},
-	{"images/base/", glance.Remedy{Key: keymap.Open, Does: "trace"}},
-	{"registry/lag/", glance.Remedy{Key: keymap.ActSync, Does: "sync"}},
-	{"service/up/", glance.Remedy{Key: keymap.ActSwap, Does: "swap"}},
+	{"images/base/", summary.Remedy{Key: keymap.Open, Does: "trace"}},
+	{"registry/lag/", summary.Remedy{Key: keymap.ActSync, Does: "sync"}},
+	{"service/up/", summary.Remedy{Key: keymap.ActSwap, Does: "swap"}},
 }
 
-var readLogs = glance.Remedy{Key: keymap.ShowLogs, Does: "logs"}
+var readLogs = summary.Remedy{Key: keymap.ShowLogs, Does: "logs"}
 
 // effects describes the consequences of a cause. Services come first, because they affect
 // users.

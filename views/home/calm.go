@@ -8,7 +8,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 const nothingKnown = "nothing configured yet: try ringside demo, or ringside init"
@@ -18,14 +18,14 @@ const nothingWatched = "nothing is watched: hosts need a BMC or watch: true, reg
 
 // calm returns the message shown when there are no problems. It mentions any sources that
 // have not been read yet.
-func calm(all []glance.Census) string {
+func calm(all []summary.Census) string {
 	var things, asked []string
 	unread, sources, oldest := 0, 0, time.Duration(0)
 	for _, c := range all {
 		if c.All == 0 {
 			continue
 		}
-		things, asked = append(things, c.Things), append(asked, human.Count(c.All, c.Source))
+		things, asked = append(things, c.Counted), append(asked, human.Count(c.All, c.Source))
 		unread, sources, oldest = unread+c.Unread, sources+c.All, max(oldest, c.Oldest)
 	}
 	of := strings.Join(things, ", ")

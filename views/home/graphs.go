@@ -9,7 +9,7 @@ import (
 	"ringside/backends/watch"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // Graphs fill the lines that the panes leave empty on a large screen.
@@ -21,14 +21,14 @@ const (
 // graphs draws as many graphs as fit in w×h. The events graph comes last: beside the others,
 // or below them if there is room for two rows.
 func (s *Screen) graphs(w, h int) (out [][]cell) {
-	var all []glance.Graph
+	var all []summary.Graph
 	for _, c := range s.contents {
 		all = append(all, c.Graphs...)
 	}
 	most := (w + 1) / graphWidth
-	rows := [][]glance.Graph{append(all[:min(len(all), most-1):min(len(all), most-1)], events(&s.snap))}
+	rows := [][]summary.Graph{append(all[:min(len(all), most-1):min(len(all), most-1)], events(&s.snap))}
 	if len(all) > 0 && h >= 3*graphLeast {
-		rows = [][]glance.Graph{all[:min(len(all), most)], rows[0][len(rows[0])-1:]}
+		rows = [][]summary.Graph{all[:min(len(all), most)], rows[0][len(rows[0])-1:]}
 	}
 	for y, row := range rows {
 		cells, high := make([]cell, len(row)), share(h, y, len(rows))-1
@@ -51,7 +51,7 @@ const (
 
 // events counts the recent events that Ringside knows about: runs, new problems and each
 // container's latest start or stop.
-func events(s *screen.Snapshot) glance.Graph {
+func events(s *screen.Snapshot) summary.Graph {
 	end := s.Now.Truncate(eventStep).Add(eventStep)
 	var all, bad [eventSteps]float64
 	count := func(at time.Time, trouble bool) {
@@ -77,7 +77,7 @@ func events(s *screen.Snapshot) glance.Graph {
 			}
 		}
 	}
-	return glance.Graph{Title: "Events", Note: "runs, problems, container starts and stops", Draw: func(t *kit.Theme, w, h int) []string {
+	return summary.Graph{Title: "Events", Note: "runs, problems, container starts and stops", Draw: func(t *kit.Theme, w, h int) []string {
 		var bars, marks []kit.Bar
 		for i, n := range all {
 			each := share(w-kit.BarsMargin-1, i, eventSteps)

@@ -14,7 +14,7 @@ import (
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // Screen is the home screen.
@@ -35,7 +35,7 @@ type Screen struct {
 
 	input    *kit.Input // the filter
 	query    string
-	contents []glance.Content // every pane's content, unfiltered
+	contents []summary.Content // every pane's content, unfiltered
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -47,7 +47,7 @@ func New(systems screen.Systems) *Screen {
 	s := &Screen{input: kit.NewInput("/ ", "words  ~fuzzy  !not"), systems: systems, of: map[string]int{}}
 	s.all = append(s.all, newPane("", &attentionPane))
 	for _, y := range systems {
-		if y.Things != nil || y.Line != nil {
+		if y.Items != nil || y.Line != nil {
 			s.plain = append(s.plain, y)
 			continue
 		}
@@ -55,7 +55,7 @@ func New(systems screen.Systems) *Screen {
 		s.all = append(s.all, newPane(y.Name, &y.Home))
 	}
 	s.all = append(s.all, newPane("runs", &activityPane))
-	s.panes, s.contents = s.all, make([]glance.Content, len(s.all))
+	s.panes, s.contents = s.all, make([]summary.Content, len(s.all))
 	s.setFocus(0)
 	return s
 }
@@ -112,7 +112,7 @@ var rowScopes = map[string][]keymap.Scope{
 }
 
 // kind returns the kind of target that a row's keys apply to.
-func kind(r *glance.Row) string {
+func kind(r *summary.Row) string {
 	if r.Targets != nil {
 		return r.Targets[0].Kind
 	}
@@ -146,7 +146,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 		}
 	}
 	s.snap = snap
-	var all []glance.Census
+	var all []summary.Census
 	for i, p := range s.all {
 		s.contents[i] = p.Read(snap)
 		all = append(all, s.contents[i].Census)
@@ -278,7 +278,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		if r.Run != "" {
 			return screen.Send(screen.Go{Screen: "runs", Subject: r.Run, Open: "detail"})
 		}
-		return screen.Send(s.systems.Place(r.Target))
+		return screen.Send(s.systems.Locate(r.Target))
 	case keymap.Acknowledge:
 		return screen.Send(screen.Acknowledge{Problem: r.Problem})
 	case keymap.DeploySwap:

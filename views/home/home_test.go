@@ -25,7 +25,7 @@ import (
 	"ringside/views/power"
 	"ringside/views/registries"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 	"ringside/views/services"
 	swiftview "ringside/views/swift"
 )
@@ -133,7 +133,7 @@ var systems = screen.Systems{power.System(bmc.NewSet(&fleet.Fleet{})), container
 	registries.System(&registry.Set{}), services.System(traffic.NewSet(nil))}
 
 // of returns a system's pane.
-func of(name string) screen.Glance {
+func of(name string) screen.HomePane {
 	return systems[slices.IndexFunc(systems, func(s screen.System) bool { return s.Name == name })].Home
 }
 
@@ -157,7 +157,7 @@ func TestFrames(t *testing.T) {
 		"trouble-80x21":  {picture(true), 80, 21, colour},
 		"trouble-140x37": {picture(true), 140, 37, colour},
 		"calm-80x21":     {picture(false), 80, 21, colour},
-		"ascii-80x21":    {picture(true), 80, 21, screen.Look{Theme: kit.NewTheme(true, true), Marker: true}},
+		"ascii-80x21":    {picture(true), 80, 21, screen.Look{Theme: kit.NewTheme(true, true), GlyphCursor: true}},
 		"light-80x21":    {picture(true), 80, 21, screen.Look{Theme: plain}},
 		"small-60x12":    {picture(true), 60, 12, colour},
 		"power-80x21":    {powered(picture(true)), 80, 21, colour},
@@ -239,7 +239,7 @@ func TestLayout(t *testing.T) {
 func TestThreeAbreast(t *testing.T) {
 	var panes []*pane
 	for range 4 {
-		panes = append(panes, newPane("", &screen.Glance{Pane: glance.Pane{Half: true, Good: 5}}))
+		panes = append(panes, newPane("", &screen.HomePane{Pane: summary.Pane{Half: true, Good: 5}}))
 	}
 	for w, want := range map[int]string{77: "1 1 1 1", 78: "2 2", 179: "2 2", 180: "3 1"} {
 		var got []string
@@ -274,14 +274,14 @@ func TestPowerPaneLeadsSomewhere(t *testing.T) {
 		t.Errorf("a host that changes leads to %+v", got)
 	}
 	rack := fleet.Target{Kind: fleet.KindRack, Scope: "tokyo", Name: "r01"}
-	if got := systems.Place(rack); got != (screen.Go{Screen: "power", Subject: "rack/tokyo/r01"}) {
+	if got := systems.Locate(rack); got != (screen.Go{Screen: "power", Subject: "rack/tokyo/r01"}) {
 		t.Errorf("a rack leads to %+v", got)
 	}
 }
 
 // A plain system's actions can be run on its items from Home.
 func TestActsOnThings(t *testing.T) {
-	queues := screen.System{Name: "queues", Room: "machines", Things: func(*screen.Snapshot) []screen.Thing { return nil }, Actions: []actions.Action{{Takes: "queue"}}}
+	queues := screen.System{Name: "queues", Room: "machines", Items: func(*screen.Snapshot) []screen.Item { return nil }, Actions: []actions.Action{{Takes: "queue"}}}
 	for kind, want := range map[string]bool{"queue": true, "plugin": false} {
 		s := New(append(systems[:len(systems):len(systems)], queues))
 		s.Resize(80, 21)
@@ -344,7 +344,7 @@ func TestKeysLeadSomewhere(t *testing.T) {
 		}
 		return nil
 	}
-	if got := answer(keymap.Open); got != (screen.Go{Screen: "containers", Subject: s.snap.Problems[0].Subject.Key(), Open: systems.Place(s.snap.Problems[0].Subject).Open}) {
+	if got := answer(keymap.Open); got != (screen.Go{Screen: "containers", Subject: s.snap.Problems[0].Subject.Key(), Open: systems.Locate(s.snap.Problems[0].Subject).Open}) {
 		t.Errorf("open a problem: %+v", got)
 	}
 	for range s.snap.Problems {
@@ -430,7 +430,7 @@ func TestSwiftRows(t *testing.T) {
 	for _, r := range c.Rows {
 		glyph, _ := r.Sign.Look(kit.NewTheme(true, true))
 		got = append(got, glyph+" "+strings.Join(r.Cells, " "))
-		if g := systems.Place(r.Target); g != (screen.Go{Screen: "swift", Subject: "cluster//objects"}) {
+		if g := systems.Locate(r.Target); g != (screen.Go{Screen: "swift", Subject: "cluster//objects"}) {
 			t.Errorf("%v leads to %+v", r.Cells, g)
 		}
 	}
@@ -447,11 +447,11 @@ func TestSwiftRows(t *testing.T) {
 	}
 	unread := swifted(screen.Snapshot{Now: noon}, true)
 	unread.Clusters[0].Rings, unread.Clusters[0].RingsErr = nil, errors.New("no such directory")
-	if r := of("swift").Read(unread).Rows[0]; r.Sign != glance.Bad || r.Cells[1] != "cannot read rings" {
+	if r := of("swift").Read(unread).Rows[0]; r.Sign != summary.Bad || r.Cells[1] != "cannot read rings" {
 		t.Errorf("a cluster without rings is %+v", r)
 	}
 	node := fleet.Target{Kind: fleet.KindNode, Scope: "objects", Name: "sw017"}
-	if g := systems.Place(node); g != (screen.Go{Screen: "swift", Subject: "node/objects/sw017", Open: "detail"}) {
+	if g := systems.Locate(node); g != (screen.Go{Screen: "swift", Subject: "node/objects/sw017", Open: "detail"}) {
 		t.Errorf("a node leads to %+v", g)
 	}
 }

@@ -9,27 +9,27 @@ import (
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // pane is one system's frame, containing a chart, a list or both.
 type pane struct {
-	*screen.Glance
+	*screen.HomePane
 	screen string // the screen that enter opens if no row is selected, or ""
-	glance.Content
+	summary.Content
 	table   *kit.Table
 	theme   *kit.Theme
 	marker  bool
 	keys    *keymap.Map // if nil, remedies are not shown
 	focus   bool
 	w, h    int
-	shown   []glance.Row // Rows, plus as many rows from More as fit
-	picture []string     // the cached chart
+	shown   []summary.Row // Rows, plus as many rows from More as fit
+	picture []string      // the cached chart
 	cells   []kit.Cell
 }
 
-func newPane(name string, s *screen.Glance) *pane {
-	return &pane{Glance: s, screen: name, table: &kit.Table{Columns: s.Columns}, theme: kit.NewTheme(true, false)}
+func newPane(name string, s *screen.HomePane) *pane {
+	return &pane{HomePane: s, screen: name, table: &kit.Table{Columns: s.Columns}, theme: kit.NewTheme(true, false)}
 }
 
 // Len, Key, Heading and At supply the table's rows.
@@ -70,11 +70,11 @@ func (p *pane) At(i int) kit.Row {
 const allRemedies = 110
 
 // unfold adds a line below each row that has effects.
-func unfold(rows []glance.Row) []glance.Row {
-	if !slices.ContainsFunc(rows, func(r glance.Row) bool { return r.Effects != nil }) {
+func unfold(rows []summary.Row) []summary.Row {
+	if !slices.ContainsFunc(rows, func(r summary.Row) bool { return r.Effects != nil }) {
 		return rows
 	}
-	var out []glance.Row
+	var out []summary.Row
 	for _, r := range rows {
 		if out = append(out, r); r.Effects != nil {
 			r.Key, r.Cells = r.Key+"/effects", nil
@@ -121,7 +121,7 @@ func (p *pane) move(do func(*kit.Table)) {
 
 // set replaces the pane's content. The cursor follows its row, unless that row is a problem
 // that was just acknowledged. In that case the cursor stays in place, on the next problem.
-func (p *pane) set(c glance.Content) {
+func (p *pane) set(c summary.Content) {
 	at, open := p.table.Cursor(), ""
 	if r := p.selected(); r != nil && !r.Dim {
 		open = r.Problem
@@ -135,7 +135,7 @@ func (p *pane) set(c glance.Content) {
 }
 
 // selected returns the row under the cursor, or nil.
-func (p *pane) selected() *glance.Row {
+func (p *pane) selected() *summary.Row {
 	i := p.table.Cursor()
 	if i < 0 || i >= len(p.shown) || p.shown[i].Group != "" || p.listHeight() < 1 {
 		return nil
@@ -216,7 +216,7 @@ func (p *pane) says() string {
 }
 
 func (p *pane) restyle(l screen.Look) {
-	p.theme, p.marker, p.keys, p.picture = l.Theme, l.Marker, l.Keys, nil
+	p.theme, p.marker, p.keys, p.picture = l.Theme, l.GlyphCursor, l.Keys, nil
 	p.fit()
 }
 
@@ -231,7 +231,7 @@ func (p *pane) view() cell {
 		theme = &quiet
 	}
 	p.fit()
-	p.table.Theme, p.table.Marker = theme, p.marker || !p.focus
+	p.table.Theme, p.table.GlyphCursor = theme, p.marker || !p.focus
 	lines := p.picture
 	switch {
 	case len(p.shown) > 0 && p.listHeight() > 0:

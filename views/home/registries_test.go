@@ -140,7 +140,7 @@ func TestRegistryLines(t *testing.T) {
 	if slices.Contains(s.Scopes(), keymap.HomeSync) {
 		t.Error("y is offered for a tag")
 	}
-	if got := systems.Place(fleet.Target{Kind: fleet.KindRegistry, Name: "tokyo"}); got != (screen.Go{Screen: "registries", Subject: "registry//tokyo"}) {
+	if got := systems.Locate(fleet.Target{Kind: fleet.KindRegistry, Name: "tokyo"}); got != (screen.Go{Screen: "registries", Subject: "registry//tokyo"}) {
 		t.Errorf("a registry leads to %+v", got)
 	}
 }

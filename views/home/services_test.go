@@ -15,7 +15,7 @@ import (
 	"ringside/views/kit"
 	"ringside/views/kit/kittest"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // served adds services: one that can be swapped and one whose old colour is kept for
@@ -29,11 +29,11 @@ func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 		svc := impact.Service{Service: spec, Live: live, Blue: impact.ColourState{Colour: fleet.Blue}, Green: impact.ColourState{Colour: fleet.Green}}
 		for i, v := range versions {
 			c := svc.Colour(fleet.Colours[i])
-			p := impact.Place{Engine: "tokyo-1", Known: true}
+			p := impact.EngineColour{Engine: "tokyo-1", Known: true}
 			if v != "" {
 				p.Container = &docker.Container{ID: name + v, Name: name + "-" + string(fleet.Colours[i]), State: docker.Running, Health: docker.Healthy, Labels: map[string]string{fleet.LabelImage: "team/" + name + ":" + v, fleet.LabelRun: "run-" + v}}
 			}
-			c.Places = []impact.Place{p}
+			c.Engines = []impact.EngineColour{p}
 		}
 		svc.Colour(live).Rate = traffic.Rate{Known: true, Requests: rps}
 		svc.Proxies = []impact.ProxyState{{Name: "haproxy", View: &traffic.View{Live: live, Kept: live, Keeps: true}, At: noon.Add(-time.Second)}}
@@ -46,7 +46,7 @@ func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 	add("api", fleet.Green, 7.25, "3.1.7", "3.2.0")
 	s.Holds = []actions.Hold{{Target: fleet.Target{Kind: fleet.KindContainer, ID: "api3.1.7"}, Until: noon.Add(22 * time.Minute)}}
 	if trouble {
-		add("pay", fleet.Blue, 0, "5.0.2", "").Blue.Places[0].Container.Health = docker.Unhealthy
+		add("pay", fleet.Blue, 0, "5.0.2", "").Blue.Engines[0].Container.Health = docker.Unhealthy
 		torn := add("search", fleet.Blue, 0, "1.4.0", "1.4.1")
 		torn.Live, torn.Why, torn.Proxies = "", "east has green live, and west has blue", nil
 		for name, c := range map[string]fleet.Colour{"east": fleet.Green, "west": fleet.Blue} {
@@ -113,7 +113,7 @@ func TestServiceRows(t *testing.T) {
 		t.Errorf("left half way:\n%s", got)
 	}
 	s.Services[0].Proxies[0].View.Kept = fleet.Green
-	s.Services[1].Blue.Places[0].Known = false
+	s.Services[1].Blue.Engines[0].Known = false
 	s.Services[1].Green.Rate = traffic.Rate{}
 	s.Holds = nil
 	want = "! web | blue 1.9.1 live | a proxy restart would switch colours | 0 err  41 rps\n" +
@@ -127,11 +127,11 @@ func TestServiceRows(t *testing.T) {
 func TestServicesAreCounted(t *testing.T) {
 	s := served(screen.Snapshot{Fleet: &fleet.Fleet{}, Now: noon}, false)
 	s.Services[1].Proxies[0].At = time.Time{}
-	if got := calm([]glance.Census{of("services").Read(s).Census}); got != "no problems so far; 2 services, 1 still connecting" {
+	if got := calm([]summary.Census{of("services").Read(s).Census}); got != "no problems so far; 2 services, 1 still connecting" {
 		t.Error(got)
 	}
 	s.Services[0].Proxies[0].At = time.Time{}
-	if got := calm([]glance.Census{of("services").Read(s).Census}); got != "connecting to 2 services" {
+	if got := calm([]summary.Census{of("services").Read(s).Census}); got != "connecting to 2 services" {
 		t.Error(got)
 	}
 }

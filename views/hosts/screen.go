@@ -80,7 +80,7 @@ func (s *Screen) Cursor() *tea.Cursor {
 }
 
 func (s *Screen) Strip() screen.Strip {
-	note := human.Count(len(s.hosts), "host") + " " + s.theme.Glyph.Bullet + " every " + human.Span(survey.Every)
+	note := human.Count(len(s.hosts), "host") + " " + s.theme.Glyph.Bullet + " every " + human.Span(survey.Interval)
 	if unread, ok := s.summary.Find(unreadID); ok {
 		note = fmt.Sprintf("%d of %d read", len(s.hosts)-len(unread.Hosts), len(s.hosts))
 	}
@@ -273,8 +273,8 @@ func (s *Screen) Resize(w, h int) {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.theme = l.Theme
-	s.summary.Restyle(l.Theme, l.Marker)
-	s.list.Restyle(l.Theme, l.Marker)
+	s.summary.Restyle(l.Theme, l.GlyphCursor)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.sheet.Restyle(l.Theme)
 	s.output.Restyle(l.Theme)
 	s.prompt.Restyle(l.Theme)

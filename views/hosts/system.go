@@ -12,7 +12,7 @@ import (
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // System returns the system for a fleet's hosts, as seen over SSH.
@@ -20,7 +20,7 @@ func System(source *survey.Source, readOnly bool) screen.System {
 	watched := source.Watched()
 	y := screen.System{
 		Name: "hosts", Room: "machines", Kinds: []string{impact.KindHosts},
-		Line:   func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(watched, s) },
+		Line:   func(s *screen.Snapshot) (summary.Row, summary.Census, bool) { return homeLine(watched, s) },
 		Screen: func(touch func()) screen.Screen { return New(source.Hosts, readOnly, touch) },
 		Problems: func(s *screen.Snapshot) []impact.Problem {
 			return impact.HostProblems(reportsOf(watched, s), s.Quiet)
@@ -56,8 +56,8 @@ func reportsOf(hosts []*survey.Host, s *screen.Snapshot) []*impact.HostReport {
 const subjectPrefix = impact.KindHosts + "//"
 
 // homeLine summarises the watched hosts for the room's pane on Home.
-func homeLine(watched []*survey.Host, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
-	c = glance.Census{Things: human.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
+func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
+	c = summary.Census{Counted: human.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
 	troubled := 0
 	for _, h := range reportsOf(watched, s) {
 		c.Add(h.Entry, s.Now)
@@ -65,12 +65,12 @@ func homeLine(watched []*survey.Host, s *screen.Snapshot) (r glance.Row, c glanc
 			troubled++
 		}
 	}
-	r = glance.Row{Key: "hosts", Target: fleet.Target{Kind: impact.KindHosts}, Cells: []string{"ssh"}, Line: "ssh  " + human.Count(c.All, "host") + " ok"}
+	r = summary.Row{Key: "hosts", Target: fleet.Target{Kind: impact.KindHosts}, Cells: []string{"ssh"}, Line: "ssh  " + human.Count(c.All, "host") + " ok"}
 	switch {
 	case troubled > 0:
-		r.Sign, r.Line = glance.Warn, fmt.Sprintf("ssh  problems on %d of %d hosts", troubled, c.All)
+		r.Sign, r.Line = summary.Warn, fmt.Sprintf("ssh  problems on %d of %d hosts", troubled, c.All)
 	case c.Unread > 0:
-		r.Sign, r.Line = glance.Off, fmt.Sprintf("ssh  %d of %d hosts read", c.All-c.Unread, c.All)
+		r.Sign, r.Line = summary.Off, fmt.Sprintf("ssh  %d of %d hosts read", c.All-c.Unread, c.All)
 	}
 	return r, c, c.All > 0
 }

@@ -12,8 +12,8 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 func listKind(kind string) *lists.Kind[*Screen, *stock.Item] {
@@ -80,7 +80,7 @@ func Label(it *stock.Item) string {
 
 func (s *Screen) sign(it *stock.Item) kit.Cell {
 	t := s.look.Theme
-	sign, used := map[stock.Use]glance.Sign{stock.Running: glance.Good, stock.Stopped: glance.Off}[it.Use]
+	sign, used := map[stock.Use]summary.Sign{stock.Running: summary.Good, stock.Stopped: summary.Off}[it.Use]
 	switch {
 	case s.held[it.Key()]:
 		return kit.Cell{Text: t.Glyph.Paused, Style: t.Dim}

@@ -295,7 +295,7 @@ func (s *Screen) Resize(w, h int) {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.look = l
-	s.list.Restyle(l.Theme, l.Marker)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.text.Restyle(l.Theme)
 	s.fillTrace()
 }

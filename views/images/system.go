@@ -10,7 +10,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 func system(kind string) screen.System {
@@ -18,7 +18,7 @@ func system(kind string) screen.System {
 		Screen:   func(func()) screen.Screen { return New(kind) },
 		Problems: func(*screen.Snapshot) []impact.Problem { return nil }, // a full disk is reported as a host problem
 		Read:     func(*screen.Snapshot, func(string)) {},
-		Line:     func(*screen.Snapshot) (r glance.Row, c glance.Census, ok bool) { return r, c, false },
+		Line:     func(*screen.Snapshot) (r summary.Row, c summary.Census, ok bool) { return r, c, false },
 	}
 }
 

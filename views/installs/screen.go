@@ -23,7 +23,7 @@ import (
 
 // Screen is the Installs page: the table, and the evidence for the selected row.
 type Screen struct {
-	book     *install.Book
+	store    *install.Store
 	bmcs     *bmc.Set
 	readOnly bool
 
@@ -41,8 +41,8 @@ type Screen struct {
 var _ screen.Screen = (*Screen)(nil)
 
 // New returns the page.
-func New(book *install.Book, bmcs *bmc.Set, readOnly bool) *Screen {
-	s := &Screen{book: book, bmcs: bmcs, readOnly: readOnly}
+func New(store *install.Store, bmcs *bmc.Set, readOnly bool) *Screen {
+	s := &Screen{store: store, bmcs: bmcs, readOnly: readOnly}
 	s.list = lists.New(s, kind())
 	s.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
 	return s
@@ -60,7 +60,7 @@ func (s *Screen) Close()                       {}
 func (s *Screen) Scopes() []keymap.Scope { return []keymap.Scope{keymap.Installs, keymap.Movement} }
 
 func (s *Screen) Strip() screen.Strip {
-	if len(s.book.Profiles) == 0 {
+	if len(s.store.Profiles) == 0 {
 		return screen.Strip{Pages: []string{"Installs"}}
 	}
 	parts := counts(s.hosts)
@@ -84,8 +84,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case !ok:
 	case acts[id] != "":
 		act := screen.Act{Action: acts[id], Targets: s.Selection(), Args: actions.Args{}}
-		if id == keymap.Install && len(s.book.Profiles) == 1 && g.State == install.New {
-			act.Args["profile"] = s.book.Profiles[0].Name
+		if id == keymap.Install && len(s.store.Profiles) == 1 && g.State == install.New {
+			act.Args["profile"] = s.store.Profiles[0].Name
 		} else if id == keymap.Install {
 			act.Args = nil // the console prompts for them
 		}
@@ -220,5 +220,5 @@ func (s *Screen) Resize(w, h int) {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.theme = l.Theme
-	s.list.Restyle(l.Theme, l.Marker)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 }

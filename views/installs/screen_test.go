@@ -23,7 +23,7 @@ var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // world returns n hosts in racks of 20. In each rack, the 7th and 8th are stuck for one
 // reason and the 9th for another, and the next three are installing.
-func world(n int) (*install.Book, screen.Snapshot) {
+func world(n int) (*install.Store, screen.Snapshot) {
 	f, facts, store := &fleet.Fleet{}, &install.Facts{Records: map[string]*install.Record{}}, watch.NewStore()
 	fleet.Profiles.Set(f, fleet.Profile{Name: "storage", Change: "base", Tests: "check"})
 	for i := range n {
@@ -46,7 +46,7 @@ func world(n int) (*install.Book, screen.Snapshot) {
 		facts.Records[name] = r
 	}
 	store.Put(fleet.Reading{Source: install.Source, At: now, Facts: facts})
-	return install.NewBook(f, ""), screen.Snapshot{Fleet: f, State: store.State(), Now: now, Runs: []actions.RunRecord{{ID: "r", Kind: plans.RunID, Alive: true, Status: actions.Running}}}
+	return install.NewStore(f, ""), screen.Snapshot{Fleet: f, State: store.State(), Now: now, Runs: []actions.RunRecord{{ID: "r", Kind: plans.RunID, Alive: true, Status: actions.Running}}}
 }
 
 func TestPage(t *testing.T) {

@@ -16,14 +16,14 @@ import (
 	"ringside/backends/install"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // System returns the system for a fleet's installs.
-func System(book *install.Book, bmcs *bmc.Set, readOnly bool) screen.System {
+func System(store *install.Store, bmcs *bmc.Set, readOnly bool) screen.System {
 	y := screen.System{
 		Name: "installs", Room: "machines", Kinds: []string{fleet.KindInstall},
-		Screen:   func(func()) screen.Screen { return New(book, bmcs, readOnly) },
+		Screen:   func(func()) screen.Screen { return New(store, bmcs, readOnly) },
 		Problems: func(s *screen.Snapshot) []impact.Problem { return plans.Problems(s.Fleet, s.State, s.Runs, s.Quiet) },
 		Line:     homeLine,
 		Read: func(s *screen.Snapshot, scope func(string)) {
@@ -32,8 +32,8 @@ func System(book *install.Book, bmcs *bmc.Set, readOnly bool) screen.System {
 			}
 		},
 	}
-	if len(book.Profiles) > 0 {
-		y.Sources = []watch.Source{book}
+	if len(store.Profiles) > 0 {
+		y.Sources = []watch.Source{store}
 	}
 	return y
 }
@@ -68,19 +68,19 @@ func started(s *screen.Snapshot) bool {
 	return f != nil && len(f.Records) > 0
 }
 
-func homeLine(s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
+func homeLine(s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
 	if !started(s) {
 		return r, c, false
 	}
 	hosts := plans.Hosts(s.Fleet, s.State, s.Runs)
 	for _, state := range []install.State{install.Stuck, install.Paused, install.Running} {
 		if slices.ContainsFunc(hosts, func(h plans.Host) bool { return h.State == state }) {
-			return glance.Row{Key: "installs", Target: fleet.Target{Kind: fleet.KindInstall}, Sign: signs[state], Cells: []string{"installs"},
-				Line: "installs  " + strings.Join(counts(hosts), ", ")}, glance.Census{Things: human.Count(len(hosts), "install")}, true
+			return summary.Row{Key: "installs", Target: fleet.Target{Kind: fleet.KindInstall}, Sign: signs[state], Cells: []string{"installs"},
+				Line: "installs  " + strings.Join(counts(hosts), ", ")}, summary.Census{Counted: human.Count(len(hosts), "install")}, true
 		}
 	}
 	return r, c, false
 }
 
-var signs = map[install.State]glance.Sign{install.Stuck: glance.Bad, install.Paused: glance.Warn, install.Running: glance.Busy,
-	install.Waiting: glance.Off, install.New: glance.Off, install.Aside: glance.Off, install.Ready: glance.Good, install.Tested: glance.Good}
+var signs = map[install.State]summary.Sign{install.Stuck: summary.Bad, install.Paused: summary.Warn, install.Running: summary.Busy,
+	install.Waiting: summary.Off, install.New: summary.Off, install.Aside: summary.Off, install.Ready: summary.Good, install.Tested: summary.Good}

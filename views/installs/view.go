@@ -45,7 +45,7 @@ func kind() *lists.Kind[*Screen, *plans.Group] {
 // mark returns the sign of one stage.
 func (s *Screen) mark(g *plans.Group, stage install.Stage) (string, kit.Style) {
 	t := s.theme
-	switch p, err := s.book.Profile(g.Profile); {
+	switch p, err := s.store.Profile(g.Profile); {
 	case err == nil && !p.Has(stage):
 		return " ", t.Dim
 	case slices.Contains(g.Skipped, stage):
@@ -92,7 +92,7 @@ func (s *Screen) View() string {
 
 func (s *Screen) empty() string {
 	switch e, _ := s.snap.State.Entry(install.Source); {
-	case len(s.book.Profiles) == 0:
+	case len(s.store.Profiles) == 0:
 		return "No install profiles. Add one under installs: in ringside.yaml."
 	case e.Err != nil:
 		return "Cannot read the installs: " + fleet.Short(e.Err)
@@ -167,7 +167,7 @@ func (s *Screen) evidence(g *plans.Group, w int) []string {
 		}
 		say("last seen", who+g.Seen+", "+screen.Minutes(g.SeenAt, s.snap.Now)+" ago", t.Text)
 	}
-	if profile, err := s.book.Profile(g.Profile); err == nil && g.State == install.Running && profile.Limits[g.Stage] > 0 {
+	if profile, err := s.store.Profile(g.Profile); err == nil && g.State == install.Running && profile.Limits[g.Stage] > 0 {
 		say("limit", human.Span(profile.Limits[g.Stage])+" for this stage", t.Text)
 	}
 	say("missing", g.Missing, t.Text)

@@ -14,25 +14,25 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 // Sign returns the machine's sign.
-func (m *Machine) Sign(now time.Time) glance.Sign {
+func (m *Machine) Sign(now time.Time) summary.Sign {
 	switch {
 	case m.Entry.Err != nil, m.State == cloud.Unknown && m.Entry.Facts != nil:
-		return glance.Unknown
+		return summary.Unknown
 	case m.State == cloud.Failed:
-		return glance.Bad
+		return summary.Bad
 	case m.Requested != "":
-		return glance.Busy
+		return summary.Busy
 	case m.Unowned(), impact.Overdue(m.Instance, now):
-		return glance.Warn
+		return summary.Warn
 	case m.State == cloud.Running:
-		return glance.Good
+		return summary.Good
 	}
-	return glance.Off
+	return summary.Off
 }
 
 var underWay = map[cloud.State]string{cloud.Running: "starting", cloud.Stopped: "stopping", cloud.Deleted: "deleting", cloud.Rebooted: "rebooting"}

@@ -18,7 +18,7 @@ import (
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // System returns the system for a fleet's clouds.
@@ -28,7 +28,7 @@ func System(clouds *cloud.Set) screen.System {
 		Screen:   func(func()) screen.Screen { return New(clouds) },
 		Sources:  watch.Sources(clouds.Sources()),
 		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.CloudProblems(s.Fleet, s.State, s.Now) },
-		Line:     func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(clouds, s) },
+		Line:     func(s *screen.Snapshot) (summary.Row, summary.Census, bool) { return homeLine(clouds, s) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, c := range clouds.All() {
 				if list, e := impact.Instances(s.State, c.Spec.Name); e.Facts != nil && !stale(e) && list.Missing == "" {
@@ -70,7 +70,7 @@ type Machine struct {
 	Priced      bool
 }
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (m *Machine) Key() string { return m.Target.Key() }
 
 // Stale reports whether the machine's facts may be out of date.
@@ -101,7 +101,7 @@ var powerStates = map[bmc.Power][2]cloud.State{bmc.On: {cloud.Running}, bmc.Off:
 // Machines returns the instances of all clouds and, if metal is set, the physical hosts. A
 // host without a BMC counts as physical once every cloud has been read and none has it.
 func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine) {
-	places, runs := impact.PlacesOf(s.Fleet), running(s)
+	places, runs := impact.IndexAddresses(s.Fleet), running(s)
 	add := func(m *Machine, keys ...string) {
 		for _, key := range keys {
 			m.Runs = append(m.Runs, runs[key]...)
@@ -201,9 +201,9 @@ func Total(machines []*Machine) string {
 	return strings.Join(parts, " + ")
 }
 
-func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
+func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
 	var all, on, unowned, silent, partial int
-	c = glance.Census{Source: "cloud", All: len(clouds.All())}
+	c = summary.Census{Source: "cloud", All: len(clouds.All())}
 	for _, client := range clouds.All() {
 		list, e := impact.Instances(s.State, client.Spec.Name)
 		if c.Add(e, s.Now); e.Err != nil {
@@ -220,17 +220,17 @@ func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r glance.Row, c glance.Cen
 			}
 		}
 	}
-	c.Things = human.Count(all, "instance")
-	r = glance.Row{Key: "instances", Target: fleet.Target{Kind: fleet.KindCloud}, Cells: []string{"instances"}, Line: fmt.Sprintf("instances  %d of %d running", on, all)}
+	c.Counted = human.Count(all, "instance")
+	r = summary.Row{Key: "instances", Target: fleet.Target{Kind: fleet.KindCloud}, Cells: []string{"instances"}, Line: fmt.Sprintf("instances  %d of %d running", on, all)}
 	switch {
 	case silent > 0:
-		r.Sign, r.Line = glance.Unknown, "instances  "+human.Count(silent, "cloud")+" not answering"
+		r.Sign, r.Line = summary.Unknown, "instances  "+human.Count(silent, "cloud")+" not answering"
 	case partial > 0:
-		r.Sign, r.Line = glance.Unknown, "instances  "+human.Count(partial, "cloud")+" partly listed"
+		r.Sign, r.Line = summary.Unknown, "instances  "+human.Count(partial, "cloud")+" partly listed"
 	case c.Unread > 0:
-		r.Sign, r.Line = glance.Off, "instances  not read yet"
+		r.Sign, r.Line = summary.Off, "instances  not read yet"
 	case unowned > 0:
-		r.Sign, r.Line = glance.Warn, fmt.Sprintf("instances  %d, %d without an owner", all, unowned)
+		r.Sign, r.Line = summary.Warn, fmt.Sprintf("instances  %d, %d without an owner", all, unowned)
 	}
 	return r, c, c.All > 0
 }

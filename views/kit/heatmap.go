@@ -36,8 +36,8 @@ type HeatGroup struct {
 
 // HeatPart is a set of items kept together within a group.
 type HeatPart struct {
-	Name   string
-	Things []int
+	Name  string
+	Items []int
 }
 
 // heatLine is one laid-out line.
@@ -102,11 +102,11 @@ func (m *HeatMap) Lay(w, most int) int {
 	return len(m.lines)
 }
 
-// Things returns the items in a group.
-func (m *HeatMap) Things(group int) []int {
+// Items returns the items in a group.
+func (m *HeatMap) Items(group int) []int {
 	var out []int
 	for _, p := range m.groups[group].Parts {
-		out = append(out, p.Things...)
+		out = append(out, p.Items...)
 	}
 	return out
 }
@@ -140,7 +140,7 @@ func (m *HeatMap) lay(level, most int) []heatLine {
 			if how.names && p.Name != "" {
 				name = Cut(p.Name, room/2, "") + " "
 			}
-			head, things := Width(name), p.Things
+			head, things := Width(name), p.Items
 			gap := how.gap
 			if used == 0 {
 				gap = 0

@@ -18,7 +18,7 @@ func racks(theme *kit.Theme, sites, perSite, perRack int) (*kit.HeatMap, int) {
 		for r := range perSite {
 			p := kit.HeatPart{Name: fmt.Sprintf("r%02d", r+1)}
 			for range perRack {
-				p.Things = append(p.Things, n)
+				p.Items = append(p.Items, n)
 				n++
 			}
 			g.Parts = append(g.Parts, p)

@@ -39,12 +39,12 @@ type Rows interface {
 
 // Table is a virtual list with a cursor and marks.
 type Table struct {
-	Theme   *Theme
-	Columns []Column
-	Marker  bool // show the cursor as a glyph only, to save bytes on slow links
-	Sort    string
-	Reverse bool
-	Empty   string // placeholder for when there are no rows
+	Theme       *Theme
+	Columns     []Column
+	GlyphCursor bool // show the cursor as a glyph only, to save bytes on slow links
+	Sort        string
+	Reverse     bool
+	Empty       string // placeholder for when there are no rows
 
 	rows   Rows
 	w, h   int

@@ -52,7 +52,7 @@ func TestTableIsExactAtEverySize(t *testing.T) {
 	for _, n := range []int{0, 1, 3, 100} {
 		for _, marker := range []bool{false, true} {
 			tab, rows := newTable(n)
-			tab.Marker, tab.Sort = marker, "age"
+			tab.GlyphCursor, tab.Sort = marker, "age"
 			if n == 3 {
 				rows.names = []string{"group one", "a", "b"}
 				tab.SetRows(rows)

@@ -59,7 +59,7 @@ func (t *Table) heading(b *strings.Builder) {
 // few bytes; glyphs and words convey the same information as its colours.
 func (t *Table) line(b *strings.Builder, i int) {
 	row, key := t.rows.At(i), t.rows.Key(i)
-	selected, flat := i == t.cursor, i == t.cursor && !t.Marker
+	selected, flat := i == t.cursor, i == t.cursor && !t.GlyphCursor
 	g := t.Theme.Glyph
 	cursor, mark := " ", " "
 	if selected {

@@ -7,27 +7,27 @@ import (
 	"ringside/backends/plugin"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
-	"ringside/views/screen/things"
+	"ringside/views/screen/plain"
+	"ringside/views/screen/summary"
 )
 
 // System describes a fleet's monitoring plugins to the console.
 func System(f *fleet.Fleet) screen.System {
-	return things.System(screen.System{
+	return plain.System(screen.System{
 		Name: "plugins", Room: "services", Kinds: []string{plugin.Kind},
 		About:   "Monitoring plugin results",
 		Sources: watch.Sources(plugin.Sources(f)),
-		Things:  all,
+		Items:   all,
 	})
 }
 
-var signs = map[plugin.State]glance.Sign{plugin.OK: glance.Good, plugin.Warning: glance.Warn, plugin.Critical: glance.Bad, plugin.Unknown: glance.Unknown}
+var signs = map[plugin.State]summary.Sign{plugin.OK: summary.Good, plugin.Warning: summary.Warn, plugin.Critical: summary.Bad, plugin.Unknown: summary.Unknown}
 
-func all(s *screen.Snapshot) (out []screen.Thing) {
+func all(s *screen.Snapshot) (out []screen.Item) {
 	for _, p := range plugin.Of(s.Fleet) {
 		e, _ := s.State.Entry(p.Source())
 		target := fleet.Target{Kind: plugin.Kind, Name: p.Name, Site: p.Site, Environment: p.Environment}
-		out = append(out, screen.Seen(target, e, func(t *screen.Thing) {
+		out = append(out, screen.ItemOf(target, e, func(t *screen.Item) {
 			f := e.Facts.(*plugin.Facts)
 			t.Sign, t.Says, t.More = signs[f.State], f.Says, f.More
 		}))

@@ -11,24 +11,24 @@ import (
 	"ringside/backends/bmc"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/hosts"
+	"ringside/views/screen/summary"
 )
 
 // atHome is the home screen pane: a map of all hosts, followed by those that have problems
 // or are changing state.
-var atHome = screen.Glance{
-	Pane: glance.Pane{Half: true, Why: true, Good: 4,
+var atHome = screen.HomePane{
+	Pane: summary.Pane{Half: true, Why: true, Good: 4,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 10, Want: 14}, {Min: 18, Want: 24, Flex: true}, {Title: "PLACE", Min: 10, Want: 14, Priority: 2}, {Min: 4, Want: 4, Right: true, Priority: 1}}},
-	Read: func(s screen.Snapshot) glance.Content {
+	Read: func(s screen.Snapshot) summary.Content {
 		list := hosts.Read(s.Fleet, s.State, s.Now)
 		if len(list) == 0 {
-			return glance.Content{None: true}
+			return summary.Content{None: true}
 		}
 		tally := hosts.CountAll(list)
 		asked := askedNow(s.Asked)
-		c := glance.Content{More: notable(list, asked, s.Now), Notes: tally.Notes, Chart: newHostMap(list, asked)}
-		c.Census = glance.Census{Source: "BMC", All: len(list), Things: human.Count(len(list), "host")}
+		c := summary.Content{More: notable(list, asked, s.Now), Notes: tally.Notes, Chart: newHostMap(list, asked)}
+		c.Census = summary.Census{Source: "BMC", All: len(list), Counted: human.Count(len(list), "host")}
 		for _, h := range list {
 			c.Census.Add(h.Entry, s.Now)
 		}
@@ -49,7 +49,7 @@ func newHostMap(list []hosts.Host, asked map[string]impact.Asked) hostMap {
 		}
 		return list[i].Status.Look(m.Theme)
 	}
-	m.Count = func(g int) string { return hosts.Count(list, m.Things(g)).Text(m.Theme) }
+	m.Count = func(g int) string { return hosts.Count(list, m.Items(g)).Text(m.Theme) }
 	m.SetGroups(hosts.Groups(list))
 	return hostMap{m}
 }
@@ -79,44 +79,44 @@ func askedNow(all []impact.Asked) map[string]impact.Asked {
 // notable lists the hosts that need a row, starting with those changing state. Hosts that
 // are off are omitted, because they are either meant to be off or already reported as a
 // problem.
-func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []glance.Row {
-	var out []glance.Row
+func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []summary.Row {
+	var out []summary.Row
 	ranks := map[string]int{}
 	for _, h := range list {
 		a, changing := asked[h.Spec.Name]
 		look, rank, what := judge(h)
 		since := h.Entry.Since
 		if changing {
-			look, rank, since = glance.Busy, 0, a.At
+			look, rank, since = summary.Busy, 0, a.At
 			what = string(a.Want) + " requested by " + a.By
 		}
 		if what == "" {
 			continue
 		}
-		r := glance.Row{Key: "host/" + h.Spec.Name, Target: impact.HostTarget(*h.Spec), Sign: look, Why: whyOf(h)}
+		r := summary.Row{Key: "host/" + h.Spec.Name, Target: impact.HostTarget(*h.Spec), Sign: look, Why: whyOf(h)}
 		r.Cells = []string{h.Spec.Name, what, strings.TrimSpace(h.Spec.Site + " " + h.Spec.Rack), screen.Since(since, now)}
 		ranks[r.Key] = rank
 		out = append(out, r)
 	}
-	slices.SortStableFunc(out, func(a, b glance.Row) int { return cmp.Compare(ranks[a.Key], ranks[b.Key]) })
+	slices.SortStableFunc(out, func(a, b summary.Row) int { return cmp.Compare(ranks[a.Key], ranks[b.Key]) })
 	return out[:min(len(out), notableMost)]
 }
 
 // judge returns the most important thing to report about a host, or "" if there is none.
-func judge(h hosts.Host) (look glance.Sign, rank int, what string) {
+func judge(h hosts.Host) (look summary.Sign, rank int, what string) {
 	switch {
 	case h.Status.Kind == hosts.Unreadable:
-		return glance.Bad, 2, h.Status.Word
+		return summary.Bad, 2, h.Status.Word
 	case h.Status.Kind == hosts.Silent:
-		return glance.Unknown, 3, h.Status.Word
+		return summary.Unknown, 3, h.Status.Word
 	case h.Status.Health == bmc.Critical:
-		return glance.Bad, 1, "health critical"
+		return summary.Bad, 1, "health critical"
 	case h.Status.Health != "":
-		return glance.Warn, 1, "health " + string(h.Status.Health)
+		return summary.Warn, 1, "health " + string(h.Status.Health)
 	case h.Status.Kind == hosts.Turning:
-		return glance.Busy, 0, h.Status.Word
+		return summary.Busy, 0, h.Status.Word
 	}
-	return glance.Good, 0, ""
+	return summary.Good, 0, ""
 }
 
 // whyOf returns a host's read error, or else its faults.

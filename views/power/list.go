@@ -76,7 +76,7 @@ func newList(s *Screen) *list {
 		Marked: func(i int) bool { return l.IsMarked(l.items[i]) },
 		Count: func(g int) string {
 			var t hosts.Tally
-			for _, i := range l.heat.Things(g) {
+			for _, i := range l.heat.Items(g) {
 				t.Add(l.items[i].Status)
 			}
 			return t.Legend(s.look.Theme, s.w-12)
@@ -165,7 +165,7 @@ func (l *list) paint() {
 
 func (l *list) restyle() {
 	l.heat.Theme = l.s.look.Theme
-	l.Restyle(l.s.look.Theme, l.s.look.Marker)
+	l.Restyle(l.s.look.Theme, l.s.look.GlyphCursor)
 	l.paint()
 	l.fit()
 }

@@ -27,7 +27,7 @@ type item struct {
 	shown bool // matches the filter; used by list.paint
 }
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (it *item) Key() string { return it.Spec.Name }
 
 // target returns the host as an action target.

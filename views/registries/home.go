@@ -11,21 +11,21 @@ import (
 	"ringside/backends/registry"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 	"ringside/views/screen/syncs"
 )
 
 // atHome is the registries pane on the home screen: each sync's progress, then the tags
 // missing from the targets.
-var atHome = screen.Glance{
-	Pane: glance.Pane{Half: true, Good: 5,
+var atHome = screen.HomePane{
+	Pane: summary.Pane{Half: true, Good: 5,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 8, Want: 10}, {Min: 16, Want: 24, Flex: true}, {Min: 5, Want: 5, Right: true, Priority: 1}}},
-	Read: func(s screen.Snapshot) glance.Content {
+	Read: func(s screen.Snapshot) summary.Content {
 		list := syncs.Read(s.Fleet, s.State, s.Runs, s.Now)
 		if len(list) == 0 {
-			return glance.Content{None: true}
+			return summary.Content{None: true}
 		}
-		c := glance.Content{Census: glance.Census{Source: "sync", All: len(list)}}
+		c := summary.Content{Census: summary.Census{Source: "sync", All: len(list)}}
 		behind, tags := 0, 0
 		for i := range list {
 			y := &list[i]
@@ -36,17 +36,17 @@ var atHome = screen.Glance{
 			}
 		}
 		c.Rows = append(c.Rows, lacking(list, s)...)
-		c.Census.Things = human.Count(tags, "tag")
+		c.Census.Counted = human.Count(tags, "tag")
 		if behind > 0 {
-			c.Notes = glance.Says(fmt.Sprintf("%s behind", human.Count(behind, "tag")), fmt.Sprintf("%d behind", behind))
+			c.Notes = summary.Says(fmt.Sprintf("%s behind", human.Count(behind, "tag")), fmt.Sprintf("%d behind", behind))
 		}
 		return c
 	},
 }
 
 // syncRow summarizes a sync in one row: status, progress, throughput and age.
-func syncRow(y *syncs.Sync, s screen.Snapshot) glance.Row {
-	r := glance.Row{Key: y.Target.Key(), Target: y.Target, Sign: syncSigns[y.Status.Kind], Dim: y.Facts != nil && y.Status.Kind == syncs.Stale}
+func syncRow(y *syncs.Sync, s screen.Snapshot) summary.Row {
+	r := summary.Row{Key: y.Target.Key(), Target: y.Target, Sign: syncSigns[y.Status.Kind], Dim: y.Facts != nil && y.Status.Kind == syncs.Stale}
 	var parts []string
 	if y.Status.Kind == syncs.Moving {
 		if share, ok := y.Progress.Share(); ok {
@@ -75,7 +75,7 @@ func syncRow(y *syncs.Sync, s screen.Snapshot) glance.Row {
 		age = "<" + kit.Age(screen.Within(s.Now.Sub(y.Entry.At)))
 	}
 	r.Cells = []string{y.Spec.Name, strings.Join(parts, ", "), age}
-	r.Drawn = glance.Drawn{At: 1, Text: func(t *kit.Theme, w int) string { return fits(t, parts, y, w-syncBeside) }}
+	r.Drawn = summary.Drawn{At: 1, Text: func(t *kit.Theme, w int) string { return fits(t, parts, y, w-syncBeside) }}
 	return r
 }
 
@@ -99,14 +99,14 @@ func fits(t *kit.Theme, parts []string, y *syncs.Sync, w int) string {
 	return text
 }
 
-var syncSigns = [...]glance.Sign{syncs.Unread: glance.Unknown, syncs.Unreadable: glance.Bad, syncs.Stale: glance.Warn, syncs.Unsure: glance.Unknown, syncs.Behind: glance.Warn, syncs.Moving: glance.Busy, syncs.Equal: glance.Good}
+var syncSigns = [...]summary.Sign{syncs.Unread: summary.Unknown, syncs.Unreadable: summary.Bad, syncs.Stale: summary.Warn, syncs.Unsure: summary.Unknown, syncs.Behind: summary.Warn, syncs.Moving: summary.Busy, syncs.Equal: summary.Good}
 
 // lackingMost is the maximum number of tags listed below the syncs.
 const lackingMost = 5
 
 // lacking returns the tags missing from the targets, most recently changed first. There may
 // be thousands, so it keeps only the top few as it scans.
-func lacking(list []syncs.Sync, s screen.Snapshot) (out []glance.Row) {
+func lacking(list []syncs.Sync, s screen.Snapshot) (out []summary.Row) {
 	type lack struct {
 		of   *registry.Facts
 		repo *registry.Repository
@@ -141,7 +141,7 @@ func lacking(list []syncs.Sync, s screen.Snapshot) (out []glance.Row) {
 		if l.tag.Older {
 			since = ">" + since
 		}
-		out = append(out, glance.Row{Key: l.of.Sync + " " + target.Key(), Target: target, Sign: glance.Warn,
+		out = append(out, summary.Row{Key: l.of.Sync + " " + target.Key(), Target: target, Sign: summary.Warn,
 			Cells: []string{string(l.tag.State), l.repo.Name + ":" + l.tag.Name, since}})
 	}
 	return out

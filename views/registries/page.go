@@ -2,8 +2,8 @@ package registries
 
 import (
 	"ringside/views/kit"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 type page = lists.Page
@@ -11,13 +11,13 @@ type page = lists.Page
 func newPage(t *kit.Theme, w int) *page { return &page{Theme: t, Width: w, Names: 12} }
 
 // Short names for the signs, which are used throughout this package.
-type sign = glance.Sign
+type sign = summary.Sign
 
 const (
-	good   = glance.Good
-	warn   = glance.Warn
-	bad    = glance.Bad
-	busy   = glance.Busy
-	off    = glance.Off
-	unsure = glance.Unknown
+	good   = summary.Good
+	warn   = summary.Warn
+	bad    = summary.Bad
+	busy   = summary.Busy
+	off    = summary.Off
+	unsure = summary.Unknown
 )

@@ -34,7 +34,7 @@ func (s *Screen) list() lister {
 }
 
 func (s *Screen) restyle() {
-	t, marker := s.look.Theme, s.look.Marker
+	t, marker := s.look.Theme, s.look.GlyphCursor
 	s.pairs.Restyle(t, marker)
 	s.tags.Restyle(t, marker)
 	s.pasts.Restyle(t, marker)

@@ -36,7 +36,7 @@ type item struct {
 	place int // index in Rows
 }
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (r *item) Key() string { return r.ID }
 
 var kind = lists.Kind[*Screen, *item]{Empty: "no runs yet", Columns: columns, Orders: orders, Language: language, Counts: counts}
@@ -238,7 +238,7 @@ func (s *Screen) Resize(w, h int) {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.look = l
-	s.list.Restyle(l.Theme, l.Marker)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.text.Restyle(l.Theme)
 	s.fill()
 }

@@ -24,9 +24,9 @@ func world(change func(*watch.Store, *sandbox.Facts)) screen.Snapshot {
 	f, store, uses := &fleet.Fleet{}, watch.NewStore(), map[string]sandbox.Use{}
 	fleet.Templates.Set(f, fleet.Template{Name: "eval"})
 	fleet.Owners.Set(f, fleet.Owner{Name: "default", Sandboxes: 4})
-	facts := &sandbox.Facts{Place: fleet.Target{Kind: fleet.KindEngine, Name: "shanghai-dev"}}
+	facts := &sandbox.Facts{Provider: fleet.Target{Kind: fleet.KindEngine, Name: "shanghai-dev"}}
 	add := func(name, owner, purpose string, left time.Duration, memory, disk int64) {
-		s := &sandbox.Sandbox{Place: facts.Place, Lease: sandbox.Lease{ID: name, Name: name, Owner: owner, Purpose: purpose, Template: "eval",
+		s := &sandbox.Sandbox{RunsOn: facts.Provider, Lease: sandbox.Lease{ID: name, Name: name, Owner: owner, Purpose: purpose, Template: "eval",
 			Created: now.Add(-3 * day), Ends: now.Add(left), Warn: day, Grace: day, Price: 2, Built: true, Awake: now.Add(-3 * day)}}
 		s.Parts = []sandbox.Part{{Kind: sandbox.Container, Name: name + "-api-1"}, {Kind: sandbox.Container, Name: name + "-db-1"},
 			{Kind: sandbox.Volume, ID: "v", Name: name + "_db"}, {Kind: sandbox.Network, Name: name + "_default"}}

@@ -13,7 +13,7 @@ import (
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // System returns the system for a fleet's sandboxes.
@@ -38,32 +38,32 @@ func System(set *sandbox.Set) screen.System {
 	}
 }
 
-var signs = map[sandbox.State]glance.Sign{
-	sandbox.NoLease: glance.Unknown, sandbox.Leftovers: glance.Warn, sandbox.Deleting: glance.Warn, sandbox.Done: glance.Off,
-	sandbox.Overdue: glance.Warn, sandbox.Ended: glance.Warn, sandbox.Incomplete: glance.Busy, sandbox.Ending: glance.Warn,
-	sandbox.Asleep: glance.Off, sandbox.Down: glance.Warn, sandbox.Running: glance.Good,
+var signs = map[sandbox.State]summary.Sign{
+	sandbox.NoLease: summary.Unknown, sandbox.Leftovers: summary.Warn, sandbox.Deleting: summary.Warn, sandbox.Done: summary.Off,
+	sandbox.Overdue: summary.Warn, sandbox.Ended: summary.Warn, sandbox.Incomplete: summary.Busy, sandbox.Ending: summary.Warn,
+	sandbox.Asleep: summary.Off, sandbox.Down: summary.Warn, sandbox.Running: summary.Good,
 }
 
-func sign(r *plans.Row) glance.Sign {
+func sign(r *plans.Row) summary.Sign {
 	if r.Stale {
-		return glance.Unknown
+		return summary.Unknown
 	}
 	return signs[r.State(r.Now)]
 }
 
 // homeLine returns a row only if a sandbox has ended, because space in the pane is limited.
-func homeLine(s *screen.Snapshot) (glance.Row, glance.Census, bool) {
+func homeLine(s *screen.Snapshot) (summary.Row, summary.Census, bool) {
 	rows := plans.Rows(s.State, s.Now)
 	ended := slices.DeleteFunc(slices.Clone(rows), func(r *plans.Row) bool { return r.Lost != "" || r.Now.Before(r.Ends) })
 	if len(ended) == 0 {
-		return glance.Row{}, glance.Census{}, false
+		return summary.Row{}, summary.Census{}, false
 	}
 	text := fmt.Sprintf("sandboxes  %d of %d ended", len(ended), len(rows))
 	if disk := total(ended, diskOf); disk != nil {
 		text += ", " + human.Size(*disk) + " to free"
 	}
-	return glance.Row{Key: "sandboxes", Target: ended[0].Target(), Sign: glance.Warn, Cells: []string{"sandboxes"}, Line: text},
-		glance.Census{Things: human.Count(len(rows), "sandbox")}, true
+	return summary.Row{Key: "sandboxes", Target: ended[0].Target(), Sign: summary.Warn, Cells: []string{"sandboxes"}, Line: text},
+		summary.Census{Counted: human.Count(len(rows), "sandbox")}, true
 }
 
 func diskOf(r *plans.Row) *int64   { return r.Use.Disk }

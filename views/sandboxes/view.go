@@ -30,7 +30,7 @@ func kind() *lists.Kind[*Screen, *plans.Row] {
 			return float64(*of(r))
 		}
 	}
-	name, owner, where := func(r *plans.Row) string { return r.Name }, func(r *plans.Row) string { return r.Owner }, func(r *plans.Row) string { return r.Place.Name }
+	name, owner, where := func(r *plans.Row) string { return r.Name }, func(r *plans.Row) string { return r.Owner }, func(r *plans.Row) string { return r.RunsOn.Name }
 	return &lists.Kind[*Screen, *plans.Row]{
 		Columns: []column{
 			{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, r *plans.Row) kit.Cell {
@@ -56,7 +56,7 @@ func kind() *lists.Kind[*Screen, *plans.Row] {
 		},
 		Language: kit.Language[*plans.Row]{Name: name,
 			Text: func(r *plans.Row) string {
-				return strings.ToLower(r.Name + " " + r.Owner + " " + r.Purpose + " " + r.Place.Name)
+				return strings.ToLower(r.Name + " " + r.Owner + " " + r.Purpose + " " + r.RunsOn.Name)
 			},
 			Fields: []kit.FilterField[*plans.Row]{field("owner", owner), field("where", where),
 				field("template", func(r *plans.Row) string { return r.Template }), field("state", func(r *plans.Row) string { return string(r.State(r.Now)) })}},

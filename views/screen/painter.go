@@ -20,7 +20,7 @@ type Painter struct {
 	systems Systems
 
 	onset    impact.Onset
-	book     power.Book
+	asks     power.AskCache
 	clusters []swift.Memo
 	images   impact.ImagesMemo
 	services impact.ServiceMemo
@@ -33,16 +33,16 @@ func NewPainter(f *fleet.Fleet, systems Systems) *Painter {
 
 // Ledger holds the ledger's contents, together with the runs of this process.
 type Ledger struct {
-	Runs  []actions.RunRecord // newest first
-	Holds []actions.Hold
-	Acks  []actions.Ack
-	Late  []actions.Late // proxies that missed a switch
+	Runs   []actions.RunRecord // newest first
+	Holds  []actions.Hold
+	Acks   []actions.Ack
+	Missed []actions.MissedSwitch // proxies that missed a switch
 }
 
 // Paint builds a snapshot from the sources' readings and the ledger.
 func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Now: now}
-	s.Quiet, s.Asked = actions.Quiet(p.fleet, l.Holds, now), p.book.Read(l.Runs)
+	s.Quiet, s.Asked = actions.Quiet(p.fleet, l.Holds, now), p.asks.Read(l.Runs)
 	for i, c := range p.fleet.Clusters {
 		s.Clusters = append(s.Clusters, impact.Cluster(p.fleet, c, state, now, &p.clusters[i]))
 	}
@@ -50,7 +50,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		s.Images = p.images.Images(p.fleet, state)
 	}
 	s.Services = p.services.Services(p.fleet, state)
-	services.Mark(s.Services, l.Late, l.Runs)
+	services.Mark(s.Services, l.Missed, l.Runs)
 	services.Linger(s.Services, l.Holds, l.Runs, now)
 	read := map[string]bool{}
 	for _, y := range p.systems {

@@ -10,15 +10,15 @@ import (
 	"ringside/views/kit"
 )
 
-// Places lists the console's rooms in key order. The set is fixed: new features become pages
+// RoomNames lists the console's rooms in key order. The set is fixed: new features become pages
 // in an existing room.
-var Places = []Place{
+var RoomNames = []RoomName{
 	{"home", "Home"}, {"machines", "Machines"}, {"containers", "Containers"}, {"swift", "Swift"},
 	{"registries", "Registries"}, {"services", "Services"}, {"runs", "Runs"},
 }
 
-// Place is a room's name and display title.
-type Place struct{ Name, Title string }
+// RoomName is a room's name and display title.
+type RoomName struct{ Name, Title string }
 
 // Strip describes a screen's pages for the tab strip.
 type Strip struct {
@@ -28,7 +28,7 @@ type Strip struct {
 	Note  string // page status for the end of the line; may contain styles
 }
 
-// Room holds the screens of one Place. It merges their pages into one tab strip and switches
+// Room holds the screens under one RoomName. It merges their pages into one tab strip and switches
 // between them, so the screens need not know about each other.
 type Room struct {
 	Screen      // the screen whose page is showing
@@ -43,7 +43,7 @@ type Room struct {
 
 // NewRoom returns the named room containing screens, in page order.
 func NewRoom(name string, screens ...Screen) *Room {
-	for _, p := range Places {
+	for _, p := range RoomNames {
 		if p.Name == name {
 			return &Room{Screen: screens[0], Name: name, Title: p.Title, screens: screens, sizes: map[Screen][2]int{}}
 		}
@@ -57,7 +57,7 @@ func NewRoom(name string, screens ...Screen) *Room {
 func (all Systems) Rooms(home Screen, runs []Screen, touch func()) (out []*Room) {
 	live, first := map[string][]Screen{"home": {home}, "runs": runs}, map[string]Screen{}
 	for _, y := range all {
-		if (y.Things != nil || y.Line != nil) && len(y.Sources) == 0 {
+		if (y.Items != nil || y.Line != nil) && len(y.Sources) == 0 {
 			continue
 		}
 		s := y.Screen(touch)
@@ -66,7 +66,7 @@ func (all Systems) Rooms(home Screen, runs []Screen, touch func()) (out []*Room)
 			first[y.Room] = s
 		}
 	}
-	for _, p := range Places {
+	for _, p := range RoomNames {
 		if screens := live[p.Name]; len(screens) > 0 {
 			r := NewRoom(p.Name, screens...)
 			r.Screen = cmp.Or(first[p.Name], r.Screen)

@@ -37,9 +37,9 @@ type Snapshot struct {
 
 // Look holds a screen's display settings.
 type Look struct {
-	Theme  *kit.Theme
-	Marker bool        // show the cursor as a marker only, for slow links
-	Keys   *keymap.Map // for screens that mention a key; may be nil
+	Theme       *kit.Theme
+	GlyphCursor bool        // show the cursor as a marker only, for slow links
+	Keys        *keymap.Map // for screens that mention a key; may be nil
 }
 
 // Screen is one full-size view in the console. Only the console calls its methods, from

@@ -9,7 +9,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // System describes one system that Ringside monitors: its sources, its problems and how
@@ -17,7 +17,7 @@ import (
 // description, so none of them can miss a system.
 type System struct {
 	Name  string   // its screen's name, such as "swift"
-	Room  string   // the entry in Places that holds its pages
+	Room  string   // the entry in RoomNames that holds its pages
 	Kinds []string // the target kinds shown on its screen
 
 	// Screen creates the system's screen. touch wakes the console when the screen changes
@@ -32,16 +32,16 @@ type System struct {
 	// later appears in one of them, its start time is known.
 	Read func(*Snapshot, func(scope string))
 
-	// Home is the system's pane on the home screen. A system with Things gets one line in its
+	// Home is the system's pane on the home screen. A system with Items gets one line in its
 	// room's pane instead.
-	Home Glance
+	Home HomePane
 	// Line returns the system's line in its room's pane, for a system with neither Home nor
-	// Things. ok is false if the fleet does not use the system.
-	Line func(*Snapshot) (r glance.Row, c glance.Census, ok bool)
-	// Things lists the items of a plain system. From these, package things derives the
+	// Items. ok is false if the fleet does not use the system.
+	Line func(*Snapshot) (r summary.Row, c summary.Census, ok bool)
+	// Items lists the items of a plain system. From these, package things derives the
 	// system's page, its status, its part of "ringside check" and its own command.
-	Things func(*Snapshot) []Thing
-	About  string // one-line help for that command
+	Items func(*Snapshot) []Item
+	About string // one-line help for that command
 
 	// Stages is true if a target's detail view shows its runs, so that no run dialog is
 	// needed.
@@ -67,10 +67,10 @@ type System struct {
 	Words []Word
 }
 
-// Glance is a pane on the home screen and the function that fills it.
-type Glance struct {
-	glance.Pane
-	Read func(Snapshot) glance.Content
+// HomePane is a pane on the home screen and the function that fills it.
+type HomePane struct {
+	summary.Pane
+	Read func(Snapshot) summary.Content
 	// Looking returns the subjects to read in more detail while the pane is visible. It may
 	// be nil.
 	Looking func(*fleet.Fleet) map[string][]string
@@ -84,7 +84,7 @@ type Check struct {
 
 // Title returns the title of the system's room.
 func (s *System) Title() string {
-	for _, p := range Places {
+	for _, p := range RoomNames {
 		if p.Name == s.Room {
 			return p.Title
 		}
@@ -107,12 +107,12 @@ func (all Systems) Check() error {
 		needs := []need{
 			{"Name", s.Name != ""},
 			{"Name of its own", !slices.ContainsFunc(all[:i], func(o System) bool { return o.Name == s.Name })},
-			{"Room from screen.Places", s.Title() != ""},
+			{"Room from screen.RoomNames", s.Title() != ""},
 			{"Kinds", len(s.Kinds) > 0},
-			{"Things or Screen", s.Screen != nil},
-			{"Home", s.Home.Read != nil || (s.Things != nil || s.Line != nil) && all.paned(s.Room)},
-			{"About", s.Things == nil || s.About != ""},
-			{"Sources", s.Things == nil || s.Sources != nil}, // watch.Sources never returns nil
+			{"Items or Screen", s.Screen != nil},
+			{"Home", s.Home.Read != nil || (s.Items != nil || s.Line != nil) && all.paned(s.Room)},
+			{"About", s.Items == nil || s.About != ""},
+			{"Sources", s.Items == nil || s.Sources != nil}, // watch.Sources never returns nil
 			{"Problems", s.Problems != nil},
 			{"Read", s.Read != nil},
 		}
@@ -139,8 +139,8 @@ func (all Systems) paned(room string) bool {
 	return slices.ContainsFunc(all, func(s System) bool { return s.Room == room && s.Home.Read != nil })
 }
 
-// Place returns where to show a target's details, or the zero Go if there is no such view.
-func (all Systems) Place(t fleet.Target) Go {
+// Locate returns where to show a target's details, or the zero Go if there is no such view.
+func (all Systems) Locate(t fleet.Target) Go {
 	for _, s := range all {
 		if !slices.Contains(s.Kinds, t.Kind) {
 			continue
@@ -158,7 +158,7 @@ func (all Systems) Place(t fleet.Target) Go {
 func (all Systems) Stage(targets []fleet.Target) Go {
 	for _, s := range all {
 		if s.Stages && len(targets) == 1 && slices.Contains(s.Details, targets[0].Kind) {
-			return all.Place(targets[0])
+			return all.Locate(targets[0])
 		}
 	}
 	return Go{}

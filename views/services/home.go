@@ -12,20 +12,20 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/releases"
+	"ringside/views/screen/summary"
 )
 
 // atHome shows one line per service: the live colour, the idle colour, errors and requests.
-var atHome = screen.Glance{
-	Pane: glance.Pane{Good: 4,
+var atHome = screen.HomePane{
+	Pane: summary.Pane{Good: 4,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 6, Want: 10}, {Min: 16, Want: 22}, {Min: 30, Want: 44, Flex: true}, {Min: 16, Want: 18, Right: true}}},
 	Looking: proxies,
-	Read: func(s screen.Snapshot) glance.Content {
+	Read: func(s screen.Snapshot) summary.Content {
 		if len(s.Services) == 0 {
-			return glance.Content{None: true}
+			return summary.Content{None: true}
 		}
-		c := glance.Content{Census: glance.Census{Source: "service", All: len(s.Services), Things: human.Count(len(s.Services), "service")}}
+		c := summary.Content{Census: summary.Census{Source: "service", All: len(s.Services), Counted: human.Count(len(s.Services), "service")}}
 		of := &glimpse{s, releases.Going(s.Runs), releases.Gates(s.Runs)}
 		for i := range s.Services {
 			svc := &s.Services[i]
@@ -45,7 +45,7 @@ var atHome = screen.Glance{
 			}
 		}
 		if changed > 0 {
-			c.Notes = glance.Says(fmt.Sprintf("%d changing", changed))
+			c.Notes = summary.Says(fmt.Sprintf("%d changing", changed))
 		}
 		return c
 	},
@@ -59,15 +59,15 @@ type glimpse struct {
 }
 
 // row summarises a service in one line.
-func (s *glimpse) row(svc *impact.Service) glance.Row {
+func (s *glimpse) row(svc *impact.Service) summary.Row {
 	t := svc.Target()
-	r := glance.Row{Key: t.Key(), Target: t}
-	seen := svc.Seen()
+	r := summary.Row{Key: t.Key(), Target: t}
+	seen := svc.LiveWhereRead()
 	if seen == "" {
-		r.Sign, r.Cells = glance.Bad, []string{svc.Name, "unclear", svc.Why, ""}
+		r.Sign, r.Cells = summary.Bad, []string{svc.Name, "unclear", svc.Why, ""}
 		for _, p := range svc.Proxies {
 			if p.At.IsZero() && p.Err == nil {
-				r.Sign, r.Cells[1] = glance.Unknown, "not read yet"
+				r.Sign, r.Cells[1] = summary.Unknown, "not read yet"
 			}
 		}
 		return r
@@ -75,7 +75,7 @@ func (s *glimpse) row(svc *impact.Service) glance.Row {
 	live := svc.Colour(seen)
 	up, why := live.Up()
 	known := true
-	for _, p := range live.Places {
+	for _, p := range live.Engines {
 		known = known && p.Known && p.Err == nil
 	}
 	rates := "? err  ? rps"
@@ -84,26 +84,26 @@ func (s *glimpse) row(svc *impact.Service) glance.Row {
 	}
 	rel, _ := live.Release()
 	r.Cells = []string{svc.Name, strings.TrimSpace(string(seen)+" "+rel.Version) + " live", s.other(svc, seen.Other()), rates}
-	r.Drawn = glance.Drawn{At: 1, Text: func(t *kit.Theme, _ int) string {
+	r.Drawn = summary.Drawn{At: 1, Text: func(t *kit.Theme, _ int) string {
 		return ink(t, seen).Paint(string(seen)) + strings.TrimPrefix(r.Cells[1], string(seen))
 	}}
 	switch {
 	case svc.Live == "": // a proxy is silent
-		r.Sign, r.Cells[2] = glance.Unknown, svc.Why
+		r.Sign, r.Cells[2] = summary.Unknown, svc.Why
 	case !known:
-		r.Sign = glance.Unknown
+		r.Sign = summary.Unknown
 	case !up:
-		r.Sign, r.Cells[2] = glance.Bad, why
+		r.Sign, r.Cells[2] = summary.Bad, why
 	case !svc.Settled():
-		r.Sign, r.Cells[2] = glance.Warn, "a proxy restart would switch colours"
+		r.Sign, r.Cells[2] = summary.Warn, "a proxy restart would switch colours"
 	case live.Rate.Known && live.Rate.Errors > 0:
-		r.Sign = glance.Warn
+		r.Sign = summary.Warn
 	}
 	if run := s.going[t.Key()]; run != nil {
-		if r.Cells[2] = releases.InShort(run, s.Now); r.Sign != glance.Bad {
-			r.Sign = glance.Warn
+		if r.Cells[2] = releases.InShort(run, s.Now); r.Sign != summary.Bad {
+			r.Sign = summary.Warn
 			if run.Alive {
-				r.Sign = glance.Busy
+				r.Sign = summary.Busy
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
 	other := svc.Colour(c)
 	rel, _ := other.Release()
 	name := strings.TrimSpace(string(other.Colour) + " " + rel.Version)
-	for _, p := range other.Places {
+	for _, p := range other.Engines {
 		if !p.Known || p.Err != nil {
 			return name + " unknown"
 		}
@@ -159,9 +159,9 @@ func proxies(f *fleet.Fleet) map[string][]string {
 
 // withGraphs adds a graph of each service's requests, for large screens. Each column covers
 // more time as the graph fills, so eventually the graph changes only once a minute.
-func withGraphs(g screen.Glance) screen.Glance {
+func withGraphs(g screen.HomePane) screen.HomePane {
 	read, papers := g.Read, map[string]*paper{}
-	g.Read = func(s screen.Snapshot) glance.Content {
+	g.Read = func(s screen.Snapshot) summary.Content {
 		c := read(s)
 		for _, svc := range s.Services[:min(len(s.Services), graphsMost)] {
 			if papers[svc.Name] == nil {
@@ -170,7 +170,7 @@ func withGraphs(g screen.Glance) screen.Glance {
 			p := papers[svc.Name]
 			p.take(svc.Proxies)
 			if requests, _ := p.since(time.Time{}); requests > 0 { // an idle service causes no redraws
-				c.Graphs = append(c.Graphs, glance.Graph{Title: svc.Name, Note: "requests per second", Draw: func(t *kit.Theme, w, h int) []string {
+				c.Graphs = append(c.Graphs, summary.Graph{Title: svc.Name, Note: "requests per second", Draw: func(t *kit.Theme, w, h int) []string {
 					return p.draw(t, time.Time{}, w, h-2, 2)
 				}})
 			}

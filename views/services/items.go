@@ -23,7 +23,7 @@ type item struct {
 
 func (it *item) target() fleet.Target { return it.svc.Target() }
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (it *item) Key() string { return it.target().Key() }
 
 // underWay reports whether a run is in progress on the service.
@@ -52,7 +52,7 @@ func itemsOf(s screen.Snapshot) []*item {
 		svc := &s.Services[i]
 		it := &item{svc: svc, Row: rows[i], place: i}
 		it.going = runs[it.Key()]
-		if seen := svc.Seen(); seen != "" {
+		if seen := svc.LiveWhereRead(); seen != "" {
 			r, _ := svc.Colour(seen.Other()).Release()
 			it.gate = gates.Of(svc.Name, r)
 		}

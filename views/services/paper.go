@@ -37,13 +37,13 @@ const paperMost = 3600
 func (p *paper) take(proxies []impact.ProxyState) {
 	var first, last time.Time
 	for _, x := range proxies {
-		if x.Rates == nil || len(x.Rates.Past) == 0 {
+		if x.Rates == nil || len(x.Rates.Samples) == 0 {
 			return
 		}
-		if at := x.Rates.Past[0].At; at.After(first) {
+		if at := x.Rates.Samples[0].At; at.After(first) {
 			first = at
 		}
-		if at := x.Rates.Past[len(x.Rates.Past)-1].At; at.After(last) {
+		if at := x.Rates.Samples[len(x.Rates.Samples)-1].At; at.After(last) {
 			last = at
 		}
 	}
@@ -55,8 +55,8 @@ func (p *paper) take(proxies []impact.ProxyState) {
 		s := second{known: true}
 		for _, x := range proxies {
 			for i, c := range fleet.Colours {
-				s.by[i] += rateAt(x.Rates.Past, c, p.end, func(r traffic.Rate) float64 { return r.Requests })
-				s.failed += rateAt(x.Rates.Past, c, p.end, func(r traffic.Rate) float64 { return r.Errors })
+				s.by[i] += rateAt(x.Rates.Samples, c, p.end, func(r traffic.Rate) float64 { return r.Requests })
+				s.failed += rateAt(x.Rates.Samples, c, p.end, func(r traffic.Rate) float64 { return r.Errors })
 			}
 		}
 		if math.IsNaN(s.requests() + s.failed) {

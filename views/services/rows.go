@@ -73,7 +73,7 @@ func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
 	for _, p := range s.Proxies {
 		r.Proxies = append(r.Proxies, p.Name)
 	}
-	seen := s.Seen()
+	seen := s.LiveWhereRead()
 	if r.Seen = string(seen); seen == "" {
 		return r
 	}
@@ -146,7 +146,7 @@ func trouble(s *impact.Service) string {
 func Health(c *impact.ColourState) string {
 	worst := ""
 	order := []string{"", "healthy", "running", "starting", "stopped", "missing", "unhealthy", "unknown"}
-	for _, p := range c.Places {
+	for _, p := range c.Engines {
 		if h := health(p); slices.Index(order, h) > slices.Index(order, worst) {
 			worst = h
 		}
@@ -154,7 +154,7 @@ func Health(c *impact.ColourState) string {
 	return worst
 }
 
-func health(p impact.Place) string {
+func health(p impact.EngineColour) string {
 	c := p.Container
 	switch {
 	case !p.Known || p.Err != nil:
@@ -203,7 +203,7 @@ type Part struct {
 // Parts lists the containers and proxies of a service.
 func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 	for _, c := range []*impact.ColourState{&s.Blue, &s.Green} {
-		for _, p := range c.Places {
+		for _, p := range c.Engines {
 			list := p.Others
 			if p.Container != nil {
 				list = append([]*docker.Container{p.Container}, list...)
@@ -213,7 +213,7 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 					Address: s.Ports.On(p.Engine).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: i > 0}
 				rel := impact.ReleaseOf(x)
 				r.Image, r.Version, r.Digest, r.Run, r.By = rel.Image, rel.Version, rel.Digest, rel.Run, rel.By
-				one := impact.ColourState{Places: []impact.Place{{Container: x}}}
+				one := impact.ColourState{Engines: []impact.EngineColour{{Container: x}}}
 				if h, ok := releases.Held(&one, holds, now); ok && !h.Until.IsZero() {
 					r.HeldUntil = &h.Until
 				}

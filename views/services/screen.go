@@ -30,7 +30,7 @@ var _ screen.Screen = (*Screen)(nil)
 func New() *Screen {
 	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}}
 	s.list = lists.New(s, &kind)
-	s.list.Restyle(s.look.Theme, s.look.Marker)
+	s.list.Restyle(s.look.Theme, s.look.GlyphCursor)
 	return s
 }
 
@@ -171,7 +171,7 @@ func (s *Screen) Resize(w, h int) {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.look = l
-	s.list.Restyle(l.Theme, l.Marker)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 	if s.detail != nil {
 		s.detail.restyle()
 	}

@@ -91,7 +91,7 @@ func (w *world) proxy(service, proxy string, live fleet.Colour, rps, errs float6
 		} else {
 			s.Blue = r
 		}
-		f.Past, f.BlueRate, f.GreenRate = append(f.Past, s), s.Blue, s.Green
+		f.Samples, f.BlueRate, f.GreenRate = append(f.Samples, s), s.Blue, s.Green
 	}
 	w.store.Put(fleet.Reading{Source: "traffic/" + service + "/" + proxy, At: w.now.Add(-time.Second), Took: time.Millisecond, Facts: f})
 }

@@ -155,7 +155,7 @@ func healthText(t *kit.Theme, word string) string {
 }
 
 // place describes a colour on one engine.
-func (d *detail) place(p impact.Place) string {
+func (d *detail) place(p impact.EngineColour) string {
 	t := d.s.look.Theme
 	word := health(p)
 	switch {
@@ -219,10 +219,10 @@ func zeroNaN(n float64) float64 {
 func series(proxies []impact.ProxyState, c fleet.Colour, n int, of func(traffic.Rate) float64) []float64 {
 	var end time.Time
 	for _, p := range proxies {
-		if p.Rates == nil || len(p.Rates.Past) == 0 {
+		if p.Rates == nil || len(p.Rates.Samples) == 0 {
 			return nil
 		}
-		if at := p.Rates.Past[len(p.Rates.Past)-1].At; at.After(end) {
+		if at := p.Rates.Samples[len(p.Rates.Samples)-1].At; at.After(end) {
 			end = at
 		}
 	}
@@ -230,7 +230,7 @@ func series(proxies []impact.ProxyState, c fleet.Colour, n int, of func(traffic.
 	for i := range out {
 		at := end.Add(-time.Duration(n-1-i) * sparkStep)
 		for _, p := range proxies {
-			out[i] += rateAt(p.Rates.Past, c, at, of)
+			out[i] += rateAt(p.Rates.Samples, c, at, of)
 		}
 	}
 	return out

@@ -26,7 +26,7 @@ func answered(n float64, seconds, swapped int) []impact.ProxyState {
 		if i == swapped {
 			s.Green.Errors = 1
 		}
-		f.Past = append(f.Past, s)
+		f.Samples = append(f.Samples, s)
 	}
 	return []impact.ProxyState{{Rates: f}}
 }
@@ -68,7 +68,7 @@ func TestPaper(t *testing.T) {
 		t.Errorf("folded: %v", cols)
 	}
 	silent := answered(8, 50, 20)
-	silent[0].Rates.Past[45].Blue.Known, silent[0].Rates.Past[45].Green.Known = false, false
+	silent[0].Rates.Samples[45].Blue.Known, silent[0].Rates.Samples[45].Green.Known = false, false
 	if p.take(silent); p.seconds[45].known || !p.seconds[46].known {
 		t.Error("a second that nobody knows was drawn")
 	}

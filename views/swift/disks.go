@@ -25,7 +25,7 @@ type disk struct {
 	text    string // the text that filters search, built lazily
 }
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (d *disk) Key() string {
 	if d.stray {
 		return "stray " + d.ID()

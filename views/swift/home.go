@@ -11,21 +11,21 @@ import (
 	"ringside/backends/swift"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // atHome is the Swift pane on the home screen: partition availability per cluster, then each
 // cluster's rings and anything that is down.
-var atHome = screen.Glance{
-	Pane: glance.Pane{Half: true, Good: 5,
+var atHome = screen.HomePane{
+	Pane: summary.Pane{Half: true, Good: 5,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 7, Want: 9}, {Min: 20, Want: 30, Flex: true}}},
-	Read: func(s screen.Snapshot) glance.Content {
+	Read: func(s screen.Snapshot) summary.Content {
 		if len(s.Clusters) == 0 {
-			return glance.Content{None: true}
+			return summary.Content{None: true}
 		}
-		c := glance.Content{Census: glance.Census{Source: "cluster", All: len(s.Clusters)}}
+		c := summary.Content{Census: summary.Census{Source: "cluster", All: len(s.Clusters)}}
 		var all swift.Count
-		var parts []glance.Row
+		var parts []summary.Row
 		for _, o := range s.Clusters {
 			c.Rows = append(c.Rows, clusterRow(o))
 			parts = append(parts, partRows(o)...)
@@ -40,18 +40,18 @@ var atHome = screen.Glance{
 				}
 			}
 		}
-		slices.SortStableFunc(parts, func(a, b glance.Row) int { return cmp.Compare(grave[a.Sign], grave[b.Sign]) })
+		slices.SortStableFunc(parts, func(a, b summary.Row) int { return cmp.Compare(grave[a.Sign], grave[b.Sign]) })
 		c.Rows = append(c.Rows, parts...)
-		c.Census.Things = human.Count(all.Total, "storage node")
+		c.Census.Counted = human.Count(all.Total, "storage node")
 		if all.Total > 0 && !unread(all) {
-			c.Notes = glance.Says(upOf(all, " nodes"), fmt.Sprintf("%d/%d", all.Up, all.Total))
+			c.Notes = summary.Says(upOf(all, " nodes"), fmt.Sprintf("%d/%d", all.Up, all.Total))
 		}
 		return c
 	},
 }
 
 // grave ranks signs, worst first.
-var grave = [...]int{glance.Bad: 0, glance.Warn: 1, glance.Unknown: 2, glance.Busy: 3, glance.Off: 4, glance.Good: 5}
+var grave = [...]int{summary.Bad: 0, summary.Warn: 1, summary.Unknown: 2, summary.Busy: 3, summary.Off: 4, summary.Good: 5}
 
 // figures counts the affected partitions of one ring or a whole cluster. Each pair holds a
 // lower and an upper bound; the upper bound counts unknown devices as down.
@@ -89,33 +89,33 @@ func (f figures) text() string {
 	return strings.Join(parts, ", ")
 }
 
-func (f figures) sign() glance.Sign {
+func (f figures) sign() summary.Sign {
 	switch {
 	case f.unreadable[0] > 0:
-		return glance.Bad
+		return summary.Bad
 	case f.below[0] > 0:
-		return glance.Warn
+		return summary.Warn
 	case f.below[1] > 0:
-		return glance.Unknown
+		return summary.Unknown
 	case f.degraded[1] > 0:
-		return glance.Busy
+		return summary.Busy
 	}
-	return glance.Good
+	return summary.Good
 }
 
 // clusterRow summarizes a cluster in one row.
-func clusterRow(o *swift.Overview) glance.Row {
+func clusterRow(o *swift.Overview) summary.Row {
 	t := impact.ClusterTarget(o.Cluster)
-	r := glance.Row{Key: t.Key(), Target: t}
+	r := summary.Row{Key: t.Key(), Target: t}
 	switch {
 	case o.Rings == nil && o.RingsErr != nil:
-		r.Sign, r.Cells = glance.Bad, []string{o.Cluster.Name, "cannot read rings"}
+		r.Sign, r.Cells = summary.Bad, []string{o.Cluster.Name, "cannot read rings"}
 		return r
 	case o.Rings == nil:
-		r.Sign, r.Cells = glance.Unknown, []string{o.Cluster.Name, "reading rings"}
+		r.Sign, r.Cells = summary.Unknown, []string{o.Cluster.Name, "reading rings"}
 		return r
 	case len(o.Nodes) > 0 && o.NodeCount().Unknown == len(o.Nodes):
-		r.Sign, r.Cells = glance.Unknown, []string{o.Cluster.Name, "no node has reported yet"}
+		r.Sign, r.Cells = summary.Unknown, []string{o.Cluster.Name, "no node has reported yet"}
 		return r
 	}
 	var f figures
@@ -127,18 +127,18 @@ func clusterRow(o *swift.Overview) glance.Row {
 }
 
 // partRows returns rows for a cluster's rings and for anything that is not up.
-func partRows(o *swift.Overview) (out []glance.Row) {
+func partRows(o *swift.Overview) (out []summary.Row) {
 	t := impact.ClusterTarget(o.Cluster)
-	add := func(sign glance.Sign, name, text string) {
-		out = append(out, glance.Row{Key: t.Key() + "/" + name, Target: t, Sign: sign, Cells: []string{name, text}})
+	add := func(sign summary.Sign, name, text string) {
+		out = append(out, summary.Row{Key: t.Key() + "/" + name, Target: t, Sign: sign, Cells: []string{name, text}})
 	}
 	var lost []string
-	c, sign := o.NodeCount(), glance.Good
+	c, sign := o.NodeCount(), summary.Good
 	if c.Unknown > 0 {
-		sign = glance.Unknown
+		sign = summary.Unknown
 	}
 	if c.Down > 0 {
-		sign = glance.Bad
+		sign = summary.Bad
 	}
 	for _, n := range o.Nodes {
 		if n.State != swift.Up {
@@ -153,18 +153,18 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 		add(sign, "nodes", fmt.Sprintf("%d of %d up: %s", c.Up, c.Total, few(lost, 6)))
 	}
 	if dead := deadServers(o); len(dead) > 0 {
-		add(glance.Bad, "servers", few(dead, 1))
+		add(summary.Bad, "servers", few(dead, 1))
 	}
 	if c := o.ProxyCount(); c.Up < c.Total {
-		sign := glance.Warn
+		sign := summary.Warn
 		if c.Unknown == c.Total {
-			sign = glance.Unknown
+			sign = summary.Unknown
 		}
 		add(sign, "proxies", upOf(c, ""))
 	}
 	if d := o.Capacity.Fullest; d != nil {
 		if part, _ := d.Fullness(); part >= impact.FullLimit {
-			add(glance.Warn, "fullest", fmt.Sprintf("%s %.0f%%", d.Label(), 100*part))
+			add(summary.Warn, "fullest", fmt.Sprintf("%s %.0f%%", d.Label(), 100*part))
 		}
 	}
 	if n := len(o.Recovery.Filling) + len(o.Recovery.Draining); n > 0 {
@@ -172,7 +172,7 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 		if left, ok := o.Recovery.Left(); ok {
 			text += ", about " + kit.Age(left) + " left"
 		}
-		add(glance.Busy, "recovery", text+fmt.Sprintf(", about %s to move", human.Count(int(o.Recovery.Parts), "partition")))
+		add(summary.Busy, "recovery", text+fmt.Sprintf(", about %s to move", human.Count(int(o.Recovery.Parts), "partition")))
 	}
 	for _, p := range o.Policies {
 		if p.Ring.Kind != swift.Object {

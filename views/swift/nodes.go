@@ -32,7 +32,7 @@ type node struct {
 	judged bool   // whether loss is valid
 }
 
-// Key implements lists.Thing.
+// Key implements lists.Keyed.
 func (n *node) Key() string { return n.Name }
 
 func views(list []*node) []*swift.NodeView {

@@ -2,8 +2,8 @@ package swift
 
 import (
 	"ringside/views/kit"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 // page is a page of facts. Its methods add the sections about clusters and nodes.
@@ -12,12 +12,12 @@ type page struct{ lists.Page }
 func newPage(t *kit.Theme, w int) *page { return &page{lists.Page{Theme: t, Width: w, Names: 14}} }
 
 // Short names for the signs, which are used throughout this package.
-type sign = glance.Sign
+type sign = summary.Sign
 
 const (
-	good   = glance.Good
-	warn   = glance.Warn
-	bad    = glance.Bad
-	busy   = glance.Busy
-	unsure = glance.Unknown
+	good   = summary.Good
+	warn   = summary.Warn
+	bad    = summary.Bad
+	busy   = summary.Busy
+	unsure = summary.Unknown
 )

@@ -306,8 +306,8 @@ func (s *Screen) Restyle(l screen.Look) {
 }
 
 func (s *Screen) restyle() {
-	s.nodes.Restyle(s.look.Theme, s.look.Marker)
-	s.disks.Restyle(s.look.Theme, s.look.Marker)
+	s.nodes.Restyle(s.look.Theme, s.look.GlyphCursor)
+	s.disks.Restyle(s.look.Theme, s.look.GlyphCursor)
 	for _, p := range append(s.panes[:], s.side) {
 		p.Restyle(s.look.Theme)
 	}

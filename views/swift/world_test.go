@@ -98,7 +98,7 @@ func makeRing(t testing.TB, nodes, disks int, replicas float64, power, version i
 	return r
 }
 
-func seen[T any](v T) swift.Seen[T] { return swift.Seen[T]{Value: v, At: noon.Add(-4 * time.Second)} }
+func seen[T any](v T) swift.Timed[T] { return swift.Timed[T]{Value: v, At: noon.Add(-4 * time.Second)} }
 
 func sums(object string) map[string]string {
 	return map[string]string{"account": sum, "container": sum, "object": object, "object-1": sum}
@@ -172,7 +172,7 @@ func troubled(t testing.TB) *world {
 	w.change("sw011", func(n *swift.Node) { n.Clock.Value.Skew = 90 * time.Second })
 	w.change("sw012", func(n *swift.Node) {
 		n.RingMD5 = seen(map[string]string{"account": sum, "container": sum, "object": sum})
-		n.Async = swift.Seen[swift.Async]{Null: true, At: noon}
+		n.Async = swift.Timed[swift.Async]{Null: true, At: noon}
 	})
 	w.fleet.Hosts = w.fleet.Hosts[:15] // sw016 is not a host in the fleet
 	return w

@@ -174,7 +174,7 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 			return f
 		}
 	}
-	for _, p := range l.st.Colour(l.st.Live).Places {
+	for _, p := range l.st.Colour(l.st.Live).Engines {
 		if p.Engine == name && p.Container != nil {
 			if img, err := e.ImageOf(ctx, p.Container.ImageID); err == nil {
 				f.size = img.Size
@@ -273,7 +273,7 @@ func (l *look) judge(sync bool) error {
 		l.holders(&p, i)
 		l.p.Places = append(l.p.Places, p)
 	}
-	for _, at := range l.st.Colour(l.st.Live).Places {
+	for _, at := range l.st.Colour(l.st.Live).Engines {
 		for _, c := range at.Rivals() {
 			l.p.Rivals = append(l.p.Rivals, services.ContainerTarget(l.s, at.Engine, c.ID, c.Name))
 		}
@@ -306,7 +306,7 @@ func (l *look) judgeSpace(name string, f found) {
 // holders records the colour's current containers. Running ones will be stopped; the others
 // will be removed.
 func (l *look) holders(p *place, i int) {
-	at := l.st.Colour(l.colour).Places[i]
+	at := l.st.Colour(l.colour).Engines[i]
 	list := at.Others
 	p.Policies = map[string]string{}
 	if at.Container != nil {

@@ -20,7 +20,7 @@ import (
 // that users had before.
 func ahead(ctx context.Context, env *actions.Env, st services.Present) (next impact.Release, ok bool) {
 	now, _ := st.Colour(st.Live).Release()
-	for _, p := range st.Colour(st.Live.Other()).Places {
+	for _, p := range st.Colour(st.Live.Other()).Engines {
 		if p.Container == nil || now.Run == "" {
 			continue
 		}
@@ -41,7 +41,7 @@ func liveOrder(st services.Present) string { return newest(st.Colour(st.Live)) }
 
 // newest returns the sort key of a colour's newest container, or "" if it has none.
 func newest(c *impact.ColourState) (key string) {
-	for _, p := range c.Places {
+	for _, p := range c.Engines {
 		if p.Container != nil {
 			key = max(key, order(p.Container))
 		}
@@ -97,7 +97,7 @@ func forward(t *services.Tell, st services.Present, next impact.Release) {
 	now, _ := st.Colour(st.Live).Release()
 	to := st.Live.Other()
 	text := fmt.Sprintf("not a rollback: %s %s was deployed after live %s %s", to, version(next), st.Live, version(now))
-	for _, p := range st.Colour(to).Places {
+	for _, p := range st.Colour(to).Engines {
 		i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return order(c) < liveOrder(st) })
 		if i >= 0 {
 			text += fmt.Sprintf(". To get %s back into %s, run: ringside runs rollback %s; then roll back again", version(impact.ReleaseOf(p.Others[i])), to, next.Run)

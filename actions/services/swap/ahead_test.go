@@ -55,7 +55,7 @@ func TestRollbackAfterLiveIsRemoved(t *testing.T) {
 			if r.done(t, "service.deploy", actions.Args{"image": "3", "swap": swap}); swap == "false" {
 				r.done(t, "service.swap", nil)
 			}
-			for _, p := range r.look(t).Blue.Places {
+			for _, p := range r.look(t).Blue.Engines {
 				l.Engine(p.Engine).Remove(p.Container.Name)
 			}
 			if p := r.build(t, "service.rollback", nil); p.Blocked() {

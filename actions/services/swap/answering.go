@@ -23,15 +23,15 @@ func answering(ctx context.Context, w services.World, st services.Present, c *im
 		users bool // users take this route
 	}
 	var ports []port
-	for _, p := range c.Places {
+	for _, p := range c.Engines {
 		e, ok := w.Engine(p.Engine)
 		at, err := netip.ParseAddrPort(st.Ports.On(p.Engine).Address(c.Colour))
 		if !ok || err != nil || p.Err == nil {
 			continue
 		}
-		if door, err := e.Door(at); err == nil {
-			defer door.Close()
-			ports = append(ports, port{p.Engine, traffic.At(door.Dial, at.String(), nil), false})
+		if route, err := e.RouteTo(at); err == nil {
+			defer route.Close()
+			ports = append(ports, port{p.Engine, traffic.At(route.Dial, at.String(), nil), false})
 		}
 	}
 	engines := len(ports)

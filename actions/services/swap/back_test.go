@@ -31,7 +31,7 @@ func on(l *lab.Lab) string {
 // listed returns the proxies that missed a switch, with their intended colours.
 func (r *rig) listed(t testing.TB) string {
 	t.Helper()
-	all, err := r.led.Late(soon(t))
+	all, err := r.led.MissedSwitches(soon(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -219,10 +219,12 @@ type broken struct {
 
 var errFull = fmt.Errorf("the disk is full: %w", actions.ErrBrokenLedger)
 
-func (broken) Begin(context.Context, actions.RunRecord) error                       { return errFull }
-func (broken) Step(context.Context, string, ...actions.StepRecord) error            { return errFull }
-func (broken) Release(context.Context, string) error                                { return errFull }
-func (broken) SetLate(context.Context, string, []actions.Late) error                { return errFull }
+func (broken) Begin(context.Context, actions.RunRecord) error            { return errFull }
+func (broken) Step(context.Context, string, ...actions.StepRecord) error { return errFull }
+func (broken) Release(context.Context, string) error                     { return errFull }
+func (broken) SetMissedSwitches(context.Context, string, []actions.MissedSwitch) error {
+	return errFull
+}
 func (broken) End(context.Context, string, actions.Status, string, time.Time) error { return errFull }
 func (b broken) Holds(ctx context.Context) ([]actions.Hold, error) {
 	if b.reads {
@@ -230,11 +232,11 @@ func (b broken) Holds(ctx context.Context) ([]actions.Hold, error) {
 	}
 	return b.Ledger.Holds(ctx)
 }
-func (b broken) Late(ctx context.Context) ([]actions.Late, error) {
+func (b broken) MissedSwitches(ctx context.Context) ([]actions.MissedSwitch, error) {
 	if b.reads {
 		return nil, errFull
 	}
-	return b.Ledger.Late(ctx)
+	return b.Ledger.MissedSwitches(ctx)
 }
 func (b broken) Locks(ctx context.Context) ([]actions.Lock, error) {
 	if b.reads {

@@ -110,7 +110,7 @@ func (s *site) unnoticed(switches int64, f func()) {
 // remove removes the containers of a colour.
 func (s *site) remove(c fleet.Colour) {
 	st := s.look(s.t)
-	for _, p := range st.Colour(c).Places {
+	for _, p := range st.Colour(c).Engines {
 		s.lab.Engine(p.Engine).Remove(p.Container.Name)
 	}
 }
@@ -300,7 +300,7 @@ var contract = map[string]struct {
 		}
 		until(s.t, "green is back", func() bool { st := s.look(s.t); ok, _ := st.Ready(fleet.Green); return ok && s.gets() != "" })
 		s.on(fleet.Green, "3")
-		for _, p := range s.look(s.t).Green.Places {
+		for _, p := range s.look(s.t).Green.Engines {
 			if slices.ContainsFunc(p.Others, func(c *docker.Container) bool { return c.State == docker.Running }) {
 				s.t.Errorf("a replaced container runs on %s", p.Engine)
 			}

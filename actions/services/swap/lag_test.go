@@ -74,7 +74,7 @@ func TestRegistryLag(t *testing.T) {
 	if got := has(l, "shanghai", "1.9.2"); got != want || want == "" {
 		t.Errorf("shanghai has %q, tokyo %q", got, want)
 	}
-	for _, p := range r.look(t).Green.Places {
+	for _, p := range r.look(t).Green.Engines {
 		if p.Container == nil || p.Container.Digest != want {
 			t.Errorf("%s runs %+v, want %s", p.Engine, p.Container, want)
 		}

@@ -240,16 +240,16 @@ func (l *legs) colour(ctx context.Context, t endpoint.Target, engine string, c f
 	if !ok || err != nil || slices.Contains(l.p.Deaf, engine) {
 		return nil, errors.New("the engine is unavailable")
 	}
-	door, err := e.Door(at)
+	route, err := e.RouteTo(at)
 	if err != nil {
 		return nil, err
 	}
-	defer door.Close()
-	t.Addresses, t.Dial = []string{at.String()}, door.Dial
+	defer route.Close()
+	t.Addresses, t.Dial = []string{at.String()}, route.Dial
 	// Connect first, to open the tunnel if there is one. Without a tunnel, UDP works too.
 	opening, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	if conn, err := door.Dial(opening); err == nil {
+	if conn, err := route.Dial(opening); err == nil {
 		if peer, ok := conn.RemoteAddr().(*net.TCPAddr); ok && peer.Port == int(at.Port()) {
 			t.Addresses, t.Dial = []string{peer.String()}, nil
 		}

@@ -51,7 +51,7 @@ func TestReplacedContainersStayStopped(t *testing.T) {
 	// A container that was replaced without losing its policy is found in the live colour too.
 	r.done(t, "service.deploy", actions.Args{"image": "3", "swap": "true"})
 	e, _ := r.world.Engine("tokyo-1")
-	if err := e.SetPolicy(t.Context(), r.look(t).Green.Places[0].Others[0].ID, "always"); err != nil {
+	if err := e.SetPolicy(t.Context(), r.look(t).Green.Engines[0].Others[0].ID, "always"); err != nil {
 		t.Fatal(err)
 	}
 	r.done(t, "service.deploy", actions.Args{"image": "2"})

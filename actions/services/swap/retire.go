@@ -69,7 +69,7 @@ func retire(w services.World) actions.Action {
 
 // leftovers reports whether a colour has containers left by earlier deploys.
 func leftovers(c *impact.ColourState) bool {
-	return slices.ContainsFunc(c.Places, func(p impact.Place) bool { return len(p.Others) > 0 })
+	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool { return len(p.Others) > 0 })
 }
 
 func buildRetire(ctx context.Context, env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
@@ -85,7 +85,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 	}
 	p := retired{Run: actions.NewID(env.Now()), Service: s.Name, Live: st.Live, Silent: st.Silent, Behind: st.Behind}
 	p.Release, _ = old.Release()
-	for _, place := range old.Places {
+	for _, place := range old.Engines {
 		if place.Err != nil {
 			t.Unseen("engine/unread", actions.Block, place.Engine, "cannot be read, so its %s containers stay: %v", old.Colour, place.Err)
 		}
@@ -96,7 +96,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 			p.add(s, place, c)
 		}
 	}
-	for _, place := range st.Colour(st.Live).Places {
+	for _, place := range st.Colour(st.Live).Engines {
 		for _, c := range place.Others {
 			if c.State != docker.Running {
 				p.add(s, place, c)
@@ -129,7 +129,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 	return plan, err
 }
 
-func (p *retired) add(s fleet.Service, place impact.Place, c *docker.Container) {
+func (p *retired) add(s fleet.Service, place impact.EngineColour, c *docker.Container) {
 	p.Containers = append(p.Containers, doomed{services.ContainerTarget(s, place.Engine, c.ID, c.Name), c.State == docker.Running, c.Policy})
 }
 

@@ -266,7 +266,7 @@ func (r *rig) picture(t testing.TB) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "live %s, settled %v", st.Live, st.Settled())
 	for _, c := range []*impact.ColourState{&st.Blue, &st.Green} {
-		for _, p := range c.Places {
+		for _, p := range c.Engines {
 			fmt.Fprintf(&b, "; %s on %s:", c.Colour, p.Engine)
 			if p.Err != nil {
 				b.WriteString(" not read")

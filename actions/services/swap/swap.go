@@ -99,7 +99,7 @@ func watched(env *actions.Env, targets []fleet.Target) impact.Service {
 }
 
 func known(c *impact.ColourState) bool {
-	for _, p := range c.Places {
+	for _, p := range c.Engines {
 		if !p.Known || p.Err != nil {
 			return false
 		}
@@ -198,7 +198,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 			}
 		}
 	}
-	for _, place := range st.Colour(p.From).Places {
+	for _, place := range st.Colour(p.From).Engines {
 		if c := place.Container; c != nil && c.State == docker.Running {
 			p.Keep = append(p.Keep, services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name))
 		}
@@ -307,7 +307,7 @@ func holdsOn(ctx context.Context, env *actions.Env, c *impact.ColourState) (out 
 		return nil, err
 	}
 	ids := map[string]bool{}
-	for _, p := range c.Places {
+	for _, p := range c.Engines {
 		if p.Container != nil {
 			ids[p.Container.ID] = true
 		}

@@ -41,7 +41,7 @@ func TestWholeLife(t *testing.T) {
 		t.Errorf("title %q", rec.Title)
 	}
 	st := r.look(t)
-	c := st.Green.Places[0].Container
+	c := st.Green.Engines[0].Container
 	if c.Name != "web-green-"+rec.ID || c.Labels[fleet.LabelRun] != rec.ID || c.Labels[fleet.LabelBy] == "" || c.Digest == "" || c.Tag != "2" {
 		t.Errorf("%+v", c)
 	}
@@ -130,7 +130,7 @@ func TestDeployReplaces(t *testing.T) {
 	r.done(t, "service.deploy", actions.Args{"image": "3"})
 	r.done(t, "service.deploy", actions.Args{"image": "3"})
 	r.expect(t, strings.ReplaceAll(replaced, "2 exited", "3 exited")) // only the previous container is kept
-	for _, c := range r.look(t).Green.Places[0].Others {
+	for _, c := range r.look(t).Green.Engines[0].Others {
 		l.Engine("tokyo-1").Log(c.Name, "stderr", "the last word of "+c.Name)
 	}
 	r.saved(t, r.done(t, "service.retire", nil).ID, "the last word of web-green-")

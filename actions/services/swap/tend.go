@@ -21,7 +21,7 @@ func Tend(ctx context.Context, env *actions.Env, reg *actions.Registry, start fu
 	wait := map[string]*retry.Backoff{} // per-service backoff, to avoid constant retries
 	next := map[string]time.Time{}
 	for len(env.Fleet.Services) > 0 {
-		late, _ := env.Ledger.Late(ctx) // on error, retry at the next poll
+		late, _ := env.Ledger.MissedSwitches(ctx) // on error, retry at the next poll
 		for _, l := range late {
 			s, known := env.Fleet.Service(l.Proxy.Scope)
 			if !known || !answers(env, l) || time.Now().Before(next[s.Name]) {
@@ -48,7 +48,7 @@ func Tend(ctx context.Context, env *actions.Env, reg *actions.Registry, start fu
 }
 
 // answers reports whether a proxy has been read successfully since it missed the switch.
-func answers(env *actions.Env, l actions.Late) bool {
+func answers(env *actions.Env, l actions.MissedSwitch) bool {
 	e, ok := env.State().Entry("traffic/" + l.Proxy.Scope + "/" + l.Proxy.Name)
 	return ok && e.Err == nil && e.At.After(l.Since)
 }

@@ -235,11 +235,11 @@ func TestFindings(t *testing.T) {
 		"nothing to settle":     {act: "service.settle", want: "error: settle: nothing to do: all saved configs of web match the live colour"},
 		"swap to the sick": {act: "service.swap", before: func(t *testing.T, l *lab.Lab, r *rig) {
 			r.done(t, "service.deploy", actions.Args{"image": "2"})
-			l.Engine("tokyo-2").SetHealth(r.look(t).Green.Places[1].Container.Name, "unhealthy")
+			l.Engine("tokyo-2").SetHealth(r.look(t).Green.Engines[1].Container.Name, "unhealthy")
 		}, want: "block health: web green is not ready for users: tokyo-2/web-green-"},
 		"swap to half": {act: "service.swap", before: func(t *testing.T, l *lab.Lab, r *rig) {
 			r.done(t, "service.deploy", actions.Args{"image": "2"})
-			l.Engine("tokyo-2").Remove(r.look(t).Green.Places[1].Container.Name)
+			l.Engine("tokyo-2").Remove(r.look(t).Green.Engines[1].Container.Name)
 		}, want: "block digest: web green runs different releases on different engines"},
 		"no way back from a migration": {act: "service.rollback", before: func(t *testing.T, _ *lab.Lab, r *rig) {
 			p := r.build(t, "service.deploy", actions.Args{"image": "2", "swap": "true", "contract-migration": "true"})
@@ -459,7 +459,7 @@ func TestKept(t *testing.T) {
 	t.Parallel()
 	_, r := newLab(t, shape{})
 	r.done(t, "service.deploy", argsOf("service.deploy"))
-	blue := r.look(t).Blue.Places[0].Container
+	blue := r.look(t).Blue.Engines[0].Container
 	p, err := r.reg.Build(t.Context(), r.env, "container.stop", []fleet.Target{{Kind: fleet.KindContainer, Scope: "tokyo-1", ID: blue.ID, Name: blue.Name}}, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -62,7 +62,7 @@ func moveOf(plan *actions.Plan) (p Params, ok bool) {
 // stopped reports whether every engine responded and none is running a container of the
 // colour.
 func stopped(c *impact.ColourState) bool {
-	return known(c) && !slices.ContainsFunc(c.Places, func(p impact.Place) bool {
+	return known(c) && !slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
 		return p.Container != nil && p.Container.State == docker.Running
 	})
 }

@@ -47,7 +47,7 @@ func TestRemovalNeedsAStoppedContainer(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{})
 	e, _ := r.world.Engine("tokyo-1")
-	name := r.look(t).Blue.Places[0].Container.Name
+	name := r.look(t).Blue.Engines[0].Container.Name
 	holds := services.Remove(e, fleet.Target{Name: name}, "remove").Requires[0].Holds
 	l.Engine("tokyo-1").Crash(name)
 	until(t, "the engine restarted it", func() bool {

@@ -45,14 +45,14 @@ func TestAnswers(t *testing.T) {
 	}{
 		{"an answer without an end", Rule{Most: 1 << 20}, "[", `"` + long + `",`, 0, "it sends more than 1 MB for one response; Ringside stopped reading", 1 << 20},
 		{"a string without an end", Rule{Most: 1 << 20}, `{"a":"`, long, 0, "more than 1 MB", 1 << 20},
-		{"spaces without an end", Rule{Kind: Values, Most: 1 << 20}, "", strings.Repeat(" ", 4000), 0, "more than 1 MB", 1 << 20},
-		{"a value without an end", Rule{Kind: Values, Most: 64 << 10}, `{"a":1}` + "\n" + `{"b":[`, `{"Type": "]}",` + "\n" + `"x": "\"}"}, `, 0, "more than 64 KB", 64 << 10},
+		{"spaces without an end", Rule{Kind: JSONStream, Most: 1 << 20}, "", strings.Repeat(" ", 4000), 0, "more than 1 MB", 1 << 20},
+		{"a value without an end", Rule{Kind: JSONStream, Most: 64 << 10}, `{"a":1}` + "\n" + `{"b":[`, `{"Type": "]}",` + "\n" + `"x": "\"}"}, `, 0, "more than 64 KB", 64 << 10},
 		{"an answer of nothing but parts", Rule{Most: 64 << 20}, "[", strings.Repeat("{},", 1000), 0, "more than 400000 elements", 2 << 20},
 		{"an answer of nothing but numbers", Rule{Most: 64 << 20}, "[", strings.Repeat("0,", 1000), 0, "more than 400000 elements", 2 << 20},
 		{"brackets without an end", Rule{Most: 64 << 20}, "", strings.Repeat("[", 1000), 0, "more than 400000 elements", 2 << 20},
 		{"an answer that trickles", Rule{Within: 30 * time.Millisecond}, "[", "1,", time.Millisecond, "needs more than 0.03 s", 64 << 10},
-		{"a value that trickles", Rule{Kind: Values, Within: 30 * time.Millisecond}, `{"a":1}` + "\n" + `{"b":[`, "1,", time.Millisecond, "needs more than 0.03 s", 64 << 10},
-		{"many values", Rule{Kind: Values, Most: 100, Within: time.Minute}, strings.Repeat(`{"a":[{},{},"}}"]}`+"\n", 300_000), "", 0, "", 0},
+		{"a value that trickles", Rule{Kind: JSONStream, Within: 30 * time.Millisecond}, `{"a":1}` + "\n" + `{"b":[`, "1,", time.Millisecond, "needs more than 0.03 s", 64 << 10},
+		{"many values", Rule{Kind: JSONStream, Most: 100, Within: time.Minute}, strings.Repeat(`{"a":[{},{},"}}"]}`+"\n", 300_000), "", 0, "", 0},
 		{"a long answer", Rule{Most: 10 << 20}, `["` + strings.Repeat("x", 9<<20) + `"]`, "", 0, "", 0},
 		{"a log", Rule{Kind: Free, Most: 10}, strings.Repeat(long, 1000), "", 0, "", 0},
 	} {
@@ -117,7 +117,7 @@ func TestPatience(t *testing.T) {
 		fmt.Fprintln(w, `{"n":2}`)
 	}))
 	defer s.Close()
-	rule := Rule{Kind: Values, Within: time.Millisecond}
+	rule := Rule{Kind: JSONStream, Within: time.Millisecond}
 	res, err := (&http.Client{Transport: NewTransport(&http.Transport{DisableKeepAlives: true}, rule.Always)}).Get(s.URL)
 	if err != nil {
 		t.Fatal(err)

@@ -20,9 +20,9 @@ type Kind int
 
 // Response kinds.
 const (
-	Whole  Kind = iota // finite, and kept in full by the reader
-	Values             // an unbounded stream of JSON values
-	Free               // arbitrary bytes that the reader mostly discards: logs, downloads
+	Whole      Kind = iota // finite, and kept in full by the reader
+	JSONStream             // an unbounded stream of JSON values
+	Free                   // arbitrary bytes that the reader mostly discards: logs, downloads
 )
 
 // Rule holds the limits on a response. The zero value is the strictest.
@@ -86,12 +86,12 @@ func (r Rule) Hold(res *http.Response) {
 	}
 	r.What = cmp.Or(r.What, "one response")
 	if r.Most == 0 {
-		r.Most = map[Kind]int64{Whole: 8 << 20, Values: 1 << 20}[r.Kind]
+		r.Most = map[Kind]int64{Whole: 8 << 20, JSONStream: 1 << 20}[r.Kind]
 	}
 	if r.Within == 0 {
-		r.Within = map[Kind]time.Duration{Whole: time.Minute, Values: 10 * time.Second}[r.Kind]
+		r.Within = map[Kind]time.Duration{Whole: time.Minute, JSONStream: 10 * time.Second}[r.Kind]
 	}
-	res.Body = &body{ReadCloser: res.Body, rule: r, left: r.Within, shape: shape{stream: r.Kind == Values}}
+	res.Body = &body{ReadCloser: res.Body, rule: r, left: r.Within, shape: shape{stream: r.Kind == JSONStream}}
 }
 
 // body is a response body limited by a rule.

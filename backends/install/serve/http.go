@@ -110,7 +110,7 @@ func (s *Server) identify(q *request) bool {
 		return false
 	}
 	q.host = s.Fleet.Hosts[i]
-	q.record, _ = s.Book.Record(q.host.Name) // an unreadable record counts as not running
+	q.record, _ = s.Store.Record(q.host.Name) // an unreadable record counts as not running
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return q.record.Profile == s.Profile.Name && q.record.State(s.alive[q.record.Run]) == install.Running

@@ -25,7 +25,7 @@ import (
 // Server serves one profile.
 type Server struct {
 	Fleet   *fleet.Fleet
-	Book    *install.Book
+	Store   *install.Store
 	Profile *install.Profile
 	Alive   func(context.Context) (map[string]bool, error) // returns the IDs of the running installs
 	Say     func(format string, args ...any)
@@ -123,7 +123,7 @@ func (s *Server) planned(ctx context.Context) (hosts []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	// A retry moves a host to a new run, so the runs are read after the records.
-	facts, err := s.Book.Facts()
+	facts, err := s.Store.Facts()
 	if err != nil {
 		return nil, err
 	}

@@ -29,8 +29,8 @@ func newServer(t *testing.T, script string) (*Server, *strings.Builder) {
 	f := &fleet.Fleet{File: filepath.Join(dir, "ringside.yaml"), Hosts: []fleet.Host{{Name: "h1", Environment: "production", SSH: &fleet.SSH{Address: "198.51.100.1"}}, {Name: "h2"}},
 		Credentials: map[string]fleet.Credential{"root": {Name: "root", Password: fleet.Secret{File: filepath.Join(dir, "password")}}}}
 	fleet.Profiles.Set(f, fleet.Profile{Name: "p", Serve: "198.51.100.5:80", Files: "files", BootScript: "boot", AnswerFile: "ks"})
-	book, log := install.NewBook(f, dir), &strings.Builder{}
-	return &Server{Fleet: f, Book: book, Profile: book.Profiles[0], Say: t.Logf, log: log, alive: map[string]bool{"r": true},
+	store, log := install.NewStore(f, dir), &strings.Builder{}
+	return &Server{Fleet: f, Store: store, Profile: store.Profiles[0], Say: t.Logf, log: log, alive: map[string]bool{"r": true},
 		machines: install.Machines{mac: "h1", uuid: "h1", "52:54:00:00:00:02": "h2"}}, log
 }
 
@@ -47,7 +47,7 @@ func TestAnswers(t *testing.T) {
 		}
 	}
 	put := func(r install.Record) {
-		if r.Host, r.Profile = "h1", "p"; s.Book.Put(r) != nil {
+		if r.Host, r.Profile = "h1", "p"; s.Store.Put(r) != nil {
 			t.Fatal("cannot write the record")
 		}
 	}
@@ -81,7 +81,7 @@ func TestAnswers(t *testing.T) {
 func TestBuiltImage(t *testing.T) {
 	t.Parallel()
 	s, _ := newServer(t, "{{image}} {{checksum}}")
-	s.Book.Put(install.Record{Host: "h1", Profile: "p", Run: "r", Began: time.Unix(1e9, 0), Stage: install.Kernel})
+	s.Store.Put(install.Record{Host: "h1", Profile: "p", Run: "r", Began: time.Unix(1e9, 0), Stage: install.Kernel})
 	for _, c := range []struct{ environment, path, want string }{
 		{"production", "/boot/" + mac, "http://198.51.100.5:80/files/" + mac + "/built/image 12ab"},
 		{"production", "/files/" + mac + "/built/image", "linux"},

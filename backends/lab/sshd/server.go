@@ -84,9 +84,9 @@ func (s *Server) accept(listener net.Listener) {
 	})
 }
 
-// Late returns settings for a host on a port of its own, which refuses connections until open is
+// Booting returns settings for a host on a port of its own, which refuses connections until open is
 // called, as an installer does.
-func (s *Server) Late(host string) (to *fleet.SSH, open func(), err error) {
+func (s *Server) Booting(host string) (to *fleet.SSH, open func(), err error) {
 	to = s.SSH(host)
 	if to.Port, err = s.ports.Free(); err != nil {
 		return nil, nil, err

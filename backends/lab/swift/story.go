@@ -157,8 +157,8 @@ func (c *Cluster) Skew(node string, d time.Duration) {
 	c.change(func() { n.skew = d })
 }
 
-// Late makes a node's last object replication pass older by d.
-func (c *Cluster) Late(node string, d time.Duration) {
+// Delay makes a node's last object replication pass older by d.
+func (c *Cluster) Delay(node string, d time.Duration) {
 	n := c.must(node)
 	c.change(func() { n.late = d })
 }

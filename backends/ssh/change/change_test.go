@@ -163,7 +163,7 @@ func TestJudge(t *testing.T) {
 		{puppet, survey.Running, false, []Effect{restart}, func(r *Record) { r.Failed = "no" }, "ready: 1 change; the last run did not succeed here"},
 		{puppet, survey.Running, false, nil, func(r *Record) { *r = Record{Run: "7", Open: true} }, "failed: run 7 did not finish here; resume it"},
 	} {
-		b, s := &Book{Change: c.change, Units: map[string][]fleet.Unit{"h1": {swiftd}}}, Situation{Holds: Holds{}, Now: now}
+		b, s := &Store{Change: c.change, Units: map[string][]fleet.Unit{"h1": {swiftd}}}, Situation{Holds: Holds{}, Now: now}
 		f := &Facts{Change: c.change, Revision: "1"}
 		r := Record{Preview: &Preview{Key: f.Key(), At: now, Effects: c.effects, Units: map[string]survey.UnitState{"swiftd": c.unit}}}
 		if c.held {

@@ -76,14 +76,14 @@ type Group struct {
 func (g Group) Text() string { return strings.Join(append([]string{g.Says}, g.Warnings...), "; ") }
 
 // Valid reports whether the host's preview is still valid.
-func (b *Book) Valid(f *Facts, host string, s Situation) bool {
+func (b *Store) Valid(f *Facts, host string, s Situation) bool {
 	p := f.Records[host].Preview
 	_, held := s.Holds.Units(host, b.Units[host])
 	return p != nil && p.Key == f.Key() && s.Now.Sub(p.At) < Fresh && slices.Equal(p.Held, held)
 }
 
 // Judge evaluates the change for the given hosts and groups identical verdicts.
-func (b *Book) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
+func (b *Store) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
 	at := map[string]int{}
 	for _, h := range hosts {
 		g := b.judge(f, h.Name, s)
@@ -100,7 +100,7 @@ func (b *Book) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
 }
 
 // Count returns the number of hosts in each state. It is much cheaper than Judge.
-func (b *Book) Count(f *Facts, s Situation) map[State]int {
+func (b *Store) Count(f *Facts, s Situation) map[State]int {
 	out := map[State]int{}
 	for _, h := range b.Hosts {
 		out[b.judge(f, h.Name, s).State]++
@@ -108,7 +108,7 @@ func (b *Book) Count(f *Facts, s Situation) map[State]int {
 	return out
 }
 
-func (b *Book) judge(f *Facts, host string, s Situation) Group {
+func (b *Store) judge(f *Facts, host string, s Situation) Group {
 	r := f.Records[host]
 	p, valid := r.Preview, b.Valid(f, host, s)
 	g := Group{Warnings: []string{}, Effects: []Effect{}}
@@ -184,7 +184,7 @@ func (r Record) Trouble(s Situation) string {
 }
 
 // foresee evaluates a preview that predicts changes.
-func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
+func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 	g := Group{State: Ready, Warnings: []string{}, Effects: slices.Clone(p.Effects)}
 	var spared []string
 	for _, e := range p.Effects {
@@ -233,7 +233,7 @@ func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 }
 
 // heldElsewhere returns the hold that a delegated effect would break, or "".
-func (b *Book) heldElsewhere(e Effect, holds Holds) string {
+func (b *Store) heldElsewhere(e Effect, holds Holds) string {
 	if e.Host == "" {
 		return ""
 	}

@@ -28,13 +28,13 @@ import (
 // Play is one run of ansible-playbook on this machine, for a preview or for one wave.
 type Play struct {
 	localJob
-	book   *Book
+	store  *Store
 	change fleet.Change
 	run    string
 }
 
 // Play returns a part of a run. c is the change as it was planned.
-func (b *Book) Play(c fleet.Change, run, part string) Play {
+func (b *Store) Play(c fleet.Change, run, part string) Play {
 	return Play{localJob{filepath.Join(b.state, "runs", run, part)}, b, c, run}
 }
 
@@ -71,7 +71,7 @@ func isLocal(name string) bool { return name == "localhost" || name == "127.0.0.
 
 // named returns the fleet's hosts by the names that Ansible may use. An address that several
 // hosts share names none of them.
-func (b *Book) named() map[string]fleet.Host {
+func (b *Store) named() map[string]fleet.Host {
 	out, shared := map[string]fleet.Host{}, map[string]bool{}
 	for _, h := range b.Fleet {
 		for _, name := range aliases(h) {
@@ -101,8 +101,8 @@ func (p Play) Start(o Order) error {
 	for name := range allowed.Hosts {
 		limit = append(limit, name)
 	}
-	for name, h := range p.book.named() {
-		if _, units := o.Holds.Units(h.Name, p.book.Units[h.Name]); units != nil {
+	for name, h := range p.store.named() {
+		if _, units := o.Holds.Units(h.Name, p.store.Units[h.Name]); units != nil {
 			holds[name] = units
 		}
 	}
@@ -127,7 +127,7 @@ var listedHosts = regexp.MustCompile(`(?m)^    hosts \(\d+\):\n((?:      \S.*\n)
 func (p Play) Others(o Order, job ssh.JobState) (hosts []string) {
 	output, err := bound.File(p.path("output"), maxReport)
 	if err != nil || job.Phase != ssh.Exited || job.Code != 0 {
-		hosts = slices.Collect(maps.Keys(p.book.named()))
+		hosts = slices.Collect(maps.Keys(p.store.named()))
 	}
 	for _, m := range listedHosts.FindAllSubmatch(output, -1) {
 		hosts = append(hosts, strings.Fields(string(m[1]))...)
@@ -146,7 +146,7 @@ func (p Play) Gather(o Order, hosts []string) error {
 		return err
 	}
 	for _, vars := range []string{"group_vars", "host_vars"} { // Ansible looks for them beside the playbook
-		from, _ := filepath.Abs(filepath.Join(p.book.Dir, filepath.Dir(p.change.Playbook), vars))
+		from, _ := filepath.Abs(filepath.Join(p.store.Dir, filepath.Dir(p.change.Playbook), vars))
 		if _, err := os.Stat(from); err == nil {
 			if err := os.Symlink(from, p.path(vars)); err != nil {
 				return err
@@ -183,10 +183,10 @@ func (p Play) rules(o Order) rules {
 	r := rules{Hosts: map[string]string{}, Held: map[string]string{}, HeldUnits: map[string][]string{}, Identify: identify, Tag: "ringside-" + p.run,
 		Environments: append(slices.Clone(fleet.EnvironmentNames(p.change.Environment)), strings.ToLower(p.change.Environment))}
 	whole := map[string]bool{}
-	for _, h := range p.book.Hosts {
+	for _, h := range p.store.Hosts {
 		whole[h.Name] = true
 	}
-	for name, h := range p.book.named() {
+	for name, h := range p.store.named() {
 		if identity, ok := o.Hosts[h.Name]; ok {
 			r.Hosts[name] = identity
 		}
@@ -196,7 +196,7 @@ func (p Play) rules(o Order) rules {
 		if hold := o.Holds[h.Name]; hold != "" {
 			r.Held[name] = hold
 		}
-		held, _ := o.Holds.Units(h.Name, p.book.Units[h.Name])
+		held, _ := o.Holds.Units(h.Name, p.store.Units[h.Name])
 		for _, u := range held {
 			r.HeldUnits[name] = append(r.HeldUnits[name], serviceNames(u)...)
 		}
@@ -206,7 +206,7 @@ func (p Play) rules(o Order) rules {
 
 // launch writes the job's files, each as it is or as JSON, and starts it.
 func (p Play) launch(allowed rules, facts bool, args []string, files map[string]any) error {
-	dir, err := filepath.Abs(p.book.Dir)
+	dir, err := filepath.Abs(p.store.Dir)
 	if err != nil {
 		return err
 	}
@@ -237,7 +237,7 @@ func (p Play) launch(allowed rules, facts bool, args []string, files map[string]
 		"RINGSIDE_OUT="+p.dir, "RINGSIDE_ENVIRONMENT="+p.change.Environment, "LANG="+cmp.Or(os.Getenv("LANG"), "C.UTF-8"))
 	// A wave sees the facts of the other hosts only through a cache.
 	if own := cmp.Or(os.Getenv("ANSIBLE_CACHE_PLUGIN"), config.values["defaults.fact_caching"], "memory"); facts && strings.HasSuffix(own, "memory") {
-		env = append(env, "ANSIBLE_CACHE_PLUGIN=jsonfile", "ANSIBLE_CACHE_PLUGIN_CONNECTION="+filepath.Join(p.book.state, "facts"), "ANSIBLE_CACHE_PLUGIN_TIMEOUT=0")
+		env = append(env, "ANSIBLE_CACHE_PLUGIN=jsonfile", "ANSIBLE_CACHE_PLUGIN_CONNECTION="+filepath.Join(p.store.state, "facts"), "ANSIBLE_CACHE_PLUGIN_TIMEOUT=0")
 		if cmp.Or(os.Getenv("ANSIBLE_GATHERING"), config.values["defaults.gathering"]) == "smart" { // it would take the cached facts for those of this run
 			env = append(env, "ANSIBLE_GATHERING=implicit")
 		}
@@ -246,7 +246,7 @@ func (p Play) launch(allowed rules, facts bool, args []string, files map[string]
 }
 
 func (p Play) forgetOldRuns() {
-	runs := filepath.Join(p.book.state, "runs")
+	runs := filepath.Join(p.store.state, "runs")
 	entries, _ := os.ReadDir(runs)
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > ssh.JobsKept+24*time.Hour {
@@ -261,7 +261,7 @@ func (p Play) Forget() { _ = os.RemoveAll(filepath.Dir(p.dir)) } // or else forg
 // SameFiles returns an error unless the repository is as it was planned. Files that appear once
 // the run has begun do not count, since playbooks generate passwords and fetch files.
 func (p Play) SameFiles(ctx context.Context, revision string) error {
-	now, err := scan(ctx, p.book.Dir, p.change, io.Discard)
+	now, err := scan(ctx, p.store.Dir, p.change, io.Discard)
 	if err != nil {
 		return err
 	}
@@ -285,7 +285,7 @@ func (p Play) SameFiles(ctx context.Context, revision string) error {
 }
 
 // ByHand returns a script that runs the playbook for one host without Ringside.
-func (b *Book) ByHand(host string, preview bool) string {
+func (b *Store) ByHand(host string, preview bool) string {
 	args := slices.Concat([]string{cmp.Or(b.Change.Program, "ansible-playbook")}, b.Change.Args, []string{"--limit", host + ",localhost"})
 	if preview {
 		args = append(args, "--check", "--diff")

@@ -80,7 +80,7 @@ func TestUnfitForHosts(t *testing.T) {
 // What Ansible itself writes does not outdate a preview. An edit stops the later waves.
 func TestPlaybookRevision(t *testing.T) {
 	dir := repository(t, map[string]string{"ansible.cfg": "[defaults]\nfact_caching_connection = .facts\n", "site.yml": "a"})
-	b := &Book{Change: fleet.Change{Playbook: "site.yml"}, Dir: dir, state: t.TempDir()}
+	b := &Store{Change: fleet.Change{Playbook: "site.yml"}, Dir: dir, state: t.TempDir()}
 	planned, err := scan(t.Context(), dir, b.Change, io.Discard)
 	if err != nil {
 		t.Fatal(err)

@@ -35,7 +35,7 @@ func (p Play) events() ([]event, error) {
 // Results reads the report of a play that has ended, for each of the order's hosts.
 func (p Play) Results(o Order, job ssh.JobState) map[string]Result {
 	events, unread := p.events()
-	named, ended := p.book.named(), slices.ContainsFunc(events, func(e event) bool { return e.End })
+	named, ended := p.store.named(), slices.ContainsFunc(events, func(e event) bool { return e.End })
 	by, once := map[string][]event{}, map[int][]string{} // by host; by play
 	var local []Effect                                   // of plays for localhost, which every wave repeats
 	root := map[string]bool{}
@@ -104,7 +104,7 @@ func (p Play) Results(o Order, job ssh.JobState) map[string]Result {
 
 // Delegates returns the fleet's hosts that effects are delegated to, with those effects as each
 // host itself would have them.
-func (b *Book) Delegates(effects []Effect) map[string][]Effect {
+func (b *Store) Delegates(effects []Effect) map[string][]Effect {
 	out := map[string][]Effect{}
 	for _, e := range effects {
 		if host := e.Host; host != "" && slices.ContainsFunc(b.Fleet, func(h fleet.Host) bool { return h.Name == host && h.SSH != nil }) {

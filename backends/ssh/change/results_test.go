@@ -11,7 +11,7 @@ import (
 
 // finished returns a play for h1 and h2 that left one file.
 func finished(t *testing.T, file, text string) Play {
-	p := Play{localJob: localJob{t.TempDir()}, book: &Book{Fleet: []fleet.Host{{Name: "h1"}, {Name: "h2"}}}}
+	p := Play{localJob: localJob{t.TempDir()}, store: &Store{Fleet: []fleet.Host{{Name: "h1"}, {Name: "h2"}}}}
 	if err := ownfile.Replace(p.path(file), []byte(text)); err != nil {
 		t.Fatal(err)
 	}

@@ -17,8 +17,8 @@ import (
 // Name is the name of the source. Each host's readings are named "ssh/HOST".
 const Name = "ssh"
 
-// Every is how often a host is read.
-const Every = time.Minute
+// Interval is how often a host is read.
+const Interval = time.Minute
 
 // ReadLimit is how long logging in and reading one host may take.
 const ReadLimit = 20 * time.Second
@@ -28,7 +28,7 @@ const firstWait = 500 * time.Millisecond
 
 // retryAfter overrides Every after certain kinds of failure.
 var retryAfter = map[fleet.Trouble]time.Duration{
-	ssh.Unreachable: Every / 3, ssh.Refused: Every / 3, ssh.Lost: Every / 3, // it may be booting
+	ssh.Unreachable: Interval / 3, ssh.Refused: Interval / 3, ssh.Lost: Interval / 3, // it may be booting
 	ssh.Denied: 15 * time.Minute, // refused logins can lock out an account or address
 }
 
@@ -94,7 +94,7 @@ func (h *Host) reading(ctx context.Context) fleet.Reading {
 	ctx, cancel := bound.Within(ctx, ReadLimit)
 	defer cancel()
 	r := fleet.Reading{Source: h.Source, At: time.Now()}
-	if r.Err = h.Verify(ctx, Every/2); r.Err != nil {
+	if r.Err = h.Verify(ctx, Interval/2); r.Err != nil {
 		return r
 	}
 	f, err := read(ctx, h.Host, h.units)
@@ -143,7 +143,7 @@ func (s *Source) poll(ctx context.Context, h *Host, report func(fleet.Reading)) 
 				return
 			}
 			report(r)
-			due = r.At.Add(Every - rand.N(Every/10))
+			due = r.At.Add(Interval - rand.N(Interval/10))
 			if after, ok := retryAfter[fleet.TroubleOf(r.Err)]; ok {
 				due = time.Now().Add(after)
 			}

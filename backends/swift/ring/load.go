@@ -21,7 +21,7 @@ const (
 // FormatError describes a malformed ring or builder file.
 type FormatError struct {
 	File   string
-	Place  string // what Offset is relative to, such as "the file" or "section swift/ring/devices"
+	Within string // what Offset is relative to, such as "the file" or "section swift/ring/devices"
 	Offset int64  // -1 if not applicable
 	Err    error
 }
@@ -30,7 +30,7 @@ func (e *FormatError) Error() string {
 	if e.Offset < 0 {
 		return fmt.Sprintf("%s: %v", e.File, e.Err)
 	}
-	return fmt.Sprintf("%s: at byte %d of %s: %v", e.File, e.Offset, e.Place, e.Err)
+	return fmt.Sprintf("%s: at byte %d of %s: %v", e.File, e.Offset, e.Within, e.Err)
 }
 
 func (e *FormatError) Unwrap() error { return e.Err }

@@ -44,8 +44,8 @@ func (n Named) DiskPath(root string, d *Device, sum [16]byte) string {
 	return path.Join(root, d.Name, n.DataDir(), strconv.Itoa(n.PartitionOf(sum)), text[len(text)-3:], text)
 }
 
-// Place is a parsed disk path.
-type Place struct {
+// DiskPath is a parsed disk path.
+type DiskPath struct {
 	Ring   string // "account", "container", "object", "object-1"
 	Device string
 	Part   int
@@ -56,12 +56,12 @@ var diskPath = regexp.MustCompile(`(?:^|/)([^/]+)/(account|container|object)s((?
 
 // ParseDiskPath parses a path on a storage node, as seen in Swift's logs:
 // /srv/node/sdb/objects-1/1234/5f2/<hash>/<timestamp>.data.
-func ParseDiskPath(text string) (Place, bool) {
+func ParseDiskPath(text string) (DiskPath, bool) {
 	m := diskPath.FindStringSubmatch(text)
 	if m == nil || m[5] != m[6][29:] || m[3] != "" && m[2] != "object" {
-		return Place{}, false
+		return DiskPath{}, false
 	}
 	part, err := strconv.Atoi(m[4])
 	sum, errSum := hex.DecodeString(m[6])
-	return Place{m[2] + m[3], m[1], part, [16]byte(sum)}, err == nil && errSum == nil
+	return DiskPath{m[2] + m[3], m[1], part, [16]byte(sum)}, err == nil && errSum == nil
 }

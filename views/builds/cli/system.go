@@ -23,7 +23,7 @@ import (
 
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
-	set := plans.Set{Ahead: deploy.Ahead{World: a, Registries: a}, Book: func() *build.Book { return a.Builds }}
+	set := plans.Set{Ahead: deploy.Ahead{World: a, Registries: a}, Store: func() *build.Store { return a.Builds }}
 	s := builds.System(a.Builds)
 	s.Actions, s.Guards = set.Actions(), set.Guards()
 	for _, b := range a.Builds.Builds {

@@ -26,7 +26,7 @@ func System(a *cli.App) cli.System {
 	s := changes.System(a.Changes, a.Flags.ReadOnly)
 	s.Actions = plans.Actions(func() *plans.Set { return a.Changes })
 	s.Guards = plans.Guards(func() *plans.Set { return a.Changes })
-	for _, b := range a.Changes.Books {
+	for _, b := range a.Changes.Stores {
 		s.Checks = append(s.Checks, screen.Check{Kind: fleet.KindChange, Name: b.Change.Name, Do: func(ctx context.Context) (string, error) {
 			f, err := b.Facts(ctx)
 			if err != nil {
@@ -45,7 +45,7 @@ func System(a *cli.App) cli.System {
 			return []*cobra.Command{applyCommand(a), c, units}
 		},
 		Choosers: cli.Choosers{
-			fleet.KindChange: func(actions.Action) cli.Chooser { return cli.ThingChoice{System: s.Name, Kind: fleet.KindChange} }, // apply selects its own targets
+			fleet.KindChange: func(actions.Action) cli.Chooser { return cli.ItemChoice{System: s.Name, Kind: fleet.KindChange} }, // apply selects its own targets
 			fleet.KindUnit:   func(actions.Action) cli.Chooser { return unitChoice{} },
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
@@ -74,7 +74,7 @@ var changeColumns = []cli.Column[changeRow]{
 }
 
 func changeRows(a *cli.App, snap *screen.Snapshot) (out []changeRow) {
-	for _, b := range a.Changes.Books {
+	for _, b := range a.Changes.Stores {
 		s := changes.Summarize(a.Changes, b, snap)
 		out = append(out, changeRow{fleet.KindChange, s, s.Says(), s.States[change.Ready], s.States[change.Current], s.States[change.Owing], s.States[change.Failed]})
 	}
@@ -104,7 +104,7 @@ func changesList(a *cli.App) *cobra.Command {
 
 // chosenChange is a change and some of its hosts.
 type chosenChange struct {
-	*change.Book
+	*change.Store
 	hosts []fleet.Host
 	at    change.Situation
 }
@@ -130,7 +130,7 @@ func changeCommand(a *cli.App, c *cobra.Command, do func(context.Context, chosen
 		if err != nil {
 			return err
 		}
-		b, err := a.Changes.Book(args[0])
+		b, err := a.Changes.Store(args[0])
 		if err != nil {
 			return cli.Usagef("%w", err)
 		}
@@ -138,7 +138,7 @@ func changeCommand(a *cli.App, c *cobra.Command, do func(context.Context, chosen
 		if err != nil {
 			return err
 		}
-		x := chosenChange{Book: b, hosts: slices.DeleteFunc(slices.Clone(b.Hosts), func(h fleet.Host) bool { return len(args) > 1 && !named[h.Name] })}
+		x := chosenChange{Store: b, hosts: slices.DeleteFunc(slices.Clone(b.Hosts), func(h fleet.Host) bool { return len(args) > 1 && !named[h.Name] })}
 		if len(x.hosts) == 0 {
 			return cli.Usagef("none of these hosts belongs to %s; nothing was started", args[0])
 		}
@@ -195,7 +195,7 @@ the marker check and the current holds. With --dry-run, the script only previews
 			return nil
 		}
 		h, _ := a.SSH.Host(name)
-		run := plans.NewRun(x.Book, h, f.Revision, actions.NewID(x.at.Now), x.Judge(f, x.hosts, x.at)[0].Effects)
+		run := plans.NewRun(x.Store, h, f.Revision, actions.NewID(x.at.Now), x.Judge(f, x.hosts, x.at)[0].Effects)
 		run.Held, _ = x.at.Holds.Units(name, x.Units[name])
 		run.Preview = a.Flags.DryRun
 		a.Printf("%s", run.ByHand(x.Dir, f.Files.Unsent))
@@ -285,7 +285,7 @@ func preview(ctx context.Context, a *cli.App, x *chosenChange, hosts string) err
 	} else if err != nil {
 		return err
 	}
-	x.at, err = plans.Present(ctx, env, x.Book)
+	x.at, err = plans.Present(ctx, env, x.Store)
 	return err
 }
 

@@ -28,7 +28,7 @@ func System(a *cli.App) cli.System {
 			return []*cobra.Command{c}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			rows := endpointRows(endpoints.Seen(endpoint.Of(snap.Fleet), snap.State))
+			rows := endpointRows(endpoints.States(endpoint.Of(snap.Fleet), snap.State))
 			return cli.SectionOf(a, rows, endpointColumns(a), func(r endpointRow) bool { return r.Error != "" })
 		},
 	}
@@ -139,7 +139,7 @@ func probe(ctx context.Context, a *cli.App, targets []endpoint.Target) []endpoin
 	var wg safe.Group
 	for i, source := range endpoint.Sources(targets) { // one source each, since two targets may have the same name
 		wg.Go("probe "+targets[i].Name, func() {
-			out[i] = endpoints.Seen(targets[i:i+1], watch.Once(ctx, source))[0]
+			out[i] = endpoints.States(targets[i:i+1], watch.Once(ctx, source))[0]
 		})
 	}
 	wg.Wait()

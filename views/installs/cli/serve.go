@@ -23,7 +23,7 @@ ends. It starts dnsmasq, which needs root.`,
 			if err != nil {
 				return err
 			}
-			p, err := a.Installs.Book.Profile(args[0])
+			p, err := a.Installs.Store.Profile(args[0])
 			switch {
 			case err != nil:
 				return cli.Usagef("%w", err)
@@ -46,7 +46,7 @@ ends. It starts dnsmasq, which needs root.`,
 			}
 			var mu sync.Mutex
 			ledger := a.Ledger()
-			return (&serve.Server{Fleet: f, Book: a.Installs.Book, Profile: p, Image: image,
+			return (&serve.Server{Fleet: f, Store: a.Installs.Store, Profile: p, Image: image,
 				Alive: func(ctx context.Context) (map[string]bool, error) {
 					runs, err := plans.Locking(ctx, ledger)
 					return plans.Alive(runs), err

@@ -24,9 +24,9 @@ import (
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
 	set := func() *plans.Set { return a.Installs }
-	s := installs.System(a.Installs.Book, a.BMCs, a.Flags.ReadOnly)
+	s := installs.System(a.Installs.Store, a.BMCs, a.Flags.ReadOnly)
 	s.Actions, s.Guards = plans.Actions(set), plans.Guards(set)
-	for _, p := range a.Installs.Book.Profiles {
+	for _, p := range a.Installs.Store.Profiles {
 		s.Checks = append(s.Checks, screen.Check{Kind: fleet.KindInstall, Name: p.Name, Do: func(context.Context) (string, error) {
 			return "its machines and logs can be read", plans.Check(a.Fleet, p, nil)
 		}})
@@ -145,7 +145,7 @@ func installCommand(a *cli.App, c *cobra.Command, show func([]plans.Host) error)
 		if snap.Runs, err = plans.Locking(ctx, a.Ledger()); err != nil {
 			return err
 		}
-		snap.State = watch.Once(ctx, a.Installs.Book)
+		snap.State = watch.Once(ctx, a.Installs.Store)
 		if e, _ := snap.State.Entry(install.Source); e.Err != nil {
 			return e.Err
 		}

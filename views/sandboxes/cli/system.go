@@ -80,7 +80,7 @@ type sandboxRow struct {
 
 func sandboxRows(rows []*plans.Row) (out []sandboxRow) {
 	for _, r := range rows {
-		x := sandboxRow{fleet.KindSandbox, r.Name, r.ID, r.Owner, r.Purpose, r.Template, r.Job, r.Place.Name, r.State(r.Now),
+		x := sandboxRow{fleet.KindSandbox, r.Name, r.ID, r.Owner, r.Purpose, r.Template, r.Job, r.RunsOn.Name, r.State(r.Now),
 			r.Ends, time.Time{}, r.Use.Last, r.Use.Memory, r.Use.Disk, append([]sandbox.Address{}, r.Addresses()...), append([]sandbox.Part{}, r.Parts...), r}
 		if r.Lost == "" && !r.Shared {
 			x.Deleted = r.Deletion(r.Now).Truncate(time.Second)
@@ -111,7 +111,7 @@ func surveySandboxes(ctx context.Context, a *cli.App) (survey sandbox.Survey, pa
 	}
 	limited, cancel := a.WithReadLimit(ctx, sandbox.ReadLimit)
 	defer cancel()
-	survey = a.Sandboxes.Survey(limited, a.Sandboxes.Places)
+	survey = a.Sandboxes.Survey(limited, a.Sandboxes.Providers)
 	for _, err := range survey.Silent {
 		a.Complain("%v", err)
 		partial = cli.ExitQuietly(cli.ExitFailed)
@@ -128,7 +128,7 @@ func findSandboxes(survey sandbox.Survey, names []string) (out []*sandbox.Sandbo
 			return nil, cli.Exitf(cli.ExitFailed, "no sandbox named %q was found, but some engines or clouds did not answer", name)
 		case len(found) == 0:
 			return nil, cli.Usagef("there is no sandbox named %q; see ringside sandbox list", name)
-		case slices.ContainsFunc(found, func(s *sandbox.Sandbox) bool { return s.Place != found[0].Place }):
+		case slices.ContainsFunc(found, func(s *sandbox.Sandbox) bool { return s.RunsOn != found[0].RunsOn }):
 			return nil, cli.Usagef("%q exists in several places; name one, as in %s", name, found[0].Target())
 		}
 		out = append(out, found...)
@@ -213,7 +213,7 @@ includes every sandbox that exists, and those that this account deleted on this 
 		}
 		now := a.Sandboxes.Now()
 		*month = cmp.Or(*month, now.UTC().Format(sandbox.MonthLayout))
-		past, err := a.Sandboxes.Past(*month)
+		past, err := a.Sandboxes.EarlierCharges(*month)
 		if err != nil {
 			return err
 		}
@@ -320,7 +320,7 @@ a step failed.`,
 			}
 			for _, f := range survey.Facts {
 				if f.Skewed() != "" && len(f.Sandboxes) > 0 {
-					a.Complain("nothing is reaped on %s: %s", f.Place.Name, f.Skewed())
+					a.Complain("nothing is reaped on %s: %s", f.Provider.Name, f.Skewed())
 					partial = cli.ExitQuietly(cli.ExitFailed)
 				}
 			}

@@ -37,7 +37,7 @@ func Read(f *fleet.Fleet, s *watch.State, now time.Time) []Host {
 }
 
 // Groups lays out hosts for the map: one group per site and one part per rack, in order of
-// first appearance. Things are indices into list.
+// first appearance. Items are indices into list.
 func Groups(list []Host) []kit.HeatGroup {
 	var groups []kit.HeatGroup
 	site, rack := map[string]int{}, map[[2]string]int{}
@@ -55,7 +55,7 @@ func Groups(list []Host) []kit.HeatGroup {
 			rack[at] = p
 			groups[g].Parts = append(groups[g].Parts, kit.HeatPart{Name: h.Spec.Rack})
 		}
-		groups[g].Parts[p].Things = append(groups[g].Parts[p].Things, i)
+		groups[g].Parts[p].Items = append(groups[g].Parts[p].Items, i)
 	}
 	for i := range groups {
 		if groups[i].Name == "" && len(groups) > 1 {

@@ -7,7 +7,7 @@ import (
 )
 
 // Grouping describes one way to group items under headings.
-type Grouping[S any, T Thing] struct {
+type Grouping[S any, T Keyed] struct {
 	ID       string
 	None     string // heading for items that have no group
 	Of       func(T) string
@@ -16,7 +16,7 @@ type Grouping[S any, T Thing] struct {
 }
 
 // group is one heading and its items, a subslice of List.shown.
-type group[T Thing] struct {
+type group[T Keyed] struct {
 	name   string // "" for items that have no group
 	things []T
 	counts []string // computed when the heading is drawn
@@ -24,7 +24,7 @@ type group[T Thing] struct {
 }
 
 // line is a heading or an item.
-type line[T Thing] struct {
+type line[T Keyed] struct {
 	group *group[T] // set for a heading, nil for an item
 	it    T
 }
@@ -133,7 +133,7 @@ func (l *List[S, T]) fold() {
 const groupKey = "group/"
 
 // rows implements the table's row interface without adding it to List's API.
-type rows[S any, T Thing] struct{ *List[S, T] }
+type rows[S any, T Keyed] struct{ *List[S, T] }
 
 func (r rows[S, T]) Heading(i int) bool { return r.line(i).group != nil }
 

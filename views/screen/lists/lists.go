@@ -14,21 +14,21 @@ import (
 	"ringside/views/kit"
 )
 
-// Thing is an item in a list, and must be a pointer. The constraint lists only methods and
+// Keyed is an item in a list, and must be a pointer. The constraint lists only methods and
 // omits comparable, so that the compiler generates one copy of this package for all pointer
 // types.
-type Thing interface {
+type Keyed interface {
 	Key() string // stable identity, used to keep the cursor on the item
 }
 
 // Column is a table column and the function that renders its cells. S is the screen.
-type Column[S any, T Thing] struct {
+type Column[S any, T Keyed] struct {
 	kit.Column
 	Cell func(S, T) kit.Cell
 }
 
 // Kind describes a list's items and how to display them.
-type Kind[S any, T Thing] struct {
+type Kind[S any, T Keyed] struct {
 	Empty     string // shown when the list is empty
 	Columns   []Column[S, T]
 	Orders    []Order[T]       // the first is the default
@@ -50,7 +50,7 @@ type Kind[S any, T Thing] struct {
 }
 
 // List is a list widget. It also supplies the rows of its table.
-type List[S any, T Thing] struct {
+type List[S any, T Keyed] struct {
 	kind    *Kind[S, T]
 	columns []Column[S, T]
 	s       S
@@ -83,7 +83,7 @@ type List[S any, T Thing] struct {
 }
 
 // New returns an empty list for screen s. Call Restyle and Resize before drawing it.
-func New[S any, T Thing](s S, k *Kind[S, T]) *List[S, T] {
+func New[S any, T Keyed](s S, k *Kind[S, T]) *List[S, T] {
 	hint := "words  ~fuzzy  !not  field:value"
 	if k.Hint != "" {
 		hint += "  " + k.Hint

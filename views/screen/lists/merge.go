@@ -7,7 +7,7 @@ import (
 
 // Part is a set of items that are read together, such as one engine's containers. Call Set
 // when the items or their sort keys change.
-type Part[T Thing] struct {
+type Part[T Keyed] struct {
 	things  []T
 	fresh   bool // not yet merged into the list
 	entries []entry[T]
@@ -19,7 +19,7 @@ type Part[T Thing] struct {
 func (p *Part[T]) Set(things []T) { p.things, p.fresh = things, true }
 
 // entry is an item with its sort keys.
-type entry[T Thing] struct {
+type entry[T Keyed] struct {
 	it     T
 	part   *Part[T]
 	place  int // index in its part
@@ -30,7 +30,7 @@ type entry[T Thing] struct {
 }
 
 // loaded compares entries by the order in which they were passed to Merge and Set.
-func loaded[T Thing](a, b *entry[T]) int {
+func loaded[T Keyed](a, b *entry[T]) int {
 	return cmp.Or(cmp.Compare(a.part.rank, b.part.rank), cmp.Compare(a.place, b.place))
 }
 

@@ -14,7 +14,7 @@ import (
 
 // Order is one way to sort, by text or by number. Unknown values ("" and NaN) come last in
 // both directions.
-type Order[T Thing] struct {
+type Order[T Keyed] struct {
 	ID, Letter, Title string
 	Down              bool // descending by default
 	Text              func(T) string

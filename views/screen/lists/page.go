@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"ringside/views/kit"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // Page builds lines of facts. Each fact has a sign, a name, and text that wraps with a
@@ -18,10 +18,10 @@ type Page struct {
 }
 
 // Fact adds a line such as "● nodes 118 up". A problem sign also colours the text.
-func (p *Page) Fact(sign glance.Sign, name, text string) {
+func (p *Page) Fact(sign summary.Sign, name, text string) {
 	glyph, style := sign.Look(p.Theme)
 	head := " " + style.Paint(glyph) + " " + p.name(name)
-	if sign == glance.Good || sign == glance.Busy || sign == glance.Off {
+	if sign == summary.Good || sign == summary.Busy || sign == summary.Off {
 		style = ""
 	}
 	p.Hang(head, text, style)

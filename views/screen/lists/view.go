@@ -11,7 +11,7 @@ import (
 
 // Restyle sets the theme. If marker is set, the cursor is shown as a marker only.
 func (l *List[S, T]) Restyle(t *kit.Theme, marker bool) {
-	l.theme, l.table.Theme, l.table.Marker = t, t, marker
+	l.theme, l.table.Theme, l.table.GlyphCursor = t, t, marker
 	l.input.Restyle(t)
 	l.Recount()
 }

@@ -166,7 +166,7 @@ func Watched(r *actions.RunRecord) string {
 
 // Held returns the hold that keeps a colour for rollback.
 func Held(c *impact.ColourState, holds []actions.Hold, now time.Time) (actions.Hold, bool) {
-	for _, p := range c.Places {
+	for _, p := range c.Engines {
 		for _, h := range holds {
 			if p.Container != nil && h.Target.Kind == fleet.KindContainer && h.Target.ID == p.Container.ID && (h.Until.IsZero() || h.Until.After(now)) {
 				return h, true

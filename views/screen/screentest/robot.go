@@ -211,7 +211,7 @@ func (r *Robot[R]) Looks(name string) R {
 	name = fmt.Sprintf("%s-%d", name, r.w)
 	r.Frame()
 	kittest.Golden(r.T, name, r.room.View())
-	r.room.Restyle(screen.Look{Theme: kit.NewTheme(false, false), Marker: true})
+	r.room.Restyle(screen.Look{Theme: kit.NewTheme(false, false), GlyphCursor: true})
 	r.Frame()
 	r.room.Restyle(screen.Look{Theme: kit.NewTheme(true, true)})
 	kittest.Golden(r.T, name+"-ascii", r.Frame())

@@ -154,7 +154,7 @@ func readServices(ctx context.Context, a *cli.App, names []string, rates bool) (
 	defer cancel()
 	// Read the ledger first: a hung proxy would use up the whole timeout.
 	holds, err := a.Ledger().Holds(ctx)
-	late, also := a.Ledger().Late(ctx)
+	late, also := a.Ledger().MissedSwitches(ctx)
 	var runs []actions.RunRecord
 	for _, s := range list {
 		runs = append(runs, services.Runs(ctx, a.LatestEnv, s)...)

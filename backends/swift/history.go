@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// past is the history of one node, used to detect changes. It is persisted (see memory), so
+// history is the history of one node, used to detect changes. It is persisted (see memory), so
 // a one-shot command reports the same changes as a long-running console.
-type past struct {
+type history struct {
 	mu         sync.Mutex
 	Quarantine marks[Quarantined]
 	Total      int64     // quarantine count at the last poll
@@ -40,7 +40,7 @@ func (m *marks[T]) add(at time.Time, v T) {
 }
 
 // quarantined compares a count with its baseline, which resets if the count drops.
-func (p *past) quarantined(now Quarantined, at time.Time) Quarantine {
+func (p *history) quarantined(now Quarantined, at time.Time) Quarantine {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
@@ -57,7 +57,7 @@ func (p *past) quarantined(now Quarantined, at time.Time) Quarantine {
 
 // async compares a count with its baseline. Equal timestamps mean the cron job has not run
 // again, so there is nothing to compare.
-func (p *past) async(a Async) Async {
+func (p *history) async(a Async) Async {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.Async.add(a.Counted, a.Pending)
@@ -68,7 +68,7 @@ func (p *past) async(a Async) Async {
 }
 
 // rings returns when the node was first seen with each of its ring files.
-func (p *past) rings(sums map[string]string, at time.Time) map[string]Arrival {
+func (p *history) rings(sums map[string]string, at time.Time) map[string]Arrival {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := make(map[string]Arrival, len(sums))
@@ -105,7 +105,7 @@ type disk struct {
 // usage adds the fill rate and first-seen time to a reading. A disk whose size changed or
 // whose usage fell by more than half counts as replaced or emptied, even if it was never
 // seen unmounted.
-func (p *past) usage(u Usage, at time.Time) Usage {
+func (p *history) usage(u Usage, at time.Time) Usage {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !u.Mounted {

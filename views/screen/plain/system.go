@@ -1,7 +1,7 @@
-// Package things provides the whole UI for a plain system: one that is just a list of
+// Package plain provides the whole UI for a plain system: one that is just a list of
 // things, each either healthy or not. The system's page, its line on the home screen, its
 // problems and its palette entries all derive from that list, so none can be left out.
-package things
+package plain
 
 import (
 	"cmp"
@@ -12,22 +12,22 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // System fills in the remaining fields of an entry that has a Name, a Room, Kinds, Sources
-// and Things.
+// and Items.
 func System(y screen.System) screen.System {
-	if y.Things == nil || len(y.Kinds) == 0 {
+	if y.Items == nil || len(y.Kinds) == 0 {
 		return y // Systems.Check reports the missing field
 	}
-	y.Things = whole(y)
+	y.Items = whole(y)
 	y.Kinds = append(y.Kinds[:len(y.Kinds):len(y.Kinds)], y.Kinds[0]+source)
-	y.Screen = func(func()) screen.Screen { return New(y.Name, y.Things) }
+	y.Screen = func(func()) screen.Screen { return New(y.Name, y.Items) }
 	y.Details = y.Kinds
 	y.Problems = func(s *screen.Snapshot) (out []impact.Problem) {
 		failed := map[string]bool{} // report each failing source only once
-		for _, t := range y.Things(s) {
+		for _, t := range y.Items(s) {
 			if t.Entry.Err != nil && failed[t.Entry.Source] {
 				continue
 			}
@@ -40,14 +40,14 @@ func System(y screen.System) screen.System {
 		return out
 	}
 	y.Read = func(s *screen.Snapshot, scope func(string)) {
-		for _, t := range y.Things(s) {
+		for _, t := range y.Items(s) {
 			if t.Entry.Facts != nil {
 				scope(cmp.Or(t.Target.Scope, t.Target.Name))
 			}
 		}
 	}
 	y.Find = func(s *screen.Snapshot) (out []screen.Found) {
-		for _, t := range y.Things(s) {
+		for _, t := range y.Items(s) {
 			out = append(out, screen.Found{Name: t.Target.String(), Note: place(t.Target), Target: t.Target})
 		}
 		return out
@@ -60,23 +60,23 @@ const source = " source"
 
 // Source reports whether t is really a source, listed because it is failing or has not been
 // read yet.
-func Source(t screen.Thing) bool { return strings.HasSuffix(t.Target.Kind, source) }
+func Source(t screen.Item) bool { return strings.HasSuffix(t.Target.Kind, source) }
 
 // whole returns a system's things without duplicate names. Failing or unread sources are
 // listed first, except for a source with exactly one thing, because that thing already
 // shows the source's state.
-func whole(y screen.System) func(*screen.Snapshot) []screen.Thing {
-	return func(s *screen.Snapshot) (out []screen.Thing) {
-		var list []screen.Thing
+func whole(y screen.System) func(*screen.Snapshot) []screen.Item {
+	return func(s *screen.Snapshot) (out []screen.Item) {
+		var list []screen.Item
 		at, of := map[string]int{}, map[string]int{}
-		for _, t := range y.Things(s) {
+		for _, t := range y.Items(s) {
 			of[t.Entry.Source]++
 			if i, twice := at[t.Target.Key()]; twice { // an action could hit the wrong one
-				list[i].Sign, list[i].Says = glance.Unknown, "duplicate name"
+				list[i].Sign, list[i].Says = summary.Unknown, "duplicate name"
 				continue
 			}
 			if !slices.Contains(y.Kinds, t.Target.Kind) { // no page or action would accept it
-				t.Sign, t.Says = glance.Unknown, fmt.Sprintf("its kind, %q, is not in the system's Kinds", t.Target.Kind)
+				t.Sign, t.Says = summary.Unknown, fmt.Sprintf("its kind, %q, is not in the system's Kinds", t.Target.Kind)
 			}
 			at[t.Target.Key()] = len(list)
 			list = append(list, t)
@@ -84,7 +84,7 @@ func whole(y screen.System) func(*screen.Snapshot) []screen.Thing {
 		for _, src := range y.Sources {
 			if e, _ := s.State.Entry(src.Name()); of[e.Source] != 1 && (e.Err != nil || e.Facts == nil) {
 				target := fleet.Target{Kind: y.Kinds[0] + source, Name: e.Source[strings.Index(e.Source, "/")+1:]}
-				out = append(out, screen.Seen(target, e, func(*screen.Thing) {}))
+				out = append(out, screen.ItemOf(target, e, func(*screen.Item) {}))
 			}
 		}
 		return append(out, list...)
@@ -92,7 +92,7 @@ func whole(y screen.System) func(*screen.Snapshot) []screen.Thing {
 }
 
 // severities maps the signs that need attention to problem severities.
-var severities = map[glance.Sign]impact.Severity{glance.Bad: impact.Critical, glance.Warn: impact.Warning, glance.Unknown: impact.Warning}
+var severities = map[summary.Sign]impact.Severity{summary.Bad: impact.Critical, summary.Warn: impact.Warning, summary.Unknown: impact.Warning}
 
 // place returns a target's kind and site: "plugin tokyo".
 func place(t fleet.Target) string { return strings.TrimSpace(t.Kind + " " + t.Site) }

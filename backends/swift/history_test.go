@@ -12,7 +12,7 @@ func minutes(n int) time.Time { return t0.Add(time.Duration(n) * time.Minute) }
 
 // The quarantine keeps growing until it is cleared, so only recent additions are reported.
 func TestQuarantineBaseline(t *testing.T) {
-	var p past
+	var p history
 	for i, c := range []struct {
 		at           int
 		count, fresh int64
@@ -37,7 +37,7 @@ func TestQuarantineBaseline(t *testing.T) {
 // The count is compared with the first one seen, and later with the one from 12 hours ago,
 // however often it is read.
 func TestAsyncBefore(t *testing.T) {
-	var p past
+	var p history
 	jitter := 3 * time.Millisecond // variation in skew between polls
 	for i, c := range []struct {
 		pending int64
@@ -62,7 +62,7 @@ func TestAsyncBefore(t *testing.T) {
 // TestPace checks the fill rate, its extrapolation limit, and detection of a replaced disk.
 func TestPace(t *testing.T) {
 	const gb = 1 << 30
-	var p past
+	var p history
 	look := func(used int64, minute int) Usage {
 		return p.usage(Usage{Device: "d1", Mounted: true, Size: 1000 * gb, Used: used, Avail: 1000*gb - used}, minutes(minute))
 	}
@@ -103,15 +103,15 @@ func TestPace(t *testing.T) {
 
 func TestSeen(t *testing.T) {
 	for _, c := range []struct {
-		s     Seen[int]
+		s     Timed[int]
 		known bool
 		why   string
 	}{
-		{Seen[int]{}, false, "not read yet"},
-		{Seen[int]{Value: 1, At: t0}, true, ""},
-		{Seen[int]{At: t0, Null: true}, false, "never ran, or its cache file is broken"},
-		{Seen[int]{Err: fmt.Errorf("refused")}, false, "refused"},
-		{Seen[int]{Value: 1, At: t0, Err: fmt.Errorf("refused")}, true, ""},
+		{Timed[int]{}, false, "not read yet"},
+		{Timed[int]{Value: 1, At: t0}, true, ""},
+		{Timed[int]{At: t0, Null: true}, false, "never ran, or its cache file is broken"},
+		{Timed[int]{Err: fmt.Errorf("refused")}, false, "refused"},
+		{Timed[int]{Value: 1, At: t0, Err: fmt.Errorf("refused")}, true, ""},
 	} {
 		if c.s.Known() != c.known || c.s.Why() != c.why {
 			t.Errorf("%+v: %v %q", c.s, c.s.Known(), c.s.Why())
@@ -120,7 +120,7 @@ func TestSeen(t *testing.T) {
 }
 
 func TestArrival(t *testing.T) {
-	var p past
+	var p history
 	for minute, want := range []Arrival{{"a", minutes(0), false}, {"a", minutes(0), false}, {"b", minutes(2), true}, {"b", minutes(2), true}} {
 		if got := p.rings(map[string]string{"object": want.MD5}, minutes(minute))["object"]; got != want {
 			t.Errorf("minute %d: %+v", minute, got)

@@ -1,4 +1,4 @@
-package things
+package plain
 
 import (
 	"fmt"
@@ -10,14 +10,14 @@ import (
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 // Screen is a page that lists things and shows the details of an opened one.
 type Screen struct {
 	name string
-	read func(*screen.Snapshot) []screen.Thing
+	read func(*screen.Snapshot) []screen.Item
 	look screen.Look
 	snap screen.Snapshot
 	list *lists.List[*Screen, *item]
@@ -29,12 +29,12 @@ type Screen struct {
 var _ screen.Screen = (*Screen)(nil)
 
 // item is a thing in the list.
-type item struct{ screen.Thing }
+type item struct{ screen.Item }
 
 func (it *item) Key() string { return it.Target.Key() }
 
 // New returns the page for the named system.
-func New(name string, read func(*screen.Snapshot) []screen.Thing) *Screen {
+func New(name string, read func(*screen.Snapshot) []screen.Item) *Screen {
 	s := &Screen{name: name, read: read, text: kit.NewTextPane()}
 	s.list = lists.New(s, &kind)
 	s.text.SetWrap(true)
@@ -52,7 +52,7 @@ var kind = lists.Kind[*Screen, *item]{
 		{Column: kit.Column{Key: "name", Title: "NAME", Min: 12, Want: 20, Flex: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.Target.String()} }},
 		{Column: kit.Column{Key: "says", Title: "STATUS", Min: 24, Want: 80}, Cell: func(s *Screen, it *item) kit.Cell {
 			_, style := it.Sign.Look(s.look.Theme)
-			if it.Sign == glance.Good {
+			if it.Sign == summary.Good {
 				style = ""
 			}
 			return kit.Cell{Text: it.Says, Style: style}
@@ -90,7 +90,7 @@ var kind = lists.Kind[*Screen, *item]{
 func counts(all []*item) string {
 	well := 0
 	for _, it := range all {
-		if it.Sign == glance.Good {
+		if it.Sign == summary.Good {
 			well++
 		}
 	}
@@ -98,8 +98,8 @@ func counts(all []*item) string {
 }
 
 // Rank orders signs by urgency.
-func Rank(s glance.Sign) int {
-	return map[glance.Sign]int{glance.Bad: 5, glance.Warn: 4, glance.Unknown: 3, glance.Busy: 2, glance.Off: 1}[s]
+func Rank(s summary.Sign) int {
+	return map[summary.Sign]int{summary.Bad: 5, summary.Warn: 4, summary.Unknown: 3, summary.Busy: 2, summary.Off: 1}[s]
 }
 
 // Name and the methods below implement screen.Screen.
@@ -117,9 +117,9 @@ func (s *Screen) Strip() screen.Strip {
 
 func (s *Screen) Scopes() []keymap.Scope {
 	if s.open != "" {
-		return []keymap.Scope{keymap.Thing, keymap.Movement}
+		return []keymap.Scope{keymap.PlainDetail, keymap.Movement}
 	}
-	return []keymap.Scope{keymap.Things, keymap.List, keymap.Movement}
+	return []keymap.Scope{keymap.Plain, keymap.List, keymap.Movement}
 }
 
 func (s *Screen) Selection() (out []fleet.Target) {
@@ -204,7 +204,7 @@ func (s *Screen) fill() {
 	sheet.Paint("state", glyph+" "+it.Sign.String(), style)
 	sheet.Add("status", it.Says)
 	sheet.Add("where", strings.TrimSpace(it.Target.Site+" "+it.Target.Environment))
-	sheet.Add("read", ago(it.Thing, s.snap))
+	sheet.Add("read", ago(it.Item, s.snap))
 	if len(it.More) > 0 {
 		sheet.Head("More")
 	}
@@ -215,7 +215,7 @@ func (s *Screen) fill() {
 }
 
 // ago formats the time since a thing was last read.
-func ago(t screen.Thing, snap screen.Snapshot) string {
+func ago(t screen.Item, snap screen.Snapshot) string {
 	if age, ok := t.Entry.Age(snap.Now); ok {
 		return kit.Age(age) + " ago"
 	}
@@ -230,7 +230,7 @@ func (s *Screen) Resize(w, h int) {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.look = l
-	s.list.Restyle(l.Theme, l.Marker)
+	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.text.Restyle(l.Theme)
 	s.fill()
 }

@@ -1,6 +1,6 @@
-// Package glance describes a system's pane on the home screen: rows, optionally with a chart
+// Package summary describes a system's pane on the home screen: rows, optionally with a chart
 // above them. Package home lays out the panes.
-package glance
+package summary
 
 import (
 	"time"
@@ -110,11 +110,11 @@ func (s Sign) Look(t *kit.Theme) (string, kit.Style) {
 
 // Census summarises what a system monitors and how fresh its readings are.
 type Census struct {
-	Things string // "40 containers on 5 engines"
-	Source string // "engine"
-	All    int    // number of sources
-	Unread int    // sources not read yet
-	Oldest time.Duration
+	Counted string // "40 containers on 5 engines"
+	Source  string // "engine"
+	All     int    // number of sources
+	Unread  int    // sources not read yet
+	Oldest  time.Duration
 }
 
 // Add counts one source.

@@ -29,7 +29,7 @@ type listed struct {
 }
 
 // machine returns the IDs that the profiles' lists give to a host. The caller holds b.mu.
-func (b *Book) machine(host string) (ids []string) {
+func (b *Store) machine(host string) (ids []string) {
 	for _, p := range b.Profiles {
 		l := b.lists[p.Machines]
 		if info, err := os.Stat(p.Machines); err == nil && !l.settled.Equal(info.ModTime()) {
@@ -54,13 +54,13 @@ func (r *Record) Describes(ids []string) bool {
 
 // owns reports whether a record is about this configuration's host of that name. One that was
 // made with this configuration, or names no machine, may be, so its warnings must not be lost.
-func (b *Book) owns(host string, r *Record) bool {
+func (b *Store) owns(host string, r *Record) bool {
 	return r.Machine == nil || r.Fleet == b.fleet || r.Describes(b.machine(host))
 }
 
 // find returns the file for a host's record, and the record if there is one. The caller holds
 // b.mu.
-func (b *Book) find(host string) (path string, r *Record, err error) {
+func (b *Store) find(host string) (path string, r *Record, err error) {
 	path = filepath.Join(b.dir, host+".json")
 	if r, err = b.stored(path, host); err != nil || r == nil || b.owns(host, r) {
 		return path, r, err

@@ -73,9 +73,9 @@ func (f *Facts) Key() string {
 	return key
 }
 
-// Book stores the records of one change, one file per host, so that several processes can
+// Store stores the records of one change, one file per host, so that several processes can
 // share them. As a source, it reads only local files.
-type Book struct {
+type Store struct {
 	*poll.Source
 	Change fleet.Change
 	Hosts  []fleet.Host
@@ -98,14 +98,14 @@ const (
 	rescan    = 5 * time.Second // minimum interval between rehashes of the directory
 )
 
-// Books returns a book for each of a fleet's changes. Records are stored under stateDir.
-func Books(f *fleet.Fleet, stateDir string) (out []*Book) {
+// Stores returns a book for each of a fleet's changes. Records are stored under stateDir.
+func Stores(f *fleet.Fleet, stateDir string) (out []*Store) {
 	var units map[string][]fleet.Unit
 	for _, c := range fleet.Changes.Of(f) {
 		if units == nil {
 			units = f.UnitsByHost()
 		}
-		b := &Book{Change: c, Hosts: c.Selects(f), Fleet: f.Hosts, Units: units, Dir: c.Dir(f), busy: map[string]bool{}}
+		b := &Store{Change: c, Hosts: c.Selects(f), Fleet: f.Hosts, Units: units, Dir: c.Dir(f), busy: map[string]bool{}}
 		if stateDir != "" {
 			b.state = filepath.Join(stateDir, "changes", c.Name)
 		}
@@ -116,18 +116,18 @@ func Books(f *fleet.Fleet, stateDir string) (out []*Book) {
 }
 
 // Target returns the change as a target.
-func (b *Book) Target() fleet.Target {
+func (b *Store) Target() fleet.Target {
 	return fleet.Target{Kind: fleet.KindChange, Name: b.Change.Name, Environment: b.Change.Environment}
 }
 
 // Fed returns the host's units that the change configures.
-func (b *Book) Fed(host string) []fleet.Unit {
+func (b *Store) Fed(host string) []fleet.Unit {
 	return slices.DeleteFunc(slices.Clone(b.Units[host]), func(u fleet.Unit) bool {
 		return b.Change.Units != nil && !slices.Contains(b.Change.Units, u.Name)
 	})
 }
 
-func (b *Book) read(ctx context.Context) (any, error) {
+func (b *Store) read(ctx context.Context) (any, error) {
 	b.mu.Lock()
 	recent := time.Since(b.scanned) < rescan
 	b.mu.Unlock()
@@ -138,7 +138,7 @@ func (b *Book) read(ctx context.Context) (any, error) {
 }
 
 // Facts hashes the directory and reads the records.
-func (b *Book) Facts(ctx context.Context) (*Facts, error) {
+func (b *Store) Facts(ctx context.Context) (*Facts, error) {
 	if err := b.note(scan(ctx, b.Dir, b.Change, io.Discard)); err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (b *Book) Facts(ctx context.Context) (*Facts, error) {
 }
 
 // Pack is like Facts, but also returns the files for Stage.
-func (b *Book) Pack(ctx context.Context) (*Facts, Bundle, error) {
+func (b *Store) Pack(ctx context.Context) (*Facts, Bundle, error) {
 	bundle, err := pack(ctx, b.Dir, b.Change)
 	if err := b.note(bundle, err); err != nil {
 		return nil, bundle, err
@@ -158,7 +158,7 @@ func (b *Book) Pack(ctx context.Context) (*Facts, Bundle, error) {
 	return f, bundle, err
 }
 
-func (b *Book) note(bundle Bundle, err error) error {
+func (b *Store) note(bundle Bundle, err error) error {
 	if err != nil {
 		return &fleet.Error{Where: "change " + b.Change.Name, Op: "read its directory", Why: sanitize.Line(err.Error()), Err: err}
 	}
@@ -169,7 +169,7 @@ func (b *Book) note(bundle Bundle, err error) error {
 	return nil
 }
 
-func (b *Book) facts() (f *Facts, err error) {
+func (b *Store) facts() (f *Facts, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	f = &Facts{b.Change, b.bundle.Revision, b.bundle.VCS, b.bundle, make(map[string]Record, len(b.Hosts)), maps.Clone(b.busy)}
@@ -181,10 +181,10 @@ func (b *Book) facts() (f *Facts, err error) {
 	return f, nil
 }
 
-func (b *Book) path(host string) string { return filepath.Join(b.state, host+".json") }
+func (b *Store) path(host string) string { return filepath.Join(b.state, host+".json") }
 
 // load returns the record of a host. The caller holds b.mu.
-func (b *Book) load(host string) (r Record, err error) {
+func (b *Store) load(host string) (r Record, err error) {
 	if b.state == "" {
 		return r, errors.New("there is no directory for Ringside's state; set HOME or XDG_STATE_HOME")
 	}
@@ -196,7 +196,7 @@ func (b *Book) load(host string) (r Record, err error) {
 }
 
 // Record returns the record of a host.
-func (b *Book) Record(host string) (Record, error) {
+func (b *Store) Record(host string) (Record, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.load(host)
@@ -204,7 +204,7 @@ func (b *Book) Record(host string) (Record, error) {
 
 // Update changes the record of a host. The change function must replace slices and maps,
 // not modify them.
-func (b *Book) Update(host string, change func(*Record)) error {
+func (b *Store) Update(host string, change func(*Record)) error {
 	defer b.Refresh()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -218,7 +218,7 @@ func (b *Book) Update(host string, change func(*Record)) error {
 
 // SetBusy records that a preview on a host has started or ended, and reports whether the
 // state changed.
-func (b *Book) SetBusy(host string, busy bool) bool {
+func (b *Store) SetBusy(host string, busy bool) bool {
 	defer b.Refresh()
 	b.mu.Lock()
 	defer b.mu.Unlock()

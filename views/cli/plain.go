@@ -13,12 +13,12 @@ import (
 	"ringside/backends/watch"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
-	"ringside/views/screen/things"
+	"ringside/views/screen/plain"
+	"ringside/views/screen/summary"
 )
 
-// thingRow is one item of a plain system in list output.
-type thingRow struct {
+// itemRow is one item of a plain system in list output.
+type itemRow struct {
 	Kind        string     `json:"kind"`
 	Name        string     `json:"name"`
 	Scope       string     `json:"scope"`
@@ -28,13 +28,13 @@ type thingRow struct {
 	Says        string     `json:"says"`
 	More        []string   `json:"more"`
 	Read        *time.Time `json:"read"` // null if never read
-	sign        glance.Sign
+	sign        summary.Sign
 	target      string // its name on the command line
 }
 
-func thingRows(list []screen.Thing) (out []thingRow) {
+func itemRows(list []screen.Item) (out []itemRow) {
 	for _, t := range list {
-		r := thingRow{Kind: t.Target.Kind, Name: t.Target.Name, Scope: t.Target.Scope, Site: t.Target.Site, Environment: t.Target.Environment,
+		r := itemRow{Kind: t.Target.Kind, Name: t.Target.Name, Scope: t.Target.Scope, Site: t.Target.Site, Environment: t.Target.Environment,
 			State: t.Sign.String(), Says: t.Says, More: t.More, sign: t.Sign, target: t.Target.String()}
 		if !t.Entry.At.IsZero() {
 			r.Read = &t.Entry.At
@@ -44,18 +44,18 @@ func thingRows(list []screen.Thing) (out []thingRow) {
 	return out
 }
 
-func (a *App) thingColumns(name string) []Column[thingRow] {
+func (a *App) itemColumns(name string) []Column[itemRow] {
 	theme, now := kit.NewTheme(true, a.Flags.Ascii), time.Now()
-	styles := map[glance.Sign]kit.Style{glance.Good: GoodStyle, glance.Warn: WarnStyle, glance.Bad: BadStyle, glance.Unknown: WarnStyle, glance.Off: DimStyle}
-	return []Column[thingRow]{
-		{Title: name, Cell: TextCell(func(r thingRow) string { return r.target })},
-		{Title: "SITE", Drop: 1, Cell: TextCell(func(r thingRow) string { return r.Site })},
-		{Title: "STATE", Cell: func(r thingRow) Cell {
+	styles := map[summary.Sign]kit.Style{summary.Good: GoodStyle, summary.Warn: WarnStyle, summary.Bad: BadStyle, summary.Unknown: WarnStyle, summary.Off: DimStyle}
+	return []Column[itemRow]{
+		{Title: name, Cell: TextCell(func(r itemRow) string { return r.target })},
+		{Title: "SITE", Drop: 1, Cell: TextCell(func(r itemRow) string { return r.Site })},
+		{Title: "STATE", Cell: func(r itemRow) Cell {
 			glyph, _ := r.sign.Look(theme)
 			return Cell{glyph + " " + r.State, styles[r.sign]}
 		}},
-		{Title: "DETAIL", Flex: true, Cell: TextCell(func(r thingRow) string { return r.Says })},
-		{Title: "READ", Right: true, Cell: func(r thingRow) Cell {
+		{Title: "DETAIL", Flex: true, Cell: TextCell(func(r itemRow) string { return r.Says })},
+		{Title: "READ", Right: true, Cell: func(r itemRow) Cell {
 			if r.Read == nil {
 				return Cell{"never", DimStyle}
 			}
@@ -64,10 +64,10 @@ func (a *App) thingColumns(name string) []Column[thingRow] {
 	}
 }
 
-// PlainEntry derives a system's whole entry from its Things: a command named after the system,
+// PlainEntry derives a system's whole entry from its Items: a command named after the system,
 // its table in status, a check for each source, and choosers.
 func (a *App) PlainEntry(y screen.System) System {
-	if y.Things == nil || len(y.Kinds) == 0 {
+	if y.Items == nil || len(y.Kinds) == 0 {
 		return System{System: y} // checkEntries reports what is missing
 	}
 	for _, src := range y.Sources {
@@ -80,14 +80,14 @@ func (a *App) PlainEntry(y screen.System) System {
 		System: y, Choosers: Choosers{},
 		Commands: func() []*cobra.Command { return []*cobra.Command{a.plainCommand(y)} },
 		Status: func(snap *screen.Snapshot) Section {
-			list := y.Things(snap)
-			out := SectionOf(a, thingRows(list), a.thingColumns(strings.ToUpper(y.Kinds[0])), nil)
+			list := y.Items(snap)
+			out := SectionOf(a, itemRows(list), a.itemColumns(strings.ToUpper(y.Kinds[0])), nil)
 			out.Partial = unread(list) != nil
 			return out
 		},
 	}
 	for _, kind := range y.Kinds {
-		s.Choosers[kind] = func(actions.Action) Chooser { return ThingChoice{y.Name, kind} }
+		s.Choosers[kind] = func(actions.Action) Chooser { return ItemChoice{y.Name, kind} }
 	}
 	return s
 }
@@ -98,12 +98,12 @@ func (a *App) plainCommand(y screen.System) *cobra.Command {
 	c := Group(y.Name, y.About)
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(&cobra.Command{Use: "list [NAME...]", Aliases: []string{"ls"}, GroupID: "look", Short: "Show the current state of the named items (default: all)",
-		ValidArgsFunction: a.completeThings(y.Name, ""), RunE: a.Handle(func(ctx context.Context, args []string) error {
-			list, _, err := a.readThings(ctx, y.Name, args)
+		ValidArgsFunction: a.completeItems(y.Name, ""), RunE: a.Handle(func(ctx context.Context, args []string) error {
+			list, _, err := a.readItems(ctx, y.Name, args)
 			if err != nil {
 				return err
 			}
-			if err := Emit(a, thingRows(list), a.thingColumns("NAME")); err != nil {
+			if err := Emit(a, itemRows(list), a.itemColumns("NAME")); err != nil {
 				return err
 			}
 			return unread(list)
@@ -116,8 +116,8 @@ func (a *App) plainCommand(y screen.System) *cobra.Command {
 
 // unread returns the result of a read-only command: exit code 3 if something could not be
 // read.
-func unread(list []screen.Thing) error {
-	if slices.ContainsFunc(list, func(t screen.Thing) bool { return t.Entry.Err != nil }) {
+func unread(list []screen.Item) error {
+	if slices.ContainsFunc(list, func(t screen.Item) bool { return t.Entry.Err != nil }) {
 		return ExitQuietly(ExitFailed)
 	}
 	return nil
@@ -127,63 +127,63 @@ func unread(list []screen.Thing) error {
 // there is none.
 func (a *App) PlainSystem(name string) (out screen.System) {
 	for _, y := range a.Systems() {
-		if y.Name == name && y.Things != nil {
+		if y.Name == name && y.Items != nil {
 			out = y
 		}
 	}
 	return out
 }
 
-// readThings reads a plain system once and returns the named items, or all of them.
-func (a *App) readThings(ctx context.Context, system string, names []string) ([]screen.Thing, *watch.State, error) {
+// readItems reads a plain system once and returns the named items, or all of them.
+func (a *App) readItems(ctx context.Context, system string, names []string) ([]screen.Item, *watch.State, error) {
 	f, err := a.Load()
 	if err != nil {
 		return nil, nil, err
 	}
 	y := a.PlainSystem(system)
-	known := y.Things(&screen.Snapshot{Fleet: f, Now: time.Now()})
+	known := y.Items(&screen.Snapshot{Fleet: f, Now: time.Now()})
 	none := func(name string) error {
 		return Usagef("%s: %q not found; see ringside %s list", system, name, system)
 	}
-	if n := missing(known, names); n != "" && !slices.ContainsFunc(known, things.Source) {
+	if n := missing(known, names); n != "" && !slices.ContainsFunc(known, plain.Source) {
 		return nil, nil, none(n)
 	}
 	ctx, cancel := a.WithReadLimit(ctx, ReadLimit)
 	defer cancel()
 	state := watch.Once(ctx, y.Sources...)
-	list := y.Things(&screen.Snapshot{Fleet: f, State: state, Now: time.Now()})
+	list := y.Items(&screen.Snapshot{Fleet: f, State: state, Now: time.Now()})
 	if n := missing(list, names); n != "" && unread(list) != nil {
 		return nil, nil, Exitf(ExitFailed, "%s: %q was not found, but not everything could be read; see ringside %s list", system, n, system)
 	} else if n != "" {
 		return nil, nil, none(n)
 	}
-	return slices.DeleteFunc(list, func(t screen.Thing) bool { return len(names) > 0 && !slices.Contains(names, t.Target.String()) }), state, nil
+	return slices.DeleteFunc(list, func(t screen.Item) bool { return len(names) > 0 && !slices.Contains(names, t.Target.String()) }), state, nil
 }
 
 // missing returns the first name that is not in list, or "" if all are.
-func missing(list []screen.Thing, names []string) string {
+func missing(list []screen.Item, names []string) string {
 	for _, n := range names {
-		if !slices.ContainsFunc(list, func(t screen.Thing) bool { return t.Target.String() == n }) {
+		if !slices.ContainsFunc(list, func(t screen.Item) bool { return t.Target.String() == n }) {
 			return n
 		}
 	}
 	return ""
 }
 
-// completeThings completes the names in a plain system, optionally of one kind. It queries
+// completeItems completes the names in a plain system, optionally of one kind. It queries
 // the sources only if the names are not in the configuration.
-func (a *App) completeThings(system, kind string) cobra.CompletionFunc {
+func (a *App) completeItems(system, kind string) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		a.Silence()
 		f, err := a.Load()
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		list := a.PlainSystem(system).Things(&screen.Snapshot{Fleet: f, Now: time.Now()})
-		if slices.ContainsFunc(list, things.Source) {
+		list := a.PlainSystem(system).Items(&screen.Snapshot{Fleet: f, Now: time.Now()})
+		if slices.ContainsFunc(list, plain.Source) {
 			ctx, cancel := context.WithTimeout(c.Context(), CompleteLimit)
 			defer cancel()
-			list, _, _ = a.readThings(ctx, system, nil)
+			list, _, _ = a.readItems(ctx, system, nil)
 		}
 		var out []cobra.Completion
 		for _, t := range list {
@@ -195,22 +195,22 @@ func (a *App) completeThings(system, kind string) cobra.CompletionFunc {
 	}
 }
 
-// ThingChoice selects a plain system's items of one kind by name.
-type ThingChoice struct{ System, Kind string }
+// ItemChoice selects a plain system's items of one kind by name.
+type ItemChoice struct{ System, Kind string }
 
-func (c ThingChoice) Flags(a *App, cmd *cobra.Command) {
-	cmd.ValidArgsFunction = a.completeThings(c.System, c.Kind)
+func (c ItemChoice) Flags(a *App, cmd *cobra.Command) {
+	cmd.ValidArgsFunction = a.completeItems(c.System, c.Kind)
 }
 
-func (c ThingChoice) Check(args []string) error {
+func (c ItemChoice) Check(args []string) error {
 	if len(args) == 0 {
 		return Usagef("which %s? Name at least one", c.System)
 	}
 	return nil
 }
 
-func (c ThingChoice) Targets(ctx context.Context, a *App, args []string) (out []fleet.Target, state *watch.State, err error) {
-	list, state, err := a.readThings(ctx, c.System, args)
+func (c ItemChoice) Targets(ctx context.Context, a *App, args []string) (out []fleet.Target, state *watch.State, err error) {
+	list, state, err := a.readItems(ctx, c.System, args)
 	for _, t := range list {
 		if t.Target.Kind != c.Kind {
 			return nil, nil, Usagef("%s is a %s, not a %s", t.Target, t.Target.Kind, c.Kind)

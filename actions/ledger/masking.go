@@ -10,17 +10,17 @@ import (
 	"ringside/backends/base/secrets"
 )
 
-// door is the only connector to the database. It masks known secrets in every string
+// maskingConnector is the only connector to the database. It masks known secrets in every string
 // argument, so that they are never written to the file.
-type door struct{ dsn string }
+type maskingConnector struct{ dsn string }
 
-func openDB(dsn string) *sql.DB { return sql.OpenDB(door{dsn}) }
+func openDB(dsn string) *sql.DB { return sql.OpenDB(maskingConnector{dsn}) }
 
 // Driver implements driver.Connector.
-func (d door) Driver() driver.Driver { return &sqlite.Driver{} }
+func (d maskingConnector) Driver() driver.Driver { return &sqlite.Driver{} }
 
 // Connect implements driver.Connector.
-func (d door) Connect(context.Context) (driver.Conn, error) {
+func (d maskingConnector) Connect(context.Context) (driver.Conn, error) {
 	c, err := d.Driver().Open(d.dsn)
 	if err != nil {
 		return nil, err

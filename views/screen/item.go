@@ -3,24 +3,24 @@ package screen
 import (
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
-// Thing is one item of a plain system. It appears as a line on the system's page, in status
+// Item is one item of a plain system. It appears as a line on the system's page, in status
 // and in the system's own command. Package things derives the rest of a System from these
 // items.
-type Thing struct {
+type Item struct {
 	Target fleet.Target
-	Sign   glance.Sign
+	Sign   summary.Sign
 	Says   string      // its status in a few words
 	More   []string    // extra lines for the detail view
 	Entry  watch.Entry // the reading it came from
 }
 
-// Seen builds a Thing from a source's entry; tell fills in the status from the last
+// ItemOf builds an Item from a source's entry; tell fills in the status from the last
 // reading. If the source is failing or has not been read, the status reports that instead.
-func Seen(target fleet.Target, e watch.Entry, tell func(*Thing)) Thing {
-	t := Thing{Target: target, Entry: e, Sign: glance.Unknown} // until tell says otherwise
+func ItemOf(target fleet.Target, e watch.Entry, tell func(*Item)) Item {
+	t := Item{Target: target, Entry: e, Sign: summary.Unknown} // until tell says otherwise
 	if e.Facts != nil {
 		tell(&t)
 	}
@@ -29,9 +29,9 @@ func Seen(target fleet.Target, e watch.Entry, tell func(*Thing)) Thing {
 		if t.Says != "" {
 			t.More = append([]string{"last known: " + t.Says}, t.More...)
 		}
-		t.Sign, t.Says = glance.Unknown, fleet.Reason(e.Err)
+		t.Sign, t.Says = summary.Unknown, fleet.Reason(e.Err)
 	case e.Facts == nil:
-		t.Sign, t.Says = glance.Off, "not read yet"
+		t.Sign, t.Says = summary.Off, "not read yet"
 	}
 	return t
 }

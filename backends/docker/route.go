@@ -7,25 +7,25 @@ import (
 	"strconv"
 )
 
-// Door is a route to one TCP address on an engine's host, such as a container's published
+// Route is a route to one TCP address on an engine's host, such as a container's published
 // port.
-type Door struct {
+type Route struct {
 	Dial  func(context.Context) (net.Conn, error)
 	Close func() // releases anything that Dial started
 }
 
-// Door returns a route to an address as seen from the engine's host. For an ssh engine it
+// RouteTo returns a route to an address as seen from the engine's host. For an ssh engine it
 // opens a separate tunnel. Without ssh, a remote loopback address is unreachable.
-func (e *Engine) Door(address netip.AddrPort) (Door, error) {
+func (e *Engine) RouteTo(address netip.AddrPort) (Route, error) {
 	const op = "reach a published port"
 	if _, err := e.open(); err != nil {
-		return Door{}, err
+		return Route{}, err
 	}
 	e.mu.Lock()
 	l := e.link
 	e.mu.Unlock()
 	if l == nil {
-		return Door{}, e.fail(op, errClosed)
+		return Route{}, e.fail(op, errClosed)
 	}
 	to, everywhere := address.Addr().String(), address.Addr().IsUnspecified()
 	if everywhere {
@@ -35,14 +35,14 @@ func (e *Engine) Door(address netip.AddrPort) (Door, error) {
 	case far && everywhere:
 		to = l.host
 	case far && address.Addr().IsLoopback():
-		return Door{}, e.fail(op, &reason{why: address.String() + " is reachable only from its own host", hint: "publish it on a network address, or connect to the engine over ssh"})
+		return Route{}, e.fail(op, &reason{why: address.String() + " is reachable only from its own host", hint: "publish it on a network address, or connect to the engine over ssh"})
 	}
 	to = net.JoinHostPort(to, strconv.Itoa(int(address.Port())))
 	if l.tunnel != nil {
 		t := l.tunnel.to(to)
-		return Door{Dial: t.dial, Close: func() { _ = t.close() }}, nil
+		return Route{Dial: t.dial, Close: func() { _ = t.close() }}, nil
 	}
-	return Door{Dial: netDial("tcp", to), Close: func() {}}, nil
+	return Route{Dial: netDial("tcp", to), Close: func() {}}, nil
 }
 
 func isLoopback(host string) bool {

@@ -1,4 +1,4 @@
-package things
+package plain
 
 import (
 	"errors"
@@ -11,21 +11,21 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
+	"ringside/views/screen/summary"
 )
 
 // A source that yields several things is always visible: it is listed in their place while
 // they are unknown, and its failure counts as one problem.
 func TestASourceOfSeveral(t *testing.T) {
 	y := System(screen.System{Name: "queues", Kinds: []string{"queue"}, Sources: []watch.Source{poll.New("spool/mail", 0, 0, nil)},
-		Things: func(s *screen.Snapshot) (out []screen.Thing) {
+		Items: func(s *screen.Snapshot) (out []screen.Item) {
 			e, _ := s.State.Entry("spool/mail")
 			names, _ := e.Facts.([]string)
 			for _, n := range names {
 				kind := map[bool]string{false: "queue", true: "moon"}[n == "stray"]
-				out = append(out, screen.Seen(fleet.Target{Kind: kind, Scope: "mail", Name: n}, e, func(t *screen.Thing) {
+				out = append(out, screen.ItemOf(fleet.Target{Kind: kind, Scope: "mail", Name: n}, e, func(t *screen.Item) {
 					if t.Says = "empty"; n != "unsigned" {
-						t.Sign = glance.Good
+						t.Sign = summary.Good
 					}
 				}))
 			}
@@ -53,7 +53,7 @@ func TestASourceOfSeveral(t *testing.T) {
 		}
 		s := &screen.Snapshot{State: store.State(), Now: now}
 		var got []string
-		for _, t := range y.Things(s) {
+		for _, t := range y.Items(s) {
 			got = append(got, fmt.Sprint(t.Target, " ", t.Sign, " ", t.Says))
 		}
 		if text := strings.Join(got, ", "); text != c.want {

@@ -21,7 +21,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Source is the name under which a Book reports.
+// Source is the name under which a Store reports.
 const Source = "builds"
 
 // State is the outcome of a build.
@@ -79,12 +79,12 @@ type Facts struct{ Records map[string][]Record }
 // Simulation takes the place of the build programs.
 type Simulation interface {
 	Run(ctx context.Context, command []string, dir string, out io.Writer) error
-	Past() []byte // earlier builds, as a JSON list of records
+	EarlierBuilds() []byte // earlier builds, as a JSON list of records
 }
 
-// Book keeps the records and machine images of a fleet's builds in Ringside's state directory. It
+// Store keeps the records and machine images of a fleet's builds in Ringside's state directory. It
 // is a watch.Source.
-type Book struct {
+type Store struct {
 	*poll.Source
 	Builds []fleet.Build
 
@@ -93,9 +93,9 @@ type Book struct {
 	simulated Simulation
 }
 
-// NewBook prepares the builds of a fleet without reading anything. simulated may be nil.
-func NewBook(f *fleet.Fleet, stateDir string, simulated Simulation) *Book {
-	b := &Book{Builds: fleet.Builds.Of(f), fleet: f, simulated: simulated}
+// NewStore prepares the builds of a fleet without reading anything. simulated may be nil.
+func NewStore(f *fleet.Fleet, stateDir string, simulated Simulation) *Store {
+	b := &Store{Builds: fleet.Builds.Of(f), fleet: f, simulated: simulated}
 	if stateDir != "" {
 		b.dir, _ = filepath.Abs(filepath.Join(stateDir, "builds"))
 	}
@@ -112,7 +112,7 @@ func NewBook(f *fleet.Fleet, stateDir string, simulated Simulation) *Book {
 }
 
 // Find returns a build by name.
-func (b *Book) Find(name string) (fleet.Build, error) {
+func (b *Store) Find(name string) (fleet.Build, error) {
 	if i := slices.IndexFunc(b.Builds, func(s fleet.Build) bool { return s.Name == name }); i >= 0 {
 		return b.Builds[i], nil
 	}
@@ -120,8 +120,8 @@ func (b *Book) Find(name string) (fleet.Build, error) {
 }
 
 // Records returns the records of a build, newest first.
-func (b *Book) Records(name string) (out []Record, _ error) {
-	if b.simulated != nil && json.Unmarshal(b.simulated.Past(), &out) == nil {
+func (b *Store) Records(name string) (out []Record, _ error) {
+	if b.simulated != nil && json.Unmarshal(b.simulated.EarlierBuilds(), &out) == nil {
 		out = slices.DeleteFunc(out, func(r Record) bool { return r.Build != name })
 	}
 	runs, err := b.entries(name, "", ".json")
@@ -139,7 +139,7 @@ func (b *Book) Records(name string) (out []Record, _ error) {
 }
 
 // entries lists the names in a build's directory that have the given prefix and suffix.
-func (b *Book) entries(name, prefix, suffix string) (out []string, _ error) {
+func (b *Store) entries(name, prefix, suffix string) (out []string, _ error) {
 	if b.dir == "" {
 		return nil, errors.New("there is no directory for Ringside's state; set HOME or XDG_STATE_HOME")
 	}
@@ -157,11 +157,11 @@ func (b *Book) entries(name, prefix, suffix string) (out []string, _ error) {
 
 // files returns the directory for a run's machine images. The run's record is stored next
 // to it.
-func (b *Book) files(name, run string) string { return filepath.Join(b.dir, name, run) }
+func (b *Store) files(name, run string) string { return filepath.Join(b.dir, name, run) }
 
 // Record returns the record of what a run built. Its State is empty if the build has not
 // started.
-func (b *Book) Record(name, run string) (Record, error) {
+func (b *Store) Record(name, run string) (Record, error) {
 	r := Record{Build: name, Run: run}
 	text, err := bound.File(b.files(name, run)+".json", bound.Small)
 	switch {
@@ -177,7 +177,7 @@ func (b *Book) Record(name, run string) (Record, error) {
 const kept = 20
 
 // Put stores a record, and drops the oldest ones.
-func (b *Book) Put(r Record) error {
+func (b *Store) Put(r Record) error {
 	defer b.Refresh()
 	err := records.Save(b.files(r.Build, r.Run)+".json", r)
 	all, _ := b.Records(r.Build)
@@ -197,7 +197,7 @@ func (b *Book) Put(r Record) error {
 }
 
 // Withdraw removes the machine images of a run and marks it as rolled back.
-func (b *Book) Withdraw(r Record) error {
+func (b *Store) Withdraw(r Record) error {
 	if err := os.RemoveAll(b.files(r.Build, r.Run)); err != nil {
 		return err
 	}

@@ -19,15 +19,15 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Source is the source name of a Book.
+// Source is the source name of a Store.
 const Source = "installs"
 
 // Facts holds the records, by host. The records and the map are never modified.
 type Facts struct{ Records map[string]*Record }
 
-// Book stores one record file per host, so that all consoles running as the same user see
+// Store stores one record file per host, so that all consoles running as the same user see
 // the same installs.
-type Book struct {
+type Store struct {
 	Profiles []*Profile
 	Notes    Notes // nil if nothing is shared with other accounts
 	Learnt   *Identities
@@ -46,9 +46,9 @@ type Book struct {
 	logs   map[string]*lateLogs // by profile
 }
 
-// NewBook returns a Book for a fleet's installs. It does no I/O.
-func NewBook(f *fleet.Fleet, stateDir string) *Book {
-	b := &Book{Learnt: newIdentities(f, stateDir), fleet: fleetKey(f.File), lists: map[string]listed{}, shared: map[string]note{}, hosts: f.Hosts, changed: make(chan struct{}, 1), last: &Facts{}, logs: map[string]*lateLogs{}}
+// NewStore returns a Store for a fleet's installs. It does no I/O.
+func NewStore(f *fleet.Fleet, stateDir string) *Store {
+	b := &Store{Learnt: newIdentities(f, stateDir), fleet: fleetKey(f.File), lists: map[string]listed{}, shared: map[string]note{}, hosts: f.Hosts, changed: make(chan struct{}, 1), last: &Facts{}, logs: map[string]*lateLogs{}}
 	if stateDir != "" {
 		b.dir = filepath.Join(stateDir, "installs")
 	}
@@ -60,7 +60,7 @@ func NewBook(f *fleet.Fleet, stateDir string) *Book {
 }
 
 // Profile finds a profile by name.
-func (b *Book) Profile(name string) (*Profile, error) {
+func (b *Store) Profile(name string) (*Profile, error) {
 	if i := slices.IndexFunc(b.Profiles, func(p *Profile) bool { return p.Name == name }); i >= 0 {
 		return b.Profiles[i], nil
 	}
@@ -68,13 +68,13 @@ func (b *Book) Profile(name string) (*Profile, error) {
 }
 
 // Name implements watch.Source, as do Read and Watch.
-func (b *Book) Name() string { return Source }
+func (b *Store) Name() string { return Source }
 
-func (b *Book) Read(ctx context.Context, report func(fleet.Reading)) { b.once.Read(ctx, report) }
+func (b *Store) Read(ctx context.Context, report func(fleet.Reading)) { b.once.Read(ctx, report) }
 
 // Watch reports only changes. It polls every second after a recent change, and less often
 // otherwise.
-func (b *Book) Watch(ctx context.Context, report func(fleet.Reading)) {
+func (b *Store) Watch(ctx context.Context, report func(fleet.Reading)) {
 	var was any
 	var moved time.Time
 	for ctx.Err() == nil {
@@ -98,7 +98,7 @@ func (b *Book) Watch(ctx context.Context, report func(fleet.Reading)) {
 }
 
 // Facts reads all records. It returns the same pointer as long as nothing changes.
-func (b *Book) Facts() (*Facts, error) {
+func (b *Store) Facts() (*Facts, error) {
 	files, err := os.ReadDir(b.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -122,7 +122,7 @@ func (b *Book) Facts() (*Facts, error) {
 }
 
 // load returns the record of a host, or nil. The caller holds b.mu.
-func (b *Book) load(host string) (*Record, error) {
+func (b *Store) load(host string) (*Record, error) {
 	path, r, err := b.find(host)
 	if r == nil {
 		return nil, err
@@ -134,12 +134,12 @@ func (b *Book) load(host string) (*Record, error) {
 	return r, nil
 }
 
-func (b *Book) stored(path, host string) (*Record, error) {
+func (b *Store) stored(path, host string) (*Record, error) {
 	return b.cache.Load(path, bound.Small, Record{Host: host, Run: "unknown", Used: true, Missing: "its record is damaged", Cause: "install it again, or set it aside"})
 }
 
 // Record returns a host's record. Its Run is empty if the host was never installed.
-func (b *Book) Record(host string) (Record, error) {
+func (b *Store) Record(host string) (Record, error) {
 	if b.dir == "" {
 		return Record{}, errors.New("there is no directory for Ringside's state; set HOME or XDG_STATE_HOME")
 	}
@@ -153,7 +153,7 @@ func (b *Book) Record(host string) (Record, error) {
 }
 
 // Put replaces the record of a host.
-func (b *Book) Put(r Record) error {
+func (b *Store) Put(r Record) error {
 	if r.Machine != nil {
 		r.Fleet = b.fleet
 	}

@@ -28,10 +28,10 @@ type Span struct {
 	To   time.Time `json:"to"`
 }
 
-// book records what Ringside has seen in a cloud: the latest instance list, the owners of
+// usageLog records what Ringside has seen in a cloud: the latest instance list, the owners of
 // deleted instances, and when each instance ran. Several processes may share its file. Each
 // reads it before writing, and the next list repairs any lost update.
-type book struct {
+type usageLog struct {
 	path string // if "", the book is kept in memory only
 	mu   sync.Mutex
 	kept pages
@@ -60,17 +60,17 @@ type pastSize struct {
 	Until time.Time `json:"until"`
 }
 
-func newBook(dir string, c fleet.Cloud) *book {
+func newUsageLog(dir string, c fleet.Cloud) *usageLog {
 	if dir == "" {
-		return &book{}
+		return &usageLog{}
 	}
 	// Two configuration files may use the same name for different clouds.
 	sum := sha256.Sum256([]byte(strings.Join([]string{c.OpenStack, c.AWS, c.Libvirt, c.Region, c.File, c.Endpoint, c.Host, c.Socket}, "\x00")))
-	return &book{path: filepath.Join(dir, "clouds", fmt.Sprintf("%s-%x.json", c.Name, sum[:4]))}
+	return &usageLog{path: filepath.Join(dir, "clouds", fmt.Sprintf("%s-%x.json", c.Name, sum[:4]))}
 }
 
 // load loads the file if it is newer than the copy in memory. The caller must hold mu.
-func (b *book) load() {
+func (b *usageLog) load() {
 	if b.kept.Instances == nil {
 		b.kept.Instances = map[string]*page{}
 	}
@@ -88,7 +88,7 @@ func (b *book) load() {
 
 // note adds a list that was read at the given time. What it lacks counts as deleted, so a
 // partial list must have been through fillIn.
-func (b *book) note(list List, where Where, at time.Time) {
+func (b *usageLog) note(list List, where Where, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.load()
@@ -135,7 +135,7 @@ func (b *book) note(list List, where Where, at time.Time) {
 }
 
 // record keeps the hours that came from the cloud's own records.
-func (b *book) record(uses []Use, where Where) {
+func (b *usageLog) record(uses []Use, where Where) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.load()
@@ -156,7 +156,7 @@ func (b *book) record(uses []Use, where Where) {
 }
 
 // save writes the file. The caller must hold mu.
-func (b *book) save() {
+func (b *usageLog) save() {
 	if b.path == "" {
 		return
 	}
@@ -164,7 +164,7 @@ func (b *book) save() {
 }
 
 // all returns every page, sorted by name, and the time of the latest list.
-func (b *book) all() (out []page, at time.Time) {
+func (b *usageLog) all() (out []page, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.load()
@@ -178,7 +178,7 @@ func (b *book) all() (out []page, at time.Time) {
 }
 
 // last returns the latest list and its time, which is zero if there is none.
-func (b *book) last() (list List, at time.Time) {
+func (b *usageLog) last() (list List, at time.Time) {
 	all, at := b.all()
 	for _, p := range all {
 		if p.State != Deleted {
@@ -192,7 +192,7 @@ func (b *book) last() (list List, at time.Time) {
 }
 
 // has reports whether an instance was in the latest list.
-func (b *book) has(id string) bool {
+func (b *usageLog) has(id string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.load()
@@ -201,7 +201,7 @@ func (b *book) has(id string) bool {
 }
 
 // absent returns the instances of the latest list that a new one does not describe.
-func (b *book) absent(list []Instance, where Where) (out []Instance) {
+func (b *usageLog) absent(list []Instance, where Where) (out []Instance) {
 	described := map[string]bool{}
 	for _, in := range list {
 		described[in.ID] = !in.stub
@@ -216,7 +216,7 @@ func (b *book) absent(list []Instance, where Where) (out []Instance) {
 }
 
 // fillIn completes a partial list with the last known facts.
-func (b *book) fillIn(list []Instance, where Where) []Instance {
+func (b *usageLog) fillIn(list []Instance, where Where) []Instance {
 	absent, known := b.absent(list, where), map[string]bool{}
 	for i := range absent {
 		in := &absent[i]

@@ -7,10 +7,10 @@ import (
 	"ringside/actions"
 )
 
-// Late returns the proxies that missed a switch, oldest first.
-func (l *Ledger) Late(ctx context.Context) (out []actions.Late, err error) {
+// MissedSwitches returns the proxies that missed a switch, oldest first.
+func (l *Ledger) MissedSwitches(ctx context.Context) (out []actions.MissedSwitch, err error) {
 	err = each(ctx, l.read, func(scan func(...any) error) error {
-		var x actions.Late
+		var x actions.MissedSwitch
 		err := scan(into(&x))
 		out = append(out, x)
 		return err
@@ -18,8 +18,8 @@ func (l *Ledger) Late(ctx context.Context) (out []actions.Late, err error) {
 	return out, l.wrap("read late proxies", err)
 }
 
-// SetLate replaces the late proxies of a service.
-func (l *Ledger) SetLate(ctx context.Context, service string, list []actions.Late) error {
+// SetMissedSwitches replaces the late proxies of a service.
+func (l *Ledger) SetMissedSwitches(ctx context.Context, service string, list []actions.MissedSwitch) error {
 	return l.wrap("record late proxies", l.change(ctx, func(tx *sql.Tx) error {
 		if _, err := tx.ExecContext(ctx, "DELETE FROM late WHERE service = ?", service); err != nil {
 			return err
