@@ -81,7 +81,7 @@ var readsWords = map[string]string{
 var (
 	matchers = []string{"strings.Contains", "strings.HasPrefix", "strings.HasSuffix", "strings.Cut", "strings.CutPrefix", "strings.CutSuffix",
 		"strings.Index", "strings.LastIndex", "strings.EqualFold", "fmt.Sscanf"}
-	message = regexp.MustCompile(`\.(Text|Why|Says|Error|Title|Final|Reason)(\(\))?$|\.Output\[.*\]$|^(s|step)\.Name$`)
+	message = regexp.MustCompile(`\.(Text|Why|Says|Error|Title|Final|Reason)(\(\))?$|\.Output\[.*\]$|[sS]tep(s\[.*\])?\.Name$`)
 	prose   = regexp.MustCompile(`[a-z]{2} | [a-z]{2}`)
 	letters = regexp.MustCompile(`[a-zA-Z]{3}`)
 )
@@ -126,7 +126,7 @@ func TestNothingDecidesByOurWording(t *testing.T) {
 
 func TestWordMatches(t *testing.T) {
 	for expression, want := range map[string]int{
-		`strings.HasPrefix(text, "goes down:")`: 1, `strings.Contains(f.Text, run)`: 1, `s.Name == "switch"`: 1,
+		`strings.HasPrefix(text, "goes down:")`: 1, `strings.Contains(f.Text, run)`: 1, `step.Name == "switch"`: 1,
 		`strings.CutPrefix(s.Output[i], prefix)`: 1, `fmt.Sscanf(o.Error, format, &n)`: 1, `strings.Contains(err.Error(), "locked")`: 1,
 		`strings.Cut(p.Text, "; ")`: 0, `strings.HasPrefix(arg, "host:")`: 0, `s.Error != ""`: 0,
 	} {

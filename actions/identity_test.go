@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -63,7 +64,7 @@ func TestKeysMeet(t *testing.T) {
 		if tt.kind == fleet.KindTag {
 			target.Scope = "r"
 		}
-		a, b := &actions.Env{Fleet: tt.a}, &actions.Env{Fleet: tt.b}
+		a, b := &actions.Env{EngineAddress: docker.Address, Fleet: tt.a}, &actions.Env{EngineAddress: docker.Address, Fleet: tt.b}
 		actions.Resolve(t.Context(), a, target)
 		actions.Resolve(t.Context(), b, target)
 		one, other := actions.KeysOf(a, target), actions.KeysOf(b, target)

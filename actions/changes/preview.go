@@ -337,4 +337,5 @@ func why(err error) string {
 // silent discards the progress of a single host.
 type silent struct{ actions.Progress }
 
+func (silent) Note(actions.Notes)          {}
 func (silent) Amount(int64, int64, string) {}
