@@ -217,7 +217,7 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 			return err
 		}
 		if limit := j.profile.Limits[r.Stage]; now.Sub(r.Since) > limit && now.Sub(watching) > limit {
-			s := j.explain(ctx, events, unread, login)
+			s := j.explain(ctx, events, unread, logs.Blind(r), login)
 			s.cause = cmp.Or(j.outsider(logs), s.cause)
 			s.missing += " within " + human.Span(limit)
 			return s
@@ -284,10 +284,10 @@ func (j *job) accept(ctx context.Context, marker fleet.Marker) error {
 	return nil
 }
 
-func (j *job) explain(ctx context.Context, events []install.Event, unread error, login *login) (s stuck) {
+func (j *job) explain(ctx context.Context, events []install.Event, unread, blind error, login *login) (s stuck) {
 	r := &j.record
 	if r.Stage < install.SSH {
-		s.missing, s.cause = j.profile.Explain(r, events, j.peers())
+		s.missing, s.cause = j.profile.Explain(r, events, j.peers(), blind)
 		r.Used = r.Used || s.cause == install.OldSystem
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // an unresponsive BMC must not delay the verdict

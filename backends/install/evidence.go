@@ -1,13 +1,10 @@
 package install
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
-	"hash/maphash"
-	"io"
-	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,6 +17,7 @@ const (
 	maxLine    = 64 << 10
 	maxEvents  = 64 // per host
 	maxStrays  = 1 << 10
+	maxStrange = 256     // unrecognised lines remembered per file
 	maxSeen    = 1 << 19 // lines remembered per file; more than maxBacklog can hold
 )
 
@@ -34,12 +32,14 @@ type Evidence struct {
 	at     map[string]string // the host at each address
 	events map[string][]Event
 	strays []Event // requests from addresses whose DHCP lease may not be logged yet
+
+	watched map[string]bool // the hosts that have been followed since their power-on
 }
 
 // NewEvidence prepares to read the logs. Hosts are identified by their configured addresses
 // until DHCP assigns different ones.
 func NewEvidence(p *Profile, m Machines, hosts []fleet.Host) *Evidence {
-	e := &Evidence{profile: p, machines: m, at: map[string]string{}, events: map[string][]Event{}}
+	e := &Evidence{profile: p, machines: m, at: map[string]string{}, events: map[string][]Event{}, watched: map[string]bool{}}
 	for _, path := range p.Logs {
 		e.tails = append(e.tails, tail{path: path})
 	}
@@ -68,6 +68,7 @@ func (e *Evidence) Forget(host string) {
 	defer e.mu.Unlock()
 	_ = e.read(time.Now()) // unreadable logs are reported by Of
 	delete(e.events, host)
+	e.watched[host] = true
 }
 
 // Of returns a host's events since the given time, oldest first. The error names the logs
@@ -78,6 +79,29 @@ func (e *Evidence) Of(host string, since time.Time) ([]Event, error) {
 	err := e.read(time.Now())
 	since = since.Truncate(time.Second) // match the logs' precision
 	return slices.DeleteFunc(slices.Clone(e.events[host]), func(v Event) bool { return v.At.Before(since) }), err
+}
+
+// Blind returns an error if the logs may hold events of a host that Ringside cannot read. The
+// absence of an event then proves nothing.
+func (e *Evidence) Blind(r *Record) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, t := range e.tails {
+		if t.known == 0 && t.lines > 0 {
+			return fmt.Errorf("none of the lines of %s is recognised", t.path)
+		}
+		if t.undated && !e.watched[r.Host] {
+			return fmt.Errorf("%s has no timestamps, so what it held before the resume is unusable", t.path)
+		}
+		for _, l := range t.strange {
+			text := strings.ToLower(l.text)
+			has := func(word string) bool { return strings.Contains(text, word) }
+			if !l.at.Before(r.Began.Truncate(time.Second)) && (slices.ContainsFunc(e.machines.IDs(r.Host), has) || r.Address != "" && has(r.Address) && (has("tftp") || has("get "))) {
+				return fmt.Errorf("%s mentions it in a form that is not recognised", t.path)
+			}
+		}
+	}
+	return nil
 }
 
 // Outsider returns a host that has booted from the network since the given time, although it was
@@ -147,71 +171,4 @@ func (e *Evidence) add(host string, v Event) {
 		list = slices.Delete(list, i, i+1)
 	}
 	e.events[host] = append(list, v)
-}
-
-var seed = maphash.MakeSeed()
-
-// tail reads the lines appended to a log, across rotations.
-type tail struct {
-	path   string
-	file   os.FileInfo // nil before the first read
-	offset int64
-	parser parser
-
-	seen      map[uint64]bool // the lines of the events so far
-	replaying bool            // the file was replaced, and has had no new event yet
-}
-
-// read calls the given function for every new event. Lines that arrive while Ringside is
-// watching are stamped with the local time, so the server's clock and time zone do not
-// matter. A file that is replaced by a copy of itself repeats no event.
-func (t *tail) read(now time.Time, each func(Event)) error {
-	info, err := os.Stat(t.path)
-	switch {
-	case err != nil:
-		return err
-	case !info.Mode().IsRegular():
-		return fmt.Errorf("%s is not a regular file", t.path)
-	}
-	live := t.file != nil
-	if live && (!os.SameFile(t.file, info) || info.Size() < t.offset) {
-		t.offset, t.replaying = 0, true
-	}
-	if info.Size() == t.offset && live {
-		t.file = info
-		return nil
-	}
-	f, err := os.Open(t.path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	t.file, t.offset, t.parser.now = info, max(t.offset, info.Size()-maxBacklog), now
-	in := bufio.NewReaderSize(io.NewSectionReader(f, t.offset, info.Size()-t.offset), maxLine)
-	for {
-		line, err := in.ReadSlice('\n')
-		if err == io.EOF { // a partial line is reread next time
-			return nil
-		} else if err != nil && err != bufio.ErrBufferFull {
-			return err
-		}
-		t.offset += int64(len(line))
-		v := t.parser.parse(string(line))
-		if v.Kind == 0 {
-			continue
-		}
-		v.line, v.logged = maphash.Bytes(seed, line), v.At
-		if t.replaying = t.replaying && t.seen[v.line]; t.replaying {
-			continue
-		}
-		if t.seen == nil || len(t.seen) == maxSeen {
-			t.seen = map[uint64]bool{}
-		}
-		t.seen[v.line] = true
-		if live {
-			v.At = now
-		}
-		v.ahead = v.At.Sub(now) > 5*time.Second
-		each(v)
-	}
 }

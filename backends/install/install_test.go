@@ -25,13 +25,13 @@ var lines = map[string]string{
 	`boot:80 ::ffff:10.0.0.7 - - [01/Jan/2026:00:00:01 +0000] "POST /report HTTP/1.1" 200 9`:                                                                         "2026 3  10.0.0.7  /report 200",
 	`{"ts":1767312001.5,"request":{"remote_ip":"10.0.0.7","method":"GET","uri":"/a\u001b[2J?mac=52%3A54%3A00%3A77%3A00%3A01"},"status":200}`:                         "2026 3 " + mac + " 10.0.0.7  /a 200",
 	`10.0.0.7 - - [01/Jan/2026:00:00:01 +0000] "HEAD /vmlinuz HTTP/1.1" 200 0`:                                                                                       "1 0     0",
-	"Jan  1 00:00:01 dnsmasq-dhcp[1]: 77 sent size:  1 option: 53 message-type  5":                                                                                   "1 0     0",
+	"Jan  1 00:00:01 dnsmasq-dhcp[1]: 77 sent size:  1 option: 53 message-type  5":                                                                                   "2026 0     0",
 }
 
 func TestParse(t *testing.T) {
 	t.Parallel()
 	for line, want := range lines {
-		e := (&parser{now: time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)}).parse(line + "\n")
+		e, _ := (&parser{now: time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)}).parse(line + "\n")
 		if got := fmt.Sprintf("%d %d %s %s %s %s %d", e.At.Year(), e.Kind, e.MAC, e.IP, e.Refusal, e.Path, e.Status); got != want {
 			t.Errorf("%s:\n got %q\nwant %q", line, got, want)
 		}
@@ -43,7 +43,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {
-		if e := new(parser).parse(line); strings.ContainsAny(e.String()+e.Refusal, "\x1b\n\r") {
+		if e, _ := new(parser).parse(line); strings.ContainsAny(e.String()+e.Refusal, "\x1b\n\r") {
 			t.Errorf("raw text: %+v", e)
 		}
 	})

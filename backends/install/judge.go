@@ -95,8 +95,9 @@ func Panicked(console []string) string {
 }
 
 // Explain describes what is missing at the record's stage, and the likely cause. peers are
-// the addresses of hosts in the same rack that reached a later stage.
-func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, cause string) {
+// the addresses of hosts in the same rack that reached a later stage. If blind is set, no cause
+// is derived from the absence of an event.
+func (p *Profile) Explain(r *Record, events []Event, peers []string, blind error) (what, cause string) {
 	what = missing[r.Stage]
 	last := func(is func(Event) bool) (Event, bool) {
 		for _, e := range slices.Backward(events) {
@@ -117,6 +118,8 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 	file, loaded := last(func(e Event) bool { return e.Kind == Fetched })
 	latest, _ := last(func(e Event) bool { return e.Kind != Fetched || p.asks(e) == Kernel })
 	switch own, theirs := networks(r.Address, peers); {
+	case blind != nil && !(r.Stage == DHCP && ask.Refusal != "") && !(r.Stage <= Kernel && system):
+		return what, "the cause is unknown: " + blind.Error()
 	case r.Stage == DHCP && asked:
 		return what, "the DHCP server received its request, but offered no address" + strings.TrimSuffix(": "+ask.Refusal, ": ")
 	case r.Stage <= Kernel && system:

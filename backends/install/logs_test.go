@@ -1,7 +1,11 @@
 package install
 
 import (
+	"encoding/json"
+	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,8 +32,121 @@ func TestRealLogs(t *testing.T) {
 			}
 		}
 		events, _ = evidence.Of("h2", time.Time{})
-		if _, cause := p.Explain(&Record{Stage: DHCP}, events, nil); cause != "the DHCP server received its request, but offered no address: no address available" {
+		if _, cause := p.Explain(&Record{Stage: DHCP}, events, nil, nil); cause != "the DHCP server received its request, but offered no address: no address available" {
 			t.Errorf("%s: %s", logs, cause)
+		}
+	}
+}
+
+// These were written by Debian 12's ISC dhcpd 4.4 and tftpd-hpa 5.2, through rsyslog.
+func TestRealISCLogs(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"isc.log", "isc-5424.log"} {
+		var got []string
+		log := tail{path: filepath.Join("testdata", name)}
+		err := log.read(time.Date(2026, 12, 31, 0, 0, 0, 0, time.UTC), func(e Event) { got = append(got, strings.TrimSpace(e.String()+" "+e.Refusal)) })
+		want := []string{"requested an address", "got 10.77.0.101 by DHCP", "requested an address network 10.77.0.0/24: no free leases",
+			"/vmlinuz sent to 10.77.0.101", "error 404 for /missing/initrd.gz", "/answers sent to 10.77.0.101"}
+		if err != nil || !slices.Equal(got, want) || log.known != log.lines {
+			t.Errorf("%s: %q; %d of %d lines; %v", name, got, log.known, log.lines, err)
+		}
+	}
+}
+
+func TestEveryServerInEveryEnvelope(t *testing.T) {
+	t.Parallel()
+	at := time.Date(2026, 3, 4, 5, 6, 7, 0, time.Local)
+	const lease, kernel = "got 10.0.0.7 by DHCP", "/vmlinuz sent to 10.0.0.7"
+	const caddy = `"request":{"remote_ip":"10.0.0.7","method":"GET","uri":"/vmlinuz"},"status":200}`
+	iso, quoted := at.Format(time.RFC3339Nano), func(text string) []byte { b, _ := json.Marshal(text); return b }
+	for _, s := range []struct{ program, text, want string }{
+		{"dnsmasq-dhcp", "DHCPACK(br0) 10.0.0.7 " + mac + " h1", lease},
+		{"dnsmasq-tftp", "sent /vmlinuz to 10.0.0.7", kernel},
+		{"kea-dhcp4", "INFO  [kea-dhcp4.leases.14] DHCP4_LEASE_ALLOC [hwtype=1 " + mac + "], cid=[no info], tid=0x1: lease 10.0.0.7 has been allocated", lease},
+		{"dhcpd", "DHCPACK on 10.0.0.7 to " + mac + " (h1) via eth0", lease},
+		{"in.tftpd", "RRQ from ::ffff:10.0.0.7 filename vmlinuz", kernel},
+		{"nginx", `10.0.0.7 - - [` + at.Format("02/Jan/2006:15:04:05 -0700") + `] "GET /vmlinuz HTTP/1.1" 200 9 "-" "iPXE"`, kernel},
+		{"nginx", `{"time_iso8601":"` + iso + `","remote_addr":"10.0.0.7","request":"GET /vmlinuz HTTP/1.1","status":"200"}`, kernel},
+		{"python3", `10.0.0.7 - - [` + at.Format("02/Jan/2006 15:04:05") + `] "GET /vmlinuz HTTP/1.1" 200 -`, kernel},
+		{"caddy", fmt.Sprintf(`{"ts":%d.0,"msg":"handled request",%s`, at.Unix(), caddy), kernel},
+		{"caddy", at.UTC().Format("2006/01/02 15:04:05.000") + "\tINFO\thttp.log.access.log0\thandled request\t{" + caddy, kernel},
+	} {
+		tagged, output := s.program+"[7]: "+s.text, s.text
+		if strings.HasPrefix(s.program, "dnsmasq") {
+			output = s.program + ": " + s.text
+		}
+		for _, line := range []string{
+			at.Format(time.Stamp) + " gw " + tagged,
+			"<30>" + at.Format(time.StampMicro) + " gw " + strings.ReplaceAll(tagged, "\t", "#011"),
+			fmt.Sprintf(`<30>1 %s gw %s 7 - [meta a="\]"] %s`, iso, s.program, "\ufeff"+s.text),
+			iso + " gw.example.org " + tagged + "\r",
+			at.Format("2006-01-02T15:04:05-0700") + " gw " + tagged,
+			at.Format("Mon 2006-01-02 15:04:05 MST") + " gw " + tagged,
+			fmt.Sprintf("%d.000000 gw %s", at.Unix(), tagged),
+			at.Format(time.ANSIC) + " daemon.info " + tagged,
+			fmt.Sprintf(`{"__REALTIME_TIMESTAMP":"%d","SYSLOG_IDENTIFIER":%q,"MESSAGE":%s}`, at.UnixMicro(), s.program, quoted(s.text)),
+			fmt.Sprintf(`{"timereported":%q,"programname":%q,"msg":%s}`, iso, s.program, quoted(" "+s.text)),
+			fmt.Sprintf(`{"log":%s,"stream":"stderr","time":%q}`, quoted(output+"\n"), iso),
+			"boot-1  | " + iso + " " + output,
+			iso + " stderr F " + output,
+			at.Format(time.Stamp) + " gw 0123456789ab[9]: " + output,
+		} {
+			if e, known := (&parser{now: at}).parse(line + "\n"); !known || e.String() != s.want || !e.At.Equal(at) {
+				t.Errorf("%s\ngives %q at %v", line, e, e.At)
+			}
+		}
+	}
+}
+
+func TestClientsCannotForgeLines(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{
+		"Jan  1 00:00:01 gw sshd[1]: Invalid user dhcpd: DHCPACK on 10.0.0.7 to " + mac + " via eth0",
+		"Jan  1 00:00:01 gw sshd[1]: Invalid user dnsmasq-tftp: sent /vmlinuz to 10.0.0.7",
+	} {
+		if e, known := new(parser).parse(line); known || e.Kind != 0 {
+			t.Errorf("%s gives %s", line, e)
+		}
+	}
+}
+
+func TestLateRefusalOfTFTP(t *testing.T) {
+	t.Parallel()
+	p, log := logFile(t)
+	var got []int
+	follower, now := tail{path: p.Logs[0]}, time.Now()
+	for i, line := range []string{"", "in.tftpd[1]: RRQ from 10.0.0.7 filename a\nin.tftpd[2]: RRQ from 10.0.0.7 filename b\n",
+		"in.tftpd[1]: sending NAK (1, File not found) to 10.0.0.7\n", ""} {
+		log("%s", line)
+		if err := follower.read(now.Add(time.Duration(i)*refusalLag/2), func(e Event) { got = append(got, e.Status) }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !slices.Equal(got, []int{404, 200}) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestUnrecognisedLogYieldsNoCause(t *testing.T) {
+	t.Parallel()
+	const known = "Jan  1 00:00:01 dnsmasq[1]: started\n"
+	for _, c := range []struct{ before, during, cause, check string }{
+		{"udhcpd: sending ACK to 10.0.0.7\n", "", "none of the lines", "0 of 1 line recognised"},
+		{known, "otherd: lease for " + strings.ToUpper(mac) + "\n", "in a form that is not recognised", "1 of 2 lines recognised"},
+		{"dnsmasq-dhcp: DHCPACK(br0) 10.0.0.7 " + mac + "\n", "", "no timestamps", "without timestamps"},
+		{known, "cron[3]: nothing\n", "check its cable", "1 of 2 lines recognised"},
+	} {
+		p, log := logFile(t)
+		log("%s", c.before)
+		logs, r := NewEvidence(p, Machines{mac: "h1"}, nil), &Record{Host: "h1", Stage: DHCP, Began: time.Now()}
+		logs.Of("h1", r.Began) // as after a resume
+		log("%s", c.during)
+		events, _ := logs.Of("h1", r.Began)
+		if _, cause := p.Explain(r, events, nil, logs.Blind(r)); !strings.Contains(cause, c.cause) {
+			t.Errorf("%q: the cause is %q", c.before+c.during, cause)
+		}
+		if said := fmt.Sprint(p.DescribeLogs()); !strings.Contains(said, c.check) {
+			t.Errorf("%q: check says %q", c.before+c.during, said)
 		}
 	}
 }

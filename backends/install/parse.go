@@ -1,9 +1,11 @@
 package install
 
 import (
-	"encoding/json"
+	"cmp"
+	"net"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -36,6 +38,10 @@ type Event struct {
 	line   uint64    // a hash of its text
 	logged time.Time // its own timestamp, by the server's clock
 	ahead  bool      // it was read later, and its timestamp is in the future, so its age is unknown
+
+	transfer  string // the process of a TFTP server that handles it
+	unsettled bool   // a refusal may still follow
+	refuses   int    // it is no event, but the status of an unsettled one
 }
 
 // parser recognises the lines of all supported servers, so one file may hold several logs.
@@ -44,39 +50,64 @@ type parser struct {
 	xid, vendor string    // dnsmasq logs these just before the request
 }
 
-func (p *parser) parse(line string) Event {
-	if before, after, ok := strings.Cut(line, "dnsmasq-"); ok && !strings.Contains(before, `"`) {
-		_, text, _ := strings.Cut(after, ": ")
-		e := p.dnsmasq(strings.Fields(text))
-		if e.Kind != 0 {
-			e.At = p.stamp(line)
-		}
-		return e
+// parse returns a line's event, if any. known says that the line is from a supported server.
+func (p *parser) parse(line string) (e Event, known bool) {
+	in := unwrap(line, p.now)
+	words := strings.Fields(in.text)
+	if len(words) == 0 {
+		return e, false
 	}
-	switch before, after, kea := strings.Cut(line, " [hwtype=1 "); {
-	case strings.HasPrefix(line, "{"):
-		return caddy(line)
+	unquoted, _, _ := strings.Cut(in.text, `"`) // what follows may come from a client
+	switch before, after, kea := strings.Cut(in.text, " [hwtype=1 "); {
+	case strings.HasPrefix(in.program, "dnsmasq"):
+		e, known = p.dnsmasq(words), true
+	case in.program == "dhcpd", len(words) > 2 && dhcpdForms[words[0]+" "+words[1]]:
+		e, known = dhcpd(words), true
+	case strings.HasSuffix(in.program, "tftpd") && in.program != "atftpd", words[0] == "RRQ":
+		e, known = tftpd(words), true
+		e.transfer = in.pid
+	case in.text[0] == '{':
+		e, known = p.request(object(in.text))
+	case strings.Contains(unquoted, "http.log.access") && strings.HasSuffix(unquoted, "{"): // Caddy's console format
+		e, known = p.request(object(in.text[len(unquoted)-1:]))
 	case kea && !strings.Contains(before, `"`):
-		return p.kea(before, after)
+		e, known = p.kea(before, after), true
+	default:
+		e, known = p.combined(in.text)
+		known = known || strings.HasPrefix(in.program, "kea-") || keaMessage.MatchString(unquoted)
 	}
-	return combined(line)
+	e.At = cmp.Or(e.At, in.at)
+	return e, known
 }
 
-// stamp parses the timestamp at the start of a line, as local time unless it includes a
-// time zone.
-func (p *parser) stamp(line string) time.Time {
-	if t, err := time.ParseInLocation(time.Stamp, line[:min(len(line), len(time.Stamp))], time.Local); err == nil {
-		if t = t.AddDate(p.now.Year(), 0, 0); t.Sub(p.now) > 24*time.Hour {
-			t = t.AddDate(-1, 0, 0)
-		}
-		return t
+var keaMessage = regexp.MustCompile(`^[A-Z]{4,5} +(\[kea-|(DHCP4|DHCPSRV|ALLOC_ENGINE)_)`)
+
+var dhcpdForms = map[string]bool{"DHCPDISCOVER from": true, "DHCPOFFER on": true, "DHCPREQUEST for": true, "DHCPACK on": true, "BOOTREPLY on": true}
+
+// dhcpd parses the log of ISC's server, which does not say whether firmware or an OS has asked.
+func dhcpd(words []string) (e Event) {
+	switch {
+	case len(words) >= 5 && words[0] == "DHCPDISCOVER":
+		_, why, _ := strings.Cut(strings.Join(words[3:], " "), ": ")
+		return Event{Kind: Asked, MAC: ID(words[2]), Refusal: short(why)}
+	case len(words) >= 5 && (words[0] == "DHCPACK" || words[0] == "BOOTREPLY") && words[1] == "on":
+		return Event{Kind: Leased, IP: address(words[2]), MAC: ID(words[4])}
 	}
-	if t, err := time.ParseInLocation(time.DateTime, line[:min(len(line), len(time.DateTime))], time.Local); err == nil {
-		return t
+	return e
+}
+
+// tftpd parses the log of tftpd-hpa, which reports requests and failures, but no success.
+func tftpd(words []string) (e Event) {
+	switch text := strings.Join(words, " "); {
+	case len(words) >= 5 && words[0] == "RRQ":
+		e = fetched(words[2], "/"+strings.TrimPrefix(strings.ReplaceAll(words[4], `\`, "/"), "/"), 200)
+		e.unsettled = true
+	case strings.HasPrefix(text, "sending NAK (1,"):
+		e.refuses, e.IP = 404, address(words[len(words)-1])
+	case strings.HasPrefix(text, "sending NAK ("):
+		e.refuses, e.IP = 403, address(words[len(words)-1])
 	}
-	first, _, _ := strings.Cut(line, " ")
-	t, _ := time.Parse(time.RFC3339, first) // zero if parsing fails
-	return t
+	return e
 }
 
 func address(text string) string {
@@ -119,7 +150,7 @@ func (p *parser) dnsmasq(words []string) (e Event) {
 
 func (p *parser) kea(before, after string) Event {
 	mac, text, _ := strings.Cut(after, "]")
-	e := Event{At: p.stamp(before), Kind: Asked, MAC: ID(mac)}
+	e := Event{Kind: Asked, MAC: ID(mac)}
 	switch id := before[strings.LastIndexByte(before, ' ')+1:]; {
 	case id == "DHCP4_LEASE_ALLOC":
 		_, text, _ = strings.Cut(text, ": lease ")
@@ -131,40 +162,42 @@ func (p *parser) kea(before, after string) Event {
 	return e
 }
 
-// combined parses nginx and Apache access logs, with or without a leading virtual host.
-func combined(line string) (e Event) {
+// combined parses the access logs of nginx, Apache and Python, with or without a leading virtual host.
+func (p *parser) combined(line string) (e Event, known bool) {
 	who, rest, _ := strings.Cut(line, " [")
 	when, rest, _ := strings.Cut(rest, `] "`)
 	request, rest, _ := strings.Cut(rest, `" `)
 	client, asked := strings.Fields(who), strings.Fields(request)
 	status, err := strconv.Atoi(rest[:min(len(rest), 3)])
-	if err != nil || len(client) < 3 || len(asked) < 2 || asked[0] == "HEAD" {
-		return e
+	if known = err == nil && len(client) >= 3; known && len(asked) >= 2 && asked[0] != "HEAD" {
+		e = fetched(client[len(client)-3], asked[1], status)
+		e.At, _ = stamp(when, p.now)
 	}
-	e = fetched(client[len(client)-3], asked[1], status)
-	e.At, _ = time.Parse("02/Jan/2006:15:04:05 -0700", when) // zero if parsing fails
-	return e
+	return e, known
 }
 
-func caddy(line string) (e Event) {
-	var l struct {
-		TS      any
-		Status  int
-		Request struct {
-			IP          string `json:"remote_ip"`
-			Method, URI string
-		}
+// request parses an access log in JSON.
+func (p *parser) request(o fields) (e Event, known bool) {
+	r := o
+	if inner, ok := o["request"].(map[string]any); ok { // Caddy
+		r = inner
 	}
-	if json.Unmarshal([]byte(line), &l) != nil || l.Status == 0 || l.Request.Method == "HEAD" {
-		return e
+	method, uri := r.text("request_method", "method"), r.text("request_uri", "uri", "path", "url")
+	if asked := strings.Fields(o.text("request")); len(asked) >= 2 {
+		method, uri = asked[0], asked[1]
+	} else if uri == "" {
+		uri = o.text("request")
 	}
-	e = fetched(l.Request.IP, l.Request.URI, l.Status)
-	if seconds, ok := l.TS.(float64); ok {
-		e.At = time.UnixMilli(int64(seconds * 1000))
-	} else if text, ok := l.TS.(string); ok {
-		e.At, _ = time.Parse(time.RFC3339, text) // zero if parsing fails
+	ip := r.text("client_ip", "remote_ip", "remote_addr", "remoteIP", "clientip", "client")
+	if host, _, err := net.SplitHostPort(ip); err == nil {
+		ip = host
 	}
-	return e
+	status, _ := strconv.Atoi(o.text("status", "response_status")) // 0 if there is none
+	if known = status != 0 && uri != "" && address(ip) != ""; known && method != "HEAD" {
+		e = fetched(ip, uri, status)
+		e.At = o.time(p.now)
+	}
+	return e, known
 }
 
 // fetched extracts the machine's ID from the query, then drops the query because it may

@@ -28,7 +28,10 @@ func System(a *cli.App) cli.System {
 	s.Actions, s.Guards = plans.Actions(set), plans.Guards(set)
 	for _, p := range a.Installs.Store.Profiles {
 		s.Checks = append(s.Checks, screen.Check{Kind: fleet.KindInstall, Name: p.Name, Do: func(context.Context) (string, error) {
-			return "its machines and logs can be read", plans.Check(a.Fleet, p, nil)
+			if err := plans.Check(a.Fleet, p, nil); err != nil {
+				return "", err
+			}
+			return p.DescribeLogs()
 		}})
 	}
 	return cli.System{
