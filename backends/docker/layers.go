@@ -45,9 +45,9 @@ var setting = regexp.MustCompile(`^(.*#\(nop\))?\s*(ARG|CMD|ENTRYPOINT|ENV|EXPOS
 
 // weigh fills in layer sizes from an image's history, which is sorted newest first. The
 // history does not say which entries are layers. Entries with a size are layers; the
-// remaining layers are matched to the earliest entries that could have added a layer. Bytes
-// that the history does not account for go to the top layer, and rough reports whether they
-// exceed 2% of the total.
+// remaining layers are matched to the earliest entries that could have added a layer. rough
+// reports whether the history leaves more than 2% of the total unexplained. The containerd image
+// store also counts each layer's archive, so such a rest is spread over the layers by their sizes.
 func weigh(layers []Layer, history []image.HistoryResponseItem, total int64) (rough bool) {
 	spare := len(layers)
 	for _, h := range history {
@@ -69,10 +69,17 @@ func weigh(layers []Layer, history []image.HistoryResponseItem, total int64) (ro
 			at, spare = at+1, spare-1
 		}
 	}
+	if rough = left > total/50; rough && left < total {
+		share := float64(left) / float64(total-left)
+		for i := range layers {
+			more := int64(float64(layers[i].Size) * share)
+			layers[i].Size, left = layers[i].Size+more, left-more
+		}
+	}
 	if len(layers) > 0 {
 		layers[len(layers)-1].Size += left
 	}
-	return left > total/50
+	return rough
 }
 
 // Frees returns the number of bytes that removing each image would free, if the images are

@@ -7,16 +7,16 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/moby/moby/api/types/container"
-
 	dockerctx "github.com/docker/cli/cli/context/docker"
 	"github.com/docker/cli/cli/context/store"
+	"github.com/moby/moby/api/types/container"
 
 	"ringside/backends/fleet"
 )
@@ -41,7 +41,11 @@ func TestLiveList(t *testing.T) {
 	if c == nil {
 		t.Fatal("container is not in the list")
 	}
-	if c.Image != "ringside-test/app" || c.Tag != "v1" || c.Digest != "" || c.State != Running || !c.Known ||
+	digest, want := "", []string(nil) // only the containerd image store gives a built image a digest
+	if _, err := os.Stat(os.Getenv("RINGSIDE_TEST_DIR") + "/bin"); err == nil {
+		digest, want = c.ImageID, []string{"ringside-test/app@" + c.ImageID}
+	}
+	if c.Image != "ringside-test/app" || c.Tag != "v1" || c.Digest != digest || c.State != Running || !c.Known ||
 		c.Policy != "on-failure:3" || c.NanoCPUs != 5e8 || c.MemLimit != 64<<20 || c.Started.IsZero() ||
 		c.Project != "shop" || c.Service != "web" || c.Site != "lab" || c.Labels["evil"] != "xy" {
 		t.Errorf("container: %+v", *c)
@@ -62,8 +66,8 @@ func TestLiveList(t *testing.T) {
 	if _, err := e.Get(soon(t), "../info"); err == nil || IsNotFound(err) {
 		t.Errorf("Get of a path: %v", err)
 	}
-	if _, digests, err := e.Image(soon(t), appImage); err != nil || len(digests) != 0 {
-		t.Errorf("a built image has no digest: %v %v", digests, err)
+	if _, digests, err := e.Image(soon(t), appImage); err != nil || !slices.Equal(digests, want) {
+		t.Errorf("the digests of a built image: %v, %v; want %v", digests, err, want)
 	}
 }
 

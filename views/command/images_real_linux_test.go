@@ -40,7 +40,12 @@ func startOwnEngine(t *testing.T) ownEngine {
 	}
 	e := ownEngine{t, dir}
 	daemon := exec.Command("dockerd", "--config-file", dir+"/daemon.json", "--data-root", dir+"/data", "--exec-root", dir+"/exec", "--pidfile", dir+"/pid", "-H", e.address(), "--iptables=false", "--ip-forward=false", "--bridge=none")
-	if os.WriteFile(dir+"/daemon.json", []byte("{}"), 0o600) != nil || daemon.Start() != nil {
+	config, bin := "{}", os.Getenv("RINGSIDE_TEST_DIR")+"/bin"
+	if _, err := os.Stat(bin); err == nil { // the rig has a current engine
+		config = `{"features": {"containerd-snapshotter": true}}`
+		daemon.Path, daemon.Env = bin+"/dockerd", append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
+	}
+	if os.WriteFile(dir+"/daemon.json", []byte(config), 0o600) != nil || daemon.Start() != nil {
 		t.Fatal("cannot start dockerd")
 	}
 	t.Cleanup(func() { _ = daemon.Process.Signal(syscall.SIGTERM); _ = daemon.Wait(); os.RemoveAll(dir) })
@@ -76,7 +81,7 @@ func (e ownEngine) create(name, image string) {
 
 // onDisk returns the size of the engine's layers in bytes, according to du.
 func (e ownEngine) onDisk() float64 {
-	out, err := exec.Command("du", "-sB1", e.dir+"/data/overlay2").Output()
+	out, err := exec.Command("du", "-sB1", e.dir+"/data").Output()
 	if err != nil {
 		e.Fatal(err)
 	}
@@ -165,12 +170,12 @@ func TestRealPruneFreesWhatItSays(t *testing.T) {
 	began := time.Now()
 	plan := b.run(t, "images", "prune", "--all", "--dry-run")
 	took := time.Since(began)
-	m := regexp.MustCompile(`frees ([0-9.]+ .B) in (\d+) images`).FindStringSubmatch(plan.out + plan.err)
+	m := regexp.MustCompile(`frees ((?:about )?[0-9.]+ .B) in (\d+) images`).FindStringSubmatch(plan.out + plan.err)
 	if m == nil {
 		t.Fatalf("%+v", plan)
 	}
 	wantResult(t, b.run(t, "images", "list"), cli.ExitDone, "a prune frees "+m[1])
-	said, _ := units.FromHumanSize(m[1])
+	said, _ := units.FromHumanSize(strings.TrimPrefix(m[1], "about "))
 	before := e.onDisk()
 	began = time.Now()
 	wantResult(t, b.run(t, "images", "prune", "--all", "--yes", "--reason", "test"), cli.ExitDone)
