@@ -108,8 +108,13 @@ func (j *job) sweep(ctx context.Context, pr actions.Progress, run string) {
 	}
 }
 
-// build runs the build, cleans up and records the outcome.
-func (j *job) build(ctx context.Context, pr actions.Progress) error {
+// errOtherBase means that an image is labelled with a base whose layers it does not have.
+var errOtherBase = errors.New("the image does not have the layers of its base")
+
+func (j *job) build(ctx context.Context, pr actions.Progress) error { return j.attempt(ctx, pr, true) }
+
+// attempt runs the build, cleans up and records the outcome.
+func (j *job) attempt(ctx context.Context, pr actions.Progress, withBase bool) error {
 	if j.sweep(ctx, pr, ""); ctx.Err() != nil {
 		return actions.NothingDone(ctx.Err())
 	}
@@ -120,7 +125,7 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 	var left error
 	a, err := j.store.Begin(j.spec, j.run, j.engine.Environ)
 	if err == nil {
-		if err = j.make(ctx, pr, a, &r); err == nil {
+		if err = j.make(ctx, pr, a, &r, withBase); err == nil {
 			// Record this before cleaning up, so that a finished build is not lost if the process
 			// is killed.
 			r.State, r.Ended = build.Built, j.env.Now()
@@ -142,6 +147,10 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 	if err == nil {
 		return j.store.Put(r)
 	}
+	if errors.Is(err, errOtherBase) && ctx.Err() == nil {
+		pr.Log("building again, without the labels of that base")
+		return j.attempt(ctx, pr, false)
+	}
 	switch r.State, r.Ended = build.Failed, j.env.Now(); {
 	case errors.Is(ctx.Err(), context.Canceled):
 		r.State, err = build.Cancelled, errors.New("the build was stopped")
@@ -154,13 +163,13 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 }
 
 // make runs the program and collects its result.
-func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r *build.Record) error {
+func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r *build.Record, withBase bool) error {
 	sources, err := j.store.Check(ctx, j.spec)
 	if err != nil {
 		return err
 	}
 	baseID := ""
-	if r.Revision = sources.Revision; j.engine != nil && sources.Base != "" && sources.Base != "scratch" {
+	if r.Revision = sources.Revision; withBase && j.engine != nil && sources.Base != "" && sources.Base != "scratch" {
 		if baseID, r.BaseDigest, err = j.pullBase(ctx, pr, sources.Base); err != nil {
 			return fmt.Errorf("cannot get its base image: %w", err)
 		}
@@ -178,8 +187,13 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 	case err != nil:
 	case j.engine == nil && result.Image != "":
 		err = errors.New("it produced a container image, but has nowhere to push it: set engine: and repository: in ringside.yaml")
+	case j.engine != nil && result.Image == "":
+		err = errors.New(`it produced no container image: the template needs a docker builder with "commit": true`)
 	case j.engine != nil:
-		err = j.stamp(ctx, a, result.Image, baseID, labels)
+		if err = j.checkBase(ctx, pr, result.Image, baseID, r); err == nil {
+			labels[fleet.LabelBaseName], labels[fleet.LabelBaseDigest] = r.Base, r.BaseDigest
+			err = j.stamp(ctx, a, result.Image, labels)
+		}
 	}
 	if err == nil {
 		err = a.Keep()
@@ -221,16 +235,28 @@ func (j *job) pullBase(ctx context.Context, pr actions.Progress, base string) (i
 	return img.ID, digest, err
 }
 
-// stamp checks the base of the new image, then labels and names the image.
-func (j *job) stamp(ctx context.Context, a *build.Attempt, image, baseID string, labels map[string]string) error {
-	if image == "" {
-		return errors.New(`it produced no container image: the template needs a docker builder with "commit": true`)
+// checkBase checks that the new image has the layers of its base. It may not, for example if it
+// is for another platform. That is an error for a base that the configuration names; one that was
+// read from the sources becomes unknown.
+func (j *job) checkBase(ctx context.Context, pr actions.Progress, image, baseID string, r *build.Record) error {
+	if baseID == "" {
+		return nil
 	}
-	if baseID != "" {
-		if on, err := j.engine.BuiltOn(ctx, image, baseID); err != nil || !on {
-			return cmp.Or(err, fmt.Errorf("the image does not have the layers of %s: correct base: in ringside.yaml", labels[fleet.LabelBaseName]))
-		}
+	switch on, err := j.engine.BuiltOn(ctx, image, baseID); {
+	case err != nil || on:
+		return err
+	case j.spec.Base != "":
+		return fmt.Errorf("the image does not have the layers of %s: correct base: in ringside.yaml", r.Base)
 	}
+	pr.Log("the image does not have the layers of %s, so its base is unknown", r.Base)
+	if r.Base, r.BaseDigest = "", ""; j.spec.Packer == "" { // docker build has already set the labels
+		return errOtherBase
+	}
+	return nil
+}
+
+// stamp labels and names the new image.
+func (j *job) stamp(ctx context.Context, a *build.Attempt, image string, labels map[string]string) error {
 	// Stopping partway would leave an image without a record, so cancellation waits for this
 	// to finish.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Minute)

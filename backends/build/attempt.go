@@ -21,13 +21,14 @@ import (
 // directory. Close removes that directory, along with anything the build started that is
 // not part of its result.
 type Attempt struct {
-	store   *Store
-	spec    fleet.Build
-	run     string
-	scratch scratch
-	inUse   *os.File // see hold
-	log     log
-	release func() // tells the supervisor to clean up, and waits for it
+	store    *Store
+	spec     fleet.Build
+	run      string
+	scratch  scratch
+	inUse    *os.File // see hold
+	log      log
+	template template // set by prepare
+	release  func()   // tells the supervisor to clean up, and waits for it
 }
 
 const scratchPrefix = "scratch-"
@@ -95,12 +96,14 @@ func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func
 		}
 	}
 	if err != nil && !errors.Is(err, errSupervisor) {
-		err = fmt.Errorf("%s failed (%w): %s", command[0], err, a.log.why())
+		file, _ := a.spec.Paths(a.store.fleet)
+		err = fmt.Errorf("%s failed (%w): %s%s", command[0], err, a.log.why(), siblingsHint(file))
 	}
 	return cmp.Or(ctx.Err(), err)
 }
 
-// prepare returns the build's command and working directory.
+// prepare returns the build's command and working directory. Several commands are separated by
+// andThen.
 func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (command []string, dir string, _ error) {
 	file, dir := a.spec.Paths(a.store.fleet)
 	if a.spec.Packer == "" {
@@ -113,18 +116,27 @@ func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (comman
 		}
 		return slices.Concat(command, a.spec.Args, []string{"."}), dir, nil
 	}
-	command = []string{"packer", "build", "-machine-readable", "-on-error=cleanup"}
+	rel, err := filepath.Rel(dir, file)
+	if err == nil {
+		a.template, err = readTemplate(file)
+	}
+	if rel = filepath.ToSlash(rel); rel != "." {
+		rel = "./" + rel
+	}
+	if a.template.needsInit() {
+		command = []string{"packer", "init", "-machine-readable", rel, andThen}
+	}
+	command = append(command, "packer", "build", "-machine-readable", "-on-error=cleanup")
 	for _, v := range a.spec.Variables {
 		command = append(command, "-var", v)
 	}
-	template, err := filepath.Rel(dir, file)
 	if err == nil {
 		err = copyTree(ctx, dir, a.scratch.path(copyDir), a.store.dir)
 	}
 	if err == nil {
 		err = os.RemoveAll(a.manifestFile()) // left over from a manual build
 	}
-	return slices.Concat(command, a.spec.Args, []string{"./" + filepath.ToSlash(template)}), a.scratch.path(copyDir), err
+	return slices.Concat(command, a.spec.Args, []string{rel}), a.scratch.path(copyDir), err
 }
 
 // Log returns the end of the build's output, cleaned and masked.

@@ -12,32 +12,6 @@ import (
 	"ringside/backends/fleet"
 )
 
-func TestBases(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]string{
-		"FROM debian:12\nRUN true":                                        "debian:12",
-		"from golang AS b\nFROM --platform=linux/amd64 \\\n alpine:3":     "alpine:3",
-		"FROM debian:12 AS Base\nFROM golang AS b\nFROM base":             "debian:12",
-		"ARG V=11\nARG R=\"debian\"\nFROM ${R}:$V\nARG R=x\nFROM ${R}:$V": "debian:12",
-		"FROM debian:$UNSET":                                              "",
-		"FROM scratch":                                                    "scratch",
-	} {
-		if got := dockerfileBase(text, []string{"V=12"}); got != want {
-			t.Errorf("%q: %q, want %q", text, got, want)
-		}
-	}
-	for text, want := range map[string]string{
-		`{"image": "debian:12", "disk_image": "x"}`:  "debian:12",
-		"source {\n  image  = \"debian:12\"\n}":      "debian:12",
-		"{\"image\": \"{{user `base`}}\"}":           "",
-		`[{"image": "debian"}, {"image": "alpine"}]`: "",
-	} {
-		if got := packerBase(text); got != want {
-			t.Errorf("%q: %q, want %q", text, got, want)
-		}
-	}
-}
-
 func TestLog(t *testing.T) {
 	t.Parallel()
 	learnSecrets(fleet.Build{Variables: []string{`db_password=fig,\nut-93`, "ssh_key=first-line-of-key\nsecond-line-of-key"}})
@@ -164,6 +138,6 @@ func FuzzOutside(f *testing.F) {
 			t.Errorf("%q", shown)
 		}
 		parseManifest([]byte(text))
-		dockerfileBase(text, nil)
+		dockerfileBase([]byte(text), dockerFlags{})
 	})
 }

@@ -31,7 +31,10 @@ type artifact struct {
 	Builder string `json:"builder_type"`
 	ID      string `json:"artifact_id"`
 	Run     string `json:"packer_run_uuid"`
-	Files   []struct{ Name string }
+	Files   []struct {
+		Name string
+		Size int64
+	}
 }
 
 // parseManifest returns the artifacts of the last run. Packer appends to an existing manifest.
@@ -66,6 +69,11 @@ func (a *Attempt) Result(ctx context.Context) (r Result, _ error) {
 		return r, err
 	}
 	artifacts, err := parseManifest(text)
+	if err == nil && a.template.mayStripPaths() {
+		if err := a.restorePaths(artifacts); err != nil {
+			return r, err
+		}
+	}
 	for _, x := range artifacts {
 		switch id := sanitize.Line(x.ID); {
 		case len(x.Files) > 0:
@@ -86,6 +94,39 @@ func (a *Attempt) Result(ctx context.Context) (r Result, _ error) {
 		}
 	}
 	return r, err
+}
+
+// restorePaths finds the files that a manifest lists without their directories, among those that
+// the build wrote.
+func (a *Attempt) restorePaths(artifacts []artifact) error {
+	type file struct {
+		name string
+		size int64
+	}
+	_, source := a.spec.Paths(a.store.fleet)
+	written, copied := map[file][]string{}, os.DirFS(a.scratch.path(copyDir))
+	_ = fs.WalkDir(copied, ".", func(path string, d fs.DirEntry, err error) error { // a file that is not found is reported later
+		if err != nil || !d.Type().IsRegular() {
+			return nil
+		}
+		info, err := d.Info()
+		if was, _ := os.Lstat(filepath.Join(source, path)); err == nil && (was == nil || !was.ModTime().Equal(info.ModTime())) {
+			f := file{d.Name(), info.Size()}
+			written[f] = append(written[f], filepath.FromSlash(path))
+		}
+		return nil
+	})
+	for _, x := range artifacts {
+		for i, f := range x.Files {
+			switch paths := written[file{f.Name, f.Size}]; {
+			case len(paths) == 1:
+				x.Files[i].Name = paths[0]
+			case len(paths) > 1:
+				return fmt.Errorf("the manifest lists %s, which can be any of %s; turn off strip_path", sanitize.Line(f.Name), sanitize.Line(strings.Join(paths, ", ")))
+			}
+		}
+	}
+	return nil
 }
 
 // collect sets a file aside for Keep and computes its checksum. A file that the template

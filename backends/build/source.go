@@ -1,15 +1,15 @@
 package build
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +24,7 @@ import (
 type Sources struct {
 	Revision string // Git commit, with "-dirty" if there are uncommitted changes; "" outside Git
 	Base     string // the base image; "" if unknown, "scratch" for none
+	Plugins  bool   // packer init runs first
 }
 
 // Program returns the name of the program that runs a build.
@@ -37,15 +38,26 @@ func Program(spec fleet.Build) string {
 // Check reads the sources of a build and checks that it can start.
 func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error) {
 	file, dir := spec.Paths(b.fleet)
-	text, err := ownfile.Read(file) // the file can run commands as this user
-	if err != nil {
-		return s, err
-	}
-	if rel, err := filepath.Rel(dir, file); spec.Packer != "" && (err != nil || !filepath.IsLocal(rel)) {
-		return s, fmt.Errorf("%s is not inside %s, the build directory", file, dir)
-	}
-	if spec.Packer != "" && !strings.Contains(string(text), "manifest") {
-		return s, fmt.Errorf("%s has no manifest post-processor; add one so that Ringside can read the result", spec.Packer)
+	if spec.Packer == "" {
+		text, err := ownfile.Read(file) // the file can run commands as this user
+		if err != nil {
+			return s, err
+		}
+		s.Base = dockerfileBase(text, readDockerFlags(spec))
+	} else {
+		t, err := readTemplate(file)
+		if err != nil {
+			return s, err
+		}
+		if rel, err := filepath.Rel(dir, file); err != nil || !filepath.IsLocal(rel) {
+			return s, fmt.Errorf("%s is not inside %s, the build directory", file, dir)
+		}
+		if !strings.Contains(string(t), "manifest") {
+			return s, fmt.Errorf("%s has no manifest post-processor; add one so that Ringside can read the result%s", spec.Packer, siblingsHint(file))
+		}
+		if s.Plugins = t.needsInit(); spec.Engine != "" {
+			s.Base = t.base()
+		}
 	}
 	for _, name := range spec.Secrets {
 		if _, err := (fleet.Secret{Env: name}).Read(ctx); err != nil {
@@ -61,14 +73,7 @@ func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error
 			return s, fmt.Errorf("%s is not installed on this machine", program)
 		}
 	}
-	switch s.Base = spec.Base; {
-	case s.Base != "" || spec.Engine == "":
-	case spec.Packer != "":
-		s.Base = packerBase(string(text))
-	default:
-		s.Base = dockerfileBase(string(text), spec.Variables)
-	}
-	s.Base, s.Revision = sanitize.Line(s.Base), revision(ctx, dir)
+	s.Base, s.Revision = sanitize.Line(cmp.Or(spec.Base, s.Base)), revision(ctx, dir)
 	return s, nil
 }
 
@@ -95,54 +100,6 @@ func output(ctx context.Context, env []string, program string, args ...string) (
 		err = fmt.Errorf("%s %s: %w: %s", program, args[0], err, sanitize.Line(strings.TrimSpace(complaints.String())))
 	}
 	return strings.TrimSpace(out.String()), err
-}
-
-var packerImage = regexp.MustCompile(`(?m)(?:"image"\s*:|^\s*image\s*=)\s*"([^"]*)"`)
-
-// packerBase returns the image used by a template's docker builder, if the template names
-// exactly one as a literal.
-func packerBase(template string) (base string) {
-	for _, m := range packerImage.FindAllStringSubmatch(template, -1) {
-		if strings.ContainsAny(m[1], "{$") || base != "" && base != m[1] {
-			return ""
-		}
-		base = m[1]
-	}
-	return base
-}
-
-// dockerfileBase returns the image on which the last stage of a Dockerfile is built.
-func dockerfileBase(dockerfile string, variables []string) (base string) {
-	args, stages := map[string]string{}, map[string]string{}
-	for line := range strings.Lines(strings.ReplaceAll(dockerfile, "\\\n", " ")) {
-		words := slices.DeleteFunc(strings.Fields(line), func(w string) bool { return strings.HasPrefix(w, "--") })
-		switch {
-		case len(words) < 2:
-		case strings.EqualFold(words[0], "ARG") && len(stages) == 0: // only those before the first FROM apply
-			name, value, _ := strings.Cut(words[1], "=")
-			args[name] = strings.Trim(value, `"'`)
-			for _, v := range variables {
-				if value, ok := strings.CutPrefix(v, name+"="); ok {
-					args[name] = value
-				}
-			}
-		case strings.EqualFold(words[0], "FROM"):
-			known := true
-			base = os.Expand(words[1], func(name string) string {
-				known = known && args[name] != ""
-				return args[name]
-			})
-			if earlier, ok := stages[strings.ToLower(base)]; ok || !known {
-				base = earlier
-			}
-			name := ""
-			if len(words) == 4 {
-				name = strings.ToLower(words[3])
-			}
-			stages[name] = base
-		}
-	}
-	return base
 }
 
 // mostCopied limits the size of a Packer build's directory.
@@ -201,5 +158,5 @@ func copyFile(from, to string, info fs.FileInfo) error {
 	if _, err := io.Copy(out, io.LimitReader(in, info.Size())); err != nil {
 		return err
 	}
-	return os.Chmod(to, info.Mode().Perm())
+	return errors.Join(out.Close(), os.Chmod(to, info.Mode().Perm()), os.Chtimes(to, time.Time{}, info.ModTime()))
 }

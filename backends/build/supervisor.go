@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -23,6 +24,9 @@ import (
 // cancelled and when Ringside is killed, so all three cases take the same code path.
 
 const supervisorArg = "supervise-build"
+
+// andThen separates the commands of a build, like && in a shell.
+const andThen = "--ringside-and-then"
 
 // grace is how long an interrupted build has to remove what it created, such as a cloud
 // instance.
@@ -80,7 +84,7 @@ func Supervise() {
 	})
 	s, inUse := loadScratch(os.Args[2]), hold(os.Args[2])
 	verdict := ""
-	if err := s.run(ctx, os.Args[3], os.Args[4:]); err != nil {
+	if err := s.runAll(ctx, os.Args[3], os.Args[4:]); err != nil {
 		verdict = err.Error()
 	}
 	os.Stdout.Close()
@@ -92,7 +96,19 @@ func Supervise() {
 	os.Exit(0)
 }
 
-// run runs the build until it ends or ctx is done.
+// runAll runs the commands of a build, and stops at the first that fails.
+func (s *scratch) runAll(ctx context.Context, dir string, commands []string) error {
+	i := slices.Index(commands, andThen)
+	if i < 2 || i == len(commands)-1 {
+		return s.run(ctx, dir, commands)
+	}
+	if err := s.run(ctx, dir, commands[:i]); err != nil {
+		return fmt.Errorf("%s: %w", commands[1], err)
+	}
+	return s.runAll(ctx, dir, commands[i+1:])
+}
+
+// run runs a command until it ends or ctx is done.
 func (s *scratch) run(ctx context.Context, dir string, command []string) error {
 	r, w, err := os.Pipe()
 	if err != nil {

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -26,7 +27,7 @@ const (
 type Build struct {
 	Name        string        `key:"name" doc:"Name of the build."`
 	Environment string        `key:"environment"`
-	Packer      string        `key:"packer" doc:"Packer template, relative to this file. It needs the manifest post-processor."`
+	Packer      string        `key:"packer" doc:"Packer template, relative to this file: a file, or a directory of .pkr.hcl files. It needs the manifest post-processor."`
 	Dockerfile  string        `key:"dockerfile" doc:"Dockerfile, relative to this file."`
 	Directory   string        `key:"directory" doc:"The files that the build uses (default: the directory of the template or Dockerfile). Packer runs in a copy of it."`
 	Manifest    string        `key:"manifest" doc:"The file that the manifest post-processor writes. Default: packer-manifest.json."`
@@ -58,6 +59,9 @@ func (b Build) Paths(f *Fleet) (file, dir string) {
 		return filepath.Clean(path)
 	}
 	file = abs(cmp.Or(b.Packer, b.Dockerfile))
+	if info, err := os.Stat(file); err == nil && info.IsDir() && b.Packer != "" {
+		return file, abs(cmp.Or(b.Directory, file))
+	}
 	return file, abs(cmp.Or(b.Directory, filepath.Dir(file)))
 }
 
