@@ -3,7 +3,6 @@ package cloud
 import (
 	"cmp"
 	"context"
-	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/xml"
 	"fmt"
@@ -11,9 +10,13 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
 	"ringside/backends/base/bound"
+	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 )
 
@@ -21,31 +24,36 @@ import (
 type ec2 struct {
 	spec   fleet.Cloud
 	getenv func(string) string
-	http   *http.Client
 
-	gate gate // guards keys
-	keys *awsKeys
+	gate    gate // held while logging in
+	current atomic.Pointer[awsLogin]
 
 	accounts sync.Map // account IDs by access key ID
 }
 
-func (e *ec2) close() { e.http.CloseIdleConnections() }
+func (e *ec2) close() {
+	if k := e.current.Load(); k != nil {
+		k.http.CloseIdleConnections()
+	}
+}
 
-// login returns the current keys. It rereads the profile if they were rejected or are about
+// login returns the current login. It rereads the profile if the keys were rejected or are about
 // to expire.
-func (e *ec2) login(ctx context.Context, rejected *awsKeys) (k *awsKeys, err error) {
+func (e *ec2) login(ctx context.Context, rejected *awsLogin) (k *awsLogin, err error) {
 	if err := e.gate.enter(ctx); err != nil {
 		return nil, err
 	}
 	defer e.gate.leave()
-	if k = e.keys; k == nil || k == rejected || !k.Expiration.IsZero() && time.Until(k.Expiration) < time.Minute {
-		e.keys, err = readProfile(ctx, e.spec, e.getenv)
+	if k = e.current.Load(); k == nil || k == rejected || k.CanExpire && time.Until(k.Expires) < time.Minute {
+		e.close()
+		k, err = readProfile(ctx, e.spec, e.getenv)
+		e.current.Store(k)
 	}
-	return e.keys, err
+	return k, err
 }
 
 // send makes one request. If the keys have expired, it rereads the profile and retries with
-// the new ones.
+// the new ones. A request that changes nothing is also retried if EC2 fails.
 func (e *ec2) send(ctx context.Context, action string, form url.Values, answer any) error {
 	form.Set("Action", action)
 	form.Set("Version", "2016-11-15")
@@ -53,13 +61,21 @@ func (e *ec2) send(ctx context.Context, action string, form url.Values, answer a
 	if err != nil {
 		return err
 	}
-	post := func() error { return e.post(ctx, k, form.Encode(), answer) }
+	reads := strings.HasPrefix(action, "Describe") || strings.HasPrefix(action, "Get") || form.Has("DryRun")
+	post := func() error {
+		back := retry.Backoff{Min: 100 * time.Millisecond, Max: time.Second}
+		for tries := 1; ; tries++ {
+			if err := k.post(ctx, form.Encode(), answer); !reads || !is(err, Broken) || tries == 3 || !back.Wait(ctx) {
+				return err
+			}
+		}
+	}
 	if err = patiently(ctx, post); !is(err, BadLogin) {
 		return err
 	}
 	old := k
 	k, again := e.login(ctx, old)
-	if again != nil || *k == *old {
+	if again != nil || k.Credentials == old.Credentials {
 		return cmp.Or(again, err)
 	}
 	return patiently(ctx, post)
@@ -69,7 +85,7 @@ var ec2Troubles = map[string]reason{
 	"RequestLimitExceeded":       {trouble: Throttled, hint: "increase the every: interval for this cloud"},
 	"AuthFailure":                {trouble: BadLogin, hint: "check the profile's keys and this machine's clock"},
 	"SignatureDoesNotMatch":      {trouble: BadLogin, hint: "check the profile's secret key"},
-	"RequestExpired":             {trouble: BadLogin, hint: "log in to AWS again"},
+	"RequestExpired":             {trouble: BadLogin, hint: "log in to AWS again, or check this machine's clock"},
 	"ExpiredToken":               {trouble: BadLogin, hint: "log in to AWS again"},
 	"UnauthorizedOperation":      {trouble: Denied, hint: "check the profile's IAM policy"},
 	"OperationNotPermitted":      {trouble: Denied},
@@ -78,18 +94,17 @@ var ec2Troubles = map[string]reason{
 	"IncorrectState":             {trouble: Conflict},
 }
 
-func (e *ec2) post(ctx context.Context, k *awsKeys, body string, answer any) error {
-	address := "https://ec2." + k.region + ".amazonaws.com"
-	if strings.HasPrefix(k.region, "cn-") {
-		address += ".cn"
-	}
-	req, err := http.NewRequestWithContext(ctx, "POST", cmp.Or(e.spec.Endpoint, address), strings.NewReader(body))
+func (k *awsLogin) post(ctx context.Context, body string, answer any) error {
+	req, err := http.NewRequestWithContext(ctx, "POST", k.endpoint, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
 	req.Header.Set("User-Agent", "ringside")
-	k.sign(req, body, time.Now())
-	res, err := e.http.Do(req)
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
+	if err := v4.NewSigner().SignHTTP(ctx, k.Credentials, req, fmt.Sprintf("%x", sha256.Sum256([]byte(body))), "ec2", k.region, time.Now()); err != nil {
+		return err
+	}
+	res, err := k.http.Do(req)
 	if err != nil {
 		return err
 	}
@@ -120,27 +135,4 @@ func (e *ec2) post(ctx context.Context, k *awsKeys, body string, answer any) err
 		}
 	}
 	return &r
-}
-
-// sign adds an AWS Signature Version 4 to a form request whose URL has no query.
-func (k *awsKeys) sign(req *http.Request, body string, now time.Time) {
-	const contentType = "application/x-www-form-urlencoded; charset=utf-8"
-	stamp := now.UTC().Format("20060102T150405Z")
-	req.Header.Set("Content-Type", contentType)
-	req.Header.Set("X-Amz-Date", stamp)
-	names, headers := "content-type;host;x-amz-date", "content-type:"+contentType+"\nhost:"+req.Host+"\nx-amz-date:"+stamp+"\n"
-	if k.SessionToken != "" {
-		req.Header.Set("X-Amz-Security-Token", k.SessionToken)
-		names, headers = names+";x-amz-security-token", headers+"x-amz-security-token:"+k.SessionToken+"\n"
-	}
-	canonical := fmt.Sprintf("POST\n%s\n\n%s\n%s\n%x", cmp.Or(req.URL.EscapedPath(), "/"), headers, names, sha256.Sum256([]byte(body)))
-	scope := stamp[:8] + "/" + k.region + "/ec2/aws4_request"
-	text := fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", stamp, scope, sha256.Sum256([]byte(canonical)))
-	key := []byte("AWS4" + k.SecretAccessKey)
-	for _, part := range append(strings.Split(scope, "/"), text) {
-		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(part))
-		key = mac.Sum(nil)
-	}
-	req.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x", k.AccessKeyID, scope, names, key))
 }

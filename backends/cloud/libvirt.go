@@ -25,10 +25,11 @@ const describedFor = 10 * time.Minute
 
 // libvirt is the driver for one hypervisor.
 type libvirt struct {
-	spec fleet.Cloud
-	dial func(ctx context.Context, host, socket string) (net.Conn, error)
-	tail func(ctx context.Context, host, file string, most int) ([]byte, error)
-	gate gate // held while connecting
+	spec   fleet.Cloud
+	dial   func(ctx context.Context, host, socket string) (net.Conn, error)
+	tail   func(ctx context.Context, host, file string, most int) ([]byte, error)
+	getenv func(string) string
+	gate   gate // held while connecting
 
 	mu        sync.Mutex
 	rpc       *rpc
@@ -105,16 +106,7 @@ func (l *libvirt) connect(ctx context.Context) (c *rpc, err error) {
 			return c, nil
 		}
 	}
-	var conn net.Conn
-	if strings.Contains(l.spec.Libvirt, "socket=") { // the default socket may belong to another hypervisor
-		return nil, &reason{Rejected, "a socket in the URI is not supported", "move it to the cloud's socket: key"}
-	}
-	socket := cmp.Or(l.spec.Socket, "/var/run/libvirt/libvirt-sock")
-	if l.spec.Host != "" {
-		conn, err = l.dial(ctx, l.spec.Host, socket)
-	} else {
-		conn, err = new(net.Dialer).DialContext(ctx, "unix", socket)
-	}
+	conn, socket, err := l.open(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ type nova struct {
 
 type session struct {
 	provider *gophercloud.ProviderClient
-	endpoint gophercloud.EndpointOpts
+	named    string // the region of the login; "" for any
 	project  tokens.Project
 	user     tokens.User
 	catalog  []tokens.CatalogEntry
@@ -50,7 +50,7 @@ type session struct {
 
 // region returns the region of the compute endpoint in use, which the login need not name.
 func (s *session) region() string {
-	if sc, err := s.client(compute); err == nil && s.endpoint.Region == "" {
+	if sc, err := s.client(compute); err == nil && s.named == "" {
 		for _, entry := range s.catalog {
 			for _, e := range entry.Endpoints {
 				if gophercloud.NormalizeURL(e.URL) == sc.Endpoint {
@@ -59,7 +59,7 @@ func (s *session) region() string {
 			}
 		}
 	}
-	return s.endpoint.Region
+	return s.named
 }
 
 // service is an API in the catalogue, and the version that its endpoint URL may omit.
@@ -72,7 +72,7 @@ var (
 
 // client finds a service in the catalogue. It sends no request.
 func (s *session) client(to service) (*gophercloud.ServiceClient, error) {
-	where := s.endpoint
+	var where gophercloud.EndpointOpts
 	where.ApplyDefaults(to.kind)
 	address, err := s.provider.EndpointLocator(where)
 	if err != nil {
@@ -95,22 +95,22 @@ func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
 	}
 	n.close()
 	n.session.Store(nil)
-	auth, endpoint, tls, err := cloudsyaml.Read(n.spec.OpenStack, n.spec.File, n.getenv)
+	settings, err := cloudsyaml.Read(n.spec.OpenStack, n.spec.File, n.spec.Region, n.getenv)
 	if err != nil {
 		return nil, &reason{BadLogin, err.Error(), ""}
 	}
-	login := fmt.Sprint(auth.IdentityEndpoint, auth.Username, auth.UserID, auth.DomainName, auth.TenantName, auth.Password, auth.TokenID, auth.ApplicationCredentialID, auth.ApplicationCredentialSecret)
+	auth := settings.Auth
+	login := fmt.Sprint(auth.IdentityEndpoint, auth.Username, auth.UserID, auth.DomainID, auth.DomainName, auth.Scope, auth.Password, auth.TokenID, auth.ApplicationCredentialID, auth.ApplicationCredentialSecret)
 	if login == n.refused && time.Since(n.refusedAt) < refusedFor {
 		return nil, errPassword
 	}
-	endpoint.Region = cmp.Or(n.spec.Region, endpoint.Region)
-	s := &session{endpoint: endpoint}
+	s := &session{named: settings.Region(compute.kind)}
 	if s.provider, err = openstack.NewClient(auth.IdentityEndpoint); err != nil {
 		return nil, &reason{BadLogin, "clouds.yaml: auth_url is not a URL", ""}
 	}
-	s.provider.HTTPClient = *newHTTP(tls)
+	s.provider.HTTPClient = *newHTTP(settings.TLS)
 	s.provider.UserAgent.Prepend("ringside")
-	if err = novaError(openstack.Authenticate(ctx, s.provider, auth)); is(err, BadLogin) {
+	if err = novaError(settings.Authenticate(ctx, s.provider)); is(err, BadLogin) {
 		n.refused, n.refusedAt, err = login, time.Now(), errPassword
 	} else if is(err, NotFound) { // this does not mean that the instance is missing
 		err = &reason{BadLogin, "Keystone was not found", "check auth_url in clouds.yaml"}

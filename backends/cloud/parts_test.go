@@ -2,66 +2,13 @@ package cloud
 
 import (
 	"fmt"
-	"net/http"
-	"os"
-	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 
-	"ringside/backends/base/ownfile"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/cloud"
 )
-
-func TestSignatureMatchesBotocore(t *testing.T) {
-	t.Parallel()
-	req, err := http.NewRequest("POST", "https://ec2.ap-northeast-1.amazonaws.com", nil)
-	must(t, err)
-	k := &awsKeys{AccessKeyID: "AKID", SecretAccessKey: "se/cr+et", SessionToken: "to/ken=", region: "ap-northeast-1"}
-	k.sign(req, "Action=DescribeInstances&Version=2016-11-15", time.Date(2026, 11, 3, 10, 0, 0, 0, time.UTC))
-	const want = "AWS4-HMAC-SHA256 Credential=AKID/20261103/ap-northeast-1/ec2/aws4_request, SignedHeaders=content-type;host;x-amz-date;x-amz-security-token, Signature=c4051a7c5817a1fa3389be2ab33cb3f4060aae9f2574ad8ba6115832da408eea"
-	if got := req.Header.Get("Authorization"); got != want {
-		t.Error(got)
-	}
-}
-
-func TestProfiles(t *testing.T) {
-	t.Parallel()
-	if runtime.GOOS == "windows" {
-		t.Skip("the commands are for sh")
-	}
-	home := t.TempDir()
-	must(t, ownfile.Replace(filepath.Join(home, ".aws", "config"), []byte(`[default]
-region = eu-west-1
-[profile keys]
-region=cn-north-1
-[profile program]
-credential_process = echo '{"Version": 1, "AccessKeyId": "P", "SecretAccessKey": "from-the-program"}'
-region = us-east-1
-[profile broken]
-credential_process = echo leaked-by-the-program; exit 1
-[profile far]
-region = evil.example/
-`)))
-	must(t, os.WriteFile(filepath.Join(home, ".aws", "credentials"), []byte("[keys]\naws_access_key_id = K\n# aws_access_key_id = old\naws_secret_access_key = from-the-file\n[far]\naws_access_key_id=F\naws_secret_access_key=from-the-file"), 0o600))
-	env := map[string]string{"HOME": home, "AWS_ACCESS_KEY_ID": "E", "AWS_SECRET_ACCESS_KEY": "from-the-environment"}
-	for profile, want := range map[string]string{
-		"default": "E eu-west-1", "keys": "K cn-north-1", "program": "P us-east-1",
-		"broken": "the login has expired, or its credential_process failed", "far": "profile far has no valid region", "other": "there is no profile other",
-	} {
-		k, err := readProfile(t.Context(), fleet.Cloud{AWS: profile}, func(name string) string { return env[name] })
-		got := fmt.Sprint(err)
-		if err == nil {
-			got = k.AccessKeyID + " " + k.region + sanitize.Line(k.SecretAccessKey)
-		}
-		if !strings.HasPrefix(got, want) || strings.Contains(got, "-the-") {
-			t.Errorf("%s: %s", profile, got)
-		}
-	}
-}
 
 func at(hour int) time.Time { return time.Date(2026, 11, 1, hour, 0, 0, 0, time.UTC) }
 

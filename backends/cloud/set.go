@@ -20,7 +20,7 @@ const (
 // Options holds what a Set needs from the program.
 type Options struct {
 	Dir    string              // stores the latest lists and observed hours; "" keeps them in memory
-	Getenv func(string) string // locates clouds.yaml and the AWS profiles
+	Getenv func(string) string // locates clouds.yaml, the AWS profiles and libvirt's sockets
 	// Dial connects to a Unix socket on one of the fleet's hosts.
 	Dial func(ctx context.Context, host, socket string) (net.Conn, error)
 	// Tail returns the last bytes of a file on one of the fleet's hosts.
@@ -43,9 +43,9 @@ func NewSet(f *fleet.Fleet, o Options) *Set {
 		case spec.OpenStack != "":
 			c.Kind, c.driver = OpenStack, &nova{spec: spec, getenv: o.Getenv, gate: make(gate, 1)}
 		case spec.AWS != "":
-			c.Kind, c.driver = EC2, &ec2{spec: spec, getenv: o.Getenv, gate: make(gate, 1), http: newHTTP(nil)}
+			c.Kind, c.driver = EC2, &ec2{spec: spec, getenv: o.Getenv, gate: make(gate, 1)}
 		default:
-			c.Kind, c.driver = KVM, &libvirt{spec: spec, dial: o.Dial, tail: o.Tail, gate: make(gate, 1)}
+			c.Kind, c.driver = KVM, &libvirt{spec: spec, dial: o.Dial, tail: o.Tail, getenv: o.Getenv, gate: make(gate, 1)}
 		}
 		source := &Source{client: c, Source: poll.New(c.Source(), c.Every(), callLimit, func(ctx context.Context) (any, error) {
 			list, err := c.List(ctx)

@@ -69,10 +69,13 @@ func (e *ec2) where(ctx context.Context) (Where, error) {
 		w.Keys = fmt.Sprintf("%.4x", sha256.Sum256([]byte(k.AccessKeyID)))
 	}
 	w.Text = fmt.Sprintf("account %s (profile %s), region %s", cmp.Or(w.Account, "unknown"), e.spec.AWS, w.Region)
+	if k.redirected {
+		w.Text += ", endpoint " + k.endpoint
+	}
 	return w, nil
 }
 
-func (e *ec2) accountOf(k *awsKeys) string {
+func (e *ec2) accountOf(k *awsLogin) string {
 	known, _ := e.accounts.Load(k.AccessKeyID)
 	account, _ := known.(string)
 	return account

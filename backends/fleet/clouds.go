@@ -23,14 +23,14 @@ type Cloud struct {
 	Name        string        `key:"name" doc:"Name of the cloud in Ringside."`
 	Site        string        `key:"site"`
 	Environment string        `key:"environment"`
-	OpenStack   string        `key:"openstack" doc:"OpenStack: the name of a cloud in clouds.yaml."`
+	OpenStack   string        `key:"openstack" doc:"OpenStack: the name of a cloud in clouds.yaml, or envvars for the OS_ variables."`
 	AWS         string        `key:"aws" doc:"EC2: the name of a profile in ~/.aws."`
 	Libvirt     string        `key:"libvirt" doc:"KVM: the hypervisor's URI on its own host, usually qemu:///system."`
 	Region      string        `key:"region" doc:"OpenStack and EC2: the region, if different from the cloud's or profile's."`
 	File        string        `key:"file" doc:"OpenStack and EC2: the clouds.yaml or AWS credentials file, if not the default."`
 	Endpoint    string        `key:"endpoint" doc:"EC2: the URL of the API, if not Amazon's."`
 	Host        string        `key:"host" doc:"KVM: the host to reach over SSH. Default: this machine."`
-	Socket      string        `key:"socket" doc:"KVM: libvirt's socket. Default: /var/run/libvirt/libvirt-sock."`
+	Socket      string        `key:"socket" doc:"KVM: libvirt's socket. Default: that of virtqemud, or else of libvirtd."`
 	OwnerTag    string        `key:"owner_tag" doc:"The tag that names an instance's owner. Default: owner."`
 	Every       time.Duration `key:"every" doc:"How often the instances are listed. Default: 1m."`
 }

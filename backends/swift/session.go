@@ -85,25 +85,25 @@ func (s *session) tempauth(ctx context.Context) (*gophercloud.ServiceClient, err
 
 // keystone logs in with the settings in clouds.yaml.
 func (s *session) keystone(ctx context.Context) (*gophercloud.ServiceClient, error) {
-	auth, endpoint, tls, err := cloudsyaml.Read(s.cluster.spec.Auth.Cloud, "", os.Getenv)
+	login, err := cloudsyaml.Read(s.cluster.spec.Auth.Cloud, "", "", os.Getenv)
 	if err != nil {
 		return nil, &reason{NoSecret, err.Error(), "see https://docs.openstack.org/python-openstackclient for its format and locations"}
 	}
-	s.client = newClient(tls, listing)
+	s.client = newClient(login.TLS, listing)
 	s.unverified = ""
-	if tls != nil && tls.InsecureSkipVerify {
+	if login.TLS.InsecureSkipVerify {
 		s.unverified = "the certificate is not checked (clouds.yaml: verify)"
 	}
-	pc, err := openstack.NewClient(auth.IdentityEndpoint)
+	pc, err := openstack.NewClient(login.Auth.IdentityEndpoint)
 	if err != nil {
 		return nil, err
 	}
 	pc.HTTPClient = *s.client
 	pc.UserAgent.Prepend("ringside")
-	if err := openstack.Authenticate(ctx, pc, auth); err != nil {
+	if err := login.Authenticate(ctx, pc); err != nil {
 		return nil, err
 	}
-	sc, err := openstack.NewObjectStorageV1(pc, endpoint)
+	sc, err := openstack.NewObjectStorageV1(pc, gophercloud.EndpointOpts{})
 	if err != nil {
 		return nil, &reason{Rejected, "the catalogue has no object store: " + sanitize.Line(err.Error()), "check the region and interface in clouds.yaml"}
 	}

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/gophercloud/gophercloud/v2/openstack/config/clouds"
 )
 
 // Promise (strangers): A clouds.yaml in the current directory that another account put there, or could change, is refused: it says where your login is sent.
@@ -22,7 +20,7 @@ func TestStrangersClouds(t *testing.T) {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		text := "clouds: {k: {profile: p, cacert: ca.pem, auth: {username: u, password: x, auth_url: " + url + "}}}\n"
+		text := "clouds: {k: {profile: p, region_name: r, cacert: ca.pem, auth: {username: u, password: x, auth_url: " + url + "}}}\n"
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -31,12 +29,12 @@ func TestStrangersClouds(t *testing.T) {
 		}
 	}
 	write(filepath.Join(home, ".config/openstack/clouds.yaml"), "https://own.example/", 0o600)
-	for _, name := range []string{"", "clouds.yaml", "clouds-public.yaml", "ca.pem"} {
+	for _, name := range []string{"", "clouds.yaml", "secure.yaml", "clouds-public.yaml", "ca.pem"} {
 		t.Chdir(t.TempDir())
 		if name != "" {
 			write(name, "https://stranger.example/", 0o666)
 		}
-		options, err := cloudFiles("", getenv)
+		_, err := Read("k", "", "", getenv)
 		if name != "" {
 			if err == nil || !strings.Contains(err.Error(), name+" was not read") {
 				t.Errorf("%s: %v", name, err)
@@ -49,9 +47,8 @@ func TestStrangersClouds(t *testing.T) {
 		if err := os.WriteFile("ca.pem", pem, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		auth, _, _, err := clouds.Parse(append(options, clouds.WithCloudName("k"))...)
-		if err != nil || auth.IdentityEndpoint != "https://own.example/" {
-			t.Errorf("%s, %v", auth.IdentityEndpoint, err)
+		if l, err := Read("k", "", "", getenv); err != nil || l.Auth.IdentityEndpoint != "https://own.example/" || l.TLS.RootCAs == nil {
+			t.Errorf("%+v, %v", l, err)
 		}
 	}
 }

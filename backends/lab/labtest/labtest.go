@@ -12,6 +12,9 @@ import (
 	"testing"
 )
 
+// An AWS profile without a login falls back on the instance metadata service, which no test may ask.
+func init() { os.Setenv("AWS_EC2_METADATA_DISABLED", "true") }
+
 // Run runs a package's tests from its TestMain and returns the exit code. Unless -parallel
 // is set, it runs more tests at a time than Go's default of one per core, which would
 // leave the cores idle.
