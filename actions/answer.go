@@ -3,6 +3,7 @@ package actions
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,9 @@ type Guard struct {
 	// Advises marks a slow guard that never blocks a plan. It runs when a plan is built, but
 	// not again when the plan starts.
 	Advises bool
+	// Strict marks a guard whose warnings, like any block, stop a plan that was shown without a
+	// warning about their subject. Its findings carry its name.
+	Strict bool
 }
 
 // Answer is what a guard says about a plan: that it does not apply, or what it found, checked
@@ -112,6 +116,22 @@ func (r *Registry) ask(ctx context.Context, env *Env, p *Plan, start bool) (find
 	}
 	p.weigh(findings)
 	return Fold(findings), checks
+}
+
+// Recheck asks the guards again about a plan that may have been waiting for confirmation. The user
+// has not seen what appeared in the meantime, so neither the confirmation nor an override covers it.
+func (r *Registry) Recheck(ctx context.Context, env *Env, p *Plan) error {
+	findings, _ := r.ask(ctx, env, p, true)
+	for _, f := range findings {
+		strict := f.Level == Warn && !f.Unchecked && slices.ContainsFunc(r.guards, func(g Guard) bool { return g.Strict && g.Name == f.Guard })
+		shown := func(old Finding) bool {
+			return old == f || strict && old.Level >= Warn && old.Guard == f.Guard && old.Subject == f.Subject
+		}
+		if (strict || f.Level == Block) && !slices.ContainsFunc(p.Findings, shown) {
+			return fmt.Errorf("%w; new since the plan was made: %s: %s", ErrBlocked, f.Subject, f.Text)
+		}
+	}
+	return nil
 }
 
 // Topic returns what the check is about, for a summary: "holds".

@@ -125,13 +125,8 @@ func (r *Runner) Start(ctx context.Context, p *Plan, a Approval) (string, error)
 	if err := r.allowed(p, a); err != nil {
 		return "", err
 	}
-	// The plan may have been waiting for confirmation. The user has not seen any block that
-	// appeared in the meantime, so the override does not cover it.
-	findings, _ := r.reg.ask(ctx, r.env, p, true)
-	for _, f := range findings {
-		if f.Level == Block && !slices.Contains(p.Findings, f) {
-			return "", fmt.Errorf("%w; new since the plan was made: %s: %s", ErrBlocked, f.Subject, f.Text)
-		}
+	if err := r.reg.Recheck(ctx, r.env, p); err != nil {
+		return "", err
 	}
 	now := r.env.Now()
 	rec := RunRecord{

@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,12 +16,12 @@ import (
 
 // Guards returns the checks for container plans.
 func Guards(engines Engines) []actions.Guard {
-	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours}, remains.Guard(engines)}
+	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours, Strict: true}, remains.Guard(engines)}
 }
 
 // colours reports the services whose users would be affected by losing the targets.
 func colours(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	effect, ok := takesAway[p.Kind]
+	effect, ok := effectOf(p)
 	if !ok || env.Fleet == nil || len(env.Fleet.Services) == 0 {
 		return actions.DoesNotApply
 	}
@@ -58,10 +59,20 @@ var takesAway = map[string]string{
 	"container.recreate": "restarts",
 }
 
+// effectOf is like takesAway, but includes the rollbacks that take a container away again.
+func effectOf(p *actions.Plan) (string, bool) {
+	kind := p.Kind
+	if p.Undo {
+		kind = cmp.Or(map[string]string{"container.start": "container.stop", "container.unpause": "container.pause"}[kind], kind)
+	}
+	effect, ok := takesAway[kind]
+	return effect, ok
+}
+
 // dependents reports running services in the same Compose project that depend on a target
 // and are not part of the plan, and the containers that link to a target or share its namespaces.
 func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	effect, ok := takesAway[p.Kind]
+	effect, ok := effectOf(p)
 	if !ok {
 		return actions.DoesNotApply
 	}

@@ -17,6 +17,7 @@ import (
 	"ringside/actions/hosts"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/watch"
 	"ringside/views/kit"
 )
 
@@ -58,6 +59,9 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	if err != nil {
 		return err
 	}
+	if err := a.lookAgain(ctx, env, j.Plan); err != nil {
+		return err
+	}
 	news := make(chan struct{}, 1)
 	runner := a.NewRunner(env, func() {
 		select {
@@ -91,6 +95,20 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		return err
 	}
 	return cmp.Or(out, a.leftBehind(ctx, rec))
+}
+
+// lookAgain checks a plan on containers against the present, since a prompt may have been open
+// while a swap sent users to them.
+func (a *App) lookAgain(ctx context.Context, env *actions.Env, p *actions.Plan) error {
+	if a.Flags.Yes || len(p.Targets) == 0 || p.Targets[0].Kind != fleet.KindContainer {
+		return nil
+	}
+	state, err := a.ReadAround(ctx, p.Targets)
+	if err != nil {
+		return err
+	}
+	env.State = func() *watch.State { return state }
+	return a.Actions.Recheck(ctx, env, p)
 }
 
 // leftBehind returns an error if a run continued without some of its proxies. A script must

@@ -41,7 +41,28 @@ func Guards(w services.World) []actions.Guard {
 		}
 		judge(ctx, w, &t, st, true)
 		return actions.Found(unblocked(t.Findings)...)
-	}}, markerGuard(w)}
+	}}, {Name: "hold", Check: heldAround}, markerGuard(w)}
+}
+
+// heldAround reports the holds on a service's engines that a plan has not found by itself: those
+// placed while it waited for confirmation, and all of them when a run is resumed or rolled back.
+func heldAround(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+	if !slices.Contains([]string{"service.deploy", "service.swap", "service.rollback", "service.retire"}, plan.Kind) {
+		return actions.DoesNotApply
+	}
+	var engines []fleet.Target
+	for _, t := range plan.Targets {
+		if s, err := services.Find(env, t); t.Kind == fleet.KindService && err == nil {
+			engines = append(engines, Around(env, s)...)
+		}
+	}
+	found := slices.DeleteFunc(actions.Held(ctx, env, engines), func(f actions.Finding) bool {
+		return f.Unchecked || slices.Contains(plan.Findings, f) // the general guard reports unreadable holds
+	})
+	if len(found) == 0 {
+		return actions.DoesNotApply // the general guard says that nothing is on hold
+	}
+	return actions.Found(found...)
 }
 
 // moveOf returns the parameters with which a plan moves users, whether as a swap, a
