@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/network"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -63,7 +63,7 @@ func newRedfish(c *Controller) *redfish {
 	d := &redfish{address: c.address(port), cred: c.cred, secrets: c.secrets, wanted: c.host.BMC.System, turn: newTurn()}
 	wait := cmp.Or(c.host.BMC.Timeout, redfishAnswer)
 	t := &http.Transport{
-		DialContext:           (&net.Dialer{Timeout: max(redfishDial, c.host.BMC.Timeout)}).DialContext,
+		DialContext:           (&network.Dialer{Timeout: max(redfishDial, c.host.BMC.Timeout)}).DialContext,
 		TLSHandshakeTimeout:   wait,
 		ResponseHeaderTimeout: wait,
 		IdleConnTimeout:       redfishIdle,

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -136,9 +137,9 @@ func (l *link) close() error {
 	return l.tunnel.close()
 }
 
-func netDial(network, address string) func(context.Context) (net.Conn, error) {
+func netDial(kind, address string) func(context.Context) (net.Conn, error) {
 	return func(ctx context.Context) (net.Conn, error) {
-		return (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext(ctx, network, address)
+		return (&network.Dialer{KeepAlive: 15 * time.Second}).DialContext(ctx, kind, address)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/lab/ports"
@@ -62,7 +63,7 @@ func (e *Engine) bind(c *instance) error {
 	if c.serves == "" || c.app != nil {
 		return nil
 	}
-	ln, err := net.Listen("tcp", c.serves)
+	ln, err := network.Listen("tcp", c.serves)
 	if err != nil {
 		return fmt.Errorf("driver failed programming external connectivity on endpoint %s: Bind for %s failed: port is already allocated", c.name, c.serves)
 	}

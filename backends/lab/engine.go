@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 )
 
@@ -125,7 +126,7 @@ func (e *Engine) serve() error {
 	if e.socket != "" {
 		os.Remove(e.socket)
 	}
-	ln, err := net.Listen(e.network, e.address)
+	ln, err := network.Listen(e.network, e.address)
 	if err != nil {
 		return err
 	}

@@ -16,10 +16,10 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -39,7 +39,7 @@ type Proxy struct {
 	address string // frontend address: 127.0.0.1:…
 	hung    sim.Hang
 
-	mu       sync.Mutex
+	mu       sim.Mutex         // held during health checks
 	colours  map[string]string // maps host to backend
 	backends map[string]*backend
 	refusal  string // if set, the error returned for every change
@@ -66,7 +66,7 @@ type backend struct {
 	open    atomic.Int64    // current sessions
 	classes [6]atomic.Int64 // responses by status class; 0 is other
 
-	mu      sync.Mutex
+	mu      sim.Mutex // held during health checks
 	checked time.Time
 	up      []bool
 }
@@ -105,14 +105,14 @@ func (p *Proxy) start() error {
 	if p.running != nil {
 		return nil
 	}
-	ln, err := net.Listen("tcp", p.address)
+	ln, err := network.Listen("tcp", p.address)
 	if err != nil {
 		return err
 	}
 	if p.network == "unix" {
 		os.Remove(p.socket)
 	}
-	admin, err := net.Listen(p.network, p.socket)
+	admin, err := network.Listen(p.network, p.socket)
 	if err != nil {
 		ln.Close()
 		return err
@@ -263,7 +263,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // upstreams uses a new connection for each request, so that a server that is stopping
 // cannot close a reused connection.
-var upstreams = &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext}
+var upstreams = &http.Transport{DisableKeepAlives: true, DialContext: (&network.Dialer{Timeout: 30 * time.Second}).DialContext}
 
 // buffers gives each response a small buffer instead of the default 32 KB.
 type buffers struct{}

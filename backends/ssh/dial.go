@@ -9,6 +9,8 @@ import (
 	"time"
 
 	gossh "golang.org/x/crypto/ssh"
+
+	"ringside/backends/base/network"
 )
 
 // dial connects and logs in, under a single deadline. It returns errProgram if the system's
@@ -37,7 +39,7 @@ func (h *Host) dial(l *login) (*gossh.Client, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, cmp.Or(s.Timeout, loginLimit))
 	defer cancel()
 	address := net.JoinHostPort(s.Host, s.Port)
-	tcp, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	tcp, err := (&network.Dialer{}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, dialFailure(err)
 	}

@@ -173,7 +173,7 @@ var cacheSigns = map[string]string{"Age": "", "Cache-Status": "hit", "X-Cache": 
 func (q question) ask(ctx context.Context) (Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, AskLimit)
 	defer cancel()
-	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true, TLSClientConfig: q.tls, Proxy: nil, Protocols: new(http.Protocols)}
+	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true, TLSClientConfig: q.tls, Proxy: nil, DialContext: here{}.dial, Protocols: new(http.Protocols)}
 	t.Protocols.SetHTTP1(!q.h2c)
 	t.Protocols.SetHTTP2(!q.h2c)
 	t.Protocols.SetUnencryptedHTTP2(q.h2c)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/network"
 	"ringside/backends/base/proc"
 )
 
@@ -101,8 +102,8 @@ func (here) resolve(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
-func (here) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return (&net.Dialer{}).DialContext(ctx, network, address)
+func (here) dial(ctx context.Context, kind, address string) (net.Conn, error) {
+	return (&network.Dialer{}).DialContext(ctx, kind, address)
 }
 
 func (here) run(ctx context.Context, args []string) (string, error) {

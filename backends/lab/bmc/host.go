@@ -65,7 +65,7 @@ func (b *BMC) host() fleet.Host {
 		driver = string(b.spec.Protocol)
 	}
 	f := &fleet.BMC{Address: "127.0.0.1", Port: b.Port(), Credential: Credential, Driver: driver}
-	if b.spec.Protocol != IPMI {
+	if f.Plain = b.spec.Plain; b.spec.Protocol != IPMI && !f.Plain {
 		f.TLS = &fleet.TLS{CA: b.bmcs.caFile()}
 	}
 	if b.spec.Operator {

@@ -4,12 +4,15 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"sync"
 	"time"
+
+	"ringside/backends/base/network"
 )
 
 // web is a BMC's Redfish service on a TCP port.
@@ -27,7 +30,7 @@ type web struct {
 const webIdle = 2 * time.Minute
 
 func listenRedfish(b *BMC, port int) (*web, error) {
-	inner, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
+	inner, err := network.Listen("tcp4", fmt.Sprint("127.0.0.1:", port))
 	if err != nil {
 		return nil, err
 	}
@@ -35,6 +38,9 @@ func listenRedfish(b *BMC, port int) (*web, error) {
 	w.listener = tls.NewListener(accepting{inner, w}, &tls.Config{
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return b.bmcs.tlsConfig(b.wrong.has(UnknownCA)) },
 	})
+	if b.spec.Plain {
+		w.listener = accepting{inner, w}
+	}
 	w.server = &http.Server{
 		Handler:     http.HandlerFunc(b.serveRedfish),
 		IdleTimeout: webIdle,

@@ -24,6 +24,7 @@ type Spec struct {
 	Tags        []string
 
 	Protocol  Protocol      // default IPMI
+	Plain     bool          // Redfish without TLS
 	Driver    string        // driver in the fleet configuration; default is the protocol, or auto for Both
 	Model     int           // server model, 1 to 3; 0 picks one from the seed
 	Off       bool          // the host starts powered off

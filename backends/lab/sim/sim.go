@@ -55,3 +55,19 @@ func (h *Hang) Wait(ctx context.Context) error {
 	}
 	return ctx.Err()
 }
+
+// Mutex is a lock that may be held while time passes. Waiting for a sync.Mutex would stop the
+// clock of testing/synctest. The zero value is unlocked.
+type Mutex struct {
+	once sync.Once
+	held chan struct{}
+}
+
+// Lock waits for the lock.
+func (m *Mutex) Lock() {
+	m.once.Do(func() { m.held = make(chan struct{}, 1) })
+	m.held <- struct{}{}
+}
+
+// Unlock releases the lock.
+func (m *Mutex) Unlock() { <-m.held }

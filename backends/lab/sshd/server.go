@@ -18,6 +18,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/ports"
@@ -52,7 +53,7 @@ func Start(dir string, up func(host string) bool, serve func(context.Context, Se
 	_, key, _ := ed25519.GenerateKey(nil) // the same key serves as host key and user key
 	signer, _ := ssh.NewSignerFromKey(key)
 	block, _ := ssh.MarshalPrivateKey(key, "")
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := network.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +99,7 @@ func (s *Server) Booting(host string) (to *fleet.SSH, open func(), err error) {
 	}
 	_, err = known.WriteString(knownhosts.Line([]string{address}, s.key) + "\n")
 	return to, sync.OnceFunc(func() {
-		if listener, err := net.Listen("tcp", address); err == nil { // the port is reserved
+		if listener, err := network.Listen("tcp", address); err == nil { // the port is reserved
 			context.AfterFunc(s.ctx, func() { listener.Close() })
 			s.accept(listener)
 		}

@@ -1,0 +1,169 @@
+// Package simulation draws sequences of commands and accidents from a seed, runs them through the
+// real command line against the lab on a simulated clock, and lets the lab judge the result. It
+// consists of tests only. docs/safety.md states the invariants.
+package simulation
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/backends/base/network"
+	"ringside/views/cli"
+	"ringside/views/command"
+)
+
+var (
+	duration = flag.Duration("for", 0, "draw sequences from fresh seeds for this long")
+	seed     = flag.Int("seed", 0, "play this seed and show all that happens; with -for or -seeds, the first seed")
+	count    = flag.Int("seeds", 0, "play this many seeds")
+	script   = flag.String("play", "", "play the events in this `file` and show all that happens")
+)
+
+func TestMain(m *testing.M) {
+	network.Simulated = sockets{}
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // starts the goroutines of os/signal outside any bubble
+	os.Setenv("DOCKER_CONFIG", os.DevNull+".d")
+	os.Unsetenv("SSH_AUTH_SOCK")
+	debug.SetGCPercent(400)
+	os.Exit(m.Run())
+}
+
+func TestSimulation(t *testing.T) {
+	switch {
+	case *script != "":
+		text, err := os.ReadFile(*script)
+		must(err)
+		show(t, play(t, lines(string(text))))
+	case *duration > 0:
+		explore(t, cmp.Or(*seed, int(time.Now().Unix()%1e5)*1e4))
+	case *count > 0:
+		try(t, *seed, *count)
+	case *seed != 0:
+		show(t, play(t, sequences.Example(*seed)))
+	case testing.Short():
+		try(t, 1, 2)
+	default:
+		try(t, 1, 40)
+	}
+}
+
+// try plays n seeds, and stops at the first that breaks an invariant.
+func try(t *testing.T, first, n int) {
+	runs := map[string]int{}
+	for seed := first; seed < first+n; seed++ {
+		events := sequences.Example(seed)
+		o := play(t, events)
+		if len(o.broken) > 0 {
+			t.Errorf("seed %d: %s", seed, o.broken[0])
+			events, o = shrink(t, events, o)
+			t.Fatalf("shortest sequence:\n%s\n\n%s\n\n%s", strings.Join(events, "\n"), o.broken[0], strings.Join(o.log, "\n"))
+		}
+		for _, kind := range o.kinds {
+			runs[kind]++
+		}
+	}
+	if t.Logf("runs: %v", runs); len(runs) == 0 && n > 10 {
+		t.Error("no command started a run")
+	}
+}
+
+// explore tries seeds until the time is up. Each batch has a process of its own, because cobra
+// never frees a command that has completions.
+func explore(t *testing.T, first int) {
+	const batch = 40
+	began, next, events := time.Now(), first, 0
+	for ; time.Since(began) < *duration && !t.Failed(); next += batch {
+		if out, err := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSimulation$", fmt.Sprint("-seed=", next), fmt.Sprint("-seeds=", batch)).CombinedOutput(); err != nil {
+			t.Errorf("%v:\n%s", err, out)
+		}
+		for seed := next; seed < next+batch; seed++ {
+			events += len(sequences.Example(seed))
+		}
+	}
+	t.Logf("seeds %d to %d: %d sequences and %d events in %v", first, next-1, next-first, events, time.Since(began).Round(time.Second))
+}
+
+func show(t *testing.T, o outcome) {
+	t.Log(strings.Join(o.log, "\n"))
+	for _, text := range o.broken {
+		t.Error(text)
+	}
+}
+
+func lines(text string) (out []string) {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line != "" {
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
+// shrink drops events and mishaps for as long as the same invariant breaks. It works on whole
+// lines, since each attempt costs a fleet. Goroutines are not seeded, so it goes round until a
+// whole round gains nothing.
+func shrink(t *testing.T, events []string, o outcome) ([]string, outcome) {
+	invariant, _, _ := strings.Cut(o.broken[0], ":")
+	for shorter := true; shorter; {
+		shorter = false
+		for i := len(events) - 1; i >= 0; i-- {
+			tries := [][]string{slices.Delete(slices.Clone(events), i, i+1)}
+			if plain, _, ok := strings.Cut(events[i], " # "); ok {
+				tries = append(tries, slices.Replace(slices.Clone(events), i, i+1, plain))
+			}
+			for _, fewer := range tries {
+				if got := play(t, fewer); len(got.broken) > 0 && strings.HasPrefix(got.broken[0], invariant) {
+					events, o, shorter = fewer, got, true
+					break
+				}
+			}
+		}
+	}
+	return events, o
+}
+
+// A new action has to join the simulation, or be listed as outside it.
+func TestEveryActionIsDrawn(t *testing.T) {
+	var registered []string
+	command.Main(t.Context(), cli.Options{Args: []string{"--help"}, Out: io.Discard, Extra: func(a *cli.App, _ func(*cli.App) *cobra.Command) *cobra.Command {
+		for _, x := range a.Actions.All("") {
+			registered = append(registered, x.ID)
+		}
+		return &cobra.Command{Use: "simulation"}
+	}})
+	known := slices.Concat(outside, slices.Collect(maps.Keys(commands)))
+	for _, id := range slices.Concat(registered, known) {
+		if slices.Contains(registered, id) != slices.Contains(known, id) {
+			t.Errorf("%s must be both registered and in commands or outside", id)
+		}
+	}
+	drawn := ""
+	for seed := range 300 {
+		drawn += fmt.Sprintln(sequences.Example(seed))
+	}
+	for id, line := range commands {
+		if start, _, _ := strings.Cut(line, "{"); !strings.Contains(drawn, "ringside "+start) {
+			t.Errorf("no theme draws %s", id)
+		}
+	}
+}
+
+func TestTheSameSeedGivesTheSameEvents(t *testing.T) {
+	if one := sequences.Example(7); !slices.Equal(one, sequences.Example(7)) || slices.Equal(one, sequences.Example(8)) {
+		t.Errorf("seed 7 gave %q", one)
+	}
+}
