@@ -30,7 +30,7 @@ func issuer(w http.ResponseWriter, r *http.Request) {
 	}
 	switch action, role := r.FormValue("Action"), filepath.Base(r.FormValue("RoleArn")); {
 	case role == "closed":
-		http.Error(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>not trusted</Message></Error></ErrorResponse>", 403)
+		http.Error(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>not trusted</Message></Error></ErrorResponse>", http.StatusForbidden)
 	case action != "":
 		by := r.FormValue("WebIdentityToken")
 		if m := regexp.MustCompile(`Credential=([^/]+)`).FindStringSubmatch(r.Header.Get("Authorization")); m != nil {
