@@ -13,7 +13,7 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// createLimit allows for pulling large images.
+// createLimit allows for pulling and building large images.
 const createLimit = 30 * time.Minute
 
 // creation carries out an order. The lease is written first, so that anything created

@@ -176,7 +176,7 @@ func nothing(findings []actions.Finding) error {
 func touches(s *sandbox.Sandbox) []fleet.Target {
 	out := []fleet.Target{s.RunsOn}
 	for _, p := range s.Parts {
-		if p.Kind != sandbox.Network {
+		if p.Kind != sandbox.Network && p.Kind != sandbox.Image {
 			t := s.RunsOn
 			t.Kind, t.Scope, t.Name = p.Kind, s.RunsOn.Name, p.Name
 			if p.Kind != sandbox.Volume {

@@ -126,8 +126,11 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		o.Over = b.crowded(s)
 		b.say("terms", actions.Note, s, "%s", terms(&s.Lease))
 		b.shares(s, recipe)
+		for _, n := range recipe.Notes {
+			b.say("mapped-"+n.Key, actions.Note, s, "%s", n.Text)
+		}
 	}
-	for _, name := range b.set.Unused(t, &s.Lease) {
+	for _, name := range b.set.Unused(recipe, &s.Lease) {
 		b.say("unused-variable", actions.Note, s, "template %s does not use the variable %s; check its spelling", t.Name, name)
 	}
 	for _, p := range b.set.Used() {

@@ -8,6 +8,7 @@ const (
 	StepClaim       = "claim"
 	StepPull        = "pull"
 	StepCreate      = "create"
+	StepFiles       = "files" // copy configs and secrets into a new container
 	StepRemove      = "remove"
 	StepStop        = "stop"
 	StepDisarm      = "disarm" // turn off the restart policy of a replaced container

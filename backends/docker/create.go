@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/distribution/reference"
@@ -20,6 +21,7 @@ import (
 	"github.com/moby/moby/api/types/network"
 	"github.com/moby/moby/client"
 	"github.com/moby/moby/client/pkg/versions"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
@@ -36,6 +38,9 @@ type Spec struct {
 	Needs []Need                    // containers that must exist first
 
 	External []string // volumes that must exist first; the engine would create them empty
+
+	Platform string // such as linux/arm64; "" is the engine's own
+	Files    []File // for Put, before the container first starts
 }
 
 // ProjectNetwork describes how to create a missing network.
@@ -43,6 +48,10 @@ type ProjectNetwork struct {
 	Driver          string
 	Internal        bool
 	Options, Labels map[string]string
+
+	Attachable bool
+	IPv4, IPv6 *bool
+	IPAM       *network.IPAM // nil lets the engine choose the addresses
 }
 
 // Need is a dependency on another container in the same Compose project.
@@ -99,7 +108,9 @@ func (s Spec) Sum(key string) string {
 		container.Config
 		Host     container.HostConfig
 		Networks map[string]*network.EndpointSettings
-	}{s.Config, s.Host, s.Networks})
+		Platform string `json:",omitempty"`
+		Files    []File `json:",omitempty"`
+	}{s.Config, s.Host, s.Networks, s.Platform, s.Files})
 	if err != nil {
 		panic("docker: spec: " + err.Error()) // the API's own types always marshal
 	}
@@ -125,7 +136,7 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 			secrets.Add(v)
 		}
 	}
-	o := client.ContainerCreateOptions{Name: name, Config: &s.Config, HostConfig: &s.Host}
+	o := client.ContainerCreateOptions{Name: name, Config: &s.Config, HostConfig: &s.Host, Platform: parsePlatform(s.Platform)}
 	if first := s.firstNetwork(); first != "" {
 		o.NetworkingConfig = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{first: s.Networks[first]}}
 		if ep := s.Networks[first]; ep != nil && len(ep.MacAddress) > 0 && versions.LessThan(cl.ClientVersion(), "1.44") {
@@ -221,6 +232,11 @@ type ImageFacts struct {
 	Digests []string // "repository@sha256:…"
 	Labels  map[string]string
 	Size    int64 // bytes
+
+	Volumes []string  // the paths at which it declares anonymous volumes
+	Tagged  time.Time // when it last got a name; zero if not reported
+
+	platform ocispec.Platform
 }
 
 // ImageOf inspects an image on the engine.
@@ -237,9 +253,10 @@ func (e *Engine) ImageOf(ctx context.Context, ref string) (ImageFacts, error) {
 	if err != nil {
 		return ImageFacts{}, e.fail("find image "+sanitize.Line(ref), err)
 	}
-	out := ImageFacts{ID: sanitize.Line(img.ID), Digests: sanitize.All(img.RepoDigests), Size: img.Size}
+	out := ImageFacts{ID: sanitize.Line(img.ID), Digests: sanitize.All(img.RepoDigests), Size: img.Size, Tagged: img.Metadata.LastTagTime,
+		platform: ocispec.Platform{OS: img.Os, Architecture: img.Architecture, Variant: img.Variant}}
 	if img.Config != nil {
-		out.Labels = cleanMap(img.Config.Labels)
+		out.Labels, out.Volumes = cleanMap(img.Config.Labels), slices.Sorted(maps.Keys(img.Config.Volumes))
 	}
 	return out, nil
 }
@@ -321,7 +338,8 @@ func (e *Engine) MakeNetworks(ctx context.Context, s Spec) (made []string, err e
 	missing, err := e.LacksNetworks(ctx, slices.Sorted(maps.Keys(s.Own))...)
 	for _, name := range missing {
 		n := s.Own[name]
-		r, err := cl.NetworkCreate(ctx, name, client.NetworkCreateOptions{Driver: n.Driver, Internal: n.Internal, Options: n.Options, Labels: n.Labels})
+		r, err := cl.NetworkCreate(ctx, name, client.NetworkCreateOptions{Driver: n.Driver, Internal: n.Internal, Options: n.Options, Labels: n.Labels,
+			Attachable: n.Attachable, EnableIPv4: n.IPv4, EnableIPv6: n.IPv6, IPAM: n.IPAM})
 		if err != nil {
 			return made, e.fail("create network "+sanitize.Line(name), err)
 		}

@@ -2,13 +2,14 @@ package docker
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/api/types/network"
+	"github.com/moby/moby/api/types/volume"
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/sanitize"
@@ -22,18 +23,23 @@ type Holdings struct {
 	Containers []*Container
 	Networks   []Resource
 	Volumes    []Resource
-	Users      map[string][]*Container // by the ID of a container, network or volume
+	Images     []Resource              // one for each tag in Built
+	Users      map[string][]*Container // by the ID of a container or resource
 	Outlets    map[string][]Outlet     // by container ID
 	Partial    bool                    // Volumes may be incomplete
 }
 
-// Resource is a network or a volume. A volume's ID is "volume/" followed by its name.
+// Resource is a network, a volume or an image. The ID of a volume or image is "volume/" or
+// "image/" followed by its name.
 type Resource struct {
 	ID, Name string
 	Labels   map[string]string
+
+	Path    string               // of a volume, on the engine's host
+	Subnets []network.IPAMConfig // of a network
 }
 
-// Holdings reads the engine in four requests, without inspecting anything. It lists the
+// Holdings reads the engine in five requests, without inspecting anything. It lists the
 // containers last, so that the usage data is as recent as possible.
 func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) {
 	cl, err := e.open()
@@ -53,6 +59,10 @@ func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) 
 	if err != nil {
 		return nil, e.fail("list volumes", err)
 	}
+	images, err := cl.ImageList(ctx, client.ImageListOptions{Filters: make(client.Filters).Add("reference", Built)})
+	if err != nil {
+		return nil, e.fail("list images", err)
+	}
 	list, err := cl.ContainerList(ctx, client.ContainerListOptions{All: true})
 	if err != nil {
 		return nil, e.fail("list containers", err)
@@ -70,16 +80,28 @@ func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) 
 		}
 	}
 	for _, n := range networks.Items {
-		r := Resource{sanitize.Line(n.ID), sanitize.Line(n.Name), cleanMap(n.Labels)}
+		r := Resource{ID: sanitize.Line(n.ID), Name: sanitize.Line(n.Name), Labels: cleanMap(n.Labels), Subnets: n.IPAM.Config}
 		h.Networks = append(h.Networks, r)
 		users(r.ID, func(_ *container.Summary, c *Container) bool {
 			return slices.ContainsFunc(c.Networks, func(ref string) bool { return refersTo(ref, r.ID, r.Name) })
 		})
 	}
+	for _, img := range images.Items {
+		for _, tag := range imageNames(img.RepoTags) {
+			if !strings.HasPrefix(tag, Built+":") {
+				continue
+			}
+			r := Resource{ID: "image/" + tag, Name: tag}
+			h.Images = append(h.Images, r)
+			users(r.ID, func(s *container.Summary, _ *Container) bool { // equal builds are one image with several tags
+				return s.Image == tag || s.ImageID == img.ID && len(img.RepoTags) == 1 && !strings.HasPrefix(s.Image, Built+":")
+			})
+		}
+	}
 	devices := map[string][]Outlet{}
 	for _, v := range volumes.Items {
 		devices[v.Name] = device(v.Options)
-		r := Resource{"volume/" + sanitize.Line(v.Name), sanitize.Line(v.Name), cleanMap(v.Labels)}
+		r := volumeResource(v)
 		h.Volumes = append(h.Volumes, r)
 		users(r.ID, func(s *container.Summary, _ *Container) bool {
 			return slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool {
@@ -101,6 +123,10 @@ func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) 
 	return h, nil
 }
 
+func volumeResource(v volume.Volume) Resource {
+	return Resource{ID: "volume/" + sanitize.Line(v.Name), Name: sanitize.Line(v.Name), Labels: cleanMap(v.Labels), Path: sanitize.Line(v.Mountpoint)}
+}
+
 // refersTo reports whether ref is an object's name, ID or short ID.
 func refersTo(ref, id, name string) bool {
 	return ref == name || len(ref) >= 12 && strings.HasPrefix(id, ref)
@@ -120,27 +146,18 @@ func (e *Engine) RemoveNetwork(ctx context.Context, id string) error {
 	return e.fail("remove network "+id, err)
 }
 
-// MakeVolume creates the volume for a mount and returns its labels. If a volume with that
+// MakeVolume creates the volume for a mount and returns it. If a volume with that
 // name exists, the engine leaves it unchanged, so the labels are the only way to identify
 // its owner.
-func (e *Engine) MakeVolume(ctx context.Context, m mount.Mount) (labels map[string]string, err error) {
+func (e *Engine) MakeVolume(ctx context.Context, m mount.Mount) (Resource, error) {
 	cl, err := e.open()
 	if err != nil {
-		return nil, err
+		return Resource{}, err
 	}
 	o := client.VolumeCreateOptions{Name: m.Source, Labels: m.VolumeOptions.Labels}
 	if d := m.VolumeOptions.DriverConfig; d != nil {
 		o.Driver, o.DriverOpts = d.Name, d.Options
 	}
 	r, err := cl.VolumeCreate(ctx, o)
-	return cleanMap(r.Volume.Labels), e.fail("create volume "+sanitize.Line(m.Source), err)
-}
-
-// ImageVolumes returns the paths at which an image declares anonymous volumes.
-func (e *Engine) ImageVolumes(ctx context.Context, ref string) ([]string, error) {
-	c, err := e.imageConfig(ctx, ref)
-	if err != nil {
-		return nil, err
-	}
-	return slices.Sorted(maps.Keys(c.Volumes)), nil
+	return volumeResource(r.Volume), e.fail("create volume "+sanitize.Line(m.Source), err)
 }

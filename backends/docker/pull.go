@@ -12,6 +12,11 @@ import (
 
 // Pull tells the engine to pull an image, and returns the repository digest.
 func (e *Engine) Pull(ctx context.Context, ref string, progress func(PullProgress)) (digest string, err error) {
+	return e.PullFor(ctx, ref, "", progress)
+}
+
+// PullFor is like Pull, for a platform that need not be the engine's own.
+func (e *Engine) PullFor(ctx context.Context, ref, platform string, progress func(PullProgress)) (digest string, err error) {
 	cl, err := e.open()
 	if err != nil {
 		return "", err
@@ -22,7 +27,11 @@ func (e *Engine) Pull(ctx context.Context, ref string, progress func(PullProgres
 		return "", e.fail("pull", badImage(ref))
 	}
 	err = e.loggedIn(ctx, op, named, func(auth string) error {
-		stream, err := cl.ImagePull(ctx, ref, client.ImagePullOptions{RegistryAuth: auth})
+		o := client.ImagePullOptions{RegistryAuth: auth}
+		if p := parsePlatform(platform); p != nil {
+			o.Platforms = append(o.Platforms, *p)
+		}
+		stream, err := cl.ImagePull(ctx, ref, o)
 		if err != nil {
 			return err
 		}

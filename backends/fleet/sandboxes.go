@@ -16,7 +16,7 @@ const (
 // Template defines a sandbox's components and how it expires.
 type Template struct {
 	Name    string   `key:"name" doc:"Name of the template."`
-	Compose string   `key:"compose" doc:"Compose file with the sandbox's services."`
+	Compose string   `key:"compose" doc:"Compose file with the sandbox's services, or its directory."`
 	Engines []string `key:"engines" doc:"Engines that may run it. Default: all non-production engines."`
 
 	Cloud    string `key:"cloud" doc:"Instead of \"compose\": the cloud that runs the sandbox as a single instance."`

@@ -35,7 +35,7 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "images", shape: &shape{kind: kindDict, names: nameSyntax, of: image, empty: true,
 		doc: "Image repository by site or engine, where it differs."}},
 	{name: "compose", required: true, shape: &shape{kind: kindObject, doc: "Container definition.", fields: []field{
-		{name: "file", required: true, shape: fileAt("Compose file.")},
+		{name: "file", required: true, shape: fileAt("Compose file, or its directory to merge the override file too.")},
 		{name: "service", shape: &shape{kind: kindText, max: 255, doc: "Service name in the Compose file. Default: the name of this service."}},
 	}}},
 	{name: "ports", required: true, shape: ports},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/moby/moby/api/types/mount"
 
+	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 )
@@ -21,37 +22,107 @@ import (
 // if this process dies at any point. It never adopts an object just because its name
 // matches.
 func (e engine) Build(ctx context.Context, r Recipe, s *Sandbox, log Log) error {
-	for order, m := range r.members {
-		name := s.Name + "-" + m.Service + "-1"
-		spec, err := e.prepare(ctx, m, s, log)
-		if err != nil {
-			return err
-		}
-		var needs []string
-		for _, n := range m.Needs {
-			needs = append(needs, n.Service+":"+n.Condition+":false")
-		}
-		spec.Config.Image, spec.Config.Labels = m.Image, s.stamp(name, spec.Config.Labels)
-		maps.Copy(spec.Config.Labels, map[string]string{labelOrder: strconv.Itoa(order), labelSerial: "", labelNeeds: strings.Join(needs, ","),
-			"com.docker.compose.project": s.Name, "com.docker.compose.service": m.Service})
-		if _, _, err := e.Create(ctx, name, spec); err != nil && !docker.IsConflict(err) {
-			return err
-		}
-		c, err := e.Get(ctx, name)
-		for pause := patience(); docker.IsNotFound(err) && pause.Wait(ctx); { // another process is still creating it
-			c, err = e.Get(ctx, name)
-		}
-		if err != nil {
-			return err
-		}
-		if belongs(c.Name, c.Labels) != s.ID {
-			return taken(Container, name)
-		}
-		if err := e.Attach(ctx, c, spec); err != nil {
-			return err
+	members := r.project.Members
+	images, err := e.supply(ctx, members, s, log)
+	if err != nil {
+		return err
+	}
+	moves, err := e.makeNetworks(ctx, r.project, s, log)
+	if err != nil {
+		return err
+	}
+	copies, err := e.copyIn(ctx, members, s, log)
+	if err != nil {
+		return err
+	}
+	specs, mounted := make([]docker.Spec, len(members)), map[string][]string{}
+	for i, m := range members {
+		spec := moves.Apply(m.Spec)
+		spec.Config.Image, spec.Config.Labels = images[i].name, s.stamp(m.Name, spec.Config.Labels)
+		maps.Copy(spec.Config.Labels, placeOf(m, i))
+		spec.Config.Labels["com.docker.compose.project"] = s.Name
+		spec.Host.Mounts = slices.Concat(spec.Host.Mounts, copies[i])
+		mounted[m.Name] = coverImageVolumes(&spec, images[i].volumes, mounted)
+		if specs[i] = spec; err == nil {
+			err = e.makeVolumes(ctx, m, spec.Host.Mounts, s)
 		}
 	}
-	return nil
+	if err != nil {
+		return err
+	}
+	err = inOrder(len(members), func(i, earlier int) bool {
+		return slices.ContainsFunc(members[i].After, func(d compose.Dependency) bool { return d.Service == members[earlier].Service })
+	}, func(i int) error { return e.makeContainer(ctx, members[i].Name, specs[i], s) })
+	if err != nil || !slices.ContainsFunc(members, func(m compose.Member) bool { return m.Copies != nil }) {
+		return err
+	}
+	return e.Remove(ctx, Part{Kind: Container, ID: s.copier()})
+}
+
+// placeOf returns the labels from which Start learns when and how to start a container.
+func placeOf(m compose.Member, order int) map[string]string {
+	var needs, optional []string
+	for _, d := range m.After {
+		if needs = append(needs, fmt.Sprintf("%s:%s:%t", d.Service, d.Condition, d.Restart)); !d.Required {
+			optional = append(optional, d.Service)
+		}
+	}
+	return map[string]string{labelOrder: strconv.Itoa(order), labelSerial: "", labelNeeds: strings.Join(needs, ","), labelOptional: strings.Join(optional, ","),
+		labelRestart: string(m.Host.RestartPolicy.Name), "com.docker.compose.service": m.Service, "com.docker.compose.container-number": strconv.Itoa(m.Number)}
+}
+
+// inOrder calls do for 0 to n-1 concurrently, each after the earlier ones that it needs. If one
+// of those has failed, it is not called.
+func inOrder(n int, needs func(i, earlier int) bool, do func(int) error) error {
+	done, passed, errs := make([]chan struct{}, n), make([]bool, n), make([]error, n)
+	var wg safe.Group
+	for i := range n {
+		done[i] = make(chan struct{})
+		wg.Go("a part of a sandbox", func() {
+			defer close(done[i])
+			for earlier := range i {
+				if !needs(i, earlier) {
+					continue
+				}
+				if <-done[earlier]; !passed[earlier] {
+					return
+				}
+			}
+			errs[i] = do(i)
+			passed[i] = errs[i] == nil
+		})
+	}
+	wg.Wait()
+	return cmp.Or(errs...) // the others are often the same
+}
+
+// claim creates a container, unless this sandbox already has it.
+func (e engine) claim(ctx context.Context, name string, spec docker.Spec, s *Sandbox) (*docker.Container, error) {
+	for pause := patience(); ; {
+		if _, _, err := e.Create(ctx, name, spec); err != nil && !docker.IsConflict(err) {
+			return nil, err
+		}
+		switch c, err := e.Get(ctx, name); {
+		case docker.IsNotFound(err) && pause.Wait(ctx): // another process is creating or removing it
+		case err != nil:
+			return nil, err
+		case belongs(c.Name, c.Labels) != s.ID:
+			return nil, taken(Container, name)
+		default:
+			return c, nil
+		}
+	}
+}
+
+func (e engine) makeContainer(ctx context.Context, name string, spec docker.Spec, s *Sandbox) error {
+	c, err := e.claim(ctx, name, spec, s)
+	if err == nil {
+		err = e.Attach(ctx, c, spec)
+	}
+	if err != nil || spec.Files == nil || c.State != docker.Created {
+		return err
+	}
+	return e.Put(ctx, c.ID, spec.Files)
 }
 
 func taken(kind, name string) error {
@@ -67,87 +138,62 @@ func (l *Lease) stamp(name string, own map[string]string) map[string]string {
 	return out
 }
 
-// prepare sets up the image, networks and volumes of a service, and returns its container.
-func (e engine) prepare(ctx context.Context, m compose.Member, s *Sandbox, log Log) (docker.Spec, error) {
-	spec := m.Clone()
-	wanted, err := e.ImageVolumes(ctx, m.Image)
-	if docker.IsNotFound(err) {
-		log("pulling %s", m.Image)
-		if _, err = e.Pull(ctx, m.Image, func(docker.PullProgress) {}); err == nil {
-			wanted, err = e.ImageVolumes(ctx, m.Image)
-		}
-	}
-	if err != nil {
-		return spec, err
-	}
-	if err := e.makeNetworks(ctx, spec, s); err != nil {
-		return spec, err
-	}
-	spec.Host.Mounts = withImageVolumes(spec, wanted)
-	for i := range spec.Host.Mounts {
-		v := &spec.Host.Mounts[i]
+// makeVolumes creates the sandbox's volumes among the mounts of a container.
+func (e engine) makeVolumes(ctx context.Context, m compose.Member, mounts []mount.Mount, s *Sandbox) error {
+	for i := range mounts {
+		v := &mounts[i]
 		if v.Type != mount.TypeVolume || v.Source != "" && !slices.Contains(m.Volumes, v.Source) {
-			continue // it does not belong to the sandbox
+			continue // it is external, or a copy
 		}
 		// Name anonymous volumes so that they can still be found once their container is gone.
-		v.Source = cmp.Or(v.Source, fmt.Sprintf("%s_%s_%.4x", s.Name, m.Service, sha256.Sum256([]byte(v.Target))))
-		options := *cmp.Or(v.VolumeOptions, &mount.VolumeOptions{})
-		options.Labels, v.VolumeOptions = s.stamp(v.Source, options.Labels), &options
-		labels, err := e.MakeVolume(ctx, *v)
-		if err != nil {
-			return spec, err
+		owner := m.Service
+		if m.Number > 1 {
+			owner += "-" + strconv.Itoa(m.Number)
 		}
-		if belongs(v.Source, labels) != s.ID {
-			return spec, taken(Volume, v.Source)
-		}
-	}
-	return spec, nil
-}
-
-func (e engine) makeNetworks(ctx context.Context, spec docker.Spec, s *Sandbox) error {
-	if len(spec.Own) == 0 {
-		return nil
-	}
-	spec.Own = maps.Clone(spec.Own)
-	for name, n := range spec.Own {
-		n.Labels = s.stamp(name, n.Labels)
-		spec.Own[name] = n
-	}
-	if _, err := e.MakeNetworks(ctx, spec); err != nil && !docker.IsConflict(err) {
-		if strings.Contains(err.Error(), "address pool") {
-			return fmt.Errorf("%w; the engine has no addresses left for a network: drop a sandbox, or enlarge default-address-pools in its daemon.json", err)
-		}
-		return err
-	}
-	h, err := e.Holdings(ctx, Label)
-	if err != nil {
-		return err
-	}
-	for name := range spec.Own {
-		if !slices.ContainsFunc(h.Networks, func(n docker.Resource) bool { return n.Name == name && belongs(name, n.Labels) == s.ID }) {
-			return taken(Network, name)
+		v.Source = cmp.Or(v.Source, fmt.Sprintf("%s_%s_%.4x", s.Name, owner, sha256.Sum256([]byte(v.Target))))
+		if _, err := e.makeVolume(ctx, v, s); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// withImageVolumes returns a container's mounts, plus a mount for each volume path declared
-// by the image that would otherwise get an anonymous volume.
-func withImageVolumes(spec docker.Spec, wanted []string) []mount.Mount {
-	mounts, covered := slices.Clone(spec.Host.Mounts), map[string]bool{}
-	for _, m := range mounts {
-		covered[path.Clean(m.Target)] = true
+// makeVolume adds the sandbox's labels to a mount, and creates its volume.
+func (e engine) makeVolume(ctx context.Context, v *mount.Mount, s *Sandbox) (docker.Resource, error) {
+	options := *cmp.Or(v.VolumeOptions, &mount.VolumeOptions{})
+	options.Labels, v.VolumeOptions = s.stamp(v.Source, options.Labels), &options
+	made, err := e.MakeVolume(ctx, *v)
+	if err == nil && belongs(v.Source, made.Labels) != s.ID {
+		err = taken(Volume, v.Source)
+	}
+	return made, err
+}
+
+// coverImageVolumes adds a mount for each volume path declared by the image that would otherwise
+// get an anonymous volume. It returns the paths of all mounts. others has those of earlier
+// containers, by name.
+func coverImageVolumes(spec *docker.Spec, wanted []string, others map[string][]string) (covered []string) {
+	for _, m := range spec.Host.Mounts {
+		covered = append(covered, path.Clean(m.Target))
 	}
 	for _, bind := range spec.Host.Binds {
-		covered[path.Clean(strings.Split(bind, ":")[1])] = true
+		covered = append(covered, path.Clean(strings.Split(bind, ":")[1]))
 	}
 	for target := range spec.Host.Tmpfs {
-		covered[path.Clean(target)] = true
+		covered = append(covered, path.Clean(target))
+	}
+	for _, from := range spec.Host.VolumesFrom {
+		name, _, _ := strings.Cut(from, ":")
+		theirs, known := others[name]
+		if !known { // a mount of ours could hide one of its volumes
+			return covered
+		}
+		covered = append(covered, theirs...)
 	}
 	for _, target := range wanted {
-		if target = path.Join("/", target); !covered[target] {
-			mounts, covered[target] = append(mounts, mount.Mount{Type: mount.TypeVolume, Target: target}), true
+		if target = path.Join("/", target); !slices.Contains(covered, target) {
+			spec.Host.Mounts, covered = append(spec.Host.Mounts, mount.Mount{Type: mount.TypeVolume, Target: target}), append(covered, target)
 		}
 	}
-	return mounts
+	return covered
 }

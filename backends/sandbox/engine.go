@@ -3,6 +3,7 @@ package sandbox
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
@@ -26,6 +28,9 @@ const (
 	labelPart  = Label + ".part"
 	labelOrder = Label + ".order"
 	labelNeeds = "com.docker.compose.depends_on"
+
+	labelOptional = Label + ".optional" // the services in labelNeeds that may fail
+	labelRestart  = Label + ".restart"  // the restart policy while it is awake
 )
 
 func (e engine) Target() fleet.Target {
@@ -76,14 +81,19 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 			continue
 		}
 		p := Part{Kind: Container, ID: c.ID, Name: c.Name, Running: up(c), Users: strangers(h, c.ID, s.ID), Addresses: e.addresses(c),
-			service: c.Service, needs: strings.FieldsFunc(c.Labels[labelNeeds], func(r rune) bool { return r == ',' })}
+			service: c.Service, needs: needsOf(c.Labels), always: c.Labels[labelRestart] == always, copier: c.Name == s.copier()}
 		p.order, _ = strconv.Atoi(c.Labels[labelOrder])
 		s.Parts, s.outlets = append(s.Parts, p), append(s.outlets, h.Outlets[c.ID]...)
 	}
-	for kind, list := range map[string][]docker.Resource{Volume: h.Volumes, Network: h.Networks} {
-		for _, r := range list {
+	resources := map[string][]docker.Resource{Volume: h.Volumes, Network: h.Networks, Image: h.Images}
+	for _, kind := range PartKinds { // images come last, since they do not name an owner
+		for _, r := range resources[kind] {
+			if kind == Image {
+				r.Labels = labelsOf(r.Name)
+			}
 			if s := of(r.Name, r.Labels); s != nil {
 				s.Parts = append(s.Parts, Part{Kind: kind, ID: r.ID, Name: r.Name, Users: strangers(h, r.ID, s.ID)})
+				s.outlets = slices.DeleteFunc(s.outlets, func(o docker.Outlet) bool { return r.Path != "" && strings.HasPrefix(o.Name, r.Path+"/") })
 			}
 		}
 	}
@@ -106,6 +116,16 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 		s.Shares = s.Sharing(s.outlets, all)
 	}
 	return all, h.Clock, nil
+}
+
+// needsOf reads a container's dependencies from its labels.
+func needsOf(labels map[string]string) (out []compose.Dependency) {
+	for need := range strings.SplitSeq(labels[labelNeeds], ",") {
+		if f := strings.Split(need, ":"); len(f) > 1 {
+			out = append(out, compose.Dependency{Service: f[0], Condition: f[1], Required: !slices.Contains(strings.Split(labels[labelOptional], ","), f[0])})
+		}
+	}
+	return out
 }
 
 func up(c *docker.Container) bool {
@@ -146,45 +166,77 @@ func (e engine) addresses(c *docker.Container) (out []Address) {
 	return out
 }
 
-// Start starts the containers in order, each as soon as its dependencies are ready. It does
-// not rerun a job, such as a migration, while a service that waited for it is running.
+const (
+	always    = "always"
+	completed = "service_completed_successfully"
+)
+
+// Start starts the containers, each as soon as its dependencies are ready. It does not rerun a
+// job, such as a migration, while a service that waited for it is running.
 func (e engine) Start(ctx context.Context, s *Sandbox) error {
-	for _, p := range s.Parts {
+	return inOrder(len(s.Parts), func(i, earlier int) bool {
+		return slices.ContainsFunc(s.Parts[i].needs, func(d compose.Dependency) bool { return d.Service == s.Parts[earlier].service })
+	}, func(i int) error {
+		p := s.Parts[i]
 		served := func(o Part) bool {
-			return o.Running && slices.Contains(o.needs, p.service+":service_completed_successfully:false")
+			return o.Running && slices.ContainsFunc(o.needs, func(d compose.Dependency) bool { return d.Service == p.service && d.Condition == completed })
 		}
-		if p.Kind != Container || p.Running || slices.ContainsFunc(s.Parts, served) {
-			continue
+		if p.Kind != Container || p.copier || slices.ContainsFunc(s.Parts, served) {
+			return nil
+		}
+		if p.always { // see Stop
+			c, err := e.Get(ctx, p.ID)
+			if err == nil && c.Policy != always {
+				err = e.SetPolicy(ctx, p.ID, always)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if p.Running {
+			return nil
 		}
 		for _, need := range p.needs {
-			service, condition, _ := strings.Cut(strings.TrimSuffix(need, ":false"), ":")
-			i := slices.IndexFunc(s.Parts, func(p Part) bool { return p.service == service })
-			if i < 0 {
-				return fmt.Errorf("%s depends on %s, which no longer exists", p.service, service)
-			}
-			for pause := patience(); condition != "service_started"; {
-				if waits, err := e.awaited(ctx, s.Parts[i], condition == "service_completed_successfully"); err != nil {
-					return err
-				} else if waits == "" {
-					break
-				} else if !pause.Wait(ctx) {
-					return fmt.Errorf("%s: %w", waits, ctx.Err())
-				}
+			if err := e.await(ctx, s, p, need); err != nil && (need.Required || ctx.Err() != nil) {
+				return err
 			}
 		}
-		if err := e.Engine.Start(ctx, p.ID); err != nil {
-			return err
+		return e.Engine.Start(ctx, p.ID)
+	})
+}
+
+// await waits until every container of a service meets the condition that p has for it.
+func (e engine) await(ctx context.Context, s *Sandbox, p Part, need compose.Dependency) error {
+	if !slices.ContainsFunc(s.Parts, func(o Part) bool { return o.service == need.Service }) {
+		return fmt.Errorf("%s depends on %s, which no longer exists", p.service, need.Service)
+	}
+	for _, other := range s.Parts {
+		pause := patience()
+		for pause.Max = 250 * time.Millisecond; other.service == need.Service && need.Condition != "service_started"; {
+			if waits, err := e.awaited(ctx, other, need.Condition == completed); err != nil {
+				return err
+			} else if waits == "" {
+				break
+			} else if !pause.Wait(ctx) {
+				return fmt.Errorf("%s: %w", waits, ctx.Err())
+			}
 		}
 	}
 	return nil
 }
 
+// Awaited passes over a service that has failed if all that depend on it can do without it.
 func (e engine) Awaited(ctx context.Context, s *Sandbox) (string, error) {
 	for _, p := range s.Parts {
-		if p.Kind != Container {
+		if p.Kind != Container || p.copier {
 			continue
 		}
-		if waits, err := e.awaited(ctx, p, false); waits != "" || err != nil {
+		wanted := func(required bool) bool {
+			return slices.ContainsFunc(s.Parts, func(o Part) bool {
+				return slices.ContainsFunc(o.needs, func(d compose.Dependency) bool { return d.Service == p.service && d.Required == required })
+			})
+		}
+		if waits, err := e.awaited(ctx, p, false); waits != "" || errors.As(err, new(*fleet.Error)) || err != nil && (wanted(true) || !wanted(false)) {
 			return waits, err
 		}
 	}
@@ -212,8 +264,16 @@ func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error
 	return "", nil
 }
 
+// Stop stops the containers. An engine that restarts would start those with "restart: always"
+// again, so they get "unless-stopped" until the sandbox wakes.
 func (e engine) Stop(ctx context.Context, s *Sandbox) error {
 	for _, p := range slices.Backward(s.Parts) {
+		if p.Kind != Container {
+			continue
+		}
+		if c, err := e.Get(ctx, p.ID); err == nil && c.Policy == always {
+			_ = e.SetPolicy(ctx, p.ID, "unless-stopped") // an engine that cannot do this must still stop it
+		}
 		if !p.Running {
 			continue
 		}
@@ -232,6 +292,8 @@ func (e engine) Remove(ctx context.Context, p Part) (err error) {
 		err = e.RemoveVolume(ctx, p.Name)
 	case Network:
 		err = e.RemoveNetwork(ctx, p.ID)
+	case Image:
+		err = e.Untag(ctx, p.Name)
 	}
 	if docker.IsNotFound(err) {
 		return nil

@@ -64,7 +64,7 @@ func (e engine) Measure(ctx context.Context, list []*Sandbox) map[string]Use {
 		for _, p := range s.Parts {
 			size, known := volumes[p.Name]
 			switch p.Kind {
-			case Network:
+			case Network, Image: // an image shares its layers
 				continue
 			case Container:
 				left, err := e.Left(ctx, p.ID)

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,10 +40,11 @@ func (s *Set) Template(name string) (fleet.Template, error) {
 // Recipe is a template as resolved for one sandbox.
 type Recipe struct {
 	fleet.Template
-	Limit int64    // memory limit; 0 if unlimited
-	Makes []string // what it creates, such as "db (postgres:16)"
+	Limit int64          // memory limit; 0 if unlimited
+	Makes []string       // what it creates, such as "db (postgres:16)"
+	Notes []compose.Note // how it differs from what "docker compose up" would create
 
-	members  []compose.Member
+	project  *compose.Project
 	userData string
 }
 
@@ -54,25 +56,36 @@ func (s *Set) Recipe(ctx context.Context, l *Lease) (r Recipe, err error) {
 	if r.Cloud != "" {
 		return s.instance(r, l)
 	}
-	if r.members, err = compose.ReadProject(ctx, s.path(r.Compose), l.Name, l.Vars()); err != nil {
+	if r.project, err = compose.ReadProject(ctx, s.path(r.Compose), l.Name, l.Vars()); err != nil {
 		return r, err
 	}
-	for _, m := range r.members {
+	r.Notes = r.project.Notes
+	for _, m := range r.project.Members {
+		if m.Supply.Build != nil && m.Supply.Image == "" {
+			if _, err := exec.LookPath("docker"); err != nil {
+				return r, fmt.Errorf("template %s builds the image of %s, but docker is not installed on this machine: install its command-line client", r.Name, sanitize.Line(m.Service))
+			}
+		}
 		r.Limit += m.Host.Memory
-		r.Makes = append(r.Makes, sanitize.Line(m.Service+" ("+m.Image+")"))
+		r.Makes = append(r.Makes, sanitize.Line(m.Service+" ("+cmp.Or(m.Supply.Image, "built")+")"))
 	}
-	if slices.ContainsFunc(r.members, func(m compose.Member) bool { return m.Host.Memory == 0 }) {
+	if slices.ContainsFunc(r.project.Members, func(m compose.Member) bool { return m.Host.Memory == 0 }) {
 		r.Limit = 0
 	}
 	return r, nil
 }
 
 // Unused returns the lease's variables that its template does not use.
-func (s *Set) Unused(t fleet.Template, l *Lease) (names []string) {
-	text, _ := ownfile.Read(s.path(cmp.Or(t.Compose, t.UserData))) // Recipe reports a missing file
-	words := notInVariable.Split(t.Image+" "+string(text), -1)
+func (s *Set) Unused(r Recipe, l *Lease) (names []string) {
+	uses := r.project.Uses
+	if r.project == nil {
+		t, _ := s.Template(r.Name)                  // r has its variables filled in
+		text, _ := ownfile.Read(s.path(t.UserData)) // Recipe reports a missing file
+		words := notInVariable.Split(t.Image+" "+string(text), -1)
+		uses = func(name string) bool { return slices.Contains(words, name) }
+	}
 	for word := range strings.FieldsSeq(l.Set) {
-		if name, _, _ := strings.Cut(word, "="); !slices.Contains(words, name) {
+		if name, _, _ := strings.Cut(word, "="); !uses(name) {
 			names = append(names, name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
@@ -16,7 +17,7 @@ import (
 type Sandbox struct {
 	Lease
 	RunsOn fleet.Target // the engine or cloud
-	Parts  []Part       // containers in start order, then volumes and networks
+	Parts  []Part       // containers in start order, then volumes, networks and built images
 	Shares []Common
 
 	// Lost explains why there is no lease, for example after "docker container prune". In
@@ -34,10 +35,11 @@ const (
 	Instance  = "instance"
 	Volume    = "volume"
 	Network   = "network"
+	Image     = "image"
 )
 
 // PartKinds lists the kinds of parts.
-var PartKinds = []string{Container, Instance, Volume, Network}
+var PartKinds = []string{Container, Instance, Volume, Network, Image}
 
 // Part is something that belongs to a sandbox and is deleted with it.
 type Part struct {
@@ -49,8 +51,10 @@ type Part struct {
 	Addresses []Address `json:"addresses"`
 
 	service string
-	order   int      // of starting
-	needs   []string // "db:service_healthy:false"
+	order   int // of starting
+	needs   []compose.Dependency
+	always  bool // its restart policy is "always" while it is awake
+	copier  bool // it is there only while files are copied in
 }
 
 // Address is where one of a sandbox's services can be reached.
@@ -105,7 +109,9 @@ func (s *Sandbox) Missing() (out []string) {
 // List returns the parts in the format used in the lease.
 func (s *Sandbox) List() (out []string) {
 	for _, p := range s.Parts {
-		out = append(out, p.Kind+":"+p.Name)
+		if !p.copier {
+			out = append(out, p.Kind+":"+p.Name)
+		}
 	}
 	return out
 }

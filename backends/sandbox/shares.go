@@ -42,7 +42,10 @@ func (s *Sandbox) Sharing(outlets []docker.Outlet, all []*Sandbox) (out []Common
 
 // Outlets returns what a sandbox made from r would use outside itself.
 func (r Recipe) Outlets() (out []docker.Outlet) {
-	for _, m := range r.members {
+	if r.project == nil {
+		return nil
+	}
+	for _, m := range r.project.Members {
 		out = append(out, m.Outlets()...)
 	}
 	return out

@@ -17,7 +17,7 @@ import (
 // phases maps step keys to their labels in the strip.
 var phases = map[string]string{
 	services.StepBuild: "build", services.StepPush: "build", syncs.StepCopy: "copy", services.StepPull: "pull",
-	services.StepDisarm: "start", services.StepCreate: "start", services.StepStart: "start", services.StepHealthy: "start",
+	services.StepDisarm: "start", services.StepCreate: "start", services.StepFiles: "start", services.StepStart: "start", services.StepHealthy: "start",
 	services.StepClaim: "gate", services.StepGate: "gate", services.StepUp: "gate", services.StepLegsBefore: "gate", services.StepStillLive: "gate",
 	services.StepSwitch: "switch", services.StepSwitchAgain: "switch", services.StepFollow: "switch",
 	services.StepLegsAfter: "watch", services.StepWatch: "watch", services.StepDrain: "drain", services.StepKeep: "keep",

@@ -44,6 +44,9 @@ type place struct {
 
 	Policies map[string]string `json:"policies,omitempty"` // restart policies of the containers in Stop, by ID
 	Restart  string            `json:"restart,omitempty"`  // restart policy of the new container
+	Platform string            `json:"platform,omitempty"` // of the image; "" is the engine's own
+	Hostname string            `json:"hostname,omitempty"` // replaces one that both colours would have
+	Files    bool              `json:"files,omitempty"`    // files are copied into the new container
 }
 
 // Actions returns the deploy action. It uses r to copy the release to registries that lack

@@ -34,6 +34,7 @@ type look struct {
 	p       params
 	found   []found           // indexed like engines
 	labels  map[string]string // the image's labels, if no engine has the image
+	noted   []compose.Note    // already among the findings
 }
 
 // found holds the results of querying one engine.
@@ -53,6 +54,8 @@ type found struct {
 	volumes  []string // missing external volumes
 	needs    []string // unmet dependencies
 	spec     docker.Spec
+	notes    []compose.Note
+	hostname string // replaces that of spec
 	compose  error
 }
 
@@ -147,7 +150,14 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 		return f
 	}
 	repository := l.repository(name)
-	if f.spec, f.compose = Describe(ctx, l.s, name, l.colour); f.compose == nil {
+	if f.spec, f.notes, f.compose = describe(ctx, l.s, name, l.colour, remote(e)); f.compose == nil {
+		if f.spec.Config.Hostname != "" {
+			other, _, err := describe(ctx, l.s, name, l.colour.Other(), remote(e))
+			if f.hostname, f.compose = ownHostname(f.spec, other, l.colour), err; f.hostname != "" {
+				f.notes = append(f.notes, compose.Note{Key: "hostname", Risk: compose.Noticeable,
+					Text: fmt.Sprintf("other containers must reach it through the proxy: the hostname %q becomes %q, or it would lead them to the idle colour too", f.spec.Config.Hostname, f.hostname)})
+			}
+		}
 		if f.networks, f.err = e.LacksNetworks(ctx, f.spec.NetworkNames()...); f.err != nil {
 			return f
 		}
@@ -191,31 +201,6 @@ func (l *look) repository(engine string) string {
 	return l.s.Repository(e)
 }
 
-// Describe returns the container spec for a colour on one engine. The run adds the image
-// and labels later.
-func Describe(ctx context.Context, s fleet.Service, engine string, c fleet.Colour) (docker.Spec, error) {
-	at := s.Ports.On(engine)
-	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: s.Compose.Service, Vars: map[string]string{
-		"RINGSIDE_SERVICE": s.Name, "RINGSIDE_COLOUR": string(c), "RINGSIDE_ENGINE": engine,
-		"RINGSIDE_IP": at.IP, "RINGSIDE_PORT": fmt.Sprint(at.Port(c)),
-	}})
-	if err != nil {
-		return docker.Spec{}, err
-	}
-	if in.HostNetwork() {
-		return in.Spec, nil
-	}
-	port := s.Ports.Container
-	if port == 0 {
-		port = in.Port
-	}
-	if port == 0 {
-		return docker.Spec{}, fmt.Errorf("%s: service %s has no port: add ports: [\"PORT\"] there, or ports: {container: PORT} in ringside.yaml", s.Compose.File, s.Compose.Service)
-	}
-	spec := in.Spec.Clone()
-	return spec, spec.Publish(at.IP, at.Port(c), port)
-}
-
 // needs checks the containers that the service depends on.
 func needs(ctx context.Context, e *docker.Engine, list []docker.Need) (wrong []string, err error) {
 	for _, n := range list {
@@ -253,6 +238,8 @@ func (l *look) judge(sync bool) error {
 			return fmt.Errorf("deploy: %w", f.compose)
 		}
 		p.Sum, p.Restart = f.spec.Sum(l.p.Run), f.spec.Policy()
+		p.Platform, p.Files, p.Hostname = f.spec.Platform, f.spec.Files != nil, f.hostname
+		l.judgeNotes(f.notes)
 		if f.err != nil {
 			l.Unseen("engine/unread", actions.Block, name, "does not answer: %v; wait for it, or remove it from the service", f.err)
 		}

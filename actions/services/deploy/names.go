@@ -39,13 +39,20 @@ func sharedNames(t *services.Tell, subject string, blue, green docker.Spec) {
 			}
 		}
 	}
-	// Docker's DNS answers for a container's host name too, except on its built-in networks.
-	if name, on := blue.Config.Hostname, blue.Host.NetworkMode; name != "" && name == green.Config.Hostname && on != "" && on.IsUserDefined() {
-		t.Add("network/hostname", actions.Block, subject, "%s: both colours have the hostname %q, which acts as an alias; remove it, or write %[2]s-${RINGSIDE_COLOUR}", untested, name)
-	}
 	if by := discovered(blue, green); by != "" {
 		t.Add("network/discovery", actions.Warn, subject, "a proxy that discovers containers would send users to the idle colour too: both colours have the same %s; remove it, and route in the proxy's own configuration", by)
 	}
+}
+
+// ownHostname returns a hostname for a colour if it would have the same as the other, or else "".
+// Docker's DNS answers for a container's hostname too, except on its built-in networks.
+func ownHostname(spec, other docker.Spec, c fleet.Colour) string {
+	name, on := spec.Config.Hostname, spec.Host.NetworkMode
+	if name == "" || name != other.Config.Hostname || on == "" || !on.IsUserDefined() {
+		return ""
+	}
+	host, _, _ := strings.Cut(name, ".")
+	return host + "-" + string(c) + name[len(host):]
 }
 
 // discovered returns a label or variable that both colours share, and by which Traefik,

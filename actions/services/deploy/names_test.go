@@ -10,7 +10,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// A name that both colours would answer to is found; one that includes the colour is fine.
+// A name that both colours would answer to is found or replaced; one that includes the colour is fine.
 func TestSharedNames(t *testing.T) {
 	t.Parallel()
 	for keys, want := range map[string]string{
@@ -18,8 +18,8 @@ func TestSharedNames(t *testing.T) {
 		`networks: {default: {aliases: [api]}}`:                      "block network/alias",
 		`networks: {default: {aliases: ["api-${RINGSIDE_ENGINE}"]}}`: "block network/alias",
 		`networks: {default: {aliases: ["api-${RINGSIDE_COLOUR}"]}}`: "",
-		`hostname: api`:                                               "block network/hostname",
-		`hostname: api, network_mode: shop_net`:                       "block network/hostname",
+		`hostname: api`:                                               "api-blue",
+		`hostname: api, network_mode: shop_net`:                       "api-blue",
 		`hostname: api, network_mode: bridge`:                         "",
 		`hostname: "api-${RINGSIDE_COLOUR}"`:                          "",
 		`labels: {traefik.http.routers.a.rule: x}`:                    "warn network/discovery",
@@ -33,12 +33,14 @@ func TestSharedNames(t *testing.T) {
 		}
 		s := fleet.Service{Name: "web", Engines: []string{"a", "b"}, Compose: fleet.Compose{File: file, Service: "web"},
 			Ports: fleet.Ports{Publish: fleet.Publish{IP: "127.0.0.1", Blue: 1, Green: 2}}}
-		if _, err := Describe(t.Context(), s, "a", fleet.Blue); err != nil {
-			t.Fatal(err)
+		blue, err := Describe(t.Context(), s, "a", fleet.Blue)
+		green, also := Describe(t.Context(), s, "a", fleet.Green)
+		if err != nil || also != nil {
+			t.Fatal(err, also)
 		}
 		var tell services.Tell
 		SharedNames(t.Context(), &tell, s)
-		var got []string
+		got := strings.Fields(ownHostname(blue, green, fleet.Blue))
 		for _, f := range tell.Findings {
 			got = append(got, f.Level.String(), f.ID())
 		}

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -39,6 +40,9 @@ func (o on) pinned() string { return o.place.Repository + "@" + o.p.Release.Dige
 
 func (o on) steps() []actions.Step {
 	steps := []actions.Step{o.pull(), o.create()}
+	if o.place.Files {
+		steps = append(steps, o.files())
+	}
 	for _, t := range o.place.Leftovers {
 		st := services.Remove(o.Engine, t, "remove "+t.String()+" (left by an earlier deploy)")
 		steps = append(steps, stays(st)) // a rollback restores only the previous container
@@ -79,11 +83,12 @@ func (o on) stop(t fleet.Target) actions.Step {
 // pull pulls the image by digest. A rollback leaves the image in place: it is harmless and
 // speeds up the next attempt.
 func (o on) pull() actions.Step {
+	pulled := false // an engine that keeps several platforms of an image describes only its own
 	return stays(actions.Step{
 		Key: services.StepPull, Name: fmt.Sprintf("pull %s on %s", o.ref(), o.place.Engine), Timeout: pullLimit,
 		Done: func(ctx context.Context) (bool, error) {
 			img, err := o.ImageOf(ctx, o.pinned())
-			if docker.IsNotFound(err) {
+			if docker.IsNotFound(err) || err == nil && !pulled && !img.For(o.place.Platform) {
 				return false, actions.Observed("the engine does not have the image")
 			}
 			if err != nil {
@@ -92,9 +97,10 @@ func (o on) pull() actions.Step {
 			return true, o.stamped(img)
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			if _, err := o.Pull(ctx, o.pinned(), docker.Summed(pr.Amount)); err != nil {
+			if _, err := o.PullFor(ctx, o.pinned(), o.place.Platform, docker.Summed(pr.Amount)); err != nil {
 				return fmt.Errorf("%w%s", err, fullDisk(err))
 			}
+			pulled = true
 			img, err := o.ImageOf(ctx, o.pinned())
 			if err == nil {
 				err = o.stamped(img)
@@ -198,6 +204,33 @@ func (o on) create() actions.Step {
 	}
 }
 
+// files copies configs, secrets and local files into the container. Nothing shows whether a
+// copy was complete, so a resumed run repeats it, unless the container has started since.
+func (o on) files() actions.Step {
+	var copied string // the container's ID; used by a single lane, so no race
+	return stays(actions.Step{
+		Key: services.StepFiles, Name: "copy files into " + o.target().String(), Timeout: pullLimit,
+		Done: func(ctx context.Context) (bool, error) {
+			c, err := o.mine(ctx)
+			return c != nil && (c.ID == copied || c.State != docker.Created), err
+		},
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			spec, err := o.spec(ctx)
+			if err != nil {
+				return actions.NothingDone(err)
+			}
+			c, err := o.Get(ctx, o.name())
+			if err == nil {
+				err = o.Put(ctx, c.ID, spec.Files)
+			}
+			if err == nil {
+				copied = c.ID
+			}
+			return err
+		},
+	})
+}
+
 // mine returns this run's container, or nil if there is none.
 func (o on) mine(ctx context.Context) (*docker.Container, error) {
 	c, err := o.Get(ctx, o.name())
@@ -210,7 +243,7 @@ func (o on) mine(ctx context.Context) (*docker.Container, error) {
 // spec returns the container spec from the Compose file, plus this run's image and labels.
 // It fails if the file has changed since the plan was confirmed.
 func (o on) spec(ctx context.Context) (docker.Spec, error) {
-	spec, err := Describe(ctx, o.s, o.place.Engine, o.p.Colour)
+	spec, _, err := describe(ctx, o.s, o.place.Engine, o.p.Colour, remote(o.Engine))
 	if err != nil {
 		return spec, err
 	}
@@ -218,6 +251,7 @@ func (o on) spec(ctx context.Context) (docker.Spec, error) {
 		return spec, fmt.Errorf("%s, or a variable in it, has changed since the plan was made: roll the run back and deploy again", o.s.Compose.File)
 	}
 	spec = spec.Clone()
+	spec.Config.Hostname = cmp.Or(o.place.Hostname, spec.Config.Hostname)
 	spec.Config.Image = o.place.Repository + "@" + o.p.Release.Digest
 	if v := o.p.Release.Version; v != "" {
 		spec.Config.Image = o.place.Repository + ":" + v + "@" + o.p.Release.Digest

@@ -1,6 +1,6 @@
-// Package compose reads a service's container definition from a Compose file, using the
-// specification's own library. Every key in the service is either applied to the container
-// or rejected by name; none is ignored.
+// Package compose reads Compose files with the specification's own library: one service for
+// the colours of a deploy, or a whole project for a sandbox. Every key of a service is applied,
+// replaced with a note that says so, or rejected by name; none is ignored.
 package compose
 
 import (
@@ -33,71 +33,93 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Source identifies a service in a Compose file. Vars are used in addition to the process
-// environment and the .env file next to the Compose file, as in Compose.
+// Source identifies a service in a Compose file, or in a directory that has one. Vars are used
+// in addition to the process environment and the .env file next to the Compose file, as in
+// Compose.
 type Source struct {
 	File, Service string
 	Vars          map[string]string
+	Port          int  // the container port behind the proxy; 0 takes it from the file
+	Remote        bool // the engine cannot see this machine's files
 }
 
 // Container is one service's definition from a Compose file.
 type Container struct {
 	docker.Spec
 	Image string // as written in the file, or ""
-	Port  int    // the single port that the file publishes, or 0
+	Port  int    // the port behind the proxy, or 0
+	Notes []Note
 }
+
+// Note describes one way in which a container differs from that of "docker compose up".
+type Note struct {
+	Key  string // stable
+	Text string
+	Risk Risk
+}
+
+// Risk is the harm that a difference can do.
+type Risk int
+
+// Risks, in rising order.
+const (
+	Harmless   Risk = iota
+	Noticeable      // something that the file asks for is missing
+	Harmful         // it may lose data, or start with an empty password
+)
 
 // maxFile limits the size of a Compose file.
 const maxFile = 4 << 20
 
 // Read reads one service. Its errors include the file name and, if known, the line.
 func Read(ctx context.Context, src Source) (*Container, error) {
-	r, env, err := open(src)
+	r, err := open(src, false)
 	if err != nil {
 		return nil, err
 	}
-	p, err := r.load(ctx, env, true)
+	p, err := r.load(ctx, r.env, true)
 	if err != nil {
-		return nil, r.fail(err)
+		return nil, r.failed(err)
 	}
-	c, err := r.convert(p, r.unresolved(ctx, env))
-	if err != nil {
-		return nil, err
-	}
-	return c.out, nil
-}
-
-// open reads a file and its variables.
-func open(src Source) (*reader, types.Mapping, error) {
-	silence()
-	text, err := readSmall(src.File)
-	if err != nil {
-		return nil, nil, fmt.Errorf("cannot read the Compose file: %w", err)
-	}
-	env, err := environment(src)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", src.File, err)
-	}
-	return &reader{Source: src, text: text, missing: map[string]bool{}}, env, nil
-}
-
-// convert converts the reader's service.
-func (r *reader) convert(p *types.Project, unresolved func() (*types.Project, error)) (*conversion, error) {
-	s, ok := p.Services[r.Service]
-	if !ok {
+	if _, ok := p.Services[r.Service]; !ok {
 		return nil, r.at(fmt.Errorf("no service named %q", r.Service), "services")
 	}
-	if err := r.check(); err != nil {
+	p, unread := r.resolve(p)
+	if p == nil {
+		return nil, unread
+	}
+	c := r.convert(p, r.unresolved(ctx), 1)
+	if err := errors.Join(append(c.errs, unread)...); err != nil {
 		return nil, err
 	}
-	if err := r.relative(unresolved); err != nil {
-		return nil, err
+	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
+		if r.uses(name) {
+			r.notes = append(r.notes, Note{"unset", unset(name).Error(), Harmful})
+		}
 	}
-	c := &conversion{reader: r, project: p, s: s, out: &Container{Image: s.Image}}
-	return c, c.run()
+	c.out.Notes = append(r.notes, c.out.Notes...)
+	return &c.out.Container, nil
 }
 
-// silence keeps the library's warnings off the terminal. This package rejects whatever they
+// open reads the files of a project, and its variables.
+func open(src Source, sandbox bool) (*reader, error) {
+	silence()
+	r := &reader{Source: src, sandbox: sandbox, missing: map[string]bool{}, used: map[string]bool{}}
+	if err := r.discover(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// convert converts one container of the reader's service.
+func (r *reader) convert(p *types.Project, unresolved func() (*types.Project, error), number int) *conversion {
+	s := p.Services[r.Service]
+	c := &conversion{reader: r, project: p, written: unresolved, s: s, out: &Member{Container: Container{Image: s.Image}, Service: r.Service, Number: number}}
+	c.run()
+	return c
+}
+
+// silence keeps the library's warnings off the terminal. This package reports whatever they
 // warn about.
 func silence() { logrus.SetOutput(io.Discard) }
 
@@ -116,9 +138,10 @@ func readSmall(path string) ([]byte, error) {
 
 // environment returns the variables for interpolation. In order of precedence, they come
 // from src.Vars, the process environment and .env.
-func environment(src Source) (types.Mapping, error) {
+func environment(src Source, dir string) (types.Mapping, error) {
 	env := types.NewMapping(os.Environ())
-	file := filepath.Join(filepath.Dir(src.File), ".env")
+	delete(env, "COMPOSE_FILE") // the shell's is about the shell's directory
+	file := filepath.Join(dir, ".env")
 	if err := ownfile.Check(file); err != nil {
 		return nil, err
 	}
@@ -137,51 +160,66 @@ func environment(src Source) (types.Mapping, error) {
 	return env, nil
 }
 
-// reader reads one file.
+// reader reads one project. Its File is the project's first file.
 type reader struct {
 	Source
-	text    []byte
+	files   []types.ConfigFile
+	dir     string // absolute
+	env     types.Mapping
 	sandbox bool
+	notes   []Note          // about the project as a whole
 	missing map[string]bool // variables that are unset and have no default
-	strange []string        // unsupported keys, as paths from the top of the file
+	used    map[string]bool // variables that were looked up
+	strange []tree.Path     // unsupported keys
 }
 
 func (r *reader) load(ctx context.Context, env types.Mapping, resolve bool) (*types.Project, error) {
-	dir, err := filepath.Abs(filepath.Dir(r.File))
-	if err != nil {
-		return nil, err
-	}
-	details := types.ConfigDetails{WorkingDir: dir, Environment: maps.Clone(env),
-		ConfigFiles: []types.ConfigFile{{Filename: r.File, Content: r.text}}}
-	p, err := loader.LoadWithContext(ctx, details, func(o *loader.Options) {
-		o.SetProjectName(project(env, dir, r.Service))
+	details := types.ConfigDetails{WorkingDir: r.dir, Environment: maps.Clone(env), ConfigFiles: r.files}
+	return loader.LoadWithContext(ctx, details, func(o *loader.Options) {
+		o.SetProjectName(project(env, r.dir, r.Service))
 		if r.Service != "" {
 			o.SelectedServices = []string{r.Service}
 		}
 		o.Profiles = []string{"*"}
 		o.ResolvePaths, o.SkipResolveEnvironment, o.SkipResolveLabels = resolve, true, true
-		o.ResourceLoaders = []loader.ResourceLoader{&strangers{dirs: map[string]bool{dir: true}}}
+		o.ResourceLoaders = []loader.ResourceLoader{&strangers{dirs: map[string]bool{r.dir: true}}}
 		o.Interpolate.Substitute = r.substitute
 		loader.WithSupportedAttributes(supported(), r.found)(o)
 	})
-	if err != nil || !resolve {
-		return p, err
-	}
-	for _, s := range p.Services {
-		files := slices.Clone(s.LabelFiles)
-		for _, f := range s.EnvFiles {
-			files = append(files, f.Path)
-		}
-		for _, f := range files {
-			if err := ownfile.Check(f); err != nil {
-				return nil, err
+}
+
+// resolve reads the env_file and label_file of the services in use. If some are missing or
+// belong to a stranger, it returns both an error and the project without them, so that the
+// caller can report the other causes too.
+func (r *reader) resolve(p *types.Project) (*types.Project, error) {
+	var errs []error
+	for _, name := range p.ServiceNames() {
+		s := p.Services[name]
+		skip := func(key, file string, required bool) bool {
+			if r.Service != "" && r.Service != name {
+				return true
 			}
+			err := ownfile.Check(file)
+			if _, absent := os.Stat(file); err == nil && absent != nil && required {
+				err = fmt.Errorf("%s does not exist: create it, or remove it from the list", file)
+			}
+			if err != nil {
+				errs = append(errs, r.at(fmt.Errorf("cannot use %s in service %s: %w", key, name, err), "services", name, key))
+			}
+			return err != nil
 		}
+		s.EnvFiles = slices.DeleteFunc(s.EnvFiles, func(f types.EnvFile) bool { return skip("env_file", f.Path, bool(f.Required)) })
+		s.LabelFiles = slices.DeleteFunc(s.LabelFiles, func(f string) bool { return skip("label_file", f, true) })
+		p.Services[name] = s
 	}
-	if p, err = p.WithServicesEnvironmentResolved(false); err != nil {
-		return nil, err
+	p, err := p.WithServicesEnvironmentResolved(false)
+	if err == nil {
+		p, err = p.WithServicesLabelsResolved(false)
 	}
-	return p.WithServicesLabelsResolved(false)
+	if err != nil {
+		return nil, errors.Join(append(errs, r.fail(err))...)
+	}
+	return p, errors.Join(errs...)
 }
 
 // strangers rejects extended or included files that fail ownfile.Check. It acts as a
@@ -233,14 +271,18 @@ var supported = sync.OnceValue(func() []tree.Path {
 
 func (r *reader) found(list []loader.UnsupportedAttribute) {
 	for _, u := range list {
-		r.strange = append(r.strange, string(u.Path))
+		r.strange = append(r.strange, u.Path)
 	}
 }
 
 // substitute interpolates variables. Compose treats an unset variable as empty and prints a
-// warning; we record it and reject it if the service uses it.
+// warning; we record it for a note.
 func (r *reader) substitute(text string, m template.Mapping) (string, error) {
-	return template.SubstituteWithOptions(text, m, template.WithoutLogging,
+	lookUp := func(name string) (string, bool) {
+		r.used[name] = true
+		return m(name)
+	}
+	return template.SubstituteWithOptions(text, lookUp, template.WithoutLogging,
 		template.WithReplacementFunction(func(sub string, m template.Mapping, cfg *template.Config) (string, error) {
 			v, applied, err := template.DefaultReplacementAppliedFunc(sub, m, cfg)
 			if err == nil && !applied {
@@ -250,31 +292,22 @@ func (r *reader) substitute(text string, m template.Mapping) (string, error) {
 		}))
 }
 
-// check rejects the service's unsupported keys and unset variables.
-func (r *reader) check() error {
-	var errs []error
-	seen := map[string]bool{}
-	for _, path := range r.strange {
-		key, ours := strings.CutPrefix(path, "services."+r.Service+".")
-		if ours && !seen[key] {
-			errs = append(errs, r.refuse(key, why(plain(key))))
-		}
-		seen[key] = true
-	}
-	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
-		if r.uses(name) {
-			errs = append(errs, r.at(unset(name), "services", r.Service))
+// check rejects the service's unsupported keys.
+func (c *conversion) check() {
+	prefix := string(tree.NewPath("services").Next(c.Service)) + "."
+	for _, path := range slices.Compact(slices.Clone(c.strange)) {
+		if key, ours := strings.CutPrefix(string(path), prefix); ours {
+			c.bad(tree.Path(key).String(), "%s", why(plain(key)))
 		}
 	}
-	return errors.Join(errs...)
 }
 
 // unset returns the error for a variable that has no value.
 func unset(name string) error {
 	if name != strings.ToUpper(name) { // it could be the end of a password that contains "$"
-		return errors.New("a lowercase variable is not set; write a literal $ as $$")
+		return errors.New("a lowercase variable is not set, so it is empty; write a literal $ as $$")
 	}
-	return fmt.Errorf("the variable %s is not set; if it may be empty, write ${%s:-}", name, name)
+	return fmt.Errorf("the variable %s is not set, so it is empty; set it, or write ${%s:-}", name, name)
 }
 
 // plain replaces user-chosen names in a path with *, for lookups:
@@ -299,31 +332,51 @@ func (r *reader) uses(name string) bool {
 	return regexp.MustCompile(`(?m)^\s*extends\s*:`).MatchString(part)
 }
 
-// unresolved returns a function that loads the file again, with its paths as written.
-func (r *reader) unresolved(ctx context.Context, env types.Mapping) func() (*types.Project, error) {
-	raw := &reader{Source: r.Source, text: r.text, missing: map[string]bool{}}
-	return sync.OnceValues(func() (*types.Project, error) { return raw.load(ctx, env, false) })
+// unresolved returns a function that loads the project again, with its paths as written. In
+// a sandbox, ${PWD} counts as a relative path.
+func (r *reader) unresolved(ctx context.Context) func() (*types.Project, error) {
+	raw := &reader{Source: r.Source, files: r.files, dir: r.dir, missing: map[string]bool{}, used: map[string]bool{}}
+	env := maps.Clone(r.env)
+	return sync.OnceValues(func() (*types.Project, error) {
+		if r.sandbox && r.used["PWD"] {
+			dotted := maps.Clone(env)
+			dotted["PWD"] = "."
+			if p, err := raw.load(ctx, dotted, false); err == nil {
+				return p, nil
+			}
+		}
+		return raw.load(ctx, env, false)
+	})
 }
 
-// relative rejects bind mounts relative to the Compose file, which are meaningless on
-// another host.
-func (r *reader) relative(unresolved func() (*types.Project, error)) error {
-	p, err := unresolved()
-	if err != nil {
-		return r.fail(err)
+// failed returns the error for a project that cannot be loaded, together with the unset
+// variables that may be its cause.
+func (r *reader) failed(err error) error {
+	switch {
+	case len(r.missing) > 0:
+		return errors.Join(r.needsVariables(), r.fail(err))
+	case strings.Contains(err.Error(), "required variable"):
+		return fmt.Errorf("%s %w: %s", r.File, ErrUnset, sanitize.Line(unquoted(err)))
 	}
+	return r.fail(err)
+}
+
+func (r *reader) needsVariables() error {
 	var errs []error
-	for _, v := range p.Services[r.Service].Volumes {
-		if v.Type == types.VolumeTypeBind && !filepath.IsAbs(v.Source) && !strings.HasPrefix(v.Source, "/") {
-			errs = append(errs, r.refuse("volumes", fmt.Sprintf("%s is a relative path, but the engine may be on another host: use an absolute path", v.Source)))
-		}
+	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
+		errs = append(errs, fmt.Errorf("%s %w: %w", r.mention(name), ErrUnset, unset(name)))
 	}
 	return errors.Join(errs...)
 }
 
 // fail rewords a library error and adds the position of the key it mentions.
 func (r *reader) fail(err error) error {
-	text := strings.ReplaceAll(sanitize.Line(unquoted(err)), r.File+": ", "")
+	text := sanitize.Line(unquoted(err))
+	if len(r.files) == 1 || strings.HasPrefix(text, "validating ") {
+		for _, f := range r.files {
+			text = strings.ReplaceAll(text, f.Filename+": ", "")
+		}
+	}
 	text = strings.TrimPrefix(text, "validating ")
 	if key := unknownKey.FindStringSubmatch(strings.TrimSpace(err.Error())); key != nil {
 		path := strings.FieldsFunc(key[1]+"."+key[2], func(c rune) bool { return c == '.' })
@@ -377,8 +430,5 @@ func unquoted(err error) string {
 
 // refuse returns the error for an unsupported key.
 func (r *reader) refuse(key, why string) error {
-	if r.sandbox {
-		why = forSandboxes.Replace(why)
-	}
 	return r.at(fmt.Errorf("cannot use %s in service %s: %s", key, r.Service, why), append([]string{"services", r.Service}, strings.Split(key, ".")...)...)
 }

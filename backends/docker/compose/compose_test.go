@@ -3,6 +3,7 @@ package compose
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,7 +45,7 @@ func TestEveryKey(t *testing.T) {
 			t.Errorf("%s is neither honoured nor refused by name", key)
 		}
 	}
-	for _, key := range honoured {
+	for _, key := range slices.Concat(honoured, idle) {
 		if !slices.ContainsFunc(schema.AttributePaths(), func(p tree.Path) bool { return string(p) == "services.*."+key }) {
 			t.Errorf("%s is honoured, and the specification does not have it", key)
 		}
@@ -121,12 +122,61 @@ volumes:
 		`"RestartPolicy":{"Name":"on-failure","MaximumRetryCount":3}`, `"ExtraHosts":["a.example:10.0.0.1"]`,
 		`{"Name":"nofile","Hard":2048,"Soft":1024},{"Name":"nproc","Hard":64,"Soft":64}`, `"LogConfig":{"Type":"json-file","Config":{"max-size":"10m"}}`,
 		`"Binds":["/srv/web:/data:ro","/srv/new:/new:z"]`, `"Source":"shop_cache","Target":"/cache"`, `"Options":{"type":"tmpfs"}`, `"SizeBytes":67108864`,
-		`"Own":{"shop_default":{"Driver":"","Internal":false,"Options":null,"Labels":{"com.docker.compose.network":"default","com.docker.compose.project":"shop"}}}`,
+		`"Own":{"shop_default":{"Driver":"","Internal":false,"Options":null,"Labels":{"com.docker.compose.network":"default","com.docker.compose.project":"shop"}`,
 		`"NetworkMode":"shop_default"`, `"Aliases":["front"]`, `"prometheus":{`,
 		`"Needs":[{"Project":"shop","Service":"db","Condition":"service_healthy"}]`,
 	} {
 		if !strings.Contains(string(b), want) {
 			t.Errorf("no %s in\n%s", want, b)
+		}
+	}
+}
+
+// What a deploy decides itself is replaced, and a note says so.
+func TestReplaces(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		keys   string
+		remote bool
+		notes  string // each key with its risk
+		port   int
+		spec   string
+	}{
+		{"build: ., container_name: shop, ports: ['127.0.0.1:8080:80']", false, "image0 port0 name0", 80, `"PortBindings":null`},
+		{"ports: ['443:443', '81:80', '53/udp']", false, "port-chosen1 port0 port-closed1", 80, ""},
+		{"expose: ['8000-8001'], scale: 2", false, "port-chosen1 scale1", 8000, `"ExposedPorts":{"8000/tcp":{},"8001/tcp":{}}`},
+		{"environment: [NOT_SET_ANYWHERE, 'A=x$hunter2']", false, "unset2", 0, `"Env":["A=x","NOT_SET_ANYWHERE"]`},
+		{"volumes: ['.:/src']", false, "mount0", 0, `shop:/src"]`},
+		{"volumes: ['.:/src:ro']", true, "copy0", 0, `"Files":[{"Target":"/src"`},
+		{"volumes: ['./data:/data']", true, "copy-written2", 0, `"Directory":true`},
+		{"configs: [motd], platform: linux/arm64", false, "", 0, `"Platform":"linux/arm64","Files":[{"Target":"/motd","Source":"","Directory":false,"Content":"hello","Mode":292`},
+		{"deploy: {mode: global, restart_policy: {condition: any}}, gpus: all", false, "", 0, `"Count":-1,"DeviceIDs":null,"Capabilities":[["gpu"]]`},
+	} {
+		got, err := Read(t.Context(), Source{File: write(t, "{services: {web: {image: a, "+c.keys+"}}, configs: {motd: {content: hello}}}"), Service: "web", Remote: c.remote})
+		if err != nil {
+			t.Fatalf("%s: %v", c.keys, err)
+		}
+		var notes []string
+		for _, n := range got.Notes {
+			notes = append(notes, fmt.Sprint(n.Key, n.Risk))
+		}
+		spec, _ := json.Marshal(got.Spec)
+		if strings.Join(notes, " ") != c.notes || got.Port != c.port || !strings.Contains(string(spec), c.spec) || strings.Contains(fmt.Sprint(got.Notes), "hunter2") {
+			t.Errorf("%s: port %d, %v\n%s", c.keys, got.Port, got.Notes, spec)
+		}
+	}
+}
+
+// An override file reaches a deploy only if the directory is named.
+func TestOverrideOfAService(t *testing.T) {
+	t.Parallel()
+	file := write(t, "services: {web: {image: a, user: app}}")
+	if err := os.WriteFile(filepath.Join(filepath.Dir(file), "compose.override.yaml"), []byte("services: {web: {user: root}}"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for named, want := range map[string]string{file: "app", filepath.Dir(file): "root"} {
+		if c, err := Read(t.Context(), Source{File: named, Service: "web"}); err != nil || c.Config.User != want || len(c.Notes) != 1 {
+			t.Errorf("%s: %+v, %v", named, c, err)
 		}
 	}
 }
@@ -140,28 +190,15 @@ func TestHostNetwork(t *testing.T) {
 
 func TestRefuses(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"build":           {"build: .", "compose.yaml:4:5: cannot use build in service web: a deploy needs a pushed image"},
-		"name":            {"container_name: web", "compose.yaml:4:5: cannot use container_name in service web: the two colours need different names"},
-		"secrets":         {"secrets: [a]\nsecrets: {a: {file: a}}", "secrets"},
-		"published":       {"ports: ['8080:80']", "both colours would publish 8080: list only the container port (80) here"},
-		"address":         {"ports: ['127.0.0.1::80']", "move the address 127.0.0.1 to ports: {ip}"},
-		"two ports":       {"ports: ['80', '81']", "a service has one port behind its proxy, but the file has 80 and 81"},
-		"udp":             {"ports: ['53/udp']", "53/udp cannot go through an HTTP proxy"},
-		"relative":        {"volumes: ['./data:/data']", "is a relative path"},
-		"fixed address":   {"networks: {default: {ipv4_address: 10.0.0.9}}", "cannot use networks.default.ipv4_address in service web: the two colours need different addresses and names on a network"},
+		"secrets":         {"secrets: [a]\nsecrets: {a: {file: a}}", "a does not exist: create it"},
+		"hook":            {"post_start: [{command: a}]", "compose.yaml:4:5: cannot use post_start in service web: hooks are not run"},
+		"fixed address":   {"networks: {default: {ipv4_address: 10.0.0.9}}", "cannot use networks.default.ipv4_address in service web: the two colours need different addresses on a network"},
 		"of a service":    {"network_mode: 'container:db'", "a colour must be able to run without depending on another container"},
-		"replicas":        {"deploy: {replicas: 3}", "a colour has one container per engine, but the file asks for 3"},
-		"scale":           {"scale: 2", "the file asks for 2"},
-		"swarm":           {"deploy: {mode: global}", "cannot use deploy.mode in service web: it is only for Swarm"},
-		"pull":            {"pull_policy: never", "a deploy pulls the image by digest"},
-		"variable":        {"environment: {A: '${NOT_SET_ANYWHERE}'}", "compose.yaml:3:3: the variable NOT_SET_ANYWHERE is not set; if it may be empty, write ${NOT_SET_ANYWHERE:-}"},
-		"no value":        {"environment: [NOT_SET_ANYWHERE]", "cannot use environment.NOT_SET_ANYWHERE in service web: the variable is not set"},
 		"required":        {"environment: {A: '${NOT_SET_ANYWHERE:?say it}'}", "required variable NOT_SET_ANYWHERE is missing a value: say it"},
 		"two limits":      {"mem_limit: 1g\n    deploy: {resources: {limits: {memory: 2g}}}", "can't set distinct values on 'mem_limit' and 'deploy.resources.limits.memory'"},
 		"unknown":         {"enviroment: {A: b}", `compose.yaml:4:5: unknown key "enviroment" (did you mean "environment"?)`},
 		"unknown within":  {"volumes:\n      - /a:/a\n      - {type: bind, sorce: /a, target: /b}", `compose.yaml:6:`},
 		"of a wrong kind": {"ports: 80", "compose.yaml:4:5: services.web.ports must be a"},
-		"devices":         {"gpus: all", "GPUs are not supported"},
 		"image mount":     {"volumes: [{type: image, source: a, target: /a}]", "mounts of type image are not supported"},
 		"no such volume":  {"volumes: ['nowhere:/a']", "nowhere"},
 		"no such net":     {"networks: [nowhere]", "nowhere"},
@@ -179,7 +216,7 @@ func TestRefuses(t *testing.T) {
 		})
 	}
 	for _, text := range []string{
-		"environment: {A: 'x${hunter2'}", "environment: {A: 'x$hunter2$!'}", "environment: {A: *hunter2}", "environment: {A: [hunter2]}", "environment: 'hunter2'",
+		"environment: {A: 'x${hunter2'}", "ports: ['$hunter2:x']", "environment: {A: *hunter2}", "environment: {A: [hunter2]}", "environment: 'hunter2'",
 		"labels: ['hunter2', {a: hunter2}]", "environment: {A: \"hunter2}", "command: {hunter2: x}",
 	} {
 		if _, err := read(t, "services:\n  web:\n    image: a\n    "+text+"\n"); err == nil || strings.Contains(err.Error(), "hunter2") {

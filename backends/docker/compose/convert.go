@@ -1,13 +1,14 @@
 package compose
 
 import (
+	"bytes"
 	"cmp"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
 	"net/netip"
-	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,10 +17,10 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/docker/go-units"
 	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
+	"github.com/moby/moby/api/types/blkiodev"
 	"github.com/moby/moby/api/types/container"
-	"github.com/moby/moby/api/types/mount"
-	"github.com/moby/moby/api/types/network"
 
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 )
 
@@ -29,23 +30,32 @@ type conversion struct {
 	*reader
 	project *types.Project
 	s       types.ServiceConfig
-	out     *Container
-	volumes []string // for a sandbox: the project's own volumes
+	written func() (*types.Project, error) // the project with its paths as written
+	out     *Member
 	errs    []error
 }
 
 func (c *conversion) bad(key, format string, args ...any) {
-	c.errs = append(c.errs, c.refuse(key, fmt.Sprintf(format, args...)))
+	c.errs = append(c.errs, c.refuse(key, sanitize.Line(fmt.Sprintf(format, args...))))
 }
 
-func (c *conversion) run() error {
-	for _, part := range []func(){c.process, c.health, c.isolation, c.resources, c.networks, c.ports, c.mounts, c.restart, c.needs, c.single} {
+func (c *conversion) note(key string, risk Risk, format string, args ...any) {
+	c.out.Notes = append(c.out.Notes, Note{key, sanitize.Line(fmt.Sprintf(format, args...)), risk})
+}
+
+func (c *conversion) run() {
+	for _, part := range []func(){c.check, c.image, c.process, c.health, c.isolation, c.security, c.resources, c.devices,
+		c.networks, c.links, c.ports, c.mounts, c.references, c.restart, c.needs, c.name} {
 		part()
 	}
-	if c.sandbox {
-		c.separate()
+}
+
+// containerOf returns the name of a container of one of the project's services.
+func (c *conversion) containerOf(service string, number int) string {
+	if name := c.project.AllServices()[service].ContainerName; name != "" && !c.sandbox {
+		return name
 	}
-	return errors.Join(c.errs...)
+	return fmt.Sprintf("%s-%s-%d", c.project.Name, service, number)
 }
 
 // process converts the command and its environment.
@@ -55,7 +65,7 @@ func (c *conversion) process() {
 	conf.Env = s.Environment.ToMapping().Values()
 	for name, v := range s.Environment {
 		if v == nil {
-			c.bad("environment."+name, "the variable is not set")
+			conf.Env = append(conf.Env, name) // this unsets the image's value
 		}
 	}
 	slices.Sort(conf.Env)
@@ -95,9 +105,9 @@ func (c *conversion) health() {
 // isolation converts the security and namespace settings.
 func (c *conversion) isolation() {
 	s, h := c.s, &c.out.Host
-	h.CapAdd, h.CapDrop, h.SecurityOpt, h.GroupAdd = s.CapAdd, s.CapDrop, s.SecurityOpt, s.GroupAdd
+	h.CapAdd, h.CapDrop, h.GroupAdd = s.CapAdd, s.CapDrop, s.GroupAdd
 	h.Privileged, h.ReadonlyRootfs = s.Privileged, s.ReadOnly
-	h.IpcMode, h.PidMode, h.UTSMode = container.IpcMode(s.Ipc), container.PidMode(s.Pid), container.UTSMode(s.Uts)
+	h.IpcMode, h.PidMode, h.UTSMode = container.IpcMode(c.namespace("ipc", s.Ipc)), container.PidMode(c.namespace("pid", s.Pid)), container.UTSMode(s.Uts)
 	h.UsernsMode, h.CgroupnsMode = container.UsernsMode(s.UserNSMode), container.CgroupnsMode(s.Cgroup)
 	h.Runtime, h.Annotations, h.StorageOpt, h.Sysctls = s.Runtime, s.Annotations, s.StorageOpt, s.Sysctls
 	h.ExtraHosts = s.ExtraHosts.AsList(":")
@@ -110,10 +120,89 @@ func (c *conversion) isolation() {
 		h.DNS = append(h.DNS, a)
 	}
 	h.DNSSearch, h.DNSOptions = s.DNSSearch, s.DNSOpts
-	for key, mode := range map[string]string{"ipc": s.Ipc, "pid": s.Pid, "network_mode": s.NetworkMode} {
-		if strings.HasPrefix(mode, "service:") || strings.HasPrefix(mode, "container:") {
-			c.bad(key, "a colour must be able to run without depending on another container")
+}
+
+// namespace returns the engine's form of a mode that may refer to another container.
+func (c *conversion) namespace(key, mode string) string {
+	service, sibling := strings.CutPrefix(mode, types.ServicePrefix)
+	switch {
+	case !sibling && !strings.HasPrefix(mode, types.ContainerPrefix):
+	case !c.sandbox:
+		c.bad(key, "a colour must be able to run without depending on another container: give it its own, and connect them by a network")
+	case sibling:
+		return types.ContainerPrefix + c.containerOf(service, 1)
+	default:
+		c.note("outside", Noticeable, "%s: %s is outside the sandbox, and other sandboxes may use it too", key, mode)
+	}
+	return mode
+}
+
+// security converts security_opt. The engine needs the text of a seccomp profile, not its path.
+func (c *conversion) security() {
+	h := &c.out.Host
+	h.SecurityOpt = slices.Clone(c.s.SecurityOpt)[:0]
+	for _, option := range c.s.SecurityOpt {
+		switch m := seccomp.FindStringSubmatch(option); {
+		case option == "systempaths=unconfined":
+			h.MaskedPaths, h.ReadonlyPaths = []string{}, []string{}
+			continue
+		case m != nil && m[1] != "unconfined" && m[1] != "builtin":
+			var profile bytes.Buffer
+			text, err := readSmall(c.project.RelativePath(m[1]))
+			if err = cmp.Or(err, json.Compact(&profile, text)); err != nil {
+				c.bad("security_opt", "cannot read the seccomp profile: %v", err)
+			}
+			option = "seccomp=" + profile.String()
 		}
+		h.SecurityOpt = append(h.SecurityOpt, option)
+	}
+}
+
+var (
+	seccomp   = regexp.MustCompile(`^seccomp[=:]([^{].*)$`)
+	cdiDevice = regexp.MustCompile(`^[A-Za-z][\w.-]*/[A-Za-z][\w.-]*=[\w.:-]+$`)
+)
+
+// devices converts devices, GPUs and the limits of block devices.
+func (c *conversion) devices() {
+	s, h := c.s, &c.out.Host
+	request := func(d types.DeviceRequest, capabilities ...string) {
+		h.DeviceRequests = append(h.DeviceRequests, container.DeviceRequest{Driver: d.Driver, Count: int(d.Count), DeviceIDs: d.IDs, Options: d.Options,
+			Capabilities: [][]string{slices.Concat(d.Capabilities, capabilities)}})
+	}
+	if s.Deploy != nil && s.Deploy.Resources.Reservations != nil {
+		for _, d := range s.Deploy.Resources.Reservations.Devices {
+			request(d)
+		}
+	}
+	var named []string
+	for _, d := range s.Devices {
+		if d.Source == d.Target && cdiDevice.MatchString(d.Source) {
+			named = append(named, d.Source)
+		} else {
+			h.Devices = append(h.Devices, container.DeviceMapping{PathOnHost: d.Source, PathInContainer: d.Target, CgroupPermissions: d.Permissions})
+		}
+	}
+	if named != nil {
+		h.DeviceRequests = append(h.DeviceRequests, container.DeviceRequest{Driver: "cdi", DeviceIDs: named})
+	}
+	for _, d := range s.Gpus {
+		request(d, "gpu")
+	}
+	b := s.BlkioConfig
+	if b == nil {
+		return
+	}
+	throttled := func(list []types.ThrottleDevice) (out []*blkiodev.ThrottleDevice) {
+		for _, d := range list {
+			out = append(out, &blkiodev.ThrottleDevice{Path: d.Path, Rate: uint64(d.Rate)})
+		}
+		return out
+	}
+	h.BlkioWeight, h.BlkioDeviceReadBps, h.BlkioDeviceWriteBps = b.Weight, throttled(b.DeviceReadBps), throttled(b.DeviceWriteBps)
+	h.BlkioDeviceReadIOps, h.BlkioDeviceWriteIOps = throttled(b.DeviceReadIOps), throttled(b.DeviceWriteIOps)
+	for _, d := range b.WeightDevice {
+		h.BlkioWeightDevice = append(h.BlkioWeightDevice, &blkiodev.WeightDevice{Path: d.Path, Weight: d.Weight})
 	}
 }
 
@@ -134,9 +223,6 @@ func (c *conversion) resources() {
 		h.OomKillDisable = &s.OomKillDisable
 	}
 	h.OomScoreAdj, h.DeviceCgroupRules = int(s.OomScoreAdj), s.DeviceCgroupRules
-	for _, d := range s.Devices {
-		h.Devices = append(h.Devices, container.DeviceMapping{PathOnHost: d.Source, PathInContainer: d.Target, CgroupPermissions: d.Permissions})
-	}
 	for _, name := range slices.Sorted(maps.Keys(s.Ulimits)) {
 		u := s.Ulimits[name]
 		soft, hard := int64(u.Soft), int64(u.Hard)
@@ -160,183 +246,6 @@ func (c *conversion) resources() {
 
 func nano(cpus float32) int64 { return int64(math.Round(float64(cpus)*1000)) * 1e6 }
 
-// networks converts the network attachments. Missing project networks are created, as by
-// "docker compose up". External networks and those with custom addressing must already
-// exist.
-func (c *conversion) networks() {
-	if c.s.NetworkMode != "" {
-		c.out.Host.NetworkMode = container.NetworkMode(c.s.NetworkMode)
-		return
-	}
-	for _, key := range c.s.NetworksByPriority() {
-		own, def := c.s.Networks[key], c.project.Networks[key]
-		if def.Name == "" {
-			c.bad("networks."+key, "the file has no network %q", key)
-			continue
-		}
-		ep := &network.EndpointSettings{}
-		if own != nil {
-			ep.Aliases, ep.DriverOpts, ep.GwPriority = own.Aliases, own.DriverOpts, own.GatewayPriority
-		}
-		if c.out.Networks == nil {
-			c.out.Networks = map[string]*network.EndpointSettings{}
-			c.out.Host.NetworkMode = container.NetworkMode(def.Name)
-		}
-		c.out.Networks[def.Name] = ep
-		if def.External || len(def.Ipam.Config) > 0 || def.Ipam.Driver != "" || def.EnableIPv6 != nil {
-			continue
-		}
-		labels := maps.Clone(map[string]string(def.Labels))
-		if labels == nil {
-			labels = map[string]string{}
-		}
-		labels["com.docker.compose.project"], labels["com.docker.compose.network"] = c.project.Name, key
-		if c.out.Own == nil {
-			c.out.Own = map[string]docker.ProjectNetwork{}
-		}
-		c.out.Own[def.Name] = docker.ProjectNetwork{Driver: def.Driver, Internal: def.Internal, Options: def.DriverOpts, Labels: labels}
-	}
-}
-
-// ports finds the single port that the colours publish. Any other published port would
-// cause a conflict between the two colours.
-func (c *conversion) ports() {
-	for _, p := range c.s.Expose {
-		port, err := network.ParsePort(p)
-		if err != nil {
-			c.bad("expose", "%q is not a valid port", p)
-			continue
-		}
-		c.expose(port)
-	}
-	for _, p := range c.s.Ports {
-		port, ok := network.PortFrom(uint16(min(p.Target, math.MaxUint16)), network.IPProtocol(strings.ToLower(p.Protocol)))
-		switch {
-		case p.Mode != "" && p.Mode != "ingress":
-			c.bad("ports", "mode %s is only for Swarm", p.Mode)
-		case !ok || p.Target > math.MaxUint16:
-			c.bad("ports", "%d/%s is not a valid port", p.Target, p.Protocol)
-		case c.sandbox:
-			c.publish(p, port)
-		case p.Published != "" && p.Published != "0":
-			c.bad("ports", "both colours would publish %s: list only the container port (%d) here, and set ports: {blue, green} in ringside.yaml", p.Published, p.Target)
-		case p.HostIP != "":
-			c.bad("ports", "move the address %s to ports: {ip} in ringside.yaml", p.HostIP)
-		case port.Proto() != network.TCP:
-			c.bad("ports", "%s cannot go through an HTTP proxy; publish tcp only", port)
-		case c.out.Port != 0:
-			c.bad("ports", "a service has one port behind its proxy, but the file has %d and %d", c.out.Port, p.Target)
-		default:
-			c.out.Port = int(p.Target)
-			c.expose(port)
-		}
-	}
-}
-
-func (c *conversion) expose(p network.Port) {
-	if c.out.Config.ExposedPorts == nil {
-		c.out.Config.ExposedPorts = network.PortSet{}
-	}
-	c.out.Config.ExposedPorts[p] = struct{}{}
-}
-
-func (c *conversion) mounts() {
-	h := &c.out.Host
-	for _, t := range c.s.Tmpfs {
-		path, options, _ := strings.Cut(t, ":")
-		if h.Tmpfs == nil {
-			h.Tmpfs = map[string]string{}
-		}
-		h.Tmpfs[path] = options
-	}
-	for _, v := range c.s.Volumes {
-		m := mount.Mount{Type: mount.Type(v.Type), Source: v.Source, Target: v.Target, ReadOnly: v.ReadOnly, Consistency: mount.Consistency(v.Consistency)}
-		switch v.Type {
-		case types.VolumeTypeBind:
-			if text, ok := bindText(v); ok {
-				h.Binds = append(h.Binds, text)
-				continue
-			}
-			c.bind(&m, v)
-		case types.VolumeTypeVolume:
-			c.volume(&m, v)
-		case types.VolumeTypeTmpfs:
-			m.Source = ""
-			if v.Tmpfs != nil {
-				m.TmpfsOptions = &mount.TmpfsOptions{SizeBytes: int64(v.Tmpfs.Size), Mode: os.FileMode(v.Tmpfs.Mode)}
-			}
-		default:
-			c.bad("volumes", "mounts of type %s are not supported", v.Type)
-			continue
-		}
-		h.Mounts = append(h.Mounts, m)
-	}
-}
-
-// bindText formats a bind mount in "docker run -v" syntax, if possible. With -v, every
-// engine creates a missing host path; with a mount, only Docker 23 and later do.
-func bindText(v types.ServiceVolumeConfig) (text string, ok bool) {
-	b := v.Bind
-	if b == nil || !bool(b.CreateHostPath) || b.Recursive != "" || strings.Contains(v.Source+v.Target, ":") {
-		return "", false
-	}
-	options := []string{b.SELinux, b.Propagation, v.Consistency}
-	if v.ReadOnly {
-		options = append(options, "ro")
-	}
-	options = slices.DeleteFunc(options, func(o string) bool { return o == "" })
-	return strings.TrimSuffix(v.Source+":"+v.Target+":"+strings.Join(options, ","), ":"), true
-}
-
-func (c *conversion) bind(m *mount.Mount, v types.ServiceVolumeConfig) {
-	b := v.Bind
-	if b == nil {
-		return
-	}
-	if b.SELinux != "" {
-		c.bad("volumes", "selinux requires a simple bind mount, as in /srv/web:/data:z")
-	}
-	m.BindOptions = &mount.BindOptions{Propagation: mount.Propagation(b.Propagation), CreateMountpoint: bool(b.CreateHostPath)}
-	switch b.Recursive {
-	case "", "enabled":
-	case "disabled":
-		m.BindOptions.NonRecursive = true
-	case "writable":
-		m.BindOptions.ReadOnlyNonRecursive = true
-	case "readonly":
-		m.BindOptions.ReadOnlyForceRecursive = true
-	}
-}
-
-// volume mounts a named volume, which the engine creates if it is missing and not external.
-// Both colours share it.
-func (c *conversion) volume(m *mount.Mount, v types.ServiceVolumeConfig) {
-	o := &mount.VolumeOptions{}
-	if v.Volume != nil {
-		o.NoCopy, o.Subpath, o.Labels = v.Volume.NoCopy, v.Volume.Subpath, v.Volume.Labels
-	}
-	if v.Source != "" {
-		def, ok := c.project.Volumes[v.Source]
-		if !ok {
-			c.bad("volumes", "the file has no volume %q", v.Source)
-			return
-		}
-		if m.Source = def.Name; def.External {
-			c.out.External = append(c.out.External, def.Name)
-		}
-		if !def.External && (def.Driver != "" || len(def.DriverOpts) > 0) {
-			o.DriverConfig = &mount.Driver{Name: def.Driver, Options: def.DriverOpts}
-		}
-		if !def.External && len(def.Labels) > 0 {
-			if o.Labels == nil {
-				o.Labels = map[string]string{}
-			}
-			maps.Copy(o.Labels, def.Labels)
-		}
-	}
-	m.VolumeOptions = o
-}
-
 func (c *conversion) restart() {
 	name, tries, limited := strings.Cut(c.s.Restart, ":")
 	p := container.RestartPolicy{Name: container.RestartPolicyMode(name)}
@@ -347,14 +256,29 @@ func (c *conversion) restart() {
 		}
 		p.MaximumRetryCount = n
 	}
+	if d := c.s.Deploy; d != nil && d.RestartPolicy != nil {
+		condition := d.RestartPolicy.Condition
+		p = container.RestartPolicy{Name: container.RestartPolicyMode(cmp.Or(map[string]string{"none": "no", "any": "always"}[condition], condition))}
+		if n := d.RestartPolicy.MaxAttempts; n != nil {
+			p.MaximumRetryCount = int(min(*n, math.MaxInt32))
+		}
+	}
 	c.out.Host.RestartPolicy = p
 }
 
+// needs converts depends_on. Its "restart" is for "docker compose restart" and changes no
+// container.
 func (c *conversion) needs() {
 	for _, name := range slices.Sorted(maps.Keys(c.s.DependsOn)) {
 		d := c.s.DependsOn[name]
-		if d.Restart {
-			c.bad("depends_on."+name+".restart", "restarting with a dependency is not supported")
+		if c.sandbox {
+			if other := c.project.Services[name]; other.GetScale() > 0 {
+				c.out.After = append(c.out.After, Dependency{name, d.Condition, d.Required, d.Restart})
+			}
+			continue
+		}
+		if d.Restart && !slices.ContainsFunc(c.s.Links, func(l string) bool { return strings.HasPrefix(l+":", name+":") }) {
+			c.note("restart", Harmless, "docker compose restart %s does not restart a colour", name)
 		}
 		if d.Required {
 			c.out.Needs = append(c.out.Needs, docker.Need{Project: c.project.Name, Service: name, Condition: d.Condition})
@@ -362,20 +286,18 @@ func (c *conversion) needs() {
 	}
 }
 
-// single rejects more than one container per colour, and pull policies that conflict with
-// the deploy's own pull.
-func (c *conversion) single() {
-	n := 1
-	if c.s.Scale != nil {
-		n = *c.s.Scale
+// name decides on the container's name, and on how many containers there are.
+func (c *conversion) name() {
+	c.out.Name = c.containerOf(c.Service, c.out.Number)
+	switch old, n := c.s.ContainerName, c.s.GetScale(); {
+	case c.sandbox && n > maxScale:
+		c.bad("scale", "a sandbox has at most %d containers for a service, but the file asks for %d", maxScale, n)
+	case c.sandbox && old != "":
+		c.note("name", Harmless, "container %s becomes %s; the other services still reach it as %[1]s", old, c.out.Name)
+	case !c.sandbox && old != "":
+		c.note("name", Harmless, "container_name %s is replaced, since each release needs its own name; other containers reach it through the proxy", old)
 	}
-	if d := c.s.Deploy; d != nil && d.Replicas != nil {
-		n = *d.Replicas
-	}
-	if n != 1 {
-		c.bad("scale", "a colour has one container per engine, but the file asks for %d", n)
-	}
-	if p := c.s.PullPolicy; p == types.PullPolicyNever || p == types.PullPolicyBuild {
-		c.bad("pull_policy", "a deploy pulls the image by digest, but the file says %q", p)
+	if n := c.s.GetScale(); !c.sandbox && n != 1 {
+		c.note("scale", Noticeable, "a colour has one container per engine, but the file asks for %d", n)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// honoured lists the service keys that are applied to the container. `*` matches any name
+// honoured lists the service keys that are applied or replaced. `*` matches any name
 // and `[]` a list entry. All other keys are rejected, so that new ones in the specification
 // are never silently ignored.
 var honoured = []string{
@@ -35,41 +35,48 @@ var honoured = []string{
 	"volumes.[].consistency", "volumes.[].read_only", "volumes.[].source", "volumes.[].target", "volumes.[].type",
 	"volumes.[].tmpfs.mode", "volumes.[].tmpfs.size", "volumes.[].volume.labels.*", "volumes.[].volume.nocopy", "volumes.[].volume.subpath",
 	"working_dir",
+
+	"blkio_config.weight", "blkio_config.weight_device.[].path", "blkio_config.weight_device.[].weight",
+	"blkio_config.device_read_bps.[].path", "blkio_config.device_read_bps.[].rate", "blkio_config.device_read_iops.[].path", "blkio_config.device_read_iops.[].rate",
+	"blkio_config.device_write_bps.[].path", "blkio_config.device_write_bps.[].rate", "blkio_config.device_write_iops.[].path", "blkio_config.device_write_iops.[].rate",
+	"build.additional_contexts.*", "build.args.*", "build.cache_from", "build.cache_to", "build.context", "build.dockerfile", "build.dockerfile_inline",
+	"build.entitlements", "build.extra_hosts.*", "build.isolation", "build.labels.*", "build.network", "build.no_cache", "build.no_cache_filter",
+	"build.platforms", "build.privileged", "build.provenance", "build.pull", "build.sbom", "build.secrets.[].source", "build.secrets.[].target",
+	"build.shm_size", "build.ssh.*", "build.tags", "build.target", "build.ulimits.*.hard", "build.ulimits.*.soft",
+	"configs.[].gid", "configs.[].mode", "configs.[].source", "configs.[].target", "configs.[].uid",
+	"container_name", "depends_on.*.restart", "deploy.restart_policy.condition", "deploy.restart_policy.max_attempts",
+	"deploy.resources.reservations.devices.[].capabilities", "deploy.resources.reservations.devices.[].count",
+	"deploy.resources.reservations.devices.[].device_ids", "deploy.resources.reservations.devices.[].driver", "deploy.resources.reservations.devices.[].options.*",
+	"external_links", "gpus.[].capabilities", "gpus.[].count", "gpus.[].device_ids", "gpus.[].driver", "gpus.[].options.*",
+	"links", "mac_address", "networks.*.interface_name", "networks.*.ipv4_address", "networks.*.ipv6_address", "networks.*.link_local_ips",
+	"networks.*.mac_address", "networks.*.use_service_name_alias", "platform", "pull_refresh_after",
+	"secrets.[].gid", "secrets.[].mode", "secrets.[].source", "secrets.[].target", "secrets.[].uid", "volumes_from",
+}
+
+// idle lists the keys that have no effect on "docker compose up --detach" either, with all that
+// is under them. They are for Swarm, or for other commands.
+var idle = []string{
+	"attach", "develop", "deploy.endpoint_mode", "deploy.labels", "deploy.mode", "deploy.placement", "deploy.resources.reservations.cpus",
+	"deploy.resources.reservations.generic_resources", "deploy.restart_policy.delay", "deploy.restart_policy.window", "deploy.rollback_config", "deploy.update_config",
 }
 
 // refused explains why a key is not supported and what to do instead. Nested keys use the
 // longest matching prefix.
 var refused = map[string]string{
-	"attach":             "a deploy runs in the background",
-	"blkio_config":       "block device limits are not supported",
-	"build":              "a deploy needs a pushed image: build and push it first, and keep build in another Compose file",
-	"configs":            "these files are on the machine that runs Compose: bake them into the image, or mount them from the host",
-	"container_name":     "the two colours need different names",
-	"cpu_count":          "it is only for Windows containers",
-	"cpu_percent":        "it is only for Windows containers",
-	"credential_spec":    "it is only for Windows containers",
-	"deploy":             "it is only for Swarm; under deploy, only replicas: 1 and resource limits are supported",
-	"develop":            "it is only for development",
-	"external_links":     "links are deprecated: use networks",
-	"gpus":               "GPUs are not supported",
-	"isolation":          "it is only for Windows containers",
-	"links":              "links are deprecated: use networks",
-	"mac_address":        "the two colours need different addresses on a network",
-	"models":             "models are not supported",
-	"networks":           "the two colours need different addresses and names on a network",
-	"platform":           "push an image for the engine's platform",
-	"post_start":         "hooks are not run: move this hook to the image's entrypoint",
-	"pre_start":          "hooks are not run: move this hook to the image's entrypoint, or run it separately before the deploy",
-	"pre_stop":           "hooks are not run: handle the stop signal instead",
-	"provider":           "it is not a container",
-	"pull_refresh_after": "a deploy pulls exactly the digest that it was given",
-	"secrets":            "these files are on the machine that runs Compose: mount them from the host",
-	"umask":              "it is not supported",
-	"use_api_socket":     "it would give the service control of the engine",
-	"volume_driver":      "set the volume's driver in the top-level volumes section",
-	"volumes":            "image mounts are not supported",
-	"volumes_from":       "mount the volumes directly",
-	"depends_on":         "restarting with a dependency is not supported",
+	"build.secrets":   "set the owner and mode in the Dockerfile, with RUN --mount",
+	"cpu_count":       "it is only for Windows containers: use cpus",
+	"cpu_percent":     "it is only for Windows containers: use cpus",
+	"credential_spec": "it is only for Windows containers: remove it",
+	"isolation":       "it is only for Windows containers: remove it",
+	"models":          "models are not supported: run the model as a service",
+	"post_start":      "hooks are not run: move this hook to the image's entrypoint",
+	"pre_start":       "hooks are not run: move this hook to the image's entrypoint, or to a service that this one waits for",
+	"pre_stop":        "hooks are not run: handle the stop signal instead",
+	"provider":        "it is not a container: start it separately",
+	"umask":           "it is not supported: set it in the entrypoint",
+	"use_api_socket":  "it would give the service your logins: mount the engine's socket instead",
+	"volume_driver":   "set the volume's driver in the top-level volumes section",
+	"volumes":         "image mounts are not supported: copy the files in a Dockerfile",
 }
 
 // why returns the reason that a service key is rejected.
@@ -84,7 +91,8 @@ func why(path string) string {
 	return "this version of Ringside does not support it"
 }
 
-// leadsTo reports whether path is an honoured key or a parent of one.
+// leadsTo reports whether path is an honoured or idle key, or a parent of one.
 func leadsTo(path string) bool {
-	return slices.ContainsFunc(honoured, func(k string) bool { return k == path || strings.HasPrefix(k, path+".") })
+	above := func(k string) bool { return k == path || strings.HasPrefix(k, path+".") }
+	return slices.ContainsFunc(honoured, above) || slices.ContainsFunc(idle, func(k string) bool { return above(k) || strings.HasPrefix(path, k+".") })
 }

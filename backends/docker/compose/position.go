@@ -1,7 +1,9 @@
 package compose
 
 import (
+	"bytes"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -9,26 +11,43 @@ import (
 	"github.com/goccy/go-yaml/parser"
 )
 
-// at prefixes err with the position of a key, or of its closest parent in the file.
+// at prefixes err with the position of a key, or of its closest parent. Of several files, the
+// last one that has the key wins, as it does for the value.
 func (r *reader) at(err error, path ...string) error {
-	if n := r.find(path...); n != nil {
+	where, deepest := r.File, 0
+	for _, f := range r.files {
+		n, depth := find(f.Content, path...)
+		if n == nil || depth < deepest || depth == deepest && depth < len(path) {
+			continue
+		}
 		if t := n.GetToken(); t != nil && t.Position != nil {
-			return fmt.Errorf("%s:%d:%d: %w", r.File, t.Position.Line, t.Position.Column, err)
+			where, deepest = fmt.Sprintf("%s:%d:%d", f.Filename, t.Position.Line, t.Position.Column), depth
 		}
 	}
-	return fmt.Errorf("%s: %w", r.File, err)
+	return fmt.Errorf("%s: %w", where, err)
 }
 
-// find returns the deepest key along path that exists in the file, or nil.
-func (r *reader) find(path ...string) (found ast.Node) {
+// mention returns the file and line that first refer to a variable.
+func (r *reader) mention(name string) string {
+	reference := regexp.MustCompile(`(?m)^[^#\n]*\$\{?` + regexp.QuoteMeta(name) + `\b`)
+	for _, f := range r.files {
+		if at := reference.FindIndex(f.Content); at != nil {
+			return fmt.Sprintf("%s:%d", f.Filename, 1+bytes.Count(f.Content[:at[1]], []byte("\n")))
+		}
+	}
+	return r.File
+}
+
+// find returns the deepest key along path that exists in a file, or nil.
+func find(text []byte, path ...string) (found ast.Node, depth int) {
 	defer func() {
 		if recover() != nil { // third-party parser; the position is optional
 			found = nil
 		}
 	}()
-	file, err := parser.ParseBytes(r.text, 0)
+	file, err := parser.ParseBytes(text, 0)
 	if err != nil || len(file.Docs) == 0 {
-		return nil
+		return nil, 0
 	}
 	at := file.Docs[0].Body
 	for _, name := range path {
@@ -37,29 +56,38 @@ func (r *reader) find(path ...string) (found ast.Node) {
 			if err != nil || i >= len(list.Values) {
 				break
 			}
-			found, at = list.Values[i], list.Values[i]
+			found, at, depth = list.Values[i], list.Values[i], depth+1
 			continue
 		}
 		v := child(at, name)
 		if v == nil {
 			break
 		}
-		found, at = v.Key, v.Value
+		found, at, depth = v.Key, v.Value, depth+1
 	}
-	return found
+	return found, depth
 }
 
-// part returns the source text of the value at path.
-func (r *reader) part(path ...string) string {
-	file, err := parser.ParseBytes(r.text, 0)
+// part returns the source text of the values at path, in all files.
+func (r *reader) part(path ...string) (text string) {
+	for i, f := range r.files {
+		if _, depth := find(f.Content, path...); i == 0 || depth == len(path) {
+			text += partOf(f.Content, path) + "\n"
+		}
+	}
+	return text
+}
+
+func partOf(text []byte, path []string) string {
+	file, err := parser.ParseBytes(text, 0)
 	if err != nil || len(file.Docs) == 0 {
-		return string(r.text)
+		return string(text)
 	}
 	at := file.Docs[0].Body
 	for _, name := range path {
 		v := child(at, name)
 		if v == nil {
-			return string(r.text)
+			return string(text)
 		}
 		at = v.Value
 	}

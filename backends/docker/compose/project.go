@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
-	"github.com/moby/moby/api/types/network"
 
 	"ringside/backends/base/sanitize"
 )
@@ -18,117 +17,211 @@ import (
 // ErrUnset means that a project needs a variable that has no value.
 var ErrUnset = errors.New("needs a variable")
 
-// Member is one service of a project.
+// maxScale limits the containers of one service in a sandbox.
+const maxScale = 100
+
+// Project is one copy of a Compose project.
+type Project struct {
+	Members []Member // each comes after its dependencies
+	Notes   []Note   // of the project and all its services
+
+	variables map[string]bool
+}
+
+// Uses reports whether the project may use a variable.
+func (p *Project) Uses(name string) bool {
+	return p.variables[name] || name == "COMPOSE_PROFILES" || name == "COMPOSE_FILE"
+}
+
+// Member is one container of a project. Its networks still have the addresses of the file;
+// see Moves.
 type Member struct {
 	Container
 	Service string
+	Number  int // from 1
+	Name    string
+	Supply  Supply
+	After   []Dependency
 	Volumes []string // the named volumes it mounts that belong to the project
+	Copies  []Copy
 }
 
-// ReadProject reads every service in a file for one copy of the project, using the given
-// project name. Nothing in the result can collide with another copy. Each service comes
-// after its dependencies. As in Compose, services in a profile are skipped.
-func ReadProject(ctx context.Context, file, project string, vars map[string]string) ([]Member, error) {
+// Dependency is a service that must meet a condition before another starts.
+type Dependency struct {
+	Service, Condition string
+	Required, Restart  bool
+}
+
+// ReadProject reads what "docker compose up" would start, for one copy of the project with the
+// given name. Names and ports that would collide with another copy are replaced.
+func ReadProject(ctx context.Context, file, project string, vars map[string]string) (*Project, error) {
 	src := Source{File: file, Vars: map[string]string{}}
 	maps.Copy(src.Vars, vars)
 	src.Vars["COMPOSE_PROJECT_NAME"] = project
-	r, env, err := open(src)
+	r, err := open(src, true)
 	if err != nil {
 		return nil, err
 	}
-	p, err := r.load(ctx, env, true)
-	switch {
-	case len(r.missing) > 0: // all services are used, so all variables are needed
-		return nil, fmt.Errorf("%s %w: %w", file, ErrUnset, unset(slices.Sorted(maps.Keys(r.missing))[0]))
-	case err != nil && strings.Contains(err.Error(), "required variable"):
-		return nil, fmt.Errorf("%s %w: %s", file, ErrUnset, sanitize.Line(unquoted(err)))
-	case err != nil:
-		return nil, r.fail(err)
+	p, err := r.load(ctx, r.env, true)
+	if err != nil {
+		return nil, r.failed(err)
 	}
-	var out []Member
-	var errs []error
-	seen, unresolved := map[string]bool{}, r.unresolved(ctx, env)
+	p, err = r.resolve(r.enabled(p))
+	if p == nil {
+		return nil, err
+	}
+	r.separate(p)
+	out, errs, unresolved := &Project{variables: r.used}, []error{err}, r.unresolved(ctx)
+	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
+		r.notes = append(r.notes, Note{"unset", unset(name).Error(), Harmful})
+	}
+	out.Notes = r.notes
+	for _, name := range ordered(p, p.ServiceNames(), func(string, types.ServiceDependency) bool { return true }) {
+		one, s := *r, p.Services[name]
+		one.Service = name
+		for number := 1; number <= min(s.GetScale(), maxScale); number++ {
+			c := one.convert(p, unresolved, number)
+			if out.Members = append(out.Members, *c.out); number > 1 {
+				continue
+			}
+			errs = append(errs, c.errs...)
+			for _, n := range c.out.Notes {
+				n.Text = name + ": " + n.Text
+				out.Notes = append(out.Notes, n)
+			}
+		}
+	}
+	if len(out.Members) == 0 {
+		errs = append(errs, fmt.Errorf("%s: the file starts no service; if all have profiles, choose some with --set COMPOSE_PROFILES=NAME", r.File))
+	}
+	for _, f := range r.files {
+		for _, word := range variable.FindAll(f.Content, -1) { // a pass-through variable is never looked up
+			out.variables[string(word)] = true
+		}
+	}
+	out.shareImages()
+	return out, errors.Join(errs...)
+}
+
+var variable = regexp.MustCompile(`\w+`)
+
+// ordered returns the services and the dependencies that follow accepts, each after those.
+func ordered(p *types.Project, services []string, follow func(string, types.ServiceDependency) bool) (out []string) {
+	seen := map[string]bool{}
 	var add func(string)
 	add = func(name string) {
 		if seen[name] {
 			return
 		}
 		seen[name] = true
-		for _, need := range slices.Sorted(maps.Keys(p.Services[name].DependsOn)) {
-			if p.Services[name].DependsOn[need].Required {
+		needs := p.Services[name].DependsOn
+		for _, need := range slices.Sorted(maps.Keys(needs)) {
+			if follow(need, needs[need]) {
 				add(need)
 			}
 		}
-		one := *r
-		one.Service, one.sandbox = name, true
-		c, err := one.convert(p, unresolved)
-		if errs = append(errs, err); err == nil {
-			out = append(out, Member{*c.out, name, c.volumes})
-		}
+		out = append(out, name)
 	}
-	for _, name := range p.ServiceNames() {
-		if len(p.Services[name].Profiles) == 0 {
-			add(name)
-		}
+	for _, name := range services {
+		add(name)
 	}
-	if len(seen) == 0 {
-		return nil, fmt.Errorf("%s: the file has no services", file)
-	}
-	return out, errors.Join(errs...)
+	return out
 }
 
-// forSandboxes rewords rejection reasons that were written for the two colours of a
-// service.
-var forSandboxes = strings.NewReplacer(
-	"a colour must be able to run without depending on another container", "sharing another container's namespace is not supported",
-	"a colour has one container per engine", "a sandbox has one container for each service",
-	"a deploy pulls the image by digest", "a sandbox pulls images that are missing from its engine",
-	"the two colours need", "two sandboxes need", "a deploy", "a sandbox", "before the deploy", "as a service")
+// enabled returns the project with only the services of the active profiles, and those that
+// they require.
+func (r *reader) enabled(p *types.Project) *types.Project {
+	profiles := strings.FieldsFunc(r.env["COMPOSE_PROFILES"], func(c rune) bool { return c == ',' || c == ' ' })
+	active := slices.DeleteFunc(p.ServiceNames(), func(name string) bool { return !p.Services[name].HasProfile(profiles) })
+	active = ordered(p, active, func(_ string, d types.ServiceDependency) bool { return d.Required })
+	return p.WithServicesDisabled(slices.DeleteFunc(p.ServiceNames(), func(name string) bool { return slices.Contains(active, name) })...)
+}
 
-// separate rejects anything that copies of a project would implicitly share, and lets the
-// other services reach this one by name.
-func (c *conversion) separate() {
-	own := func(key, kind, name, actual string) bool {
-		if !strings.HasPrefix(actual, c.project.Name+"_") {
-			c.bad(key, "every sandbox would use the %s %s: remove its name, or mark it as external", kind, name)
-			return false
+// separate renames what copies of a project would otherwise share, and turns references to a
+// container_name into references to its service.
+func (r *reader) separate(p *types.Project) {
+	inUse := p.WithoutUnnecessaryResources()
+	own := func(kind, name string, external types.External) string {
+		if bool(external) || strings.HasPrefix(name, p.Name+"_") {
+			return name
 		}
-		return true
+		r.notes = append(r.notes, Note{kind, sanitize.Line(fmt.Sprintf("%s %s becomes %s_%[2]s", kind, name, p.Name)), Harmless})
+		return p.Name + "_" + name
 	}
-	for _, key := range c.s.NetworksByPriority() {
-		def := c.project.Networks[key]
-		ep := c.out.Networks[def.Name]
-		if ep == nil || bool(def.External) || !own("networks", "network", key, def.Name) {
-			continue
-		}
-		if _, made := c.out.Own[def.Name]; !made {
-			c.bad("networks", "the network %s has fixed addresses, which two sandboxes cannot share", key)
-		}
-		ep.Aliases = append(slices.Clone(ep.Aliases), c.Service)
+	for _, key := range inUse.VolumeNames() {
+		v := p.Volumes[key]
+		v.Name = own("volume", v.Name, v.External)
+		p.Volumes[key] = v
 	}
-	for _, v := range c.s.Volumes {
-		if def, ok := c.project.Volumes[v.Source]; ok && v.Type == types.VolumeTypeVolume && !bool(def.External) && own("volumes", "volume", v.Source, def.Name) {
-			c.volumes = append(c.volumes, def.Name)
+	for _, key := range inUse.NetworkNames() {
+		const bridge = "com.docker.network.bridge.name"
+		n := p.Networks[key]
+		n.Name = own("network", n.Name, n.External)
+		if name := n.DriverOpts[bridge]; name != "" && !bool(n.External) {
+			delete(n.DriverOpts, bridge)
+			r.notes = append(r.notes, Note{"network", sanitize.Line(fmt.Sprintf("network %s: the engine names its bridge, instead of %s", key, name)), Harmless})
+		}
+		for _, pool := range n.Ipam.Config {
+			if !bool(n.External) {
+				r.notes = append(r.notes, Note{"subnet", sanitize.Line(fmt.Sprintf("network %s gets a free subnet instead of %s; its addresses change with it in the services' settings, but not inside files", key, pool.Subnet)), Harmless})
+			}
+		}
+		p.Networks[key] = n
+	}
+	services := map[string]string{}
+	for name, s := range p.Services {
+		if s.ContainerName != "" {
+			services[s.ContainerName] = name
 		}
 	}
-	if c.s.Image == "" {
-		c.bad("image", "it is missing")
+	for name, s := range p.Services {
+		// sibling returns the service whose container a reference names, and the rest of the reference.
+		sibling := func(ref, prefix string) (string, bool) {
+			ref, prefixed := strings.CutPrefix(ref, prefix)
+			container, _, _ := strings.Cut(ref, ":")
+			service := services[container]
+			if !prefixed || service == "" || service == name {
+				return "", false
+			}
+			if s.DependsOn == nil {
+				s.DependsOn = types.DependsOnConfig{}
+			}
+			if _, known := s.DependsOn[service]; !known {
+				s.DependsOn[service] = types.ServiceDependency{Condition: types.ServiceConditionStarted, Required: true}
+			}
+			return service + ref[len(container):], true
+		}
+		for _, mode := range []*string{&s.NetworkMode, &s.Ipc, &s.Pid} {
+			if service, ok := sibling(*mode, types.ContainerPrefix); ok {
+				*mode = types.ServicePrefix + service
+			}
+		}
+		for i, from := range s.VolumesFrom {
+			if service, ok := sibling(from, types.ContainerPrefix); ok {
+				s.VolumesFrom[i] = service
+			}
+		}
+		s.ExternalLinks = slices.DeleteFunc(s.ExternalLinks, func(link string) bool {
+			service, ok := sibling(link, "")
+			if ok && !strings.Contains(link, ":") {
+				service += ":" + link
+			}
+			if ok {
+				s.Links = append(s.Links, service)
+			}
+			return ok
+		})
+		p.Services[name] = s
 	}
 }
 
-// publish publishes a container port on any free port of the engine.
-func (c *conversion) publish(p types.ServicePortConfig, port network.Port) {
-	ip, err := netip.ParseAddr(p.HostIP)
-	switch {
-	case p.HostIP != "" && err != nil:
-		c.bad("ports", "%q is not an IP address", p.HostIP)
-	case p.Published != "" && p.Published != "0":
-		c.bad("ports", "two sandboxes cannot both publish %s: list only the container port (%d), and the engine picks a free host port", p.Published, p.Target)
-	default:
-		if c.out.Host.PortBindings == nil {
-			c.out.Host.PortBindings = network.PortMap{}
+// shareImages gives a service the image that another one builds under the same name.
+func (p *Project) shareImages() {
+	for i, m := range p.Members {
+		for _, other := range p.Members {
+			if m.Supply.Build == nil && other.Supply.Build != nil && m.Image == other.Image {
+				p.Members[i].Supply = other.Supply
+			}
 		}
-		c.out.Host.PortBindings[port] = append(c.out.Host.PortBindings[port], network.PortBinding{HostIP: ip})
-		c.expose(port)
 	}
 }

@@ -1,0 +1,90 @@
+package compose
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"ringside/backends/base/sanitize"
+)
+
+// The names that Compose looks for, in its order.
+var (
+	usualNames    = []string{"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"}
+	overrideNames = []string{"compose.override.yml", "compose.override.yaml", "docker-compose.override.yml", "docker-compose.override.yaml"}
+)
+
+// first returns the path of the first of the names that exists in dir, or "".
+func first(dir string, names []string) string {
+	for _, name := range names {
+		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
+			return filepath.Join(dir, name)
+		}
+	}
+	return ""
+}
+
+// discover reads the project's files and variables. A directory means what it means to "docker
+// compose up" there. So does, for a sandbox, a file with one of the usual names. Any other
+// file stands alone, as with "docker compose -f": an override file is mostly for development,
+// and must not reach a deploy unasked.
+func (r *reader) discover() (err error) {
+	dir, paths := filepath.Dir(r.File), []string{r.File}
+	usual := slices.Contains(usualNames, filepath.Base(r.File))
+	whole := usual && r.sandbox
+	if info, err := os.Stat(r.File); err == nil && info.IsDir() {
+		dir, paths, whole = r.File, []string{first(r.File, usualNames)}, true
+	}
+	if r.env, err = environment(r.Source, dir); err != nil {
+		return fmt.Errorf("%s: %w", r.File, err)
+	}
+	switch listed, override := r.env["COMPOSE_FILE"], first(dir, overrideNames); {
+	case whole && listed != "":
+		paths = strings.Split(listed, cmp.Or(r.env["COMPOSE_PATH_SEPARATOR"], string(os.PathListSeparator)))
+		for i, p := range paths {
+			if !filepath.IsAbs(p) {
+				paths[i] = filepath.Join(dir, p)
+			}
+		}
+	case paths[0] == "":
+		return fmt.Errorf("%s has no Compose file: expected one of %s", r.File, strings.Join(usualNames, ", "))
+	case whole && override != "":
+		paths = append(paths, override)
+	case usual && override != "":
+		r.notes = append(r.notes, Note{"override", sanitize.Line(filepath.Base(override) + " is not read; to merge it, name the directory instead of the file"), Harmless})
+	}
+	var names []string
+	for _, p := range paths {
+		text, err := readSmall(p)
+		if err != nil {
+			return fmt.Errorf("cannot read the Compose file: %w", err)
+		}
+		r.files, names = append(r.files, types.ConfigFile{Filename: p, Content: text}), append(names, filepath.Base(p))
+	}
+	if len(paths) > 1 {
+		r.notes = append(r.notes, Note{"override", sanitize.Line("merges " + strings.Join(names, ", ")), Harmless})
+	}
+	r.File = paths[0]
+	r.dir, err = filepath.Abs(filepath.Dir(r.File))
+	if _, set := r.Vars["PWD"]; r.sandbox && !set {
+		r.env["PWD"] = r.dir
+	}
+	return err
+}
+
+// short returns a path for a message: relative to the project, if it is near it.
+func (r *reader) short(path string) string {
+	rel, err := filepath.Rel(r.dir, path)
+	switch rel = filepath.ToSlash(rel); {
+	case err != nil || strings.HasPrefix(rel, "../../"):
+		return path
+	case filepath.IsLocal(rel) && rel != ".":
+		return "./" + rel
+	}
+	return rel
+}
