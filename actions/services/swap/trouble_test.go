@@ -197,7 +197,9 @@ func TestFindings(t *testing.T) {
 		"no tag":              {args: actions.Args{"image": "team/web"}, want: "error: deploy: image \"team/web\": missing tag or digest: use team/web:TAG"},
 		"network":             {shape: shape{compose: "    networks: [back]\nnetworks: {back: {name: back, external: true}}\n"}, want: "declares both network_mode and networks"},
 		"dependency":          {shape: shape{compose: "    depends_on: {db: {condition: service_healthy}}\n  db: {image: postgres}\n"}, want: "block depends_on: tokyo-1 web/db does not meet the Compose file's condition (service_healthy)"},
-		"refused key":         {shape: shape{compose: "    container_name: web\n"}, want: "cannot use container_name in service web: the two colours need different names"},
+		"refused key":         {shape: shape{compose: "    pre_stop: [{command: a}]\n"}, want: "cannot use pre_stop in service web: hooks are not run"},
+		"replaced key":        {shape: shape{compose: "    container_name: web\n"}, want: "note compose: web container_name web is replaced"},
+		"unset variable":      {shape: shape{environment: "production", compose: "    user: $RINGSIDE_UNSET\n"}, want: "block compose: web the variable RINGSIDE_UNSET is not set"},
 		"engine silent":       {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Engine("tokyo-2").Stop() }, want: "block engine: tokyo-2 does not answer: "},
 		"service held":        {before: held(fleet.Target{Kind: fleet.KindService, Name: "web"}), want: "block hold: web put on hold by aoi until released: new disks"},
 		"engine held":         {before: held(fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-2"}), want: "block hold: tokyo-2 put on hold by aoi"},
@@ -471,5 +473,24 @@ func TestKept(t *testing.T) {
 	r.done(t, "service.rollback", nil)
 	if holds, _ := r.led.Holds(t.Context()); len(holds) > 0 {
 		t.Errorf("%d holds stay", len(holds))
+	}
+}
+
+// A container never starts without its configs.
+func TestConfigsAreCopiedFirst(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t, shape{compose: "    configs: [motd]\nconfigs: {motd: {content: hello}}\n"})
+	end := l.Engine("tokyo-1").Refuse("PUT /containers/*/archive", 500, "no space left on device", -1)
+	if rec := r.act(t, "service.deploy", actions.Args{"image": "2"}); rec.Status == actions.Succeeded {
+		t.Fatal("the deploy succeeded without its file")
+	}
+	if c := r.look(t).Green.Engines[0].Container; c != nil && !c.Started.IsZero() {
+		t.Errorf("%s has started", c.Name)
+	}
+	end()
+	r.done(t, "service.deploy", actions.Args{"image": "2"})
+	e, _ := r.world.Engine("tokyo-1")
+	if found, err := e.Copied(t.Context(), r.look(t).Green.Engines[0].Container, []string{"/motd"}); err != nil || len(found) != 1 {
+		t.Errorf("%v, %v", found, err)
 	}
 }
