@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/retry"
+	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
 )
 
@@ -174,7 +175,11 @@ func (c creation) await(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for pause := (retry.Backoff{Min: 50 * time.Millisecond, Max: time.Second}); ; {
+	pause := retry.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
+	if s.RunsOn.Kind == fleet.KindEngine { // asking it is cheap
+		pause.Max = 100 * time.Millisecond
+	}
+	for {
 		waits, err := c.Provider.Awaited(ctx, s)
 		if waits == "" {
 			return err

@@ -212,7 +212,7 @@ func (e engine) await(ctx context.Context, s *Sandbox, p Part, need compose.Depe
 	}
 	for _, other := range s.Parts {
 		pause := patience()
-		for pause.Max = 250 * time.Millisecond; other.service == need.Service && need.Condition != "service_started"; {
+		for pause.Max = 100 * time.Millisecond; other.service == need.Service && need.Condition != "service_started"; {
 			if waits, err := e.awaited(ctx, other, need.Condition == completed); err != nil {
 				return err
 			} else if waits == "" {
