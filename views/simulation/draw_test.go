@@ -98,6 +98,18 @@ var themes = []theme{
 		[]string{"{silent|slow} e2", "heal", "wait {2h|4h}", "wait {2h|4h}", "wait {2h|4h}"}},
 }
 
+// scenes are beginnings that chance alone would seldom reach. A sequence continues them in a theme.
+var scenes = []struct {
+	theme  int
+	events []string
+}{
+	{0, []string{"aoi$ ringside {swap web|swap web|deploy web 3 --swap|deploy web bad-pages --swap|deploy web bad-pages --swap}", "{silent e1|silent e1|heal}", "{silent e2|silent e2|heal}"}},
+	{2, []string{"aoi$ ringside containers recreate e1/db --image postgres:16.4 # {disconnect 2|disconnect 3|ctrl-c 6|ctrl-c 7|kill-after 7}"}},
+	{4, []string{"aoi$ ringside install run base n1 n2 --wave 1 # meanwhile 1", "wait {20s|70s}", "{copy-log|rotate-log|untag n2|ben$ ringside hold add n2}", "wait 50s", "{copy-log|heal}"}},
+	{4, []string{"{hangs|dawdles|dawdles} n1", "aoi$ ringside install run base n1", "wait 3m", "{rotate-log|rotate-log|heal}", "{silent ssh|silent ssh|heal}", "aoi$ ringside install {retry|run base} n1"}},
+	{4, []string{"aoi$ ringside install run base n1", "{cut n1|aoi$ ringside power off n1}", "{rotate-log|wait 25h}", "{aoi|ben}$ ringside install run base n1"}},
+}
+
 // mishaps are what can happen to a command. The number counts its requests for changes and its
 // writes to the ledger.
 var mishaps = []string{"kill N", "kill-after N", "kill-after N", "unanswered N", "disconnect N", "disk-full N", "ctrl-c N", "sigterm N", "meanwhile N", "meanwhile N", "hesitate", "hesitate"}
@@ -118,7 +130,10 @@ var choice = regexp.MustCompile(`\{[^}]*\}`)
 
 // sequences draws the events for play.
 var sequences = rapid.Custom(func(t *rapid.T) (events []string) {
-	th := pick(t, themes)
+	th, scene := pick(t, themes), []string(nil)
+	if s := pick(t, scenes); number(t, 3) == 0 {
+		th, scene = themes[s.theme], s.events
+	}
 	var lines []string
 	for _, prefix := range th.actions {
 		for _, id := range slices.Sorted(maps.Keys(commands)) {
@@ -166,7 +181,10 @@ var sequences = rapid.Custom(func(t *rapid.T) (events []string) {
 			attempt(account, pick(t, lines), depth)
 		}
 	}
-	if th.opening != "" {
+	for _, event := range scene {
+		add(event)
+	}
+	if th.opening != "" && scene == nil {
 		attempt("aoi", th.opening, 0)
 	}
 	for length := 4 + number(t, 12); len(events) < length; {
