@@ -75,6 +75,7 @@ It does not cover:
 - the console, IPMI, TLS, nginx, Caddy, Traefik, and engines or proxies behind ssh;
 - single failed requests while a colour still has a server;
 - clocks that disagree or go back, lists that are cut short, and hosts that reinstall themselves;
+- an engine that hangs at the first ping: a silent engine drops that connection instead;
 - a power cut in the middle of a write to a file;
 - a second Unix account: the two operators have their own state directories, but one user ID.
 `

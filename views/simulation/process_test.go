@@ -230,7 +230,15 @@ var change = regexp.MustCompile(`^((?:POST|PUT|PATCH|DELETE) \S+|set map)`)
 func (p *process) connect(c *conn, server string) {
 	w := p.w
 	c.tap = func(data []byte) func() {
-		switch w.troubleOf(server) {
+		trouble := w.troubleOf(server)
+		// Docker's client holds a sync.Mutex during its first ping, so that must take no time.
+		if line, _, _ := bytes.Cut(data, []byte("\n")); bytes.Contains(line, []byte("/_ping")) {
+			if trouble == "silent" {
+				c.Close()
+			}
+			return nil
+		}
+		switch trouble {
 		case "silent":
 			c.out.silence()
 			return nil
