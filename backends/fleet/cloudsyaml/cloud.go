@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -35,7 +36,9 @@ func find(name, file string, getenv func(string) string) (settings, error) {
 	} else {
 		path, all, err = first(places("clouds", getenv)...)
 	}
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("not found: %s", path)
+	} else if err != nil {
 		return nil, err
 	}
 	cloud := all.part("clouds").part(name)
