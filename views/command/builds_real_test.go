@@ -160,7 +160,7 @@ func (w *workshop) left() string {
 		files, _ := filepath.Glob(filepath.Join(w.dir, pattern))
 		left = append(left, files...)
 	}
-	if w.base != "" {
+	if w.base != "" && len(left) == 0 { // the containerd image store cannot list images while the clean-up deletes them
 		left = append(left, w.docker("ps", "-aq", "--filter", "label=workshop="+w.dir), w.docker("images", "-q", "--filter", "dangling=true", "--filter", "label=workshop="+w.dir))
 	}
 	return strings.TrimSpace(strings.Join(left, " "))
