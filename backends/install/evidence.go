@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -13,12 +12,12 @@ import (
 
 // Limits on reading logs.
 const (
-	maxBacklog = 32 << 20 // bytes per file per read
-	maxLine    = 64 << 10
-	maxEvents  = 64 // per host
-	maxStrays  = 1 << 10
-	maxStrange = 256     // unrecognised lines remembered per file
-	maxSeen    = 1 << 19 // lines remembered per file; more than maxBacklog can hold
+	maxBacklog  = 32 << 20 // bytes per file per read
+	maxLine     = 64 << 10
+	maxEvents   = 64 // per host
+	maxStrays   = 1 << 10
+	maxMentions = 1 << 16 // machines and addresses in unrecognised lines, per file
+	maxSeen     = 1 << 19 // lines remembered per file; more than maxBacklog can hold
 )
 
 // Evidence follows a profile's logs and groups their events by host. It is safe for
@@ -41,7 +40,7 @@ type Evidence struct {
 func NewEvidence(p *Profile, m Machines, hosts []fleet.Host) *Evidence {
 	e := &Evidence{profile: p, machines: m, at: map[string]string{}, events: map[string][]Event{}, watched: map[string]bool{}}
 	for _, path := range p.Logs {
-		e.tails = append(e.tails, tail{path: path})
+		e.tails = append(e.tails, tail{path: path, strange: mentions{machines: m}})
 	}
 	for _, h := range hosts {
 		for _, ip := range Addresses(h) {
@@ -93,12 +92,18 @@ func (e *Evidence) Blind(r *Record) error {
 		if t.undated && !e.watched[r.Host] {
 			return fmt.Errorf("%s has no timestamps, so what it held before the resume is unusable", t.path)
 		}
-		for _, l := range t.strange {
-			text := strings.ToLower(l.text)
-			has := func(word string) bool { return strings.Contains(text, word) }
-			if !l.at.Before(r.Began.Truncate(time.Second)) && (slices.ContainsFunc(e.machines.IDs(r.Host), has) || r.Address != "" && has(r.Address) && (has("tftp") || has("get "))) {
-				return fmt.Errorf("%s mentions it in a form that is not recognised", t.path)
-			}
+		during := func(at time.Time) bool { return !at.IsZero() && !at.Before(r.Began.Truncate(time.Second)) }
+		if slices.ContainsFunc(append(e.machines.IDs(r.Host), r.Address), func(name string) bool { return during(t.strange.last[name]) }) {
+			return fmt.Errorf("%s mentions it in a form that is not recognised", t.path)
+		}
+		if r.Stage > DHCP && r.Address == "" && during(t.strange.request) { // proxy DHCP logs no address
+			return fmt.Errorf("%s has requests in a form that is not recognised", t.path)
+		}
+		if r.Stage == DHCP && during(t.unserved) {
+			return fmt.Errorf("%s has a request from a network for which the DHCP server has no address range", t.path)
+		}
+		if during(t.strange.lost) || t.skipped && (t.resumed.IsZero() || during(t.resumed)) {
+			return fmt.Errorf("%s has grown too much to be searched in full", t.path)
 		}
 	}
 	return nil

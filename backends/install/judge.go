@@ -33,6 +33,8 @@ func (e Event) String() string {
 	switch {
 	case e.Kind == Fetched && e.worked():
 		return e.Path + " sent to " + e.IP
+	case e.Status == brokeOff:
+		return "the transfer of " + e.Path + " broke off"
 	case e.Kind == Fetched:
 		return fmt.Sprintf("error %d for %s", e.Status, e.Path)
 	case e.Kind == Leased && e.IP == "":
@@ -44,6 +46,14 @@ func (e Event) String() string {
 		return "its operating system " + who
 	}
 	return who
+}
+
+// failure says why a file did not arrive.
+func (e Event) failure(file string) string {
+	if e.Status == brokeOff {
+		return "the transfer of " + file + " broke off"
+	}
+	return fmt.Sprintf("the server returned %d for %s", e.Status, file)
 }
 
 // Advance moves a record to the latest stage that the events confirm.
@@ -111,7 +121,7 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string, blind error
 		return what, cause
 	}
 	if e, ok := last(func(e Event) bool { return e.Kind == Fetched && p.asks(e) == r.Stage }); ok && r.Stage < Installed {
-		return what, fmt.Sprintf("the server returned %d for the %s", e.Status, r.Stage)
+		return what, e.failure("the " + r.Stage.String())
 	}
 	_, system := last(func(e Event) bool { return e.System })
 	ask, asked := last(func(e Event) bool { return e.Kind == Asked && !e.System })
@@ -131,7 +141,7 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string, blind error
 	case own != theirs:
 		return what, fmt.Sprintf("its address is in %s, but its rack is in %s: check the VLAN of its switch port", own, theirs)
 	case loaded && !file.worked():
-		return what, fmt.Sprintf("the server returned %d for a file the host needs to boot", file.Status)
+		return what, file.failure("a file the host needs to boot")
 	case r.Stage == Kernel && !loaded:
 		return what, "it has an address, but loaded no boot file: check that DHCP specifies one for it"
 	case r.Stage == Answers && latest.Kind == Fetched:

@@ -3,6 +3,7 @@ package install
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -133,20 +134,67 @@ func TestUnrecognisedLogYieldsNoCause(t *testing.T) {
 	for _, c := range []struct{ before, during, cause, check string }{
 		{"udhcpd: sending ACK to 10.0.0.7\n", "", "none of the lines", "0 of 1 line recognised"},
 		{known, "otherd: lease for " + strings.ToUpper(mac) + "\n", "in a form that is not recognised", "1 of 2 lines recognised"},
+		{known, "otherd: lease for " + strings.ReplaceAll(mac, ":", "-") + "\n" + strings.Repeat("cron[3]: nothing\n", 998), "in a form that is not recognised", "1 of 1000 lines recognised"},
+		{known, "otherd: TFTP read by ::ffff:10.0.0.7\n", "in a form that is not recognised", "1 of 2 lines recognised"},
+		{known, "dnsmasq-tftp[1]: /srv/vmlinuz an 10.0.0.7 verschickt\n", "in a form that is not recognised", "1 of 2 lines recognised"},
+		{known, "dnsmasq-dhcp[1]: no address range available for DHCP request via br1\n", "no address range", "2 of 2 lines recognised"},
+		{known, "otherd: TFTP read by 10.0.0.70\n", "check its cable", "1 of 2 lines recognised"},
 		{"dnsmasq-dhcp: DHCPACK(br0) 10.0.0.7 " + mac + "\n", "", "no timestamps", "without timestamps"},
 		{known, "cron[3]: nothing\n", "check its cable", "1 of 2 lines recognised"},
 	} {
 		p, log := logFile(t)
 		log("%s", c.before)
-		logs, r := NewEvidence(p, Machines{mac: "h1"}, nil), &Record{Host: "h1", Stage: DHCP, Began: time.Now()}
+		logs, r := NewEvidence(p, Machines{mac: "h1"}, nil), &Record{Host: "h1", Address: "10.0.0.7", Stage: DHCP, Began: time.Now()}
 		logs.Of("h1", r.Began) // as after a resume
 		log("%s", c.during)
 		events, _ := logs.Of("h1", r.Began)
 		if _, cause := p.Explain(r, events, nil, logs.Blind(r)); !strings.Contains(cause, c.cause) {
-			t.Errorf("%q: the cause is %q", c.before+c.during, cause)
+			t.Errorf("%.200q: the cause is %q", c.before+c.during, cause)
 		}
 		if said := fmt.Sprint(p.DescribeLogs()); !strings.Contains(said, c.check) {
-			t.Errorf("%q: check says %q", c.before+c.during, said)
+			t.Errorf("%.200q: check says %q", c.before+c.during, said)
+		}
+	}
+}
+
+// What lies before the part of a log that is read may be about the host, unless that part
+// begins before its install.
+func TestLongLogIsPartial(t *testing.T) {
+	t.Parallel()
+	p, log := logFile(t)
+	log("\n")
+	if err := os.Truncate(p.Logs[0], maxBacklog); err != nil {
+		t.Fatal(err)
+	}
+	at := time.Now().Add(-time.Hour)
+	log("\n%s h dnsmasq[1]: started\n", at.Format(time.RFC3339))
+	logs := NewEvidence(p, Machines{}, nil)
+	logs.Of("h1", at)
+	for began, blind := range map[time.Time]bool{at.Add(-time.Minute): true, at.Add(time.Minute): false} {
+		if err := logs.Blind(&Record{Host: "h1", Began: began}); (err != nil) != blind {
+			t.Errorf("began %v after the first line: %v", began.Sub(at), err)
+		}
+	}
+	if said, err := p.DescribeLogs(); !strings.Contains(said, "recognised in its last 32 MiB") {
+		t.Errorf("check says %q, %v", said, err)
+	}
+}
+
+func TestBootFileThatDoesNotArrive(t *testing.T) {
+	t.Parallel()
+	for lines, want := range map[string]string{
+		"DHCPACK(br0) 10.0.0.7 " + mac + "\ndnsmasq-tftp[1]: failed sending /srv/ipxe.efi to 10.0.0.7": "the transfer of a file the host needs to boot broke off",
+		"PXE(br0) " + mac + " proxy\ndnsmasq-tftp[1]: /srv/ipxe.efi an 10.0.0.7 verschickt":            "the cause is unknown",
+	} {
+		p, log := logFile(t)
+		log("\n")
+		logs, r := NewEvidence(p, Machines{mac: "h1"}, nil), &Record{Host: "h1", Stage: DHCP, Began: time.Now()}
+		logs.Forget("h1")
+		log("dnsmasq-dhcp[1]: %s\n", lines)
+		events, _ := logs.Of("h1", r.Began)
+		p.Advance(r, events)
+		if _, cause := p.Explain(r, events, nil, logs.Blind(r)); !strings.HasPrefix(cause, want) {
+			t.Errorf("%q: the cause is %q", lines, cause)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,7 +43,11 @@ type Event struct {
 	transfer  string // the process of a TFTP server that handles it
 	unsettled bool   // a refusal may still follow
 	refuses   int    // it is no event, but the status of an unsettled one
+	unserved  bool   // it is no event, but says that some machine asked on a network without a range
 }
+
+// brokeOff is the status of a transfer that began and did not finish.
+const brokeOff = 599
 
 // parser recognises the lines of all supported servers, so one file may hold several logs.
 type parser struct {
@@ -60,7 +65,9 @@ func (p *parser) parse(line string) (e Event, known bool) {
 	unquoted, _, _ := strings.Cut(in.text, `"`) // what follows may come from a client
 	switch before, after, kea := strings.Cut(in.text, " [hwtype=1 "); {
 	case strings.HasPrefix(in.program, "dnsmasq"):
-		e, known = p.dnsmasq(words), true
+		e = p.dnsmasq(words)
+		// dnsmasq translates its messages, so any other line about a TFTP client may be a transfer.
+		known = e.Kind != 0 || in.program != "dnsmasq-tftp" || words[0] == "error" || !slices.ContainsFunc(words, func(w string) bool { return address(w) != "" })
 	case in.program == "dhcpd", len(words) > 2 && dhcpdForms[words[0]+" "+words[1]]:
 		e, known = dhcpd(words), true
 	case strings.HasSuffix(in.program, "tftpd") && in.program != "atftpd", words[0] == "RRQ":
@@ -135,6 +142,10 @@ func (p *parser) dnsmasq(words []string) (e Event) {
 		return fetched(last, words[1], 200)
 	case verb == "file" && len(words) == 6 && words[3] == "found":
 		return fetched(last, words[1], 404)
+	case (verb == "failed" || verb == "timeout") && len(words) == 5 && words[1] == "sending":
+		return fetched(last, words[2], brokeOff)
+	case strings.HasPrefix(strings.Join(words, " "), "no address range available for DHCP request"):
+		e.unserved = true
 	case dnsmasqKinds[verb] != 0:
 		if e.IP = address(words[1]); e.IP != "" && len(words) > 2 {
 			words = words[1:]

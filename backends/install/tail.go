@@ -29,9 +29,13 @@ type tail struct {
 
 	held []heldEvent // until it is clear that no refusal follows
 
-	lines, known int     // how many have been read, and recognised
-	undated      bool    // an event from before the first read has no time
-	strange      []entry // the latest lines that were not recognised
+	lines, known int  // how many have been read, and recognised
+	undated      bool // an event from before the first read has no time
+	strange      mentions
+	unserved     time.Time // the latest request from a network without a range
+
+	skipped bool      // a read began after lines that were never read
+	resumed time.Time // of the first line with a time after those
 }
 
 type heldEvent struct {
@@ -63,15 +67,14 @@ func (t *tail) refuse(v Event) {
 }
 
 // count notes whether a line was recognised.
-func (t *tail) count(line []byte, at time.Time, known bool) {
-	switch t.lines++; {
-	case known:
+func (t *tail) count(line string, at time.Time, known bool) {
+	if t.lines++; known {
 		t.known++
-	case len(t.strange) == maxStrange:
-		t.strange = t.strange[1:]
-		fallthrough
-	default:
-		t.strange = append(t.strange, entry{at: at, text: string(line[:min(len(line), 1024)])})
+	} else {
+		t.strange.scan(line, at)
+	}
+	if t.resumed.IsZero() {
+		t.resumed = at
 	}
 }
 
@@ -86,16 +89,21 @@ func (p *Profile) DescribeLogs() (string, error) {
 		t := tail{path: path}
 		if err := t.read(time.Now(), func(Event) {}); err != nil {
 			return "", err
-		} else if t.known == 0 && t.lines > 0 {
-			return "", fmt.Errorf("%s: 0 of %s recognised; it is in an unknown format, or no DHCP, TFTP or web server has written to it", path, human.Count(t.lines, "line"))
 		}
-		text := fmt.Sprintf("%s: %d of %s recognised", filepath.Base(path), t.known, human.Count(t.lines, "line"))
+		count := fmt.Sprintf("%d of %s recognised", t.known, human.Count(t.lines, "line"))
+		if t.skipped {
+			count += fmt.Sprintf(" in its last %d MiB", maxBacklog>>20)
+		}
+		if t.known == 0 && t.lines > 0 {
+			return "", fmt.Errorf("%s: %s; it is in an unknown format, or no DHCP, TFTP or web server has written to it", path, count)
+		}
+		text := filepath.Base(path) + ": " + count
 		if t.undated {
 			text += ", but without timestamps, which a resume needs"
 		}
 		said = append(said, text)
 	}
-	return cmp.Or(strings.Join(said, "; "), "its machines can be read"), nil
+	return cmp.Or(strings.Join(said, "; "), "its list of machines is valid"), nil
 }
 
 // read calls the given function for every new event. Lines that arrive while Ringside is
@@ -123,7 +131,10 @@ func (t *tail) read(now time.Time, each func(Event)) error {
 		return err
 	}
 	defer f.Close()
-	t.file, t.offset, t.parser.now = info, max(t.offset, info.Size()-maxBacklog), now
+	if from := info.Size() - maxBacklog; from > t.offset {
+		t.offset, t.skipped, t.resumed = from, true, time.Time{}
+	}
+	t.file, t.parser.now = info, now
 	in := bufio.NewReaderSize(io.NewSectionReader(f, t.offset, info.Size()-t.offset), maxLine)
 	for {
 		line, err := in.ReadSlice('\n')
@@ -133,12 +144,14 @@ func (t *tail) read(now time.Time, each func(Event)) error {
 			return err
 		}
 		t.offset += int64(len(line))
-		v, known := t.parser.parse(string(line))
-		if live {
-			t.count(line, now, known)
-		} else {
-			t.count(line, v.At, known)
-			t.undated = t.undated || v.Kind != 0 && v.At.IsZero()
+		text := string(line)
+		v, known := t.parser.parse(text)
+		at := now
+		if !live {
+			at, t.undated = v.At, t.undated || v.Kind != 0 && v.At.IsZero()
+		}
+		if t.count(text, at, known); v.unserved {
+			t.unserved = at
 		}
 		if v.refuses != 0 {
 			t.refuse(v)
