@@ -69,12 +69,16 @@ type endpointVerdict struct {
 	Status string `json:"status"` // OK, WARNING, CRITICAL, UNKNOWN
 	Text   string `json:"text"`
 	*endpoint.Report
+	Findings []endpoint.Finding `json:"findings"` // a list, even without a report
 
 	code int
 }
 
 func endpointVerdictOf(e endpoints.Endpoint) endpointVerdict {
-	v := endpointVerdict{Name: e.Name, URL: e.ShownURL(), Report: e.Report, code: cli.PluginUnknown}
+	v := endpointVerdict{Name: e.Name, URL: e.ShownURL(), Report: e.Report, Findings: []endpoint.Finding{}, code: cli.PluginUnknown}
+	if e.Report != nil {
+		v.Findings = append(v.Findings, e.Report.Findings...)
+	}
 	if e.Err != nil {
 		v.Text = fleet.Reason(e.Err)
 	} else if v.Text = (endpoint.Tally{}).Add(e.Report).String(); !e.Report.Blind() {
