@@ -11,6 +11,7 @@ import (
 	"io"
 	"maps"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +40,7 @@ type Spec struct {
 
 	External []string // volumes that must exist first; the engine would create them empty
 
+	Proxied  bool   // Create adds the proxies of Docker's config.json to its variables
 	Platform string // such as linux/arm64; "" is the engine's own
 	Files    []File // for Put, before the container first starts
 }
@@ -130,6 +132,9 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	}
 	if missing, err := e.LacksVolumes(ctx, s.External...); err != nil || missing != nil {
 		return "", nil, cmp.Or(err, fmt.Errorf("engine %s has no volume %s, which the Compose file marks as external: create or restore it first", e.spec.Name, sanitize.Line(strings.Join(missing, ", "))))
+	}
+	if s.Proxied {
+		s.Config.Env = withProxies(os.Getenv, Address(e.spec), s.Config.Env)
 	}
 	for _, kv := range s.Config.Env { // the engine may echo these values in its errors
 		if k, v, _ := strings.Cut(kv, "="); redact.Value(k, v, true) == secrets.Masked {

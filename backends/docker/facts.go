@@ -95,6 +95,12 @@ type Container struct {
 	Links    []string      // the containers that --link ties it to on the default bridge, by their present names
 }
 
+// LabelSerial has a value only on the container that holds a sandbox's lease.
+const LabelSerial = LabelSandbox + ".serial"
+
+// IsLease reports whether a container only holds a sandbox's lease, and never runs.
+func (c *Container) IsLease() bool { return c.State == Created && c.Labels[LabelSerial] != "" }
+
 // Port is an exposed port. Public is 0 if it is not published.
 type Port struct {
 	IP       netip.Addr

@@ -59,7 +59,7 @@ func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) 
 	if err != nil {
 		return nil, e.fail("list volumes", err)
 	}
-	images, err := cl.ImageList(ctx, client.ImageListOptions{Filters: make(client.Filters).Add("reference", Built)})
+	images, err := listImages(ctx, cl, client.ImageListOptions{Filters: make(client.Filters).Add("reference", Built)})
 	if err != nil {
 		return nil, e.fail("list images", err)
 	}

@@ -9,10 +9,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/image"
 	"github.com/moby/moby/client"
 	"github.com/moby/moby/client/pkg/versions"
 
+	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -81,6 +83,18 @@ const (
 	imageLanes = 8 // concurrent inspect requests per engine
 )
 
+// listImages asks up to five times, because the containerd image store fails to list its images
+// if one of them is deleted meanwhile.
+func listImages(ctx context.Context, cl *client.Client, o client.ImageListOptions) (client.ImageListResult, error) {
+	pause := retry.Backoff{Min: 50 * time.Millisecond}
+	for try := 1; ; try++ {
+		list, err := cl.ImageList(ctx, o)
+		if try == 5 || !errdefs.IsNotFound(err) && !errdefs.IsInternal(err) || !pause.Wait(ctx) {
+			return list, err
+		}
+	}
+}
+
 // Images reads the engine's images, their layers and the containers that use them. If sized
 // is set, it also reads the size of each layer. Only new images need an extra request.
 func (e *Engine) Images(ctx context.Context, sized bool) (*Images, error) {
@@ -88,7 +102,7 @@ func (e *Engine) Images(ctx context.Context, sized bool) (*Images, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := cl.ImageList(ctx, client.ImageListOptions{All: true})
+	list, err := listImages(ctx, cl, client.ImageListOptions{All: true})
 	if err != nil {
 		return nil, e.fail("list images", err)
 	}

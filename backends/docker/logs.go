@@ -2,17 +2,24 @@ package docker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
 )
+
+// ErrNoLog means that a container's log driver cannot be read, so retrying is useless.
+var ErrNoLog = errors.New("no log")
 
 // Logs reads a container's log and calls line for each complete line, with the container's own
 // secrets masked. It returns nil at the end of the log, or when ctx is done in follow mode.
@@ -53,6 +60,9 @@ func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(Lo
 	if err != nil {
 		if o.Follow && asked.Err() != nil {
 			return nil
+		}
+		if h := in.Container.HostConfig; h != nil && (h.LogConfig.Type == "none" || errdefs.IsNotImplemented(err)) {
+			return &fleet.Error{Where: "engine " + e.spec.Name, Op: op, Err: ErrNoLog, Why: "its log driver, " + sanitize.Line(h.LogConfig.Type) + ", keeps no log on the engine"}
 		}
 		return e.fail(op, cause(ctx, err))
 	}

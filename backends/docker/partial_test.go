@@ -1,10 +1,12 @@
 package docker
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/moby/moby/api/types/volume"
@@ -71,6 +73,34 @@ func TestAnonymous(t *testing.T) {
 		}
 		if anonymous(v, c.api) != c.want {
 			t.Errorf("%+v", c)
+		}
+	}
+}
+
+func TestImageListAsksAgain(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ status, failures, asked int }{{404, 2, 3}, {500, 1, 2}, {500, 99, 5}, {403, 99, 1}} {
+		var asked atomic.Int64
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if w.Header().Set("Api-Version", "1.51"); strings.HasSuffix(r.URL.Path, "/images/json") && int(asked.Add(1)) <= c.failures {
+				w.WriteHeader(c.status)
+			}
+			fmt.Fprint(w, "[]")
+		}))
+		t.Cleanup(server.Close)
+		_, err := opened(t, fleet.Engine{Name: "a", Address: server.URL}).Images(t.Context(), false)
+		if int(asked.Load()) != c.asked || (err == nil) != (c.failures < c.asked) {
+			t.Errorf("%+v: asked %d times: %v", c, asked.Load(), err)
+		}
+	}
+}
+
+func TestLogDriverWithoutLog(t *testing.T) {
+	t.Parallel()
+	e := canned(t, map[string]string{"/containers/none/json": `{"HostConfig": {"LogConfig": {"Type": "none"}}}`, "/containers/local/json": `{"HostConfig": {"LogConfig": {"Type": "local"}}}`})
+	for id, want := range map[string]bool{"none": true, "local": false} {
+		if err := e.Logs(t.Context(), id, LogOptions{}, nil); err == nil || errors.Is(err, ErrNoLog) != want {
+			t.Errorf("%s: %v", id, err)
 		}
 	}
 }

@@ -158,7 +158,7 @@ func (e *Engine) readList(ctx context.Context, cl *client.Client, ids []string, 
 
 // readDigests returns the repository digests of every image, by image ID.
 func (e *Engine) readDigests(ctx context.Context, cl *client.Client) (map[string][]string, error) {
-	images, err := cl.ImageList(ctx, client.ImageListOptions{All: true})
+	images, err := listImages(ctx, cl, client.ImageListOptions{All: true})
 	if err != nil {
 		return nil, e.fail("list images", err)
 	}

@@ -20,7 +20,7 @@ type marker struct {
 }
 
 const (
-	labelSerial = Label + ".serial"
+	labelSerial = docker.LabelSerial
 	markerImage = "ringside-lease:1" // empty
 )
 

@@ -17,7 +17,7 @@ import (
 // width is less than the constant wide, the image column shows only the tag.
 var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "state", Title: "STATE", Min: 12, Want: 12}, Cell: stateCell},
-	{Column: kit.Column{Key: "name", Title: "NAME", Min: 13, Want: 22, Flex: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Name} }},
+	{Column: kit.Column{Key: "name", Title: "NAME", Min: 13, Want: 22, Flex: true, Middle: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Name} }},
 	{Column: kit.Column{Key: "project", Title: "PROJECT/SERVICE", Min: 15, Want: 22, Priority: 4}, Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: projectService(it.c)} }},
 	{Column: kit.Column{Key: "site", Title: "SITE", Min: 8, Want: 9, Priority: 3}, Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Site} }},
 	{Column: kit.Column{Key: "engine", Title: "ENGINE", Min: engineWidth, Want: engineWidth, Priority: 1}, Cell: func(s *Screen, it *item) kit.Cell {

@@ -2,6 +2,7 @@ package containers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -85,6 +86,9 @@ func (f *follower) run(ctx context.Context) {
 		switch {
 		case docker.IsNotFound(err):
 			f.note("end of log: the container was removed")
+			return
+		case errors.Is(err, docker.ErrNoLog):
+			f.note("no log: " + fleet.Reason(err))
 			return
 		case err != nil:
 			f.fail(err)

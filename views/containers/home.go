@@ -125,7 +125,9 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 		version, size, up := "", "", ""
 		if facts != nil {
 			for _, c := range facts.Containers {
-				n.add(c)
+				if !c.IsLease() {
+					n.add(c)
+				}
 			}
 			up = fmt.Sprintf("%d/%d", n.up, n.all)
 			if impact.Stale(entry, s.Now) {

@@ -76,20 +76,24 @@ func (l *list) read(f *fleet.Fleet, state *watch.State) {
 	}
 }
 
-// read builds items from new facts, reusing those whose container is unchanged.
+// read builds items from new facts, reusing those whose container is unchanged. Leases are
+// left out: the Sandboxes page shows what they hold.
 func (p *part) read() []*item {
 	if p.facts == nil {
 		return nil
 	}
-	old, items := p.items, make([]*item, len(p.facts.Containers))
-	for i, c := range p.facts.Containers { // both are sorted by name, then ID
+	old, items := p.items, make([]*item, 0, len(p.facts.Containers))
+	for _, c := range p.facts.Containers { // both are sorted by name, then ID
+		if c.IsLease() {
+			continue
+		}
 		for len(old) > 0 && old[0].c != c && cmp.Or(strings.Compare(old[0].c.Name, c.Name), strings.Compare(old[0].c.ID, c.ID)) < 0 {
 			old = old[1:]
 		}
 		if len(old) > 0 && old[0].c == c {
-			items[i] = old[0]
+			items = append(items, old[0])
 		} else {
-			items[i] = newItem(c, &p.source)
+			items = append(items, newItem(c, &p.source))
 		}
 	}
 	return items

@@ -369,3 +369,28 @@ func TestSaveWritesNothingOver(t *testing.T) {
 		t.Errorf("mode %v, content %q", info.Mode(), got)
 	}
 }
+
+func TestNoLogIsNotRetried(t *testing.T) {
+	t.Parallel()
+	f := follow(&fake{err: docker.ErrNoLog}, "id", 1, func() {})
+	defer f.close()
+	select {
+	case <-f.ended:
+	case <-time.After(time.Minute):
+		t.Fatal("it still retries")
+	}
+	if lines := f.take(); len(lines) != 1 || !strings.HasPrefix(lines[0].Text, "no log: ") {
+		t.Errorf("%+v", lines)
+	}
+}
+
+func TestListHidesLeasesAndKeepsTheEndOfNames(t *testing.T) {
+	t.Parallel()
+	w := newWorld()
+	w.put("tokyo-1", container("eval-lease-1", "x", "1", func(c *docker.Container) {
+		c.State, c.Labels = docker.Created, map[string]string{docker.LabelSerial: "1"}
+	}), container("photo-album-photo-album-thumbnails-2", "x", "1", func(*docker.Container) {}))
+	if frame := newRobot(t, w, nil, 80, 24).Frame(); strings.Contains(frame, "eval-") || !strings.Contains(frame, "ils-2") {
+		t.Error(frame)
+	}
+}

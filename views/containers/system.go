@@ -47,7 +47,9 @@ func find(s *screen.Snapshot) (out []screen.Found) {
 	}
 	for _, f := range watch.Latest[*docker.Facts](s.State) {
 		for _, c := range f.Containers {
-			out = append(out, screen.Found{Name: c.Name, Note: f.Engine, Target: impact.ContainerTarget(c)})
+			if !c.IsLease() {
+				out = append(out, screen.Found{Name: c.Name, Note: f.Engine, Target: impact.ContainerTarget(c)})
+			}
 		}
 	}
 	return out

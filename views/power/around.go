@@ -35,16 +35,19 @@ func (d *detail) engine(s *kit.Sheet, e fleet.Engine) {
 		s.Dim("not read yet")
 		return
 	}
-	up := 0
+	up, all := 0, 0
 	var lines []string
 	for _, c := range facts.Containers {
+		if !c.IsLease() {
+			all++
+		}
 		if c.State != docker.Running {
 			continue
 		}
 		up++
 		lines = append(lines, "  "+c.Name+s.Theme.Dim.Paint("  "+strings.TrimSuffix(c.Image+":"+c.Tag, ":")))
 	}
-	head := fmt.Sprintf("Engine %s: %d of %d containers up", e.Name, up, len(facts.Containers))
+	head := fmt.Sprintf("Engine %s: %d of %d containers up", e.Name, up, all)
 	if entry.Err != nil {
 		head += fmt.Sprintf(", read %s ago", screen.Since(entry.At, d.s.snap.Now))
 	}

@@ -9,12 +9,19 @@ import (
 // Proxies registers the HTTP proxy credentials found in the environment.
 func Proxies(getenv func(string) string) {
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"} {
-		for _, address := range []string{getenv(name), getenv(strings.ToLower(name))} {
-			if u, err := url.Parse(address); err == nil && u.User != nil {
-				secret, _ := u.User.Password()
-				Login(u.User.Username(), secret)
-			}
-		}
+		Proxy(getenv(name))
+		Proxy(getenv(strings.ToLower(name)))
+	}
+}
+
+// Proxy registers the credentials in a proxy's address, which may lack its scheme.
+func Proxy(address string) {
+	if !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	if u, err := url.Parse(address); err == nil && u.User != nil {
+		secret, _ := u.User.Password()
+		Login(u.User.Username(), secret)
 	}
 }
 

@@ -108,6 +108,11 @@ func open(src Source, sandbox bool) (*reader, error) {
 	if err := r.discover(); err != nil {
 		return nil, err
 	}
+	if has, err := docker.HasProxies(); err != nil {
+		r.notes = append(r.notes, Note{"proxies", sanitize.Line("cannot read Docker's config.json, so containers get no proxies from it: " + err.Error()), Harmless})
+	} else if has {
+		r.notes = append(r.notes, Note{"proxies", "containers get the proxies that Docker's config.json sets for their engine, as in Compose", Harmless})
+	}
 	return r, nil
 }
 

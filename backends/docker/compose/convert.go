@@ -69,6 +69,7 @@ func (c *conversion) process() {
 		}
 	}
 	slices.Sort(conf.Env)
+	c.out.Proxied = true
 	conf.Labels = maps.Clone(map[string]string(s.Labels))
 	conf.User, conf.WorkingDir, conf.Hostname, conf.Domainname = s.User, s.WorkingDir, s.Hostname, s.DomainName
 	conf.Tty, conf.OpenStdin, conf.StopSignal = s.Tty, s.StdinOpen, s.StopSignal

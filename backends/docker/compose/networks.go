@@ -270,7 +270,7 @@ func (c *conversion) choose(listed, exposed []network.Port) {
 				risk = Noticeable
 			}
 		case fixedPort(p) || p.HostIP != "":
-			c.note("port", Harmless, "port %d is published as ports: in ringside.yaml says, not on %s", p.Target, strings.Trim(p.HostIP+":"+p.Published, ":"))
+			c.note("port", Harmless, "port %d is not published on %s; each colour uses its own port from ringside.yaml", p.Target, strings.Trim(p.HostIP+":"+p.Published, ":"))
 		}
 	}
 	if closed != nil && c.out.Port != 0 {
