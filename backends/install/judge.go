@@ -33,8 +33,8 @@ func (e Event) String() string {
 	switch {
 	case e.Kind == Fetched && e.worked():
 		return e.Path + " sent to " + e.IP
-	case e.Status == brokeOff:
-		return "the transfer of " + e.Path + " broke off"
+	case e.Status == unfinished:
+		return "the transfer of " + e.Path + " failed"
 	case e.Kind == Fetched:
 		return fmt.Sprintf("error %d for %s", e.Status, e.Path)
 	case e.Kind == Leased && e.IP == "":
@@ -50,8 +50,8 @@ func (e Event) String() string {
 
 // failure says why a file did not arrive.
 func (e Event) failure(file string) string {
-	if e.Status == brokeOff {
-		return "the transfer of " + file + " broke off"
+	if e.Status == unfinished {
+		return "the transfer of " + file + " failed"
 	}
 	return fmt.Sprintf("the server returned %d for %s", e.Status, file)
 }

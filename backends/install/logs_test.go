@@ -183,7 +183,7 @@ func TestLongLogIsPartial(t *testing.T) {
 func TestBootFileThatDoesNotArrive(t *testing.T) {
 	t.Parallel()
 	for lines, want := range map[string]string{
-		"DHCPACK(br0) 10.0.0.7 " + mac + "\ndnsmasq-tftp[1]: failed sending /srv/ipxe.efi to 10.0.0.7": "the transfer of a file the host needs to boot broke off",
+		"DHCPACK(br0) 10.0.0.7 " + mac + "\ndnsmasq-tftp[1]: failed sending /srv/ipxe.efi to 10.0.0.7": "the transfer of a file the host needs to boot failed",
 		"PXE(br0) " + mac + " proxy\ndnsmasq-tftp[1]: /srv/ipxe.efi an 10.0.0.7 verschickt":            "the cause is unknown",
 	} {
 		p, log := logFile(t)

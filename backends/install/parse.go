@@ -46,8 +46,8 @@ type Event struct {
 	unserved  bool   // it is no event, but says that some machine asked on a network without a range
 }
 
-// brokeOff is the status of a transfer that began and did not finish.
-const brokeOff = 599
+// unfinished is the status of a transfer that began and did not finish.
+const unfinished = 599
 
 // parser recognises the lines of all supported servers, so one file may hold several logs.
 type parser struct {
@@ -143,7 +143,7 @@ func (p *parser) dnsmasq(words []string) (e Event) {
 	case verb == "file" && len(words) == 6 && words[3] == "found":
 		return fetched(last, words[1], 404)
 	case (verb == "failed" || verb == "timeout") && len(words) == 5 && words[1] == "sending":
-		return fetched(last, words[2], brokeOff)
+		return fetched(last, words[2], unfinished)
 	case strings.HasPrefix(strings.Join(words, " "), "no address range available for DHCP request"):
 		e.unserved = true
 	case dnsmasqKinds[verb] != 0:
