@@ -86,6 +86,9 @@ type Step struct {
 	Timeout time.Duration // for Do or Undo; 0 means DefaultStepTimeout
 	Pace    time.Duration // maximum polling interval while waiting; 0 means one second
 
+	// ShowsWithin limits the wait for the effect after a Do that may itself take very long.
+	ShowsWithin time.Duration
+
 	// Once marks a step whose effect cannot be observed, such as a reboot. If an earlier
 	// execution started the step, it is not repeated. If its outcome was never recorded, it
 	// fails, leaving the decision to the operator.

@@ -207,7 +207,7 @@ func (x *run) settled(ctx, base context.Context, s Step, p *progress, acted erro
 	if s.Together == "" && (!s.Once || s.Begun != nil) { // other steps cannot be resumed
 		defer context.AfterFunc(x.r.leaving, leave)()
 	}
-	for acted == nil {
+	for began := time.Now(); acted == nil && (s.ShowsWithin == 0 || time.Since(began) < s.ShowsWithin); {
 		there, seen = look(ctx, s, back)
 		x.saw(p.index, seen)
 		if !blind(seen) && there == !back {

@@ -342,7 +342,7 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 	there := digestIs(to, repository, w.Tag, w.Digest)
 	looked, copied := false, false // used by a single lane, so no race
 	step := actions.Step{
-		Target: tagTarget(to, repository, w.Tag), Timeout: copyLimit,
+		Target: tagTarget(to, repository, w.Tag), Timeout: copyLimit, ShowsWithin: tagLimit,
 		Key: StepCopy, Name: fmt.Sprintf("copy %s:%s to %s", w.Repository, w.Tag, to.Spec().Name),
 		Done: func(ctx context.Context) (bool, error) {
 			switch {
@@ -389,14 +389,33 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 	default:
 		step.Undo = func(ctx context.Context, pr actions.Progress) error {
 			defer s.Touched(w.Repository)
-			return retag(ctx, pr, to, repository, w.Tag, w.Was)
+			return retag(ctx, pr, to, repository, w.Tag, w.Digest, w.Was)
 		}
 	}
 	return step
 }
 
-// retag points a tag back at an image that is still in the repository.
-func retag(ctx context.Context, pr actions.Progress, r *registry.Registry, repository, tag, digest string) error {
+// unmoved returns an error if a tag points to an image that the plan does not know: somebody has
+// pushed it since.
+func unmoved(ctx context.Context, r *registry.Registry, repository, tag string, known ...string) error {
+	now, err := r.Digest(ctx, repository, tag)
+	switch {
+	case registry.IsMissing(err):
+		return nil
+	case err != nil:
+		return actions.NothingDone(errors.New(why(err)))
+	case slices.Contains(known, now), r.IsPlaceholder(ctx, repository, tag, now):
+		return nil
+	}
+	return actions.NothingDone(fmt.Errorf("%s:%s now points to %s, which was pushed after the plan was made: check it, and start a new run", repository, tag, registry.Short(now)))
+}
+
+// retag points a tag back at an image that is still in the repository. left is what the run made of
+// the tag.
+func retag(ctx context.Context, pr actions.Progress, r *registry.Registry, repository, tag, left, digest string) error {
+	if err := unmoved(ctx, r, repository, tag, left, digest); err != nil {
+		return err
+	}
 	c := registry.NewCopier(r, r, registry.Options{})
 	res, err := c.Copy(logWaits(ctx, pr), registry.Job{Repository: repository, Tag: digest, TargetTag: tag}, nil)
 	if err != nil {

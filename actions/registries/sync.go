@@ -32,6 +32,7 @@ func Actions(r Registries) []actions.Action {
 // Limits for a plan and its steps.
 const (
 	lookLimit   = 10 * time.Minute // for a full comparison of one sync
+	tagLimit    = time.Minute      // for a copied tag to show; somebody may have pushed over it
 	copyLimit   = 24 * time.Hour   // for one image over a slow link; a stalled transfer fails much sooner
 	deleteLimit = 2 * time.Minute
 	createLimit = time.Minute

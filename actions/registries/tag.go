@@ -126,9 +126,12 @@ func (p copyParams) plan(r Registries) (*actions.Plan, error) {
 		return nil, err
 	}
 	step := actions.Step{
-		Target: p.To, Name: fmt.Sprintf("copy %s to %s", p.From, p.To), Timeout: copyLimit,
+		Target: p.To, Name: fmt.Sprintf("copy %s to %s", p.From, p.To), Timeout: copyLimit, ShowsWithin: tagLimit,
 		Done: digestIs(to, newRepository, newTag, p.Digest),
 		Do: func(ctx context.Context, pr actions.Progress) error {
+			if err := unmoved(ctx, to, newRepository, newTag, p.Was, p.Digest); err != nil {
+				return err
+			}
 			c := registry.NewCopier(from, to, registry.Options{Referrers: true})
 			res, err := c.Copy(logWaits(ctx, pr), registry.Job{Repository: repository, Tag: tag, TargetRepository: newRepository, TargetTag: newTag, Digest: p.Digest}, bytesOf(pr))
 			if err != nil {
@@ -139,7 +142,7 @@ func (p copyParams) plan(r Registries) (*actions.Plan, error) {
 		},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			if p.Was != "" {
-				return retag(ctx, pr, to, newRepository, newTag, p.Was)
+				return retag(ctx, pr, to, newRepository, newTag, p.Digest, p.Was)
 			}
 			return deleted(ctx, pr, to, newRepository, newTag, p.Digest)
 		},
@@ -244,7 +247,7 @@ func deleteStep(r *registry.Registry, t fleet.Target, repository, tag, digest st
 			return deleted(ctx, pr, r, repository, tag, digest)
 		},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
-			return retag(ctx, pr, r, repository, tag, digest)
+			return retag(ctx, pr, r, repository, tag, "", digest)
 		},
 	}
 }

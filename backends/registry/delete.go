@@ -29,7 +29,7 @@ func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string
 		return Deleted{}, err
 	}
 	out := Deleted{Digest: digest}
-	if expect != "" && expect != digest {
+	if expect != "" && expect != digest && !r.IsPlaceholder(ctx, repository, tag, digest) {
 		return out, r.fail(op, &call{}, &reason{Mismatch, "it now points to " + Short(digest) + " instead of " + Short(expect), "check it before deleting it"})
 	}
 	err = r.deleteReference(ctx, op, repository, tag)
@@ -84,6 +84,12 @@ func (r *Registry) replaceAndDelete(ctx context.Context, op, repository, tag str
 		r.restore(ctx, repository, tag, original)
 	}
 	return err
+}
+
+// IsPlaceholder reports whether an image is the one that an interrupted delete left under a tag.
+func (r *Registry) IsPlaceholder(ctx context.Context, repository, tag, digest string) bool {
+	c, err := r.Config(ctx, repository, digest)
+	return err == nil && c.Config.Labels["delete-tag"] == tag && len(c.History) == 1 && c.History[0].CreatedBy == "# regclient"
 }
 
 // restore points a tag back at its image, even if ctx is cancelled.
