@@ -17,9 +17,9 @@ type Guard struct {
 	// Advises marks a slow guard that never blocks a plan. It runs when a plan is built, but
 	// not again when the plan starts.
 	Advises bool
-	// Strict marks a guard whose warnings, like any block, stop a plan that was shown without a
-	// warning about their subject. Its findings carry its name.
-	Strict bool
+	// Strict lists the values of Finding.Guard whose warnings, like any block, stop a plan that was
+	// shown without such a warning about their subject.
+	Strict []string
 }
 
 // Answer is what a guard says about a plan: that it does not apply, or what it found, checked
@@ -123,7 +123,7 @@ func (r *Registry) ask(ctx context.Context, env *Env, p *Plan, start bool) (find
 func (r *Registry) Recheck(ctx context.Context, env *Env, p *Plan) error {
 	findings, _ := r.ask(ctx, env, p, true)
 	for _, f := range findings {
-		strict := f.Level == Warn && !f.Unchecked && slices.ContainsFunc(r.guards, func(g Guard) bool { return g.Strict && g.Name == f.Guard })
+		strict := f.Level == Warn && !f.Unchecked && slices.ContainsFunc(r.guards, func(g Guard) bool { return slices.Contains(g.Strict, f.Guard) })
 		shown := func(old Finding) bool {
 			return old == f || strict && old.Level >= Warn && old.Guard == f.Guard && old.Subject == f.Subject
 		}

@@ -16,7 +16,7 @@ import (
 
 // Guards returns the checks for container plans.
 func Guards(engines Engines) []actions.Guard {
-	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours, Strict: true}, remains.Guard(engines)}
+	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours, Strict: []string{"services"}}, remains.Guard(engines)}
 }
 
 // colours reports the services whose users would be affected by losing the targets.

@@ -2,8 +2,10 @@ package power
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -13,15 +15,17 @@ import (
 // Guards returns the checks for power plans.
 func Guards() []actions.Guard {
 	return []actions.Guard{
-		{Name: "runs there", Check: runsThere},
+		{Name: "runs there", Check: runsThere, Strict: []string{"partitions", "services"}},
+		{Name: "together", Check: together, Strict: []string{"together"}},
 		{Name: "hold", Check: carried},
+		{Name: "address", Check: readdressed},
 	}
 }
 
 // runsThere reports what goes down with the hosts. A table in package impact lists the
 // systems to check.
 func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	if !takesAway(p) {
+	if !TakesAway(p) {
 		return actions.DoesNotApply
 	}
 	state, hosts := env.State(), names(p.Targets)
@@ -34,15 +38,80 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) actions.Ans
 	return a
 }
 
+// together warns if the plan is harmless only as long as the hosts of other runs stay up. Two
+// people who each switch off one storage node both see a healthy cluster.
+func together(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	if !TakesAway(p) || env.Ledger == nil || env.Fleet == nil {
+		return actions.DoesNotApply
+	}
+	locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
+	own, others, by := names(p.Targets), []string(nil), actions.Lock{}
+	for _, h := range env.Fleet.Hosts {
+		if len(locks) == 0 || slices.Contains(own, h.Name) {
+			continue
+		}
+		t := fleet.Target{Kind: fleet.KindHost, ID: h.Name, Name: h.Name}
+		keys := actions.KeysOf(env, t)
+		if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Account == "" && l.Target == t.Key() || l.Keys.Meet(keys) }); i >= 0 {
+			others, by = append(others, h.Name), locks[i]
+		}
+	}
+	if others == nil {
+		return actions.DoesNotApply
+	}
+	harm := func(hosts []string) []impact.Loss {
+		return slices.DeleteFunc(impact.HostLoss(env.Fleet, env.State(), hosts, env.Now()), func(l impact.Loss) bool {
+			return !l.HarmsPartitions() && l.ID != "services/outage"
+		})
+	}
+	apart := slices.Concat(harm(own), harm(others))
+	var out []actions.Finding
+	for _, l := range harm(slices.Concat(own, others)) {
+		if !slices.ContainsFunc(apart, func(o impact.Loss) bool { return o.ID == l.ID && o.Subject == l.Subject }) {
+			out = append(out, actions.NewFinding("together/harm", actions.Warn, l.Subject,
+				fmt.Sprintf("if %s goes down too: %s; wait for run %s (%s)", fleet.Fold(others), l.Text, by.Run, by.Title)))
+		}
+	}
+	return actions.Found(out...).Or("together/harmless", "the hosts of other runs may go down too", env.Now())
+}
+
 func restartsInWaves(p *actions.Plan) bool {
 	return !p.Undo && slices.ContainsFunc(p.Steps, func(s actions.Step) bool { return s.Once && s.Stage > 0 })
+}
+
+// address returns what selects a host's BMC, whatever the protocol.
+func address(h fleet.Host) string {
+	if h.BMC == nil {
+		return ""
+	}
+	return strings.TrimSpace(h.BMC.Address + " " + h.BMC.System)
+}
+
+// readdressed blocks a recorded run if a host's BMC has had another address configured since. The
+// run would otherwise resume, or roll back, on a machine that it never looked at.
+func readdressed(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	var recorded params
+	if !strings.HasPrefix(p.Kind, "power.") || len(p.Recorded) == 0 || env.Fleet == nil || json.Unmarshal(p.Params, &recorded) != nil {
+		return actions.DoesNotApply
+	}
+	var out []actions.Finding
+	for _, s := range recorded.Targets {
+		if h, _ := env.Fleet.Host(s.Name); s.At != "" && address(h) != s.At {
+			out = append(out, actions.NewFinding("address/changed", actions.Block, s.Name,
+				fmt.Sprintf("may be another machine now: its BMC was %s in this run, and is %s; start a new run", s.At, address(h))))
+		}
+	}
+	if out == nil {
+		return actions.DoesNotApply
+	}
+	return actions.Found(out...)
 }
 
 // carried blocks a plan that takes down a host if something running on that host is on
 // hold. The hold is not on the host itself, but the action would violate it.
 func carried(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	var out []actions.Finding
-	if !takesAway(p) || env.Ledger == nil || env.Fleet == nil {
+	if !TakesAway(p) || env.Ledger == nil || env.Fleet == nil {
 		return actions.DoesNotApply
 	}
 	holds, err := env.Ledger.Holds(ctx)

@@ -35,7 +35,7 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 		}
 		h := r.Host()
 		t.Site, t.Environment = h.Site, h.Environment
-		r.seen.Target = t
+		r.seen.Target, r.seen.At = t, address(h)
 		now := r.seen.Power
 		if was := shown(env, t.Name); was != "" && was != bmc.Unknown && was != now && !a.blind {
 			tell("stale/changed", actions.Note, fmt.Sprintf("was shown as %s but is now %s", saw(was), saw(now)))
@@ -222,8 +222,8 @@ func inrush(a act, p params) []actions.Finding {
 		Text: fmt.Sprintf("%d hosts start at once and may trip a breaker: use smaller waves", size)}}
 }
 
-// takesAway reports whether running or rolling back p takes hosts down.
-func takesAway(p *actions.Plan) bool {
+// TakesAway reports whether running or rolling back p takes hosts down.
+func TakesAway(p *actions.Plan) bool {
 	if p.Undo {
 		return p.Kind == "power.on"
 	}

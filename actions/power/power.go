@@ -91,6 +91,7 @@ type params struct {
 // seen is a target and its state at planning time.
 type seen struct {
 	fleet.Target
+	At     string     `json:"at,omitempty"` // where its BMC was; see address
 	Power  bmc.Power  `json:"power,omitempty"`
 	Boot   bmc.Boot   `json:"boot,omitzero"`
 	Light  bool       `json:"light,omitempty"`

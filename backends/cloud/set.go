@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/base/poll"
@@ -98,6 +99,7 @@ type Facts struct {
 type Source struct {
 	*poll.Source
 	client *Client
+	latest atomic.Pointer[fleet.Reading] // from Read
 }
 
 // Recall reports the saved list, if there is one. It sends no request.
@@ -112,9 +114,21 @@ func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
 	s.Source.Read(ctx, func(r fleet.Reading) {
 		if r.Err != nil {
 			s.Recall(report)
+		} else {
+			s.latest.Store(&r)
 		}
 		report(r)
 	})
+}
+
+// ReadOnce reports the list that Read last got, and reads one if there is none. Unlike the saved
+// list, it is this process's own, and says whether it is partial.
+func (s *Source) ReadOnce(ctx context.Context, report func(fleet.Reading)) {
+	if r := s.latest.Load(); r != nil {
+		report(*r)
+		return
+	}
+	s.Read(ctx, report)
 }
 
 // Watch pauses after each listing, so that a plan for 100 instances does not cause 100

@@ -15,6 +15,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/actions/power"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -97,10 +98,10 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	return cmp.Or(out, a.leftBehind(ctx, rec))
 }
 
-// lookAgain checks a plan on containers against the present, since a prompt may have been open
-// while a swap sent users to them.
+// lookAgain checks a plan on containers or on the power of hosts against the present. While the
+// prompt was open, a swap may have sent users there, or another storage node may have gone down.
 func (a *App) lookAgain(ctx context.Context, env *actions.Env, p *actions.Plan) error {
-	if a.Flags.Yes || len(p.Targets) == 0 || p.Targets[0].Kind != fleet.KindContainer {
+	if a.Flags.Yes || len(p.Targets) == 0 || p.Targets[0].Kind != fleet.KindContainer && !power.TakesAway(p) {
 		return nil
 	}
 	state, err := a.ReadAround(ctx, p.Targets)

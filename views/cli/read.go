@@ -196,15 +196,14 @@ func (w *Engines) engineRow(e fleet.Engine, problems []impact.Problem) EngineRow
 func (a *App) withGuests(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, store *watch.Store) (*fleet.Fleet, []fleet.Target) {
 	for i, c := range a.Clouds.All() {
 		source := a.Clouds.Sources()[i]
-		if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindInstance && t.Scope == c.Spec.Name }) {
-			source.Recall(store.Put) // the cloud was listed when the targets were chosen
-		}
-		hypervisor := slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == c.Spec.Host })
-		if hypervisor {
-			ctx, cancel := a.WithReadLimit(ctx, ReadLimit)
+		ctx, cancel := a.WithReadLimit(ctx, ReadLimit)
+		switch {
+		case slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == c.Spec.Host }):
 			source.Read(ctx, store.Put)
-			cancel()
+		case slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindInstance && t.Scope == c.Spec.Name }):
+			source.ReadOnce(ctx, store.Put)
 		}
+		cancel()
 	}
 	f, hosts := impact.AsHosts(f, store.State(), targets)
 	for _, name := range hosts {
