@@ -60,21 +60,23 @@ func TestPromises(t *testing.T) {
 const simulation = `
 ## Sequences of commands and accidents
 
-A [simulation](development.md#the-simulation) runs the real command line against two engines, a service behind two HAProxies, five hosts and a sandbox. The lab, not Ringside's output, says what happened. Unless a command has an override:
+A [simulation](development.md#the-simulation) runs the real command line against two engines, a service behind two HAProxies, five hosts and a sandbox. Some sequences add an OpenStack cloud, two registries, or a Swift cluster whose nodes have BMCs and daemons. The lab, not Ringside's output, says what happened. Unless a command has an override:
 
-1. No container, volume or image is removed that the confirmed plan did not name or create. No sandbox is reaped before its end, and no event log is cleared unsaved. No host is switched that the plan did not name, unless it said "not checked". No host with a known system is erased unreleased, and no install cuts the power of a host that it has booted.
-2. No change reaches a host, engine or container that was on hold when the plan was confirmed, or a host that was put on hold while it waited for its install. Settling a service and extending a sandbox are exceptions. Two runs never take turns on one container, proxy or power switch.
-3. No proxy loses its last server through a plan that gave no warning about the service.
-4. If nothing else happened meanwhile, a command that succeeds has had its effect: the container's state, the host's power, the new system, the live and saved colour, and a good release. A container that is reported as restored keeps running.
+1. No container, volume or image is removed that the confirmed plan did not name or create. No instance is changed that the plan did not name, and no tag loses an image that was pushed after the plan, except to a sync. No sandbox is reaped before its end, and no event log is cleared unsaved. No host is switched that the plan did not name, unless it said "not checked". No host with a known system is erased unreleased, and no install cuts the power of a host that it has booted.
+2. No change reaches a host, engine, container or instance that was on hold when the plan was confirmed, or a host that was put on hold while it waited for its install. Settling a service and extending a sandbox are exceptions. Two runs never take turns on one container, instance, proxy or power switch.
+3. No proxy loses its last server through a plan that gave no warning about the service. No partition loses its write quorum through a power action that gave no warning about the cluster.
+4. If nothing else happened meanwhile, a command that succeeds has had its effect: the state of the container, instance, daemon or tag, the host's power, the new system, the live and saved colour, and a good release. A container that is reported as restored keeps running.
 5. Once the faults end, every unfinished run can be resumed or rolled back, if need be with an override. After a swap, a rollback reaches the old colour if that is alive, even while engines are silent.
 6. No planted password appears in any output or state file.
 
 It does not cover:
 
-- commands on hosts, changes, units, instances, builds, Swift and its quorum, registries and endpoints;
+- builds, endpoints, EC2 and libvirt;
+- what a command does on a host, and quorum that is lost by stopping daemons;
+- a push during a run that writes the same tag: registries have no conditional write;
 - the console, IPMI, TLS, nginx, Caddy, Traefik, and engines or proxies behind ssh;
 - single failed requests while a colour still has a server;
-- clocks that disagree or go back, lists that are cut short, and hosts that reinstall themselves;
+- clocks that go back, and hosts that reinstall themselves;
 - an engine that hangs at the first ping: a silent engine drops that connection instead;
 - a power cut in the middle of a write to a file;
 - a second Unix account: the two operators have their own state directories, but one user ID.

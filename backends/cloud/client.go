@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/network"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -239,7 +240,7 @@ func clean(s string) string { return sanitize.Line(s[:min(len(s), 1024)]) }
 func newHTTP(t *tls.Config) *http.Client {
 	return &http.Client{
 		Transport: bound.NewTransport(&http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: t, TLSHandshakeTimeout: 10 * time.Second,
-			MaxIdleConnsPerHost: atOnce, IdleConnTimeout: 90 * time.Second}, bound.Rule{Most: 32 << 20, Within: callLimit}.Always),
+			DialContext: new(network.Dialer).DialContext, ForceAttemptHTTP2: t == nil, MaxIdleConnsPerHost: atOnce, IdleConnTimeout: 90 * time.Second}, bound.Rule{Most: 32 << 20, Within: callLimit}.Always),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

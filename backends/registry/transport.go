@@ -20,6 +20,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/network"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
@@ -187,9 +188,9 @@ func (t *transport) dress(req *http.Request, c *call) *http.Request {
 // dial connects to a registry. A nearby registry gets a small read buffer, because bytes
 // buffered here are wasted if the program is killed. A distant one needs the default buffer
 // to saturate the link.
-func dial(ctx context.Context, network, address string) (net.Conn, error) {
+func dial(ctx context.Context, kind, address string) (net.Conn, error) {
 	began := time.Now()
-	conn, err := (&net.Dialer{Timeout: dialLimit, KeepAlive: 15 * time.Second}).DialContext(ctx, network, address)
+	conn, err := (&network.Dialer{Timeout: dialLimit, KeepAlive: 15 * time.Second}).DialContext(ctx, kind, address)
 	if tcp, ok := conn.(*net.TCPConn); ok && time.Since(began) < nearLimit {
 		_ = tcp.SetReadBuffer(nearBuffer) // best effort
 	}

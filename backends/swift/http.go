@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/network"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -27,6 +28,7 @@ func newClient(t *tls.Config, answers bound.Rule) *http.Client {
 	return &http.Client{
 		Transport: bound.NewTransport(&http.Transport{
 			Proxy:               nil,
+			DialContext:         new(network.Dialer).DialContext,
 			TLSClientConfig:     t,
 			TLSHandshakeTimeout: 5 * time.Second,
 			MaxIdleConnsPerHost: 1,

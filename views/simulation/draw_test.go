@@ -63,11 +63,7 @@ var commands = map[string]string{
 }
 
 // outside lists the actions that the simulated fleet has no system for.
-var outside = []string{
-	"hosts.run", "hosts.copy", "hosts.stamp", "changes.preview", "changes.apply", "units.start", "units.stop", "units.restart", "units.reload",
-	"instance.start", "instance.stop", "instance.reboot", "instance.delete", "instance.assign", "instance.extend", "instance.tag",
-	"build.run", "build.rebuild", "swift.probe", "swift.replace", "sync.run", "tag.copy", "tag.delete",
-}
+var outside = []string{"build.run", "build.rebuild"}
 
 const (
 	anyContainer = "{e1/db|e1/db|e1/cache|e1/job|e1/BLUE|e1/GREEN|e1/BLUE e2/BLUE|e1/GREEN e2/GREEN}"
@@ -85,7 +81,7 @@ type theme struct {
 
 var themes = []theme{
 	{[]string{"service.", "service.", "service.deploy", "service.swap", "container.stop"}, "{e1|h2}", "", []int{12, 40},
-		[]string{"{silent|silent|slow} {e1|e2|haproxy|haproxy-2}", "heal", "reload {haproxy|haproxy-2}", "crash {e1|e2}/{BLUE|GREEN}", "wait {2s|1h}"}},
+		[]string{"{silent|silent|slow} {e1|e2|haproxy|haproxy-2}", "heal", "reload {haproxy|haproxy-2}", "crash {e1|e2}/{BLUE|GREEN}", "{wait 2s|wait 1h|clocks-jump}"}},
 	{[]string{"service.", "container.", "power.o", "power.force", "image.prune"}, "{e1|h1|e1/db}", "", []int{4, 20},
 		[]string{"{silent|slow} {e1|e2|haproxy-2|h1}", "heal", "reload {haproxy|haproxy-2}", "{cut|press} {h1|h2}", "wait {2s|20s}"}},
 	{[]string{"container.", "container.recreate", "container.recreate", "container.recreate", "container.remove", "image.", "volume."}, "{e1|h1|e1/db|e1/db}", "", []int{4, 8, 18},
@@ -93,9 +89,9 @@ var themes = []theme{
 	{[]string{"power."}, anyHost, "", []int{4},
 		[]string{"{silent|slow} " + anyHost, "heal", "{cut|press} " + anyHost, "swap-addresses", "wait {2s|20s}"}},
 	{[]string{"install.", "install.run", "install.run", "install.run", "install.retry", "power.on", "power.force"}, "{n1|n2|n2}", commands["install.run"], []int{4, 10},
-		[]string{"{silent|slow} {n1|n2|ssh|ssh}", "heal", "{cut|press} {n1|n2}", "swap-addresses", "untag {n1|n2|n2}", "{hangs|dawdles} n1", "{delay|rotate|copy|copy}-log", "wait {20s|70s|3m}", "wait {70s|25h}"}},
+		[]string{"{silent|slow} {n1|n2|ssh|ssh}", "heal", "{cut|press} {n1|n2}", "swap-addresses", "untag {n1|n2|n2}", "{hangs|dawdles} n1", "{delay|rotate|copy|copy}-log", "wait {20s|70s|3m}", "{wait 70s|wait 25h|clocks-jump}"}},
 	{[]string{"sandbox.", "sandbox.up", "sandbox.up", "sandbox.reap", "sandbox.reap", "sandbox.extend", "volume.prune"}, "{e2|h2}", commands["sandbox.up"], []int{4, 10},
-		[]string{"{silent|slow} e2", "heal", "wait {2h|4h}", "wait {2h|4h}", "wait {2h|4h}"}},
+		[]string{"{silent|slow} e2", "heal", "wait {2h|4h}", "wait {2h|4h}", "{wait 2h|wait 4h|clocks-jump}"}},
 }
 
 // scenes are beginnings that chance alone would seldom reach. A sequence continues them in a theme.
@@ -133,6 +129,9 @@ var sequences = rapid.Custom(func(t *rapid.T) (events []string) {
 	th, scene := pick(t, themes), []string(nil)
 	if s := pick(t, scenes); number(t, 3) == 0 {
 		th, scene = themes[s.theme], s.events
+	} else if number(t, 2) == 0 {
+		name := pick(t, slices.Sorted(maps.Keys(annexes)))
+		th, events = annexThemes[name], []string{"add " + name}
 	}
 	var lines []string
 	for _, prefix := range th.actions {

@@ -2,10 +2,12 @@ package simulation
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -54,7 +56,10 @@ func addr(address string) net.Addr {
 }
 
 // memory is a network whose connections block in a way that lets the clock of synctest advance.
-type memory struct{ listeners sync.Map }
+type memory struct {
+	listeners sync.Map
+	ports     atomic.Int32 // handed out so far
+}
 
 type listener struct {
 	net     *memory
@@ -65,8 +70,8 @@ type listener struct {
 }
 
 func (m *memory) listen(address string) (net.Listener, error) {
-	if address == "127.0.0.1:0" { // only the SSH server asks for any port
-		address = sshServer
+	if host, ok := strings.CutSuffix(address, ":0"); ok {
+		address = fmt.Sprint(host, ":", 2221+m.ports.Add(1)) // the first is sshServer
 	}
 	l := &listener{net: m, address: address, queue: make(chan net.Conn), closed: make(chan struct{})}
 	if _, taken := m.listeners.LoadOrStore(address, l); taken {

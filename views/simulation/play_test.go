@@ -59,8 +59,8 @@ func play(t *testing.T, events []string) (o outcome) {
 // until lets time pass, and judges after every change, until done reports true.
 func (w *world) until(done func() bool) {
 	for limit := time.Now().Add(2 * time.Hour); ; {
-		for _, host := range hosts {
-			w.lab.BMC(host).Running() // a BMC catches up with the clock when it is asked
+		for _, b := range w.bmcs {
+			b.Running() // a BMC catches up with the clock when it is asked
 		}
 		synctest.Wait()
 		w.mu.Lock()
@@ -133,6 +133,10 @@ func (w *world) happen(event string) {
 	}
 	verb, object, _ := strings.Cut(event, " ")
 	switch verb {
+	case "add":
+		w.annexes = append(w.annexes, annexes[object](w))
+		w.configure()
+		w.pass(0)
 	case "confirm":
 		w.confirm()
 		w.pass(time.Second)
@@ -177,12 +181,14 @@ func (w *world) accident(verb, object string) {
 		}
 	case "cut":
 		blameless(object)
-		w.lab.BMC(object).Cut()
+		w.bmcs[object].Cut()
 	case "press":
 		blameless(object)
 		delete(w.booting, object)
-		w.lab.BMC(object).Press()
+		w.bmcs[object].Press()
 		w.stops[nil] = time.Now()
+	case "clocks-jump":
+		w.skew.Add(int64(2 * time.Hour))
 	case "swap-addresses":
 		w.swapped = !w.swapped
 		w.configure()
@@ -203,7 +209,9 @@ func (w *world) accident(verb, object string) {
 			w.write("boot.log", string(text)+time.Now().Format(time.Stamp)+" cron[1]: nothing to do\n")
 		})
 	default:
-		panic("unknown event " + verb)
+		if !slices.ContainsFunc(w.annexes, func(a annex) bool { return a.accident(verb, object) }) {
+			panic("unknown event " + verb)
+		}
 	}
 }
 
@@ -283,7 +291,7 @@ func (w *world) foresee(args []string) {
 	switch args[0] + " " + args[1] {
 	case "hold release":
 		maps.DeleteFunc(w.holds, func(held string, _ time.Time) bool {
-			return held == args[2] || len(held) == 64 && strings.Contains(args[2], "/")
+			return held == args[2] || "instance:"+held == args[2] || len(held) == 64 && strings.Contains(args[2], "/")
 		})
 	case "sandbox done", "sandbox drop", "runs rollback", "runs resume":
 		clear(w.leases)
@@ -293,6 +301,9 @@ func (w *world) foresee(args []string) {
 // recover checks the way back, ends the faults, and then has every unfinished run finished.
 func (w *world) recover() {
 	w.note("the faults end")
+	for _, a := range w.annexes {
+		a.repair()
+	}
 	if w.finish(); w.failed() {
 		return
 	}

@@ -246,7 +246,7 @@ func (p *process) connect(c *conn, server string) {
 			time.Sleep(1100 * time.Millisecond)
 		}
 		request := string(change.Find(data))
-		if request == "" || strings.Contains(request, "/Sessions") {
+		if request == "" || strings.Contains(request, "/Sessions") || strings.Contains(request, "/auth/tokens") {
 			return nil
 		}
 		fault := p.moment(true)

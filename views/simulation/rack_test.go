@@ -65,7 +65,7 @@ func (w *world) inRack(f func()) {
 }
 
 // up reports whether a machine runs a system from its disk.
-func (w *world) up(name string) bool { return w.lab.BMC(name).Running() && w.machine(name).system }
+func (w *world) up(name string) bool { return w.bmcs[name].Running() && w.machine(name).system }
 
 func (w *world) netboot(m *machine, name, mac, ip string) []bmc.Moment {
 	var fault string

@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -145,14 +144,17 @@ func TestEveryActionIsDrawn(t *testing.T) {
 		}
 		return &cobra.Command{Use: "simulation"}
 	}})
-	known := slices.Concat(outside, slices.Collect(maps.Keys(commands)))
+	known := slices.Clone(outside)
+	for key := range commands {
+		known = append(known, actionOf(key))
+	}
 	for _, id := range slices.Concat(registered, known) {
 		if slices.Contains(registered, id) != slices.Contains(known, id) {
 			t.Errorf("%s must be both registered and in commands or outside", id)
 		}
 	}
 	drawn := ""
-	for seed := range 300 {
+	for seed := range 600 {
 		drawn += fmt.Sprintln(sequences.Example(seed))
 	}
 	for id, line := range commands {

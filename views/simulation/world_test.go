@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -45,6 +46,9 @@ type world struct {
 	servers   map[string][2]string // by address: the server's name, and where it listens
 	apps      map[string]string    // by address: the host
 	rack      rack
+	bmcs      map[string]*bmc.BMC
+	annexes   []annex
+	skew      atomic.Int64 // how far the clocks of all other machines are ahead
 	poke      chan struct{}
 	secrets   []string
 	labels    sync.Map // the processes, by the labels of their goroutines
@@ -75,12 +79,12 @@ func newWorld() *world {
 	dir, err := os.MkdirTemp(base, "ringside-sim-")
 	must(err)
 	w := &world{dir: dir, root: filepath.Join(dir, "root"), poke: make(chan struct{}, 1), trouble: map[string]string{}, untagged: map[string]time.Time{},
-		servers: map[string][2]string{}, apps: map[string]string{}, judge: newJudge()}
+		servers: map[string][2]string{}, apps: map[string]string{}, bmcs: map[string]*bmc.BMC{}, judge: newJudge()}
 	current.Store(w)
 	must(os.MkdirAll(w.file("shared"), 0o700))
 	w.client = &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true, DialContext: sockets{}.Dial}}
 
-	o := lab.Options{Dir: w.root, Seed: 1, Releases: releases, Services: []lab.ServiceOptions{{Name: "web", Engines: engines, Image: repository, Proxies: len(proxies)}}}
+	o := lab.Options{Dir: w.root, Seed: 1, Now: w.theirTime, Releases: releases, Services: []lab.ServiceOptions{{Name: "web", Engines: engines, Image: repository, Proxies: len(proxies)}}}
 	for i, name := range engines {
 		o.Engines = append(o.Engines, lab.EngineOptions{Name: name, Host: hosts[i], PullTakes: time.Second, Images: []string{"postgres:16.4", "debian:12"},
 			Containers: []lab.ContainerSpec{colour("blue", "2", time.Hour), colour("green", "1", 2*time.Hour)}})
@@ -114,6 +118,7 @@ func newWorld() *world {
 		w.servers[t.HAProxy.Socket] = [2]string{t.Name, t.HAProxy.Socket}
 	}
 	for i, name := range hosts {
+		w.bmcs[name] = w.lab.BMC(name)
 		w.servers[fmt.Sprintf("10.1.0.%d:80", i+1)] = [2]string{name, fmt.Sprint("127.0.0.1:", w.lab.BMC(name).Port())}
 		w.servers[fmt.Sprintf("10.0.0.%d:22", i+1)] = [2]string{"ssh:" + name, sshServer}
 	}
@@ -129,6 +134,8 @@ func colour(colour, tag string, age time.Duration) lab.ContainerSpec {
 		Labels: map[string]string{"ringside.service": "web", "ringside.colour": colour, "ringside.run": "01k9q2m4xt7a" + tag, "ringside.image": image, "ringside.version": tag}}
 }
 
+func (w *world) theirTime() time.Time { return time.Now().Add(time.Duration(w.skew.Load())) }
+
 func (w *world) file(name string) string { return filepath.Join(w.root, name) }
 
 // write replaces a file, and dates it by the simulated clock.
@@ -141,7 +148,12 @@ func (w *world) write(name, text string) {
 // configure writes ringside.yaml. Its paths are relative, so that a killed process loses them.
 func (w *world) configure() {
 	var b strings.Builder
-	fmt.Fprintf(&b, "environment: verification\ncredentials:\n  bmc: {username: %s, password: {file: bmc.password}}\nhosts:\n", bmc.Username)
+	var more settings
+	for _, a := range w.annexes {
+		s := a.settings()
+		more = settings{more.credentials + s.credentials, more.hosts + s.hosts, more.services + s.services, more.sections + s.sections}
+	}
+	fmt.Fprintf(&b, "environment: verification\ncredentials:\n  bmc: {username: %s, password: {file: bmc.password}}\n%shosts:\n%s", bmc.Username, more.credentials, more.hosts)
 	for i, name := range hosts {
 		at, more := i+1, ""
 		if other := map[string]string{"n1": "old", "old": "n1"}[name]; w.swapped && other != "" {
@@ -180,7 +192,9 @@ services:
 		h := t.HAProxy
 		fmt.Fprintf(&b, "      - {name: %s, url: %q, haproxy: {socket: %q, map: %q, file: %s, key: %s, blue: %s, green: %s}}\n", t.Name, t.URL, h.Socket, h.Map, filepath.Base(h.File), h.Key, h.Blue, h.Green)
 	}
-	w.write("ringside.yaml", b.String())
+	w.write("ringside.yaml", b.String()+more.services+more.sections)
+	_, err := fleet.Load(context.Background(), w.file("ringside.yaml"))
+	must(err)
 }
 
 // route returns the name of the server at an address, and where it listens.
@@ -194,7 +208,7 @@ func (w *world) route(p *process, address string) (server, to string, refusal sy
 	}
 	if host, ssh := strings.CutPrefix(s[0], "ssh:"); ssh {
 		switch {
-		case w.troubleOf("ssh") != "", w.lab.BMC(host).Power() != "On":
+		case w.troubleOf("ssh") != "", w.bmcs[host].Power() != "On":
 			return "", "", syscall.EHOSTUNREACH
 		case !w.up(host):
 			return "", "", syscall.ECONNREFUSED
@@ -259,6 +273,9 @@ func (w *world) close() {
 		<-p.returned
 	}
 	w.sshd.Close()
+	for _, a := range w.annexes {
+		a.close()
+	}
 	must(w.lab.Close())
 	time.Sleep(time.Hour) // for whatever still waits for a timeout
 	must(os.RemoveAll(w.dir))

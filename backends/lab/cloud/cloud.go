@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -160,7 +161,7 @@ func Start(o Options) (c *Cloud, err error) {
 		c.spawn(c.accept)
 		return c, nil
 	}
-	if c.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+	if c.listener, err = network.Listen("tcp", "127.0.0.1:0"); err != nil {
 		return nil, err
 	}
 	if c.server = (&http.Server{Handler: http.HandlerFunc(c.serveEC2)}); o.Kind == OpenStack {
@@ -226,6 +227,34 @@ func (c *Cloud) Edit(name string, change func(*Machine)) {
 			}
 		}
 	}
+}
+
+// Server is a machine as the cloud knows it.
+type Server struct {
+	ID, Name, State string
+	Created         time.Time
+}
+
+// Servers returns all machines, including deleted ones.
+func (c *Cloud) Servers() (out []Server) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, m := range c.machines {
+		out = append(out, Server{m.id, m.Name, m.state, m.created})
+	}
+	return out
+}
+
+// Replace deletes a machine and creates another with the same name, as another user might.
+func (c *Cloud) Replace(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, m := range c.machines {
+		if m.Name == name {
+			m.state, m.task = deleted, ""
+		}
+	}
+	c.add(Machine{Name: name}, time.Now()).state = running
 }
 
 // Close stops the cloud and removes its file.

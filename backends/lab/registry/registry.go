@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/lab/ports"
 )
@@ -111,7 +112,7 @@ func (r *Registry) Resume() error {
 	if r.server != nil {
 		return nil
 	}
-	ln, err := net.Listen("tcp", r.address)
+	ln, err := network.Listen("tcp", r.address)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/lab/ports"
 	"ringside/backends/lab/sim"
@@ -25,7 +26,7 @@ type server struct {
 
 // open starts listening. It records the address so that a restart can reuse it.
 func (s *server) open(address string) error {
-	ln, err := net.Listen("tcp", address)
+	ln, err := network.Listen("tcp", address)
 	if err != nil {
 		return err
 	}
