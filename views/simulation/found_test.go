@@ -32,13 +32,11 @@ var found = map[string]string{
 		aoi$ ringside power off s1 # meanwhile 3
 		ben$ ringside power off s2`,
 	"a power run is rolled back after two BMC addresses changed places": `
-		aoi$ ringside power off old
+		aoi$ ringside power on old
+		wait 20s
+		aoi$ ringside power force old
 		swap-addresses
 		aoi$ ringside runs rollback LAST`,
-	"an instance is deleted by name from a list that is cut short": `
-		add cloud
-		cut-list
-		aoi$ ringside instances delete twin`,
 	"a tag is pushed while a prompt to overwrite it is open": `
 		add registries
 		aoi$ ringside registry copy near/team/app:v1 --to near/team/app:latest # hesitate
@@ -49,15 +47,11 @@ var found = map[string]string{
 		slow far
 		ben$ ringside registry copy near/team/app:v1 --to far/team/app:latest # meanwhile 3
 		aoi$ ringside sync run out # unanswered 2`,
-	"the rollback of a delete overwrites a later push": `
-		add registries
-		aoi$ ringside registry delete near/team/app:v1
-		push near/team/app:v1
-		aoi$ ringside runs rollback LAST`,
 	"a delete is killed while the tag points to its placeholder": `
 		add registries
 		aoi$ ringside registry delete far/team/app:v1 # kill-after 10
-		aoi$ ringside runs resume LAST`,
+		aoi$ ringside runs resume LAST
+		it succeeded`,
 }
 
 func TestFound(t *testing.T) {

@@ -137,6 +137,10 @@ func (w *world) happen(event string) {
 		w.annexes = append(w.annexes, annexes[object](w))
 		w.configure()
 		w.pass(0)
+	case "it": // "it succeeded", in written sequences only
+		if p := w.processes[len(w.processes)-1]; p.code != 0 {
+			w.fail("stuck", "%v ended with exit code %d", p, p.code)
+		}
 	case "confirm":
 		w.confirm()
 		w.pass(time.Second)
