@@ -16,7 +16,7 @@ import (
 
 // Guards returns the checks for container plans.
 func Guards(engines Engines) []actions.Guard {
-	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours, Strict: []string{"services"}}, remains.Guard(engines)}
+	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours, Strict: []string{"services"}}, {Name: "hold", Check: successors}, remains.Guard(engines)}
 }
 
 // colours reports the services whose users would be affected by losing the targets.
@@ -37,6 +37,29 @@ func colours(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answe
 		}
 	}
 	return a.Or("services/none", "no service runs in these containers", at)
+}
+
+// successors checks the holds on the containers that a recorded recreate has made. They have other
+// IDs than its targets, and the run stops and removes them on its way back.
+func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	if p.Kind != "container.recreate" || len(p.Recorded) == 0 {
+		return actions.DoesNotApply
+	}
+	var made []fleet.Target
+	for _, t := range p.Targets {
+		entry, _ := env.State().Entry("docker/" + t.Scope)
+		if facts, ok := entry.Facts.(*docker.Facts); ok { // the other guards report an unread engine
+			for _, c := range facts.Containers {
+				if c.ID != t.ID && (c.Name == t.Name || strings.HasPrefix(c.Name, t.Name+"-new-")) {
+					made = append(made, impact.ContainerTarget(c))
+				}
+			}
+		}
+	}
+	if held := actions.Held(ctx, env, made); held != nil {
+		return actions.Found(held...)
+	}
+	return actions.DoesNotApply
 }
 
 // enginesOf returns the engines of a plan's containers.

@@ -18,6 +18,10 @@ var found = map[string]string{
 		aoi$ ringside deploy web 3 # kill 8
 		aoi$ ringside hold add e1
 		aoi$ ringside runs resume LAST`,
+	"the rollback of a recreate removes a container on hold": `
+		aoi$ ringside containers recreate e1/db --image postgres:16.4
+		ben$ ringside hold add e1/db
+		aoi$ ringside runs rollback LAST`,
 	"an engine is put on hold while a prompt to retire is open": `
 		aoi$ ringside retire web # hesitate
 		ben$ ringside hold add e1

@@ -80,12 +80,13 @@ func try(t *testing.T, first, n int) {
 	}
 }
 
-// explore tries seeds until the time is up. Each batch has a process of its own, because cobra
+// explore tries seeds until the time is up, and reports failures as it goes.
+// Each batch has a process of its own, because cobra
 // never frees a command that has completions.
 func explore(t *testing.T, first int) {
 	const batch = 40
 	began, next, events := time.Now(), first, 0
-	for ; time.Since(began) < *duration && !t.Failed(); next += batch {
+	for ; time.Since(began) < *duration; next += batch {
 		if out, err := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSimulation$", fmt.Sprint("-seed=", next), fmt.Sprint("-seeds=", batch)).CombinedOutput(); err != nil {
 			t.Errorf("%v:\n%s", err, out)
 		}
