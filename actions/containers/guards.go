@@ -11,6 +11,7 @@ import (
 	"ringside/actions/containers/remains"
 	"ringside/actions/impact"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
 
