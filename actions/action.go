@@ -24,6 +24,11 @@ type Action struct {
 	Looks  bool   // affects nothing live, so the console starts it without a dialog
 	Args   []Arg
 
+	// Completes marks an action that only finishes what an earlier run began, so it needs no approval.
+	Completes bool
+	// Local marks an action whose runs depend on files of the bastion that started them.
+	Local bool
+
 	// Why returns the reason the action does not currently apply to the targets, or "" if it
 	// does. It uses only cached state.
 	Why func(env *Env, targets []fleet.Target) string
@@ -76,6 +81,7 @@ type Env struct {
 	Fleet  *fleet.Fleet
 	State  func() *watch.State // returns the latest snapshot
 	Ledger Ledger
+	Team   Team // nil without a team
 	Actor  Actor
 	Now    func() time.Time
 
@@ -138,6 +144,7 @@ func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fle
 	if err != nil {
 		return nil, err
 	}
+	ctx = r.fresh(ctx, env)
 	p, err := a.Build(ctx, env, targets, full)
 	if err != nil {
 		return nil, err
@@ -156,11 +163,15 @@ func (r *Registry) Rebuild(ctx context.Context, env *Env, run RunRecord, undo bo
 	if !ok {
 		return nil, fmt.Errorf("run %s is a %q run, which this version of ringside does not support", run.ID, run.Kind)
 	}
+	if a.Local && run.Elsewhere != "" {
+		return nil, fmt.Errorf("%w: run %s depends on the files of %s; continue it there", ErrNoWay, run.ID, run.Elsewhere)
+	}
+	ctx = r.fresh(ctx, env)
 	p, err := a.Rebuild(ctx, env, run.Params)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the plan of run %s: %w", run.ID, err)
 	}
-	p.Undo = undo
+	p.Undo, p.approved = undo, run.stillApproved()
 	if err := p.fit(run); err != nil {
 		return nil, err
 	}
@@ -179,10 +190,19 @@ func (r *Registry) Next(run RunRecord) (Next, bool) {
 	return n, ok && len(n.Targets) > 0
 }
 
+// fresh prepares for building a plan from the team's latest records.
+func (r *Registry) fresh(ctx context.Context, env *Env) context.Context {
+	if env.Team != nil {
+		env.Team.Refresh(ctx)
+	}
+	return OneReading(ctx)
+}
+
 func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
 	findings, checks := r.ask(ctx, env, p, false)
 	p.weigh(p.Findings)
 	p.Findings, p.Checks = append(p.Findings, findings...), checks
+	p.Findings = append(p.Findings, r.approval(env, p)...)
 	slices.SortStableFunc(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
 	p.Confirm = confirmation(p)
 }

@@ -121,7 +121,7 @@ func (r *Registry) ask(ctx context.Context, env *Env, p *Plan, start bool) (find
 // Recheck asks the guards again about a plan that may have been waiting for confirmation. The user
 // has not seen what appeared in the meantime, so neither the confirmation nor an override covers it.
 func (r *Registry) Recheck(ctx context.Context, env *Env, p *Plan) error {
-	findings, _ := r.ask(ctx, env, p, true)
+	findings, _ := r.ask(OneReading(ctx), env, p, true)
 	for _, f := range findings {
 		strict := f.Level == Warn && !f.Unchecked && slices.ContainsFunc(r.guards, func(g Guard) bool { return slices.Contains(g.Strict, f.Guard) })
 		shown := func(old Finding) bool {

@@ -319,6 +319,8 @@ func (x *run) verdict(todo int) ending {
 		end.status, end.message = Failed, "not started: "+x.refused.Error()
 	case errors.As(x.broken, new(TakenOver)):
 		end.status, end.message = Failed, "stopped: "+x.broken.Error()
+	case errors.Is(x.broken, ErrNoTeam):
+		end.status, end.message = Interrupted, fmt.Sprintf("stopped: %v. %s", x.broken, so)
 	case x.broken != nil:
 		end.status, end.message = Failed, fmt.Sprintf("stopped: cannot write to the ledger: %v. %s", x.broken, so)
 	case x.waits:

@@ -19,6 +19,7 @@ func Guards() []Guard {
 		{Name: "count", Check: count},
 		{Name: "hold", Check: holds},
 		{Name: "lock", Check: locks},
+		{Name: "team", Check: teamAnswers},
 	}
 }
 
@@ -215,7 +216,11 @@ func locks(ctx context.Context, env *Env, p *Plan) Answer {
 			level, hint = Block, "wait, ask its owner, or override"
 		}
 		for _, t := range p.Targets {
-			if l.Concerns(env, t) {
+			switch {
+			case !l.Concerns(env, t):
+			case l.Expired:
+				out = append(out, expiredLease(env, p, l, t.String()))
+			default:
 				out = append(out, Finding{Guard: guard, Key: "held", Level: level, Subject: t.String(), Run: l.Run,
 					Text: fmt.Sprintf("locked by %q: %s; %s", l.Title, l.Holder(), hint)})
 			}

@@ -30,7 +30,7 @@ func (e *AloneError) Unwrap() error { return e.Why }
 
 // Concerns reports whether the lock applies to t, even if its holder uses another name.
 func (l Lock) Concerns(env *Env, t fleet.Target) bool {
-	return l.Account == "" && l.Target == t.Key() || l.Keys.Meet(KeysOf(env, t))
+	return l.Account == "" && l.Target == t.Key() || l.Team && l.Keys.Meet(NamesOf(t)) || l.Keys.Meet(KeysOf(env, t))
 }
 
 // Yields reports whether the lock yields to a rollback because its run is still building.
@@ -52,7 +52,7 @@ func (h Hold) Concerns(env *Env, t fleet.Target) bool {
 // something else. Targets are identified by address, not name, except for sites and racks.
 func (h Hold) elsewhere(env *Env) bool {
 	place := h.Target.Kind == fleet.KindSite || h.Target.Kind == fleet.KindRack
-	return h.Keys != nil && !place && Identified(env, h.Target) && !h.Keys.Meet(KeysOf(env, h.Target))
+	return h.Keys != nil && !h.Team && !place && Identified(env, h.Target) && !h.Keys.Meet(KeysOf(env, h.Target))
 }
 
 // Holder describes the lock's holder: "aoi on ops-1 (console, pid 4711) since 12:04:31, run

@@ -86,6 +86,16 @@ func KeysOf(env *Env, targets ...fleet.Target) Keys {
 	return keys(all)
 }
 
+// NamesOf returns keys for the targets' names. The bastions of a team agree on those, but may reach
+// a target at different addresses.
+func NamesOf(targets ...fleet.Target) Keys {
+	var all []way
+	for _, t := range targets {
+		all = append(all, way{kind: "name", rest: t.Key()})
+	}
+	return keys(all)
+}
+
 // CarriersOf returns the keys of the engines and hosts that the targets run on.
 func CarriersOf(env *Env, targets ...fleet.Target) Keys {
 	var all []way

@@ -71,6 +71,9 @@ type Lock struct {
 
 	Account string // the owning account, if not ours
 	Keys    Keys   // identifies the target regardless of its name; if nil, Target is used
+
+	Team    bool // it is from the team's database, which has its run too
+	Expired bool // its lease has run out, so a plan that shows it may take it
 }
 
 // HeldError reports that a target is locked by another run.
@@ -99,4 +102,5 @@ type Hold struct {
 	Account string `json:"account,omitempty"` // the owning account, if not ours
 	Keys    Keys   `json:"-"`                 // identifies the target regardless of its name; if nil, Target is used
 	On      Keys   `json:"-"`                 // identifies what the target runs on
+	Team    bool   `json:"-"`                 // it is from the team, whose bastions agree on names but not on addresses
 }

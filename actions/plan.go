@@ -55,6 +55,11 @@ type Plan struct {
 	// on green 1.9.2."
 	Restored string
 
+	// Request is set by Reopen: the approval that the plan uses up.
+	Request  *Request
+	digest   string // of the plan as Reopen found it
+	approved bool   // it resumes a run that was approved
+
 	Mutex Mutex // held during the run to exclude consoles on other machines; optional
 }
 

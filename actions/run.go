@@ -85,6 +85,11 @@ type RunRecord struct {
 	// nil for our own runs and for runs in progress.
 	Keys Keys `json:"-"`
 
+	Terms   Terms    `json:"-"` // set by the runner, for Ledger.Begin
+	Request *Request `json:"-"` // set if this stands for a request, and not for a run
+	// Elsewhere names the account and bastion that have the run's files, unless they are ours.
+	Elsewhere string `json:"-"`
+
 	// Resting is the start time of the next stage while the run pauses between stages. It is
 	// set only by Live and is not stored in the ledger.
 	Resting time.Time `json:"-"`
@@ -157,4 +162,4 @@ func (r RunRecord) Building() bool {
 func (s StepRecord) EndsBuilding() bool { return s.Acted && s.Target.Kind != fleet.KindBuild }
 
 // Unfinished reports whether the run's process exited before completing it.
-func (r RunRecord) Unfinished() bool { return !r.Status.Final() && !r.Alive }
+func (r RunRecord) Unfinished() bool { return !r.Status.Final() && !r.Alive && r.Request == nil }

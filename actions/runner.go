@@ -120,7 +120,7 @@ func NewRunner(env *Env, reg *Registry, o Options) *Runner {
 
 // Start records the run, takes its locks and runs it in the background. ctx applies only to
 // checking, recording and locking. If Start returns an error, nothing was started; the error
-// is one of those above, a *HeldError, or a ledger error.
+// is one of those above, a *HeldError, a *WaitingError, or a ledger error.
 func (r *Runner) Start(ctx context.Context, p *Plan, a Approval) (string, error) {
 	if err := r.allowed(p, a); err != nil {
 		return "", err
@@ -128,11 +128,21 @@ func (r *Runner) Start(ctx context.Context, p *Plan, a Approval) (string, error)
 	if err := r.reg.Recheck(ctx, r.env, p); err != nil {
 		return "", err
 	}
+	if p.Request != nil && p.Request.Resumes {
+		rec, err := r.env.Ledger.Run(ctx, p.Request.Run.ID)
+		if err != nil {
+			return "", err
+		}
+		return r.adopt(ctx, p, rec, a, false)
+	}
 	now := r.env.Now()
 	rec := RunRecord{
 		ID: cmp.Or(p.ID, NewID(now)), Kind: p.Kind, Title: p.Title, Params: p.Params, Actor: r.env.Actor,
 		Reason: a.Reason, Override: a.Override, Status: Running, Created: now, Alive: true,
-		Targets: p.Targets, Findings: p.Findings, Steps: pending(p),
+		Targets: p.Targets, Findings: p.Findings, Steps: pending(p), Terms: p.terms(a),
+	}
+	if err := r.permit(ctx, p, a, rec, false); err != nil {
+		return "", err
 	}
 	return r.launch(ctx, p, rec.ID, false, func() (RunRecord, error) { return rec, r.env.Ledger.Begin(ctx, rec) })
 }
@@ -156,10 +166,21 @@ func (r *Runner) again(ctx context.Context, id string, a Approval, undo bool) (s
 	if err != nil {
 		return "", err
 	}
+	return r.adopt(ctx, p, rec, a, undo)
+}
+
+// adopt continues a run with its rebuilt plan.
+func (r *Runner) adopt(ctx context.Context, p *Plan, rec RunRecord, a Approval, undo bool) (string, error) {
 	if err := rec.Again(undo); err != nil {
 		return "", err
 	}
 	if err := r.allowed(p, a); err != nil {
+		return "", err
+	}
+	if rec.Alive && r.reg.needsApproval(r.env, p) {
+		return "", InProgress(rec)
+	}
+	if err := r.permit(ctx, p, a, rec, true); err != nil {
 		return "", err
 	}
 	a.plan = p

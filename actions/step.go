@@ -68,6 +68,7 @@ func (x *run) step(i int) bool {
 		x.change(i, func(r *StepRecord) {
 			r.Status, r.Acted, r.Error = Pending, ran, fmt.Sprintf("%s: not run, because it cannot be recorded: %v", s.Name, err)
 		})
+		x.recordLater(i) // the journal may have taken what the team's database refused
 		return false
 	}
 	x.mu.Lock()

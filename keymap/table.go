@@ -216,9 +216,10 @@ const (
 	ActRetire    ID = "service.retire"
 	ActSettle    ID = "service.settle"
 
-	CancelRun   ID = "run.cancel"
-	ResumeRun   ID = "run.resume"
-	RollbackRun ID = "run.rollback"
+	CancelRun     ID = "run.cancel"
+	ResumeRun     ID = "run.resume"
+	RollbackRun   ID = "run.rollback"
+	ReviewRequest ID = "run.review"
 
 	Hold        ID = "hold"
 	Release     ID = "hold.release"
@@ -525,16 +526,18 @@ var Table = []Binding{
 	{Copy, PlainDetail, []string{"c"}, "copy", "copy this text", 30},
 
 	{Open, Runs, []string{"enter"}, "open", "show the run's steps", 10},
-	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run", 40},
+	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run, or decline a request", 40},
 	{ResumeRun, Runs, []string{"u"}, "resume", "resume an unfinished run", 50},
 	{RollbackRun, Runs, []string{"b"}, "roll back", "roll back an unfinished run", 55},
+	{ReviewRequest, Runs, []string{"y"}, "", "approve a request, or start your own", 0},
 
 	{Open, Holds, []string{"enter"}, "open", "go to the target", 10},
 	{Release, Holds, []string{"x"}, "release", "release the hold or acknowledgement", 12},
 
-	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run", 10},
+	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run, or decline a request", 10},
 	{ResumeRun, Run, []string{"u"}, "resume", "resume an unfinished run", 20},
 	{RollbackRun, Run, []string{"b"}, "roll back", "roll back an unfinished run", 30},
+	{ReviewRequest, Run, []string{"y"}, "", "approve a request, or start your own", 0},
 	{ShowLogs, Run, []string{"l"}, "logs", "show the logs that the run saved", 35},
 	{Wrap, Run, []string{"w"}, "wrap", "wrap long lines", 0},
 	{Copy, Run, []string{"c"}, "copy", "copy the run's ID or its output", 40},

@@ -57,7 +57,7 @@ func (p *params) effects(host string) []change.Effect {
 // Actions returns the actions on changes and units. set returns the loaded fleet's changes.
 func Actions(set func() *Set) []actions.Action {
 	return []actions.Action{previewAction(set), {
-		ID: ApplyID, Verb: "apply", Title: "Apply a change", Help: "Apply a previewed change: one host first, then in waves.", Takes: fleet.KindChange,
+		ID: ApplyID, Verb: "apply", Title: "Apply a change", Help: "Apply a previewed change: one host first, then in waves.", Takes: fleet.KindChange, Local: true,
 		Args: slices.Concat([]actions.Arg{hostsArg}, pacing, []actions.Arg{partialArg}),
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return set().build(ctx, env, targets[0].Name, args)

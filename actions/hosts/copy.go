@@ -29,7 +29,7 @@ type file struct {
 }
 
 var copyFile = kind{
-	Action: actions.Action{ID: CopyID, Verb: "copy", Title: "Copy a file to hosts", Help: "Copy a local file to hosts.",
+	Action: actions.Action{ID: CopyID, Verb: "copy", Title: "Copy a file to hosts", Help: "Copy a local file to hosts.", Local: true,
 		Args: append([]actions.Arg{
 			{Name: "from", Help: "the local file", Required: true},
 			{Name: "to", Help: "its absolute path on the hosts, or a directory ending in /", Required: true, Check: absolute},

@@ -141,7 +141,7 @@ func Actions(set func() *Set) []actions.Action {
 	}
 	for i := range all {
 		a := &all[i]
-		a.Takes, a.Many = fleet.KindInstall, true
+		a.Takes, a.Many, a.Local = fleet.KindInstall, true, true
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return set().build(ctx, env, a.ID, targets, args)
 		}
@@ -167,14 +167,14 @@ func Alive(runs []actions.RunRecord) map[string]bool {
 	return out
 }
 
-// Locking returns this account's runs that currently hold a lock.
+// Locking returns this account's and the team's runs that currently hold a lock.
 func Locking(ctx context.Context, ledger actions.Ledger) (runs []actions.RunRecord, err error) {
 	locks, err := ledger.Locks(ctx)
 	if err != nil && !errors.As(err, new(*actions.AloneError)) {
 		return nil, err
 	}
 	for _, l := range locks {
-		if l.Account != "" || slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == l.Run }) {
+		if l.Account != "" && !l.Team || l.Expired || slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == l.Run }) {
 			continue
 		}
 		r, err := ledger.Run(ctx, l.Run)

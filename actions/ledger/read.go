@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -187,7 +188,12 @@ func each(ctx context.Context, q querier, row func(scan func(...any) error) erro
 	return rows.Err()
 }
 
-func unknown(id string) error { return fmt.Errorf("unknown run %q; see `ringside runs list`", id) }
+// ErrUnknownRun is wrapped by the error for an ID that matches no run.
+var ErrUnknownRun = errors.New("unknown run")
+
+func unknown(id string) error {
+	return fmt.Errorf("%w %q; see `ringside runs list`", ErrUnknownRun, id)
+}
 
 // column reads a JSON column into a value.
 type column struct{ to any }

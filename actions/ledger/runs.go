@@ -17,20 +17,8 @@ import (
 // holds one of the locks, it returns an *actions.HeldError.
 func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 	err := l.change(ctx, func(tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, `INSERT INTO runs (id, kind, title, params, actor, session, earlier, reason, override,
-			status, error, created, ended, touched, targets, findings) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`,
-			run.ID, run.Kind, run.Title, text(run.Params), text(run.Actor), run.Actor.Session, text(run.Earlier), run.Reason, run.Override,
-			run.Status, run.Error, stamp(run.Created), stamp(run.Ended), time.Now().UnixNano(), text(run.Targets), text(run.Findings))
-		if err != nil {
+		if err := insertRun(ctx, tx, run); err != nil {
 			return err
-		}
-		if err := insertSteps(ctx, tx, run); err != nil {
-			return err
-		}
-		for _, t := range unique(run.Targets) {
-			if _, err := tx.ExecContext(ctx, "INSERT INTO run_targets (target, run) VALUES (?,?)", t.Key(), run.ID); err != nil {
-				return err
-			}
 		}
 		return lock(ctx, tx, run, run.Overrides)
 	})
@@ -39,6 +27,22 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 		_ = l.prune(ctx, time.Now()) // not fatal; the next run retries
 	}
 	return l.held(fmt.Sprintf("record the run %q", run.Title), err)
+}
+
+func insertRun(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
+	_, err := tx.ExecContext(ctx, `INSERT INTO runs (id, kind, title, params, actor, session, earlier, reason, override,
+		status, error, created, ended, touched, targets, findings, back) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`,
+		run.ID, run.Kind, run.Title, text(run.Params), text(run.Actor), run.Actor.Session, text(run.Earlier), run.Reason, run.Override,
+		run.Status, run.Error, stamp(run.Created), stamp(run.Ended), time.Now().UnixNano(), text(run.Targets), text(run.Findings), run.Back)
+	if err != nil {
+		return err
+	}
+	for _, t := range unique(run.Targets) {
+		if _, err := tx.ExecContext(ctx, "INSERT INTO run_targets (target, run) VALUES (?,?)", t.Key(), run.ID); err != nil {
+			return err
+		}
+	}
+	return insertSteps(ctx, tx, run)
 }
 
 func insertSteps(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {

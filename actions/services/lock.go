@@ -267,9 +267,9 @@ func inLedger(ctx context.Context, env *actions.Env, run string) bool {
 }
 
 // judge returns the finding level and advice for a lock container. The ledger knows whether local
-// runs are alive; for other machines, only the lock container's age is known.
+// runs and the team's are alive; for other machines, only the lock container's age is known.
 func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level, string) {
-	if env.Ledger != nil && l.Actor.Host == env.Actor.Host {
+	if env.Ledger != nil && (l.Actor.Host == env.Actor.Host || env.Team != nil) {
 		if run, err := env.Ledger.Run(ctx, l.Run); err == nil && run.ID == l.Run {
 			if run.Alive && !run.Status.Final() {
 				return actions.Block, "wait, stop that process, or override"
@@ -293,7 +293,7 @@ func Busy(ctx context.Context, env *actions.Env, w World, s fleet.Service) (hold
 			return "", err
 		}
 		for _, l := range held {
-			if l.Concerns(env, s.Target()) {
+			if !l.Expired && l.Concerns(env, s.Target()) {
 				return l.Holder(), nil
 			}
 		}

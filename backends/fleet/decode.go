@@ -88,6 +88,7 @@ func (d *decoder) decode(v *value) {
 	}
 	d.registries(v.get("registries"))
 	d.syncs(v.get("syncs"))
+	d.team(v.get("team"))
 	for _, s := range sections {
 		s.decode(d, v.get(s.name))
 	}

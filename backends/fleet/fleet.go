@@ -21,6 +21,7 @@ type Fleet struct {
 	Syncs       []Sync
 	HostsFrom   *HostsFrom // nil if all hosts are listed in the file
 	Units       []Unit
+	Team        *Team // nil if nothing is shared with other machines
 	Credentials map[string]Credential
 	Keys        map[string][]string // user key overrides, by binding ID
 	Theme       string              // "", "auto", "dark", "light"

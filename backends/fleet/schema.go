@@ -70,6 +70,7 @@ var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []fie
 		doc: "Container registries, by name."}},
 	{name: "syncs", shape: &shape{kind: kindList, of: syncShape, empty: true,
 		doc: "Syncs between registries."}},
+	{name: "team", shape: teamShape},
 	{name: "keys", shape: &shape{kind: kindDict, names: bindingSyntax, empty: true,
 		of:  &shape{kind: kindTexts, doc: "A key or a list of keys; an empty list removes the binding."},
 		doc: "Custom key bindings, by binding ID."}},

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -132,11 +133,18 @@ func (s *Set) settle(l *Lease) error {
 	return nil
 }
 
-// EarlierCharges returns a month's charges for the sandboxes that this account deleted.
+// EarlierCharges returns a month's charges for the sandboxes that this account or its team deleted.
 func (s *Set) EarlierCharges(month string) (out []Charge, err error) {
-	text, err := bound.File(s.billFile(month), 64<<20)
-	if errors.Is(err, fs.ErrNotExist) || s.dir == "" {
+	if s.dir == "" {
 		return nil, nil
+	}
+	others, _ := fs.Glob(os.DirFS(s.dir), "sandboxes-"+month+".*.jsonl") // copies of the team's
+	var text []byte
+	for _, file := range append(others, filepath.Base(s.billFile(month))) {
+		more, also := bound.File(filepath.Join(s.dir, file), 64<<20)
+		if !errors.Is(also, fs.ErrNotExist) {
+			text, err = append(append(text, '\n'), more...), errors.Join(err, also)
+		}
 	}
 	for line := range bytes.Lines(text) {
 		var c Charge

@@ -25,6 +25,7 @@ import (
 	"ringside/actions/clients"
 	"ringside/actions/ledger"
 	"ringside/actions/machine"
+	"ringside/actions/team"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/secrets"
 	"ringside/backends/build"
@@ -54,6 +55,9 @@ type App struct {
 	Fleet         *fleet.Fleet
 	opening       *clients.Ledger
 	SharedLedger  actions.Ledger // the ledger, plus other local accounts' locks and holds
+	TeamLedger    *team.Ledger   // set by Ledger if the fleet has a team; SharedLedger is then the same
+	peeked        bool           // the configuration was read to look for a team
+	handling      bool           // a command is running, and not the console or a completion
 	LatestEnv     *actions.Env   // the command's environment; never nil
 	Closers       []func() error
 	Actions       *actions.Registry
@@ -155,6 +159,7 @@ func (a *App) Load() (*fleet.Fleet, error) {
 	if err := a.adopt(a.withInventory(f)); err != nil {
 		return nil, err
 	}
+	a.fetchRecords()
 	return a.Fleet, nil
 }
 
@@ -233,6 +238,7 @@ func (a *App) Ledger() actions.Ledger {
 			a.SharedLedger = machine.Share(a.opening, a.sharedPlace(), func() *actions.Env { return a.LatestEnv })
 		}
 	}
+	a.joinTeam()
 	return a.SharedLedger
 }
 
@@ -249,7 +255,7 @@ func (a *App) closeLedger() error {
 
 // Env returns the environment for actions and guards; face is "console" or "command".
 func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actions.Env {
-	a.LatestEnv = &actions.Env{Fleet: f, State: state, Ledger: a.Ledger(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now, EngineAddress: docker.Address}
+	a.LatestEnv = &actions.Env{Fleet: f, State: state, Ledger: a.Ledger(), Team: a.Team(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now, EngineAddress: docker.Address}
 	return a.LatestEnv
 }
 
@@ -321,6 +327,7 @@ type Embedded struct {
 	Dir     string            // for its ledger and records
 	Command string            // how a command line selects it
 	Holds   []actions.Hold    // those that it starts with
+	Team    actions.Team      // takes the place of a team's database, if set
 	Builder build.Simulation  // takes the place of Packer, if set
 	UUIDs   map[string]string // of the hosts, as if each had been read over SSH before
 

@@ -19,6 +19,7 @@ var codes = []struct {
 	{console.ErrNoTerminal, ExitUsage},
 	{actions.ErrBlocked, ExitBlocked},
 	{actions.ErrReadOnly, ExitBlocked},
+	{actions.ErrNotApproved, ExitBlocked},
 	{actions.ErrNoWay, ExitBlocked},
 	{actions.ErrNotConfirmed, ExitUsage},
 	{actions.ErrStopping, ExitCancelled},

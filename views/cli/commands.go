@@ -31,6 +31,7 @@ func (a *App) CheckFlags() error {
 func (a *App) Handle(h handler) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		a.Log.Info("command", "command", c.CommandPath())
+		a.handling = true
 		ctx := a.watchSignals(c.Context())
 		err := h(ctx, args)
 		if ctx.Err() != nil && c.Context().Err() == nil && err != nil && CodeOf(err) != ExitCancelled {

@@ -22,6 +22,7 @@ import (
 	"ringside/views/cli"
 	powercli "ringside/views/power/cli"
 	"ringside/views/screen"
+	teamcli "ringside/views/team/cli"
 )
 
 // checkRow is the result of one check.
@@ -91,6 +92,7 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) []checkRow {
 			return "readable and writable", err
 		}},
 	}
+	tests = append(tests, teamcli.Checks(a)...)
 	for _, name := range slices.Sorted(maps.Keys(f.Credentials)) {
 		tests = append(tests, screen.Check{Kind: "credential", Name: name, Do: func(ctx context.Context) (string, error) {
 			_, err := f.Credentials[name].Secret(ctx)

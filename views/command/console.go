@@ -73,6 +73,9 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[actions
 	env := a.Env(f, store.State, "console")
 	runner := a.NewRunner(env, store.Touch)
 	latest.Store(runner)
+	if a.TeamLedger != nil {
+		a.TeamLedger.KeepInSync()
+	}
 	systems := a.Systems()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

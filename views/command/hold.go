@@ -77,6 +77,12 @@ func holdList(a *cli.App) *cobra.Command {
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
 			ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
 			defer cancel()
+			ctx = actions.OneReading(ctx)
+			if team := a.TeamState(ctx); team.At.IsZero() {
+				a.WarnIfAlone(team, "other bastions' holds are missing")
+			} else {
+				a.WarnIfAlone(team, "other bastions' holds are as of "+team.At.Local().Format(time.DateTime))
+			}
 			list, err := a.Ledger().Holds(ctx)
 			if err != nil {
 				return err
@@ -339,6 +345,7 @@ func changeHolds(ctx context.Context, a *cli.App, list []actions.Hold, change fu
 			return fmt.Errorf("%s: %w; %d of %d holds were changed", h.Target, err, i, len(list))
 		}
 	}
+	a.WarnIfAlone(a.TeamState(ctx), "other bastions will not see this for now")
 	if err := cli.Emit(a, holdRows(list), holdColumns); err != nil || !a.Flags.DryRun {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 	installscli "ringside/views/installs/cli"
+	teamcli "ringside/views/team/cli"
 )
 
 // tree builds the command tree. With no subcommand, it starts the console.
@@ -36,7 +37,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 		root.AddCommand(cli.Grouped("act", s.Commands()...)...)
 	}
 	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), installscli.TestCommand(a))...)
-	root.AddCommand(cli.Grouped("set", initFile(a), checkCommand(a), schemaCommand(a))...)
+	root.AddCommand(cli.Grouped("set", initFile(a), checkCommand(a), teamcli.Command(a), schemaCommand(a))...)
 	if a.Extra != nil {
 		root.AddCommand(cli.Grouped("set", a.Extra(a, tree))...)
 	}

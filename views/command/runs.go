@@ -13,6 +13,7 @@ import (
 	"ringside/views/cli"
 	"ringside/views/kit"
 	"ringside/views/runs"
+	teamcli "ringside/views/team/cli"
 )
 
 // runsCommand returns the `runs` command.
@@ -21,6 +22,7 @@ func runsCommand(a *cli.App) *cobra.Command {
 	c.AddCommand(runsList(a), runsShow(a),
 		runsAgain(a, "resume RUN", "Resume an unfinished run", false),
 		runsAgain(a, "rollback RUN", "Undo a run, as far as possible", true))
+	c.AddCommand(teamcli.RequestCommands(a)...)
 	return c
 }
 
@@ -35,6 +37,11 @@ func runsList(a *cli.App) *cobra.Command {
 		list, err := a.Ledger().Runs(ctx, actions.RunQuery{Limit: *limit, Unfinished: *unfinished})
 		if err != nil {
 			return err
+		}
+		team := a.TeamState(ctx)
+		a.WarnIfAlone(team, "other bastions' runs are missing")
+		if !*unfinished {
+			list = actions.WithRequests(list, team.Requests)
 		}
 		rows := slices.DeleteFunc(runs.Rows(list, time.Now()), func(r runs.Row) bool { return !runs.Match(r, *filter) })
 		return cli.Emit(a, rows, a.RunColumns())
@@ -52,6 +59,11 @@ A run saves the last lines of the log of a build, and of a container that it rem
 		ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
 		defer cancel()
 		r, err := a.Ledger().Run(ctx, args[0])
+		if err != nil && a.Team() != nil {
+			if q, none := actions.FindRequest(ctx, a.Team(), args[0]); none == nil {
+				r, err = q.Record(), nil
+			}
+		}
 		if err != nil {
 			return cli.Usagef("%w", err)
 		}

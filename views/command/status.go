@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -78,6 +79,7 @@ func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot
 		defer cancel()
 	}
 	state := watch.Once(reading, systems.Sources()...)
-	snap := screen.NewPainter(f, systems).Paint(state, screen.Ledger{Runs: a.RecentRuns(ctx), Holds: a.Holds(ctx), Acks: a.Acks(ctx), Missed: a.MissedSwitches(ctx)}, time.Now())
+	ctx = actions.OneReading(ctx)
+	snap := screen.NewPainter(f, systems).Paint(state, screen.Ledger{Runs: a.RecentRuns(ctx), Holds: a.Holds(ctx), Acks: a.Acks(ctx), Missed: a.MissedSwitches(ctx), Team: a.TeamState(ctx)}, time.Now())
 	return &snap, ctx.Err()
 }

@@ -50,10 +50,10 @@ func newConfirmForm(p *actions.Plan, resumed bool, t *kit.Theme) confirmForm {
 	if f.word != "" {
 		add("word", "type "+f.word, "")
 	}
-	if p.Confirm.Kind == actions.TypeOut && !resumed {
+	if p.Confirm.Kind == actions.TypeOut && !resumed && p.Request == nil { // a request has its reasons
 		add("reason", "reason", "recorded with the run")
 	}
-	if p.Blocked() {
+	if p.Blocked() && p.Request == nil {
 		add("override", "override reason", "required: a check blocks this plan")
 	}
 	if len(f.fields) > 0 {

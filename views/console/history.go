@@ -21,13 +21,15 @@ const (
 // history caches the ledger's recent runs and its holds.
 type history struct {
 	ledger actions.Ledger
-	turn   sync.Mutex // held for a whole read, so an older read never overwrites a newer one
+	team   actions.Team // may be nil
+	turn   sync.Mutex   // held for a whole read, so an older read never overwrites a newer one
 	mu     sync.Mutex
 	list   []actions.RunRecord
 	hosts  map[string]string // hosts currently on hold, with the reason; used to detect expiry
 	held   []actions.Hold
 	acked  []actions.Ack
 	missed []actions.MissedSwitch
+	shared actions.TeamState
 
 	fleet *fleet.Fleet
 	now   func() time.Time
@@ -60,6 +62,13 @@ func (h *history) late() []actions.MissedSwitch {
 	return h.missed
 }
 
+// teamState returns the last reading of the team's database.
+func (h *history) teamState() actions.TeamState {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.shared
+}
+
 // watch polls the ledger until ctx is done and calls changed after each change. If a read
 // fails, the cached data is left unchanged.
 func (h *history) watch(ctx context.Context, changed func()) {
@@ -76,7 +85,7 @@ func (h *history) watch(ctx context.Context, changed func()) {
 func (h *history) read(ctx context.Context, changed func()) {
 	h.turn.Lock()
 	defer h.turn.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, deadline)
+	ctx, cancel := context.WithTimeout(actions.OneReading(ctx), deadline)
 	defer cancel()
 	list, err := h.ledger.Runs(ctx, actions.RunQuery{Limit: historyLen})
 	if err != nil {
@@ -94,11 +103,16 @@ func (h *history) read(ctx context.Context, changed func()) {
 	if err != nil {
 		return
 	}
+	var team actions.TeamState
+	if h.team != nil {
+		team = h.team.State(ctx)
+	}
 	hosts := actions.Quiet(h.fleet, holds, h.now())
 	h.mu.Lock()
 	same := slices.EqualFunc(h.list, list, sameRun) && maps.Equal(h.hosts, hosts) && slices.EqualFunc(h.held, holds, sameHold) && slices.EqualFunc(h.missed, late, sameLate)
 	same = same && slices.EqualFunc(h.acked, acks, func(a, b actions.Ack) bool { return a.Problem == b.Problem && a.Since.Equal(b.Since) })
-	h.list, h.hosts, h.held, h.acked, h.missed = list, hosts, holds, acks, late
+	same = same && sameTeam(h.shared, team)
+	h.list, h.hosts, h.held, h.acked, h.missed, h.shared = list, hosts, holds, acks, late, team
 	h.mu.Unlock()
 	if !same {
 		changed()
@@ -107,6 +121,11 @@ func (h *history) read(ctx context.Context, changed func()) {
 
 func sameHold(a, b actions.Hold) bool {
 	return a.Target == b.Target && a.By == b.By && a.Why == b.Why && a.Until.Equal(b.Until)
+}
+
+func sameTeam(a, b actions.TeamState) bool {
+	return (a.Err == nil) == (b.Err == nil) && len(a.Overlaps) == len(b.Overlaps) &&
+		slices.EqualFunc(a.Requests, b.Requests, func(x, y actions.Request) bool { return x.ID == y.ID && x.State == y.State })
 }
 
 func sameLate(a, b actions.MissedSwitch) bool { return a.Proxy == b.Proxy && a.Want == b.Want }

@@ -72,7 +72,7 @@ func newModel(o Options, t *trail) *model {
 	if o.Dark != nil {
 		m.dark = *o.Dark
 	}
-	m.history = &history{ledger: o.Env.Ledger, fleet: o.Fleet, now: o.Env.Now}
+	m.history = &history{ledger: o.Env.Ledger, team: o.Env.Team, fleet: o.Fleet, now: o.Env.Now}
 	m.pump = newPump(o, m.history)
 	for _, s := range o.Systems.Sources() {
 		m.sources = append(m.sources, s.Name())

@@ -35,6 +35,8 @@ type operation struct {
 	// the same action for only those targets. Both are nil if there is only one target.
 	safe   func(context.Context, *actions.Plan) []fleet.Target
 	narrow func([]fleet.Target) tea.Cmd
+	// approved is set if start only approves a request. It is the message for that.
+	approved string
 }
 
 type phase uint8
@@ -172,6 +174,9 @@ func (d *planDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 			}
 		}
 	case startedMsg:
+		if msg.d == d && msg.err == nil && d.op.approved != "" {
+			return screen.Notice(d.op.approved), nil, true
+		}
 		if msg.d == d {
 			if d.started(msg); d.phase == running && d.op.stage != (screen.Go{}) {
 				return nil, d.op.stage, true

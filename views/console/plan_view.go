@@ -130,7 +130,12 @@ func (d *planDialog) alive(what string) string {
 func (d *planDialog) refusal(w int) []string {
 	t := d.theme
 	var held *actions.HeldError
+	var waiting *actions.WaitingError
 	switch {
+	case errors.As(d.err, &waiting):
+		q := waiting.Request
+		return append([]string{t.Warn.Paint(t.Glyph.Paused + " request " + q.ID + " is " + string(q.State)), ""},
+			kit.Wrap("Your colleagues see it in Attention. Once one of them has approved it, start it from Runs.", w)...)
 	case errors.As(d.err, &held):
 		lines := []string{t.Warn.Paint(t.Glyph.Warn + " " + held.Target.String() + " is locked by another run; nothing was started."), ""}
 		lines = append(lines, kit.Wrap("what   "+held.Lock.Title, w)...)
@@ -391,7 +396,7 @@ func (d *planDialog) confirmLines(w int) []fixedLine {
 		}
 		return append(out, fixedLine{text: t.Warn.Paint("This block cannot be overridden.")})
 	case len(f.fields) == 0:
-		return append(out, fixedLine{text: d.plan.Confirm.Why + ": press enter to run"})
+		return append(out, fixedLine{text: d.plan.Confirm.Why + ": press enter to " + d.verb()})
 	}
 	if d.safe != nil {
 		out = append(out, fixedLine{text: d.offerLine(w)}, fixedLine{text: t.Dim.Paint("Or override the block:")})

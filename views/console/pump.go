@@ -86,7 +86,7 @@ func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 
 // picture takes a snapshot for the screens.
 func (p *pump) picture() screen.Snapshot {
-	return p.painter.Paint(p.store.State(), screen.Ledger{Runs: merge(p.live(), p.history.runs()), Holds: p.history.holds(), Acks: p.history.acks(), Missed: p.history.late()}, p.now())
+	return p.painter.Paint(p.store.State(), screen.Ledger{Runs: merge(p.live(), p.history.runs()), Holds: p.history.holds(), Acks: p.history.acks(), Missed: p.history.late(), Team: p.history.teamState()}, p.now())
 }
 
 // aging returns the time until displayed ages change. They tick every second while a source

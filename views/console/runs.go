@@ -33,6 +33,8 @@ func (m *model) runAct(a screen.RunAct) tea.Cmd {
 			start: func(ctx context.Context, _ *actions.Plan, ok actions.Approval) (string, error) {
 				return runner.Rollback(ctx, a.Run, ok)
 			}})
+	case "review", "decline":
+		return m.requestAct(a)
 	case "logs":
 		return m.runLogs(a.Run)
 	}

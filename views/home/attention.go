@@ -40,6 +40,9 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if p.Severity == impact.Critical {
 			r.Sign = summary.Bad
 		}
+		if p.Subject.Kind == fleet.KindRun {
+			r.Run, r.Target, r.Remedy = p.Subject.ID, fleet.Target{}, summary.Remedy{Key: keymap.Open, Does: "review"}
+		}
 		if p.Do != "" {
 			r.Why += "; " + p.Do
 		}

@@ -27,6 +27,11 @@ var signs = map[actions.Status]sign{
 	actions.Cancelled:   {func(g kit.Glyphs) string { return g.Off }, func(t *kit.Theme) kit.Style { return t.Off }},
 	actions.Interrupted: {func(g kit.Glyphs) string { return g.Warn }, func(t *kit.Theme) kit.Style { return t.Warn }},
 	actions.RolledBack:  {func(g kit.Glyphs) string { return g.Off }, func(t *kit.Theme) kit.Style { return t.Off }},
+	actions.Waiting:     {func(g kit.Glyphs) string { return g.Paused }, func(t *kit.Theme) kit.Style { return t.Warn }},
+	actions.Approved:    {func(g kit.Glyphs) string { return g.Paused }, func(t *kit.Theme) kit.Style { return t.Good }},
+	actions.Declined:    {func(g kit.Glyphs) string { return g.Off }, func(t *kit.Theme) kit.Style { return t.Off }},
+	actions.Void:        {func(g kit.Glyphs) string { return g.Off }, func(t *kit.Theme) kit.Style { return t.Off }},
+	actions.Expired:     {func(g kit.Glyphs) string { return g.Off }, func(t *kit.Theme) kit.Style { return t.Off }},
 	unfinished:          {func(g kit.Glyphs) string { return g.Warn }, func(t *kit.Theme) kit.Style { return t.Warn }},
 }
 

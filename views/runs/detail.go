@@ -22,7 +22,7 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 		}
 	}
 	status := style.Paint(text)
-	if r.Error == "" { // the error message already starts with the count
+	if r.Error == "" && r.Request == nil { // the error message already starts with the count
 		status += t.Dim.Paint("  " + r.Tally().String())
 	}
 	say("status", status)
@@ -40,6 +40,14 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 	say("when", when)
 	say("reason", r.Reason)
 	say("override", t.Warn.Paint(r.Override))
+	if q := r.Request; q != nil {
+		say("role", q.Requester)
+		say("answer", strings.Trim(q.Approver+": "+q.Note, ": "))
+		if q.Open() {
+			say("expires", q.Expires.In(now.Location()).Format(time.DateTime))
+			out = append(out, "", t.Warn.Paint(t.Glyph.Warn+" "+nextStep(*q)))
+		}
+	}
 	if x.Unfinished {
 		left := " The process that ran it is gone. u resumes it, b rolls it back."
 		if r.Back {
@@ -58,6 +66,19 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 		out = append(out, step(t, s, r.Steps[i])...)
 	}
 	return out
+}
+
+// nextStep says who has to do what with an open request.
+func nextStep(q actions.Request) string {
+	switch {
+	case q.State == actions.Waiting && q.Mine:
+		return "It waits for a colleague's approval. x withdraws it."
+	case q.State == actions.Waiting:
+		return "It waits for your approval. y shows its plan to approve, x declines it."
+	case q.Mine:
+		return "It is approved. y starts it, x withdraws it."
+	}
+	return "It is approved, and waits for " + q.Requester + " to start it."
 }
 
 func finding(t *kit.Theme, f actions.Finding) string {

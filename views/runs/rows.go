@@ -16,7 +16,7 @@ import (
 // Row is a flat record of one run, with stable field names. Unknown values are null.
 type Row struct {
 	ID         string     `json:"id"`     // sorts by time
-	Status     string     `json:"status"` // pending, running, done, failed, cancelled, interrupted, rolled back
+	Status     string     `json:"status"` // pending, running, done, failed, cancelled, interrupted, rolled back; of a request: waiting, approved, declined, void, expired
 	Kind       string     `json:"kind"`   // action ID: container.stop
 	Title      string     `json:"title"`
 	User       string     `json:"user"`
@@ -73,7 +73,7 @@ func (r Row) class() int {
 	switch {
 	case r.going():
 		return 0
-	case r.Unfinished:
+	case r.Unfinished, r.Status == string(actions.Waiting), r.Status == string(actions.Approved):
 		return 1
 	}
 	return 2

@@ -81,13 +81,14 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 }
 
 var commands = map[keymap.ID]func(*Screen) tea.Cmd{
-	keymap.Open:        func(s *Screen) tea.Cmd { return s.Show(s.current()) },
-	keymap.Sort:        func(s *Screen) tea.Cmd { return s.list.AskOrder() },
-	keymap.Copy:        (*Screen).copy,
-	keymap.CancelRun:   func(s *Screen) tea.Cmd { return s.act("cancel") },
-	keymap.ResumeRun:   func(s *Screen) tea.Cmd { return s.act("resume") },
-	keymap.RollbackRun: func(s *Screen) tea.Cmd { return s.act("rollback") },
-	keymap.ShowLogs:    (*Screen).showLogs,
+	keymap.Open:          func(s *Screen) tea.Cmd { return s.Show(s.current()) },
+	keymap.Sort:          func(s *Screen) tea.Cmd { return s.list.AskOrder() },
+	keymap.Copy:          (*Screen).copy,
+	keymap.CancelRun:     func(s *Screen) tea.Cmd { return s.act("cancel") },
+	keymap.ResumeRun:     func(s *Screen) tea.Cmd { return s.act("resume") },
+	keymap.RollbackRun:   func(s *Screen) tea.Cmd { return s.act("rollback") },
+	keymap.ReviewRequest: func(s *Screen) tea.Cmd { return s.act("review") },
+	keymap.ShowLogs:      (*Screen).showLogs,
 }
 
 // current returns the ID of the open or selected run.
@@ -142,10 +143,28 @@ func (s *Screen) act(what string) tea.Cmd {
 	if !ok {
 		return nil
 	}
+	if r.Request != nil {
+		return requestAct(*r.Request, what)
+	}
 	if why := refused(row(r, s.snap.Now), what); why != "" {
 		return screen.Error(why)
 	}
 	return screen.Send(screen.RunAct{Run: r.ID, What: what})
+}
+
+// requestAct is act for a team's request.
+func requestAct(q actions.Request, what string) tea.Cmd {
+	switch {
+	case !q.Open():
+		return screen.Error("this request is " + string(q.State))
+	case what == "cancel":
+		return screen.Send(screen.RunAct{Run: q.ID, What: "decline"})
+	case what != "review":
+		return screen.Error("this is a request, and has not run")
+	case q.Mine != (q.State == actions.Approved):
+		return screen.Error(nextStep(q))
+	}
+	return screen.Send(screen.RunAct{Run: q.ID, What: what})
 }
 
 // showLogs requests the open run's saved logs, or hides them.
@@ -185,6 +204,8 @@ func (s *Screen) describe(r actions.RunRecord) {
 // refused returns the reason an action does not currently apply to a run, or "" if it does.
 func refused(r Row, what string) string {
 	switch {
+	case what == "review":
+		return "this is a run, not a request"
 	case what == "cancel" && !r.going():
 		return "nothing to cancel: this run is not running"
 	case what == "cancel":
@@ -210,6 +231,7 @@ func (s *Screen) run(id string) (actions.RunRecord, bool) {
 
 // Refresh loads a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
+	snap.Runs = actions.WithRequests(snap.Runs, snap.Team.Requests)
 	s.snap = snap
 	rows := Rows(snap.Runs, snap.Now)
 	items := make([]*item, len(rows))

@@ -7,6 +7,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/power"
 	"ringside/actions/services"
+	"ringside/actions/team"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
@@ -37,11 +38,12 @@ type Ledger struct {
 	Holds  []actions.Hold
 	Acks   []actions.Ack
 	Missed []actions.MissedSwitch // proxies that missed a switch
+	Team   actions.TeamState
 }
 
 // Paint builds a snapshot from the sources' readings and the ledger.
 func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
-	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Now: now}
+	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Team: l.Team, Now: now}
 	s.Quiet, s.Asked = actions.Quiet(p.fleet, l.Holds, now), p.asks.Read(l.Runs)
 	for i, c := range p.fleet.Clusters {
 		s.Clusters = append(s.Clusters, impact.Cluster(p.fleet, c, state, now, &p.clusters[i]))
@@ -57,6 +59,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		s.Problems = append(s.Problems, y.Problems(&s)...)
 		y.Read(&s, func(scope string) { read[scope] = true })
 	}
+	s.Problems = append(s.Problems, team.Problems(l.Team, now)...)
 	p.onset.Fill(s.Problems, read, now)
 	impact.Sort(s.Problems)
 	impact.Explain(p.fleet, s.Problems)

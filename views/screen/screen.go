@@ -32,6 +32,7 @@ type Snapshot struct {
 	Problems []impact.Problem    // worst first
 	Runs     []actions.RunRecord // newest first: this process's runs, then the ledger's
 	Asked    []impact.Asked      // power changes requested by Runs
+	Team     actions.TeamState   // zero without a team
 	Now      time.Time
 }
 
@@ -125,7 +126,7 @@ type Borrow struct {
 // RunAct is a user request to operate on an existing run.
 type RunAct struct {
 	Run  string
-	What string // "cancel", "resume", "rollback" or "logs" (answered with RunLogs)
+	What string // "cancel", "resume", "rollback" or "logs" (answered with RunLogs); for a request, "review" or "decline"
 }
 
 // RunLogs is a run from the ledger, including the logs its steps saved.

@@ -28,7 +28,7 @@ type settled struct {
 // known.
 func settle(w services.World) actions.Action {
 	return actions.Action{
-		ID: "service.settle", Verb: "settle", Title: "Save the live colour", Takes: fleet.KindService,
+		ID: "service.settle", Completes: true, Verb: "settle", Title: "Save the live colour", Takes: fleet.KindService,
 		Help: "Update proxies that missed a switch, and save the live colour in their config files so that a reload does not switch users.",
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			if st := watched(env, targets); len(st.Proxies) > 0 && st.Settled() && !slices.ContainsFunc(st.Proxies, unknown) {

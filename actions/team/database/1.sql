@@ -9,8 +9,10 @@ CREATE SEQUENCE ringside.tokens;
 CREATE TABLE ringside.runs (
 	id       text COLLATE "C" PRIMARY KEY,
 	kind     text NOT NULL,
-	bastion  text NOT NULL,
+	bastion  text NOT NULL,      -- identifies a journal
 	role     name NOT NULL,
+	title    text NOT NULL,
+	actor    text NOT NULL,      -- a body
 	body     text NOT NULL,
 	status   text NOT NULL,
 	error    text NOT NULL,
@@ -77,7 +79,7 @@ CREATE TABLE ringside.requests (
 	state     text NOT NULL CHECK (state IN ('waiting', 'approved', 'declined', 'used', 'void')),
 	approver  name CHECK (approver <> requester),
 	note      text NOT NULL DEFAULT '',
-	used_by   text,                -- the attempt
+	used_by   text,                -- the run and its attempt
 	created   timestamptz NOT NULL DEFAULT now(),
 	expires   timestamptz NOT NULL,
 	CHECK (approver IS NOT NULL OR state NOT IN ('approved', 'used'))
@@ -94,7 +96,8 @@ CREATE TABLE ringside.leases (         -- jobs that only one process of the team
 CREATE TABLE ringside.readings (       -- the latest reading of each source
 	source text COLLATE "C" PRIMARY KEY,
 	body   text NOT NULL,
-	at     timestamptz NOT NULL
+	at     timestamptz NOT NULL,
+	version bigint NOT NULL
 );
 
 CREATE FUNCTION ringside.texts(list jsonb) RETURNS text[] LANGUAGE sql IMMUTABLE AS $$
@@ -117,7 +120,7 @@ $$;
 
 CREATE FUNCTION ringside.lock_of(r ringside.runs) RETURNS jsonb LANGUAGE sql AS $$
 	SELECT jsonb_build_object('run', r.id, 'role', r.role, 'keys', r.keys, 'building', r.building, 'since', r.began,
-		'body', r.body, 'expired', r.lease <= clock_timestamp())
+		'title', r.title, 'actor', r.actor, 'expired', r.lease <= clock_timestamp())
 $$;
 
 -- store writes a whole run, with a new token if it is live.
@@ -127,8 +130,8 @@ DECLARE
 	live  boolean := (p->'live')::boolean;
 BEGIN
 	DELETE FROM ringside.runs WHERE id = p->>'id';
-	INSERT INTO ringside.runs (id, kind, bastion, role, body, status, error, created, ended, targets, keys, building, attempts, token, lease, began, touched, version)
-	VALUES (p->>'id', p->>'kind', p->>'bastion', session_user, p->>'body', p->>'status', p->>'error', (p->'created')::bigint, (p->'ended')::bigint,
+	INSERT INTO ringside.runs (id, kind, bastion, role, title, actor, body, status, error, created, ended, targets, keys, building, attempts, token, lease, began, touched, version)
+	VALUES (p->>'id', p->>'kind', p->>'bastion', session_user, p->>'title', p->>'actor', p->>'body', p->>'status', p->>'error', (p->'created')::bigint, (p->'ended')::bigint,
 		ringside.texts(p->'targets'), ringside.texts(p->'keys'), (p->'building')::boolean, ringside.texts(p->'attempts'),
 		CASE WHEN live THEN fresh END, CASE WHEN live THEN ringside.after(p->'lease') END,
 		coalesce((p->>'began')::timestamptz, clock_timestamp()), coalesce((p->>'touched')::timestamptz, clock_timestamp()), fresh);
@@ -179,7 +182,7 @@ BEGIN
 	END LOOP;
 	UPDATE ringside.runs SET status = 'interrupted', error = format('%s; run %s took over its locks', losers->>id, p->>'id'),
 		token = NULL, lease = NULL, taken = true, version = nextval('ringside.tokens') WHERE id IN (SELECT jsonb_object_keys(losers));
-	UPDATE ringside.requests SET state = 'used', used_by = attempt WHERE id = request.id;
+	UPDATE ringside.requests SET state = 'used', used_by = (p->>'id') || '/' || attempt WHERE id = request.id;
 	DELETE FROM ringside.runs WHERE id IN (SELECT id FROM ringside.runs
 		WHERE touched < now() - interval '400 days' AND status NOT IN ('pending', 'running', 'interrupted') LIMIT 20);
 	RETURN jsonb_build_object('token', ringside.store(p));
@@ -194,8 +197,10 @@ BEGIN
 	WHERE id = p->>'id' AND attempts[1] = p->>'attempt' AND token IS NOT NULL AND NOT stepped AND role = session_user RETURNING * INTO was;
 	IF cardinality(was.attempts) = 1 THEN
 		DELETE FROM ringside.runs WHERE id = was.id;
-		UPDATE ringside.requests SET state = 'approved', used_by = NULL WHERE id = was.id AND state = 'used';
+	ELSIF was.id IS NOT NULL THEN -- the next execution follows the one before
+		UPDATE ringside.runs SET attempts = attempts[2:] WHERE id = was.id;
 	END IF;
+	UPDATE ringside.requests SET state = 'approved', used_by = NULL WHERE used_by = was.id || '/' || was.attempts[1] AND state = 'used';
 	RETURN '{}';
 END $$;
 
@@ -210,7 +215,7 @@ BEGIN
 		IF ending AND was.status = p->>'status' AND was.ended = (p->'ended')::bigint THEN
 			RETURN '{}';
 		END IF;
-		RETURN jsonb_build_object('lost', CASE WHEN was.taken THEN was.error ELSE format('run %s was taken over on %s', p->>'id', was.bastion) END);
+		RETURN jsonb_build_object('lost', CASE WHEN was.taken THEN was.error ELSE format('run %s was taken over by %s', p->>'id', was.role) END);
 	END IF;
 	UPDATE ringside.steps t SET body = coalesce(s.body, t.body), log = coalesce(s.log, t.log)
 	FROM jsonb_to_recordset(p->'steps') AS s(idx integer, body text, log text) WHERE t.run = was.id AND t.idx = s.idx;
@@ -237,18 +242,20 @@ BEGIN
 		tried := p->'attempts'->>0;
 		behind := (p->'behind')::boolean;
 		SELECT * INTO was FROM ringside.runs WHERE id = p->>'id' FOR UPDATE;
-		IF was.attempts[1] = tried AND was.taken THEN
+		IF was.attempts[1] = tried AND was.taken AND NOT p ? 'joining' THEN
 			PERFORM ringside.store(p || '{"live": false}' || CASE WHEN p->>'status' IN ('pending', 'running')
 				THEN jsonb_build_object('status', was.status, 'error', was.error) ELSE '{}' END);
 			UPDATE ringside.runs SET taken = true WHERE id = was.id;
 			answer := jsonb_build_object('lost', was.error);
-		ELSIF was.id IS NULL OR was.attempts[1] = tried OR p->'attempts' ? was.attempts[1] AND coalesce(was.lease <= clock_timestamp(), true) THEN
+		ELSIF p ? 'joining' AND was.id IS NOT NULL THEN
+			answer := '{}';
+		ELSIF was.id IS NULL OR was.attempts[1] = tried OR p->'attempts' ? was.attempts[1] AND (was.bastion = p->>'bastion' OR coalesce(was.lease <= clock_timestamp(), true)) THEN
 			answer := jsonb_build_object('token', ringside.store(p));
 			UPDATE ringside.runs SET stepped = true WHERE id = p->>'id';
 		ELSE
 			INSERT INTO ringside.clashes VALUES (was.id, was.id, tried, p, behind)
 			ON CONFLICT (run, other, attempt) DO UPDATE SET journal = excluded.journal;
-			answer := jsonb_build_object('lost', format('run %s was taken over on %s', was.id, was.bastion));
+			answer := jsonb_build_object('lost', format('run %s was taken over by %s', was.id, was.role));
 		END IF;
 		IF behind THEN
 			INSERT INTO ringside.clashes SELECT p->>'id', r.id, tried, NULL, true FROM ringside.runs r
@@ -296,7 +303,7 @@ CREATE FUNCTION ringside.read_state(p jsonb) RETURNS jsonb LANGUAGE sql SECURITY
 				ORDER BY state IN ('waiting', 'approved') AND expires > now() DESC, created DESC LIMIT 200) q),
 		'overlaps', (SELECT jsonb_agg(o) FROM (SELECT run, other, min(at) AS at FROM ringside.clashes
 			WHERE report AND at > now() - interval '1 day' GROUP BY run, other ORDER BY 3 DESC LIMIT 100) o),
-		'bastions', (SELECT jsonb_object_agg(id, bastion) FROM (SELECT id, bastion FROM ringside.runs ORDER BY created DESC LIMIT 100) r))
+		'bastions', (SELECT jsonb_object_agg(id, actor) FROM (SELECT id, actor FROM ringside.runs ORDER BY created DESC LIMIT 100) r))
 $$;
 
 -- write_notes stores notes. One that waited in a journal does not replace a later one.
@@ -388,15 +395,18 @@ CREATE FUNCTION ringside.claim(p jsonb) RETURNS jsonb LANGUAGE sql SECURITY DEFI
 	SELECT jsonb_build_object('holder', holder, 'token', token) FROM ringside.leases WHERE name = p->>'name'
 $$;
 
--- publish stores "readings", an object with a body for each source.
+-- publish stores "readings", an object with a body and an age in seconds for each source. It keeps the later of two.
 CREATE FUNCTION ringside.publish(p jsonb) RETURNS jsonb LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-	INSERT INTO ringside.readings SELECT key, value, clock_timestamp() FROM jsonb_each_text(p->'readings') ORDER BY key
-	ON CONFLICT (source) DO UPDATE SET body = excluded.body, at = excluded.at;
+	SELECT pg_advisory_xact_lock(hashtext('ringside.readings')); -- versions must become visible in their order
+	INSERT INTO ringside.readings AS was SELECT key, value->>'body', clock_timestamp() - make_interval(secs => (value->'age')::float8), nextval('ringside.tokens')
+	FROM jsonb_each(p->'readings') ORDER BY key
+	ON CONFLICT (source) DO UPDATE SET body = excluded.body, at = excluded.at, version = excluded.version WHERE was.at <= excluded.at;
 	SELECT '{}'::jsonb
 $$;
 
--- read_readings returns the readings of the sources that start with "prefix", if they are from after "since".
+-- read_readings returns the readings of the sources that start with "prefix", if their version is above "after".
 CREATE FUNCTION ringside.read_readings(p jsonb) RETURNS jsonb LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-	SELECT jsonb_build_object('now', clock_timestamp(), 'readings', (SELECT jsonb_agg(r) FROM ringside.readings r
-		WHERE starts_with(source, coalesce(p->>'prefix', '')) AND at > coalesce((p->>'since')::timestamptz, '-infinity')))
+	SELECT coalesce(jsonb_agg(jsonb_build_object('source', source, 'body', body, 'version', version,
+		'age', extract(epoch FROM clock_timestamp() - at)) ORDER BY source), '[]')
+	FROM ringside.readings WHERE starts_with(source, p->>'prefix') AND version > (p->'after')::bigint
 $$;

@@ -1,0 +1,80 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	"ringside/views/kit"
+	"ringside/views/screen"
+)
+
+// requestAct handles an action on a team's request: "review" shows its plan, to approve a
+// colleague's or to start our own, and "decline" asks before it ends the request.
+func (m *model) requestAct(a screen.RunAct) tea.Cmd {
+	i := slices.IndexFunc(m.snap.Team.Requests, func(q actions.Request) bool { return q.ID == a.Run })
+	if i < 0 {
+		return nil
+	}
+	q, env, reg := m.snap.Team.Requests[i], m.o.Env, m.o.Registry
+	history, touch := m.history, m.o.Store.Touch
+	op := operation{next: reg.Next}
+	switch {
+	case a.What == "decline" && m.o.ReadOnly:
+		return m.toast(screen.Toast{Bad: true, Text: oneLine(actions.ErrReadOnly)})
+	case a.What == "decline":
+		ask := kit.NewAsk("Decline this request?", q.Requester+" asks to "+q.Record().Title+".", "decline it", "keep it")
+		if q.Mine {
+			ask = kit.NewAsk("Withdraw your request?", q.Record().Title, "withdraw it", "keep it")
+		}
+		return m.open(ask, func(any) tea.Cmd {
+			return func() tea.Msg {
+				ctx, cancel := m.context()
+				defer cancel()
+				done, err := actions.Decline(ctx, env.Team, q, "")
+				if history.read(ctx, touch); err != nil {
+					return screen.Toast{Bad: true, Text: oneLine(err)}
+				}
+				return screen.Toast{Text: done}
+			}
+		})
+	case q.Mine:
+		op.title = "start: " + q.Record().Title
+		op.build = func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
+			p, err := reg.Reopen(ctx, env, q)
+			if err != nil && !m.o.ReadOnly {
+				err = actions.VoidChanged(ctx, env.Team, err)
+			}
+			if err != nil {
+				return nil, nil, err
+			}
+			return p, p.Recorded, nil
+		}
+		op.start = func(ctx context.Context, p *actions.Plan, ok actions.Approval) (string, error) {
+			ok.Reason, ok.Override = q.Run.Reason, q.Run.Override
+			return m.o.Runner.Start(ctx, p, ok)
+		}
+	default:
+		op.title, op.approved = "approve: "+q.Record().Title, fmt.Sprintf("approved; %s can now start it", q.Requester)
+		op.build = func(context.Context) (*actions.Plan, []actions.StepRecord, error) { return q.Plan(), nil, nil }
+		op.start = func(ctx context.Context, _ *actions.Plan, _ actions.Approval) (string, error) {
+			defer history.read(ctx, touch)
+			return "", env.Team.Answer(ctx, q, true, "")
+		}
+	}
+	return m.open(newPlanDialog(op, m.o.Runner, m.o.ReadOnly, env.Now), m.followUp)
+}
+
+// verb says what confirming the dialog does.
+func (d *planDialog) verb() string {
+	switch {
+	case d.op.approved != "":
+		return "approve"
+	case d.plan != nil && d.plan.NeedsApproval():
+		return "ask a colleague"
+	}
+	return "run"
+}
