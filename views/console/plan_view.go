@@ -477,9 +477,9 @@ func (d *planDialog) reviewKeys() []string {
 	case d.offers():
 		keys = append(keys, "enter", "keep the safe ones", "tab", "next field")
 	case len(d.form.fields) > 1:
-		keys = append(keys, "enter", "run", "tab", "next field")
+		keys = append(keys, "enter", d.verb(), "tab", "next field")
 	default:
-		keys = append(keys, "enter", "run")
+		keys = append(keys, "enter", d.verb())
 	}
 	keys = append(keys, "esc", "cancel")
 	if d.op.edit != nil {

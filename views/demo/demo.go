@@ -97,12 +97,15 @@ func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer)
 	w.Dir, w.Command, w.Holds = dir, "ringside demo", Holds(w.Held)
 	inner := d.outer.Nested(args, &w.Embedded)
 	inner.Out, inner.Err, inner.Closers = out, errOut, append(inner.Closers, w.Close)
+	mika := &colleague{app: inner}
+	w.Team = mika
 	root := d.root(inner)
 	unattended := root.Flags().Bool("tour", false, "play the tour unattended; press any key to take over")
 	w.Console = func(o *console.Options) error {
 		if o.ReadOnly && *unattended {
 			return cli.Usagef("--tour changes the demo fleet, so it cannot be used with --read-only")
 		}
+		mika.console, mika.absent = o.Env, *unattended
 		if o.Banner, o.Extra = "demo", w.Extra; w.Faults != nil && !o.ReadOnly {
 			o.Tour = newScript(o, *w.Faults, *unattended)
 		}

@@ -7,7 +7,6 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/power"
 	"ringside/actions/services"
-	"ringside/actions/team"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
@@ -59,7 +58,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		s.Problems = append(s.Problems, y.Problems(&s)...)
 		y.Read(&s, func(scope string) { read[scope] = true })
 	}
-	s.Problems = append(s.Problems, team.Problems(l.Team, now)...)
+	s.Problems = append(s.Problems, impact.TeamProblems(l.Team, now)...)
 	p.onset.Fill(s.Problems, read, now)
 	impact.Sort(s.Problems)
 	impact.Explain(p.fleet, s.Problems)

@@ -1,29 +1,28 @@
-package team
+package impact
 
 import (
 	"fmt"
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )
 
-// Problems returns what needs attention in a team: a database that is gone, requests that wait for
+// TeamProblems returns what needs attention in a team: a database that is gone, requests that wait for
 // us, and runs that overlapped.
-func Problems(s actions.TeamState, now time.Time) (out []impact.Problem) {
-	add := func(p impact.Problem) { p.System, p.Severity = "team", impact.Warning; out = append(out, p) }
+func TeamProblems(s actions.TeamState, now time.Time) (out []Problem) {
+	add := func(p Problem) { p.System, p.Severity = "team", Warning; out = append(out, p) }
 	if s.Err != nil {
 		seen := "the team's holds were never read"
 		if !s.At.IsZero() {
 			seen = "the team's holds are as of " + human.Span(now.Sub(s.At).Round(time.Second)) + " ago"
 		}
-		add(impact.Problem{ID: "team/unreachable", Subject: fleet.Target{Kind: "team", Name: "team"}, Since: s.At,
+		add(Problem{ID: "team/unreachable", Subject: fleet.Target{Kind: "team", Name: "team"}, Since: s.At,
 			Text: "no database: new plans are blocked", Why: fmt.Sprintf("%s; %v", seen, s.Err), Do: "rollbacks still work"})
 	}
 	for _, q := range s.Requests {
-		p := impact.Problem{ID: "team/" + string(q.State) + "/" + q.ID, Subject: fleet.Target{Kind: fleet.KindRun, ID: q.ID, Name: q.Requester}, Since: q.Run.Created,
+		p := Problem{ID: "team/" + string(q.State) + "/" + q.ID, Subject: fleet.Target{Kind: fleet.KindRun, ID: q.ID, Name: q.Requester}, Since: q.Run.Created,
 			Why: "the request expires at " + q.Expires.Local().Format(time.TimeOnly)}
 		switch {
 		case q.State == actions.Waiting && !q.Mine:
@@ -36,7 +35,7 @@ func Problems(s actions.TeamState, now time.Time) (out []impact.Problem) {
 		add(p)
 	}
 	for _, o := range s.Overlaps {
-		p := impact.Problem{ID: "team/overlap/" + o.Run + "/" + o.Other, Subject: fleet.Target{Kind: fleet.KindRun, ID: o.Run, Name: o.Run}, Since: o.At,
+		p := Problem{ID: "team/overlap/" + o.Run + "/" + o.Other, Subject: fleet.Target{Kind: fleet.KindRun, ID: o.Run, Name: o.Run}, Since: o.At,
 			Text: "overlapped with run " + o.Other, Why: "it ran without the team's database, while the other run had one of its targets", Do: "check the targets of both runs"}
 		if o.Run == o.Other {
 			p.Text, p.Why, p.Do = "was continued on two bastions", "one of them was without the team's database; its steps are in its own journal", "check the run's targets"
