@@ -529,7 +529,7 @@ var Table = []Binding{
 	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run, or decline a request", 40},
 	{ResumeRun, Runs, []string{"u"}, "resume", "resume an unfinished run", 50},
 	{RollbackRun, Runs, []string{"b"}, "roll back", "roll back an unfinished run", 55},
-	{ReviewRequest, Runs, []string{"y"}, "", "approve a request, or start your own", 0},
+	{ReviewRequest, Runs, []string{"A"}, "", "approve a request, or start your own", 0},
 
 	{Open, Holds, []string{"enter"}, "open", "go to the target", 10},
 	{Release, Holds, []string{"x"}, "release", "release the hold or acknowledgement", 12},
@@ -537,7 +537,7 @@ var Table = []Binding{
 	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run, or decline a request", 10},
 	{ResumeRun, Run, []string{"u"}, "resume", "resume an unfinished run", 20},
 	{RollbackRun, Run, []string{"b"}, "roll back", "roll back an unfinished run", 30},
-	{ReviewRequest, Run, []string{"y"}, "", "approve a request, or start your own", 0},
+	{ReviewRequest, Run, []string{"A"}, "", "approve a request, or start your own", 0},
 	{ShowLogs, Run, []string{"l"}, "logs", "show the logs that the run saved", 35},
 	{Wrap, Run, []string{"w"}, "wrap", "wrap long lines", 0},
 	{Copy, Run, []string{"c"}, "copy", "copy the run's ID or its output", 40},

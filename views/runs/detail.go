@@ -74,9 +74,9 @@ func nextStep(q actions.Request) string {
 	case q.State == actions.Waiting && q.Mine:
 		return "It waits for a colleague's approval. x withdraws it."
 	case q.State == actions.Waiting:
-		return "It waits for your approval. y shows its plan to approve, x declines it."
+		return "It waits for your approval. A shows its plan to approve, x declines it."
 	case q.Mine:
-		return "It is approved. y starts it, x withdraws it."
+		return "It is approved. A starts it, x withdraws it."
 	}
 	return "It is approved, and waits for " + q.Requester + " to start it."
 }
