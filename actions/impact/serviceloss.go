@@ -84,10 +84,12 @@ func (c *ColourState) serving(counts func(EngineColour) bool) (out []string) {
 // by ID. effect describes what happens to them, such as "goes away".
 func LiveLoss(list []Service, containers map[string]bool, effect string) (out []Loss) {
 	takes := func(p EngineColour) bool {
-		return p.Container != nil && containers[p.Container.ID] && p.Container.State == docker.Running
+		return p.Container != nil && containers[p.Container.ID] && p.Container.State == docker.Running &&
+			!slices.ContainsFunc(p.More, func(c *docker.Container) bool { return !containers[c.ID] && c.State == docker.Running })
 	}
 	for i := range list {
 		svc := &list[i]
+		out = append(out, roleLoss(svc, containers, effect)...)
 		for _, c := range []*ColourState{&svc.Blue, &svc.Green} {
 			if !slices.ContainsFunc(c.Engines, takes) {
 				continue

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -99,7 +100,10 @@ type EngineColour struct {
 	Known     bool // the engine was polled
 	Err       error
 	Container *docker.Container   // the newest running container or, failing that, the newest; nil if none
+	More      []*docker.Container // the further web containers of Container's release
 	Others    []*docker.Container // older containers left by a deploy
+	Roles     []Role              // of all releases, newest first
+	Headless  bool                // the service has no web role
 }
 
 // Rivals returns the replaced containers that would race for the port at the engine's next
@@ -130,9 +134,9 @@ func (c *ColourState) Release() (r Release, same bool) {
 	read := 0
 	for _, p := range c.Engines {
 		var x Release
-		if p.Container != nil {
-			x = ReleaseOf(p.Container)
-		} else if p.Err != nil || !p.Known {
+		if lead := p.Lead(); lead != nil {
+			x = ReleaseOf(lead)
+		} else if p.Err != nil || !p.Known || p.Headless {
 			continue
 		}
 		if read++; read > 1 && x.Digest != r.Digest {
@@ -159,7 +163,7 @@ func ReleaseOf(c *docker.Container) Release {
 
 // Empty reports whether no polled engine has a container of this colour.
 func (c *ColourState) Empty() bool {
-	return !slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Container != nil })
+	return !slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Lead() != nil })
 }
 
 // Up reports whether the colour is running and healthy on every engine and, if not, why.
@@ -170,12 +174,16 @@ func (c *ColourState) Up() (bool, string) {
 			return false, fmt.Sprintf("%s cannot be read", p.Engine)
 		case !p.Known:
 			return false, fmt.Sprintf("%s has not been polled", p.Engine)
-		case p.Container == nil:
+		case p.Container == nil && (!p.Headless || c.Empty()):
 			return false, fmt.Sprintf("there is no %s container on %s", c.Colour, p.Engine)
-		case p.Container.State != docker.Running:
-			return false, fmt.Sprintf("%s/%s is %s", p.Engine, p.Container.Name, p.Container.State)
-		case p.Container.Health == docker.Unhealthy || p.Container.Health == docker.Starting:
-			return false, fmt.Sprintf("%s/%s is %s", p.Engine, p.Container.Name, p.Container.Health)
+		}
+		for _, x := range p.Web() {
+			if x.State != docker.Running {
+				return false, fmt.Sprintf("%s/%s is %s", p.Engine, x.Name, x.State)
+			}
+			if x.Health == docker.Unhealthy || x.Health == docker.Starting {
+				return false, fmt.Sprintf("%s/%s is %s", p.Engine, x.Name, x.Health)
+			}
 		}
 	}
 	return true, ""
@@ -185,7 +193,7 @@ func (c *ColourState) Up() (bool, string) {
 // rollback.
 func (c *ColourState) Migration() bool {
 	return slices.ContainsFunc(c.Engines, func(p EngineColour) bool {
-		return p.Container != nil && p.Container.Labels[fleet.LabelMigration] == fleet.MigrationContract
+		return p.Lead() != nil && p.Lead().Labels[fleet.LabelMigration] == fleet.MigrationContract
 	})
 }
 
@@ -203,7 +211,7 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container],
 	for _, e := range s.Engines {
 		r := engines[e]
 		for _, c := range []*ColourState{&out.Blue, &out.Green} {
-			p := EngineColour{Engine: e, Known: !r.At.IsZero(), Err: r.Err}
+			p := EngineColour{Engine: e, Known: !r.At.IsZero(), Err: r.Err, Headless: s.Headless()}
 			p.choose(s.Name, c.Colour, r.Facts)
 			if slices.Contains(s.EnginesOf(c.Colour), e) {
 				c.Engines = append(c.Engines, p)
@@ -222,7 +230,9 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container],
 	}
 	out.Blue.add(out.Proxies)
 	out.Green.add(out.Proxies)
-	out.Live, out.Why = Live(out.Proxies)
+	if out.Live, out.Why = Live(out.Proxies); s.Headless() {
+		out.Live, out.Why = out.working()
+	}
 	return out
 }
 
@@ -241,11 +251,28 @@ func (p *EngineColour) choose(service string, c fleet.Colour, all []*docker.Cont
 			}
 			return 1
 		}
+		if a.Labels[fleet.LabelRun] == b.Labels[fleet.LabelRun] && a.Labels[fleet.LabelReplica] != b.Labels[fleet.LabelReplica] {
+			return cmp.Compare(Replica(a), Replica(b))
+		}
 		return b.Created.Compare(a.Created)
 	})
-	if len(found) > 0 {
-		p.Container, p.Others = found[0], found[1:]
+	for i, x := range found {
+		switch {
+		case i == 0:
+			p.Container = x
+		case x.Labels[fleet.LabelRun] == p.Container.Labels[fleet.LabelRun] && Replica(x) != Replica(p.Container):
+			p.More = append(p.More, x)
+		default:
+			p.Others = append(p.Others, x)
+		}
 	}
+	p.Roles = slices.DeleteFunc(RolesOf(service, all), func(r Role) bool { return r.Colour() != c })
+}
+
+// Replica returns the number of a web container on its engine, from 1.
+func Replica(c *docker.Container) int {
+	n, _ := strconv.Atoi(c.Labels[fleet.LabelReplica])
+	return max(1, n)
 }
 
 // add sums the proxies' sessions and rates for the colour.
@@ -285,6 +312,9 @@ func Live(proxies []ProxyState) (fleet.Colour, string) {
 // LiveWhereRead is like Live but ignores unreachable proxies. It returns "" if the rest disagree or
 // none is reachable.
 func (s *Service) LiveWhereRead() fleet.Colour {
+	if s.Headless() {
+		return s.Live
+	}
 	live, _ := Live(slices.DeleteFunc(slices.Clone(s.Proxies), func(p ProxyState) bool { return p.View == nil }))
 	return live
 }
@@ -375,10 +405,14 @@ func ServiceProblems(list []Service) (out []Problem) {
 			about("live", Critical, "the live colour is unknown", svc.Why, "ringside services settle "+svc.Name+" reloads the proxy")
 			continue
 		}
+		if svc.Headless() && (svc.Live == "" || svc.Colour(svc.Live).Empty()) {
+			continue // an engine problem, or no release yet
+		}
 		if svc.Live == "" {
 			about("live", Critical, "no colour is live on all proxies", svc.Why, "resume or roll back the unfinished run, or switch the proxy by hand")
 			continue
 		}
+		out = append(out, roleProblems(svc)...)
 		c := svc.Colour(svc.Live)
 		if slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Err != nil || !p.Known }) {
 			continue // already reported as an engine problem

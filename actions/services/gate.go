@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -202,13 +203,26 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 	defer cancel()
 	var addresses []string
 	for _, e := range g.Service.EnginesOf(g.Colour) {
-		addresses = append(addresses, g.Service.Ports.On(e).Address(g.Colour))
+		for n := range g.Service.Ports.Replicas() {
+			addresses = append(addresses, g.Service.Ports.On(e).Nth(n+1).Address(g.Colour))
+		}
 	}
+	err := local(ctx, p, argv, nil, "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
+		"RINGSIDE_ADDRESSES="+strings.Join(addresses, " "))
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("timed out after %s", human.Span(g.Service.Gate.Within))
+	}
+	if err != nil {
+		return fmt.Errorf("gate command %s: %w", argv[0], err)
+	}
+	return nil
+}
+
+// local runs a command of the user on this machine, and logs the end of its output.
+func local(ctx context.Context, p actions.Progress, argv []string, input io.Reader, env ...string) error {
 	out := bound.NewOutput(1 << 20)
 	cmd := proc.Command(ctx, argv[0], argv[1:]...)
-	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = append(os.Environ(), "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
-		"RINGSIDE_ADDRESSES="+strings.Join(addresses, " "))
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = input, out, out, append(os.Environ(), env...)
 	err := proc.Run(cmd)
 	said := strings.TrimSpace(sanitize.Lines(out.String())) // redact before truncating: half a secret would not be recognized
 	said = strings.ToValidUTF8(said[max(0, len(said)-2000):], "")
@@ -217,13 +231,7 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 	} else if said != "" {
 		p.Log("%s", said)
 	}
-	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("timed out after %s", human.Span(g.Service.Gate.Within))
-	}
-	if err != nil {
-		return fmt.Errorf("gate command %s: %w", argv[0], err)
-	}
-	return nil
+	return err
 }
 
 // Healthy waits until a container is running and healthy. Restarts from before the call are

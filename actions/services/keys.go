@@ -28,4 +28,16 @@ const (
 	StepVerdict     = "verdict"
 	StepStillLive   = "still-live"
 	StepSettle      = "settle"
+
+	StepHook            = "hook" // followed by "-" and the hook's name
+	StepNeed            = "need" // start a long-lived part
+	StepCreateJob       = "create-job"
+	StepJob             = "job"
+	StepRoles           = "roles" // before users move; its undo gives the work back to the old colour
+	StepStartWorkers    = "start-workers"
+	StepStopWorkers     = "stop-workers"
+	StepStopSingletons  = "stop-singletons"
+	StepStartSingletons = "start-singletons"
+	StepRolesVerdict    = "roles-verdict"
+	StepExec            = "exec"
 )

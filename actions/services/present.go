@@ -56,6 +56,8 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 		}
 	}
 	switch {
+	case s.Headless():
+		p.Meant = p.Live
 	case len(sure) > 0:
 		p.Live, p.Why = impact.Live(sure)
 		p.Meant = p.Live

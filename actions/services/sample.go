@@ -44,7 +44,7 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 				return fmt.Errorf("cannot send test requests: %w", err)
 			}
 			if proxies { // some engines may be reachable only this way
-				return g.warm(starting, askers[i], len(g.Service.EnginesOf(g.Colour)))
+				return g.warm(starting, askers[i], len(g.Service.EnginesOf(g.Colour))*g.Service.Ports.Replicas())
 			}
 			return g.warm(starting, askers[i], 1)
 		})

@@ -143,7 +143,7 @@ func (t *Tell) Proxies(st Present) {
 	}
 	if slices.ContainsFunc(st.Proxies, func(p impact.ProxyState) bool { return p.View != nil && p.View.Unknown() }) && st.Live == "" {
 		t.Unseen("proxy/unknown", actions.Block, st.Name, "has no known live colour: %s; to reload the proxy, run: ringside services settle %s", st.Why, st.Name)
-	} else if st.Live == "" && st.Settled() {
+	} else if st.Live == "" && st.Settled() && !st.Headless() {
 		t.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
 	}
 }
@@ -176,6 +176,11 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 		}
 		for _, e := range st.EnginesOf(c) {
 			at := st.Ports.On(e)
+			for n := 2; n <= st.Ports.Count; n++ {
+				if port := fmt.Sprint(at.Nth(n).Port(c)); !ports[port] {
+					t.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes container %d of %s: add it, or lower ports.count in ringside.yaml", side.Name, port, e, n, c)
+				}
+			}
 			if port := fmt.Sprint(at.Port(c)); !ports[port] {
 				t.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml", side.Name, port, e, c)
 			} else if why := astray(side, at.IP, port); why != "" && !slices.Contains(open, e) {

@@ -25,11 +25,15 @@ import (
 type Way struct {
 	Engine string `json:"engine,omitempty"`
 	Proxy  string `json:"proxy,omitempty"`
+	Nth    int    `json:"nth,omitempty"` // the engine's web container, from 2 on
 }
 
 func (w Way) String() string {
 	if w.Proxy != "" {
 		return "through " + w.Proxy
+	}
+	if w.Nth > 1 {
+		return fmt.Sprintf("on %s (container %d)", w.Engine, w.Nth)
 	}
 	return "on " + w.Engine
 }
@@ -64,7 +68,7 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 	if !ok {
 		return asker{}, fmt.Errorf("engine %s is not in the fleet any more", w.Engine)
 	}
-	at, err := netip.ParseAddrPort(s.Ports.On(w.Engine).Address(c))
+	at, err := netip.ParseAddrPort(s.Ports.On(w.Engine).Nth(w.Nth).Address(c))
 	if err != nil {
 		return asker{}, err
 	}
@@ -122,6 +126,9 @@ func userHost(s fleet.Service, otherwise string) string {
 // that fails there cannot be used to test the idle colour; blind gives the reason for each
 // such engine or proxy.
 func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind map[string]string) {
+	if st.Headless() {
+		return nil, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
 	var mu sync.Mutex
@@ -154,6 +161,9 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 	for _, name := range names {
 		if way, ok := found[name]; ok {
 			ways = append(ways, way)
+			for way.Nth = 2; way.Engine != "" && way.Nth <= st.Ports.Count; way.Nth++ {
+				ways = append(ways, way)
+			}
 		}
 	}
 	return ways, blind
@@ -245,8 +255,8 @@ func Reasons(blind map[string]string) string {
 
 // Taken returns an error if another program responds at the colour's address. Engines check
 // this for published ports, but not for containers that use host networking.
-func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colour) error {
-	at, err := netip.ParseAddrPort(s.Ports.On(e.Spec().Name).Address(c))
+func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colour, nth int) error {
+	at, err := netip.ParseAddrPort(s.Ports.On(e.Spec().Name).Nth(nth).Address(c))
 	if err != nil {
 		return err
 	}

@@ -60,6 +60,8 @@ type ProjectNetwork struct {
 type Need struct {
 	Project, Service string
 	Condition        string // service_started, service_healthy, service_completed_successfully
+	Image            string // as written in the file, or ""
+	Built            bool   // the file says how to build it
 }
 
 // Clone returns a copy that SetLabel and Publish can modify independently.

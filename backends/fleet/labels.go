@@ -12,6 +12,16 @@ const (
 	LabelMigration = "ringside.migration" // "contract" if the release cannot be rolled back instantly
 	LabelLock      = "ringside.lock"      // on a lock marker: name of the locked service
 
+	LabelReplica = "ringside.replica" // number of a web container on its engine, from 2 on
+
+	// Jobs, workers and singletons have these instead of LabelColour, which marks what a proxy
+	// sends users to.
+	LabelRole        = "ringside.role" // name in the Compose file
+	LabelRoleKind    = "ringside.role.kind"
+	LabelRoleColour  = "ringside.role.colour"
+	LabelRoleRestart = "ringside.role.restart" // its restart policy while its colour is live
+	LabelRoleSum     = "ringside.role.sum"     // fingerprint of its definition
+
 	// LabelEnvironment is set on an image at build time. It names the environment that the
 	// image is meant for.
 	LabelEnvironment = "ringside.environment"

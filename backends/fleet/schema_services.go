@@ -38,12 +38,14 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 		{name: "file", required: true, shape: fileAt("Compose file, or its directory to merge the override file too.")},
 		{name: "service", shape: &shape{kind: kindText, max: 255, doc: "Service name in the Compose file. Default: the name of this service."}},
 	}}},
-	{name: "ports", required: true, shape: ports},
+	{name: "roles", shape: roles},
+	{name: "hooks", shape: hooksShape()},
+	{name: "ports", shape: ports},
 	{name: "gate", shape: gate},
 	{name: "verify", shape: span("How long to watch a swap. Ringside rolls back automatically if the new colour fails. Default: 30s.")},
 	{name: "drain", shape: span("Time for the old colour to finish its requests after a swap. Default: 30s.")},
 	{name: "hold", shape: span("How long to keep the old colour running for rollback. Default: 30m.")},
-	{name: "traffic", required: true, shape: traffic},
+	{name: "traffic", shape: traffic},
 }}
 
 var publish = []field{
@@ -55,6 +57,7 @@ var publish = []field{
 var ports = &shape{kind: kindObject, doc: "Fixed host port of each colour, matching the proxy's configuration.",
 	fields: append([]field{
 		{name: "container", shape: &shape{kind: kindNumber, min: 1, max: 65535, doc: "Port inside the container. Default: the port in the Compose file."}},
+		{name: "count", shape: &shape{kind: kindNumber, min: 1, max: 64, doc: "Web containers per colour and engine. Each takes the next host port. Default: 1."}},
 		{name: "engines", shape: &shape{kind: kindDict, names: nameSyntax, empty: true,
 			of:  &shape{kind: kindObject, doc: "Ports on one engine.", fields: publish},
 			doc: "Port overrides, by engine name."}},

@@ -48,6 +48,8 @@ type Service struct {
 	Drain       time.Duration // how long the old colour gets to finish its requests
 	Hold        time.Duration // how long the old colour is kept running for a rollback
 	Traffic     []Traffic     // the proxies, in switch order
+	Roles       []Role
+	Hooks       map[Hook][]string
 	Where       Position
 }
 
@@ -69,6 +71,7 @@ type Compose struct {
 // reload a proxy knows only those in its configuration.
 type Ports struct {
 	Container int // port inside the container; 0 means use the Compose file's
+	Count     int // web containers per colour and engine, on consecutive ports; 0 means 1
 	Publish
 	Engines map[string]Publish // overrides, by engine
 }
@@ -89,6 +92,15 @@ func (p Publish) Port(c Colour) int {
 
 // Address returns the published address of c: "127.0.0.1:19001".
 func (p Publish) Address(c Colour) string { return net.JoinHostPort(p.IP, strconv.Itoa(p.Port(c))) }
+
+// Nth returns the addresses of the nth web container, counted from 1. 0 also means the first.
+func (p Publish) Nth(n int) Publish {
+	n = max(0, n-1)
+	return Publish{p.IP, p.Blue + n, p.Green + n}
+}
+
+// Replicas returns the number of web containers per colour and engine.
+func (p Ports) Replicas() int { return max(1, p.Count) }
 
 // On returns where the colours are published on one engine.
 func (p Ports) On(engine string) Publish {

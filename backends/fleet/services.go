@@ -61,6 +61,7 @@ func (d *decoder) service(v *value, t *taken) {
 		}
 	}
 	d.gate(v.get("gate"), &s)
+	d.roles(v, &s)
 	d.fleet.Services = append(d.fleet.Services, s)
 }
 
@@ -147,7 +148,7 @@ func (d *decoder) ports(v *value, s *Service, t *taken) {
 	if v == nil {
 		return
 	}
-	s.Ports = Ports{Container: v.number("container"), Publish: d.publish(v)}
+	s.Ports = Ports{Container: v.number("container"), Count: v.number("count"), Publish: d.publish(v)}
 	if own := v.get("engines"); own != nil && len(own.keys) > 0 {
 		s.Ports.Engines = map[string]Publish{}
 		for i, k := range own.keys {
@@ -160,13 +161,19 @@ func (d *decoder) ports(v *value, s *Service, t *taken) {
 	}
 	for _, c := range Colours {
 		for _, e := range s.EnginesOf(c) {
-			p := s.Ports.On(e)
-			at := e + " " + p.Address(c)
-			if other, twice := t.ports[at]; twice && p.Port(c) > 0 {
-				d.add(v.at, "each colour needs its own host port", "%s on %s is already used by %s", p.Address(c), e, other)
-				return
+			for n := range s.Ports.Replicas() {
+				p := s.Ports.On(e).Nth(n + 1)
+				at := e + " " + p.Address(c)
+				if other, twice := t.ports[at]; twice && s.Ports.On(e).Port(c) > 0 {
+					d.add(v.at, "each colour needs its own host port", "%s on %s is already used by %s", p.Address(c), e, other)
+					return
+				}
+				if p.Port(c) > 65535 {
+					d.add(v.at, "", "with count %d, %s needs ports above 65535", s.Ports.Count, c)
+					return
+				}
+				t.ports[at] = s.Name + " " + string(c)
 			}
-			t.ports[at] = s.Name + " " + string(c)
 		}
 	}
 }

@@ -35,10 +35,16 @@ func (w *writer) service(s Service) {
 	if len(images) > 0 {
 		w.fields(kv{"images", raw(flow(images...))})
 	}
-	w.fields(kv{"compose", raw(flow(kv{"file", s.Compose.File}, kv{"service", s.Compose.Service}))}, kv{"ports", raw(flow(portFields(s.Ports)...))})
+	w.fields(kv{"compose", raw(flow(kv{"file", s.Compose.File}, kv{"service", s.Compose.Service}))})
+	w.roles(s)
+	if !s.Headless() {
+		w.fields(kv{"ports", raw(flow(portFields(s.Ports)...))})
+	}
 	w.fields(kv{"gate", raw(flow(gateFields(s.Gate)...))})
 	w.fields(kv{"verify", span1(s.Verify)}, kv{"drain", span1(s.Drain)}, kv{"hold", span1(s.Hold)})
-	w.line("    traffic:")
+	if !s.Headless() {
+		w.line("    traffic:")
+	}
 	for _, t := range s.Traffic {
 		w.line("      - name: " + quote(t.Name))
 		for _, f := range trafficFields(t) {
@@ -52,7 +58,7 @@ func (w *writer) service(s Service) {
 func publishFields(p Publish) []kv { return []kv{{"ip", p.IP}, {"blue", p.Blue}, {"green", p.Green}} }
 
 func portFields(p Ports) []kv {
-	out := append([]kv{{"container", p.Container}}, publishFields(p.Publish)...)
+	out := append([]kv{{"container", p.Container}, {"count", p.Count}}, publishFields(p.Publish)...)
 	var own []kv
 	for _, e := range slices.Sorted(maps.Keys(p.Engines)) {
 		own = append(own, kv{e, raw(flow(publishFields(p.Engines[e])...))})

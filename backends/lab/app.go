@@ -22,14 +22,17 @@ import (
 
 // Release describes the behaviour of one tag of a service's image.
 type Release struct {
-	Ill       bool              // never becomes healthy
-	Dies      bool              // exits right after starting
-	Errors    int               // percentage of requests that return 500
-	SickAfter int               // becomes unhealthy after this many user requests; 0 means never
-	Slow      time.Duration     // delay before every response
-	NoHTTP2   bool              // no HTTP/2; applies only if its proxy passes TLS through
-	AltSvc    string            // an Alt-Svc header that it sends
-	Labels    map[string]string // image labels
+	Ill        bool              // never becomes healthy
+	Dies       bool              // exits right after starting
+	JobFails   bool              // its jobs exit with code 1
+	JobTakes   time.Duration     // default 50 ms
+	WorkerDies bool              // its workers exit right after starting
+	Errors     int               // percentage of requests that return 500
+	SickAfter  int               // becomes unhealthy after this many user requests; 0 means never
+	Slow       time.Duration     // delay before every response
+	NoHTTP2    bool              // no HTTP/2; applies only if its proxy passes TLS through
+	AltSvc     string            // an Alt-Svc header that it sends
+	Labels     map[string]string // image labels
 }
 
 // previewHeader marks test requests, as opposed to user traffic.

@@ -33,6 +33,7 @@ const (
 // An instance is a container, guarded by the engine's lock. It stays small by computing
 // whatever it can on demand.
 type instance struct {
+	role    *RoleStart     // its present start, if it belongs to a role
 	spec    *ContainerSpec // shared; never modified
 	id      string
 	name    string

@@ -19,6 +19,8 @@ import (
 // Engine is a simulated Docker Engine. Like a real one, it keeps its state across Stop and
 // Start.
 type Engine struct {
+	roleStarts []*RoleStart // guarded by mu
+
 	lab     *Lab
 	opts    EngineOptions
 	id      string

@@ -34,6 +34,7 @@ func (e *Engine) run(c *instance) {
 	if c.app != nil && c.app.release.Dies {
 		e.later(c, 50*time.Millisecond, func() { e.lastWords(c); e.die(c, 1, false) })
 	}
+	e.play(c)
 	e.fate(c)
 	c.wake()
 }
@@ -46,6 +47,7 @@ func (e *Engine) die(c *instance, code int, oom bool) {
 	e.unbind(c)
 	c.life++
 	c.state, c.ended, c.exitCode, c.oom, c.pid = exited, e.now(), code, oom, 0
+	c.ends()
 	if n := len(c.runs); n > 0 {
 		c.runs[n-1].to = c.ended
 	}
@@ -197,6 +199,7 @@ func (e *Engine) recover() {
 			c.runs[n-1].to = c.ended
 		}
 		c.state, c.exitCode = exited, 255
+		c.ends()
 		if name, _, _ := strings.Cut(c.policy, ":"); name == "always" || name == "unless-stopped" || name == "on-failure" {
 			e.run(c)
 		}

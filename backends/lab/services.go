@@ -36,7 +36,8 @@ type ServiceOptions struct {
 	Drain   time.Duration             // default 10 s
 	Hold    time.Duration             // default 30 min
 
-	Passthrough bool // its containers terminate TLS themselves; see AddEndpoints
+	Roles       []fleet.Role // each gets a service in the Compose file
+	Passthrough bool         // its containers terminate TLS themselves; see AddEndpoints
 }
 
 // labService is one service of a running lab.
@@ -130,7 +131,7 @@ services:
     network_mode: bridge
     restart: unless-stopped
     healthcheck: {test: [CMD, /app/server, -probe], interval: %v}
-%s`, s.Name, s.Image, s.Health, s.Compose), 0o644)
+%s`, s.Name, s.Image, s.Health, s.Compose+s.roles()), 0o644)
 }
 
 // steady sends background traffic to the service, round-robin across its proxies, until the
@@ -225,7 +226,7 @@ func (l *Lab) servesAt(engine string, labels map[string]string) string {
 func (l *Lab) fleetServices(engines []fleet.Engine) (out []fleet.Service) {
 	for _, s := range l.services {
 		f := fleet.Service{Name: s.Name, Engines: s.Engines, Colours: s.Colours, Image: s.Image, Images: s.Images, Compose: fleet.Compose{File: s.compose, Service: s.Name},
-			Ports: fleet.Ports{Container: 8080, Publish: s.ports[s.Engines[0]], Engines: s.ports}, Gate: s.gate(),
+			Ports: fleet.Ports{Container: 8080, Publish: s.ports[s.Engines[0]], Engines: s.ports}, Gate: s.gate(), Roles: s.Roles,
 			Verify: cmp.Or(s.Verify, 10*time.Second), Drain: cmp.Or(s.Drain, 10*time.Second), Hold: cmp.Or(s.Hold, 30*time.Minute)}
 		for _, e := range engines {
 			if e.Name == s.Engines[0] {

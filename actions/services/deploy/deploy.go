@@ -32,10 +32,21 @@ type params struct {
 	Takeover  []string       `json:"takeover,omitempty"`
 	Silent    []string       `json:"silent,omitempty"` // proxies unreachable at planning time
 	Behind    []string       `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the idle colour first
+
+	Count    int            `json:"count,omitempty"`    // web containers per engine; 0 means 1
+	Headless bool           `json:"headless,omitempty"` // there are none
+	Roles    []place        `json:"roles,omitempty"`    // containers of jobs, workers and singletons
+	Needs    []need         `json:"needs,omitempty"`    // long-lived parts to start, in order
+	Hooks    []fleet.Hook   `json:"hooks,omitempty"`
+	Was      impact.Release `json:"was,omitzero"` // the live release; set only for hooks
 }
 
-// place holds the deploy's parameters for one engine.
+// place holds the deploy's parameters for the web role on one engine, or for one container of
+// another role.
 type place struct {
+	Role fleet.Role `json:"role,omitzero"`
+	Nth  int        `json:"nth,omitempty"` // among the role's containers on the engine, from 2 on
+
 	Engine     string         `json:"engine"`
 	Repository string         `json:"repository"`
 	Sum        string         `json:"sum"`                 // checksum of the container spec from the Compose file
@@ -61,6 +72,8 @@ func Actions(w services.World, r syncs.Registries) []actions.Action {
 			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "first copy it to registries that lack it, using the configured syncs"},
 			{Name: "swap", Flag: true, Default: "false", Check: checkBool, Help: "swap if the gate passes"},
 			{Name: "contract-migration", Flag: true, Default: "false", Check: checkBool, Help: "the release includes a contract migration: older releases will not work after it"},
+			{Name: "skip-jobs", Flag: true, Default: "false", Check: checkBool, Help: "do not run the release's jobs, such as its migration"},
+			{Name: "start-missing", Flag: true, Default: "false", Check: checkBool, Help: "first start the long-lived parts that are not running, such as a database"},
 		},
 		Why:   func(*actions.Env, []fleet.Target) string { return "" },
 		Build: d.build, Rebuild: d.rebuild,
@@ -136,9 +149,15 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		plan.Steps = append(plan.Steps, o.steps()...)
 	}
 	gate := services.Gate{World: services.Without{World: d.World, Silent: p.Silent}, Service: s, Colour: p.Colour, Digest: p.Release.Digest, Times: s.Gate.Times, Ways: p.Ways, Fresh: true}
-	plan.Steps = append(plan.Steps, gate.Step(stageGate))
+	if !p.Headless {
+		plan.Steps = append(plan.Steps, gate.Step(stageGate))
+	}
+	next, err := d.addRoles(env, s, p, plan)
+	if err != nil {
+		return nil, err
+	}
 	if p.Swap != nil {
-		more, err := swap.Steps(env, d.World, s, *p.Swap, stageGate+1)
+		more, err := swap.Steps(env, d.World, s, *p.Swap, next)
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,31 +13,80 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Describe returns the container spec for a colour on one engine, as if that engine were on
+// Describe returns the web container's spec for a colour on one engine, as if that engine were on
 // this machine. The run adds the image and labels later.
 func Describe(ctx context.Context, s fleet.Service, engine string, c fleet.Colour) (docker.Spec, error) {
-	spec, _, err := describe(ctx, s, engine, c, false)
-	return spec, err
+	in, err := wish{s: s, engine: engine, colour: c, tag: anyTag}.read(ctx)
+	return in.Spec, err
 }
 
-// describe also returns how the container differs from that of "docker compose up".
-func describe(ctx context.Context, s fleet.Service, engine string, c fleet.Colour, remote bool) (docker.Spec, []compose.Note, error) {
-	at := s.Ports.On(engine)
-	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: s.Compose.Service, Port: s.Ports.Container, Remote: remote, Vars: map[string]string{
-		"RINGSIDE_SERVICE": s.Name, "RINGSIDE_COLOUR": string(c), "RINGSIDE_ENGINE": engine,
-		"RINGSIDE_IP": at.IP, "RINGSIDE_PORT": fmt.Sprint(at.Port(c)),
-	}})
-	switch {
-	case err != nil:
-		return docker.Spec{}, nil, err
-	case in.HostNetwork():
-		return in.Spec, in.Notes, nil
-	case in.Port == 0:
-		return docker.Spec{}, nil, fmt.Errorf("%s: service %s has no TCP port: add ports: [\"PORT\"] there, or ports: {container: PORT} in ringside.yaml", s.Compose.File, s.Compose.Service)
+// CheckRoles returns what is wrong with the definitions of a service's roles.
+func CheckRoles(ctx context.Context, s fleet.Service) (errs []error) {
+	for _, r := range s.Roles {
+		if _, err := (wish{s: s, engine: s.Places(r, fleet.Blue)[0], colour: fleet.Blue, role: r, tag: anyTag}).read(ctx); err != nil {
+			errs = append(errs, err)
+		}
 	}
-	spec := in.Clone()
-	err = spec.Publish(at.IP, at.Port(c), in.Port)
-	return spec, in.Notes, err
+	return errs
+}
+
+// Stand-ins for a release that is not known yet. A build learns its digest only after the plan
+// is confirmed, so checksums are always taken with anyDigest.
+const (
+	anyTag    = "latest"
+	anyDigest = "sha256:0000000000000000000000000000000000000000000000000000000000000000"
+)
+
+// wish selects one container of the Compose file.
+type wish struct {
+	s           fleet.Service
+	engine      string
+	remote      bool
+	colour      fleet.Colour
+	role        fleet.Role // zero for the web role
+	nth         int
+	tag, digest string
+}
+
+// read returns the container, and how it differs from that of "docker compose up".
+func (w wish) read(ctx context.Context) (compose.Container, error) {
+	src := compose.Source{File: w.s.Compose.File, Service: cmp.Or(w.role.Name, w.s.Compose.Service), Role: w.role.Kind, Port: w.s.Ports.Container, Remote: w.remote}
+	at := w.s.Ports.On(w.engine)
+	if src.Role == "" {
+		at = at.Nth(w.nth)
+	}
+	src.Vars = map[string]string{"RINGSIDE_SERVICE": w.s.Name, "RINGSIDE_COLOUR": string(w.colour), "RINGSIDE_ENGINE": w.engine,
+		"RINGSIDE_IP": at.IP, "RINGSIDE_PORT": fmt.Sprint(at.Port(w.colour)), "RINGSIDE_TAG": w.tag, "RINGSIDE_DIGEST": cmp.Or(w.digest, anyDigest)}
+	in, err := compose.Read(ctx, src)
+	if err != nil {
+		return compose.Container{}, err
+	}
+	if src.Role != "" {
+		return *in, nil
+	}
+	if n := w.s.Ports.Replicas(); n > 1 {
+		if in.Notes = slices.DeleteFunc(in.Notes, func(n compose.Note) bool { return n.Key == "scale" }); in.Scale != 1 && in.Scale != n {
+			in.Notes = append(in.Notes, compose.Note{Key: "scale", Risk: compose.Noticeable, Text: fmt.Sprintf("a colour has %d containers per engine, as ports.count says, but the file asks for %d", n, in.Scale)})
+		}
+	}
+	switch {
+	case in.HostNetwork():
+		return *in, nil
+	case in.Port == 0:
+		return compose.Container{}, fmt.Errorf("%s: service %s has no TCP port: add ports: [\"PORT\"] there, or ports: {container: PORT} in ringside.yaml", src.File, src.Service)
+	}
+	in.Spec = in.Clone()
+	err = in.Publish(at.IP, at.Port(w.colour), in.Port)
+	return *in, err
+}
+
+// unchanged is like read, but fails if the container no longer has the checksum that a run recorded.
+func (w wish) unchanged(ctx context.Context, run, sum string) (compose.Container, error) {
+	in, err := w.read(ctx)
+	if err == nil && in.Sum(run) != sum {
+		err = fmt.Errorf("%s, or a variable in it, has changed since the plan was made: roll the run back and deploy again", w.s.Compose.File)
+	}
+	return in, err
 }
 
 // remote reports whether an engine may be on another host, which does not have this machine's files.

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,6 +35,7 @@ type look struct {
 	p       params
 	found   []found           // indexed like engines
 	labels  map[string]string // the image's labels, if no engine has the image
+	older   bool              // the release came before the live one
 	noted   []compose.Note    // already among the findings
 }
 
@@ -50,10 +52,11 @@ type found struct {
 	size     int64 // size of the live image on this engine; 0 if unknown
 	free     int64
 	freeOK   bool
-	networks []string // missing networks
-	volumes  []string // missing external volumes
-	needs    []string // unmet dependencies
-	spec     docker.Spec
+	networks []string    // missing networks
+	volumes  []string    // missing external volumes
+	roles    []part      // the other roles that run on this engine
+	spec     docker.Spec // of the web role
+	image    string      // as the file names it
 	notes    []compose.Note
 	hostname string // replaces that of spec
 	compose  error
@@ -92,6 +95,10 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p = params{Run: run, Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
 		Release: impact.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
 	l.p.Release.Run, l.p.Silent, l.p.Behind = l.p.Run, now.Silent, now.Behind
+	l.p.Count, l.p.Headless = s.Ports.Count, s.Headless()
+	if l.p.Hooks = services.Hooks(s, fleet.BeforeDeploy, fleet.AfterDeploy); len(l.p.Hooks) > 0 {
+		l.p.Was, _ = now.Colour(now.Live).Release()
+	}
 	l.ask(ctx)
 	if want.unbuilt == nil {
 		l.askSyncs(ctx)
@@ -100,13 +107,16 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if err := l.judge(args["sync"] == "true"); err != nil {
 		return nil, err
 	}
+	if err := cmp.Or(l.judgeRoles(ctx, args), l.judgeNeeds(ctx, args["start-missing"] == "true")); err != nil {
+		return nil, err
+	}
 	SharedNames(ctx, &l.Tell, s)
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)
-		sw.Will = l.p.Release
+		sw.Will, sw.Contract = l.p.Release, l.p.Migration
 		sw.Survey(ctx, env, &l.Tell)
 		l.p.Swap = &sw
-		swap.Migrations(&l.Tell, l.st, l.p.Migration)
+		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !l.older)
 		l.Costs(l.st)
 	}
 	l.p.Ways = l.Gate(ctx, d.World, l.st, actions.Warn)
@@ -150,21 +160,28 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 		return f
 	}
 	repository := l.repository(name)
-	if f.spec, f.notes, f.compose = describe(ctx, l.s, name, l.colour, remote(e)); f.compose == nil {
+	w := wish{s: l.s, engine: name, remote: remote(e), colour: l.colour, tag: l.want.tag}
+	if !l.s.Headless() {
+		web, err := w.read(ctx)
+		f.spec, f.notes, f.image, f.compose = web.Spec, web.Notes, web.Image, err
+	}
+	if f.compose == nil {
+		f.roles, f.compose = w.roles(ctx)
+	}
+	if f.compose == nil {
 		if f.spec.Config.Hostname != "" {
-			other, _, err := describe(ctx, l.s, name, l.colour.Other(), remote(e))
-			if f.hostname, f.compose = ownHostname(f.spec, other, l.colour), err; f.hostname != "" {
+			w.colour = l.colour.Other()
+			other, err := w.read(ctx)
+			if f.hostname, f.compose = ownHostname(f.spec, other.Spec, l.colour), err; f.hostname != "" {
 				f.notes = append(f.notes, compose.Note{Key: "hostname", Risk: compose.Noticeable,
 					Text: fmt.Sprintf("other containers must reach it through the proxy: the hostname %q becomes %q, or it would lead them to the idle colour too", f.spec.Config.Hostname, f.hostname)})
 			}
 		}
-		if f.networks, f.err = e.LacksNetworks(ctx, f.spec.NetworkNames()...); f.err != nil {
+		all := f.all()
+		if f.networks, f.err = e.LacksNetworks(ctx, all.NetworkNames()...); f.err != nil {
 			return f
 		}
-		if f.volumes, f.err = e.LacksVolumes(ctx, f.spec.External...); f.err != nil {
-			return f
-		}
-		if f.needs, f.err = needs(ctx, e, f.spec.Needs); f.err != nil {
+		if f.volumes, f.err = e.LacksVolumes(ctx, all.External...); f.err != nil {
 			return f
 		}
 	}
@@ -185,8 +202,8 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 		}
 	}
 	for _, p := range l.st.Colour(l.st.Live).Engines {
-		if p.Engine == name && p.Container != nil {
-			if img, err := e.ImageOf(ctx, p.Container.ImageID); err == nil {
+		if p.Engine == name && p.Lead() != nil {
+			if img, err := e.ImageOf(ctx, p.Lead().ImageID); err == nil {
 				f.size = img.Size
 			}
 		}
@@ -199,29 +216,6 @@ func (l *look) repository(engine string) string {
 	e, _ := l.env.Fleet.Engine(engine)
 	e.Name = engine
 	return l.s.Repository(e)
-}
-
-// needs checks the containers that the service depends on.
-func needs(ctx context.Context, e *docker.Engine, list []docker.Need) (wrong []string, err error) {
-	for _, n := range list {
-		found, err := e.Labelled(ctx, "com.docker.compose.project="+n.Project, "com.docker.compose.service="+n.Service)
-		if err != nil {
-			return nil, err
-		}
-		ok := slices.ContainsFunc(found, func(c *docker.Container) bool {
-			switch n.Condition {
-			case "service_healthy":
-				return c.State == docker.Running && c.Health == docker.Healthy
-			case "service_completed_successfully":
-				return c.State == docker.Exited && c.ExitCode == 0
-			}
-			return c.State == docker.Running
-		})
-		if !ok {
-			wrong = append(wrong, fmt.Sprintf("%s/%s does not meet the Compose file's condition (%s)", n.Project, n.Service, n.Condition))
-		}
-	}
-	return wrong, nil
 }
 
 // judge turns the query results into findings and fills in the plan's places.
@@ -239,12 +233,15 @@ func (l *look) judge(sync bool) error {
 		}
 		p.Sum, p.Restart = f.spec.Sum(l.p.Run), f.spec.Policy()
 		p.Platform, p.Files, p.Hostname = f.spec.Platform, f.spec.Files != nil, f.hostname
+		if l.s.Headless() && len(f.roles) > 0 {
+			p.Platform = f.roles[0].Platform
+		}
 		l.judgeNotes(f.notes)
 		if f.err != nil {
 			l.Unseen("engine/unread", actions.Block, name, "does not answer: %v; wait for it, or remove it from the service", f.err)
 		}
 		for _, n := range f.networks {
-			if _, own := f.spec.Own[n]; own {
+			if _, own := f.all().Own[n]; own {
 				l.Add("network/created", actions.Note, name, "has no network %s yet: it will be created, as with docker compose up", n)
 			} else {
 				l.Add("network/missing", actions.Block, name, "has no network %s: run docker network create %[1]s, or start its Compose project", n)
@@ -252,9 +249,6 @@ func (l *look) judge(sync bool) error {
 		}
 		for _, v := range f.volumes {
 			l.Add("volume/missing", actions.Block, name, "has no volume %s, which the Compose file marks as external: create or restore it first", v)
-		}
-		for _, n := range f.needs {
-			l.Add("depends_on/unmet", actions.Block, name, "%s", n)
 		}
 		l.judgeSpace(name, f)
 		l.holders(&p, i)
@@ -294,12 +288,8 @@ func (l *look) judgeSpace(name string, f found) {
 // will be removed.
 func (l *look) holders(p *place, i int) {
 	at := l.st.Colour(l.colour).Engines[i]
-	list := at.Others
 	p.Policies = map[string]string{}
-	if at.Container != nil {
-		list = append([]*docker.Container{at.Container}, list...)
-	}
-	for _, c := range list {
+	for _, c := range slices.Concat(at.Web(), at.Others, l.spent(at)) {
 		t := services.ContainerTarget(l.s, p.Engine, c.ID, c.Name)
 		if c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting {
 			p.Stop, p.Policies[c.ID] = append(p.Stop, t), c.Policy

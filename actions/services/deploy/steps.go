@@ -28,7 +28,33 @@ type on struct {
 	place place
 }
 
-func (o on) name() string { return services.Container(o.s.Name, o.p.Colour, o.p.Run) }
+func (o on) name() string {
+	name := o.s.Name
+	if o.place.Role.Name != "" {
+		name += "-" + o.place.Role.Name
+	}
+	if o.place.Nth > 1 {
+		name += fmt.Sprint(".", o.place.Nth)
+	}
+	return services.Container(name, o.p.Colour, o.p.Run)
+}
+
+// web returns the engine's web containers.
+func (o on) web() (out []on) {
+	for n := 1; n <= max(1, o.p.Count) && !o.p.Headless; n++ {
+		o.place.Nth = n
+		out = append(out, o)
+	}
+	return out
+}
+
+// making returns the steps that make the container ready to start.
+func (o on) making() []actions.Step {
+	if o.place.Files {
+		return []actions.Step{o.create(), o.files()}
+	}
+	return []actions.Step{o.create()}
+}
 
 // target returns the target for the new container, whose steps form one lane.
 func (o on) target() fleet.Target {
@@ -39,13 +65,13 @@ func (o on) target() fleet.Target {
 func (o on) pinned() string { return o.place.Repository + "@" + o.p.Release.Digest }
 
 func (o on) steps() []actions.Step {
-	steps := []actions.Step{o.pull(), o.create()}
-	if o.place.Files {
-		steps = append(steps, o.files())
+	steps := []actions.Step{o.pull()}
+	for _, x := range o.web() {
+		steps = append(steps, x.making()...)
 	}
 	for _, t := range o.place.Leftovers {
 		st := services.Remove(o.Engine, t, "remove "+t.String()+" (left by an earlier deploy)")
-		steps = append(steps, stays(st)) // a rollback restores only the previous container
+		steps = append(steps, services.Stays(st)) // a rollback restores only the previous container
 	}
 	for i := range steps {
 		steps[i].Stage, steps[i].Target = stagePrepare, o.target()
@@ -54,7 +80,11 @@ func (o on) steps() []actions.Step {
 	for _, t := range o.place.Stop {
 		steps = append(steps, o.stop(t))
 	}
-	steps = append(steps, o.start(), o.healthy())
+	for _, step := range []func(on) actions.Step{on.start, on.healthy} {
+		for _, x := range o.web() {
+			steps = append(steps, step(x))
+		}
+	}
 	for i := begin; i < len(steps); i++ {
 		steps[i].Stage, steps[i].Target = stageStart, o.target()
 	}
@@ -84,7 +114,7 @@ func (o on) stop(t fleet.Target) actions.Step {
 // speeds up the next attempt.
 func (o on) pull() actions.Step {
 	pulled := false // an engine that keeps several platforms of an image describes only its own
-	return stays(actions.Step{
+	return services.Stays(actions.Step{
 		Key: services.StepPull, Name: fmt.Sprintf("pull %s on %s", o.ref(), o.place.Engine), Timeout: pullLimit,
 		Done: func(ctx context.Context) (bool, error) {
 			img, err := o.ImageOf(ctx, o.pinned())
@@ -108,14 +138,6 @@ func (o on) pull() actions.Step {
 			return err
 		},
 	})
-}
-
-// stays makes a rollback leave the step's effect in place, since nothing depends on it.
-func stays(s actions.Step) actions.Step {
-	s.Final = ""
-	s.Undo = func(context.Context, actions.Progress) error { return nil }
-	s.Undone = func(context.Context) (bool, error) { return true, nil }
-	return s
 }
 
 // stamped rejects an image that turns out to be labelled for a different environment. A
@@ -208,7 +230,7 @@ func (o on) create() actions.Step {
 // copy was complete, so a resumed run repeats it, unless the container has started since.
 func (o on) files() actions.Step {
 	var copied string // the container's ID; used by a single lane, so no race
-	return stays(actions.Step{
+	return services.Stays(actions.Step{
 		Key: services.StepFiles, Name: "copy files into " + o.target().String(), Timeout: pullLimit,
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := o.mine(ctx)
@@ -240,17 +262,23 @@ func (o on) mine(ctx context.Context) (*docker.Container, error) {
 	return c, err
 }
 
+func (o on) wish() wish {
+	return wish{s: o.s, engine: o.place.Engine, remote: remote(o.Engine), colour: o.p.Colour, role: o.place.Role, tag: o.p.Release.Version}
+}
+
 // spec returns the container spec from the Compose file, plus this run's image and labels.
 // It fails if the file has changed since the plan was confirmed.
 func (o on) spec(ctx context.Context) (docker.Spec, error) {
-	spec, _, err := describe(ctx, o.s, o.place.Engine, o.p.Colour, remote(o.Engine))
+	w := o.wish()
+	in, err := w.unchanged(ctx, o.p.Run, o.place.Sum)
+	if err == nil {
+		w.nth, w.digest = o.place.Nth, o.p.Release.Digest
+		in, err = w.read(ctx)
+	}
 	if err != nil {
-		return spec, err
+		return docker.Spec{}, err
 	}
-	if spec.Sum(o.p.Run) != o.place.Sum {
-		return spec, fmt.Errorf("%s, or a variable in it, has changed since the plan was made: roll the run back and deploy again", o.s.Compose.File)
-	}
-	spec = spec.Clone()
+	spec := in.Clone()
 	spec.Config.Hostname = cmp.Or(o.place.Hostname, spec.Config.Hostname)
 	spec.Config.Image = o.place.Repository + "@" + o.p.Release.Digest
 	if v := o.p.Release.Version; v != "" {
@@ -259,6 +287,11 @@ func (o on) spec(ctx context.Context) (docker.Spec, error) {
 	for k, v := range map[string]string{fleet.LabelService: o.s.Name, fleet.LabelColour: string(o.p.Colour), fleet.LabelRun: o.p.Run,
 		fleet.LabelImage: o.p.Release.Image, fleet.LabelBy: o.p.Release.By, fleet.LabelOrder: actions.NewID(time.Now())} {
 		spec.SetLabel(k, v)
+	}
+	if o.place.Role.Name != "" {
+		o.label(&spec)
+	} else if o.place.Nth > 1 {
+		spec.SetLabel(fleet.LabelReplica, fmt.Sprint(o.place.Nth))
 	}
 	if o.p.Migration {
 		spec.SetLabel(fleet.LabelMigration, fleet.MigrationContract)
@@ -289,7 +322,7 @@ func (o on) start() actions.Step {
 		Do: func(ctx context.Context, _ actions.Progress) error {
 			c, err := o.mine(ctx)
 			if err == nil && c != nil && c.State != docker.Running && slices.Contains(c.Networks, "host") {
-				err = services.Taken(ctx, o.Engine, o.s, o.p.Colour)
+				err = services.Taken(ctx, o.Engine, o.s, o.p.Colour, o.place.Nth)
 			}
 			if err != nil {
 				return actions.NothingDone(err)

@@ -21,10 +21,10 @@ import (
 func ahead(ctx context.Context, env *actions.Env, st services.Present) (next impact.Release, ok bool) {
 	now, _ := st.Colour(st.Live).Release()
 	for _, p := range st.Colour(st.Live.Other()).Engines {
-		if p.Container == nil || now.Run == "" {
+		if p.Lead() == nil || now.Run == "" {
 			continue
 		}
-		if r := impact.ReleaseOf(p.Container); order(p.Container) > liveOrder(st) {
+		if r := impact.ReleaseOf(p.Lead()); order(p.Lead()) > liveOrder(st) {
 			return r, !swapped(ctx, env, st, r, now) && !removed(ctx, env, st, r)
 		}
 	}
@@ -42,8 +42,8 @@ func liveOrder(st services.Present) string { return newest(st.Colour(st.Live)) }
 // newest returns the sort key of a colour's newest container, or "" if it has none.
 func newest(c *impact.ColourState) (key string) {
 	for _, p := range c.Engines {
-		if p.Container != nil {
-			key = max(key, order(p.Container))
+		if p.Lead() != nil {
+			key = max(key, order(p.Lead()))
 		}
 	}
 	return key

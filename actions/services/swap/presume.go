@@ -20,6 +20,7 @@ func unknown(x impact.ProxyState) bool { return x.View != nil && x.View.Unknown(
 // send them forward, which ahead prevents.
 func presume(ctx context.Context, env *actions.Env, t *services.Tell, st *services.Present) {
 	switch {
+	case st.Headless():
 	case len(st.Silent) == len(st.Proxies):
 		if st.Live = st.Meant; st.Live == "" {
 			st.Live = recorded(ctx, env, *st).live

@@ -32,6 +32,7 @@ type doomed struct {
 	fleet.Target
 	Running bool   `json:"running"`
 	Policy  string `json:"policy,omitempty"` // its restart policy
+	Role    bool   `json:"role,omitempty"`   // a worker or singleton
 }
 
 // retire removes the idle colour, and leftovers from earlier deploys in either colour.
@@ -89,11 +90,14 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 		if place.Err != nil {
 			t.Unseen("engine/unread", actions.Block, place.Engine, "cannot be read, so its %s containers stay: %v", old.Colour, place.Err)
 		}
-		if place.Container != nil {
-			p.add(s, place, place.Container)
-		}
-		for _, c := range place.Others {
+		for _, c := range slices.Concat(place.Web(), place.Others) {
 			p.add(s, place, c)
+		}
+		for _, r := range place.Roles {
+			if r.Kind().Lasts() { // a job's container shows that it has run, until a later deploy removes it
+				p.add(s, place, r.Container)
+				p.Containers[len(p.Containers)-1].Running, p.Containers[len(p.Containers)-1].Role = r.Active(), true
+			}
 		}
 	}
 	for _, place := range st.Colour(st.Live).Engines {
@@ -120,6 +124,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 		}
 	}
 	t.Cut(st.Service, old)
+	t.Working(st.Service, old)
 	p.Takeover = t.Locks(ctx, env, w, s)
 	t.Findings = append(t.Findings, actions.Held(ctx, env, Around(env, s))...)
 	plan, err := planRetire(env, w, s, p)
@@ -130,7 +135,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 }
 
 func (p *retired) add(s fleet.Service, place impact.EngineColour, c *docker.Container) {
-	p.Containers = append(p.Containers, doomed{services.ContainerTarget(s, place.Engine, c.ID, c.Name), c.State == docker.Running, c.Policy})
+	p.Containers = append(p.Containers, doomed{Target: services.ContainerTarget(s, place.Engine, c.ID, c.Name), Running: c.State == docker.Running, Policy: c.Policy})
 }
 
 func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) (*actions.Plan, error) {
@@ -156,6 +161,9 @@ func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) 
 		}
 		if c.Running {
 			st := services.Stop(w, e, s, p.Live.Other(), c.Target, c.Policy, "stop "+c.String())
+			if c.Role {
+				st = services.StopRole(e, c.Target)
+			}
 			st.Stage = stage + 1
 			plan.Steps = append(plan.Steps, st)
 		}
@@ -177,6 +185,9 @@ func stillLive(env *actions.Env, w services.World, s fleet.Service, p retired) a
 	return services.Check(actions.Step{Target: s.Target(), Key: services.StepStillLive, Name: fmt.Sprintf("check that users are on %s", p.Live)},
 		func(ctx context.Context, _ actions.Progress) error {
 			st := services.Now(ctx, env, w, s)
+			if s.Headless() && st.Live != p.Live {
+				return fmt.Errorf("%s is no longer known to be live; make a new plan", p.Live)
+			}
 			for _, x := range st.Proxies {
 				if x.View == nil && slices.Contains(p.Silent, x.Name) {
 					continue // the user chose to ignore this proxy

@@ -30,13 +30,16 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	}
 	var steps []actions.Step
 	add := func(st actions.Step) {
-		st.Stage = stage
+		if st.Stage = stage; p.Contract {
+			st.Together = ""
+		}
 		steps = append(steps, st)
 		stage++
 	}
 	m := &moving{World: w, env: env, s: s, p: p, proxies: proxies}
 	before, after := m.legSteps()
-	for _, st := range before {
+	work := &shift{moving: m}
+	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), before, work.anchor()) {
 		add(st)
 	}
 	for _, x := range proxies {
@@ -53,11 +56,13 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	if len(p.Silent) > 0 {
 		stage++
 	}
-	for _, st := range after {
+	for _, st := range slices.Concat(after, work.begin()) {
 		add(st)
 	}
 	v := &verifying{World: w, s: s, p: p, there: m.there}
-	add(v.step())
+	if !p.Headless || !p.Back {
+		add(v.step())
+	}
 	for _, x := range proxies {
 		if slices.Contains(p.Silent, x.Spec().Name) {
 			again := m.switchStep(x)
@@ -65,7 +70,10 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 			add(again)
 		}
 	}
-	if p.Drain > 0 {
+	for _, st := range work.end() {
+		add(st)
+	}
+	if p.Drain > 0 && !p.Headless {
 		add(m.drainStep())
 	}
 	if p.Hold > 0 && len(p.Keep) > 0 {
@@ -74,10 +82,23 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	if len(p.Release) > 0 {
 		add(p.free(Release(env, s, p.Release)))
 	}
-	if p.Back {
+	for _, st := range slices.Concat(p.hook(s, fleet.AfterSwap, fleet.AfterRollback), work.verdict()) {
+		add(st)
+	}
+	if p.Back && !p.Headless {
 		add(v.verdict())
 	}
 	return steps, nil
+}
+
+// hook returns the steps for those of the named hooks that the plan has.
+func (p Params) hook(s fleet.Service, names ...fleet.Hook) (out []actions.Step) {
+	for _, h := range names {
+		if slices.Contains(p.Hooks, h) {
+			out = append(out, services.Event{Hook: h, Run: p.Run, By: p.By, From: p.From, To: p.To, Was: p.Was, Will: p.Will}.Step(s))
+		}
+	}
+	return out
 }
 
 // free allows a bookkeeping step to fail during a rollback, since users have already moved.
@@ -103,7 +124,7 @@ func find(w services.World, p Params) (out []*traffic.Proxy, err error) {
 		}
 		out = append(out, all[i])
 	}
-	if len(out) == 0 {
+	if len(out) == 0 && !p.Headless {
 		return nil, fmt.Errorf("service %s has no proxy configured", p.Service)
 	}
 	return out, nil

@@ -64,6 +64,11 @@ type Params struct {
 	Back     bool           `json:"back,omitempty"`     // a rollback, which broken components must not block
 	Blind    []string       `json:"blind,omitempty"`    // proxies that did not count users' errors at planning time
 
+	Roles    []fleet.RoleKind `json:"roles,omitempty"` // the kinds of roles that follow the users
+	Hooks    []fleet.Hook     `json:"hooks,omitempty"`
+	Contract bool             `json:"contract,omitempty"` // the old release cannot run any more, so nothing is undone automatically
+	Headless bool             `json:"headless,omitempty"` // there are no users to move
+
 	// Before holds each proxy's counters for the old colour at planning time. Later requests
 	// come from users; earlier ones may be test requests or belong to other releases.
 	Before map[string]counted `json:"before,omitempty"`
@@ -134,6 +139,9 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	if p.Release, err = holdsOn(ctx, env, st.Colour(to)); err != nil && !p.Back {
 		return nil, err
 	}
+	if p.Contract = !p.Back && st.Colour(to).Migration(); p.Back {
+		p.Hooks = services.Hooks(s, fleet.BeforeRollback, fleet.AfterRollback)
+	}
 	p.Partial = !known(st.Colour(to))
 	judge(ctx, a.World, &t, st, p.Back)
 	if p.Back {
@@ -189,6 +197,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 	p := Params{Run: run, Service: st.Name, From: st.Live, To: st.Live.Other(), Times: st.Gate.Times,
 		Verify: st.Verify, Drain: st.Drain, Hold: st.Hold, By: env.Actor.User, Silent: st.Silent, Deaf: st.Deaf, Before: map[string]counted{}}
 	p.Was, _ = st.Colour(p.From).Release()
+	p.Roles, p.Hooks, p.Headless = lasting(st.Service), services.Hooks(st.Service.Service, fleet.BeforeSwap, fleet.AfterSwap), st.Headless()
 	for _, x := range st.Proxies {
 		p.Proxies = append(p.Proxies, x.Name)
 		if x.View != nil {
@@ -199,8 +208,10 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 		}
 	}
 	for _, place := range st.Colour(p.From).Engines {
-		if c := place.Container; c != nil && c.State == docker.Running {
-			p.Keep = append(p.Keep, services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name))
+		for _, c := range place.Web() {
+			if c.State == docker.Running {
+				p.Keep = append(p.Keep, services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name))
+			}
 		}
 	}
 	return p
@@ -212,7 +223,11 @@ func judge(ctx context.Context, w services.World, t *services.Tell, st services.
 	from, to := st.Colour(st.Live), st.Colour(st.Live.Other())
 	was, _ := from.Release()
 	will, same := to.Release()
-	t.Add("digest/release", actions.Note, st.Name, "users move from %s to %s", holding(from, was), holding(to, will))
+	who := "users move"
+	if st.Headless() {
+		who = "the work moves"
+	}
+	t.Add("digest/release", actions.Note, st.Name, "%s from %s to %s", who, holding(from, was), holding(to, will))
 	if was.Digest != "" && was.Digest == will.Digest {
 		t.Add("digest/same", actions.Note, st.Name, "both colours have the same digest")
 	}
@@ -241,7 +256,8 @@ func judge(ctx context.Context, w services.World, t *services.Tell, st services.
 		}
 		t.Add("health/not-ready", level, st.Name, "%s is not ready for users: %s%s", to.Colour, why, serves)
 	}
-	Migrations(t, st.Service, to.Migration())
+	Migrations(t, st.Service, to.Migration(), !back && newest(to) > newest(from) && has(to, fleet.Job))
+	judgeRoles(t, st, back)
 	t.Addresses(st.Service, to.Colour)
 	t.Costs(st.Service)
 }
@@ -276,12 +292,13 @@ func serving(st services.Present, c *impact.ColourState) (out []string) {
 
 // Migrations adds findings for contract migrations. It is unsafe to switch away from a
 // release that includes one, whether that is the new release or the live one. contract is
-// set if the new release includes one.
-func Migrations(t *services.Tell, st impact.Service, contract bool) {
+// set if the new release includes one, and migrated if its job has brought the data forward
+// from the live release's.
+func Migrations(t *services.Tell, st impact.Service, contract, migrated bool) {
 	if contract {
-		t.Add("migration/new", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration")
+		t.Add("migration/new", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration, so users stay on it even if it fails")
 	}
-	if st.Colour(st.Live).Migration() {
+	if st.Colour(st.Live).Migration() && !migrated {
 		t.Add("migration/live", actions.Block, st.Name, "%s (live) included a contract migration: the older release may no longer work", st.Live)
 	}
 }
@@ -308,8 +325,8 @@ func holdsOn(ctx context.Context, env *actions.Env, c *impact.ColourState) (out 
 	}
 	ids := map[string]bool{}
 	for _, p := range c.Engines {
-		if p.Container != nil {
-			ids[p.Container.ID] = true
+		for _, x := range p.Web() {
+			ids[x.ID] = true
 		}
 	}
 	for _, h := range all {
@@ -342,11 +359,14 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	if err != nil {
 		return nil, err
 	}
+	if !p.Headless {
+		more = append([]actions.Step{gate(a.World, s, p)}, more...)
+	}
 	locked := a.World
 	if p.Back {
 		locked = services.Without{World: locked, Deaf: p.Deaf}
 	}
-	return &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: append([]actions.Step{gate(a.World, s, p)}, more...),
+	return &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: more,
 		Title: fmt.Sprintf("%s %s from %s to %s", a.verb, s.Name, labelled(p.From, p.Was), labelled(p.To, p.Will)),
 		Mutex: services.Lock{World: locked, Service: s, Takeover: p.Takeover, Back: p.Back}}, nil
 }
@@ -363,6 +383,9 @@ func gate(w services.World, s fleet.Service, p Params) actions.Step {
 
 // Restored describes where users are after the switch is undone.
 func Restored(p Params) string {
+	if p.Headless {
+		return "The work is back on " + labelled(p.From, p.Was) + "."
+	}
 	return "Users are on " + labelled(p.From, p.Was) + "."
 }
 

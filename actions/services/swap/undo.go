@@ -30,7 +30,7 @@ func Guards(w services.World) []actions.Guard {
 			return actions.Answer{} // unreachable: rebuilding the plan would have failed
 		}
 		st := services.Now(ctx, env, w, s)
-		if !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return x.View != nil && (x.View.Live == p.To || x.View.Unknown()) }) {
+		if !(p.Headless && st.Live == p.To) && !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return x.View != nil && (x.View.Live == p.To || x.View.Unknown()) }) {
 			return actions.DoesNotApply // no users would be moved
 		}
 		st.Live = p.To

@@ -62,7 +62,7 @@ type verifying struct {
 
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	v.meters, v.restarts = map[string]*meter{}, map[string]int{}
-	if v.proxies = v.there(); len(v.proxies) == 0 {
+	if v.proxies = v.there(); len(v.proxies) == 0 && !v.p.Headless {
 		return fmt.Errorf("no proxy could be switched. Once one is back, a running console will send its users to %s, or run: ringside services settle %s", v.p.To, v.s.Name)
 	}
 	for _, x := range v.proxies {
@@ -75,7 +75,9 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		if over {
 			v.catchUp(ctx, began)
 		}
-		if err := v.look(ctx, over); err != nil {
+		if err := v.look(ctx, over); err != nil && v.p.Contract {
+			return fmt.Errorf("NOT ROLLED BACK: %s is failing and stays live, because %s cannot run after the contract migration; deploy a fix: %w", v.p.To, labelled(v.p.From, v.p.Was), err)
+		} else if err != nil {
 			return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
 		}
 		pr.Amount(int64(min(past, v.p.Verify).Seconds()), int64(v.p.Verify.Seconds()), "seconds")
@@ -134,6 +136,11 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 	}
 	if v.p.Back {
 		return nil // as long as users are being served, do not send them back to the release they left
+	}
+	if len(v.p.Roles) > 0 {
+		if err := services.WorkersOf(v.World, v.s, v.p.To, v.p.Will.Run).Failing(ctx, v.restarts, v.p.Partial); err != nil || v.p.Headless {
+			return err
+		}
 	}
 	return v.health(ctx)
 }
@@ -225,7 +232,9 @@ func (v *verifying) health(ctx context.Context) error {
 			if before, seen := v.restarts[c.ID]; seen && c.Restarts > before {
 				return fmt.Errorf("%s/%s exited, and the engine restarted it", name, c.Name)
 			}
-			v.restarts[c.ID] = c.Restarts
+			if v.restarts[c.ID] = c.Restarts; c.State != docker.Running && v.s.Ports.Count > 1 && c.Labels[fleet.LabelRun] == v.p.Will.Run {
+				return fmt.Errorf("%s/%s is %s", name, c.Name, c.State)
+			}
 			if c.State != docker.Running {
 				continue
 			}
@@ -269,6 +278,8 @@ func (v *verifying) summary(ctx context.Context) string {
 	case v.p.Back && sum.exceeds(v.allowed(), true):
 		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", v.p.To, sum.percent(), sum.Errors, sum.Requests)
 		return v.ill.Error()
+	case v.p.Headless:
+		return fmt.Sprintf("%s stayed up for %s", v.p.To, span)
 	case len(blind) > 0:
 		return fmt.Sprintf("%s stayed up for %s; %s", v.p.To, span, strings.Join(append(blind, partial...), "; "))
 	case len(partial) > 0:

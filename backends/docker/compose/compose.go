@@ -41,6 +41,8 @@ type Source struct {
 	Vars          map[string]string
 	Port          int  // the container port behind the proxy; 0 takes it from the file
 	Remote        bool // the engine cannot see this machine's files
+
+	Role fleet.RoleKind // "" for the web role
 }
 
 // Container is one service's definition from a Compose file.
@@ -49,6 +51,9 @@ type Container struct {
 	Image string // as written in the file, or ""
 	Port  int    // the port behind the proxy, or 0
 	Notes []Note
+
+	Scale  int    // containers that the file asks for
+	Called string // the name of a long-lived part's container
 }
 
 // Note describes one way in which a container differs from that of "docker compose up".
@@ -89,6 +94,7 @@ func Read(ctx context.Context, src Source) (*Container, error) {
 		return nil, unread
 	}
 	c := r.convert(p, r.unresolved(ctx), 1)
+	c.adapt()
 	if err := errors.Join(append(c.errs, unread)...); err != nil {
 		return nil, err
 	}

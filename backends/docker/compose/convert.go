@@ -281,8 +281,8 @@ func (c *conversion) needs() {
 		if d.Restart && !slices.ContainsFunc(c.s.Links, func(l string) bool { return strings.HasPrefix(l+":", name+":") }) {
 			c.note("restart", Harmless, "docker compose restart %s does not restart a colour", name)
 		}
-		if d.Required {
-			c.out.Needs = append(c.out.Needs, docker.Need{Project: c.project.Name, Service: name, Condition: d.Condition})
+		if other := c.project.AllServices()[name]; d.Required {
+			c.out.Needs = append(c.out.Needs, docker.Need{Project: c.project.Name, Service: name, Condition: d.Condition, Image: other.Image, Built: other.Build != nil})
 		}
 	}
 }

@@ -62,9 +62,12 @@ func serviceChecks(a *cli.App) (out []screen.Check) {
 // checkService checks what a deploy would need: the service's Compose file, its proxies,
 // and a route from each proxy to each colour's published address.
 func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, error) {
-	var errs []error
+	errs := deploy.CheckRoles(ctx, s)
 	var open []string
 	for _, e := range s.Engines {
+		if s.Headless() {
+			break
+		}
 		spec, err := deploy.Describe(ctx, s, e, fleet.Blue)
 		if err != nil {
 			errs = append(errs, err)

@@ -1,0 +1,226 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// Conditions of depends_on.
+const (
+	isStarted   = "service_started"
+	isHealthy   = "service_healthy"
+	isCompleted = "service_completed_successfully"
+)
+
+// need is a long-lived part of the Compose file on one engine.
+type need struct {
+	Engine    string `json:"engine"`
+	Project   string `json:"project"`
+	Service   string `json:"service"`
+	Condition string `json:"condition"`
+	Sum       string `json:"sum,omitempty"` // checksum of its spec, if its container has to be created
+}
+
+func (n need) String() string { return n.Project + "/" + n.Service }
+
+// containers returns the part's containers.
+func (n need) containers(ctx context.Context, e *docker.Engine) ([]*docker.Container, error) {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	return e.Labelled(ctx, "com.docker.compose.project="+n.Project, "com.docker.compose.service="+n.Service)
+}
+
+// met reports whether a container meets the condition.
+func (n need) met(c *docker.Container) bool {
+	switch n.Condition {
+	case isHealthy:
+		return c.State == docker.Running && c.Health == docker.Healthy
+	case isCompleted:
+		return c.State == docker.Exited && c.ExitCode == 0
+	}
+	return c.State == docker.Running
+}
+
+func (n need) wish(s fleet.Service, e *docker.Engine, c fleet.Colour, tag string) wish {
+	return wish{s: s, engine: n.Engine, remote: remote(e), colour: c, tag: tag, role: fleet.Role{Name: n.Service, Kind: fleet.LongLived}}
+}
+
+// needing checks the parts that a release depends on.
+type needing struct {
+	*look
+	start bool // start those that are not running
+	seen  map[need]bool
+}
+
+// judgeNeeds checks that the long-lived parts run, and whatever else depends_on names.
+func (l *look) judgeNeeds(ctx context.Context, start bool) error {
+	n := needing{l, start, map[need]bool{}}
+	for i, f := range l.found {
+		for _, d := range f.all().Needs {
+			if err := n.check(ctx, l.engines[i], d, f); err != nil {
+				return err
+			}
+		}
+	}
+	for _, r := range l.s.Roles {
+		if r.Kind != fleet.LongLived {
+			continue
+		}
+		engine := l.s.Places(r, l.colour)[0]
+		in, err := wish{s: l.s, engine: engine, colour: l.colour, role: r, tag: l.want.tag}.read(ctx)
+		if err == nil {
+			err = n.check(ctx, engine, docker.Need{Project: in.Config.Labels["com.docker.compose.project"], Service: r.Name, Condition: isStarted}, found{})
+		}
+		if err != nil {
+			return fmt.Errorf("deploy: %w", err)
+		}
+	}
+	return nil
+}
+
+// check judges one dependency of a container on the given engine.
+func (l needing) check(ctx context.Context, engine string, d docker.Need, f found) error {
+	role, declared := l.s.Role(d.Service)
+	if declared && role.Kind != fleet.LongLived || !declared && d.Service == l.s.Compose.Service && !l.s.Headless() {
+		return nil // the release has its own
+	}
+	if declared {
+		engine = l.s.Places(role, l.colour)[0]
+	}
+	n := need{Engine: engine, Project: d.Project, Service: d.Service, Condition: d.Condition}
+	weaker := n
+	weaker.Condition = isStarted
+	e, ok := l.Engine(engine)
+	if l.seen[n] || !ok || f.err != nil {
+		return nil
+	}
+	l.seen[n], l.seen[weaker] = true, true
+	list, err := n.containers(ctx, e)
+	if err != nil {
+		l.Unseen("depends_on/unread", actions.Block, engine, "cannot tell whether %s runs: %v", n, err)
+		return nil
+	}
+	if n.Condition == isCompleted && (d.Built || l.ours(d.Image, f)) {
+		if !slices.ContainsFunc(list, func(c *docker.Container) bool { return n.met(c) && c.Digest != "" && c.Digest == l.p.Release.Digest }) {
+			l.Add("depends_on/earlier", actions.Block, engine, "%s has not run with this release; to run it in each deploy, add roles: {%s: job} to the service in ringside.yaml", n, n.Service)
+		}
+		return nil
+	}
+	if slices.ContainsFunc(list, n.met) {
+		return nil
+	}
+	unmet := func(advice string) {
+		l.Add("depends_on/unmet", actions.Block, engine, "%s does not meet the Compose file's condition (%s)%s", n, n.Condition, advice)
+	}
+	switch {
+	case n.Condition == isCompleted || slices.ContainsFunc(list, func(c *docker.Container) bool { return !stopped(c) }):
+		unmet("")
+		return nil
+	case len(list) == 0 && !declared && len(l.s.Engines) > 1: // a database on each engine is rarely what is meant
+		unmet(fmt.Sprintf("; start it, or say where it lives: roles: {%s: {kind: long-lived, engine: NAME}}", n.Service))
+		return nil
+	case !l.start:
+		unmet("; to start it, deploy with --start-missing")
+		return nil
+	}
+	if len(list) == 0 {
+		in, err := n.wish(l.s, e, l.colour, l.want.tag).read(ctx)
+		if err != nil {
+			return fmt.Errorf("deploy: %w", err)
+		}
+		if in.Image == "" {
+			unmet("; it has no image, so start it with docker compose up")
+			return nil
+		}
+		for _, d := range in.Needs {
+			if err := l.check(ctx, engine, d, f); err != nil {
+				return err
+			}
+		}
+		for i := range in.Notes {
+			in.Notes[i].Text = n.Service + ": " + in.Notes[i].Text
+		}
+		l.judgeNotes(in.Notes)
+		n.Sum = in.Sum(l.p.Run)
+		l.Add("depends_on/created", actions.Note, engine, "has no container of %s: it is created first, and a rollback leaves it running", n)
+	}
+	l.p.Needs = append(l.p.Needs, n)
+	return nil
+}
+
+func stopped(c *docker.Container) bool { return c.State == docker.Created || c.State == docker.Exited }
+
+// needStep returns the step that starts a long-lived part. It never replaces a container, and
+// a rollback leaves the part running.
+func (d *deployment) needStep(s fleet.Service, p params, n need) (actions.Step, error) {
+	e, ok := d.Engine(n.Engine)
+	if !ok {
+		return actions.Step{}, fmt.Errorf("engine %s is not in the fleet any more", n.Engine)
+	}
+	return services.Stays(actions.Step{Target: services.ContainerTarget(s, n.Engine, "", n.Project+"-"+n.Service), Key: services.StepNeed,
+		Name: fmt.Sprintf("start %s on %s", n, n.Engine), Timeout: pullLimit,
+		Done: func(ctx context.Context) (bool, error) {
+			list, err := n.containers(ctx, e)
+			return slices.ContainsFunc(list, n.met), err
+		},
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			list, err := n.containers(ctx, e)
+			if err == nil && n.Sum != "" && (len(list) == 0 || list[0].State == docker.Created) {
+				if err = n.create(ctx, pr, e, n.wish(s, e, p.Colour, p.Release.Version), p.Run, len(list) > 0); err == nil {
+					list, err = n.containers(ctx, e)
+				}
+			}
+			if err != nil {
+				return err
+			}
+			if len(list) == 0 {
+				return actions.NothingDone(fmt.Errorf("%s has no container any more; make a new plan", n))
+			}
+			if err := e.Start(ctx, list[0].ID); err != nil {
+				return err
+			}
+			if err := services.Healthy(ctx, e, list[0].Name, s.Gate.Within); err != nil {
+				return err
+			}
+			if c, err := e.Get(ctx, list[0].ID); err != nil || n.met(c) {
+				return err
+			}
+			return fmt.Errorf("%s has no health check, which the Compose file's condition needs", n)
+		}}), nil
+}
+
+// create makes the part's container ready to start. exists is set if an earlier attempt created it.
+func (n need) create(ctx context.Context, pr actions.Progress, e *docker.Engine, w wish, run string, exists bool) error {
+	in, err := w.unchanged(ctx, run, n.Sum)
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+	if !exists {
+		if _, err = e.ImageOf(ctx, in.Image); docker.IsNotFound(err) {
+			_, err = e.PullFor(ctx, in.Image, in.Platform, docker.Summed(pr.Amount))
+		}
+		if err == nil {
+			_, err = e.MakeNetworks(ctx, in.Spec)
+		}
+		if err == nil {
+			_, _, err = e.Create(ctx, in.Called, in.Spec)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	c, err := e.Get(ctx, in.Called)
+	if err == nil {
+		err = e.Attach(ctx, c, in.Spec)
+	}
+	if err == nil && in.Files != nil {
+		err = e.Put(ctx, c.ID, in.Files)
+	}
+	return err
+}

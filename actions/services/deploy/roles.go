@@ -1,0 +1,234 @@
+package deploy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distribution/reference"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+)
+
+// part is a role as the Compose file defines it for one engine.
+type part struct {
+	role fleet.Role
+	compose.Container
+}
+
+// roles reads the jobs, workers and singletons that run on the wish's engine.
+func (w wish) roles(ctx context.Context) (out []part, err error) {
+	for _, w.role = range w.s.Roles {
+		if w.role.Kind != fleet.LongLived && slices.Contains(w.s.Places(w.role, w.colour), w.engine) {
+			in, bad := w.read(ctx)
+			out, err = append(out, part{w.role, in}), errors.Join(err, bad)
+		}
+	}
+	return out, err
+}
+
+// all returns the networks, volumes and dependencies of all roles on the engine.
+func (f found) all() docker.Spec {
+	all := docker.Spec{Networks: maps.Clone(f.spec.Networks), Own: maps.Clone(f.spec.Own), External: f.spec.External, Needs: f.spec.Needs}
+	for _, r := range f.roles {
+		all.Networks, all.Own = merged(all.Networks, r.Networks), merged(all.Own, r.Own)
+		all.External, all.Needs = slices.Concat(all.External, r.External), slices.Concat(all.Needs, r.Needs)
+	}
+	all.External = slices.Compact(slices.Sorted(slices.Values(all.External)))
+	return all
+}
+
+func merged[V any](into, more map[string]V) map[string]V {
+	if into == nil {
+		return maps.Clone(more)
+	}
+	maps.Copy(into, more)
+	return into
+}
+
+// repositoryOf returns an image's name without its tag and digest.
+func repositoryOf(image string) string {
+	if named, err := reference.ParseNormalizedNamed(image); err == nil {
+		return named.Name()
+	}
+	return image
+}
+
+// ours reports whether the Compose file means the service's own image.
+func (l *look) ours(image string, f found) bool {
+	own := append(slices.Collect(maps.Values(l.s.Images)), l.s.Image, f.image)
+	return image != "" && slices.ContainsFunc(own, func(o string) bool { return repositoryOf(o) == repositoryOf(image) })
+}
+
+// judgeRoles adds the containers of the roles to the plan, with the findings about them.
+func (l *look) judgeRoles(ctx context.Context, args actions.Args) error {
+	l.Working(l.st, l.st.Colour(l.colour))
+	l.older = l.s.Has(fleet.Job) && l.cameBefore(ctx)
+	var jobs []string
+	for _, role := range l.s.Roles {
+		for i, f := range l.found {
+			k := slices.IndexFunc(f.roles, func(p part) bool { return p.role == role })
+			if k < 0 {
+				continue
+			}
+			in := f.roles[k]
+			l.judgeNotes(l.roleNotes(in, f))
+			if role.Kind == fleet.Job {
+				if !l.judgeJob(ctx, role, i, args["skip-jobs"] == "true") {
+					continue
+				}
+				jobs = append(jobs, role.Name)
+			}
+			for n := range in.Scale {
+				l.p.Roles = append(l.p.Roles, place{Role: role, Nth: n + 1, Engine: l.engines[i], Repository: l.repository(l.engines[i]),
+					Sum: in.Sum(l.p.Run), Platform: in.Platform, Files: in.Files != nil})
+			}
+		}
+	}
+	if jobs == nil {
+		return nil
+	}
+	names := strings.Join(jobs, ", ")
+	l.Add("job/stays", actions.Note, l.s.Name, "%s runs once, before the release starts; a rollback does not undo it", names)
+	if l.older {
+		l.Add("job/older", actions.Warn, l.s.Name, "%s of an older release would run on data that a newer one has changed; to leave it out, deploy with --skip-jobs", names)
+	}
+	if l.p.Migration && args["swap"] != "true" {
+		return &actions.ArgumentError{Err: fmt.Errorf("deploy: nothing was changed: with a contract migration, %s may break the live release; add --swap", names)}
+	}
+	if l.p.Migration {
+		l.Add("migration/breaks-live", actions.Warn, l.s.Name, "users may get errors from the moment %s runs until the swap: it may break live %s", names, l.st.Live)
+	}
+	return nil
+}
+
+// roleNotes returns how a role differs from its definition in the Compose file.
+func (l *look) roleNotes(in part, f found) []compose.Note {
+	notes := slices.Clone(in.Notes)
+	add := func(key, format string, args ...any) {
+		notes = append(notes, compose.Note{Key: key, Risk: compose.Noticeable, Text: fmt.Sprintf(format, args...)})
+	}
+	if in.Image != "" && !l.ours(in.Image, f) {
+		add("role-image", "it runs the image that you deploy, not %s", repositoryOf(in.Image))
+	}
+	for _, n := range in.Needs {
+		other, isRole := l.s.Role(n.Service)
+		late := isRole && (other.Kind.Lasts() || other.Kind == fleet.Job && slices.Index(l.s.Roles, other) > slices.Index(l.s.Roles, in.role))
+		if in.role.Kind == fleet.Job && (late || !isRole && n.Service == l.s.Compose.Service) {
+			add("role-order", "it does not wait for %s: jobs run first, in the order of roles: in ringside.yaml", n.Service)
+		}
+	}
+	for i := range notes {
+		notes[i].Text = in.role.Name + ": " + notes[i].Text
+	}
+	return notes
+}
+
+// judgeJob reports whether the deploy runs a job on the ith engine.
+func (l *look) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) bool {
+	var last impact.Role // the job's latest start, in any release
+	var where string
+	for _, p := range slices.Concat(l.st.Blue.Engines, l.st.Green.Engines) {
+		for _, r := range p.Roles {
+			if r.Kind() == fleet.Job && r.Called() == role.Name && r.State != docker.Created && (last.Container == nil || r.Started.After(last.Started)) {
+				last, where = r, p.Engine
+			}
+			if r.Kind() == fleet.Job && r.Called() == role.Name && r.Active() {
+				l.Add("job/running", actions.Block, p.Engine+"/"+r.Name, "is still running; wait for it, or follow it: ringside runs resume %s", r.Run())
+			}
+		}
+	}
+	if skip {
+		l.Add("job/skipped", actions.Warn, l.s.Name, "the release starts without its job %s", role.Name)
+		return false
+	}
+	if last.Container == nil || last.Digest == "" || last.Digest != l.p.Release.Digest || last.Active() {
+		if run := l.lost(ctx, role); run != "" && (last.Container == nil || last.Run() < run) {
+			l.Add("job/again", actions.Warn, l.s.Name, "%s runs again: run %s started it for this image; to leave it out, deploy with --skip-jobs", role.Name, run)
+		}
+		return true
+	}
+	if last.State != docker.Exited || last.ExitCode != 0 {
+		l.Add("job/again", actions.Warn, l.s.Name, "%s runs again: for this image it %s in run %s, and may be partly done", role.Name, last.Trouble(), last.Run())
+		return true
+	}
+	then, err := wish{s: l.s, engine: where, remote: remote(l.found[i].engine), colour: last.Colour(), role: role, tag: l.want.tag}.read(ctx)
+	if err != nil || then.Sum(last.Run()) != last.Labels[fleet.LabelRoleSum] {
+		l.Add("job/again", actions.Note, l.s.Name, "%s runs again for this image, because its definition has changed", role.Name)
+		return true
+	}
+	l.Add("job/done", actions.Note, l.s.Name, "%s does not run again: it succeeded with this image and definition in run %s", role.Name, last.Run())
+	return false
+}
+
+// deploys calls f with each recorded deploy of the requested image, newest first.
+func (l *look) deploys(ctx context.Context, f func(actions.RunRecord)) {
+	for _, r := range services.Runs(ctx, l.env, l.s) {
+		var p struct{ Release impact.Release }
+		if r.Kind == "service.deploy" && json.Unmarshal(r.Params, &p) == nil && p.Release.Digest == l.p.Release.Digest {
+			f(r)
+		}
+	}
+}
+
+// lost returns the latest run that started a job for the requested image, or "".
+func (l *look) lost(ctx context.Context, role fleet.Role) (run string) {
+	l.deploys(ctx, func(r actions.RunRecord) {
+		if slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Key == jobKey(role) && !s.Started.IsZero() }) {
+			run = max(run, r.ID)
+		}
+	})
+	return run
+}
+
+// cameBefore reports whether the requested release is older than the live one, going by when it
+// was deployed or by its version.
+func (l *look) cameBefore(ctx context.Context) (older bool) {
+	live, _ := l.st.Colour(l.st.Live).Release()
+	if live.Run == "" || live.Digest == l.p.Release.Digest {
+		return false
+	}
+	idle, _ := l.st.Colour(l.colour).Release()
+	older = idle.Digest != "" && idle.Digest == l.p.Release.Digest && idle.Run < live.Run
+	l.deploys(ctx, func(r actions.RunRecord) { older = older || r.ID < live.Run })
+	a, b := numbers(l.p.Release.Version), numbers(live.Version)
+	return older || a != nil && len(a) == len(b) && slices.Compare(a, b) < 0
+}
+
+var plainVersion = regexp.MustCompile(`^v?\d{1,14}(\.\d{1,14})*$`)
+
+// numbers returns the parts of a version such as v1.9.2, or nil for any other tag.
+func numbers(tag string) (out []int64) {
+	if !plainVersion.MatchString(tag) {
+		return nil
+	}
+	for text := range strings.SplitSeq(strings.TrimPrefix(tag, "v"), ".") {
+		n, _ := strconv.ParseInt(text, 10, 64)
+		out = append(out, n)
+	}
+	return out
+}
+
+// spent returns the role containers that no rollback needs. It keeps those of the release that
+// is being replaced, and the job that started last.
+func (l *look) spent(at impact.EngineColour) (out []*docker.Container) {
+	other, _ := l.st.Colour(l.colour.Other()).On(at.Engine)
+	for _, r := range at.Roles {
+		superseded := slices.ContainsFunc(slices.Concat(at.Roles, other.Roles), func(o impact.Role) bool { return o.Called() == r.Called() && o.Started.After(r.Started) })
+		if !r.Active() && !slices.Contains(at.Current(), r) && (r.Kind() != fleet.Job || superseded) {
+			out = append(out, r.Container)
+		}
+	}
+	return out
+}

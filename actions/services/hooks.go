@@ -1,0 +1,83 @@
+package services
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+)
+
+// Time limits of a hook. Users wait for the one before a rollback.
+const (
+	hookLimit     = 10 * time.Minute
+	hookLimitBack = 3 * time.Second
+)
+
+// Hooks returns those of the named hooks that the service has.
+func Hooks(s fleet.Service, names ...fleet.Hook) []fleet.Hook {
+	return slices.DeleteFunc(names, func(h fleet.Hook) bool { return s.Hooks[h] == nil })
+}
+
+// Event is the moment of a run at which a hook is called.
+type Event struct {
+	Hook      fleet.Hook
+	Run, By   string
+	From, To  fleet.Colour
+	Was, Will impact.Release
+}
+
+// input returns what the command reads. Scripts rely on its names, so they never change.
+func (e Event) input(s fleet.Service) ([]byte, error) {
+	side := func(c fleet.Colour, r impact.Release) map[string]string {
+		return map[string]string{"colour": string(c), "image": r.Image, "version": r.Version, "digest": r.Digest}
+	}
+	return json.Marshal(map[string]any{"hook": e.Hook, "run": e.Run, "user": e.By, "service": s.Name, "environment": s.Environment,
+		"engines": s.Engines, "from": side(e.From, e.Was), "to": side(e.To, e.Will)})
+}
+
+// Step returns the step that runs the hook. A resume repeats it only if it has not succeeded.
+// A hook of a rollback cannot fail its step.
+func (e Event) Step(s fleet.Service) actions.Step {
+	limit := hookLimit
+	if e.Hook == fleet.BeforeRollback {
+		limit = hookLimitBack
+	}
+	return Stays(actions.Step{Target: s.Target(), Key: StepHook + "-" + string(e.Hook), Name: "run the hook " + string(e.Hook), Timeout: limit + time.Minute, Detached: true,
+		Done: func(context.Context) (bool, error) { return false, nil },
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			argv := s.Hooks[e.Hook]
+			if argv == nil {
+				pr.Log("it is no longer configured")
+				return nil
+			}
+			limited, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			input, err := e.input(s)
+			if err == nil {
+				err = local(limited, pr, argv, bytes.NewReader(append(input, '\n')))
+			}
+			if err != nil && limited.Err() != nil && ctx.Err() == nil {
+				err = fmt.Errorf("timed out after %s", human.Span(limit))
+			}
+			if err != nil && (e.Hook == fleet.BeforeRollback || e.Hook == fleet.AfterRollback) {
+				pr.Log("warning: it failed, which does not stop a rollback: %v", err)
+				return nil
+			}
+			return err
+		}})
+}
+
+// Stays makes a rollback leave the step's effect in place.
+func Stays(s actions.Step) actions.Step {
+	s.Final = ""
+	s.Undo = func(context.Context, actions.Progress) error { return nil }
+	s.Undone = func(context.Context) (bool, error) { return true, nil }
+	return s
+}

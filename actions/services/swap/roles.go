@@ -1,0 +1,195 @@
+package swap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// lasting returns the kinds of workers that a service has, in its configuration or on its engines.
+func lasting(st impact.Service) (out []fleet.RoleKind) {
+	for _, kind := range []fleet.RoleKind{fleet.Worker, fleet.Singleton} {
+		if st.Has(kind) || has(&st.Blue, kind) || has(&st.Green, kind) {
+			out = append(out, kind)
+		}
+	}
+	return out
+}
+
+// has reports whether a colour's release has a role of the given kind.
+func has(c *impact.ColourState, kind fleet.RoleKind) bool {
+	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
+		return slices.ContainsFunc(p.Current(), func(r impact.Role) bool { return r.Kind() == kind })
+	})
+}
+
+// judgeRoles adds the findings about the roles of both colours.
+func judgeRoles(t *services.Tell, st services.Present, back bool) {
+	to := st.Colour(st.Live.Other())
+	if back && (st.Has(fleet.Job) || has(st.Colour(st.Live), fleet.Job)) {
+		t.Add("job/stays", actions.Note, st.Name, "jobs are not undone: %s runs on the data as they left it", to.Colour)
+	}
+	if len(st.Deaf) > 0 && slices.Contains(lasting(st.Service), fleet.Singleton) {
+		t.Add("role/unread", actions.Warn, st.Name, "a singleton starts only once the old one is seen stopped, and %s does not answer", st.Deaf[0])
+	}
+	for _, role := range st.Roles {
+		on := func(p impact.EngineColour) bool {
+			return p.Err != nil || slices.ContainsFunc(p.Current(), func(r impact.Role) bool { return r.Called() == role.Name })
+		}
+		if role.Kind.Lasts() && !to.Empty() && !slices.ContainsFunc(to.Engines, on) {
+			level := actions.Warn
+			if back { // a warning would make --yes ask for a reason
+				level = actions.Note
+			}
+			t.Add("role/missing", level, st.Name, "no %s runs afterwards: the release in %s has no such container", role.Name, to.Colour)
+		}
+	}
+	for _, p := range to.Engines {
+		for _, r := range p.Current() {
+			if !back && r.Kind() == fleet.Job && (r.State != docker.Exited || r.ExitCode != 0) {
+				t.Add("job/unfinished", actions.Block, p.Engine+"/"+r.Name, "has not succeeded: it %s; resume its run, or deploy again", r.Trouble())
+			}
+		}
+	}
+}
+
+// shift makes the steps that move the work from one colour's workers and singletons to the
+// other's. They follow the users: forward and back, users move first.
+type shift struct {
+	*moving
+	missed error // what a plan that cannot stop has left undone; used by one stage at a time
+}
+
+func (s *shift) from() services.Workers {
+	return services.WorkersOf(s.World, s.s, s.p.From, s.p.Was.Run)
+}
+
+func (s *shift) to() services.Workers {
+	return services.WorkersOf(s.World, s.s, s.p.To, s.p.Will.Run)
+}
+
+// free reports whether a failure must not stop the plan, or undo it.
+func (s *shift) free() bool { return s.p.Back || s.p.Partial }
+
+// anchor returns the step before the first switch. Steps are undone in reverse order, so its
+// undo gives the work back once the users are back, and no slow worker is in their way.
+func (s *shift) anchor() []actions.Step {
+	if len(s.p.Roles) == 0 {
+		return nil
+	}
+	var passed, undone bool // used by a single lane, so no race
+	return []actions.Step{{
+		Target: s.s.Target(), Key: services.StepRoles, Name: fmt.Sprintf("prepare to move the work from %s", s.p.From), Together: together, Timeout: services.GraceLimit,
+		Done:   func(context.Context) (bool, error) { return passed, nil },
+		Undone: func(context.Context) (bool, error) { return undone, nil },
+		Do: func(ctx context.Context, _ actions.Progress) (err error) {
+			if !s.free() {
+				_, err = s.to().Count(ctx)
+			}
+			passed = err == nil
+			return actions.NothingDone(err)
+		},
+		Undo: func(ctx context.Context, pr actions.Progress) error {
+			err := s.giveBack(ctx, pr)
+			undone = err == nil
+			return err
+		},
+	}}
+}
+
+// giveBack moves the work to the old colour, unless the users could not return there.
+func (s *shift) giveBack(ctx context.Context, pr actions.Progress) error {
+	var stay, back bool
+	for _, v := range services.Views(ctx, s.proxies) {
+		stay, back = stay || v != nil && v.Live == s.p.To, back || v != nil && v.Live == s.p.From
+	}
+	if stay && !back {
+		return fmt.Errorf("the work stays on %s, with the users", s.p.To)
+	}
+	old := s.from()
+	if s.p.Headless && s.p.Was.Run != "" {
+		if n, unread := old.Count(ctx); n == 0 && unread == nil {
+			return fmt.Errorf("the work stays on %s, because the containers of %s are gone", s.p.To, labelled(s.p.From, s.p.Was))
+		}
+	}
+	return errors.Join(old.Start(ctx, pr, fleet.Worker, s.p.Will.Run), old.StopOthers(ctx, pr, fleet.Singleton),
+		old.Start(ctx, pr, fleet.Singleton, s.p.Will.Run), old.StopOthers(ctx, pr, fleet.Worker))
+}
+
+// begin returns the steps between the last switch and the watch.
+func (s *shift) begin() []actions.Step {
+	start := func(kind fleet.RoleKind) func(context.Context, actions.Progress) error {
+		return func(ctx context.Context, pr actions.Progress) error { return s.to().Start(ctx, pr, kind, s.p.Was.Run) }
+	}
+	steps := slices.Concat(
+		s.step(fleet.Worker, services.StepStartWorkers, "start the workers of "+string(s.p.To), start(fleet.Worker)),
+		s.stop(fleet.Singleton, services.StepStopSingletons),
+		s.step(fleet.Singleton, services.StepStartSingletons, "start the singletons of "+string(s.p.To), start(fleet.Singleton)))
+	if s.hurries() {
+		steps = append(steps, s.stop(fleet.Worker, services.StepStopWorkers)...)
+	}
+	for i := range steps {
+		if !s.p.Back {
+			steps[i].Together = together
+		}
+	}
+	return steps
+}
+
+// hurries reports whether the old workers can do harm, and so stop before the watch. Otherwise
+// their grace period would leave the new colour's users unwatched.
+func (s *shift) hurries() bool { return s.p.Back || s.p.Contract }
+
+// end returns the steps after the watch.
+func (s *shift) end() []actions.Step {
+	if s.hurries() {
+		return nil
+	}
+	return s.stop(fleet.Worker, services.StepStopWorkers)
+}
+
+func (s *shift) stop(kind fleet.RoleKind, key string) []actions.Step {
+	return s.step(kind, key, fmt.Sprintf("stop the %ss of %s", kind, s.p.From), func(ctx context.Context, pr actions.Progress) error {
+		return s.to().StopOthers(ctx, pr, kind)
+	})
+}
+
+// step returns a step that anchor undoes, or none if the service has no role of that kind.
+func (s *shift) step(kind fleet.RoleKind, key, name string, do func(context.Context, actions.Progress) error) []actions.Step {
+	if !slices.Contains(s.p.Roles, kind) {
+		return nil
+	}
+	done := false // used by a single lane, so no race
+	return []actions.Step{services.Stays(actions.Step{Target: s.s.Target(), Key: key, Name: name, Timeout: services.GraceLimit,
+		Done: func(context.Context) (bool, error) { return done, nil },
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			err := do(ctx, pr)
+			if done = err == nil; !done && s.free() {
+				s.missed = err
+				return actions.LeftOut(err)
+			}
+			return err
+		}})}
+}
+
+// verdict returns the step that fails a plan which had to leave work behind, so that it can be
+// resumed.
+func (s *shift) verdict() []actions.Step {
+	if len(s.p.Roles) == 0 || !s.free() {
+		return nil
+	}
+	return []actions.Step{services.Check(actions.Step{Target: s.s.Target(), Key: services.StepRolesVerdict, Name: fmt.Sprintf("check that the work has moved to %s", s.p.To)},
+		func(context.Context, actions.Progress) error {
+			if s.missed != nil {
+				return fmt.Errorf("%s is live, but some of the work has not moved; resume the run once this is fixed: %w", s.p.To, s.missed)
+			}
+			return nil
+		})}
+}

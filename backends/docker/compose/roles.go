@@ -1,0 +1,63 @@
+package compose
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/moby/moby/api/types/network"
+
+	"ringside/backends/fleet"
+)
+
+// adapt changes a converted colour into the kind of role that the source asks for.
+func (c *conversion) adapt() {
+	drop := func(keys ...string) {
+		c.out.Notes = slices.DeleteFunc(c.out.Notes, func(n Note) bool { return slices.Contains(keys, n.Key) })
+	}
+	if c.out.Scale = c.s.GetScale(); c.Role == "" {
+		return
+	}
+	drop("scale", "port", "port-chosen", "port-closed")
+	switch {
+	case c.Role == fleet.LongLived:
+		drop("name", "image", "restart")
+		c.standing()
+	case slices.ContainsFunc(c.s.Ports, fixedPort) && !c.out.HostNetwork():
+		c.note("port-closed", Noticeable, "its ports are not published: only the web role has a port")
+	}
+	switch n := c.out.Scale; {
+	case c.Role == fleet.Worker && n > maxScale:
+		c.bad("scale", "a worker has at most %d containers per engine, but the file asks for %d", maxScale, n)
+	case c.Role != fleet.Worker && n != 1:
+		c.note("scale", Noticeable, "a %s role has one container, but the file asks for %d", c.Role, n)
+		c.out.Scale = 1
+	}
+}
+
+// standing gives a long-lived part the name, aliases, ports and labels that it has after
+// "docker compose up".
+func (c *conversion) standing() {
+	out := c.out
+	out.Called, out.Config.Image = out.Name, c.s.Image
+	for key := range c.s.Networks {
+		if ep := out.Networks[c.project.Networks[key].Name]; ep != nil {
+			ep.Aliases = slices.Concat(ep.Aliases, names(c.s, key))
+		}
+	}
+	for _, p := range c.s.Ports {
+		port, ok := network.PortFrom(uint16(p.Target), network.IPProtocol(strings.ToLower(p.Protocol)))
+		if !ok || out.HostNetwork() {
+			continue
+		}
+		if out.Host.PortBindings == nil {
+			out.Host.PortBindings = network.PortMap{}
+		}
+		ip, _ := netip.ParseAddr(p.HostIP) // the zero value means every address
+		out.Host.PortBindings[port] = append(out.Host.PortBindings[port], network.PortBinding{HostIP: ip, HostPort: p.Published})
+	}
+	// Compose does not see a container without a hash.
+	for k, v := range map[string]string{"project": c.project.Name, "service": c.Service, "container-number": "1", "oneoff": "False", "config-hash": "ringside"} {
+		out.SetLabel("com.docker.compose."+k, v)
+	}
+}
