@@ -27,7 +27,10 @@ var errFrame = errors.New("the log stream is corrupt")
 
 // demux reads a multiplexed log. Each frame holds one record after an 8-byte header {stream,
 // 0, 0, 0, big-endian length}. Frames are never buffered whole.
-func demux(r io.Reader, emit func(LogLine)) error {
+func demux(r io.Reader, emit func(LogLine)) error { return frames(r, true, emit) }
+
+// frames is like demux. Unless stamped is set, records have no timestamps.
+func frames(r io.Reader, stamped bool, emit func(LogLine)) error {
 	lines := [3]*splitter{Stdout: newSplitter(Stdout, emit), Stderr: newSplitter(Stderr, emit)}
 	defer lines[Stdout].end()
 	defer lines[Stderr].end()
@@ -49,7 +52,9 @@ func demux(r io.Reader, emit func(LogLine)) error {
 			kind = uint8(Stdout)
 		}
 		s := lines[kind]
-		s.record()
+		if stamped {
+			s.record()
+		}
 		for n > 0 {
 			got, err := r.Read(buf[:min(n, int64(len(buf)))])
 			s.write(buf[:got])

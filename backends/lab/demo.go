@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -122,7 +123,7 @@ var demoEngines = []struct {
 		{"billing", "report", "cron", "2.0.4", 3 * day, 5 * time.Hour, killed},
 		{"billing", "migrate", "job", "5.0.2", 17 * day, 17*day - time.Minute, nil},
 		{"search", "api", "api", "1.4.0", 8 * day, 8 * day, colour("search", "blue", "01k9rzt8m2c5f")},
-		{"search", "indexer", "worker", "1.4.0", 8 * day, 40 * time.Minute, leaking},
+		{"search", "indexer", "worker", "1.4.0", 8 * day, 40 * time.Minute, indexer},
 		{"", "node-exporter", "tool", "", 80 * day, 80 * day, nil},
 	}},
 	{EngineOptions{Name: "tokyo-test", Host: "sw153", Site: "tokyo", Environment: "verification", Version: "29.1.3", API: "1.52", CPUs: 8, Memory: 32 << 30}, tokyo, []row{
@@ -189,6 +190,14 @@ func leaking(s *ContainerSpec) {
 	s.Load = Load{CPU: 0.5, Memory: 120 << 20, Leak: 480 << 20, Disk: 900e3, PIDs: 11}
 }
 
+// indexer makes a container the worker of the live release of search.
+func indexer(s *ContainerSpec) {
+	leaking(s)
+	colour("search", "blue", "01k9rzt8m2c5f")(s)
+	delete(s.Labels, fleet.LabelColour)
+	maps.Copy(s.Labels, map[string]string{fleet.LabelRole: "indexer", fleet.LabelRoleKind: string(fleet.Worker), fleet.LabelRoleColour: "blue", fleet.LabelRoleRestart: s.Policy})
+}
+
 func japanese(s *ContainerSpec) {
 	s.Labels = map[string]string{"owner": "田中", "purpose": "新しい画面の評価 🎌", "ringside.until": "2030-01-31"}
 }
@@ -209,7 +218,8 @@ func Demo() []EngineOptions {
 // swapped immediately. The tags in demoReleases exercise every action.
 var demoServices = []ServiceOptions{
 	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Gate: demoGate, Rate: 8, Wavy: true, Verify: 5 * time.Second},
-	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Gate: demoGate, Rate: 5, Wavy: true, Passthrough: true},
+	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Gate: demoGate, Rate: 5, Wavy: true, Passthrough: true,
+		Roles: []fleet.Role{{Name: "migrate", Kind: fleet.Job, Timeout: time.Hour}, {Name: "indexer", Kind: fleet.Worker}}},
 }
 
 // demoGate takes about half a second: long enough to see.
@@ -223,6 +233,9 @@ var demoReleases = map[string]Release{
 	tokyo + "team/web:1.9.5":     {SickAfter: 40},
 	tokyo + "team/web:1.9.6":     {Errors: 40},
 	tokyo + "team/api:1.4.1":     {NoHTTP2: true},
+	tokyo + "team/api:1.4.2":     {JobTakes: 2 * time.Second},
+	tokyo + "team/api:1.4.3":     {JobTakes: time.Second, JobFails: true},
+	tokyo + "team/api:1.4.4":     {WorkerDies: true},
 }
 
 // colour assigns a container to one colour of a service.

@@ -224,7 +224,7 @@ func (a *App) follow(ctx context.Context, r *actions.Runner, id string, j Job, n
 				if rec.ID != id {
 					continue
 				}
-				if line := waits.Next(rec, now); line != "" {
+				if line := waits.Next(rec, now); line != "" && rec.Kind != oneoff.ID { // its command has the screen
 					fmt.Fprintln(a.Err, a.Glyphs().Busy, line)
 				}
 			}

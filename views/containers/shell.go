@@ -2,19 +2,17 @@ package containers
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
-	"github.com/charmbracelet/x/term"
-	"github.com/muesli/cancelreader"
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/terminal"
 )
 
 // shellLimit is the time after which a forgotten shell is closed.
@@ -93,39 +91,13 @@ func (r *shellRun) SetStdin(in io.Reader)   { r.in = in }
 func (r *shellRun) SetStdout(out io.Writer) { r.out = out }
 func (r *shellRun) SetStderr(io.Writer)     {} // a TTY has one stream
 
-type file interface{ Fd() uintptr }
-
-// Run runs the shell with the terminal in raw mode, so that the shell gets every key, and
-// restores the terminal afterwards.
+// Run runs the shell.
 func (r *shellRun) Run() error {
-	in, isFile := r.in.(file)
-	out, isScreen := r.out.(file)
-	if !isFile || !isScreen || !term.IsTerminal(in.Fd()) || !term.IsTerminal(out.Fd()) {
-		return errors.New("a shell needs a terminal for input and output, but ringside is not running in one")
-	}
-	fmt.Fprintf(r.out, "\r\nShell in %s on %s. To close it, type exit or press ctrl+d.\r\n\r\n", r.name, r.where)
-	before, err := term.MakeRaw(in.Fd())
-	if err != nil {
-		return fmt.Errorf("cannot switch the terminal to raw mode: %w", err)
-	}
-	defer func() { _ = term.Restore(in.Fd(), before) }()
-	keys, err := cancelreader.NewReader(r.in)
-	if err != nil {
-		return fmt.Errorf("cannot read the keyboard: %w", err)
-	}
-	defer keys.Close()
-
 	ctx, cancel := context.WithTimeout(context.Background(), shellLimit)
 	defer cancel()
-	r.code, err = r.engine.Shell(ctx, r.id, docker.ShellOptions{
-		Stdin: keys, Stdout: r.out, Resized: resizes(ctx),
-		Size: func() (uint16, uint16) {
-			w, h, err := term.GetSize(out.Fd())
-			if err != nil {
-				return 80, 24
-			}
-			return uint16(w), uint16(h)
-		},
+	banner := fmt.Sprintf("\r\nShell in %s on %s. To close it, type exit or press ctrl+d.\r\n\r\n", r.name, r.where)
+	return terminal.Lend(ctx, r.in, r.out, banner, func(o docker.ShellOptions) (err error) {
+		r.code, err = r.engine.Shell(ctx, r.id, o)
+		return err
 	})
-	return err
 }

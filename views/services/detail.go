@@ -103,7 +103,7 @@ const wordsHigh = 18
 // stageHeight returns the stage's height, or 0 if only the text is shown.
 func (d *detail) stageHeight() int {
 	switch {
-	case d.words, d.h-2 < stageLeast, d.w < 60:
+	case d.words, d.it.svc.Headless(), d.h-2 < stageLeast, d.w < 60:
 		return 0
 	case d.h >= bothHigh:
 		return max(d.h*11/20, d.h-2-wordsHigh)

@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/oneoff"
 	"ringside/backends/fleet"
 )
 
@@ -47,7 +48,7 @@ type recorded struct {
 func History(runs []actions.RunRecord) (out []Event) {
 	for _, r := range runs {
 		verb, ok := strings.CutPrefix(r.Kind, "service.")
-		if !ok && !services.Builds(&r) {
+		if !ok && !services.Builds(&r) || r.Kind == oneoff.ID {
 			continue
 		}
 		e := Event{Run: r.ID, What: verb, Status: string(r.Status), User: r.Actor.User, Created: r.Created, Reason: r.Reason, Error: r.Error}

@@ -43,6 +43,8 @@ type Row struct {
 	HeldUntil     *time.Time `json:"held_until"` // kept for rollback until this time
 	HeldBy        string     `json:"held_by"`
 
+	Roles []RoleRow `json:"roles,omitempty"` // of the live release
+
 	Engines []string `json:"engines"`
 	Proxies []string `json:"proxies"`
 	Error   string   `json:"error"` // why a value is unknown or no colour is live
@@ -80,6 +82,7 @@ func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
 	live, other := s.Colour(seen), s.Colour(seen.Other())
 	rel, _ := live.Release()
 	r.Version, r.Digest, r.Run, r.By, r.Health = rel.Version, rel.Digest, rel.Run, rel.By, Health(live)
+	r.Roles = roleRows(s, live)
 	if at := rel.At; !at.IsZero() {
 		r.Deployed = &at
 	}
@@ -147,6 +150,9 @@ func Health(c *impact.ColourState) string {
 	worst := ""
 	order := []string{"", "healthy", "running", "starting", "stopped", "missing", "unhealthy", "unknown"}
 	for _, p := range c.Engines {
+		if p.Headless && p.Known && p.Err == nil && p.Lead() == nil && !c.Empty() {
+			continue // its roles run on other engines
+		}
 		if h := health(p); slices.Index(order, h) > slices.Index(order, worst) {
 			worst = h
 		}
@@ -155,7 +161,10 @@ func Health(c *impact.ColourState) string {
 }
 
 func health(p impact.EngineColour) string {
-	c := p.Container
+	c := p.Lead()
+	if i := slices.IndexFunc(p.More, func(x *docker.Container) bool { return x.State != docker.Running || x.Health == docker.Unhealthy }); i >= 0 {
+		c = p.More[i]
+	}
 	switch {
 	case !p.Known || p.Err != nil:
 		return "unknown"
@@ -171,7 +180,7 @@ func health(p impact.EngineColour) string {
 
 // Part is one container or proxy of a service, as a flat record.
 type Part struct {
-	Type      string     `json:"type"` // container or proxy
+	Type      string     `json:"type"` // container (of the web role), role or proxy
 	Service   string     `json:"service"`
 	Colour    string     `json:"colour"` // containers only
 	Live      bool       `json:"live"`   // belongs to the live colour
@@ -190,7 +199,10 @@ type Part struct {
 	Replaced  bool       `json:"replaced"` // left over from an earlier deploy
 	HeldUntil *time.Time `json:"held_until"`
 
-	Kind    string `json:"kind"`    // proxies only: haproxy, caddy, nginx or traefik
+	Role     string `json:"role,omitempty"`      // roles only: the name in the Compose file
+	ExitCode *int   `json:"exit_code,omitempty"` // roles only
+
+	Kind    string `json:"kind"`    // job, worker or singleton; haproxy, caddy, nginx or traefik
 	LiveIs  string `json:"live_is"` // the live target, in the proxy's own terms
 	KeptIs  string `json:"kept_is"` // the target in its saved config
 	Settled bool   `json:"settled"` // the two match
@@ -204,13 +216,10 @@ type Part struct {
 func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 	for _, c := range []*impact.ColourState{&s.Blue, &s.Green} {
 		for _, p := range c.Engines {
-			list := p.Others
-			if p.Container != nil {
-				list = append([]*docker.Container{p.Container}, list...)
-			}
-			for i, x := range list {
-				r := Part{Type: "container", Service: s.Name, Colour: string(c.Colour), Live: s.Live == c.Colour && i == 0, Engine: p.Engine, Name: x.Name, ID: x.ID,
-					Address: s.Ports.On(p.Engine).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: i > 0}
+			for i, x := range slices.Concat(p.Web(), p.Others) {
+				replaced := i > len(p.More)
+				r := Part{Type: "container", Service: s.Name, Colour: string(c.Colour), Live: s.Live == c.Colour && !replaced, Engine: p.Engine, Name: x.Name, ID: x.ID,
+					Address: s.Ports.On(p.Engine).Nth(impact.Replica(x)).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: replaced}
 				rel := impact.ReleaseOf(x)
 				r.Image, r.Version, r.Digest, r.Run, r.By = rel.Image, rel.Version, rel.Digest, rel.Run, rel.By
 				one := impact.ColourState{Engines: []impact.EngineColour{{Container: x}}}
@@ -219,7 +228,7 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 				}
 				out = append(out, r)
 			}
-			if p.Err != nil {
+			if out = append(out, roleParts(&s, c.Colour, p)...); p.Err != nil {
 				out = append(out, Part{Type: "container", Service: s.Name, Colour: string(c.Colour), Engine: p.Engine, State: "unknown", Error: p.Err.Error()})
 			}
 		}

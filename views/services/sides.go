@@ -69,6 +69,10 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 	})
 	release("deployed", func(r impact.Release) string { return strings.TrimSpace(screen.Since(r.At, now) + " ago " + r.By) })
 	release("run", func(r impact.Release) string { return r.Run })
+	if it.svc.Headless() {
+		d.roles(s)
+		return
+	}
 	s.both("gate", func(c *impact.ColourState) string {
 		r, _ := c.Release()
 		return d.gate(c, gates.Of(it.svc.Name, r))
@@ -87,6 +91,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 			return ""
 		}, blue, green)
 	}
+	d.roles(s)
 	s.both("open", func(c *impact.ColourState) string {
 		if c.Sessions < 0 {
 			return t.Unknown.Paint(t.Glyph.Unknown)
@@ -169,8 +174,11 @@ func (d *detail) place(p impact.EngineColour) string {
 		word = string(p.Container.State)
 	}
 	more := ""
+	if n := len(p.More); n > 0 {
+		more = fmt.Sprintf(" +%d", n)
+	}
 	if n := len(p.Others); n > 0 {
-		more = t.Dim.Paint(fmt.Sprintf(" +%d older", n))
+		more += t.Dim.Paint(fmt.Sprintf(" +%d older", n))
 	}
 	return healthStyle(t, health(p)).Paint(healthSign(t, health(p))+" "+word) + " " + p.Container.Name + more
 }
@@ -256,6 +264,9 @@ func rateAt(past []traffic.Sample, c fleet.Colour, at time.Time, of func(traffic
 // proxies shows each proxy's live colour, its saved config and the cost of a switch.
 func (d *detail) proxies(s *kit.Sheet, w int) {
 	t, now := s.Theme, d.s.snap.Now
+	if d.it.svc.Headless() {
+		return
+	}
 	s.Head("Proxies, in switch order")
 	for _, p := range d.it.svc.Proxies {
 		name := t.Strong.Paint(p.Name)

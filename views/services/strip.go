@@ -21,6 +21,7 @@ var phases = map[string]string{
 	services.StepClaim: "gate", services.StepGate: "gate", services.StepUp: "gate", services.StepLegsBefore: "gate", services.StepStillLive: "gate",
 	services.StepSwitch: "switch", services.StepSwitchAgain: "switch", services.StepFollow: "switch",
 	services.StepLegsAfter: "watch", services.StepWatch: "watch", services.StepDrain: "drain", services.StepKeep: "keep",
+	services.StepJob: "job", services.StepNeed: "start", services.StepStopSingletons: "workers", services.StepStartSingletons: "workers", services.StepStartWorkers: "workers", services.StepStopWorkers: "drain",
 	services.StepStop: "tidy", services.StepRemove: "tidy", services.StepRelease: "tidy",
 }
 
@@ -39,7 +40,8 @@ func (d *detail) strip(w int) string {
 	var parts []part
 	for _, i := range r.Order() {
 		s := &r.Steps[i]
-		word := phases[s.Key]
+		key, _, _ := strings.Cut(s.Key, "/") // a job's key ends with its name
+		word := phases[key]
 		switch at := slices.IndexFunc(parts, func(p part) bool { return p.word == word }); {
 		case word == "":
 		case at >= 0:

@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	os.Exit(labtest.Run(m))
 }
 
-// die runs an action, or rolls back the last run, until it reaches the given point.
+// die runs an action, or rolls back or resumes the last run, until it reaches the given point.
 func die(dir, do, point string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	defer cancel()
@@ -46,7 +46,10 @@ func die(dir, do, point string) error {
 		return err
 	}
 	r, err := open(ctx, f, filepath.Join(dir, "ledger.db"), func(name string, i int) {
-		if fmt.Sprint(name, " ", i) == point {
+		if name == "before" && fmt.Sprint("during ", i) == point {
+			time.AfterFunc(400*time.Millisecond, func() { syscall.Kill(os.Getpid(), syscall.SIGKILL) })
+		}
+		if fmt.Sprint(name, " ", i) == point || name == "after" && fmt.Sprint("during ", i) == point {
 			syscall.Kill(os.Getpid(), syscall.SIGKILL)
 			select {} // wait for the signal to kill us
 		}
@@ -55,12 +58,12 @@ func die(dir, do, point string) error {
 		return err
 	}
 	id := ""
-	if do == "undo" {
+	if again := map[string]func(context.Context, string, actions.Approval) (string, error){"undo": r.Rollback, "resume": r.Resume}[do]; again != nil {
 		runs, err := r.led.Runs(ctx, actions.RunQuery{Limit: 1})
 		if err != nil {
 			return err
 		}
-		id, err = r.Rollback(ctx, runs[0].ID, confirmed)
+		id, err = again(ctx, runs[0].ID, confirmed)
 		if err != nil {
 			return err
 		}

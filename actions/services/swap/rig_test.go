@@ -19,6 +19,7 @@ import (
 	"ringside/actions/ledger"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/oneoff"
 	"ringside/actions/services/swap"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -76,7 +77,7 @@ func open(ctx context.Context, f *fleet.Fleet, path string, at func(point string
 	if r.sites, err = registry.NewSet(f); err != nil {
 		return nil, err
 	}
-	for _, a := range slices.Concat(deploy.Actions(r.world, r.sites), swap.Actions(r.world), containers.Actions(r.world)) {
+	for _, a := range slices.Concat(deploy.Actions(r.world, r.sites), swap.Actions(r.world), []actions.Action{oneoff.Action(r.world)}, containers.Actions(r.world)) {
 		r.reg.Add(watched(a, at))
 	}
 	r.Runner = actions.NewRunner(r.env, r.reg, actions.Options{})

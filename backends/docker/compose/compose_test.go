@@ -124,7 +124,7 @@ volumes:
 		`"Binds":["/srv/web:/data:ro","/srv/new:/new:z"]`, `"Source":"shop_cache","Target":"/cache"`, `"Options":{"type":"tmpfs"}`, `"SizeBytes":67108864`,
 		`"Own":{"shop_default":{"Driver":"","Internal":false,"Options":null,"Labels":{"com.docker.compose.network":"default","com.docker.compose.project":"shop"}`,
 		`"NetworkMode":"shop_default"`, `"Aliases":["front"]`, `"prometheus":{`,
-		`"Needs":[{"Project":"shop","Service":"db","Condition":"service_healthy"}]`,
+		`"Needs":[{"Project":"shop","Service":"db","Condition":"service_healthy",`,
 	} {
 		if !strings.Contains(string(b), want) {
 			t.Errorf("no %s in\n%s", want, b)

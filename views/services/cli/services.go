@@ -29,6 +29,7 @@ func servicesCommand(a *cli.App) *cobra.Command {
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(cli.Grouped("look", servicesList(a), servicesShow(a), servicesHistory(a))...)
 	c.AddCommand(a.CommandsOf("service.settle")...)
+	c.AddCommand(execCommand(a))
 	return c
 }
 
@@ -307,8 +308,10 @@ func printService(a *cli.App, s impact.Service, holds []actions.Hold, now time.T
 		}
 	}
 	_ = cli.Emit(a, containers, partColumns(a, now)) // the next write detects a closed pipe
-	a.Printf("\n")
-	_ = cli.Emit(a, proxies, proxyColumns(a))
+	if !s.Headless() {
+		a.Printf("\n")
+		_ = cli.Emit(a, proxies, proxyColumns(a))
+	}
 }
 
 func partColumns(a *cli.App, now time.Time) []cli.Column[view.Part] {
@@ -326,7 +329,15 @@ func partColumns(a *cli.App, now time.Time) []cli.Column[view.Part] {
 		{Title: "ENGINE", Cell: cli.TextCell(func(p view.Part) string { return p.Engine })},
 		{Title: "CONTAINER", Flex: true, Cell: cli.TextCell(func(p view.Part) string { return p.Name })},
 		{Title: "VERSION", Cell: cli.TextCell(func(p view.Part) string { return orDigest(p.Version, p.Digest) })},
-		{Title: "STATE", Cell: func(p view.Part) cli.Cell { return cli.Cell{Text: p.State, Style: cli.StateStyles[p.State]} }},
+		{Title: "STATE", Cell: func(p view.Part) cli.Cell {
+			switch {
+			case p.Kind != string(fleet.Job) || p.ExitCode == nil:
+				return cli.Cell{Text: p.State, Style: cli.StateStyles[p.State]}
+			case *p.ExitCode != 0:
+				return cli.Cell{Text: fmt.Sprintf("failed (%d)", *p.ExitCode), Style: cli.BadStyle}
+			}
+			return cli.Cell{Text: "done"}
+		}},
 		{Title: "HEALTH", Cell: func(p view.Part) cli.Cell { return cli.Cell{Text: p.Health, Style: healthStyles[p.Health]} }},
 		{Title: "ADDRESS", Drop: 2, Cell: cli.TextCell(func(p view.Part) string { return p.Address })},
 		{Title: "BY", Drop: 3, Cell: cli.TextCell(func(p view.Part) string { return p.By })},

@@ -2,6 +2,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/oneoff"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -26,7 +28,7 @@ import (
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
 	s := view.System(a.Traffic)
-	s.Actions = slices.Concat(deploy.Actions(a, a), swap.Actions(a))
+	s.Actions = slices.Concat(deploy.Actions(a, a), swap.Actions(a), []actions.Action{oneoff.Action(a)})
 	s.Guards, s.Checks = append(deploy.Guards(a), swap.Guards(a)...), serviceChecks(a)
 	return cli.System{
 		System:   s,
@@ -115,6 +117,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		}
 	}
 	detail := fmt.Sprintf("%s is live, %s", st.Live, human.Count(len(st.Proxies), "proxy"))
+	if s.Headless() {
+		detail = cmp.Or(st.Why, fmt.Sprintf("%s is live, no proxy", st.Live))
+	}
 	if st.Live == "" {
 		return detail + mend, joined(errs)
 	}

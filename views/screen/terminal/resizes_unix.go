@@ -1,6 +1,6 @@
 //go:build unix
 
-package containers
+package terminal
 
 import (
 	"context"
