@@ -17,7 +17,6 @@ var commands = map[string]string{
 	"service.swap":     "swap web",
 	"service.rollback": "rollback web",
 	"service.retire":   "retire web",
-	"service.exec":     "services exec web -- echo hello",
 	"service.settle":   "services settle web",
 
 	"container.start":    "containers start " + anyContainer,
