@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
@@ -62,6 +63,11 @@ type needing struct {
 func (l *look) judgeNeeds(ctx context.Context, start bool) error {
 	n := needing{l, start, map[need]bool{}}
 	for i, f := range l.found {
+		for _, d := range f.spec.Needs {
+			if r, _ := l.s.Role(d.Service); r.Kind.Lasts() {
+				l.judgeNotes([]compose.Note{{Key: "role-order", Risk: compose.Noticeable, Text: fmt.Sprintf("it does not wait for %s: a %s starts only once users have moved", r.Name, r.Kind)}})
+			}
+		}
 		for _, d := range f.all().Needs {
 			if err := n.check(ctx, l.engines[i], d, f); err != nil {
 				return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -150,8 +151,9 @@ const (
 func (o on) job() actions.Step {
 	limit := cmp.Or(o.place.Role.Timeout, time.Hour)
 	st := actions.Step{Target: o.target(), Key: jobKey(o.place.Role), Detached: true, Timeout: limit + time.Minute,
-		Name: fmt.Sprintf("run the job %s on %s", o.place.Role.Name, o.place.Engine),
-		Done: func(context.Context) (bool, error) { return false, nil },
+		Name:     fmt.Sprintf("run the job %s on %s", o.place.Role.Name, o.place.Engine),
+		Requires: []actions.Precondition{{Text: "no other release's job is running", Holds: o.onlyJob}},
+		Done:     func(context.Context) (bool, error) { return false, nil },
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			waiting, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
@@ -178,6 +180,22 @@ func (o on) job() actions.Step {
 		return nil
 	}
 	return st
+}
+
+// onlyJob fails if the job has yet to start, and runs for another release. A run may be resumed
+// long after it was planned.
+func (o on) onlyJob(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	list, err := o.Labelled(ctx, fleet.LabelService+"="+o.s.Name, fleet.LabelRole+"="+o.place.Role.Name)
+	if slices.ContainsFunc(list, func(c *docker.Container) bool { return c.Name == o.name() && c.State == docker.Created }) {
+		for _, r := range impact.RolesOf(o.s.Name, list) {
+			if r.Active() {
+				return fmt.Errorf("%s is %s", r.Name, r.State)
+			}
+		}
+	}
+	return err
 }
 
 // follow starts the job if it has never run, and returns its container once it has ended.

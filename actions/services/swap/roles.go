@@ -76,7 +76,7 @@ func (s *shift) to() services.Workers {
 }
 
 // free reports whether a failure must not stop the plan, or undo it.
-func (s *shift) free() bool { return s.p.Back || s.p.Partial }
+func (s *shift) free() bool { return s.p.Back || len(s.p.Deaf) > 0 }
 
 // anchor returns the step before the first switch. Steps are undone in reverse order, so its
 // undo gives the work back once the users are back, and no slow worker is in their way.

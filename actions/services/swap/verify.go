@@ -138,7 +138,7 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 		return nil // as long as users are being served, do not send them back to the release they left
 	}
 	if len(v.p.Roles) > 0 {
-		if err := services.WorkersOf(v.World, v.s, v.p.To, v.p.Will.Run).Failing(ctx, v.restarts, v.p.Partial); err != nil || v.p.Headless {
+		if err := services.WorkersOf(v.World, v.s, v.p.To, v.p.Will.Run).Failing(ctx, v.restarts, len(v.p.Deaf) > 0); err != nil || v.p.Headless {
 			return err
 		}
 	}
