@@ -303,7 +303,7 @@ func (a *App) progress(rec actions.RunRecord, told map[int]time.Time) {
 			line += ": " + s.Why()
 		}
 		fmt.Fprintln(a.Err, line)
-		if rec.Kind == hosts.RunID || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
+		if rec.Kind == hosts.RunID || rec.Kind == oneoff.ID || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
 			continue // the output is available from "ringside runs show"
 		}
 		if s.Target.Kind == fleet.KindBuild { // the build's log was shown while it ran
