@@ -44,7 +44,8 @@ func execCommand(a *cli.App) *cobra.Command {
 			return cli.Usagef("a shell and --tty need a terminal; give a command after --, without --tty")
 		case *tty || len(args) == 1:
 			user.Terminal = func(ctx context.Context, use func(docker.ShellOptions) error) error {
-				return terminal.Lend(ctx, a.In, out, "", use)
+				screen, _ := cli.FileOf(out) // out holds text back until a line is complete
+				return terminal.Lend(ctx, a.In, screen, "", use)
 			}
 		case a.Flags.Output == "table" && !a.Flags.DryRun:
 			a.Out = a.Err
