@@ -233,9 +233,6 @@ var demoReleases = map[string]Release{
 	tokyo + "team/web:1.9.5":     {SickAfter: 40},
 	tokyo + "team/web:1.9.6":     {Errors: 40},
 	tokyo + "team/api:1.4.1":     {NoHTTP2: true},
-	tokyo + "team/api:1.4.2":     {JobTakes: 2 * time.Second},
-	tokyo + "team/api:1.4.3":     {JobTakes: time.Second, JobFails: true},
-	tokyo + "team/api:1.4.4":     {WorkerDies: true},
 }
 
 // colour assigns a container to one colour of a service.

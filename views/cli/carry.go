@@ -16,6 +16,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/hosts"
 	"ringside/actions/power"
+	"ringside/actions/services/oneoff"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

@@ -30,7 +30,7 @@ func CheckRoles(ctx context.Context, s fleet.Service) (errs []error) {
 	return errs
 }
 
-// Stand-ins for a release that is not known yet. A build learns its digest only after the plan
+// Stand-ins for a release that is still unknown. A build learns its digest only after the plan
 // is confirmed, so checksums are always taken with anyDigest.
 const (
 	anyTag    = "latest"
