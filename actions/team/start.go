@@ -21,7 +21,17 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 }
 
 // Adopt implements actions.Ledger. It takes a run of another bastion into the journal.
-func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a actions.Approval, back bool) (adopted actions.RunRecord, err error) {
+func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a actions.Approval, back bool) (actions.RunRecord, error) {
+	adopted, err := l.adopt(ctx, id, actor, a, back)
+	if back && errors.Is(err, errChanged) { // the database may have come back since the run was read
+		return l.adopt(ctx, id, actor, a, back)
+	}
+	return adopted, err
+}
+
+var errChanged = fmt.Errorf("%w: another process has continued the run; look at it again", actions.ErrBlocked)
+
+func (l *Ledger) adopt(ctx context.Context, id string, actor actions.Actor, a actions.Approval, back bool) (adopted actions.RunRecord, err error) {
 	_ = l.flush(ctx) // as in Begin
 	was, version, err := l.find(ctx, id)
 	if err != nil {
@@ -81,7 +91,7 @@ func (l *Ledger) start(ctx context.Context, run actions.RunRecord, terms actions
 	case answer.Refused != "":
 		err = fmt.Errorf("%w: %s", actions.ErrNotApproved, answer.Refused)
 	case answer.Changed:
-		err = fmt.Errorf("%w: run %s has been continued by another process; look at it again", actions.ErrBlocked, run.ID)
+		err = errChanged
 	case answer.Held != nil:
 		err = l.held(run, answer.Held.lock())
 	}
