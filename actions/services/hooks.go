@@ -14,10 +14,12 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Time limits of a hook. Users wait for the one before a rollback.
+// Time limits of a hook. Users wait for the one before a rollback. An automatic rollback cannot be
+// cancelled, so the one after it is short too.
 const (
 	hookLimit     = 10 * time.Minute
 	hookLimitBack = 3 * time.Second
+	hookLimitUndo = 30 * time.Second
 )
 
 // Hooks returns those of the named hooks that the service has.
@@ -43,7 +45,6 @@ func (e Event) input(s fleet.Service) ([]byte, error) {
 }
 
 // Step returns the step that runs the hook. A resume repeats it only if it has not succeeded.
-// A hook of a rollback cannot fail its step.
 func (e Event) Step(s fleet.Service) actions.Step {
 	limit := hookLimit
 	if e.Hook == fleet.BeforeRollback {
@@ -51,27 +52,48 @@ func (e Event) Step(s fleet.Service) actions.Step {
 	}
 	return Stays(actions.Step{Target: s.Target(), Key: StepHook + "-" + string(e.Hook), Name: "run the hook " + string(e.Hook), Timeout: limit + time.Minute, Detached: true,
 		Done: func(context.Context) (bool, error) { return false, nil },
-		Do: func(ctx context.Context, pr actions.Progress) error {
-			argv := s.Hooks[e.Hook]
-			if argv == nil {
-				pr.Log("it is no longer configured")
-				return nil
+		Do:   func(ctx context.Context, pr actions.Progress) error { return e.call(ctx, pr, s, limit) }})
+}
+
+// OnUndo returns a step that does nothing, and whose undo runs the hook. The run holds its lock
+// meanwhile, so the hook is put off while ready fails.
+func (e Event) OnUndo(s fleet.Service, ready func(context.Context) error) actions.Step {
+	var passed, called bool // used by a single lane, so no race
+	return actions.Step{Target: s.Target(), Key: StepUndoHook, Name: "prepare the hook " + string(e.Hook), Timeout: hookLimitUndo + time.Minute,
+		Done:   func(context.Context) (bool, error) { return passed, nil },
+		Undone: func(context.Context) (bool, error) { return called, nil },
+		Do:     func(context.Context, actions.Progress) error { passed = true; return nil },
+		Undo: func(ctx context.Context, pr actions.Progress) error {
+			if err := ready(ctx); err != nil {
+				return actions.NothingDone(fmt.Errorf("the hook was not called: %w", err))
 			}
-			limited, cancel := context.WithTimeout(ctx, limit)
-			defer cancel()
-			input, err := e.input(s)
-			if err == nil {
-				err = local(limited, pr, argv, bytes.NewReader(append(input, '\n')))
-			}
-			if err != nil && limited.Err() != nil && ctx.Err() == nil {
-				err = fmt.Errorf("timed out after %s", human.Span(limit))
-			}
-			if err != nil && (e.Hook == fleet.BeforeRollback || e.Hook == fleet.AfterRollback) {
-				pr.Log("warning: it failed, which does not stop a rollback: %v", err)
-				return nil
-			}
-			return err
-		}})
+			pr.Log("calling the hook")
+			called = true
+			return e.call(ctx, pr, s, hookLimitUndo)
+		}}
+}
+
+// call runs the hook. The failure of a rollback's hook is only logged.
+func (e Event) call(ctx context.Context, pr actions.Progress, s fleet.Service, limit time.Duration) error {
+	argv := s.Hooks[e.Hook]
+	if argv == nil {
+		pr.Log("it is no longer configured")
+		return nil
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	input, err := e.input(s)
+	if err == nil {
+		err = local(limited, pr, argv, bytes.NewReader(append(input, '\n')))
+	}
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		err = fmt.Errorf("timed out after %s", human.Span(limit))
+	}
+	if err != nil && (e.Hook == fleet.BeforeRollback || e.Hook == fleet.AfterRollback) {
+		pr.Log("warning: it failed, which does not stop a rollback: %v", err)
+		return nil
+	}
+	return err
 }
 
 // Stays makes a rollback leave the step's effect in place.

@@ -29,8 +29,9 @@ const (
 	StepStillLive   = "still-live"
 	StepSettle      = "settle"
 
-	StepHook            = "hook" // followed by "-" and the hook's name
-	StepNeed            = "need" // start a long-lived part
+	StepHook            = "hook"      // followed by "-" and the hook's name
+	StepUndoHook        = "undo-hook" // its undo calls after_rollback
+	StepNeed            = "need"      // start a long-lived part
 	StepCreateJob       = "create-job"
 	StepJob             = "job"
 	StepRoles           = "roles" // before users move; its undo gives the work back to the old colour

@@ -64,7 +64,7 @@ func judgeRoles(t *services.Tell, st services.Present, back bool) {
 // other's. They follow the users: forward and back, users move first.
 type shift struct {
 	*moving
-	missed error // what a plan that cannot stop has left undone; used by one stage at a time
+	missed error // why some of the work has not moved; used by one stage at a time
 }
 
 func (s *shift) from() services.Workers {
@@ -98,7 +98,7 @@ func (s *shift) anchor() []actions.Step {
 		},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			err := s.giveBack(ctx, pr)
-			undone = err == nil
+			undone, s.missed = err == nil, err
 			return err
 		},
 	}}

@@ -58,6 +58,7 @@ func work(t *testing.T, l *lab.Lab, jobs, working string) {
 	t.Helper()
 	var ran, now []string
 	starts := l.RoleStarts()
+	slices.SortStableFunc(starts, func(a, b lab.RoleStart) int { return a.From.Compare(b.From) })
 	for i, s := range starts {
 		switch {
 		case s.Kind == fleet.Job:
@@ -283,7 +284,100 @@ func TestHooks(t *testing.T) {
 	r.fleet.Services[0].Hooks[fleet.BeforeSwap] = []string{"false"}
 	fails(t, r.act(t, "service.swap", nil), "exit status 1")
 	text, _ := os.ReadFile(file)
-	var got []string
+	got := hookCalls(t, text)
+	if want := []string{"before_deploy 12", "after_deploy 12", "before_swap 12", "after_swap 12", "after_rollback 21"}; !slices.Equal(got, want) || r.look(t).Live != fleet.Blue {
+		t.Errorf("%q; %s", got, r.picture(t))
+	}
+}
+
+// The hook of a swap that is undone runs last, and not at all while users are on the new release.
+func TestHookAfterAnUndoneSwap(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "events")
+	l, _, r := roleLab(t, roleOptions(shape{}), func(s *fleet.Service) {
+		s.Hooks = map[fleet.Hook][]string{fleet.AfterRollback: {"sh", "-c", `cat >>"$0"; exit 1`, file}}
+	})
+	var want []string
+	called := func(rec actions.RunRecord, moves ...string) {
+		t.Helper()
+		text, _ := os.ReadFile(file)
+		if want = append(want, moves...); !slices.Equal(hookCalls(t, text), want) {
+			t.Fatalf("got %q, want %q\n%s", hookCalls(t, text), want, steps(rec))
+		}
+		hook := rec.Steps[slices.IndexFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Key == "undo-hook" })]
+		for _, s := range rec.Steps[hook.Index+1:] {
+			if moves != nil && (hook.Status != actions.RolledBack || s.Status == actions.RolledBack && s.Ended.After(hook.Ended)) {
+				t.Errorf("the hook did not come after %q\n%s", s.Name, steps(rec))
+			}
+		}
+	}
+	called(r.done(t, "service.deploy", release("2")))
+	called(r.act(t, "service.deploy", release("badworker")), "after_rollback badworker2")
+	work(t, l, "2 badworker", all("2"))
+
+	r.done(t, "service.deploy", actions.Args{"image": "3"})
+	id, err := r.Rollback(t.Context(), r.done(t, "service.swap", nil).ID, confirmed)
+	called(r.ended(t, id, err), "after_rollback 32")
+	called(r.act(t, "service.deploy", release("badworker", "contract-migration")))
+}
+
+// A deploy that was killed before its job is resumed while a later deploy's job still runs.
+func TestResumedJobWaitsForAnother(t *testing.T) {
+	t.Parallel()
+	l, dir, r := roleLab(t, roleOptions(shape{}), func(s *fleet.Service) { s.Roles[0].Timeout = 2 * time.Second })
+	job := slices.IndexFunc(r.build(t, "service.deploy", release("2")).Steps, func(s actions.Step) bool { return s.Key == "job/migrate" })
+	killed(t, dir, "service.deploy", fmt.Sprint("before ", job))
+	first := left(t, r).ID
+	e, _ := r.world.Engine("tokyo-1")
+	spec := docker.Spec{}
+	spec.Config.Image = "team/web:slow"
+	for k, v := range map[string]string{fleet.LabelService: "web", fleet.LabelRole: "migrate", fleet.LabelRoleKind: "job", fleet.LabelRoleColour: "green", fleet.LabelRun: "later"} {
+		spec.SetLabel(k, v)
+	}
+	_, err := e.PullFor(t.Context(), spec.Config.Image, "", docker.Summed(func(int64, int64, string) {}))
+	if err == nil {
+		_, _, err = e.Create(t.Context(), "other-job", spec)
+	}
+	if err == nil {
+		err = e.Start(t.Context(), "other-job")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, err := r.Resume(t.Context(), first, confirmed)
+	fails(t, r.ended(t, id, err), "other-job is running")
+	work(t, l, "slow", "")
+	if err := e.Stop(t.Context(), "other-job", nil); err != nil {
+		t.Fatal(err)
+	}
+	id, err = r.Resume(t.Context(), first, confirmed)
+	complete(t, r, r.ended(t, id, err), actions.Succeeded)
+	work(t, l, "slow 2", all("2"))
+}
+
+// Only the old colour is on the silent engine, so the new one is whole.
+func TestSwapWithSilentEngineMovesWhatItCan(t *testing.T) {
+	t.Parallel()
+	o := roleOptions(shape{})
+	o.Services[0].Colours, o.Engines[1].Containers = map[fleet.Colour][]string{fleet.Blue: {"tokyo-1"}, fleet.Green: {"tokyo-2"}}, nil
+	l, _, r := roleLab(t, o, nil)
+	r.done(t, "service.deploy", release("2"))
+	r.done(t, "service.deploy", actions.Args{"image": "3"})
+	l.Engine("tokyo-2").DOWN(true)
+	rec := r.act(t, "service.swap", nil)
+	fails(t, rec, "some of the work has not moved")
+	work(t, l, "2 3", "cron 2, worker 2, worker 3")
+	l.Engine("tokyo-2").DOWN(false)
+	if st := r.look(t); st.Live != fleet.Blue {
+		t.Errorf("users are on %s\n%s", st.Live, steps(rec))
+	}
+	id, err := r.Resume(t.Context(), rec.ID, confirmed)
+	complete(t, r, r.ended(t, id, err), actions.Succeeded)
+	work(t, l, "2 3", "cron 3, worker 3")
+}
+
+// hookCalls returns the hook and the two versions of each line that hooks have read.
+func hookCalls(t *testing.T, text []byte) (got []string) {
 	for line := range strings.Lines(string(text)) {
 		var e struct {
 			Hook, Run string
@@ -294,7 +388,5 @@ func TestHooks(t *testing.T) {
 		}
 		got = append(got, e.Hook+" "+e.From.Version+e.To.Version)
 	}
-	if want := []string{"before_deploy 12", "after_deploy 12", "before_swap 12", "after_swap 12", "after_rollback 21"}; !slices.Equal(got, want) || r.look(t).Live != fleet.Blue {
-		t.Errorf("%q; %s", got, r.picture(t))
-	}
+	return got
 }

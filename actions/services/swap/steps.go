@@ -39,7 +39,7 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	m := &moving{World: w, env: env, s: s, p: p, proxies: proxies}
 	before, after := m.legSteps()
 	work := &shift{moving: m}
-	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), before, work.anchor()) {
+	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), before, work.undoHook(), work.anchor()) {
 		add(st)
 	}
 	for _, x := range proxies {
@@ -89,16 +89,6 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 		add(v.verdict())
 	}
 	return steps, nil
-}
-
-// hook returns the steps for those of the named hooks that the plan has.
-func (p Params) hook(s fleet.Service, names ...fleet.Hook) (out []actions.Step) {
-	for _, h := range names {
-		if slices.Contains(p.Hooks, h) {
-			out = append(out, services.Event{Hook: h, Run: p.Run, By: p.By, From: p.From, To: p.To, Was: p.Was, Will: p.Will}.Step(s))
-		}
-	}
-	return out
 }
 
 // free allows a bookkeeping step to fail during a rollback, since users have already moved.

@@ -197,7 +197,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 	p := Params{Run: run, Service: st.Name, From: st.Live, To: st.Live.Other(), Times: st.Gate.Times,
 		Verify: st.Verify, Drain: st.Drain, Hold: st.Hold, By: env.Actor.User, Silent: st.Silent, Deaf: st.Deaf, Before: map[string]counted{}}
 	p.Was, _ = st.Colour(p.From).Release()
-	p.Roles, p.Hooks, p.Headless = lasting(st.Service), services.Hooks(st.Service.Service, fleet.BeforeSwap, fleet.AfterSwap), st.Headless()
+	p.Roles, p.Hooks, p.Headless = lasting(st.Service), services.Hooks(st.Service.Service, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback), st.Headless()
 	for _, x := range st.Proxies {
 		p.Proxies = append(p.Proxies, x.Name)
 		if x.View != nil {
