@@ -97,7 +97,8 @@ func (c *ColourState) On(engine string) (p EngineColour, ok bool) {
 // EngineColour is a colour on one engine.
 type EngineColour struct {
 	Engine    string
-	Known     bool // the engine was polled
+	Known     bool      // the engine was polled
+	At        time.Time // when
 	Err       error
 	Container *docker.Container   // the newest running container or, failing that, the newest; nil if none
 	More      []*docker.Container // the further web containers of Container's release
@@ -211,7 +212,7 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container],
 	for _, e := range s.Engines {
 		r := engines[e]
 		for _, c := range []*ColourState{&out.Blue, &out.Green} {
-			p := EngineColour{Engine: e, Known: !r.At.IsZero(), Err: r.Err, Headless: s.Headless()}
+			p := EngineColour{Engine: e, Known: !r.At.IsZero(), At: r.At, Err: r.Err, Headless: s.Headless()}
 			p.choose(s.Name, c.Colour, r.Facts)
 			if slices.Contains(s.EnginesOf(c.Colour), e) {
 				c.Engines = append(c.Engines, p)

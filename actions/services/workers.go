@@ -195,6 +195,9 @@ func (t Workers) Failing(ctx context.Context, restarts map[string]int, partial b
 		if before, seen := restarts[m.ID]; m.State == docker.Restarting || seen && m.Restarts > before {
 			why = "exited, and the engine restarts it"
 		}
+		if m.State == docker.Running && m.Health == docker.Unhealthy {
+			why += probeSaid(ctx, m.engine, m.ID) + "; if the image's check is meant for the web role, give this one its own healthcheck"
+		}
 		if restarts[m.ID] = m.Restarts; why != "" {
 			return fmt.Errorf("the %s %s %s%s", m.Kind(), m, why, lastWords(ctx, m.engine, m.ID))
 		}

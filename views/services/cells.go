@@ -21,13 +21,16 @@ var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "health", Title: "HEALTH", Min: 9, Want: 9}, Cell: healthCell},
 	{Column: kit.Column{Title: "IDLE", Min: 25, Want: 42, Flex: true}, Cell: otherCell},
 	{Column: kit.Column{Key: "sessions", Title: "OPEN", Min: 4, Want: 5, Right: true, Priority: 3}, Cell: func(s *Screen, it *item) kit.Cell {
+		if it.svc.Headless() {
+			return kit.Cell{Text: none}
+		}
 		if it.Sessions == nil {
 			return s.unknown()
 		}
 		return kit.Cell{Text: fmt.Sprint(*it.Sessions)}
 	}},
-	{Column: kit.Column{Key: "requests", Title: "REQ/S", Min: 6, Want: 6, Right: true, Priority: 1}, Cell: func(s *Screen, it *item) kit.Cell { return s.rate(it.Requests, s.look.Theme.Text) }},
-	{Column: kit.Column{Key: "errors", Title: "ERR/S", Min: 6, Want: 6, Right: true, Priority: 2}, Cell: func(s *Screen, it *item) kit.Cell { return s.rate(it.Errors, s.look.Theme.Bad) }},
+	{Column: kit.Column{Key: "requests", Title: "REQ/S", Min: 6, Want: 6, Right: true, Priority: 1}, Cell: func(s *Screen, it *item) kit.Cell { return s.rate(it, it.Requests, s.look.Theme.Text) }},
+	{Column: kit.Column{Key: "errors", Title: "ERR/S", Min: 6, Want: 6, Right: true, Priority: 2}, Cell: func(s *Screen, it *item) kit.Cell { return s.rate(it, it.Errors, s.look.Theme.Bad) }},
 	{Column: kit.Column{Title: "BY", Min: 6, Want: 9, Priority: 4}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: orNone(it.By)} }},
 	{Column: kit.Column{Key: "deployed", Title: "AGE", Min: 4, Want: 4, Right: true, Priority: 3}, Cell: func(s *Screen, it *item) kit.Cell {
 		if it.Deployed == nil {
@@ -65,8 +68,10 @@ func (s *Screen) unknown() kit.Cell {
 }
 
 // rate formats a per-second rate, using style if it is above zero.
-func (s *Screen) rate(n *float64, style kit.Style) kit.Cell {
+func (s *Screen) rate(it *item, n *float64, style kit.Style) kit.Cell {
 	switch {
+	case it.svc.Headless():
+		return kit.Cell{Text: none}
 	case n == nil:
 		return s.unknown()
 	case *n > 0:

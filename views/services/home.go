@@ -79,7 +79,9 @@ func (s *glimpse) row(svc *impact.Service) summary.Row {
 		known = known && p.Known && p.Err == nil
 	}
 	rates := "? err  ? rps"
-	if live.Rate.Known {
+	if svc.Headless() {
+		rates = ""
+	} else if live.Rate.Known {
 		rates = fmt.Sprintf("%s err  %s rps", rate(live.Rate.Errors), rate(live.Rate.Requests))
 	}
 	rel, _ := live.Release()

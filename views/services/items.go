@@ -1,6 +1,7 @@
 package services
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -29,17 +30,22 @@ func (it *item) Key() string { return it.target().Key() }
 // underWay reports whether a run is in progress on the service.
 func (it *item) underWay() bool { return it.going != nil && it.going.Alive }
 
-// read returns the time of the oldest proxy reading, or zero if a proxy was never read.
-func (it *item) read() (oldest time.Time) {
-	for i, p := range it.svc.Proxies {
-		if p.At.IsZero() {
-			return time.Time{}
-		}
-		if i == 0 || p.At.Before(oldest) {
-			oldest = p.At
+// read returns the time of the oldest reading of the proxies or, without a web role, of the
+// engines. It is zero if one was never read.
+func (it *item) read() time.Time {
+	var times []time.Time
+	for _, p := range it.svc.Proxies {
+		times = append(times, p.At)
+	}
+	for _, p := range slices.Concat(it.svc.Blue.Engines, it.svc.Green.Engines) {
+		if p.Headless {
+			times = append(times, p.At)
 		}
 	}
-	return oldest
+	if times == nil {
+		return time.Time{}
+	}
+	return slices.MinFunc(times, time.Time.Compare)
 }
 
 // itemsOf returns a snapshot's services in fleet order.

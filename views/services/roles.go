@@ -95,7 +95,7 @@ func (r RoleRow) paint(t *kit.Theme, live bool) string {
 func (d *detail) roles(s sides) {
 	svc := d.it.svc
 	for i, r := range roleRows(svc, &svc.Blue) {
-		s.both(kit.Cut(r.Name, sideName-1, s.Theme.Glyph.Ellipsis), func(c *impact.ColourState) string {
+		s.both(r.Name, func(c *impact.ColourState) string {
 			return roleRows(svc, c)[i].paint(s.Theme, c.Colour == svc.Live && !c.Empty()) + s.Theme.Dim.Paint(" ("+r.Kind+")")
 		}, &svc.Blue, &svc.Green)
 	}

@@ -19,20 +19,23 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// sideName is the width of the label column next to the two colours.
-const sideName = 10
+// Widths of the label column next to the two colours. It grows for the names of roles.
+const (
+	sideName    = 10
+	sideNameMax = 20
+)
 
 // sides writes the values of both colours side by side. Blue is always on the left, so
 // nothing moves after a swap.
 type sides struct {
 	*kit.Sheet
-	w int // width of one side
+	label, w int // widths of the labels, and of one side
 }
 
 // put adds a line. The values may contain styles.
 func (s sides) put(name string, blue, green string) {
 	t := s.Theme
-	s.Lines = append(s.Lines, t.Dim.Paint(kit.Fit(name, sideName, false, t.Glyph.Ellipsis))+" "+
+	s.Lines = append(s.Lines, t.Dim.Paint(kit.Fit(name, s.label, false, t.Glyph.Ellipsis))+" "+
 		kit.Fit(blue, s.w, false, t.Glyph.Ellipsis)+"  "+kit.Cut(green, s.w, t.Glyph.Ellipsis))
 }
 
@@ -44,7 +47,11 @@ func (s sides) both(name string, of func(*impact.ColourState) string, blue, gree
 // colours renders both colours side by side.
 func (d *detail) colours(sheet *kit.Sheet, w int) {
 	t, it, now := sheet.Theme, d.it, d.s.snap.Now
-	s := sides{sheet, max(8, (w-sideName-3)/2)}
+	label := sideName
+	for _, r := range roleRows(it.svc, &it.svc.Blue) {
+		label = max(label, min(len(r.Name), sideNameMax, w/4))
+	}
+	s := sides{sheet, label, max(8, (w-label-3)/2)}
 	blue, green := &it.svc.Blue, &it.svc.Green
 	gates := releases.Gates(d.s.snap.Runs)
 	s.both("", d.role, blue, green)

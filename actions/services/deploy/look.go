@@ -41,25 +41,26 @@ type look struct {
 
 // found holds the results of querying one engine.
 type found struct {
-	engine   *docker.Engine
-	err      error // the engine is unreachable
-	digest   string
-	resolve  error        // registry error
-	bring    *syncs.Bring // the sync that would update the tag in its registry
-	asked    error        // error querying a sync
-	has      bool         // the engine already has the image
-	labels   map[string]string
-	size     int64 // size of the live image on this engine; 0 if unknown
-	free     int64
-	freeOK   bool
-	networks []string    // missing networks
-	volumes  []string    // missing external volumes
-	roles    []part      // the other roles that run on this engine
-	spec     docker.Spec // of the web role
-	image    string      // as the file names it
-	notes    []compose.Note
-	hostname string // replaces that of spec
-	compose  error
+	engine           *docker.Engine
+	err              error // the engine is unreachable
+	digest           string
+	resolve          error        // registry error
+	bring            *syncs.Bring // the sync that would update the tag in its registry
+	asked            error        // error querying a sync
+	has              bool         // the engine already has the image
+	labels           map[string]string
+	size             int64 // size of the live image on this engine; 0 if unknown
+	free             int64
+	freeOK           bool
+	networks         []string    // missing networks
+	volumes          []string    // missing external volumes
+	roles            []part      // the other roles that run on this engine
+	spec             docker.Spec // of the web role
+	image            string      // as the file names it
+	twins, addresses []string    // see compose.Container
+	notes            []compose.Note
+	hostname         string // replaces that of spec
+	compose          error
 }
 
 func (d *deployment) build(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
@@ -110,6 +111,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if err := cmp.Or(l.judgeRoles(ctx, args), l.judgeNeeds(ctx, args["start-missing"] == "true")); err != nil {
 		return nil, err
 	}
+	l.judgeSiblings()
 	SharedNames(ctx, &l.Tell, s)
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)
@@ -164,6 +166,7 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 	if !l.s.Headless() {
 		web, err := w.read(ctx)
 		f.spec, f.notes, f.image, f.compose = web.Spec, web.Notes, web.Image, err
+		f.twins, f.addresses = web.Twins, web.Addresses
 	}
 	if f.compose == nil {
 		f.roles, f.compose = w.roles(ctx)

@@ -144,9 +144,9 @@ func (l *look) judgeImage(sync bool) error {
 	}
 	l.judgeStamp(l.labels)
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Add("digest/release", actions.Note, l.s.Name, "users are on %s; %s becomes %s", services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
+	l.Add("digest/release", actions.Note, l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
 	if was.Digest == digest {
-		l.Add("digest/same", actions.Note, l.s.Name, "users are already on this release")
+		l.Add("digest/same", actions.Note, l.s.Name, "%s already on this release", l.liveIs())
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ func (l *look) roleNotes(in part, f found) []compose.Note {
 	add := func(key, format string, args ...any) {
 		notes = append(notes, compose.Note{Key: key, Risk: compose.Noticeable, Text: fmt.Sprintf(format, args...)})
 	}
-	if in.Image != "" && !l.ours(in.Image, f) {
+	if in.Image != "" && !l.ours(in.Image, f) && !slices.Contains(f.twins, in.role.Name) {
 		add("role-image", "it runs the image that you deploy, not %s", repositoryOf(in.Image))
 	}
 	for _, n := range in.Needs {

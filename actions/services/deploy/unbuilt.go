@@ -138,5 +138,5 @@ func (l *look) judgeUnbuilt(image Unbuilt) {
 		}
 	}
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Add("digest/release", actions.Note, l.s.Name, "users are on %s; %s gets the new image, by digest", services.Holds(l.st.Live, was), l.colour)
+	l.Add("digest/release", actions.Note, l.s.Name, "%s on %s; %s gets the new image, by digest", l.liveIs(), services.Holds(l.st.Live, was), l.colour)
 }

@@ -110,6 +110,9 @@ func masked(argv []string) []string {
 // choose returns a running container of the live release.
 func choose(st impact.Service, role, engine string) (fleet.Target, error) {
 	web := !st.Headless() && (role == "" || role == st.Compose.Service)
+	if r, ok := st.Role(role); ok && !r.Kind.Lasts() {
+		return fleet.Target{}, &actions.ArgumentError{Err: fmt.Errorf("exec: nothing was run: %s is a %s role; --role takes a worker or a singleton", role, r.Kind)}
+	}
 	for _, p := range st.Colour(st.Live).Engines {
 		var list []*docker.Container
 		if web {
@@ -169,6 +172,8 @@ func (u User) run(ctx context.Context, pr actions.Progress, e *docker.Engine, t 
 	switch {
 	case err != nil:
 		return fmt.Errorf("it may still be running: %w", err)
+	case code != 0 && len(argv) == 0: // a shell passes on the code of whatever was typed last
+		pr.Log("the shell exited with code %d", code)
 	case code != 0:
 		pr.Note(actions.Notes{actions.NoteExitCode: {strconv.Itoa(code)}})
 		return fmt.Errorf("exit code %d", code)

@@ -261,6 +261,31 @@ func TestLongLivedParts(t *testing.T) {
 	}
 }
 
+func TestPartsThatComposeWouldConnect(t *testing.T) {
+	t.Parallel()
+	_, _, r := roleLab(t, roleOptions(shape{}, fleet.Role{Name: "db", Kind: fleet.LongLived}), nil)
+	text := `name: web
+services:
+  web: {build: ., ports: ["8080"], network_mode: bridge, environment: {DB_HOST: db}}
+  migrate: {build: ., image: web-migrate, network_mode: bridge, environment: {DB_HOST: db}}
+  worker: {build: ., network_mode: bridge, environment: {API: "http://web:8080/"}}
+  cron: {image: other, network_mode: bridge}
+  mailer: {build: .}
+  db: {image: postgres}`
+	if err := os.WriteFile(r.s.Compose.File, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, f := range r.build(t, "service.deploy", release("2")).Findings {
+		if slices.Contains([]string{"compose/unreachable", "compose/no-role", "compose/role-image"}, f.ID()) {
+			got = append(got, strings.Join(strings.Fields(f.Text)[:4], " "))
+		}
+	}
+	if want := []string{"cron: it runs the", "worker cannot reach the", "web on tokyo-2 cannot", "mailer has the same"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestMigrationOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	o := shape{compose: "    depends_on: {migrate: {condition: service_completed_successfully}}\n  migrate: {image: \"team/web:${RINGSIDE_TAG}\"}\n"}.options()
@@ -363,11 +388,11 @@ func TestSwapWithSilentEngineMovesWhatItCan(t *testing.T) {
 	l, _, r := roleLab(t, o, nil)
 	r.done(t, "service.deploy", release("2"))
 	r.done(t, "service.deploy", actions.Args{"image": "3"})
-	l.Engine("tokyo-2").DOWN(true)
+	back := l.Engine("tokyo-2").Refuse("*", 503, "the engine is busy", -1)
 	rec := r.act(t, "service.swap", nil)
 	fails(t, rec, "some of the work has not moved")
 	work(t, l, "2 3", "cron 2, worker 2, worker 3")
-	l.Engine("tokyo-2").DOWN(false)
+	back()
 	if st := r.look(t); st.Live != fleet.Blue {
 		t.Errorf("users are on %s\n%s", st.Live, steps(rec))
 	}

@@ -54,6 +54,9 @@ type Container struct {
 
 	Scale  int    // containers that the file asks for
 	Called string // the name of a long-lived part's container
+
+	Twins     []string // the file's other services with the same image or build
+	Addresses []string // the file's other services that its variables name as a host
 }
 
 // Note describes one way in which a container differs from that of "docker compose up".

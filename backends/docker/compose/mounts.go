@@ -18,6 +18,7 @@ import (
 
 	"ringside/backends/base/secrets"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // Copy is a mount of something on this machine, of which a sandbox gets its own copy.
@@ -141,6 +142,8 @@ func (c *conversion) bring(key, source, target string, readOnly, create bool) bo
 	}
 	if c.put(key, f, cp.File); readOnly {
 		c.note("copy", Harmless, "%s is a writable copy of %s, since the engine is on another host", target, c.short(source))
+	} else if c.Role == fleet.LongLived {
+		c.note("copy-written", Harmful, "what it writes to %s is lost when its container is recreated: the engine is on another host, so it gets a copy of %s; use a volume, or a path on that host", target, c.short(source))
 	} else {
 		c.note("copy-written", Harmful, "what it writes to %s is lost at the next deploy: the engine is on another host, so each release gets a copy of %s; add :ro, or use a volume", target, c.short(source))
 	}

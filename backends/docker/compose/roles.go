@@ -15,16 +15,23 @@ func (c *conversion) adapt() {
 	drop := func(keys ...string) {
 		c.out.Notes = slices.DeleteFunc(c.out.Notes, func(n Note) bool { return slices.Contains(keys, n.Key) })
 	}
+	c.siblings()
 	if c.out.Scale = c.s.GetScale(); c.Role == "" {
 		return
 	}
 	drop("scale", "port", "port-chosen", "port-closed")
 	switch {
 	case c.Role == fleet.LongLived:
-		drop("name", "image", "restart")
+		drop("name", "image", "restart", "mount")
+		if c.s.Build != nil && c.s.Image != "" {
+			c.note("image", Noticeable, "build is not run: unless the engine has %s, it is pulled; to build it, use docker compose up", c.s.Image)
+		}
 		c.standing()
 	case slices.ContainsFunc(c.s.Ports, fixedPort) && !c.out.HostNetwork():
 		c.note("port-closed", Noticeable, "its ports are not published: only the web role has a port")
+	}
+	if c.Role == fleet.Job && c.out.Host.RestartPolicy.IsOnFailure() {
+		c.note("job-restart", Harmless, "restart: on-failure does not apply: a job that fails ends the deploy, and is not tried again")
 	}
 	switch n := c.out.Scale; {
 	case c.Role == fleet.Worker && n > maxScale:

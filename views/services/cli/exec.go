@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 
 	"github.com/spf13/cobra"
 
@@ -50,7 +51,19 @@ func execCommand(a *cli.App) *cobra.Command {
 		case a.Flags.Output == "table" && !a.Flags.DryRun:
 			a.Out = a.Err
 			defer func() { a.Out = out }()
-			user.Line = func(l docker.LogLine) { fmt.Fprintln(out, sanitize.Lines(l.Text)) }
+			user.Line = func(l docker.LogLine) {
+				to := out
+				if l.Stream == docker.Stderr {
+					to = a.Err
+				}
+				fmt.Fprintln(to, sanitize.Lines(l.Text))
+			}
+		}
+		if user.Terminal == nil && redirected(a.In) {
+			fmt.Fprintln(a.Err, "ringside: note: the command does not get standard input")
+		}
+		if user.Line != nil && redirected(out) {
+			fmt.Fprintln(a.Err, "ringside: note: the output is not exact: tabs become spaces and secrets are masked")
 		}
 		argv, err := json.Marshal(args[1:])
 		if err != nil {
@@ -60,4 +73,14 @@ func execCommand(a *cli.App) *cobra.Command {
 		return a.Act(oneoff.For(ctx, user), x, []fleet.Target{list[0].Target()}, &watch.State{}, actions.Args{"command": string(argv), "role": *values["role"], "engine": *values["engine"]})
 	})
 	return c
+}
+
+// redirected reports whether a stream is a file or a pipe.
+func redirected(stream any) bool {
+	f, ok := cli.FileOf(stream)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&fs.ModeCharDevice == 0
 }
