@@ -25,13 +25,13 @@ func Run(ctx context.Context, duties []*Duty, do func(*Duty) error, failed func(
 	return nil
 }
 
-// Duty is a sync that runs repeatedly.
+// Duty is the timetable of something that runs repeatedly.
 type Duty struct {
-	*registry.Sync
-	every    time.Duration
-	schedule cron.Schedule // used when every is 0
-	Next     time.Time     // when it runs again
-	back     retry.Backoff
+	*registry.Sync // nil for other work
+	every          time.Duration
+	schedule       cron.Schedule // used when every is 0
+	Next           time.Time     // when it runs again
+	back           retry.Backoff
 }
 
 // Syncs returns the duties of some syncs. every applies to those that have no schedule of their own.

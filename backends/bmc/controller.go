@@ -49,6 +49,7 @@ type Controller struct {
 	was      Power
 	changed  time.Time
 	busy     time.Time // a power change is expected until this time
+	spared   time.Time // Watch does not poll by itself until this time; see Relay
 	watts    float64   // power draw; 0 if unknown
 	drawn    time.Time // time of the last attempt to read the power draw
 

@@ -49,6 +49,10 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
+			if wait := c.sparedFor(); wait > 0 {
+				timer.Reset(wait + rand.N(startSpread))
+				continue
+			}
 		case <-c.refresh:
 			timer.Stop()
 			if !retry.Rest(ctx, refreshRest-time.Since(last), nil) {

@@ -44,6 +44,7 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "gate", shape: gate},
 	{name: "verify", shape: span("How long to watch a swap. Ringside rolls back automatically if the new colour fails. Default: 30s.")},
 	{name: "drain", shape: span("Time for the old colour to finish its requests after a swap. Default: 30s.")},
+	{name: "auto_retire", shape: &shape{kind: kindBool, doc: "Whether ringside serve retires the old colour once \"hold\" is over."}},
 	{name: "hold", shape: span("How long to keep the old colour running for rollback. Default: 30m.")},
 	{name: "traffic", shape: traffic},
 }}

@@ -47,6 +47,7 @@ type Service struct {
 	Verify      time.Duration // how long a swap is monitored for automatic rollback
 	Drain       time.Duration // how long the old colour gets to finish its requests
 	Hold        time.Duration // how long the old colour is kept running for a rollback
+	AutoRetire  bool          // "ringside serve" retires the old colour after that
 	Traffic     []Traffic     // the proxies, in switch order
 	Roles       []Role
 	Hooks       map[Hook][]string

@@ -39,7 +39,7 @@ type taken struct {
 // service decodes one entry of the services list.
 func (d *decoder) service(v *value, t *taken) {
 	s := Service{Name: v.str("name"), Image: v.str("image"), Engines: v.get("engines").texts(), Where: v.at,
-		Verify: d.span(v, "verify", defaultVerify), Drain: d.span(v, "drain", defaultDrain), Hold: d.span(v, "hold", defaultHold)}
+		Verify: d.span(v, "verify", defaultVerify), Drain: d.span(v, "drain", defaultDrain), Hold: d.span(v, "hold", defaultHold), AutoRetire: v.true("auto_retire")}
 	if first, twice := t.names[s.Name]; twice && s.Name != "" {
 		d.add(v.get("name").at, "", "service %q is already defined on line %d", s.Name, first.Line)
 	} else {

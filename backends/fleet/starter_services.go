@@ -41,7 +41,7 @@ func (w *writer) service(s Service) {
 		w.fields(kv{"ports", raw(flow(portFields(s.Ports)...))})
 	}
 	w.fields(kv{"gate", raw(flow(gateFields(s.Gate)...))})
-	w.fields(kv{"verify", span1(s.Verify)}, kv{"drain", span1(s.Drain)}, kv{"hold", span1(s.Hold)})
+	w.fields(kv{"verify", span1(s.Verify)}, kv{"drain", span1(s.Drain)}, kv{"hold", span1(s.Hold)}, kv{"auto_retire", s.AutoRetire})
 	if !s.Headless() {
 		w.line("    traffic:")
 	}

@@ -256,7 +256,8 @@ func (r *run) verify(ctx context.Context) error {
 
 // lister caches the tag list of a source repository.
 type lister struct {
-	once sync.Once
+	turn chan struct{} // held while the fields are used
+	done bool
 	tags []string
 	err  error
 }
@@ -267,16 +268,19 @@ func (r *run) digestTags(ctx context.Context, digest string) ([]string, error) {
 	c.mu.Lock()
 	l := c.listed[r.Repository]
 	if l == nil {
-		l = &lister{}
+		l = &lister{turn: make(chan struct{}, 1)}
 		c.listed[r.Repository] = l
 	}
 	c.mu.Unlock()
-	l.once.Do(func() {
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	if !l.done {
+		l.done = true
 		l.tags, l.err = r.from.tags(ctx, r.Repository, &r.source)
 		if l.err != nil && !passing(l.err) && ctx.Err() == nil {
 			l.err = nil // the tags cannot be listed, so there are none to copy
 		}
-	})
+	}
 	if l.err != nil {
 		c.mu.Lock()
 		delete(c.listed, r.Repository) // let the next caller retry

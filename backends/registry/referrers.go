@@ -16,8 +16,11 @@ import (
 // first response.
 func (r *Registry) referrers(ctx context.Context, repository, digest string, c *call) (out []string, err error) {
 	if !r.lists.Load() {
-		r.asking.Lock()
-		defer r.asking.Unlock()
+		select {
+		case r.asking <- struct{}{}:
+			defer func() { <-r.asking }()
+		case <-ctx.Done(): // the request fails at once, with the usual error
+		}
 	}
 	if r.unlisted.Load() {
 		return nil, nil

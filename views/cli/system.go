@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/schedule"
 	"ringside/views/screen"
 )
 
@@ -43,6 +44,7 @@ type System struct {
 	screen.System
 	Commands func() []*cobra.Command        // its top-level commands
 	Status   func(*screen.Snapshot) Section // its table in "ringside status"
+	Jobs     []schedule.Job                 // what "ringside serve" does for it
 	Choosers Choosers                       // one for each kind of target that its actions take
 }
 

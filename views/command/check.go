@@ -22,6 +22,7 @@ import (
 	"ringside/views/cli"
 	powercli "ringside/views/power/cli"
 	"ringside/views/screen"
+	servecli "ringside/views/serve/cli"
 	teamcli "ringside/views/team/cli"
 )
 
@@ -93,6 +94,7 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) []checkRow {
 		}},
 	}
 	tests = append(tests, teamcli.Checks(a)...)
+	tests = append(tests, servecli.Checks(a)...)
 	for _, name := range slices.Sorted(maps.Keys(f.Credentials)) {
 		tests = append(tests, screen.Check{Kind: "credential", Name: name, Do: func(ctx context.Context) (string, error) {
 			_, err := f.Credentials[name].Secret(ctx)

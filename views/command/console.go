@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/team"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/watch"
@@ -81,6 +82,10 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[actions
 	defer cancel()
 	if a.Flags.LogFile != "" {
 		safe.Go("source logger", func() { logSources(ctx, a, store) })
+	}
+	if a.TeamLedger != nil {
+		follow := team.FollowPower(a.TeamLedger.DB, a.BMCs)
+		safe.Go("follow power", func() { follow(ctx) })
 	}
 	set := watch.Run(ctx, store, systems.Sources()...)
 	o := console.Options{

@@ -8,6 +8,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 	installscli "ringside/views/installs/cli"
+	servecli "ringside/views/serve/cli"
 	teamcli "ringside/views/team/cli"
 )
 
@@ -36,7 +37,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	for _, s := range a.Entries() {
 		root.AddCommand(cli.Grouped("act", s.Commands()...)...)
 	}
-	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), installscli.TestCommand(a))...)
+	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), servecli.Command(a), installscli.TestCommand(a))...)
 	root.AddCommand(cli.Grouped("set", initFile(a), checkCommand(a), teamcli.Command(a), schemaCommand(a))...)
 	if a.Extra != nil {
 		root.AddCommand(cli.Grouped("set", a.Extra(a, tree))...)

@@ -77,6 +77,9 @@ func (w *world) began(p *process, r actions.RunRecord) {
 	for _, t := range r.Targets {
 		p.run.plans += fmt.Sprintln(t.Name, t.ID)
 	}
+	if p.args[0] == "serve" { // it shows its plans to nobody
+		p.run.plans += fmt.Sprintln(r.Steps)
+	}
 	if p.confirmed.IsZero() { // with --yes
 		p.confirmed, p.plan = time.Now(), p.output.String()
 		p.run.plans += fmt.Sprintln(r.Findings)

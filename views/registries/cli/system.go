@@ -22,6 +22,7 @@ func System(a *cli.App) cli.System {
 	s.Actions, s.Guards, s.Checks = plans.Actions(a), plans.Guards(a), registryChecks(a)
 	return cli.System{
 		System:   s,
+		Jobs:     plans.Jobs(a.Registries.Syncs()),
 		Commands: func() []*cobra.Command { return []*cobra.Command{syncCommand(a), registryCommand(a)} },
 		Choosers: cli.Choosers{
 			fleet.KindSync: func(actions.Action) cli.Chooser { return &syncChoice{} },

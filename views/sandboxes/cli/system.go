@@ -37,6 +37,7 @@ func System(a *cli.App) cli.System {
 	}
 	return cli.System{
 		System:   s,
+		Jobs:     plans.Jobs(a.Sandboxes),
 		Choosers: cli.Choosers{fleet.KindSandbox: choose, fleet.KindTemplate: choose}, // up has its own command
 		Commands: func() []*cobra.Command {
 			c := cli.Group("sandbox", "Sandboxes: environments with an owner and an end time", "sandboxes")

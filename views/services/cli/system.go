@@ -32,6 +32,7 @@ func System(a *cli.App) cli.System {
 	s.Guards, s.Checks = append(deploy.Guards(a), swap.Guards(a)...), serviceChecks(a)
 	return cli.System{
 		System:   s,
+		Jobs:     swap.Jobs(cmp.Or(a.Fleet, &fleet.Fleet{})),
 		Commands: func() []*cobra.Command { return append(releases(a), servicesCommand(a)) },
 		Choosers: cli.Choosers{fleet.KindService: func(actions.Action) cli.Chooser { return &serviceChoice{} }},
 		Status: func(snap *screen.Snapshot) cli.Section {

@@ -1,0 +1,264 @@
+// Package alerts turns a fleet's problems into alerts, and its holds, acknowledgements and runs into
+// silences.
+package alerts
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/alertmanager"
+	"ringside/backends/base/secrets"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/swift"
+	"ringside/backends/watch"
+)
+
+// Moment is what is known about a fleet at one time.
+type Moment struct {
+	Fleet    *fleet.Fleet
+	State    *watch.State
+	Problems []impact.Problem
+	Clusters []*swift.Overview
+	Runs     []actions.RunRecord
+	Asked    []impact.Asked // newest first
+	Holds    []actions.Hold
+	Acks     []actions.Ack
+	Unread   bool // the ledger could not be read, so its part may be old or incomplete
+	Now      time.Time
+}
+
+const (
+	// pending is how long a problem must last to fire, and be gone to resolve. It is longer than a
+	// BMC takes to show a power loss, so that the effects of one do not fire before their cause.
+	pending = 30 * time.Second
+	// recovery is how long an alert whose cause has ended waits for its effects to end: a host boots.
+	recovery = 10 * time.Minute
+	// warmUp is how long the sources get for their first reading.
+	warmUp = time.Minute
+	// lasts is how long Alertmanager keeps an alert or a silence that is not renewed.
+	lasts = 10 * time.Minute
+)
+
+// Incident is an alert that fires.
+type Incident struct {
+	Labels  map[string]string `json:"labels"`
+	Notes   map[string]string `json:"notes"`
+	Since   time.Time         `json:"since"`
+	Sources []string          `json:"sources,omitempty"` // they must be readable for it to resolve
+	Dark    []string          `json:"dark,omitempty"`    // hosts that must have power for that
+	Effects []string          `json:"effects,omitempty"` // the IDs of the problems that it has caused
+
+	gone time.Time // since when its problem is; zero while that lasts
+}
+
+// Tracker decides which alerts fire. It is not safe for concurrent use.
+type Tracker struct {
+	Firing map[string]*Incident `json:"firing"` // by problem ID; saved, so that a restart resolves nothing
+
+	began time.Time
+	seen  map[string]time.Time // when each cause appeared
+}
+
+// Update returns the incidents that have ended, and reports whether any has begun or ended.
+func (t *Tracker) Update(m Moment) (ended []*Incident, news bool) {
+	if t.began.IsZero() {
+		t.began, t.Firing = m.Now, maps.Collect(maps.All(t.Firing))
+		maps.DeleteFunc(t.Firing, func(_ string, in *Incident) bool { return in == nil })
+	}
+	present, effects := map[string]impact.Problem{}, map[string][]string{}
+	for _, p := range m.Problems {
+		present[p.ID], effects[p.Cause] = p, append(effects[p.Cause], p.ID)
+	}
+	covered := map[string]bool{} // by an incident that is recovering
+	for id, in := range t.Firing {
+		switch _, ok := present[id]; {
+		case ok: // even if another problem explains it by now
+			in.gone = time.Time{}
+		case t.stays(m, in, present):
+			for _, effect := range in.Effects {
+				covered[effect] = true
+			}
+		default:
+			delete(t.Firing, id)
+			ended = append(ended, in)
+		}
+	}
+	seen := map[string]time.Time{}
+	for _, p := range impact.Causes(m.Problems) {
+		if strings.HasPrefix(p.ID, "bmc/unasked-on/") { // usually the end of an outage
+			continue
+		}
+		seen[p.ID] = cmp.Or(t.seen[p.ID], m.Now)
+		was := t.Firing[p.ID]
+		if was == nil && (m.Now.Sub(seen[p.ID]) < pending || covered[p.ID] || strings.HasPrefix(p.ID, "bmc/off/") && t.darkens(p.Subject.Name)) {
+			continue
+		}
+		in := &Incident{Labels: labels(m.Fleet, p), Notes: notes(p), Since: seen[p.ID], Sources: sourcesOf(m, p), Dark: p.Dark(), Effects: effects[p.ID]}
+		if was == nil {
+			news = true
+		} else if in.Since, in.Effects = was.Since, union(was.Effects, in.Effects); !maps.Equal(was.Labels, in.Labels) {
+			ended = append(ended, was) // its severity has changed
+		}
+		t.Firing[p.ID] = in
+	}
+	t.seen = seen
+	return ended, news || ended != nil
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// darkens reports whether an alert already says that a host has lost power.
+func (t *Tracker) darkens(host string) bool {
+	for _, in := range t.Firing {
+		if slices.Contains(in.Dark, host) {
+			return true
+		}
+	}
+	return false
+}
+
+// stays reports whether an incident goes on although its problem is no longer listed.
+func (t *Tracker) stays(m Moment, in *Incident, present map[string]impact.Problem) bool {
+	unread := func(source string) bool {
+		e, ok := m.State.Entry(source)
+		return ok && e.Err != nil || !ok && m.Now.Sub(t.began) < warmUp
+	}
+	dark := func(host string) bool { return powerOf(m.State, host) == bmc.Off }
+	if m.Now.Sub(t.began) < pending || slices.ContainsFunc(in.Sources, unread) || slices.ContainsFunc(in.Dark, dark) || m.Unread && len(in.Sources) == 0 {
+		in.gone = time.Time{}
+		return true
+	}
+	in.gone = cmp.Or(in.gone, m.Now)
+	lasting := func(id string) bool { _, ok := present[id]; return ok }
+	return m.Now.Sub(in.gone) < pending || m.Now.Sub(in.gone) < recovery && slices.ContainsFunc(in.Effects, lasting)
+}
+
+// powerOf returns a host's last known power state, or "".
+func powerOf(s *watch.State, host string) bmc.Power {
+	e, _ := s.Entry("bmc/" + host)
+	if f, ok := e.Facts.(*bmc.Facts); ok {
+		return f.Power
+	}
+	return ""
+}
+
+// sourcesOf returns the sources from which a problem is known.
+func sourcesOf(m Moment, p impact.Problem) []string {
+	t := p.Subject
+	out := []string{p.Scope}
+	switch hosts := hostsOf(m.Fleet, t); {
+	case p.System == "bmc":
+		for _, h := range slices.Concat(hosts, p.Dark()) {
+			out = append(out, "bmc/"+h)
+		}
+	case p.System == "hosts":
+		for _, h := range hosts {
+			out = append(out, "ssh/"+h)
+		}
+	case t.Engine() != "":
+		out = append(out, "docker/"+t.Engine())
+	case t.Kind == fleet.KindService, t.Kind == fleet.KindProxy:
+		s, _ := m.Fleet.Service(cmp.Or(t.Scope, t.Name))
+		for _, e := range s.Engines {
+			out = append(out, "docker/"+e)
+		}
+		for _, x := range s.Traffic {
+			out = append(out, "traffic/"+s.Name+"/"+x.Name)
+		}
+	case p.System == "swift":
+		cluster := cmp.Or(t.Scope, t.Name)
+		out = append(out, swift.RingsSource(cluster))
+		for _, o := range m.Clusters {
+			for _, n := range o.Nodes {
+				// A problem of the whole cluster may rest on any node that was readable when it was seen.
+				source := swift.NodeSource(cluster, n.Name)
+				if e, _ := m.State.Entry(source); o.Cluster.Name == cluster && (len(hosts) == 0 && e.Err == nil || len(hosts) == 1 && o.Target(n).Name == hosts[0]) {
+					out = append(out, source)
+				}
+			}
+		}
+	default: // a source named KIND/NAME
+		for e := range m.State.All() {
+			if _, name, _ := strings.Cut(e.Source, "/"); name != "" && (name == t.Name || name == t.Scope) {
+				out = append(out, e.Source)
+			}
+		}
+	}
+	return slices.DeleteFunc(union(out, nil), func(source string) bool { _, ok := m.State.Entry(source); return !ok })
+}
+
+// hostsOf returns the hosts that a target is or is on.
+func hostsOf(f *fleet.Fleet, t fleet.Target) (out []string) {
+	switch t.Kind {
+	case fleet.KindSite, fleet.KindRack:
+		for _, h := range f.Hosts {
+			if t.Kind == fleet.KindSite && h.Site == t.Name || t.Kind == fleet.KindRack && h.Site == t.Scope && h.Rack == t.Name {
+				out = append(out, h.Name)
+			}
+		}
+		return out
+	case fleet.KindUnit:
+		return []string{t.Scope}
+	case impact.KindHosts:
+		out, _ = fleet.Expand(t.Name) // a name that is no range of hosts has none
+		return out
+	}
+	if h := impact.HostOf(f, t); h != "" {
+		return []string{h}
+	}
+	return nil
+}
+
+// labels returns what identifies a problem's alert. None of it comes from the problem's wording.
+func labels(f *fleet.Fleet, p impact.Problem) map[string]string {
+	t := p.Subject
+	l := map[string]string{"alertname": "RingsideProblem", "problem": p.ID, "severity": p.Severity.String(), "system": p.System,
+		"kind": t.Kind, "subject": t.String(), "site": t.Site, "environment": t.Environment, "engine": t.Engine()}
+	if hosts := hostsOf(f, t); len(hosts) == 1 {
+		l["host"] = hosts[0]
+	}
+	return clean(l)
+}
+
+func notes(p impact.Problem) map[string]string {
+	return clean(map[string]string{"summary": p.Subject.String() + ": " + p.Text, "description": p.Why, "action": p.Do})
+}
+
+// clean drops empty values, and makes the others fit to leave the process.
+func clean(m map[string]string) map[string]string {
+	for name, value := range m {
+		if m[name] = text(value); value == "" {
+			delete(m, name)
+		}
+	}
+	return m
+}
+
+func text(s string) string {
+	s = secrets.Mask(s)
+	return strings.ToValidUTF8(s[:min(len(s), 2000)], "")
+}
+
+// Alerts returns what to post: the heartbeat, and the incidents that fire or have ended.
+func (t *Tracker) Alerts(ended []*Incident, now time.Time) []alertmanager.Alert {
+	out := []alertmanager.Alert{{Labels: map[string]string{"alertname": "RingsideHeartbeat", "severity": "none"},
+		Annotations: map[string]string{"summary": "ringside serve is running; this alert always fires"}, StartsAt: t.began, EndsAt: now.Add(lasts)}}
+	for _, in := range ended {
+		if again := t.Firing[in.Labels["problem"]]; again == nil || !maps.Equal(again.Labels, in.Labels) {
+			out = append(out, alertmanager.Alert{Labels: in.Labels, Annotations: in.Notes, StartsAt: in.Since, EndsAt: now})
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(t.Firing)) {
+		in := t.Firing[id]
+		out = append(out, alertmanager.Alert{Labels: in.Labels, Annotations: in.Notes, StartsAt: in.Since, EndsAt: now.Add(lasts)})
+	}
+	return out
+}

@@ -1,0 +1,26 @@
+package registries
+
+import (
+	"context"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/schedule"
+	"ringside/backends/fleet"
+	"ringside/backends/registry"
+)
+
+// Jobs returns a job for each sync that has a schedule or an interval.
+func Jobs(syncs []*registry.Sync) (out []schedule.Job) {
+	for _, s := range syncs {
+		duties, err := schedule.Syncs([]*registry.Sync{s}, 0)
+		if err != nil {
+			continue // it has neither; the configuration's checks have seen to the rest
+		}
+		out = append(out, schedule.Job{Name: "sync/" + s.Spec().Name, Reason: "its schedule", Duty: duties[0],
+			Plan: func(ctx context.Context, env *actions.Env, reg *actions.Registry, _ []impact.Service) (*actions.Plan, error) {
+				return reg.Build(ctx, env, "sync.run", []fleet.Target{impact.SyncTarget(env.Fleet, s.Spec())}, nil)
+			}})
+	}
+	return out
+}

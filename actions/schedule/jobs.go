@@ -1,0 +1,56 @@
+package schedule
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/base/retry"
+)
+
+// Job is a plan that "ringside serve" runs again and again, with nobody to confirm it.
+type Job struct {
+	Name   string // "sync/tyo-sha"
+	Reason string // recorded with its runs
+	Duty   *Duty
+	// Plan returns actions.ErrNothingToDo if nothing is due.
+	Plan func(ctx context.Context, env *actions.Env, reg *actions.Registry, services []impact.Service) (*actions.Plan, error)
+}
+
+// Every returns the duty of a job that has a fixed interval.
+func Every(interval time.Duration) *Duty {
+	return &Duty{every: interval, back: retry.Backoff{Min: 10 * time.Second, Max: 10 * time.Minute}}
+}
+
+// Turn returns how long one copy's start of the duty keeps other copies from starting it.
+func (d *Duty) Turn() time.Duration { return max(d.every, time.Minute) }
+
+// Do runs the job once, and returns its run, which has no ID if nothing was due. If ctx ends
+// first, the run stops at a safe point, for which it has the time of grace.
+func (j Job) Do(ctx context.Context, env *actions.Env, reg *actions.Registry, services []impact.Service, grace time.Duration) (rec actions.RunRecord, err error) {
+	plan, err := j.Plan(ctx, env, reg, services)
+	if errors.Is(err, actions.ErrNothingToDo) {
+		return rec, nil
+	} else if err != nil {
+		return rec, err
+	}
+	runner := actions.NewRunner(env, reg, actions.Options{}) // of its own, since a runner remembers its runs
+	id, err := runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: j.Reason})
+	if errors.Is(err, actions.ErrNothingToDo) {
+		return rec, nil
+	} else if err != nil {
+		return rec, err
+	}
+	if rec, err = runner.Wait(ctx, id); err != nil {
+		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
+		defer cancel()
+		return rec, runner.Interrupt(stopping)
+	}
+	if rec.Status == actions.Failed {
+		return rec, fmt.Errorf("run %s failed: %s", rec.ID, rec.Error)
+	}
+	return rec, nil
+}

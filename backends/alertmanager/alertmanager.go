@@ -1,0 +1,184 @@
+// Package alertmanager is a client for version 2 of the API of Prometheus's Alertmanager.
+package alertmanager
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"ringside/backends/base/bound"
+	"ringside/backends/base/network"
+	"ringside/backends/base/safe"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
+	"ringside/backends/fleet"
+)
+
+// Alert fires until EndsAt. Its labels are its identity.
+type Alert struct {
+	Labels      map[string]string `json:"labels"`
+	Annotations map[string]string `json:"annotations"`
+	StartsAt    time.Time         `json:"startsAt"`
+	EndsAt      time.Time         `json:"endsAt"`
+}
+
+// Silence mutes the alerts that satisfy all its matchers.
+type Silence struct {
+	ID        string    `json:"id,omitempty"`
+	Matchers  []Matcher `json:"matchers"`
+	StartsAt  time.Time `json:"startsAt"`
+	EndsAt    time.Time `json:"endsAt"`
+	CreatedBy string    `json:"createdBy"`
+	Comment   string    `json:"comment"`
+}
+
+// Matcher requires a label to have a value, or to match a whole regular expression.
+type Matcher struct {
+	Name    string `json:"name"`
+	Value   string `json:"value"`
+	IsRegex bool   `json:"isRegex"`
+}
+
+// Client talks to one Alertmanager, or to the members of one cluster.
+type Client struct {
+	Spec  fleet.Alertmanager
+	login *fleet.Credential // nil for none
+	http  *http.Client
+}
+
+// A list of 10,000 silences takes about 4 MB.
+var limits = bound.Rule{Most: 32 << 20, Within: 10 * time.Second}
+
+// Clients returns a client for each entry of the configuration. They connect on first use.
+func Clients(f *fleet.Fleet) (out []*Client) {
+	for _, spec := range fleet.Alertmanagers.Of(f) {
+		c := &Client{Spec: spec, http: &http.Client{
+			Transport:     bound.NewTransport(&http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: new(network.Dialer).DialContext, DisableKeepAlives: true}, limits.Always),
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		}}
+		if login, ok := f.Credentials[spec.Credential]; ok {
+			c.login = &login
+		}
+		out = append(out, c)
+	}
+	return out
+}
+
+// Post sends alerts to every member, since members do not pass alerts on. It fails only if none took them.
+func (c *Client) Post(ctx context.Context, alerts []Alert) error {
+	errs := make([]error, len(c.Spec.URLs))
+	var wg safe.Group
+	for i, member := range c.Spec.URLs {
+		wg.Go("post alerts", func() { errs[i] = c.call(ctx, member, "send alerts", http.MethodPost, "alerts", alerts, nil) })
+	}
+	wg.Wait()
+	for _, err := range errs {
+		if err == nil {
+			return nil
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Check asks every member for its status, and returns the version of the last.
+func (c *Client) Check(ctx context.Context) (string, error) {
+	var status struct{ VersionInfo struct{ Version string } }
+	var errs []error
+	for _, member := range c.Spec.URLs {
+		errs = append(errs, c.call(ctx, member, "read its status", http.MethodGet, "status", nil, &status))
+	}
+	return sanitize.Line(status.VersionInfo.Version), errors.Join(errs...)
+}
+
+// Silencer manages silences through one member, which passes them on to the others.
+type Silencer struct {
+	c      *Client
+	member string
+}
+
+// Silences returns the unexpired silences of an author, from the first member that answers.
+func (c *Client) Silences(ctx context.Context, author string) (list []Silence, s Silencer, err error) {
+	for _, member := range c.Spec.URLs {
+		var all []struct {
+			Silence
+			Status struct{ State string }
+		}
+		if err = c.call(ctx, member, "list silences", http.MethodGet, "silences", nil, &all); err != nil {
+			continue
+		}
+		for _, x := range all {
+			if x.CreatedBy == author && x.Status.State != "expired" {
+				list = append(list, x.Silence)
+			}
+		}
+		return list, Silencer{c, member}, nil
+	}
+	return nil, s, err
+}
+
+// Put creates a silence, or changes the one with its ID.
+func (s Silencer) Put(ctx context.Context, x Silence) error {
+	return s.c.call(ctx, s.member, "set a silence", http.MethodPost, "silences", x, nil)
+}
+
+// Expire ends a silence.
+func (s Silencer) Expire(ctx context.Context, id string) error {
+	return s.c.call(ctx, s.member, "end a silence", http.MethodDelete, "silence/"+url.PathEscape(id), nil, nil)
+}
+
+func (c *Client) call(ctx context.Context, member, op, method, path string, body, into any) error {
+	if err := c.send(ctx, member, method, path, body, into); err != nil {
+		return &fleet.Error{Where: "alertmanager " + member, Op: op, Why: sanitize.Line(err.Error()), Err: err}
+	}
+	return nil
+}
+
+func (c *Client) send(ctx context.Context, member, method, path string, body, into any) (err error) {
+	var text []byte
+	if body != nil {
+		if text, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(member, "/")+"/api/v2/"+path, bytes.NewReader(text))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	if c.login != nil {
+		secret, err := c.login.Secret(ctx)
+		if err != nil {
+			return err
+		}
+		if c.login.Username == "" {
+			req.Header.Set("Authorization", "Bearer "+secret)
+		} else {
+			req.SetBasicAuth(c.login.Username, secret)
+		}
+		secrets.Headers(req.Header)
+	}
+	res, err := c.http.Do(req)
+	if err != nil {
+		return errors.Unwrap(err) // without the URL, which Where names
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", res.Status, bytes.TrimSpace(bound.Start(res.Body, 200)))
+	}
+	if into == nil {
+		return nil
+	}
+	if text, err = bound.All(res.Body, limits.Most); err != nil {
+		return err
+	}
+	if json.Unmarshal(text, into) != nil {
+		return errors.New("the response is not from Alertmanager's API; check the url")
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package bmc
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringside/backends/base/sanitize"
+	masking "ringside/backends/base/secrets"
+	"ringside/backends/fleet"
+)
+
+// RelayLasts is how long another process's reading spares a BMC our own polls.
+const RelayLasts = 45 * time.Second
+
+// relayed is a reading on its way to other processes.
+type relayed struct {
+	Facts   *Facts  `json:"facts,omitempty"`
+	Trouble Trouble `json:"trouble,omitempty"`
+	Why     string  `json:"why,omitempty"`
+}
+
+// RelayName names the BMC's readings among processes, whose configurations may differ.
+func (c *Controller) RelayName() string {
+	b := c.host.BMC
+	return strings.TrimSpace(fmt.Sprint(c.Name(), " ", b.Address, " ", b.Port, " ", b.System))
+}
+
+// Pack returns a reading as text for Relay. It reports false for a failure that is this process's own.
+func Pack(facts any, err error) (string, bool) {
+	var r relayed
+	if err == nil {
+		r.Facts, _ = facts.(*Facts)
+	} else if r.Trouble, r.Why = troubleOf(err), masking.Mask(fleet.Reason(err)); r.Trouble == NoSecret || r.Trouble == WrongPassword || r.Trouble == BadTLS {
+		return "", false
+	}
+	text, bad := json.Marshal(r)
+	return string(text), bad == nil && (err != nil || r.Facts != nil)
+}
+
+// Relay reports a reading that another process made at the given time. While that is recent, Watch
+// polls only when it is asked to, or expects a change.
+func (c *Controller) Relay(text string, at time.Time) error {
+	var r relayed
+	if err := json.Unmarshal([]byte(text), &r); err != nil {
+		return err
+	}
+	if time.Since(at) >= RelayLasts {
+		return errors.New("the reading is old")
+	}
+	c.SparePolls(at.Add(RelayLasts))
+	f := r.Facts
+	if f == nil {
+		c.tell(fleet.Reading{Source: c.Name(), At: at, Err: &fleet.Error{Where: "bmc " + c.host.Name, Op: "read power", Trouble: Trouble(sanitize.Line(string(r.Trouble))), Why: sanitize.Line(r.Why)}})
+		return nil
+	}
+	f.Host, f.Driver, f.Insecure = c.host.Name, sanitize.Line(f.Driver), sanitize.Line(f.Insecure)
+	f.Power, f.Was, f.Health = Power(sanitize.Line(string(f.Power))), Power(sanitize.Line(string(f.Was))), Health(sanitize.Line(string(f.Health)))
+	for i, fault := range f.Faults {
+		f.Faults[i] = sanitize.Line(fault)
+	}
+	c.mu.Lock()
+	if f.Power != Unknown && !at.Before(c.changed) { // so that our own polls continue its history
+		c.known, c.was, c.changed, c.watts = f.Power, f.Was, f.Changed, f.Watts
+	}
+	c.mu.Unlock()
+	c.tell(fleet.Reading{Source: c.Name(), At: at, Facts: f})
+	return nil
+}
+
+// SparePolls keeps Watch from polling by itself until the given time.
+func (c *Controller) SparePolls(until time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.spared = until
+}
+
+// sparedFor returns how long Watch has to wait before it polls by itself.
+func (c *Controller) sparedFor() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Now().Before(c.busy) {
+		return 0
+	}
+	return time.Until(c.spared)
+}

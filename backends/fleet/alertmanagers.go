@@ -1,0 +1,34 @@
+package fleet
+
+import (
+	"net/url"
+	"regexp"
+)
+
+// Alertmanager is where "ringside serve" sends alerts.
+type Alertmanager struct {
+	Name       string   `key:"name" doc:"The label \"fleet\" of the alerts. Fleets that share an Alertmanager need different names."`
+	URLs       []string `key:"url" need:"yes" doc:"Its address, or those of all members of its cluster."`
+	Credential string   `key:"credential" doc:"For basic authentication; a credential without a username is a bearer token."`
+	HostLabel  string   `key:"host_label" doc:"A label such as \"instance\", by which a host's silence also covers the alerts of other senders."`
+}
+
+// Alertmanagers is the section of the configuration file.
+var Alertmanagers = NewSection[Alertmanager]("alertmanagers", "Where ringside serve sends alerts and silences.", `alertmanagers:
+  - {name: prod, url: "http://alertmanager.example:9093", host_label: instance}`)
+
+var labelName = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
+
+func (a Alertmanager) check(d *decoder, v *value) {
+	d.credentialOf(v, "credential")
+	for _, text := range a.URLs {
+		if u, err := url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery+u.Fragment != "" {
+			d.add(v.get("url").at, "", "url must be an address such as http://alertmanager.example:9093")
+		} else if u.User != nil {
+			d.add(v.get("url").at, `use "credential:"`, "secrets do not belong in this file, and the URL has a login")
+		}
+	}
+	if a.HostLabel != "" && !labelName.MatchString(a.HostLabel) {
+		d.add(v.get("host_label").at, "", "host_label must be the name of a label, such as instance")
+	}
+}

@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"ringside/actions/alerts"
+	"ringside/backends/alertmanager"
+	"ringside/backends/base/records"
+	"ringside/backends/base/safe"
+	"ringside/views/cli"
+	"ringside/views/screen"
+)
+
+// resolving is how long an ended alert is posted as such, in case an Alertmanager misses a post.
+const resolving = 2 * time.Minute
+
+// alerter decides what the Alertmanagers should hold. Each has a goroutine, so none delays a round.
+type alerter struct {
+	tracker alerts.Tracker
+	planner alerts.Planner
+	file    string
+	saved   func(error)
+	ended   map[*alerts.Incident]time.Time
+	batch   atomic.Pointer[alerts.Batch]
+	wake    []chan struct{}
+}
+
+func (s *server) newAlerter(ctx context.Context, a *cli.App, workers *safe.Group) *alerter {
+	clients, names := alertmanager.Clients(a.Fleet), ""
+	for _, c := range clients {
+		names += "-" + c.Spec.Name
+	}
+	x := &alerter{ended: map[*alerts.Incident]time.Time{}, saved: s.streak("saving the alerts"),
+		file: filepath.Join(filepath.Dir(a.LedgerPath()), "alerts"+names+".json")}
+	if err := records.Load(x.file, &x.tracker); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.say("alerts from before this start may resolve too early: %v", err)
+	}
+	for _, c := range clients {
+		// A team's copies see the same holds, and share their silences. Others each keep their own.
+		sender := &alerts.Sender{Client: c, Author: "ringside serve for " + c.Spec.Name}
+		if who := a.LatestEnv.Actor; a.TeamLedger == nil {
+			sender.Author += " by " + who.User + "@" + who.Host
+		}
+		wake, posted, silenced := make(chan struct{}, 1), s.streak("alerts"), s.streak("silences")
+		x.wake = append(x.wake, wake)
+		up := s.metrics.delivered.WithLabelValues(c.Spec.Name)
+		workers.Go("alert "+c.Spec.Name, func() {
+			for {
+				select {
+				case <-ctx.Done():
+					return
+				case <-wake:
+				}
+				limited, cancel := context.WithTimeout(ctx, time.Minute)
+				err, other := sender.Send(limited, *x.batch.Load(), time.Now())
+				if cancel(); ctx.Err() == nil {
+					posted(err)
+					silenced(other)
+					up.Set(number(err == nil && other == nil))
+				}
+			}
+		})
+	}
+	return x
+}
+
+func (x *alerter) update(s *screen.Snapshot, unread bool) {
+	if len(x.wake) == 0 {
+		return
+	}
+	m := alerts.Moment{Fleet: s.Fleet, State: s.State, Problems: s.Problems, Clusters: s.Clusters, Runs: s.Runs, Asked: s.Asked, Holds: s.Holds, Acks: s.Acks, Unread: unread, Now: s.Now}
+	ended, news := x.tracker.Update(m)
+	if news {
+		x.saved(records.Save(x.file, &x.tracker))
+	}
+	for in, at := range x.ended {
+		if s.Now.Sub(at) > resolving {
+			delete(x.ended, in)
+		} else {
+			ended = append(ended, in)
+		}
+	}
+	for _, in := range ended {
+		if x.ended[in].IsZero() {
+			x.ended[in] = s.Now
+		}
+	}
+	slices.SortFunc(ended, func(a, b *alerts.Incident) int { return a.Since.Compare(b.Since) })
+	x.batch.Store(&alerts.Batch{Alerts: x.tracker.Alerts(ended, s.Now), Quiet: x.planner.Silences(m), Keep: unread})
+	for _, wake := range x.wake {
+		select {
+		case wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// Checks returns the tests of the Alertmanagers, for "ringside check".
+func Checks(a *cli.App) (out []screen.Check) {
+	for _, c := range alertmanager.Clients(a.Fleet) {
+		out = append(out, screen.Check{Kind: "alertmanager", Name: c.Spec.Name, Do: func(ctx context.Context) (string, error) {
+			version, err := c.Check(ctx)
+			return "version " + version, err
+		}})
+	}
+	return out
+}

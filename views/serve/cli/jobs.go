@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"context"
+	"crypto/rand"
+	"sync/atomic"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/schedule"
+	"ringside/backends/base/safe"
+	"ringside/views/cli"
+)
+
+// startJobs starts each system's unattended work. Every job has a goroutine, so none waits for another.
+func (s *server) startJobs(ctx context.Context, a *cli.App, env *actions.Env, workers *safe.Group, busy *atomic.Int32) {
+	holder, runner := "serve "+rand.Text(), a.NewRunner(env, nil)
+	for _, system := range a.Entries() {
+		if system.Tend != nil {
+			workers.Go("tend "+system.Name, func() { system.Tend(ctx, env, a.Actions, runner.Start) })
+		}
+		for _, j := range system.Jobs {
+			s.metrics.failures.WithLabelValues(j.Name)
+			do := func(d *schedule.Duty) error {
+				busy.Add(1)
+				defer busy.Add(-1)
+				if a.TeamLedger != nil { // without a team, the run's locks keep two copies apart
+					if lease, err := a.TeamLedger.DB.Claim(ctx, "job/"+j.Name, holder, d.Turn()); !lease.Mine {
+						return err
+					}
+				}
+				return s.do(ctx, a, env, j)
+			}
+			workers.Go("job "+j.Name, func() {
+				_ = schedule.Run(ctx, []*schedule.Duty{j.Duty}, do, func(d *schedule.Duty, err error) error { // it fails only if this does
+					if ctx.Err() == nil {
+						s.metrics.failures.WithLabelValues(j.Name).Inc()
+						s.say("%s: %v; retrying at %s", j.Name, err, d.Next.Local().Format(time.TimeOnly))
+					}
+					return nil
+				})
+			})
+		}
+	}
+}
+
+func (s *server) do(ctx context.Context, a *cli.App, env *actions.Env, j schedule.Job) error {
+	var services []impact.Service
+	if snap := s.snap.Load(); snap != nil {
+		services = snap.Services
+	}
+	rec, err := j.Do(ctx, env, a.Actions, services, cli.SafePoint)
+	if err == nil {
+		s.metrics.succeeded.WithLabelValues(j.Name).SetToCurrentTime()
+	}
+	if err == nil && rec.ID != "" {
+		s.say("%s: run %s %s: %s", j.Name, rec.ID, rec.Status, rec.Title)
+	}
+	return err
+}

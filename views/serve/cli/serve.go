@@ -1,0 +1,176 @@
+// Package cli is "ringside serve": the process that watches a fleet and does its unattended work
+// while no console is open.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/team"
+	"ringside/backends/base/network"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/watch"
+	"ringside/views/cli"
+	"ringside/views/screen"
+)
+
+const (
+	round       = 5 * time.Second // between looks at the readings and the ledger
+	ledgerLimit = 10 * time.Second
+	closeLimit  = 2 * time.Second
+)
+
+// Command returns the command.
+func Command(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "serve", Short: "Keep running: sync, reap, send alerts and serve metrics", Args: cobra.NoArgs,
+		Long: `Watch the fleet until stopped, and do what needs no person: run the syncs that have a
+schedule, reap sandboxes, switch proxies that missed a swap, and retire the old colour
+of services with auto_retire. With --read-only, it does none of these.
+
+Problems go to the configured Alertmanagers. /metrics has the last readings for
+Prometheus, and /healthz answers while Ringside works. Nothing can be changed over HTTP.`,
+		Example: "  ringside serve\n  ringside serve --listen 10.0.0.5:9793 --read-only"}
+	listen := c.Flags().String("listen", "127.0.0.1:9793", "serve /metrics and /healthz on this `ADDRESS`")
+	_ = c.RegisterFlagCompletionFunc("listen", cobra.NoFileCompletions)
+	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
+		if a.Flags.DryRun || a.Flags.Override != "" {
+			return cli.Usagef("serve takes neither --dry-run nor --override; to change nothing, use --read-only")
+		}
+		a.InventoryWait = cli.WaitIfMissing
+		if _, err := a.Load(); err != nil {
+			return err
+		}
+		ln, err := network.Listen("tcp", *listen)
+		if err != nil {
+			return cli.Usagef("cannot listen: %w; choose another address with --listen", err)
+		}
+		return serve(ctx, a, ln)
+	})
+	return c
+}
+
+// server is the state that outlives a change of the inventory.
+type server struct {
+	snap    atomic.Pointer[screen.Snapshot] // nil before the first round
+	metrics *metrics
+	log     *cli.App
+}
+
+func (s *server) say(format string, args ...any) {
+	s.log.Complain("%s", sanitize.Line(fmt.Sprintf(format, args...)))
+}
+
+func serve(ctx context.Context, a *cli.App, ln net.Listener) error {
+	s := &server{log: a}
+	s.metrics = newMetrics(a.Release(), s.snap.Load)
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", s.metrics.handler())
+	mux.HandleFunc("GET /healthz", s.health)
+	web := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 5 * time.Minute, MaxHeaderBytes: 16 << 10}
+	defer web.Close()
+	safe.Go("http", func() { _ = web.Serve(ln) }) // it returns after Close
+	s.say("serving /metrics and /healthz on %s", ln.Addr())
+	for now := a; ; {
+		reload, err := s.watch(ctx, now)
+		if now != a {
+			err = errors.Join(err, now.Close())
+		}
+		if !reload || err != nil {
+			return err
+		}
+		s.say("the inventory has changed; loading its hosts")
+		if now, err = now.WithNewHosts(); err != nil {
+			return err
+		}
+	}
+}
+
+// health fails if the rounds have stopped. It says nothing about the fleet.
+func (s *server) health(w http.ResponseWriter, _ *http.Request) {
+	if snap := s.snap.Load(); snap == nil || time.Since(snap.Now) > time.Minute {
+		http.Error(w, "no recent look at the fleet", http.StatusServiceUnavailable)
+		return
+	}
+	fmt.Fprintln(w, "ok")
+}
+
+// watch works on one fleet, until ctx is done or its inventory has other hosts.
+func (s *server) watch(ctx context.Context, a *cli.App) (reload bool, err error) {
+	store, systems := watch.NewStore(), a.Systems()
+	env := a.Env(a.Fleet, store.State, "serve")
+	var workers safe.Group
+	defer workers.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	set := watch.Run(ctx, store, systems.Sources()...)
+	defer func() { _ = set.Close(closeLimit) }() // a source that hangs ends with the process
+
+	if a.TeamLedger != nil {
+		a.TeamLedger.KeepInSync()
+		workers.Go("publish power", func() { team.PublishPower(ctx, a.TeamLedger.DB, a.BMCs, store.State) })
+	}
+	var busy atomic.Int32
+	if !a.Flags.ReadOnly {
+		s.startJobs(ctx, a, env, &workers, &busy)
+	}
+	alerter := s.newAlerter(ctx, a, &workers)
+	painter, failing := screen.NewPainter(a.Fleet, systems), s.streak("the ledger")
+	var known screen.Ledger
+	for pause := time.Second; ; pause = min(2*pause, round) {
+		err := read(ctx, a, &known)
+		if ctx.Err() != nil {
+			return false, nil
+		}
+		failing(err)
+		snap := painter.Paint(store.State(), known, time.Now())
+		s.snap.Store(&snap)
+		alerter.update(&snap, err != nil)
+		if a.NewerHosts.Load() != nil && busy.Load() == 0 {
+			return true, nil
+		}
+		retry.Rest(ctx, pause, nil)
+	}
+}
+
+// read updates what is known from the ledger. A part that cannot be read stays as it was.
+func read(ctx context.Context, a *cli.App, known *screen.Ledger) error {
+	ctx, cancel := context.WithTimeout(actions.OneReading(ctx), ledgerLimit)
+	defer cancel()
+	l := a.Ledger()
+	known.Team = a.TeamState(ctx)
+	runs := func(ctx context.Context) ([]actions.RunRecord, error) {
+		return l.Runs(ctx, actions.RunQuery{Limit: 100})
+	}
+	return errors.Join(known.Team.Err, update(ctx, &known.Runs, runs), update(ctx, &known.Holds, l.Holds), update(ctx, &known.Acks, l.Acks), update(ctx, &known.Missed, l.MissedSwitches))
+}
+
+func update[T any](ctx context.Context, into *T, read func(context.Context) (T, error)) error {
+	list, err := read(ctx)
+	if err == nil {
+		*into = list
+	}
+	return err
+}
+
+// streak returns a function that logs when something begins to fail, and when it works again.
+func (s *server) streak(what string) func(error) {
+	failing := false
+	return func(err error) {
+		if err != nil && !failing {
+			s.say("%s: %v", what, err)
+		} else if err == nil && failing {
+			s.say("%s: working again", what)
+		}
+		failing = err != nil
+	}
+}
