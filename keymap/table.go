@@ -215,6 +215,9 @@ const (
 	ActRollback  ID = "service.rollback"
 	ActRetire    ID = "service.retire"
 	ActSettle    ID = "service.settle"
+	SwapCanary   ID = "services.canary"
+	ActPromote   ID = "service.promote"
+	ActAbort     ID = "service.abort"
 
 	CancelRun     ID = "run.cancel"
 	ResumeRun     ID = "run.resume"
@@ -494,6 +497,9 @@ var Table = []Binding{
 	{ActDeploy, Services, []string{"d"}, "deploy", "deploy a release to the idle colour", 35},
 	{DeploySwap, Services, []string{"D"}, "", "deploy, then swap if the gate passes", 0},
 	{ActSwap, Services, []string{"s"}, "swap", "swap: send users to the idle colour", 40},
+	{SwapCanary, Services, []string{"C"}, "", "swap in stages, with a canary", 0},
+	{ActPromote, Services, []string{"P"}, "", "promote the canary to all users", 0},
+	{ActAbort, Services, []string{"A"}, "", "abort the canary", 0},
 	{ActRollback, Services, []string{"b"}, "roll back", "roll back to the previous colour", 45},
 	{ActRetire, Services, []string{"E"}, "retire", "remove the idle colour", 55},
 	{ActSettle, Services, []string{"K"}, "", "save the live colour in proxy configs", 0},
@@ -505,6 +511,9 @@ var Table = []Binding{
 	{ActDeploy, Service, []string{"d"}, "deploy", "deploy a release to the idle colour", 10},
 	{DeploySwap, Service, []string{"D"}, "", "deploy, then swap if the gate passes", 0},
 	{ActSwap, Service, []string{"s"}, "swap", "swap: send users to the idle colour", 20},
+	{SwapCanary, Service, []string{"C"}, "", "swap in stages, with a canary", 0},
+	{ActPromote, Service, []string{"P"}, "", "promote the canary to all users", 0},
+	{ActAbort, Service, []string{"A"}, "", "abort the canary", 0},
 	{ActRollback, Service, []string{"b"}, "roll back", "roll back to the previous colour", 30},
 	{ActRetire, Service, []string{"E"}, "retire", "remove the idle colour", 40},
 	{ActSettle, Service, []string{"K"}, "settle", "save the live colour in proxy configs", 0},

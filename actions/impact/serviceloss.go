@@ -58,6 +58,8 @@ func (l *Loss) idle(svc *Service, away map[string]bool) {
 	switch rel, _ := other.Release(); {
 	case slices.ContainsFunc(other.Engines, func(p EngineColour) bool { return away[p.Engine] && (!p.Known || p.Err != nil) }):
 		l.Text = "it may be running there: cannot read the engine"
+	case len(gone) > 0 && svc.Share().Percent > 0:
+		l.canaryLoss(svc, string(other.Colour)+" runs there")
 	case len(gone) > 0:
 		l.ID, l.Text = "services/idle", fmt.Sprintf("no swap or rollback until the host is back: idle %s runs there", strings.TrimSpace(string(other.Colour)+" "+rel.Version))
 	default:
@@ -101,6 +103,8 @@ func LiveLoss(list []Service, containers map[string]bool, effect string) (out []
 			switch {
 			case svc.Live == "":
 				l.Text = fmt.Sprintf("%s %s; the live colour is unknown: %s", name, effect, svc.Why)
+			case svc.Share().To == c.Colour:
+				l.canaryLoss(svc, name+" "+effect)
 			case svc.Live != c.Colour:
 				l.ID, l.Level, l.Text = "services/idle", "note", fmt.Sprintf("idle %s %s: no swap or rollback to it afterwards. To remove it cleanly: ringside retire", name, effect)
 			case len(left) > 0:

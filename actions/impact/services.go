@@ -22,6 +22,9 @@ type Service struct {
 	Blue    ColourState
 	Green   ColourState
 	Proxies []ProxyState // in switch order
+
+	Running    bool   // according to the ledger, a run is at work on it
+	Unfinished string // according to the ledger, its newest interrupted run, or ""
 }
 
 // Colour returns the state of colour c.
@@ -398,6 +401,9 @@ func ServiceProblems(list []Service) (out []Problem) {
 			if p.View != nil {
 				read++
 			}
+		}
+		if p, ok := canaryProblem(svc); ok {
+			out = append(out, p)
 		}
 		if read < len(svc.Proxies) {
 			continue

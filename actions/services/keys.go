@@ -1,5 +1,7 @@
 package services
 
+import "strings"
+
 // Keys of the steps in the plans of services. They are stored with each run, so they never
 // change.
 const (
@@ -29,6 +31,10 @@ const (
 	StepStillLive   = "still-live"
 	StepSettle      = "settle"
 
+	StepShare     = "share" // in a swap, followed by "/" and the percentage
+	StepStage     = "stage" // likewise
+	StepEndCanary = "end-canary"
+
 	StepHook            = "hook"      // followed by "-" and the hook's name
 	StepUndoHook        = "undo-hook" // its undo calls after_rollback
 	StepNeed            = "need"      // start a long-lived part
@@ -42,3 +48,6 @@ const (
 	StepRolesVerdict    = "roles-verdict"
 	StepExec            = "exec"
 )
+
+// IsShare reports whether a key is that of a step that gives a canary its share.
+func IsShare(key string) bool { return strings.HasPrefix(key, StepShare+"/") }

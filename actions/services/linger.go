@@ -26,7 +26,7 @@ func Linger(list []impact.Service, holds []actions.Hold, runs []actions.RunRecor
 
 func lingers(s *impact.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) *impact.Lingering {
 	idle := s.Colour(s.Live.Other())
-	if !running(idle) || held(idle, holds, now) {
+	if !running(idle) || s.Share().Percent > 0 || held(idle, holds, now) {
 		return nil
 	}
 	theirs, _ := idle.Release()
@@ -42,7 +42,7 @@ func lingers(s *impact.Service, holds []actions.Hold, runs []actions.RunRecord, 
 			return nil
 		}
 		steps := Part(r, s.Name).Steps
-		switched := slices.ContainsFunc(steps, func(x actions.StepRecord) bool { return x.Key == StepSwitch && x.Acted })
+		switched := slices.ContainsFunc(steps, func(x actions.StepRecord) bool { return (x.Key == StepSwitch || IsShare(x.Key)) && x.Acted })
 		if switched && r.ID >= max(theirs.Run, ours.Run) && r.Ended.After(moved) { // run IDs sort by time
 			moved = r.Ended
 		}

@@ -70,7 +70,7 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 		}
 	}
 	for _, x := range late {
-		if x.View.Live != p.Meant || !x.View.Agrees() {
+		if !x.View.Only(p.Meant) {
 			p.Behind = append(p.Behind, x.Name)
 		} else if i := slices.IndexFunc(w.Proxies(s.Name), func(y *traffic.Proxy) bool { return y.Spec().Name == x.Name }); i >= 0 {
 			_ = Switched(env, s, w.Proxies(s.Name)[i], p.Meant, nil) // it has caught up; remove it from the list
@@ -123,6 +123,8 @@ func Users(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (silen
 			silent = append(silent, proxies[i].Spec().Name)
 		case v.Live == c:
 			return nil, fmt.Errorf("users are on %s through %s; move them away first: ringside swap %s", c, proxies[i].Spec().Name, s.Name)
+		case v.Canary.To == c:
+			return nil, fmt.Errorf("%d %% of users are on %s through %s; first end the canary: ringside services abort %s", v.Canary.Percent, c, proxies[i].Spec().Name, s.Name)
 		case v.Unknown():
 			return nil, fmt.Errorf("users may be on %s through %s: %s; first run: ringside services settle %s", c, proxies[i].Spec().Name, v.Why, s.Name)
 		}
@@ -222,7 +224,7 @@ func (t *Tell) Silent(p Present, level actions.Level, effect string) {
 }
 
 // Mark annotates services with information from the ledger: releases that failed their last
-// gate, and late proxies. A proxy known to be late is ignored when determining the live
+// gate, runs that have not ended, and late proxies. A proxy known to be late is ignored when determining the live
 // colour.
 func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.RunRecord) {
 	gates := Gates(runs)
@@ -233,13 +235,22 @@ func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.Run
 			gate := gates[Deployed{s.Name, r.Run}]
 			s.Colour(c).Refused = gate != nil && gate.Status == actions.Failed
 		}
+		for _, r := range slices.Backward(runs) {
+			switch {
+			case r.Status.Final() || !slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }):
+			case r.Alive:
+				s.Running = true
+			default:
+				s.Unfinished = r.ID
+			}
+		}
 		var rest []impact.ProxyState
 		for k := range s.Proxies {
 			p := &s.Proxies[k]
 			at := slices.IndexFunc(late, func(l actions.MissedSwitch) bool { return l.Proxy.Scope == s.Name && l.Proxy.Name == p.Name })
 			if at < 0 {
 				rest = append(rest, *p)
-			} else if p.View == nil || p.Err != nil || p.View.Live != late[at].Want {
+			} else if p.View == nil || p.Err != nil || p.View.Live != late[at].Want || p.View.Splits() {
 				p.Missed = late[at].Want
 			}
 		}

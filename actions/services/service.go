@@ -138,6 +138,12 @@ func (t *Tell) Proxies(st Present) {
 			t.Add("proxy/insecure", actions.Note, subject, "%s", p.View.Insecure)
 		}
 	}
+	for _, p := range st.Proxies {
+		if p.View != nil && p.View.Splits() && !slices.Contains(st.Behind, p.Name) {
+			t.Add("canary/running", actions.Block, st.Name, "has a canary, with %d %% of users on %s: let its run finish, or end it: ringside services abort %s", p.View.Canary.Percent, p.View.Canary.To, st.Name)
+			break
+		}
+	}
 	if len(st.Behind) > 0 {
 		t.Add("proxy/late", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", strings.Join(st.Behind, ", "))
 	}

@@ -42,6 +42,7 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "hooks", shape: hooksShape()},
 	{name: "ports", shape: ports},
 	{name: "gate", shape: gate},
+	{name: "canary", shape: canary},
 	{name: "verify", shape: span("How long to watch a swap. Ringside rolls back automatically if the new colour fails. Default: 30s.")},
 	{name: "drain", shape: span("Time for the old colour to finish its requests after a swap. Default: 30s.")},
 	{name: "auto_retire", shape: &shape{kind: kindBool, doc: "Whether ringside serve retires the old colour once \"hold\" is over."}},
@@ -84,6 +85,7 @@ var haproxy = &shape{kind: kindObject, doc: "HAProxy, switched by changing one m
 	{name: "map", required: true, shape: word("The map, exactly as named in HAProxy's configuration.")},
 	{name: "file", shape: fileAt("Path of the map file on this machine. Default: the value of map, if that is an absolute path. Without the file, a reload undoes a switch.")},
 	{name: "key", required: true, shape: word("Key of the service in the map.")},
+	{name: "canary", shape: word("The map of canaries, exactly as named in HAProxy's configuration. Default: canary.map next to the map.")},
 	{name: "blue", required: true, shape: word("Backend for blue.")},
 	{name: "green", required: true, shape: word("Backend for green.")},
 }}
@@ -93,6 +95,7 @@ var caddy = &shape{kind: kindObject, doc: "Caddy, switched by changing a handler
 	{name: "id", required: true, shape: &shape{kind: kindText, syntax: written(`^[A-Za-z0-9_.-]+$`, "an @id"), max: 255, doc: "@id of the reverse_proxy handler, or of its only upstream."}},
 	{name: "file", shape: fileAt("JSON file that Caddy loads at a start or reload. A swap rewrites its upstreams. Without it, a reload undoes a switch.")},
 	{name: "log", shape: fileAt("Access log in JSON, in which the watch counts users' errors.")},
+	{name: "canary", shape: &shape{kind: kindText, syntax: written(`^[A-Za-z0-9_.-]+$`, "an @id"), max: 255, doc: "@id of the map handler that splits users for a canary."}},
 	{name: "blue", required: true, shape: words("Dial addresses for blue.")},
 	{name: "green", required: true, shape: words("Dial addresses for green.")},
 }}
@@ -105,6 +108,7 @@ var nginx = &shape{kind: kindObject, doc: "nginx, switched by rewriting an inclu
 	{name: "reload", shape: &shape{kind: kindTexts, min: 1, doc: "Custom reload command: a list of arguments, or a string for sh -c."}},
 	{name: "tells", shape: &shape{kind: kindText, syntax: headerSyntax, max: 128, doc: "Response header with the upstream's address, which shows the live colour."}},
 	{name: "log", shape: fileAt("Access log of this service with the format '$status $upstream_addr \"$http_user_agent\"', in which the watch counts users' errors.")},
+	{name: "canary", shape: word("Variable of the split_clients block in the include file, which a canary rewrites.")},
 	{name: "blue", required: true, shape: words("Server addresses for blue.")},
 	{name: "green", required: true, shape: words("Server addresses for green.")},
 }}
@@ -115,6 +119,7 @@ var traefik = &shape{kind: kindObject, doc: "Traefik, switched through its file 
 	{name: "metrics", shape: &shape{kind: kindText, max: 1024, doc: "URL of Traefik's Prometheus metrics, in which the watch counts users' errors. Default: /metrics next to the API."}},
 	{name: "service", shape: word("Traefik service whose servers a swap replaces.")},
 	{name: "router", shape: word("Router whose service a swap replaces.")},
+	{name: "canary", shape: weighted},
 	{name: "blue", required: true, shape: words("Server URLs for blue, or the router's service for blue.")},
 	{name: "green", required: true, shape: words("Server URLs for green, or the router's service for green.")},
 }}

@@ -44,6 +44,7 @@ type Service struct {
 	Compose     Compose
 	Ports       Ports
 	Gate        Gate
+	Canary      Canary
 	Verify      time.Duration // how long a swap is monitored for automatic rollback
 	Drain       time.Duration // how long the old colour gets to finish its requests
 	Hold        time.Duration // how long the old colour is kept running for a rollback
@@ -149,6 +150,7 @@ type HAProxy struct {
 	Map         string // as named in HAProxy's configuration
 	File        string // local path of the map file; "" if not accessible
 	Key         string
+	Canary      string // the map of canaries; "" means canary.map next to Map
 	Blue, Green string // backends
 }
 
@@ -161,6 +163,7 @@ type Caddy struct {
 	ID          string // @id of the reverse_proxy handler, or of its only upstream
 	File        string // the JSON file that Caddy loads; "" if there is none
 	Log         string // optional access log, in JSON
+	Canary      string // optional @id of the map handler that splits users
 	Blue, Green []string
 }
 
@@ -176,6 +179,7 @@ type Nginx struct {
 	Reload      []string // custom reload command; nil means send SIGHUP
 	Tells       string   // optional response header with the upstream's address
 	Log         string   // optional access log, for users' errors
+	Canary      string   // optional variable of the split_clients block, without its $
 	Blue, Green []string
 }
 
@@ -184,11 +188,12 @@ func (n Nginx) Servers(c Colour) []string { return pick(c, n.Blue, n.Green) }
 
 // Traefik is switched through its file provider.
 type Traefik struct {
-	File        string // file in the provider's directory, which Traefik must watch
-	API         string // optional URL of the API, used to confirm a switch
-	Metrics     string // URL of the Prometheus metrics; "" means /metrics next to the API
-	Service     string // the Traefik service whose servers are replaced, or
-	Router      string // the router whose service is replaced
+	File        string    // file in the provider's directory, which Traefik must watch
+	API         string    // optional URL of the API, used to confirm a switch
+	Metrics     string    // URL of the Prometheus metrics; "" means /metrics next to the API
+	Service     string    // the Traefik service whose servers are replaced, or
+	Router      string    // the router whose service is replaced
+	Canary      *Weighted // optional
 	Blue, Green []string
 }
 

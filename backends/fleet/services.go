@@ -62,6 +62,7 @@ func (d *decoder) service(v *value, t *taken) {
 	}
 	d.gate(v.get("gate"), &s)
 	d.roles(v, &s)
+	d.canary(v.get("canary"), &s)
 	d.fleet.Services = append(d.fleet.Services, s)
 }
 
@@ -229,7 +230,7 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 		p.Host = cmp.Or(p.Host, p.HAProxy.Key)
 	case v.get("caddy") != nil:
 		kind = v.get("caddy")
-		p.Caddy = &Caddy{Admin: kind.str("admin"), ID: kind.str("id"), Blue: kind.get("blue").texts(), Green: kind.get("green").texts()}
+		p.Caddy = &Caddy{Admin: kind.str("admin"), ID: kind.str("id"), Canary: kind.str("canary"), Blue: kind.get("blue").texts(), Green: kind.get("green").texts()}
 		for name, to := range map[string]*string{"file": &p.Caddy.File, "log": &p.Caddy.Log} {
 			if kind.str(name) != "" {
 				*to = path(kind.get(name))
@@ -283,7 +284,7 @@ func (d *decoder) apart(v *value) {
 }
 
 func (d *decoder) haproxy(v *value, path func(*value) string) (*HAProxy, string) {
-	h := &HAProxy{Socket: v.str("socket"), Map: v.str("map"), Key: v.str("key"), Blue: v.str("blue"), Green: v.str("green")}
+	h := &HAProxy{Socket: v.str("socket"), Map: v.str("map"), Key: v.str("key"), Canary: v.str("canary"), Blue: v.str("blue"), Green: v.str("green")}
 	switch file := v.str("file"); {
 	case file != "":
 		h.File = path(v.get("file"))
@@ -299,7 +300,7 @@ func (d *decoder) haproxy(v *value, path func(*value) string) (*HAProxy, string)
 }
 
 func (d *decoder) nginx(v *value, path func(*value) string) (*Nginx, string) {
-	n := &Nginx{Upstream: v.str("upstream"), Tells: v.str("tells"), Reload: command(v.get("reload")), PID: nginxPID,
+	n := &Nginx{Upstream: v.str("upstream"), Tells: v.str("tells"), Canary: strings.TrimPrefix(v.str("canary"), "$"), Reload: command(v.get("reload")), PID: nginxPID,
 		Blue: v.get("blue").texts(), Green: v.get("green").texts()}
 	for name, to := range map[string]*string{"include": &n.Include, "config": &n.Config, "pid": &n.PID, "log": &n.Log} {
 		if p := v.str(name); p != "" {
@@ -317,6 +318,7 @@ func (d *decoder) traefik(v *value, path func(*value) string) (*Traefik, string)
 	}
 	d.httpURL(v.get("api"))
 	d.httpURL(v.get("metrics"))
+	d.weighted(v.get("canary"), t, path)
 	if t.Router != "" && (len(t.Blue) > 1 || len(t.Green) > 1) {
 		d.add(v.get("router").at, "", "a router takes one service per colour")
 	}

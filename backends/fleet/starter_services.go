@@ -41,6 +41,7 @@ func (w *writer) service(s Service) {
 		w.fields(kv{"ports", raw(flow(portFields(s.Ports)...))})
 	}
 	w.fields(kv{"gate", raw(flow(gateFields(s.Gate)...))})
+	w.canary(s.Canary)
 	w.fields(kv{"verify", span1(s.Verify)}, kv{"drain", span1(s.Drain)}, kv{"hold", span1(s.Hold)}, kv{"auto_retire", s.AutoRetire})
 	if !s.Headless() {
 		w.line("    traffic:")
@@ -74,17 +75,17 @@ func trafficFields(t Traffic) []kv {
 	switch {
 	case t.HAProxy != nil:
 		h := t.HAProxy
-		return append(out, kv{"haproxy", raw(flow(kv{"socket", h.Socket}, kv{"map", h.Map}, kv{"file", h.File}, kv{"key", h.Key}, kv{"blue", h.Blue}, kv{"green", h.Green}))})
+		return append(out, kv{"haproxy", raw(flow(kv{"socket", h.Socket}, kv{"map", h.Map}, kv{"file", h.File}, kv{"key", h.Key}, kv{"canary", h.Canary}, kv{"blue", h.Blue}, kv{"green", h.Green}))})
 	case t.Caddy != nil:
 		c := t.Caddy
-		return append(out, kv{"caddy", raw(flow(kv{"admin", c.Admin}, kv{"id", c.ID}, kv{"file", c.File}, kv{"log", c.Log}, kv{"blue", c.Blue}, kv{"green", c.Green}))})
+		return append(out, kv{"caddy", raw(flow(kv{"admin", c.Admin}, kv{"id", c.ID}, kv{"file", c.File}, kv{"log", c.Log}, kv{"canary", c.Canary}, kv{"blue", c.Blue}, kv{"green", c.Green}))})
 	case t.Nginx != nil:
 		n := t.Nginx
 		return append(out, kv{"nginx", raw(flow(kv{"include", n.Include}, kv{"upstream", n.Upstream}, kv{"config", n.Config}, kv{"pid", n.PID},
-			kv{"reload", n.Reload}, kv{"tells", n.Tells}, kv{"log", n.Log}, kv{"blue", n.Blue}, kv{"green", n.Green}))})
+			kv{"reload", n.Reload}, kv{"tells", n.Tells}, kv{"log", n.Log}, kv{"canary", n.Canary}, kv{"blue", n.Blue}, kv{"green", n.Green}))})
 	}
 	f := t.Traefik
-	return append(out, kv{"traefik", raw(flow(kv{"file", f.File}, kv{"api", f.API}, kv{"metrics", f.Metrics}, kv{"service", f.Service}, kv{"router", f.Router}, kv{"blue", f.Blue}, kv{"green", f.Green}))})
+	return append(out, kv{"traefik", raw(flow(kv{"file", f.File}, kv{"api", f.API}, kv{"metrics", f.Metrics}, kv{"service", f.Service}, kv{"router", f.Router}, kv{"canary", weightedFields(f.Canary)}, kv{"blue", f.Blue}, kv{"green", f.Green}))})
 }
 
 // span0 formats a duration and omits it if zero; span1 never omits it.

@@ -41,6 +41,7 @@ type Proxy struct {
 
 	mu       sim.Mutex         // held during health checks
 	colours  map[string]string // maps host to backend
+	canaries map[string]canary // by host
 	backends map[string]*backend
 	refusal  string // if set, the error returned for every change
 	deaf     bool   // accepts changes but ignores them
@@ -234,7 +235,7 @@ func (p *Proxy) readMap() error {
 			colours[f[0]] = f[1]
 		}
 	}
-	p.colours = colours
+	p.colours, p.canaries = colours, map[string]canary{}
 	return nil
 }
 
@@ -242,7 +243,7 @@ func (p *Proxy) readMap() error {
 func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	host, _, _ := strings.Cut(strings.ToLower(r.Host), ":")
 	p.mu.Lock()
-	name := p.colours[host]
+	name := p.backendFor(host, r)
 	if colour := r.Header.Get(previewHeader); !p.closed && (colour == "blue" || colour == "green") {
 		if i := strings.LastIndexByte(name, '_'); i > 0 {
 			name = name[:i+1] + colour
@@ -375,6 +376,8 @@ func (p *Proxy) command(f []string) string {
 		return fmt.Sprintf("Name: HAProxy\nVersion: 2.6.12-lab\nPid: %d\nUptime_sec: 5\n", p.pid)
 	case word(0) == "show" && word(1) == "map" && len(f) == 2:
 		return "# id (file) description\n0 (" + p.mapFile + ") pattern loaded from file\n"
+	case word(1) == "map" && word(2) == p.canaryMap():
+		return p.canaryCommand(word(0), word(3), word(4))
 	case word(1) == "map" && word(2) != p.mapFile:
 		return "Unknown map identifier. Please use #<id> or <file>.\n"
 	case word(0) == "show" && word(1) == "map":

@@ -35,6 +35,7 @@ type ServiceOptions struct {
 	Verify  time.Duration             // default 10 s
 	Drain   time.Duration             // default 10 s
 	Hold    time.Duration             // default 30 min
+	Canary  fleet.Canary
 
 	Roles       []fleet.Role // each gets a service in the Compose file
 	Passthrough bool         // its containers terminate TLS themselves; see AddEndpoints
@@ -226,7 +227,7 @@ func (l *Lab) servesAt(engine string, labels map[string]string) string {
 func (l *Lab) fleetServices(engines []fleet.Engine) (out []fleet.Service) {
 	for _, s := range l.services {
 		f := fleet.Service{Name: s.Name, Engines: s.Engines, Colours: s.Colours, Image: s.Image, Images: s.Images, Compose: fleet.Compose{File: s.compose, Service: s.Name},
-			Ports: fleet.Ports{Container: 8080, Publish: s.ports[s.Engines[0]], Engines: s.ports}, Gate: s.gate(), Roles: s.Roles,
+			Ports: fleet.Ports{Container: 8080, Publish: s.ports[s.Engines[0]], Engines: s.ports}, Gate: s.gate(), Roles: s.Roles, Canary: s.Canary,
 			Verify: cmp.Or(s.Verify, 10*time.Second), Drain: cmp.Or(s.Drain, 10*time.Second), Hold: cmp.Or(s.Hold, 30*time.Minute)}
 		for _, e := range engines {
 			if e.Name == s.Engines[0] {

@@ -112,6 +112,9 @@ func (c *caddy) look(ctx context.Context) (*View, error) {
 	if err := c.kept(ctx, v); err != nil {
 		return nil, err
 	}
+	if err := c.share(ctx, v); err != nil {
+		return nil, err
+	}
 	return v, c.counts(ctx, v, delay || err != nil)
 }
 

@@ -168,6 +168,13 @@ func (t *traefik) count(ctx context.Context, v *View) {
 		v.blind("Traefik serves no metrics", mend)
 	case t.Router == "":
 		t.tally.add(began, serviceResponses(text, qualified(t.Service)), v)
+		for _, c := range fleet.Colours {
+			if t.Canary != nil {
+				more := serviceResponses(text, qualified(t.Canary.Member(c)))
+				v.side(c).Requests += more.all
+				v.side(c).Errors += more.errors
+			}
+		}
 	default:
 		totals{fleet.Blue: serviceResponses(text, qualified(t.Blue[0])), fleet.Green: serviceResponses(text, qualified(t.Green[0]))}.show(v)
 	}

@@ -54,6 +54,9 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 			return nil, err
 		}
 	}
+	if err := h.share(ctx, v); err != nil {
+		return nil, err
+	}
 	return v, h.earlier(ctx, v)
 }
 

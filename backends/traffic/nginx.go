@@ -52,6 +52,7 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 		}
 	}
 	n.file.check(ctx, v, Switches)
+	n.keptShare(string(text), v)
 	m := readMaster(ctx, n.on, n.PID)
 	v.Leaving = len(m.leaving)
 	if err := n.inForce(ctx, v, m); err != nil {
@@ -64,11 +65,11 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 	return v, nil
 }
 
-// open counts the connections to colours that are not live. Only workers from before a
+// open counts the connections to colours that get no users. Only workers from before a
 // reload can have any.
 func (n *nginx) open(ctx context.Context, v *View, m master) {
 	for c, side := range map[fleet.Colour]*Side{fleet.Blue: &v.Blue, fleet.Green: &v.Green} {
-		if c == v.Live {
+		if c == v.Live || c == v.Canary.To {
 			continue
 		}
 		open, err := 0, m.err
@@ -138,13 +139,21 @@ func uncommented(text string) string {
 }
 
 func (n *nginx) swap(ctx context.Context, _ *View, to fleet.Colour) error {
+	return n.apply(ctx, to, Share{})
+}
+
+// apply sets the live colour and the canary in one reload.
+func (n *nginx) apply(ctx context.Context, to fleet.Colour, share Share) error {
 	before, err := n.file.read(ctx)
 	if err != nil {
 		return err
 	}
-	after, err := n.pointed(string(before), to)
+	after, err := n.pointed(n.shared(string(before), share), to)
 	if err != nil {
 		return err
+	}
+	if share.Percent > 0 && string(after) != n.shared(string(before), share) {
+		return &reason{why: n.Include + " no longer points to " + string(to)}
 	}
 	if n.Tells == "" { // writing the file and restoring it would leave the live colour unknown
 		if err := n.test(ctx); err != nil {
@@ -167,7 +176,7 @@ func (n *nginx) swap(ctx context.Context, _ *View, to fleet.Colour) error {
 	if err := n.reload(ctx); err != nil {
 		return back(err)
 	}
-	return n.wait(ctx, to, workers)
+	return n.wait(ctx, to, share, workers)
 }
 
 // steady is the number of consecutive probes that must see the new colour when processes
@@ -177,13 +186,16 @@ const steady = 5
 
 // wait blocks until all workers use the reloaded config. old lists the workers from before
 // the reload.
-func (n *nginx) wait(ctx context.Context, to fleet.Colour, old []int) error {
+func (n *nginx) wait(ctx context.Context, to fleet.Colour, share Share, old []int) error {
 	limited, cancel := context.WithTimeout(ctx, reloadLimit)
 	defer cancel()
 	pause := retry.Backoff{Min: 10 * time.Millisecond, Max: 100 * time.Millisecond}
 	for good := 0; ; {
 		now, err := n.look(limited)
-		if err != nil || now.Live != to {
+		if err == nil && share.Percent > 0 && now.Canary != share && !now.unloaded {
+			return &reason{why: "someone else changed " + n.Include + " at the same time"}
+		}
+		if err != nil || now.Live != to || now.Canary != share || now.unloaded {
 			good = 0
 		} else if good++; good >= steady {
 			return nil
@@ -245,17 +257,17 @@ func (n *nginx) leave(ctx context.Context, to fleet.Colour) error {
 	if err != nil {
 		return err
 	}
-	after, err := n.pointed(string(before), to)
+	after, err := n.pointed(n.shared(string(before), Share{}), to)
 	if err != nil {
 		return err
 	}
 	return n.file.write(before, after)
 }
 
-// settle rewrites the file to match the live colour. Without a header, it also reloads,
-// because nothing else would prove that the new file is in force.
+// settle rewrites the file to match the live colour. With a canary or without a header, it
+// also reloads, because nothing else would prove that the new file is in force.
 func (n *nginx) settle(ctx context.Context, was *View) error {
-	if n.Tells == "" {
+	if n.Tells == "" || was.Canary.Percent > 0 {
 		return n.swap(ctx, was, was.Live)
 	}
 	return n.leave(ctx, was.Live)

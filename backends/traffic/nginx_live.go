@@ -38,6 +38,9 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
 	}
 	told := sanitize.Line(a.Header.Get(n.Tells))
 	live, foreign := n.names.colour(ctx, told)
+	if other := n.loadedShare(a, v); other != "" {
+		live, foreign = other, false
+	}
 	last := n.last.Load()
 	switch {
 	case foreign:

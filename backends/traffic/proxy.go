@@ -29,6 +29,8 @@ type driver interface {
 	settle(ctx context.Context, was *View) error
 	// leave updates the saved config while the proxy is down.
 	leave(ctx context.Context, to fleet.Colour) error
+	// split sets the canary, and returns once that is in force.
+	split(ctx context.Context, live fleet.Colour, to Share) error
 }
 
 // counter is a driver whose counts of responses come from a log or from metrics. A failure
@@ -40,6 +42,7 @@ type counter interface {
 // forcer is a driver that can switch the running proxy without updating its saved config.
 type forcer interface {
 	force(ctx context.Context, to fleet.Colour) error
+	share(ctx context.Context, v *View) error
 }
 
 // Proxy is one proxy in front of one service. It is a watch.Source and provides the read
@@ -130,7 +133,7 @@ func (p *Proxy) Look(ctx context.Context) (*View, error) {
 
 // Switch moves traffic from one colour to the other and verifies the result. If neither from
 // nor to is live, it changes nothing and returns a *MovedError. It is idempotent and
-// completes a partial switch. If the live colour is unknown, the switch makes it known.
+// completes a partial switch, and it ends any canary. If the live colour is unknown, the switch makes it known.
 func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,12 +142,12 @@ func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 	switch {
 	case err != nil:
 		return p.fail(op, err)
-	case v.Live == to && v.Agrees():
+	case v.Only(to):
 		return nil
 	case v.Live != from && v.Live != to && !v.Unknown():
 		return &MovedError{p.spec.Name, from, v.Live, v.LiveName}
 	}
-	if err := p.drv.swap(ctx, v, to); err != nil {
+	if err := p.switchAll(ctx, v, to); err != nil {
 		return p.fail(op, err)
 	}
 	return nil
@@ -155,7 +158,11 @@ func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 func (p *Proxy) Leave(to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.fail("leave", p.drv.leave(context.Background(), to))
+	err := p.drv.leave(context.Background(), to)
+	if t, ok := p.drv.(*traefik); ok && t.Canary != nil {
+		err = errors.Join(err, t.keepShare(context.Background(), Share{}))
+	}
+	return p.fail("leave", err)
 }
 
 // Force switches only the running proxy. Use it when the saved config cannot be read or
@@ -168,7 +175,15 @@ func (p *Proxy) Force(ctx context.Context, to fleet.Colour) error {
 	if !ok {
 		return p.fail("switch", &reason{why: "it cannot be switched without its saved configuration"})
 	}
-	return p.fail(fmt.Sprintf("switch to %s", to), f.force(ctx, to))
+	var v View
+	err := f.force(ctx, to)
+	if err == nil {
+		err = f.share(ctx, &v)
+	}
+	if err == nil && v.Canary.Percent > 0 {
+		err = p.drv.split(ctx, to, Share{})
+	}
+	return p.fail(fmt.Sprintf("switch to %s", to), err)
 }
 
 // Settle updates the proxy's saved config to match the live colour.

@@ -20,17 +20,25 @@ import (
 // two seconds for further changes (providers.providersThrottleDuration).
 const applyLimit = 20 * time.Second
 
+// applyPace is the shortest pause between two checks of that.
+const applyPace = 20 * time.Millisecond
+
 // traefik switches by rewriting a file that Traefik's file provider watches. The active
 // config comes from Traefik's API; without the API, only the file is known.
 type traefik struct {
 	fleet.Traefik
-	file  *saved
-	http  *http.Client
-	tally tally
+	file    *saved
+	weights *saved // the file of the canary; nil if there is none
+	http    *http.Client
+	tally   tally
 }
 
 func newTraefik(spec fleet.Traefik, on machine) *traefik {
-	return &traefik{Traefik: spec, file: savedIn(on, spec.File, "traefik"), http: &http.Client{Transport: bound.NewTransport(&http.Transport{DisableKeepAlives: true, DialContext: on.dial}, apiAnswer.Always)}}
+	t := &traefik{Traefik: spec, file: savedIn(on, spec.File, "traefik"), http: &http.Client{Transport: bound.NewTransport(&http.Transport{DisableKeepAlives: true, DialContext: on.dial}, apiAnswer.Always)}}
+	if spec.Canary != nil {
+		t.weights = savedIn(on, spec.Canary.File, "traefik")
+	}
+	return t
 }
 
 func (t *traefik) look(ctx context.Context) (*View, error) {
@@ -48,6 +56,7 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	if t.API == "" {
 		v.Live, v.LiveName = v.Kept, v.KeptName
 		v.lacks(Tells, "a switch is not confirmed: without its API, Traefik is assumed to have loaded its file", `set "api"`)
+		v.NoCanary = `it needs "api"`
 		return v, nil
 	}
 	have, servers, err := t.inForce(ctx)
@@ -61,7 +70,7 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	if v.Live != "" {
 		v.side(v.Live).Servers = servers
 	}
-	return v, nil
+	return v, t.share(ctx, v)
 }
 
 // inFile returns the colour that the file routes to.
@@ -175,7 +184,7 @@ func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, applyLimit)
 	defer cancel()
-	pause := retry.Backoff{Min: 20 * time.Millisecond, Max: 500 * time.Millisecond}
+	pause := retry.Backoff{Min: applyPace, Max: 500 * time.Millisecond}
 	for {
 		now, err := t.look(limited)
 		if err == nil && now.Live == to {

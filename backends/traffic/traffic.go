@@ -32,6 +32,10 @@ type View struct {
 	Insecure string   // why the connection to the proxy is insecure; "" if secure or local
 	Notes    []string // side effects and risks of switching this proxy
 
+	Canary   Share  // the users that go to a colour of their own
+	NoCanary string // why the proxy cannot split its users, or ""
+	unloaded bool   // its file has another canary than the running proxy
+
 	CutsStreams string // the one of Notes that says why a switch cuts open streams, if it does
 
 	Gaps    []Gap // promises that it cannot keep as it is set up

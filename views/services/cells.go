@@ -147,7 +147,7 @@ func healthStyle(t *kit.Theme, health string) kit.Style {
 // otherCell shows the idle colour, or the service's current run.
 func otherCell(s *Screen, it *item) kit.Cell {
 	t := s.look.Theme
-	if it.going != nil {
+	if it.going != nil && (it.underWay() || it.OtherState != "canary") {
 		sign, style := t.Glyph.Busy, t.Busy
 		if !it.underWay() {
 			sign, style = t.Glyph.Warn, t.Warn
@@ -164,7 +164,7 @@ func otherCell(s *Screen, it *item) kit.Cell {
 		style = t.Dim
 	case "unknown":
 		sign, style = t.Glyph.Unknown, t.Unknown
-	case "not ready", "gate failed":
+	case "not ready", "gate failed", "canary":
 		sign, style = t.Glyph.Warn, t.Warn
 	}
 	return kit.Cell{Text: sign + " " + text, Style: style}
@@ -176,7 +176,7 @@ func otherText(it *item, now time.Time) string {
 	if v := version(it.OtherVersion, it.OtherDigest); v != "" {
 		words = append(words, v)
 	}
-	state := it.OtherState
+	state := it.OtherStatus()
 	switch {
 	case state == "not ready" && it.OtherHealth != "healthy" && it.OtherHealth != "running": // otherwise the cause is a proxy that reports it as down
 		state = it.OtherHealth

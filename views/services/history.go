@@ -10,6 +10,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/oneoff"
+	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 )
 
@@ -48,7 +49,7 @@ type recorded struct {
 func History(runs []actions.RunRecord) (out []Event) {
 	for _, r := range runs {
 		verb, ok := strings.CutPrefix(r.Kind, "service.")
-		if !ok && !services.Builds(&r) || r.Kind == oneoff.ID {
+		if !ok && !services.Builds(&r) || r.Kind == oneoff.ID || r.Kind == swap.Promote || r.Kind == swap.Abort {
 			continue
 		}
 		e := Event{Run: r.ID, What: verb, Status: string(r.Status), User: r.Actor.User, Created: r.Created, Reason: r.Reason, Error: r.Error}

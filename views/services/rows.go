@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 	"ringside/views/screen/releases"
 )
@@ -33,13 +34,15 @@ type Row struct {
 	Sessions    *int       `json:"sessions"` // open requests and streams
 	Requests    *float64   `json:"requests_per_second"`
 	Errors      *float64   `json:"errors_per_second"`
+	Share       *int       `json:"share"` // of users, in percent; below 100 during a canary
 
 	Other         string     `json:"other"`       // the idle colour
-	OtherState    string     `json:"other_state"` // empty, ready, held (for a rollback), gate failed, not ready, unknown
+	OtherState    string     `json:"other_state"` // empty, ready, canary, held (for a rollback), gate failed, not ready, unknown
 	OtherVersion  string     `json:"other_version"`
 	OtherDigest   string     `json:"other_digest"`
 	OtherHealth   string     `json:"other_health"`
 	OtherSessions *int       `json:"other_sessions"`
+	OtherShare    *int       `json:"other_share"`
 	HeldUntil     *time.Time `json:"held_until"` // kept for rollback until this time
 	HeldBy        string     `json:"held_by"`
 
@@ -99,7 +102,13 @@ func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
 		}
 	}
 	ready, _ := s.Ready(other.Colour)
+	share := s.Share().Percent
+	if s.Live != "" && !s.Headless() {
+		r.Share, r.OtherShare = known(100-share), known(share)
+	}
 	switch {
+	case share > 0:
+		r.OtherState = "canary"
 	case r.OtherHealth == "unknown":
 		r.OtherState = "unknown"
 	case other.Empty():
@@ -114,6 +123,14 @@ func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
 		r.OtherState = "ready"
 	}
 	return r
+}
+
+// OtherStatus returns OtherState, with the share of a canary.
+func (r Row) OtherStatus() string {
+	if r.OtherShare != nil && *r.OtherShare > 0 {
+		return fmt.Sprintf("%s %d %%", r.OtherState, *r.OtherShare)
+	}
+	return r.OtherState
 }
 
 func known(n int) *int {
@@ -202,14 +219,16 @@ type Part struct {
 	Role     string `json:"role,omitempty"`      // roles only: the name in the Compose file
 	ExitCode *int   `json:"exit_code,omitempty"` // roles only
 
-	Kind    string `json:"kind"`    // job, worker or singleton; haproxy, caddy, nginx or traefik
-	LiveIs  string `json:"live_is"` // the live target, in the proxy's own terms
-	KeptIs  string `json:"kept_is"` // the target in its saved config
-	Settled bool   `json:"settled"` // the two match
-	Blue    *int   `json:"blue_sessions"`
-	Green   *int   `json:"green_sessions"`
-	Notes   string `json:"notes"` // costs or risks of a switch
-	Error   string `json:"error"`
+	Kind       string `json:"kind"`    // job, worker or singleton; haproxy, caddy, nginx or traefik
+	LiveIs     string `json:"live_is"` // the live target, in the proxy's own terms
+	KeptIs     string `json:"kept_is"` // the target in its saved config
+	Settled    bool   `json:"settled"` // the two match
+	Blue       *int   `json:"blue_sessions"`
+	Green      *int   `json:"green_sessions"`
+	BlueShare  *int   `json:"blue_share"` // of users, in percent
+	GreenShare *int   `json:"green_share"`
+	Notes      string `json:"notes"` // costs or risks of a switch
+	Error      string `json:"error"`
 }
 
 // Parts lists the containers and proxies of a service.
@@ -238,6 +257,9 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 		if v := p.View; v != nil {
 			r.LiveIs, r.KeptIs, r.Settled, r.Notes = v.LiveName, v.KeptName, v.Saved(), strings.Join(v.Remarks(), "; ")
 			r.Blue, r.Green = known(v.Blue.Sessions), known(v.Green.Sessions)
+			if v.Live != "" {
+				r.BlueShare, r.GreenShare = known(v.Percent(fleet.Blue)), known(v.Percent(fleet.Green))
+			}
 		}
 		if p.Err != nil {
 			r.Error = p.Err.Error()

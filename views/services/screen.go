@@ -99,6 +99,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	switch id {
 	case keymap.DeploySwap:
 		return s.deployAndSwap()
+	case keymap.SwapCanary:
+		return s.swapWithCanary()
 	case keymap.CancelRun:
 		return s.cancel()
 	case keymap.ResumeRun:

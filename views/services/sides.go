@@ -55,6 +55,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 	blue, green := &it.svc.Blue, &it.svc.Green
 	gates := releases.Gates(d.s.snap.Runs)
 	s.both("", d.role, blue, green)
+	d.shares(s)
 	release := func(name string, of func(impact.Release) string) {
 		s.both(name, func(c *impact.ColourState) string {
 			r, same := c.Release()
@@ -125,7 +126,7 @@ func (d *detail) role(c *impact.ColourState) string {
 		return t.Glyph.Good + " " + d.ink(c.Colour).Paint(name) + t.Strong.Paint(" live")
 	}
 	state := it.OtherState
-	if it.HeldUntil != nil {
+	if it.HeldUntil != nil && state != "canary" {
 		state = fmt.Sprintf("kept %s for rollback", kit.Age(it.HeldUntil.Sub(d.s.snap.Now)))
 	}
 	return t.Off.Paint(t.Glyph.Off) + " " + d.ink(c.Colour).Paint(name) + " " + state
@@ -291,6 +292,9 @@ func (d *detail) proxies(s *kit.Sheet, w int) {
 			continue
 		}
 		glyph, says := t.Glyph.Good, d.ink(v.Live).Paint(string(v.Live))+" live ("+v.LiveName+")"
+		if v.Splits() {
+			says += fmt.Sprintf(", %d %% on %s", v.Canary.Percent, v.Canary.To)
+		}
 		if v.Live == "" {
 			glyph, says = t.Bad.Paint(t.Glyph.Bad), cmp.Or(v.LiveName, "live colour unknown")+": "+v.Why
 		}

@@ -65,6 +65,9 @@ func (d *detail) users(w, side int) string {
 	if live == "" {
 		return kit.Fit(" "+t.Bad.Paint(t.Glyph.Bad+" users: "+d.it.svc.Why), w, false, t.Glyph.Ellipsis)
 	}
+	if d.it.svc.Share().Percent > 0 {
+		return d.split(w, side)
+	}
 	rate := ""
 	if r := d.it.Requests; r != nil {
 		rate = " " + perSecond(*r) + " req/s"
@@ -83,7 +86,7 @@ func (d *detail) users(w, side int) string {
 	return kit.Fit(strings.Repeat(" ", max(0, at))+d.ink(live).Paint(text)+t.Dim.Paint(rate), w, false, t.Glyph.Ellipsis)
 }
 
-// box draws one colour in four lines. Only the live one has a coloured border.
+// box draws one colour in four lines. Only one with users has a coloured border.
 func (d *detail) box(c fleet.Colour, w int) []string {
 	t, state, now := *d.s.look.Theme, d.it.svc.Colour(c), d.s.snap.Now
 	r, _ := state.Release()
@@ -94,6 +97,8 @@ func (d *detail) box(c fleet.Colour, w int) []string {
 		t.Border, t.Dim, note = d.ink(c), d.ink(c), "LIVE"
 	case d.it.Live == "":
 		note = ""
+	case d.it.svc.Share().To == c:
+		t.Border, t.Dim, note = d.ink(c), d.ink(c), "CANARY"
 	case d.rolledBack():
 		note = t.Bad.Paint(t.Glyph.Bad + " failed")
 	case d.it.HeldUntil != nil:
@@ -188,6 +193,8 @@ func (d *detail) sentence() string {
 	on := "Users are on " + d.release(live) + "."
 	r, e := d.run()
 	switch {
+	case it.svc.Share().Percent > 0:
+		return d.canarySentence()
 	case r != nil && r.Alive && !r.Status.Final() && e.To == it.Live && e.What != "rollback" && watched(r):
 		return upper(live) + " serves all users. If it fails now, Ringside rolls back."
 	case r != nil && r.Alive && !r.Status.Final():
@@ -229,7 +236,7 @@ func watched(r *actions.RunRecord) bool {
 // moved reports whether a run has started switching users.
 func moved(r *actions.RunRecord) bool {
 	for _, s := range r.Steps {
-		if phases[s.Key] == phases[services.StepSwitch] && !s.Started.IsZero() {
+		if (phases[s.Key] == phases[services.StepSwitch] || services.IsShare(s.Key)) && !s.Started.IsZero() {
 			return true
 		}
 	}

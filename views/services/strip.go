@@ -40,8 +40,11 @@ func (d *detail) strip(w int) string {
 	var parts []part
 	for _, i := range r.Order() {
 		s := &r.Steps[i]
-		key, _, _ := strings.Cut(s.Key, "/") // a job's key ends with its name
+		key, rest, _ := strings.Cut(s.Key, "/") // a job's key ends with its name, a stage's with its share
 		word := phases[key]
+		if key == services.StepStage {
+			word = rest + " %"
+		}
 		switch at := slices.IndexFunc(parts, func(p part) bool { return p.word == word }); {
 		case word == "":
 		case at >= 0:
@@ -51,13 +54,16 @@ func (d *detail) strip(w int) string {
 		default:
 			parts = append(parts, part{word: word, status: s.Status})
 		}
-		if more := releases.Amount(r, s, d.s.snap.Now); more != "" && (word == "watch" || word == "drain") {
+		if more := releases.Amount(r, s, d.s.snap.Now); more != "" && (word == "watch" || word == "drain" || key == services.StepStage) {
+			if key == services.StepStage {
+				more = fmt.Sprintf("%d/%d", s.Done, s.Total)
+			}
 			parts[slices.IndexFunc(parts, func(p part) bool { return p.word == word })].more = " " + more
 		}
 	}
 	if d.rolledBack() { // the switch did happen; steps that never started no longer matter
 		parts = append(slices.DeleteFunc(parts, func(p part) bool {
-			return p.status != actions.Succeeded && p.status != actions.Failed && p.word != "switch"
+			return p.status != actions.Succeeded && p.status != actions.Failed && (p.word != "switch" || p.status == actions.NotStarted)
 		}), part{word: "roll back", status: actions.Succeeded})
 	}
 	var words []string

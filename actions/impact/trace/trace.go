@@ -222,7 +222,7 @@ func (w *World) users(e fleet.Engine, img *docker.Image) (out []Container) {
 // user traffic.
 func Idle(services []impact.Service, c *docker.Container) bool {
 	return slices.ContainsFunc(services, func(s impact.Service) bool {
-		return s.Name == c.Labels[fleet.LabelService] && s.Live != "" && s.Live != fleet.Colour(c.Labels[fleet.LabelColour])
+		return s.Name == c.Labels[fleet.LabelService] && s.Live != "" && s.Share().Percent == 0 && s.Live != fleet.Colour(c.Labels[fleet.LabelColour])
 	})
 }
 

@@ -71,6 +71,7 @@ func Actions(w services.World, r syncs.Registries) []actions.Action {
 			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG or REPOSITORY@DIGEST"},
 			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "first copy it to registries that lack it, using the configured syncs"},
 			{Name: "swap", Flag: true, Default: "false", Check: checkBool, Help: "swap if the gate passes"},
+			swap.CanaryArg,
 			{Name: "contract-migration", Flag: true, Default: "false", Check: checkBool, Help: "the release includes a contract migration: older releases will not work after it"},
 			{Name: "skip-jobs", Flag: true, Default: "false", Check: checkBool, Help: "do not run the release's jobs, such as its migration"},
 			{Name: "start-missing", Flag: true, Default: "false", Check: checkBool, Help: "first start the long-lived parts that are not running, such as a database"},

@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -68,6 +69,9 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 	if err != nil {
 		return nil, err
 	}
+	if shares, _ := fleet.ParseShares(args[swap.CanaryArg.Name]); shares != nil && args["swap"] != "true" {
+		return nil, &actions.ArgumentError{Err: errors.New("deploy: a canary moves users; add --swap")}
+	}
 	want, err := parseImage(args["image"])
 	if err == nil {
 		err = want.fits(s)
@@ -116,6 +120,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)
 		sw.Will, sw.Contract = l.p.Release, l.p.Migration
+		if err := sw.AddCanary(&l.Tell, now, args[swap.CanaryArg.Name]); err != nil {
+			return nil, err
+		}
 		sw.Survey(ctx, env, &l.Tell)
 		l.p.Swap = &sw
 		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !l.older)

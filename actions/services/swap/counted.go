@@ -3,6 +3,7 @@ package swap
 import (
 	"math"
 
+	"ringside/backends/base/human"
 	"ringside/backends/traffic"
 )
 
@@ -30,6 +31,10 @@ func (c counted) percent() float64 {
 	return 100 * float64(c.Errors) / float64(c.Requests)
 }
 
+func (c counted) String() string {
+	return human.Count(c.Errors, "error") + " in " + human.Count(c.Requests, "response")
+}
+
 // Thresholds for judging an error rate.
 const (
 	enough = 20 // responses needed for a baseline, or for a verdict before the watch is over
@@ -45,6 +50,18 @@ func (c counted) exceeds(allowed float64, over bool) bool {
 	}
 	n, p := float64(c.Requests), allowed/100
 	return over || c.Requests >= enough && float64(c.Errors) > n*p+3*math.Sqrt(n*p*(1-p))
+}
+
+// beyondChance reports whether a release with the allowed error rate would have so many errors
+// less than once in 1,000 tries, by Chernoff's bound. It holds for any number of responses, so a
+// canary need not wait for many. The rate must be above the allowed one.
+func (c counted) beyondChance(allowed float64) bool {
+	p, q := allowed/100, c.percent()/100
+	surprise := float64(c.Errors) * math.Log(q/p)
+	if good := c.Requests - c.Errors; good > 0 {
+		surprise += float64(good) * math.Log((1-q)/(1-p))
+	}
+	return surprise > math.Log(1000)
 }
 
 // meter adds up what users got from one colour through one proxy, across resets of its

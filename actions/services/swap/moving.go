@@ -63,9 +63,11 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 				return false, actions.Observed(name + " does not answer")
 			case err != nil:
 				return false, err
-			case v.Live == want && v.Agrees():
+			case v.Only(want):
 				_ = services.Switched(m.env, m.s, x, want, nil) // on failure, the next plan removes it from the list
 				return true, nil
+			case v.Live == want && v.Splits():
+				return false, actions.Observed(fmt.Sprintf("%s sends %d %% to %s", name, v.Canary.Percent, v.Canary.To))
 			case v.Unknown():
 				return false, actions.Observed(fmt.Sprintf("the live colour of %s is unknown: %s", name, v.Why))
 			}

@@ -192,7 +192,7 @@ func stillLive(env *actions.Env, w services.World, s fleet.Service, p retired) a
 				if x.View == nil && slices.Contains(p.Silent, x.Name) {
 					continue // the user chose to ignore this proxy
 				}
-				if x.View == nil || x.View.Live != p.Live || !x.View.Agrees() {
+				if x.View == nil || x.View.Live != p.Live || !x.View.Agrees() || x.View.Splits() {
 					return fmt.Errorf("not all users are on %s: %s", p.Live, orLive(x))
 				}
 			}
@@ -204,6 +204,8 @@ func orLive(x impact.ProxyState) string {
 	switch {
 	case x.View == nil:
 		return x.Name + " does not answer"
+	case x.View.Splits():
+		return fmt.Sprintf("%s sends %d %% to %s", x.Name, x.View.Canary.Percent, x.View.Canary.To)
 	case !x.View.Agrees():
 		return fmt.Sprintf("%s sends users to %s, but its saved config says %s", x.Name, x.View.LiveName, x.View.KeptName)
 	}

@@ -39,12 +39,12 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	m := &moving{World: w, env: env, s: s, p: p, proxies: proxies}
 	before, after := m.legSteps()
 	work := &shift{moving: m}
-	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), before, work.undoHook(), work.anchor()) {
+	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), before, work.undoHook(), m.canarySteps(), work.anchor()) {
 		add(st)
 	}
 	for _, x := range proxies {
 		if !slices.Contains(p.Silent, x.Spec().Name) {
-			add(m.switchStep(x))
+			add(m.unlessAborted(x, m.switchStep(x)))
 		}
 	}
 	for _, x := range proxies {

@@ -30,6 +30,8 @@ func Actions(w services.World) []actions.Action {
 			help: "Send a service's users back to the previous colour, while it is still running."}).action(),
 		retire(w),
 		settle(w),
+		steer(w, actions.Action{ID: Promote, Verb: "promote", Title: "Promote the canary", Help: "Skip the remaining stages of a running canary, and move all users."}),
+		steer(w, actions.Action{ID: Abort, Verb: "abort", Title: "Abort the canary", Help: "Send the users of a canary back to the live colour."}),
 	}
 }
 
@@ -64,6 +66,8 @@ type Params struct {
 	Back     bool           `json:"back,omitempty"`     // a rollback, which broken components must not block
 	Blind    []string       `json:"blind,omitempty"`    // proxies that did not count users' errors at planning time
 
+	Canary *Stages `json:"canary,omitempty"` // nil to move all users at once
+
 	Roles    []fleet.RoleKind `json:"roles,omitempty"` // the kinds of roles that follow the users
 	Hooks    []fleet.Hook     `json:"hooks,omitempty"`
 	Contract bool             `json:"contract,omitempty"` // the old release cannot run any more, so nothing is undone automatically
@@ -78,13 +82,17 @@ type Params struct {
 }
 
 func (a *way) action() actions.Action {
-	return actions.Action{ID: a.id, Urgent: !a.hold, Verb: a.verb, Title: a.title, Help: a.help, Takes: fleet.KindService, Why: a.why, Build: a.build, Rebuild: a.rebuild}
+	x := actions.Action{ID: a.id, Urgent: !a.hold, Verb: a.verb, Title: a.title, Help: a.help, Takes: fleet.KindService, Why: a.why, Build: a.build, Rebuild: a.rebuild}
+	if a.hold {
+		x.Args = []actions.Arg{CanaryArg}
+	}
+	return x
 }
 
 // why returns the reason the action does not apply, using only cached state.
 func (a *way) why(env *actions.Env, targets []fleet.Target) string {
 	st := watched(env, targets)
-	if st.Live == "" {
+	if st.Live == "" || st.Share().Percent > 0 {
 		return ""
 	}
 	if other := st.Colour(st.Live.Other()); other.Empty() && known(other) {
@@ -112,13 +120,16 @@ func known(c *impact.ColourState) bool {
 	return true
 }
 
-func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
+func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 	s, err := services.Find(env, targets[0])
 	if err != nil {
 		return nil, err
 	}
 	st := services.Now(ctx, env, a.World, s)
 	t := services.Tell{Back: !a.hold}
+	if t.Back && st.Share().Percent > 0 {
+		return buildAbort(env, a.World, st)
+	}
 	if t.Back {
 		presume(ctx, env, &t, &st)
 	}
@@ -155,6 +166,9 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		t.Add("gate/failed-before", actions.Warn, s.Name, "%s %s failed its gate at %s and will be tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), g.Why())
 	}
 	if !p.Back {
+		if err := p.AddCanary(&t, st, args[CanaryArg.Name]); err != nil {
+			return nil, err
+		}
 		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
 		p.Survey(ctx, env, &t)
 	}

@@ -28,7 +28,7 @@ func servicesCommand(a *cli.App) *cobra.Command {
 	c := cli.Group("services", "Services: live colour, idle colour, history", "service", "s")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(cli.Grouped("look", servicesList(a), servicesShow(a), servicesHistory(a))...)
-	c.AddCommand(a.CommandsOf("service.settle")...)
+	c.AddCommand(a.CommandsOf("service.promote", "service.abort", "service.settle")...)
 	c.AddCommand(execCommand(a))
 	return c
 }
@@ -244,8 +244,8 @@ func serviceColumns(a *cli.App) []cli.Column[view.Row] {
 			if r.Other == "" {
 				return cli.Cell{}
 			}
-			style := map[string]kit.Style{"ready": cli.GoodStyle, "held": cli.GoodStyle, "not ready": cli.BadStyle, "gate failed": cli.BadStyle, "unknown": cli.DimStyle, "empty": cli.DimStyle}[r.OtherState]
-			return cli.Cell{Text: g.Off + " " + r.Other + " " + r.OtherState, Style: style}
+			style := map[string]kit.Style{"ready": cli.GoodStyle, "held": cli.GoodStyle, "canary": cli.WarnStyle, "not ready": cli.BadStyle, "gate failed": cli.BadStyle, "unknown": cli.DimStyle, "empty": cli.DimStyle}[r.OtherState]
+			return cli.Cell{Text: g.Off + " " + r.Other + " " + r.OtherStatus(), Style: style}
 		}},
 		{Title: "VERSION", Flex: true, Cell: cli.TextCell(func(r view.Row) string { return orDigest(r.OtherVersion, r.OtherDigest) })},
 		{Title: "KEPT", Right: true, Drop: 1, Cell: cli.TextCell(func(r view.Row) string {
@@ -364,6 +364,9 @@ func proxyColumns(a *cli.App) []cli.Column[view.Part] {
 		{Title: "LIVE", Cell: func(p view.Part) cli.Cell {
 			if p.Error != "" {
 				return cli.Cell{Text: g.Unknown + " no answer", Style: cli.BadStyle}
+			}
+			if p.BlueShare != nil && *p.BlueShare%100 != 0 {
+				return cli.Cell{Text: fmt.Sprintf("blue %d %%, green %d %%", *p.BlueShare, *p.GreenShare), Style: cli.WarnStyle}
 			}
 			return cli.Cell{Text: cmp.Or(p.LiveIs, g.Unknown+" unknown"), Style: cli.BoldStyle}
 		}},

@@ -97,7 +97,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		t.Addresses(st.Service, c, open...)
 	}
 	for _, f := range t.Findings {
-		if f.Level == actions.Block {
+		if f.Level == actions.Block && f.Guard != "canary" {
 			errs = append(errs, fmt.Errorf("%s %s", f.Subject, f.Text))
 		}
 	}
@@ -105,6 +105,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	for _, p := range st.Proxies {
 		if p.View == nil {
 			continue
+		}
+		if s.Canary.Shares != nil && p.View.NoCanary != "" {
+			errs = append(errs, fmt.Errorf("%s cannot split users for a canary: %s", p.Name, p.View.NoCanary))
 		}
 		for _, g := range gaps(ctx, a, s, p.Name, p.View) {
 			switch {
