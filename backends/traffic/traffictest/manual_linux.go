@@ -26,6 +26,7 @@ type Setup struct {
 	Kind        string
 	Blue, Green [2]string
 	Mounted     bool     // the proxy gets the switched file as a single mount, as in a container
+	Canary      bool     // with the additions of docs/canary.md
 	Edits       []string // pairs of old and new text, for all of the example's files
 	Args        []string // replace the program's arguments; DIR stands for its directory
 }
@@ -45,13 +46,7 @@ type Example struct {
 
 // printed returns the files shown in a section of docs/services.md, by path.
 func printed(t testing.TB, section string) map[string]string {
-	manual, _ := inRepository("docs/services.md") // reading it fails too
-	doc, err := os.ReadFile(manual)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, _ := strings.Cut(string(doc), "\n### "+section+"\n")
-	text, _, _ = strings.Cut(text, "\n##")
+	text := manual(t, "docs/services.md", section)
 	files := map[string]string{}
 	for _, m := range regexp.MustCompile("(?s)`([^`\n]+)`[^`\n]*:\n\n```[a-z]*\n(.*?)```\n").FindAllStringSubmatch(text, -1) {
 		files[m[1]] = m[2]
@@ -73,7 +68,11 @@ func (s Setup) Start(t testing.TB) *Example {
 	here := strings.NewReplacer("/etc/"+s.Kind, dir, "/run/haproxy", dir, "/var/log/"+s.Kind, dir, "127.0.0.1:2019", admin, "127.0.0.1:8080", admin,
 		"127.0.0.1:80", e.listen, "bind :80", "bind "+e.listen, "listen 80", "listen "+e.listen, `":80"`, `"`+e.listen+`"`,
 		"10.0.0.11:19001", s.Blue[0], "10.0.0.12:19001", s.Blue[1], "10.0.0.11:19002", s.Green[0], "10.0.0.12:19002", s.Green[1])
-	files := printed(t, map[string]string{"haproxy": "HAProxy", "nginx": "nginx", "caddy": "Caddy", "traefik": "Traefik"}[s.Kind])
+	section := map[string]string{"haproxy": "HAProxy", "nginx": "nginx", "caddy": "Caddy", "traefik": "Traefik"}[s.Kind]
+	files := printed(t, section)
+	if s.Canary {
+		addCanary(t, section, files)
+	}
 	for path, text := range files {
 		files[path] = here.Replace(strings.NewReplacer(s.Edits...).Replace(text))
 	}
