@@ -18,6 +18,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/lab"
+	"ringside/backends/traffic"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/demo"
@@ -49,6 +50,7 @@ var wishes = []string{
 	"sandbox.drop eval-tanaka", "sandbox.reap eval-tanaka", "swift.probe objects", "swift.replace sw003/d1",
 	"sync.run tyo-sha", "tag.copy tokyo/team/web:1.9.1 to=tokyo/team/web:stable", "tag.delete tokyo/team/web:1.9.1",
 	"service.deploy web image=1.9.3", "service.swap web", "service.rollback web", "service.retire web", "service.settle search", "service.exec search command=true",
+	"service.promote search", "service.abort search",
 }
 
 // demoWorld is the demo's fleet, read once. Its clock stands still, so that facts age only when a
@@ -89,6 +91,11 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	faults := l.Faults()
 	if err := errors.Join(faults[slices.IndexFunc(faults, func(f lab.Fault) bool { return f.ID == "hand/search" })].Toggle(),
 		w.Installs.Store.Put(install.Record{Host: "sw122", Profile: "storage", Run: "earlier", Began: w.now, Stage: install.Installed, Missing: "no report"})); err != nil {
+		t.Fatal(err)
+	}
+	search, _ := w.Fleet.Service("search")
+	if err := errors.Join(w.Proxies("search")[0].Raise(t.Context(), traffic.Share{To: fleet.Blue, Percent: 5}, true),
+		w.Ledger().Begin(t.Context(), actions.RunRecord{ID: "canary", Kind: "service.swap", Status: actions.Running, Created: w.now, Actor: w.LatestEnv.Actor, Targets: []fleet.Target{search.Target()}})); err != nil {
 		t.Fatal(err)
 	}
 	w.read(t)

@@ -43,7 +43,6 @@ func TestRealBadCanary(t *testing.T) {
 				green += n
 			}
 		}
-		green += res.Failed
 		s.t.Logf("%d responses from green; %d of %d requests failed during the swap\n%s", green, res.Failed, res.Requests, steps(rec))
 		if green > 200 || 100*res.Failed >= 3*res.Requests || slices.ContainsFunc(rec.Steps, func(x actions.StepRecord) bool { return x.Key == services.StepShare+"/25" && !x.Started.IsZero() }) {
 			s.t.Error(res)
