@@ -64,7 +64,7 @@ func (d *detail) shares(s sides) {
 func (d *detail) canarySentence() string {
 	t, svc := d.s.look.Theme, &d.it.svc
 	on := fmt.Sprintf("%d %% of users are on %s.", svc.Share().Percent, d.release(svc.Share().To))
-	if !svc.Running && svc.Unfinished != "" {
+	if d.it.going != nil && !d.it.underWay() {
 		return t.Bad.Paint(t.Glyph.Bad+" Not watched:") + " " + on + " b ends it, u resumes."
 	}
 	return on + " P promotes it, A aborts."

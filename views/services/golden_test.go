@@ -15,6 +15,7 @@ var places = map[string]func(*robot){
 	"swapping":  func(r *robot) { swapping(r.world); r.Tick() },
 	"detail":    func(r *robot) { r.Press("enter") },
 	"run":       func(r *robot) { swapping(r.world); r.Press("enter"); r.Tick() },
+	"canary":    func(r *robot) { splitting(r.world); r.Press("enter"); r.Tick() },
 	"held":      func(r *robot) { r.Press("down", "enter") },
 	"undecided": func(r *robot) { r.screen.Show("service//search"); r.Press("enter") },
 	"unsettled": func(r *robot) { r.screen.Show("service//docs"); r.Press("enter") },
