@@ -62,7 +62,7 @@ func (d *detail) shares(s sides) {
 
 // canarySentence says who is on the canary, and what to do next.
 func (d *detail) canarySentence() string {
-	t, svc := d.s.look.Theme, &d.it.svc
+	t, svc := d.s.look.Theme, d.it.svc
 	on := fmt.Sprintf("%d %% of users are on %s.", svc.Share().Percent, d.release(svc.Share().To))
 	if d.it.going != nil && !d.it.underWay() {
 		return t.Bad.Paint(t.Glyph.Bad+" Not watched:") + " " + on + " b ends it, u resumes."
