@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
+	"ringside/views/screen"
 )
 
 // splitting adds a swap of web that is in the second stage of its canary.
@@ -32,7 +33,11 @@ func TestCanary(t *testing.T) {
 		t.Errorf("%+v\n%+v", row, proxy)
 	}
 	r := newRobot(t, w, 80, 21)
-	if r.Press("enter", "C", "P", "A"); fmt.Sprint(r.acts) != "[service.swap service.promote service.abort]" {
+	r.Press("enter", "C")
+	if a, ok := r.Last().(screen.Act); !ok || a.Action != "service.swap" || a.Args["canary"] != "5,25,100" {
+		t.Errorf("C asks for %+v", r.Last())
+	}
+	if r.Press("P", "A"); fmt.Sprint(r.acts) != "[service.promote service.abort]" {
 		t.Errorf("acts %v", r.acts)
 	}
 	w.runs[0].Alive, w.runs[0].Status = false, actions.Interrupted
