@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -127,9 +128,12 @@ func TestCanaries(t *testing.T) {
 			t.Errorf("%s\n\n%s\n\n%s", text, o.broken[0], strings.Join(o.log, "\n"))
 		}
 	}
-	last := 40 // a swap has fewer moments
-	for moment := 6; moment < last && !t.Failed(); moment += 7 {
-		for _, then := range []string{"", "aoi$ ringside runs resume LAST\nit succeeded"} {
+	first, last := 13, 13 // just after the first share
+	if os.Getenv("RINGSIDE_TEST_ALL") == "1" {
+		first, last = 8, 56
+	}
+	for moment := first; moment <= last && !t.Failed(); moment++ {
+		for _, then := range []string{"", "aoi$ ringside runs resume LAST", "aoi$ ringside runs rollback LAST"} {
 			text := fmt.Sprintf("add canary\naoi$ ringside swap web # kill-after %d\n%s", moment, then)
 			if o := play(t, lines(text)); len(o.broken) > 0 {
 				t.Errorf("%s\n\n%s\n\n%s", text, o.broken[0], strings.Join(o.log, "\n"))
