@@ -146,7 +146,7 @@ func (c *Client) send(ctx context.Context, member, method, path string, body, in
 			return err
 		}
 	}
-	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(member, "/")+"/api/v2/"+path, bytes.NewReader(text))
+	req, err := http.NewRequestWithContext(ctx, method, strings.TrimRight(member, "/")+"/api/v2/"+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
@@ -169,7 +169,7 @@ func (c *Client) send(ctx context.Context, member, method, path string, body, in
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", res.Status, bytes.TrimSpace(bound.Start(res.Body, 200)))
+		return fmt.Errorf("%s: %s", res.Status, explain(res, method == http.MethodGet || path == "alerts"))
 	}
 	if into == nil {
 		return nil
@@ -181,4 +181,19 @@ func (c *Client) send(ctx context.Context, member, method, path string, body, in
 		return errors.New("the response is not from Alertmanager's API; check the url")
 	}
 	return nil
+}
+
+// explain says what to do about a refusal, or else quotes it. If the path always exists, a 404
+// means that the url is wrong.
+func explain(res *http.Response, exists bool) string {
+	if to, err := res.Location(); err == nil {
+		return fmt.Sprintf("it redirects to %s://%s%s; the url must lead straight to Alertmanager", to.Scheme, to.Host, to.EscapedPath())
+	}
+	switch {
+	case res.StatusCode == http.StatusUnauthorized:
+		return `check "credential:"`
+	case res.StatusCode == http.StatusNotFound && exists:
+		return "the url must include Alertmanager's route prefix, and end before /api"
+	}
+	return string(bytes.TrimSpace(bound.Start(res.Body, 200)))
 }

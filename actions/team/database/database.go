@@ -84,6 +84,7 @@ func (d *DB) open(ctx context.Context) (*pgxpool.Pool, error) {
 	} else if c.ConnConfig.Password != "" {
 		secrets.Login(c.ConnConfig.User, c.ConnConfig.Password)
 	}
+	dropClientSettings(c.ConnConfig.RuntimeParams)
 	c.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec // PgBouncer loses prepared statements
 	c.ConnConfig.ConnectTimeout, c.ConnConfig.MaxProtocolMessageBodyLen = team.Timeout, maxAnswer
 	c.ConnConfig.RuntimeParams["application_name"] = "ringside"
@@ -91,6 +92,18 @@ func (d *DB) open(ctx context.Context) (*pgxpool.Pool, error) {
 	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // Call retries instead
 	d.pool, err = pgxpool.NewWithConfig(d.life, c)
 	return d.pool, err
+}
+
+// dropClientSettings removes settings of psql that pgx would send to the server, which refuses them.
+// Those that demand protection or choose the server stay, and so remain an error.
+func dropClientSettings(params map[string]string) {
+	for _, key := range []string{"keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout",
+		"fallback_application_name", "sslcompression", "gsslib", "gssdelegation"} {
+		delete(params, key)
+	}
+	if mode := params["gssencmode"]; mode == "disable" || mode == "prefer" {
+		delete(params, "gssencmode")
+	}
 }
 
 // Login returns the role that this process asks for. A pooler may replace it.
@@ -187,12 +200,15 @@ func (d *DB) probe() {
 	d.away = nil
 }
 
+// denied is PostgreSQL's code for a missing right.
+const denied = "42501"
+
 // advice is for the error codes of PostgreSQL that a setup can cause.
 var advice = map[string]string{
 	"3F000": "run ringside team init",
 	"42883": "run ringside team init",
-	"42501": "ringside team init prints the grants that your role needs",
-	"28P01": "check your role and its password",
+	denied:  "ringside team init prints the grants that your role needs",
+	"28P01": `check your role, and its password in "credential:" or ~/.pgpass`,
 }
 
 func unusable(err error) error {

@@ -3,10 +3,12 @@ package database
 import (
 	"context"
 	"embed"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // Version is the schema that this program uses. N.sql leads to version N from the one before; never
@@ -36,8 +38,10 @@ func (d *DB) Init(ctx context.Context) (was int, err error) {
 	}
 	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		run := func(script string) error { return tx.Conn().PgConn().Exec(ctx, script).Close() }
+		// CREATE SCHEMA IF NOT EXISTS needs a right to the database even if the schema exists.
 		if err := run(`SET LOCAL idle_in_transaction_session_timeout = '1min'; SELECT pg_advisory_xact_lock(hashtext('ringside.schema'));
-			CREATE SCHEMA IF NOT EXISTS ringside; CREATE TABLE IF NOT EXISTS ringside.versions (version integer PRIMARY KEY)`); err != nil {
+			DO $$ BEGIN IF to_regnamespace('ringside') IS NULL THEN CREATE SCHEMA ringside; END IF; END $$;
+			CREATE TABLE IF NOT EXISTS ringside.versions (version integer PRIMARY KEY)`); err != nil {
 			return err
 		}
 		if err := tx.QueryRow(ctx, "SELECT coalesce(max(version), 0) FROM ringside.versions").Scan(&was); err != nil {
@@ -57,6 +61,9 @@ func (d *DB) Init(ctx context.Context) (was int, err error) {
 		}
 		return nil
 	})
+	if e := new(*pgconn.PgError); errors.As(err, e) && (*e).Code == denied {
+		err = fmt.Errorf("%s; run this as the role that owns the database, or its schema ringside", (*e).Message)
+	}
 	return was, unusable(err)
 }
 
