@@ -47,7 +47,7 @@ func FollowPower(db *database.DB, bmcs *bmc.Set) func(ctx context.Context) {
 	by, waiting := map[string]*bmc.Controller{}, map[*bmc.Controller]bool{}
 	for _, c := range bmcs.All() {
 		by[c.RelayName()], waiting[c] = c, true
-		c.SparePolls(time.Now().Add(2 * relayEvery))
+		c.SparePolls(time.Now().Add(bmc.RelayLasts)) // or until the first answer or its timeout
 	}
 	return func(ctx context.Context) {
 		for after := int64(0); len(by) > 0 && ctx.Err() == nil; retry.Rest(ctx, relayEvery, nil) {

@@ -55,6 +55,7 @@ type Controller struct {
 
 	listening sync.Mutex
 	report    func(fleet.Reading) // callback of the running Watch, or nil
+	early     *fleet.Reading      // relayed before there was one
 }
 
 // newController returns the controller for h, which must have a BMC. It does not connect

@@ -53,7 +53,7 @@ func (c *Controller) Relay(text string, at time.Time) error {
 	c.SparePolls(at.Add(RelayLasts))
 	f := r.Facts
 	if f == nil {
-		c.tell(fleet.Reading{Source: c.Name(), At: at, Err: &fleet.Error{Where: "bmc " + c.host.Name, Op: "read power", Trouble: Trouble(sanitize.Line(string(r.Trouble))), Why: sanitize.Line(r.Why)}})
+		c.pass(fleet.Reading{Source: c.Name(), At: at, Err: &fleet.Error{Where: "bmc " + c.host.Name, Op: "read power", Trouble: Trouble(sanitize.Line(string(r.Trouble))), Why: sanitize.Line(r.Why)}})
 		return nil
 	}
 	f.Host, f.Driver, f.Insecure = c.host.Name, sanitize.Line(f.Driver), sanitize.Line(f.Insecure)
@@ -66,8 +66,19 @@ func (c *Controller) Relay(text string, at time.Time) error {
 		c.known, c.was, c.changed, c.watts = f.Power, f.Was, f.Changed, f.Watts
 	}
 	c.mu.Unlock()
-	c.tell(fleet.Reading{Source: c.Name(), At: at, Facts: f})
+	c.pass(fleet.Reading{Source: c.Name(), At: at, Facts: f})
 	return nil
+}
+
+// pass reports a relayed reading, or keeps it for a Watch that has yet to begin.
+func (c *Controller) pass(r fleet.Reading) {
+	c.listening.Lock()
+	defer c.listening.Unlock()
+	if c.report == nil {
+		c.early = &r
+	} else {
+		c.report(r)
+	}
 }
 
 // SparePolls keeps Watch from polling by itself until the given time.

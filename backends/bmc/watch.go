@@ -82,7 +82,10 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 func (c *Controller) listen(report func(fleet.Reading)) {
 	c.listening.Lock()
 	defer c.listening.Unlock()
-	c.report = report
+	if c.report = report; report != nil && c.early != nil {
+		report(*c.early)
+		c.early = nil
+	}
 }
 
 // expectChange makes Watch poll faster for a while.

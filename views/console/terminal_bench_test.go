@@ -89,6 +89,22 @@ func benchPowerKeys(b *testing.B, n int, env ...string) { pressKeys(b, showHosts
 
 // showHosts opens the power screen on the lab's hosts, and waits until all have been read.
 func showHosts(b *testing.B, n int, env ...string) *ptytest.Session {
+	_, file := poweredHosts(b, n, "")
+	s := ptytest.Open(b, ptytest.Options{Env: append(env, state(b)...)}, binary(b), "--config", file)
+	seeHosts(s, n)
+	return s
+}
+
+func seeHosts(s *ptytest.Session, n int) {
+	s.See("Attention")
+	s.Press("2")
+	s.Until("all hosts", 5*time.Minute, func(screen string) bool {
+		return strings.Contains(strings.ReplaceAll(screen, ",", ""), fmt.Sprintf("■ %d on", n))
+	})
+}
+
+// poweredHosts starts a lab of hosts with IPMI, and writes a configuration that ends with more.
+func poweredHosts(b *testing.B, n int, more string) (*lab.Lab, string) {
 	dir := b.TempDir()
 	l, err := lab.Start(lab.Options{Engines: []lab.EngineOptions{}, Hosts: bmc.Many(n), Seed: 1, Dir: dir})
 	if err != nil {
@@ -102,11 +118,7 @@ func showHosts(b *testing.B, n int, env ...string) *ptytest.Session {
 	for i, h := range f.Hosts {
 		fmt.Fprintf(config, "  - {name: %s, site: tokyo, rack: r%02d, bmc: {address: %s, port: %d, driver: ipmi, credential: %s}}\n", h.Name, i/20+1, h.BMC.Address, h.BMC.Port, h.BMC.Credential)
 	}
-	s := ptytest.Open(b, ptytest.Options{Env: append(env, state(b)...)}, binary(b), "--config", write(b, dir, config.String()))
-	s.See("Attention")
-	s.Press("2")
-	s.Until("all hosts", time.Minute, func(screen string) bool { return strings.Contains(screen, fmt.Sprintf("■ %d on", n)) })
-	return s
+	return l, write(b, dir, config.String()+more)
 }
 
 // benchStillPower polls 240 BMCs every few seconds while nothing changes.
