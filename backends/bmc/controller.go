@@ -206,6 +206,11 @@ func (c *Controller) Close(ctx context.Context) error {
 	i, r := c.ipmi, c.redfish
 	c.driver, c.ipmi, c.redfish = nil, nil, nil
 	c.mu.Unlock()
+	return c.logOut(ctx, i, r)
+}
+
+// logOut ends the sessions of the drivers that are not nil. A later call would log in again.
+func (c *Controller) logOut(ctx context.Context, i *ipmi, r *redfish) error {
 	ctx, cancel := context.WithTimeout(ctx, c.linger)
 	defer cancel()
 	var err error

@@ -1,6 +1,7 @@
 package bmc
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -96,4 +97,13 @@ func (c *Controller) sparedFor() time.Duration {
 		return 0
 	}
 	return time.Until(c.spared)
+}
+
+// freeSession ends the session that a plan, a detail or an earlier poll has left. IPMI's keepalive
+// would hold it for ever.
+func (c *Controller) freeSession(ctx context.Context) {
+	c.mu.Lock()
+	i, r := c.ipmi, c.redfish
+	c.mu.Unlock()
+	_ = c.logOut(context.WithoutCancel(ctx), i, r) // otherwise the session expires
 }

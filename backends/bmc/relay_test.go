@@ -53,8 +53,8 @@ func (r *relay) close() {
 	r.wg.Wait()
 }
 
-// relayed is like newRelay, but cleans up when the test ends.
-func relayed(t testing.TB, h fleet.Host) (*relay, fleet.Host) {
+// behindRelay is like newRelay, but cleans up when the test ends.
+func behindRelay(t testing.TB, h fleet.Host) (*relay, fleet.Host) {
 	t.Helper()
 	r, h, err := newRelay(h, 0)
 	must(t, err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/client"
 
+	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 )
 
@@ -42,6 +43,26 @@ func TestOneSession(t *testing.T) {
 		_, err := c.Status(soon(t))
 		if e := trouble(t, err); !strings.Contains(e.Why, "closed the connection") {
 			t.Errorf("%+v", e)
+		}
+	})
+}
+
+// While another process's readings spare the polls, no session stays open.
+func TestASparedWatchFreesItsSession(t *testing.T) {
+	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
+		status(t, c)
+		c.linger = patience
+		c.SparePolls(time.Now().Add(time.Hour))
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		done := make(chan struct{})
+		go func() { c.Watch(ctx, func(fleet.Reading) {}); close(done) }()
+		until(t, "the session ends", func() bool { return b.Counters().Closed == 1 })
+		cancel()
+		<-done
+		status(t, c)
+		if n := b.Counters(); n.Opened != 2 || n.Open != 1 {
+			t.Errorf("after the next read: %+v", n)
 		}
 	})
 }
@@ -82,7 +103,7 @@ func TestLostDatagrams(t *testing.T) {
 	t.Parallel()
 	l := start(t, fast, lab.Spec{Name: "sw001"})
 	b := l.BMCs.All()[0]
-	r, h := relayed(t, l.Hosts()[0])
+	r, h := behindRelay(t, l.Hosts()[0])
 	c := opened(t, New(h, l.Credentials()[lab.Credential]))
 	status(t, c)
 

@@ -50,6 +50,7 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 			return
 		case <-timer.C:
 			if wait := c.sparedFor(); wait > 0 {
+				c.freeSession(ctx)
 				timer.Reset(wait + rand.N(startSpread))
 				continue
 			}
