@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"ringside/backends/alertmanager"
-	"ringside/backends/lab/amtest"
 	"ringside/backends/fleet"
+	"ringside/backends/lab/amtest"
 )
 
 // The real Alertmanager says which alerts our silences cover.
