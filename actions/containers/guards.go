@@ -17,7 +17,8 @@ import (
 
 // Guards returns the checks for container plans.
 func Guards(engines Engines) []actions.Guard {
-	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours, Strict: []string{"services"}}, {Name: "hold", Check: successors}, remains.Guard(engines)}
+	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours, Strict: []string{"services"}}, {Name: "hold", Check: successors}, {Name: "lock", Check: beingRecreated},
+		remains.Guard(engines)}
 }
 
 // colours reports the services whose users would be affected by losing the targets.
@@ -51,7 +52,7 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		entry, _ := env.State().Entry("docker/" + t.Scope)
 		if facts, ok := entry.Facts.(*docker.Facts); ok { // the other guards report an unread engine
 			for _, c := range facts.Containers {
-				if c.ID != t.ID && (c.Name == t.Name || strings.HasPrefix(c.Name, t.Name+"-new-")) {
+				if c.ID != t.ID && (c.Name == t.Name || c.Name == stagedName(t.Name, t.ID)) {
 					made = append(made, impact.ContainerTarget(c))
 				}
 			}
@@ -61,6 +62,35 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		return actions.Found(held...)
 	}
 	return actions.DoesNotApply
+}
+
+// beingRecreated blocks a plan on a container that a running recreate has made. That run's lock is on
+// the old container, after which the two are named.
+func beingRecreated(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	var out []actions.Finding
+	for _, t := range p.Targets {
+		if t.Kind != fleet.KindContainer || env.Ledger == nil {
+			continue
+		}
+		entry, _ := env.State().Entry("docker/" + t.Scope)
+		facts, ok := entry.Facts.(*docker.Facts)
+		if !ok {
+			continue // the other guards report an unread engine
+		}
+		for _, old := range facts.Containers {
+			if old.Name != docker.KeptName(t.Name, old.ID) && t.Name != stagedName(old.Name, old.ID) {
+				continue
+			}
+			locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
+			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Concerns(env, impact.ContainerTarget(old)) }); i >= 0 {
+				out = append(out, actions.NewFinding("lock/recreating", actions.Block, t.String(), "is still being recreated by "+locks[i].Holder()+"; wait for that run"))
+			}
+		}
+	}
+	if out == nil {
+		return actions.DoesNotApply
+	}
+	return actions.Found(out...)
 }
 
 // enginesOf returns the engines of a plan's containers.

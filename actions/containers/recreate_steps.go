@@ -18,7 +18,9 @@ import (
 // aside returns the old container's name after the recreate, and staged returns the new
 // container's temporary name.
 func (r recreation) aside() string  { return docker.KeptName(r.Old.Name, r.Old.ID) }
-func (r recreation) staged() string { return fmt.Sprintf("%s-new-%.6s", r.Old.Name, r.Old.ID) }
+func (r recreation) staged() string { return stagedName(r.Old.Name, r.Old.ID) }
+
+func stagedName(name, id string) string { return fmt.Sprintf("%s-new-%.6s", name, id) }
 
 // healthLimit is how long a new container may take to become healthy.
 const healthLimit = 5 * time.Minute

@@ -50,7 +50,7 @@ func together(ctx context.Context, env *actions.Env, p *actions.Plan) actions.An
 		if len(locks) == 0 || slices.Contains(own, h.Name) {
 			continue
 		}
-		t := fleet.Target{Kind: fleet.KindHost, ID: h.Name, Name: h.Name}
+		t := impact.HostTarget(h)
 		keys := actions.KeysOf(env, t)
 		if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Account == "" && l.Target == t.Key() || l.Keys.Meet(keys) }); i >= 0 {
 			others, by = append(others, h.Name), locks[i]

@@ -35,6 +35,14 @@ var found = map[string]string{
 		add storage
 		aoi$ ringside power off s1 # meanwhile 3
 		ben$ ringside power off s2`,
+	"one account switches off two storage nodes from two terminals": `
+		add storage
+		aoi$ ringside power off s1 # meanwhile 1
+		aoi$ ringside power restart s3`,
+	"a container is changed while its recreate still watches it": `
+		aoi$ ringside containers recreate e1/db --image postgres:16.4 # meanwhile 14
+		aoi$ ringside containers limits e1/db --cpus 1
+		crash e1/db`,
 	"a power run is rolled back after two BMC addresses changed places": `
 		aoi$ ringside power on old
 		wait 20s

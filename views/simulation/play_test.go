@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,6 +30,7 @@ type outcome struct {
 // play lets a sequence of events happen to a new fleet, and then ends all faults and tidies up.
 func play(t *testing.T, events []string) (o outcome) {
 	stalled := time.AfterFunc(5*time.Minute, func() {
+		debug.SetTraceback("all")
 		panic("the simulated clock stands still; is a sync.Mutex held while time passes?\n" + strings.Join(events, "\n"))
 	})
 	defer stalled.Stop()
@@ -62,7 +64,7 @@ func (w *world) until(done func() bool) {
 		for _, b := range w.bmcs {
 			b.Running() // a BMC catches up with the clock when it is asked
 		}
-		synctest.Wait()
+		w.rest()
 		w.mu.Lock()
 		w.look()
 		pause := time.Second
@@ -95,6 +97,18 @@ func (w *world) until(done func() bool) {
 		select {
 		case <-w.poke:
 		case <-time.After(pause):
+		}
+	}
+}
+
+// rest waits until nothing moves and no proxy is busy. One that checks a paused container holds its
+// lock while time passes, which the judge must not wait for.
+func (w *world) rest() {
+	for at := (time.Time{}); !at.Equal(time.Now()); {
+		synctest.Wait()
+		at = time.Now()
+		for _, name := range proxies {
+			w.proxy(name).Live("web.example")
 		}
 	}
 }
@@ -161,6 +175,7 @@ func (w *world) happen(event string) {
 }
 
 func (w *world) accident(verb, object string) {
+	w.rest()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range w.processes {

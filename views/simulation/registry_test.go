@@ -95,7 +95,7 @@ func (r *registries) look() {
 			r.tags[ref], _ = one.Digest("team/app", tag)
 			pushed, real := r.pushed[was]
 			if real && was != r.tags[ref] && !slices.ContainsFunc(r.writers[name], func(p *process) bool {
-				return p.run != nil && (p.run.kind == "sync.run" && !p.has("rollback") || pushed.After(p.confirmed) || names(p.run.plans, "team/app:"+tag) && pushed.Before(p.run.first.started) ||
+				return p.run != nil && (p.run.kind == "sync.run" && !p.has("rollback") || !pushed.Before(p.confirmed) || names(p.run.plans, "team/app:"+tag) && pushed.Before(p.run.first.started) ||
 					p.run.kind == "sync.run" && pushed.Before(p.run.first.started))
 			}) {
 				r.w.fail("destroyed", "%v took %s from an image that no plan had seen", r.writers[name], ref)

@@ -120,7 +120,7 @@ func shrink(t *testing.T, events []string, o outcome) ([]string, outcome) {
 	invariant, _, _ := strings.Cut(o.broken[0], ":")
 	for shorter := true; shorter; {
 		shorter = false
-		for i := len(events) - 1; i >= 0; i-- {
+		for i := len(events) - 1; i >= 0 && !strings.HasPrefix(events[i], "add "); i-- {
 			tries := [][]string{slices.Delete(slices.Clone(events), i, i+1)}
 			if plain, _, ok := strings.Cut(events[i], " # "); ok {
 				tries = append(tries, slices.Replace(slices.Clone(events), i, i+1, plain))
