@@ -79,7 +79,7 @@ func (d *decoder) team(v *value) {
 		}
 		r := ApprovalRule{Environments: e.get("environment").texts(), Actions: e.get("action").texts(), Override: e.true("override")}
 		if r.Environments == nil && r.Actions == nil && !r.Override {
-			d.add(e.at, `for all plans, write {action: "*"}`, `a rule needs "environment", "action" or "override: true"`)
+			d.add(e.at, `for all plans, write {action: "*"}`, `a rule needs "environment", "action" or "override"`)
 		}
 		for _, name := range r.Environments { // a slip would turn the rule off
 			if _, known := knownCare(name); !known {
