@@ -123,7 +123,7 @@ func (s *storage) requested(p *process, server, request string) bool {
 	s.cutter[server], s.exposed[server] = p, ""
 	for _, other := range nodes {
 		since, q := s.down[other], s.cutter[other]
-		if other != server && (!since.IsZero() && since.Before(p.started) || !since.IsZero() && since.Before(p.confirmed) && p.fault == "hesitate" || q != nil && !q.dead.Load() && !q.confirmed.After(p.confirmed)) {
+		if other != server && s.down[server].IsZero() && (!since.IsZero() && since.Before(p.started) || !since.IsZero() && since.Before(p.confirmed) && p.fault == "hesitate" || q != nil && !q.dead.Load() && !q.confirmed.After(p.confirmed)) {
 			s.exposed[server] = other
 		}
 	}
