@@ -71,6 +71,15 @@ func (s *servedLab) until(what string, limit time.Duration, done func() bool) {
 	}
 }
 
+func TestServeListsItsJobs(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.change = func(f *fleet.Fleet) { f.Services = []fleet.Service{{Name: "web", AutoRetire: true}, {Name: "api"}} }
+	if r := b.run(t, "serve", "--dry-run", "-o", "json"); r.code != 0 || fmt.Sprint(decode(t, r.out)) != "[map[job:retire/web]]" {
+		t.Errorf("%+v", r)
+	}
+}
+
 func TestRealPromtoolAcceptsTheMetrics(t *testing.T) {
 	t.Parallel()
 	promtool, s := amtest.Need(t, "promtool"), serveLab(t)

@@ -119,6 +119,7 @@ func (c *canaries) repair() {
 func TestCanaries(t *testing.T) {
 	const running = "add canary\naoi$ ringside swap web # meanwhile 1\nwait 4s\n"
 	for _, text := range []string{
+		"add roles\naoi$ ringside deploy web 3 --swap\nadd canary\naoi$ ringside deploy web bad-pages --swap\naoi$ ringside deploy web 4 --swap\nit succeeded",
 		running + "ben$ ringside services abort web\nit succeeded",
 		running + "ben$ ringside services promote web\nit succeeded",
 		running + "silent e1\nsilent e2\naoi$ ringside rollback web\nit succeeded",

@@ -43,6 +43,10 @@ var found = map[string]string{
 		aoi$ ringside containers recreate e1/db --image postgres:16.4 # meanwhile 14
 		aoi$ ringside containers limits e1/db --cpus 1
 		crash e1/db`,
+	"the disk is full when a sandbox is created": `
+		aoi$ ringside sandbox up eval --name trial --engine e2
+		aoi$ ringside runs rollback LAST
+		ben$ ringside sandbox up eval --name trial --engine e2 # disk-full 2`,
 	"a power run is rolled back after two BMC addresses changed places": `
 		aoi$ ringside power on old
 		wait 20s

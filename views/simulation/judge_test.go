@@ -99,9 +99,10 @@ func (p *process) family() string {
 	return family
 }
 
-// warned reports whether the plan had a warning that matches a pattern.
+// warned reports whether the plan had a warning that matches a pattern. On the way back, what was
+// not checked is only a note.
 func (p *process) warned(pattern string) bool {
-	return regexp.MustCompile(`(?m)(warn|block): .*` + pattern).MatchString(p.plan)
+	return regexp.MustCompile(`(?m)(warn|block): .*` + pattern + `|note: ` + pattern + `: not checked`).MatchString(p.plan)
 }
 
 func names(text, name string) bool {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -117,7 +118,7 @@ func upSandbox(ctx context.Context, a *cli.App, template string, args actions.Ar
 		s, err := ordered(ctx, a, plan)
 		// A run that backed out, or found the sandbox locked, left nothing behind.
 		gaveWay := cli.CodeOf(failed) == cli.ExitFailed && (errors.Is(err, sandbox.ErrGone) || err == nil && s.Deleting) || cli.CodeOf(failed) == cli.ExitBlocked && !plan.Blocked()
-		if try++; failed != nil && gaveWay && !refused.Load() && try <= upTries {
+		if try++; failed != nil && gaveWay && !refused.Load() && try <= upTries && !keepsLock(ctx, a, env) {
 			continue
 		}
 		if err := cmp.Or(failed, err); err != nil {
@@ -125,6 +126,15 @@ func upSandbox(ctx context.Context, a *cli.App, template string, args actions.Ar
 		}
 		return printSandboxes(a, []*plans.Row{{Sandbox: s, Now: a.Sandboxes.Now()}})
 	}
+}
+
+// keepsLock reports whether our own run could not record its end. Another try would wait for it for ever.
+func keepsLock(ctx context.Context, a *cli.App, env *actions.Env) bool {
+	runner := a.Runner.Load()
+	locks, _ := env.Ledger.Locks(ctx) // the next plan reports an error
+	return runner != nil && slices.ContainsFunc(runner.Live(), func(r actions.RunRecord) bool {
+		return slices.ContainsFunc(locks, func(l actions.Lock) bool { return l.Run == r.ID })
+	})
 }
 
 // watchRefusal reports whether a cloud rejected the plan's first step. Retrying would not

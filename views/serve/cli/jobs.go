@@ -59,3 +59,19 @@ func (s *server) do(ctx context.Context, a *cli.App, env *actions.Env, j schedul
 	}
 	return err
 }
+
+// listJobs prints the jobs that would be started.
+func listJobs(a *cli.App) error {
+	type row struct {
+		Job string `json:"job"`
+	}
+	var rows []row
+	for _, system := range a.Entries() {
+		for _, j := range system.Jobs {
+			if !a.Flags.ReadOnly {
+				rows = append(rows, row{j.Name})
+			}
+		}
+	}
+	return cli.Emit(a, rows, []cli.Column[row]{{Title: "JOB", Cell: cli.TextCell(func(r row) string { return r.Job })}})
+}

@@ -36,6 +36,7 @@ func Command(a *cli.App) *cobra.Command {
 		Long: `Watch the fleet until stopped, and do what needs no person: run the syncs that have a
 schedule, reap sandboxes, switch proxies that missed a swap, and retire the old colour
 of services with auto_retire. With --read-only, it does none of these.
+--dry-run lists the jobs and exits.
 
 Problems go to the configured Alertmanagers. /metrics has the last readings for
 Prometheus, and /healthz answers while Ringside works. Nothing can be changed over HTTP.`,
@@ -43,12 +44,15 @@ Prometheus, and /healthz answers while Ringside works. Nothing can be changed ov
 	listen := c.Flags().String("listen", "127.0.0.1:9793", "serve /metrics and /healthz on this `ADDRESS`")
 	_ = c.RegisterFlagCompletionFunc("listen", cobra.NoFileCompletions)
 	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
-		if a.Flags.DryRun || a.Flags.Override != "" {
-			return cli.Usagef("serve takes neither --dry-run nor --override; to change nothing, use --read-only")
+		if a.Flags.Override != "" {
+			return cli.Usagef("serve overrides no block: nobody would see what it overrides")
 		}
 		a.InventoryWait = cli.WaitIfMissing
 		if _, err := a.Load(); err != nil {
 			return err
+		}
+		if a.Flags.DryRun {
+			return listJobs(a)
 		}
 		ln, err := network.Listen("tcp", *listen)
 		if err != nil {
