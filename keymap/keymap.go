@@ -111,8 +111,9 @@ func readOverrides(table []Binding, overrides map[string][]string) (chosen map[I
 func (m *Map) settle(table []Binding, chosen map[ID][]string) (faults []error) {
 	h := readHistory()
 	users := func(i int, key string) bool {
-		return slices.Contains(chosen[table[i].ID], key) && !slices.Contains(table[i].Keys, key)
+		return slices.Contains(chosen[table[i].ID], key) && (!slices.Contains(table[i].Keys, key) || slices.Contains(moved[table[i].ID], key))
 	}
+	gained := func(i int, key string) bool { return !users(i, key) && slices.Contains(moved[table[i].ID], key) }
 	for _, place := range ScopeSets {
 		seen := map[string][]int{} // the rows that have a key, innermost first
 		for _, s := range append(slices.Clip(place), Global) {
@@ -125,6 +126,10 @@ func (m *Map) settle(table []Binding, chosen map[ID][]string) (faults []error) {
 						first := m.bindings[j]
 						switch {
 						case first.ID == b.ID || !users(i, k) && !users(j, k):
+						case gained(j, k):
+							m.yield(j, k, b.ID)
+						case gained(i, k):
+							m.yield(i, k, first.ID)
 						case users(i, k) && !h.newer(first, b, b.ID), users(j, k) && !h.newer(first, b, first.ID):
 							if first.Scope != s { // New reports those within one scope
 								faults = append(faults, Conflict{k, place[0], first.ID, b.ID})

@@ -35,29 +35,6 @@ func TestNoScopeHidesAGlobalKey(t *testing.T) {
 	}
 }
 
-func TestOneLetterMeansOneThing(t *testing.T) {
-	for k, act := range map[string]ID{"d": ActDeploy, "s": ActSwap, "p": "", "y": ActSync} {
-		for _, b := range Table {
-			for _, have := range b.Keys {
-				if have == k && b.ID != act {
-					t.Errorf("%q is kept for a later act but means %s in %s", k, b.ID, b.Scope)
-				}
-			}
-		}
-	}
-	acts := map[ID]string{}
-	for _, b := range Table {
-		system, _, _ := strings.Cut(string(b.ID), ".")
-		if system != "container" && system != "power" && system != "registries" && system != "service" {
-			continue
-		}
-		if old, ok := acts[b.ID]; ok && old != b.Keys[0] {
-			t.Errorf("%s is %q in %s and %q elsewhere", b.ID, b.Keys[0], b.Scope, old)
-		}
-		acts[b.ID] = b.Keys[0]
-	}
-}
-
 func TestOverrides(t *testing.T) {
 	m, faults := New(Table, map[string][]string{"refresh": {"F5", "ctrl+r"}, "list.mark": {"ctrl+x"}})
 	if faults != nil {
@@ -85,11 +62,15 @@ func TestOverridesSurviveAnUpgrade(t *testing.T) {
 		yielded int
 	}{
 		{"go.power", "f9", []Scope{Home}, "go.machines", 0},
-		{"container.stop", "X", []Scope{Containers}, "container.stop", 0},    // its default, which power.off shares on Home
-		{"power.off", "X", []Scope{HomeContainer}, "container.stop", 0},      // likewise
-		{"power.boot", "=", []Scope{Power}, "power.boot", 0},                 // a newer default in an outer scope
-		{"refresh", "=", []Scope{Power}, "refresh", 1},                       // in the same scope
-		{"list.mark_range", "$", []Scope{Hosts, List}, "list.mark_range", 1}, // in an inner scope
+		{"container.stop", "X", []Scope{Containers}, "container.stop", 0},      // its default, which power.off shares on Home
+		{"power.off", "X", []Scope{HomeContainer}, "container.stop", 0},        // likewise
+		{"power.boot", "=", []Scope{Power}, "power.boot", 0},                   // a newer default in an outer scope
+		{"refresh", "=", []Scope{Power}, "refresh", 1},                         // in the same scope
+		{"list.mark_range", "$", []Scope{HostSSH, List}, "list.mark_range", 1}, // in an inner scope
+		{"power.on", "e", []Scope{HostSSH, Power}, "power.on", 1},              // since two pages merged
+		{"container.stop", "z", []Scope{Containers}, "container.stop", 1},      // a default that has moved
+		{"registries.copy", "X", []Scope{Tags}, "registries.copy", 2},
+		{"list.group", "b", []Scope{Containers}, "list.group", 0}, // back to its released default
 	} {
 		m, faults := New(Table, map[string][]string{c.id: {c.key}})
 		if faults != nil {

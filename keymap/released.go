@@ -13,6 +13,17 @@ var renamed = map[ID]ID{
 	"go.power": GoTo("machines"),
 }
 
+// moved has the default keys that a binding gained after it was released. A configuration may
+// already use them for something else.
+var moved = map[ID][]string{
+	Group: {"z"}, Filter: {"&"}, Save: {">"}, Attach: {"C"}, SafeSet: {"m"},
+	Remove: {"delete"}, DropSandbox: {"delete"}, ActDeleteTag: {"X"}, Prune: {"ctrl+x"}, ActCopyTag: {"Y"},
+	Preview: {"p"}, RestartOwed: {"T"}, StopStarted: {"X"},
+	Install: {"E"}, RetryInstall: {"u"}, SetAside: {"!"}, AssignInstance: {"M"},
+	RebuildTraced: {"D"}, DeployBuilt: {"d"},
+	NewSandbox: {"ctrl+n"}, SandboxDone: {"E"}, NewEndpoint: {"ctrl+n"},
+}
+
 func current(id ID) ID {
 	if now, ok := renamed[id]; ok {
 		return now

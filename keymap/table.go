@@ -7,10 +7,9 @@ const (
 	List        Scope = "lists"
 	Pages       Scope = "pages"
 	Home        Scope = "home"
-	Power       Scope = "power"
+	Power       Scope = "hosts"
 	Host        Scope = "host detail"
-	Hosts       Scope = "hosts"
-	HostFacts   Scope = "host facts"
+	HostSSH     Scope = "hosts over SSH"
 	HostOutput  Scope = "command output"
 	Changes     Scope = "changes"
 	Installs    Scope = "installs"
@@ -34,10 +33,11 @@ const (
 	Services    Scope = "services"
 	Service     Scope = "service detail"
 	Endpoints   Scope = "endpoints"
-	Plain       Scope = "things" // a plain system's list view
-	PlainDetail Scope = "thing detail"
+	Plain       Scope = "plugins and other lists" // a plain system's page
+	PlainDetail Scope = "item detail"
 	Runs        Scope = "runs"
 	Run         Scope = "run detail"
+	Request     Scope = "team requests"
 	Holds       Scope = "holds"
 )
 
@@ -56,15 +56,13 @@ const (
 var ScopeSets = [][]Scope{
 	{Containers, List, Movement, Pages},
 	{Home, Movement},
-	{Power, List, Movement, Pages},
+	{HostSSH, Power, List, Movement, Pages},
 	{HomeActs, Home, Movement},
 	{HomeContainer, HomeActs, Home, Movement},
 	{HomeHost, HomeActs, Home, Movement},
 	{HomeService, HomeActs, Home, Movement},
 	{HomeSync, HomeActs, Home, Movement},
-	{Host, Movement},
-	{Hosts, List, Movement, Pages},
-	{HostFacts, Movement},
+	{HostSSH, Host, Movement},
 	{HostOutput, Movement},
 	{Changes, Movement, Pages},
 	{Installs, Movement, Pages},
@@ -90,7 +88,9 @@ var ScopeSets = [][]Scope{
 	{Plain, List, Movement, Pages},
 	{PlainDetail, Movement},
 	{Runs, List, Movement, Pages},
+	{Request, Runs, List, Movement, Pages},
 	{Run, Movement},
+	{Request, Run, Movement},
 	{Holds, List, Movement, Pages},
 	{HomeProblem, HomeContainer, HomeHost, HomeService, HomeSync, HomeActs, Home, Movement},
 }
@@ -104,6 +104,7 @@ const (
 	Palette   ID = "palette"
 	Refresh   ID = "refresh"
 	Redraw    ID = "redraw"
+	Suspend   ID = "suspend"
 	Acts      ID = "acts"
 	NextPage  ID = "page.next"
 	PrevPage  ID = "page.previous"
@@ -232,11 +233,9 @@ const (
 // GoTo returns the ID of the binding that opens a room.
 func GoTo(room string) ID { return ID("go." + room) }
 
-// Table lists every binding with its default keys. A letter means the same action on every
-// screen where that action applies: U means up, X means down and T means down then up, for
-// containers and hosts alike. Actions use capital letters and always open a dialog, so a
-// stray keypress changes nothing. The only lowercase action keys are d, s and y (deploy,
-// swap and sync), which also open a dialog; p is reserved for power.
+// Table lists every binding with its default keys. An action has the same key on every
+// page, and a key that is harmless on one page is never destructive on another;
+// meanings_test.go holds both rules. If you change a released default, add it to moved.
 var Table = []Binding{
 	{GoTo("home"), Global, []string{"1"}, "home", "go home: problems and overview", 0},
 	{GoTo("machines"), Global, []string{"2"}, "machines", "go to machines and power control", 0},
@@ -250,6 +249,7 @@ var Table = []Binding{
 	{Hold, Global, []string{"="}, "hold", "put the selection on hold", 0},
 	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
 	{Redraw, Global, []string{"ctrl+l"}, "redraw", "redraw the screen", 0},
+	{Suspend, Global, []string{"ctrl+z"}, "suspend", "suspend Ringside; fg brings it back", 0},
 	{Back, Global, []string{"esc"}, "back", "go back, or clear the filter and marks", 0},
 	{Quit, Global, []string{"q"}, "quit", "close this view; in a list, quit", 0},
 	{Interrupt, Global, []string{"ctrl+c"}, "quit", "quit Ringside", 0},
@@ -267,7 +267,7 @@ var Table = []Binding{
 	{PrevPage, Pages, []string{"shift+tab"}, "", "go to the previous page", 0},
 
 	{Open, List, []string{"enter"}, "open", "open the selected item", 10},
-	{Filter, List, []string{"/"}, "filter", "filter: words, ~fuzzy, !not, field:value", 20},
+	{Filter, List, []string{"/", "&"}, "filter", "filter: words, ~fuzzy, !not, field:value", 20},
 	{Mark, List, []string{"space"}, "mark", "mark or unmark for bulk actions", 30},
 	{MarkTo, List, []string{"V"}, "", "mark from the last mark to here", 0},
 	{MarkAll, List, []string{"*"}, "", "mark or unmark everything shown", 0},
@@ -275,37 +275,37 @@ var Table = []Binding{
 	{Reverse, List, []string{"O"}, "", "reverse the sort order", 0},
 	{Copy, List, []string{"c"}, "copy", "copy the name, ID or digest", 0},
 
-	{Group, Containers, []string{"b"}, "group", "group by project, engine, site or none", 65},
+	{Group, Containers, []string{"z"}, "group", "group by project, engine, site or none", 65},
 	{Fold, Containers, []string{"-"}, "", "collapse or expand the group", 0},
 	{Acts, Containers, []string{"a"}, "actions", "show actions for the selection", 50},
 	{ShowLogs, Containers, []string{"l"}, "logs", "follow the log, or merge marked logs", 40},
 	{Shell, Containers, []string{"e"}, "shell", "open a shell in the container", 45},
-	{Attach, Containers, []string{"A"}, "", "attach to the main process", 0},
+	{Attach, Containers, []string{"C"}, "", "attach to the main process", 0},
 	{ShowTrace, Containers, []string{"i"}, "", "trace its image", 0},
 	{ActStart, Containers, []string{"U"}, "start", "start the container", 0},
 	{ActStop, Containers, []string{"X"}, "stop", "stop the container", 0},
 	{ActRestart, Containers, []string{"T"}, "restart", "restart the container", 0},
 	{ActPause, Containers, []string{"Z"}, "pause", "pause or resume the container", 0},
 
-	{Remove, Images, []string{"X"}, "remove", "remove the selected images", 1},
-	{Prune, Images, []string{"P"}, "prune", "remove all unused images shown", 2},
+	{Remove, Images, []string{"X", "delete"}, "remove", "remove the selected images", 1},
+	{Prune, Images, []string{"ctrl+x"}, "prune", "remove all unused images shown", 2},
 	{ShowTrace, Images, []string{"i"}, "trace", "show its containers, bases and layers", 3},
 	{Acts, Images, []string{"a"}, "actions", "show actions for the selected images", 50},
-	{Group, Images, []string{"b"}, "group", "group by use, engine or none", 65},
+	{Group, Images, []string{"z"}, "group", "group by use, engine or none", 65},
 	{Fold, Images, []string{"-"}, "", "collapse or expand the group", 0},
 
-	{RebuildTraced, Trace, []string{"B"}, "rebuild", "rebuild, deploy and swap its services", 10},
+	{RebuildTraced, Trace, []string{"D"}, "rebuild", "rebuild, deploy and swap its services", 10},
 	{Wrap, Trace, []string{"w"}, "", "wrap long lines", 0},
 	{Copy, Trace, []string{"c"}, "copy", "copy the trace", 20},
 
-	{Remove, Volumes, []string{"X"}, "remove", "remove the selected volumes", 1},
-	{Prune, Volumes, []string{"P"}, "prune", "remove unused anonymous volumes", 2},
+	{Remove, Volumes, []string{"X", "delete"}, "remove", "remove the selected volumes", 1},
+	{Prune, Volumes, []string{"ctrl+x"}, "prune", "remove unused anonymous volumes", 2},
 	{Acts, Volumes, []string{"a"}, "actions", "show actions for the selected volumes", 50},
-	{Group, Volumes, []string{"b"}, "group", "group by use, engine or none", 65},
+	{Group, Volumes, []string{"z"}, "group", "group by use, engine or none", 65},
 	{Fold, Volumes, []string{"-"}, "", "collapse or expand the group", 0},
 
 	{Acts, Power, []string{"a"}, "actions", "show actions for the selected hosts", 50},
-	{Group, Power, []string{"b"}, "group", "group by site, rack, tag or none", 65},
+	{Group, Power, []string{"z"}, "group", "group by finding, site, rack or tag", 65},
 	{Fold, Power, []string{"-"}, "", "collapse or expand the group", 0},
 	{ShowMap, Power, []string{"m"}, "map", "show or hide the map", 70},
 	{ActOn, Power, []string{"U"}, "on", "power on", 0},
@@ -330,65 +330,57 @@ var Table = []Binding{
 	{ActBoot, Host, []string{"B"}, "boot", "set the boot device", 0},
 	{ActIdentify, Host, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
-	{Login, Hosts, []string{"e"}, "ssh", "open an SSH session on this host", 12},
-	{RunCommand, Hosts, []string{"$"}, "run", "run a command on the selected hosts", 14},
-	{Acts, Hosts, []string{"a"}, "actions", "show actions for the selected hosts", 50},
-	{Group, Hosts, []string{"b"}, "all hosts", "switch between summary and all hosts", 65},
-
-	{Login, HostFacts, []string{"e"}, "ssh", "open an SSH session on this host", 10},
-	{RunCommand, HostFacts, []string{"$"}, "run", "run a command on this host", 20},
-	{Acts, HostFacts, []string{"a"}, "actions", "show actions", 30},
-	{Wrap, HostFacts, []string{"w"}, "", "wrap long lines", 0},
-	{Copy, HostFacts, []string{"c"}, "copy", "copy this text", 40},
+	{Login, HostSSH, []string{"e"}, "ssh", "open an SSH session on this host", 52},
+	{RunCommand, HostSSH, []string{"$"}, "run", "run a command on the selected hosts", 54},
 
 	{RunCommand, HostOutput, []string{"$"}, "run", "run another command on these hosts", 10},
 	{RetryFailed, HostOutput, []string{"u"}, "retry", "retry on the failed hosts", 20},
 	{Wrap, HostOutput, []string{"w"}, "wrap", "wrap long lines", 30},
 	{Copy, HostOutput, []string{"c"}, "copy", "copy the output", 40},
 
-	{Preview, Changes, []string{"P"}, "preview", "preview the change on its hosts", 10},
+	{Preview, Changes, []string{"p"}, "preview", "preview the change on its hosts", 10},
 	{ApplyChange, Changes, []string{"A"}, "apply", "apply it to all or marked hosts", 11},
 	{Open, Changes, []string{"enter"}, "open", "show the hosts, then the full diff", 12},
 	{Mark, Changes, []string{"space"}, "mark", "mark or unmark a group of hosts", 30},
-	{RestartOwed, Changes, []string{"R"}, "restart", "run the pending restarts", 40},
-	{StopStarted, Changes, []string{"S"}, "", "stop held units that a change started", 0},
+	{RestartOwed, Changes, []string{"T"}, "restart", "run the pending restarts", 40},
+	{StopStarted, Changes, []string{"X"}, "", "stop held units that a change started", 0},
 	{Copy, Changes, []string{"c"}, "copy", "copy the hosts and their diff", 50},
 
-	{Install, Installs, []string{"I"}, "install", "erase and install these hosts", 10},
-	{RetryInstall, Installs, []string{"T"}, "retry", "retry these stuck hosts", 11},
+	{Install, Installs, []string{"E"}, "install", "erase and install these hosts", 10},
+	{RetryInstall, Installs, []string{"u"}, "retry", "retry these stuck hosts", 11},
 	{SkipStage, Installs, []string{"K"}, "skip", "skip the stage they are stuck in", 12},
-	{SetAside, Installs, []string{"S"}, "set aside", "stop reporting these stuck hosts", 13},
+	{SetAside, Installs, []string{"!"}, "set aside", "stop reporting these stuck hosts", 13},
 	{SerialConsole, Installs, []string{"C"}, "console", "open the serial console", 14},
 	{Open, Installs, []string{"enter"}, "hosts", "list the hosts in this row", 15},
 	{Mark, Installs, []string{"space"}, "mark", "mark or unmark a row", 30},
 	{Copy, Installs, []string{"c"}, "copy", "copy hosts, cause and console log", 50},
 
 	{Build, Builds, []string{"B"}, "build", "build, stamp and push", 10},
-	{DeployBuilt, Builds, []string{"N"}, "deploy newest", "deploy the newest image by digest", 11},
+	{DeployBuilt, Builds, []string{"d"}, "deploy newest", "deploy the newest image by digest", 11},
 	{BuildSwap, Builds, []string{"D"}, "build and swap", "build, deploy and swap in one run", 12},
-	{Open, Builds, []string{"enter"}, "run", "open the latest run and its log", 13},
+	{Open, Builds, []string{"enter"}, "last run", "open the latest run and its log", 13},
 	{CancelRun, Builds, []string{"x"}, "cancel", "cancel the current run", 20},
 	{ResumeRun, Builds, []string{"u"}, "", "resume an unfinished run", 0},
 	{Acts, Builds, []string{"a"}, "actions", "show actions for the selected builds", 40},
 	{Mark, Builds, []string{"space"}, "", "mark or unmark a build", 0},
 	{Copy, Builds, []string{"c"}, "copy", "copy the digest or the checksums", 50},
-	{Group, Instances, []string{"b"}, "group", "group by owner, project, cloud or site", 35},
+	{Group, Instances, []string{"z"}, "group", "group by owner, project, cloud or site", 35},
 	{Fold, Instances, []string{"-"}, "", "collapse or expand the group", 0},
 	{Acts, Instances, []string{"a"}, "actions", "show actions for the selection", 40},
-	{AssignInstance, Instances, []string{"N"}, "owner", "set the owner", 45},
+	{AssignInstance, Instances, []string{"M"}, "owner", "set the owner", 45},
 	{ConsoleLog, Instances, []string{"l"}, "log", "show the console log", 50},
 	{StartInstance, Instances, []string{"U"}, "start", "start the instance", 0},
 	{StopInstance, Instances, []string{"X"}, "stop", "shut the instance down", 0},
 	{RebootInstance, Instances, []string{"T"}, "reboot", "reboot the instance", 0},
 	{Acts, Instance, []string{"a"}, "actions", "show actions", 10},
-	{AssignInstance, Instance, []string{"N"}, "owner", "set the owner", 15},
+	{AssignInstance, Instance, []string{"M"}, "owner", "set the owner", 15},
 	{ConsoleLog, Instance, []string{"l"}, "log", "show the console log", 20},
 	{Copy, Instance, []string{"c"}, "copy", "copy this text", 30},
-	{NewSandbox, Sandboxes, []string{"n"}, "new", "create a sandbox from a template", 5},
+	{NewSandbox, Sandboxes, []string{"ctrl+n"}, "new", "create a sandbox from a template", 5},
 	{ExtendSandbox, Sandboxes, []string{"+"}, "extend", "extend the sandbox's lease", 6},
 	{SleepSandbox, Sandboxes, []string{"Z"}, "sleep", "put the sandbox to sleep, or wake it", 7},
-	{DropSandbox, Sandboxes, []string{"X"}, "delete", "delete the sandbox and its data", 8},
-	{SandboxDone, Sandboxes, []string{"F"}, "done", "let the next reap delete the sandbox", 40},
+	{DropSandbox, Sandboxes, []string{"X", "delete"}, "delete", "delete the sandbox and its data", 8},
+	{SandboxDone, Sandboxes, []string{"E"}, "done", "let the next reap delete the sandbox", 40},
 
 	{Locate, Swift, []string{"L"}, "locate", "locate an account, object or partition", 40},
 	{Probe, Swift, []string{"H"}, "test object", "write, read and delete a test object", 70},
@@ -398,7 +390,7 @@ var Table = []Binding{
 
 	{WhatIf, SwiftNodes, []string{"i"}, "what if", "simulate losing the marked items", 35},
 	{NextSafe, SwiftNodes, []string{"n"}, "safe", "go to the next node safe to take down", 45},
-	{SafeSet, SwiftNodes, []string{"N"}, "", "mark the largest safe set of nodes", 0},
+	{SafeSet, SwiftNodes, []string{"m"}, "", "mark the largest safe set of nodes", 0},
 	{Acts, SwiftNodes, []string{"a"}, "actions", "show actions for the nodes' hosts", 50},
 	{ActOn, SwiftNodes, []string{"U"}, "on", "power on the node's host", 0},
 	{ActOff, SwiftNodes, []string{"X"}, "off", "shut down the node's host", 0},
@@ -423,7 +415,7 @@ var Table = []Binding{
 
 	{Open, Home, []string{"enter"}, "open", "open the selected item", 10},
 	{NextPane, Home, []string{"tab"}, "pane", "go to the next pane", 20},
-	{Filter, Home, []string{"/"}, "filter", "filter all panes: words, ~fuzzy, !not", 25},
+	{Filter, Home, []string{"/", "&"}, "filter", "filter all panes: words, ~fuzzy, !not", 25},
 	{PrevPane, Home, []string{"shift+tab"}, "", "go to the previous pane", 0},
 	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 
@@ -473,7 +465,7 @@ var Table = []Binding{
 	{Streams, Logs, []string{"m"}, "streams", "show stdout, stderr or both", 0},
 	{Earlier, Logs, []string{"["}, "earlier", "load older lines", 0},
 	{Since, Logs, []string{"@"}, "since", "jump to a time: 10m, 2h, 14:05 or a date", 60},
-	{Save, Logs, []string{"W"}, "save", "save the loaded lines to a file", 0},
+	{Save, Logs, []string{">"}, "save", "save the loaded lines to a file", 0},
 	{Copy, Logs, []string{"c"}, "copy", "copy the top line or all visible lines", 0},
 
 	{ActSync, Registries, []string{"y"}, "sync", "copy the missing tags, or just this tag", 35},
@@ -482,13 +474,13 @@ var Table = []Binding{
 	{Wrap, Registries, []string{"w"}, "", "wrap long lines", 0},
 	{Copy, Registries, []string{"c"}, "", "copy the name, digest or page text", 0},
 
-	{ActCopyTag, Tags, []string{"A"}, "copy as", "copy the image to another tag", 52},
+	{ActCopyTag, Tags, []string{"Y"}, "copy as", "copy the image to another tag", 52},
 	{ShowTrace, Tags, []string{"i"}, "", "trace the image", 0},
-	{ActDeleteTag, Tags, []string{"M", "delete"}, "delete", "delete the tag from a registry", 54},
+	{ActDeleteTag, Tags, []string{"X", "delete"}, "delete", "delete the tag from a registry", 54},
 
 	{ActSync, Tag, []string{"y"}, "sync", "copy the tag if missing or outdated", 10},
-	{ActCopyTag, Tag, []string{"A"}, "copy as", "copy the image to another tag", 20},
-	{ActDeleteTag, Tag, []string{"M", "delete"}, "delete", "delete the tag from a registry", 30},
+	{ActCopyTag, Tag, []string{"Y"}, "copy as", "copy the image to another tag", 20},
+	{ActDeleteTag, Tag, []string{"X", "delete"}, "delete", "delete the tag from a registry", 30},
 	{CancelRun, Tag, []string{"x"}, "cancel", "cancel the run", 40},
 	{Acts, Tag, []string{"a"}, "actions", "show actions", 50},
 	{Search, Tag, []string{"/"}, "filter", "show only matching lines", 60},
@@ -497,9 +489,9 @@ var Table = []Binding{
 	{ActDeploy, Services, []string{"d"}, "deploy", "deploy a release to the idle colour", 35},
 	{DeploySwap, Services, []string{"D"}, "", "deploy, then swap if the gate passes", 0},
 	{ActSwap, Services, []string{"s"}, "swap", "swap: send users to the idle colour", 40},
-	{SwapCanary, Services, []string{"C"}, "", "swap in stages, with a canary", 0},
+	{SwapCanary, Services, []string{"S"}, "", "swap in stages, with a canary", 0},
 	{ActPromote, Services, []string{"P"}, "", "promote the canary to all users", 0},
-	{ActAbort, Services, []string{"A"}, "", "abort the canary", 0},
+	{ActAbort, Services, []string{"Q"}, "", "abort the canary", 0},
 	{ActRollback, Services, []string{"b"}, "roll back", "roll back to the previous colour", 45},
 	{ActRetire, Services, []string{"E"}, "retire", "remove the idle colour", 55},
 	{ActSettle, Services, []string{"K"}, "", "save the live colour in proxy configs", 0},
@@ -511,9 +503,9 @@ var Table = []Binding{
 	{ActDeploy, Service, []string{"d"}, "deploy", "deploy a release to the idle colour", 10},
 	{DeploySwap, Service, []string{"D"}, "", "deploy, then swap if the gate passes", 0},
 	{ActSwap, Service, []string{"s"}, "swap", "swap: send users to the idle colour", 20},
-	{SwapCanary, Service, []string{"C"}, "", "swap in stages, with a canary", 0},
+	{SwapCanary, Service, []string{"S"}, "", "swap in stages, with a canary", 0},
 	{ActPromote, Service, []string{"P"}, "", "promote the canary to all users", 0},
-	{ActAbort, Service, []string{"A"}, "", "abort the canary", 0},
+	{ActAbort, Service, []string{"Q"}, "", "abort the canary", 0},
 	{ActRollback, Service, []string{"b"}, "roll back", "roll back to the previous colour", 30},
 	{ActRetire, Service, []string{"E"}, "retire", "remove the idle colour", 40},
 	{ActSettle, Service, []string{"K"}, "settle", "save the live colour in proxy configs", 0},
@@ -525,9 +517,9 @@ var Table = []Binding{
 	{Copy, Service, []string{"c"}, "copy", "copy the name, digest or page text", 70},
 
 	{Open, Endpoints, []string{"enter"}, "open", "show all details of this endpoint", 10},
-	{NewEndpoint, Endpoints, []string{"n"}, "new address", "probe a URL (this session only)", 20},
+	{NewEndpoint, Endpoints, []string{"ctrl+n"}, "new address", "probe a URL (this session only)", 20},
 	{Copy, Endpoints, []string{"c"}, "copy", "copy the details and what to fix", 30},
-	{Filter, Endpoints, []string{"/"}, "filter", "filter: words, ~fuzzy, !not", 40},
+	{Filter, Endpoints, []string{"/", "&"}, "filter", "filter: words, ~fuzzy, !not", 40},
 
 	{Acts, Plain, []string{"a"}, "actions", "show actions for the selection", 50},
 	{Acts, PlainDetail, []string{"a"}, "actions", "show actions", 10},
@@ -538,7 +530,8 @@ var Table = []Binding{
 	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run, or decline a request", 40},
 	{ResumeRun, Runs, []string{"u"}, "resume", "resume an unfinished run", 50},
 	{RollbackRun, Runs, []string{"b"}, "roll back", "roll back an unfinished run", 55},
-	{ReviewRequest, Runs, []string{"A"}, "", "approve a request, or start your own", 0},
+
+	{ReviewRequest, Request, []string{"A"}, "review", "approve a request, or start your own", 5},
 
 	{Open, Holds, []string{"enter"}, "open", "go to the target", 10},
 	{Release, Holds, []string{"x"}, "release", "release the hold or acknowledgement", 12},
@@ -546,7 +539,6 @@ var Table = []Binding{
 	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run, or decline a request", 10},
 	{ResumeRun, Run, []string{"u"}, "resume", "resume an unfinished run", 20},
 	{RollbackRun, Run, []string{"b"}, "roll back", "roll back an unfinished run", 30},
-	{ReviewRequest, Run, []string{"A"}, "", "approve a request, or start your own", 0},
 	{ShowLogs, Run, []string{"l"}, "logs", "show the logs that the run saved", 35},
 	{Wrap, Run, []string{"w"}, "wrap", "wrap long lines", 0},
 	{Copy, Run, []string{"c"}, "copy", "copy the run's ID or its output", 40},

@@ -59,8 +59,8 @@ func TestPage(t *testing.T) {
 	for want, keys := range map[string][]string{
 		"{build.run [web] map[]}":                          {"B"},
 		"{build.run [web node] map[swap:true]}":            {"space", "space", "D"},
-		"[web] map[image:registry.example/team/web:1.9.2@": {"N"},
-		"has not pushed":                                   {"down", "N"},
+		"[web] map[image:registry.example/team/web:1.9.2@": {"d"},
+		"has not pushed":                                   {"down", "d"},
 		"3fa9  /srv/node.qcow2":                            {"down", "c"},
 		"{r2 cancel}":                                      {"x"},
 		"{r5 resume}":                                      {"down", "down", "down", "u"},

@@ -54,7 +54,7 @@ func TestDemo(t *testing.T) {
 		return r.Press("down")
 	}
 
-	if _, refused := start(t, 80, 20, true).Press("P").Last().(screen.Toast); !refused {
+	if _, refused := start(t, 80, 20, true).Press("p").Last().(screen.Toast); !refused {
 		t.Error("a read-only console previewed a change")
 	}
 	home := func(want string) {
@@ -86,7 +86,7 @@ func TestDemo(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if act, _ := start(t, 80, 20, false).Press("R").Last().(screen.Act); act.Action != changes.RestartID || fmt.Sprint(act.Targets) != "[sw025/swiftd]" {
+	if act, _ := start(t, 80, 20, false).Press("T").Last().(screen.Act); act.Action != changes.RestartID || fmt.Sprint(act.Targets) != "[sw025/swiftd]" {
 		t.Errorf("owed restart: %+v", act)
 	}
 }

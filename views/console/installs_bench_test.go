@@ -54,7 +54,7 @@ func benchInstallKeys(b *testing.B) {
 		log.Write(text)
 	}
 	s := ptytest.Open(b, ptytest.Options{Env: state(b)}, binary(b), "--config", write(b, dir, config))
-	for _, step := range [][]string{{"Attention", "2"}, {"Installs", "shift+tab"}, {"240 new", "I"}, {"type 240", "2", "4", "0", "tab", "x"}, {"matches", "enter"}, {"run in background", "esc"}} {
+	for _, step := range [][]string{{"Attention", "2"}, {"Installs", "shift+tab"}, {"240 new", "E"}, {"type 240", "2", "4", "0", "tab", "x"}, {"matches", "enter"}, {"run in background", "esc"}} {
 		s.See(step[0])
 		time.Sleep(time.Second) // a dialog ignores keys that were typed ahead
 		s.Press(step[1:]...)

@@ -21,12 +21,12 @@ type place struct {
 }
 
 // route decides which layer gets a key: the top dialog, the focused input, the screen or the
-// console, in that order. own reports whether a binding is the console's. Interrupt always
-// goes to the console, even from an input or a dialog.
+// console, in that order. own reports whether a binding is the console's. Interrupt and
+// Suspend go to the console even from an input or a dialog.
 func route(keys *keymap.Map, p place, key string, own func(keymap.ID) bool) (layer, keymap.ID) {
 	id, known := keys.Lookup(p.Scopes, key)
 	switch {
-	case known && id == keymap.Interrupt:
+	case known && id == keymap.Interrupt, known && id == keymap.Suspend && len(key) > 1:
 		return toConsole, id
 	case p.Dialog:
 		return toDialog, ""

@@ -243,6 +243,7 @@ func init() { // set here to avoid an initialisation cycle
 	commands = map[keymap.ID]func(*model) tea.Cmd{
 		keymap.Quit:      (*model).closeOrQuit,
 		keymap.Interrupt: (*model).interrupt,
+		keymap.Suspend:   (*model).suspend,
 		keymap.Back:      (*model).goBack,
 		keymap.Help:      (*model).help,
 		keymap.Palette:   (*model).openPalette,

@@ -78,7 +78,7 @@ func BenchmarkRefresh(b *testing.B) {
 				_ = r.screen.View()
 			}
 		})
-		r.Press("b")
+		r.Press("z")
 	}
 }
 

@@ -13,7 +13,7 @@ var sizes = []struct{ w, h int }{{80, 21}, {140, 37}}
 // pages lists the views to render, each from a fresh screen.
 var pages = map[string]func(*robot){
 	"list":      func(r *robot) { r.Press("down", "space", "down") },
-	"groups":    func(r *robot) { r.Press("b", "down", "-", "down", "down") },
+	"groups":    func(r *robot) { r.Press("z", "down", "-", "down", "down") },
 	"filter":    func(r *robot) { r.Press("/").Text("web !green engine:tokyo colour:blue") },
 	"attention": func(r *robot) { r.screen.list().SortBy("attention") },
 	"overview":  open,

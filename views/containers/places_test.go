@@ -39,7 +39,7 @@ func TestListKeys(t *testing.T) {
 	r.Press("o")
 	r.Answer(kit.Item{ID: "restarts"})
 	r.See("RST▼", "sorted by restarts").Press("O").See("RST▲")
-	r.Press("b").See("by project").Press("b").See("by engine", "shanghai-1 (stale 12s)").Press("-").See("▸ ")
+	r.Press("z").See("by project").Press("z").See("by engine", "shanghai-1 (stale 12s)").Press("-").See("▸ ")
 	if got := r.screen.Selection(); len(got) == 0 {
 		t.Error("a heading selects none of its containers")
 	}

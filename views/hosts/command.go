@@ -49,10 +49,32 @@ func (s *Screen) find(name string) *ssh.Host {
 	return s.hosts[slices.IndexFunc(s.hosts, func(h *survey.Host) bool { return h.Spec().Name == name })].Host
 }
 
+// reachable returns the selected hosts, or a refusal unless all of them have an SSH address.
+func (s *Screen) reachable() (targets []fleet.Target, refusal tea.Cmd) {
+	known := map[string]bool{}
+	for _, h := range s.hosts {
+		known[h.Spec().Name] = true
+	}
+	var without []string
+	targets = s.Selection()
+	for _, t := range targets {
+		if !known[t.Name] {
+			without = append(without, t.Name)
+		}
+	}
+	switch {
+	case len(targets) == 0:
+		return nil, screen.Error("no host is selected")
+	case len(without) > 0:
+		return nil, screen.Error("no SSH address is configured for " + fleet.Fold(without))
+	}
+	return targets, nil
+}
+
 func (s *Screen) askCommand() tea.Cmd {
-	targets := s.Selection()
-	if len(targets) == 0 {
-		return screen.Error("no host is selected")
+	targets, refusal := s.reachable()
+	if refusal != nil {
+		return refusal
 	}
 	where := human.Count(len(targets), "host")
 	if len(targets) == 1 {

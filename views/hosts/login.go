@@ -11,6 +11,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/views/screen"
 )
@@ -18,20 +19,18 @@ import (
 // loginEnded reports that an interactive ssh session failed.
 type loginEnded struct{ problem string }
 
-// login hands the terminal to the user's own ssh, connecting to the host under the cursor.
+// login hands the terminal to the user's own ssh, connecting to the selected host.
 func (s *Screen) login() tea.Cmd {
-	name := s.open
-	if it, ok := s.list.Current(); ok && name == "" && s.unfolded.names != nil {
-		name = it.Name
-	} else if it, ok := s.summary.Current(); ok && name == "" && s.unfolded.names == nil {
-		name = it.Hosts[0].Name
-	}
+	targets, refusal := s.reachable()
 	switch {
 	case s.readOnly:
 		return screen.Error("cannot open a shell: Ringside is read-only")
-	case name == "":
-		return screen.Error("no host is selected")
+	case refusal != nil:
+		return refusal
+	case len(targets) > 1:
+		return screen.Error("select one host to open a shell; " + human.Count(len(targets), "host") + " are selected")
 	}
+	name := targets[0].Name
 	run := &login{Cmd: s.find(name).Login(), said: bound.NewOutput(4 << 10)}
 	return screen.Send(screen.Borrow{Run: run, Done: func(err error) tea.Msg {
 		var exit *exec.ExitError
@@ -49,7 +48,7 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	if ended, ok := msg.(loginEnded); ok {
 		return screen.Error(ended.problem)
 	}
-	return nil
+	return s.Screen.Update(msg)
 }
 
 // login is an interactive ssh session. It saves ssh's error messages, because the console

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/keymap"
+	"ringside/views/power"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
 )
@@ -24,6 +25,10 @@ type robot struct {
 	screentest.Robot[*robot]
 	screen *Screen
 }
+
+type noBMCs struct{}
+
+func (noBMCs) Controller(string) (*bmc.Controller, bool) { return nil, false }
 
 // TestDemo reads the demo's hosts once over SSH, and checks several views of the page.
 func TestDemo(t *testing.T) {
@@ -35,6 +40,7 @@ func TestDemo(t *testing.T) {
 	defer l.Close()
 	f, store := l.Fleet(), watch.NewStore()
 	f.Hosts = append(f.Hosts[16:40:40], append(f.Hosts[100:120:120], f.Hosts[200:202]...)...)
+	f.Hosts[23].BMC = nil
 	pool := ssh.NewPool(f.Hosts, "")
 	defer pool.Close()
 	source := survey.NewSource(f, pool)
@@ -45,13 +51,16 @@ func TestDemo(t *testing.T) {
 		r.At = now
 		store.Put(r)
 	})
+	for _, h := range f.Hosts {
+		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: now, Facts: &bmc.Facts{Power: bmc.On, Driver: "ipmi"}})
+	}
 	store.Put(fleet.Reading{Source: "bmc/sw017", At: now, Facts: &bmc.Facts{Power: bmc.Off}})
 	system, runs := System(source, false), []actions.RunRecord(nil)
 	snapshot := func() screen.Snapshot {
 		return screen.NewPainter(f, screen.Systems{system}).Paint(store.State(), screen.Ledger{Runs: runs}, now)
 	}
 	start := func(t *testing.T, w, h int) *robot {
-		r := &robot{screen: New(source.Hosts, false, func() {})}
+		r := &robot{screen: New(power.New(noBMCs{}), source.Hosts, false, func() {})}
 		r.Start(t, r, r.screen, snapshot, w, h)
 		return r
 	}
@@ -68,11 +77,13 @@ sw[101-114]: 14 hosts in rack t06 lost the same leg: check its switch`; strings.
 		}
 	})
 	for name, visit := range map[string]func(*robot){
-		"summary": func(r *robot) { r.screen.Show(subjectPrefix + "sw[101-114]") },
-		"all":     func(r *robot) { r.Press("b", "down", "space") },
-		"host":    func(r *robot) { r.Press("enter", "enter") },
+		"summary":  func(r *robot) { r.screen.Show("hosts//" + "sw[101-114]") },
+		"all":      func(r *robot) { r.Press("down", "space") },
+		"host":     func(r *robot) { r.screen.Show("hosts//sw021") },
+		"findings": func(r *robot) { r.Press("z", "home") },
+		"no-bmc":   func(r *robot) { r.screen.Show("host//sw040"); r.Press("enter") },
 		"output": func(r *robot) {
-			r.Press("b", "*", "$").Text("cat /etc/swiftd.conf").Press("enter")
+			r.Press("*", "$").Text("cat /etc/swiftd.conf").Press("enter")
 			r.Await("the output", "46 of 46 done")
 		},
 	} {
@@ -84,10 +95,21 @@ sw[101-114]: 14 hosts in rack t06 lost the same leg: check its switch`; strings.
 			})
 		}
 	}
+	t.Run("unwatched hosts are read only on request", func(t *testing.T) {
+		r := start(t, 80, 20)
+		for _, c := range []struct {
+			keys []string
+			read bool
+		}{{nil, false}, {[]string{"enter"}, false}, {[]string{"tab", "tab", "tab"}, true}, {[]string{"esc"}, false}, {[]string{"z"}, true}, {[]string{"z"}, false}} {
+			if got := r.Press(c.keys...).screen.Looking(); (got != nil) != c.read {
+				t.Errorf("after %v: %v", c.keys, got)
+			}
+		}
+	})
 	t.Run("tiny", func(t *testing.T) {
 		for _, size := range [][2]int{{1, 1}, {20, 3}, {40, 6}} {
 			r := start(t, size[0], size[1])
-			for _, key := range []string{"b", "esc", "enter", "enter", "$"} {
+			for _, key := range []string{"z", "down", "enter", "tab", "$"} {
 				r.Press(key).Frame()
 			}
 		}
@@ -101,8 +123,8 @@ sw[101-114]: 14 hosts in rack t06 lost the same leg: check its switch`; strings.
 	})
 	t.Run("a command that changes something is a plan", func(t *testing.T) {
 		r := start(t, 80, 20)
-		act, ok := r.Press("$").Text("reboot").Press("enter").Last().(screen.Act)
-		if !ok || act.Action != hosts.RunID || act.Args["command"] != "reboot" || len(act.Targets) != 4 {
+		act, ok := r.Press("z", "home", "$").Text("reboot").Press("enter").Last().(screen.Act)
+		if !ok || act.Action != hosts.RunID || act.Args["command"] != "reboot" || len(act.Targets) != 14 {
 			t.Fatalf("%+v", act)
 		}
 		r.See("FINDING")
@@ -112,7 +134,7 @@ sw[101-114]: 14 hosts in rack t06 lost the same leg: check its switch`; strings.
 	})
 	t.Run("ssh", func(t *testing.T) {
 		r := start(t, 80, 20)
-		borrow := r.Press("enter", "down").screen.Do(keymap.Login)().(screen.Borrow)
+		borrow := r.Press("/").Text("sw022").Press("enter").screen.Do(keymap.Login)().(screen.Borrow)
 		if args := strings.Join(borrow.Run.(*login).Args, " "); !strings.Contains(args, " -l sw022 ") || !strings.HasSuffix(args, " -- 127.0.0.1") {
 			t.Error(args)
 		}

@@ -1,5 +1,5 @@
-// Package hosts implements the Hosts page. It shows what the hosts' operating systems
-// report, and runs commands on them. Hosts with the same finding share a row.
+// Package hosts adds SSH to the Hosts page: what the hosts' operating systems report, a shell,
+// and commands on many hosts.
 package hosts
 
 import (
@@ -12,6 +12,7 @@ import (
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/views/screen"
+	"ringside/views/screen/hosts"
 	"ringside/views/screen/summary"
 )
 
@@ -21,7 +22,8 @@ func System(source *survey.Source, readOnly bool) screen.System {
 	y := screen.System{
 		Name: "hosts", Room: "machines", Kinds: []string{impact.KindHosts},
 		Line:   func(s *screen.Snapshot) (summary.Row, summary.Census, bool) { return homeLine(watched, s) },
-		Screen: func(touch func()) screen.Screen { return New(source.Hosts, readOnly, touch) },
+		Joins:  "power",
+		Extend: func(page screen.Screen, touch func()) screen.Screen { return New(page, source.Hosts, readOnly, touch) },
 		Problems: func(s *screen.Snapshot) []impact.Problem {
 			return impact.HostProblems(reportsOf(watched, s), s.Quiet)
 		},
@@ -48,12 +50,14 @@ func System(source *survey.Source, readOnly bool) screen.System {
 	return y
 }
 
-func reportsOf(hosts []*survey.Host, s *screen.Snapshot) []*impact.HostReport {
-	return impact.StartedOnHold(impact.HostReports(hosts, s.State, s.Quiet, s.Now), actions.UnitsHeldSince(s.Holds, s.Now))
+func reportsOf(of []*survey.Host, s *screen.Snapshot) []*impact.HostReport {
+	return impact.StartedOnHold(impact.HostReports(of, s.State, s.Quiet, s.Now), actions.UnitsHeldSince(s.Holds, s.Now))
 }
 
-// subjectPrefix is the prefix of this system's target keys. A host name or range follows it.
-const subjectPrefix = impact.KindHosts + "//"
+// Brief, BriefOf, Says and Sheet let the commands show a host as the page does.
+type Brief = hosts.Brief
+
+var BriefOf, Says, Sheet = hosts.BriefOf, hosts.Says, hosts.Sheet
 
 // homeLine summarises the watched hosts for the room's pane on Home.
 func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {

@@ -55,7 +55,7 @@ func TestPages(t *testing.T) {
 			r.Looks("images").ASCII()
 			s.Show("base//CVE-2024-6387")
 			r.Looks("trace").ASCII()
-			if act := r.Press("B").Last().(screen.Act); act.Action != "build.rebuild" || len(act.Targets) != 1 || act.Targets[0].Name != "web" {
+			if act := r.Press("D").Last().(screen.Act); act.Action != "build.rebuild" || len(act.Targets) != 1 || act.Targets[0].Name != "web" {
 				t.Errorf("B: %+v", act)
 			}
 			r, _ = start(t, fleet.KindVolume, size[0], size[1])
@@ -69,7 +69,7 @@ func TestPages(t *testing.T) {
 		t.Errorf("X: %+v", act)
 	}
 	r.Press("i").See("Trace of", "no container uses this image", "debian:12.5", "Layers").Press("esc")
-	r.Press("/").Text("engine:tokyo-test").Press("enter").See("P frees 820.0 MB in 1 image.").Press("P")
+	r.Press("/").Text("engine:tokyo-test").Press("enter").See("ctrl+x frees 820.0 MB in 1 image.").Press("ctrl+x")
 	for _, target := range r.Last().(screen.Act).Targets {
 		if target.Scope != "tokyo-test" {
 			t.Errorf("P takes %v, which the filter hides", target)
@@ -77,7 +77,7 @@ func TestPages(t *testing.T) {
 	}
 	store.Put(fleet.Reading{Source: "docker/tokyo-test", At: now, Err: errors.New("no answer")})
 	r.Tick()
-	r.See("cannot read tokyo-test").Miss("P frees")
+	r.See("cannot read tokyo-test").Miss("ctrl+x frees")
 }
 
 func TestTraceWrapsBetweenWords(t *testing.T) {

@@ -64,7 +64,7 @@ func (s *Screen) detail() []string {
 	}
 	if n := len(s.pruned.Items); n > 0 {
 		noun := map[string]string{fleet.KindImage: "image", fleet.KindVolume: "anonymous volume"}[s.kind]
-		offer += s.key(keymap.Prune, "P") + " frees " + s.pruned.Amount() + " in " + human.Count(n, noun) + "."
+		offer += s.key(keymap.Prune, "ctrl+x") + " frees " + s.pruned.Amount() + " in " + human.Count(n, noun) + "."
 	}
 	p.Line(" " + offer)
 	line := func(n int) string { return t.Border.Paint(strings.Repeat(t.Glyph.H, max(0, n))) }
@@ -124,7 +124,7 @@ func (s *Screen) fillTrace() {
 		for _, service := range s.rebuild {
 			names = append(names, service.Name)
 		}
-		say(th.Text, s.key(keymap.RebuildTraced, "B")+" rebuilds, deploys and swaps "+strings.Join(names, ", ")+".")
+		say(th.Text, s.key(keymap.RebuildTraced, "D")+" rebuilds, deploys and swaps "+strings.Join(names, ", ")+".")
 	}
 	rows := t.Rows()
 	wide := min(40, max(20, s.w*3/10))

@@ -64,11 +64,11 @@ func TestPage(t *testing.T) {
 		start(t, size[0], size[1]).Press("enter").Frame()
 	}
 	for want, keys := range map[string][]string{
-		"install.retry [sw007 sw008] map[]":             {"T"},
-		"install.aside [sw008] map[]":                   {"enter", "down", "S"},
+		"install.retry [sw007 sw008] map[]":             {"u"},
+		"install.aside [sw008] map[]":                   {"enter", "down", "!"},
 		"install.skip [sw009] map[]":                    {"enter", "esc", "down", "down", "K"},
-		"install.run [sw013] map[profile:storage]":      {"down", "down", "down", "down", "I"},
-		"install.retry [sw007 sw008 sw027 sw028] map[]": {"space", "space", "T"},
+		"install.run [sw013] map[profile:storage]":      {"down", "down", "down", "down", "E"},
+		"install.retry [sw007 sw008 sw027 sw028] map[]": {"space", "space", "u"},
 	} {
 		if act, _ := start(t, 80, 20).Press(keys...).Last().(screen.Act); fmt.Sprint(act.Action, " ", act.Targets, " ", act.Args) != want {
 			t.Errorf("%s: %+v", keys, act)

@@ -113,7 +113,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		}
 		return screen.Send(screen.Go{Screen: "power", Subject: m.Key(), Open: "detail"})
 	case ok && id == keymap.ConsoleLog && m.Kind == Metal:
-		return screen.Error("a host has no console log; open its serial console on the Power page")
+		return screen.Error("a host has no console log; use ringside power console")
 	case ok && (id == keymap.Open || id == keymap.ConsoleLog):
 		return s.show(m, id == keymap.ConsoleLog)
 	case s.open != nil:

@@ -84,12 +84,12 @@ func TestPage(t *testing.T) {
 	for _, size := range [][2]int{{80, 20}, {140, 36}} {
 		t.Run(fmt.Sprint(size[0]), func(t *testing.T) {
 			r, _ := start(t, size[0], size[1])
-			r.Looks("list").Press("b").Looks("owners").Press("/").Text("owner:li").Press("enter").ASCII()
+			r.Looks("list").Press("z").Looks("owners").Press("/").Text("owner:li").Press("enter").ASCII()
 		})
 	}
 	for _, size := range [][2]int{{1, 1}, {20, 3}, {140, 2}} {
 		r, _ := start(t, size[0], size[1])
-		r.Press("b").Frame()
+		r.Press("z").Frame()
 	}
 	r, s := start(t, 80, 20)
 	if r.Press("*"); len(s.Selection()) != 6 {

@@ -28,7 +28,7 @@ var acts = map[keymap.ID]bool{keymap.ActOn: true, keymap.ActOff: true, keymap.Ac
 func (s *Screen) clips() []screen.ClipOf[*item] {
 	return []screen.ClipOf[*item]{
 		{Key: "n", Title: "name", Text: func(it *item) string { return it.Spec.Name }},
-		{Key: "b", Title: "BMC address", Text: func(it *item) string { return it.Spec.BMC.Address }},
+		{Key: "b", Title: "BMC address", Text: func(it *item) string { return it.bmcAddress() }},
 		{Key: "s", Title: "SSH address", Text: func(it *item) string {
 			if it.Spec.SSH == nil {
 				return ""

@@ -30,14 +30,14 @@ var columns = []lists.Column[*Screen, *item]{
 		return kit.Cell{Text: strings.Join(it.Spec.Tags, " "), Style: s.look.Theme.Dim}
 	}},
 	{Column: kit.Column{Key: "driver", Title: "DRIVER", Min: 9, Want: 9, Priority: 4}, Cell: driverCell},
-	{Column: kit.Column{Title: "FAULTS", Min: 16, Want: 32, Priority: 6}, Cell: func(s *Screen, it *item) kit.Cell {
+	{Column: kit.Column{Key: "faults", Title: "FAULTS", Min: 16, Want: 32, Priority: 6}, Cell: func(s *Screen, it *item) kit.Cell {
 		if it.Facts == nil {
 			return s.unknown()
 		}
 		return kit.Cell{Text: strings.Join(it.Facts.Faults, ", "), Style: s.look.Theme.Warn}
 	}},
 	{Column: kit.Column{Title: "BMC", Min: 24, Want: 32, Priority: 7}, Cell: func(s *Screen, it *item) kit.Cell {
-		return kit.Cell{Text: it.Spec.BMC.Address, Style: s.look.Theme.Dim}
+		return kit.Cell{Text: it.bmcAddress(), Style: s.look.Theme.Dim}
 	}},
 }
 
@@ -106,11 +106,15 @@ const leastAge = 15 * time.Second
 // readCell shows the age of the data. Fresh ages are rounded up to coarse steps, so that an
 // idle screen does not redraw.
 func readCell(s *Screen, it *item) kit.Cell {
-	age, ok := it.Entry.Age(s.snap.Now)
+	entry, fresh := it.Entry, it.Status.Readable()
+	if it.Spec.BMC == nil {
+		entry, fresh = it.report.Entry, it.report.Entry.Err == nil
+	}
+	age, ok := entry.Age(s.snap.Now)
 	switch {
 	case !ok:
 		return kit.Cell{Text: none, Style: s.look.Theme.Dim}
-	case it.Status.Readable():
+	case fresh:
 		return kit.Cell{Text: "<" + kit.Age(screen.Within(max(age, leastAge)))}
 	}
 	return kit.Cell{Text: kit.Age(age), Style: s.look.Theme.Warn}
@@ -118,6 +122,8 @@ func readCell(s *Screen, it *item) kit.Cell {
 
 func driverCell(s *Screen, it *item) kit.Cell {
 	switch {
+	case it.Spec.BMC == nil:
+		return kit.Cell{Text: none, Style: s.look.Theme.Dim}
 	case it.Facts == nil:
 		return s.unknown()
 	case it.Facts.Insecure != "":

@@ -13,12 +13,14 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// detail is the detail view of one host: its overview, sensors, event log and workloads.
+// detail is the detail view of one host: its overview, sensors, event log, system and workloads.
 // Data that is not watched in the background is polled only while it is visible.
 type detail struct {
 	s    *Screen
 	item *item
 
+	pages  []page
+	titles []string
 	tab    int
 	page   *lists.Text
 	side   *kit.TextPane // the overview, shown beside the other pages on wide screens
@@ -38,7 +40,10 @@ type detail struct {
 }
 
 func newDetail(s *Screen, it *item) *detail {
-	d := &detail{s: s, item: it, side: kit.NewTextPane(), history: map[string][]float64{}}
+	d := &detail{s: s, item: it, pages: pagesOf(it), side: kit.NewTextPane(), history: map[string][]float64{}}
+	for _, p := range d.pages {
+		d.titles = append(d.titles, p.title)
+	}
 	d.page = lists.NewText(&d.prompt, d.fill)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	for p := range d.reads {
@@ -101,7 +106,7 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 // a refresh.
 func (d *detail) turn(n int) tea.Cmd {
 	first := d.first()
-	d.tab = first + (max(d.tab, first)-first+n+len(pages)-first)%(len(pages)-first)
+	d.tab = first + (max(d.tab, first)-first+n+len(d.pages)-first)%(len(d.pages)-first)
 	d.page.Only("")
 	return d.start()
 }
@@ -160,9 +165,9 @@ func (d *detail) fill() {
 		return
 	}
 	open := max(d.tab, d.first())
-	d.page.SetLines(d.page.Matching(pages[open].lines(d, d.pageWidth())))
+	d.page.SetLines(d.page.Matching(d.pages[open].lines(d, d.pageWidth())))
 	if d.wide() {
-		d.side.SetLines(pages[0].lines(d, sideWidth))
+		d.side.SetLines(d.pages[0].lines(d, sideWidth))
 	}
 }
 
@@ -173,10 +178,10 @@ func (d *detail) view() string {
 	b.WriteString(headline(t, d.item, d.w))
 	b.WriteByte('\n')
 	page := strings.Split(d.page.View(), "\n")
-	tabs := t.Tabs(titles[d.first():], open-d.first(), d.pageWidth()+2)
+	tabs := t.Tabs(d.titles[d.first():], open-d.first(), d.pageWidth()+2)
 	if d.wide() {
 		rule := t.Border.Paint(t.Glyph.V)
-		b.WriteString(" " + t.Strong.Paint(kit.Fit(titles[0], sideWidth, false, "")) + " " + rule + " " + kit.Fit(tabs, d.w-sideWidth-4, false, ""))
+		b.WriteString(" " + t.Strong.Paint(kit.Fit(d.titles[0], sideWidth, false, "")) + " " + rule + " " + kit.Fit(tabs, d.w-sideWidth-4, false, ""))
 		for i, l := range strings.Split(d.side.View(), "\n") {
 			b.WriteString("\n " + l + " " + rule + " " + page[i] + " ")
 		}
@@ -198,7 +203,7 @@ func (d *detail) view() string {
 func (d *detail) foot(open int) string {
 	t := d.s.look.Theme
 	left, style := "", t.Dim
-	for _, p := range pages[open].parts {
+	for _, p := range d.pages[open].parts {
 		r := d.reads[p]
 		switch {
 		case r.err != nil && trouble(r.err) != bmc.Unsupported:
@@ -223,7 +228,8 @@ func headline(t *kit.Theme, it *item, w int) string {
 	}
 	left := " " + sign.Style.Paint(sign.Glyph+" "+it.Status.Word) + "  " + t.Strong.Paint(it.Spec.Name)
 	if it.Status.Health != "" {
-		left += "  " + healthStyle(t, it.Status.Health).Paint(t.Glyph.Warn+" "+string(it.Status.Health))
+		fault := it.Status.Look(t)
+		left += "  " + fault.Style.Paint(fault.Glyph+" "+string(it.Status.Health))
 	}
 	return kit.Join(left, t.Dim.Paint(strings.Join(parts, " "+t.Glyph.Bullet+" ")+" "), w, t.Glyph.Ellipsis)
 }

@@ -15,7 +15,12 @@ var language = kit.Language[*item]{
 	Text: func(it *item) string { return it.text },
 	Name: func(it *item) string { return it.name },
 	Fields: []kit.FilterField[*item]{
-		{Name: "host", Match: func(it *item, text string) bool { return strings.Contains(it.name, text) }},
+		{Name: "host", Match: func(it *item, text string) bool {
+			if strings.Contains(text, ",") {
+				return slices.Contains(strings.Split(text, ","), it.name)
+			}
+			return strings.Contains(it.name, text)
+		}},
 		{Name: "state", Match: hasState},
 		{Name: "health", Match: func(it *item, text string) bool { return strings.HasPrefix(healthWord(it), text) }},
 		{Name: "fault", Match: func(it *item, text string) bool {
@@ -28,7 +33,9 @@ var language = kit.Language[*item]{
 			return slices.ContainsFunc(it.Spec.Tags, func(t string) bool { return contains(t, text) })
 		}},
 		{Name: "driver", Match: func(it *item, text string) bool { return it.Facts != nil && contains(it.Facts.Driver, text) }},
-		{Name: "bmc", Match: func(it *item, text string) bool { return contains(it.Spec.BMC.Address, text) }},
+		{Name: "bmc", Match: func(it *item, text string) bool { return contains(it.bmcAddress(), text) }},
+		{Name: "role", Match: func(it *item, text string) bool { return contains(it.Spec.Role, text) }},
+		{Name: "kernel", Match: func(it *item, text string) bool { return contains(it.brief().Kernel, text) }},
 		{Name: "by", Match: func(it *item, text string) bool {
 			return it.changed && contains(cmp.Or(it.last.by, "nobody, unexpected"), text)
 		}},

@@ -11,7 +11,7 @@ var sizes = []struct{ w, h int }{{80, 21}, {140, 37}}
 // places lists the views to render, each from a fresh screen.
 var places = map[string]func(*robot){
 	"list":      func(r *robot) { r.Press("down", "space", "down") },
-	"groups":    func(r *robot) { r.Press("b", "b", "down", "down", "down") },
+	"groups":    func(r *robot) { r.Press("z", "z", "down", "down", "down") },
 	"filter":    func(r *robot) { r.Press("/").Text("sw[002-014] !state:on colour:blue") },
 	"attention": func(r *robot) { r.screen.list.SortBy("attention"); r.Press("home") },
 	"overview":  func(r *robot) { open(r, "sw003") },
@@ -27,8 +27,8 @@ func open(r *robot, host string) {
 
 func toTab(r *robot, title string) {
 	r.T.Helper()
-	for range pages {
-		if titles[max(r.screen.detail.tab, r.screen.detail.first())] == title {
+	for range r.screen.detail.pages {
+		if r.screen.detail.titles[max(r.screen.detail.tab, r.screen.detail.first())] == title {
 			return
 		}
 		r.Press("tab")

@@ -3,11 +3,15 @@ package power
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions/impact"
+	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen/hosts"
@@ -16,7 +20,7 @@ import (
 
 // kind defines the host list.
 var kind = lists.Kind[*Screen, *item]{
-	Empty:   "no host has a BMC: add hosts with bmc: {address, credential} to ringside.yaml",
+	Empty:   "no hosts: add hosts with bmc: {address, credential} or ssh: to ringside.yaml",
 	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Foot: foot, Hint: "sw[001-040]",
 	Old:    func(_ *Screen, it *item) bool { return it.Facts != nil && !it.Status.Readable() },
 	Shown:  func(s *Screen) { s.list.paint() },
@@ -65,6 +69,7 @@ type list struct {
 	heat  kit.HeatMap
 	signs []kit.HeatSign // one per host
 
+	powered bool // some host has a BMC
 	mapped  bool // whether the map is enabled
 	mapRows int  // height of the map
 }
@@ -99,6 +104,9 @@ func (l *list) do(id keymap.ID) tea.Cmd {
 		return l.s.copyMenu(l.Items())
 	}
 	l.Do(id)
+	if l.Grouping() == byFinding && len(l.s.snap.Reports) == 0 { // there are no findings without SSH
+		l.Do(keymap.Group)
+	}
 	return nil
 }
 
@@ -125,8 +133,14 @@ func (l *list) show(subject string) bool {
 // refresh loads a new snapshot.
 func (l *list) refresh() {
 	snap := l.s.snap
-	list := hosts.Read(snap.Fleet, snap.State, snap.Now)
+	reports := make(map[string]*impact.HostReport, len(snap.Reports))
+	for _, r := range snap.Reports {
+		reports[r.Name] = r
+	}
+	list := hosts.ReadWith(snap.Fleet, snap.State, snap.Now, func(name string) bool { return reports[name] != nil })
 	if l.fleet != snap.Fleet {
+		l.powered = slices.ContainsFunc(list, func(h hosts.Host) bool { return h.Spec.BMC != nil })
+		l.SetColumns(l.columns())
 		l.fleet = snap.Fleet
 		l.items = make([]*item, len(list))
 		for i := range l.items {
@@ -134,9 +148,10 @@ func (l *list) refresh() {
 		}
 		l.heat.SetGroups(hosts.Groups(list))
 	}
-	by := byHost(snap.Asked)
+	by, worst := byHost(snap.Asked), worstFindings(snap.Reports)
 	for i := range list {
-		l.items[i].load(&list[i], by[list[i].Spec.Name])
+		name := list[i].Spec.Name
+		l.items[i].load(&list[i], by[name], reports[name], worst[name])
 	}
 	l.Load(l.items)
 	l.fit()
@@ -177,7 +192,7 @@ func (l *list) fit() {
 		return
 	}
 	l.mapRows = 0
-	if l.mapped && len(l.items) > 0 {
+	if l.mapped && l.powered && len(l.items) > 0 {
 		l.mapRows = l.heat.Lay(l.s.w, l.s.h/3)
 	}
 	l.Resize(l.s.w, l.s.h-l.mapRows)
@@ -201,6 +216,10 @@ func foot(s *Screen, it *item) (string, kit.Style) {
 	if it.Entry.Err != nil {
 		return it.Spec.Name + ": " + why(it.Entry.Err), s.look.Theme.Warn
 	}
+	if it.level() >= survey.Warning && it.Status.Health != bmc.Critical {
+		_, style := hosts.Sign(s.look.Theme, it.finding.Finding)
+		return it.Spec.Name + ": " + it.advice(), style
+	}
 	return it.Spec.Name + ": " + facts(s.look.Theme, it), s.look.Theme.Text
 }
 
@@ -217,7 +236,7 @@ func facts(t *kit.Theme, it *item) string {
 		}
 		parts = append(parts, it.Facts.Driver)
 	}
-	parts = append(parts, it.Spec.BMC.Address, strings.TrimSpace(it.Spec.Site+" "+it.Spec.Rack))
+	parts = append(parts, it.bmcAddress(), strings.TrimSpace(it.Spec.Site+" "+it.Spec.Rack))
 	parts = append(parts, it.Spec.Tags...)
-	return strings.Join(parts, " "+t.Glyph.Bullet+" ")
+	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), " "+t.Glyph.Bullet+" ")
 }

@@ -24,6 +24,9 @@ type item struct {
 	last    change // the last power change
 	changed bool   // whether last is set
 
+	report  *impact.HostReport // nil without an SSH address
+	finding *impact.HostGroup  // the worst in report, or nil
+
 	shown bool // matches the filter; used by list.paint
 }
 
@@ -33,20 +36,33 @@ func (it *item) Key() string { return it.Spec.Name }
 // target returns the host as an action target.
 func (it *item) target() fleet.Target { return impact.HostTarget(*it.Spec) }
 
+// bmcAddress returns "" for a host without a BMC.
+func (it *item) bmcAddress() string {
+	if it.Spec.BMC == nil {
+		return ""
+	}
+	return it.Spec.BMC.Address
+}
+
 // unasked reports whether the last power change was unexpected.
 func (it *item) unasked() bool { return it.changed && !it.last.failed && it.last.by == "" }
 
 // load updates the item from the host's current state.
-func (it *item) load(h *hosts.Host, asked []impact.Asked) {
-	same := it.name != "" && it.Status == h.Status && it.Facts == h.Facts
-	it.Host = *h
+func (it *item) load(h *hosts.Host, asked []impact.Asked, report *impact.HostReport, finding *impact.HostGroup) {
+	same := it.name != "" && it.finding == nil && finding == nil && it.Status == h.Status && it.Facts == h.Facts
+	it.Host, it.report, it.finding = *h, report, finding
 	it.asked, it.asking = underWay(asked)
 	it.last, it.changed = latest(h.Facts, asked)
 	if same {
 		return
 	}
 	it.name, it.tags = strings.ToLower(h.Spec.Name), strings.ToLower(strings.Join(h.Spec.Tags, " "))
-	words := []string{it.name, h.Spec.Site, h.Spec.Rack, it.tags, h.Status.Word, h.Spec.BMC.Address}
+	words := []string{it.name, h.Spec.Site, h.Spec.Rack, it.tags, h.Status.Word, it.bmcAddress()}
+	if finding != nil {
+		for _, f := range report.Findings {
+			words = append(words, f.Text)
+		}
+	}
 	if h.Facts != nil {
 		words = append(words, h.Facts.Driver, string(h.Facts.Health))
 		words = append(words, h.Facts.Faults...)

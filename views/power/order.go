@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringside/backends/bmc"
+	"ringside/backends/ssh/survey"
 	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
 )
@@ -14,7 +15,7 @@ var orders = []lists.Order[*item]{
 	{ID: "fleet", Letter: "f", Title: "as configured, site by site", Number: func(it *item) float64 { return float64(it.place) }},
 	{ID: "host", Letter: "n", Title: "name", Text: func(it *item) string { return it.name }},
 	{ID: "power", Letter: "p", Title: "power", Text: func(it *item) string { return it.Status.Word }},
-	{ID: "health", Letter: "l", Title: "health, worst first", Number: func(it *item) float64 { return healthRank[it.Status.Health] }},
+	{ID: "health", Letter: "l", Title: "health, worst first", Number: func(it *item) float64 { return min(healthRank[it.Status.Health], levelRank[it.level()]) }},
 	{ID: "change", Letter: "c", Title: "last change, newest first", Number: func(it *item) float64 {
 		if !it.changed {
 			return math.NaN()
@@ -30,6 +31,13 @@ var orders = []lists.Order[*item]{
 		}
 		return it.Facts.Driver
 	}},
+	{ID: "kernel", Letter: "v", Title: "kernel", Text: func(it *item) string { return it.brief().Kernel }},
+	{ID: "disk", Letter: "u", Title: "fullest disk", Down: true, Number: func(it *item) float64 {
+		if it.report == nil || it.report.Facts == nil || len(it.report.Facts.Disks) == 0 {
+			return math.NaN()
+		}
+		return float64(it.report.Facts.Disks[0].Full())
+	}},
 	{ID: "read", Letter: "o", Title: "last read, oldest first", Number: func(it *item) float64 {
 		if it.Entry.At.IsZero() {
 			return math.NaN()
@@ -40,6 +48,8 @@ var orders = []lists.Order[*item]{
 
 var healthRank = map[bmc.Health]float64{bmc.Critical: 0, bmc.Warning: 1, "": 2}
 
+var levelRank = map[survey.Level]float64{survey.Critical: 0, survey.Warning: 1, survey.Note: 2, 0: 2}
+
 // attention ranks hosts, worst first.
 func attention(it *item) int {
 	switch {
@@ -47,17 +57,18 @@ func attention(it *item) int {
 		return 0
 	case it.unasked():
 		return 1
-	case it.Status.Health == bmc.Critical:
+	case it.Status.Health == bmc.Critical, it.level() == survey.Critical:
 		return 2
 	}
-	rank := [...]int{hosts.On: 9, hosts.Off: 8, hosts.Turning: 6, hosts.Unknown: 5, hosts.Silent: 3, hosts.Unreadable: 4, hosts.Unread: 7}[it.Status.Kind]
-	if it.Status.Health == bmc.Warning {
+	rank := [...]int{hosts.On: 9, hosts.Off: 8, hosts.Turning: 6, hosts.Unknown: 5, hosts.Silent: 3, hosts.Unreadable: 4, hosts.Unread: 7, hosts.NoBMC: 9}[it.Status.Kind]
+	if it.Status.Health == bmc.Warning || it.level() == survey.Warning {
 		rank = min(rank, 5)
 	}
 	return rank
 }
 
 var groupings = []lists.Grouping[*Screen, *item]{
+	{ID: byFinding, None: "nothing to report", Of: (*item).findingName, Rank: func(it *item) int { return int(it.level()) }},
 	{ID: "site", None: "no site", AsLoaded: true, Of: func(it *item) string { return it.Spec.Site }},
 	{ID: "rack", None: "no rack", AsLoaded: true, Of: func(it *item) string {
 		if it.Spec.Rack == "" {

@@ -19,21 +19,21 @@ type page struct {
 	lines func(d *detail, w int) []string
 }
 
-var (
-	pages  []page
-	titles []string
-)
+const systemTab = "System"
 
-func init() { // set in init to avoid an initialization cycle
-	pages = []page{
-		{"Overview", []part{infoPart, bootPart}, (*detail).overview},
-		{"Sensors", []part{sensorsPart}, (*detail).sensorList},
-		{"Events", []part{eventsPart}, (*detail).eventList},
-		{"Workloads", nil, (*detail).around},
+// pagesOf returns the tabs that a host has.
+func pagesOf(it *item) (pages []page) {
+	if it.Spec.BMC != nil {
+		pages = []page{
+			{"Overview", []part{infoPart, bootPart}, (*detail).overview},
+			{"Sensors", []part{sensorsPart}, (*detail).sensorList},
+			{"Events", []part{eventsPart}, (*detail).eventList},
+		}
 	}
-	for _, p := range pages {
-		titles = append(titles, p.title)
+	if it.report != nil {
+		pages = append(pages, page{systemTab, nil, (*detail).system})
 	}
+	return append(pages, page{"Workloads", nil, (*detail).around})
 }
 
 // waiting returns the reason a part is unavailable, or "" once it has loaded.

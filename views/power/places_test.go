@@ -16,6 +16,7 @@ import (
 	"ringside/views/kit"
 	"ringside/views/kit/kittest"
 	"ringside/views/screen"
+	"ringside/views/screen/hosts"
 )
 
 // Problems are stated in words and explained in the footer, never by colour alone.
@@ -38,7 +39,7 @@ func TestNoBMC(t *testing.T) {
 	w := ring(2, 2)
 	w.fleet.Hosts[0].BMC, w.fleet.Hosts[1].BMC = nil, nil
 	r := newRobot(t, w, 80, 21)
-	r.See("no host has a BMC: add hosts with bmc: {address, credential} to ringside.yaml")
+	r.See("no hosts: add hosts with bmc: {address, credential} or ssh: to ringside.yaml")
 	r.Press("a")
 	if got, ok := r.Last().(screen.Toast); !ok || !got.Bad {
 		t.Errorf("acts on nothing: %#v", r.Last())
@@ -69,7 +70,7 @@ func TestMarksAndActs(t *testing.T) {
 	if got := r.screen.Selection(); len(got) != 1 || got[0].Name != "sw002" {
 		t.Errorf("without marks %v is selected", got)
 	}
-	r.Press("b") // by site: a heading selects its hosts
+	r.Press("z") // by site: a heading selects its hosts
 	r.Press("home")
 	if n := len(r.screen.Selection()); n != 25 {
 		t.Errorf("the heading of tokyo stands for %d hosts", n)
@@ -86,7 +87,7 @@ func TestWattsPerRack(t *testing.T) {
 		w.put(fmt.Sprintf("sw%03d", i+1), func(f *bmc.Facts) { f.Watts = 300 })
 	}
 	r := newRobot(t, w, 120, 30)
-	r.Press("b", "b")
+	r.Press("z", "z")
 	r.See("8 on · 2.4 kW", "8 on · 1.2 kW from 4")
 }
 
@@ -315,7 +316,7 @@ func TestPlansAreWhole(t *testing.T) {
 		if plan[p].limit <= 0 || plan[p].again <= 0 || plan[p].read == nil {
 			t.Errorf("part %d has no plan", p)
 		}
-		if !slices.ContainsFunc(pages, func(x page) bool { return slices.Contains(x.parts, p) }) {
+		if !slices.ContainsFunc(pagesOf(&item{Host: hosts.Host{Spec: &fleet.Host{BMC: &fleet.BMC{}}}}), func(x page) bool { return slices.Contains(x.parts, p) }) {
 			t.Errorf("part %d is on no page", p)
 		}
 	}

@@ -76,7 +76,7 @@ type (
 // sees reports whether a part is on screen.
 func (d *detail) sees(p part) bool {
 	for _, i := range d.shown() {
-		for _, x := range pages[i].parts {
+		for _, x := range d.pages[i].parts {
 			if x == p {
 				return true
 			}

@@ -1,4 +1,4 @@
-// Package power implements the power screen: a map of all hosts, a list, and a detail view
+// Package power implements the Hosts page: a map of all hosts, a list, and a detail view
 // with sensors and the event log. Rows provides the same list as data for the command line.
 package power
 

@@ -2,10 +2,12 @@ package power
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions/impact"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -26,7 +28,7 @@ type controller interface {
 	Events(ctx context.Context, most int) ([]bmc.Event, error) // newest first
 }
 
-// Screen is the power screen: the map and list, or the detail view of one host.
+// Screen is the Hosts page: the map and list, or the detail view of one host.
 type Screen struct {
 	bmc   func(host string) (controller, bool)
 	later func(time.Duration, tea.Msg) tea.Cmd
@@ -58,14 +60,13 @@ func newScreen(find func(host string) (controller, bool)) *Screen {
 }
 
 // Name implements screen.Screen, as do the methods below.
-func (s *Screen) Name() string                 { return "power" }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Selection() []fleet.Target    { return targets(s.selected()) }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Close()                       { s.leave() }
+func (s *Screen) Name() string              { return "power" }
+func (s *Screen) Selection() []fleet.Target { return targets(s.selected()) }
+func (s *Screen) Turn(int) tea.Cmd          { return nil }
+func (s *Screen) Close()                    { s.leave() }
 
 func (s *Screen) Strip() screen.Strip {
-	return screen.Strip{Pages: []string{"Power"}, Over: s.detail != nil}
+	return screen.Strip{Pages: []string{"Hosts"}, Over: s.detail != nil}
 }
 
 func (s *Screen) Scopes() []keymap.Scope {
@@ -163,7 +164,10 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 }
 
 func (s *Screen) Resize(w, h int) {
-	s.w, s.h = w, h
+	other := w != s.w
+	if s.w, s.h = w, h; other {
+		s.list.SetColumns(s.list.columns())
+	}
 	s.list.fit()
 	if s.detail != nil {
 		s.detail.resize(w, h)
@@ -218,6 +222,9 @@ func (s *Screen) Show(subject string) tea.Cmd {
 		return nil
 	}
 	s.list.Unmark() // so that the next action applies to the subject
+	if pattern, ok := strings.CutPrefix(subject, impact.KindHosts+"//"); ok {
+		return s.showReport(pattern)
+	}
 	if !s.list.show(subject) {
 		s.wanted = subject
 	}

@@ -39,7 +39,7 @@ func System(bmcs *bmc.Set) screen.System {
 		Words: []screen.Word{{Say: "reboot", Action: "power.restart"}, {Say: "shutdown", Action: "power.off"}},
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, h := range s.Fleet.Hosts {
-				if h.BMC != nil { // this screen shows only hosts with a BMC
+				if h.BMC != nil { // the hosts system lists the others
 					out = append(out, screen.Found{Name: h.Name, Note: strings.TrimSpace("host " + h.Site + " " + h.Rack), Target: impact.HostTarget(h), Addresses: addresses(h)})
 				}
 			}

@@ -81,23 +81,23 @@ func TestCopyAndDelete(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 140, 37).page(tagsPage)
 	r.screen.tags.Show("team/jobs:2.0.3") // two images
-	r.Press("A").pick("from shanghai")
+	r.Press("Y").pick("from shanghai")
 	r.wants(screen.Act{Action: "tag.copy", Targets: []fleet.Target{w.tag("shanghai", "team/jobs:2.0.3")}})
 	r.screen.tags.Show("team/web:1.9.1") // identical everywhere, so no menu
-	r.Press("A").wants(screen.Act{Action: "tag.copy", Targets: []fleet.Target{w.tag("tokyo", "team/web:1.9.1")}})
+	r.Press("Y").wants(screen.Act{Action: "tag.copy", Targets: []fleet.Target{w.tag("tokyo", "team/web:1.9.1")}})
 	r.screen.tags.Show("team/web:0.9")
-	r.Press("A").refused("no registry has team/web:0.9")
-	r.Press("M").refused("no registry has team/web:0.9")
+	r.Press("Y").refused("no registry has team/web:0.9")
+	r.Press("X").refused("no registry has team/web:0.9")
 
 	// The repository may have a different name on the target.
 	r.screen.tags.Show("team/api:3.2.0")
-	r.Press("M").pick("from shanghai")
+	r.Press("X").pick("from shanghai")
 	r.wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("shanghai", "mirror/api:3.2.0")}})
-	r.Press("M").pick("from all registries")
+	r.Press("X").pick("from all registries")
 	r.wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("tokyo", "team/api:3.2.0"), w.tag("shanghai", "mirror/api:3.2.0")}})
 	r.screen.tags.Show("team/web:1.8.0") // in only one registry
 	r.Press("delete").wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("shanghai", "team/web:1.8.0")}})
-	r.Press("space", "space", "A").refused("copy works on one tag")
+	r.Press("space", "space", "Y").refused("copy works on one tag")
 
 	r.Press("esc").page(syncsPage)
 	for _, id := range []keymap.ID{keymap.ActCopyTag, keymap.ActDeleteTag} {

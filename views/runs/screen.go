@@ -58,11 +58,14 @@ func (s *Screen) Strip() screen.Strip {
 }
 func (s *Screen) Turn(int) tea.Cmd { return nil }
 
-func (s *Screen) Scopes() []keymap.Scope {
-	if s.open != "" {
-		return []keymap.Scope{keymap.Run, keymap.Movement}
+func (s *Screen) Scopes() (scopes []keymap.Scope) {
+	if r, ok := s.run(s.current()); ok && r.Request != nil && r.Request.Open() {
+		scopes = append(scopes, keymap.Request)
 	}
-	return []keymap.Scope{keymap.Runs, keymap.List, keymap.Movement}
+	if s.open != "" {
+		return append(scopes, keymap.Run, keymap.Movement)
+	}
+	return append(scopes, keymap.Runs, keymap.List, keymap.Movement)
 }
 
 func (s *Screen) Typing() bool             { return s.list.Typing() }
@@ -204,8 +207,6 @@ func (s *Screen) describe(r actions.RunRecord) {
 // refused returns the reason an action does not currently apply to a run, or "" if it does.
 func refused(r Row, what string) string {
 	switch {
-	case what == "review":
-		return "this is a run, not a request"
 	case what == "cancel" && !r.going():
 		return "nothing to cancel: this run is not running"
 	case what == "cancel":

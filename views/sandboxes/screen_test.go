@@ -65,11 +65,11 @@ func TestPage(t *testing.T) {
 		start(t, snap, size[0], size[1]).Press("enter").Frame()
 	}
 	for want, keys := range map[string][]string{
-		"sandbox.up [eval]":                                              {"n"},
+		"sandbox.up [eval]":                                              {"ctrl+n"},
 		"sandbox.extend [shanghai-dev/eval-wang]":                        {"+"},
 		"sandbox.wake [shanghai-dev/eval-wang]":                          {"Z"},
 		"sandbox.sleep [shanghai-dev/eval-tanaka]":                       {"down", "Z"},
-		"sandbox.done [shanghai-dev/search-4-0]":                         {"G", "F"},
+		"sandbox.done [shanghai-dev/search-4-0]":                         {"G", "E"},
 		"sandbox.drop [shanghai-dev/eval-wang shanghai-dev/eval-tanaka]": {"space", "space", "X"},
 	} {
 		if act, _ := start(t, snap, 80, 20).Press(keys...).Last().(screen.Act); fmt.Sprint(act.Action, " ", act.Targets) != want {

@@ -89,7 +89,7 @@ func (s *Screen) empty() string {
 	}
 	for e := range s.snap.State.All() {
 		if strings.HasPrefix(e.Source, sandbox.Source) && e.Facts != nil {
-			return "No sandboxes. Press n to create one."
+			return "No sandboxes. Press ctrl+n to create one."
 		}
 	}
 	return "Not read yet."

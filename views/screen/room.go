@@ -3,6 +3,7 @@ package screen
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -35,6 +36,7 @@ type Room struct {
 	Name, Title string
 
 	screens []Screen
+	joined  map[string]string // the screen of each system that has none of its own
 	sizes   map[Screen][2]int // the size last passed to each screen
 	look    Look
 	snap    Snapshot
@@ -55,21 +57,25 @@ func NewRoom(name string, screens ...Screen) *Room {
 // plain system appears only if the fleet uses it. touch wakes the console when a screen
 // changes without a new reading.
 func (all Systems) Rooms(home Screen, runs []Screen, touch func()) (out []*Room) {
-	live, first := map[string][]Screen{"home": {home}, "runs": runs}, map[string]Screen{}
+	live, first := map[string][]Screen{"home": {home}, "runs": runs}, map[string]string{}
+	joined := map[string]string{}
 	for _, y := range all {
 		if (y.Items != nil || y.Line != nil) && len(y.Sources) == 0 {
 			continue
 		}
-		s := y.Screen(touch)
-		live[y.Room] = append(live[y.Room], s)
-		if first[y.Room] == nil && len(y.Sources) > 0 { // don't start on an empty page
-			first[y.Room] = s
+		if i := slices.IndexFunc(live[y.Room], func(s Screen) bool { return s.Name() == y.Joins }); i >= 0 {
+			live[y.Room][i], joined[y.Name] = y.Extend(live[y.Room][i], touch), y.Joins
+		} else {
+			live[y.Room] = append(live[y.Room], y.Screen(touch))
+		}
+		if first[y.Room] == "" && len(y.Sources) > 0 { // don't start on an empty page
+			first[y.Room] = cmp.Or(y.Joins, y.Name)
 		}
 	}
 	for _, p := range RoomNames {
 		if screens := live[p.Name]; len(screens) > 0 {
 			r := NewRoom(p.Name, screens...)
-			r.Screen = cmp.Or(first[p.Name], r.Screen)
+			r.Screen, r.joined = screens[max(0, slices.IndexFunc(screens, func(s Screen) bool { return s.Name() == first[p.Name] }))], joined
 			out = append(out, r)
 		}
 	}
@@ -105,7 +111,7 @@ func (r *Room) Turn(page int) tea.Cmd {
 // is not in this room.
 func (r *Room) Enter(name string) (cmd tea.Cmd, ok bool) {
 	for _, s := range r.screens {
-		if s.Name() == name {
+		if s.Name() == cmp.Or(r.joined[name], name) {
 			return r.settled(r.enter(s)), true
 		}
 	}

@@ -34,6 +34,8 @@ type Snapshot struct {
 	Asked    []impact.Asked      // power changes requested by Runs
 	Team     actions.TeamState   // zero without a team
 	Now      time.Time
+
+	Reports []*impact.HostReport // what hosts report over SSH; set only for the Hosts page
 }
 
 // Look holds a screen's display settings.

@@ -23,6 +23,10 @@ type System struct {
 	// Screen creates the system's screen. touch wakes the console when the screen changes
 	// without a new reading.
 	Screen func(touch func()) Screen
+	// A system without a page of its own names the earlier system whose page it Joins. Extend
+	// returns that page with this system's additions.
+	Joins  string
+	Extend func(page Screen, touch func()) Screen
 	// Sources read the system's state: once for a command, continuously for the console.
 	Sources []watch.Source
 	// Problems returns the problems that need attention, for Home and the status and check
@@ -109,7 +113,8 @@ func (all Systems) Check() error {
 			{"Name of its own", !slices.ContainsFunc(all[:i], func(o System) bool { return o.Name == s.Name })},
 			{"Room from screen.RoomNames", s.Title() != ""},
 			{"Kinds", len(s.Kinds) > 0},
-			{"Items or Screen", s.Screen != nil},
+			{"Items or Screen", s.Screen != nil || s.Extend != nil},
+			{"earlier system in Joins", s.Extend == nil || slices.ContainsFunc(all[:i], func(o System) bool { return o.Name == s.Joins && o.Room == s.Room })},
 			{"Home", s.Home.Read != nil || (s.Items != nil || s.Line != nil) && all.paned(s.Room)},
 			{"About", s.Items == nil || s.About != ""},
 			{"Sources", s.Items == nil || s.Sources != nil}, // watch.Sources never returns nil

@@ -67,5 +67,5 @@ func (d *detail) canarySentence() string {
 	if d.it.going != nil && !d.it.underWay() {
 		return t.Bad.Paint(t.Glyph.Bad+" Not watched:") + " " + on + " b ends it, u resumes."
 	}
-	return on + " P promotes it, A aborts."
+	return on + " P promotes it, Q aborts."
 }

@@ -33,11 +33,11 @@ func TestCanary(t *testing.T) {
 		t.Errorf("%+v\n%+v", row, proxy)
 	}
 	r := newRobot(t, w, 80, 21)
-	r.Press("enter", "C")
+	r.Press("enter", "S")
 	if a, ok := r.Last().(screen.Act); !ok || a.Action != "service.swap" || a.Args["canary"] != "5,25,100" {
 		t.Errorf("C asks for %+v", r.Last())
 	}
-	if r.Press("P", "A"); fmt.Sprint(r.acts) != "[service.promote service.abort]" {
+	if r.Press("P", "Q"); fmt.Sprint(r.acts) != "[service.promote service.abort]" {
 		t.Errorf("acts %v", r.acts)
 	}
 	w.runs[0].Alive, w.runs[0].Status = false, actions.Interrupted

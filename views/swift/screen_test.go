@@ -109,7 +109,7 @@ func TestSafe(t *testing.T) {
 			t.Errorf("%s: %+v, want %d below quorum", n.label, n.loss, below)
 		}
 	}
-	r.Press("N")
+	r.Press("m")
 	marked := r.screen.nodes.Marked()
 	if toast, ok := r.Last().(screen.Toast); !ok || toast.Bad != (len(marked) == 0) {
 		t.Errorf("N said %+v", r.Last())
@@ -148,7 +148,7 @@ func TestNextSafeWalks(t *testing.T) {
 	if n, _ := r.screen.nodes.Current(); n.Zone != 2 || n.label == "sw002" {
 		t.Errorf("the next safe node is %s of zone %d", n.label, n.Zone)
 	}
-	r.Press("N")
+	r.Press("m")
 	if n := len(r.screen.nodes.Marked()); n < 4 {
 		t.Errorf("the largest safe set has %d nodes, a zone has 4", n)
 	}
@@ -317,7 +317,7 @@ func TestBeforeAnythingIsRead(t *testing.T) {
 			none.Press(k)
 		}
 		if none.screen.tab == nodesPage {
-			none.Press("n", "N", "i", "space", "*", "enter", "a", "X", "o")
+			none.Press("n", "m", "i", "space", "*", "enter", "a", "X", "o")
 		}
 		none.Frame()
 	}

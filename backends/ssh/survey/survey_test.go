@@ -217,7 +217,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// Promise (strangers): The console logs in to a host only if the configuration asks it to watch that host, or while the Hosts page is open.
+// Promise (strangers): The console logs in to a host only if the configuration asks it to watch that host, or while the Hosts page shows what hosts report over SSH.
 func TestUnwatchedHostsAreLeftAlone(t *testing.T) {
 	t.Parallel()
 	farm := sshtest.Start(t, "watched", "other")

@@ -9,7 +9,7 @@ import (
 	"ringside/views/kit"
 )
 
-// Host is the current state of one server with a BMC.
+// Host is the current state of one server.
 type Host struct {
 	Spec   *fleet.Host
 	Entry  watch.Entry
@@ -22,9 +22,17 @@ func Source(host string) string { return "bmc/" + host }
 
 // Read returns the hosts that have a BMC, in fleet order.
 func Read(f *fleet.Fleet, s *watch.State, now time.Time) []Host {
+	return ReadWith(f, s, now, func(string) bool { return false })
+}
+
+// ReadWith is like Read, but includes the other hosts that also accepts.
+func ReadWith(f *fleet.Fleet, s *watch.State, now time.Time, also func(name string) bool) []Host {
 	out := make([]Host, 0, len(f.Hosts))
 	for i := range f.Hosts {
 		if f.Hosts[i].BMC == nil {
+			if also(f.Hosts[i].Name) {
+				out = append(out, Host{Spec: &f.Hosts[i], Status: Status{Kind: NoBMC, Word: "no BMC"}})
+			}
 			continue
 		}
 		h := Host{Spec: &f.Hosts[i]}

@@ -1,5 +1,5 @@
-// Package hosts renders the power state of servers: as a glyph and a word, as counts, and on
-// a map by site and rack. The home and power screens share it.
+// Package hosts renders the state of servers: their power as a glyph and a word, as counts,
+// and on a map by site and rack, and what they report over SSH.
 package hosts
 
 import (
@@ -26,6 +26,7 @@ const (
 	Silent          // no answer, or the last one is too old
 	Unreadable      // the BMC refuses the read, or the request cannot be sent
 	Unread          // not read yet
+	NoBMC           // the host has only an SSH address
 	kinds
 )
 
@@ -96,7 +97,7 @@ func (k Kind) Look(t *kit.Theme) kit.HeatSign {
 	return [kinds]kit.HeatSign{
 		On: {Glyph: g.Lit, Style: t.Good}, Off: {Glyph: g.Unlit, Style: t.Off}, Turning: {Glyph: g.Busy, Style: t.Busy},
 		Unknown: {Glyph: g.Stale, Style: t.Unknown}, Silent: {Glyph: g.Unknown, Style: t.Unknown},
-		Unreadable: {Glyph: g.Barred, Style: t.Bad}, Unread: {Glyph: g.Empty, Style: t.Dim},
+		Unreadable: {Glyph: g.Barred, Style: t.Bad}, Unread: {Glyph: g.Empty, Style: t.Dim}, NoBMC: {Glyph: g.Bullet, Style: t.Dim},
 	}[k]
 }
 

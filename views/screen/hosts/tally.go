@@ -15,7 +15,7 @@ type Tally struct {
 }
 
 // words holds the label for each kind in a tally.
-var words = [kinds]string{On: "on", Off: "off", Turning: "turning", Unknown: "unknown", Silent: "silent", Unreadable: "unreadable", Unread: "not read yet"}
+var words = [kinds]string{On: "on", Off: "off", Turning: "turning", Unknown: "unknown", Silent: "silent", Unreadable: "unreadable", Unread: "not read yet", NoBMC: "without BMC"}
 
 // Count tallies the hosts in list at the given indices.
 func Count(list []Host, which []int) (t Tally) {

@@ -12,6 +12,7 @@ type Grouping[S any, T Keyed] struct {
 	None     string // heading for items that have no group
 	Of       func(T) string
 	AsLoaded bool              // order groups by their first item instead of by name
+	Rank     func(T) int       // optional; groups with a higher rank come first
 	Aside    func(S, T) string // optional text after the name, from the group's first item
 }
 
@@ -111,6 +112,14 @@ func (l *List[S, T]) GroupBy(id string) {
 	at := l.table.Key()
 	l.sort()
 	l.table.Select(at) // keep the cursor on the item, even if a heading moved into its line
+}
+
+// Grouping returns the ID of the active grouping, or "".
+func (l *List[S, T]) Grouping() string {
+	if l.group == nil {
+		return ""
+	}
+	return l.group.ID
 }
 
 // fold collapses or expands the group under the cursor.

@@ -43,6 +43,8 @@ func (l *List[S, T]) compare(a, b *entry[T]) int {
 	switch {
 	case l.group != nil && a.group != b.group && l.group.AsLoaded:
 		return loaded(a.first, b.first)
+	case l.group != nil && a.group != b.group && l.group.Rank != nil:
+		return cmp.Or(l.group.Rank(b.it)-l.group.Rank(a.it), compareTexts(a.group, b.group, false))
 	case l.group != nil && a.group != b.group:
 		return compareTexts(a.group, b.group, false)
 	case l.order.Number != nil:

@@ -1,4 +1,4 @@
-// Package terminal lends the user's terminal to a program in a container.
+// Package terminal lends the user's terminal to a program in a container, or to their shell.
 package terminal
 
 import (

@@ -62,8 +62,8 @@ func Says(r *impact.HostReport) string {
 	return "ok"
 }
 
-// sign returns a finding's glyph and style. The zero Finding means a healthy host.
-func sign(t *kit.Theme, f survey.Finding) (string, kit.Style) {
+// Sign returns a finding's glyph and style. The zero Finding means a healthy host.
+func Sign(t *kit.Theme, f survey.Finding) (string, kit.Style) {
 	switch g := t.Glyph; {
 	case f.Level == survey.Note:
 		return g.Bullet, t.Dim
@@ -82,7 +82,7 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 	s := kit.Sheet{Theme: t}
 	s.Head(strings.Join(strings.Fields(r.Name+" "+r.Site+" "+r.Rack+" "+r.Environment), "  "))
 	for _, f := range r.Findings {
-		glyph, style := sign(t, f)
+		glyph, style := Sign(t, f)
 		s.Text(style.Paint(glyph + " " + f.Text))
 		for _, more := range []string{f.Detail, f.Do} {
 			if more != "" {

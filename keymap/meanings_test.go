@@ -1,0 +1,155 @@
+package keymap
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// effect is the most that a key can do.
+type effect string
+
+const (
+	looks    effect = "changes nothing"
+	changes  effect = "changes something"
+	destroys effect = "stops or deletes something"
+)
+
+// meanings has a line for each action that reaches the fleet or the ledger, or that has
+// several IDs. All other bindings are in onlyLook.
+var meanings = []struct {
+	action, key string
+	effect      effect
+	ids         []ID
+}{
+	{"stop", "X", destroys, []ID{ActStop, ActOff, StopInstance, StopStarted}},
+	{"delete", "X", destroys, []ID{Remove, DropSandbox, ActDeleteTag}},
+	{"prune", "ctrl+x", destroys, []ID{Prune}},
+	{"erase", "E", destroys, []ID{Install, ActRetire, SandboxDone}},
+	{"restart", "T", destroys, []ID{ActRestart, ActCycle, RebootInstance, RestartOwed}},
+	{"force off", "F", destroys, []ID{ActForce}},
+	{"reset", "R", destroys, []ID{ActReset}},
+	{"pause", "Z", destroys, []ID{ActPause, SleepSandbox}},
+
+	{"start", "U", changes, []ID{ActStart, ActOn, StartInstance}},
+	{"create", "ctrl+n", changes, []ID{NewSandbox, NewEndpoint}},
+	{"deploy", "d", changes, []ID{ActDeploy, DeployBuilt}},
+	{"deploy and swap", "D", changes, []ID{DeploySwap, BuildSwap, RebuildTraced}},
+	{"swap", "s", changes, []ID{ActSwap}},
+	{"swap in stages", "S", changes, []ID{SwapCanary}},
+	{"promote", "P", changes, []ID{ActPromote}},
+	{"abort", "Q", changes, []ID{ActAbort}},
+	{"roll back", "b", changes, []ID{ActRollback, RollbackRun}},
+	{"continue", "u", changes, []ID{ResumeRun, RetryFailed, RetryInstall}},
+	{"cancel", "x", changes, []ID{CancelRun, Release}},
+	{"accept", "A", changes, []ID{ApplyChange, ReviewRequest}},
+	{"stop reporting", "!", changes, []ID{Acknowledge, SetAside}},
+	{"build", "B", changes, []ID{Build}},
+	{"set the boot device", "B", changes, []ID{ActBoot}},
+	{"settle", "K", changes, []ID{ActSettle}},
+	{"skip", "K", changes, []ID{SkipStage}},
+	{"identify", "I", changes, []ID{ActIdentify}},
+	{"sync", "y", changes, []ID{ActSync}},
+	{"copy a tag", "Y", changes, []ID{ActCopyTag}},
+	{"assign", "M", changes, []ID{AssignInstance}},
+	{"extend", "+", changes, []ID{ExtendSandbox}},
+	{"hold", "=", changes, []ID{Hold}},
+	{"test", "H", changes, []ID{Probe}},
+	{"run a command", "$", changes, []ID{RunCommand}},
+
+	{"open a shell", "e", looks, []ID{Shell, Login}},
+	{"open the console", "C", looks, []ID{Attach, SerialConsole}},
+	{"show the log", "l", looks, []ID{ShowLogs, ConsoleLog}},
+	{"next tab", "tab", looks, []ID{NextPage, NextPane, NextTab}},
+	{"previous tab", "shift+tab", looks, []ID{PrevPage, PrevPane, PrevTab}},
+	{"next", "n", looks, []ID{Next, NextSafe}},
+	{"filter", "&", looks, []ID{Filter}}, // also /, except in a log, where that searches
+}
+
+var onlyLook = []ID{Quit, Interrupt, Suspend, Back, Help, Palette, Refresh, Redraw, Acts, Up, Down, PageUp, PageDown, First, Last, Left, Right,
+	Open, Mark, MarkTo, MarkAll, Sort, Reverse, Group, Fold, Copy, ShowTrace, ShowMap, Preview, WhatIf, SafeSet, Locate, PickCluster,
+	Reveal, Follow, Wrap, Times, Streams, Search, Previous, Earlier, Since, Save}
+
+// meaning returns a binding's effect, and the key that it must have.
+func meaning(t *testing.T, id ID) (effect, string) {
+	for _, m := range meanings {
+		if slices.Contains(m.ids, id) {
+			return m.effect, m.key
+		}
+	}
+	if !slices.Contains(onlyLook, id) && !strings.HasPrefix(string(id), "go.") {
+		t.Errorf("add %s to meanings or onlyLook in this file", id)
+	}
+	return looks, Table[slices.IndexFunc(Table, func(b Binding) bool { return b.ID == id })].Keys[0]
+}
+
+func TestAKeyHasTheSameEffectOnEveryPage(t *testing.T) {
+	first := map[string]Binding{}
+	for _, b := range Table {
+		for _, k := range b.Keys {
+			if _, seen := first[k]; !seen {
+				first[k] = b
+			}
+			here, _ := meaning(t, b.ID)
+			if there, _ := meaning(t, first[k].ID); here != there {
+				t.Errorf("%s %s in %s (%s), but %s in %s (%s)", k, there, first[k].Scope, first[k].ID, here, b.Scope, b.ID)
+			}
+		}
+	}
+}
+
+func TestAnActionHasTheSameKeyOnEveryPage(t *testing.T) {
+	for _, b := range Table {
+		if _, key := meaning(t, b.ID); !slices.Contains(b.Keys, key) {
+			t.Errorf("%s has %v in %s, but %s elsewhere", b.ID, b.Keys, b.Scope, key)
+		}
+	}
+}
+
+// Whichever released binding a user has put on a key that is now a default, the configuration
+// loads if it would without that default, and the key does what the user chose.
+func TestMovedDefaultsYield(t *testing.T) {
+	before := slices.Clone(Table)
+	for i, b := range before {
+		before[i].Keys = slices.DeleteFunc(slices.Clone(b.Keys), func(k string) bool { return slices.Contains(moved[b.ID], k) })
+	}
+	h := readHistory()
+	for id, keys := range moved {
+		for _, place := range ScopeSets {
+			active := func(b Binding) bool { return slices.Contains(place, b.Scope) }
+			if !slices.ContainsFunc(Table, func(b Binding) bool { return b.ID == id && active(b) }) {
+				continue
+			}
+			for _, own := range Table {
+				if own.ID == id || own.Scope != place[0] || h[row{"", own.ID}] == 0 {
+					continue
+				}
+				config := map[string][]string{string(own.ID): keys}
+				if _, faults := New(before, config); faults != nil {
+					continue
+				}
+				if m, faults := New(Table, config); faults != nil {
+					t.Errorf("%v: %v", config, faults)
+				} else if got, _ := m.Lookup(place, keys[0]); got != own.ID {
+					t.Errorf("%v: the key means %s in %s", config, got, place[0])
+				}
+			}
+		}
+	}
+}
+
+func TestUpgradingListsTheMovedDefaults(t *testing.T) {
+	doc, err := os.ReadFile("../docs/upgrading.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(string(doc), "\n")
+	for id, keys := range moved {
+		if !slices.ContainsFunc(lines, func(l string) bool {
+			return strings.Contains(l, "`"+string(id)+"`") && strings.Contains(l, "`"+keys[0]+"`")
+		}) {
+			t.Errorf("docs/upgrading.md does not say that %s has the key %s", id, keys[0])
+		}
+	}
+}

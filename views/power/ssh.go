@@ -1,0 +1,173 @@
+package power
+
+import (
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions/impact"
+	"ringside/backends/bmc"
+	"ringside/backends/ssh/survey"
+	"ringside/keymap"
+	"ringside/views/kit"
+	"ringside/views/screen/hosts"
+	"ringside/views/screen/lists"
+)
+
+// byFinding is the grouping that puts hosts with the same worst finding together.
+const byFinding = "finding"
+
+// Looking asks for the hosts that are not watched only when the user wants what they report,
+// so that a look at their power does not log in to all of them.
+func (s *Screen) Looking() map[string][]string {
+	wanted := s.list.Grouping() == byFinding || !s.list.powered
+	if d := s.detail; d != nil {
+		wanted = slices.ContainsFunc(d.shown(), func(i int) bool { return d.pages[i].title == systemTab })
+	}
+	if !wanted || len(s.snap.Reports) == 0 {
+		return nil
+	}
+	return map[string][]string{survey.Name: {"all"}}
+}
+
+// showReport shows the subject of a problem that was found over SSH: one host, a range, or
+// all hosts if the pattern is empty.
+func (s *Screen) showReport(pattern string) tea.Cmd {
+	l := s.list
+	if it, ok := l.Find(pattern); ok {
+		l.Show(pattern)
+		s.detail = newDetail(s, it)
+		s.detail.tab = max(0, slices.Index(s.detail.titles, systemTab))
+		s.detail.resize(s.w, s.h)
+		return s.detail.start()
+	}
+	if pattern != "" && !strings.Contains(pattern, "[") { // "db1,web" is a range too
+		pattern = "host:" + pattern
+	}
+	l.SetQuery(pattern)
+	l.GroupBy(byFinding)
+	l.Do(keymap.First)
+	return nil
+}
+
+// worstFindings returns the group of each host's worst finding.
+func worstFindings(reports []*impact.HostReport) map[string]*impact.HostGroup {
+	out := map[string]*impact.HostGroup{}
+	for _, g := range impact.HostGroups(reports) {
+		for _, r := range g.Hosts {
+			if r.Findings[0].Text == g.Text {
+				out[r.Name] = g
+			}
+		}
+	}
+	return out
+}
+
+// level returns the level of the host's worst finding.
+func (it *item) level() survey.Level {
+	if it.finding == nil {
+		return 0
+	}
+	return it.finding.Level
+}
+
+func (it *item) brief() hosts.Brief {
+	if it.report == nil {
+		return hosts.Brief{}
+	}
+	return hosts.BriefOf(it.report.Facts)
+}
+
+// findingName is the heading of the host's group.
+func (it *item) findingName() string {
+	switch g := it.finding; {
+	case g != nil && g.Rack != "":
+		return g.Do + " (" + g.Text + ")"
+	case g != nil:
+		return g.Text
+	case it.report != nil && it.report.Facts == nil:
+		return "not read yet"
+	case it.report == nil:
+		return "no SSH address"
+	}
+	return ""
+}
+
+// advice describes the host's worst finding and what to do about it.
+func (it *item) advice() string {
+	parts := []string{it.finding.Text, it.finding.Do, it.report.Findings[0].Detail}
+	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "; ")
+}
+
+// findingCell shows the worst of what the BMC and the host report. It replaces the HEALTH column.
+func findingCell(s *Screen, it *item) kit.Cell {
+	t, health := s.look.Theme, it.Status.Health
+	switch {
+	case health == bmc.Critical, health != "" && it.level() < survey.Critical:
+		sign, text := it.Status.Look(t), "health "+string(health)
+		if len(it.Facts.Faults) > 0 {
+			text = strings.Join(it.Facts.Faults, ", ")
+		}
+		return kit.Cell{Text: sign.Glyph + " " + text, Style: sign.Style}
+	case it.report == nil:
+		return healthCell(s, it)
+	case it.finding != nil:
+		glyph, style := hosts.Sign(t, it.finding.Finding)
+		return kit.Cell{Text: glyph + " " + hosts.Says(it.report), Style: style}
+	case it.report.Facts == nil:
+		return kit.Cell{Text: "not read over SSH", Style: t.Dim}
+	}
+	return kit.Cell{Text: "ok"}
+}
+
+// columns returns the columns for a fleet that has BMCs, SSH addresses or both.
+func (l *list) columns() []lists.Column[*Screen, *item] {
+	if len(l.s.snap.Reports) == 0 {
+		return columns
+	}
+	name := hostWidth
+	for _, h := range l.s.snap.Fleet.Hosts {
+		name = max(name, kit.Width(h.Name))
+	}
+	brief := func(c kit.Column, text func(hosts.Brief) string) lists.Column[*Screen, *item] {
+		return lists.Column[*Screen, *item]{Column: c, Cell: func(s *Screen, it *item) kit.Cell {
+			if it.report != nil && it.report.Entry.Err != nil { // last known
+				return kit.Cell{Text: text(it.brief()), Style: s.look.Theme.Dim}
+			}
+			return kit.Cell{Text: text(it.brief())}
+		}}
+	}
+	var out []lists.Column[*Screen, *item]
+	for _, c := range columns {
+		switch {
+		case c.Key == "health":
+			out = append(out, lists.Column[*Screen, *item]{Column: kit.Column{Key: "health", Title: "FINDING", Min: max(26, l.s.w/3), Want: 60, Flex: true}, Cell: findingCell})
+		case c.Key == "host":
+			c.Flex, c.Min, c.Want = false, min(name, l.s.w/4), name
+			out = append(out, c)
+		case c.Key == "change" && l.powered:
+			c.Min = 18
+			out = append(out, c)
+		case c.Key == "site", c.Key == "rack":
+			c.Priority = 3
+			out = append(out, c)
+		case c.Key == "read", c.Key == "tags", l.powered && c.Key != "faults":
+			out = append(out, c)
+		}
+	}
+	return append(out,
+		brief(kit.Column{Key: "kernel", Title: "KERNEL", Min: 14, Want: 20, Priority: 4}, func(b hosts.Brief) string { return b.Kernel }),
+		brief(kit.Column{Title: "UP", Min: 4, Want: 4, Right: true, Priority: 4}, func(b hosts.Brief) string { return b.Up }),
+		brief(kit.Column{Key: "disk", Title: "DISK", Min: 8, Want: 14, Priority: 4}, func(b hosts.Brief) string { return b.Disk }),
+		brief(kit.Column{Title: "LINKS", Min: 10, Want: 12, Priority: 6}, func(b hosts.Brief) string { return b.Links }))
+}
+
+// system is the tab with what the host reports over SSH.
+func (d *detail) system(int) []string {
+	r, snap := d.item.report, d.s.snap
+	if r == nil {
+		return nil
+	}
+	return hosts.Sheet(d.s.look.Theme, r, impact.RunsOn(snap.Fleet, snap.Clusters, r.Name), snap.Now)
+}

@@ -1,0 +1,4 @@
+package terminal
+
+// JobControl reports whether a shell can suspend and resume this process.
+func JobControl() bool { return false }
