@@ -187,6 +187,11 @@ func (x *run) stage(lanes [][]int) {
 
 func (x *run) lane(steps []int) {
 	for _, i := range steps {
+		if release := x.plan.Steps[i].Release; release != nil {
+			defer release()
+		}
+	}
+	for _, i := range steps {
 		if x.stopped() || !x.step(i) {
 			return
 		}

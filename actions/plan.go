@@ -108,6 +108,9 @@ type Step struct {
 	// to exit, Do's context ends with a cause other than context.Canceled, and the step is
 	// left to be resumed.
 	Detached bool
+	// Release, if non-nil, frees what the plan reserved for the step. It is called when the
+	// step's lane ends, whether or not the step ran.
+	Release func()
 	// Together names an all-or-nothing group of steps. If one of them fails, or the run is
 	// stopped partway through, those that ran are undone immediately. Other steps in the same
 	// stages must not be part of the group. Empty means no group.

@@ -17,6 +17,8 @@ const (
 	cancelledLook = 250 * time.Millisecond
 )
 
+const nothingToUndo = "nothing to undo"
+
 // step runs or undoes one step and reports whether the lane may continue.
 func (x *run) step(i int) bool {
 	s := x.plan.Steps[i]
@@ -37,9 +39,12 @@ func (x *run) step(i int) bool {
 	if (s.Once || s.Detached && earlier.Status == Succeeded) && ran && !x.undo {
 		return x.once(ctx, i, earlier)
 	}
-	was := x.change(i, func(r *StepRecord) {
+	x.change(i, func(r *StepRecord) {
 		r.Status, r.Error, r.Started, r.Ended, r.Undoing = Running, "", began, time.Time{}, x.undo
 		r.Done, r.Total, r.Unit, r.Saw, r.Notes = 0, 0, "", "", nil
+		if n := len(r.Output); n > 0 && r.Output[n-1] == nothingToUndo { // it would pass for this attempt's progress
+			r.Output = r.Output[: n-1 : n-1]
+		}
 	})
 	there, err := look(ctx, s, x.undo)
 	x.saw(i, err)
@@ -49,10 +54,7 @@ func (x *run) step(i int) bool {
 	case there == !x.undo:
 		return x.already(i, ran)
 	case x.undo && s.Undo == nil:
-		x.mu.Lock()
-		x.stuck = append(x.stuck, s.Name)
-		x.mu.Unlock()
-		return x.result(i, Succeeded, fmt.Errorf("cannot be undone: %s", was.Final))
+		return x.stays(i, earlier)
 	}
 
 	if err := s.prove(ctx, x.undo); err != nil {
@@ -63,7 +65,7 @@ func (x *run) step(i int) bool {
 		return x.result(i, status, fmt.Errorf("%s: %w", s.Name, err))
 	}
 
-	was = x.change(i, func(r *StepRecord) { r.Acted = ran || !s.Looks })
+	was := x.change(i, func(r *StepRecord) { r.Acted = ran || !s.Looks })
 	if err := x.record(was); err != nil {
 		x.change(i, func(r *StepRecord) {
 			r.Status, r.Acted, r.Error = Pending, ran, fmt.Sprintf("%s: not run, because it cannot be recorded: %v", s.Name, err)
@@ -129,6 +131,21 @@ func (x *run) leave(i int, why string) bool {
 	return false
 }
 
+// stays passes over a step that a rollback cannot undo. One that had not finished must not become
+// done by that, or a resume would skip it.
+func (x *run) stays(i int, earlier StepRecord) bool {
+	x.mu.Lock()
+	x.stuck = append(x.stuck, x.plan.Steps[i].Name)
+	x.handled++
+	x.mu.Unlock()
+	return x.record(x.change(i, func(r *StepRecord) {
+		r.Status, r.Ended, r.Saw, r.Error = Succeeded, x.r.env.Now(), "", sanitize.Line("cannot be undone: "+r.Final)
+		if earlier.Status != Succeeded && earlier.Status != Sent {
+			r.Status, r.Undoing, r.Error = Failed, false, "not finished, and "+r.Error
+		}
+	})) == nil
+}
+
 // once handles a step that must not be repeated but was started by an earlier execution. If
 // that execution saw it finish, there is nothing to do.
 func (x *run) once(ctx context.Context, i int, earlier StepRecord) bool {
@@ -183,7 +200,7 @@ func (x *run) already(i int, ran bool) bool {
 	status, line := Skipped, "already done"
 	switch {
 	case x.undo:
-		status, line = RolledBack, "nothing to undo"
+		status, line = RolledBack, nothingToUndo
 	case ran:
 		status, line = Succeeded, "done by an earlier attempt"
 	}

@@ -263,7 +263,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		if err != nil {
 			return nil, err
 		}
-		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Final: "a stage that has run is not reversed"}
+		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Release: func() { j.endTurn() }, Final: "a stage that has run is not reversed"}
 		if e.Lent || p.Kind == AsideID {
 			step.Target = Target(j.host)
 		}

@@ -68,6 +68,10 @@ var found = map[string]string{
 		aoi$ ringside registry delete far/team/app:v1 # kill-after 10
 		aoi$ ringside runs resume LAST
 		it succeeded`,
+	"an unfinished install is rolled back, then resumed": `
+		aoi$ ringside install run base n1 n2 --wave 1 --override sure # sigterm 4
+		aoi$ ringside runs rollback LAST
+		aoi$ ringside runs resume LAST`,
 }
 
 func TestFound(t *testing.T) {
