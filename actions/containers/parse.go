@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/human"
 )
 
 // ParseCPUs parses a number of cores, such as "1.5", into nano-CPUs. "0" means no limit.
@@ -95,7 +96,7 @@ func checkTimeout(text string) error { _, err := timeout(text); return err }
 
 // timeout parses a duration or, like the docker CLI, a bare number of seconds.
 func timeout(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
+	d, err := human.ParseSpan(text)
 	if n, e := strconv.Atoi(text); e == nil {
 		d, err = time.Duration(n)*time.Second, nil
 	}

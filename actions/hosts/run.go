@@ -40,7 +40,7 @@ var run = kind{
 			return errors.New("the command contains " + secrets.Masked + ": replace it with the password")
 		}
 		p.Command, p.secrets = redact.Shell(p.typed)
-		p.Timeout, err = time.ParseDuration(cmp.Or(args["timeout"], "1h"))
+		p.Timeout, err = human.ParseSpan(cmp.Or(args["timeout"], "1h"))
 		return err
 	},
 	title: func(p *params, hosts string) string {
@@ -50,7 +50,7 @@ var run = kind{
 }
 
 func duration(text string) error {
-	if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+	if d, err := human.ParseSpan(text); err != nil || d <= 0 {
 		return errors.New("it must be a duration such as 90s or 2h")
 	}
 	return nil

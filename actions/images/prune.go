@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -49,14 +48,9 @@ func Volumes(engines Engines) []actions.Action {
 	}
 }
 
-// age parses a duration, which may be given in days.
+// age parses a duration that is not negative.
 func age(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		var n uint64
-		n, err = strconv.ParseUint(days, 10, 16)
-		d = time.Duration(n) * 24 * time.Hour
-	}
+	d, err := human.ParseSpan(text)
 	if err != nil || d < 0 {
 		return 0, errors.New("must be a duration, such as 30d or 12h")
 	}

@@ -62,14 +62,14 @@ func Actions(clouds func() *cloud.Set) (out []actions.Action) {
 	} {
 		a := r.action(string(x.verb), x.help)
 		a.Args = []actions.Arg{{Name: "timeout", Help: "how long each instance may take", Default: "10m", Check: func(text string) error {
-			if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+			if d, err := human.ParseSpan(text); err != nil || d <= 0 {
 				return fmt.Errorf("must be a duration such as 10m")
 			}
 			return nil
 		}}}
 		a.Why = func(env *actions.Env, targets []fleet.Target) string { return why(env, x.verb, targets) }
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
-			timeout, _ := time.ParseDuration(args["timeout"])
+			timeout, _ := human.ParseSpan(args["timeout"])
 			return r.build(ctx, x.verb, params{Targets: targets, Asked: env.Now(), Timeout: cmp.Or(timeout, 10*time.Minute)})
 		}
 		out = append(out, a)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/human"
 )
 
 // patience is the default timeout per host. Servers take minutes to shut down, and some BMCs
@@ -83,7 +84,7 @@ func duration(text string) (time.Duration, error) {
 	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n <= 3600 {
 		return time.Duration(n) * time.Second, nil
 	}
-	return time.ParseDuration(text)
+	return human.ParseSpan(text)
 }
 
 func checkCount(text string) error { _, err := count(text); return err }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 )
@@ -67,7 +68,7 @@ func Actions(c Clusters) []actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			wait, _ := time.ParseDuration(args["daemons"]) // already validated
+			wait, _ := human.ParseSpan(args["daemons"]) // already validated
 			plan, err := params{targets[0], swift.NewTestObject(args["policy"]), wait}.plan(cluster)
 			if err != nil {
 				return nil, err
@@ -90,7 +91,7 @@ func Actions(c Clusters) []actions.Action {
 }
 
 func checkWait(text string) error {
-	if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+	if d, err := human.ParseSpan(text); err != nil || d <= 0 {
 		return errors.New("it must be a duration, such as 15m")
 	}
 	return nil

@@ -10,7 +10,7 @@ const (
 type Base struct {
 	Name  string `key:"name" doc:"Name of the flaw, such as its CVE."`
 	Image string `key:"image" need:"yes" doc:"The flawed image. Specify it by digest if its tag will move to a fixed image."`
-	Why   string `key:"why" doc:"What is wrong with it."`
+	Why   string `key:"why" use:"free" doc:"What is wrong with it."`
 }
 
 // FlawedBases is the section of the configuration file that declares flawed base images.

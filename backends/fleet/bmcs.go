@@ -76,7 +76,7 @@ func (d *decoder) sameBMC(address *value, first int) {
 		for system, old := range systems {
 			if system == h.BMC.System || system == "" || h.BMC.System == "" {
 				o := d.fleet.Hosts[old]
-				d.add(address.at, "", "%s and %s (line %d) have the same BMC address %s", h.Name, o.Name, o.Where.Line, h.BMC.Address)
+				d.add(address.at, "", "%s and %s (%s) have the same BMC address %s", h.Name, o.Name, d.line(o.Where), h.BMC.Address)
 				return
 			}
 		}

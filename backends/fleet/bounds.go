@@ -21,44 +21,50 @@ const (
 )
 
 // bounded enforces the limits that can be checked without parsing.
-func bounded(ps *problems) bool {
-	if len(ps.src) > maxBytes {
-		ps.src = ""
-		ps.add(Position{}, "shorten it with ranges such as sw[001-240]", "is larger than %d MiB", maxBytes>>20)
+func (c *checker) bounded(size int) bool {
+	whole, together := Position{File: c.included}, ""
+	if c.included != "" {
+		together = ", together with the files before it"
+	}
+	if c.bytes += size; c.bytes > maxBytes {
+		c.tooLarge = true
+		c.add(whole, "shorten it with ranges such as sw[001-240]", "is larger than %d MiB%s", maxBytes>>20, together)
 		return false
 	}
-	if !utf8.ValidString(ps.src) {
-		at := Position{1, 1}
-		for i, r := range ps.src {
-			if _, n := utf8.DecodeRuneInString(ps.src[i:]); r == utf8.RuneError && n == 1 {
+	c.texts[c.included] = c.src
+	if !utf8.ValidString(c.src) {
+		at := Position{1, 1, c.included}
+		for i, r := range c.src {
+			if _, n := utf8.DecodeRuneInString(c.src[i:]); r == utf8.RuneError && n == 1 {
 				break
 			}
 			if at.Column++; r == '\n' {
-				at = Position{at.Line + 1, 1}
+				at = Position{at.Line + 1, 1, c.included}
 			}
 		}
-		ps.add(at, "save the file as UTF-8", "this byte is not valid UTF-8")
+		c.add(at, "save the file as UTF-8", "this byte is not valid UTF-8")
 		return false
 	}
-	marks, blank := 0, 0
-	for i := range len(ps.src) {
-		switch c := ps.src[i]; c {
+	blank := 0
+	for i := range len(c.src) {
+		switch c.src[i] {
 		case '\n', '\r':
-			marks++
+			c.marks++
 			if blank++; blank > maxBlank {
-				ps.add(Position{}, "", "has more than %d consecutive empty lines", maxBlank)
+				c.add(whole, "", "has more than %d consecutive empty lines", maxBlank)
 				return false
 			}
 		case ' ', '\t':
 		case ':', ',', '[', ']', '{', '}', '-', '?', '&', '*', '!', '#', '\'', '"', '|', '>', '%':
-			marks++
+			c.marks++
 			blank = 0
 		default:
 			blank = 0
 		}
 	}
-	if marks > maxMarks {
-		ps.add(Position{}, "shorten it with ranges such as sw[001-240]", "has more than %d values", maxMarks/5)
+	if c.marks > maxMarks {
+		c.tooLarge = true
+		c.add(whole, "shorten it with ranges such as sw[001-240]", "has more than %d values%s", maxMarks/5, together)
 		return false
 	}
 	return true
@@ -68,17 +74,16 @@ func bounded(ps *problems) bool {
 var refused = map[token.Type]string{
 	token.TagType:        "tags such as !name are not supported",
 	token.MappingKeyType: "keys marked with ? are not supported",
-	token.DirectiveType:  "directives are not supported",
-	token.MergeKeyType:   "merge keys (<<) are not supported; write the keys out",
+	token.DirectiveType:  "directives other than %YAML are not supported",
 }
 
 // plain checks that the tokens stay within the supported YAML subset and size limits.
-func plain(ps *problems, tokens token.Tokens) bool {
+func (c *checker) plain(tokens token.Tokens) bool {
 	flow, dashes, line, aliases := 0, 0, 0, 0
 	var levels keyLevels
 	var entry *token.Token // a list entry that has no value yet
 	for i, t := range tokens {
-		at, why, hint := place(t), refused[t.Type], ""
+		at, why, hint := c.place(t), refused[t.Type], ""
 		if at.Line != line {
 			line, dashes = at.Line, 0
 		}
@@ -95,8 +100,8 @@ func plain(ps *problems, tokens token.Tokens) bool {
 			dashes++
 			levels.leave(at.Column)
 			entry = t
-			if bare != nil && place(bare).Line != at.Line && place(bare).Column >= at.Column {
-				at, why = place(bare), "this entry has no value" // always a mistake, and slow to parse when repeated
+			if bare != nil && c.place(bare).Line != at.Line && c.place(bare).Column >= at.Column {
+				at, why = c.place(bare), "this entry has no value" // always a mistake, and slow to parse when repeated
 			}
 		case token.AnchorType, token.AliasType:
 			aliases++
@@ -105,7 +110,7 @@ func plain(ps *problems, tokens token.Tokens) bool {
 				keys = levels.key(keyColumn(tokens, i))
 			}
 		case token.DocumentHeaderType:
-			if !onlyComments(tokens[:i]) {
+			if !onlyComments(tokens[:i]) && !onlyComments(tokens[i+1:]) {
 				why, hint = "only one YAML document is supported", "remove the ---"
 			}
 		}
@@ -119,7 +124,7 @@ func plain(ps *problems, tokens token.Tokens) bool {
 			why = fmt.Sprintf("exceeds the limit of %d keys per mapping", maxKeys)
 		}
 		if why != "" {
-			ps.add(at, hint, "%s", why)
+			c.add(at, hint, "%s", why)
 			return false
 		}
 	}

@@ -31,9 +31,9 @@ type Build struct {
 	Dockerfile  string        `key:"dockerfile" doc:"Dockerfile, relative to this file."`
 	Directory   string        `key:"directory" doc:"The files that the build uses (default: the directory of the template or Dockerfile). Packer runs in a copy of it."`
 	Manifest    string        `key:"manifest" doc:"The file that the manifest post-processor writes. Default: packer-manifest.json."`
-	Variables   []string      `key:"variables" doc:"NAME=VALUE, passed with -var or --build-arg. Do not include secrets."`
+	Variables   []string      `key:"variables" use:"free" doc:"NAME=VALUE, passed with -var or --build-arg. Do not include secrets."`
 	Secrets     []string      `key:"secrets" doc:"Environment variables that the build needs. Their values are masked in its log."`
-	Args        []string      `key:"args" doc:"Extra arguments for packer build or docker build."`
+	Args        []string      `key:"args" use:"free" doc:"Extra arguments for packer build or docker build."`
 	Engine      string        `key:"engine" doc:"The engine on which a container image is built."`
 	Repository  string        `key:"repository" doc:"Where the container image is pushed, such as registry.example/team/web."`
 	Tag         string        `key:"tag" doc:"Its tag (default: the date and time in UTC)."`

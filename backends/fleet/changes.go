@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ringside/backends/base/human"
 )
 
 // Target kinds used by changes.
@@ -27,13 +29,13 @@ type Change struct {
 	Playbook    string        `key:"playbook" doc:"Playbook, which Ansible runs from this machine with the directory's own configuration and inventory."`
 	Ansible     string        `key:"ansible" doc:"Playbook, which runs on each host with a local connection."`
 	Script      string        `key:"script" doc:"Executable that makes the change."`
-	DryRun      string        `key:"dry_run" doc:"Argument that makes the script only print what it would do."`
+	DryRun      string        `key:"dry_run" use:"free" doc:"Argument that makes the script only print what it would do."`
 	Program     string        `key:"program" doc:"Name or path of puppet or ansible-playbook, where it runs."`
-	Args        []string      `key:"args" doc:"Extra arguments. They are recorded with each run, so do not include secrets."`
+	Args        []string      `key:"args" use:"free" doc:"Extra arguments. They are recorded with each run, so do not include secrets."`
 	Sudo        bool          `key:"sudo" doc:"Run as root with sudo -n."`
 	Units       []string      `key:"units" doc:"The units that it configures (default: all units of each host)."`
-	Settle      string        `key:"settle" doc:"How long the units must stay up afterwards. Default: 10s."`
-	Health      string        `key:"health" doc:"Command that must succeed on the host afterwards."`
+	Settle      string        `key:"settle" use:"duration" doc:"How long the units must stay up afterwards. Default: 10s."`
+	Health      string        `key:"health" use:"command" doc:"Command that must succeed on the host afterwards."`
 	Timeout     time.Duration `key:"timeout" doc:"How long one host may take. Default: 30m."`
 }
 
@@ -47,7 +49,7 @@ func (c Change) Entry() string { return cmp.Or(c.Puppet, c.Playbook, c.Ansible, 
 
 // Settling returns how long the units must stay up after the change.
 func (c Change) Settling() time.Duration {
-	d, _ := time.ParseDuration(cmp.Or(c.Settle, "10s")) // checked when the file was read
+	d, _ := human.ParseSpan(cmp.Or(c.Settle, "10s")) // checked when the file was read
 	return d
 }
 

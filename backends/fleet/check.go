@@ -8,14 +8,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/token"
 
+	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 )
-
-// maxAliased limits the number of values read through aliases. Without it, ten lines of
-// nested aliases could expand to a billion values.
-const maxAliased = 100_000
 
 // value is a validated value from the file. Missing and invalid values are nil, and all
 // methods accept a nil receiver.
@@ -85,30 +81,25 @@ func (v *value) true(name string) bool {
 // checker validates the file against the tree of shapes.
 type checker struct {
 	*problems
-	anchors map[string]ast.Node
-	inAlias bool
-	aliased int
-	told    bool // the maxAliased error was already reported
+	included string // the file's path, or "" for the main file
+	src      string
+	targets  map[*ast.AliasNode]ast.Node
+	inAlias  bool
 }
 
 // check returns the value of n, or reports a problem and returns nil if n does not match s.
 // name is used in messages, and at is the position to report for a missing value.
 func (c *checker) check(n ast.Node, s *shape, name string, at Position) *value {
-	if c.inAlias {
-		if c.aliased++; c.aliased > maxAliased {
-			return nil
-		}
+	if c.spent() {
+		return nil
 	}
 	switch a := n.(type) {
 	case *ast.AnchorNode:
-		v := c.check(a.Value, s, name, at)
-		if c.anchors == nil {
-			c.anchors = map[string]ast.Node{}
-		}
-		c.anchors[a.Name.GetToken().Value] = a.Value // register last, so that an anchor cannot contain itself
-		return v
+		return c.check(a.Value, s, name, at)
 	case *ast.AliasNode:
-		return c.alias(a, s, name, at)
+		var v *value
+		c.follow(a, func(to ast.Node) { v = c.check(to, s, name, at) })
+		return v
 	}
 	if _, null := n.(*ast.NullNode); null || n == nil {
 		if !s.empty {
@@ -116,7 +107,7 @@ func (c *checker) check(n ast.Node, s *shape, name string, at Position) *value {
 		}
 		return nil
 	}
-	v := &value{at: start(n)}
+	v := &value{at: c.start(n)}
 	ok := false
 	switch s.kind {
 	case kindObject, kindDict:
@@ -125,7 +116,7 @@ func (c *checker) check(n ast.Node, s *shape, name string, at Position) *value {
 		ok = c.checkList(n, s, s.of, name, v)
 	case kindTexts:
 		if _, list := n.(*ast.SequenceNode); list {
-			ok = c.checkList(n, s, &shape{kind: kindText, syntax: s.syntax, max: s.max, lines: s.lines, hidden: s.hidden}, name, v)
+			ok = c.checkList(n, s, &shape{kind: kindText, syntax: s.syntax, max: s.max, lines: s.lines, hidden: s.hidden, use: s.use}, name, v)
 			break
 		}
 		one := *v
@@ -144,10 +135,8 @@ func (c *checker) check(n ast.Node, s *shape, name string, at Position) *value {
 	case kindNumber:
 		ok = c.checkNumber(n, s, name, v)
 	case kindBool:
-		var b *ast.BoolNode
-		if b, ok = n.(*ast.BoolNode); ok {
-			v.yes = b.Value
-		} else {
+		text, _ := scalar(n)
+		if v.yes, ok = truths[strings.ToLower(text)]; !ok {
 			c.wrong(n, s, name, v.at)
 		}
 	}
@@ -157,37 +146,14 @@ func (c *checker) check(n ast.Node, s *shape, name string, at Position) *value {
 	return v
 }
 
-func (c *checker) alias(a *ast.AliasNode, s *shape, name string, at Position) *value {
-	to := a.Value.GetToken().Value
-	n, ok := c.anchors[to]
-	if !ok {
-		c.add(start(a), "", "this alias refers to an anchor that is not defined above")
-		return nil
-	}
-	outer := c.inAlias
-	c.inAlias = true
-	v := c.check(n, s, name, at)
-	c.inAlias = outer
-	if !outer && c.aliased > maxAliased && !c.told {
-		c.add(start(a), "", "aliases expand to more than %d values", maxAliased)
-		c.told = true
-	}
-	return v
-}
-
 // wrong reports a value of the wrong kind.
 func (c *checker) wrong(n ast.Node, s *shape, name string, at Position) {
+	if text, ok := scalar(n); ok && !s.hidden && c.misleading(n, &shape{}, name, &value{at: at, text: text}) {
+		return
+	}
 	hint := ""
-	switch n.(type) {
-	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
-		if s.kind == kindText || s.kind == kindTexts {
-			hint = "put it in quotes"
-		}
-	case *ast.StringNode:
-		quoted := n.GetToken().Type == token.DoubleQuoteType || n.GetToken().Type == token.SingleQuoteType
-		if quoted && (s.kind == kindNumber || s.kind == kindBool) {
-			hint = "remove the quotes"
-		}
+	if _, text := n.(*ast.StringNode); text && !bare(n) && s.kind == kindNumber {
+		hint = "remove the quotes"
 	}
 	kind := s.kind.String()
 	if s.short != "" {
@@ -197,14 +163,9 @@ func (c *checker) wrong(n ast.Node, s *shape, name string, at Position) {
 }
 
 func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
-	var pairs []*ast.MappingValueNode
-	switch m := n.(type) {
-	case *ast.MappingNode:
-		pairs = m.Values
-	case *ast.MappingValueNode:
-		pairs = []*ast.MappingValueNode{m}
-	default:
-		if _, text := n.(*ast.StringNode); text && s.short != "" {
+	pairs, mapping := c.pairs(n)
+	if !mapping {
+		if _, text := scalar(n); text && s.short != "" {
 			one := *v
 			if ok := c.checkText(n, s.field(s.short), name, &one); !ok {
 				return false
@@ -226,7 +187,7 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 		seen = make(map[string]Position, len(pairs))
 	}
 	for _, p := range pairs {
-		k := key{keyText(p.Key), start(p.Key)}
+		k := key{keyText(p.Key), c.start(p.Key)}
 		first, twice := seen[k.name]
 		if s.kind == kindObject {
 			i := slices.IndexFunc(v.keys, func(o key) bool { return o.name == k.name })
@@ -242,7 +203,12 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 		}
 		switch {
 		case twice:
-			c.add(k.at, "", "%q is set twice; first on line %d", k.name, first.Line)
+			c.add(k.at, "", "%q is set twice; first on %s", k.name, c.line(first))
+			continue
+		case of == nil && s == root && c.shared(k.name, p.Value):
+			continue
+		case of == nil && s == root && (k.name == "defaults" || c.anchored(p.Value)) && plainKey.MatchString(k.name) && nearest(k.name, slices.Values(s.fieldNames())) == "":
+			c.add(k.at, "put shared values under x-NAME: &NAME, and use them with <<: *NAME", "unknown key %q", k.name)
 			continue
 		case of == nil:
 			c.unknown(k, s)
@@ -256,7 +222,7 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 		if s.kind == kindDict && s.hidden {
 			called = "this entry of " + name
 		}
-		v.items = append(v.items, c.check(p.Value, of, called, k.at))
+		c.through(p.via, func() { v.items = append(v.items, c.check(p.Value, of, called, k.at)) })
 	}
 	for _, f := range s.fields {
 		if f.required && !slices.ContainsFunc(v.keys, func(k key) bool { return k.name == f.name }) {
@@ -305,8 +271,10 @@ func (c *checker) checkOne(s *shape, name string, v *value) {
 func (c *checker) checkList(n ast.Node, s, of *shape, name string, v *value) bool {
 	seq, ok := n.(*ast.SequenceNode)
 	if !ok {
-		c.wrong(n, s, name, v.at)
-		return false
+		if !c.single(n, s, name, v.at) {
+			return false
+		}
+		seq = &ast.SequenceNode{Values: []ast.Node{n}}
 	}
 	if len(seq.Values) < s.min {
 		c.add(v.at, "", "%s must not be empty", name)
@@ -317,20 +285,33 @@ func (c *checker) checkList(n ast.Node, s, of *shape, name string, v *value) boo
 	for _, item := range seq.Values {
 		at := v.at
 		if item != nil {
-			at = start(item)
+			at = c.start(item)
 		}
 		v.items = append(v.items, c.check(item, of, one, at))
 	}
 	return true
 }
 
-func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
-	switch t := n.(type) {
-	case *ast.StringNode:
-		v.text = t.Value
-	case *ast.LiteralNode:
-		v.text = t.Value.Value
+// single reports whether n can stand for a list of one, and otherwise why not.
+func (c *checker) single(n ast.Node, s *shape, name string, at Position) bool {
+	text, isText := scalar(n)
+	pairs, _ := c.pairs(n)
+	switch {
+	case s.of.kind == kindObject && slices.ContainsFunc(pairs, func(p pair) bool { return s.of.field(keyText(p.Key)) != nil }):
+		return true
+	case s.of.kind == kindObject || !isText:
+		c.wrong(n, s, name, at)
+	case bare(n) && s.of.use == useValue && strings.ContainsAny(text, ", "):
+		c.add(at, "write [a, b] for several values, or put one value in quotes", "%s must be a list, or a single value", name)
 	default:
+		return true
+	}
+	return false
+}
+
+func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
+	var single bool
+	if v.text, single = scalar(n); !single {
 		c.wrong(n, s, name, v.at)
 		return false
 	}
@@ -346,12 +327,21 @@ func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
 		c.add(v.at, "", "%s is longer than %d characters", name, s.longest())
 	case !sanitize.Harmless(printable):
 		c.add(v.at, "", "%s contains control characters", name)
+	case c.misleading(n, s, name, v):
+	case s.syntax == timeSyntax && !s.syntax.re().MatchString(v.text) && strings.Trim(v.text, "0123456789.") == "":
+		c.add(v.at, "add a unit: s, m, h or d", "%s must be %s", name, s.syntax.says)
 	case s.enum != nil && !slices.Contains(s.enum, v.text):
 		c.add(v.at, "", "%s must be one of %s%s", name, strings.Join(s.enum, ", "), DidYouMean(v.text, slices.Values(s.enum)))
 	case s.syntax != nil && !s.syntax.re().MatchString(v.text):
 		c.add(v.at, "", "%s must be %s", name, s.syntax.says)
 	default:
 		ok = true
+	}
+	if ok && s.syntax == timeSyntax {
+		if _, err := human.ParseSpan(v.text); err != nil {
+			c.add(v.at, "", "%s %v", name, err)
+			return false
+		}
 	}
 	return ok
 }
@@ -377,6 +367,9 @@ func (c *checker) checkNumber(n ast.Node, s *shape, name string, v *value) bool 
 		v.num, ok = int(x), x >= int64(s.min) && x <= int64(s.max)
 	case uint64:
 		v.num, ok = int(x), x >= uint64(s.min) && x <= uint64(s.max)
+	}
+	if n, err := strconv.Atoi(i.Token.Value); err == nil { // 022 is 22, as in YAML 1.2, and not octal
+		v.num, ok = n, n >= s.min && n <= s.max
 	}
 	switch {
 	case s.only != nil && !slices.Contains(s.only, v.num):
@@ -407,14 +400,14 @@ func keyText(k ast.MapKeyNode) string {
 
 // start returns the position of n. For a mapping, this is the position of its first key
 // rather than its colon.
-func start(n ast.Node) Position {
+func (c *checker) start(n ast.Node) Position {
 	switch m := n.(type) {
 	case *ast.MappingNode:
 		if !m.IsFlowStyle && len(m.Values) > 0 {
-			return start(m.Values[0].Key)
+			return c.start(m.Values[0].Key)
 		}
 	case *ast.MappingValueNode:
-		return start(m.Key)
+		return c.start(m.Key)
 	}
-	return place(n.GetToken())
+	return c.place(n.GetToken())
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -152,7 +151,7 @@ func (d *decoder) sameIP(list *value, first int) {
 			k := strings.ToLower(ip)
 			if old, twice := d.ips[k]; twice && old != first+i {
 				o := d.fleet.Hosts[old]
-				d.add(list.at, "", "%s and %s (line %d) have the same ip %s", h.Name, o.Name, o.Where.Line, ip)
+				d.add(list.at, "", "%s and %s (%s) have the same ip %s", h.Name, o.Name, d.line(o.Where), ip)
 				return
 			}
 			d.ips[k] = first + i
@@ -166,10 +165,10 @@ func (d *decoder) cluster(v *value, seen map[string]Position) {
 		Name: v.str("name"), Site: d.site(v), Environment: cmp.Or(d.environment(v), d.fleet.Environment),
 		Proxies: d.proxies(v.get("proxy")), Auth: d.swiftAuth(v), NodesBy: v.str("nodes_by"),
 		Recon:  Recon{Port: v.get("recon").number("port"), Timeout: d.duration(v.get("recon").get("timeout"), 100*time.Millisecond, time.Minute)},
-		Origin: fmt.Sprintf("%s:%d", filepath.Base(d.file), v.at.Line), Where: v.at,
+		Origin: d.origin(v.at), Where: v.at,
 	}
 	if first, twice := seen[c.Name]; twice && c.Name != "" {
-		d.add(v.get("name").at, "", "cluster %q is already defined on line %d", c.Name, first.Line)
+		d.add(v.get("name").at, "", "cluster %q is already defined on %s", c.Name, d.line(first))
 	} else {
 		seen[c.Name] = v.at
 	}
@@ -265,15 +264,13 @@ func (d *decoder) duration(v *value, least, most time.Duration) time.Duration {
 	if v == nil {
 		return 0
 	}
-	t, err := time.ParseDuration(v.text)
+	t, err := human.ParseSpan(v.text)
 	if err != nil || t < least || t > most {
 		d.add(v.at, "", "the duration must be between %s and %s", human.Span(least), human.Span(most))
 		return 0
 	}
 	return t
 }
-
-var durationSyntax = written(`^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$`, `a duration such as 2s, 500ms or 1m30s`)
 
 var cluster = &shape{kind: kindObject, doc: "One OpenStack Swift cluster.", fields: []field{
 	{name: "name", required: true, shape: &shape{kind: kindText, syntax: nameSyntax, max: maxName,
@@ -303,7 +300,7 @@ var cluster = &shape{kind: kindObject, doc: "One OpenStack Swift cluster.", fiel
 	{name: "recon", shape: &shape{kind: kindObject, empty: true, doc: "How to query the storage nodes.", fields: []field{
 		{name: "port", shape: &shape{kind: kindNumber, min: 1, max: 65535,
 			doc: "Recon port of every node, if different from the port in the rings."}},
-		{name: "timeout", shape: &shape{kind: kindText, syntax: durationSyntax, max: 20,
+		{name: "timeout", shape: &shape{kind: kindText, syntax: timeSyntax, max: 32,
 			doc: "Request timeout; slower nodes count as silent. Default: 2s."}},
 	}}},
 	{name: "nodes_by", shape: &shape{kind: kindText, enum: []string{"ip", "port"},

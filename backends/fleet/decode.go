@@ -5,19 +5,23 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/goccy/go-yaml/ast"
 )
 
 // Parse parses a configuration. file is used in messages and to resolve relative paths. The
 // error is a *ConfigError listing every problem.
 func Parse(file string, src []byte) (*Fleet, error) {
-	ps := &problems{file: file, src: strings.TrimPrefix(string(src), "\ufeff")}
+	ps := &problems{file: file, texts: map[string]string{}}
 	d := &decoder{problems: ps, fleet: &Fleet{File: file}}
-	if n := readYAML(ps); n != nil {
-		c := &checker{problems: ps}
-		d.decode(c.check(n, root, "the file", Position{1, 1}))
+	v := d.read("", src)
+	d.include(v)
+	if v != nil && !d.tooLarge && !d.unread {
+		d.decode(v)
 	}
+	d.fleet.Notices = append(d.fleet.Notices, ps.notices...)
 	if len(ps.list) == 0 && len(d.fleet.Hosts) == 0 && d.fleet.HostsFrom == nil && len(d.fleet.Engines) == 0 && len(d.fleet.Clusters) == 0 && len(d.fleet.Registries) == 0 && len(d.fleet.sections) == 0 {
-		ps.add(Position{}, `remove it and run "ringside init" for a starter file`,
+		ps.add(Position{}, `add one, such as: hosts: [{name: web1, ssh: {address: web1.example}}]; or try "ringside demo"`,
 			"has no hosts, engines, clusters or registries, so there is nothing to monitor")
 	}
 	if err := ps.err(); err != nil {
@@ -26,14 +30,28 @@ func Parse(file string, src []byte) (*Fleet, error) {
 	return d.fleet, nil
 }
 
+// read checks one file against the schema. included is its path, or "" for the main file.
+func (d *decoder) read(included string, src []byte) *value {
+	c := &checker{problems: d.problems, included: included, src: decodeText(src), targets: map[*ast.AliasNode]ast.Node{}}
+	before := len(d.list)
+	n := c.readYAML(len(src))
+	if n == nil {
+		d.unread = d.unread || len(d.list) > before
+		return nil
+	}
+	c.link(n, map[string]ast.Node{})
+	return c.check(n, root, "the file", Position{1, 1, included})
+}
+
 // decoder builds the fleet from validated values and runs the checks that span several
 // places in the file: references, names, ranges and addresses.
 type decoder struct {
 	*problems
-	fleet *Fleet
-	sites map[string]bool
-	hosts map[string]int // name to index in fleet.Hosts
-	gaps  bool           // the hosts map is incomplete because of an invalid entry
+	fleet  *Fleet
+	sites  map[string]bool
+	hosts  map[string]int // name to index in fleet.Hosts
+	unread bool           // a file is not YAML, so references to its entries cannot be checked
+	gaps   bool           // the hosts map is incomplete because of an invalid entry
 	// seenBMCs holds indexes into fleet.Hosts, by address and port, then by system.
 	seenBMCs map[string]map[string]int
 	ips      map[string]int // IP address to index in fleet.Hosts
@@ -59,11 +77,15 @@ func (d *decoder) decode(v *value) {
 		}
 	}
 	d.hosts, d.seenBMCs, d.ips = map[string]int{}, map[string]map[string]int{}, map[string]int{}
+	refused := 0
 	for _, h := range v.get("hosts").list() {
 		if h != nil && d.host(h) {
 			continue
 		}
 		d.gaps = true
+		if refused++; d.tooLarge || refused > maxProblems { // each further range would be expanded in vain
+			return
+		}
 	}
 	d.hostsFrom(v.get("hosts_from"))
 	d.units(v.get("units"))

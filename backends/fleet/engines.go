@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"path/filepath"
 	"strconv"
 	"strings"
 )
@@ -16,10 +15,10 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 	e := Engine{
 		Name: v.str("name"), Site: d.site(v), Environment: d.environment(v), Host: v.str("host"),
 		Context: v.str("context"), Address: v.str("address"), Socket: v.str("socket"), Plain: v.true("plain"),
-		Origin: fmt.Sprintf("%s:%d", filepath.Base(d.file), v.at.Line), Where: v.at,
+		Origin: d.origin(v.at), Where: v.at,
 	}
 	if first, twice := seen[e.Name]; twice && e.Name != "" {
-		d.add(v.get("name").at, "", "engine %q is already defined on line %d", e.Name, first.Line)
+		d.add(v.get("name").at, "", "engine %q is already defined on %s", e.Name, d.line(first))
 	} else {
 		seen[e.Name] = v.at
 	}

@@ -156,7 +156,7 @@ func (d *decoder) environment(v *value) string {
 		return ""
 	}
 	if notice := environmentNotice(e.text); notice != "" {
-		d.fleet.Notices = append(d.fleet.Notices, fmt.Sprintf("%s:%d:%d: %s", sanitize.Line(d.file), e.at.Line, e.at.Column, notice))
+		d.fleet.Notices = append(d.fleet.Notices, fmt.Sprintf("%s:%d:%d: %s", sanitize.Line(d.fileOf(e.at)), e.at.Line, e.at.Column, notice))
 	}
 	return e.text
 }

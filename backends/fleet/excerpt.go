@@ -1,30 +1,44 @@
 package fleet
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"unicode"
 
 	"github.com/clipperhouse/displaywidth"
 
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 )
 
 // shown is how many characters of a line are printed on each side of the caret.
 const shown = 60
 
-// excerpt returns a printable version of line and the number of display columns before the
-// problem. It keeps YAML punctuation, known keys and any text quoted in message, and
-// replaces the rest with ellipses.
-func excerpt(line string, column int, message string) (string, int) {
+// excerpt returns the last of lines, ready to print, and the number of display columns before
+// the problem. What may be a secret is reduced to its outline.
+func excerpt(lines []string, column int, message string) (string, int) {
 	var keep []string
 	for _, m := range quotes.FindAllStringSubmatch(message, -1) {
 		keep = append(keep, m[1])
 	}
+	line := lines[len(lines)-1]
 	text := []rune(line)
-	col := min(max(column-1, 0), len(text))
-	before, after := []rune(outline(string(text[:col]), keep)), []rune(outline(string(text[col:]), keep))
+	col := len(string(text[:min(max(column-1, 0), len(text))]))
+	line = string(text[:min(max(column, 0)+longestLine, len(text))])
+	var before, after []rune
+	for _, p := range split(line, lines[:len(lines)-1]) {
+		show := func(s string) []rune {
+			if p.safe {
+				return []rune(s)
+			}
+			return []rune(outline(s, keep))
+		}
+		n := min(max(col, 0), len(p.text))
+		before, after, col = append(before, show(p.text[:n])...), append(after, show(p.text[n:])...), col-len(p.text)
+	}
 	if len(before) > shown {
 		before = append([]rune("…"), before[len(before)-shown:]...)
 	}
@@ -35,6 +49,88 @@ func excerpt(line string, column int, message string) (string, int) {
 	return b + sanitize.Line(string(after)), displaywidth.String(b)
 }
 
+// longestLine is how many characters after the problem are examined.
+const longestLine = 2 * maxText
+
+// piece is a key, or the text between two keys.
+type piece struct {
+	text string
+	safe bool
+}
+
+var (
+	anyKey = regexp.MustCompile(`(?:^|[\s{,])(["']?([\pL\pN_.<-]+)["']?:)(?:\s|$)`)
+	// ordinary matches names, numbers, paths and addresses. Most passwords have other characters.
+	ordinary = regexp.MustCompile(`^[\s&]*[\pL\pN\s_./:,*<>=+~$"'{}\[\]` + curlyQuotes + `-]*$`)
+	sshUser  = regexp.MustCompile(`ssh://[\w.-]+@`)
+	// secretKeys are the keys under which people write a secret, by design or by mistake.
+	secretKeys = []string{"credential", "credentials", "password", "username", "auth", "tempauth", "kg", "key", "env", "value", "headers", "database",
+		"command", "args", "variables", "reload", "health", "notify", "tests", "local_tests", "read_only_commands"}
+)
+
+// classify reports whether a key is one of the file's or a typo of one, and whether secrets
+// may stand under it.
+func classify(key string) (known, secret bool) {
+	meant := key
+	if !knownKeys()[key] && key != "<<" {
+		meant = nearest(key, maps.Keys(knownKeys()))
+	}
+	return meant != "", slices.Contains(secretKeys, meant) || key != "keys" && redact.Value(key, "text", false) != "text"
+}
+
+// split divides a line into keys and values. A value is safe to show if it looks ordinary, its
+// key is known, and no key around it is one for secrets. The text need not be valid YAML.
+func split(line string, above []string) (out []piece) {
+	known, inSecret := parents(line, above)
+	depth, secretDepth, inner := 0, 0, false // inner: under a secret key of this line
+	value := func(text string) {
+		depth += strings.Count(text, "{") - strings.Count(text, "}")
+		plain := sshUser.ReplaceAllString(text, "")
+		out = append(out, piece{text, known && !inSecret && !inner && ordinary.MatchString(plain) && !login.MatchString(plain) && redact.Text(text) == text})
+	}
+	code, comment := line, ""
+	if i := strings.Index(" "+line, " #"); i >= 0 {
+		code, comment = line[:i], line[i:]
+	}
+	for {
+		m := anyKey.FindStringSubmatchIndex(code)
+		if m == nil {
+			break
+		}
+		value(code[:m[2]])
+		key, text, rest := code[m[4]:m[5]], code[m[2]:m[3]], code[m[3]:]
+		inner = inner && (depth > secretDepth || depth == 0 || !knownKeys()[key])
+		var secret bool
+		known, secret = classify(key)
+		opens := strings.TrimSpace(rest) == "" || strings.HasPrefix(rest, " {") // the name of an entry
+		out = append(out, piece{text, !inSecret && !inner && (known || opens)})
+		if secret && !inner {
+			inner, secretDepth = true, depth
+		}
+		code = rest
+	}
+	value(code)
+	return append(out, piece{comment, false})
+}
+
+// parents examines the keys that a line is indented under. known is about the nearest one.
+func parents(line string, above []string) (known, secret bool) {
+	indent := func(s string) int { return len(s) - len(strings.TrimLeft(s, " \t-")) }
+	depth, nearest := indent(line), true
+	for _, l := range slices.Backward(above) {
+		if text := strings.TrimSpace(l); text == "" || text[0] == '#' || indent(l) >= depth {
+			continue
+		}
+		depth = indent(l)
+		for _, m := range anyKey.FindAllStringSubmatch(l, 100) {
+			k, s := classify(m[2])
+			known, secret = nearest && k || !nearest && known, secret || s
+		}
+		nearest = false
+	}
+	return known, secret
+}
+
 var (
 	quotes = regexp.MustCompile(`"((?:[^"\\]|\\.)+)"`) // strings as formatted by %q
 	keyAt  = regexp.MustCompile(`^["']?([a-z_]+)["']?:(?:\s|$)`)
@@ -43,6 +139,8 @@ var (
 // structure is the punctuation that an excerpt keeps.
 const structure = "{}[],"
 
+// outline keeps YAML punctuation, known keys and the texts in keep, and replaces the rest with
+// ellipses.
 func outline(line string, keep []string) string {
 	var b strings.Builder
 	elided := false // an ellipsis was just written

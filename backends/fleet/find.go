@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/ownfile"
@@ -18,9 +20,9 @@ import (
 const FileName = "ringside.yaml"
 
 // Find returns the configuration file to use. In order, it tries explicit (--config),
-// $RINGSIDE_CONFIG, ./ringside.yaml and $XDG_CONFIG_HOME/ringside/ringside.yaml. If either
-// of the first two is set, that file must exist. found is false if neither of the last two
-// exists.
+// $RINGSIDE_CONFIG, ./ringside.yaml and $XDG_CONFIG_HOME/ringside/ringside.yaml, the last
+// two also as .yml. If either of the first two is set, that file must exist. found is false
+// if there is no file.
 func Find(explicit string, getenv func(string) string) (path string, found bool, err error) {
 	for _, named := range []struct{ by, path string }{{"--config", explicit}, {"$RINGSIDE_CONFIG", getenv("RINGSIDE_CONFIG")}} {
 		if named.path == "" {
@@ -31,10 +33,11 @@ func Find(explicit string, getenv func(string) string) (path string, found bool,
 		}
 		return named.path, true, nil
 	}
-	for _, p := range []string{FileName, UserFile(getenv)} {
-		if p == "" {
-			continue
-		}
+	paths := []string{FileName, OtherName(FileName)}
+	if user := UserFile(getenv); user != "" {
+		paths = append(paths, user, OtherName(user))
+	}
+	for _, p := range paths {
 		if _, err := os.Stat(p); err == nil {
 			return p, true, nil
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -43,6 +46,9 @@ func Find(explicit string, getenv func(string) string) (path string, found bool,
 	}
 	return "", false, nil
 }
+
+// OtherName returns a path that ends in .yaml with the ending .yml.
+func OtherName(path string) string { return strings.TrimSuffix(path, ".yaml") + ".yml" }
 
 // UserFile returns the path of the user's configuration file, or "" if there is no home
 // directory.
@@ -78,7 +84,11 @@ func Load(ctx context.Context, path string) (*Fleet, error) {
 		if t.err != nil {
 			return nil, fmt.Errorf("cannot read the configuration: %w", t.err)
 		}
-		return Parse(path, t.src)
+		f, err := Parse(path, t.src)
+		if _, missing := os.Stat(OtherName(path)); err == nil && missing == nil && filepath.Base(path) == FileName && !slices.Contains(f.includes, OtherName(path)) {
+			f.Notices = append(f.Notices, sanitize.Line(OtherName(path))+" is not read, because "+FileName+" is beside it")
+		}
+		return f, err
 	case <-ctx.Done():
 		return nil, fmt.Errorf("cannot read the configuration: still waiting for the end of %s: %w", sanitize.Line(path), context.Cause(ctx))
 	}

@@ -1,6 +1,6 @@
 // Package fleet holds the inventory, from the configuration file or from discovery, and the
-// few types that every layer shares (Target, Reading). Its only I/O is reading that file and
-// the secrets it refers to.
+// few types that every layer shares (Target, Reading). Its only I/O is reading that file, the
+// files that it includes and the secrets it refers to.
 package fleet
 
 import (
@@ -31,6 +31,7 @@ type Fleet struct {
 	// the built-in ones.
 	ReadOnlyCommands []string
 
+	includes []string       // patterns of the included files
 	sections map[string]any // sections added by systems; maps each name to a []T
 }
 
@@ -111,7 +112,10 @@ type TLS struct {
 }
 
 // Position is a 1-based position in the configuration file, or zero if unknown.
-type Position struct{ Line, Column int }
+type Position struct {
+	Line, Column int
+	File         string // the included file, or "" for the main one
+}
 
 // Engine returns the engine with the given name.
 func (f *Fleet) Engine(name string) (Engine, bool) {

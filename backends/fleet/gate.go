@@ -69,7 +69,7 @@ var gate = &shape{kind: kindObject, empty: true, doc: "Checks that a colour must
 	{name: "latency", shape: span("Maximum response time.")},
 	{name: "errors", shape: &shape{kind: kindNumber, min: 0, max: 100,
 		doc: "Allowed error rate above the old colour's, in percentage points. Default: 1."}},
-	{name: "command", shape: &shape{kind: kindTexts, min: 1, lines: true,
+	{name: "command", shape: &shape{kind: kindTexts, min: 1, lines: true, use: useCommand,
 		doc: "Command that must exit with status 0: a list of arguments, or a string for sh -c. It gets RINGSIDE_SERVICE, RINGSIDE_COLOUR, RINGSIDE_DIGEST and RINGSIDE_ADDRESSES."}},
 }}
 

@@ -27,6 +27,7 @@ func (d *decoder) host(v *value) bool {
 		return false
 	case len(all)+len(d.fleet.Hosts) > MaxHosts:
 		d.add(name.at, "", "%q takes the fleet over the limit of %d hosts", name.text, MaxHosts)
+		d.tooLarge = true
 		return false
 	}
 	bmcs := d.bmcs(bmc, v.get("bmc"), all)
@@ -36,7 +37,7 @@ func (d *decoder) host(v *value) bool {
 	first := len(d.fleet.Hosts)
 	for i, n := range all {
 		if old, twice := d.hosts[n.name]; twice {
-			d.add(name.at, "", "host %q is already defined on line %d", n.name, d.fleet.Hosts[old].Where.Line)
+			d.add(name.at, "", "host %q is already defined on %s", n.name, d.line(d.fleet.Hosts[old].Where))
 			return false
 		}
 		h := Host{Name: n.name, Site: site, Environment: env, Rack: v.str("rack"), Role: v.str("role"), Tags: tags, Where: v.at}

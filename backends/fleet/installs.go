@@ -24,8 +24,8 @@ type Profile struct {
 	Legacy   bool     `key:"legacy" doc:"Boot in legacy BIOS mode, not EFI."`
 
 	Change     string `key:"change" doc:"The change to apply once the marker is correct."`
-	Tests      string `key:"tests" doc:"Shell command to run on each host. It must print subunit, TAP, JUnit or go test -json."`
-	LocalTests string `key:"local_tests" doc:"Like \"tests\", but runs on this machine, with RINGSIDE_HOST and RINGSIDE_ADDRESS set."`
+	Tests      string `key:"tests" use:"command" doc:"Shell command to run on each host. It must print subunit, TAP, JUnit or go test -json."`
+	LocalTests string `key:"local_tests" use:"command" doc:"Like \"tests\", but runs on this machine, with RINGSIDE_HOST and RINGSIDE_ADDRESS set."`
 	Probes     string `key:"probes" doc:"Swift cluster that must pass \"swift probe --daemons\" and \"swift settled\" after the other tests."`
 
 	TestsAtLeast      int `key:"tests_at_least" doc:"How many tests \"tests\" must report. Set it for JUnit and go test -json, which do not say what was planned."`

@@ -16,7 +16,7 @@ type HostsFrom struct {
 const hostsFromDoc = "More hosts, from a program that prints an Ansible inventory as JSON."
 
 var hostsFromShape = &shape{kind: kindObject, doc: hostsFromDoc, fields: []field{
-	{name: "command", required: true, shape: &shape{kind: kindTexts, min: 1, lines: true,
+	{name: "command", required: true, shape: &shape{kind: kindTexts, min: 1, lines: true, use: useCommand,
 		doc: "The program: a list of arguments, or a string for sh -c. It runs in the directory of this file."}},
 	{name: "every", shape: span("How long to use its output before running it again. Default: 10m.")},
 	{name: "ssh", shape: &shape{kind: kindObject, doc: "SSH settings for all its hosts.", empty: true,

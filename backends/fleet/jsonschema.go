@@ -12,7 +12,7 @@ func Schema() []byte {
 	s := root.jsonSchema()
 	s["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	s["title"] = "ringside.yaml"
-	watched := []string{"hosts", "engines", "clusters", "registries"}
+	watched := []string{"hosts", "hosts_from", "include", "engines", "clusters", "registries"}
 	for _, x := range sections {
 		watched = append(watched, x.name)
 	}
@@ -21,6 +21,7 @@ func Schema() []byte {
 		some = append(some, map[string]any{"required": []string{name}})
 	}
 	s["anyOf"] = some
+	s["patternProperties"] = map[string]any{sharedKeys: map[string]any{"description": "Values for aliases and merge keys."}}
 	out, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {
 		panic(fmt.Sprintf("fleet: schema: %v", err)) // maps of plain values always marshal
@@ -33,7 +34,7 @@ var jsonTypes = map[kind]string{kindObject: "object", kindDict: "object", kindLi
 
 func (s *shape) jsonSchema() map[string]any {
 	out := map[string]any{"description": s.doc}
-	if t := jsonTypes[s.kind]; s.empty {
+	if t := jsonTypes[s.kind]; s.empty && t != "" {
 		out["type"] = []string{t, "null"}
 	} else if t != "" {
 		out["type"] = t
@@ -52,7 +53,11 @@ func (s *shape) jsonSchema() map[string]any {
 		out["additionalProperties"] = s.of.jsonSchema()
 		out["propertyNames"] = map[string]any{"pattern": s.names.re().String()}
 	case kindList:
-		out["items"] = s.of.jsonSchema()
+		one := s.of.jsonSchema()
+		out["anyOf"] = []any{map[string]any{"type": out["type"], "items": one}, one}
+		delete(out, "type")
+	case kindBool:
+		out["type"], out["pattern"] = []string{"boolean", "string"}, truthPattern
 	case kindNumber:
 		if s.only != nil {
 			out["enum"] = s.only
@@ -68,9 +73,12 @@ func (s *shape) jsonSchema() map[string]any {
 		one := s.of.jsonSchema()
 		out["oneOf"] = []any{one, map[string]any{"type": "array", "items": one, "minItems": s.min}}
 	case kindTexts:
-		text := map[string]any{"type": "string"}
+		text := map[string]any{}
 		s.jsonText(text)
 		out["oneOf"] = []any{text, map[string]any{"type": "array", "items": text, "minItems": s.min}}
+		if s.empty {
+			out["oneOf"] = append(out["oneOf"].([]any), map[string]any{"type": "null"})
+		}
 	}
 	return out
 }
@@ -97,6 +105,11 @@ func (s *shape) jsonObject(out map[string]any) {
 }
 
 func (s *shape) jsonText(out map[string]any) {
+	types := []string{"string"}
+	if s.enum == nil { // read as typed
+		types = append(types, "number", "boolean")
+	}
+	out["type"] = types
 	out["minLength"], out["maxLength"] = 1, s.longest()
 	if s.syntax != nil {
 		out["pattern"] = s.syntax.re().String()

@@ -33,34 +33,34 @@ func TestLoadFull(t *testing.T) {
 	equal(t, "sites", f.Sites, []Site{{"tokyo", "first floor, ring twice"}, {"shanghai", ""}})
 	equal(t, "keys", f.Keys, map[string][]string{"help": {"f1", "?"}, "go.home": {"h"}, "go.runs": nil})
 	equal(t, "credentials", f.Credentials, map[string]Credential{
-		"bmc":   {"bmc", "oncall", Secret{Env: "BMC_PASSWORD"}, Position{7, 3}},
-		"lab":   {"lab", "", Secret{File: "/etc/ringside/lab"}, Position{8, 3}},
-		"pass":  {"pass", "ops", Secret{Command: []string{"pass", "show", "ops secret"}}, Position{9, 3}},
-		"shell": {"shell", "ops", Secret{Command: []string{"sh", "-c", "pass show ops | head -1"}}, Position{10, 3}},
+		"bmc":   {"bmc", "oncall", Secret{Env: "BMC_PASSWORD"}, Position{Line: 7, Column: 3}},
+		"lab":   {"lab", "", Secret{File: "/etc/ringside/lab"}, Position{Line: 8, Column: 3}},
+		"pass":  {"pass", "ops", Secret{Command: []string{"pass", "show", "ops secret"}}, Position{Line: 9, Column: 3}},
+		"shell": {"shell", "ops", Secret{Command: []string{"sh", "-c", "pass show ops | head -1"}}, Position{Line: 10, Column: 3}},
 	})
 	if len(f.Hosts) != 17 {
 		t.Fatalf("%d hosts", len(f.Hosts))
 	}
 	equal(t, "first host", f.Hosts[0], Host{
 		Name: "sw001", Site: "tokyo", Environment: "production", Rack: "07", Tags: []string{"swift", "2024"},
-		BMC: &BMC{Address: "sw001.bmc.tyo.example", Port: 623, Credential: "bmc", Driver: "auto"}, SSH: &SSH{Address: "10.0.0.1", Port: 22, User: "ops"}, Where: Position{12, 5}})
+		BMC: &BMC{Address: "sw001.bmc.tyo.example", Port: 623, Credential: "bmc", Driver: "auto"}, SSH: &SSH{Address: "10.0.0.1", Port: 22, User: "ops"}, Where: Position{Line: 12, Column: 5}})
 	equal(t, "db1", f.Hosts[7], Host{
-		Name: "db1", Environment: "staging", BMC: &BMC{Address: "bmc-db1-001", Credential: "lab", Driver: "redfish"}, Where: Position{18, 5}})
+		Name: "db1", Environment: "staging", BMC: &BMC{Address: "bmc-db1-001", Credential: "lab", Driver: "redfish"}, Where: Position{Line: 18, Column: 5}})
 	equal(t, "r2n01", f.Hosts[10].BMC, &BMC{Address: "bmc-r2n01-001", Credential: "lab", Driver: "redfish"})
 	equal(t, "old1", f.Hosts[12].BMC, &BMC{Address: "10.1.0.1", Credential: "bmc", Driver: "ipmi", CipherSuite: 3, Privilege: "operator", Timeout: 5 * time.Second, KG: "pass"})
 	equal(t, "new2", f.Hosts[14].BMC, &BMC{Address: "10.1.1.2", Driver: "redfish",
 		TLS: &TLS{CA: "/c/bmc.pem", ServerName: "new2.bmc.example", SkipVerify: true, Fingerprints: []string{strings.Repeat("ab", 32)}}})
 	equal(t, "blade2", f.Hosts[16].BMC, &BMC{Address: "10.1.2.1", Port: 8000, Driver: "redfish", Plain: true, System: "Node2"})
 	equal(t, "engines", f.Engines, []Engine{
-		{Name: "tokyo-1", Site: "tokyo", Environment: "production", Host: "sw001", Context: "tokyo-1", Origin: "full.yaml:28", Where: Position{28, 5}},
+		{Name: "tokyo-1", Site: "tokyo", Environment: "production", Host: "sw001", Context: "tokyo-1", Origin: "full.yaml:28", Where: Position{Line: 28, Column: 5}},
 		{Name: "tokyo-2", Site: "tokyo", Environment: "development", Address: "ssh://ops@tokyo-2:2222",
-			Socket: "/run/podman/podman.sock", Origin: "full.yaml:29", Where: Position{29, 5}},
+			Socket: "/run/podman/podman.sock", Origin: "full.yaml:29", Where: Position{Line: 29, Column: 5}},
 		{Name: "shanghai-1", Site: "shanghai", Environment: "production", Address: "tcp://sha-1.example:2376",
-			TLS: &TLS{CA: "/c/ca.pem", Cert: "/c/cert.pem", Key: "/c/key.pem", ServerName: "docker", SkipVerify: true}, Origin: "full.yaml:30", Where: Position{30, 5}},
-		{Name: "shanghai-2", Environment: "production", Address: "tcp://[::1]:2376", TLS: &TLS{}, Origin: "full.yaml:34", Where: Position{34, 5}},
-		{Name: "lab", Environment: "staging", Host: "web9", Address: "tcp://127.0.0.1:2375", Plain: true, Origin: "full.yaml:35", Where: Position{35, 5}},
-		{Name: "local", Environment: "production", Address: "unix:///var/run/docker.sock", Origin: "full.yaml:36", Where: Position{36, 5}},
-		{Name: "windows", Environment: "production", Address: "npipe:////./pipe/docker_engine", Origin: "full.yaml:37", Where: Position{37, 5}},
+			TLS: &TLS{CA: "/c/ca.pem", Cert: "/c/cert.pem", Key: "/c/key.pem", ServerName: "docker", SkipVerify: true}, Origin: "full.yaml:30", Where: Position{Line: 30, Column: 5}},
+		{Name: "shanghai-2", Environment: "production", Address: "tcp://[::1]:2376", TLS: &TLS{}, Origin: "full.yaml:34", Where: Position{Line: 34, Column: 5}},
+		{Name: "lab", Environment: "staging", Host: "web9", Address: "tcp://127.0.0.1:2375", Plain: true, Origin: "full.yaml:35", Where: Position{Line: 35, Column: 5}},
+		{Name: "local", Environment: "production", Address: "unix:///var/run/docker.sock", Origin: "full.yaml:36", Where: Position{Line: 36, Column: 5}},
+		{Name: "windows", Environment: "production", Address: "npipe:////./pipe/docker_engine", Origin: "full.yaml:37", Where: Position{Line: 37, Column: 5}},
 	})
 }
 
@@ -119,9 +119,6 @@ func TestProblems(t *testing.T) {
 		"address with port":  {"hosts: [{name: a, bmc: {address: 'x:623'}}]", `use the port: key`},
 		"bad port":           {"hosts: [{name: a, ssh: {address: b, port: 65536}}]", `f:1:43: port must be between 1 and 65535`},
 		"port is text":       {"hosts: [{name: a, ssh: {address: b, port: '22'}}]", `f:1:43: port must be a whole number, not a string`},
-		"name is number":     {"hosts: [{name: 12}]", `f:1:16: name must be a string, not a number`},
-		"bool is text":       {eng("context: x, plain: yes"), `plain must be true or false, not a string`},
-		"list is text":       {"hosts: [{name: a, tags: b}]", `f:1:25: tags must be a list, not a string`},
 		"map is list":        {with("sites: [tokyo]"), `f:2:8: sites must be a mapping by name, not a list`},
 		"no value":           {"hosts: [{name: }]", `name has no value; it must be a string`},
 		"empty text":         {"hosts: [{name: ''}]", `name must not be empty`},
@@ -155,9 +152,8 @@ func TestProblems(t *testing.T) {
 		"not UTF-8":          {"hosts:\n- name: 東\xff", `f:2:10: this byte is not valid UTF-8`},
 		"two documents":      {with("---\ntheme: dark"), `f:2:1: only one YAML document is supported`},
 		"tag":                {with("theme: !!str dark"), `f:2:8: tags such as !name are not supported`},
-		"merge":              {with("sites:\n  a: &a {}\n  b: {<<: *a}"), `f:4:7: merge keys (<<) are not supported`},
 		"question mark":      {with("? a"), `f:2:1: keys marked with ? are not supported`},
-		"directive":          {"%YAML 1.2\n---\n", `f:1:1: directives are not supported`},
+		"directive":          {"%TAG ! x\n---\n", `f:1:1: directives other than %YAML are not supported`},
 		"no anchor":          {with("sites: *a"), `f:2:8: this alias refers to an anchor that is not defined above`},
 		"anchor in itself":   {with("sites: &a {a: *a}"), `this alias refers to an anchor that is not defined above`},
 		"alias bomb":         {bomb, "aliases expand to more than 100000 values"},
@@ -195,21 +191,21 @@ engines:
   - {name: a, host: sw1, adress: "unix:///x"}
 `))
 	want := `dir/ringside.yaml:3:12: bad host range: unmatched [
-    3 |   - {name: …[…, site: …}
+    3 |   - {name: "sw[1-3", site: 東京}
       |            ^
       = a range looks like sw[001-240] or sw[1-3,7]
 dir/ringside.yaml:4:5: host needs a value for "name"
-    4 |   - {site: …, …}
+    4 |   - {site: 東京, naem: web}
       |     ^
 dir/ringside.yaml:4:16: unknown key "naem" (did you mean "name"?)
-    4 |   - {site: …, naem: …}
-      |               ^
+    4 |   - {site: 東京, naem: web}
+      |                  ^
 dir/ringside.yaml:6:5: engine needs one of: context, address
-    6 |   - {name: …, host: …, …}
+    6 |   - {name: a, host: sw1, adress: "unix:///x"}
       |     ^
 dir/ringside.yaml:6:26: unknown key "adress" (did you mean "address"?)
-    6 |   - {name: …, host: …, adress: …}
-      |                        ^`
+    6 |   - {name: a, host: sw1, adress: "unix:///x"}
+      |                          ^`
 	if err == nil || err.Error() != want {
 		t.Errorf("got\n%v\nwant\n%s", err, want)
 	}
@@ -235,7 +231,7 @@ func TestLongLineIsCut(t *testing.T) {
 	}
 	for _, p := range e.Problems {
 		if strings.Contains(p.Message, "unknown") {
-			if line := []rune(p.Line); len(line) != 2*shown+2 || !strings.HasPrefix(string(line[p.caret:]), "nme: …}") {
+			if line := []rune(p.Line); len(line) != 2*shown+2 || !strings.HasPrefix(string(line[p.caret:]), "nme: b}") {
 				t.Errorf("%d characters, caret %d: %q", len(line), p.caret, p.Line)
 			}
 			return

@@ -25,8 +25,8 @@ type ConfigError struct {
 }
 
 // Problem is one error in the file. All strings are safe to print. Because a secret could
-// have been pasted anywhere, a value is quoted only if it cannot be a secret, and Line shows
-// only the structure of the source line.
+// have been pasted anywhere, a value is quoted only if it cannot be a secret, and Line masks
+// what may be one.
 type Problem struct {
 	File    string
 	Where   Position
@@ -71,12 +71,33 @@ func (p Problem) String() string {
 	return b.String()
 }
 
-// problems collects the problems in one file.
+// problems collects the problems in a file and those that it includes.
 type problems struct {
-	file string
-	src  string
-	list []Problem
-	more int
+	file    string            // the main file
+	texts   map[string]string // of each file, by Position.File
+	list    []Problem
+	more    int
+	notices []string
+
+	bytes, marks, aliased int  // used so far; the limits are for all files together
+	tooLarge              bool // a limit is exceeded, and nothing more is read
+}
+
+func (ps *problems) fileOf(at Position) string { return cmp.Or(at.File, ps.file) }
+
+// line names another place in a message: "line 2", or "line 2 of a.yaml" in a fleet of several files.
+func (ps *problems) line(at Position) string {
+	if len(ps.texts) > 1 {
+		return fmt.Sprintf("line %d of %s", at.Line, ps.fileOf(at))
+	}
+	return fmt.Sprintf("line %d", at.Line)
+}
+
+// notice records something that is accepted, but probably not meant.
+func (ps *problems) notice(at Position, text string) {
+	if len(ps.notices) < maxProblems {
+		ps.notices = append(ps.notices, sanitize.Line(fmt.Sprintf("%s:%d:%d: %s", ps.fileOf(at), at.Line, at.Column, text)))
+	}
 }
 
 func (ps *problems) add(at Position, hint, format string, args ...any) {
@@ -84,7 +105,7 @@ func (ps *problems) add(at Position, hint, format string, args ...any) {
 		ps.more++
 		return
 	}
-	ps.list = append(ps.list, Problem{File: sanitize.Line(ps.file), Where: at, Hint: sanitize.Line(hint),
+	ps.list = append(ps.list, Problem{File: sanitize.Line(ps.fileOf(at)), Where: at, Hint: sanitize.Line(hint),
 		Message: sanitize.Line(withoutLogins(fmt.Sprintf(format, args...)))})
 }
 
@@ -116,18 +137,22 @@ func (ps *problems) err() error {
 		return nil
 	}
 	slices.SortStableFunc(ps.list, func(a, b Problem) int {
-		return cmp.Or(a.Where.Line-b.Where.Line, a.Where.Column-b.Where.Column)
+		return cmp.Or(cmp.Compare(a.Where.File, b.Where.File), a.Where.Line-b.Where.Line, a.Where.Column-b.Where.Column)
 	})
+	ps.list = slices.Compact(ps.list) // a fault under an anchor is found once for each alias
 	if n := len(ps.list) - maxProblems; n > 0 {
 		ps.list, ps.more = ps.list[:maxProblems], ps.more+n
 	}
-	lines := strings.Split(newlines.Replace(ps.src), "\n")
+	var lines []string
 	for i := range ps.list {
 		p := &ps.list[i]
+		if i == 0 || p.Where.File != ps.list[i-1].Where.File {
+			lines = strings.Split(newlines.Replace(ps.texts[p.Where.File]), "\n")
+		}
 		if p.Where.Line < 1 || p.Where.Line > len(lines) {
 			continue
 		}
-		p.Line, p.caret = excerpt(lines[p.Where.Line-1], p.Where.Column, p.Message)
+		p.Line, p.caret = excerpt(lines[:p.Where.Line], p.Where.Column, p.Message)
 	}
 	return &ConfigError{ps.list, ps.more}
 }

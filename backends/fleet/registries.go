@@ -74,7 +74,7 @@ func (d *decoder) registries(v *value) {
 			d.registryAddress(n)
 		}
 		if other, twice := addresses[out.Address]; twice && out.Address != "" {
-			d.add(r.get("address").at, "", "%s and %s (line %d) have the same address", out.Name, other.Name, other.Where.Line)
+			d.add(r.get("address").at, "", "%s and %s (%s) have the same address", out.Name, other.Name, d.line(other.Where))
 		}
 		addresses[out.Address] = out
 		for _, key := range []string{"ca", "skip_verify"} {
@@ -137,7 +137,7 @@ func (d *decoder) amount(v *value, perSecond bool) int64 {
 
 // origin formats a position in the file: "ringside.yaml:12".
 func (d *decoder) origin(at Position) string {
-	return fmt.Sprintf("%s:%d", filepath.Base(d.file), at.Line)
+	return fmt.Sprintf("%s:%d", filepath.Base(d.fileOf(at)), at.Line)
 }
 
 var amountText = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) ?([kMGT]i?)?(B|bit)?(/s)?$`)

@@ -86,7 +86,7 @@ var roles = &shape{kind: kindDict, of: role, empty: true, names: written(`^[A-Za
 func hooksShape() *shape {
 	s := &shape{kind: kindObject, doc: "Commands that run on this machine, and get the run as JSON on standard input."}
 	for _, h := range hooks {
-		s.fields = append(s.fields, field{name: string(h), shape: &shape{kind: kindTexts, min: 1, doc: "A list of arguments, or a string for sh -c."}})
+		s.fields = append(s.fields, field{name: string(h), shape: &shape{kind: kindTexts, min: 1, use: useCommand, doc: "A list of arguments, or a string for sh -c."}})
 	}
 	return s
 }

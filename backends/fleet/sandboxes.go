@@ -2,9 +2,9 @@ package fleet
 
 import (
 	"errors"
-	"regexp"
-	"strconv"
 	"time"
+
+	"ringside/backends/base/human"
 )
 
 // Target kinds for sandboxes. A sandbox's Scope is the engine or cloud that hosts it.
@@ -20,15 +20,15 @@ type Template struct {
 	Engines []string `key:"engines" doc:"Engines that may run it. Default: all non-production engines."`
 
 	Cloud    string `key:"cloud" doc:"Instead of \"compose\": the cloud that runs the sandbox as a single instance."`
-	Image    string `key:"image" doc:"For \"cloud\": the instance's image, or build:NAME for the newest one of a build."`
+	Image    string `key:"image" use:"command" doc:"For \"cloud\": the instance's image, or build:NAME for the newest one of a build."`
 	Size     string `key:"size" doc:"For \"cloud\": its flavor or instance type."`
 	Network  string `key:"network" doc:"For \"cloud\": its network or subnet."`
 	UserData string `key:"user_data" doc:"For \"cloud\": file with its user data."`
 	Memory   string `key:"memory" doc:"For \"cloud\": the memory that counts towards the owner's limit, such as 4GB."`
 
-	Keep  string `key:"keep" doc:"How long a sandbox is kept if --keep is not given, such as 8h or 3d. Default: 1d."`
-	Warn  string `key:"warn" doc:"How far in advance to warn the owner that a sandbox will end. Default: 1d."`
-	Grace string `key:"grace" doc:"How long it stays stopped before it is deleted. Default: 1d."`
+	Keep  string `key:"keep" use:"duration" doc:"How long a sandbox is kept if --keep is not given, such as 8h or 3d. Default: 1d."`
+	Warn  string `key:"warn" use:"duration" doc:"How far in advance to warn the owner that a sandbox will end. Default: 1d."`
+	Grace string `key:"grace" use:"duration" doc:"How long it stays stopped before it is deleted. Default: 1d."`
 	Price int    `key:"price" doc:"Cost in units per hour while it is awake."`
 }
 
@@ -37,8 +37,8 @@ type Owner struct {
 	Name      string `key:"name" doc:"Name of the owner. The entry named \"default\" applies to everyone; an owner's own entry overrides it key by key."`
 	Sandboxes int    `key:"sandboxes" doc:"How many sandboxes they may have."`
 	Memory    string `key:"memory" doc:"How much memory their sandboxes may use while awake, such as 8GB."`
-	Longest   string `key:"longest" doc:"Maximum time from now until a sandbox ends, such as 14d."`
-	Notify    string `key:"notify" doc:"Shell command that sends $RINGSIDE_MESSAGE to $RINGSIDE_OWNER."`
+	Longest   string `key:"longest" use:"duration" doc:"Maximum time from now until a sandbox ends, such as 14d."`
+	Notify    string `key:"notify" use:"command" doc:"Shell command that sends $RINGSIDE_MESSAGE to $RINGSIDE_OWNER."`
 }
 
 // The sections of the configuration file that declare sandboxes.
@@ -49,17 +49,13 @@ var (
   - {name: default, sandboxes: 4, memory: 8GB, longest: 14d}`)
 )
 
-var lifetime = regexp.MustCompile(`^(?:([0-9]{1,4})d)?((?:[0-9]{1,5}[hms]){0,3})$`)
-
-// ParseLifetime parses a duration that may include days: "3d", "1d12h", "90m" or "0s".
+// ParseLifetime parses a duration that is not negative.
 func ParseLifetime(text string) (time.Duration, error) {
-	m := lifetime.FindStringSubmatch(text)
-	if m == nil || text == "" {
-		return 0, errors.New("expected a duration such as 90m, 8h or 3d")
+	d, err := human.ParseSpan(text)
+	if d < 0 {
+		return 0, errors.New("must not be negative")
 	}
-	days, _ := strconv.Atoi(m[1])       // 0 if no days are given
-	rest, _ := time.ParseDuration(m[2]) // likewise
-	return time.Duration(days)*24*time.Hour + rest, nil
+	return d, err
 }
 
 // check enforces the rules that struct tags cannot express.
@@ -77,18 +73,13 @@ func (t Template) check(d *decoder, v *value) {
 			d.add(v.get("engines").at, `declare it under "engines:"`, "there is no engine %q", name)
 		}
 	}
-	checkAmounts(d, v, "keep", "warn", "grace")
+	checkMemory(d, v)
 }
 
-func (Owner) check(d *decoder, v *value) { checkAmounts(d, v, "longest") }
+func (Owner) check(d *decoder, v *value) { checkMemory(d, v) }
 
-// checkAmounts validates an entry's memory size and the named lifetime fields.
-func checkAmounts(d *decoder, v *value, lifetimes ...string) {
-	for _, key := range lifetimes {
-		if _, err := ParseLifetime(v.str(key)); err != nil && v.str(key) != "" {
-			d.add(v.get(key).at, "", "%s: %v", key, err)
-		}
-	}
+// checkMemory validates an entry's memory size.
+func checkMemory(d *decoder, v *value) {
 	if _, err := ParseBytes(v.str("memory"), false); err != nil && v.str("memory") != "" {
 		d.add(v.get("memory").at, "", "memory: %v", err)
 	}

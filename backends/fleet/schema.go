@@ -47,6 +47,7 @@ var (
 
 // root is the shape of the whole configuration file.
 var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []field{
+	{name: "include", shape: includeShape},
 	{name: "environment", shape: environmentShape},
 	{name: "environments", shape: &shape{kind: kindDict, names: nameSyntax, empty: true,
 		of:  &shape{kind: kindText, enum: []string{"production", "verification", "development"}, doc: "How careful to be there."},
@@ -79,7 +80,7 @@ var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []fie
 }}
 
 var site = &shape{kind: kindObject, doc: "A location, such as a data centre.", empty: true, fields: []field{
-	{name: "note", shape: &shape{kind: kindText, doc: "A note for whoever is on call."}},
+	{name: "note", shape: &shape{kind: kindText, use: useFree, doc: "A note for whoever is on call."}},
 }}
 
 var credential = &shape{kind: kindObject, hidden: true, doc: "A user name and the source of its secret.", fields: []field{
@@ -94,7 +95,7 @@ var secret = &shape{kind: kindObject, hidden: true, doc: "Source of the secret. 
 			doc: "Environment variable that holds the secret."}},
 		{name: "file", shape: &shape{kind: kindText, hidden: true,
 			doc: "File that holds the secret. It must be readable only by its owner."}},
-		{name: "command", shape: &shape{kind: kindTexts, min: 1, lines: true, hidden: true,
+		{name: "command", shape: &shape{kind: kindTexts, min: 1, lines: true, use: useCommand, hidden: true,
 			doc: "Command that prints the secret: a list of arguments, or a string for sh -c."}},
 	}}
 
@@ -123,7 +124,7 @@ var bmc = &shape{kind: kindObject, doc: "The host's management controller.", fie
 	{name: "credential", shape: &shape{kind: kindText, max: 64, doc: "Name of a credential."}},
 	{name: "driver", shape: &shape{kind: kindText, enum: []string{"auto", "ipmi", "redfish"},
 		doc: "Protocol. Default: auto (IPMI if it answers, otherwise Redfish)."}},
-	{name: "timeout", shape: &shape{kind: kindText, syntax: durationSyntax, max: 20,
+	{name: "timeout", shape: &shape{kind: kindText, syntax: timeSyntax, max: 32,
 		doc: "Request timeout; raise it for slow controllers. Default: 1s for IPMI (three attempts), 10s for Redfish."}},
 	{name: "cipher_suite", shape: &shape{kind: kindNumber, only: []int{3, 17},
 		doc: "IPMI only: cipher suite. Default: 17, falling back to 3."}},

@@ -1,9 +1,11 @@
 package fleet
 
+import "ringside/backends/base/human"
+
 var (
 	serviceSyntax = written(`^[a-z0-9][a-z0-9_.-]*$`, "a name made of lowercase letters, digits and . _ -")
 	imageSyntax   = written(`^([A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?/)?[a-z0-9][a-z0-9._-]*(/[a-z0-9][a-z0-9._-]*)*$`, "a repository without a tag or digest, such as registry.example:5000/team/web")
-	timeSyntax    = written(`^([0-9]{1,6}(ms|s|m|h))+$`, "a duration such as 500ms, 30s or 1h30m")
+	timeSyntax    = written(human.SpanPattern, human.SpanExample)
 	headerSyntax  = written(`^[A-Za-z0-9-]+$`, "a header name")
 	wordSyntax    = written(`^[!$-&(-:<-z|~]+$`, "a single word without quotes, braces or semicolons")
 )
@@ -105,10 +107,10 @@ var nginx = &shape{kind: kindObject, doc: "nginx, switched by rewriting an inclu
 	{name: "upstream", required: true, shape: word("Name of the upstream.")},
 	{name: "config", shape: fileAt("Main configuration file, for nginx -t. Default: nginx's built-in path.")},
 	{name: "pid", shape: fileAt("PID file of the master process, for reloads. Default: /run/nginx.pid.")},
-	{name: "reload", shape: &shape{kind: kindTexts, min: 1, doc: "Custom reload command: a list of arguments, or a string for sh -c."}},
+	{name: "reload", shape: &shape{kind: kindTexts, use: useCommand, min: 1, doc: "Custom reload command: a list of arguments, or a string for sh -c."}},
 	{name: "tells", shape: &shape{kind: kindText, syntax: headerSyntax, max: 128, doc: "Response header with the upstream's address, which shows the live colour."}},
 	{name: "log", shape: fileAt("Access log of this service with the format '$status $upstream_addr \"$http_user_agent\"', in which the watch counts users' errors.")},
-	{name: "canary", shape: word("Variable of the split_clients block in the include file, which a canary rewrites.")},
+	{name: "canary", shape: &shape{kind: kindText, syntax: wordSyntax, max: 1024, use: useCommand, doc: "Variable of the split_clients block in the include file, which a canary rewrites."}},
 	{name: "blue", required: true, shape: words("Server addresses for blue.")},
 	{name: "green", required: true, shape: words("Server addresses for green.")},
 }}

@@ -20,7 +20,8 @@ import (
 // The tags drive validation, the JSON Schema and the starter file. Fields may be strings,
 // string slices, ints, bools or durations. Four keys have their usual meaning: name must be
 // unique, site must exist, environment defaults to the fleet's, and command is a list of
-// arguments or a string for sh -c.
+// arguments or a string for sh -c. The tag "use" marks a string as a "command" or as "free"
+// text (see textUse), or as a "duration" that is kept as it was written.
 type Section[T any] struct{ name string }
 
 // NewSection registers a section; call it to initialise a package variable. The starter
@@ -94,7 +95,17 @@ func (s *section) shape() *shape {
 		default:
 			panic(fmt.Sprintf("fleet: section %s: %s cannot be a %v", s.name, key, f.Type))
 		}
+		switch f.Tag.Get("use") {
+		case "command":
+			of.use = useCommand
+		case "free":
+			of.use = useFree
+		case "duration":
+			of = span(of.doc)
+		}
 		switch key {
+		case "command":
+			of.use = useCommand
 		case "name":
 			of.syntax, of.max = nameSyntax, maxName
 		case "site":
@@ -135,7 +146,7 @@ func (s *section) decode(d *decoder, v *value) {
 			case "name":
 				name := e.str(key)
 				if first, twice := names[name]; twice && name != "" {
-					d.add(e.get(key).at, "", "%q is already defined on line %d", name, first.Line)
+					d.add(e.get(key).at, "", "%q is already defined on %s", name, d.line(first))
 				}
 				names[name] = e.at
 			case "site":

@@ -32,8 +32,8 @@ samples:
 		t.Fatal(err)
 	}
 	want := []sample{
-		{"a", "tokyo", "production", []string{"sh", "-c", "echo | true"}, 3, true, 90 * time.Second, Position{4, 5}},
-		{"b", "", "staging", []string{"run", "me"}, 0, false, 0, Position{5, 5}},
+		{"a", "tokyo", "production", []string{"sh", "-c", "echo | true"}, 3, true, 90 * time.Second, Position{Line: 4, Column: 5}},
+		{"b", "", "staging", []string{"run", "me"}, 0, false, 0, Position{Line: 5, Column: 5}},
 	}
 	if got := samples.Of(f); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ringside/backends/base/human"
 )
 
 // Service defaults.
@@ -41,7 +43,7 @@ func (d *decoder) service(v *value, t *taken) {
 	s := Service{Name: v.str("name"), Image: v.str("image"), Engines: v.get("engines").texts(), Where: v.at,
 		Verify: d.span(v, "verify", defaultVerify), Drain: d.span(v, "drain", defaultDrain), Hold: d.span(v, "hold", defaultHold), AutoRetire: v.true("auto_retire")}
 	if first, twice := t.names[s.Name]; twice && s.Name != "" {
-		d.add(v.get("name").at, "", "service %q is already defined on line %d", s.Name, first.Line)
+		d.add(v.get("name").at, "", "service %q is already defined on %s", s.Name, d.line(first))
 	} else {
 		t.names[s.Name] = v.at
 	}
@@ -201,7 +203,7 @@ func (d *decoder) span(v *value, name string, otherwise time.Duration) time.Dura
 	if w == nil {
 		return otherwise
 	}
-	t, err := time.ParseDuration(w.text)
+	t, err := human.ParseSpan(w.text)
 	if err != nil || t > maxSpan {
 		d.add(w.at, "", "%s must be at most %d days", name, int(maxSpan.Hours()/24))
 	}

@@ -41,11 +41,21 @@ type shape struct {
 	ranges bool     // number: may also be a range, such as 200-299
 	syntax *syntax  // text, texts
 	lines  bool     // text, texts: may span several lines
+	use    textUse  // text, texts
 	hidden bool     // might hold a secret by mistake, so never quote its value or keys
 	min    int      // number: minimum; list, texts, many: minimum length
 	max    int      // number: maximum; text: maximum length, or 0 for maxText
 	empty  bool     // may be null, which is the same as omitting it
 }
+
+// textUse says what ${NAME} and curly quotes mean in a text.
+type textUse uint8
+
+const (
+	useValue   textUse = iota // they are mistakes
+	useCommand                // a command or template, in which ${NAME} has a meaning
+	useFree                   // a note, or an argument that is passed on: they get a notice
+)
 
 // field is one key of an object.
 type field struct {

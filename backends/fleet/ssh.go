@@ -51,7 +51,7 @@ func sshText(s SSH) raw {
 
 const readOnlyDoc = "Commands that may run on hosts without confirmation. A trailing * allows any arguments."
 
-var readOnlyCommand = &shape{kind: kindText, doc: "A command that changes nothing.",
+var readOnlyCommand = &shape{kind: kindText, use: useCommand, doc: "A command that changes nothing.",
 	syntax: written(`^[A-Za-z0-9_./][A-Za-z0-9 _./:=,@+%-]*( \*)?$`, "a command without shell metacharacters, optionally ending in *")}
 
 func (w *writer) readOnlyCommands(f *Fleet) {

@@ -83,7 +83,7 @@ func (d *decoder) syncs(v *value) {
 			Origin: d.origin(s.at), Where: s.at,
 		}
 		if first, twice := names[out.Name]; twice && out.Name != "" {
-			d.add(s.get("name").at, "", "sync %q is already defined on line %d", out.Name, first.Line)
+			d.add(s.get("name").at, "", "sync %q is already defined on %s", out.Name, d.line(first))
 		}
 		names[out.Name] = s.at
 		out.Repositories = d.patterns(s.get("repositories"), "repository", match.ParseRepository)
@@ -177,7 +177,7 @@ var syncShape = &shape{kind: kindObject, doc: "Copies images from one registry t
 	{name: "delete_extra", shape: &shape{kind: kindObject, doc: "Delete target tags that the source no longer has. Default: off.", fields: []field{
 		{name: "max", required: true, shape: &shape{kind: kindNumber, min: 1, max: 1000, doc: "Safety limit: if more tags than this would be deleted, none are."}},
 	}}},
-	{name: "every", shape: &shape{kind: kindText, syntax: durationSyntax, max: 20, doc: `How often "ringside sync run --watch" copies missing tags.`}},
+	{name: "every", shape: &shape{kind: kindText, syntax: timeSyntax, max: 32, doc: `How often "ringside sync run --watch" copies missing tags.`}},
 	{name: "schedule", shape: &shape{kind: kindText, syntax: scheduleSyntax, max: 100,
 		doc: "When to copy, as a crontab expression in local time. Without every or schedule, the sync runs only on demand."}},
 	{name: "bandwidth", shape: &shape{kind: kindText, max: 20, syntax: rateSyntax, doc: "Maximum transfer rate of this sync, such as 20MB/s."}},

@@ -79,7 +79,7 @@ func (d *decoder) units(list *value) {
 			u.Settle = max(d.span(v, "settle", 0), time.Millisecond)
 		}
 		if first, twice := seen[u.Name]; twice && u.Name != "" {
-			d.add(v.get("name").at, "", "unit %q is already defined on line %d", u.Name, first.Line)
+			d.add(v.get("name").at, "", "unit %q is already defined on %s", u.Name, d.line(first))
 		}
 		seen[u.Name] = v.at
 		for _, hosts := range v.get("hosts").list() {

@@ -12,25 +12,25 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// readYAML returns the file's single document, or nil if it is empty or invalid. Problems
-// are added to ps.
-func readYAML(ps *problems) (node ast.Node) {
-	if !bounded(ps) {
+// readYAML returns the file's single document, or nil if it is empty or invalid. size
+// is that of the file, in bytes.
+func (c *checker) readYAML(size int) (node ast.Node) {
+	if !c.bounded(size) {
 		return nil
 	}
 	defer func() {
 		if recover() != nil { // third-party parser, untrusted input
-			ps.add(Position{}, "", "invalid YAML")
+			c.add(Position{File: c.included}, "", "invalid YAML")
 			node = nil
 		}
 	}()
-	tokens := lexer.Tokenize(ps.src)
-	if !plain(ps, tokens) {
+	tokens := lexer.Tokenize(version.ReplaceAllString(c.src, "$1#"))
+	if !c.plain(tokens) {
 		return nil
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
-		syntaxError(ps, err)
+		c.syntaxError(err)
 		return nil
 	}
 	for _, d := range file.Docs {
@@ -41,26 +41,34 @@ func readYAML(ps *problems) (node ast.Node) {
 	return nil
 }
 
+// version matches the start of a %YAML directive, which is read as a comment.
+var version = regexp.MustCompile(`\A((?:[ \t]*(?:#.*)?\r?\n)*)%YAML `)
+
 // syntaxError reports an error from the YAML parser.
-func syntaxError(ps *problems, err error) {
+func (c *checker) syntaxError(err error) {
 	var e interface {
 		GetToken() *token.Token
 		GetMessage() string
 	}
 	if !errors.As(err, &e) || e.GetToken() == nil {
-		ps.add(Position{}, "", "invalid YAML") // err's text would include the file's content
+		c.add(Position{File: c.included}, "", "invalid YAML") // err's text would include the file's content
 		return
 	}
-	at, msg := place(e.GetToken()), e.GetMessage()
+	at, msg := c.place(e.GetToken()), e.GetMessage()
 	if strings.Contains(msg, "'\t'") {
-		ps.add(at, "indent with spaces", "YAML cannot be indented with tabs")
+		c.add(at, "indent with spaces", "YAML cannot be indented with tabs")
 		return
 	}
 	hint := ""
-	if rangeInFlow.MatchString(lineOf(ps.src, at.Line)) {
+	switch line := lineOf(c.src, at.Line); {
+	case strings.ContainsAny(line, curlyQuotes):
+		hint = "this line has curly quotes; " + curlyHint
+	case shellVariable.MatchString(line):
+		hint = "Ringside expands ${NAME} only in commands and templates, and inside { } or [ ] it needs quotes"
+	case rangeInFlow.MatchString(line):
 		hint = `inside { }, a range needs quotes: {name: "sw[001-240]"}`
 	}
-	ps.add(at, hint, "invalid YAML: %s", msg)
+	c.add(at, hint, "invalid YAML: %s", msg)
 }
 
 // rangeInFlow matches the most common mistake: {name: sw[001-240]}.
@@ -75,11 +83,11 @@ func lineOf(src string, n int) string {
 	return ""
 }
 
-func place(t *token.Token) Position {
+func (c *checker) place(t *token.Token) Position {
 	if t == nil || t.Position == nil {
-		return Position{}
+		return Position{File: c.included}
 	}
-	return Position{t.Position.Line, t.Position.Column}
+	return Position{t.Position.Line, t.Position.Column, c.included}
 }
 
 // what describes a node's kind for an error message.

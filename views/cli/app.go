@@ -364,15 +364,16 @@ type Options struct {
 // Silence discards stderr so that completion does not write over the user's prompt.
 func (a *App) Silence() { a.Err = io.Discard }
 
-// Rereader returns a function that reads f's file again if it has changed, or nil if f is not
+// Rereader returns a function that reads f's files again if one has changed, or nil if f is not
 // from a regular file.
 func (a *App) Rereader(f *fleet.Fleet) func(context.Context) (*fleet.Fleet, error) {
 	was, err := os.Stat(f.File)
 	if a.Embedded != nil || err != nil || !was.Mode().IsRegular() {
 		return nil
 	}
+	stamp := f.Stamp()
 	return func(ctx context.Context) (*fleet.Fleet, error) {
-		if now, err := os.Stat(f.File); err == nil && now.ModTime().Equal(was.ModTime()) && now.Size() == was.Size() {
+		if f.Stamp() == stamp {
 			return f, nil
 		}
 		fresh, err := fleet.Load(ctx, f.File)

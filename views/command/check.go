@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -75,6 +77,9 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) []checkRow {
 	a.Env(f, func() *watch.State { return nil }, "command") // open the ledger once, before the checks share it
 	tests := []screen.Check{
 		{Kind: "file", Name: source(f), Do: func(context.Context) (string, error) {
+			if slices.ContainsFunc(f.Hosts, func(h fleet.Host) bool { return h.SSH != nil }) { // commands work on them, also without watch
+				return counts(f), nil
+			}
 			return counts(f), some(a, f)
 		}},
 		{Kind: "keys", Do: func(context.Context) (string, error) {
@@ -145,9 +150,18 @@ func counts(f *fleet.Fleet) string {
 // some returns an error if the fleet is empty.
 func some(a *cli.App, f *fleet.Fleet) error {
 	if len(a.Systems().Sources())+len(f.Registries) == 0 {
-		return errors.New("nothing to monitor: no hosts with a BMC configured, no Docker context, no DOCKER_HOST, no local socket and no ring file in " + swift.Usual)
+		return errors.New("nothing to monitor: " + missing(f))
 	}
 	return nil
+}
+
+// missing says why a fleet has nothing to monitor, and what to do.
+func missing(f *fleet.Fleet) string {
+	if f.File != "" {
+		return "give a host in " + f.File + " a bmc, or ssh with watch: true"
+	}
+	return "no configuration, no Docker context, no DOCKER_HOST, no local socket and no ring file in " + swift.Usual +
+		`; try "ringside demo", or add your hosts to the file that "ringside init" writes`
 }
 
 // foldChecks merges healthy BMCs with the same details into one row, showing the slowest
@@ -219,10 +233,22 @@ func initFile(a *cli.App) *cobra.Command {
 				}
 				return cli.ExitQuietly(cli.ExitPlanned)
 			}
+			if _, err := os.Lstat(fleet.OtherName(path)); err == nil && filepath.Base(path) == fleet.FileName {
+				return cli.Usagef("%s exists, and %s would take its place", fleet.OtherName(path), path)
+			}
 			if err := a.WriteNew(path, text); err != nil {
 				return err
 			}
-			a.Printf("wrote %s with %s; to test it: ringside check\n", path, human.Count(len(f.Engines), "engine"))
+			test := "ringside check"
+			if path != fleet.FileName {
+				test += " --config " + path
+			}
+			if len(f.Engines)+len(f.Clusters)+len(f.Hosts) == 0 {
+				a.Printf("wrote %s with examples only: there is no Docker engine or Swift ring on this machine\n"+
+					"Add your hosts or engines to it, then run: %s\nTo look around first: ringside demo\n", path, test)
+			} else {
+				a.Printf("wrote %s with %s; to test it: %s\n", path, human.Count(len(f.Engines), "engine"), test)
+			}
 			for _, n := range f.Notices {
 				a.Complain("%s", n)
 			}

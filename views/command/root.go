@@ -46,12 +46,13 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.SetHelpCommandGroupID("look")
 	root.AddCommand(versionCommand(a), man(a, root))
 	root.AddCommand(topics()...)
+	walk(root, readSpans)
 	return root
 }
 
 func globalFlags(a *cli.App, root *cobra.Command) {
 	f := root.PersistentFlags()
-	f.StringVar(&a.Flags.Config, "config", "", "configuration `FILE` (default: $RINGSIDE_CONFIG, ./ringside.yaml, then the user's config directory)")
+	f.StringVar(&a.Flags.Config, "config", "", "configuration `FILE` (default: $RINGSIDE_CONFIG, ./ringside.yaml or .yml, then the user's config directory)")
 	f.StringVarP(&a.Flags.Output, "output", "o", "table", "table, json or yaml")
 	f.BoolVar(&a.Flags.DryRun, "dry-run", false, "show the plan and change nothing; exit 1 if it would change something")
 	f.BoolVarP(&a.Flags.Yes, "yes", "y", false, "skip the confirmation")

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -112,7 +111,7 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 	return m.open(kit.NewForm("Hold "+what, about, []kit.Field{reason, span}), func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
 		h := actions.Hold{By: m.o.Env.Actor.User, Why: sanitize.Line(values["reason"]), Since: m.o.Env.Now()}
-		if d, err := time.ParseDuration(values["for"]); err == nil {
+		if d, err := human.ParseSpan(values["for"]); err == nil {
 			h.Until = h.Since.Add(d)
 		}
 		return record(m, what+" on hold", targets, func(ctx context.Context, l actions.Ledger, t fleet.Target) error {
@@ -171,7 +170,7 @@ func (m *model) acknowledge(problems []impact.Problem) tea.Cmd {
 	})
 	return m.open(form, func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
-		d, _ := time.ParseDuration(values["for"])
+		d, _ := human.ParseSpan(values["for"])
 		by, now := m.o.Env.Actor.User, m.o.Env.Now()
 		return record(m, "acknowledged "+what+" for "+human.Span(d), problems, func(ctx context.Context, l actions.Ledger, p impact.Problem) error {
 			return l.Acknowledge(ctx, actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == impact.Critical,
@@ -181,7 +180,7 @@ func (m *model) acknowledge(problems []impact.Problem) tea.Cmd {
 }
 
 func checkSpan(text string) error {
-	if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+	if d, err := human.ParseSpan(text); err != nil || d <= 0 {
 		return errors.New("enter a duration such as 30m or 8h")
 	}
 	return nil

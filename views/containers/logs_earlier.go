@@ -282,13 +282,7 @@ func pastLine(x docker.LogLine) kit.LogLine {
 // hours (14:05), or a date.
 func parseSince(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		var n int
-		if _, err := fmt.Sscanf(days+";", "%d;", &n); err == nil && n >= 0 && n < 36500 {
-			return now.AddDate(0, 0, -n), nil
-		}
-	}
-	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+	if d, err := human.ParseSpan(text); err == nil && d >= 0 {
 		return now.Add(-d), nil
 	}
 	local := now.Local()

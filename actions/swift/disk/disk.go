@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -49,7 +50,7 @@ func Replace(w World) actions.Action {
 	return actions.Action{ID: id, Verb: "replace", Title: "Replace a disk", Takes: fleet.KindDevice,
 		Help: "Light a disk's slot, put its host on hold, and wait for the new disk to backfill.",
 		Args: []actions.Arg{{Name: "every", Default: "30s", Help: "how often to check the disk", Check: func(text string) error {
-			if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+			if d, err := human.ParseSpan(text); err != nil || d <= 0 {
 				return errors.New("it must be a duration such as 30s")
 			}
 			return nil
@@ -91,7 +92,7 @@ func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Targ
 	}
 	p := params{Device: d.ID(), Name: d.Name, Host: d.Node.Host, Down: d.State != swift.DeviceOK,
 		Target: fleet.Target{Kind: fleet.KindDevice, Scope: o.Cluster.Name, Name: d.Label(), Site: o.Cluster.Site, Environment: o.Cluster.Environment}}
-	p.Every, _ = time.ParseDuration(args["every"])
+	p.Every, _ = human.ParseSpan(args["every"])
 	if _, known := d.Fullness(); known {
 		p.Used = d.Usage.Used
 	}

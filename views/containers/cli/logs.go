@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/views/cli"
@@ -102,7 +103,7 @@ func moment(s string, now time.Time) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}
-	if d, err := time.ParseDuration(s); err == nil {
+	if d, err := human.ParseSpan(s); err == nil {
 		return now.Add(-d), nil
 	}
 	for _, l := range layouts {

@@ -18,6 +18,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/hosts"
 	"ringside/actions/impact"
+	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -132,7 +133,7 @@ func runReadOnly(ctx context.Context, a *cli.App, picked []fleet.Host, values ac
 		a.Complain("%s is read-only and would run immediately on %s", shown, fleet.Fold(names))
 		return nil
 	}
-	limit, _ := time.ParseDuration(values["timeout"])
+	limit, _ := human.ParseSpan(values["timeout"])
 	parallel, _ := strconv.Atoi(values["parallel"])
 	outcomes := make([]plans.Outcome, len(list))
 	for i := range outcomes {

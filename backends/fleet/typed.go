@@ -1,0 +1,89 @@
+package fleet
+
+import (
+	"bytes"
+	"encoding/binary"
+	"regexp"
+	"strings"
+	"unicode/utf16"
+
+	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/token"
+)
+
+// This file reads values as people type them, and points out what cannot mean what it seems to.
+
+// decodeText returns the text of a file in UTF-8 or UTF-16, without a byte order mark.
+func decodeText(src []byte) string {
+	var order binary.ByteOrder
+	switch {
+	case len(src) < 2 || len(src)%2 != 0 || bytes.HasPrefix(src, []byte("\xff\xfe\x00\x00")): // the last is UTF-32
+	case src[0] == 0xff && src[1] == 0xfe, src[0] != 0 && src[1] == 0:
+		order = binary.LittleEndian
+	case src[0] == 0xfe && src[1] == 0xff, src[0] == 0 && src[1] != 0:
+		order = binary.BigEndian
+	}
+	if order == nil {
+		return strings.TrimPrefix(string(src), "\ufeff")
+	}
+	units := make([]uint16, len(src)/2)
+	for i := range units {
+		units[i] = order.Uint16(src[2*i:])
+	}
+	return strings.TrimPrefix(string(utf16.Decode(units)), "\ufeff")
+}
+
+// scalar returns a single value as it was typed: 007 stays 007, and 1.10 stays 1.10.
+func scalar(n ast.Node) (text string, ok bool) {
+	switch t := n.(type) {
+	case *ast.StringNode:
+		return t.Value, true
+	case *ast.LiteralNode:
+		return t.Value.Value, true
+	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.InfinityNode, *ast.NanNode:
+		return n.GetToken().Value, true
+	}
+	return "", false
+}
+
+// bare reports whether n is a single value without quotes.
+func bare(n ast.Node) bool {
+	_, ok := scalar(n)
+	_, block := n.(*ast.LiteralNode)
+	return ok && !block && n.GetToken().Type != token.DoubleQuoteType && n.GetToken().Type != token.SingleQuoteType
+}
+
+// truths lists the words for true and false.
+var truths = map[string]bool{"true": true, "yes": true, "on": true, "false": false, "no": false, "off": false}
+
+// truthPattern matches the keys of truths in any letter case, in the JSON Schema.
+const truthPattern = `^([Tt][Rr][Uu][Ee]|[Yy][Ee][Ss]|[Oo][Nn]|[Ff][Aa][Ll][Ss][Ee]|[Nn][Oo]|[Oo][Ff][Ff])$`
+
+const (
+	curlyQuotes  = "“”‘’„‚«»"
+	curlyHint    = `use straight quotes: " or '`
+	variableHint = "write the value itself; for a secret, use {env: NAME}"
+)
+
+// shellVariable matches ${NAME} anywhere, and $NAME as a whole value or the start of a path.
+var shellVariable = regexp.MustCompile(`\$\{[A-Za-z_]|^\$[A-Z_][A-Z0-9_]+(/|$)`)
+
+// misleading reports text that would be taken literally although it looks quoted or like a
+// variable. It returns whether the value is refused; free text only gets a notice.
+func (c *checker) misleading(n ast.Node, s *shape, name string, v *value) bool {
+	var why, hint string
+	switch {
+	case bare(n) && strings.TrimLeft(v.text, curlyQuotes) != v.text:
+		why, hint = name+" has curly quotes, which YAML takes as part of the value", curlyHint
+	case s.use != useCommand && shellVariable.MatchString(v.text):
+		why, hint = name+" has a variable, which Ringside does not expand here", variableHint
+	default:
+		return false
+	}
+	if s.use == useFree {
+		c.notice(v.at, why)
+		return false
+	}
+	c.add(v.at, hint, "%s", why)
+	return true
+}
