@@ -84,7 +84,7 @@ func TestSchema(t *testing.T) {
 		eng("plain: true"),
 		"hosts: [{name: a, ssh: {address: b, port: 0}}]",
 		"hosts: [{rack: a}]",
-		"hosts: [{name: 12}]",
+		"hosts: [{name: {}}]",
 		with("services: [{name: Web}]"),
 		with("services: [{name: web, engines: [], image: a, compose: {file: c}, ports: {blue: 1, green: 2}, traffic: {haproxy: {socket: /s, map: m, key: k, blue: b, green: g}}}]"),
 		with("services: [{name: web, engines: ok, image: 'a:1', compose: {file: c}, ports: {blue: 1, green: 2}, traffic: {haproxy: {socket: /s, map: m, key: k, blue: b, green: g}}}]"),
