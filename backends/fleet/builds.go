@@ -27,8 +27,8 @@ const (
 type Build struct {
 	Name        string        `key:"name" doc:"Name of the build."`
 	Environment string        `key:"environment"`
-	Packer      string        `key:"packer" doc:"Packer template, relative to this file: a file, or a directory of .pkr.hcl files. It needs the manifest post-processor."`
-	Dockerfile  string        `key:"dockerfile" doc:"Dockerfile, relative to this file."`
+	Packer      string        `key:"packer" doc:"Packer template, relative to the main file: a file, or a directory of .pkr.hcl files. It needs the manifest post-processor."`
+	Dockerfile  string        `key:"dockerfile" doc:"Dockerfile, relative to the main file."`
 	Directory   string        `key:"directory" doc:"The files that the build uses (default: the directory of the template or Dockerfile). Packer runs in a copy of it."`
 	Manifest    string        `key:"manifest" doc:"The file that the manifest post-processor writes. Default: packer-manifest.json."`
 	Variables   []string      `key:"variables" use:"free" doc:"NAME=VALUE, passed with -var or --build-arg. Do not include secrets."`

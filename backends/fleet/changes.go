@@ -22,7 +22,7 @@ type Change struct {
 	Name        string        `key:"name" doc:"Name of the change."`
 	Hosts       []string      `key:"hosts" need:"yes" doc:"Where to apply it: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
 	Environment string        `key:"environment"`
-	Directory   string        `key:"directory" need:"yes" doc:"Its files, relative to this file."`
+	Directory   string        `key:"directory" need:"yes" doc:"Its files, relative to the main file."`
 	Include     []string      `key:"include" doc:"Files to send although Git ignores them, as patterns."`
 	Exclude     []string      `key:"exclude" doc:"Files that are no part of the change, as patterns."`
 	Puppet      string        `key:"puppet" doc:"Manifest, or directory of manifests, for puppet apply."`

@@ -86,6 +86,12 @@ var (
 // looksLikeProduction reports whether a name is a slip for production, or has it as one of its
 // words: "prodution", "prod-eu", "prd01", "euprod". "pre-prod" and "non-production" do not.
 func looksLikeProduction(name string) bool {
+	name = strings.Map(func(r rune) rune {
+		if r >= '！' && r <= '～' { // full-width letters, from a Japanese or Chinese keyboard
+			return r - '！' + '!'
+		}
+		return r
+	}, name)
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return !unicode.IsLetter(r) })
 	for i, w := range words {
 		if i > 0 && slices.Contains([]string{"pre", "non", "not"}, words[i-1]) || strings.HasPrefix(w, "prep") || strings.HasPrefix(w, "non") {

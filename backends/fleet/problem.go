@@ -152,6 +152,9 @@ func (ps *problems) err() error {
 		if p.Where.Line < 1 || p.Where.Line > len(lines) {
 			continue
 		}
+		if r := oddSpace.FindString(lines[p.Where.Line-1]); r != "" {
+			p.Hint = fmt.Sprintf("this line has a special space (%U), as copied from a web page; type a plain one", []rune(r)[0])
+		}
 		p.Line, p.caret = excerpt(lines[:p.Where.Line], p.Where.Column, p.Message)
 	}
 	return &ConfigError{ps.list, ps.more}

@@ -65,6 +65,9 @@ const (
 	variableHint = "write the value itself; for a secret, use {env: NAME}"
 )
 
+// oddSpace matches what looks like a space, or like nothing, but is text to YAML.
+var oddSpace = regexp.MustCompile(`[\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}]`)
+
 // shellVariable matches ${NAME} anywhere, and $NAME as a whole value or the start of a path.
 var shellVariable = regexp.MustCompile(`\$\{[A-Za-z_]|^\$[A-Z_][A-Z0-9_]+(/|$)`)
 

@@ -60,6 +60,8 @@ func TestPointedOut(t *testing.T) {
 		"hosts: [{name: a, rack: ${RACK}}]":                    "expands ${NAME} only in commands and templates",
 		eng("address: 'tcp://h:1', tls: {ca: $HOME/ca}"):       "ca has a variable",
 		"hosts:\n- name: a\n  tags: gpu, ssd":                  "write [a, b] for several values",
+		"theme:\u00a0dark\nhosts: [{name: a}]":                 "a special space (U+00A0)",
+		"```yaml\nhosts: [{name: a}]\n```":                     "which are Markdown",
 		"hosts: {a: {rack: b}}":                                "hosts must be a list, not a mapping",
 		"hosts: [{name: a, ssh: {address: b, watch: maybe}}]":  "watch must be true or false",
 		"hosts: [{name: a, bmc: {address: b, timeout: 90}}]":   "timeout: 90}}]",
@@ -75,6 +77,14 @@ func TestPointedOut(t *testing.T) {
 	}
 	f := parse(t, "sites:\n  a:\n    note: “ring twice”\nhosts_from: {command: 'list ${ZONE}'}\nsandboxes: [{name: a, cloud: c, size: s, image: 'debian-${V}'}]")
 	equal(t, "notices", f.Notices, []string{"/etc/ringside.yaml:3:11: note has curly quotes, which YAML takes as part of the value"})
+}
+
+func TestProductionAsTyped(t *testing.T) {
+	for _, name := range []string{"ｐｒｏｄｕｃｔｉｏｎ", "production."} {
+		if f := parse(t, with("environment: "+name)); !IsProduction(f.Engines[0].Environment) || len(f.Notices) != 1 {
+			t.Errorf("%s: %q, %q", name, f.Engines[0].Environment, f.Notices)
+		}
+	}
 }
 
 // The first range past the limit ends the reading.

@@ -61,6 +61,8 @@ func (c *checker) syntaxError(err error) {
 	}
 	hint := ""
 	switch line := lineOf(c.src, at.Line); {
+	case strings.HasPrefix(line, "```"):
+		hint = "remove the ``` lines, which are Markdown"
 	case strings.ContainsAny(line, curlyQuotes):
 		hint = "this line has curly quotes; " + curlyHint
 	case shellVariable.MatchString(line):
