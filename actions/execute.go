@@ -73,7 +73,11 @@ func (x *run) execute() {
 	defer x.cancel()
 	todo := x.todo()
 	acts := 0
-	for _, stage := range x.stages(todo) {
+	stages := x.stages(todo)
+	if x.plan.TakesTurns() && !x.undo {
+		stages = [][][]int{{{0}}}
+	}
+	for _, stage := range stages {
 		if acts > 0 {
 			x.rest()
 		}

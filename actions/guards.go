@@ -57,6 +57,9 @@ func holds(ctx context.Context, env *Env, p *Plan) Answer {
 	if env.Ledger == nil {
 		return DoesNotApply // nothing starts without a ledger
 	}
+	if p.TakesTurns() { // it passes over what is on hold
+		return Found(heldUnits(ctx, env, p)...).Or("hold/turns", "holds are checked before each wave", env.Now())
+	}
 	out := Held(ctx, env, p.Targets)
 	if p.Hurries() && len(out) == 1 && out[0].Subject == "" {
 		out[0].Level = Warn // an unreadable ledger must not block a rollback
@@ -206,6 +209,10 @@ func locks(ctx context.Context, env *Env, p *Plan) Answer {
 	if len(held) > 0 {
 		Resolve(ctx, env, p.Targets...)
 	}
+	targets := p.Targets
+	if p.TakesTurns() {
+		targets = []fleet.Target{Turns}
+	}
 	for _, l := range held {
 		// We can neither stop another account's run nor verify its details.
 		guard, level, hint := "lock", Warn, "wait, or skip this target"
@@ -215,7 +222,7 @@ func locks(ctx context.Context, env *Env, p *Plan) Answer {
 		} else if l.Account != "" {
 			level, hint = Block, "wait, ask its owner, or override"
 		}
-		for _, t := range p.Targets {
+		for _, t := range targets {
 			switch {
 			case !l.Concerns(env, t):
 			case l.Expired:

@@ -195,7 +195,7 @@ func (l *Ledger) own(ctx context.Context, tx *sql.Tx, run string) error {
 // back. If such a process wakes up, it finds that it no longer owns its run.
 func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run string) bool) error {
 	now := time.Now()
-	for _, target := range unique(run.Targets) {
+	for _, target := range unique(run.Locked()) {
 		found, err := locks(ctx, tx, "WHERE l.target = ?", target.Key())
 		if err != nil {
 			return err

@@ -58,12 +58,12 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 func (l *Ledger) take(ctx context.Context, run actions.RunRecord, past func(run string) bool, record func() error) error {
 	env := l.env()
 	actions.Resolve(ctx, env, run.Targets...)
-	p := post{Run: run.ID, Text: run.Title, Person: run.Actor.Person, Console: run.Actor.Console, PID: run.Actor.PID, Since: env.Now(), Keys: actions.KeysOf(env, run.Targets...), Building: run.Building()}
+	p := post{Run: run.ID, Text: run.Title, Person: run.Actor.Person, Console: run.Actor.Console, PID: run.Actor.PID, Since: env.Now(), Keys: actions.KeysOf(env, run.Locked()...), Building: run.Building()}
 	free, err := l.board.take(ctx, p, func(o post) bool { return past(o.Run) })
 	var taken *takenError
 	if errors.As(err, &taken) {
 		held := &actions.HeldError{Lock: taken.by.lock()}
-		for _, t := range run.Targets {
+		for _, t := range run.Locked() {
 			if held.Lock.Concerns(env, t) {
 				held.Target = t
 				break

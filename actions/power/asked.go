@@ -18,14 +18,15 @@ var wants = map[string]struct {
 	want bmc.Power
 	back bmc.Verb
 }{
-	"power.on":      {bmc.TurnOn, bmc.On, bmc.SoftOff},
-	"power.off":     {bmc.SoftOff, bmc.Off, bmc.TurnOn},
-	"power.force":   {bmc.ForceOff, bmc.Off, bmc.TurnOn},
-	"power.cycle":   {bmc.Cycle, bmc.On, ""},
-	"power.reset":   {bmc.Reset, bmc.On, ""},
-	"power.restart": {bmc.Restart, bmc.On, ""},
-	"install.run":   {bmc.TurnOn, bmc.On, ""},
-	"install.retry": {bmc.TurnOn, bmc.On, ""},
+	"power.on":       {bmc.TurnOn, bmc.On, bmc.SoftOff},
+	"power.off":      {bmc.SoftOff, bmc.Off, bmc.TurnOn},
+	"power.force":    {bmc.ForceOff, bmc.Off, bmc.TurnOn},
+	"power.cycle":    {bmc.Cycle, bmc.On, ""},
+	"power.reset":    {bmc.Reset, bmc.On, ""},
+	"power.restart":  {bmc.Restart, bmc.On, ""},
+	"hosts.maintain": {bmc.Restart, bmc.On, ""},
+	"install.run":    {bmc.TurnOn, bmc.On, ""},
+	"install.retry":  {bmc.TurnOn, bmc.On, ""},
 }
 
 // Asks returns the power changes that runs requested, whether or not they finished, in run
@@ -47,7 +48,7 @@ func asksOf(r *actions.RunRecord) []impact.Asked {
 	out := make([]impact.Asked, 0, len(r.Steps))
 	for i := range r.Steps {
 		s := &r.Steps[i]
-		if !s.Acted {
+		if !s.Acted || r.Kind == "hosts.maintain" && (s.Key != "reboot" || s.Undoing) {
 			continue
 		}
 		a := impact.Asked{Host: s.Target.Name, Want: w.want, Verb: w.verb, By: r.Actor.User, Run: r.ID, At: s.Started, Until: s.Ended,

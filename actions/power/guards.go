@@ -31,12 +31,17 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) actions.Ans
 	state, hosts := env.State(), names(p.Targets)
 	losses := impact.HostLoss(env.Fleet, state, hosts, env.Now())
 	a := impact.GuardAnswer(losses, impact.HostSpared(env.Fleet, state, hosts, losses, env.Now()))
+	advice := fmt.Sprintf("to reboot them without an outage: ringside hosts maintain '%s'", fleet.Fold(hosts))
 	if i := slices.IndexFunc(losses, impact.Loss.HarmsPartitions); i >= 0 && restartsInWaves(p) {
 		a.Findings = append(a.Findings, actions.NewFinding("partitions/waves", actions.Note, losses[i].Subject,
-			"waves do not help: the next wave waits for the BMCs, not for Swift, so all hosts may be down at once; restart fewer hosts per run, and wait for ringside swift check in between"))
+			"waves do not help: the next wave waits for the BMCs, not for Swift, so all hosts may be down at once; "+advice))
+	} else if p.Kind == "power.restart" && len(hosts) > 1 && slices.ContainsFunc(losses, harms) {
+		a.Findings = append(a.Findings, actions.NewFinding("maintenance/offered", actions.Note, "", advice))
 	}
 	return a
 }
+
+func harms(l impact.Loss) bool { return l.HarmsPartitions() || l.ID == "services/outage" }
 
 // together warns if the plan is harmless only as long as the hosts of other runs stay up. Two
 // people who each switch off one storage node both see a healthy cluster.
@@ -45,6 +50,12 @@ func together(ctx context.Context, env *actions.Env, p *actions.Plan) actions.An
 		return actions.DoesNotApply
 	}
 	locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
+	holds, _ := env.Ledger.Holds(ctx)
+	for _, h := range holds { // a maintenance run has holds in place of locks
+		if run, ok := strings.CutPrefix(h.Purpose, actions.InWave("")); ok {
+			locks = append(locks, actions.Lock{Target: h.Target.Key(), Run: run, Title: h.Why, Account: h.Account, Keys: h.Keys})
+		}
+	}
 	own, others, by := names(p.Targets), []string(nil), actions.Lock{}
 	for _, h := range env.Fleet.Hosts {
 		if len(locks) == 0 || slices.Contains(own, h.Name) {
@@ -61,7 +72,7 @@ func together(ctx context.Context, env *actions.Env, p *actions.Plan) actions.An
 	}
 	harm := func(hosts []string) []impact.Loss {
 		return slices.DeleteFunc(impact.HostLoss(env.Fleet, env.State(), hosts, env.Now()), func(l impact.Loss) bool {
-			return !l.HarmsPartitions() && l.ID != "services/outage"
+			return !harms(l)
 		})
 	}
 	apart := slices.Concat(harm(own), harm(others))

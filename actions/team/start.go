@@ -68,7 +68,7 @@ func (l *Ledger) adopt(ctx context.Context, id string, actor actions.Actor, a ac
 func (l *Ledger) start(ctx context.Context, run actions.RunRecord, terms actions.Terms, version int64, record func() error) error {
 	actions.Resolve(ctx, l.o.Env(), run.Targets...)
 	x := &execution{l: l, alone: terms.Alone(), turn: make(chan struct{}, 1), ended: make(chan struct{}), unsent: map[int]stepRow{}, announced: map[int]time.Time{},
-		entry: runEntry{Run: run.ID, Attempt: attempts(run)[0], Keys: l.keysOf(run.Targets), Began: time.Now(), Owner: new(ledger.SelfAs("", ""))}}
+		entry: runEntry{Run: run.ID, Attempt: attempts(run)[0], Keys: l.keysOf(run.Locked()), Began: time.Now(), Owner: new(ledger.SelfAs("", ""))}}
 	if err := l.put(x.entry.file(), x.entry); err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (l *Ledger) start(ctx context.Context, run actions.RunRecord, terms actions
 // held returns the error for a lock of the team that is in a run's way.
 func (l *Ledger) held(run actions.RunRecord, lock actions.Lock) error {
 	held := &actions.HeldError{Lock: lock}
-	for _, t := range run.Targets {
+	for _, t := range run.Locked() {
 		if lock.Concerns(l.o.Env(), t) {
 			held.Target = t
 			break

@@ -16,6 +16,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -64,6 +65,7 @@ type backend struct {
 	name    string
 	servers []string
 	turn    atomic.Int64
+	out     sync.Map        // DRAIN or MAINT, by address
 	open    atomic.Int64    // current sessions
 	classes [6]atomic.Int64 // responses by status class; 0 is other
 
@@ -236,6 +238,9 @@ func (p *Proxy) readMap() error {
 		}
 	}
 	p.colours, p.canaries = colours, map[string]canary{}
+	for _, b := range p.backends {
+		b.out.Clear()
+	}
 	return nil
 }
 
@@ -304,7 +309,8 @@ func (b *backend) pick() string {
 	up := b.check()
 	n := int(b.turn.Add(1))
 	for i := range b.servers {
-		if k := (n + i) % len(b.servers); up[k] {
+		k := (n + i) % len(b.servers)
+		if _, out := b.out.Load(b.servers[k]); up[k] && !out {
 			return b.servers[k]
 		}
 	}
@@ -396,6 +402,8 @@ func (p *Proxy) command(f []string) string {
 			p.colours[f[3]] = f[4]
 		}
 		return ""
+	case word(0) == "set" && word(1) == "server":
+		return p.setServer(word(2), word(3), word(4))
 	case word(0) == "show" && word(1) == "stat":
 		return p.stat(word(2))
 	}
@@ -419,6 +427,9 @@ func (p *Proxy) stat(only string) string {
 			status, check := "DOWN", "L7STS,503,"
 			if up {
 				status, check, alive = "UP", "L7OK,200,", true
+			}
+			if state, ok := b.out.Load(b.servers[i]); ok && (up || state == "MAINT") {
+				status = state.(string)
 			}
 			fmt.Fprintf(&out, "%s,s%d,0,0,%s,%s,0,0,0,0,0,0,%s,\n", name, i+1, status, check, b.servers[i])
 		}

@@ -35,7 +35,7 @@ func (l *Lab) startSSH() (err error) {
 	l.systems = map[string]*sshd.Host{}
 	for i, spec := range l.opts.Hosts {
 		booted := l.opts.Now().Add(-time.Duration(30+i/rackSize) * day)
-		h := &sshd.Host{Name: spec.Name, UUID: l.BMC(spec.Name).UUID(), Kernel: "6.1.0-42-amd64", Installed: "6.1.0-42-amd64", Now: l.opts.Now, Disk: 30 + i*7%19,
+		h := &sshd.Host{Name: spec.Name, UUID: l.BMC(spec.Name).UUID(), Machine: l.BMC(spec.Name), Kernel: "6.1.0-42-amd64", Installed: "6.1.0-42-amd64", Now: l.opts.Now, Disk: 30 + i*7%19,
 			Booted: booted, Started: booted.Add(time.Minute), Changed: booted.Add(-day), Files: map[string]string{
 				fleet.MarkerFile:   fmt.Sprintf("environment=%s host=%s\n", spec.Environment, spec.Name),
 				"/etc/swiftd.conf": "[swiftd]\nbind = 0.0.0.0:6200\nworkers = 4\nlog = syslog\ndevices = /srv/node\n",

@@ -28,6 +28,7 @@ import (
 type settings struct {
 	Host, Port, User string
 	KeyAlias         string
+	Jump             string // ProxyJump
 	KnownHosts       []string
 	Identities       []string
 	IdentitiesOnly   bool
@@ -156,7 +157,7 @@ func parseSettings(text string) *settings {
 	get := func(key string) string { return strings.Join(values[key], " ") }
 	set := func(key string) bool { return !slices.Contains([]string{"", "none", "no", "false"}, get(key)) }
 	seconds, _ := strconv.Atoi(get("connecttimeout"))
-	s := &settings{Host: get("hostname"), Port: get("port"), User: get("user"), KeyAlias: get("hostkeyalias"), Agent: get("identityagent"),
+	s := &settings{Host: get("hostname"), Port: get("port"), User: get("user"), KeyAlias: get("hostkeyalias"), Jump: get("proxyjump"), Agent: get("identityagent"),
 		IdentitiesOnly: set("identitiesonly"), Timeout: time.Duration(seconds) * time.Second, HaveProgram: true,
 		NeedsProgram:   slices.ContainsFunc(programOnly, set) || get("hostname") == "",
 		OtherLogins:    runtime.GOOS == "windows" || slices.ContainsFunc([]string{"gssapiauthentication", "hostbasedauthentication", "pkcs11provider", "certificatefile", "controlpath"}, set),

@@ -141,6 +141,7 @@ type Server struct {
 	Address string // host:port, or "" if not reported
 	State   State
 	Why     string // result of its last health check
+	Open    int    // its sessions, if the proxy Pools; -1 if unknown
 }
 
 // State is a server's health according to the proxy.

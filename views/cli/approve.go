@@ -125,18 +125,19 @@ func foldWaves(p *actions.Plan, rows []planRow) []planRow {
 		return rows
 	}
 	var out []planRow
-	at, names := map[int]int{}, map[int][]string{}
+	at, names := map[string]int{}, map[int][]string{}
 	waves := p.Steps[len(p.Steps)-1].Stage + 1
 	for _, r := range rows {
-		if r.Type != "step" {
+		if r.Type != "step" || p.TakesTurns() && r.Key == p.Steps[0].Key {
 			out = append(out, r)
 			continue
 		}
-		i, known := at[r.Stage]
+		same := fmt.Sprint(r.Stage, r.Key)
+		i, known := at[same]
 		if !known {
 			i = len(out)
-			at[r.Stage] = i
-			r.Text = strings.Join(strings.Fields(strings.Replace(r.Text, r.Target, "", 1)), " ")
+			at[same] = i
+			r.Text = strings.Join(strings.Fields(strings.Replace(r.Text, r.Target, map[bool]string{true: "each"}[p.TakesTurns()], 1)), " ")
 			if waves > 1 {
 				r.Text += fmt.Sprintf(" (wave %d of %d)", r.Stage+1, waves)
 			}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
@@ -33,6 +34,8 @@ func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
 			return ""
 		case s.Status != actions.Running, s.Target.Kind == fleet.KindBuild: // a build prints its own log
 			continue
+		case s.Target == actions.Turns && slices.ContainsFunc(rec.Steps[i+1:], func(o actions.StepRecord) bool { return o.Status == actions.Running && o.Started.After(s.Started) }):
+			continue // it waits for those
 		case oldest == nil || s.Started.Before(oldest.Started):
 			oldest = s
 		}

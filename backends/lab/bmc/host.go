@@ -150,6 +150,15 @@ func (b *BMC) Booted() (from string, times int) {
 	return b.chassis.booted, b.chassis.boots
 }
 
+// Reboot is the host's own reboot command.
+func (b *BMC) Reboot() {
+	now := b.chassis.look()
+	defer b.chassis.mu.Unlock()
+	if b.chassis.running {
+		b.chassis.start(now, bootWarmReset)
+	}
+}
+
 // Cut cuts the host's power, like holding down the power button.
 func (b *BMC) Cut() {
 	now := b.chassis.look()

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,8 +29,10 @@ type Host struct {
 	Disk              int       // percent of / in use
 	Files             map[string]string
 	Now               func() time.Time
+	Machine           Machine // nil if the host never reboots
 
 	mu      sync.Mutex
+	boot    int // how often it has booted
 	jobs    map[string]job
 	report  string             // from the last Puppet run
 	backups map[string]*string // a nil entry means that the file did not exist
@@ -58,9 +61,15 @@ func (h *Host) Serve(_ context.Context, s Session) int {
 		args, rest = append(args, strings.ReplaceAll(m[1], `'\''`, "'")), rest[len(m[0]):]
 	}
 	input, _ := io.ReadAll(in)
+	boots := h.boots()
 	h.mu.Lock()
+	h.follow(boots)
 	out, code := h.script(strings.TrimPrefix(name, "ringside-"), append(args, "", "", "", ""), string(input))
+	reboots := name == "ringside-reboot" && h.Machine != nil && slices.Equal(args, []string{h.bootID()})
 	h.mu.Unlock()
+	if reboots {
+		h.Machine.Reboot()
+	}
 	io.WriteString(s, out)
 	return code
 }
@@ -104,7 +113,11 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		}
 	case "serial":
 		out = "ringside:disk " + bmc.DriveSerial(h.Name, path.Base(args[0])) + "\n"
-	case "stage":
+	case "stage", "reboot":
+	case "flag":
+		h.Files[args[0]] = text
+	case "unflag":
+		delete(h.Files, args[0])
 	case "report":
 		out = "ringside:report\n" + h.report
 	case "revert":
@@ -135,6 +148,7 @@ func (h *Host) facts(args []string) string {
 	uptime := now.Sub(h.Booted).Seconds()
 	fmt.Fprintf(&b, `ringside:1
 proc/sys/kernel/osrelease:%s
+proc/sys/kernel/random/boot_id:%s
 proc/uptime:%.2f 0.00
 etc/ringside/marker:%s
 sys/class/dmi/id/product_uuid:%s
@@ -145,7 +159,7 @@ sys/class/net/eth0/bonding_slave/mii_status:up
 sys/class/net/eth1/bonding_slave/mii_status:%s
 sys/class/net/eth1/bonding_slave/link_failure_count:%d
 installed:%s
-`, h.Kernel, uptime, strings.TrimSpace(h.Files[fleet.MarkerFile]), h.UUID, eth1, failures, h.Installed)
+`, h.Kernel, h.bootID(), uptime, strings.TrimSpace(h.Files[fleet.MarkerFile]), h.UUID, eth1, failures, h.Installed)
 	const stat = "2006-01-02 15:04:05.000000000 -0700"
 	for ; len(args) >= 5; args = args[5:] {
 		fmt.Fprintf(&b, "unit:%s\n", args[0])

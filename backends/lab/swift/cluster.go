@@ -61,8 +61,9 @@ type Cluster struct {
 	confMD5 string
 	guard   net.PacketConn // reserves the subnet; nil with ByPort
 
-	mu  sync.Mutex // guards the fault state in nodes and rings
-	ask int        // requests so far
+	mu      sync.Mutex    // guards the fault state in nodes and rings
+	ask     int           // requests so far
+	longest time.Duration // limits the length of a pass; 0 for no limit
 }
 
 // ringFile is a ring and the checksum of its previous version.

@@ -245,6 +245,9 @@ func wave(n *storageNode, purpose uint64) float64 {
 // pass returns the time at which the last pass of the given length ended. Passes are
 // staggered across nodes.
 func (n *storageNode) pass(now time.Time, length time.Duration) (last time.Time, took time.Duration) {
+	if most := n.cluster.longest; most > 0 {
+		length = min(length, most)
+	}
 	phase := time.Duration(wave(n, uint64(length)) * float64(length))
 	return now.Add(-phase), length - length/9
 }

@@ -163,6 +163,9 @@ func (c *Cluster) Delay(node string, d time.Duration) {
 	c.change(func() { n.late = d })
 }
 
+// Hurry makes every pass of every daemon take at most d. Otherwise some take an hour.
+func (c *Cluster) Hurry(d time.Duration) { c.change(func() { c.longest = d }) }
+
 // Async sets a node's number of pending container updates.
 func (c *Cluster) Async(node string, pending int) {
 	n := c.must(node)

@@ -4,7 +4,7 @@
 echo ringside:1
 export LC_ALL=C TZ=UTC0
 cd "${RINGSIDE_ROOT-}/" || exit
-grep -s ^ /dev/null proc/sys/kernel/osrelease proc/uptime etc/ringside/marker sys/class/dmi/id/product_uuid \
+grep -s ^ /dev/null proc/sys/kernel/osrelease proc/sys/kernel/random/boot_id proc/uptime etc/ringside/marker sys/class/dmi/id/product_uuid \
 	sys/class/net/*/bonding/slaves sys/class/net/*/bonding/mode sys/class/net/*/bonding/active_slave \
 	sys/class/net/*/bonding_slave/mii_status sys/class/net/*/bonding_slave/link_failure_count proc/mounts
 [ -e proc/uptime ] || echo "proc/sys/kernel/osrelease:$(uname -r)"

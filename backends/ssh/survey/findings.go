@@ -78,7 +78,7 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 	for _, d := range f.Disks {
 		out = append(out, d.findings()...)
 	}
-	if newer(f.Installed, f.Kernel) {
+	if f.OldKernel() {
 		out = append(out, Finding{Kind: KindKernel, Key: f.Kernel + "/" + f.Installed, Level: Warning, Text: "reboot due: runs " + f.Kernel + ", has " + f.Installed})
 	} else if f.rebootAsked {
 		out = append(out, Finding{Kind: KindKernel, Key: "asked", Level: Warning, Text: "reboot due: /run/reboot-required exists", Detail: f.rebootFor})

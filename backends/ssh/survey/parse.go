@@ -26,7 +26,7 @@ func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 		Marker:           fleet.Marker(short(strings.Join(strings.Fields(strings.Join(host["etc/ringside/marker"], " ")), " "))),
 		markerUnreadable: host.one("marker") != "",
 		Bonds:            bonds(host), Disks: disks(df, host["proc/mounts"])}
-	f.UUID = host.one("sys/class/dmi/id/product_uuid")
+	f.UUID, f.BootID = host.one("sys/class/dmi/id/product_uuid"), host.one("proc/sys/kernel/random/boot_id")
 	for _, mac := range host["mac"][:min(len(host["mac"]), maxPorts)] {
 		f.MACs = append(f.MACs, short(mac))
 	}

@@ -22,6 +22,7 @@ type Facts struct {
 	Kernel    string // running
 	Installed string // newest kernel of the same flavour in /boot; "" if none is visible
 	Uptime    time.Duration
+	BootID    string // new at every boot; "" if the host has none
 	Marker    fleet.Marker
 	UUID      string   // of the board; usually only root may read it
 	MACs      []string // of the physical ports
@@ -35,6 +36,9 @@ type Facts struct {
 	rebootAsked      bool   // /run/reboot-required exists
 	rebootFor        string // the packages that asked
 }
+
+// OldKernel reports whether a newer kernel is installed than the one that runs.
+func (f *Facts) OldKernel() bool { return newer(f.Installed, f.Kernel) }
 
 // Unit is the state of a daemon.
 type Unit struct {

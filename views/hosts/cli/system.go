@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/hosts"
 	"ringside/actions/impact"
+	"ringside/actions/maintenance"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -28,6 +29,7 @@ import (
 func System(a *cli.App) cli.System {
 	s := hosts.System(a.Survey, a.Flags.ReadOnly)
 	s.Actions = plans.Actions(func(name string) (*ssh.Host, bool) { return a.SSH.Host(name) })
+	s.Actions, s.Guards = append(s.Actions, maintenance.Action(&a.Set)), append(s.Guards, maintenance.Guards()...)
 	for _, h := range a.Survey.Watched() {
 		s.Checks = append(s.Checks, screen.Check{Kind: "ssh", Name: h.Spec().Name, Do: func(ctx context.Context) (string, error) {
 			_, err := h.Marker(ctx)
@@ -40,8 +42,8 @@ func System(a *cli.App) cli.System {
 		Commands: func() []*cobra.Command {
 			c := cli.Group("hosts", "Hosts over SSH: facts, commands and files")
 			c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
-			c.AddCommand(cli.Grouped("look", hostsList(a), hostsShow(a), hostsCheck(a), hostsFetch(a), hostsInventory(a))...)
-			c.AddCommand(cli.Grouped("act", hostsRun(a), hostsCopy(a), hostsStamp(a))...)
+			c.AddCommand(cli.Grouped("look", hostsList(a), hostsShow(a), hostsCheck(a), hostsFetch(a), hostsInventory(a), hostsWaves(a))...)
+			c.AddCommand(cli.Grouped("act", hostsRun(a), hostsCopy(a), hostsStamp(a), hostsMaintain(a))...)
 			return []*cobra.Command{c}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {

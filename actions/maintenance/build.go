@@ -1,0 +1,287 @@
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/maintenance/waves"
+	"ringside/backends/base/human"
+	"ringside/backends/base/safe"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/swift"
+)
+
+// builder makes a new plan.
+type builder struct {
+	*round
+	findings []actions.Finding
+	facts    map[string]*survey.Facts
+}
+
+func (b *builder) say(key string, level actions.Level, subject, format string, args ...any) {
+	b.findings = append(b.findings, actions.NewFinding("maintenance/"+key, level, subject, fmt.Sprintf(format, args...)))
+}
+
+// leaveOut removes hosts from the run.
+func (b *builder) leaveOut(why reasons) {
+	for _, h := range slices.Sorted(maps.Keys(why)) {
+		if b.has(h) {
+			b.say("left-out", actions.Warn, h, "left out: %s", why[h])
+			delete(b.members, h)
+		}
+	}
+	b.Hosts = slices.DeleteFunc(b.Hosts, func(m member) bool { return !b.has(m.Name) })
+}
+
+func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Plan, error) {
+	b := &builder{round: r, facts: map[string]*survey.Facts{}}
+	for _, t := range targets {
+		h, ok := r.env.Fleet.Host(t.Name)
+		if !ok {
+			return nil, fmt.Errorf("%s is not a host of the fleet", t.Name)
+		}
+		if m := (member{Target: impact.HostTarget(h), Rack: h.Rack}); !r.has(h.Name) {
+			r.Hosts, r.members[h.Name] = append(r.Hosts, m), m
+		}
+	}
+	if err := b.checkChange(ctx); err != nil {
+		return nil, err
+	}
+	o, err := r.others(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b.leaveOut(o.held)
+	var now *present
+	var unfit reasons
+	var wg safe.Group
+	wg.Go("read the systems", func() { now, err = r.read(ctx, time.Now()) })
+	unfit = b.unfit(ctx)
+	if wg.Wait(); err != nil || ctx.Err() != nil {
+		return nil, cmp.Or(err, ctx.Err())
+	}
+	b.leaveOut(unfit)
+	for _, c := range now.clusters {
+		if why := r.unreadRings(c); why != "" {
+			return nil, fmt.Errorf("%w: %s", actions.ErrBlocked, why)
+		}
+	}
+
+	s := r.schedule(now, o, r.names(), nil, nil, r.SingleFirst)
+	offer := b.offer(s)
+	b.leaveOut(s.never)
+	if len(r.Hosts) == 0 {
+		first := actions.Fold(b.findings)[0]
+		return nil, fmt.Errorf("%w: no host can go down; %s %s%s", actions.ErrBlocked, first.Subject, first.Text, strings.TrimSuffix("; "+offer, "; "))
+	}
+	if offer != "" {
+		b.say("rule", actions.Warn, "", "%s", offer)
+	}
+	if len(s.later) > 0 {
+		b.say("waits", actions.Warn, "", "the run will pause for %s%s", s.later, now.down())
+	}
+	r.Waves = s.Waves
+	for i := range r.Hosts {
+		m := &r.Hosts[i]
+		m.Storage = slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return len(c.NodesOf(m.Name)) > 0 })
+		m.Balanced = len(r.serversOf(now, m.Name))+len(r.proxiesOn(now, m.Name)) > 0
+	}
+	b.describe(now, s)
+	b.checkSwift(now)
+	b.checkServices(now)
+	b.checkBoot(ctx, now)
+	plan, err := newRound(r.Set, r.env, r.params).steps()
+	if err == nil {
+		plan.Findings = actions.Fold(b.findings)
+	}
+	return plan, err
+}
+
+func (b *builder) checkChange(ctx context.Context) error {
+	if b.Change == "" {
+		return nil
+	}
+	store, err := b.Changes.Store(b.Change)
+	if err != nil {
+		return &actions.ArgumentError{Err: err}
+	}
+	why := reasons{}
+	for _, name := range b.names() {
+		if !slices.ContainsFunc(store.Hosts, func(h fleet.Host) bool { return h.Name == name }) {
+			why[name] = "it is not among the hosts of change " + b.Change
+		}
+	}
+	b.leaveOut(why)
+	if text := b.Changes.Unverified(ctx, b.Change); text != "" {
+		return fmt.Errorf("%w: %s", actions.ErrBlocked, text)
+	}
+	return nil
+}
+
+// unfit reads the hosts, and returns those that do not answer or that the run itself needs.
+func (b *builder) unfit(ctx context.Context) reasons {
+	why, names := reasons{}, b.names()
+	own, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it
+	facts, errs := b.factsOf(ctx, names)
+	for i, h := range names {
+		switch b.facts[h] = facts[i]; {
+		case errs[i] != nil:
+			why[h] = errs[i].Error()
+			continue
+		case facts[i].BootID == strings.TrimSpace(string(own)), b.hostAt(b.env.Actor.Host) == h:
+			why[h] = "Ringside runs there"
+		}
+		jumps, _ := b.shells[h].Jumps(ctx) // the login has just used the same settings
+		for _, name := range jumps {
+			if via := b.hostAt(name); via != "" && via != h {
+				why[via] = "it is a jump host"
+			}
+		}
+	}
+	if team := b.env.Fleet.Team; team != nil {
+		if u, err := url.Parse(team.Database); err == nil {
+			for address := range strings.SplitSeq(u.Host+","+u.Query().Get("host"), ",") {
+				why[b.hostAt(address)] = "it has the team's database"
+			}
+		}
+	}
+	return why
+}
+
+// offer returns the weaker rules that would let more hosts go down, or "".
+func (b *builder) offer(s schedule) string {
+	stuck := func(s waves.Schedule) int {
+		hosts := map[string]bool{}
+		for _, x := range s.Blocked {
+			if x.Cause == waves.ByRing && x.Always {
+				hosts[x.Host] = true
+			}
+		}
+		return len(hosts)
+	}
+	var offers []string
+	for _, rule := range waves.Rules[slices.Index(waves.Rules, b.Rule)+1:] {
+		if in := s.input; stuck(s.Schedule) > 0 {
+			in.Rule = rule
+			if other := waves.Plan(in); stuck(other) < stuck(s.Schedule) {
+				offers = append(offers, fmt.Sprintf("--rule %s (%s, %s)", string(rule), rule, human.Count(len(other.Waves), "wave")))
+			}
+		}
+	}
+	if offers == nil {
+		return ""
+	}
+	return fmt.Sprintf("no schedule has %q for all hosts; try %s", b.Rule, strings.Join(offers, " or "))
+}
+
+// assumedBoot is the time for which the estimate takes a host to be away.
+const assumedBoot = 5 * time.Minute
+
+// describe says what limits the waves, and how long they take.
+func (b *builder) describe(now *present, s schedule) {
+	if len(s.Waves) == 0 {
+		return
+	}
+	b.say("waves", actions.Note, "", "%s, %s: %s; planned again before each wave", human.Count(len(s.Waves), "wave"), b.Rule, s.Limit)
+	var total time.Duration
+	for _, wave := range s.Waves {
+		var settle time.Duration
+		for _, c := range now.clusters {
+			if !slices.ContainsFunc(wave, func(h string) bool { return len(c.NodesOf(h)) > 0 }) {
+				continue
+			}
+			settle = max(settle, b.Suppression)
+			for _, v := range c.Replication {
+				if !b.NoPass { // the pass that is under way does not count, and is half done on average
+					settle = max(settle, b.Suppression+v.Longest*3/2)
+				}
+			}
+		}
+		total += assumedBoot + settle
+	}
+	text := fmt.Sprintf("takes about %s, if a host is away for %s", human.Span(total.Round(time.Minute)), human.Span(assumedBoot))
+	if b.Hours != (hours{}) {
+		text += "; waves start only in the hours " + b.Hours.String()
+	}
+	b.say("time", actions.Note, "", "%s", text)
+}
+
+func (b *builder) checkSwift(now *present) {
+	for _, l := range impact.HostLoss(b.env.Fleet, now.state, b.names(), now.ended) {
+		switch l.ID {
+		case "partitions/unmatched", "partitions/undrained": // the rings do not say what these hosts hold
+			b.findings = append(b.findings, actions.NewFinding(l.ID, actions.Block, l.Subject, l.Text))
+		case "partitions/quarantined", "containers/unmatched":
+			b.findings = append(b.findings, actions.NewFinding(l.ID, actions.Warn, l.Subject, l.Text))
+		case "partitions/unsettled":
+			b.findings = append(b.findings, actions.NewFinding(l.ID, actions.Note, l.Subject, l.Text))
+		}
+	}
+	for _, m := range b.Hosts {
+		if b.DisablePath == "" && len(b.proxiesOn(now, m.Name)) > 0 {
+			b.say("swift-proxy", actions.Warn, m.Name, "requests may fail: it is a Swift proxy, and stays in its load balancer without --disable-path")
+		}
+		if b.NoPass && m.Storage {
+			b.say("no-pass", actions.Warn, m.Name, "users may read stale objects: the next wave does not wait for a replication pass")
+		}
+	}
+}
+
+func (b *builder) checkServices(now *present) {
+	for i := range now.services {
+		s := &now.services[i]
+		for k, t := range s.Traffic {
+			if b.has(t.SSH) {
+				b.say("balancer", actions.Warn, t.SSH, "requests may fail: it runs proxy %s of service %s, and Ringside cannot move users to the other proxies", t.Name, s.Name)
+			}
+			if s.Live == "" || s.Proxies[k].View == nil {
+				continue
+			}
+			for _, e := range s.Colour(s.Live).Serving() {
+				switch host := b.placeOf(e); {
+				case !b.has(host):
+				case t.HAProxy == nil:
+					b.say("undrained", actions.Warn, host, "requests to service %s may fail: Ringside can take a server out of HAProxy only, not out of %s", s.Name, t.Name)
+				case b.serversAt(s, s.Proxies[k].View, s.Live, e) == nil:
+					b.say("server-unknown", actions.Block, host, "requests to service %s would fail: no server in proxy %s is known to be engine %s; add the server's address to the host's ip:", s.Name, t.Name, e)
+				}
+			}
+		}
+	}
+}
+
+// checkBoot warns of what a boot starts, and of what it does not.
+func (b *builder) checkBoot(ctx context.Context, now *present) {
+	holds, _ := b.env.Ledger.Holds(ctx) // others has reported a failure
+	held := actions.UnitsHeldSince(holds, b.env.Now())
+	for _, m := range b.Hosts {
+		for _, u := range b.facts[m.Name].Units {
+			if _, ok := held[m.Name+"/"+u.Name]; ok && u.Life() == 0 {
+				b.findings = append(b.findings, actions.NewFinding("hold/boot", actions.Warn, m.Name+"/"+u.Name, "is on hold and stopped, but a boot starts it unless it is disabled"))
+			}
+		}
+		for _, e := range enginesOn(b.env.Fleet, m.Name) {
+			list, _ := now.containers(e)
+			var lost []string
+			for _, c := range list {
+				if c.State == docker.Running && !returns(c) {
+					lost = append(lost, c.Name)
+				}
+			}
+			if slices.Sort(lost); lost != nil {
+				b.say("containers", actions.Warn, m.Name, "%s may stay stopped after the boot, having no restart policy for it: %s", human.Count(len(lost), "container"), human.Few(lost, 3))
+			}
+		}
+	}
+}

@@ -1,0 +1,240 @@
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/swift"
+)
+
+// before is what a host had when its turn came, and must have again.
+type before struct {
+	Boot       string              `json:"boot"`
+	Units      []string            `json:"units,omitempty"`
+	Mounts     []string            `json:"mounts,omitempty"`
+	Containers map[string][]string `json:"containers,omitempty"` // by engine
+	Unhealthy  []string            `json:"unhealthy,omitempty"`  // those that were so already
+	Services   []string            `json:"services,omitempty"`   // with a live copy there
+	Disks      []string            `json:"disks,omitempty"`      // of Swift
+	Servers    []server            `json:"servers,omitempty"`
+	Proxies    []string            `json:"proxies,omitempty"` // of Swift
+}
+
+// passing matches the devices and mount points that a boot need not bring back.
+var passing = regexp.MustCompile(`^(tmpfs|devtmpfs|udev|overlay|shm|none|/dev/loop\d+) | /(run|tmp|media|snap)(/|$)`)
+
+// returns reports whether the engine starts a running container again after a boot.
+func returns(c *docker.Container) bool { return c.Policy == "always" || c.Policy == "unless-stopped" }
+
+// note records what the host has now.
+func (h *host) note(ctx context.Context, pr actions.Progress) error {
+	now, err := h.recent(ctx)
+	if err != nil {
+		return err
+	}
+	f, err := h.facts(ctx, h.name())
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+	if why := h.doubt(now, h.name()); why != "" {
+		return actions.NothingDone(problem(why))
+	}
+	was := &before{Boot: f.BootID, Containers: map[string][]string{}, Servers: h.serversOf(now, h.name()), Proxies: h.proxiesOn(now, h.name()), Services: h.liveOn(now)}
+	for _, u := range f.Units {
+		if u.Life() != 0 {
+			was.Units = append(was.Units, u.Name)
+		}
+	}
+	for _, d := range f.Disks {
+		if !passing.MatchString(d.Device + " " + d.Mount) {
+			was.Mounts = append(was.Mounts, d.Mount)
+		}
+	}
+	for _, e := range enginesOn(h.env.Fleet, h.name()) {
+		list, _ := now.containers(e)
+		was.Containers[e] = []string{}
+		for _, c := range list {
+			if c.State == docker.Running && returns(c) {
+				if was.Containers[e] = append(was.Containers[e], c.Name); c.Health == docker.Unhealthy {
+					was.Unhealthy = append(was.Unhealthy, c.Name)
+				}
+			}
+		}
+	}
+	for _, c := range now.clusters {
+		for _, n := range c.NodesOf(h.name()) {
+			for _, d := range n.Devices {
+				if d.State == swift.DeviceOK {
+					was.Disks = append(was.Disks, d.ID())
+				}
+			}
+		}
+	}
+	text, err := json.Marshal(was)
+	h.noted = was
+	pr.Note(actions.Notes{noteWave: {strconv.Itoa(h.number)}, noteBefore: {string(text)}})
+	return err
+}
+
+// liveOn returns the services that have a healthy live copy on the host.
+func (h *host) liveOn(now *present) (out []string) {
+	for _, s := range now.services {
+		if s.Live != "" && slices.ContainsFunc(s.Colour(s.Live).Serving(), func(e string) bool { return h.placeOf(e) == h.name() }) {
+			out = append(out, s.Name)
+		}
+	}
+	return out
+}
+
+// before returns what note found, in this execution or an earlier one.
+func (h *host) before() (*before, error) {
+	if h.noted == nil {
+		var was before
+		text := lanesOf(h.plan.Recorded)[h.name()][keyHold].Notes[noteBefore]
+		if len(text) != 1 || json.Unmarshal([]byte(text[0]), &was) != nil {
+			return nil, errors.New("the run has no record of what the host had before")
+		}
+		h.noted = &was
+	}
+	return h.noted, nil
+}
+
+// awaitProof waits, up to the timeout, until missing finds nothing.
+func (h *host) awaitProof(ctx context.Context, pr actions.Progress, missing func(context.Context, *before, time.Time) (string, error)) error {
+	was, err := h.before()
+	if err != nil {
+		return err
+	}
+	return await(ctx, pr, h.Timeout, func(after time.Time) (string, error) { return missing(ctx, was, after) })
+}
+
+func (h *host) prove(ctx context.Context, pr actions.Progress) error {
+	err := h.awaitProof(ctx, pr, h.missing)
+	if err == nil {
+		h.backAt = time.Now()
+	}
+	return err
+}
+
+// missing returns the first thing that the host does not have again.
+func (h *host) missing(ctx context.Context, was *before, after time.Time) (string, error) {
+	f, err := h.facts(ctx, h.name())
+	switch {
+	case err != nil:
+		return "the host: " + err.Error(), nil
+	case h.Kernel != "" && f.Kernel != h.Kernel:
+		return "", fmt.Errorf("it runs kernel %s, not %s", f.Kernel, h.Kernel)
+	case h.Kernel == "" && f.BootID != was.Boot && f.OldKernel():
+		return "", fmt.Errorf("it booted kernel %s, although %s is installed", f.Kernel, f.Installed)
+	}
+	for _, mount := range was.Mounts {
+		if !slices.ContainsFunc(f.Disks, func(d survey.Disk) bool { return d.Mount == mount }) {
+			return mount + ", which is not mounted for writing", nil
+		}
+	}
+	for _, u := range f.Units {
+		if slices.Contains(was.Units, u.Name) && u.Life() == 0 {
+			return fmt.Sprintf("unit %s, which is %s", u.Name, u.Status()), nil
+		}
+	}
+	if !h.member.Storage && len(was.Containers)+len(was.Proxies) == 0 && h.balancers() == nil {
+		return "", nil
+	}
+	now, err := h.read(ctx, after)
+	if err != nil {
+		return "", err
+	}
+	return cmp.Or(missingContainers(now, was), h.missingServices(now, was), h.missingSwift(now, was)), nil
+}
+
+func missingContainers(now *present, was *before) string {
+	for engine, names := range was.Containers {
+		list, ok := now.containers(engine)
+		if !ok {
+			return "engine " + engine + ", which does not answer"
+		}
+		for _, name := range names {
+			i := slices.IndexFunc(list, func(c *docker.Container) bool { return c.Name == name })
+			switch {
+			case i < 0:
+				return fmt.Sprintf("container %s/%s, which is gone", engine, name)
+			case list[i].State != docker.Running:
+				return fmt.Sprintf("container %s/%s, which is %s", engine, name, list[i].State)
+			case (list[i].Health == docker.Starting || list[i].Health == docker.Unhealthy) && !slices.Contains(was.Unhealthy, name):
+				return fmt.Sprintf("container %s/%s, which is %s", engine, name, list[i].Health)
+			}
+		}
+	}
+	return ""
+}
+
+// balancers returns the services that have a proxy on the host.
+func (h *host) balancers() (out []string) {
+	for _, s := range h.env.Fleet.Services {
+		for _, t := range s.Traffic {
+			if t.SSH == h.name() {
+				out = append(out, s.Name)
+			}
+		}
+	}
+	return out
+}
+
+func (h *host) missingServices(now *present, was *before) string {
+	live := h.liveOn(now)
+	for _, s := range now.services {
+		silent := slices.ContainsFunc(s.Proxies, func(p impact.ProxyState) bool { return p.View == nil })
+		switch {
+		case slices.Contains(h.balancers(), s.Name) && (s.Live == "" || silent):
+			return "the proxies of service " + s.Name + " to answer and agree"
+		case slices.Contains(was.Services, s.Name) && !slices.Contains(live, s.Name):
+			return "a healthy live copy of service " + s.Name
+		}
+	}
+	return ""
+}
+
+func (h *host) missingSwift(now *present, was *before) string {
+	for _, address := range was.Proxies {
+		if p := now.proxy(address); p.State != swift.Up && !p.Disabled {
+			return "Swift proxy " + address + ", which does not answer"
+		}
+	}
+	for _, c := range now.clusters {
+		if why := h.unreadRings(c); why != "" && h.member.Storage {
+			return "Swift: " + why
+		}
+		for _, n := range c.NodesOf(h.name()) {
+			switch {
+			case n.State != swift.Up:
+				return "its storage node, which does not answer"
+			case len(n.Dead()) > 0:
+				return "its " + n.Dead()[0].String()
+			case !n.Facts.RingMD5.Known() || n.StaleRings != nil:
+				return "the right rings " + human.Few(n.StaleRings, 3)
+			case n.ConfDiffers:
+				return "the right swift.conf"
+			case n.DriftKnown && n.Drift.Abs() > impact.DriftLimit:
+				return "its clock, which is off"
+			}
+			for _, d := range n.Devices {
+				if d.State != swift.DeviceOK && slices.Contains(was.Disks, d.ID()) {
+					return fmt.Sprintf("disk %s, which is %s", d.Label(), d.State)
+				}
+			}
+		}
+	}
+	return ""
+}

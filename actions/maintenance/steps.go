@@ -1,0 +1,222 @@
+package maintenance
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+)
+
+// Keys of the steps, in their order.
+const (
+	keyWaves     = "waves"
+	keyHold      = "hold"
+	keyDrain     = "drain"
+	keyChange    = "change"
+	keyCommand   = "command"
+	keyHandOver  = "hand-over"
+	keyByHand    = "by-hand"
+	keyReboot    = "reboot"
+	keyProve     = "prove"
+	keyReplicate = "replicate"
+	keyReturn    = "return"
+)
+
+// Keys of notes.
+const (
+	noteWave    = "wave"    // of keyHold: its number
+	noteBefore  = "before"  // of keyHold: see before
+	noteAhead   = "ahead"   // of keyWaves: the hosts of each wave to come
+	noteAside   = "aside"   // of keyWaves
+	noteWaiting = "waiting" // of any step
+	noteFailed  = "failed"  // of keyCommand: the attempt that failed
+	notePower   = "power"   // of keyReboot, if the host did not come back
+	noteConsole = "console" // likewise
+)
+
+// forever is the timeout of the steps. Those that can be late have limits of their own.
+const forever = 365 * 24 * time.Hour
+
+// steps returns the plan for the parameters.
+func (r *round) steps() (*actions.Plan, error) {
+	p := &actions.Plan{ID: r.ID, Kind: ID, Title: r.title(), Waves: true, Waiting: true}
+	// A detached step that has succeeded is not repeated on resume, and keeps its notes.
+	add := func(s actions.Step) {
+		s.Timeout, s.Detached, s.Done = forever, true, func(context.Context) (bool, error) { return false, nil }
+		undo, undone := s.Undo, s.Undo == nil
+		s.Undone = func(context.Context) (bool, error) { return undone, nil }
+		if s.Final == "" {
+			s.Undo = func(ctx context.Context, pr actions.Progress) error {
+				ctx, cancel := context.WithTimeout(ctx, readLimit)
+				defer cancel()
+				err := undo(ctx, pr)
+				undone = err == nil
+				return err
+			}
+		}
+		p.Steps = append(p.Steps, s)
+	}
+	add(actions.Step{Key: keyWaves, Target: actions.Turns, Name: "pick the waves", Do: r.conduct})
+	stages := map[string]int{}
+	for i, wave := range r.Waves {
+		for _, h := range wave {
+			stages[h] = i - len(r.Waves)
+		}
+	}
+	hosts := slices.Clone(r.Hosts)
+	slices.SortStableFunc(hosts, func(a, b member) int { return stages[a.Name] - stages[b.Name] })
+	for _, m := range hosts {
+		for _, s := range (&host{round: r, member: m}).steps() {
+			s.Target, s.Stage = m.Target, stages[m.Name]+len(r.Waves)
+			add(s)
+		}
+		p.Targets = append(p.Targets, m.Target)
+	}
+	r.plan, p.StopAt = p, len(p.Steps)+1 // the other hosts of a wave finish
+	var err error
+	p.Params, err = json.Marshal(r.params)
+	return p, err
+}
+
+func (r *round) title() string {
+	title, hosts := "reboot ", human.Count(len(r.Hosts), "host")
+	if r.ByHand {
+		title = "work by hand on "
+	}
+	if len(r.Hosts) == 1 {
+		title += r.Hosts[0].Name
+	} else {
+		title += hosts + " in waves"
+	}
+	if r.Change != "" {
+		title += ", after change " + r.Change
+	}
+	if r.Command != "" {
+		title += ", after: " + strconv.Quote(r.Command)
+	}
+	return title
+}
+
+// host is one host's lane.
+type host struct {
+	*round
+	member   member
+	noted    *before   // nil until this execution has read it
+	backAt   time.Time // when this execution saw it pass its checks
+	disabled bool      // this execution has drained its Swift proxies
+}
+
+func (h *host) name() string { return h.member.Name }
+
+func (h *host) sudo() bool {
+	spec, _ := h.env.Fleet.Host(h.name())
+	return h.Sudo || spec.SSH != nil && spec.SSH.Sudo
+}
+
+func (h *host) steps() (out []actions.Step) {
+	add := func(needed bool, s actions.Step) {
+		if do := s.Do; needed {
+			s.Name = fmt.Sprintf(s.Name, h.name())
+			s.Do = func(ctx context.Context, pr actions.Progress) error { return h.attempt(ctx, pr, s.Key, do) }
+			out = append(out, s)
+		}
+	}
+	add(true, actions.Step{Key: keyHold, Name: "hold %s and note what runs", Do: h.note, Undo: h.release})
+	add(h.member.Balanced, actions.Step{Key: keyDrain, Name: "drain %s", Do: h.drain, Undo: h.undrain})
+	add(h.Change != "", actions.Step{Key: keyChange, Name: "apply the change on %s", Do: h.apply, Final: "the change stays"})
+	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Final: "a command cannot be undone"})
+	add(h.ByHand, actions.Step{Key: keyHandOver, Name: "check that %s may go down", Do: h.lastCheck})
+	add(h.ByHand, actions.Step{Key: keyByHand, Name: "wait until %s is released", Do: h.byHand})
+	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Final: "a reboot cannot be undone"})
+	add(true, actions.Step{Key: keyProve, Name: "check %s", Do: h.prove})
+	add(h.member.Storage, actions.Step{Key: keyReplicate, Name: "wait for Swift to catch up on %s", Do: h.replicate})
+	add(true, actions.Step{Key: keyReturn, Name: "put %s back", Do: h.putBack})
+	return out
+}
+
+// attempt runs a step with the host on hold. A host that fails loses its hold, so that it alerts, and
+// so that nothing is in the way of its repair.
+func (h *host) attempt(ctx context.Context, pr actions.Progress, key string, do func(context.Context, actions.Progress) error) error {
+	if h.shells[h.name()] == nil {
+		return actions.NothingDone(errors.New("it is not in the fleet any more, or has no SSH address"))
+	}
+	if key != keyByHand { // there, a missing hold means that the work is done
+		if err := h.hold(ctx); err != nil {
+			return actions.NothingDone(err)
+		}
+	}
+	err := do(ctx, pr)
+	if err != nil && ctx.Err() == nil {
+		err = errors.Join(err, h.release(ctx, pr))
+	}
+	return err
+}
+
+// holdOn returns the hold on the host itself, or nil.
+func (h *host) holdOn(ctx context.Context) (*actions.Hold, error) {
+	holds, err := h.env.Ledger.Holds(ctx)
+	for _, x := range holds {
+		if x.Target.Kind == fleet.KindHost && x.Concerns(h.env, h.member.Target) && (x.Account == "" || h.ours(x)) {
+			return &x, nil
+		}
+	}
+	return nil, err
+}
+
+// hold leaves a colleague's hold as it is.
+func (h *host) hold(ctx context.Context) error {
+	if there, err := h.holdOn(ctx); there != nil || err != nil {
+		return err
+	}
+	why := "maintenance run " + h.ID
+	if h.ByHand {
+		why += "; release it when the work is done"
+	}
+	return h.env.Ledger.Hold(ctx, actions.Hold{Target: h.member.Target, By: h.env.Actor.User, Why: why, Since: h.env.Now(), Purpose: actions.InWave(h.ID)})
+}
+
+func (h *host) release(ctx context.Context, _ actions.Progress) error {
+	there, err := h.holdOn(ctx)
+	if there == nil || !h.ours(*there) {
+		return err
+	}
+	return h.env.Ledger.Release(ctx, h.member.Key())
+}
+
+// byHand waits until the operator has released the host's hold.
+func (h *host) byHand(ctx context.Context, pr actions.Progress) error {
+	return await(ctx, pr, 0, func(time.Time) (string, error) {
+		if there, err := h.holdOn(ctx); there == nil && err == nil {
+			return "", nil
+		}
+		return "your work; when it is done: ringside hold release " + h.name(), nil
+	})
+}
+
+// lastCheck comes just before the host goes down. A proxy may have reloaded since the drain.
+func (h *host) lastCheck(ctx context.Context, pr actions.Progress) error {
+	if err := h.mayGo(ctx, pr, h.name(), true); err != nil {
+		return err
+	}
+	return h.takeOut(ctx, pr)
+}
+
+// putBack ends the host's turn.
+func (h *host) putBack(ctx context.Context, pr actions.Progress) error {
+	if err := h.undrain(ctx, pr); err != nil {
+		return err
+	}
+	err := h.awaitProof(ctx, pr, h.pooled)
+	if err == nil {
+		err = h.release(ctx, pr)
+		h.back(h.name())
+	}
+	return err
+}

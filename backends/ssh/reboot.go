@@ -1,0 +1,61 @@
+package ssh
+
+import (
+	"context"
+	"net"
+	"strings"
+
+	"ringside/backends/fleet"
+)
+
+// reboot does nothing if the host has booted since boot $1, or is shutting down.
+const reboot = `read -r id </proc/sys/kernel/random/boot_id || exit 1
+[ "$id" = "$1" ] || exit 0
+PATH=$PATH:/usr/sbin:/sbin
+[ -d /run/systemd/system ] || exec reboot
+[ "$(systemctl is-system-running)" = stopping ] || exec systemctl reboot`
+
+// Reboot asks the host to reboot, unless its boot ID is no longer the given one. So it is safe to
+// call again. refused is true if the host answered that it will not; after any other error it may
+// be on its way down.
+func (h *Host) Reboot(ctx context.Context, bootID string, sudo bool) (refused bool, err error) {
+	s := Script{Name: "reboot", Text: reboot, Args: []string{bootID}, Sudo: sudo}
+	r, err := h.Run(ctx, s)
+	if err != nil {
+		return fleet.TroubleOf(err) == Failed, err
+	}
+	return r.Code > 0 && r.Code < 128, h.Check(s, r) // above that, the shutdown killed it
+}
+
+// SetFlag creates or removes an empty file.
+func (h *Host) SetFlag(ctx context.Context, path string, on, sudo bool) error {
+	s := Script{Name: "unflag", Text: `rm -f -- "$1"`, Args: []string{path}, Sudo: sudo}
+	if on {
+		s.Name, s.Text = "flag", `touch -- "$1"`
+	}
+	_, err := h.Output(ctx, s)
+	return err
+}
+
+// Jumps returns the names and addresses of the hosts that ProxyJump leads through.
+func (h *Host) Jumps(ctx context.Context) (out []string, err error) {
+	s, err := h.pool.config.settings(ctx, *h.spec.SSH)
+	if err != nil {
+		return nil, h.fail("read ssh_config", err)
+	}
+	for hop := range strings.SplitSeq(s.Jump, ",") {
+		name := strings.TrimPrefix(hop[strings.LastIndexByte(hop, '@')+1:], "ssh://")
+		if host, _, err := net.SplitHostPort(name); err == nil {
+			name = host
+		}
+		if name = strings.Trim(name, "[]"); name == "" || name == "none" {
+			continue
+		}
+		via, err := h.pool.config.settings(ctx, fleet.SSH{Address: name, Config: h.spec.SSH.Config})
+		if err != nil {
+			return nil, h.fail("read ssh_config", err)
+		}
+		out = append(out, name, via.Host)
+	}
+	return out, nil
+}

@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/maintenance"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+	"ringside/views/cli"
+)
+
+func hostsMaintain(a *cli.App) *cobra.Command {
+	x, _ := a.Actions.Get(maintenance.ID)
+	c := &cobra.Command{Use: "maintain HOST...", Short: strings.TrimSuffix(x.Help, "."),
+		Example: "  ringside hosts maintain tag:storage --dry-run\n  ringside hosts maintain --rack t02 --wave 5 --hours 22:00-06:00 --command 'apt-get -y upgrade'",
+		Long: `Reboot hosts in as few waves as Swift's partitions and the services allow. Each wave is
+planned again from what is down, put on hold, drained and rebooted. It is put back once
+everything that ran before runs again, and Swift has made a replication pass.
+
+A host that does not come back pauses the run. "ringside runs resume" waits for it again;
+if you put it on hold first, the run sets it aside. "ringside hosts waves" shows the
+progress. The exit code is 3 unless every host was done.`}
+	for _, arg := range x.Args {
+		if arg.Flag {
+			c.Flags().Bool(arg.Name, arg.Default == "true", arg.Help)
+		} else {
+			c.Flags().String(arg.Name, arg.Default, arg.Help)
+		}
+	}
+	choice := &cli.HostChoice{Ssh: true}
+	choice.Flags(a, c)
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		a.Planning = x.ID
+		values := actions.Args{}
+		for _, arg := range x.Args {
+			values[arg.Name] = c.Flags().Lookup(arg.Name).Value.String()
+		}
+		if err := cli.CheckArgs(c, x, args, values); err != nil {
+			return err
+		}
+		picked, err := choice.Choose(a, args)
+		if err != nil {
+			return err
+		}
+		var targets []fleet.Target
+		for _, h := range picked {
+			targets = append(targets, impact.HostTarget(h))
+		}
+		return a.Act(ctx, x, targets, &watch.State{}, values)
+	})
+	return c
+}
+
+var waveColumns = []cli.Column[hostsInState]{
+	{Title: "WAVE", Right: true, Cell: cli.TextCell(func(r hostsInState) string { return r.wave })},
+	{Title: "HOSTS", Cell: cli.TextCell(func(r hostsInState) string { return fleet.Fold(r.hosts) })},
+	{Title: "STATE", Cell: cli.TextCell(func(r hostsInState) string { return string(r.state) })},
+	{Title: "DETAIL", Flex: true, Cell: cli.TextCell(func(r hostsInState) string { return r.detail })},
+}
+
+// hostsInState is the hosts of a wave that have got equally far.
+type hostsInState struct {
+	wave, detail string
+	state        maintenance.State
+	hosts        []string
+}
+
+func hostsWaves(a *cli.App) *cobra.Command {
+	return &cobra.Command{Use: "waves [RUN]", Short: "Show the progress of a maintenance run", Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.CompleteRuns,
+		Long:    `Show the waves of a "hosts maintain" run (default: the latest), and what it waits for.`,
+		Example: "  ringside hosts waves --output json",
+		RunE: a.Handle(func(ctx context.Context, args []string) error {
+			ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+			defer cancel()
+			runs, err := a.Ledger().Runs(ctx, actions.RunQuery{Kind: maintenance.ID, Limit: 1})
+			if err != nil {
+				return err
+			}
+			if len(args) > 0 {
+				run, err := a.Ledger().Run(ctx, args[0])
+				if err != nil {
+					return cli.Usagef("%w", err)
+				}
+				runs = []actions.RunRecord{run}
+			}
+			list := []maintenance.Progress{}
+			for _, run := range runs {
+				p, ok := maintenance.ProgressOf(run)
+				if !ok {
+					return cli.Usagef("run %s is not a maintenance run: %s", run.ID, run.Title)
+				}
+				list = append(list, p)
+			}
+			switch {
+			case a.Flags.Output != "table":
+				return cli.Emit(a, list, nil)
+			case len(list) == 0:
+				a.Complain("no maintenance runs yet")
+				return nil
+			}
+			return printWaves(a, list[0])
+		})}
+}
+
+func printWaves(a *cli.App, p maintenance.Progress) error {
+	a.Printf("run %s: %s, %d of %d hosts done\n", p.Run, p.Status, p.Done, len(p.Hosts))
+	if p.Waiting != "" {
+		a.Printf("waiting for %s\n", p.Waiting)
+	}
+	var rows []hostsInState
+	for _, w := range append(p.Waves, maintenance.Wave{}) {
+		at := map[[2]string]int{}
+		for _, h := range p.Hosts {
+			if h.Wave != w.Number {
+				continue
+			}
+			key := [2]string{string(h.State), cmp.Or(h.Error, h.Waiting)}
+			i, known := at[key]
+			if !known {
+				i, at[key] = len(rows), len(rows)
+				rows = append(rows, hostsInState{wave: cmp.Or(strings.TrimLeft(strconv.Itoa(w.Number), "0"), "-"), state: h.State, detail: key[1]})
+			}
+			rows[i].hosts = append(rows[i].hosts, h.Name)
+		}
+	}
+	return cli.Emit(a, rows, waveColumns)
+}
