@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance/waves"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -132,7 +132,7 @@ func (b *builder) checkChange(ctx context.Context) error {
 // unfit reads the hosts, and returns those that do not answer or that the run itself needs.
 func (b *builder) unfit(ctx context.Context) reasons {
 	why, names := reasons{}, b.names()
-	own, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it
+	own, _ := bound.File("/proc/sys/kernel/random/boot_id", 1<<10) // only Linux has it
 	facts, errs := b.factsOf(ctx, names)
 	for i, h := range names {
 		switch b.facts[h] = facts[i]; {

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -130,9 +131,12 @@ func (r *round) facts(ctx context.Context, host string) (f *survey.Facts, err er
 		return nil, problem("it has no SSH address")
 	}
 	survey.ReadAll(ctx, []*survey.Host{h}, func(x fleet.Reading) { f, _ = x.Facts.(*survey.Facts); err = x.Err })
+	var trouble *fleet.Error
 	switch {
+	case errors.As(err, &trouble): // its hint is for a host that should be up
+		return nil, problem("no answer over SSH: " + trouble.Why)
 	case err != nil:
-		return nil, problem("no answer over SSH: " + fleet.Reason(err))
+		return nil, err
 	case f.Marker.Conflict(h.Spec()) != "":
 		return nil, problem("this may not be the intended host: its " + f.Marker.Conflict(h.Spec()))
 	case f.BootID == "":
