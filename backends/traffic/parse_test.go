@@ -86,7 +86,7 @@ be_green,BACKEND,0,1,UP,,,,0,0,0,0,0,0,,
 		t.Fatal(err)
 	}
 	want := Side{Name: "be_blue", Sessions: 7, Requests: 101, Errors: 2, Servers: []Server{
-		{"s1", "127.0.0.1:1", Up, `L7OK 200 (OK, said "ok")`}, {"s2", "127.0.0.1:2", Down, "cannot connect: L4CON (refused)"}, {"s3", "127.0.0.1:3", Off, ""}, {"s4", "", Unchecked, ""}}}
+		{"s1", "127.0.0.1:1", Up, `L7OK 200 (OK, said "ok")`, 3}, {"s2", "127.0.0.1:2", Down, "cannot connect: L4CON (refused)", 0}, {"s3", "127.0.0.1:3", Off, "", 0}, {"s4", "", Unchecked, "", 0}}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
