@@ -32,7 +32,7 @@ func startDemo() (*demo.World, error) {
 		l.Close()
 		return nil, err
 	}
-	d.Faults = &demo.Faults{CutPower: func(host string) { l.BMC(host).Cut() }, Unpush: l.Unpush}
+	d.Faults = &demo.Faults{CutPower: func(host string) { l.BMC(host).Cut() }, Unpush: l.Unpush, Hurry: l.Hurry, Patched: lab.Patched()}
 	for _, f := range l.Faults() {
 		d.Extra = append(d.Extra, console.Command{ID: "demo." + f.ID, Title: "Demo: " + f.Title, Run: f.Toggle})
 	}

@@ -28,6 +28,7 @@ var meanings = []struct {
 	{"prune", "ctrl+x", destroys, []ID{Prune}},
 	{"erase", "E", destroys, []ID{Install, ActRetire, SandboxDone}},
 	{"restart", "T", destroys, []ID{ActRestart, ActCycle, RebootInstance, RestartOwed}},
+	{"reboot in waves", "W", destroys, []ID{ActMaintain}},
 	{"force off", "F", destroys, []ID{ActForce}},
 	{"reset", "R", destroys, []ID{ActReset}},
 	{"pause", "Z", destroys, []ID{ActPause, SleepSandbox}},

@@ -187,6 +187,7 @@ const (
 	ActReset    ID = "power.reset"
 	ActBoot     ID = "power.boot"
 	ActIdentify ID = "power.identify"
+	ActMaintain ID = "hosts.maintain"
 
 	ActStart   ID = "container.start"
 	ActStop    ID = "container.stop"
@@ -331,6 +332,7 @@ var Table = []Binding{
 	{ActIdentify, Host, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
 	{Login, HostSSH, []string{"e"}, "ssh", "open an SSH session on this host", 52},
+	{ActMaintain, HostSSH, []string{"W"}, "maintain", "reboot in waves that no user notices", 56},
 	{RunCommand, HostSSH, []string{"$"}, "run", "run a command on the selected hosts", 54},
 
 	{RunCommand, HostOutput, []string{"$"}, "run", "run another command on these hosts", 10},
@@ -431,6 +433,7 @@ var Table = []Binding{
 	{ActOn, HomeHost, []string{"U"}, "on", "power on", 50},
 	{ActOff, HomeHost, []string{"X"}, "off", "shut down gracefully", 60},
 	{ActCycle, HomeHost, []string{"T"}, "cycle", "power-cycle: off, wait, on", 70},
+	{ActMaintain, HomeHost, []string{"W"}, "", "reboot in waves that no user notices", 0},
 
 	{ActDeploy, HomeService, []string{"d"}, "deploy", "deploy a release", 40},
 	{DeploySwap, HomeService, []string{"D"}, "", "deploy and swap in one plan", 0},

@@ -48,7 +48,7 @@ const rackSize = 20
 // DemoHosts returns the hosts for "ringside demo": sw001 to sw240. A fifth of them use
 // Redfish.
 func DemoHosts() []bmc.Spec {
-	out := bmc.Many(demoHosts[len(demoHosts)-1].last)
+	out, patched := bmc.Many(demoHosts[len(demoHosts)-1].last), Patched()
 	for _, r := range demoHosts {
 		for n := r.first; n <= r.last; n++ {
 			s := &out[n-1]
@@ -61,6 +61,9 @@ func DemoHosts() []bmc.Spec {
 				s.Protocol = bmc.Redfish
 			case n%16 == 3:
 				s.Driver = "auto"
+			}
+			if slices.Contains(patched, s.Name) {
+				s.BootsIn = 500 * time.Millisecond
 			}
 			if tell := demoStories[n]; tell != nil {
 				tell(s)

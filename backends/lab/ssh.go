@@ -14,6 +14,12 @@ import (
 // read only when the Hosts page is opened.
 var demoUnit = fleet.Unit{Name: "swiftd", Hosts: []string{"rack:t02", "rack:t06"}, PIDFile: "/run/swiftd.pid", Files: []string{"/etc/swiftd.conf"}, Settle: 200 * time.Millisecond}
 
+// These hosts run an old kernel, so their reboot is due.
+const (
+	outdatedFirst, outdatedLast = 201, 212
+	oldKernel                   = "6.1.0-38-amd64"
+)
+
 // sshStories gives some hosts, selected by number, a fault or quirk.
 var sshStories = []struct {
 	first, last int
@@ -27,7 +33,7 @@ var sshStories = []struct {
 		h.Files[fleet.MarkerFile] = strings.Replace(h.Files[fleet.MarkerFile], "production", "verification", 1)
 	}},
 	{101, 114, func(h *sshd.Host) { h.LegDown = true }},
-	{201, 212, func(h *sshd.Host) { h.Kernel, h.Booted = "6.1.0-38-amd64", h.Booted.Add(-90*day) }},
+	{outdatedFirst, outdatedLast, func(h *sshd.Host) { h.Kernel, h.Booted = oldKernel, h.Booted.Add(-90*day) }},
 }
 
 // startSSH makes the demo's hosts answer over SSH while they are powered on.

@@ -12,6 +12,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/waves"
 )
 
 // operation is the subject of a plan dialog: an action, or a run to resume or roll back.
@@ -68,6 +69,8 @@ type planDialog struct {
 
 	run    string // ID of the run
 	record actions.RunRecord
+	waves  waves.Board // shown instead of the steps of rolling maintenance
+	fleet  *fleet.Fleet
 	next   *actions.Next // the suggested follow-up, or nil
 
 	question *kit.Question // asks whether to run the plan or, once it is running, to cancel it
@@ -146,7 +149,8 @@ func (d *planDialog) Refresh(s screen.Snapshot) tea.Cmd {
 	}
 	for _, r := range s.Runs {
 		if r.ID == d.run {
-			d.record = r
+			d.record, d.fleet = r, s.Fleet
+			d.waves.Follow(r, &s)
 			if r.Status.Final() || !r.Alive {
 				d.phase, d.question, d.scrolled = ended, nil, true
 				d.top = 0

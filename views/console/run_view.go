@@ -15,6 +15,9 @@ func (d *planDialog) stepLines(w int) []string {
 	if len(d.record.Steps) == 0 {
 		return []string{""}
 	}
+	if d.showsWaves() {
+		return d.waves.Lines(t, d.fleet, w)
+	}
 	var out []string
 	for _, i := range d.record.Order() {
 		s := d.record.Steps[i]
@@ -47,9 +50,11 @@ func (d *planDialog) stepLines(w int) []string {
 	return out
 }
 
+func (d *planDialog) showsWaves() bool { return d.waves.Run != "" && !d.record.Back }
+
 // follow returns the scroll position that keeps the first running step visible.
 func (d *planDialog) follow(content []string, room int) int {
-	if d.phase != running {
+	if d.phase != running || d.showsWaves() {
 		return d.top
 	}
 	line := 0

@@ -47,7 +47,7 @@ func (start Start) Command(a *cli.App, root func(*cli.App) *cobra.Command) *cobr
 Open the console on it, or run a command against it, such as
 ringside demo containers list.
 
-The console offers five scenes to try, one key each. --tour plays them
+The console offers six scenes to try, one key each. --tour plays them
 all, in a loop, until you press a key. The mouse is on; --mouse=false turns
 it off.
 

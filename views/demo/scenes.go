@@ -23,6 +23,7 @@ var script = []scene{
 	{"d", "Ship a bad release", "it rolls back automatically", badRelease, web},
 	{"p", "Pull the plug on a server", "one cause, not a flood of alarms", powerLoss, server},
 	{"y", "Copy a release to Shanghai", "only the missing layers are sent", copyRelease, shanghai},
+	{"W", "Reboot forty hosts", "in waves that no user notices", maintain, racks},
 	{"X", "Shut down the wrong host", "the plan shows what would break", shutdown, web},
 }
 
@@ -38,7 +39,7 @@ var (
 	versions = map[fleet.Colour]string{fleet.Blue: "1.9.1", fleet.Green: newVersion}
 	doomed   = []string{"sw005", "sw011", "sw151"} // two storage nodes that are safe to take down, and web's host
 
-	web, server, shanghai = &set{resetWeb}, &set{resetServer}, &set{resetShanghai}
+	web, server, shanghai, racks = &set{resetWeb}, &set{resetServer}, &set{resetShanghai}, &set{resetRacks}
 )
 
 const ms = time.Millisecond
@@ -102,6 +103,24 @@ func copyRelease(p *player) {
 	p.follow(run, actions.Succeeded)
 	p.say("", "Shanghai has "+repository+":"+newVersion+" now, with the same digest.")
 	p.rest(1000 * ms)
+}
+
+func maintain(p *player) {
+	var hosts []fleet.Target
+	for _, name := range p.Faults.Patched {
+		hosts = append(hosts, p.host(name))
+	}
+	p.send(screen.Go{Screen: "power"})
+	p.say("W", "reboots forty hosts. Ringside picks the waves from Swift's rings.")
+	if resetServer(p); p.err == nil { // a node of another zone that is down would pause the run
+		p.Faults.Hurry(true)
+	}
+	p.send(screen.Act{Action: "hosts.maintain", Targets: hosts, Args: actions.Args{"wave": "14", "single-first": "false", "error-suppression": "0s"}})
+	run := p.confirm(1000 * ms)
+	p.say("", "Each wave waits for its boots and for replication. Watch the zeros.")
+	p.follow(run, actions.Succeeded)
+	p.say("", "Forty hosts have rebooted, and no user noticed.")
+	p.rest(1500 * ms)
 }
 
 func shutdown(p *player) {
@@ -173,6 +192,13 @@ func resetServer(p *player) {
 		p.rest(time.Second)
 		return false
 	})
+}
+
+// resetRacks waits until the reboots are over, and makes them due again.
+func resetRacks(p *player) {
+	if p.idle(p.host(p.Faults.Patched[0])); p.err == nil {
+		p.Faults.Hurry(false)
+	}
 }
 
 func resetShanghai(p *player) {

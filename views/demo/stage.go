@@ -29,6 +29,8 @@ type set struct{ reset func(*player) }
 type Faults struct {
 	CutPower func(host string)
 	Unpush   func(site, repository, tag string)
+	Hurry    func(on bool) // makes replication quick, for the reboots of Patched
+	Patched  []string
 }
 
 // newScript returns the tour for a console.

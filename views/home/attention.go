@@ -7,6 +7,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -49,7 +50,11 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if p.Acked != "" {
 			r.Why = p.Acked + "; " + r.Why
 		}
-		for _, name := range p.Dark() {
+		hosts := p.Dark()
+		if strings.HasPrefix(p.ID, rebootDue) {
+			hosts, _ = fleet.Expand(p.Subject.Name) // Fold wrote it
+		}
+		for _, name := range hosts {
 			if h, ok := s.Fleet.Host(name); ok {
 				r.Targets = append(r.Targets, impact.HostTarget(h))
 			}
@@ -74,6 +79,7 @@ var remedies = []struct {
 	{"bmc/unasked/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{"bmc/lost/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{"bmc/off/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
+	{rebootDue, summary.Remedy{Key: keymap.ActMaintain, Does: "reboot in waves"}},
 	{"docker/loop/", readLogs},
 	{"docker/unhealthy/", readLogs},
 	{"docker/oom/", readLogs},
@@ -83,6 +89,9 @@ var remedies = []struct {
 	{"registry/lag/", summary.Remedy{Key: keymap.ActSync, Does: "sync"}},
 	{"service/up/", summary.Remedy{Key: keymap.ActSwap, Does: "swap"}},
 }
+
+// rebootDue starts the ID of a problem whose hosts need a reboot.
+const rebootDue = "ssh///" + survey.KindKernel + "/"
 
 var readLogs = summary.Remedy{Key: keymap.ShowLogs, Does: "logs"}
 

@@ -283,6 +283,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return screen.Send(screen.Acknowledge{Problem: r.Problem})
 	case keymap.DeploySwap:
 		return screen.Send(screen.Act{Action: "service.deploy", Targets: s.Selection(), Args: actions.Args{"swap": "true"}})
+	case keymap.ActMaintain:
+		return screen.Send(screen.Act{Action: string(id), Targets: s.Selection(), Args: actions.Args{}})
 	case keymap.ShowLogs:
 		return screen.Send(screen.Go{Screen: "containers", Subject: r.Target.Key(), Open: "logs"})
 	case keymap.ActSync:

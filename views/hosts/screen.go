@@ -6,6 +6,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/keymap"
@@ -91,6 +92,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.login()
 	case id == keymap.RunCommand:
 		return s.askCommand()
+	case id == keymap.ActMaintain && len(s.Selection()) > 0:
+		return screen.Send(screen.Act{Action: string(id), Targets: s.Selection(), Args: actions.Args{}})
 	case !s.showsOutput():
 		return s.Screen.Do(id)
 	case id == keymap.RetryFailed:

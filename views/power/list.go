@@ -16,6 +16,7 @@ import (
 	"ringside/views/kit"
 	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/waves"
 )
 
 // kind defines the host list.
@@ -68,6 +69,8 @@ type list struct {
 	items []*item // in fleet order, indexed by item.place
 	heat  kit.HeatMap
 	signs []kit.HeatSign // one per host
+	waves waves.Board    // the maintenance under way, if any
+	above []string       // its summary
 
 	powered bool // some host has a BMC
 	mapped  bool // whether the map is enabled
@@ -153,6 +156,7 @@ func (l *list) refresh() {
 		name := list[i].Spec.Name
 		l.items[i].load(&list[i], by[name], reports[name], worst[name])
 	}
+	l.waves.FollowOpen(&snap)
 	l.Load(l.items)
 	l.fit()
 }
@@ -169,6 +173,9 @@ func (l *list) paint() {
 		sign := it.Status.Look(t)
 		if it.asking {
 			sign = hosts.Turning.Look(t)
+		}
+		if inWave, ok := l.waves.Sign(t, it.Spec.Name); ok {
+			sign = inWave
 		}
 		if !it.shown {
 			sign.Style = t.Dim
@@ -195,7 +202,13 @@ func (l *list) fit() {
 	if l.mapped && l.powered && len(l.items) > 0 {
 		l.mapRows = l.heat.Lay(l.s.w, l.s.h/3)
 	}
-	l.Resize(l.s.w, l.s.h-l.mapRows)
+	l.above = nil
+	if l.waves.Run != "" && l.s.h > 12 {
+		for _, line := range l.waves.Summary(l.s.look.Theme, l.s.w-2) {
+			l.above = append(l.above, kit.Fit(" "+line, l.s.w, false, ""))
+		}
+	}
+	l.Resize(l.s.w, l.s.h-l.mapRows-len(l.above))
 }
 
 func (l *list) view() string {
@@ -207,7 +220,7 @@ func (l *list) view() string {
 	if l.mapRows > 0 {
 		lines = append(lines, l.heat.Lines()...)
 	}
-	return l.ViewBelow(lines...)
+	return l.ViewBelow(append(lines, l.above...)...)
 }
 
 // foot shows details of the selected host that do not fit in its row, especially why it

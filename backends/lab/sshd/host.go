@@ -184,3 +184,12 @@ func (h *Host) Install(files map[string]string) {
 	maps.Copy(h.Files, files)
 	h.Booted, h.Started = h.Now(), h.Now()
 }
+
+// Runs sets the running kernel, until the next boot.
+func (h *Host) Runs(kernel string) {
+	boots := h.boots()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.follow(boots)
+	h.Kernel = kernel
+}

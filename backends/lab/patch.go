@@ -1,0 +1,30 @@
+package lab
+
+import (
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Patched returns the forty demo hosts that the tour reboots, and that boot in half a second. The
+// storage nodes among them share a zone with the two that are down, so they may go down too.
+func Patched() []string {
+	hosts, _ := fleet.Expand("sw[005,011,029,035,041,047,053,059,065,077,083,095,101,107,113,119,201-224]")
+	return hosts
+}
+
+// Hurry makes the demo cluster's replication passes take a moment instead of an hour, or ends that.
+// It also gives back the old kernel to the hosts whose reboot was due.
+func (l *Lab) Hurry(on bool) {
+	const laggard = "sw071" // see the cluster's tales
+	if on {
+		l.cluster.Hurry(300 * time.Millisecond)
+		l.cluster.Delay(laggard, 0)
+		return
+	}
+	l.cluster.Hurry(0)
+	l.cluster.Delay(laggard, 5*time.Hour)
+	for _, spec := range l.opts.Hosts[outdatedFirst-1 : outdatedLast] {
+		l.systems[spec.Name].Runs(oldKernel)
+	}
+}
