@@ -119,15 +119,19 @@ func ProgressOf(run actions.RunRecord) (out Progress, ok bool) {
 	for _, w := range notes[noteAhead] {
 		ahead = append(ahead, strings.Fields(w))
 	}
+	if ahead != nil { // the first has its turn, and its hosts note its number one by one
+		for _, name := range ahead[0] {
+			if n := lanes[name].wave(); n > 0 {
+				out.number(ahead[0], at, n)
+			}
+		}
+	}
 	if len(ahead) < 2 {
 		ahead = append(ahead, p.Waves...)
 	}
 	for _, wave := range ahead {
-		number := last + 1
-		for _, name := range wave {
-			if i, ok := at[name]; ok && out.Hosts[i].Wave == 0 && out.Hosts[i].State != SetAside {
-				out.Hosts[i].Wave, last = number, number
-			}
+		if out.number(wave, at, last+1) {
+			last++
 		}
 	}
 	for n := range last {
@@ -146,6 +150,16 @@ func ProgressOf(run actions.RunRecord) (out Progress, ok bool) {
 		}
 	}
 	return out, true
+}
+
+// number puts those of the hosts that are in no wave yet into wave n, and reports whether there were any.
+func (p *Progress) number(hosts []string, at map[string]int, n int) (some bool) {
+	for _, name := range hosts {
+		if i, ok := at[name]; ok && p.Hosts[i].Wave == 0 && p.Hosts[i].State != SetAside {
+			p.Hosts[i].Wave, some = n, true
+		}
+	}
+	return some
 }
 
 // wave sums up the hosts of a wave, and notes if it is the current one.

@@ -13,18 +13,21 @@ func Patched() []string {
 	return hosts
 }
 
-// Hurry makes the demo cluster's replication passes take a moment instead of an hour, or ends that.
-// It also gives back the old kernel to the hosts whose reboot was due.
-func (l *Lab) Hurry(on bool) {
-	const laggard = "sw071" // see the cluster's tales
+// Hurry makes the demo cluster's replication passes take a moment instead of an hour, and its hung
+// node refuse connections, so that nothing waits for it. Turning that off also gives the old kernel
+// back to the hosts whose reboot was due.
+func (l *Lab) Hurry(on bool) error {
+	const laggard, hung = "sw071", "sw089" // see the cluster's tales
 	if on {
+		l.cluster.Stop(hung)
 		l.cluster.Hurry(300 * time.Millisecond)
 		l.cluster.Delay(laggard, 0)
-		return
+		return nil
 	}
 	l.cluster.Hurry(0)
 	l.cluster.Delay(laggard, 5*time.Hour)
 	for _, spec := range l.opts.Hosts[outdatedFirst-1 : outdatedLast] {
 		l.systems[spec.Name].Runs(oldKernel)
 	}
+	return l.cluster.Go(hung)
 }

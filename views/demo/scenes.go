@@ -113,7 +113,7 @@ func maintain(p *player) {
 	p.send(screen.Go{Screen: "power"})
 	p.say("W", "reboots forty hosts. Ringside picks the waves from Swift's rings.")
 	if resetServer(p); p.err == nil { // a node of another zone that is down would pause the run
-		p.Faults.Hurry(true)
+		p.err = p.Faults.Hurry(true)
 	}
 	p.send(screen.Act{Action: "hosts.maintain", Targets: hosts, Args: actions.Args{"wave": "14", "single-first": "false", "error-suppression": "0s"}})
 	run := p.confirm(1000 * ms)
@@ -197,7 +197,7 @@ func resetServer(p *player) {
 // resetRacks waits until the reboots are over, and makes them due again.
 func resetRacks(p *player) {
 	if p.idle(p.host(p.Faults.Patched[0])); p.err == nil {
-		p.Faults.Hurry(false)
+		p.err = p.Faults.Hurry(false)
 	}
 }
 

@@ -29,7 +29,7 @@ type set struct{ reset func(*player) }
 type Faults struct {
 	CutPower func(host string)
 	Unpush   func(site, repository, tag string)
-	Hurry    func(on bool) // makes replication quick, for the reboots of Patched
+	Hurry    func(on bool) error // makes replication quick, for the reboots of Patched
 	Patched  []string
 }
 

@@ -9,6 +9,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -77,5 +78,26 @@ func TestPointFocusesAPane(t *testing.T) {
 	s := home(powered(picture(true)), 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
 	if column := s.Point(60, s.shelves[0].height+2); column != 40 || s.focused().screen != "containers" {
 		t.Errorf("the pointer is in %q, column %d", s.focused().screen, column)
+	}
+}
+
+func TestRebootDueOffersWaves(t *testing.T) {
+	t.Parallel()
+	snap := screen.Snapshot{Fleet: &fleet.Fleet{}, State: watch.NewStore().State(), Now: noon}
+	var reports []*impact.HostReport
+	for _, name := range []string{"db", "sw1", "sw2"} {
+		snap.Fleet.Hosts = append(snap.Fleet.Hosts, fleet.Host{Name: name})
+		reports = append(reports, &impact.HostReport{Host: fleet.Host{Name: name},
+			Findings: []survey.Finding{{Kind: survey.KindKernel, Key: "asked", Level: survey.Warning, Text: "reboot due"}}})
+	}
+	snap.Problems = impact.HostProblems(reports, nil)
+	keys, _ := keymap.New(keymap.Table, nil)
+	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false), Keys: keys})
+	if text := kittest.Plain(s.View()); !strings.Contains(text, "W reboot in waves") {
+		t.Fatal(text)
+	}
+	id, _ := keys.Lookup(s.Scopes(), "W")
+	if act, _ := s.Do(id)().(screen.Act); act.Action != "hosts.maintain" || len(act.Targets) != 3 {
+		t.Errorf("W sends %+v", act)
 	}
 }

@@ -95,6 +95,11 @@ sw[101-114]: 14 hosts in rack t06 lost the same leg: check its switch`; strings.
 			})
 		}
 	}
+	t.Run("W plans maintenance of the marked hosts", func(t *testing.T) {
+		if act, _ := start(t, 80, 20).Press("space", "space", "W").Last().(screen.Act); act.Action != "hosts.maintain" || len(act.Targets) != 2 {
+			t.Errorf("W sends %+v", act)
+		}
+	})
 	t.Run("unwatched hosts are read only on request", func(t *testing.T) {
 		r := start(t, 80, 20)
 		for _, c := range []struct {

@@ -27,13 +27,18 @@ func (p *problem) addRing(r Ring, rule Rule) {
 	}
 
 	broken, always := make([]int, len(p.hosts)), make([]bool, len(p.hosts))
+	var ids []uint16
 	var members, fitting []int32
 	for part := range r.Ring.Partitions() {
 		members, fitting = members[:0], fitting[:0]
-		for _, d := range r.Ring.Primaries(part) {
-			if h := hostOf[d.ID]; h != elsewhere {
+		ids = r.Ring.PrimaryIDs(part, ids)
+		for _, id := range ids {
+			if h := hostOf[id]; h != elsewhere {
 				members = append(members, h)
 			}
+		}
+		if len(members) == 0 {
+			continue
 		}
 		slices.Sort(members)
 		room, onHandoffs := r.spare(rule, part, off), false

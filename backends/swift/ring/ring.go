@@ -260,6 +260,9 @@ func (r *Ring) Primaries(part int) []*Device {
 	return out
 }
 
+// PrimaryIDs is like Primaries, but reuses the memory of ids.
+func (r *Ring) PrimaryIDs(part int, ids []uint16) []uint16 { return r.primaries(part, ids[:0]) }
+
 // primaries appends the IDs of a partition's distinct devices.
 func (r *Ring) primaries(part int, to []uint16) []uint16 {
 	for _, row := range r.spec.Rows {
