@@ -90,8 +90,8 @@ func (r *round) conduct(ctx context.Context, pr actions.Progress) error {
 	for {
 		var left reasons
 		var ahead [][]string
-		err := await(ctx, pr, 0, func(time.Time) (why string, err error) {
-			ahead, left, why, err = r.pick(ctx)
+		err := await(ctx, notingAside{pr, &left}, 0, func(after time.Time) (why string, err error) {
+			ahead, left, why, err = r.pick(ctx, after)
 			return why, err
 		})
 		switch {
@@ -113,6 +113,16 @@ func (r *round) conduct(ctx context.Context, pr actions.Progress) error {
 			return err
 		}
 	}
+}
+
+// notingAside adds the hosts that are set aside to every note.
+type notingAside struct {
+	actions.Progress
+	left *reasons
+}
+
+func (n notingAside) Note(notes actions.Notes) {
+	n.Progress.Note(actions.Notes{noteWaiting: notes[noteWaiting], noteAside: slices.Collect(maps.Keys(*n.left))})
 }
 
 // turn runs one wave.
@@ -144,7 +154,7 @@ func (r *round) turn(pr actions.Progress, wave []string) error {
 
 // pick plans the remaining waves from the current state. If the next one cannot start yet, why says
 // what it waits for. left has the hosts that the run passes over.
-func (r *round) pick(ctx context.Context) (ahead [][]string, left reasons, why string, err error) {
+func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, left reasons, why string, err error) {
 	o, err := r.others(ctx)
 	if err != nil {
 		return nil, nil, err.Error(), nil
@@ -174,7 +184,7 @@ func (r *round) pick(ctx context.Context) (ahead [][]string, left reasons, why s
 	case !r.Hours.allow(r.env.Now().Local()):
 		return nil, left, "the hours " + r.Hours.String(), nil
 	}
-	now, err := r.recent(ctx)
+	now, err := r.read(ctx, after)
 	if err != nil {
 		return nil, nil, "", err
 	}

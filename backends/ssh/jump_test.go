@@ -2,7 +2,13 @@ package ssh
 
 import (
 	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"testing"
+
+	"ringside/backends/fleet"
 )
 
 func TestOnlyTheHostItselfRefuses(t *testing.T) {
@@ -15,6 +21,24 @@ func TestOnlyTheHostItselfRefuses(t *testing.T) {
 	} {
 		if got := programFailure(stderr); !errors.Is(got, want) {
 			t.Errorf("%q: %v", stderr, got)
+		}
+	}
+}
+
+func TestJumps(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath(program()); err != nil {
+		t.Skip("ssh is not installed")
+	}
+	config := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(config, []byte("Host inner\n ProxyJump ops@gate:2222,second\nHost gate\n HostName gate.example\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for address, want := range map[string]string{"inner": "gate gate.example second second", "gate": ""} {
+		pool := NewPool([]fleet.Host{{Name: "h", SSH: &fleet.SSH{Address: address, Config: config}}}, "")
+		got, err := pool.All()[0].Jumps(t.Context())
+		if pool.Close(); err != nil || strings.Join(got, " ") != want {
+			t.Errorf("%s: %q, %v", address, got, err)
 		}
 	}
 }

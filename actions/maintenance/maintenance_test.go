@@ -1,0 +1,230 @@
+package maintenance
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+)
+
+func TestWavesFollowPartitions(t *testing.T) {
+	r := newRig(t, storage())
+	for line, want := range map[string]int{"": 6, "single-first=true": 7, "wave=1": 12} {
+		p, err := r.build("sw[001-012] " + line)
+		r.must(err)
+		if got := p.Steps[len(p.Steps)-1].Stage + 1; got != want || !strings.Contains(finding(p, "maintenance/waves"), fmt.Sprint(want, " waves")) {
+			t.Errorf("%q: %d waves, want %d: %v", line, got, want, p.Findings)
+		}
+	}
+}
+
+func TestAnUnrelatedFailurePausesTheRun(t *testing.T) {
+	r := newRig(t, storage())
+	r.onReboot = func(host string) {
+		if host == "sw001" {
+			r.lab.Swift().Unmount("sw004", "d1")
+		}
+	}
+	id := r.start("sw001 sw002")
+	p := r.until(id, func(p Progress) bool { return strings.Contains(p.Waiting, "down: sw004/d1") })
+	if p.Done != 1 { // the failures towards that disk have not spoilt the pass
+		t.Errorf("%+v", p)
+	}
+	r.is("sw001", "")
+	r.lab.Swift().Mount("sw004", "d1")
+	r.ends(id, actions.Succeeded)
+	r.is("sw001 sw002", "")
+}
+
+func TestAHostThatIsSetAsideCountsAsDown(t *testing.T) {
+	r := newRig(t, storage())
+	r.systems["sw001"].Installed = "6.1.0-40-amd64"
+	id := r.start("sw001 sw002 kernel=6.1.0-42-amd64")
+	if p := r.ends(id, actions.Failed); p.Hosts[0].State != Failed || !strings.Contains(p.Hosts[0].Error, "6.1.0-40") || p.Hosts[1].State != Pending || p.Wave != 1 {
+		t.Fatalf("%+v", p)
+	}
+	r.hold("sw001")
+	r.resume(id)
+	r.until(id, func(p Progress) bool { return strings.HasPrefix(p.Waiting, "sw002: ") && p.Hosts[0].State == SetAside })
+	r.is("sw001", "sw001")
+}
+
+func TestTheNextWaveWaitsForAPassOfEveryNode(t *testing.T) {
+	r := newRig(t, storage())
+	r.lab.Swift().Delay("sw009", time.Hour)
+	id := r.start("sw001 sw002")
+	r.until(id, func(p Progress) bool { return p.Waiting == "sw001: a replication pass on sw009" })
+	r.is("sw001", "sw001")
+}
+
+func TestAServiceIsDrainedAndKeepsACopy(t *testing.T) {
+	r := newRig(t, web(2))
+	r.onReboot = func(host string) {
+		service := r.env.Fleet.Services[0]
+		if out, own := r.lab.Proxies("web")[0].Out(), service.Ports.On("e-"+host).Address(fleet.Blue); host != "sw003" && (!slices.Contains(out, own) || len(out) != 2) {
+			t.Errorf("%s at %s reboots with %v out", host, own, out)
+		}
+		if err := r.visit(); err != nil {
+			t.Errorf("%s: %v", host, err)
+		}
+	}
+	p := r.ends(r.start("sw[001-003] command=true"), actions.Succeeded)
+	if out := r.lab.Proxies("web")[0].Out(); len(p.Waves) != 2 || p.Done != 3 || out != nil {
+		t.Errorf("%+v, out: %v", p, out)
+	}
+	r.is("sw001 sw002 sw003", "")
+}
+
+func TestASwiftProxyIsDisabledWhileItIsAway(t *testing.T) {
+	var disabled atomic.Bool
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if disabled.Load() {
+			http.Error(w, "DISABLED BY FILE", http.StatusServiceUnavailable)
+		}
+	}))
+	t.Cleanup(proxy.Close)
+	o := storage()
+	o.Swift.Nodes = o.Swift.Nodes[6:]
+	r := newRig(t, o, func(f *fleet.Fleet) {
+		f.Hosts[0].IPs = []string{"localhost"}
+		f.Clusters[0].Proxies = append(f.Clusters[0].Proxies, strings.Replace(proxy.URL, "127.0.0.1", "localhost", 1))
+	})
+	p, err := r.build("sw001")
+	if r.must(err); finding(p, "maintenance/swift-proxy") == "" {
+		t.Errorf("no warning without the path: %v", p.Findings)
+	}
+	r.afterScript = func(host string) { _, there := r.systems[host].Files["/etc/swift/off"]; disabled.Store(there) }
+	r.onReboot = func(string) {
+		if !disabled.Load() {
+			t.Error("it reboots while it is in its pool")
+		}
+	}
+	if p := r.ends(r.start("sw001 disable-path=/etc/wrong disable-wait=0s"), actions.Failed); !strings.Contains(p.Hosts[0].Error, "does not report itself disabled") {
+		t.Errorf("%+v", p)
+	}
+	r.ends(r.start("sw001 disable-path=/etc/swift/off disable-wait=0s"), actions.Succeeded)
+	if r.is("sw001", ""); disabled.Load() {
+		t.Error("it is still disabled")
+	}
+}
+
+func TestWorkByHandLocksOnlyItsWave(t *testing.T) {
+	r := newRig(t, web(2))
+	id := r.start("sw001 sw002 by-hand=true")
+	r.until(id, func(p Progress) bool { return p.Hosts[0].State == ByHand && p.Waiting != "" })
+	r.is("", "sw001")
+	if locks, _ := r.env.Ledger.Locks(t.Context()); len(locks) != 1 || locks[0].Target != actions.Turns.Key() {
+		t.Errorf("locks: %v", locks)
+	}
+	second, err := r.build("sw003")
+	r.must(err)
+	if _, err := r.runner.Start(t.Context(), second, confirmed); !errors.As(err, new(*actions.HeldError)) {
+		t.Errorf("a second run: %v", err)
+	}
+	r.release("sw001")
+	r.until(id, func(p Progress) bool { return p.Hosts[0].State == Done && p.Hosts[1].State == ByHand })
+
+	r.runner.Cancel(id)
+	r.ends(id, actions.Cancelled)
+	r.is("", "sw002")
+	_, err = r.runner.Rollback(t.Context(), id, confirmed)
+	r.must(err)
+	if p, out := r.ends(id, actions.RolledBack), r.lab.Proxies("web")[0].Out(); out != nil || p.Hosts[0].State != Done || p.Hosts[1].State != RolledBack {
+		t.Errorf("%+v, out: %v", p, out)
+	}
+	r.is("", "")
+	if _, err := r.runner.Resume(t.Context(), id, actions.Approval{Confirmed: true, Override: "sure"}); !errors.Is(err, actions.ErrBlocked) {
+		t.Errorf("resumed after a rollback: %v", err)
+	}
+}
+
+func TestAHostThatDoesNotReturn(t *testing.T) {
+	r := newRig(t, web(2))
+	r.onReboot = func(host string) {
+		if host == "sw001" {
+			r.lab.BMC(host).Cut()
+		}
+	}
+	id := r.start("sw001 sw002 timeout=2s")
+	p := r.ends(id, actions.Failed)
+	run, _ := r.env.Ledger.Run(t.Context(), id)
+	if n, _ := r.reg.Next(run); p.Hosts[0].Power != "off" || n.Action != "power.on" || len(r.lab.Proxies("web")[0].Out()) != 2 {
+		t.Errorf("%+v, next: %+v", p, n)
+	}
+	r.is("sw001", "")
+}
+
+func TestAFailedCommandRunsAgainOnResume(t *testing.T) {
+	r := newRig(t, web(1))
+	p, err := r.reg.Build(t.Context(), r.env, ID, []fleet.Target{r.target("sw002")}, actions.Args{"command": "cat /etc/ready"})
+	r.must(err)
+	id, err := r.runner.Start(t.Context(), p, confirmed)
+	r.must(err)
+	r.ends(id, actions.Failed)
+	r.is("", "")
+	r.systems["sw002"].Install(map[string]string{"/etc/ready": "yes"})
+	r.resume(id)
+	r.ends(id, actions.Succeeded)
+	r.is("sw002", "")
+}
+
+func TestWhatIsLeftOut(t *testing.T) {
+	o := web(1)
+	o.Hosts = storage().Hosts[:6]
+	r := newRig(t, o, func(f *fleet.Fleet) { f.Team = &fleet.Team{Database: "postgres://sw003.example:5432/ringside"} })
+	r.env.Actor.Host = "sw002"
+	r.hold("sw004")
+	r.systems["sw005"].Files[fleet.MarkerFile] = "host=other"
+	p, err := r.build("sw[001-006]")
+	r.must(err)
+	for _, want := range []string{"sw001 left out: service web cannot do without it", "sw002 left out: Ringside runs there", "sw003 left out: it has the team's database",
+		"sw004 left out: put on hold by mika", "sw005 left out: this may not be the intended host"} {
+		if got := finding(p, "maintenance/left-out"); !strings.Contains(got, want) || len(p.Targets) != 1 {
+			t.Errorf("want %q in:\n%s", want, got)
+		}
+	}
+	if _, err := r.build("sw001"); !errors.Is(err, actions.ErrBlocked) {
+		t.Errorf("no host is left: %v", err)
+	}
+}
+
+func TestASilentNodeIsNotTakenForDown(t *testing.T) {
+	r := newRig(t, storage())
+	r.lab.Swift().Stop("sw001")
+	r.lab.Swift().Stop("sw002")
+	p, err := r.build("sw001 sw002")
+	r.must(err)
+	if got := finding(p, "maintenance/waits"); !strings.Contains(got, "sw[001-002]") || finding(p, "maintenance/waves") != "" {
+		t.Errorf("%v", p.Findings)
+	}
+}
+
+func TestNoWaveStartsOutsideTheHours(t *testing.T) {
+	r := newRig(t, web(1))
+	later := time.Now().Add(3*time.Hour).Format(clock) + "-" + time.Now().Add(4*time.Hour).Format(clock)
+	r.until(r.start("sw002 hours="+later), func(p Progress) bool { return p.Waiting == "the hours "+later })
+	r.is("", "")
+}
+
+func TestHours(t *testing.T) {
+	for text, want := range map[string]string{"22:00-06:00": "00:00 05:59 22:00", "6:00-22:00": "06:00 21:59", "22:00-24:00": "22:00"} {
+		h, err := parseHours(text)
+		got := slices.DeleteFunc([]string{"00:00", "05:59", "06:00", "21:59", "22:00"}, func(at string) bool { now, _ := time.Parse(clock, at); return !h.allow(now) })
+		if err != nil || strings.Join(got, " ") != want {
+			t.Errorf("%s allows %v: %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"22-6", "22:00", "10:00-10:00", "25:00-03:00"} {
+		if _, err := parseHours(text); err == nil {
+			t.Errorf("%s is accepted", text)
+		}
+	}
+}
