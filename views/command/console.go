@@ -90,10 +90,11 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[actions
 	set := watch.Run(ctx, store, systems.Sources()...)
 	o := console.Options{
 		Fleet: f, Store: store, Set: set, Env: env, Registry: a.Actions, Runner: runner, Keys: keys,
-		Rooms: systems.Rooms(home.New(systems), []screen.Screen{runs.New(), holds.New(systems)}, store.Touch), Systems: systems,
+		Rooms: rooms(systems, store.Touch), Systems: systems,
 		ASCII: a.Flags.Ascii, ReadOnly: a.Flags.ReadOnly, Dark: dark(f.Theme),
 		Version: a.Release(), StateDir: a.StateDir(), Getenv: a.Getenv, Open: a.Subject, Mouse: a.Flags.Mouse,
 		NewHosts: a.HostChanges, Reloaded: reloaded,
+		Handover: func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
 	}
 	var err error
 	if e := a.Embedded; e != nil && e.Console != nil {
@@ -106,6 +107,18 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[actions
 		a.Log.Error(late.Error())
 	}
 	return err
+}
+
+func rooms(systems screen.Systems, touch func()) []*screen.Room {
+	return systems.Rooms(home.New(systems), []screen.Screen{runs.New(), holds.New(systems)}, touch)
+}
+
+// consoleHandover returns the notes of "ringside handover" for what the console has read.
+func consoleHandover(ctx context.Context, a *cli.App, snap *screen.Snapshot) (string, error) {
+	if err := readShift(ctx, a, snap, snap.Now.Add(-shift)); err != nil {
+		return "", err
+	}
+	return handoverNotes(handoverRows(snap, snap.Now, shift), snap.Now, shift, shift), nil
 }
 
 // dark reports whether the configured theme is dark; nil means use the terminal's setting.

@@ -42,14 +42,17 @@ var handoverSections = []struct{ name, title, empty string }{
 	{"holds", "Still on hold", ""},
 }
 
+// shift is how far the notes look back and ahead by default.
+const shift = 12 * time.Hour
+
 func handover(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "handover", Short: "Write shift handover notes as Markdown", Args: cobra.NoArgs,
 		Long: `Read the fleet and the ledger once, and write notes for the next shift: what is still
 wrong and since when, who changed what, and which holds, acknowledgements and old
 colours end soon.`,
 		Example: "  ringside handover\n  ringside handover --since 24h --output json"}
-	back := c.Flags().Duration("since", 12*time.Hour, "how far back to list runs")
-	ahead := c.Flags().Duration("ahead", 12*time.Hour, "how far ahead to look for items ending soon")
+	back := c.Flags().Duration("since", shift, "how far back to list runs")
+	ahead := c.Flags().Duration("ahead", shift, "how far ahead to look for items ending soon")
 	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
 		if *back <= 0 || *ahead <= 0 {
 			return cli.Usagef("--since and --ahead must be positive, such as 12h")
@@ -69,14 +72,22 @@ colours end soon.`,
 		if err := readShift(ctx, a, snap, start.Add(-*back)); err != nil {
 			return err
 		}
-		rows := slices.Concat(problemNotes(snap, start), runNotes(snap.Runs), holdNotes(snap, start.Add(*ahead)))
+		rows := handoverRows(snap, start, *ahead)
 		if a.Flags.Output != "table" {
 			return cli.Emit(a, rows, nil)
 		}
-		a.Printf("# Handover, %s\n\nCovers the last %s and the next %s.\n%s", start.Format("Mon 2 Jan 2006 15:04 MST"), human.Span(*back), human.Span(*ahead), handoverMarkdown(rows, start))
+		a.Printf("%s", handoverNotes(rows, start, *back, *ahead))
 		return nil
 	})
 	return c
+}
+
+func handoverRows(snap *screen.Snapshot, now time.Time, ahead time.Duration) []handoverRow {
+	return slices.Concat(problemNotes(snap, now), runNotes(snap.Runs), holdNotes(snap, now.Add(ahead)))
+}
+
+func handoverNotes(rows []handoverRow, now time.Time, back, ahead time.Duration) string {
+	return fmt.Sprintf("# Handover, %s\n\nCovers the last %s and the next %s.\n%s", now.Format("Mon 2 Jan 2006 15:04 MST"), human.Span(back), human.Span(ahead), handoverMarkdown(rows, now))
 }
 
 // readShift adds to snap all runs since the given time, plus any older unfinished ones.

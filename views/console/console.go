@@ -14,6 +14,7 @@ import (
 	"time"
 
 	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/colorprofile"
 
 	"ringside/actions"
 	"ringside/backends/base/safe"
@@ -56,6 +57,8 @@ type Options struct {
 	Extra    []Command
 	Tour     *tour.Script // if set, the console opens with the "Try this" card
 	Mouse    bool
+
+	Handover func(context.Context, screen.Snapshot) (markdown string, err error) // may be nil
 
 	NewHosts func() string // describes how the inventory differs from Fleet, or returns ""; may be nil
 	Reloaded *Reload       // set if this console replaces an earlier one after a reload
@@ -109,6 +112,7 @@ func Run(ctx context.Context, o Options) error {
 	if err := usable(o); err != nil {
 		return err
 	}
+	o.ASCII = o.ASCII || lacksUTF8(o.Getenv)
 	tty := saveTerminal(o)
 	trail := &trail{}
 	crash := newCrash(o, trail)
@@ -150,6 +154,9 @@ func (m *model) program(ctx context.Context) []tea.ProgramOption {
 	opts := []tea.ProgramOption{tea.WithContext(ctx), tea.WithoutSignalHandler(), tea.WithFPS(120)} // a key waits for the next frame
 	if in := input(m.o); in != nil {
 		opts = append(opts, tea.WithInput(in))
+	}
+	if lacksColour(m.o.Getenv) {
+		opts = append(opts, tea.WithColorProfile(colorprofile.ASCII))
 	}
 	if m.o.Out != nil {
 		opts = append(opts, tea.WithOutput(m.o.Out), tea.WithWindowSize(m.o.Width, m.o.Height))

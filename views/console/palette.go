@@ -74,6 +74,9 @@ func (m *model) fixedEntries() []entry {
 			}
 		}
 	}
+	if m.o.Handover != nil {
+		out = append(out, newEntry("Handover notes", "hand over to the next shift", (*model).handover))
+	}
 	for _, id := range []keymap.ID{keymap.Refresh, keymap.Help, keymap.Interrupt} {
 		for _, b := range m.o.Keys.All() {
 			if b.ID == id {

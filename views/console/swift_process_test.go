@@ -36,7 +36,7 @@ func TestATestObjectFromTheScreen(t *testing.T) {
 	confirm(s, "succeeded", "enter close")
 	s.Press("esc")
 	s.Unsee("enter close")
-	s.Press("end")
+	s.Press("pgdown")
 	s.See("test object", "policy archive: written in")
 	if left := l.Swift().Objects("ringside-health-archive"); len(left) > 0 {
 		t.Errorf("left: %v", left)

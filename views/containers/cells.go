@@ -65,7 +65,19 @@ type sign struct {
 	style       kit.Style
 }
 
-func signOf(t *kit.Theme, c *docker.Container) sign {
+// signOf returns the container's state, with the sign of its problem if it has one.
+func signOf(t *kit.Theme, it *item) sign {
+	s := stateSign(t, it.c)
+	if it.trouble.known {
+		s.glyph, s.style = it.trouble.sign.Look(t)
+	}
+	if it.trouble.loop {
+		s.word = looping
+	}
+	return s
+}
+
+func stateSign(t *kit.Theme, c *docker.Container) sign {
 	switch {
 	case c.State == docker.Running && c.Health == docker.Unhealthy:
 		return sign{t.Glyph.Bad, "running", t.Bad}
@@ -82,7 +94,7 @@ func signOf(t *kit.Theme, c *docker.Container) sign {
 	case failed(c) && c.OOM:
 		return sign{t.Glyph.Bad, "out of mem", t.Bad}
 	case failed(c):
-		return sign{t.Glyph.Bad, "exit " + strconv.Itoa(c.ExitCode), t.Bad}
+		return sign{t.Glyph.Warn, "exit " + strconv.Itoa(c.ExitCode), t.Warn}
 	case c.State == docker.Exited:
 		return sign{t.Glyph.Off, "exited", t.Off}
 	case c.State == docker.Created:
@@ -92,7 +104,7 @@ func signOf(t *kit.Theme, c *docker.Container) sign {
 }
 
 func stateCell(s *Screen, it *item) kit.Cell {
-	look := signOf(s.look.Theme, it.c)
+	look := signOf(s.look.Theme, it)
 	if it.src.entry.Err != nil {
 		look.glyph = s.look.Theme.Glyph.Stale
 	}

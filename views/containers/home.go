@@ -80,7 +80,7 @@ type census struct {
 	strip              strip
 }
 
-func (t *census) add(c *docker.Container) {
+func (t *census) add(c *docker.Container, p trouble) {
 	t.all++
 	if c.State == docker.Running || c.State == docker.Paused {
 		t.up++
@@ -88,11 +88,13 @@ func (t *census) add(c *docker.Container) {
 	if c.State == docker.Running && c.Health == docker.Unhealthy {
 		t.unhealthy++
 	}
-	t.strip[signFor(c)]++
+	t.strip[signFor(c, p)]++
 }
 
-func signFor(c *docker.Container) summary.Sign {
+func signFor(c *docker.Container, p trouble) summary.Sign {
 	switch {
+	case p.known:
+		return p.sign
 	case c.State == docker.Dead, c.Health == docker.Unhealthy, c.Known && c.OOM && c.State == docker.Exited:
 		return summary.Bad
 	case c.State == docker.Restarting:
@@ -109,12 +111,7 @@ func signFor(c *docker.Container) summary.Sign {
 // container strip, version, size and data age.
 func engines(s screen.Snapshot) ([]summary.Row, census) {
 	var total census
-	troubled := map[string]int{}
-	for _, p := range s.Problems {
-		if p.Subject.Kind == fleet.KindContainer {
-			troubled[p.Subject.Scope]++
-		}
-	}
+	troubled := troubles(s.Problems)
 	out := make([]summary.Row, 0, len(s.Fleet.Engines))
 	for _, e := range s.Fleet.Engines {
 		target := impact.EngineTarget(e)
@@ -122,11 +119,12 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 		entry, read := s.State.Entry("docker/" + e.Name)
 		facts, _ := entry.Facts.(*docker.Facts)
 		var n census
+		mine := troubled[e.Name]
 		version, size, up := "", "", ""
 		if facts != nil {
 			for _, c := range facts.Containers {
 				if !c.IsLease() {
-					n.add(c)
+					n.add(c, mine[c.ID])
 				}
 			}
 			up = fmt.Sprintf("%d/%d", n.up, n.all)
@@ -152,8 +150,13 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 		case impact.Stale(entry, s.Now):
 			r.Sign, trouble, r.Dim = summary.Warn, "silent", true
 			age = screen.Since(entry.At, s.Now)
-		case troubled[e.Name] > 0:
-			r.Sign, trouble = summary.Warn, human.Count(troubled[e.Name], "problem")
+		case len(mine) > 0:
+			r.Sign, trouble = summary.Warn, human.Count(len(mine), "problem")
+			for _, p := range mine {
+				if p.sign == summary.Bad {
+					r.Sign = summary.Bad
+				}
+			}
 		}
 		if facts != nil && facts.Insecure != "" && r.Why == "" {
 			r.Why = "not verified: " + facts.Insecure
@@ -188,13 +191,13 @@ func worst(s screen.Snapshot) []summary.Row {
 		if c == nil || len(out) > worstMost {
 			continue
 		}
-		r := summary.Row{Key: p.Subject.Key(), Target: p.Subject, Sign: summary.Warn, Why: p.Text}
-		if p.Severity == impact.Critical {
-			r.Sign = summary.Bad
-		}
+		r := summary.Row{Key: p.Subject.Key(), Target: p.Subject, Sign: screen.SignOf(p), Why: p.Text}
 		state := string(c.State)
 		if c.State == docker.Running && c.Health == docker.Unhealthy {
 			state = string(docker.Unhealthy)
+		}
+		if troubleOf(p).loop {
+			state = looping
 		}
 		r.Cells = []string{p.Subject.String(), c.Site, "", state, "", c.Tag, "", screen.Since(p.Since, s.Now)}
 		out = append(out, r)

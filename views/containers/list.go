@@ -120,7 +120,7 @@ func (l *list) show(subject string) bool {
 }
 
 func (l *list) refresh() tea.Cmd {
-	l.read(l.s.snap.Fleet, l.s.snap.State)
+	l.read(l.s.snap.Fleet, l.s.snap.State, l.s.snap.Problems)
 	return nil
 }
 

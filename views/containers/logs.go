@@ -397,7 +397,7 @@ func (l *logs) fileName() string {
 
 // headline renders a container's name and state in one line.
 func headline(theme *kit.Theme, it *item, gone bool, now time.Time, w int) string {
-	s := signOf(theme, it.c)
+	s := signOf(theme, it)
 	state := s.style.Paint(s.glyph + " " + s.word)
 	switch age, stale := it.src.stale(now); {
 	case gone:

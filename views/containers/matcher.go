@@ -20,6 +20,6 @@ func Matcher(query string) (func(*docker.Container) bool, error) {
 		return nil, fmt.Errorf("%q has a term without a value; is its variable set?", query)
 	}
 	return func(c *docker.Container) bool {
-		return f.Match(newItem(c, &source{spec: fleet.Engine{Name: c.Engine}}))
+		return f.Match(newItem(c, &source{spec: fleet.Engine{Name: c.Engine}}, trouble{}))
 	}, nil
 }

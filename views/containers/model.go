@@ -3,14 +3,18 @@ package containers
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
+	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/kit"
+	"ringside/views/screen"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 // item is one container in the list.
@@ -20,12 +24,43 @@ type item struct {
 	name string // in lower case, as is item.text
 	text string // the text that plain filter words are matched against
 	rank uint8  // as returned by attention
+
+	trouble trouble
 }
 
-func newItem(c *docker.Container, src *source) *item {
+// trouble is what Attention reports about a container. Its state alone does not show it: a
+// container in a crash loop is running most of the time.
+type trouble struct {
+	known, loop bool
+	sign        summary.Sign
+}
+
+const looping = "crash loop"
+
+func troubleOf(p impact.Problem) trouble {
+	return trouble{known: true, loop: strings.HasPrefix(p.ID, "docker/loop/"), sign: screen.SignOf(p)}
+}
+
+// troubles returns the containers' problems, by engine and ID.
+func troubles(problems []impact.Problem) map[string]map[string]trouble {
+	out := map[string]map[string]trouble{}
+	for _, p := range problems {
+		if on := p.Subject; on.Kind == fleet.KindContainer {
+			if out[on.Scope] == nil {
+				out[on.Scope] = map[string]trouble{}
+			}
+			if out[on.Scope][on.ID].sign != summary.Bad {
+				out[on.Scope][on.ID] = troubleOf(p)
+			}
+		}
+	}
+	return out
+}
+
+func newItem(c *docker.Container, src *source, p trouble) *item {
 	text := strings.ToLower(strings.Join([]string{c.Name, c.Image + ":" + c.Tag, c.Project + "/" + c.Service,
 		src.spec.Name, c.Site, string(c.State), string(c.Health)}, "\x00"))
-	return &item{c: c, src: src, text: text, name: text[:strings.IndexByte(text, 0)], rank: uint8(attention(c))}
+	return &item{c: c, src: src, text: text, name: text[:strings.IndexByte(text, 0)], rank: uint8(attention(c, p)), trouble: p}
 }
 
 // target returns the container as an action target.
@@ -39,11 +74,13 @@ func (it *item) target() fleet.Target {
 type part struct {
 	source
 	lists.Part[*item]
-	items []*item
+	items    []*item
+	troubles map[string]trouble // by container ID
 }
 
 // read loads a new snapshot. It rebuilds and sorts items only for engines with new facts.
-func (l *list) read(f *fleet.Fleet, state *watch.State) {
+func (l *list) read(f *fleet.Fleet, state *watch.State, problems []impact.Problem) {
+	troubled := troubles(problems)
 	old := map[string]*part{}
 	for _, p := range l.parts {
 		old[p.spec.Name] = p
@@ -61,7 +98,8 @@ func (l *list) read(f *fleet.Fleet, state *watch.State) {
 		p.source = readSource(state, e)
 		silenced := (was.entry.Err != nil) != (p.entry.Err != nil)
 		switch {
-		case p.facts != was.facts:
+		case p.facts != was.facts || !maps.Equal(p.troubles, troubled[e.Name]):
+			p.troubles = troubled[e.Name]
 			p.items = p.read()
 			fallthrough
 		case live[l.SortedBy()] && (silenced || p.stats != was.stats):
@@ -90,10 +128,10 @@ func (p *part) read() []*item {
 		for len(old) > 0 && old[0].c != c && cmp.Or(strings.Compare(old[0].c.Name, c.Name), strings.Compare(old[0].c.ID, c.ID)) < 0 {
 			old = old[1:]
 		}
-		if len(old) > 0 && old[0].c == c {
+		if len(old) > 0 && old[0].c == c && old[0].trouble == p.troubles[c.ID] {
 			items = append(items, old[0])
 		} else {
-			items = append(items, newItem(c, &p.source))
+			items = append(items, newItem(c, &p.source, p.troubles[c.ID]))
 		}
 	}
 	return items

@@ -38,9 +38,9 @@ func equal(a, b *item) int {
 }
 
 // attention ranks containers, worst first.
-func attention(c *docker.Container) int {
+func attention(c *docker.Container, p trouble) int {
 	switch {
-	case c.State == docker.Restarting:
+	case c.State == docker.Restarting, p.loop:
 		return 0
 	case c.State == docker.Dead:
 		return 1
@@ -50,7 +50,7 @@ func attention(c *docker.Container) int {
 		return 3
 	case c.State == docker.Paused:
 		return 4
-	case c.Health == docker.Starting && c.State == docker.Running:
+	case (p.known || c.Health == docker.Starting) && c.State == docker.Running:
 		return 5
 	case c.State == docker.Running:
 		return 6

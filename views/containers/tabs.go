@@ -70,7 +70,7 @@ func (d *detail) moment(t time.Time) string {
 func (d *detail) overview() []string {
 	c, theme := d.item.c, d.s.look.Theme
 	s := d.sheet()
-	state := signOf(theme, c)
+	state := signOf(theme, d.item)
 	s.Paint("state", state.glyph+" "+state.word, state.style)
 	if !c.Known { // fall back on the engine's status text, even though it goes stale
 		s.Add("", c.Status)

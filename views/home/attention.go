@@ -35,12 +35,9 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		follow[p.Cause] = append(follow[p.Cause], p)
 	}
 	for _, p := range follow[""] {
-		r := summary.Row{Key: p.ID, Problem: p.ID, Dim: p.Acked != "", Target: p.Subject, Sign: summary.Warn,
+		r := summary.Row{Key: p.ID, Problem: p.ID, Dim: p.Acked != "", Target: p.Subject, Sign: screen.SignOf(p),
 			Cells: []string{p.Subject.String(), p.Line(), screen.Since(p.Since, s.Now)},
 			Why:   strings.Join(strings.Fields(p.Why), " ")}
-		if p.Severity == impact.Critical {
-			r.Sign = summary.Bad
-		}
 		if p.Subject.Kind == fleet.KindRun {
 			r.Run, r.Target, r.Remedy = p.Subject.ID, fleet.Target{}, summary.Remedy{Key: keymap.Open, Does: "review"}
 		}
@@ -110,4 +107,19 @@ func effects(cause impact.Problem, follow []impact.Problem) (out []string) {
 		}
 	}
 	return out
+}
+
+// agree gives each row that reports trouble with a target the sign that Attention shows for it.
+// Rows that share a target, such as those of a cluster, are about its parts and keep theirs.
+func agree(rows []summary.Row, signs map[string]summary.Sign) {
+	count := map[string]int{}
+	for _, r := range rows {
+		count[r.Target.Key()]++
+	}
+	for i, r := range rows {
+		key := r.Target.Key()
+		if sign, ok := signs[key]; ok && count[key] == 1 && r.Problem == "" && r.Target.Kind != fleet.KindEngine && (r.Sign == summary.Warn || r.Sign == summary.Bad) {
+			rows[i].Sign = sign
+		}
+	}
 }

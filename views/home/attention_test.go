@@ -101,3 +101,18 @@ func TestRebootDueOffersWaves(t *testing.T) {
 		t.Errorf("W sends %+v", act)
 	}
 }
+
+// A hold lowers a critical fault to a warning, in every pane.
+func TestAProblemHasOneSign(t *testing.T) {
+	t.Parallel()
+	for held, want := range map[string]string{"": "✗ sw054", "new fan": "! sw054"} {
+		f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "sw054", BMC: &fleet.BMC{Address: "192.0.2.1"}}}}
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "bmc/sw054", At: noon, Facts: &bmc.Facts{Power: bmc.On, Health: bmc.Critical}})
+		s := screen.Snapshot{Fleet: f, State: store.State(), Now: noon}
+		s.Problems = impact.Power(f, s.State, nil, map[string]string{"sw054": held}, noon)
+		if view := kittest.Plain(home(s, 140, 37, screen.Look{Theme: kit.NewTheme(true, false)}).View()); strings.Count(view, want) != 2 {
+			t.Errorf("want %q in Attention and Machines:\n%s", want, view)
+		}
+	}
+}

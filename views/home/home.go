@@ -147,8 +147,11 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	}
 	s.snap = snap
 	var all []summary.Census
+	signs := snap.Signs()
 	for i, p := range s.all {
 		s.contents[i] = p.Read(snap)
+		agree(s.contents[i].Rows, signs)
+		agree(s.contents[i].More, signs)
 		all = append(all, s.contents[i].Census)
 	}
 	for _, y := range s.plain {

@@ -435,11 +435,11 @@ func TestSwiftRows(t *testing.T) {
 		}
 	}
 	want := []string{
-		"! objects 0-3 unreadable, 412-500 below quorum, 9120-12400 degraded",
-		"x nodes 118 of 120 up: sw017 sw088",
-		"! proxies 0 of 1 up",
-		"! fullest sw005/d2 96%",
-		"! gold 2 parts, 600 dev, 3 replicas",
+		"x objects 0-3 unreadable, 412-500 below quorum, 9120-12400 degraded",
+		"x proxies 0 of 1 up",
+		"x fullest sw005/d2 96%",
+		"x gold 2 parts, 600 dev, 3 replicas",
+		"! nodes 1 down: sw017; 1 unknown: sw088",
 		"% recovery 1 disk, about 17m left, about 1300 partitions to move",
 	}
 	if g, w := strings.Join(got, "\n"), strings.Join(want, "\n"); g != w {

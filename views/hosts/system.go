@@ -62,17 +62,20 @@ var BriefOf, Says, Sheet = hosts.BriefOf, hosts.Says, hosts.Sheet
 // homeLine summarises the watched hosts for the room's pane on Home.
 func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
 	c = summary.Census{Counted: human.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
-	troubled := 0
+	troubled, worst := 0, summary.Warn
 	for _, h := range reportsOf(watched, s) {
 		c.Add(h.Entry, s.Now)
 		if h.Level() >= survey.Warning {
 			troubled++
 		}
+		if h.Level() == survey.Critical && s.Quiet[h.Name] == "" {
+			worst = summary.Bad
+		}
 	}
 	r = summary.Row{Key: "hosts", Target: fleet.Target{Kind: impact.KindHosts}, Cells: []string{"ssh"}, Line: "ssh  " + human.Count(c.All, "host") + " ok"}
 	switch {
 	case troubled > 0:
-		r.Sign, r.Line = summary.Warn, fmt.Sprintf("ssh  problems on %d of %d hosts", troubled, c.All)
+		r.Sign, r.Line = worst, fmt.Sprintf("ssh  problems on %d of %d hosts", troubled, c.All)
 	case c.Unread > 0:
 		r.Sign, r.Line = summary.Off, fmt.Sprintf("ssh  %d of %d hosts read", c.All-c.Unread, c.All)
 	}

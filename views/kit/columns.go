@@ -59,15 +59,24 @@ func (t *Table) arrange() {
 	}
 }
 
-// skipped reports whether a column is scrolled out of view. The first column never is.
-func (t *Table) skipped(column int) bool { return column > 0 && column <= t.skip }
+// pinned returns how many columns never scroll out of view. Lists begin with a state and a
+// name, so that is two, if they leave room for others.
+func (t *Table) pinned() int {
+	if c := t.Columns; len(c) > 2 && c[1].Priority == 0 && c[0].Min+c[1].Min <= t.w/2 {
+		return 2
+	}
+	return 1
+}
+
+// skipped reports whether a column is scrolled out of view.
+func (t *Table) skipped(column int) bool { return column >= t.pinned() && column < t.pinned()+t.skip }
 
 // fits reports whether the remaining columns fit when skip columns are scrolled out of
 // view.
 func (t *Table) fits(skip int) bool {
 	need := gutter - 1
 	for i, c := range t.Columns {
-		if i == 0 || i > skip {
+		if i < t.pinned() || i >= t.pinned()+skip {
 			need += max(1, c.Min) + 1
 		}
 	}

@@ -50,7 +50,7 @@ type Table struct {
 	w, h   int
 	cursor int
 	top    int
-	skip   int // columns after the first that are scrolled out of view
+	skip   int // columns after the pinned ones that are scrolled out of view
 	key    string
 	moved  bool // the user has moved the cursor; until then it stays on the first line
 	marks  map[string]bool
@@ -142,13 +142,13 @@ func (t *Table) Jump(last bool) {
 }
 
 // Scroll scrolls sideways by n columns to reveal those that do not fit. Each step to the
-// right hides one more column, never the first, until the rightmost column is visible.
+// right hides one more column, never a pinned one, until the rightmost column is visible.
 func (t *Table) Scroll(n int) {
 	for ; n < 0 && t.skip > 0; n++ {
 		t.skip--
 	}
 	t.layout = nil
-	for t.arrange(); n > 0 && len(t.layout) < len(t.Columns)-t.skip && t.skip < len(t.Columns)-2; n-- {
+	for t.arrange(); n > 0 && len(t.layout) < len(t.Columns)-t.skip && t.skip < len(t.Columns)-1-t.pinned(); n-- {
 		t.skip++
 		t.layout = nil
 		t.arrange()

@@ -269,3 +269,24 @@ func (w words) Len() int         { return len(w) }
 func (w words) Key(i int) string { return w[i] }
 func (w words) Heading(int) bool { return false }
 func (w words) At(i int) Row     { return Row{Cells: []Cell{{Text: w[i]}}} }
+
+func TestScrollingKeepsTheName(t *testing.T) {
+	tab, _ := newTable(1)
+	tab.SetColumns([]Column{{Title: "State", Min: 12}, {Title: "Name", Min: 13}, {Title: "Image", Min: 40, Priority: 1}, {Title: "Ports", Min: 40, Priority: 2}})
+	tab.Resize(80, 5)
+	tab.Scroll(9)
+	if got := strings.Fields(kittest.Plain(tab.View()))[:3]; strings.Join(got, " ") != "State Name Ports" {
+		t.Error(got)
+	}
+}
+
+// The terminal's own text colour may be the same as any fixed background.
+func TestABackgroundHasAForeground(t *testing.T) {
+	for _, dark := range []bool{false, true} {
+		for _, s := range []Style{NewTheme(dark, false).Selected, NewTheme(dark, false).Chrome} {
+			if !strings.Contains(string(s), "48;5;") || !strings.Contains(string(s), "38;5;") {
+				t.Errorf("dark %v: %s", dark, s)
+			}
+		}
+	}
+}

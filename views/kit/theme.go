@@ -44,7 +44,7 @@ func buildTheme(dark bool) Theme {
 	for _, c := range []struct {
 		style       *Style
 		bold        bool
-		light, dark string // 256-colour palette indexes, as "foreground/background"
+		light, dark string // 256-colour palette indexes, as "foreground/background"; a background needs a foreground
 	}{
 		{&t.Dim, false, "242", "245"},
 		{&t.Title, true, "24", "80"},
@@ -58,7 +58,7 @@ func buildTheme(dark bool) Theme {
 		{&t.Unknown, false, "91", "183"},
 		{&t.Key, true, "25", "117"},
 		{&t.Link, false, "25", "117"},
-		{&t.Selected, true, "/253", "/237"},
+		{&t.Selected, true, "232/253", "255/237"},
 		{&t.Marked, true, "130", "221"},
 		{&t.Chrome, false, "236/253", "252/236"},
 		{&t.Tab, false, "241", "248"},

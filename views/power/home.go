@@ -106,7 +106,7 @@ func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []
 func judge(h hosts.Host) (look summary.Sign, rank int, what string) {
 	switch {
 	case h.Status.Kind == hosts.Unreadable:
-		return summary.Bad, 2, h.Status.Word
+		return summary.Warn, 2, h.Status.Word
 	case h.Status.Kind == hosts.Silent:
 		return summary.Unknown, 3, h.Status.Word
 	case h.Status.Health == bmc.Critical:

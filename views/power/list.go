@@ -107,8 +107,12 @@ func (l *list) do(id keymap.ID) tea.Cmd {
 		return l.s.copyMenu(l.Items())
 	}
 	l.Do(id)
-	if l.Grouping() == byFinding && len(l.s.snap.Reports) == 0 { // there are no findings without SSH
+	switch {
+	case id != keymap.Group || l.Grouping() != byFinding:
+	case len(l.s.snap.Reports) == 0: // there are no findings without SSH
 		l.Do(keymap.Group)
+	default:
+		l.Do(keymap.First) // the worst finding
 	}
 	return nil
 }

@@ -102,7 +102,7 @@ func choose(title string, list []choice) tea.Cmd {
 func (s *Screen) syncNow() tea.Cmd {
 	if s.detail == nil && s.tab != tagsPage {
 		var targets []fleet.Target
-		for _, p := range s.selected() {
+		for _, p := range s.pairs.Items() {
 			targets = append(targets, p.Target)
 		}
 		if targets == nil {
@@ -220,32 +220,26 @@ func (s *Screen) deleteTags() tea.Cmd {
 	return choose("Delete "+what, choices)
 }
 
-// cancel cancels the selected run, or one of the active runs, after confirmation.
+// onTags reports whether a run syncs, copies or deletes tags.
+func onTags(r actions.RunRecord) bool {
+	return strings.HasPrefix(r.Kind, "sync.") || strings.HasPrefix(r.Kind, "tag.")
+}
+
+// cancel cancels one of the active runs on syncs and tags, after confirmation.
 func (s *Screen) cancel() tea.Cmd {
-	var going []*past
-	if p, ok := s.pasts.Current(); ok && s.detail == nil && s.tab == historyPage {
-		if !syncs.Going(p.RunRecord) {
-			return screen.Error("this run has finished")
-		}
-		going = []*past{p}
-	} else {
-		for _, p := range s.pasts.All() {
-			if syncs.Going(p.RunRecord) {
-				going = append(going, p)
-			}
+	var choices []choice
+	for _, r := range s.snap.Runs {
+		if onTags(r) && syncs.Going(&r) {
+			choices = append(choices, choice{key: fmt.Sprint(len(choices) + 1), title: r.Title, note: r.ID, cmd: screen.Send(screen.RunAct{Run: r.ID, What: "cancel"})})
 		}
 	}
-	if len(going) == 0 {
+	if len(choices) == 0 {
 		return screen.Error("no run to cancel")
-	}
-	choices := make([]choice, len(going))
-	for i, p := range going {
-		choices[i] = choice{key: fmt.Sprint(i + 1), title: p.Title, note: p.ID, cmd: screen.Send(screen.RunAct{Run: p.ID, What: "cancel"})}
 	}
 	return choose("Cancel", choices)
 }
 
-// copyMenu offers to copy a field of the selected tags, syncs or runs, one per line. Any
+// copyMenu offers to copy a field of the selected tags or syncs, one per line. Any
 // extra clips are listed first.
 func (s *Screen) copyMenu(clips ...screen.Clip) tea.Cmd {
 	add := func(name, text string) {
@@ -261,12 +255,6 @@ func (s *Screen) copyMenu(clips ...screen.Clip) tea.Cmd {
 	switch list := s.picked(); {
 	case list != nil:
 		s.copyTags(list, add)
-	case s.tab == historyPage:
-		for _, p := range s.pasts.Items() {
-			add("run", p.ID)
-			add("title", p.Title)
-			add("error", p.Error)
-		}
 	default:
 		for _, p := range s.pairs.Items() {
 			add("name", p.Spec.Name)

@@ -126,9 +126,9 @@ func (s *Screen) runFact(g *page, r registry.Run) {
 func (s *Screen) done(g *page, t *tag) {
 	const most = 5
 	n := 0
-	for _, p := range s.pasts.All() {
+	for _, p := range s.snap.Runs {
 		i := slices.IndexFunc(p.Steps, func(x actions.StepRecord) bool { return x.Target.Name == t.name })
-		if i < 0 {
+		if i < 0 || !onTags(p) {
 			continue
 		}
 		if n++; n == 1 {
@@ -137,8 +137,11 @@ func (s *Screen) done(g *page, t *tag) {
 		if n > most {
 			return
 		}
-		look, word := p.word()
-		glyph, style := look.Look(g.Theme)
+		word := string(p.Status)
+		glyph, style := screen.StatusLook(g.Theme, p.Status)
+		if p.Unfinished() {
+			word, glyph, style = "unfinished", g.Theme.Glyph.Warn, g.Theme.Warn
+		}
 		g.Hang(" "+style.Paint(glyph)+" ", g.Dot(p.Steps[i].Name, word, "by "+p.Actor.User, screen.Since(p.Created, s.snap.Now)+" ago"), "")
 	}
 }

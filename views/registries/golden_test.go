@@ -14,17 +14,14 @@ var places = map[string]struct {
 	world func() *world
 	visit func(*robot)
 }{
-	"syncs":     {troubled, func(r *robot) {}},
-	"syncing":   {syncing, func(r *robot) {}},
-	"unread":    {unread, func(r *robot) {}},
-	"stale":     {stale, func(r *robot) { r.page(tagsPage) }},
-	"tags":      {troubled, func(r *robot) { r.page(tagsPage) }},
-	"filter":    {troubled, func(r *robot) { r.page(tagsPage).Press("/").Text("state:behind colour:red") }},
-	"marks":     {troubled, func(r *robot) { r.page(tagsPage).Press("space", "space", "o") }},
-	"tag":       {troubled, func(r *robot) { r.screen.Show("tag/tokyo/team/web:1.9.2"); r.Press("enter") }},
-	"transfers": {syncing, func(r *robot) { r.page(transfersPage) }},
-	"idle":      {troubled, func(r *robot) { r.page(transfersPage) }},
-	"history":   {syncing, func(r *robot) { r.page(historyPage) }},
+	"syncs":   {troubled, func(r *robot) {}},
+	"syncing": {syncing, func(r *robot) {}},
+	"unread":  {unread, func(r *robot) {}},
+	"stale":   {stale, func(r *robot) { r.page(tagsPage) }},
+	"tags":    {troubled, func(r *robot) { r.page(tagsPage) }},
+	"filter":  {troubled, func(r *robot) { r.page(tagsPage).Press("/").Text("state:behind colour:red") }},
+	"marks":   {troubled, func(r *robot) { r.page(tagsPage).Press("space", "space", "o") }},
+	"tag":     {troubled, func(r *robot) { r.screen.Show("tag/tokyo/team/web:1.9.2"); r.Press("enter") }},
 }
 
 func TestFrames(t *testing.T) {

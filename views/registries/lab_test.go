@@ -79,23 +79,30 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 			t.Fatalf("asked for %+v", m)
 		}
 	}
+	ended := func(want actions.Status) {
+		t.Helper()
+		for end := time.Now().Add(time.Minute); r.screen.snap.Runs[0].Status != want; r.Tick() {
+			if time.Now().After(end) {
+				t.Fatalf("the run is %s, want %s", r.screen.snap.Runs[0].Status, want)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
 	r.Await("a lag", "! 1 behind", "! missing  team/web:1", "not verified", "plain HTTP")
 	const crawl = 100 << 10 // bytes per second; slow enough for the test to see each copy
 	near.Shape(0, crawl)
 	r.Press("y")
 	carryOut()
 	r.Await("a run", "◐ syncing", "0 of 1 tag")
-	r.page(transfersPage)
 	r.Await("its bars", "copy 1 tag", "sending", "B/s", "left", "team/web:1")
 	near.Shape(0, 0)
-	r.Await("its end", "no transfers", "sent since this console started")
+	r.Await("its end", "idle", "sent since startup")
 	r.page(tagsPage)
 	r.Await("both sides", "● equal   team/web:1")
 	if a, _ := near.Digest("team/web", "1"); a == "" || !strings.Contains(r.Frame(), short(a)) {
 		t.Errorf("%s is not on screen", a)
 	}
-	r.page(historyPage)
-	r.Await("history", "● done", "sync tyo-sha: copy 1 tag", "1/1")
+	ended(actions.Succeeded)
 
 	push("2", 8<<20)
 	set.Syncs()[0].Refresh()
@@ -105,12 +112,11 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 	near.Shape(0, crawl)
 	r.Press("y").pick("team/web:2")
 	carryOut()
-	r.page(transfersPage)
+	r.page(syncsPage)
 	r.Await("it moves", "sending")
 	r.Press("x")
 	carryOut()
-	r.page(historyPage)
-	r.Await("its end", "○ cancelled")
+	ended(actions.Cancelled)
 	if _, there := far.Digest("team/web", "2"); there || far.Broken() != nil {
 		t.Errorf("the cancelled tag is there: %v, broken: %v", there, far.Broken())
 	}

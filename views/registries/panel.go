@@ -14,11 +14,19 @@ import (
 )
 
 // panelLines renders the details of the selected sync: lag, throughput, and as many
-// differing tags as fit.
+// transfers or differing tags as fit.
 func (s *Screen) panelLines(p *pair, w, h int) []string {
 	g := newPage(s.look.Theme, w)
 	s.lagFacts(g, p)
 	s.moveFacts(g, p)
+	if len(p.Progress.Runs) > 0 || p.Flowing {
+		if s.transferLines(g, p); len(g.Lines) > h {
+			more := len(g.Lines) - h + 1
+			g.Lines = g.Lines[:h-1]
+			g.Dim("and " + human.Count(more, "more line"))
+		}
+		return g.Lines
+	}
 	if why := p.Insecure(); why != "" {
 		g.Fact(warn, "not verified", why)
 	}
@@ -96,7 +104,7 @@ func (s *Screen) moveFacts(g *page, p *pair) {
 		g.Fact(look, "throughput", g.Dot(text, syncs.Size(a.Sent)+" sent since startup"))
 	}
 	for _, r := range p.Progress.Runs {
-		g.Fact(busy, "run", g.Dot(r.Title, s.howFar(p.Progress), s.whose(r)))
+		g.Fact(busy, "run", g.Dot(r.Title, s.whose(r)))
 	}
 }
 

@@ -1,6 +1,5 @@
 // Package registries implements the container registries screen. It shows how far each
-// sync's target lags, where each tag is stored and running, transfers in progress, and
-// recent runs.
+// sync's target lags and what it is copying, and where each tag is stored and running.
 package registries
 
 import (
@@ -20,7 +19,7 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// Screen has four tabbed pages. A tag's detail view covers the pages while it is open.
+// Screen has two tabbed pages. A tag's detail view covers the pages while it is open.
 type Screen struct {
 	look   screen.Look
 	snap   screen.Snapshot
@@ -33,10 +32,8 @@ type Screen struct {
 	tab    int
 	pairs  *pairList
 	tags   *tagList
-	pasts  *pastList
-	panel  int           // height of the panel below the sync list
-	below  string        // the rendered panel for the selected sync
-	moves  *kit.TextPane // the Transfers page
+	panel  int    // height of the panel below the sync list
+	below  string // the rendered panel for the selected sync
 	prompt kit.Prompt
 	detail *detail // nil unless a tag is open
 
@@ -48,19 +45,17 @@ type Screen struct {
 const (
 	syncsPage = iota
 	tagsPage
-	transfersPage
-	historyPage
 	pages
 )
 
-var titles = [pages]string{"Syncs", "Tags", "Transfers", "History"}
+var titles = [pages]string{"Syncs", "Tags"}
 
 var _ screen.Screen = (*Screen)(nil)
 
 // New returns a new registries screen.
 func New() *Screen {
-	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}, images: &impact.Images{}, moves: kit.NewTextPane()}
-	s.pairs, s.tags, s.pasts = newLists(s)
+	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}, images: &impact.Images{}}
+	s.pairs, s.tags = lists.New(s, &pairKind), lists.New(s, &tagKind)
 	s.restyle()
 	return s
 }
@@ -88,8 +83,6 @@ func (s *Screen) Scopes() []keymap.Scope {
 	switch {
 	case s.detail != nil:
 		return []keymap.Scope{keymap.Tag, keymap.Movement}
-	case s.tab == transfersPage:
-		return []keymap.Scope{keymap.Registries, keymap.Movement}
 	case s.tab == tagsPage:
 		return []keymap.Scope{keymap.Tags, keymap.Registries, keymap.List, keymap.Movement}
 	}
@@ -128,15 +121,6 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
-// selected returns the syncs an action would apply to. Outside the Syncs page it returns nil
-// unless there is exactly one sync.
-func (s *Screen) selected() []*pair {
-	if all := s.pairs.All(); s.tab != syncsPage && len(all) != 1 {
-		return nil
-	}
-	return s.pairs.Items()
-}
-
 // Do handles a key.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if s.wanted != "" { // the subject has not appeared yet, so the cursor is elsewhere
@@ -151,8 +135,6 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	}
 	l := s.list()
 	switch {
-	case l == nil:
-		return lists.DoText(s.moves, id)
 	case id == keymap.Open:
 		return s.open()
 	case id == keymap.Sort:
@@ -175,7 +157,7 @@ func (s *Screen) Turn(page int) tea.Cmd {
 	return nil
 }
 
-// open drills into the selected item: a sync's tags, a tag, or a run.
+// open drills into the selected item: a sync's tags, or a tag.
 func (s *Screen) open() tea.Cmd {
 	switch s.tab {
 	case syncsPage:
@@ -189,10 +171,6 @@ func (s *Screen) open() tea.Cmd {
 	case tagsPage:
 		if t, ok := s.tags.Current(); ok {
 			s.detail = newDetail(s, t)
-		}
-	case historyPage:
-		if p, ok := s.pasts.Current(); ok {
-			return screen.Send(screen.Go{Screen: "runs", Subject: p.ID, Open: "detail"})
 		}
 	}
 	return nil
@@ -240,7 +218,6 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 		s.tags.Load(list)
 		s.odds = odds(list)
 	}
-	s.pasts.Load(history(snap.Runs))
 	s.fit()
 	s.fill()
 	switch then := s.then; {

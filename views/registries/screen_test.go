@@ -111,11 +111,10 @@ func TestCancel(t *testing.T) {
 	r := newRobot(t, w, 80, 21)
 	r.Press("x").refused("no run to cancel")
 	w = syncing()
-	for _, page := range []int{syncsPage, tagsPage, transfersPage, historyPage} {
+	for _, page := range []int{syncsPage, tagsPage} {
 		r = newRobot(t, w, 80, 21).page(page)
 		r.Press("x").wants(screen.RunAct{Run: "r3", What: "cancel"})
 	}
-	r.Press("down", "x").refused("this run has finished")
 	second := w.runs[0]
 	second.ID, second.Title = "r4", "sync tyo-osa: copy 1 tag"
 	w.runs = append([]actions.RunRecord{second}, w.runs...)
@@ -196,8 +195,7 @@ func TestOpenAndBack(t *testing.T) {
 	r.Press("tab", "enter").See("nowhere  team/web:0.9", "none         not in any registry")
 	r.Press("/").Text("tokyo").Press("enter").See("only tokyo").Miss("osaka")
 	r.Press("esc", "esc").See("[Tags]")
-	r.page(historyPage).Press("enter").wants(screen.Go{Screen: "runs", Subject: "r2", Open: "detail"})
-	r.Press("tab").See("[Syncs]").Press("shift+tab").See("[History]")
+	r.Press("tab").See("[Syncs]").Press("shift+tab").See("[Tags]")
 }
 
 func TestFilter(t *testing.T) {
@@ -221,7 +219,7 @@ func (r *robot) lastLine() string {
 func TestSort(t *testing.T) {
 	r := newRobot(t, troubled(), 80, 21)
 	for page, kinds := range map[int][]string{syncsPage: {"fleet", "state", "sync", "missing", "moved", "matched", "read"},
-		tagsPage: {"attention", "tag", "state", "runs", "since", "read", "sync"}, historyPage: {"when", "status", "what", "size", "who"}} {
+		tagsPage: {"attention", "tag", "state", "runs", "since", "read", "sync"}} {
 		r.page(page)
 		for _, id := range kinds {
 			r.Press("o")
@@ -252,10 +250,6 @@ func TestCopyMenu(t *testing.T) {
 	r = newRobot(t, troubled(), 140, 37).Press("c")
 	r.pick("name")
 	r.wants(screen.Copy{What: "name", Text: "tyo-sha"})
-	r.page(transfersPage).Press("c")
-	if _, ok := r.Last().(screen.Copy); !ok {
-		t.Errorf("the page is not copied: %+v", r.Last())
-	}
 }
 
 func TestSelection(t *testing.T) {
@@ -274,8 +268,6 @@ func TestSelection(t *testing.T) {
 	r.screen.tags.Show("team/web:1.8.0") // no longer at the source
 	want(w.tag("shanghai", "team/web:1.8.0"))
 	r.screen.tags.Show("team/web:0.9")
-	want()
-	r.page(historyPage)
 	want()
 }
 

@@ -14,45 +14,13 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// transferLines builds the Transfers page: each active sync with its runs, the tags being
-// copied, and their blobs.
-func (s *Screen) transferLines(w int) []string {
-	g := newPage(s.look.Theme, w)
-	for _, p := range s.pairs.All() {
-		if len(p.Progress.Runs) > 0 || p.Flowing {
-			s.moving(g, p)
-		}
-	}
-	if len(g.Lines) == 0 {
-		g.Dim("no transfers; press y on a sync to copy missing tags")
-		for _, p := range s.pairs.All() {
-			if p.Activity != nil {
-				g.Plain(p.Spec.Name, fmt.Sprintf("%s sent since this console started", syncs.Size(p.Activity.Sent)))
-			}
-		}
-	}
-	return g.Lines
-}
-
-func (s *Screen) moving(g *page, p *pair) {
-	t := s.look.Theme
-	if len(g.Lines) > 0 {
-		g.Lines = append(g.Lines, "")
-	}
-	head := " " + t.Busy.Paint(t.Glyph.Busy) + " " + t.Strong.Paint(p.Spec.Name) + "  " + s.route(p)
-	if rate, ok := p.Rate(); ok {
-		head += "  " + syncs.Speed(rate)
-		if n := min(len(p.Activity.History), g.Width-kit.Width(head)-3); n >= 4 {
-			head += " " + t.Busy.Paint(t.Sparkline(p.Activity.History, n, 0))
-		}
-	}
-	g.Line(head)
+// transferLines adds a sync's progress, the tags that it is copying, and their blobs.
+func (s *Screen) transferLines(g *page, p *pair) {
 	if len(p.Progress.Runs) > 0 {
 		share, known := p.Progress.Share()
 		g.Line("   " + s.bar(share, known) + "  " + s.howFar(p.Progress))
 	}
 	for _, r := range p.Progress.Runs {
-		g.Line("   " + t.Dim.Paint(r.Title+", "+s.whose(r)+", run "+r.ID))
 		s.tagLines(g, p, r)
 	}
 	if p.Flowing {

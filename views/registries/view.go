@@ -21,24 +21,18 @@ type lister interface {
 	AskOrder() tea.Cmd
 }
 
-func newLists(s *Screen) (*pairList, *tagList, *pastList) {
-	return lists.New(s, &pairKind), lists.New(s, &tagKind), lists.New(s, &pastKind)
-}
-
-// list returns the current page's list, or nil for a text page.
+// list returns the current page's list, or nil while a tag is open.
 func (s *Screen) list() lister {
-	if s.detail != nil || s.tab == transfersPage {
+	if s.detail != nil {
 		return nil
 	}
-	return [...]lister{syncsPage: s.pairs, tagsPage: s.tags, historyPage: s.pasts}[s.tab]
+	return [...]lister{syncsPage: s.pairs, tagsPage: s.tags}[s.tab]
 }
 
 func (s *Screen) restyle() {
 	t, marker := s.look.Theme, s.look.GlyphCursor
 	s.pairs.Restyle(t, marker)
 	s.tags.Restyle(t, marker)
-	s.pasts.Restyle(t, marker)
-	s.moves.Restyle(t)
 	s.prompt.Restyle(t)
 	if s.detail != nil {
 		s.detail.restyle()
@@ -63,8 +57,6 @@ func (s *Screen) fit() {
 	}
 	s.pairs.Resize(s.w, h-s.panel)
 	s.tags.Resize(s.w, h)
-	s.pasts.Resize(s.w, h)
-	s.moves.Resize(s.w, max(1, h-1))
 }
 
 // fill renders the text panes ahead of time, so that View stays cheap. Lists render
@@ -74,8 +66,6 @@ func (s *Screen) fill() {
 	case s.w <= 0 || s.h <= 0:
 	case s.detail != nil:
 		s.detail.fill()
-	case s.tab == transfersPage:
-		s.moves.SetLines(s.transferLines(s.w))
 	case s.tab == syncsPage && s.panel > 0:
 		s.below = s.panelView()
 	}
@@ -87,11 +77,6 @@ func (s *Screen) View() string {
 		return ""
 	case s.detail != nil:
 		return lists.Exact(s.detail.view(), s.w, s.h)
-	}
-	t := s.look.Theme
-	if s.tab == transfersPage {
-		foot := t.Dim.Paint(kit.Fit(" "+s.moves.Position(), s.w, false, t.Glyph.Ellipsis))
-		return lists.Exact(s.moves.View()+"\n"+foot, s.w, s.h)
 	}
 	body := s.list().View()
 	if s.tab == syncsPage && s.panel > 0 {

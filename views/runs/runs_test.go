@@ -224,3 +224,20 @@ func TestKeys(t *testing.T) {
 		t.Error("a run that is not there was opened")
 	}
 }
+
+func TestTheFooterOfARequestHasItsKey(t *testing.T) {
+	keys, _ := keymap.New(keymap.Table, nil)
+	s := New()
+	s.Resize(80, 21)
+	s.Refresh(screen.Snapshot{Now: noon, Runs: history(), Team: actions.TeamState{Requests: []actions.Request{{ID: "q1", State: actions.Waiting}}}})
+	for id, want := range map[string]bool{"q1": true, "r6": false} {
+		s.Show(id)
+		for _, view := range []string{"detail", "list"} {
+			if got := keys.Hints(s.Scopes()...)[0].ID == keymap.ReviewRequest; got != want {
+				t.Errorf("%s of %s: the footer has the key: %v", view, id, got)
+			}
+			s.Back()
+			s.list.Show(id)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package services
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -197,6 +198,8 @@ func (d *detail) sentence() string {
 		return d.canarySentence()
 	case r != nil && r.Alive && !r.Status.Final() && e.To == it.Live && e.What != "rollback" && watched(r):
 		return upper(live) + " serves all users. If it fails now, Ringside rolls back."
+	case r != nil && r.Alive && !r.Status.Final() && e.To != it.Live && moved(r) && !turnedBack(r): // the proxies are read a moment later
+		return "Users are moving from " + upper(live) + " to " + upper(live.Other()) + ". x cancels."
 	case r != nil && r.Alive && !r.Status.Final():
 		return upper(live) + " still serves all users. x cancels."
 	case d.rolledBack():
@@ -231,6 +234,13 @@ func watched(r *actions.RunRecord) bool {
 		}
 	}
 	return false
+}
+
+// turnedBack reports whether a run has given up its switch.
+func turnedBack(r *actions.RunRecord) bool {
+	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
+		return s.Undoing || s.Status == actions.Failed || s.Status == actions.RolledBack
+	})
 }
 
 // moved reports whether a run has started switching users.

@@ -113,3 +113,16 @@ func TestEarlierFailures(t *testing.T) {
 		}
 	}
 }
+
+// The proxies' last reading can be older than the switch.
+func TestJustAfterTheSwitch(t *testing.T) {
+	w := newWorld()
+	swapping(w)
+	w.proxy("web", "edge-1", fleet.Blue, 41, 0)
+	w.proxy("web", "edge-2", fleet.Blue, 39, 0)
+	steps := w.runs[0].Steps
+	steps[2].Status, steps[3].Status = actions.Running, actions.Pending
+	newRobot(t, w, 80, 21).Press("enter").See("Users are moving from BLUE to GREEN.")
+	steps[1].Status, steps[1].Started, steps[2].Status = actions.Pending, time.Time{}, actions.Pending
+	newRobot(t, w, 80, 21).Press("enter").See("BLUE still serves all users.")
+}

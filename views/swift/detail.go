@@ -71,7 +71,7 @@ func (d *detail) view() string {
 	t, s := d.s.look.Theme, d.s
 	head := " " + t.Strong.Paint(d.label)
 	if n := d.node; n != nil {
-		glyph, style := [...]sign{good, bad, unsure}[stateIndex(n.State)].Look(t)
+		glyph, style := [...]sign{good, warn, unsure}[stateIndex(n.State)].Look(t)
 		head = " " + style.Paint(glyph+" "+nodeWord(n)) + "  " + t.Strong.Paint(d.label)
 	}
 	foot := " " + d.page.Note()
@@ -97,7 +97,7 @@ func (p *page) nodeLines(o *swift.Overview, n *swift.NodeView) {
 		if !n.Since.IsZero() {
 			since = ", for " + screen.Since(n.Since, now)
 		}
-		p.Fact(map[bool]sign{true: bad, false: unsure}[n.State == swift.Down], string(n.State), n.Why+since)
+		p.Fact(map[bool]sign{true: warn, false: unsure}[n.State == swift.Down], string(n.State), n.Why+since)
 	} else if why := suspicion(it, now); why != "" {
 		p.Fact(warn, "check", why)
 	}
@@ -240,7 +240,7 @@ func (p *page) health(n *swift.NodeView, f *swift.Node, now time.Time) {
 		q := f.Quarantined.Value
 		text := human.Count(q.Accounts, "account") + ", " + human.Count(q.Containers, "container") + ", " + human.Count(q.Objects, "object")
 		if q.New() > 0 {
-			return text + fmt.Sprintf("; %d in the last %s", q.New(), screen.Since(q.Since, now)), bad
+			return text + fmt.Sprintf("; %d in the last %s", q.New(), screen.Since(q.Since, now)), warn
 		}
 		return text, good
 	})

@@ -140,6 +140,11 @@ func diskWord(d *disk) string {
 	return string(d.State)
 }
 
+func full(d *disk) bool {
+	used, known := d.Fullness()
+	return known && used >= impact.FullLimit
+}
+
 func diskSign(d *disk) sign {
 	switch {
 	case d.stray:
@@ -147,6 +152,8 @@ func diskSign(d *disk) sign {
 	case d.State == swift.NotKnown:
 		return unsure
 	case d.State != swift.DeviceOK:
+		return warn
+	case full(d):
 		return bad
 	case d.Draining, d.Filling(), d.Data == swift.Down:
 		return busy
@@ -218,7 +225,7 @@ func countDisks(s *Screen, all []*disk) string {
 	}
 	list := []tally{{good, counts[swift.DeviceOK], "ok"}}
 	for _, state := range []swift.DeviceState{swift.Faulty, swift.Absent, swift.Unmounted, swift.DeviceOff} {
-		list = append(list, tally{bad, counts[state], string(state)})
+		list = append(list, tally{warn, counts[state], string(state)})
 	}
 	list = append(list, tally{unsure, counts[swift.NotKnown], "unknown"}, tally{warn, odd, "suspect"}, tally{warn, strays, "stray"})
 	return tallies(s.look.Theme, len(all)-strays, list)

@@ -36,7 +36,7 @@ func (p *page) factLines(o *swift.Overview) {
 	case q.Known == 0:
 		p.Fact(unsure, "quarantine", "unknown")
 	case q.New > 0:
-		p.Fact(bad, "quarantine", fmt.Sprintf("%d (%d in the last day): %s", q.Total, q.New, few(nodeLabels(q.Rising), 4)))
+		p.Fact(warn, "quarantine", fmt.Sprintf("%d (%d in the last day): %s", q.Total, q.New, few(nodeLabels(q.Rising), 4)))
 	default:
 		p.Fact(good, "quarantine", fmt.Sprintf("%d, none new%s", q.Total, of(q.Known, len(o.Nodes))))
 	}
@@ -87,16 +87,16 @@ func (p *page) nodeFacts(o *swift.Overview) {
 	case o.NobodyAnswers:
 		look, text = unsure, "no node answers: check this machine's network"
 	case c.Down > 0:
-		look = bad
+		look = warn
 	case c.Unknown > 0:
 		look = unsure
 	}
 	if len(named) > 0 && !o.NobodyAnswers {
-		text += ": " + human.Few(named, 4)
+		text += "; " + human.Few(named, 4)
 	}
 	p.Fact(look, "nodes", text)
 	if dead := deadServers(o); len(dead) > 0 {
-		p.Fact(bad, "servers", human.Few(dead, 4))
+		p.Fact(warn, "servers", human.Few(dead, 4))
 	}
 	if o.Unmatched != nil {
 		p.Fact(warn, "hosts", impact.Unmatched(o.Unmatched))
@@ -105,17 +105,26 @@ func (p *page) nodeFacts(o *swift.Overview) {
 		return
 	}
 	c = o.ProxyCount()
-	look, text = good, upOf(c, "")
+	text = upOf(c, "")
 	for _, x := range o.Proxies {
 		if x.State != swift.Up {
-			look = bad
-			if x.State == swift.Unknown {
-				look = unsure
-			}
 			text += "; " + x.Address + ": " + x.Why
 		}
 	}
-	p.Fact(look, "proxies", text)
+	p.Fact(proxySign(o), "proxies", text)
+}
+
+// proxySign returns the sign of the proxies' worst problem.
+func proxySign(o *swift.Overview) sign {
+	switch c := o.ProxyCount(); {
+	case c.Down > 0 && c.Up == 0, slices.ContainsFunc(o.Proxies, func(x *swift.ProxyView) bool { return x.State == swift.Down && !x.Disabled }):
+		return bad
+	case c.Down > 0:
+		return warn
+	case c.Unknown > 0:
+		return unsure
+	}
+	return good
 }
 
 // deadServers lists the unresponsive servers on nodes that are otherwise up.
@@ -138,12 +147,12 @@ func (p *page) diskFacts(o *swift.Overview) {
 	for _, d := range o.Devices {
 		switch d.State {
 		case swift.Unmounted, swift.Faulty, swift.Absent:
-			look = bad
+			look = warn
 			named = append(named, d.Label()+" "+string(d.State))
 		}
 	}
 	if len(named) > 0 {
-		text += ": " + human.Few(named, 4)
+		text += "; " + human.Few(named, 4)
 	}
 	if c.Down > len(named) {
 		text += fmt.Sprintf(", %d on silent nodes", c.Down-len(named))
@@ -177,7 +186,7 @@ func harmless(s swift.Stray) bool { return s.Name == "lost+found" && !s.Mounted 
 // agree.
 func (p *page) fileFacts(o *swift.Overview) {
 	var wrong []string
-	unread := 0
+	unread, look := 0, warn
 	for i := range o.Files {
 		a := &o.Files[i]
 		unread = max(unread, len(a.Unknown))
@@ -186,6 +195,9 @@ func (p *page) fileFacts(o *swift.Overview) {
 		}
 		if text := disagreement(o, a); text != "" {
 			wrong = append(wrong, a.Name+": "+text)
+		}
+		if len(a.Missing)+len(a.Unreadable) > 0 {
+			look = bad
 		}
 	}
 	note := ""
@@ -196,7 +208,7 @@ func (p *page) fileFacts(o *swift.Overview) {
 	case len(o.Files) == 0:
 		return
 	case len(wrong) > 0:
-		p.Fact(warn, "rings", strings.Join(wrong, "; ")+note)
+		p.Fact(look, "rings", strings.Join(wrong, "; ")+note)
 	default:
 		p.Fact(good, "rings", "same everywhere"+note)
 	}

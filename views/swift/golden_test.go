@@ -16,7 +16,7 @@ var places = map[string]func(*robot){
 	"nodes":    func(r *robot) { r.page(nodesPage).Press("down", "down") },
 	"what-if":  func(r *robot) { r.page(nodesPage).Press("space", "space") },
 	"disks":    func(r *robot) { r.page(disksPage).screen.disks.SortBy("errors") },
-	"rings":    func(r *robot) { r.page(ringsPage) },
+	"rings":    func(r *robot) { r.Press("end") },
 	"locate":   func(r *robot) { r.Press("L").Text("AUTH_shop/photos/cat.jpg").Press("enter") },
 	"prompt":   func(r *robot) { r.Press("L").Text("gold") },
 	"node":     func(r *robot) { r.screen.Show("node/objects/sw009"); r.Press("enter") },

@@ -91,10 +91,8 @@ func (f figures) text() string {
 
 func (f figures) sign() summary.Sign {
 	switch {
-	case f.unreadable[0] > 0:
+	case f.unreadable[1] > 0, f.below[0] > 0:
 		return summary.Bad
-	case f.below[0] > 0:
-		return summary.Warn
 	case f.below[1] > 0:
 		return summary.Unknown
 	case f.degraded[1] > 0:
@@ -132,17 +130,20 @@ func partRows(o *swift.Overview) (out []summary.Row) {
 	add := func(sign summary.Sign, name, text string) {
 		out = append(out, summary.Row{Key: t.Key() + "/" + name, Target: t, Sign: sign, Cells: []string{name, text}})
 	}
-	var lost []string
 	c, sign := o.NodeCount(), summary.Good
 	if c.Unknown > 0 {
 		sign = summary.Unknown
 	}
 	if c.Down > 0 {
-		sign = summary.Bad
+		sign = summary.Warn
 	}
+	var down, unknown []string
 	for _, n := range o.Nodes {
-		if n.State != swift.Up {
-			lost = append(lost, n.Label())
+		switch n.State {
+		case swift.Down:
+			down = append(down, n.Label())
+		case swift.Unknown:
+			unknown = append(unknown, n.Label())
 		}
 	}
 	if unread(c) {
@@ -150,21 +151,24 @@ func partRows(o *swift.Overview) (out []summary.Row) {
 		return out
 	}
 	if c.Up < c.Total {
-		add(sign, "nodes", fmt.Sprintf("%d of %d up: %s", c.Up, c.Total, few(lost, 6)))
+		var parts []string
+		if len(down) > 0 {
+			parts = append(parts, fmt.Sprintf("%d down: %s", len(down), few(down, 6)))
+		}
+		if len(unknown) > 0 {
+			parts = append(parts, fmt.Sprintf("%d unknown: %s", len(unknown), few(unknown, 6)))
+		}
+		add(sign, "nodes", strings.Join(parts, "; "))
 	}
 	if dead := deadServers(o); len(dead) > 0 {
-		add(summary.Bad, "servers", few(dead, 1))
+		add(summary.Warn, "servers", few(dead, 1))
 	}
 	if c := o.ProxyCount(); c.Up < c.Total {
-		sign := summary.Warn
-		if c.Unknown == c.Total {
-			sign = summary.Unknown
-		}
-		add(sign, "proxies", upOf(c, ""))
+		add(proxySign(o), "proxies", upOf(c, ""))
 	}
 	if d := o.Capacity.Fullest; d != nil {
 		if part, _ := d.Fullness(); part >= impact.FullLimit {
-			add(summary.Warn, "fullest", fmt.Sprintf("%s %.0f%%", d.Label(), 100*part))
+			add(summary.Bad, "fullest", fmt.Sprintf("%s %.0f%%", d.Label(), 100*part))
 		}
 	}
 	if n := len(o.Recovery.Filling) + len(o.Recovery.Draining); n > 0 {

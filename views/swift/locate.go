@@ -38,7 +38,9 @@ func (s *Screen) openPrompt() {
 	if s.found != nil {
 		value = s.found.text
 	}
-	s.tab = locatePage
+	if s.tab != locatePage {
+		s.under, s.tab = s.tab, locatePage
+	}
 	s.prompt.Open(s.look.Theme, kit.PromptOptions{Title: "locate", Hint: "AUTH_a/container/object, a path on a disk, or RING PARTITION", Value: value,
 		Enter: func(text string) (tea.Cmd, error) {
 			found, err := locate(s.o.Rings, text)
@@ -208,9 +210,9 @@ func verdictOf(v *swift.PolicyView, part int) (string, sign) {
 	case least.Unreadable():
 		return text + ": unreadable until one is back up", bad
 	case least.BelowQuorum() && q.Erasure():
-		return text + ": below primary quorum, writes may be refused", warn
+		return text + ": below primary quorum, writes may be refused", bad
 	case least.BelowQuorum():
-		return text + ": below primary quorum, writes rely on handoffs", warn
+		return text + ": below primary quorum, writes rely on handoffs", bad
 	case most.BelowQuorum():
 		return text + ": possibly below primary quorum", unsure
 	case least.Degraded(), most.Degraded():
@@ -234,7 +236,7 @@ func (p *page) device(v *swift.PolicyView, d *ring.Device, name string) {
 		}
 		switch view.StateIn(m) {
 		case swift.Down:
-			look, state = bad, string(view.State)
+			look, state = warn, string(view.State)
 			if view.State == swift.DeviceOK {
 				state = string(m.Kind) + " server does not answer"
 			}

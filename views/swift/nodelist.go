@@ -159,7 +159,7 @@ func countNodes(s *Screen, all []*node) string {
 			odd++
 		}
 	}
-	return tallies(s.look.Theme, len(all), []tally{{good, up, "up"}, {bad, down, "down"}, {unsure, unknown, "unknown"}, {warn, odd, "suspect"}})
+	return tallies(s.look.Theme, len(all), []tally{{good, up, "up"}, {warn, down, "down"}, {unsure, unknown, "unknown"}, {warn, odd, "suspect"}})
 }
 
 var none = kit.Cell{Text: "-"}
@@ -214,7 +214,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 		}
 		q := n.Facts.Quarantined.Value
 		if q.New() > 0 {
-			return kit.Cell{Text: fmt.Sprintf("%d+%d", q.Before.Total(), q.New()), Style: s.look.Theme.Bad}
+			return kit.Cell{Text: fmt.Sprintf("%d+%d", q.Before.Total(), q.New()), Style: s.look.Theme.Warn}
 		}
 		return kit.Cell{Text: fmt.Sprint(q.Total())}
 	}},

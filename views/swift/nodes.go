@@ -268,8 +268,10 @@ func tallies(t *kit.Theme, total int, list []tally) string {
 
 func nodeSign(n *node) sign {
 	switch {
-	case n.State == swift.Down:
+	case n.files.missing > 0, n.State == swift.Up && n.ConfDiffers && n.Facts.Quarantined.Known() && n.Facts.Quarantined.Value.New() > 0:
 		return bad
+	case n.State == swift.Down:
+		return warn
 	case n.State == swift.Unknown:
 		return unsure
 	case n.suspect != "":

@@ -25,7 +25,7 @@ var policyColumns = []struct {
 	{"PARTS", 8, 2, false, func(_ *kit.Theme, v *swift.PolicyView) string { return fmt.Sprint(v.Ring.Partitions()) }},
 	{"DISKS", 7, 3, false, func(_ *kit.Theme, v *swift.PolicyView) string { return fmt.Sprint(v.Devices.Total) }},
 	{"DEGRADED", 12, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, degraded, "") }},
-	{"BELOW QUORUM", 14, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, below, t.Warn) }},
+	{"BELOW QUORUM", 14, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, below, t.Bad) }},
 	{"UNREADABLE", 12, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, unreadable, t.Bad) }},
 }
 
@@ -71,7 +71,9 @@ func (p *page) policyLines(o *swift.Overview) {
 	}
 	p.Lines = append(p.Lines, t.Dim.Paint(line(" ", "RING", func(i int) string { return policyColumns[i].title })))
 	for _, v := range o.Policies {
-		glyph, style := figureSign(v.Figures).Look(t)
+		var now figures
+		now.add(v.Figures)
+		glyph, style := now.sign().Look(t)
 		p.Lines = append(p.Lines, line(style.Paint(glyph), v.Ring.Title(), func(i int) string { return policyColumns[i].text(t, v) }))
 	}
 	for _, text := range meanings(o) {
@@ -137,7 +139,7 @@ func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
 				text, look = text+", full in "+kit.Age(in)+" at this rate", warn
 			}
 			if part >= impact.FullLimit {
-				look = warn
+				look = bad
 			}
 			p.Fact(look, "fullest disk", text)
 		}
@@ -201,7 +203,7 @@ func (p *page) api(o *swift.Overview) {
 	a := o.API
 	switch {
 	case a == nil && o.APIErr != nil:
-		p.Fact(bad, "api", "does not answer: "+words(o.APIErr))
+		p.Fact(warn, "api", "does not answer: "+words(o.APIErr))
 		return
 	case a == nil && len(o.Cluster.Proxies) == 0:
 		p.Dim("no proxy configured: add \"proxies\" to ringside.yaml")
@@ -210,7 +212,7 @@ func (p *page) api(o *swift.Overview) {
 		p.Dim("not read yet")
 		return
 	case o.APIErr != nil:
-		p.Fact(bad, "api", "no answer for "+screen.Since(o.APISince, o.Now)+": "+words(o.APIErr))
+		p.Fact(warn, "api", "no answer for "+screen.Since(o.APISince, o.Now)+": "+words(o.APIErr))
 	}
 	login := a.Account
 	if login == "" {

@@ -108,7 +108,7 @@ func both(f swift.Figures, of func(ring.Counts) int) [2]int {
 	return [2]int{of(f.AtLeast), of(f.AtMost)}
 }
 
-// figureSign returns the severity of a ring's figures.
+// figureSign returns the severity of the figures that a ring would have.
 func figureSign(f swift.Figures) sign {
 	switch {
 	case f.AtLeast.Unreadable > 0:

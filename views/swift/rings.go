@@ -11,7 +11,7 @@ import (
 	"ringside/views/screen"
 )
 
-// ringLines builds the Rings page: a summary of each ring file, and which nodes have which
+// ringLines adds a summary of each ring file, and which nodes have which
 // version.
 func (p *page) ringLines(o *swift.Overview, f *ringFigures) {
 	from := ""

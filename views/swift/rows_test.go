@@ -26,16 +26,16 @@ func TestNodes(t *testing.T) {
 		why  string
 	}{
 		"sw001":     {good, "up", ""},
-		"sw003":     {bad, "silent", ""},
+		"sw003":     {warn, "silent", ""},
 		"sw004":     {unsure, "garbled", ""},
 		"sw005":     {warn, "up", "d2 unmounted"},
 		"sw006":     {warn, "up", "d1 absent"},
 		"sw007":     {warn, "up", "ring object 2 versions behind"},
-		"sw008":     {warn, "up", "stop its auditors: swift.conf differs and quarantine is growing"},
+		"sw008":     {bad, "up", "stop its auditors: swift.conf differs and quarantine is growing"},
 		"sw009":     {good, "up", ""},
 		"sw010":     {warn, "up", "last replication pass ended 5h ago"},
 		"sw011":     {warn, "up", "clock is off by +1m"},
-		"sw012":     {warn, "up", "ring object-1 missing or unreadable"},
+		"sw012":     {bad, "up", "ring object-1 missing or unreadable"},
 		"10.0.0.16": {good, "up", ""},
 	} {
 		n := nodes[name]
@@ -82,12 +82,12 @@ func TestDisks(t *testing.T) {
 		why  string
 	}{
 		"sw001/d1":         {good, "ok", ""},
-		"sw003/d1":         {bad, "silent", "no answer in 2s"},
+		"sw003/d1":         {warn, "silent", "no answer in 2s"},
 		"sw004/d1":         {unsure, "unknown", "404 where recon should be"},
-		"sw005/d2":         {bad, "unmounted", "nothing is mounted there"},
-		"sw006/d1":         {bad, "absent", "missing directory /srv/node/d1"},
+		"sw005/d2":         {warn, "unmounted", "nothing is mounted there"},
+		"sw006/d1":         {warn, "absent", "missing directory /srv/node/d1"},
 		"sw006/backup":     {warn, "stray", "not in any ring, and nothing is mounted there"},
-		"sw009/d3":         {warn, "ok", "96% full, 100% in 2d at this rate"},
+		"sw009/d3":         {bad, "ok", "96% full, 100% in 2d at this rate"},
 		"sw009/d4":         {busy, "filling", "holds 16 % of the data expected for its weight; not every node has replicated since it was first seen"},
 		"sw013/d1":         {busy, "draining", "weight 0, but still holds 6 replicas"},
 		"sw006/lost+found": {},

@@ -25,10 +25,11 @@ type Screen struct {
 	w, h int
 
 	tab    int
+	under  int // the page below locatePage
 	nodes  *nodeList
 	disks  *diskList
-	panes  [pages]*kit.TextPane // for the text pages
-	side   *kit.TextPane        // next to the overview, on wide terminals
+	panes  [pages + 1]*kit.TextPane // for the text pages
+	side   *kit.TextPane            // next to the overview, on wide terminals
 	prompt kit.Prompt
 	detail *detail // nil unless a node is open
 
@@ -45,12 +46,11 @@ const (
 	overviewPage = iota
 	nodesPage
 	disksPage
-	ringsPage
-	locatePage
 	pages
+	locatePage = pages // has no tab: it covers the page on which it was opened
 )
 
-var titles = [pages]string{"Overview", "Nodes", "Disks", "Rings", "Locate"}
+var titles = [pages]string{"Overview", "Nodes", "Disks"}
 
 var _ screen.Screen = (*Screen)(nil)
 
@@ -75,6 +75,9 @@ func (s *Screen) Close()       {}
 // Strip includes the name of the current cluster.
 func (s *Screen) Strip() screen.Strip {
 	strip := screen.Strip{Pages: titles[:], At: s.tab, Over: s.detail != nil}
+	if s.tab == locatePage {
+		strip.At, strip.Over = s.under, true
+	}
 	if s.o != nil {
 		strip.Note = s.o.Cluster.Name
 		if n := len(s.snap.Clusters); n > 1 {
@@ -259,6 +262,8 @@ func (s *Screen) Back() bool {
 			s.fill()
 		}
 		return true
+	case s.tab == locatePage:
+		s.Turn(s.under)
 	case s.list() != nil && s.list().Unfilter():
 	case s.unmark():
 	case s.tab != overviewPage:

@@ -269,7 +269,7 @@ func TestProbe(t *testing.T) {
 		older.Status = actions.Interrupted
 		w.runs = []actions.RunRecord{other, elsewhere, run, older}
 		r.Tick()
-		r.Press("end").See(parts...)
+		r.Press("home", "pgdown", "pgdown").See(parts...)
 	}
 	r.Miss("test object")
 	see("writing, reading back and deleting an object")
@@ -293,7 +293,7 @@ func TestClusters(t *testing.T) {
 	r.Answer(kit.Item{ID: "backup"})
 	r.See("backup (2 of 2)", "? 16 unknown").Miss("marked")
 	r.Press("L").Text("gold 7").Press("enter").See("gold, partition 7")
-	r.screen.Show("cluster//objects")
+	r.Press("esc").See("[Nodes]").screen.Show("cluster//objects")
 	r.See("objects (1 of 2)")
 	newRobot(t, calm(t, 4, 2), 80, 21).Press("C")
 }

@@ -62,10 +62,6 @@ func (s *Screen) fill() {
 	case overviewPage:
 		s.fillOverview()
 		return
-	case ringsPage:
-		if s.o != nil {
-			p.ringLines(s.o, &s.figures)
-		}
 	case locatePage:
 		if s.o != nil {
 			p.locateLines(s.o, s.found)
@@ -106,6 +102,9 @@ func (s *Screen) fillOverview() {
 	}
 	if s.o == nil || s.o.Rings == nil {
 		s.side.SetLines(nil)
+	} else {
+		p.Head("Ring files")
+		p.ringLines(s.o, &s.figures)
 	}
 	s.panes[overviewPage].SetLines(p.Lines)
 }

@@ -97,7 +97,7 @@ func (k Kind) Look(t *kit.Theme) kit.HeatSign {
 	return [kinds]kit.HeatSign{
 		On: {Glyph: g.Lit, Style: t.Good}, Off: {Glyph: g.Unlit, Style: t.Off}, Turning: {Glyph: g.Busy, Style: t.Busy},
 		Unknown: {Glyph: g.Stale, Style: t.Unknown}, Silent: {Glyph: g.Unknown, Style: t.Unknown},
-		Unreadable: {Glyph: g.Barred, Style: t.Bad}, Unread: {Glyph: g.Empty, Style: t.Dim}, NoBMC: {Glyph: g.Bullet, Style: t.Dim},
+		Unreadable: {Glyph: g.Barred, Style: t.Warn}, Unread: {Glyph: g.Empty, Style: t.Dim}, NoBMC: {Glyph: g.Bullet, Style: t.Dim},
 	}[k]
 }
 
