@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
@@ -40,12 +41,36 @@ func (r planner) tagActions() (out []actions.Action) {
 		a := r.action(x.verb, x.help)
 		x.arg.Required = true
 		a.Args = []actions.Arg{x.arg}
+		if x.verb == "extend" {
+			a.Args[0].Required = false
+			a.Args = append(a.Args, longer)
+		}
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return r.buildTags(ctx, env, x.verb, targets, args)
 		}
 		out = append(out, a)
 	}
 	return out
+}
+
+// longer is the other way to give a new end date.
+var longer = actions.Arg{Name: "for", Help: "how much longer instead, such as 3d or 2w; from now if there is no end date ahead", Check: func(text string) error {
+	if d, err := human.ParseSpan(text); err != nil || d <= 0 {
+		return errors.New("must be " + human.SpanExample)
+	}
+	return nil
+}}
+
+// newEnd returns the end date that the arguments ask for, or "".
+func newEnd(args actions.Args, in cloud.Instance, now time.Time) string {
+	d, err := human.ParseSpan(args["for"])
+	if err != nil {
+		return args["until"]
+	}
+	if in.Until.After(now) {
+		now = in.Until
+	}
+	return now.Add(d).UTC().Format(time.RFC3339)
 }
 
 func parseTags(text string) (map[string]string, error) {
@@ -84,6 +109,9 @@ func (r planner) buildTags(ctx context.Context, env *actions.Env, verb string, t
 	if err != nil {
 		return nil, &actions.ArgumentError{Err: err}
 	}
+	if verb == "extend" && (args["until"] == "") == (args["for"] == "") {
+		return nil, &actions.ArgumentError{Err: errors.New("extend needs either --until DATE or --for DURATION")}
+	}
 	now, err := r.read(ctx, targets)
 	if err != nil {
 		return nil, err
@@ -93,7 +121,7 @@ func (r planner) buildTags(ctx context.Context, env *actions.Env, verb string, t
 	for i, t := range targets {
 		c, _ := r.client(t) // already looked up by read
 		set, was := maps.Clone(common), map[string]string{}
-		for key, value := range map[string]string{ownerKey(c, now[i]): args["owner"], cloud.TagUntil: args["until"]} {
+		for key, value := range map[string]string{ownerKey(c, now[i]): args["owner"], cloud.TagUntil: newEnd(args, now[i], env.Now())} {
 			if value != "" {
 				set[key] = sanitize.Line(value)
 			}

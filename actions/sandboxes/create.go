@@ -87,7 +87,7 @@ func (c creation) withdraw(ctx context.Context, log sandbox.Log) error {
 func (c creation) unwanted(ctx context.Context) error {
 	s, _, err := c.Read(ctx)
 	if err == nil && !s.Deleting && s.Ends.After(c.lease.Ends) {
-		return fmt.Errorf("it was extended until %s; to delete it anyway, run: ringside sandbox drop %s", stamp(s.Ends), s.Name)
+		return fmt.Errorf("it was extended until %s; to delete it anyway, run: ringside sandbox remove %s", stamp(s.Ends), s.Name)
 	}
 	return err
 }

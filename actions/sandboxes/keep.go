@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/human"
+	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
 )
@@ -51,7 +52,13 @@ func (b *planner) uncounted(s *sandbox.Sandbox) {
 var extend = verb{
 	Action: actions.Action{ID: ExtendID, Verb: "extend", Title: "Extend sandboxes", Help: "Keep sandboxes for longer.",
 		Args: []actions.Arg{{Name: "by", Default: "1d", Help: "how much longer, such as 8h or 3d; from now if the lease has ended", Check: checkLifetime,
-			Suggest: func(*actions.Env, []fleet.Target) string { return "1d" }}}},
+			Suggest: func(*actions.Env, []fleet.Target) string { return "1d" }},
+			{Name: "until", Help: "their last day instead, such as 2026-12-31", Check: func(text string) error {
+				if _, err := cloud.ParseUntil(text); err != nil {
+					return errors.New("it must be a date such as 2026-12-31")
+				}
+				return nil
+			}}}},
 	harmless: true,
 	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
 		if s.Deleting {
@@ -60,6 +67,11 @@ var extend = verb{
 		by, _ := fleet.ParseLifetime(b.args["by"])
 		if it.To = s.Ends.Add(by); s.Ends.Before(b.set.Now()) {
 			it.To = b.set.Now().Add(by).Truncate(time.Second)
+		}
+		if until, err := cloud.ParseUntil(b.args["until"]); err == nil {
+			if it.To = until; !until.After(s.Ends) || until.Before(b.set.Now()) {
+				return b.say("not-later", actions.Warn, s, "it cannot be extended to a day that has passed or is before its end, %s", stamp(s.Ends))
+			}
 		}
 		b.tooLong(s, it.To)
 		if why := b.Facts[s.RunsOn.Name].Skewed(); why != "" {

@@ -96,16 +96,16 @@ func lastWord(x actions.Action) string {
 // CheckArgs validates the command line before anything is read.
 func CheckArgs(c *cobra.Command, x actions.Action, args []string, values actions.Args) error {
 	if len(args) > 1 && !x.Many {
-		return Usagef("%s takes one %s, got %d", x.Verb, x.Takes, len(args))
+		return Usagef("%s takes one %s, got %d", c.Name(), x.Takes, len(args))
 	}
 	for _, arg := range x.Args {
 		v := values[arg.Name]
 		if arg.Required && v == "" {
-			return Usagef("%s needs --%s: %s", x.Verb, arg.Name, arg.Help)
+			return Usagef("%s needs --%s: %s", c.Name(), flagName(c, arg.Name), arg.Help)
 		}
 		if arg.Check != nil && (v != "" || c.Flags().Changed(arg.Name)) { // the value may come from an unset script variable
 			if err := arg.Check(v); err != nil {
-				return Usagef("--%s %q: %w", arg.Name, v, err)
+				return Usagef("--%s %q: %w", flagName(c, arg.Name), v, err)
 			}
 		}
 	}

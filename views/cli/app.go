@@ -261,7 +261,7 @@ func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actio
 
 // NewRunner returns the runner for this invocation's plans.
 func (a *App) NewRunner(env *actions.Env, changed func()) *actions.Runner {
-	r := actions.NewRunner(env, a.Actions, actions.Options{ReadOnly: a.Flags.ReadOnly, Changed: changed})
+	r := a.cancellable(env, actions.Options{ReadOnly: a.Flags.ReadOnly, Changed: changed})
 	a.Runner.Store(r)
 	return r
 }

@@ -35,3 +35,8 @@ func (a *App) offerBuilt(rec actions.RunRecord) {
 		}
 	}
 }
+
+// HasBuild reports whether the configuration has a build of that name.
+func (a *App) HasBuild(name string) bool {
+	return slices.ContainsFunc(fleet.Builds.Of(a.peek()), func(b fleet.Build) bool { return b.Name == name })
+}

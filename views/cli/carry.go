@@ -225,7 +225,7 @@ func (a *App) follow(ctx context.Context, r *actions.Runner, id string, j Job, n
 				if rec.ID != id {
 					continue
 				}
-				if line := waits.Next(rec, now); line != "" && rec.Kind != oneoff.ID { // its command has the screen
+				if line := waits.Next(rec, now); line != "" && !oneoff.Is(rec.Kind) { // its command has the screen
 					fmt.Fprintln(a.Err, a.Glyphs().Busy, line)
 				}
 			}
@@ -304,7 +304,7 @@ func (a *App) progress(rec actions.RunRecord, told map[int]time.Time) {
 			line += ": " + s.Why()
 		}
 		fmt.Fprintln(a.Err, line)
-		if rec.Kind == hosts.RunID || rec.Kind == oneoff.ID || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
+		if rec.Kind == hosts.RunID || oneoff.Is(rec.Kind) || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
 			continue // the output is available from "ringside runs show"
 		}
 		if s.Target.Kind == fleet.KindBuild { // the build's log was shown while it ran

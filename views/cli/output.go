@@ -73,12 +73,12 @@ func (a *App) tabulate(heads []Head, n int, at func(row, column int) Cell) error
 	return err
 }
 
-// encode prints n flat objects as YAML, or as JSON with one object per line.
+// encode prints n objects as YAML, or as JSON with one object per line.
 func (a *App) encode(n int, at func(i int) any) (err error) {
 	a.encoded = true
 	lines := make([][]byte, n)
 	for i := range lines {
-		if lines[i], err = PlainJSON(at(i)); err != nil {
+		if lines[i], err = wholeRow(at(i)); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 // problemRow is one problem in status output.
 type problemRow struct {
 	Kind     string     `json:"kind"` // problem
+	ID       string     `json:"id"`
 	Severity string     `json:"severity"`
 	System   string     `json:"system"`
 	Subject  string     `json:"subject"`
@@ -30,7 +31,7 @@ func (a *App) ProblemSection(problems []impact.Problem) Section {
 		subjects[p.ID] = p.Subject.String()
 	}
 	for _, p := range problems {
-		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked}
+		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", ID: p.ID, Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked}
 		if !p.Since.IsZero() {
 			r.Since = &p.Since
 		}

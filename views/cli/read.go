@@ -132,8 +132,8 @@ type EngineRow struct {
 	Site        string  `json:"site"`
 	Environment string  `json:"environment"`
 	Reachable   bool    `json:"reachable"`
-	Version     string  `json:"version"`
-	API         string  `json:"api"`
+	Version     Known   `json:"version"`
+	API         Known   `json:"api"`
 	Containers  int     `json:"containers"`
 	Running     int     `json:"running"`
 	Unhealthy   int     `json:"unhealthy"`
@@ -175,7 +175,7 @@ func (w *Engines) engineRow(e fleet.Engine, problems []impact.Problem) EngineRow
 	if f == nil {
 		return r
 	}
-	r.Reachable, r.Version, r.API, r.CPUs, r.Memory, r.Insecure = true, f.Version, f.API, f.CPUs, f.Memory, f.Insecure
+	r.Reachable, r.Version, r.API, r.CPUs, r.Memory, r.Insecure = true, Known(f.Version), Known(f.API), f.CPUs, f.Memory, f.Insecure
 	r.Containers = len(f.Containers)
 	for _, c := range f.Containers {
 		switch {

@@ -94,6 +94,9 @@ func lookUp(root *cobra.Command, args []string) (*cobra.Command, []string, error
 	return c, rest, err
 }
 
+// isGroup reports whether a command takes only the names of its commands.
+func isGroup(c *cobra.Command) bool { return c.HasSubCommands() && c.Use == c.Name() }
+
 func newRoot() *cobra.Command {
 	root := tree(newApp(cli.Options{Extra: withDemo}))
 	root.InitDefaultHelpCmd()
@@ -121,7 +124,7 @@ func TestDocsParse(t *testing.T) {
 			if err == nil {
 				err = c.ValidateArgs(c.Flags().Args())
 			}
-			if err != nil || c.HasSubCommands() && c.Flags().NArg() > 0 {
+			if err != nil || isGroup(c) && c.Flags().NArg() > 0 {
 				t.Errorf("%s: ringside %s: %v", path, strings.Join(args, " "), err)
 			}
 		}
@@ -156,7 +159,7 @@ func unknownWord(root *cobra.Command, args []string) string {
 	c.InitDefaultHelpFlag()
 	for i, w := range rest {
 		name, isFlag := strings.CutPrefix(strings.Split(w, "=")[0], "--")
-		if isFlag && name != "" && c.Flag(name) == nil || i == 0 && !isFlag && c.HasSubCommands() && w == strings.ToLower(w) {
+		if isFlag && name != "" && c.Flag(name) == nil || i == 0 && !isFlag && isGroup(c) && w == strings.ToLower(w) {
 			return w
 		}
 	}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	changescli "ringside/views/changes/cli"
@@ -138,7 +140,7 @@ Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node
 			}
 			list = append(list, h)
 		}
-		return changeHolds(ctx, a, list, func(ctx context.Context, h actions.Hold) error { return a.Ledger().Hold(ctx, h) })
+		return changeHolds(ctx, a, list, "", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Hold(ctx, h) })
 	})
 	return c
 }
@@ -289,7 +291,7 @@ func holdRelease(a *cli.App) *cobra.Command {
 					return cli.Usagef("%q is ambiguous: %s", arg, strings.Join(names, ", "))
 				}
 			}
-			return changeHolds(ctx, a, list, func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h.Target.Key()) })
+			return changeHolds(ctx, a, list, "released", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h.Target.Key()) })
 		})}
 }
 
@@ -331,23 +333,34 @@ func holdsOn(ctx context.Context, a *cli.App, all []actions.Hold, name string) (
 }
 
 // changeHolds writes or releases holds and prints them.
-func changeHolds(ctx context.Context, a *cli.App, list []actions.Hold, change func(context.Context, actions.Hold) error) error {
+func changeHolds(ctx context.Context, a *cli.App, list []actions.Hold, done string, change func(context.Context, actions.Hold) error) error {
+	named := func(ctx context.Context, h actions.Hold) error {
+		if err := change(ctx, h); err != nil {
+			return fmt.Errorf("%s: %w", h.Target, err)
+		}
+		return nil
+	}
+	return changeRecords(ctx, a, list, "hold", done, named, func() error { return cli.Emit(a, holdRows(list), holdColumns) })
+}
+
+// changeRecords changes each entry of the ledger in list, prints them, and says what was done.
+func changeRecords[T any](ctx context.Context, a *cli.App, list []T, noun, done string, change func(context.Context, T) error, print func() error) error {
 	if a.Flags.ReadOnly {
 		return actions.ErrReadOnly
 	}
 	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
 	defer cancel()
-	for i, h := range list {
-		if a.Flags.DryRun {
-			continue
-		}
-		if err := change(ctx, h); err != nil {
-			return fmt.Errorf("%s: %w; %d of %d holds were changed", h.Target, err, i, len(list))
+	for i := 0; i < len(list) && !a.Flags.DryRun; i++ {
+		if err := change(ctx, list[i]); err != nil {
+			return fmt.Errorf("%w; %d of %s were changed", err, i, human.Count(len(list), noun))
 		}
 	}
 	a.WarnIfAlone(a.TeamState(ctx), "other bastions will not see this for now")
-	if err := cli.Emit(a, holdRows(list), holdColumns); err != nil || !a.Flags.DryRun {
-		return err
+	if a.Flags.DryRun {
+		return cmp.Or(print(), cli.ExitQuietly(cli.ExitPlanned))
 	}
-	return cli.ExitQuietly(cli.ExitPlanned)
+	if a.Flags.Output == "table" && done != "" {
+		a.Printf("%s %s:\n", done, human.Count(len(list), noun))
+	}
+	return print()
 }

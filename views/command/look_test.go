@@ -24,28 +24,28 @@ func TestShapes(t *testing.T) {
 	for title, args := range map[string][]string{
 		"containers list": {"containers", "list"}, "containers show": {"containers", "show", "db"}, "status": {"status"},
 		"runs list": {"runs", "list"}, "runs show": {"runs", "show", id}, "hold list": {"hold", "list"}, "check": {"check"},
-		"--dry-run": {"containers", "start", "db", "--dry-run", "--override", "x"}, "containers stop": {"containers", "stop", "dev/web", "--yes"},
+		"--dry-run": {"containers", "start", "db", "--dry-run", "--override", "x"}, "Results of a plan": {"containers", "stop", "dev/web", "--yes"},
 	} {
 		documented(t, title, decode(t, b.run(t, append(args, "-o", "json")...).out))
 	}
 }
 
-// documented reports row keys that are missing from docs/command-line.md.
+// documented reports row keys that are missing from docs/json.md.
 func documented(t *testing.T, title string, rows []map[string]any) {
 	t.Helper()
-	doc, err := os.ReadFile("../../docs/command-line.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	if len(rows) == 0 {
 		t.Errorf("%s: no rows", title)
 	}
-	_, section, _ := strings.Cut(string(doc), "\n### "+title+"\n")
-	section, _, _ = strings.Cut(section, "\n### ")
+	section := jsonSection(t, title)
+	if title == "status" {
+		for _, other := range statusRows {
+			section += jsonSection(t, other)
+		}
+	}
 	for _, row := range rows {
 		for _, key := range slices.Sorted(maps.Keys(row)) {
 			if !strings.Contains(section, "`"+key+"`") {
-				t.Errorf("%s: key %q is not in docs/command-line.md", title, key)
+				t.Errorf("%s: key %q is not in docs/json.md", title, key)
 			}
 			if nested, is := row[key].(map[string]any); is {
 				t.Errorf("%s: %s is not flat: %v", title, key, nested)

@@ -8,6 +8,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 	installscli "ringside/views/installs/cli"
+	sandboxescli "ringside/views/sandboxes/cli"
 	servecli "ringside/views/serve/cli"
 	teamcli "ringside/views/team/cli"
 )
@@ -37,7 +38,10 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	for _, s := range a.Entries() {
 		root.AddCommand(cli.Grouped("act", s.Commands()...)...)
 	}
-	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), servecli.Command(a), installscli.TestCommand(a))...)
+	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), ackCommand(a), servecli.Command(a), installscli.TestCommand(a))...)
+	if cost, _, err := root.Find([]string{"cost"}); err == nil { // one noun for two systems
+		cost.AddCommand(sandboxescli.Cost(a))
+	}
 	root.AddCommand(cli.Grouped("set", initFile(a), checkCommand(a), teamcli.Command(a), schemaCommand(a))...)
 	if a.Extra != nil {
 		root.AddCommand(cli.Grouped("set", a.Extra(a, tree))...)
@@ -46,7 +50,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.SetHelpCommandGroupID("look")
 	root.AddCommand(versionCommand(a), man(a, root))
 	root.AddCommand(topics()...)
-	walk(root, readSpans)
+	spell(root)
 	return root
 }
 

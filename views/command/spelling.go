@@ -1,11 +1,94 @@
 package command
 
 import (
+	"cmp"
+	"slices"
+	"strings"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"ringside/backends/base/human"
+	"ringside/views/cli"
 )
+
+// This file gives the commands of all systems one language. Commands and flags take their names
+// from actions, whose IDs and arguments are stored with runs, so they are respelled here.
+
+// nouns lists the spellings of each noun. All of them work.
+var nouns = [][]string{
+	{"ack", "acks"}, {"build", "builds"}, {"change", "changes"}, {"container", "containers"}, {"cost", "costs"}, {"device", "devices"},
+	{"endpoint", "endpoints"}, {"engine", "engines"}, {"hold", "holds"}, {"host", "hosts"}, {"image", "images"}, {"install", "installs"},
+	{"instance", "instances"}, {"limit", "limits"}, {"node", "nodes"}, {"plugin", "plugins"}, {"registry", "registries"}, {"ring", "rings"}, {"run", "runs"},
+	{"sandbox", "sandboxes"}, {"sensor", "sensors"}, {"service", "services"}, {"sync", "syncs"}, {"tag", "tags"}, {"team", "teams"}, {"test", "tests"},
+	{"unit", "units"}, {"volume", "volumes"}, {"action", "actions"},
+}
+
+// verbs maps the one verb for an idea to the other words for it, which work as hidden aliases.
+var verbs = map[string][]string{
+	"list":    {"ls"},
+	"show":    {"inspect", "describe"},
+	"logs":    {"log"},
+	"remove":  {"delete", "drop", "rm"},
+	"restart": {"reboot"},
+}
+
+// guesses maps commands to the words that people try for them. Those are hidden aliases, unless
+// another command has the name.
+var guesses = map[string][]string{
+	"list": {"status", "ps"}, "status": {"list", "ls"}, "info": {"show"}, "release": {"remove", "delete", "rm"},
+	"up": {"create"}, "sleep": {"stop"}, "wake": {"start"}, "bill": {"cost"},
+}
+
+// respelled maps a command, or a noun for all its commands, to its flags' old and current names.
+var respelled = map[string]map[string]string{
+	"build":               {"tag": "image-tag"},
+	"rebuild":             {"tag": "image-tag"},
+	"containers pull":     {"ref": "image"},
+	"containers recreate": {"watch": "verify"},
+	"diff":                {"all": "identical"},
+	"engines pull":        {"ref": "image"},
+	"power":               {"stop-after": "max-failures", "max": "limit"},
+	"registry digest":     {"long": "details"},
+	"sandbox extend":      {"by": "for"},
+	"sandbox up":          {"wait": "wait-healthy"},
+	"swift probe":         {"policy": "storage-policy"},
+	"sync run":            {"tag": "image-tag"},
+	"sync status":         {"tags": "each"},
+}
+
+// spell applies the tables above to a finished tree.
+func spell(root *cobra.Command) {
+	shown, usage := map[*cobra.Command][]string{}, root.UsageFunc()
+	root.SetUsageFunc(func(c *cobra.Command) error { // lists only the aliases that are not hidden
+		defer func(all []string) { c.Aliases = all }(c.Aliases)
+		c.Aliases = shown[c]
+		return usage(c)
+	})
+	walk(root, func(c *cobra.Command) {
+		readSpans(c)
+		if !c.HasParent() {
+			return
+		}
+		path := pathOf(c)
+		noun, _, _ := strings.Cut(path, " ")
+		for _, key := range slices.Compact([]string{noun, path}) {
+			for old, name := range respelled[key] {
+				cli.Respell(c, old, name)
+			}
+		}
+		if c.Flags().Lookup("for") != nil && c.Flags().Lookup("until") != nil {
+			c.MarkFlagsMutuallyExclusive("for", "until")
+		}
+		respellVerb(c)
+		c.Example = cmp.Or(c.Example, examplesOf(pathOf(c)))
+	})
+	walk(root, func(c *cobra.Command) {
+		if c.HasParent() {
+			shown[c] = addAliases(c)
+		}
+	})
+}
 
 // walk calls visit for c and all commands under it.
 func walk(c *cobra.Command, visit func(*cobra.Command)) {
@@ -13,6 +96,45 @@ func walk(c *cobra.Command, visit func(*cobra.Command)) {
 	for _, sub := range c.Commands() {
 		walk(sub, visit)
 	}
+}
+
+// pathOf returns a command's words after "ringside".
+func pathOf(c *cobra.Command) string {
+	_, path, _ := strings.Cut(c.CommandPath(), " ")
+	return path
+}
+
+func respellVerb(c *cobra.Command) {
+	for verb, others := range verbs {
+		if slices.Contains(others, c.Name()) {
+			parent := c.Parent()
+			parent.RemoveCommand(c) // so that it is sorted again
+			c.Use = verb + strings.TrimPrefix(c.Use, c.Name())
+			parent.AddCommand(c)
+		}
+	}
+}
+
+// addAliases returns the aliases that the help lists.
+func addAliases(c *cobra.Command) (shown []string) {
+	add := func(words []string) {
+		for _, w := range words {
+			if !slices.ContainsFunc(c.Parent().Commands(), func(o *cobra.Command) bool { return o.Name() == w || o.HasAlias(w) }) {
+				c.Aliases = append(c.Aliases, w)
+			}
+		}
+	}
+	for _, forms := range nouns {
+		if slices.Contains(forms, c.Name()) && (c.Name() == forms[1] || !c.Parent().HasParent()) { // "hosts run" is a verb
+			add(forms)
+		}
+	}
+	shown = slices.Clone(c.Aliases)
+	if c.Parent().HasParent() {
+		add(verbs[c.Name()])
+		add(guesses[c.Name()])
+	}
+	return shown
 }
 
 // spanFlag makes a duration flag take the same grammar as the configuration file.

@@ -20,6 +20,7 @@ func init() {
 		"roles:service.rollback": "rollback web",
 		"roles:service.retire":   "retire web",
 		"roles:service.exec":     "services exec web --yes -- echo hello",
+		"roles:container.exec":   "containers exec e1/db --yes -- echo hello",
 	}, theme{[]string{"roles:", "roles:service.deploy", "roles:service.deploy", "roles:service.rollback"}, "{e1|e2}", "deploy web 3 --swap", []int{12, 40},
 		[]string{"{silent|silent|slow} {e1|e2|haproxy-2}", "heal", "move-scheduler now", "wait {2s|30s}"}})
 }

@@ -1,4 +1,4 @@
-// Package oneoff implements the action that runs a command or a shell in a service's live release.
+// Package oneoff implements the actions that run a command or a shell in a service's live release, or in any container.
 package oneoff
 
 import (
@@ -24,6 +24,14 @@ import (
 
 // ID is the action's ID.
 const ID = "service.exec"
+
+// Is reports whether a kind of run is a command in a container.
+func Is(kind string) bool { return kind == ID || kind == ContainerID }
+
+// Engines finds the fleet's engines by name.
+type Engines interface {
+	Engine(name string) (*docker.Engine, bool)
+}
 
 // limit is how long Ringside stays attached to a command.
 const limit = 24 * time.Hour
@@ -52,7 +60,7 @@ func Action(w services.World) actions.Action {
 	return actions.Action{
 		ID: ID, Verb: "exec", Title: "Run a command", Takes: fleet.KindService, Help: "Run a command or a shell in a container of the live release.",
 		Args: []actions.Arg{
-			{Name: "command", Required: true, Help: "the command to run with sh, or its arguments as a JSON list"},
+			commandArg,
 			{Name: "role", Help: "run it in this worker or singleton (default: the web role)"},
 			{Name: "engine", Help: "run it on this engine (default: the first that has the role)"},
 		},
@@ -62,13 +70,9 @@ func Action(w services.World) actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			user, _ := ctx.Value(userKey{}).(User)
-			var argv []string
-			if json.Unmarshal([]byte(args["command"]), &argv) != nil {
-				argv = []string{"sh", "-c", args["command"]}
-			}
-			if len(argv) == 0 && user.Terminal == nil {
-				return nil, &actions.ArgumentError{Err: errors.New("exec: a shell needs a terminal; give a command after --")}
+			user, argv, err := asked(ctx, args)
+			if err != nil {
+				return nil, err
 			}
 			st := services.Now(ctx, env, w, s)
 			if st.Live == "" {
@@ -86,15 +90,33 @@ func Action(w services.World) actions.Action {
 			}
 			return p, err
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
-			return plan(w, p, func(context.Context, actions.Progress, *docker.Engine) error {
-				return actions.NothingDone(errors.New("a command cannot be resumed; run it again"))
-			})
-		},
+		Rebuild: rebuild(w),
+	}
+}
+
+var commandArg = actions.Arg{Name: "command", Required: true, Help: "the command to run with sh, or its arguments as a JSON list"}
+
+// asked returns who asks for a command, and its arguments. A shell has none.
+func asked(ctx context.Context, args actions.Args) (user User, argv []string, err error) {
+	user, _ = ctx.Value(userKey{}).(User)
+	if json.Unmarshal([]byte(args["command"]), &argv) != nil {
+		argv = []string{"sh", "-c", args["command"]}
+	}
+	if len(argv) == 0 && user.Terminal == nil {
+		err = &actions.ArgumentError{Err: errors.New("exec: a shell needs a terminal; give a command after --")}
+	}
+	return user, argv, err
+}
+
+func rebuild(w Engines) func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) {
+	return func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+		var p params
+		if err := json.Unmarshal(raw, &p); err != nil {
+			return nil, fmt.Errorf("cannot read its parameters: %w", err)
+		}
+		return plan(w, p, func(context.Context, actions.Progress, *docker.Engine) error {
+			return actions.NothingDone(errors.New("a command cannot be resumed; run it again"))
+		})
 	}
 }
 
@@ -132,7 +154,7 @@ func choose(st impact.Service, role, engine string) (fleet.Target, error) {
 }
 
 // plan locks the container and not the service, so that an open shell never delays a rollback.
-func plan(w services.World, p params, do func(context.Context, actions.Progress, *docker.Engine) error) (*actions.Plan, error) {
+func plan(w Engines, p params, do func(context.Context, actions.Progress, *docker.Engine) error) (*actions.Plan, error) {
 	e, ok := w.Engine(p.Container.Scope)
 	if !ok {
 		return nil, fmt.Errorf("engine %s is not in the fleet any more", p.Container.Scope)
@@ -142,7 +164,11 @@ func plan(w services.World, p params, do func(context.Context, actions.Progress,
 	if sanitize.Line(shown) != shown { // the user must see control characters before confirming
 		shown = sanitize.Line(strconv.Quote(shown))
 	}
-	return &actions.Plan{Kind: ID, Params: raw, Targets: []fleet.Target{p.Container}, Parallel: 1, Title: fmt.Sprintf("run in %s: %s", p.Service, shown),
+	kind := ID
+	if p.Service == "" {
+		kind = ContainerID
+	}
+	return &actions.Plan{Kind: kind, Params: raw, Targets: []fleet.Target{p.Container}, Parallel: 1, Title: fmt.Sprintf("run in %s: %s", cmp.Or(p.Service, p.Container.String()), shown),
 		Steps: []actions.Step{{Target: p.Container, Key: services.StepExec, Name: "run in " + p.Container.String(), Timeout: limit, Once: true, Detached: true, Final: "a command cannot be undone",
 			Done:   func(context.Context) (bool, error) { return false, nil },
 			Undone: func(context.Context) (bool, error) { return false, nil },

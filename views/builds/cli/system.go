@@ -39,14 +39,41 @@ func System(a *cli.App) cli.System {
 			return cli.SectionOf(a, buildRows(builds.Items(snap)), buildColumns, nil)
 		},
 		Commands: func() []*cobra.Command {
-			c := cli.Group("builds", "Builds: their results and machine images")
-			c.AddCommand(buildsList(a), buildsShow(a), buildsImages(a))
-			acts := a.CommandsOf(plans.RunID, plans.RebuildID)
-			acts[0].Example = "  ringside build web\n  ringside build web --tag 1.9.7 --swap"
-			acts[1].Example = "  ringside rebuild web search --dry-run"
-			return append(acts, c)
+			old := a.CommandsOf(plans.RebuildID)[0]
+			old.Hidden = true // it is now "build rebuild"
+			return []*cobra.Command{buildCommand(a), old}
 		},
 	}
+}
+
+// buildCommand returns the `build` command. `build NAME` is short for `build run NAME`.
+func buildCommand(a *cli.App) *cobra.Command {
+	acts := a.CommandsOf(plans.RunID, plans.RunID, plans.RebuildID)
+	c, run, rebuild := acts[0], acts[1], acts[2]
+	c.Long, c.Short = c.Short+".", "Builds: build images, and see what they made"
+	c.Example = "  ringside build web\n  ringside build web --image-tag 1.9.7 --swap\n  ringside build list"
+	run.Use, run.Example = "run BUILD...", "  ringside build run web --deploy"
+	rebuild.Example = "  ringside build rebuild web search --dry-run"
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
+	c.AddCommand(cli.Grouped("look", buildsList(a), buildsShow(a), buildsImages(a))...)
+	c.AddCommand(run, rebuild)
+	start := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) == 0 && c.CalledAs() == "builds" {
+			return c.Help()
+		}
+		return start(c, args)
+	}
+	for _, sub := range c.Commands() { // "build images" still starts a build that is named images
+		own := sub.RunE
+		sub.RunE = func(sub *cobra.Command, args []string) error {
+			if !slices.Contains(a.Args, "builds") && a.HasBuild(sub.CalledAs()) {
+				return start(c, append([]string{sub.CalledAs()}, args...))
+			}
+			return own(sub, args)
+		}
+	}
+	return c
 }
 
 // buildChoice selects builds by name.
@@ -58,7 +85,7 @@ func (buildChoice) Flags(a *cli.App, cmd *cobra.Command) {
 
 func (buildChoice) Check(args []string) error {
 	if len(args) == 0 {
-		return cli.Usagef("which build? See ringside builds list")
+		return cli.Usagef("which build? See ringside build list")
 	}
 	return nil
 }

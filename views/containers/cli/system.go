@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/containers"
 	"ringside/actions/impact"
+	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
@@ -21,7 +22,7 @@ import (
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
 	s := containers.System(a.Docker, a.Flags.ReadOnly)
-	s.Actions, s.Guards, s.Checks = plans.Actions(a), plans.Guards(a), engineChecks(a)
+	s.Actions, s.Guards, s.Checks = append(plans.Actions(a), oneoff.InContainer(a)), plans.Guards(a), engineChecks(a)
 	return cli.System{
 		System:   s,
 		Commands: func() []*cobra.Command { return []*cobra.Command{containersCommand(a), enginesCommand(a)} },
@@ -74,7 +75,7 @@ var engineColumns = []cli.Column[cli.EngineRow]{
 	{Title: "UP", Right: true, Cell: cli.NumberCell(func(r cli.EngineRow) int { return r.Running })},
 	{Title: "UNHEALTHY", Right: true, Cell: cli.NumberCell(func(r cli.EngineRow) int { return r.Unhealthy })},
 	{Title: "STOPPED", Right: true, Cell: cli.NumberCell(func(r cli.EngineRow) int { return r.Stopped })},
-	{Title: "VERSION", Drop: 2, Cell: cli.TextCell(func(r cli.EngineRow) string { return r.Version })},
+	{Title: "VERSION", Drop: 2, Cell: cli.TextCell(func(r cli.EngineRow) string { return string(r.Version) })},
 	{Title: "TOOK", Drop: 3, Right: true, Cell: cli.TextCell(func(r cli.EngineRow) string { return fmt.Sprintf("%.0fms", r.Answer*1000) })},
 }
 

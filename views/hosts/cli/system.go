@@ -102,10 +102,10 @@ type hostFacts struct {
 	Trouble     fleet.Trouble `json:"trouble"` // why it is unknown, in a word or two
 	Error       string        `json:"error"`
 	Findings    []hostFinding `json:"findings"`
-	Kernel      string        `json:"kernel"`
-	Installed   string        `json:"kernel_installed"`
+	Kernel      cli.Known     `json:"kernel"`
+	Installed   cli.Known     `json:"kernel_installed"`
 	Uptime      *float64      `json:"uptime_seconds"`
-	Marker      fleet.Marker  `json:"marker"`
+	Marker      *fleet.Marker `json:"marker"`
 	Units       []survey.Unit `json:"units"`
 	Bonds       []survey.Bond `json:"bonds"`
 	Disks       []survey.Disk `json:"disks"`
@@ -130,7 +130,7 @@ func factsOf(r *impact.HostReport) hostFacts {
 		row.State, row.Trouble, row.Error = "unknown", fleet.TroubleOf(err), fleet.Reason(err)
 	}
 	if f := r.Facts; f != nil {
-		row.Kernel, row.Installed, row.Marker, row.Uptime = f.Kernel, f.Installed, f.Marker, new(f.Uptime.Seconds())
+		row.Kernel, row.Installed, row.Marker, row.Uptime = cli.Known(f.Kernel), cli.Known(f.Installed), &f.Marker, new(f.Uptime.Seconds())
 		row.Units, row.Bonds, row.Disks = append([]survey.Unit{}, f.Units...), append([]survey.Bond{}, f.Bonds...), append([]survey.Disk{}, f.Disks...)
 	}
 	return row

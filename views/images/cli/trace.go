@@ -156,7 +156,7 @@ func traceFile(ctx context.Context, w *trace.World, path string) (*trace.Trace, 
 	if t := w.Trace(m.SHA256); t.Found() {
 		return t, nil
 	}
-	return nil, cli.Exitf(cli.ExitFailed, "no recorded build produced %s: its SHA-256 is %s; see ringside builds images", path, m.SHA256)
+	return nil, cli.Exitf(cli.ExitFailed, "no recorded build produced %s: its SHA-256 is %s; see ringside build images", path, m.SHA256)
 }
 
 var traceColumns = []cli.Column[trace.Row]{

@@ -41,7 +41,11 @@ func System(a *cli.App) cli.System {
 					return instanceHistory(ctx, a, c, m)
 				}))...)
 			c.AddCommand(a.ActionCommands(fleet.KindInstance)...)
-			return []*cobra.Command{c, costCommand(a)}
+			cost, own := costCommand(a), costCommand(a) // "cost" alone is short for "cost instances"
+			cost.Short, own.Use = "Monthly costs of instances or sandboxes", "instances"
+			cost.Example += "\n  ringside cost sandboxes"
+			cost.AddCommand(own)
+			return []*cobra.Command{c, cost}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
 			return cli.SectionOf(a, cloudRows(a, snap), cloudColumns, func(r cloudRow) bool { return r.Error != "" })

@@ -112,7 +112,7 @@ func syncStatus(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "status [SYNC...]", Short: "Compare registries: missing, moved and extra tags",
 		Long: `Compare the source and target of each sync, using one HEAD request per tag on each
 side. Print one line per sync, then the tags that differ. --output json or yaml lists
-the syncs, or the tags with --tags. The exit code is 3 if a registry or one of its
+the syncs, or the tags with --each. The exit code is 3 if a registry or one of its
 tags cannot be read; being behind does not affect it.`,
 		ValidArgsFunction: a.Completion(completeSyncs)}
 	tags := c.Flags().Bool("tags", false, "list all tags, including matching ones")

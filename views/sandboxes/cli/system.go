@@ -42,8 +42,10 @@ func System(a *cli.App) cli.System {
 		Commands: func() []*cobra.Command {
 			c := cli.Group("sandbox", "Sandboxes: environments with an owner and an end time", "sandboxes")
 			c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
-			c.AddCommand(cli.Grouped("look", sandboxList(a), sandboxShow(a), sandboxBill(a))...)
-			c.AddCommand(sandboxUp(a), sandboxReap(a))
+			c.AddCommand(cli.Grouped("look", sandboxList(a), sandboxShow(a))...)
+			bill := Cost(a)
+			bill.Use, bill.Hidden = "bill", true // it is now "cost sandboxes"
+			c.AddCommand(bill, sandboxUp(a), sandboxReap(a))
 			for _, x := range a.Actions.All(fleet.KindSandbox) {
 				if x.ID != plans.ReapID {
 					c.AddCommand(a.ActionCommand(x))
@@ -198,8 +200,9 @@ func printSandboxes(a *cli.App, rows []*plans.Row) error {
 	return nil
 }
 
-func sandboxBill(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "bill", Short: "Show monthly hours and units by owner", Args: cobra.NoArgs,
+// Cost returns the command `cost sandboxes`.
+func Cost(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "sandboxes", Short: "Show monthly sandbox hours and units by owner", Args: cobra.NoArgs,
 		Long: `Show how many hours sandboxes were awake in a month (UTC), and what they cost. The bill
 includes every sandbox that exists, and those that this account deleted on this machine.`}
 	month := c.Flags().String("month", "", "the `MONTH`, such as 2026-11 (default: this one)")

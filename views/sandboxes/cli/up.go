@@ -32,7 +32,7 @@ func sandboxUp(a *cli.App) *cobra.Command {
 Running the same command twice creates only one sandbox: the second run completes or
 wakes it, and prints its addresses. --job implies --yes, and --output env prints the
 addresses as variables.`,
-		Example: "  ringside sandbox up eval --owner tanaka --keep 3d --set VERSION=4.0\n  ringside sandbox up ci --job \"$CI_JOB_ID\" --keep 2h --wait --output env",
+		Example: "  ringside sandbox up eval --owner tanaka --keep 3d --set VERSION=4.0\n  ringside sandbox up ci --job \"$CI_JOB_ID\" --keep 2h --wait-healthy --output env",
 		ValidArgsFunction: func(*cobra.Command, []string, string) (out []cobra.Completion, _ cobra.ShellCompDirective) {
 			a.Silence()
 			f, _ := a.Load()

@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/services/oneoff"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+	"ringside/views/screen/terminal"
+)
+
+// Exec says where a command runs.
+type Exec struct {
+	Targets []fleet.Target
+	State   *watch.State
+	Args    actions.Args // other than the command
+}
+
+// ExecCommand completes c as "exec NAME [-- COMMAND...]". Standard output belongs to the command
+// that it runs.
+func (a *App) ExecCommand(c *cobra.Command, id string, find func(ctx context.Context, name string) (Exec, error)) *cobra.Command {
+	x, _ := a.Actions.Get(id)
+	c.GroupID, c.Args = "act", cobra.MinimumNArgs(1)
+	tty := c.Flags().Bool("tty", false, "give the command this terminal, as a shell has it; its output is then not recorded")
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		if len(args) > 1 && c.ArgsLenAtDash() != 1 {
+			return Usagef("put -- between the %s and the command", x.Takes)
+		}
+		where, err := find(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		out, user := a.Out, oneoff.User{}
+		switch {
+		case (*tty || len(args) == 1) && !a.Flags.DryRun && !(a.IsTerminal(a.In) && a.IsTerminal(out)):
+			return Usagef("a shell and --tty need a terminal; give a command after --, without --tty")
+		case *tty || len(args) == 1:
+			user.Terminal = func(ctx context.Context, use func(docker.ShellOptions) error) error {
+				screen, _ := FileOf(out) // out holds text back until a line is complete
+				return terminal.Lend(ctx, a.In, screen, "", use)
+			}
+		case a.Flags.Output == "table" && !a.Flags.DryRun:
+			a.Out = a.Err
+			defer func() { a.Out = out }()
+			user.Line = func(l docker.LogLine) {
+				to := out
+				if l.Stream == docker.Stderr {
+					to = a.Err
+				}
+				fmt.Fprintln(to, sanitize.Lines(l.Text))
+			}
+		}
+		if user.Terminal == nil && redirected(a.In) {
+			fmt.Fprintln(a.Err, "ringside: note: the command does not get standard input")
+		}
+		if user.Line != nil && redirected(out) {
+			fmt.Fprintln(a.Err, "ringside: note: the output is not exact: tabs become spaces and secrets are masked")
+		}
+		argv, err := json.Marshal(args[1:])
+		if err != nil {
+			return err
+		}
+		a.Planning, where.Args["command"] = x.ID, string(argv)
+		return a.Act(oneoff.For(ctx, user), x, where.Targets, where.State, where.Args)
+	})
+	return c
+}
+
+// redirected reports whether a stream is a file or a pipe.
+func redirected(stream any) bool {
+	f, ok := FileOf(stream)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&fs.ModeCharDevice == 0
+}

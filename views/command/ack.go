@@ -1,0 +1,147 @@
+package command
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+	"ringside/views/cli"
+)
+
+// ackRow is one acknowledgement in output.
+type ackRow struct {
+	Problem string    `json:"problem"`
+	Subject string    `json:"subject"`
+	Text    string    `json:"text"`
+	By      string    `json:"by"`
+	Note    string    `json:"note"`
+	Since   time.Time `json:"since"`
+	Until   time.Time `json:"until"`
+}
+
+func printAcks(a *cli.App, list []actions.Ack) error {
+	var rows []ackRow
+	for _, k := range list {
+		rows = append(rows, ackRow{k.Problem, k.Subject.String(), k.Text, k.By, k.Note, k.Since, k.Until})
+	}
+	return cli.Emit(a, rows, []cli.Column[ackRow]{
+		{Title: "SUBJECT", Cell: cli.TextCell(func(r ackRow) string { return r.Subject })},
+		{Title: "PROBLEM", Flex: true, Cell: cli.TextCell(func(r ackRow) string { return r.Text })},
+		{Title: "BY", Drop: 1, Cell: cli.TextCell(func(r ackRow) string { return r.By })},
+		{Title: "NOTE", Flex: true, Drop: 2, Cell: cli.TextCell(func(r ackRow) string { return r.Note })},
+		{Title: "UNTIL", Cell: cli.TextCell(func(r ackRow) string { return cli.Stamp(&r.Until) })},
+	})
+}
+
+// ackCommand returns the `ack` command. `ack SUBJECT` is short for `ack add SUBJECT`.
+func ackCommand(a *cli.App) *cobra.Command {
+	c := ackAdd(a)
+	c.Use, c.Short, c.Args = "ack SUBJECT...", "Acknowledgements: problems that someone is working on", nil
+	c.AddCommand(ackAdd(a),
+		&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List acknowledged problems", Args: cobra.NoArgs,
+			RunE: a.Handle(func(ctx context.Context, _ []string) error {
+				list, err := currentAcks(ctx, a)
+				if err != nil {
+					return err
+				}
+				return printAcks(a, list)
+			})},
+		&cobra.Command{Use: "release SUBJECT...", Short: "Report acknowledged problems again", Args: cobra.MinimumNArgs(1),
+			RunE: a.Handle(func(ctx context.Context, args []string) error {
+				all, err := currentAcks(ctx, a)
+				if err != nil {
+					return err
+				}
+				list, unknown := acksNamed(all, args)
+				if unknown != nil {
+					return cli.Usagef("no problem of %q is acknowledged; see ringside ack list", unknown[0])
+				}
+				return changeAcks(ctx, a, list, "released", func(ctx context.Context, k actions.Ack) error { return a.Ledger().Unacknowledge(ctx, k.Problem) })
+			})})
+	return c
+}
+
+func ackAdd(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "add SUBJECT...", Short: "Acknowledge the current problems of a host, container or other subject", Args: cobra.MinimumNArgs(1),
+		Long: `Acknowledge the current problems of each SUBJECT, as ringside status names it. To pick
+one of several problems, give its id from ringside status --output json. --reason is kept
+as a note. A problem is reported again after --for, or if a warning turns critical.`,
+		ValidArgsFunction: a.CompleteHoldable}
+	length := c.Flags().Duration("for", 8*time.Hour, "how long the acknowledgement lasts")
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		switch {
+		case len(args) == 0:
+			return c.Help()
+		case *length <= 0:
+			return cli.Usagef("--for must be longer than 0")
+		}
+		a.InventoryWait = cli.WaitIfOld
+		f, err := a.Load()
+		if err != nil {
+			return err
+		}
+		snap, err := snapshot(ctx, a, f)
+		if err != nil {
+			return err
+		}
+		env := a.Env(f, func() *watch.State { return snap.State }, "command")
+		var all []actions.Ack
+		now := env.Now()
+		for _, p := range snap.Problems {
+			all = append(all, actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == impact.Critical,
+				By: env.Actor.User, Note: sanitize.Line(a.Flags.Reason), Since: now, Until: now.Add(*length)})
+		}
+		list, unknown := acksNamed(all, args)
+		if unknown != nil {
+			return cli.Usagef("nothing was acknowledged: %q has no problem now, or is ambiguous; ringside status lists the subjects", unknown[0])
+		}
+		return changeAcks(ctx, a, list, "acknowledged", a.Ledger().Acknowledge)
+	})
+	return c
+}
+
+func currentAcks(ctx context.Context, a *cli.App) ([]actions.Ack, error) {
+	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	defer cancel()
+	list, err := a.Ledger().Acks(ctx)
+	return slices.DeleteFunc(list, func(k actions.Ack) bool { return !k.Until.After(time.Now()) }), err
+}
+
+// acksNamed selects by a problem's ID or subject. A name without its engine or cluster counts
+// only if it means one subject.
+func acksNamed(all []actions.Ack, names []string) (found []actions.Ack, unknown []string) {
+	picked := map[string]bool{}
+	for _, name := range names {
+		var exact, short []string
+		subjects := map[fleet.Target]bool{}
+		for _, k := range all {
+			if name == k.Problem || name == k.Subject.String() {
+				exact = append(exact, k.Problem)
+			} else if name == k.Subject.Name {
+				short, subjects[k.Subject] = append(short, k.Problem), true
+			}
+		}
+		if len(subjects) == 1 {
+			exact = append(exact, short...)
+		}
+		if exact == nil {
+			unknown = append(unknown, name)
+		}
+		for _, id := range exact {
+			picked[id] = true
+		}
+	}
+	return slices.DeleteFunc(all, func(k actions.Ack) bool { return !picked[k.Problem] }), unknown
+}
+
+// changeAcks writes or releases acknowledgements and prints them.
+func changeAcks(ctx context.Context, a *cli.App, list []actions.Ack, done string, change func(context.Context, actions.Ack) error) error {
+	return changeRecords(ctx, a, list, "problem", done, change, func() error { return printAcks(a, list) })
+}

@@ -1,0 +1,102 @@
+package command
+
+import "strings"
+
+// usualExamples has the arguments of the examples for commands that bring none of their own.
+var usualExamples = map[string][]string{
+	"ack":         {`sw017 --reason "disk ordered" --for 2d`, "release sw017"},
+	"ack add":     {`sw017 --reason "disk ordered" --for 2d`},
+	"ack release": {"sw017"},
+
+	"containers attach":   {"tokyo-1/shop-api-1"},
+	"containers exec":     {"tokyo-1/shop-api-1", "tokyo-1/shop-api-1 -- ls -l /tmp"},
+	"containers kill":     {"tokyo-1/shop-api-1 --signal HUP"},
+	"containers limits":   {"tokyo-1/shop-api-1 --memory 2g --cpus 1.5"},
+	"containers logs":     {"tokyo-1/shop-api-1 --since 10m --follow"},
+	"containers pause":    {"tokyo-1/shop-api-1"},
+	"containers pull":     {"--filter project:shop"},
+	"containers recreate": {"tokyo-1/shop-api-1 --verify 30s"},
+	"containers remove":   {"--filter state:exited --engine tokyo-2 --dry-run"},
+	"containers rename":   {"tokyo-1/shop-api-1 shop-api-old"},
+	"containers restart":  {`tokyo-1/shop-api-1 --yes --reason "new certificate"`},
+	"containers start":    {"tokyo-2/billing-report-1"},
+	"containers stop":     {"tokyo-1/shop-api-1", "--filter project:shop --timeout 30s"},
+	"containers unpause":  {"tokyo-1/shop-api-1"},
+	"engines pull":        {"--all --image registry.tyo.example:5000/team/web:1.9.2"},
+	"images prune":        {"--engine tokyo-1 --older-than 30d --dry-run"},
+	"images remove":       {"tokyo-1/registry.tyo.example:5000/team/web:1.8.0"},
+	"volumes prune":       {"--engine tokyo-test --dry-run"},
+	"volumes remove":      {"tokyo-2/billing-db-15"},
+
+	"deploy":           {"web 1.9.2", `web 1.9.2 --swap --yes --reason "release 1.9.2"`},
+	"swap":             {"web", "web --canary 5,25,100"},
+	"rollback":         {`web --yes --reason "checkout is broken"`},
+	"retire":           {"web --dry-run"},
+	"services abort":   {"web"},
+	"services exec":    {"web", "web --role worker -- ./manage queue-size"},
+	"services promote": {"web"},
+	"services settle":  {"web"},
+
+	"hold add":      {`sw017 --reason "disk swap" --for 2d`, `rack:r12 --reason "power work"`},
+	"hold release":  {"sw017"},
+	"runs approve":  {"REQUEST"},
+	"runs cancel":   {"RUN"},
+	"runs decline":  {`REQUEST --reason "not during the sale"`},
+	"runs resume":   {"RUN"},
+	"runs rollback": {"RUN --dry-run"},
+	"runs start":    {"REQUEST"},
+	"init":          {"", "fleet.yaml"},
+	"team init":     {"", "ops"},
+	"team join":     {""},
+
+	"hosts inventory": {"", "--accept"},
+	"hosts stamp":     {"'sw[001-040]' --dry-run"},
+	"units reload":    {"sw021/swiftd"},
+	"units restart":   {"'sw[021-040]/swiftd' --wave 5"},
+	"units start":     {"sw021/swiftd"},
+	"units stop":      {"sw021/swiftd"},
+	"install aside":   {"sw121"},
+	"install retry":   {"sw121"},
+	"install serve":   {"storage"},
+	"install skip":    {"sw121"},
+
+	"power boot":           {"sw018 --device pxe"},
+	"power clear-sel":      {"sw018"},
+	"power console":        {"sw018", "sw018 --look --for 10s"},
+	"power cycle":          {"sw018"},
+	"power force":          {"sw018"},
+	"power identify":       {"sw018", "sw018 --off"},
+	"power off":            {"sw018", "'sw[017-040]' --wave 8 --pause 30s --dry-run"},
+	"power on":             {"sw017", "--rack r12 --max-failures 1"},
+	"power reset":          {"sw018"},
+	"power reset-bmc":      {"sw018"},
+	"power restart":        {"sw018"},
+	"power restore-policy": {"--rack r12 --policy last"},
+
+	"instances assign":  {"test-1 --owner mika"},
+	"instances extend":  {"test-1 --for 2w", "test-1 --until 2060-01-31"},
+	"instances remove":  {"test-1 --dry-run"},
+	"instances restart": {"test-1"},
+	"instances start":   {"tax-report"},
+	"instances stop":    {"test-1"},
+	"instances tag":     {"test-1 --set team=shop"},
+	"sandbox done":      {"eval-tanaka"},
+	"sandbox extend":    {"eval-tanaka --for 2d", "eval-tanaka --until 2060-01-31"},
+	"sandbox reap":      {"", "--yes"},
+	"sandbox remove":    {"eval-wang", `--job "$CI_JOB_ID"`},
+	"sandbox sleep":     {"eval-tanaka"},
+	"sandbox wake":      {"eval-tanaka"},
+
+	"registry copy":   {"tokyo/team/web:1.9.2 shanghai/team/web:1.9.2"},
+	"registry remove": {"tokyo/team/web:1.9.1 --dry-run"},
+	"sync run":        {"tyo-sha --dry-run", "tyo-sha --repository team/web --image-tag '1.9.*'"},
+	"swift probe":     {"objects", "objects --daemons 15m"},
+}
+
+func examplesOf(path string) string {
+	var lines []string
+	for _, args := range usualExamples[path] {
+		lines = append(lines, strings.TrimRight("  ringside "+path+" "+args, " "))
+	}
+	return strings.Join(lines, "\n")
+}

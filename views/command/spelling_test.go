@@ -1,0 +1,172 @@
+package command
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ringside/views/cli"
+)
+
+// listed returns the commands that the help lists, without the root and cobra's own.
+func listed() (out []*cobra.Command) {
+	walk(tree(newApp(cli.Options{Extra: withDemo})), func(c *cobra.Command) {
+		if c.HasParent() && !c.Hidden && c.Runnable() {
+			out = append(out, c)
+		}
+	})
+	return out
+}
+
+// Groups that are not nouns with a plural.
+var uncountable = []string{"power", "swift"}
+
+func TestHelpNounsAndVerbs(t *testing.T) {
+	root := newRoot()
+	for _, c := range listed() {
+		if c.HasSubCommands() && !slices.Contains(uncountable, c.Name()) {
+			i := slices.IndexFunc(nouns, func(forms []string) bool { return slices.Contains(forms, c.Name()) })
+			if i < 0 {
+				t.Errorf("add %q to nouns", c.Name())
+				continue
+			}
+			for _, form := range nouns[i] {
+				if found, _, err := root.Find([]string{form}); err != nil || found.Name() != c.Name() {
+					t.Errorf("%q does not lead to %s", form, c.CommandPath())
+				}
+			}
+		}
+		for verb, others := range verbs {
+			if slices.Contains(others, c.Name()) {
+				t.Errorf("%s should say %q", c.CommandPath(), verb)
+			}
+			if c.Name() == verb && slices.ContainsFunc(others, func(w string) bool { return !c.HasAlias(w) }) {
+				t.Errorf("%s lacks one of the aliases %v", c.CommandPath(), others)
+			}
+		}
+	}
+}
+
+// sharedFlags has every flag that several nouns use: its one meaning, then the nouns. A flag
+// that means something else needs another name.
+var sharedFlags = map[string][2]string{
+	"all":          {"every target", "containers engines hosts images install power sync trace volumes"},
+	"by":           {"what one row stands for", "cost swift"},
+	"canary":       {"the shares of users", "deploy swap"},
+	"details":      {"show more about each row", "endpoints registry"},
+	"each":         {"one row for each item instead of totals", "cost power sync"},
+	"engine":       {"only on this engine", "containers images sandbox services volumes"},
+	"every":        {"how often", "swift sync"},
+	"except":       {"hosts to leave out", "hosts install power"},
+	"filter":       {"a query, as in the console", "containers runs"},
+	"for":          {"for how long from now, or from the present end", "ack hold instances power sandbox"},
+	"image":        {"the image to use", "containers deploy engines"},
+	"image-tag":    {"the tag of an image", "build sync"},
+	"limit":        {"the most rows to list", "power runs services swift sync"},
+	"max-failures": {"failures after which no more hosts start", "apply hosts install power units"},
+	"name":         {"the name to give", "containers sandbox"},
+	"older-than":   {"only what is older", "images volumes"},
+	"owner":        {"the owner", "instances sandbox"},
+	"pause":        {"the time between waves", "hosts power"},
+	"rack":         {"only hosts in this rack", "hosts install power"},
+	"set":          {"NAME=VALUE pairs", "instances sandbox"},
+	"since":        {"how far back", "containers handover"},
+	"site":         {"only hosts at this site", "hosts install power"},
+	"swap":         {"then swap", "build deploy"},
+	"tag":          {"only hosts with this tag", "hosts install power"},
+	"timeout":      {"how long one target may take", "containers hosts instances power"},
+	"to":           {"where the copy goes", "hosts registry"},
+	"tty":          {"lend the terminal", "containers services"},
+	"until":        {"the time at which it ends", "containers instances sandbox"},
+	"unused":       {"only what nothing needs", "images volumes"},
+	"wait":         {"how long to wait for another run's lock", "build deploy retire rollback services swap"},
+	"wave":         {"hosts per wave", "apply hosts install power units"},
+}
+
+// otherWords are the spellings that lost to one in sharedFlags.
+var otherWords = strings.Fields("stop-after ref max long tags")
+
+func TestHelpFlagsHaveOneMeaning(t *testing.T) {
+	users, takesValue := map[string]map[string]bool{}, map[string]bool{}
+	for _, c := range listed() {
+		noun, _, _ := strings.Cut(pathOf(c), " ")
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if f.Hidden {
+				return
+			}
+			if slices.Contains(otherWords, f.Name) || c.Root().PersistentFlags().Lookup(f.Name) != nil {
+				t.Errorf("%s --%s: the name is retired or global", c.CommandPath(), f.Name)
+			}
+			if users[f.Name] == nil {
+				users[f.Name], takesValue[f.Name] = map[string]bool{}, f.NoOptDefVal == ""
+			}
+			if users[f.Name][noun] = true; takesValue[f.Name] != (f.NoOptDefVal == "") {
+				t.Errorf("--%s takes a value in some commands and none in others, such as %s", f.Name, c.CommandPath())
+			}
+		})
+	}
+	for name, nouns := range users {
+		for noun := range nouns {
+			if len(nouns) > 1 && !slices.Contains(strings.Fields(sharedFlags[name][1]), noun) {
+				t.Errorf("--%s of %s is also used by %v; if it means %q, add it to sharedFlags", name, noun, slices.Sorted(maps.Keys(nouns)), sharedFlags[name][0])
+			}
+		}
+	}
+}
+
+// readingVerbs are the commands that change nothing.
+var readingVerbs = strings.Fields(`list show status history logs check info sel sensors watts images script digest tags import
+	containers devices md5 nodes settled rings actions sandboxes schema version`)
+
+// Every command that changes something has an example, and every example parses.
+func TestHelpExamples(t *testing.T) {
+	paths := map[string]bool{}
+	for _, c := range listed() {
+		paths[pathOf(c)] = true
+		if c.Example == "" && !isGroup(c) && !slices.Contains(readingVerbs, c.Name()) {
+			t.Errorf("%s has no example", c.CommandPath())
+		}
+		for line := range strings.Lines(c.Example) {
+			_, line, _ = strings.Cut(line, "ringside ")
+			found, rest, err := lookUp(newRoot(), words(line))
+			if err == nil && !found.DisableFlagParsing {
+				if err = found.ParseFlags(rest); err == nil {
+					err = found.ValidateArgs(found.Flags().Args())
+				}
+				found.Flags().Visit(func(f *pflag.Flag) {
+					if f.Hidden {
+						t.Errorf("ringside %s: --%s is an old spelling", line, f.Name)
+					}
+				})
+			}
+			if err != nil || found.Hidden {
+				t.Errorf("ringside %s: hidden, or %v", line, err)
+			}
+		}
+	}
+	for path := range usualExamples {
+		if !paths[path] {
+			t.Errorf("examples for %q, which is no command", path)
+		}
+	}
+}
+
+// An old spelling does what the new one does, and the help shows only the new one.
+func TestOldSpellings(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	now := b.run(t, "engine", "pull", "dev", "--image", "team/web:2", "--dry-run", "-o", "json")
+	if old := b.run(t, "engines", "pull", "dev", "--ref", "team/web:2", "--dry-run", "-o", "json"); now.code != 1 || !strings.Contains(now.out, "team/web:2") || old.out != now.out {
+		t.Errorf("%+v\n%+v", now, old)
+	}
+	if r := b.run(t, "engines", "pull", "dev"); !strings.Contains(r.err, "needs --image") {
+		t.Errorf("%+v", r)
+	}
+	if r := b.run(t, "sandboxes", "drop", "--help"); !strings.Contains(r.out, "sandbox remove SANDBOX") || strings.Contains(r.out, "drop") {
+		t.Errorf("%+v", r)
+	}
+}

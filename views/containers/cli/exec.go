@@ -1,0 +1,22 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/services/oneoff"
+	"ringside/views/cli"
+)
+
+// execCommand returns `containers exec`.
+func execCommand(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "exec CONTAINER [-- COMMAND...]", Short: "Run a command or a shell in a container"}
+	choice := &containerChoice{}
+	choice.Flags(a, c)
+	return a.ExecCommand(c, oneoff.ContainerID, func(ctx context.Context, name string) (cli.Exec, error) {
+		targets, state, err := choice.Targets(ctx, a, []string{name})
+		return cli.Exec{Targets: targets, State: state, Args: actions.Args{}}, err
+	})
+}
