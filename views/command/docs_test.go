@@ -68,7 +68,7 @@ func TestCommandsDoc(t *testing.T) {
 			t.Errorf("ringside %s is not in the docs", c.Name())
 		}
 		for _, sub := range c.Commands() {
-			if !strings.Contains(strings.NewReplacer("\\|", " ", "`", " ").Replace(row)+" ", " "+sub.Name()+" ") {
+			if !sub.Hidden && !strings.Contains(strings.NewReplacer("\\|", " ", "`", " ").Replace(row)+" ", " "+sub.Name()+" ") {
 				t.Errorf("%s is not in the docs", sub.CommandPath())
 			}
 		}

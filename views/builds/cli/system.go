@@ -68,7 +68,7 @@ func buildCommand(a *cli.App) *cobra.Command {
 		own := sub.RunE
 		sub.RunE = func(sub *cobra.Command, args []string) error {
 			if !slices.Contains(a.Args, "builds") && a.HasBuild(sub.CalledAs()) {
-				return start(c, append([]string{sub.CalledAs()}, args...))
+				return start(sub, append([]string{sub.CalledAs()}, args...))
 			}
 			return own(sub, args)
 		}
