@@ -37,7 +37,7 @@ var usualExamples = map[string][]string{
 	"services promote": {"web"},
 	"services settle":  {"web"},
 
-	"hold add":      {`sw017 --reason "disk swap" --for 2d`, `rack:r12 --reason "power work"`},
+	"hold add":      {`sw017 --reason "disk swap" --for 2d`, `rack:t02 --reason "power work"`},
 	"hold release":  {"sw017"},
 	"runs approve":  {"REQUEST"},
 	"runs cancel":   {"RUN"},
@@ -67,11 +67,11 @@ var usualExamples = map[string][]string{
 	"power force":          {"sw018"},
 	"power identify":       {"sw018", "sw018 --off"},
 	"power off":            {"sw018", "'sw[017-040]' --wave 8 --pause 30s --dry-run"},
-	"power on":             {"sw017", "--rack r12 --max-failures 1"},
+	"power on":             {"sw017", "--rack t02 --max-failures 1"},
 	"power reset":          {"sw018"},
 	"power reset-bmc":      {"sw018"},
 	"power restart":        {"sw018"},
-	"power restore-policy": {"--rack r12 --policy last"},
+	"power restore-policy": {"--rack t02 --policy last"},
 
 	"instances assign":  {"test-1 --owner mika"},
 	"instances extend":  {"test-1 --for 2w", "test-1 --until 2060-01-31"},

@@ -42,7 +42,7 @@ var readers = map[string][]string{
 	"instances history": {"edge-1"}, "instances list": {"", "--metal"}, "instances logs": {"edge-1"}, "instances show": {"edge-1"}, "plugins list": {""},
 	"power info": {"sw001"}, "power sel": {"sw133"}, "power sensors": {"sw001"}, "power status": {"sw004 sw017 sw133"}, "power watts": {"sw001", "sw001 --each"},
 	"registry digest": {"tokyo/team/web:1.9.2 --details"}, "registry list": {""}, "registry tags": {"tokyo/team/web"},
-	"runs cancel": nil, "runs list": nil, "runs show": nil, "services history": nil, "sync history": nil, // their own tests have runs
+	"runs cancel": nil, "runs list": nil, "runs show": nil, "services history": nil, "sync history": nil, "hosts waves": nil, // their own tests have runs
 	"sandbox list": {""}, "sandbox show": {"eval-wang"}, "services list": {""}, "services show": {"web"}, "status": {""},
 	"swift check": {""}, "swift containers": {"objects"}, "swift devices": {""}, "swift md5": {""}, "swift nodes": {""}, "swift settled": {""}, "swift status": {""},
 	"swift diff": {"RINGS RINGS"}, "swift locate": {"a/b/c --rings RINGS"}, "swift rings": {"--rings RINGS"}, "swift safe": {"--rings RINGS"}, "swift what-if": {"--rings RINGS --down zone=1"},

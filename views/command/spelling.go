@@ -21,7 +21,7 @@ var nouns = [][]string{
 	{"endpoint", "endpoints"}, {"engine", "engines"}, {"hold", "holds"}, {"host", "hosts"}, {"image", "images"}, {"install", "installs"},
 	{"instance", "instances"}, {"limit", "limits"}, {"node", "nodes"}, {"plugin", "plugins"}, {"registry", "registries"}, {"ring", "rings"}, {"run", "runs"},
 	{"sandbox", "sandboxes"}, {"sensor", "sensors"}, {"service", "services"}, {"sync", "syncs"}, {"tag", "tags"}, {"team", "teams"}, {"test", "tests"},
-	{"unit", "units"}, {"volume", "volumes"}, {"action", "actions"},
+	{"unit", "units"}, {"volume", "volumes"}, {"action", "actions"}, {"wave", "waves"},
 }
 
 // verbs maps the one verb for an idea to the other words for it, which work as hidden aliases.
