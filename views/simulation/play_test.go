@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,13 +28,31 @@ type outcome struct {
 	kinds  []string // of the runs that started
 }
 
+// beats counts the steps of the simulated clock.
+var beats atomic.Int64
+
+// watchForStall ends the process if the simulated clock stands still. A busy machine only slows it.
+func watchForStall(events []string) (stop func()) {
+	stopped := make(chan struct{})
+	go func() {
+		for last := beats.Load(); ; last = beats.Load() {
+			select {
+			case <-stopped:
+				return
+			case <-time.After(5 * time.Minute):
+			}
+			if beats.Load() == last {
+				debug.SetTraceback("all")
+				panic("the simulated clock stands still; is a sync.Mutex held while time passes?\n" + strings.Join(events, "\n"))
+			}
+		}
+	}()
+	return func() { close(stopped) }
+}
+
 // play lets a sequence of events happen to a new fleet, and then ends all faults and tidies up.
 func play(t *testing.T, events []string) (o outcome) {
-	stalled := time.AfterFunc(5*time.Minute, func() {
-		debug.SetTraceback("all")
-		panic("the simulated clock stands still; is a sync.Mutex held while time passes?\n" + strings.Join(events, "\n"))
-	})
-	defer stalled.Stop()
+	defer watchForStall(events)()
 	synctest.Test(t, func(*testing.T) {
 		time.Sleep(time.Until(time.Date(2040, 3, 1, 9, 0, 0, 0, time.UTC))) // later than the dates of real files
 		w := newWorld()
@@ -80,6 +99,7 @@ func (w *world) until(done func() bool) {
 				pause = 100 * time.Millisecond
 			}
 		}
+		beats.Add(1)
 		over := done()
 		w.mu.Unlock()
 		if time.Now().After(limit) {

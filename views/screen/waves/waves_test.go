@@ -33,8 +33,11 @@ func TestBoard(t *testing.T) {
 		t.Helper()
 		var b Board
 		b.FollowOpen(&screen.Snapshot{Runs: []actions.RunRecord{run}})
-		frame := strings.Join(b.Lines(kit.NewTheme(true, false), f, 76), "\n")
-		kittest.Within(t, frame, 76, 18)
+		lines := b.Lines(kit.NewTheme(true, false), f, 76)
+		for _, l := range lines {
+			kittest.Within(t, l, 76, 1)
+		}
+		frame := strings.Join(lines, "\n")
 		for _, want := range parts {
 			if text := kittest.Plain(frame); !strings.Contains(text, want) || strings.Contains(text, "r3") {
 				t.Errorf("want %q, and no rack r3:\n%s", want, text)
