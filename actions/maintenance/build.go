@@ -26,6 +26,7 @@ import (
 type builder struct {
 	*round
 	findings []actions.Finding
+	held     []actions.Finding // one for each unit, so that the hold guard does not repeat them
 	facts    map[string]*survey.Facts
 }
 
@@ -103,7 +104,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	b.checkBoot(ctx, now)
 	plan, err := newRound(r.Set, r.env, r.params).steps()
 	if err == nil {
-		plan.Findings = actions.Fold(b.findings)
+		plan.Findings = append(actions.Fold(b.findings), b.held...)
 	}
 	return plan, err
 }
@@ -268,7 +269,7 @@ func (b *builder) checkBoot(ctx context.Context, now *present) {
 	for _, m := range b.Hosts {
 		for _, u := range b.facts[m.Name].Units {
 			if _, ok := held[m.Name+"/"+u.Name]; ok && u.Life() == 0 {
-				b.findings = append(b.findings, actions.NewFinding("hold/boot", actions.Warn, m.Name+"/"+u.Name, "is on hold and stopped, but a boot starts it unless it is disabled"))
+				b.held = append(b.held, actions.NewFinding("hold/boot", actions.Warn, m.Name+"/"+u.Name, "is on hold and stopped, but a boot starts it unless it is disabled"))
 			}
 		}
 		for _, e := range enginesOn(b.env.Fleet, m.Name) {

@@ -19,6 +19,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/clients"
 	"ringside/actions/maintenance/waves"
+	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
 )
@@ -131,7 +132,7 @@ func parse(args actions.Args) (params, error) {
 	p.Hours, _ = parseHours(args["hours"])
 	for name, d := range map[string]*time.Duration{"timeout": &p.Timeout, "error-suppression": &p.Suppression, "disable-wait": &p.Drain} {
 		var err error
-		if *d, err = time.ParseDuration(args[name]); err != nil {
+		if *d, err = human.ParseSpan(args[name]); err != nil {
 			return p, fmt.Errorf("%s needs a duration", name)
 		}
 	}
@@ -157,7 +158,7 @@ func positive(text string) error {
 
 func duration(least time.Duration) func(string) error {
 	return func(text string) error {
-		if d, err := time.ParseDuration(text); err != nil || d < least {
+		if d, err := human.ParseSpan(text); err != nil || d < least {
 			return errors.New("it must be a duration such as 90s or 2h")
 		}
 		return nil

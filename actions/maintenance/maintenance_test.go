@@ -171,6 +171,10 @@ func TestAFailedCommandRunsAgainOnResume(t *testing.T) {
 	r.ends(id, actions.Failed)
 	r.is("", "")
 	r.systems["sw002"].Install(map[string]string{"/etc/ready": "yes"})
+	r.lab.BMC("sw002").Reboot() // before the command, so it does not count
+	for !r.lab.BMC("sw002").Running() {
+		time.Sleep(10 * time.Millisecond)
+	}
 	r.resume(id)
 	r.ends(id, actions.Succeeded)
 	r.is("sw002", "")

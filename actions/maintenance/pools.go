@@ -216,7 +216,7 @@ func (h *host) setFlag(ctx context.Context, on bool) error {
 
 // undrain gives the host back to its load balancers. One that fails does not keep it from the others.
 func (h *host) undrain(ctx context.Context, _ actions.Progress) error {
-	if lanesOf(h.plan.Recorded)[h.name()].done() {
+	if h.earlier()[h.name()].done() {
 		return nil
 	}
 	was, err := h.before()

@@ -102,10 +102,12 @@ func (h *host) liveOn(now *present) (out []string) {
 func (h *host) before() (*before, error) {
 	if h.noted == nil {
 		var was before
-		text := lanesOf(h.plan.Recorded)[h.name()][keyHold].Notes[noteBefore]
+		earlier := h.earlier()[h.name()]
+		text := earlier[keyHold].Notes[noteBefore]
 		if len(text) != 1 || json.Unmarshal([]byte(text[0]), &was) != nil {
 			return nil, errors.New("the run has no record of what the host had before")
 		}
+		was.Boot = slices.Concat(earlier[keyCommand].Notes[noteBoot], earlier[keyChange].Notes[noteBoot], []string{was.Boot})[0]
 		h.noted = &was
 	}
 	return h.noted, nil

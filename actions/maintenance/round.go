@@ -26,7 +26,7 @@ type round struct {
 	*clients.Set
 	params
 	env       *actions.Env
-	plan      *actions.Plan
+	earlier   func() map[string]lane // what earlier executions recorded
 	members   map[string]member
 	shells    map[string]*survey.Host
 	addresses map[string]string
@@ -86,7 +86,7 @@ func (r *round) ours(h actions.Hold) bool { return h.Purpose == actions.InWave(r
 
 // conduct gives each wave its turn, until all hosts are done or one has failed.
 func (r *round) conduct(ctx context.Context, pr actions.Progress) error {
-	r.records = lanesOf(r.plan.Recorded)
+	r.records = r.earlier()
 	for {
 		var left reasons
 		var ahead [][]string

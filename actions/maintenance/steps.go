@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"ringside/actions"
@@ -36,6 +37,7 @@ const (
 	noteAhead   = "ahead"   // of keyWaves: the hosts of each wave to come
 	noteAside   = "aside"   // of keyWaves
 	noteWaiting = "waiting" // of any step
+	noteBoot    = "boot"    // of keyChange and keyCommand: the boot ID afterwards
 	noteFailed  = "failed"  // of keyCommand: the attempt that failed
 	notePower   = "power"   // of keyReboot, if the host did not come back
 	noteConsole = "console" // likewise
@@ -79,7 +81,8 @@ func (r *round) steps() (*actions.Plan, error) {
 		}
 		p.Targets = append(p.Targets, m.Target)
 	}
-	r.plan, p.StopAt = p, len(p.Steps)+1 // the other hosts of a wave finish
+	r.earlier = sync.OnceValue(func() map[string]lane { return lanesOf(p.Recorded) })
+	p.StopAt = len(p.Steps) + 1 // the other hosts of a wave finish
 	var err error
 	p.Params, err = json.Marshal(r.params)
 	return p, err

@@ -35,7 +35,24 @@ func (h *host) apply(ctx context.Context, pr actions.Progress) error {
 	}
 	env := *h.env
 	env.Ledger = ownHoldsHidden{env.Ledger, h.round}
-	return h.Changes.One(ctx, &env, h.Change, h.shells[h.name()].Spec(), pr)
+	if err := h.Changes.One(ctx, &env, h.Change, h.shells[h.name()].Spec(), pr); err != nil {
+		return err
+	}
+	return h.noteBoot(ctx, pr)
+}
+
+// noteBoot notes the boot ID again after work on the host, so that an earlier boot does not count.
+func (h *host) noteBoot(ctx context.Context, pr actions.Progress) error {
+	was, err := h.before()
+	if err != nil {
+		return err
+	}
+	f, err := h.facts(ctx, h.name())
+	if err == nil {
+		was.Boot = f.BootID
+		pr.Note(actions.Notes{noteBoot: {f.BootID}})
+	}
+	return err
 }
 
 // commandLimit is how long the command may take.
@@ -75,7 +92,7 @@ func (h *host) command(ctx context.Context, pr actions.Progress) error {
 	case state.Code != 0:
 		err = fmt.Errorf("exit code %d", state.Code)
 	default:
-		return nil
+		return h.noteBoot(ctx, pr)
 	}
 	pr.Note(actions.Notes{noteFailed: {strconv.Itoa(attempt)}})
 	return err
