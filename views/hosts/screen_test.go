@@ -40,6 +40,7 @@ func TestDemo(t *testing.T) {
 	defer l.Close()
 	f, store := l.Fleet(), watch.NewStore()
 	f.Hosts = append(f.Hosts[16:40:40], append(f.Hosts[100:120:120], f.Hosts[200:202]...)...)
+	f.Hosts[4].BMC.Port = 16230 // the lab picks one at random, and a frame shows it
 	f.Hosts[23].BMC = nil
 	pool := ssh.NewPool(f.Hosts, "")
 	defer pool.Close()
