@@ -24,15 +24,16 @@ func TestAsTyped(t *testing.T) {
 	const clean = `hosts: [{name: "007", rack: "1.10", tags: ["2024"], ssh: {address: 東京, port: 22, watch: true, sudo: false}}]`
 	schema, want := compileSchema(t), normal(parse(t, clean))
 	for name, src := range map[string]string{
-		"numbers":      "hosts: [{name: 007, rack: 1.10, tags: [2024], ssh: {address: 東京, port: 022, watch: true}}]",
-		"yes and one":  "hosts:\n  name: 007\n  rack: 1.10\n  tags: 2024\n  ssh: {address: 東京, port: 22, watch: Yes, sudo: off}",
-		"merge":        "x-a: &a {rack: 1.10, tags: [no]}\ndefaults:\n  ssh: &s {port: 22, watch: on}\nhosts:\n- <<: *a\n  name: 007\n  tags: 2024\n  ssh: {address: 東京, <<: *s}",
-		"first merge":  "x-a: &a {rack: 1.10}\nx-b: &b {<<: *a, tags: 2024}\nx-c: &c {rack: other, name: 007}\nhosts:\n- ssh: {address: 東京, port: 22, watch: yes}\n  <<: [*b, *c]",
-		"directive":    "# mine\n%YAML 1.2\n---\n" + clean,
-		"closing ---":  clean + "\n---\n",
-		"UTF-16":       inUTF16(binary.LittleEndian, "\ufeff"+clean+"\r\n"),
-		"UTF-16 BE":    inUTF16(binary.BigEndian, "\ufeff"+clean),
-		"UTF-16, bare": inUTF16(binary.LittleEndian, clean),
+		"numbers":       "hosts: [{name: 007, rack: 1.10, tags: [2024], ssh: {address: 東京, port: 022, watch: true}}]",
+		"yes and one":   "hosts:\n  name: 007\n  rack: 1.10\n  tags: 2024\n  ssh: {address: 東京, port: 22, watch: Yes, sudo: off}",
+		"merge":         "x-a: &a {rack: 1.10, tags: [no]}\ndefaults:\n  ssh: &s {port: 22, watch: on}\nhosts:\n- <<: *a\n  name: 007\n  tags: 2024\n  ssh: {address: 東京, <<: *s}",
+		"first merge":   "x-a: &a {rack: 1.10}\nx-b: &b {<<: *a, tags: 2024}\nx-c: &c {rack: other, name: 007}\nhosts:\n- ssh: {address: 東京, port: 22, watch: yes}\n  <<: [*b, *c]",
+		"directive":     "# mine\n%YAML 1.2\n---\n" + clean,
+		"BOM after ---": "---\n\ufeff# mine\r\n" + clean,
+		"closing ---":   clean + "\n---\n",
+		"UTF-16":        inUTF16(binary.LittleEndian, "\ufeff"+clean+"\r\n"),
+		"UTF-16 BE":     inUTF16(binary.BigEndian, "\ufeff"+clean),
+		"UTF-16, bare":  inUTF16(binary.LittleEndian, clean),
 	} {
 		f, err := Parse("f", []byte(src))
 		if err != nil {
@@ -170,5 +171,16 @@ func TestOtherEnding(t *testing.T) {
 	f, err := Load(t.Context(), writeFiles(t, map[string]string{"ringside.yml": with(""), FileName: with("")}))
 	if err != nil || len(f.Notices) != 1 || !strings.Contains(f.Notices[0], "ringside.yml is not read") {
 		t.Errorf("with both files: %v, %v", f, err)
+	}
+}
+
+func TestColonsInAListInsideBraces(t *testing.T) {
+	f := parse(t, `hosts: [{name: h, tags: [role:db, 22:22, a:b:c, 'q:1', 10:20 ]}]
+registries: {r: {address: "127.0.0.1:1", names: [reg.invalid:5000]}}
+clusters: [{name: c, rings: /etc/swift, proxy: [http://127.0.0.1:1, http://127.0.0.1:2]}]`)
+	equal(t, "tags", f.Hosts[0].Tags, []string{"role:db", "22:22", "a:b:c", "q:1", "10:20"})
+	equal(t, "names", f.Registries[0].Names, []string{"reg.invalid:5000"})
+	if _, err := Parse("f", []byte("hosts: [{name: h, tags: [role: db]}]")); err == nil {
+		t.Error("with a space, it is a mapping")
 	}
 }

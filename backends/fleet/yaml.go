@@ -24,7 +24,8 @@ func (c *checker) readYAML(size int) (node ast.Node) {
 			node = nil
 		}
 	}()
-	tokens := lexer.Tokenize(version.ReplaceAllString(c.src, "$1#"))
+	src := strings.ReplaceAll(c.src, "\n\ufeff", "\n") // left by joining files
+	tokens := joinColons(lexer.Tokenize(version.ReplaceAllString(src, "$1#")))
 	if !c.plain(tokens) {
 		return nil
 	}
@@ -40,6 +41,35 @@ func (c *checker) readYAML(size int) (node ast.Node) {
 	}
 	return nil
 }
+
+// joinColons mends values such as [host:5000]. In a list inside { }, the lexer takes their colon
+// for that of a key, although no space follows it.
+func joinColons(tokens token.Tokens) (out token.Tokens) {
+	var open []token.Type
+	for i := 0; i < len(tokens); i++ {
+		t := tokens[i]
+		switch t.Type {
+		case token.SequenceStartType, token.MappingStartType:
+			open = append(open, t.Type)
+		case token.SequenceEndType, token.MappingEndType:
+			open = open[:max(0, len(open)-1)]
+		}
+		inList := len(open) > 0 && open[len(open)-1] == token.SequenceStartType
+		for inList && i+2 < len(tokens) && unquoted(t) && tokens[i+1].Type == token.MappingValueType && unquoted(tokens[i+2]) {
+			after := tokens[i+2]
+			if strings.TrimSpace(t.Origin[len(t.Origin)-1:]) == "" || strings.TrimSpace(after.Origin[:1]) == "" {
+				break
+			}
+			t = token.String(t.Value+":"+after.Value, t.Origin+":"+after.Origin, t.Position)
+			i += 2
+		}
+		t.Prev, t.Next = nil, nil
+		out.Add(t)
+	}
+	return out
+}
+
+func unquoted(t *token.Token) bool { return t.Indicator == token.NotIndicator && t.Origin != "" }
 
 // version matches the start of a %YAML directive, which is read as a comment.
 var version = regexp.MustCompile(`\A((?:[ \t]*(?:#.*)?\r?\n)*)%YAML `)

@@ -53,7 +53,7 @@ func TestFailedHostMustRecover(t *testing.T) {
 	b.in("h1", "touch well")
 	b.configure("settle: 50ms", "settle: 1h")
 	b.want(cli.ExitFailed, "apply c"+anyway, "h1  failed: swiftd has not stayed up")
-	b.configure("settle: 1h", "settle: 1ns")
+	b.configure("settle: 1h", "settle: 1ms")
 	b.want(0, "apply c"+anyway, "h1  up to date")
 }
 

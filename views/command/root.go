@@ -27,7 +27,6 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 		PersistentPreRunE: func(*cobra.Command, []string) error { return a.CheckFlags() },
 		RunE:              func(c *cobra.Command, _ []string) error { return cli.WithCode(runConsole(c.Context(), a)) },
 	}
-	root.SetArgs(a.Args)
 	root.SetIn(a.In)
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
@@ -51,6 +50,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.AddCommand(versionCommand(a), man(a, root))
 	root.AddCommand(topics()...)
 	spell(root)
+	root.SetArgs(familiar(root, a.Args))
 	return root
 }
 

@@ -208,6 +208,7 @@ func TestHoldable(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Fleet.Hosts = []fleet.Host{{Name: "sw001"}, {Name: "sw002"}} })
 	for target, want := range map[fleet.Target]string{
 		{Kind: fleet.KindEngine, Name: "tokyo-1"}:                    "engine//tokyo-1",
+		{Kind: fleet.KindUnit, Scope: "sw001", Name: "swiftd"}:       "unit/sw001/swiftd",
 		{Kind: fleet.KindDevice, Scope: "objects", Name: "sw002/d1"}: "host//sw002",
 		{Kind: impact.KindHosts, Name: "sw[001-002]"}:                "host//sw001 host//sw002",
 		{Kind: fleet.KindSite, Name: "sw[001-002]"}:                  "",

@@ -56,7 +56,7 @@ func (m *model) holdable(t fleet.Target) (out []fleet.Target) {
 		return nil
 	}
 	plain := func(y screen.System) bool { return y.Items != nil && slices.Contains(y.Kinds, t.Kind) }
-	if slices.Contains([]string{fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindInstance, fleet.KindRack, fleet.KindSite}, t.Kind) || slices.ContainsFunc(m.o.Systems, plain) {
+	if slices.Contains([]string{fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindInstance, fleet.KindRack, fleet.KindSite, fleet.KindUnit}, t.Kind) || slices.ContainsFunc(m.o.Systems, plain) {
 		return []fleet.Target{t}
 	}
 	names := []string{impact.HostOf(m.o.Fleet, t)}

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -72,6 +73,8 @@ func (w *world) path(name string) string { return filepath.Join(w.dir, name) }
 
 func (w *world) write(name, text string) {
 	w.must(os.MkdirAll(filepath.Dir(w.path(name)), 0o700))
+	syscall.ForkLock.RLock() // a concurrent fork would keep a script open for writing, so that it cannot run
+	defer syscall.ForkLock.RUnlock()
 	w.must(os.WriteFile(w.path(name), []byte(text), 0o700))
 }
 

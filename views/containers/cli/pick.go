@@ -23,6 +23,8 @@ func (p *Picking) flags(a *cli.App, c *cobra.Command, many bool) {
 	f := c.Flags()
 	f.Var((*cli.NarrowingFlag)(&p.engines), "engine", "only containers on this `ENGINE` (repeatable)")
 	_ = c.RegisterFlagCompletionFunc("engine", a.CompleteEngines)
+	f.Var((*cli.NarrowingFlag)(&p.engines), "host", "") // as in docker
+	_ = f.MarkHidden("host")
 	if !many {
 		return
 	}

@@ -42,7 +42,7 @@ func show(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "show CONTAINER...", Short: "Show container details", ValidArgsFunction: a.CompleteContainers(true)}
 	p := &Picking{}
 	p.flags(a, c, true)
-	reveal := c.Flags().Bool("reveal", false, "show secrets in environment variables")
+	reveal := c.Flags().Bool("reveal", false, "show the secrets that are otherwise masked")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if err := p.check(args, true); err != nil {
 			return err

@@ -1,0 +1,81 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// habits maps commands of docker and kubectl to ours.
+var habits = map[string]string{
+	"ps": "containers list", "logs": "containers logs", "exec": "containers exec", "attach": "containers attach", "inspect": "containers show",
+	"start": "containers start", "stop": "containers stop", "restart": "containers restart", "kill": "containers kill",
+	"pause": "containers pause", "unpause": "containers unpause", "rm": "containers remove", "rmi": "images remove",
+	"rollout undo": "rollback", "rollout history": "services history", "rollout status": "services show",
+}
+
+// verbsFirst maps the verbs that may stand before their noun, as in kubectl, to ours.
+var verbsFirst = map[string]string{"get": "list", "list": "list", "describe": "show", "show": "show"}
+
+// familiar rewrites a command line that is written out of habit. It leaves all others as they are.
+func familiar(root *cobra.Command, args []string) []string {
+	at := firstWord(root, args)
+	if at < 0 {
+		return args
+	}
+	first, second := args[at], ""
+	if at+1 < len(args) {
+		second = args[at+1]
+	}
+	replace := func(n int, words ...string) []string { return slices.Concat(args[:at], words, args[at+n:]) }
+	switch c := child(root, first); {
+	case c != nil && c.Name() == "hold" && isTarget(c, second):
+		return replace(1, "hold", "add")
+	case c != nil:
+	case habits[first+" "+second] != "":
+		return replace(2, strings.Fields(habits[first+" "+second])...)
+	case habits[first] != "":
+		return replace(1, strings.Fields(habits[first])...)
+	case verbsFirst[first] != "" && child(child(root, second), verbsFirst[first]) != nil:
+		return replace(2, second, verbsFirst[first])
+	}
+	return args
+}
+
+// firstWord returns the index of the first argument that is no global flag or its value, or -1.
+func firstWord(root *cobra.Command, args []string) int {
+	for i := 0; i < len(args); i++ {
+		name, isFlag := strings.CutPrefix(args[i], "-")
+		if !isFlag {
+			return i
+		}
+		f := root.PersistentFlags().Lookup(strings.TrimPrefix(name, "-"))
+		if len(name) == 1 {
+			f = root.PersistentFlags().ShorthandLookup(name)
+		}
+		if f != nil && f.NoOptDefVal == "" {
+			i++
+		}
+	}
+	return -1
+}
+
+// isTarget reports whether a word is neither a command of c, nor close to one, nor a flag.
+func isTarget(c *cobra.Command, word string) bool {
+	c.SuggestionsMinimumDistance = 2
+	return word != "" && word != "help" && !strings.HasPrefix(word, "-") && child(c, word) == nil && c.SuggestionsFor(word) == nil
+}
+
+// child returns the command under parent that has a name or alias, or nil. parent may be nil.
+func child(parent *cobra.Command, name string) *cobra.Command {
+	if parent == nil {
+		return nil
+	}
+	for _, c := range parent.Commands() {
+		if c.Name() == name || c.HasAlias(name) {
+			return c
+		}
+	}
+	return nil
+}
