@@ -64,7 +64,7 @@ func firstWord(root *cobra.Command, args []string) int {
 // isTarget reports whether a word is neither a command of c, nor close to one, nor a flag.
 func isTarget(c *cobra.Command, word string) bool {
 	c.SuggestionsMinimumDistance = 2
-	return word != "" && word != "help" && !strings.HasPrefix(word, "-") && child(c, word) == nil && c.SuggestionsFor(word) == nil
+	return word != "" && word != "help" && !strings.HasPrefix(word, "-") && child(c, word) == nil && len(c.SuggestionsFor(word)) == 0
 }
 
 // child returns the command under parent that has a name or alias, or nil. parent may be nil.
