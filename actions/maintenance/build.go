@@ -20,6 +20,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
+	"ringside/backends/traffic"
 )
 
 // builder makes a new plan.
@@ -100,7 +101,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	}
 	b.describe(now, s)
 	b.checkSwift(now)
-	b.checkServices(now)
+	b.checkServices(ctx, now)
 	b.checkBoot(ctx, now)
 	plan, err := newRound(r.Set, r.env, r.params).steps()
 	if err == nil {
@@ -194,7 +195,11 @@ func (b *builder) describe(now *present, s schedule) {
 	if len(s.Waves) == 0 {
 		return
 	}
-	b.say("waves", actions.Note, "", "%s, %s: %s; planned again before each wave", human.Count(len(s.Waves), "wave"), b.Rule, s.Limit)
+	count := human.Count(len(s.Waves), "wave")
+	if len(now.clusters) > 0 {
+		count += ", " + b.Rule.String()
+	}
+	b.say("waves", actions.Note, "", "%s: %s; planned again before each wave", count, s.Limit)
 	var total time.Duration
 	for _, wave := range s.Waves {
 		var settle time.Duration
@@ -239,7 +244,7 @@ func (b *builder) checkSwift(now *present) {
 	}
 }
 
-func (b *builder) checkServices(now *present) {
+func (b *builder) checkServices(ctx context.Context, now *present) {
 	for i := range now.services {
 		s := &now.services[i]
 		for k, t := range s.Traffic {
@@ -249,6 +254,7 @@ func (b *builder) checkServices(now *present) {
 			if s.Live == "" || s.Proxies[k].View == nil {
 				continue
 			}
+			var addresses []string
 			for _, e := range s.Colour(s.Live).Serving() {
 				switch host := b.placeOf(e); {
 				case !b.has(host):
@@ -256,9 +262,29 @@ func (b *builder) checkServices(now *present) {
 					b.say("undrained", actions.Warn, host, "requests to service %s may fail: Ringside can take a server out of HAProxy only, not out of %s", s.Name, t.Name)
 				case b.serversAt(s, s.Proxies[k].View, s.Live, e) == nil:
 					b.say("server-unknown", actions.Block, host, "requests to service %s would fail: no server in proxy %s is known to be engine %s; add the server's address to the host's ip:", s.Name, t.Name, e)
+				default:
+					for _, x := range b.serversAt(s, s.Proxies[k].View, s.Live, e) {
+						addresses = append(addresses, x.Address)
+					}
 				}
 			}
+			b.checkBackends(ctx, b.Proxies(s.Name)[k], addresses)
 		}
+	}
+}
+
+// checkBackends warns of servers that a proxy also uses outside the service's colours.
+func (b *builder) checkBackends(ctx context.Context, p *traffic.Proxy, addresses []string) {
+	if addresses == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	defer cancel()
+	switch others, err := p.Others(ctx, addresses); {
+	case err != nil:
+		b.say("backends-unread", actions.Warn, p.Spec().Name, "requests may fail: its other backends are unknown: %s", fleet.Reason(err))
+	case others != nil:
+		b.say("backends", actions.Warn, p.Spec().Name, "requests may fail: the same servers are in %s, which Ringside does not drain", human.Few(others, 3))
 	}
 }
 
@@ -267,6 +293,9 @@ func (b *builder) checkBoot(ctx context.Context, now *present) {
 	holds, _ := b.env.Ledger.Holds(ctx) // others has reported a failure
 	held := actions.UnitsHeldSince(holds, b.env.Now())
 	for _, m := range b.Hosts {
+		if f := b.facts[m.Name]; b.Change+b.Command == "" && !b.ByHand && !slices.Contains([]string{"", anyKernel, f.Kernel, f.Installed}, b.Kernel) {
+			b.say("kernel", actions.Warn, m.Name, "may fail its check after the reboot: kernel %s is neither the one that runs nor the newest installed", b.Kernel)
+		}
 		for _, u := range b.facts[m.Name].Units {
 			if _, ok := held[m.Name+"/"+u.Name]; ok && u.Life() == 0 {
 				b.held = append(b.held, actions.NewFinding("hold/boot", actions.Warn, m.Name+"/"+u.Name, "is on hold and stopped, but a boot starts it unless it is disabled"))

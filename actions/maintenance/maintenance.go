@@ -76,7 +76,7 @@ var arguments = []actions.Arg{
 	{Name: "command", Help: "a command to run with sh before the reboot"},
 	{Name: "by-hand", Flag: true, Help: "do not reboot: keep each wave on hold for your work, until you release it"},
 	{Name: "sudo", Flag: true, Help: `as root, with sudo -n (always on hosts with "sudo: true")`},
-	{Name: "kernel", Help: "the kernel that must run afterwards, as in uname -r (default: the newest installed)"},
+	{Name: "kernel", Help: "the kernel that must run afterwards, as in uname -r, or \"any\" (default: the newest installed)"},
 	{Name: "timeout", Default: "15m", Help: "how long a host may take to boot, and then to pass its checks", Check: duration(time.Second)},
 	{Name: "skip-replication", Flag: true, Help: "do not wait for a Swift replication pass; users may read stale objects"},
 	{Name: "error-suppression", Default: "60s", Help: "the error_suppression_interval of the Swift proxies", Check: duration(0)},

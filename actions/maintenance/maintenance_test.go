@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 func TestWavesFollowPartitions(t *testing.T) {
@@ -81,6 +83,42 @@ func TestAServiceIsDrainedAndKeepsACopy(t *testing.T) {
 		t.Errorf("%+v, out: %v", p, out)
 	}
 	r.is("sw001 sw002 sw003", "")
+}
+
+func TestAServerThatAColleagueHasDrainedStaysSo(t *testing.T) {
+	r := newRig(t, web(2))
+	r.must(r.set.Proxies("web")[0].Drain(t.Context(), fleet.Blue, "s1"))
+	p := r.ends(r.start("sw001"), actions.Succeeded)
+	run, err := r.env.Ledger.Run(t.Context(), p.Run)
+	r.must(err)
+	if noted := lanesOf(run.Steps)["sw001"][keyHold].Notes[noteBefore][0]; !strings.Contains(noted, `"colour":"blue","name":"s1","state":"off"`) {
+		t.Errorf("its sessions were not waited for: %s", noted)
+	}
+	if out := r.lab.Proxies("web")[0].Out(); !slices.Equal(out, []string{r.env.Fleet.Services[0].Ports.On("e-sw001").Address(fleet.Blue)}) {
+		t.Errorf("out: %v", out)
+	}
+}
+
+func TestAServerWithoutWeightIsNoCopy(t *testing.T) {
+	s := impact.Service{Live: fleet.Blue, Service: fleet.Service{Engines: []string{"e"}, Traffic: []fleet.Traffic{{}},
+		Ports: fleet.Ports{Publish: fleet.Publish{Blue: 19001, Green: 19002}}}}
+	for _, idle := range []bool{false, true} {
+		s.Proxies = []impact.ProxyState{{View: &traffic.View{Blue: traffic.Side{Servers: []traffic.Server{{Address: "127.0.0.1:19001", State: traffic.Up, Idle: idle}}}}}}
+		if got := new(round).inPools(&s, "e"); got == idle {
+			t.Errorf("with a weight of 0: %v, in its pool: %v", idle, got)
+		}
+	}
+}
+
+func TestKernels(t *testing.T) {
+	r := newRig(t, web(2))
+	for kernel, warns := range map[string]bool{"9.9-typo": true, "6.1.0-42-amd64": false, "any": false} {
+		p, err := r.build("sw003 kernel=" + kernel)
+		if r.must(err); (finding(p, "maintenance/kernel") != "") != warns {
+			t.Errorf("%s: %v", kernel, p.Findings)
+		}
+	}
+	r.ends(r.start("sw003 kernel=any"), actions.Succeeded)
 }
 
 func TestASwiftProxyIsDisabledWhileItIsAway(t *testing.T) {

@@ -62,14 +62,16 @@ func (r *round) inPools(s *impact.Service, engine string) bool {
 			return false
 		}
 		servers := r.serversAt(s, p.View, s.Live, engine)
-		if (servers != nil || s.Traffic[i].HAProxy != nil && !r.has(r.placeOf(engine))) && !(traffic.Side{Servers: servers}).Serves() {
+		shown := servers != nil || s.Traffic[i].HAProxy != nil && !r.has(r.placeOf(engine))
+		if shown && !(traffic.Side{Servers: slices.DeleteFunc(servers, func(x traffic.Server) bool { return x.Idle })}).Serves() {
 			return false
 		}
 	}
 	return true
 }
 
-// serversOf returns a host's servers of both colours, apart from those that somebody has taken out.
+// serversOf returns a host's servers of both colours. Those that somebody has taken out are left as
+// they are, but may still have sessions to wait for.
 func (r *round) serversOf(now *present, host string) (out []server) {
 	for i := range now.services {
 		s := &now.services[i]
@@ -80,9 +82,7 @@ func (r *round) serversOf(now *present, host string) (out []server) {
 			for _, e := range enginesOn(r.env.Fleet, host) {
 				for _, c := range fleet.Colours {
 					for _, x := range r.serversAt(s, p.View, c, e) {
-						if x.State != traffic.Off {
-							out = append(out, server{s.Name, p.Name, c, x.Name, x.State})
-						}
+						out = append(out, server{s.Name, p.Name, c, x.Name, x.State})
 					}
 				}
 			}
@@ -170,6 +170,9 @@ func (h *host) takeOut(ctx context.Context, pr actions.Progress) error {
 			case now.Open > 0:
 				pr.Log("%s still open on %s after %s", human.Count(now.Open, "session"), s, human.Span(spec.Drain))
 			}
+			if s.State == traffic.Off && now.State == traffic.Off {
+				return "", nil
+			}
 			return "", p.TakeOut(ctx, s.Colour, s.Name)
 		})
 		if err != nil {
@@ -226,7 +229,7 @@ func (h *host) undrain(ctx context.Context, _ actions.Progress) error {
 	var errs []error
 	for _, s := range was.Servers {
 		p, now, err := h.look(ctx, s)
-		if err == nil && (now.State == traffic.Off || now.State == traffic.Down) {
+		if err == nil && s.State != traffic.Off && (now.State == traffic.Off || now.State == traffic.Down) {
 			err = p.PutBack(ctx, s.Colour, s.Name, s.State != traffic.Unchecked)
 		}
 		errs = append(errs, err)
@@ -243,7 +246,7 @@ func (h *host) pooled(ctx context.Context, was *before, after time.Time) (string
 		switch _, now, err := h.look(ctx, s); {
 		case err != nil:
 			return s.String() + ": " + fleet.Reason(err), nil
-		case now.State != s.State && s.State != traffic.Down:
+		case now.State != s.State && s.State != traffic.Down && s.State != traffic.Off:
 			return fmt.Sprintf("%s, which is %s", s, now.State), nil
 		}
 	}

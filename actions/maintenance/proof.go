@@ -32,8 +32,11 @@ type before struct {
 	Proxies    []string            `json:"proxies,omitempty"` // of Swift
 }
 
+// anyKernel accepts the kernel that a host boots, such as one that is pinned.
+const anyKernel = "any"
+
 // passing matches the devices and mount points that a boot need not bring back.
-var passing = regexp.MustCompile(`^(tmpfs|devtmpfs|udev|overlay|shm|none|/dev/loop\d+) | /(run|tmp|media|snap)(/|$)`)
+var passing = regexp.MustCompile(`^(tmpfs|devtmpfs|udev|overlay|shm|none|/dev/loop\d+) | /(run|tmp|snap)(/|$)`)
 
 // returns reports whether the engine starts a running container again after a boot.
 func returns(c *docker.Container) bool { return c.Policy == "always" || c.Policy == "unless-stopped" }
@@ -62,6 +65,7 @@ func (h *host) note(ctx context.Context, pr actions.Progress) error {
 			was.Mounts = append(was.Mounts, d.Mount)
 		}
 	}
+	was.Mounts = append(was.Mounts, f.Shares...)
 	for _, e := range enginesOn(h.env.Fleet, h.name()) {
 		list, _ := now.containers(e)
 		was.Containers[e] = []string{}
@@ -136,13 +140,14 @@ func (h *host) missing(ctx context.Context, was *before, after time.Time) (strin
 	switch {
 	case err != nil:
 		return "the host: " + err.Error(), nil
+	case h.Kernel == anyKernel:
 	case h.Kernel != "" && f.Kernel != h.Kernel:
 		return "", fmt.Errorf("it runs kernel %s, not %s", f.Kernel, h.Kernel)
 	case h.Kernel == "" && f.BootID != was.Boot && f.OldKernel():
-		return "", fmt.Errorf("it booted kernel %s, although %s is installed", f.Kernel, f.Installed)
+		return "", fmt.Errorf("it booted kernel %s, although %s is installed; if that is intended, roll the run back and start one with --kernel any", f.Kernel, f.Installed)
 	}
 	for _, mount := range was.Mounts {
-		if !slices.ContainsFunc(f.Disks, func(d survey.Disk) bool { return d.Mount == mount }) {
+		if !slices.Contains(f.Shares, mount) && !slices.ContainsFunc(f.Disks, func(d survey.Disk) bool { return d.Mount == mount }) {
 			return mount + ", which is not mounted for writing", nil
 		}
 	}

@@ -28,6 +28,7 @@ import (
 type rig struct {
 	*testing.T
 	lab     *lab.Lab
+	set     *clients.Set
 	env     *actions.Env
 	reg     *actions.Registry
 	runner  *actions.Runner
@@ -114,6 +115,7 @@ func newRig(t *testing.T, o lab.Options, edit ...func(*fleet.Fleet)) *rig {
 	r.must(err)
 	t.Cleanup(func() { book.Close() })
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return &watch.State{} }, Ledger: book, Actor: ledger.SelfAs("command", ""), Now: time.Now}
+	r.set = &set
 	r.reg.Add(Action(&set))
 	r.runner = actions.NewRunner(r.env, r.reg, actions.Options{})
 	t.Cleanup(func() { _ = r.runner.Interrupt(context.Background()) })

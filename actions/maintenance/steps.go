@@ -137,7 +137,7 @@ func (h *host) steps() (out []actions.Step) {
 	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Final: "a command cannot be undone"})
 	add(h.ByHand, actions.Step{Key: keyHandOver, Name: "check that %s may go down", Do: h.lastCheck})
 	add(h.ByHand, actions.Step{Key: keyByHand, Name: "wait until %s is released", Do: h.byHand})
-	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Final: "a reboot cannot be undone"})
+	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Final: "the host restarts"})
 	add(true, actions.Step{Key: keyProve, Name: "check %s", Do: h.prove})
 	add(h.member.Storage, actions.Step{Key: keyReplicate, Name: "wait for Swift to catch up on %s", Do: h.replicate})
 	add(true, actions.Step{Key: keyReturn, Name: "put %s back", Do: h.putBack})

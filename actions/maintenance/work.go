@@ -164,7 +164,7 @@ func (h *host) ask(ctx context.Context, pr actions.Progress, boot string) error 
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // a host that goes down may never answer
 	defer cancel()
 	if refused, err := h.shells[h.name()].Reboot(ctx, boot, h.sudo()); refused {
-		return fmt.Errorf("it refused to reboot, which needs root or sudo: %s", fleet.Reason(err))
+		return fmt.Errorf("it refused to reboot: %s", fleet.Reason(err))
 	}
 	pr.Log("asked to reboot")
 	return nil

@@ -39,6 +39,10 @@ func copyAction(r Registries) actions.Action {
 				plan.Findings = []actions.Finding{{Guard: "tag", Level: actions.Warn, Subject: p.To.String(),
 					Text: "exists: its current image (" + registry.Short(p.Was) + ") will lose this tag"}}
 			}
+			if _, known := r.Registry(args["to"]); err == nil && known {
+				plan.Findings = append(plan.Findings, actions.Finding{Guard: "tag", Key: "named-like-registry", Level: actions.Note, Subject: p.To.String(),
+					Text: "is a new tag in the same registry; to copy to the other one, write " + args["to"] + "/" + p.From.Name})
+			}
 			return plan, err
 		},
 		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"errors"
 	"time"
 
 	"ringside/backends/fleet"
@@ -13,13 +14,14 @@ func Patched() []string {
 	return hosts
 }
 
-// Hurry makes the demo cluster's replication passes take a moment instead of an hour, and its hung
-// node refuse connections, so that nothing waits for it. Turning that off also gives the old kernel
+// Hurry makes the demo cluster's replication passes take a moment instead of an hour, and its silent
+// nodes refuse connections, so that nothing waits for them. Turning that off also gives the old kernel
 // back to the hosts whose reboot was due.
 func (l *Lab) Hurry(on bool) error {
-	const laggard, hung = "sw071", "sw089" // see the cluster's tales
+	const laggard, hung, off = "sw071", "sw089", "sw017" // see the cluster's tales
 	if on {
 		l.cluster.Stop(hung)
+		l.cluster.Stop(off)
 		l.cluster.Hurry(300 * time.Millisecond)
 		l.cluster.Delay(laggard, 0)
 		return nil
@@ -29,5 +31,5 @@ func (l *Lab) Hurry(on bool) error {
 	for _, spec := range l.opts.Hosts[outdatedFirst-1 : outdatedLast] {
 		l.systems[spec.Name].Runs(oldKernel)
 	}
-	return l.cluster.Go(hung)
+	return errors.Join(l.cluster.Go(hung), l.cluster.Go(off))
 }

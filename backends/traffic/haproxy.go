@@ -303,7 +303,7 @@ func readStat(text string, side *Side) error {
 			side.Requests, side.Errors = answered(get)
 		default:
 			side.Servers = append(side.Servers, Server{Name: sanitize.Line(name), Address: sanitize.Line(get("addr")),
-				State: serverState(get("status")), Why: sanitize.Line(lastCheck(get)), Open: int(count(get("scur")))})
+				State: serverState(get("status")), Why: sanitize.Line(lastCheck(get)), Open: int(count(get("scur"))), Idle: get("weight") == "0"})
 		}
 	}
 	return nil

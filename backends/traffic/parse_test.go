@@ -73,8 +73,8 @@ func TestUpstreamServers(t *testing.T) {
 }
 
 func TestReadStat(t *testing.T) {
-	const text = `# pxname,svname,qcur,scur,status,check_status,check_code,last_chk,hrsp_1xx,hrsp_2xx,hrsp_3xx,hrsp_4xx,hrsp_5xx,hrsp_other,addr,
-be_blue,s1,0,3,UP,L7OK,200,"OK, said ""ok""",0,9,0,0,1,0,127.0.0.1:1,
+	const text = `# pxname,svname,qcur,scur,status,check_status,check_code,last_chk,hrsp_1xx,hrsp_2xx,hrsp_3xx,hrsp_4xx,hrsp_5xx,hrsp_other,addr,weight
+be_blue,s1,0,3,UP,L7OK,200,"OK, said ""ok""",0,9,0,0,1,0,127.0.0.1:1,0
 be_blue,s2,0,0,DOWN 1/2,L4CON,,refused,0,0,0,0,0,0,127.0.0.1:2,
 be_blue,s3,0,0,MAINT,,,,0,0,0,0,0,0,127.0.0.1:3,
 be_blue,s4,0,0,no check,,,,0,0,0,0,0,0,,
@@ -86,7 +86,7 @@ be_green,BACKEND,0,1,UP,,,,0,0,0,0,0,0,,
 		t.Fatal(err)
 	}
 	want := Side{Name: "be_blue", Sessions: 7, Requests: 101, Errors: 2, Servers: []Server{
-		{"s1", "127.0.0.1:1", Up, `L7OK 200 (OK, said "ok")`, 3}, {"s2", "127.0.0.1:2", Down, "cannot connect: L4CON (refused)", 0}, {"s3", "127.0.0.1:3", Off, "", 0}, {"s4", "", Unchecked, "", 0}}}
+		{"s1", "127.0.0.1:1", Up, `L7OK 200 (OK, said "ok")`, 3, true}, {"s2", "127.0.0.1:2", Down, "cannot connect: L4CON (refused)", 0, false}, {"s3", "127.0.0.1:3", Off, "", 0, false}, {"s4", "", Unchecked, "", 0, false}}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}

@@ -3,7 +3,10 @@ package traffic
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
@@ -44,4 +47,29 @@ func (p *Proxy) setServer(ctx context.Context, op string, c fleet.Colour, server
 		}
 	}
 	return nil
+}
+
+// Others returns the backends, apart from the colours', that have a server at one of the addresses.
+func (p *Proxy) Others(ctx context.Context, addresses []string) (backends []string, err error) {
+	const op = "list the backends"
+	h, ok := p.drv.(*haproxy)
+	if !ok {
+		return nil, nil
+	}
+	if err := p.logIn(ctx); err != nil {
+		return nil, p.fail(op, err)
+	}
+	text, err := h.command(ctx, "show stat")
+	if err != nil {
+		return nil, p.fail(op, err)
+	}
+	seen := map[string]bool{h.Backend(fleet.Blue): true, h.Backend(fleet.Green): true}
+	for line := range strings.Lines(text) {
+		name, _, _ := strings.Cut(line, ",")
+		if seen[name] || !slices.ContainsFunc(addresses, func(a string) bool { return strings.Contains(line, ","+a+",") }) {
+			continue
+		}
+		seen[name], backends = true, append(backends, sanitize.Line(name))
+	}
+	return backends, nil
 }

@@ -142,6 +142,7 @@ type Server struct {
 	State   State
 	Why     string // result of its last health check
 	Open    int    // its sessions, if the proxy Pools; -1 if unknown
+	Idle    bool   // its weight is 0, so it gets no new users although it may be up
 }
 
 // State is a server's health according to the proxy.

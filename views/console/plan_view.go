@@ -196,8 +196,10 @@ func (d *planDialog) planLines(w, room int) []string {
 // stepList lists the steps in at most fold lines, collapsing the rest into a count.
 func (d *planDialog) stepList(names []string, fold int) []string {
 	t, p := d.theme, d.plan
-	head := "Steps"
+	head, inWaves := "Steps", p.TakesTurns() && d.was == nil && !d.all
 	switch {
+	case inWaves:
+		head, names = "Waves", wavesOf(p)
 	case d.op.undo && len(names) == 0:
 		head = "Nothing to undo"
 	case d.op.undo:
@@ -211,7 +213,7 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 		}
 		out = append(out, fmt.Sprintf("  %s %s", t.Dim.Paint(fmt.Sprintf("%2d", i+1)), n))
 	}
-	if len(names) > 1 {
+	if len(names) > 1 && !p.TakesTurns() {
 		stop := "stops at the first failure"
 		if p.StopAt > 1 {
 			stop = fmt.Sprintf("stops after %d failures", p.StopAt)

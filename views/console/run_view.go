@@ -2,9 +2,11 @@ package console
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -81,4 +83,17 @@ func took(d time.Duration) string {
 		return fmt.Sprintf("%.1fs", d.Seconds())
 	}
 	return kit.Age(d)
+}
+
+// wavesOf names the targets of each stage of a plan that takes turns.
+func wavesOf(p *actions.Plan) (out []string) {
+	steps := p.Steps[1:]
+	for len(steps) > 0 {
+		var names []string
+		for stage := steps[0].Stage; len(steps) > 0 && steps[0].Stage == stage; steps = steps[1:] {
+			names = append(names, steps[0].Target.Name)
+		}
+		out = append(out, fleet.Fold(slices.Compact(names)))
+	}
+	return out
 }

@@ -66,7 +66,7 @@ func Actions(w services.World, r syncs.Registries) []actions.Action {
 	d := &deployment{w, r}
 	return []actions.Action{{
 		ID: "service.deploy", Verb: "deploy", Title: "Deploy a release", Takes: fleet.KindService,
-		Help: "Deploy a release to a service's idle colour and test it. With swap, also switch users to it.",
+		Help: "Deploy a release to a service's idle colour and test it. With --swap, also switch users to it.",
 		Args: []actions.Arg{
 			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG or REPOSITORY@DIGEST"},
 			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "first copy it to registries that lack it, using the configured syncs"},

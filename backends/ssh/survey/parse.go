@@ -25,7 +25,7 @@ func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 	f = &Facts{Kernel: host.one("proc/sys/kernel/osrelease"), Uptime: seconds(host.one("proc/uptime")),
 		Marker:           fleet.Marker(short(strings.Join(strings.Fields(strings.Join(host["etc/ringside/marker"], " ")), " "))),
 		markerUnreadable: host.one("marker") != "",
-		Bonds:            bonds(host), Disks: disks(df, host["proc/mounts"])}
+		Bonds:            bonds(host), Disks: disks(df, host["proc/mounts"]), Shares: shares(host["proc/mounts"])}
 	f.UUID, f.BootID = host.one("sys/class/dmi/id/product_uuid"), host.one("proc/sys/kernel/random/boot_id")
 	for _, mac := range host["mac"][:min(len(host["mac"]), maxPorts)] {
 		f.MACs = append(f.MACs, short(mac))
@@ -128,5 +128,27 @@ func disks(df string, mounts []string) (out []Disk) {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b Disk) int { return b.Full() - a.Full() })
+	return out
+}
+
+var networkTypes = regexp.MustCompile(`^(nfs4?|cifs|smb3|ceph|lustre|beegfs|gpfs|glusterfs|fuse\.(glusterfs|sshfs|ceph-fuse|s3fs|rclone))$`)
+
+// shares returns the network mounts, which df leaves out. Those of autofs come and go.
+func shares(mounts []string) (out []string) {
+	var onDemand []string
+	for _, line := range mounts {
+		f := strings.Fields(line)
+		if len(f) < 3 {
+			continue
+		}
+		at := short(strings.ReplaceAll(f[1], `\040`, " "))
+		under := func(dir string) bool { return strings.HasPrefix(at+"/", dir+"/") }
+		switch {
+		case f[2] == "autofs":
+			onDemand = append(onDemand, at)
+		case networkTypes.MatchString(f[2]) && !notDisks.MatchString(at) && !slices.ContainsFunc(onDemand, under):
+			out = append(out, at)
+		}
+	}
 	return out
 }

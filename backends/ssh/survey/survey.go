@@ -28,8 +28,9 @@ type Facts struct {
 	MACs      []string // of the physical ports
 	Units     []Unit
 	Bonds     []Bond
-	Disks     []Disk // fullest first
-	Via       string // which SSH client was used
+	Disks     []Disk   // fullest first
+	Shares    []string // where network file systems are mounted, unless on demand
+	Via       string   // which SSH client was used
 	Findings  []Finding
 
 	markerUnreadable bool

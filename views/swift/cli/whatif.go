@@ -32,7 +32,13 @@ var failOn = []string{"degraded", "below-quorum", "unreadable"}
 
 func swiftWhatIf(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "what-if", Short: "Show what breaks if hosts, devices, zones or regions go down", Args: cobra.NoArgs,
+		Use: "what-if", Short: "Show what breaks if hosts, devices, zones or regions go down",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return cli.Usagef("what-if takes no arguments: name what is down with --down, by its address in the rings")
+			}
+			return nil
+		},
 		Long: `Show what happens to the partitions of every ring when parts of the cluster are down.
 
   degraded      at least one of the partition's primaries is down
