@@ -47,25 +47,25 @@ const ms = time.Millisecond
 func swap(p *player) {
 	p.send(screen.Go{Screen: "services", Subject: p.service().Key(), Open: "detail"})
 	p.say("", "Users are on BLUE. GREEN has the new release and no traffic yet.")
-	p.rest(1500 * ms)
+	p.rest(1200 * ms)
 	p.say("s", "plans the swap. In production you confirm by typing the name.")
 	p.press("s")
 	run := p.confirm(800 * ms)
 	p.say("", "Watch the failed request count as the graph changes colour.")
 	p.follow(run, actions.Succeeded)
 	p.say("", "Every user moved to GREEN. BLUE stays up in case you want it back.")
-	p.rest(2000 * ms)
+	p.rest(1500 * ms)
 }
 
 func badRelease(p *player) {
 	p.send(screen.Go{Screen: "services", Subject: p.service().Key(), Open: "detail"})
 	p.say("D", "deploys and swaps. "+badVersion+" passes its health check, but it has a bug.")
 	p.send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{p.service()}, Args: actions.Args{"image": badVersion, "swap": "true"}})
-	run := p.confirm(1200 * ms)
+	run := p.confirm(900 * ms)
 	p.say("", "Watch the failures row as users arrive. No one presses a key.")
 	p.follow(run, actions.Failed)
 	p.say("", "Ringside saw the errors and moved users back within seconds.")
-	p.rest(3000 * ms)
+	p.rest(2400 * ms)
 }
 
 func powerLoss(p *player) {
@@ -85,7 +85,7 @@ func powerLoss(p *player) {
 	})
 	p.Console.Point(cause)
 	p.say("", "One line names the cause. Its effects are listed underneath.")
-	p.rest(2500 * ms)
+	p.rest(2000 * ms)
 	p.say("U", "powers it on from here. Ringside waits for the BMC to confirm.")
 	p.press("U")
 	p.follow(p.confirm(500*ms), actions.Succeeded)
@@ -102,7 +102,7 @@ func copyRelease(p *player) {
 	p.say("esc", "sends a run to the background. Only missing layers are sent.")
 	p.follow(run, actions.Succeeded)
 	p.say("", "Shanghai has "+repository+":"+newVersion+" now, with the same digest.")
-	p.rest(1000 * ms)
+	p.rest(800 * ms)
 }
 
 func maintain(p *player) {
@@ -116,11 +116,11 @@ func maintain(p *player) {
 		p.err = p.Faults.Hurry(true)
 	}
 	p.send(screen.Act{Action: "hosts.maintain", Targets: hosts, Args: actions.Args{"wave": "14", "single-first": "false", "error-suppression": "0s"}})
-	run := p.confirm(1000 * ms)
+	run := p.confirm(800 * ms)
 	p.say("", "Each wave waits for its boots and for replication. Watch the zeros.")
 	p.follow(run, actions.Succeeded)
 	p.say("", "Forty hosts have rebooted, and no user noticed.")
-	p.rest(1500 * ms)
+	p.rest(1200 * ms)
 }
 
 func shutdown(p *player) {
@@ -135,11 +135,11 @@ func shutdown(p *player) {
 		p.err = errors.New("the shutdown was not blocked")
 	}
 	p.until("the safe hosts", func(s tour.Sight) bool { return s.Safe })
-	p.rest(3500 * ms)
+	p.rest(2800 * ms)
 	p.say("enter", "keeps only the safe hosts. We stop here: nothing was run.")
 	p.enter()
 	p.until("the smaller plan", func(s tour.Sight) bool { return s.Plan != nil && !s.Plan.Blocked() })
-	p.rest(2000 * ms)
+	p.rest(1400 * ms)
 }
 
 // resetWeb restores the original release of each colour, with users on BLUE. Deploys can
