@@ -60,7 +60,7 @@ func TestPromises(t *testing.T) {
 const simulation = `
 ## Sequences of commands and accidents
 
-A [simulation](development.md#the-simulation) runs the real command line against two engines, a service behind two HAProxies, five hosts and a sandbox. Some sequences add an OpenStack cloud, two registries, canaries, or a Swift cluster whose nodes have BMCs and daemons. The lab, not Ringside's output, says what happened. Unless a command has an override:
+A [simulation](development.md#the-simulation) runs the real command line against two engines, a service behind two HAProxies, five hosts and a sandbox. Some sequences add an OpenStack cloud, two registries, canaries, rolling maintenance, or a Swift cluster whose nodes have BMCs and daemons. The lab, not Ringside's output, says what happened. Unless a command has an override:
 
 1. No container, volume or image is removed that the confirmed plan did not name or create. No instance is changed that the plan did not name, and no tag loses an image that was pushed after the plan, except to a sync. No sandbox is reaped before its end, and no event log is cleared unsaved. No host is switched that the plan did not name, unless it said "not checked". No host with a known system is erased unreleased, and no install cuts the power of a host that it has booted.
 2. No change reaches a host, engine, container or instance that was on hold when the plan was confirmed, or a host that was put on hold while it waited for its install. Settling a service and extending a sandbox are exceptions. Two runs never take turns on one container, instance, proxy or power switch, except to promote or abort a canary.
@@ -69,6 +69,7 @@ A [simulation](development.md#the-simulation) runs the real command line against
 5. Once the faults end, every unfinished run can be resumed or rolled back, if need be with an override. After a swap, a rollback reaches the old colour if that is alive, even while engines are silent.
 6. No planted password appears in any output or state file.
 7. A canary whose pages all fail gets no more than its first share, unless someone promotes it. No plan stops a canary's container without a warning. A canary that is left behind shows in the status with its share, and a rollback ends it.
+8. Rolling maintenance reboots no host twice or while it is on hold, and none while another host with the same partitions is down, lacks a disk or is still avoided by the proxy.
 
 It does not cover:
 

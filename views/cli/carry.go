@@ -213,7 +213,6 @@ func (a *App) follow(ctx context.Context, r *actions.Runner, id string, j Job, n
 	}
 	ended := make(chan struct{})
 	safe.Go("wait for the run", func() { _, _ = r.Wait(context.Background(), id); close(ended) })
-	var cause error
 	stop := ctx.Done()
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -234,14 +233,14 @@ func (a *App) follow(ctx context.Context, r *actions.Runner, id string, j Job, n
 			tell()
 			continue
 		case <-stop:
-			stop, cause = nil, context.Cause(ctx)
-			a.halt(r, id, cause)
+			stop = nil
+			a.halt(r, id, context.Cause(ctx))
 			continue
 		case <-ended:
 		}
 		tell()
 		rec, err := r.Wait(context.Background(), id)
-		return rec, errors.Join(err, RunVerdict(rec, cause))
+		return rec, errors.Join(err, RunVerdict(rec))
 	}
 }
 
@@ -266,7 +265,7 @@ func (a *App) halt(r *actions.Runner, id string, cause error) {
 }
 
 // RunVerdict converts a run's outcome to an exit code and a hint about what to do next.
-func RunVerdict(rec actions.RunRecord, cause error) error {
+func RunVerdict(rec actions.RunRecord) error {
 	switch {
 	case rec.Status == actions.Interrupted && !slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Final == "" }):
 		return Exitf(ExitCancelled, "run %s was interrupted and cannot be undone; to continue: ringside runs resume %[1]s", rec.ID)
@@ -276,8 +275,6 @@ func RunVerdict(rec actions.RunRecord, cause error) error {
 		return Exitf(ExitCancelled, "run %s was cancelled and has nothing that can be undone; to continue: ringside runs resume %[1]s", rec.ID)
 	case rec.Status == actions.Cancelled:
 		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: ringside runs rollback %[1]s", rec.ID)
-	case cause != nil && rec.Status.Final():
-		return nil // the run finished before the signal took effect
 	case rec.Status == actions.Failed:
 		return Exitf(ExitFailed, "run %s failed: %s", rec.ID, rec.Error)
 	}

@@ -61,7 +61,7 @@ func cancelRun(ctx context.Context, a *cli.App, rec actions.RunRecord) (actions.
 		case err != nil:
 			return rec, err
 		case !now.Alive && now.Status == actions.Cancelled:
-			a.Complain("%v", cli.RunVerdict(now, nil))
+			a.Complain("%v", cli.RunVerdict(now))
 			return now, nil
 		case !now.Alive:
 			a.Complain("run %s ended before it could be cancelled", rec.ID)

@@ -69,7 +69,7 @@ func TestInstall(t *testing.T) {
 func TestACancelledInstallSuggestsNoRollback(t *testing.T) {
 	t.Parallel()
 	run := actions.RunRecord{Status: actions.Cancelled, Steps: []actions.StepRecord{{Status: actions.Failed, Acted: true, Final: "the disks are erased"}}}
-	if hint := cli.RunVerdict(run, nil).Error(); strings.Contains(hint, "rollback") || !strings.Contains(hint, "resume") {
+	if hint := cli.RunVerdict(run).Error(); strings.Contains(hint, "rollback") || !strings.Contains(hint, "resume") {
 		t.Error(hint)
 	}
 }

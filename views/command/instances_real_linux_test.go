@@ -35,7 +35,7 @@ const acrossCompose = `services:
 
 // Blue runs on a real engine whose host is an instance in the fake EC2. Green runs on one
 // whose host is a domain of a real libvirtd. Hosts are matched to instances only by
-// address. The test logs the figure quoted in docs/performance.md.
+// address.
 func TestRealSwapBetweenClouds(t *testing.T) {
 	image := os.Getenv("RINGSIDE_TEST_SERVICE")
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" || image == "" {

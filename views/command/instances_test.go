@@ -277,7 +277,7 @@ func TestCost(t *testing.T) {
 	b.prints(t, "cost --month 2025-12 -o json", cli.ExitDone, "[]")
 }
 
-// TestThousandInstances logs the figures quoted in docs/performance.md. Every response
+// TestThousandInstances logs how long a list takes. Every response
 // takes 20 ms.
 func TestThousandInstances(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {

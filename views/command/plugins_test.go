@@ -39,7 +39,7 @@ plugins:
 		t.Fatal(err)
 	}
 	b := newBench(t)
-	b.env["RINGSIDE_CONFIG"] = file
+	b.env["RINGSIDE_CONFIG"], b.env["RINGSIDE_SHARED"] = file, t.TempDir()
 	run := func(args ...string) (r result) {
 		var out, errOut bytes.Buffer
 		a := b.app(&out, &errOut, "", args...)

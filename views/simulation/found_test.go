@@ -72,6 +72,14 @@ var found = map[string]string{
 		aoi$ ringside install run base n1 n2 --wave 1 --override sure # sigterm 4
 		aoi$ ringside runs rollback LAST
 		aoi$ ringside runs resume LAST`,
+	"ctrl-c comes just after a step has failed": `
+		add canary
+		aoi$ ringside deploy web bad-pages --swap # ctrl-c 50`,
+	"maintenance waits for a node that stays off": `
+		add storage
+		aoi$ ringside power restart s3 s2 --wave 1
+		aoi$ ringside ADVICE # meanwhile 1
+		press s3`,
 }
 
 func TestFound(t *testing.T) {

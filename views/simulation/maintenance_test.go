@@ -175,11 +175,6 @@ func (r *rolling) look() {
 			r.away[name] = time.Now()
 		}
 	}
-	for _, p := range r.w.processes { // the operator does not wait for ever
-		if !p.dead.Load() && p.run != nil && p.run.kind == maintenance.ID && time.Since(p.confirmed) > 75*time.Second {
-			p.signal(os.Interrupt)
-		}
-	}
 }
 
 func (r *rolling) succeeded(p *process, claim func(bool, string, ...any)) bool {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/maintenance"
 	"ringside/views/cli"
 )
 
@@ -97,6 +98,9 @@ func (w *world) until(done func() bool) {
 			}
 			if !p.dead.Load() && p.run != nil && p.family() == "service" {
 				pause = 100 * time.Millisecond
+			}
+			if !p.dead.Load() && p.run != nil && p.run.kind == maintenance.ID && time.Since(p.confirmed) > 75*time.Second {
+				p.signal(os.Interrupt) // it waits for ever for a host that is down, but the operator does not
 			}
 		}
 		beats.Add(1)
