@@ -176,7 +176,7 @@ func TestExitCodes(t *testing.T) {
 		{"hold add db", cli.ExitUsage, "--reason"},
 		{"hold release db", cli.ExitUsage, "no hold"},
 		{"runs show nothing", cli.ExitUsage, "nothing"},
-		{"logs", cli.ExitUsage, "unknown command"},
+		{"logs", cli.ExitUsage, "which containers?"},
 		{"containers logs db --since noon", cli.ExitUsage, "is not a time"},
 	} {
 		r := b.run(t, strings.Fields(c.args)...)

@@ -72,6 +72,10 @@ var found = map[string]string{
 		aoi$ ringside install run base n1 n2 --wave 1 --override sure # sigterm 4
 		aoi$ ringside runs rollback LAST
 		aoi$ ringside runs resume LAST`,
+	"a killed sandbox is completed, and then its first run is rolled back": `
+		aoi$ ringside sandbox up eval --name trial --engine e2 # kill-after 9
+		aoi$ ringside sandbox up eval --name trial --engine e2
+		aoi$ ringside runs rollback EARLIER`,
 	"ctrl-c comes just after a step has failed": `
 		add canary
 		aoi$ ringside deploy web bad-pages --swap # ctrl-c 50`,

@@ -310,6 +310,8 @@ func (w *world) mayDestroy(p *process, t *thing) bool {
 		return false
 	case slices.Contains(t.makers, p.run), t.kind == "volume" && len(t.Name) == 64 && p.run.first.has("--volumes"):
 		return true
+	case t.Labels["ringside.sandbox"] != "" && p.warned(regexp.QuoteMeta(t.engine+"/"+t.Labels["ringside.sandbox"]+": deletes the sandbox")):
+		return true // also what a later run has added to it
 	}
 	return slices.ContainsFunc(t.aliases, func(name string) bool { return names(p.run.plans, name) })
 }

@@ -209,7 +209,7 @@ func TestConfiguration(t *testing.T) {
 		"hosts: 'tag:none', puppet: a":                "matches no host",
 		"hosts: h1, puppet: a, units: [none]":         `no unit "none"`,
 		"hosts: h1, playbook: a, args: [--limit=web]": "choose the hosts with hosts:",
-		"hosts: h1, puppet: a, settle: soon":          "the duration must be",
+		"hosts: h1, puppet: a, settle: soon":          "settle must be a duration",
 	} {
 		_, err := fleet.Parse("f", []byte("environment: production\nhosts: [{name: h1, ssh: {address: h1}}]\nchanges: [{name: a, directory: d, "+entry+"}]"))
 		if err == nil || !strings.Contains(err.Error(), want) {
