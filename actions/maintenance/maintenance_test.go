@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/maintenance/waves"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
@@ -44,6 +45,24 @@ func TestAnUnrelatedFailurePausesTheRun(t *testing.T) {
 	r.lab.Swift().Mount("sw004", "d1")
 	r.ends(id, actions.Succeeded)
 	r.is("sw001 sw002", "")
+}
+
+func TestANodeThatHasJustReturnedStillCountsAsDown(t *testing.T) {
+	r := newRig(t, storage())
+	x := newRound(r.set, r.env, params{Rule: waves.OneReplica, Suppression: time.Hour, Hosts: []member{{Target: r.target("sw001")}}})
+	r.lab.Swift().Stop("sw002")
+	_, err := x.read(t.Context(), time.Now())
+	r.must(err)
+	r.must(r.lab.Swift().Go("sw002"))
+	now, err := x.read(t.Context(), time.Now())
+	r.must(err)
+	if s := x.schedule(now, others{}, []string{"sw001"}, nil, nil, false); s.Waves != nil {
+		t.Errorf("sw001 may go while the proxies avoid sw002: %v", s.Waves)
+	}
+	x.Suppression = 0
+	if s := x.schedule(now, others{}, []string{"sw001"}, nil, nil, false); len(s.Waves) != 1 {
+		t.Errorf("sw001 still waits: %v", s.later)
+	}
 }
 
 func TestAHostThatIsSetAsideCountsAsDown(t *testing.T) {

@@ -41,8 +41,25 @@ func (r *round) read(ctx context.Context, after time.Time) (*present, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+	for _, c := range now.clusters {
+		for _, n := range c.Nodes {
+			if n.State == swift.Down {
+				r.downAt.Store(n.Label(), now.began)
+			}
+		}
+	}
 	r.last.Store(now)
 	return now, nil
+}
+
+// avoided returns the storage nodes that were down so recently that the proxies do not use them yet.
+func (r *round) avoided() (hosts []string) {
+	for host, at := range r.downAt.Range {
+		if time.Since(at.(time.Time)) < r.Suppression {
+			hosts = append(hosts, host.(string))
+		}
+	}
+	return hosts
 }
 
 // recent returns the last reading if it has only just ended, or else a new one.

@@ -33,6 +33,7 @@ type round struct {
 
 	reading chan struct{} // held while the systems are read
 	last    atomic.Pointer[present]
+	downAt  sync.Map // by host: when its storage node was last seen down
 
 	// These change only between turns.
 	records map[string]lane // as of the last turn

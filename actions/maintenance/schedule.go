@@ -110,7 +110,7 @@ type schedule struct {
 // Those in out have been taken out of their load balancers by this run.
 func (r *round) schedule(now *present, o others, hosts, down, out []string, singleFirst bool) schedule {
 	s := schedule{never: reasons{}, later: reasons{}}
-	in := waves.Input{Down: slices.Concat(down, o.down), Rule: r.Rule, PerWave: r.PerWave, PerRack: r.PerRack, SingleFirst: singleFirst, Rack: map[string]string{}}
+	in := waves.Input{Down: slices.Concat(down, o.down, r.avoided()), Rule: r.Rule, PerWave: r.PerWave, PerRack: r.PerRack, SingleFirst: singleFirst, Rack: map[string]string{}}
 	for _, h := range hosts {
 		if why := r.onlyCopy(now, h); why != "" {
 			s.never[h] = why

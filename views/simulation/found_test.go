@@ -76,6 +76,12 @@ var found = map[string]string{
 		aoi$ ringside sandbox up eval --name trial --engine e2 # kill-after 9
 		aoi$ ringside sandbox up eval --name trial --engine e2
 		aoi$ ringside runs rollback EARLIER`,
+	"maintenance starts as another node returns": `
+		add maintenance
+		aoi$ ringside power off m4
+		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s
+		aoi$ ringside runs rollback EARLIER
+		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s`,
 	"ctrl-c comes just after a step has failed": `
 		add canary
 		aoi$ ringside deploy web bad-pages --swap # ctrl-c 50`,

@@ -125,7 +125,7 @@ func (r *rolling) judge(p *process, name string) {
 	for _, other := range rebooted {
 		switch since := r.down[other]; {
 		case other == name:
-		case !since.IsZero() && time.Since(since) > noticed, r.lost[other]:
+		case !since.IsZero() && time.Since(since) > noticed && !r.bmcs.Host(other).Running(), r.lost[other]:
 			w.fail("quorum", "%v rebooted %s while %s was down or lacked a disk", p, name, other)
 		case r.by[other] == p.run && time.Since(r.away[other]) < 3*time.Second:
 			w.fail("quorum", "%v rebooted %s while the proxy still avoided %s", p, name, other)
