@@ -20,6 +20,7 @@ func BenchmarkSweep(b *testing.B) {
 	for _, hung := range []int{0, 20, 60} {
 		b.Run(fmt.Sprintf("200/%d_hung", hung), func(b *testing.B) {
 			w := newWorld(b, o)
+			w.spec.Recon.Timeout = defaultLimit
 			for i := range hung {
 				w.lab.Hang(o.Nodes[i*len(o.Nodes)/hung], true)
 			}
