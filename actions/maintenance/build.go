@@ -200,6 +200,9 @@ func (b *builder) describe(now *present, s schedule) {
 		count += ", " + b.Rule.String()
 	}
 	b.say("waves", actions.Note, "", "%s: %s; planned again before each wave", count, s.Limit)
+	for _, ring := range slices.Sorted(maps.Keys(s.Handoffs)) {
+		b.say("handoffs", actions.Warn, ring, "writes to %s rely on handoffs: one host holds too many of their primaries", human.Count(s.Handoffs[ring], "partition"))
+	}
 	var total time.Duration
 	for _, wave := range s.Waves {
 		var settle time.Duration

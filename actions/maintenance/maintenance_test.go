@@ -289,3 +289,15 @@ func TestHours(t *testing.T) {
 		}
 	}
 }
+
+func TestThePlanSaysWhenWritesRelyOnHandoffs(t *testing.T) {
+	o := storage()
+	o.Hosts, o.Swift.Nodes, o.Swift.Zones, o.Swift.Disks = o.Hosts[:4], o.Swift.Nodes[:4], 4, 4
+	p, err := newRig(t, o).build("sw[001-004] rule=write-quorum")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := finding(p, "maintenance/handoffs"); !strings.Contains(got, "objects/object-1 writes to 32 partitions rely on handoffs") {
+		t.Errorf("want a warning for every partition of the erasure-coded ring: %q", got)
+	}
+}

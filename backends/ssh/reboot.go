@@ -8,19 +8,27 @@ import (
 	"ringside/backends/fleet"
 )
 
-// reboot does nothing if the host has booted since boot $1, or is shutting down. It heeds inhibitors
-// itself: systemctl ignores them without a terminal, and --check-inhibitors also minds other logins.
+// reboot does nothing if the host has booted since boot $1, or is shutting down.
 const reboot = `read -r id </proc/sys/kernel/random/boot_id || exit 1
 [ "$id" = "$1" ] || exit 0
 PATH=$PATH:/usr/sbin:/sbin
 [ -d /run/systemd/system ] || exec reboot
 [ "$(systemctl is-system-running)" = stopping ] && exit 0
-case $(busctl get-property org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager BlockInhibited 2>/dev/null) in
-*shutdown*)
-	echo "a program inhibits the shutdown; systemd-inhibit --list names it" >&2
-	exit 1
-esac
+` + uninhibited + `
 exec systemctl reboot`
+
+// uninhibited exits with 1 unless nothing inhibits a shutdown. systemctl ignores inhibitors without a
+// terminal, and its --check-inhibitors also minds other logins. Without logind there are none.
+const uninhibited = `if blocked=$(busctl get-property org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager BlockInhibited 2>&1); then
+	case $blocked in
+	*shutdown*)
+		echo "a program inhibits the shutdown; systemd-inhibit --list names it" >&2
+		exit 1
+	esac
+elif systemctl is-active --quiet systemd-logind.service; then
+	echo "cannot ask logind whether a program inhibits the shutdown: $blocked" >&2
+	exit 1
+fi`
 
 // Reboot asks the host to reboot, unless its boot ID is no longer the given one. So it is safe to
 // call again. refused is true if the host answered that it will not; after any other error it may

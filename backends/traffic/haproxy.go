@@ -277,13 +277,15 @@ func (h *haproxy) stat(ctx context.Context, side *Side) error {
 	return readStat(out, side)
 }
 
+var errNoStatistics = &reason{why: "cannot read HAProxy's statistics", hint: "check that the socket has level admin or operator"}
+
 // readStat fills in side from the output of `show stat` (management guide, "CSV format").
 func readStat(text string, side *Side) error {
 	r := csv.NewReader(strings.NewReader(strings.TrimPrefix(text, "# ")))
 	r.FieldsPerRecord, r.LazyQuotes = -1, true
 	rows, err := r.ReadAll()
 	if err != nil || len(rows) == 0 || rows[0][0] != "pxname" {
-		return &reason{why: "cannot read HAProxy's statistics", hint: "check that the socket has level admin or operator"}
+		return errNoStatistics
 	}
 	column := map[string]int{}
 	for i, name := range rows[0] {

@@ -179,3 +179,15 @@ func FuzzUpstream(f *testing.F) {
 		}
 	})
 }
+
+func TestBackendsAt(t *testing.T) {
+	const stat = "# pxname,svname,addr,\nblue,s1,10.0.0.1:80,\napi,s1,10.0.0.1:80,\napi,s2,10.0.0.1:80,\nadmin,s1,10.0.0.1:8080,\n"
+	if got, err := backendsAt(stat, []string{"10.0.0.1:80"}, "blue"); err != nil || !reflect.DeepEqual(got, []string{"api"}) {
+		t.Errorf("%q, %v", got, err)
+	}
+	for _, text := range []string{"", "Permission denied\n"} {
+		if _, err := backendsAt(text, []string{"10.0.0.1:80"}); err == nil {
+			t.Errorf("%q counts as no other backend", text)
+		}
+	}
+}

@@ -63,13 +63,23 @@ func (p *Proxy) Others(ctx context.Context, addresses []string) (backends []stri
 	if err != nil {
 		return nil, p.fail(op, err)
 	}
-	seen := map[string]bool{h.Backend(fleet.Blue): true, h.Backend(fleet.Green): true}
+	if backends, err = backendsAt(text, addresses, h.Backend(fleet.Blue), h.Backend(fleet.Green)); err != nil {
+		return nil, p.fail(op, err)
+	}
+	return backends, nil
+}
+
+// backendsAt finds the backends with a server at one of the addresses in the output of `show stat`.
+func backendsAt(text string, addresses []string, except ...string) (backends []string, err error) {
+	if !strings.HasPrefix(text, "# pxname,") {
+		return nil, errNoStatistics
+	}
 	for line := range strings.Lines(text) {
 		name, _, _ := strings.Cut(line, ",")
-		if seen[name] || !slices.ContainsFunc(addresses, func(a string) bool { return strings.Contains(line, ","+a+",") }) {
+		if slices.Contains(except, name) || !slices.ContainsFunc(addresses, func(a string) bool { return strings.Contains(line, ","+a+",") }) {
 			continue
 		}
-		seen[name], backends = true, append(backends, sanitize.Line(name))
+		except, backends = append(except, name), append(backends, sanitize.Line(name))
 	}
 	return backends, nil
 }

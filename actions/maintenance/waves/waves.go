@@ -93,7 +93,7 @@ type Schedule struct {
 	// Handoffs counts, by ring, the partitions that keep their write quorum only with handoffs.
 	// WriteQuorum allows that where one host holds more of a partition than it can spare, as two
 	// fragments of a 4+2 code: the partition must be whole and stay readable, and its other
-	// primaries and the handoffs stay up. A plan should warn of it.
+	// primaries and the handoffs stay up.
 	Handoffs map[string]int
 }
 
