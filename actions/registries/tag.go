@@ -1,6 +1,7 @@
 package registries
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,7 +27,7 @@ func copyAction(r Registries) actions.Action {
 		ID: "tag.copy", Verb: "copy", Title: "Copy a tag", Takes: fleet.KindTag,
 		Help: "Copy an image and its signatures to another tag, in the same registry or another one.",
 		Args: []actions.Arg{{Name: "to", Required: true, Check: func(s string) error { return checkName(r, s) },
-			Help:    "the new name: TAG, REPOSITORY:TAG, or REGISTRY/REPOSITORY:TAG",
+			Help:    "the new name: TAG, REPOSITORY:TAG, REGISTRY/REPOSITORY:TAG, or REGISTRY/ for the same name",
 			Suggest: func(_ *actions.Env, t []fleet.Target) string { return t[0].String() }}},
 		Why: func(*actions.Env, []fleet.Target) string { return "" },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
@@ -41,7 +42,7 @@ func copyAction(r Registries) actions.Action {
 			}
 			if _, known := r.Registry(args["to"]); err == nil && known {
 				plan.Findings = append(plan.Findings, actions.Finding{Guard: "tag", Key: "named-like-registry", Level: actions.Note, Subject: p.To.String(),
-					Text: "is a new tag in the same registry; to copy to the other one, write " + args["to"] + "/" + p.From.Name})
+					Text: "is a new tag in the same registry; to copy to the other one, write " + args["to"] + "/"})
 			}
 			return plan, err
 		},
@@ -60,7 +61,7 @@ func newName(r Registries, from fleet.Target, text string) (registryName, reposi
 	registryName, repository = from.Scope, ""
 	if first, rest, ok := strings.Cut(text, "/"); ok {
 		if _, known := r.Registry(first); known {
-			registryName, text = first, rest
+			registryName, text = first, cmp.Or(rest, from.Name)
 		}
 	}
 	if !strings.ContainsAny(text, ":/") {
@@ -75,6 +76,9 @@ func newName(r Registries, from fleet.Target, text string) (registryName, reposi
 }
 
 func checkName(r Registries, text string) error {
+	if strings.HasSuffix(text, "/") { // a registry, and those are not known before the fleet is loaded
+		return nil
+	}
 	_, _, _, err := newName(r, fleet.Target{Name: "x:y"}, text)
 	return err
 }

@@ -45,7 +45,7 @@ var holdColumns = []cli.Column[holdRow]{
 	{Title: "WHY", Flex: true, Cell: cli.TextCell(func(r holdRow) string { return r.Why })},
 	{Title: "UNTIL", Cell: cli.TextCell(func(r holdRow) string {
 		if r.Until == nil {
-			return "released"
+			return "no end"
 		}
 		return cli.Stamp(r.Until)
 	})},
@@ -357,6 +357,7 @@ func changeRecords[T any](ctx context.Context, a *cli.App, list []T, noun, done 
 	}
 	a.WarnIfAlone(a.TeamState(ctx), "other bastions will not see this for now")
 	if a.Flags.DryRun {
+		a.Complain("dry run: nothing was changed")
 		return cmp.Or(print(), cli.ExitQuietly(cli.ExitPlanned))
 	}
 	if a.Flags.Output == "table" && done != "" {

@@ -237,3 +237,26 @@ func TestBothChecksReportANodeWithoutAHost(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatIfOnAConfiguredCluster(t *testing.T) {
+	t.Parallel()
+	b := newStore(t)
+	for line, want := range map[string]float64{"sw001": 3, "objects sw001 sw002": 6, "sw[001-003]:d1": 3, "--cluster objects --down sw001/d1": 1, "objects": 0} {
+		rows := b.objects(t, "swift what-if "+line, 0)
+		if got := rows[len(rows)-1]["devices_off"]; got != want {
+			t.Errorf("%s: %v devices are down, want %v", line, got, want)
+		}
+	}
+	for _, what := range []string{"sw009", "sw[008-009]", "sw001:d9"} {
+		if r := b.line(t, "swift what-if "+what); r.code != cli.ExitUsage {
+			t.Errorf("%s: %+v", what, r)
+		}
+	}
+	if rows := b.objects(t, "swift safe objects --down sw001", 0); rows[0]["host"] != "sw001" || rows[0]["off"] != true {
+		t.Errorf("safe: %v", rows)
+	}
+	b.lab.Swift().Unmount("sw005", "d1")
+	if rows := b.objects(t, "swift what-if sw001", 0); rows[len(rows)-1]["devices_off"] != 4.0 {
+		t.Errorf("a disk that is down now does not count: %v", rows)
+	}
+}

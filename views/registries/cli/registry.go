@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ import (
 
 // registryCommand returns the `registry` command.
 func registryCommand(a *cli.App) *cobra.Command {
-	c := cli.Group("registry", "Container registries: tags and digests, copy, delete", "registries")
+	c := cli.Group("registry", "Container registries: tags and digests, copy, remove", "registries")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(cli.Grouped("look", registryList(a), registryTags(a), registryDigest(a))...)
 	c.AddCommand(a.ActionCommands(fleet.KindTag)...)
@@ -140,36 +141,64 @@ func place(a *cli.App, text string) (*registry.Registry, string, error) {
 }
 
 func registryTags(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "tags REGISTRY/REPOSITORY", Short: "List the tags of a repository", Args: cobra.ExactArgs(1), ValidArgsFunction: a.Completion(completeRegistries)}
+	c := &cobra.Command{Use: "tags [REGISTRY/]REPOSITORY", Short: "List the tags of a repository, in one registry or in all", Args: cobra.ExactArgs(1),
+		ValidArgsFunction: a.Completion(completeRegistries)}
 	digests := c.Flags().Bool("digests", false, "show digests too (one HEAD request per tag)")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		r, repository, err := place(a, args[0])
-		if err != nil {
-			return err
-		}
 		ctx, cancel := a.WithReadLimit(ctx, compareLimit)
 		defer cancel()
-		tags, err := r.Tags(a.TellWaits(ctx), repository)
-		if err != nil {
+		r, repository, err := place(a, args[0])
+		if err != nil && a.Fleet != nil {
+			return tagsEverywhere(ctx, a, args[0], *digests, err)
+		} else if err != nil {
 			return err
 		}
-		slices.SortFunc(tags, match.Tags)
-		rows := make([]tagRow, len(tags))
-		for i, t := range tags {
-			rows[i] = tagRow{Registry: r.Spec().Name, Repository: repository, Tag: t}
-		}
-		if *digests {
-			found, err := r.Digests(ctx, repository, tags)
-			if err != nil {
-				return err
-			}
-			for i := range rows {
-				rows[i].Digest = found[rows[i].Tag]
-			}
+		rows, err := tagsOf(a.TellWaits(ctx), r, repository, *digests)
+		if err != nil {
+			return err
 		}
 		return cli.Emit(a, rows, tagColumns)
 	})
 	return c
+}
+
+// tagsEverywhere prints a repository's tags in all registries. It returns notFound if none shows any.
+func tagsEverywhere(ctx context.Context, a *cli.App, repository string, digests bool, notFound error) error {
+	all := a.Registries.Registries()
+	found, errs := make([][]tagRow, len(all)), make([]error, len(all))
+	var wg safe.Group
+	for i, r := range all {
+		wg.Go("list "+r.Spec().Name, func() { found[i], errs[i] = tagsOf(ctx, r, repository, digests) })
+	}
+	wg.Wait()
+	rows, code := slices.Concat(found...), cli.ExitDone
+	for _, err := range errs {
+		if err != nil && !registry.IsMissing(err) {
+			a.Complain("%v", err)
+			code = cli.ExitFailed
+		}
+	}
+	if len(rows) == 0 {
+		return notFound
+	}
+	first := cli.Column[tagRow]{Title: "REGISTRY", Cell: cli.TextCell(func(r tagRow) string { return r.Registry })}
+	return cmp.Or(cli.Emit(a, rows, slices.Insert(slices.Clone(tagColumns), 0, first)), cli.ExitQuietly(code))
+}
+
+func tagsOf(ctx context.Context, r *registry.Registry, repository string, digests bool) (rows []tagRow, err error) {
+	tags, err := r.Tags(ctx, repository)
+	var found map[string]string
+	if err == nil && digests {
+		found, err = r.Digests(ctx, repository, tags)
+	}
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(tags, match.Tags)
+	for _, t := range tags {
+		rows = append(rows, tagRow{Registry: r.Spec().Name, Repository: repository, Tag: t, Digest: found[t]})
+	}
+	return rows, nil
 }
 
 func registryDigest(a *cli.App) *cobra.Command {

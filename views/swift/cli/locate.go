@@ -64,7 +64,7 @@ use --ring. Hashing a path needs the secrets in swift.conf; they are never shown
 	}
 	l := &locating{}
 	l.flags(c)
-	l.downFlag(c)
+	l.downFlags(a, c)
 	c.Flags().StringVar(&l.ring, "ring", "", "only in this `RING`: account, container, object, object-N, or a policy's name")
 	c.Flags().IntVar(&l.partition, "partition", -1, "locate partition `N` instead of a path")
 	c.Flags().IntVar(&l.handoffs, "handoffs", -1, "show `N` handoffs (default: the number of replicas)")
@@ -75,11 +75,11 @@ use --ring. Hashing a path needs the secrets in swift.conf; they are never shown
 	for _, name := range []string{"ring", "partition", "handoffs"} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
 	}
-	c.RunE = a.Handle(func(_ context.Context, args []string) error {
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if (len(args) > 0) == (l.partition >= 0) {
 			return cli.Usagef("give either a path or --partition N")
 		}
-		d, damaged, err := l.load(a)
+		d, damaged, err := l.read(ctx, a, nil)
 		if err != nil {
 			return err
 		}

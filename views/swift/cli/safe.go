@@ -31,7 +31,8 @@ type SafeRow struct {
 
 func swiftSafe(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "safe", Short: "Show which hosts are safe to take down, alone or together", Args: cobra.NoArgs,
+		Use: "safe [CLUSTER]", Short: "Show which hosts are safe to take down, alone or together", Args: cobra.MaximumNArgs(1),
+		ValidArgsFunction: a.Completion(completeClusters),
 		Long: `Show which hosts are safe to take down, on top of those already down. A host is safe if
 losing it puts no additional partition below its primary quorum. The last line gives
 the largest set found that can go down together. That set is verified against every
@@ -40,11 +41,17 @@ partition of every ring; the line also says whether a larger one might exist.`,
 	}
 	files := &ringFiles{}
 	files.flags(c)
-	files.downFlag(c)
+	files.downFlags(a, c)
 	files.unknownFlag(c, "treated as down")
 	byPort := c.Flags().Bool("by-port", false, "identify hosts by address and port, for hosts that share an address")
-	c.RunE = a.Handle(func(context.Context, []string) error {
-		d, damaged, err := files.load(a)
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		if len(args) > 0 {
+			if files.offline() || files.cluster != "" {
+				return cli.Usagef("name either a cluster or ring files, once")
+			}
+			files.cluster = args[0]
+		}
+		d, damaged, err := files.read(ctx, a, nil)
 		if err != nil {
 			return err
 		}
@@ -53,11 +60,17 @@ partition of every ring; the line also says whether a larger one might exist.`,
 			return err
 		}
 		key := ring.ByIP
-		if *byPort {
+		if *byPort || files.live != nil && files.live.Cluster.NodesBy == "port" {
 			key = ring.ByAddress
 		}
 		set := ring.SafeHosts(layers, key)
 		rows := safeRows(d, layers, key, set)
+		for i := range rows {
+			rows[i].Host = files.label(rows[i].Host)
+		}
+		for i, h := range set.Hosts {
+			set.Hosts[i] = files.label(h)
+		}
 		if err := cli.Emit(a, rows, safeColumns()); err != nil {
 			return err
 		}

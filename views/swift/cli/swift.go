@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/backends/fleet"
+	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 	"ringside/views/cli"
 )
@@ -16,7 +17,7 @@ import (
 // need only ring files.
 func swiftCommand(a *cli.App) *cobra.Command {
 	c := cli.Group("swift", "OpenStack Swift: cluster health, rings, what-if analysis")
-	c.AddGroup(&cobra.Group{ID: "clusters", Title: "Live clusters:"}, &cobra.Group{ID: "rings", Title: "Offline, from ring files:"}, &cobra.Group{ID: "act", Title: "Manage:"})
+	c.AddGroup(&cobra.Group{ID: "clusters", Title: "Live clusters:"}, &cobra.Group{ID: "rings", Title: "Rings, from a cluster or from files:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(cli.Grouped("clusters", swiftStatus(a), swiftNodes(a), swiftDevices(a), swiftFiles(a), swiftContainers(a), swiftSettled(a), swiftCheck(a))...)
 	c.AddCommand(cli.Grouped("rings", swiftRings(a), swiftWhatIf(a), swiftSafe(a), swiftLocate(a), swiftDiff(a))...)
 	c.AddCommand(a.ActionCommands(fleet.KindCluster)...)
@@ -28,6 +29,9 @@ func swiftCommand(a *cli.App) *cobra.Command {
 type ringFiles struct {
 	dir, conf     string
 	down, unknown []string
+	cluster       string
+	offline       func() bool     // a flag names files
+	live          *swift.Overview // nil if the rings are from files
 }
 
 func (r *ringFiles) flags(c *cobra.Command) {
@@ -35,9 +39,15 @@ func (r *ringFiles) flags(c *cobra.Command) {
 	f.StringVar(&r.dir, "rings", "/etc/swift", "`DIR` with account.ring.gz, container.ring.gz, object*.ring.gz")
 	f.StringVar(&r.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one next to the rings)")
 	_ = c.MarkFlagDirname("rings")
+	r.offline = func() bool { return f.Changed("rings") || f.Changed("conf") }
 }
 
-func (r *ringFiles) downFlag(c *cobra.Command) {
+// downFlags adds --down, and --cluster for what is down already.
+func (r *ringFiles) downFlags(a *cli.App, c *cobra.Command) {
+	c.Flags().StringVar(&r.cluster, "cluster", "", "use the rings, host names and current state of this configured `CLUSTER`")
+	_ = c.RegisterFlagCompletionFunc("cluster", a.Completion(completeClusters))
+	c.MarkFlagsMutuallyExclusive("cluster", "rings")
+	c.MarkFlagsMutuallyExclusive("cluster", "conf")
 	c.Flags().StringSliceVar(&r.down, "down", nil, "`WHAT` is down: HOST, HOST:DEVICE, zone=N, zone=rNzN, region=N, device=ID; HOST may contain *")
 	_ = c.RegisterFlagCompletionFunc("down", r.completeTargets)
 }
@@ -67,39 +77,61 @@ func (r *ringFiles) load(a *cli.App) (d *ring.Dir, damaged, err error) {
 }
 
 // layers returns two views of the rings: one in which only the --down devices are down, and
-// one in which the --unknown devices are down too.
+// one in which the --unknown devices are down too. A cluster's current state counts in both.
 func (r *ringFiles) layers(d *ring.Dir) (least, most []ring.Layer, err error) {
-	down, err := targets(d, "--down", r.down)
+	down, err := r.devices(d, "--down", r.down)
 	if err != nil {
 		return nil, nil, err
 	}
-	unknown, err := targets(d, "--unknown", r.unknown)
+	unknown, err := r.devices(d, "--unknown", r.unknown)
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, n := range d.Rings {
-		off := n.Select(down)
-		all := n.Select(unknown)
-		all.Merge(off)
-		least = append(least, ring.Layer{Ring: n.Ring, Quorum: n.Quorum(), Off: off})
-		most = append(most, ring.Layer{Ring: n.Ring, Quorum: n.Quorum(), Off: all})
+	for i, n := range d.Rings {
+		if r.live != nil {
+			down[i].Merge(r.live.Policies[i].Off)
+			unknown[i].Merge(r.live.Policies[i].Maybe)
+		}
+		unknown[i].Merge(down[i])
+		least = append(least, ring.Layer{Ring: n.Ring, Quorum: n.Quorum(), Off: down[i]})
+		most = append(most, ring.Layer{Ring: n.Ring, Quorum: n.Quorum(), Off: unknown[i]})
 	}
 	return least, most, nil
 }
 
-// targets parses device selectors. A selector that matches nothing is an error, because the
-// result would wrongly suggest that nothing breaks.
-func targets(d *ring.Dir, flag string, list []string) ([]ring.Target, error) {
-	var out []ring.Target
+// devices returns what the selectors match in each ring. A selector that matches nothing is an error,
+// because the result would wrongly suggest that nothing breaks.
+func (r *ringFiles) devices(d *ring.Dir, flag string, list []string) ([]ring.Off, error) {
+	var out []ring.Off
+	for _, n := range d.Rings {
+		out = append(out, n.NewOff())
+	}
 	for _, text := range list {
-		t, err := ring.ParseTarget(text)
+		found, err := byHost(r.live, text)
+		if found == nil && err == nil {
+			found, err = byAddress(d, text)
+		}
 		if err != nil {
 			return nil, cli.Usagef("%s: %w", flag, err)
 		}
-		if !slices.ContainsFunc(d.Rings, func(n ring.Named) bool { return n.Select([]ring.Target{t}).Len() > 0 }) {
-			return nil, cli.Usagef("%s: no device matches %q; hosts: %s", flag, text, cli.SomeNames(ringHosts(d)))
+		for i := range out {
+			out[i].Merge(found[i])
 		}
-		out = append(out, t)
+	}
+	return out, nil
+}
+
+// byAddress finds the devices of a ring.Target in each ring.
+func byAddress(d *ring.Dir, text string) (out []ring.Off, err error) {
+	t, err := ring.ParseTarget(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range d.Rings {
+		out = append(out, n.Select([]ring.Target{t}))
+	}
+	if !slices.ContainsFunc(out, func(off ring.Off) bool { return off.Len() > 0 }) {
+		return nil, fmt.Errorf("no device matches %q; hosts: %s", text, cli.SomeNames(ringHosts(d)))
 	}
 	return out, nil
 }

@@ -32,38 +32,35 @@ var failOn = []string{"degraded", "below-quorum", "unreadable"}
 
 func swiftWhatIf(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "what-if", Short: "Show what breaks if hosts, devices, zones or regions go down",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cli.Usagef("what-if takes no arguments: name what is down with --down, by its address in the rings")
-			}
-			return nil
-		},
+		Use: "what-if [CLUSTER] [WHAT...]", Short: "Show what breaks if hosts, devices, zones or regions go down",
+		ValidArgsFunction: a.Completion(completeClusters),
 		Long: `Show what happens to the partitions of every ring when parts of the cluster are down.
+With arguments, what is down now in the configured cluster counts too.
 
   degraded      at least one of the partition's primaries is down
   below quorum  too few primaries are up for a write: writes rely on handoffs,
                 and may be refused with erasure coding
   unreadable    no replica is up, or too few distinct fragments are up`,
-		Example: `  ringside swift what-if --down 10.0.0.17,10.0.0.18:sdb
+		Example: `  ringside swift what-if sw001 sw002:d1
+  ringside swift what-if --down 10.0.0.17,10.0.0.18:sdb
   ringside swift what-if --down zone=2 --unknown 10.0.0.40 --fail-on below-quorum`,
 	}
 	files := &ringFiles{}
 	files.flags(c)
-	files.downFlag(c)
+	files.downFlags(a, c)
 	files.unknownFlag(c, "results become a range")
 	limit := c.Flags().String("fail-on", "", "exit with 4 if any partition could be in `STATE`: degraded, below-quorum or unreadable")
 	worst := c.Flags().Int("worst", 0, "list the `N` worst partitions of each ring instead")
 	_ = c.RegisterFlagCompletionFunc("fail-on", cobra.FixedCompletions(failOn, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("worst", cobra.NoFileCompletions)
-	c.RunE = a.Handle(func(context.Context, []string) error {
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if err := oneOf("--fail-on", *limit, failOn); err != nil {
 			return err
 		}
 		if *worst < 0 {
 			return cli.Usagef("--worst %d: must not be negative", *worst)
 		}
-		d, damaged, err := files.load(a)
+		d, damaged, err := files.read(ctx, a, args)
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+	"ringside/backends/swift"
+	"ringside/backends/swift/ring"
+	"ringside/views/cli"
+)
+
+// read returns the rings of a configured cluster, if the command line names one, or names hosts, or
+// if this machine has no rings. Otherwise it loads the files. args is [CLUSTER] WHAT..., as for --down.
+func (r *ringFiles) read(ctx context.Context, a *cli.App, args []string) (d *ring.Dir, damaged, err error) {
+	if r.cluster == "" && !r.offline() {
+		if len(args) == 0 {
+			if files, _ := ring.LoadDir(r.dir, ""); files != nil && len(files.Rings) > 0 {
+				return r.load(a)
+			}
+		}
+		f, err := a.Load()
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case len(args) > 0 && slices.ContainsFunc(f.Clusters, func(c fleet.Cluster) bool { return c.Name == args[0] }):
+			r.cluster, args = args[0], args[1:]
+		case len(f.Clusters) == 1:
+			r.cluster = f.Clusters[0].Name
+		case len(f.Clusters) > 1:
+			return nil, nil, cli.Usagef("the fleet has %s: choose one with --cluster, or read files with --rings DIR", human.Count(len(f.Clusters), "cluster"))
+		}
+	}
+	if r.down = append(r.down, args...); r.cluster == "" {
+		return r.load(a)
+	}
+	list, err := overviews(ctx, a, []string{r.cluster})
+	if err != nil {
+		return nil, nil, err
+	}
+	if r.live = list[0]; len(r.live.Policies) == 0 || r.live.RingsErr != nil {
+		return nil, nil, errors.New("cannot read the rings of " + r.cluster)
+	}
+	d = &ring.Dir{Conf: r.live.Rings.Conf}
+	for _, p := range r.live.Policies {
+		d.Rings = append(d.Rings, p.Ring)
+	}
+	for _, n := range r.live.Rings.Notices {
+		a.Complain("%s", n)
+	}
+	for _, b := range r.live.Rings.Broken {
+		a.Complain("skipped: %s: %s", b.Name, b.Why)
+		damaged = cli.ExitQuietly(cli.ExitFailed)
+	}
+	if n := r.live.DeviceCount(); n.Up < n.Total {
+		a.Complain("this includes the current state of %s: %s down, %d unknown", r.cluster, human.Count(n.Down, "device"), n.Unknown)
+	}
+	return d, damaged, nil
+}
+
+// byHost finds the devices of HOSTS or HOSTS:DEVICE in each ring, by the names in the fleet. It
+// returns nil if no node has such a name.
+func byHost(o *swift.Overview, text string) ([]ring.Off, error) {
+	if o == nil {
+		return nil, nil
+	}
+	pattern, device, _ := strings.Cut(strings.Replace(text, "/", ":", 1), ":")
+	hosts, _ := fleet.Expand(pattern)
+	if !slices.ContainsFunc(hosts, func(h string) bool { return h != "" && len(o.NodesOf(h)) > 0 }) {
+		return nil, nil
+	}
+	var out []ring.Off
+	found := map[string]bool{}
+	for _, p := range o.Policies {
+		off := p.Ring.NewOff()
+		for _, d := range p.Ring.Devices() {
+			if host := p.At[d.ID].Node.Host; slices.Contains(hosts, host) && (device == "" || device == d.Name) {
+				off.Add(d.ID)
+				found[host] = true
+			}
+		}
+		out = append(out, off)
+	}
+	if i := slices.IndexFunc(hosts, func(h string) bool { return !found[h] }); i >= 0 {
+		return nil, fmt.Errorf("%s has no such device in the rings of %s", hosts[i], o.Cluster.Name)
+	}
+	return out, nil
+}
+
+// label returns the fleet's name for an address in the rings, or else the address.
+func (r *ringFiles) label(address string) string {
+	if r.live != nil {
+		if n, ok := r.live.Node(address); ok {
+			return n.Label()
+		}
+	}
+	return address
+}
