@@ -116,7 +116,7 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 		return nil, fmt.Errorf("cannot recreate %s: it %s", t, why)
 	}
 	e, _ := engines.Engine(t.Scope)
-	var findings []actions.Finding
+	findings := r.halfRecreated(ctx, env, e)
 	tell := func(id string, level actions.Level, text string) {
 		findings = append(findings, actions.NewFinding(id, level, t.String(), text))
 	}

@@ -38,6 +38,9 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	}
 	p := &actions.Plan{Kind: "container.recreate", Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
 		Restored: "The old container was restored as " + r.Old.Name + "."}
+	if !r.Running {
+		p.Restored += " It is stopped, as it was before."
+	}
 	x := recreating{r, e, p}
 	p.Targets = append(p.Targets, r.Old)
 	add := func(wanted bool, s actions.Step) {
@@ -51,8 +54,10 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	add(true, x.create())
 	add(r.Running, x.stop())
 	// With these policies, restarting the engine could start the old container again.
-	add(r.Policy != "no" && r.Policy != "unless-stopped", x.change("policy", "turn off the restart policy of the old container", x.old, "no", r.Policy,
-		func(c *docker.Container) string { return c.Policy }, e.SetPolicy))
+	disarm := x.change("policy", "turn off the restart policy of the old container", x.old, "no", r.Policy,
+		func(c *docker.Container) string { return c.Policy }, e.SetPolicy)
+	disarm.UndoRequires = []actions.Precondition{x.unrivalled()}
+	add(r.Policy != "no" && r.Policy != "unless-stopped", disarm)
 	name := func(c *docker.Container) string { return c.Name }
 	add(true, x.change("rename-old", "rename the old container to "+r.aside(), x.old, r.aside(), r.Old.Name, name, e.Rename))
 	add(true, x.change("rename-new", "rename the new container to "+r.Old.Name, x.fresh, r.Old.Name, r.staged(), name, e.Rename))
@@ -146,7 +151,7 @@ func (x recreating) pull() actions.Step {
 }
 
 func (x recreating) create() actions.Step {
-	return actions.Step{Key: "create", Name: "create the new container as " + x.staged(),
+	return actions.Step{Key: "create", Name: "create the new container as " + x.staged(), Requires: []actions.Precondition{x.unclaimed()},
 		Done: is(x.fresh, func(c *docker.Container) bool {
 			return c != nil && !slices.ContainsFunc(x.Networks, func(n string) bool { return !slices.Contains(c.Networks, n) })
 		}),
@@ -235,7 +240,8 @@ const restoreWatch = 5 * time.Second
 func (x recreating) stop() actions.Step {
 	s := &stopper{e: x.e, id: x.Old.ID, started: x.Started, grace: x.Grace, watch: min(x.Watch, restoreWatch), plan: x.p, key: "stop"}
 	return actions.Step{Key: s.key, Name: "stop the old container", Timeout: stopLimit(params{}, x.Grace),
-		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }), Do: s.stop, Undo: s.undo, Undone: s.undone}
+		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }), Do: s.stop, Undo: s.undo, Undone: s.undone,
+		UndoRequires: []actions.Precondition{x.unrivalled()}}
 }
 
 // change returns a step that changes one property of a container.

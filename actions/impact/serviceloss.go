@@ -60,11 +60,18 @@ func (l *Loss) idle(svc *Service, away map[string]bool) {
 		l.Text = "it may be running there: cannot read the engine"
 	case len(gone) > 0 && svc.Share().Percent > 0:
 		l.canaryLoss(svc, string(other.Colour)+" runs there")
+	case len(gone) > 0 && svc.savedBy(other.Colour) != "":
+		l.savedLoss(svc, other.Colour, string(other.Colour)+" runs there")
 	case len(gone) > 0:
 		l.ID, l.Text = "services/idle", fmt.Sprintf("no swap or rollback until the host is back: idle %s runs there", strings.TrimSpace(string(other.Colour)+" "+rel.Version))
 	default:
 		l.ID, l.Level, l.Text = "services/absent", "note", "it can be deployed there, but is not running there now"
 	}
+}
+
+// savedLoss describes the loss of an idle colour that a proxy has saved as the live one.
+func (l *Loss) savedLoss(svc *Service, c fleet.Colour, what string) {
+	l.ID, l.Text = "services/saved", fmt.Sprintf("outage when proxy %s reloads: idle %s, and the saved config names it; first run ringside services settle %s", svc.savedBy(c), what, svc.Name)
 }
 
 // Serving returns the engines on which the colour is known to be running and healthy.
@@ -105,6 +112,8 @@ func LiveLoss(list []Service, containers map[string]bool, effect string) (out []
 				l.Text = fmt.Sprintf("%s %s; the live colour is unknown: %s", name, effect, svc.Why)
 			case svc.Share().To == c.Colour:
 				l.canaryLoss(svc, name+" "+effect)
+			case svc.Live != c.Colour && svc.savedBy(c.Colour) != "":
+				l.savedLoss(svc, c.Colour, name+" "+effect)
 			case svc.Live != c.Colour:
 				l.ID, l.Level, l.Text = "services/idle", "note", fmt.Sprintf("idle %s %s: no swap or rollback to it afterwards. To remove it cleanly: ringside retire", name, effect)
 			case len(left) > 0:

@@ -25,6 +25,7 @@ type Service struct {
 
 	Running    bool   // according to the ledger, a run is at work on it
 	Unfinished string // according to the ledger, its newest interrupted run, or ""
+	Unproven   string // according to the ledger, the run that moved its users and whose watch never passed, or ""
 }
 
 // Colour returns the state of colour c.
@@ -66,6 +67,16 @@ func (s *Service) EngineErr(engine string) error {
 // Settled reports whether every proxy was polled and matches its saved config.
 func (s *Service) Settled() bool {
 	return !slices.ContainsFunc(s.Proxies, func(p ProxyState) bool { return p.View == nil || !p.View.Agrees() })
+}
+
+// savedBy returns a proxy whose saved config would send users to c, or "".
+func (s *Service) savedBy(c fleet.Colour) string {
+	for _, p := range s.Proxies {
+		if p.View != nil && p.View.Keeps && p.View.Kept == c {
+			return p.Name
+		}
+	}
+	return ""
 }
 
 // ProxyState is one proxy of a service.
@@ -418,6 +429,9 @@ func ServiceProblems(list []Service) (out []Problem) {
 		if svc.Live == "" {
 			about("live", Critical, "no colour is live on all proxies", svc.Why, "resume or roll back the unfinished run, or switch the proxy by hand")
 			continue
+		}
+		if svc.Unproven != "" && svc.Share().Percent == 0 {
+			about("unproven", Warning, "a swap did not finish, so nothing has watched the live release", "run "+svc.Unproven+" ended after it moved users", "resume that run or roll it back")
 		}
 		out = append(out, roleProblems(svc)...)
 		c := svc.Colour(svc.Live)

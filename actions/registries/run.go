@@ -382,6 +382,7 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 	case registry.Refers(w.Tag):
 		step.Undo, step.Undone = stays, gone
 	case w.Was == "":
+		step.Undone = notAt(to, repository, w.Tag, w.Digest)
 		step.Undo = func(ctx context.Context, pr actions.Progress) error {
 			defer s.Touched(w.Repository)
 			return deleted(ctx, pr, to, repository, w.Tag, w.Digest)

@@ -100,6 +100,9 @@ func lookAtCopy(ctx context.Context, r Registries, t fleet.Target, to string) (p
 	if p.Digest, err = from.Digest(ctx, repository, tag); err != nil {
 		return p, err
 	}
+	if from.IsPlaceholder(ctx, repository, tag, p.Digest) {
+		return p, fmt.Errorf("%w: %s is the empty image of an interrupted delete; resume that run or roll it back", actions.ErrBlocked, t)
+	}
 	p.Was, err = target.Digest(ctx, newRepository, newTag)
 	switch {
 	case err != nil && !registry.IsMissing(err):
@@ -154,6 +157,7 @@ func (p copyParams) plan(r Registries) (*actions.Plan, error) {
 			}
 			return deleted(ctx, pr, to, newRepository, newTag, p.Digest)
 		},
+		Undone: notAt(to, newRepository, newTag, p.Digest),
 	}
 	return &actions.Plan{Kind: "tag.copy", Title: step.Name, Params: raw, Targets: []fleet.Target{p.To}, Steps: []actions.Step{step}, Parallel: 1}, nil
 }
@@ -257,6 +261,24 @@ func deleteStep(r *registry.Registry, t fleet.Target, repository, tag, digest st
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			return retag(ctx, pr, r, repository, tag, "", digest)
 		},
+		Undone: notAt(r, repository, tag, ""),
+	}
+}
+
+// notAt returns a check that a tag points neither to an image, nor to the placeholder of an
+// interrupted delete. The digest "" stands for a missing tag.
+func notAt(r *registry.Registry, repository, tag, digest string) func(context.Context) (bool, error) {
+	return func(ctx context.Context) (bool, error) {
+		now, err := r.Digest(ctx, repository, tag)
+		switch {
+		case registry.IsMissing(err):
+			return digest != "", nil
+		case err != nil || now == digest:
+			return false, err
+		case r.IsPlaceholder(ctx, repository, tag, now):
+			return false, actions.Observed("the tag points to the empty image of an interrupted delete")
+		}
+		return true, nil
 	}
 }
 

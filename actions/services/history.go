@@ -79,3 +79,34 @@ func deployedBy(r *actions.RunRecord) string {
 	}
 	return p.Will.Run
 }
+
+// Unproven returns the service's latest run that moved users, if it ended before its watch had passed
+// and did not move them back. Otherwise it returns "". runs must be sorted newest first.
+func Unproven(runs []actions.RunRecord, s fleet.Service) string {
+	for i := range runs {
+		if !slices.ContainsFunc(runs[i].Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }) {
+			continue
+		}
+		r := Part(&runs[i], s.Name)
+		moved := slices.ContainsFunc(r.Steps, func(x actions.StepRecord) bool {
+			return x.Key == StepSwitch && x.Acted && x.Status != actions.RolledBack
+		})
+		watched := slices.ContainsFunc(r.Steps, func(x actions.StepRecord) bool { return x.Key == StepWatch && x.Status == actions.Succeeded })
+		switch {
+		case !moved:
+		case watched, r.Alive, r.Status == actions.Succeeded, r.Kind == "service.rollback":
+			return ""
+		default:
+			return r.ID
+		}
+	}
+	return ""
+}
+
+// LastGood warns a plan that removes the idle colour, if users left it in a swap that did not finish.
+// Only a finished swap puts the old colour on hold.
+func (t *Tell) LastGood(ctx context.Context, env *actions.Env, s fleet.Service, idle *impact.ColourState) {
+	if id := Unproven(Runs(ctx, env, s), s); id != "" && !idle.Empty() {
+		t.Add("hold/unproven", actions.Warn, s.Name, "%s may be the last good release: run %s moved users, but its watch did not pass; resume it or roll it back first", idle.Colour, id)
+	}
+}

@@ -244,6 +244,7 @@ func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.Run
 				s.Unfinished = r.ID
 			}
 		}
+		s.Unproven = Unproven(runs, s.Service)
 		var rest []impact.ProxyState
 		for k := range s.Proxies {
 			p := &s.Proxies[k]

@@ -85,6 +85,46 @@ var found = map[string]string{
 	"ctrl-c comes just after a step has failed": `
 		add canary
 		aoi$ ringside deploy web bad-pages --swap # ctrl-c 50`,
+	"the old colour is removed after a swap that was killed before its watch": `
+		aoi$ ringside deploy web bad-pages
+		aoi$ ringside swap web # kill-after 13
+		wait 1m
+		aoi$ ringside status
+		it says a swap did not finish
+		aoi$ ringside retire web --dry-run
+		it says blue may be the last good release
+		aoi$ ringside deploy web 3 --dry-run
+		it says blue may be the last good release`,
+	"the colour that a killed swap has only saved is stopped": `
+		aoi$ ringside swap web # kill 12
+		ben$ ringside containers stop e1/GREEN e2/GREEN --dry-run
+		it says outage when proxy haproxy reloads`,
+	"a killed recreate is started anew": `
+		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 14
+		ben$ ringside containers recreate e1/cache --image redis:8
+		it says a recreate has not finished
+		aoi$ ringside containers recreate e1/cache --image redis:8
+		it says did not finish recreating it`,
+	"a killed recreate is resumed after another has replaced the container": `
+		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 14
+		aoi$ ringside containers remove e1/cache-new-bac8d8
+		it succeeded
+		ben$ ringside containers recreate e1/cache --image redis:8
+		ben$ ringside containers start e1/cache
+		wait 20s
+		aoi$ ringside runs resume EARLIER
+		it says cache is running; stop it`,
+	"a delete is rolled back while the tag points to its placeholder": `
+		add registries
+		aoi$ ringside registry delete far/team/app:v1 # kill-after 10
+		ben$ ringside registry copy far/team/app:v1 --to far/team/app:latest
+		it says the empty image of an interrupted delete
+		aoi$ ringside runs rollback LAST
+		it says team/app:v1 restored to`,
+	"a prune names an image without tags by its short ID": `
+		aoi$ ringside deploy web 4 --swap
+		aoi$ ringside runs rollback LAST
+		aoi$ ringside images prune --all`,
 	"maintenance waits for a node that stays off": `
 		add storage
 		aoi$ ringside power restart s3 s2 --wave 1

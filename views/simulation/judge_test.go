@@ -47,6 +47,7 @@ type thing struct {
 	ID, Name, State string
 	Names, RepoTags []string
 	Labels          map[string]string
+	Mounts          []struct{}
 
 	engine, kind string
 	aliases      []string
@@ -231,7 +232,7 @@ func (w *world) list(engine string) (map[string]*thing, bool) {
 			if t.engine, t.kind = engine, kind; kind == "container" {
 				t.Name = t.Names[0][1:]
 			}
-			t.aliases = append(t.RepoTags, t.Name, t.ID)
+			t.aliases = append(t.RepoTags, t.Name, t.ID, fmt.Sprintf("%.12s", strings.TrimPrefix(t.ID, "sha256:")))
 			if kind == "volume" {
 				t.ID, t.aliases = t.Name, append(t.aliases, fmt.Sprintf("%.12s", t.Name))
 			}
@@ -299,7 +300,27 @@ func (w *world) compare(engine string, now map[string]*thing) {
 			w.fail("destroyed", "%v removed the %s %s/%s%s, which no plan allowed", suspects, t.kind, engine, t.Name, strings.Join(t.RepoTags, ","))
 		}
 	}
+	w.twins(now, suspects)
 	maps.Copy(w.things, now)
+}
+
+// twins fails if a recreate has started a container while its successor runs on the same volumes.
+func (w *world) twins(now map[string]*thing, suspects []*process) {
+	for key, old := range now {
+		all, was := w.touches[old.ID], w.things[key]
+		if old.State != "running" || was == nil || was.State == "running" || len(all) == 0 {
+			continue
+		}
+		p := all[len(all)-1]
+		if p == nil || p.run == nil || p.run.kind != "container.recreate" || !slices.Contains(suspects, p) || !w.alone(p) {
+			continue
+		}
+		for _, t := range now {
+			if t.State == "running" && len(t.Mounts) > 0 && strings.Contains(t.Labels["ringside.replaces"], old.ID[:12]) {
+				w.fail("destroyed", "%v started %s beside its successor %s", p, old.Name, t.Name)
+			}
+		}
+	}
 }
 
 func (w *world) mayDestroy(p *process, t *thing) bool {

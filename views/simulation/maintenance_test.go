@@ -181,8 +181,8 @@ func (r *rolling) succeeded(p *process, claim func(bool, string, ...any)) bool {
 	if p.run.kind != maintenance.ID {
 		return len(p.args) > 2 && slices.Contains(rebooted, p.args[2])
 	}
-	for _, name := range []string{"m1", "m2"} {
-		claim(r.by[name] == p.run && r.down[name].IsZero() && !r.lost[name], "%s was not rebooted, or is not whole", name)
+	for _, name := range rebooted {
+		claim(!p.has(name) || r.by[name] == p.run && r.down[name].IsZero() && !r.lost[name], "%s was not rebooted, or is not whole", name)
 	}
 	return true
 }

@@ -175,8 +175,11 @@ func (w *world) happen(event string) {
 		w.annexes = append(w.annexes, annexes[object](w))
 		w.configure()
 		w.pass(0)
-	case "it": // "it succeeded", in written sequences only
-		if p := w.processes[len(w.processes)-1]; p.code != 0 {
+	case "it": // "it succeeded" or "it says TEXT", in written sequences only
+		p := w.processes[len(w.processes)-1]
+		if text, says := strings.CutPrefix(object, "says "); says && !strings.Contains(p.output.String(), text) {
+			w.fail("untrue", "%v did not say %q", p, text)
+		} else if !says && p.code != 0 {
 			w.fail("stuck", "%v ended with exit code %d", p, p.code)
 		}
 	case "confirm":

@@ -317,6 +317,7 @@ func (l *look) replaced(ctx context.Context) error {
 		return nil
 	}
 	l.Cut(l.st, old)
+	l.LastGood(ctx, l.env, l.s, old)
 	if l.env.Ledger == nil {
 		return nil
 	}

@@ -123,6 +123,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 			break
 		}
 	}
+	t.LastGood(ctx, env, s, old)
 	t.Cut(st.Service, old)
 	t.Working(st.Service, old)
 	p.Takeover = t.Locks(ctx, env, w, s)

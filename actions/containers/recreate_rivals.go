@@ -1,0 +1,62 @@
+package containers
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/docker"
+)
+
+// This file keeps two recreates of one container apart.
+
+// halfRecreated returns a finding if an earlier recreate of the container was interrupted. That run may
+// have stopped it and turned off its restart policy, and a new one would take both for its settings.
+func (r recreation) halfRecreated(ctx context.Context, env *actions.Env, e *docker.Engine) []actions.Finding {
+	block := func(text string) []actions.Finding {
+		return []actions.Finding{actions.NewFinding("state/half-recreated", actions.Block, r.Old.String(),
+			"would lose its running state or restart policy: "+text+"; resume that run or roll it back")}
+	}
+	if env.Ledger != nil {
+		runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Kind: "container.recreate", Target: r.Old.Key()}) // the guards report ledger errors
+		for _, run := range runs {
+			if slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Acted && s.Key != "pull" && s.Status != actions.RolledBack }) {
+				return block("run " + run.ID + " did not finish recreating it")
+			}
+		}
+	}
+	if _, err := e.Get(ctx, r.staged()); err == nil { // the run may be another account's
+		return block("a recreate has not finished, and left " + r.staged())
+	}
+	return nil
+}
+
+// unclaimed requires that no other container has taken the old one's name.
+func (x recreating) unclaimed() actions.Precondition {
+	return actions.Precondition{Text: "no other container has taken its place", Holds: func(ctx context.Context) error {
+		c, err := x.e.Get(ctx, x.Old.Name)
+		switch {
+		case docker.IsNotFound(err):
+			return nil
+		case err == nil && c.Name == x.Old.Name && c.ID != x.Old.ID && c.Labels[labelRecreated] != x.Token:
+			return fmt.Errorf("%s is now container %.12s", c.Name, c.ID)
+		}
+		return err
+	}}
+}
+
+// unrivalled requires that no successor of the old container runs on its volumes. An automatic
+// rollback goes on after a step that it could not undo, and would start a second writer.
+func (x recreating) unrivalled() actions.Precondition {
+	return actions.Precondition{Text: "no successor runs on its volumes", Holds: func(ctx context.Context) error {
+		list, err := x.e.Labelled(ctx, labelReplaces)
+		for _, c := range list {
+			if lives(c) && c.Mounts > 0 && slices.Contains(strings.Fields(c.Labels[labelReplaces]), fmt.Sprintf("%.12s", x.Old.ID)) {
+				return fmt.Errorf("%s is running; stop it, and roll back again", c.Name)
+			}
+		}
+		return err
+	}}
+}
