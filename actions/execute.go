@@ -321,7 +321,13 @@ func (x *run) verdict(todo int) ending {
 	case len(x.standing) > 0:
 		so = "Could not roll back automatically: " + named(x.standing) + ". " + so
 	case x.returned:
-		so = strings.TrimSpace("Rolled back automatically. " + x.plan.Restored)
+		restored := x.plan.Restored
+		for i, s := range x.plan.Steps {
+			if s.RestoredIfSkipped != "" && x.rec.Steps[i].Status == Skipped {
+				restored = s.RestoredIfSkipped
+			}
+		}
+		so = strings.TrimSpace("Rolled back automatically. " + restored)
 	}
 	switch {
 	case x.refused != nil:

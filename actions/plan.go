@@ -115,6 +115,9 @@ type Step struct {
 	// stopped partway through, those that ran are undone immediately. Other steps in the same
 	// stages must not be part of the group. Empty means no group.
 	Together string
+	// RestoredIfSkipped replaces Plan.Restored if the step found its effect in place, since a
+	// rollback then leaves it so.
+	RestoredIfSkipped string
 	// Done reports whether the step's effect is already in place. It may return an Observed
 	// error that describes the current state, or true with an Unconfirmed error. Any other
 	// error means that the state could not be read.

@@ -4,6 +4,7 @@
 package keymap
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -55,6 +56,11 @@ func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 	for i, b := range table {
 		if keys, ok := chosen[b.ID]; ok {
 			m.bindings[i].Keys = keys
+			for _, k := range keys {
+				if as := arrivesAs(k); as != k && !slices.Contains(m.yielded, unsent(b.ID, k, as)) {
+					m.yielded = append(m.yielded, unsent(b.ID, k, as))
+				}
+			}
 		}
 	}
 	if len(chosen) > 0 {
@@ -157,7 +163,19 @@ func (m *Map) yield(i int, key string, to ID) {
 	}
 }
 
-// Yielded describes the default keys that gave way to the user's.
+// arrivesAs returns the key that most terminals send when the given one is pressed.
+func arrivesAs(key string) string {
+	if letter, ok := strings.CutPrefix(key, "shift+"); ok && len(letter) == 1 && letter != strings.ToUpper(letter) {
+		return strings.ToUpper(letter)
+	}
+	return cmp.Or(map[string]string{"ctrl+i": "tab", "ctrl+m": "enter", "ctrl+[": "esc"}[key], key)
+}
+
+func unsent(id ID, key, as string) string {
+	return fmt.Sprintf("%s may not work with %s, which most terminals send as %s", id, key, as)
+}
+
+// Yielded describes the default keys that gave way to the user's, and the user's that may never arrive.
 func (m *Map) Yielded() []string { return m.yielded }
 
 // Lookup returns the binding for key in scopes, innermost first. Global is always searched

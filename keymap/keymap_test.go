@@ -138,3 +138,13 @@ func TestNormal(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysThatNeverArriveArePointedOut(t *testing.T) {
+	m, faults := New(Table, map[string][]string{"help": {"shift+q", "ctrl+i", "f1"}})
+	if faults != nil {
+		t.Fatal(faults)
+	}
+	if got := m.Yielded(); len(got) != 2 || got[0] != "help may not work with shift+q, which most terminals send as Q" {
+		t.Errorf("%q", got)
+	}
+}

@@ -253,7 +253,7 @@ var Table = []Binding{
 	{Suspend, Global, []string{"ctrl+z"}, "suspend", "suspend Ringside; fg brings it back", 0},
 	{Back, Global, []string{"esc"}, "back", "go back, or clear the filter and marks", 0},
 	{Quit, Global, []string{"q"}, "quit", "close this view; in a list, quit", 0},
-	{Interrupt, Global, []string{"ctrl+c"}, "quit", "quit Ringside", 0},
+	{Interrupt, Global, []string{"ctrl+c"}, "quit", "close the dialog, or quit Ringside", 0},
 
 	{Up, Movement, []string{"up", "k"}, "", "move up one line", 0},
 	{Down, Movement, []string{"down", "j"}, "", "move down one line", 0},

@@ -40,7 +40,7 @@ var acts = []act{
 			return c != nil && c.State == docker.Running && c.Started.After(s.Started)
 		},
 		do:    func(ctx context.Context, c call) error { return c.told(ctx, c.Restart(ctx, c.ID, c.Timeout)) },
-		final: "a restart cannot be undone",
+		final: "what runs there is interrupted",
 	},
 	{
 		verb: "kill", title: "Kill containers", help: "Send a signal to containers. Default: SIGKILL.",

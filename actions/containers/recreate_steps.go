@@ -39,7 +39,7 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	p := &actions.Plan{Kind: "container.recreate", Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
 		Restored: "The old container was restored as " + r.Old.Name + "."}
 	if !r.Running {
-		p.Restored += " It is stopped, as it was before."
+		p.Restored = r.leftStopped()
 	}
 	x := recreating{r, e, p}
 	p.Targets = append(p.Targets, r.Old)
@@ -63,6 +63,10 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	add(true, x.change("rename-new", "rename the new container to "+r.Old.Name, x.fresh, r.Old.Name, r.staged(), name, e.Rename))
 	add(r.Running, x.start())
 	return p, nil
+}
+
+func (r recreation) leftStopped() string {
+	return "The old container is " + r.Old.Name + " again; it was not running, and stays stopped."
 }
 
 // recreating builds the steps of a recreate.
@@ -241,7 +245,7 @@ func (x recreating) stop() actions.Step {
 	s := &stopper{e: x.e, id: x.Old.ID, started: x.Started, grace: x.Grace, watch: min(x.Watch, restoreWatch), plan: x.p, key: "stop"}
 	return actions.Step{Key: s.key, Name: "stop the old container", Timeout: stopLimit(params{}, x.Grace),
 		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }), Do: s.stop, Undo: s.undo, Undone: s.undone,
-		UndoRequires: []actions.Precondition{x.unrivalled()}}
+		UndoRequires: []actions.Precondition{x.unrivalled()}, RestoredIfSkipped: x.leftStopped()}
 }
 
 // change returns a step that changes one property of a container.

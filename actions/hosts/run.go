@@ -67,7 +67,7 @@ func visible(command string) string {
 
 func runStep(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step {
 	job := ssh.Job{Host: h, ID: p.ID}
-	return actions.Step{Name: "run on " + h.Spec().Name, Timeout: p.Timeout, Detached: true, Final: "a command cannot be undone",
+	return actions.Step{Name: "run on " + h.Spec().Name, Timeout: p.Timeout, Detached: true, Final: "its effects are unknown",
 		Done: func(context.Context) (bool, error) { return false, nil },
 		Undone: func(ctx context.Context) (bool, error) {
 			s, err := state(ctx, job)

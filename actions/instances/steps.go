@@ -133,7 +133,7 @@ func (m machine) await(ctx context.Context, v cloud.Verb, p actions.Progress) er
 // step ends as Sent.
 func (m machine) rebootStep(asked time.Time) actions.Step {
 	var sent atomic.Bool
-	s := actions.Step{Once: true, Final: "a reboot cannot be undone",
+	s := actions.Step{Once: true, Final: "what runs there is interrupted",
 		Do: func(ctx context.Context, _ actions.Progress) error {
 			err := m.ask(ctx, cloud.Reboot)
 			sent.Store(err == nil)

@@ -134,7 +134,7 @@ func (h *host) steps() (out []actions.Step) {
 	add(true, actions.Step{Key: keyHold, Name: "hold %s and note what runs", Do: h.note, Undo: h.release})
 	add(h.member.Balanced, actions.Step{Key: keyDrain, Name: "drain %s", Do: h.drain, Undo: h.undrain})
 	add(h.Change != "", actions.Step{Key: keyChange, Name: "apply the change on %s", Do: h.apply, Final: "the change stays"})
-	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Final: "a command cannot be undone"})
+	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Final: "its effects are unknown"})
 	add(h.ByHand, actions.Step{Key: keyHandOver, Name: "check that %s may go down", Do: h.lastCheck})
 	add(h.ByHand, actions.Step{Key: keyByHand, Name: "wait until %s is released", Do: h.byHand})
 	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Final: "the host restarts"})

@@ -38,7 +38,7 @@ var acts = []act{
 		help: "Turn the power off and on again, in waves.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(loses, otherWay, netboots),
-		read: readWays(bmc.Cycle), done: restarted, do: restart, once: true, final: "a power cycle cannot be undone",
+		read: readWays(bmc.Cycle), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
 		next: cycleNext("cycle", "power-cycled"),
 	},
 	{
@@ -46,7 +46,7 @@ var acts = []act{
 		help: "Reset hosts without a shutdown, like the reset button. The power stays on.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(loses, otherWay, netboots),
-		read: readWays(bmc.Reset), done: restarted, do: restart, once: true, final: "a reset cannot be undone",
+		read: readWays(bmc.Reset), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
 		next: cycleNext("reset", "reset"),
 	},
 	{
@@ -54,7 +54,7 @@ var acts = []act{
 		help: "Restart hosts through their operating system, in waves. Hosts that do not restart in time are not forced.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(otherWay, netboots),
-		read: readWays(bmc.Restart), done: restarted, do: restart, once: true, final: "a restart cannot be undone",
+		read: readWays(bmc.Restart), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
 		next: cycleNext("reset", "restarted"),
 	},
 	boot,

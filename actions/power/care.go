@@ -164,5 +164,5 @@ var resetBMC = act{
 		j.pr.Log("requested: restart the BMC")
 		return nil
 	},
-	once: true, final: "a BMC restart cannot be undone",
+	once: true, final: "its open sessions end",
 }

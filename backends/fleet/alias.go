@@ -84,8 +84,12 @@ func (c *checker) pairs(n ast.Node) (out []pair, mapping bool) {
 		return nil, false
 	}
 	var merged []pair
+	merges := 0
 	for _, p := range own {
 		if p.Key.IsMergeKey() {
+			if merges++; merges == 2 { // other tools disagree on which of them wins
+				c.add(c.start(p.Key), "write <<: [*first, *second]; the first wins", "<< is set twice")
+			}
 			merged = append(merged, c.merged(p.Value, c.start(p.Key))...)
 		} else {
 			out = append(out, pair{p, nil})

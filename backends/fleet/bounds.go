@@ -113,6 +113,10 @@ func (c *checker) plain(tokens token.Tokens) bool {
 			if !onlyComments(tokens[:i]) && !onlyComments(tokens[i+1:]) {
 				why, hint = "only one YAML document is supported", "remove the ---"
 			}
+		case token.DocumentEndType:
+			if !onlyComments(tokens[i+1:]) {
+				why, hint = "... ends a YAML document, and only one is supported", "remove the ..."
+			}
 		}
 		block := t.Type == token.SequenceEntryType || t.Type == token.MappingValueType
 		switch {

@@ -330,6 +330,8 @@ func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
 	case c.misleading(n, s, name, v):
 	case s.syntax == timeSyntax && !s.syntax.re().MatchString(v.text) && strings.Trim(v.text, "0123456789.") == "":
 		c.add(v.at, "add a unit: s, m, h or d", "%s must be %s", name, s.syntax.says)
+	case s.syntax == timeSyntax && !s.syntax.re().MatchString(v.text) && s.syntax.re().MatchString(strings.ToLower(v.text)):
+		c.add(v.at, "write the unit in lower case; m is minutes", "%s must be %s", name, s.syntax.says)
 	case s.enum != nil && !slices.Contains(s.enum, v.text):
 		c.add(v.at, "", "%s must be one of %s%s", name, strings.Join(s.enum, ", "), DidYouMean(v.text, slices.Values(s.enum)))
 	case s.syntax != nil && !s.syntax.re().MatchString(v.text):

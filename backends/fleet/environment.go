@@ -134,6 +134,9 @@ func environmentNotice(name string) string {
 	if looksLikeProduction(name) {
 		return fmt.Sprintf("environment %q looks like production, so it gets production's guards; %s", name, declare)
 	}
+	if strings.ContainsAny(name, "{<%$") {
+		return fmt.Sprintf("environment %q looks like a template that was not filled in; %s", name, declare)
+	}
 	if near := nearest(name, slices.Values([]string{"staging", "verification", "development"})); near != "" {
 		return fmt.Sprintf("environment %q is not %q; %s", name, near, declare)
 	}

@@ -34,6 +34,11 @@ func (d *decoder) host(v *value) bool {
 	sshAt := d.pattern(v.get("ssh").get("address"), all)
 	ips := d.ipLists(v.get("ip"), all)
 	tags := v.get("tags").texts()
+	for _, t := range v.get("tags").list() {
+		if t != nil && (strings.ContainsAny(t.text, " ，、") || oddSpace.MatchString(t.text)) {
+			d.notice(t.at, fmt.Sprintf("%+q is one tag, with its space or comma; write [a, b] for several", t.text))
+		}
+	}
 	first := len(d.fleet.Hosts)
 	for i, n := range all {
 		if old, twice := d.hosts[n.name]; twice {

@@ -22,6 +22,10 @@ func (d *decoder) include(main *value) {
 		if entry == nil {
 			continue
 		}
+		if strings.Contains(entry.text, "**") {
+			d.add(entry.at, "list each depth, as in [inc/*.yaml, inc/*/*.yaml]", "** does not look into subdirectories here")
+			continue
+		}
 		pattern := d.path(entry.text)
 		if rest, ok := strings.CutPrefix(pattern, filepath.Dir(d.file)+string(filepath.Separator)); ok {
 			pattern = filepath.Join(literalPath.Replace(filepath.Dir(d.file)), rest)
@@ -69,7 +73,7 @@ func matching(pattern string) (files []string) {
 			files = append(files, path)
 		}
 		for _, e := range entries {
-			if ext := filepath.Ext(e.Name()); (ext == ".yaml" || ext == ".yml") && e.Name()[0] != '.' {
+			if ext := strings.ToLower(filepath.Ext(e.Name())); (ext == ".yaml" || ext == ".yml") && e.Name()[0] != '.' {
 				files = append(files, filepath.Join(path, e.Name()))
 			}
 		}

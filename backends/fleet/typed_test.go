@@ -30,6 +30,7 @@ func TestAsTyped(t *testing.T) {
 		"first merge":   "x-a: &a {rack: 1.10}\nx-b: &b {<<: *a, tags: 2024}\nx-c: &c {rack: other, name: 007}\nhosts:\n- ssh: {address: 東京, port: 22, watch: yes}\n  <<: [*b, *c]",
 		"directive":     "# mine\n%YAML 1.2\n---\n" + clean,
 		"BOM after ---": "---\n\ufeff# mine\r\n" + clean,
+		"closing ...":   clean + "\n...\n# end\n",
 		"closing ---":   clean + "\n---\n",
 		"UTF-16":        inUTF16(binary.LittleEndian, "\ufeff"+clean+"\r\n"),
 		"UTF-16 BE":     inUTF16(binary.BigEndian, "\ufeff"+clean),
@@ -55,22 +56,28 @@ func TestPointedOut(t *testing.T) {
 		bomb += fmt.Sprintf("x-%d: &a%d {<<: [*a%d, *a%d]}\n", i+1, i+1, i, i)
 	}
 	for src, want := range map[string]string{
-		"environment: “production”\nhosts: [{name: a}]":        "f:1:14: environment has curly quotes, which YAML takes as part of the value\n    1 | environment: “production”",
-		"hosts: [{name: a, ssh: {address: b, port: ‘22’}}]":    "port has curly quotes",
-		"hosts:\n- name: a\n  rack: ${RACK}":                   "rack has a variable, which Ringside does not expand here\n    3 |   rack: ${RACK}",
-		"hosts: [{name: a, rack: ${RACK}}]":                    "expands ${NAME} only in commands and templates",
-		eng("address: 'tcp://h:1', tls: {ca: $HOME/ca}"):       "ca has a variable",
-		"hosts:\n- name: a\n  tags: gpu, ssd":                  "write [a, b] for several values",
-		"theme:\u00a0dark\nhosts: [{name: a}]":                 "a special space (U+00A0)",
-		"```yaml\nhosts: [{name: a}]\n```":                     "which are Markdown",
-		"hosts: {a: {rack: b}}":                                "hosts must be a list, not a mapping",
-		"hosts: [{name: a, ssh: {address: b, watch: maybe}}]":  "watch must be true or false",
-		"hosts: [{name: a, bmc: {address: b, timeout: 90}}]":   "timeout: 90}}]",
-		"defaults: {rack: a}\nhosts: [{name: a}]":              "put shared values under x-NAME",
-		"hosts: [{name: a, <<: b}]":                            "<< needs a mapping",
-		bomb + "hosts: [{name: a, <<: *a60}]":                  "aliases expand to more than",
-		"hosts:\n- name: a\n  tags:\n  - ok\n  - [b]":          "5 |   - [b]",
-		"hosts: [{name: a, bmc: {credential: b, port: 0}}] #c": "credential: …, port: 0}}] …",
+		"environment: “production”\nhosts: [{name: a}]":                          "f:1:14: environment has curly quotes, which YAML takes as part of the value\n    1 | environment: “production”",
+		"hosts: [{name: a, ssh: {address: b, port: ‘22’}}]":                      "port has curly quotes",
+		"hosts:\n- name: a\n  rack: ${RACK}":                                     "rack has a variable, which Ringside does not expand here\n    3 |   rack: ${RACK}",
+		"hosts: [{name: a, rack: ${RACK}}]":                                      "expands ${NAME} only in commands and templates",
+		eng("address: 'tcp://h:1', tls: {ca: $HOME/ca}"):                         "ca has a variable",
+		"hosts:\n- name: a\n  tags: gpu, ssd":                                    "write [a, b] for several values",
+		"theme:\u00a0dark\nhosts: [{name: a}]":                                   "a special space (U+00A0)",
+		"```yaml\nhosts: [{name: a}]\n```":                                       "which are Markdown",
+		"hosts: {a: {rack: b}}":                                                  "hosts must be a list, not a mapping",
+		"hosts: [{name: a, ssh: {address: b, watch: maybe}}]":                    "watch must be true or false",
+		"hosts: [{name: a, bmc: {address: b, timeout: 90}}]":                     "timeout: 90}}]",
+		"defaults: {rack: a}\nhosts: [{name: a}]":                                "put shared values under x-NAME",
+		"x-a: &a {rack: a}\nhosts:\n- name: a\n  <<: *a\n  <<: *a":               "<< is set twice",
+		"hosts: [{name: a}]\n...\nenvironment: production":                       "remove the ...",
+		"hosts:\n  -name: a\n   rack: b":                                         "a space after its dash",
+		"hosts: [{name: a}]\n" + inUTF16(binary.LittleEndian, "theme: dark\r\n"): "UTF-16",
+		"hosts: [{name: a}]\ninclude: 'a/**/*.yaml'":                             "list each depth",
+		"hosts: [{name: a, bmc: {address: b, timeout: 2 Seconds}}]":              "in lower case",
+		"hosts: [{name: a, <<: b}]":                                              "<< needs a mapping",
+		bomb + "hosts: [{name: a, <<: *a60}]":                                    "aliases expand to more than",
+		"hosts:\n- name: a\n  tags:\n  - ok\n  - [b]":                            "5 |   - [b]",
+		"hosts: [{name: a, bmc: {credential: b, port: 0}}] #c":                   "credential: …, port: 0}}] …",
 	} {
 		if _, err := Parse("f", []byte(src)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\n got %v\nwant %s", src, err, want)
@@ -182,5 +189,18 @@ clusters: [{name: c, rings: /etc/swift, proxy: [http://127.0.0.1:1, http://127.0
 	equal(t, "names", f.Registries[0].Names, []string{"reg.invalid:5000"})
 	if _, err := Parse("f", []byte("hosts: [{name: h, tags: [role: db]}]")); err == nil {
 		t.Error("with a space, it is a mapping")
+	}
+}
+
+func TestSlipsThatGetANotice(t *testing.T) {
+	for src, want := range map[string]string{
+		"hosts: [{name: a, tags: [swift gpu]}]":        `"swift gpu" is one tag`,
+		"hosts: [{name: a, tags: [swift，gpu]}]":        "is one tag",
+		"hosts:\n- name: a\n  tags: swift\u00a0":       `"swift\u00a0" is one tag`,
+		"environment: '{{ env }}'\nhosts: [{name: a}]": "a template that was not filled in",
+	} {
+		if got := parse(t, src).Notices; len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("%s: %q", src, got)
+		}
 	}
 }

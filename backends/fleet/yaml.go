@@ -93,6 +93,10 @@ func (c *checker) syntaxError(err error) {
 	switch line := lineOf(c.src, at.Line); {
 	case strings.HasPrefix(line, "```"):
 		hint = "remove the ``` lines, which are Markdown"
+	case strings.Contains(c.src, "\x00"):
+		hint = "a part of the file is UTF-16, as PowerShell's >> writes it; save the whole file as UTF-8"
+	case tightDash.MatchString(lineOf(c.src, at.Line-1) + line):
+		hint = "a list entry needs a space after its dash"
 	case strings.ContainsAny(line, curlyQuotes):
 		hint = "this line has curly quotes; " + curlyHint
 	case shellVariable.MatchString(line):
@@ -102,6 +106,9 @@ func (c *checker) syntaxError(err error) {
 	}
 	c.add(at, hint, "invalid YAML: %s", msg)
 }
+
+// tightDash matches a line such as "-name: a".
+var tightDash = regexp.MustCompile(`(?m)^ *-\pL[\w-]*:`)
 
 // rangeInFlow matches the most common mistake: {name: sw[001-240]}.
 var rangeInFlow = regexp.MustCompile(`\{[^"']*[\pL\pN-]\[\d`)

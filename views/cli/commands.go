@@ -47,13 +47,33 @@ func Group(use, short string, aliases ...string) *cobra.Command {
 		if len(args) == 0 {
 			return c.Help()
 		}
-		hint := ""
-		c.SuggestionsMinimumDistance = 2
-		if s := c.SuggestionsFor(args[0]); len(s) > 0 {
-			hint = fmt.Sprintf("; did you mean %q?", s[0])
+		return noCommand(c, args[0])
+	}, Annotations: map[string]string{onlyGroup: ""}}
+}
+
+const onlyGroup = "group"
+
+func noCommand(c *cobra.Command, word string) error {
+	var names []string
+	for _, sub := range c.Commands() {
+		if sub.IsAvailableCommand() {
+			names = append(names, sub.Name())
 		}
-		return Usagef("%s has no command %q%s", c.CommandPath(), args[0], hint)
-	}}
+	}
+	hint := "it has " + strings.Join(names, ", ")
+	c.SuggestionsMinimumDistance = 2
+	if s := c.SuggestionsFor(word); len(s) > 0 {
+		hint = fmt.Sprintf("did you mean %q?", s[0])
+	}
+	return Usagef("%s has no command %q; %s", c.Name(), word, hint)
+}
+
+// FlagError explains a flag that cannot be parsed. It may belong to a command that does not exist.
+func FlagError(c *cobra.Command, err error) error {
+	if _, group := c.Annotations[onlyGroup]; group && c.Flags().NArg() > 0 {
+		return noCommand(c, c.Flags().Arg(0))
+	}
+	return Usagef("%w\nSee %s --help", err, c.CommandPath())
 }
 
 func (a *App) CommandsOf(ids ...string) (out []*cobra.Command) {

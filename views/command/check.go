@@ -51,6 +51,9 @@ and 2 if the file is invalid.`,
 			for _, n := range f.Notices { // anything that discovery could not use
 				a.Complain("%s", n)
 			}
+			if n := len(a.Survey.Hosts) - len(a.Survey.Watched()); n > 0 && a.Flags.Output == "table" {
+				a.Complain("no login is tried on %s without watch: true or a unit; ringside hosts list tries all", human.Count(n, "host"))
+			}
 			rows := checkAll(ctx, a, f)
 			shown := rows
 			if a.Flags.Output == "table" {

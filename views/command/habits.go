@@ -7,12 +7,25 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// habits maps commands of docker and kubectl to ours.
+// habits maps the commands of other tools, and verbs under a likely noun, to ours.
 var habits = map[string]string{
 	"ps": "containers list", "logs": "containers logs", "exec": "containers exec", "attach": "containers attach", "inspect": "containers show",
 	"start": "containers start", "stop": "containers stop", "restart": "containers restart", "kill": "containers kill",
 	"pause": "containers pause", "unpause": "containers unpause", "rm": "containers remove", "rmi": "images remove",
 	"rollout undo": "rollback", "rollout history": "services history", "rollout status": "services show",
+	"stats": "containers list --stats", "top": "containers list --stats", "pull": "engines pull --image", "reboot": "power restart",
+
+	"changes apply": "apply", "changes run": "apply", "changes diff": "apply --dry-run", "changes plan": "apply --dry-run", "changes preview": "apply --dry-run",
+	"containers stats": "containers list --stats", "containers top": "containers list --stats", "containers shell": "containers exec", "containers update": "containers limits",
+	"hosts exec": "hosts run", "hosts cp": "hosts copy", "hosts facts": "hosts show", "hosts info": "hosts show",
+	"hosts reboot": "power restart", "hosts restart": "power restart", "hosts shutdown": "power off",
+	"images pull": "engines pull --image", "images build": "build run", "images trace": "trace",
+	"install start": "install run", "instances terminate": "instances remove", "instances cost": "cost instances",
+	"power shutdown": "power off", "power events": "power sel", "power logs": "power sel", "power log": "power sel", "power sol": "power console", "power sensor": "power sensors",
+	"registry sync": "sync run", "runs logs": "runs show --logs", "runs log": "runs show --logs", "runs retry": "runs resume", "runs undo": "runs rollback",
+	"services deploy": "deploy", "services diff": "diff", "services retire": "retire", "services rollback": "rollback", "services swap": "swap",
+	"swift disks": "swift devices", "swift health": "swift status", "swift recon": "swift status", "swift replication": "swift status", "swift whatif": "swift what-if",
+	"sync diff": "sync status --each", "sync start": "sync run", "units show": "units list",
 }
 
 // verbsFirst maps the verbs that may stand before their noun, as in kubectl, to ours.
@@ -20,6 +33,10 @@ var verbsFirst = map[string]string{"get": "list", "list": "list", "describe": "s
 
 // familiar rewrites a command line that is written out of habit. It leaves all others as they are.
 func familiar(root *cobra.Command, args []string) []string {
+	return familiarFlags(root, familiarWords(root, args))
+}
+
+func familiarWords(root *cobra.Command, args []string) []string {
 	at := firstWord(root, args)
 	if at < 0 {
 		return args
@@ -32,6 +49,8 @@ func familiar(root *cobra.Command, args []string) []string {
 	switch c := child(root, first); {
 	case c != nil && c.Name() == "hold" && isTarget(c, second):
 		return replace(1, "hold", "add")
+	case c != nil && child(c, second) == nil && habits[c.Name()+" "+second] != "":
+		return replace(2, strings.Fields(habits[c.Name()+" "+second])...)
 	case c != nil:
 	case habits[first+" "+second] != "":
 		return replace(2, strings.Fields(habits[first+" "+second])...)

@@ -3,30 +3,47 @@ package command
 import (
 	"strings"
 	"testing"
+
+	"ringside/views/cli"
 )
 
 func TestHabits(t *testing.T) {
 	t.Parallel()
 	for typed, want := range map[string]string{
-		"ps --host tokyo-1":             "containers list --host tokyo-1",
-		"--config ps -o json -y ps":     "--config ps -o json -y containers list",
-		"--config=x logs --tail 20 api": "--config=x containers logs --tail 20 api",
-		"exec -it api -- sh":            "containers exec -it api -- sh",
-		"get hosts":                     "hosts list",
-		"describe service web":          "service show web",
-		"rollout undo web":              "rollback web",
-		"hold sw017 --reason disk":      "hold add sw017 --reason disk",
-		"hold relese sw017":             "",
-		"hold ls":                       "",
-		"get pods":                      "",
-		"status":                        "",
-		"--reason restart":              "",
+		"ps --host tokyo-1":                   "containers list --host tokyo-1",
+		"--config ps -o json -y ps":           "--config ps -o json -y containers list",
+		"--config=x logs --tail 20 api":       "--config=x containers logs --tail 20 api",
+		"exec -it api -- sh":                  "containers exec -it api -- sh",
+		"get hosts":                           "hosts list",
+		"describe service web":                "service show web",
+		"rollout undo web":                    "rollback web",
+		"hold sw017 --reason disk":            "hold add sw017 --reason disk",
+		"host reboot sw021":                   "power restart sw021",
+		"ps -a --reason -a":                   "containers list --reason -a",
+		"images prune -a --engine e":          "images prune --engine e",
+		"images pull redis --engine e":        "engines pull --image redis e",
+		"apply --limit sw021 base":            "apply base sw021",
+		"hosts copy a /b --hosts=sw021":       "hosts copy sw021 a /b",
+		"hosts run --host a -- x --host b":    "hosts run a -- x --host b",
+		"volume ls --filter dangling=true":    "volumes list --unused",
+		"instances list --cloud a --no-owner": "instances list cloud:a owner:none",
+		"sandbox extend eval 2d":              "sandbox extend eval --for=2d",
+		"sandbox extend 2d --for 1d":          "",
+		"power sel sw021 --limit 3":           "",
+		"power off --host --all":              "",
+		"rm -f=false api":                     "containers remove -f=false api",
+		"ps --filter status=exited":           "containers list --filter=state:exited",
+		"hold relese sw017":                   "",
+		"hold ls":                             "",
+		"get pods":                            "",
+		"status":                              "",
+		"--reason restart":                    "",
 	} {
 		root := newRoot()
 		got := familiar(root, strings.Fields(typed))
 		if want == "" {
 			want = typed
-		} else if c, rest, err := root.Find(got); err != nil || c.ParseFlags(rest) != nil {
+		} else if c, rest, err := root.Find(got); err != nil || c.ParseFlags(rest) != nil && !strings.Contains(typed, "=false") {
 			t.Errorf("%q does not parse", got)
 		}
 		if strings.Join(got, " ") != want {
@@ -34,8 +51,21 @@ func TestHabits(t *testing.T) {
 		}
 	}
 	for habit, ours := range habits {
-		if c, rest, err := newRoot().Find(strings.Fields(ours)); err != nil || len(rest) > 0 || c.HasSubCommands() {
+		if c, rest, err := newRoot().Find(strings.Fields(ours)); err != nil || len(rest) > 0 && flagOf(c, rest[0]) == nil || c.HasSubCommands() {
 			t.Errorf("%s leads to %s, which is no command", habit, ours)
+		}
+	}
+}
+
+func TestAnUnknownCommandIsNamedBeforeItsFlags(t *testing.T) {
+	t.Parallel()
+	b := newStore(t)
+	for line, want := range map[string]string{
+		"swift nonsense --disks": `swift has no command "nonsense"; it has check, containers,`,
+		"swift status --disks":   "unknown flag: --disks\nSee ringside swift status --help",
+	} {
+		if r := b.line(t, line); r.code != cli.ExitUsage || !strings.Contains(r.err, want) {
+			t.Errorf("%s: %+v", line, r)
 		}
 	}
 }

@@ -27,6 +27,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 		PersistentPreRunE: func(*cobra.Command, []string) error { return a.CheckFlags() },
 		RunE:              func(c *cobra.Command, _ []string) error { return cli.WithCode(runConsole(c.Context(), a)) },
 	}
+	root.SetFlagErrorFunc(cli.FlagError)
 	root.SetIn(a.In)
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)

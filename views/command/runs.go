@@ -53,11 +53,16 @@ func runsShow(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "show RUN", Short: "Show a run with its steps and their output", Args: cobra.ExactArgs(1), ValidArgsFunction: a.CompleteRuns,
 		Long: `Show a run with its steps and their output. --output json or yaml lists the steps.
 A run saves the last lines of the log of a build, and of a container that it removes.
---logs shows them below the step; JSON always includes them.`}
+--logs shows them below the step; JSON always includes them. RUN may be "last".`}
 	logs := c.Flags().Bool("logs", false, "show the saved logs of builds and removed containers")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
 		defer cancel()
+		if args[0] == "last" || args[0] == "latest" {
+			if newest, _ := a.Ledger().Runs(ctx, actions.RunQuery{Limit: 1}); len(newest) > 0 { // Run reports any error
+				args[0] = newest[0].ID
+			}
+		}
 		r, err := a.Ledger().Run(ctx, args[0])
 		if err != nil && a.Team() != nil {
 			if q, none := actions.FindRequest(ctx, a.Team(), args[0]); none == nil {
@@ -79,7 +84,7 @@ A run saves the last lines of the log of a build, and of a container that it rem
 		if a.Colours() {
 			theme.Good, theme.Warn, theme.Bad, theme.Busy, theme.Dim, theme.Off, theme.Strong = cli.GoodStyle, cli.WarnStyle, cli.BadStyle, cli.WarnStyle, cli.DimStyle, cli.DimStyle, cli.BoldStyle
 		}
-		for _, line := range runs.Describe(theme, r, time.Now()) {
+		for _, line := range runs.Describe(theme, r, time.Now(), runs.Commands(r.ID)) {
 			a.Printf("%s\n", line)
 		}
 		return nil

@@ -252,6 +252,9 @@ func TestWhatIfOnAConfiguredCluster(t *testing.T) {
 			t.Errorf("%s: %+v", what, r)
 		}
 	}
+	if rows := b.objects(t, "swift rings", 0); len(rows) != 4 {
+		t.Errorf("rings: %v", rows)
+	}
 	if rows := b.objects(t, "swift safe objects --down sw001", 0); rows[0]["host"] != "sw001" || rows[0]["off"] != true {
 		t.Errorf("safe: %v", rows)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Describe renders all details of a run as lines, using the theme's styles and glyphs.
-func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
+func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []string {
 	x := row(r, now)
 	text, style := status(t, actions.Status(word(x)))
 	out := []string{t.Strong.Paint(r.Title)}
@@ -45,13 +45,13 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 		say("answer", strings.Trim(q.Approver+": "+q.Note, ": "))
 		if q.Open() {
 			say("expires", q.Expires.In(now.Location()).Format(time.DateTime))
-			out = append(out, "", t.Warn.Paint(t.Glyph.Warn+" "+nextStep(*q)))
+			out = append(out, "", t.Warn.Paint(t.Glyph.Warn+" "+nextStep(*q, how)))
 		}
 	}
 	if x.Unfinished {
-		left := " The process that ran it is gone. u resumes it, b rolls it back."
+		left := " The process that ran it is gone. " + how.resume + " resumes it, " + how.rollback + " rolls it back."
 		if r.Back {
-			left = " The process that was rolling it back is gone. b continues the rollback, u reruns its steps."
+			left = " The process that was rolling it back is gone. " + how.rollback + " continues the rollback, " + how.resume + " reruns its steps."
 		}
 		out = append(out, "", t.Warn.Paint(t.Glyph.Warn+left))
 	}
@@ -68,15 +68,26 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 	return out
 }
 
+// Ways names the keys or the commands that act on a run.
+type Ways struct{ resume, rollback, approve, start, decline string }
+
+var keys = Ways{"u", "b", "A", "A", "x"}
+
+// Commands returns the ways to act on a run from the command line.
+func Commands(id string) Ways {
+	line := func(verb string) string { return "`ringside runs " + verb + " " + id + "`" }
+	return Ways{line("resume"), line("rollback"), line("approve"), line("start"), line("decline")}
+}
+
 // nextStep says who has to do what with an open request.
-func nextStep(q actions.Request) string {
+func nextStep(q actions.Request, how Ways) string {
 	switch {
 	case q.State == actions.Waiting && q.Mine:
-		return "It waits for a colleague's approval. x withdraws it."
+		return "It waits for a colleague's approval. " + how.decline + " withdraws it."
 	case q.State == actions.Waiting:
-		return "It waits for your approval. A shows its plan to approve, x declines it."
+		return "It waits for your approval. " + how.approve + " shows its plan to approve, " + how.decline + " declines it."
 	case q.Mine:
-		return "It is approved. A starts it, x withdraws it."
+		return "It is approved. " + how.start + " starts it, " + how.decline + " withdraws it."
 	}
 	return "It is approved, and waits for " + q.Requester + " to start it."
 }

@@ -165,7 +165,7 @@ func requestAct(q actions.Request, what string) tea.Cmd {
 	case what != "review":
 		return screen.Error("this is a request, and has not run")
 	case q.Mine != (q.State == actions.Approved):
-		return screen.Error(nextStep(q))
+		return screen.Error(nextStep(q, keys))
 	}
 	return screen.Send(screen.RunAct{Run: q.ID, What: what})
 }
@@ -201,7 +201,7 @@ func (s *Screen) describe(r actions.RunRecord) {
 			r.Steps[i].Log = s.logs.Steps[i].Log
 		}
 	}
-	s.text.SetLines(Describe(s.look.Theme, r, s.snap.Now))
+	s.text.SetLines(Describe(s.look.Theme, r, s.snap.Now, keys))
 }
 
 // refused returns the reason an action does not currently apply to a run, or "" if it does.

@@ -125,6 +125,16 @@ var found = map[string]string{
 		aoi$ ringside deploy web 4 --swap
 		aoi$ ringside runs rollback LAST
 		aoi$ ringside images prune --all`,
+	"the ledger cannot record that a rollback has missed a proxy": `
+		add canary
+		silent haproxy-2
+		aoi$ ringside rollback web # disk-full 7
+		it says the switch is incomplete on haproxy-2`,
+	"a resumed recreate finds its container stopped, and fails": `
+		aoi$ ringside containers recreate e1/db --image postgres:16.4 # ctrl-c 6
+		aoi$ ringside containers kill e1/db
+		wait 20s
+		aoi$ ringside ADVICE # disk-full 7`,
 	"maintenance waits for a node that stays off": `
 		add storage
 		aoi$ ringside power restart s3 s2 --wave 1

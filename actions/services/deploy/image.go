@@ -51,10 +51,13 @@ func checkImage(text string) error { _, err := parseImage(text); return err }
 
 // fits checks that the image belongs to s. The repository of any of the service's engines is
 // accepted.
-func (w wanted) fits(s fleet.Service) error {
+func (w *wanted) fits(s fleet.Service) error {
 	known := []string{s.Image}
 	for _, image := range s.Images {
 		known = append(known, image)
+	}
+	if !slices.Contains(known, w.repository) && strings.HasSuffix(s.Image, "/"+w.repository) { // "web:2" for "registry.example/team/web:2"
+		w.repository = ""
 	}
 	if w.repository != "" && !slices.Contains(known, w.repository) {
 		slices.Sort(known)

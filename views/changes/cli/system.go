@@ -38,9 +38,10 @@ func System(a *cli.App) cli.System {
 	return cli.System{
 		System: s,
 		Commands: func() []*cobra.Command {
-			c, units := cli.Group("changes", "Changes: previews and results by host"), cli.Group("units", "Units: start, restart, reload or stop daemons")
+			c, units := cli.Group("changes", "Changes: what ringside apply previewed and did, by host"), cli.Group("units", "Units: list, start, restart, reload or stop daemons")
 			c.AddCommand(changesList(a), changesShow(a), changesScript(a))
-			units.AddGroup(&cobra.Group{ID: "act", Title: "Manage:"})
+			units.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
+			units.AddCommand(unitsList(a))
 			units.AddCommand(a.ActionCommands(fleet.KindUnit)...)
 			return []*cobra.Command{applyCommand(a), c, units}
 		},

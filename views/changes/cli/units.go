@@ -76,18 +76,62 @@ func (unitChoice) Targets(ctx context.Context, a *cli.App, args []string) (out [
 	if err != nil {
 		return nil, nil, err
 	}
+	if out, err = pickUnits(f, args, false); err != nil {
+		return nil, nil, err
+	}
+	store := watch.NewStore()
+	a.ReadClusters(ctx, a.Swift.All(), store)
+	return out, store.State(), ctx.Err()
+}
+
+// pickUnits resolves arguments that are HOSTS/UNIT, or hosts and units apart. If orAll is set, leaving
+// out the hosts or the units means all of them.
+func pickUnits(f *fleet.Fleet, args []string, orAll bool) (out []fleet.Target, err error) {
+	var hosts, units, joined []string
 	for _, arg := range args {
-		units, err := FindUnits(f, arg)
-		if units == nil {
-			return nil, nil, cmp.Or(err, cli.Usagef(`%q matches no unit; write HOSTS/UNIT, with a name from "units:"`, arg))
+		switch {
+		case strings.Contains(arg, "/"):
+			joined = append(joined, arg)
+		case slices.ContainsFunc(f.Units, func(u fleet.Unit) bool { return u.Name == arg }):
+			units = append(units, arg)
+		default:
+			hosts = append(hosts, arg)
 		}
-		for _, t := range units {
+	}
+	if !orAll && (hosts == nil) != (units == nil) {
+		return nil, noMatch(slices.Concat(hosts, units)[0])
+	}
+	if joined == nil || hosts != nil || units != nil {
+		named, _, err := cli.FindHosts(f, hosts)
+		if err != nil {
+			return nil, err
+		}
+		byHost := f.UnitsByHost()
+		for _, h := range f.Hosts {
+			for _, u := range byHost[h.Name] {
+				if (hosts == nil || named[h.Name]) && (units == nil || slices.Contains(units, u.Name)) {
+					out = append(out, changes.UnitTarget(h, u.Name))
+				}
+			}
+		}
+		if out == nil && len(args) > 0 {
+			return nil, noMatch(strings.Join(slices.Concat(hosts, units), " "))
+		}
+	}
+	for _, arg := range joined {
+		found, err := FindUnits(f, arg)
+		if found == nil {
+			return nil, cmp.Or(err, noMatch(arg))
+		}
+		for _, t := range found {
 			if !slices.Contains(out, t) {
 				out = append(out, t)
 			}
 		}
 	}
-	store := watch.NewStore()
-	a.ReadClusters(ctx, a.Swift.All(), store)
-	return out, store.State(), ctx.Err()
+	return out, nil
+}
+
+func noMatch(arg string) error {
+	return cli.Usagef(`%q matches no unit; write HOSTS/UNIT, with a name from "units:"`, arg)
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"path/filepath"
 	"context"
 	"errors"
 	"fmt"
@@ -17,12 +18,7 @@ import (
 // read returns the rings of a configured cluster, if the command line names one, or names hosts, or
 // if this machine has no rings. Otherwise it loads the files. args is [CLUSTER] WHAT..., as for --down.
 func (r *ringFiles) read(ctx context.Context, a *cli.App, args []string) (d *ring.Dir, damaged, err error) {
-	if r.cluster == "" && !r.offline() {
-		if len(args) == 0 {
-			if files, _ := ring.LoadDir(r.dir, ""); files != nil && len(files.Rings) > 0 {
-				return r.load(a)
-			}
-		}
+	if r.cluster == "" && !r.offline() && (len(args) > 0 || !r.exist()) {
 		f, err := a.Load()
 		switch {
 		case err != nil:
@@ -60,6 +56,22 @@ func (r *ringFiles) read(ctx context.Context, a *cli.App, args []string) (d *rin
 		a.Complain("this includes the current state of %s: %s down, %d unknown", r.cluster, human.Count(n.Down, "device"), n.Unknown)
 	}
 	return d, damaged, nil
+}
+
+// exist reports whether the directory has ring files.
+func (r *ringFiles) exist() bool {
+	found, _ := filepath.Glob(filepath.Join(r.dir, "*.ring.gz"))
+	return found != nil
+}
+
+// orConfigured chooses the files of the fleet's only cluster, if the default directory has none.
+func (r *ringFiles) orConfigured(a *cli.App) {
+	if r.offline() || r.exist() {
+		return
+	}
+	if f, err := a.Load(); err == nil && len(f.Clusters) == 1 && f.Clusters[0].Rings.SSH == "" {
+		r.dir, r.conf = f.Clusters[0].Rings.Path, f.Clusters[0].SwiftConf
+	}
 }
 
 // byHost finds the devices of HOSTS or HOSTS:DEVICE in each ring, by the names in the fleet. It

@@ -46,6 +46,7 @@ func swiftRings(a *cli.App) *cobra.Command {
 	files := &ringFiles{}
 	files.flags(c)
 	c.RunE = a.Handle(func(context.Context, []string) error {
+		files.orConfigured(a)
 		d, damaged, err := files.load(a)
 		if err != nil {
 			return err

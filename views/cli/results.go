@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"cmp"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/views/kit"
+)
+
+// resultRow is the outcome for one target.
+type resultRow struct {
+	Target string `json:"target"`
+	Engine string `json:"engine"`
+	Name   string `json:"name"`
+	Kind   string `json:"kind"`
+	Status string `json:"status"` // the worst status among its steps, or "left out"
+	Error  string `json:"error"`
+	Run    string `json:"run"`
+
+	why string // Error without the names of steps
+}
+
+// leftOut is the status of a target that the plan excluded.
+const leftOut = "left out"
+
+var resultColumns = []Column[resultRow]{
+	{Title: "TARGET", Cell: TextCell(func(r resultRow) string { return r.Target })},
+	{Title: "STATUS", Cell: func(r resultRow) Cell { return Cell{r.Status, resultStyle(r.Status)} }},
+	{Title: "RUN", Cell: TextCell(func(r resultRow) string { return r.Run })},
+	{Title: "ERROR", Flex: true, Cell: TextCell(func(r resultRow) string { return r.Error })},
+}
+
+// resultRows returns one row per target with the worst status of its steps, followed by the
+// requested targets that have no step.
+func resultRows(j Job, rec actions.RunRecord) []resultRow {
+	var out []resultRow
+	at := map[string]int{}
+	for _, i := range rec.Order() {
+		s := rec.Steps[i]
+		key := s.Target.Key()
+		i, known := at[key]
+		if !known {
+			i = len(out)
+			at[key] = i
+			out = append(out, resultRow{Target: s.Target.String(), Engine: s.Target.Engine(), Name: s.Target.Name, Kind: s.Target.Kind, Status: string(s.Status), Run: rec.ID})
+		}
+		if rank(s.Status) > rank(actions.Status(out[i].Status)) {
+			out[i].Status = string(s.Status)
+		}
+		if s.Error != "" && !strings.HasSuffix(out[i].Error, s.Error) {
+			out[i].Error = strings.TrimPrefix(out[i].Error+"; "+s.Error, "; ")
+			out[i].why = strings.TrimPrefix(out[i].why+"; "+s.Why(), "; ")
+		}
+	}
+	for _, f := range rec.Findings {
+		meant := subjects(f.Subject)
+		for _, t := range j.Asked {
+			if !meant[t.String()] || planned(j.Plan, t) {
+				continue
+			}
+			status := leftOut
+			if f.Level == actions.Note {
+				status = string(actions.Skipped)
+			}
+			out = append(out, resultRow{Target: t.String(), Engine: t.Engine(), Name: t.Name, Kind: t.Kind, Status: status, Error: f.Text, Run: rec.ID})
+		}
+	}
+	return out
+}
+
+// subjects expands a finding's subject, which may be a folded range, into target names.
+func subjects(subject string) map[string]bool {
+	out := map[string]bool{subject: true}
+	names, err := fleet.Expand(subject)
+	if err == nil {
+		for _, n := range names {
+			out[n] = true
+		}
+	}
+	return out
+}
+
+// SkippedRows returns rows for targets that needed no change.
+func SkippedRows(targets []fleet.Target) []resultRow {
+	var out []resultRow
+	for _, t := range targets {
+		out = append(out, resultRow{Target: t.String(), Engine: t.Engine(), Name: t.Name, Kind: t.Kind, Status: string(actions.Skipped)})
+	}
+	return out
+}
+
+// planned reports whether a plan has steps for a target. The targets of a pull are images,
+// each of which represents the containers that use it.
+func planned(p *actions.Plan, t fleet.Target) bool {
+	for _, x := range p.Targets {
+		if x.Key() == t.Key() || x.Kind != t.Kind {
+			return true
+		}
+	}
+	return false
+}
+
+// rank orders statuses by severity.
+func rank(s actions.Status) int {
+	order := []actions.Status{actions.Skipped, actions.Succeeded, actions.RolledBack, actions.Sent, actions.Pending, actions.Running, actions.NotStarted, actions.Cancelled, actions.Failed}
+	for i, x := range order {
+		if x == s {
+			return i
+		}
+	}
+	return len(order)
+}
+
+// PrintResults prints the outcome for each target. An excluded target counts as a failure.
+func (a *App) PrintResults(rows []resultRow) error {
+	if len(rows) == 0 && a.Flags.Output == "table" {
+		return nil
+	}
+	shown := rows
+	if a.Flags.Output == "table" {
+		shown = foldResults(rows)
+	}
+	if err := Emit(a, shown, resultColumns); err != nil {
+		return err
+	}
+	for _, r := range rows {
+		if r.Status == leftOut {
+			return ExitQuietly(ExitFailed)
+		}
+	}
+	return nil
+}
+
+// foldResults merges hosts with the same outcome into one row. It strips the step name from
+// errors, because that name differs for each host.
+func foldResults(rows []resultRow) []resultRow {
+	var out []resultRow
+	at := map[resultRow]int{}
+	names := map[int][]string{}
+	for _, r := range rows {
+		if r.Kind != fleet.KindHost {
+			out = append(out, r)
+			continue
+		}
+		key := r
+		key.Target, key.Name, key.Error = "", "", cmp.Or(r.why, r.Error)
+		i, known := at[key]
+		if !known {
+			i = len(out)
+			at[key] = i
+			out = append(out, key)
+		}
+		names[i] = append(names[i], r.Name)
+	}
+	for i, list := range names {
+		out[i].Target = fleet.Fold(list)
+	}
+	return out
+}
+
+func resultStyle(status string) kit.Style {
+	switch actions.Status(status) {
+	case actions.Succeeded, actions.RolledBack:
+		return GoodStyle
+	case actions.Failed, leftOut:
+		return BadStyle
+	case actions.Cancelled, actions.Interrupted, actions.Sent, actions.NotStarted:
+		return WarnStyle
+	}
+	return DimStyle
+}
