@@ -196,6 +196,9 @@ func (b *builder) describe(now *present, s schedule) {
 		return
 	}
 	count := human.Count(len(s.Waves), "wave")
+	if len(s.later) > 0 {
+		count += " before the pause"
+	}
 	if len(now.clusters) > 0 {
 		count += ", " + b.Rule.String()
 	}

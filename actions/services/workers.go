@@ -162,10 +162,35 @@ func halt(ctx context.Context, e *docker.Engine, id string) error {
 	limited, cancel := context.WithTimeout(ctx, roleLimit)
 	defer cancel()
 	err := e.SetPolicy(limited, id, docker.NoRestart)
+	var c *docker.Container
 	if err == nil {
-		err = e.Stop(ctx, id, nil)
+		c, err = e.Get(limited, id)
+	}
+	if err == nil {
+		err = stopWithin(ctx, e, c)
 	}
 	if docker.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// stopWithin waits for a stop no longer than the container can take. The answer may be lost while the
+// engine answers other requests.
+func stopWithin(ctx context.Context, e *docker.Engine, c *docker.Container) error {
+	limit := GraceLimit
+	if c.Grace >= 0 {
+		limit = max(c.Grace, time.Minute) + roleLimit // the engine's default can be configured
+	}
+	waiting, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := e.Stop(waiting, c.ID, nil)
+	if err == nil || waiting.Err() == nil {
+		return err
+	}
+	looking, cancel := context.WithTimeout(ctx, roleLimit)
+	defer cancel()
+	if now, unread := e.Get(looking, c.ID); unread == nil && !runs(now) {
 		return nil
 	}
 	return err

@@ -135,6 +135,15 @@ var found = map[string]string{
 		aoi$ ringside containers kill e1/db
 		wait 20s
 		aoi$ ringside ADVICE # disk-full 7`,
+	"the stop of a worker is never answered": `
+		add roles
+		aoi$ ringside deploy web 3 --swap
+		ben$ ringside swap web # unanswered 9
+		it succeeded`,
+	"a recreate is rolled back without a ledger": `
+		aoi$ ringside containers recreate e1/db --image postgres:16.4
+		aoi$ ringside runs rollback LAST # disk-full 1
+		it succeeded`,
 	"maintenance waits for a node that stays off": `
 		add storage
 		aoi$ ringside power restart s3 s2 --wave 1

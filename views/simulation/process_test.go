@@ -313,6 +313,12 @@ func (l frailLedger) Begin(ctx context.Context, r actions.RunRecord) error {
 
 func (l frailLedger) Adopt(ctx context.Context, id string, by actions.Actor, a actions.Approval, back bool) (r actions.RunRecord, err error) {
 	err = l.write(func() error { r, err = l.Ledger.Adopt(ctx, id, by, a, back); return err }, func() { l.p.w.began(l.p, r) })
+	if known, unread := l.Ledger.Run(ctx, id); back && errors.Is(err, actions.ErrBrokenLedger) && unread == nil { // a rollback may go on unrecorded
+		known.Actor = by
+		l.p.w.mu.Lock()
+		l.p.w.began(l.p, known)
+		l.p.w.mu.Unlock()
+	}
 	return r, err
 }
 

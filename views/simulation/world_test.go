@@ -272,6 +272,7 @@ func (w *world) close() {
 		p.kill()
 		<-p.returned
 	}
+	w.confirm() // a failure may have left a prompt open
 	w.sshd.Close()
 	for _, a := range w.annexes {
 		a.close()

@@ -232,7 +232,7 @@ func (c *StockChoice) Flags(a *cli.App, cmd *cobra.Command) {
 func (c *StockChoice) Check(args []string) error {
 	switch {
 	case c.prune && len(args) > 0:
-		return cli.Usagef("prune takes no names; use \"remove\" instead")
+		return cli.Usagef("prune takes no names; choose engines with --engine, or use \"remove\" instead")
 	case c.prune && c.all == (c.engines != nil):
 		return cli.Usagef("on which engines? Use either --engine or --all")
 	case !c.prune && len(args) == 0:

@@ -157,7 +157,7 @@ func registryTags(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return cli.Emit(a, rows, tagColumns)
+		return cli.Emit(a, rows, listedColumns(*digests))
 	})
 	return c
 }
@@ -182,7 +182,15 @@ func tagsEverywhere(ctx context.Context, a *cli.App, repository string, digests 
 		return notFound
 	}
 	first := cli.Column[tagRow]{Title: "REGISTRY", Cell: cli.TextCell(func(r tagRow) string { return r.Registry })}
-	return cmp.Or(cli.Emit(a, rows, slices.Insert(slices.Clone(tagColumns), 0, first)), cli.ExitQuietly(code))
+	return cmp.Or(cli.Emit(a, rows, slices.Insert(listedColumns(digests), 0, first)), cli.ExitQuietly(code))
+}
+
+// listedColumns returns the columns that a list of tags fills.
+func listedColumns(digests bool) []cli.Column[tagRow] {
+	if digests {
+		return slices.Clone(tagColumns[:2])
+	}
+	return slices.Clone(tagColumns[:1])
 }
 
 func tagsOf(ctx context.Context, r *registry.Registry, repository string, digests bool) (rows []tagRow, err error) {
