@@ -254,6 +254,7 @@ func (p *process) connect(c *conn, server string) {
 			p.kill()
 		}
 		if p.dead.Load() {
+			c.Close() // a kill from another goroutine may not have closed it yet
 			return nil
 		}
 		w.requested(p, server, request)
