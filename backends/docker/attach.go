@@ -36,12 +36,11 @@ func (e *Engine) AttachTo(ctx context.Context, id string, a Attachment) error {
 	if err != nil {
 		return err
 	}
-	own, err := e.attacher(cl.ClientVersion())
-	if err != nil {
-		return e.fail(op, err)
-	}
 	input := c.TTY && in.Container.Config.OpenStdin
-	at, err := own.ContainerAttach(ctx, c.ID, client.ContainerAttachOptions{Stream: true, Stdin: input, Stdout: true, Stderr: true})
+	at, err := e.hijack(ctx, cl.ClientVersion(), func(ctx context.Context, own *client.Client) (client.HijackedResponse, error) {
+		at, err := own.ContainerAttach(ctx, c.ID, client.ContainerAttachOptions{Stream: true, Stdin: input, Stdout: true, Stderr: true})
+		return at.HijackedResponse, err
+	})
 	if err != nil {
 		return e.fail(op, err)
 	}

@@ -28,15 +28,7 @@ func (e *Engine) Exec(ctx context.Context, id string, argv []string, line func(L
 	if err != nil {
 		return 0, e.fail(op, cause(ctx, err))
 	}
-	x, err := cl.ExecCreate(ctx, id, client.ExecCreateOptions{AttachStdout: true, AttachStderr: true, Cmd: argv})
-	if err != nil {
-		return 0, e.fail(op, cause(ctx, err))
-	}
-	own, err := e.attacher(cl.ClientVersion())
-	if err != nil {
-		return 0, e.fail(op, err)
-	}
-	at, err := own.ExecAttach(ctx, x.ID, client.ExecAttachOptions{})
+	exec, at, err := e.startExec(ctx, cl, id, client.ExecCreateOptions{AttachStdout: true, AttachStderr: true, Cmd: argv})
 	if err != nil {
 		return 0, e.fail(op, cause(ctx, err))
 	}
@@ -47,5 +39,5 @@ func (e *Engine) Exec(ctx context.Context, id string, argv []string, line func(L
 	if err := frames(at.Reader, false, func(l LogLine) { l.Text = hide(l.Text); line(l) }); err != nil || ctx.Err() != nil {
 		return 0, e.fail(op, cause(ctx, cmp.Or(err, ctx.Err())))
 	}
-	return e.execResult(ctx, cl, x.ID, op)
+	return e.execResult(ctx, cl, exec, op)
 }

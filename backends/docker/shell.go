@@ -39,18 +39,10 @@ func (e *Engine) Shell(ctx context.Context, id string, o ShellOptions) (exitCode
 	if term == "" {
 		term = "xterm-256color"
 	}
-	x, err := cl.ExecCreate(ctx, id, client.ExecCreateOptions{
+	exec, at, err := e.startExec(ctx, cl, id, client.ExecCreateOptions{
 		TTY: true, AttachStdin: true, AttachStdout: true, AttachStderr: true,
 		Env: []string{"TERM=" + term}, Cmd: cmd,
 	})
-	if err != nil {
-		return 0, e.fail(op, err)
-	}
-	own, err := e.attacher(cl.ClientVersion())
-	if err != nil {
-		return 0, e.fail(op, err)
-	}
-	at, err := own.ExecAttach(ctx, x.ID, client.ExecAttachOptions{TTY: true})
 	if err != nil {
 		return 0, e.fail(op, err)
 	}
@@ -60,7 +52,7 @@ func (e *Engine) Shell(ctx context.Context, id string, o ShellOptions) (exitCode
 
 	session, cancel := context.WithCancel(ctx)
 	defer cancel()
-	safe.Go("shell size", func() { followSize(session, cl, x.ID, o) })
+	safe.Go("shell size", func() { followSize(session, cl, exec, o) })
 	typed := make(chan struct{})
 	safe.Go("shell input", func() {
 		defer close(typed)
@@ -79,7 +71,7 @@ func (e *Engine) Shell(ctx context.Context, id string, o ShellOptions) (exitCode
 	if err != nil {
 		return 0, e.fail("shell in "+id, err)
 	}
-	return e.execResult(ctx, cl, x.ID, op)
+	return e.execResult(ctx, cl, exec, op)
 }
 
 // execResult waits for the exit code, which may arrive slightly after the stream ends.

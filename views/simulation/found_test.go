@@ -144,6 +144,9 @@ var found = map[string]string{
 		aoi$ ringside containers recreate e1/db --image postgres:16.4
 		aoi$ ringside runs rollback LAST # disk-full 1
 		it succeeded`,
+	"the engine never answers the requests that start a command": `
+		aoi$ ringside containers exec e1/db --yes -- echo hello # unanswered 1
+		aoi$ ringside containers exec e1/db --yes -- echo hello # unanswered 2`,
 	"maintenance waits for a node that stays off": `
 		add storage
 		aoi$ ringside power restart s3 s2 --wave 1
