@@ -111,6 +111,9 @@ func (l *listener) Close() error {
 	return nil
 }
 
+// lag is how long a request to a slow server takes.
+const lag = 1100 * time.Millisecond
+
 // stream is one direction of a connection.
 type stream struct {
 	mu       sync.Mutex
@@ -118,6 +121,7 @@ type stream struct {
 	ended    bool // the writer has closed it
 	closed   bool // the reader has
 	mute     bool // what is written is lost
+	late     bool // what has been written arrives after a lag
 	deadline time.Time
 	changed  chan struct{}
 }
@@ -146,6 +150,12 @@ func (c *conn) Read(p []byte) (n int, err error) {
 	for s := c.in; ; {
 		s.mu.Lock()
 		deadline := s.deadline
+		if s.late && len(s.data) > 0 {
+			s.late = false
+			s.mu.Unlock()
+			time.Sleep(lag)
+			continue
+		}
 		switch {
 		case s.closed:
 			err = net.ErrClosed

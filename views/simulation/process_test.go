@@ -243,7 +243,11 @@ func (p *process) connect(c *conn, server string) {
 			c.out.silence()
 			return nil
 		case "slow":
-			time.Sleep(1100 * time.Millisecond)
+			if strings.HasPrefix(server, "ssh:") { // its client holds a sync.Mutex while it writes
+				c.out.change(func() { c.out.late = true })
+				return nil
+			}
+			time.Sleep(lag)
 		}
 		request := string(change.Find(data))
 		if request == "" || strings.Contains(request, "/Sessions") || strings.Contains(request, "/auth/tokens") {
