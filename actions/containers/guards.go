@@ -41,7 +41,7 @@ func colours(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answe
 	return a.Or("services/none", "no service runs in these containers", at)
 }
 
-// successors checks the holds on the containers that a recorded recreate has made. They have other
+// successors checks the holds and locks on the containers that a recorded recreate has made. They have other
 // IDs than its targets, and the run stops and removes them on its way back.
 func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	if p.Kind != "container.recreate" || len(p.Recorded) == 0 {
@@ -52,14 +52,23 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		entry, _ := env.State().Entry("docker/" + t.Scope)
 		if facts, ok := entry.Facts.(*docker.Facts); ok { // the other guards report an unread engine
 			for _, c := range facts.Containers {
-				if c.ID != t.ID && (c.Name == t.Name || c.Name == stagedName(t.Name, t.ID)) {
+				if c.ID != t.ID && (c.Name == t.Name || c.Name == stagedName(t.Name, t.ID) || strings.HasPrefix(c.Labels[labelReplaces], fmt.Sprintf("%.12s", t.ID))) {
 					made = append(made, impact.ContainerTarget(c))
 				}
 			}
 		}
 	}
-	if held := actions.Held(ctx, env, made); held != nil {
-		return actions.Found(held...)
+	found := actions.Held(ctx, env, made)
+	if env.Ledger != nil {
+		locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
+		for _, t := range made {
+			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Concerns(env, t) }); i >= 0 {
+				found = append(found, actions.NewFinding("lock/successor", actions.Block, t.String(), fmt.Sprintf("locked by %q: %s; wait for that run", locks[i].Title, locks[i].Holder())))
+			}
+		}
+	}
+	if found != nil {
+		return actions.Found(found...)
 	}
 	return actions.DoesNotApply
 }

@@ -147,6 +147,11 @@ var found = map[string]string{
 	"the engine never answers the requests that start a command": `
 		aoi$ ringside containers exec e1/db --yes -- echo hello # unanswered 1
 		aoi$ ringside containers exec e1/db --yes -- echo hello # unanswered 2`,
+	"a recreate is rolled back while its new container is being recreated": `
+		aoi$ ringside containers recreate e1/db --image postgres:16.4
+		aoi$ ringside containers recreate e1/db --image redis:8 # meanwhile 4
+		aoi$ ringside runs rollback EARLIER
+		it says wait for that run`,
 	"maintenance waits for a node that stays off": `
 		add storage
 		aoi$ ringside power restart s3 s2 --wave 1
