@@ -188,7 +188,9 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 		now := j.env.Now() // taken before reading the logs, so that no event before the deadline is missed
 		events, unread := logs.Of(j.Name, r.Began)
 		j.console.note(r)
-		j.profile.Advance(r, events)
+		if j.profile.Advance(r, events); r.Since.Sub(now) > time.Minute { // the log's clock is ahead, which must not extend the time limit
+			r.Since = now
+		}
 		if request, loops := j.profile.Loops(events, judged, now); loops {
 			if j.booting(ctx) {
 				r.Saw(request.At, "%s", request)

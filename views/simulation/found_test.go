@@ -152,6 +152,12 @@ var found = map[string]string{
 		aoi$ ringside containers recreate e1/db --image redis:8 # meanwhile 4
 		aoi$ ringside runs rollback EARLIER
 		it says wait for that run`,
+	"an install is resumed from a log whose clock is ahead": `
+		clocks-jump
+		aoi$ ringside install run base n1
+		aoi$ ringside install run base n1 --release n1 # ctrl-c 8
+		cut n1
+		aoi$ ringside runs resume LAST`,
 	"maintenance waits for a node that stays off": `
 		add storage
 		aoi$ ringside power restart s3 s2 --wave 1
