@@ -94,7 +94,7 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 		}
 		return stuck{"not powered on", fleet.Short(err)}
 	}
-	events, _ := logs.Of(j.Name, r.Began) // unreadable logs are reported by follow
+	events, _ := logs.During(r) // unreadable logs are reported by follow
 	f, err := j.bmc.Status(ctx)
 	switch {
 	case err != nil:
@@ -116,7 +116,7 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 			return failed(err)
 		}
 	}
-	logs.Forget(j.Name)
+	r.Stale = logs.Forget(j.Name)
 	r.Began, r.Since, r.Armed, r.Earlier = j.env.Now(), j.env.Now(), true, nil
 	r.Machine, r.Unlit = logs.Machine(j.Name), true
 	if err := j.save(); err != nil {
@@ -186,7 +186,7 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 	watching := j.env.Now() // after a resume, the evidence may be older than any timeout
 	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
 		now := j.env.Now() // taken before reading the logs, so that no event before the deadline is missed
-		events, unread := logs.Of(j.Name, r.Began)
+		events, unread := logs.During(r)
 		j.console.note(r)
 		if j.profile.Advance(r, events); r.Since.Sub(now) > time.Minute { // the log's clock is ahead, which must not extend the time limit
 			r.Since = now

@@ -180,3 +180,28 @@ func TestResumeKeepsTheWaveAndSaysWhatIsLeft(t *testing.T) {
 		}
 	})
 }
+
+// The lines of an earlier install look recent for as long as the log's clock is ahead.
+func TestAnEarlierInstallIsNoProgress(t *testing.T) {
+	for fault, want := range map[string]install.Stage{"cable": install.DHCP, "hang": install.Installed, "": install.Done} {
+		t.Run(want.String(), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, "")
+				r.ahead = 2 * time.Hour
+				r.wait(r.start(RunID, "h1", actions.Args{}))
+				r.with("h1", func(m *machine) { m.fault = fault })
+				run := r.start(RunID, "h1", actions.Args{"release": "h1"})
+				time.Sleep(4 * time.Second)
+				resume := r.restart()
+				time.Sleep(time.Minute)
+				r.with("h1", func(m *machine) { m.up = true }) // if the install failed, this is the old system
+				resume(run)
+				r.wait(run)
+				time.Sleep(time.Hour) // nor is the earlier report a late one
+				if got := r.record("h1"); got.Stage != want {
+					t.Errorf("%+v", got)
+				}
+			})
+		})
+	}
+}

@@ -33,7 +33,8 @@ type rig struct {
 
 	mu            sync.Mutex // also guards the machines
 	machines      map[string]*machine
-	booting, most int // hosts between power-on and fetching the answer file
+	booting, most int           // hosts between power-on and fetching the answer file
+	ahead         time.Duration // of the clock that stamps the log
 }
 
 // machine boots in 40 s, unless its fault prevents that.
@@ -219,7 +220,8 @@ func (m *machine) boot(ctx context.Context, fault string) {
 		m.with(m.name, func(*machine) {
 			f, _ := os.OpenFile(m.log, os.O_APPEND|os.O_WRONLY, 0)
 			defer f.Close()
-			strings.NewReplacer("@S", time.Now().Format(time.Stamp), "@H", time.Now().Format("02/Jan/2006:15:04:05 -0700")).WriteString(f, line+"\n")
+			now := time.Now().Add(m.ahead)
+			strings.NewReplacer("@S", now.Format(time.Stamp), "@H", now.Format("02/Jan/2006:15:04:05 -0700")).WriteString(f, line+"\n")
 			if m.up = line == "login:"; m.console != nil {
 				io.WriteString(m.console, line+"\n")
 			}

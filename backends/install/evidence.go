@@ -61,13 +61,27 @@ func Addresses(h fleet.Host) []string {
 // Machine returns the MAC addresses and UUID by which a host is recognised.
 func (e *Evidence) Machine(host string) []string { return e.machines.IDs(host) }
 
-// Forget discards the events collected for a host. Call it before powering the host on.
-func (e *Evidence) Forget(host string) {
+// Forget discards the events collected for a host. Call it before powering the host on. It returns
+// the timestamps of those that a later reader would take for new, because their log's clock is ahead.
+func (e *Evidence) Forget(host string) (stale []time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	_ = e.read(time.Now()) // unreadable logs are reported by Of
+	now := time.Now()
+	_ = e.read(now) // unreadable logs are reported by Of
+	for _, v := range e.events[host] {
+		if v.logged.After(now) && !slices.ContainsFunc(stale, v.logged.Equal) {
+			stale = append(stale, v.logged)
+		}
+	}
 	delete(e.events, host)
 	e.watched[host] = true
+	return stale
+}
+
+// During returns the events of the install that a record describes, like Of.
+func (e *Evidence) During(r *Record) ([]Event, error) {
+	events, err := e.Of(r.Host, r.Began)
+	return slices.DeleteFunc(events, func(v Event) bool { return slices.ContainsFunc(r.Stale, v.At.Equal) }), err
 }
 
 // Of returns a host's events since the given time, oldest first. The error names the logs

@@ -55,7 +55,7 @@ func (b *Store) logged(r Record) *Record {
 		b.logs[p.Name] = l
 	}
 	l.read = time.Now()
-	events, _ := l.Of(r.Host, r.Began) // likewise
+	events, _ := l.During(&r) // likewise
 	return p.Reported(r, events)
 }
 

@@ -41,30 +41,31 @@ func (s *Stage) UnmarshalText(text []byte) error {
 
 // Record holds the progress of a host's latest install. Its text is safe to print.
 type Record struct {
-	Host    string    `json:"host"`
-	Profile string    `json:"profile"`
-	Run     string    `json:"run"`
-	Began   time.Time `json:"began,omitzero"` // when it was powered on; zero while it is queued
-	Stage   Stage     `json:"stage"`          // the first stage that is not yet complete
-	Since   time.Time `json:"since,omitzero"` // when it reached that stage
-	Seen    string    `json:"last_seen"`
-	SeenAt  time.Time `json:"last_seen_at,omitzero"`
-	Address string    `json:"address"` // from DHCP
-	Missing string    `json:"missing"` // what should have happened; set only if it is stuck
-	Cause   string    `json:"cause"`   // identical for hosts with the same evidence
-	Tests   []string  `json:"tests"`   // a summary, then the tests that did not pass
-	Console []string  `json:"console"` // last lines of console output
-	Deaf    string    `json:"console_error"`
-	Skipped []Stage   `json:"skipped"`
-	Aside   bool      `json:"aside"`
-	Used    bool      `json:"has_system"`               // an OS was seen on the host and has not been erased since
-	Armed   bool      `json:"network_boot"`             // its BMC may still be set to boot from the network
-	Judged  time.Time `json:"continued_at,omitzero"`    // when the operator chose to continue; earlier loops are ignored
-	Earlier *Record   `json:"earlier,omitempty"`        // the previous install, until this one powers the host on
-	Machine []string  `json:"machine,omitempty"`        // its MAC addresses and UUID, as listed when the install began
-	Fleet   string    `json:"fleet,omitempty"`          // identifies the configuration file
-	Unlit   bool      `json:"not_powered_on,omitempty"` // Ringside prepared to power it on at Began, but did not
-	Proof   string    `json:"-"`                        // the evidence that ended the previous stage
+	Host    string      `json:"host"`
+	Profile string      `json:"profile"`
+	Run     string      `json:"run"`
+	Began   time.Time   `json:"began,omitzero"` // when it was powered on; zero while it is queued
+	Stage   Stage       `json:"stage"`          // the first stage that is not yet complete
+	Since   time.Time   `json:"since,omitzero"` // when it reached that stage
+	Seen    string      `json:"last_seen"`
+	SeenAt  time.Time   `json:"last_seen_at,omitzero"`
+	Address string      `json:"address"` // from DHCP
+	Missing string      `json:"missing"` // what should have happened; set only if it is stuck
+	Cause   string      `json:"cause"`   // identical for hosts with the same evidence
+	Tests   []string    `json:"tests"`   // a summary, then the tests that did not pass
+	Console []string    `json:"console"` // last lines of console output
+	Deaf    string      `json:"console_error"`
+	Skipped []Stage     `json:"skipped"`
+	Aside   bool        `json:"aside"`
+	Used    bool        `json:"has_system"`               // an OS was seen on the host and has not been erased since
+	Armed   bool        `json:"network_boot"`             // its BMC may still be set to boot from the network
+	Judged  time.Time   `json:"continued_at,omitzero"`    // when the operator chose to continue; earlier loops are ignored
+	Earlier *Record     `json:"earlier,omitempty"`        // the previous install, until this one powers the host on
+	Machine []string    `json:"machine,omitempty"`        // its MAC addresses and UUID, as listed when the install began
+	Fleet   string      `json:"fleet,omitempty"`          // identifies the configuration file
+	Unlit   bool        `json:"not_powered_on,omitempty"` // Ringside prepared to power it on at Began, but did not
+	Stale   []time.Time `json:"stale_lines,omitempty"`    // the timestamps of lines that were logged before Began, but claim to be later
+	Proof   string      `json:"-"`                        // the evidence that ended the previous stage
 }
 
 // Stuck reports whether the install is stuck at its current stage.

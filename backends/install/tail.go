@@ -173,7 +173,7 @@ func (t *tail) read(now time.Time, each func(Event)) error {
 		v.ahead = v.At.Sub(now) > 5*time.Second
 		if !v.unsettled {
 			each(v)
-		} else if t.held = append(t.held, heldEvent{v, now.Add(refusalLag)}); now.Sub(v.At) > 2*refusalLag {
+		} else if t.held = append(t.held, heldEvent{v, now.Add(refusalLag)}); now.Sub(v.At).Abs() > 2*refusalLag {
 			t.held[len(t.held)-1].until = now
 		}
 	}
