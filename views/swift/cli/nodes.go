@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/impact"
 	"ringside/backends/swift"
 	"ringside/views/cli"
 	"ringside/views/kit"
@@ -215,6 +216,8 @@ func deviceColumns(*cli.App) []cli.Column[deviceRow] {
 			switch {
 			case r.Why != "":
 				return cli.Cell{Text: r.Why, Style: cli.WarnStyle}
+			case r.Percent != nil && *r.Percent >= 100*impact.FullLimit:
+				return cli.Cell{Text: "nearly full", Style: cli.BadStyle}
 			case r.Leftover:
 				return cli.Cell{Text: "weight 0 but not empty yet", Style: cli.WarnStyle}
 			case r.Draining:
