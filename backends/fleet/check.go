@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -359,19 +360,15 @@ func (c *checker) checkNumber(n ast.Node, s *shape, name string, v *value) bool 
 		}
 		return ok
 	}
-	i, ok := n.(*ast.IntegerNode)
-	if !ok {
+	var ok bool
+	text, _ := scalar(n)
+	if x, err := strconv.Atoi(text); err == nil && bare(n) { // 022 is 22 and 08 is 8, as in YAML 1.2, and not octal
+		v.num, ok = x, x >= s.min && x <= s.max
+	} else if i, whole := n.(*ast.IntegerNode); !whole {
 		c.wrong(n, s, name, v.at)
 		return false
-	}
-	switch x := i.Value.(type) {
-	case int64:
-		v.num, ok = int(x), x >= int64(s.min) && x <= int64(s.max)
-	case uint64:
-		v.num, ok = int(x), x >= uint64(s.min) && x <= uint64(s.max)
-	}
-	if n, err := strconv.Atoi(i.Token.Value); err == nil { // 022 is 22, as in YAML 1.2, and not octal
-		v.num, ok = n, n >= s.min && n <= s.max
+	} else if x, err := strconv.Atoi(fmt.Sprint(i.Value)); err == nil {
+		v.num, ok = x, x >= s.min && x <= s.max
 	}
 	switch {
 	case s.only != nil && !slices.Contains(s.only, v.num):

@@ -71,15 +71,22 @@ var oddSpace = regexp.MustCompile(`[\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}]`)
 // shellVariable matches ${NAME} anywhere, and $NAME as a whole value or the start of a path.
 var shellVariable = regexp.MustCompile(`\$\{[A-Za-z_]|^\$[A-Z_][A-Z0-9_]+(/|$)`)
 
+// innerVariable matches $NAME as a part of an address or a path, where it may also be meant literally.
+var innerVariable = regexp.MustCompile(`(^|[/@:.])\$[A-Z_][A-Z0-9_]+([/@:.]|$)`)
+
 // misleading reports text that would be taken literally although it looks quoted or like a
 // variable. It returns whether the value is refused; free text only gets a notice.
 func (c *checker) misleading(n ast.Node, s *shape, name string, v *value) bool {
+	const unexpanded = " has a variable, which Ringside does not expand here"
 	var why, hint string
 	switch {
 	case bare(n) && strings.TrimLeft(v.text, curlyQuotes) != v.text:
 		why, hint = name+" has curly quotes, which YAML takes as part of the value", curlyHint
 	case s.use != useCommand && shellVariable.MatchString(v.text):
-		why, hint = name+" has a variable, which Ringside does not expand here", variableHint
+		why, hint = name+unexpanded, variableHint
+	case s.use == useValue && innerVariable.MatchString(v.text):
+		c.notice(v.at, name+unexpanded)
+		return false
 	default:
 		return false
 	}

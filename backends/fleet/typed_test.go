@@ -74,6 +74,7 @@ func TestPointedOut(t *testing.T) {
 		"hosts: [{name: a}]\n" + inUTF16(binary.LittleEndian, "theme: dark\r\n"): "UTF-16",
 		"hosts: [{name: a}]\ninclude: 'a/**/*.yaml'":                             "list each depth",
 		"hosts: [{name: a, bmc: {address: b, timeout: 2 Seconds}}]":              "in lower case",
+		"hosts:\n  – name: a\n    rack: b":                                       "starts with a hyphen",
 		"hosts: [{name: a, <<: b}]":                                              "<< needs a mapping",
 		bomb + "hosts: [{name: a, <<: *a60}]":                                    "aliases expand to more than",
 		"hosts:\n- name: a\n  tags:\n  - ok\n  - [b]":                            "5 |   - [b]",
@@ -194,6 +195,7 @@ clusters: [{name: c, rings: /etc/swift, proxy: [http://127.0.0.1:1, http://127.0
 
 func TestSlipsThatGetANotice(t *testing.T) {
 	for src, want := range map[string]string{
+		eng("address: 'ssh://$USER@h'"):                "address has a variable",
 		"hosts: [{name: a, tags: [swift gpu]}]":        `"swift gpu" is one tag`,
 		"hosts: [{name: a, tags: [swift，gpu]}]":        "is one tag",
 		"hosts:\n- name: a\n  tags: swift\u00a0":       `"swift\u00a0" is one tag`,
@@ -202,5 +204,11 @@ func TestSlipsThatGetANotice(t *testing.T) {
 		if got := parse(t, src).Notices; len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("%s: %q", src, got)
 		}
+	}
+}
+
+func TestNumbersWithLeadingZeros(t *testing.T) {
+	for typed, want := range map[string]int{"08": 8, "022": 22, "0099": 99, "0x16": 22} {
+		equal(t, typed, parse(t, "hosts: [{name: a, ssh: {address: b, port: "+typed+"}}]").Hosts[0].SSH.Port, want)
 	}
 }

@@ -95,6 +95,8 @@ func (c *checker) syntaxError(err error) {
 		hint = "remove the ``` lines, which are Markdown"
 	case strings.Contains(c.src, "\x00"):
 		hint = "a part of the file is UTF-16, as PowerShell's >> writes it; save the whole file as UTF-8"
+	case longDash.MatchString(lineOf(c.src, at.Line-1) + line):
+		hint = "a list entry starts with a hyphen (-), not with a longer dash or a bullet"
 	case tightDash.MatchString(lineOf(c.src, at.Line-1) + line):
 		hint = "a list entry needs a space after its dash"
 	case strings.ContainsAny(line, curlyQuotes):
@@ -109,6 +111,9 @@ func (c *checker) syntaxError(err error) {
 
 // tightDash matches a line such as "-name: a".
 var tightDash = regexp.MustCompile(`(?m)^ *-\pL[\w-]*:`)
+
+// longDash matches a list entry whose hyphen a word processor has replaced.
+var longDash = regexp.MustCompile(`(?m)^ *[\x{2010}-\x{2015}\x{2212}•]\s`)
 
 // rangeInFlow matches the most common mistake: {name: sw[001-240]}.
 var rangeInFlow = regexp.MustCompile(`\{[^"']*[\pL\pN-]\[\d`)
