@@ -90,7 +90,8 @@ func Latest[T any](s *State) iter.Seq2[Entry, T] {
 type Store struct {
 	mu      sync.Mutex
 	entries map[string]Entry
-	order   []string // sorted names; replaced when a source is added
+	order   []string // sorted names
+	shared  []string // the copy of order that snapshots share; renewed once it is too short
 	seq     uint64
 	state   *State // cached snapshot at seq, or nil
 	wake    map[chan struct{}]struct{}
@@ -122,7 +123,7 @@ func (s *Store) Put(r fleet.Reading) {
 	s.entries[r.Source] = e
 	if !known {
 		i, _ := slices.BinarySearch(s.order, r.Source)
-		s.order = slices.Insert(slices.Clone(s.order), i, r.Source)
+		s.order = slices.Insert(s.order, i, r.Source)
 	}
 	s.changed()
 }
@@ -151,7 +152,10 @@ func (s *Store) State() *State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.state == nil {
-		s.state = &State{Seq: s.seq, entries: maps.Clone(s.entries), order: s.order}
+		if len(s.shared) < len(s.order) {
+			s.shared = slices.Clone(s.order)
+		}
+		s.state = &State{Seq: s.seq, entries: maps.Clone(s.entries), order: s.shared}
 	}
 	return s.state
 }

@@ -60,11 +60,11 @@ func TestStateIsAPictureOfItsMoment(t *testing.T) {
 	if s.State() != before {
 		t.Error("a second picture was made although nothing changed")
 	}
-	s.Put(fleet.Reading{Source: "d", At: t0, Facts: "d"})
+	s.Put(fleet.Reading{Source: "ab", At: t0, Facts: "ab"})
 	if got := names(before); !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("the old picture changed: %v", got)
 	}
-	if got := names(s.State()); !slices.Equal(got, []string{"a", "b", "c", "d"}) {
+	if got := names(s.State()); !slices.Equal(got, []string{"a", "ab", "b", "c"}) {
 		t.Errorf("the new picture: %v", got)
 	}
 }
