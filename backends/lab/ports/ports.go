@@ -9,7 +9,6 @@ package ports
 import (
 	"math/rand/v2"
 	"net"
-	"runtime"
 	"syscall"
 )
 
@@ -44,21 +43,7 @@ func (s *Set) Find(open func(port int) error) (err error) {
 
 // Free returns a reserved TCP port that nothing listens on.
 func (s *Set) Free() (int, error) {
-	err := s.Find(func(port int) error {
-		// On Linux a fork returns before the child has closed its copies, so Settle is not enough:
-		// no fork may see this socket. Elsewhere Listen takes the lock itself.
-		if runtime.GOOS == "linux" {
-			syscall.ForkLock.RLock()
-			defer syscall.ForkLock.RUnlock()
-		} else {
-			defer Settle()
-		}
-		ln, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
-		if err != nil {
-			return err
-		}
-		return ln.Close()
-	})
+	err := s.Find(probe)
 	return s.next, err
 }
 
