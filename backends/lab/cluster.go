@@ -11,7 +11,7 @@ import (
 // partitions. sw017 and sw089 are down and in the same zone, so only the other nodes in
 // that zone are safe to take down.
 func demoCluster() *swift.Options {
-	return &swift.Options{Name: "objects", Site: "tokyo", Environment: "production", Zones: 6}
+	return &swift.Options{Name: "objects", Site: "tokyo", Environment: "production", Zones: 6, Overload: true}
 }
 
 // startCluster starts the Swift cluster. Powering off a host takes its node down.

@@ -26,6 +26,7 @@ type Options struct {
 	Nodes       []string // host names in address order; default sw001 to sw120
 	Disks       int      // per node; default 5
 	Zones       int      // default 4
+	Overload    bool     // see RingSpec
 	PartPower   int      // for the object ring; default 14
 	Dir         string   // directory for ring files, swift.conf and the key; default is a temporary one that Close removes
 	Seed        uint64
@@ -229,7 +230,7 @@ func (c *Cluster) makeRings() error {
 	var wg safe.Group
 	for i, s := range specs {
 		wg.Go("lab ring "+s.name, func() {
-			r, err := MakeRing(RingSpec{Devices: c.devices(), Replicas: s.replicas, PartPower: s.power, Version: s.version, Seed: c.opts.Seed + s.seed})
+			r, err := MakeRing(RingSpec{Devices: c.devices(), Replicas: s.replicas, PartPower: s.power, Version: s.version, Seed: c.opts.Seed + s.seed, Overload: c.opts.Overload})
 			if err != nil {
 				errs[i] = err
 				return

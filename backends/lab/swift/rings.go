@@ -31,6 +31,8 @@ type Ring struct {
 	Version       int
 	Devices       []*Device  // indexed by ID; nil for removed devices
 	Rows          [][]uint16 // device IDs by replica and partition
+
+	overload bool
 }
 
 // RingSpec describes a ring to generate.
@@ -40,6 +42,7 @@ type RingSpec struct {
 	PartPower int
 	Version   int
 	Seed      uint64 // the same seed gives the same ring
+	Overload  bool   // a device takes more than its share if that keeps replicas apart
 }
 
 // Servers returns the devices for a number of identical servers, assigned to zones
@@ -66,7 +69,7 @@ func MakeRing(s RingSpec) (*Ring, error) {
 	if s.PartPower < 0 || s.PartPower > 24 || s.Replicas < 1 || s.Replicas > 255 {
 		return nil, fmt.Errorf("lab: cannot build a ring with 2^%d partitions and %g replicas", s.PartPower, s.Replicas)
 	}
-	r := &Ring{PartPower: s.PartPower, Version: s.Version, Devices: s.Devices}
+	r := &Ring{PartPower: s.PartPower, Version: s.Version, Devices: s.Devices, overload: s.Overload}
 	for left := s.Replicas; left > 0; left-- {
 		if n := int(float64(parts) * min(left, 1)); n > 0 {
 			r.Rows = append(r.Rows, slices.Repeat([]uint16{nobody}, n))
@@ -79,7 +82,7 @@ func MakeRing(s RingSpec) (*Ring, error) {
 // devices: a weight of 0 drains a device, and nil removes it. Change moves as few replicas
 // as it can, and only one per partition where possible.
 func (r *Ring) Change(seed uint64, change func(devices []*Device) []*Device) (*Ring, error) {
-	next := &Ring{PartPower: r.PartPower, NextPartPower: r.NextPartPower, Version: r.Version + 2}
+	next := &Ring{PartPower: r.PartPower, NextPartPower: r.NextPartPower, Version: r.Version + 2, overload: r.overload}
 	for _, d := range r.Devices {
 		if d != nil {
 			d = new(*d)
@@ -273,14 +276,14 @@ func (a *assigner) pick() uint16 {
 		list := at.children
 		if len(list) > few {
 			x, y := list[a.rand.IntN(len(list))], list[a.rand.IntN(len(list))]
-			if best = better(x, y); best.has > 0 || best.want <= 0 {
+			if best = a.better(x, y); best.has > 0 || best.want <= 0 {
 				best = nil
 			}
 		}
 		if best == nil {
 			from := a.rand.IntN(len(list))
 			for i := range list {
-				best = better(best, list[(from+i)%len(list)])
+				best = a.better(best, list[(from+i)%len(list)])
 			}
 		}
 		at = best
@@ -289,11 +292,11 @@ func (a *assigner) pick() uint16 {
 }
 
 // better returns the better of two sibling domains.
-func better(x, y *node) *node {
+func (a *assigner) better(x, y *node) *node {
 	switch {
 	case x == nil:
 		return y
-	case (x.want > 0) != (y.want > 0) && !x.taken() && !y.taken():
+	case (x.want > 0) != (y.want > 0) && !x.taken() && !y.taken() && (!a.overload || x.has == y.has):
 		if x.want > 0 {
 			return x
 		}

@@ -134,3 +134,30 @@ func BenchmarkMakeRing(b *testing.B) {
 		}
 	}
 }
+
+// The demo draws new rings at each start, and its tour reboots a whole zone.
+func TestOverloadKeepsReplicasInDifferentZones(t *testing.T) {
+	shared := map[bool]int{} // rings with two replicas of a partition in one zone
+	for seed := range uint64(40) {
+		for _, overload := range []bool{false, true} {
+			devices := servers(120, 5, 6)
+			r, err := MakeRing(RingSpec{Devices: devices, Replicas: 3, PartPower: 14, Seed: seed, Overload: overload})
+			if err == nil {
+				r, err = r.Change(seed+2, func(d []*Device) []*Device { d[0].Weight *= 0.9; return d })
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			for part := range r.Rows[0] {
+				a, b, c := devices[r.Rows[0][part]].Zone, devices[r.Rows[1][part]].Zone, devices[r.Rows[2][part]].Zone
+				if a == b || a == c || b == c {
+					shared[overload]++
+					break
+				}
+			}
+		}
+	}
+	if shared[true] > 0 || shared[false] == 0 {
+		t.Errorf("%d rings with overload share a zone, and %d without", shared[true], shared[false])
+	}
+}
