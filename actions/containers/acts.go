@@ -48,7 +48,7 @@ var acts = []act{
 		parse: func(a actions.Args, p *params) error { p.Signal = signalName(a["signal"]); return nil },
 		text:  func(p params) string { return " with SIG" + p.Signal },
 		there: inState("is not running", docker.Exited, docker.Created, docker.Dead), cannot: not(map[docker.State]string{docker.Removing: "is being removed", docker.Restarting: "is restarting: stop it instead"}),
-		blind: func(p params) bool { return !deadly[p.Signal] }, ends: func(p params) bool { return deadly[p.Signal] },
+		notes: comesBack, blind: func(p params) bool { return !deadly[p.Signal] }, ends: func(p params) bool { return deadly[p.Signal] },
 		done: func(c *docker.Container, s seen, _ params) bool {
 			return !lives(c) || c.Started.After(s.Started) || c.Finished.After(s.Finished)
 		},
@@ -169,8 +169,8 @@ func lives(c *docker.Container) bool {
 	return c != nil && (c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting)
 }
 
-func comesBack(c *docker.Container, _ params) []actions.Finding {
-	if c.Policy != "always" {
+func comesBack(c *docker.Container, p params) []actions.Finding {
+	if c.Policy != "always" || p.Signal != "" && !deadly[p.Signal] {
 		return nil
 	}
 	return []actions.Finding{{Guard: "restart policy", Level: actions.Note,
