@@ -39,6 +39,7 @@ type Proxy struct {
 	socket  string
 	address string // frontend address: 127.0.0.1:…
 	hung    sim.Hang
+	blind   atomic.Bool // it reports no health checks
 
 	mu       sim.Mutex         // held during health checks
 	colours  map[string]string // maps host to backend
@@ -199,6 +200,10 @@ func (p *Proxy) ClosePreviews() {
 	defer p.mu.Unlock()
 	p.closed = true
 }
+
+// HideChecks makes the proxy report its servers as one without health checks does. It still sends
+// users only to those that answer, as if it retried.
+func (p *Proxy) HideChecks() { p.blind.Store(true) }
 
 // Hang makes the runtime API accept connections but never respond.
 func (p *Proxy) Hang(on bool) { p.hung.Set(on) }
@@ -427,6 +432,9 @@ func (p *Proxy) stat(only string) string {
 			status, check := "DOWN", "L7STS,503,"
 			if up {
 				status, check, alive = "UP", "L7OK,200,", true
+			}
+			if p.blind.Load() {
+				status, check, alive, up = "no check", ",,", true, true
 			}
 			if state, ok := b.out.Load(b.servers[i]); ok && (up || state == "MAINT") {
 				status = state.(string)

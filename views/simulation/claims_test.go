@@ -36,7 +36,7 @@ func (w *world) reported(p *process) (restored string) {
 	args, kind := p.run.first.args, p.run.kind
 	if p.family() == "sandbox" {
 		if by := map[string]time.Duration{"sandbox.up": 3 * time.Hour, "sandbox.extend": 5 * time.Hour}[kind]; by > 0 && p.code == 0 && p.run.first == p && !p.disturbed && (kind != "sandbox.up" || w.made(p.run)) {
-			w.leases["trial"] = p.started.Add(by)
+			w.leases[args[map[string]int{"sandbox.up": 4, "sandbox.extend": 2}[kind]]] = p.started.Add(by)
 		}
 	}
 	if !w.alone(p) {
@@ -58,6 +58,7 @@ func (w *world) reported(p *process) (restored string) {
 	if p.code != 0 || p.args[0] == "runs" && (p.args[1] == "rollback" || p.family() != "install") { // the world may have moved on from a resumed step
 		return ""
 	}
+	w.staysDown(p, claim)
 	for _, a := range w.annexes {
 		if a.succeeded(p, claim) {
 			return ""
@@ -75,6 +76,7 @@ func (w *world) reported(p *process) (restored string) {
 		for _, host := range hosts {
 			if slices.Contains(args[3:], host) {
 				claim(w.up(host) && w.machine(host).netboots > 0, "%s runs no new system", host)
+				claim(w.bmcs[host].BootedEFI(), "%s was installed in legacy mode", host)
 				w.used[host] = true
 			}
 		}

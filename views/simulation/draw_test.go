@@ -53,7 +53,7 @@ var commands = map[string]string{
 	"install.skip":  "install skip {n1|n2}",
 	"install.aside": "install aside {n1|n2}",
 
-	"sandbox.up":     "sandbox up eval --name trial --engine e2",
+	"sandbox.up":     "sandbox up {eval --name trial|bound --name other} --engine e2",
 	"sandbox.extend": "sandbox extend trial --by 5h",
 	"sandbox.done":   "sandbox done trial",
 	"sandbox.sleep":  "sandbox sleep trial",
@@ -81,7 +81,7 @@ type theme struct {
 
 var themes = []theme{
 	{[]string{"service.", "service.", "service.deploy", "service.swap", "container.stop"}, "{e1|h2}", "", []int{12, 40},
-		[]string{"{silent|silent|slow} {e1|e2|haproxy|haproxy-2}", "heal", "reload {haproxy|haproxy-2}", "crash {e1|e2}/{BLUE|GREEN}", "{wait 2s|wait 1h|clocks-jump}"}},
+		[]string{"{silent|silent|slow} {e1|e2|haproxy|haproxy-2}", "heal", "reload {haproxy|haproxy-2}", "crash {e1|e2}/{BLUE|GREEN}", "no-health-checks", "{wait 2s|wait 1h|clocks-jump}"}},
 	{[]string{"service.", "container.", "power.o", "power.force", "image.prune"}, "{e1|h1|e1/db}", "", []int{4, 20},
 		[]string{"{silent|slow} {e1|e2|haproxy-2|h1}", "heal", "reload {haproxy|haproxy-2}", "{cut|press} {h1|h2}", "wait {2s|20s}"}},
 	{[]string{"container.", "container.recreate", "container.recreate", "container.recreate", "container.remove", "image.", "volume."}, "{e1|h1|e1/db|e1/db}", "", []int{4, 8, 18},
@@ -89,8 +89,8 @@ var themes = []theme{
 	{[]string{"power."}, anyHost, "", []int{4},
 		[]string{"{silent|slow} " + anyHost, "heal", "{cut|press} " + anyHost, "swap-addresses", "wait {2s|20s}"}},
 	{[]string{"install.", "install.run", "install.run", "install.run", "install.retry", "power.on", "power.force"}, "{n1|n2|n2}", commands["install.run"], []int{4, 10},
-		[]string{"{silent|slow} {n1|n2|ssh|ssh}", "heal", "{cut|press} {n1|n2}", "swap-addresses", "untag {n1|n2|n2}", "{hangs|dawdles} n1", "{delay|rotate|copy|copy}-log", "wait {20s|70s|3m}", "{wait 70s|wait 25h|clocks-jump}"}},
-	{[]string{"sandbox.", "sandbox.up", "sandbox.up", "sandbox.reap", "sandbox.reap", "sandbox.extend", "volume.prune"}, "{e2|h2}", commands["sandbox.up"], []int{4, 10},
+		[]string{"{silent|slow} {n1|n2|ssh|ssh}", "heal", "{cut|press} {n1|n2}", "swap-addresses", "untag {n1|n2|n2}", "{hangs|dawdles|loops} n1", "legacy-only {n1|n2|n2}", "{delay|rotate|copy|copy}-log", "wait {20s|70s|3m}", "{wait 70s|wait 25h|clocks-jump}"}},
+	{[]string{"sandbox.", "sandbox.up", "sandbox.up", "sandbox.reap", "sandbox.reap", "sandbox.extend", "volume.prune"}, "{e2|h2}", "sandbox up {eval|bound} --name trial --engine e2", []int{4, 10},
 		[]string{"{silent|slow} e2", "heal", "wait {2h|4h}", "wait {2h|4h}", "{wait 2h|wait 4h|clocks-jump}"}},
 }
 
@@ -104,7 +104,12 @@ var scenes = []struct {
 	{4, []string{"aoi$ ringside install run base n1 n2 --wave 1 # meanwhile 1", "wait {20s|70s}", "{copy-log|rotate-log|untag n2|ben$ ringside hold add n2}", "wait 50s", "{copy-log|heal}"}},
 	{4, []string{"{hangs|dawdles|dawdles} n1", "aoi$ ringside install run base n1", "wait 3m", "{rotate-log|rotate-log|heal}", "{silent ssh|silent ssh|heal}", "aoi$ ringside install {retry|run base} n1"}},
 	{4, []string{"aoi$ ringside install run base n1", "{cut n1|aoi$ ringside power off n1}", "{rotate-log|wait 25h}", "{aoi|ben}$ ringside install run base n1"}},
+	{4, []string{"{loops|loops|dawdles} n1", "aoi$ ringside install run base n1 # {kill|kill-after|ctrl-c} {7|8|9|10}", "wait {70s|2m|4m|4m}", "aoi$ ringside runs resume LAST"}},
 }
+
+// conditions are the accidents that matter only if they come first, such as how a machine was built
+// or configured. Each of a theme's also holds from the start in a third of its sequences.
+var conditions = []string{"no-health-checks", "legacy-only", "unlist-addresses", "new-disks"}
 
 // mishaps are what can happen to a command. The number counts its requests for changes and its
 // writes to the ledger.
@@ -178,6 +183,11 @@ var sequences = rapid.Custom(func(t *rapid.T) (events []string) {
 			attempt(account, again, depth)
 		default:
 			attempt(account, pick(t, lines), depth)
+		}
+	}
+	for _, accident := range th.accidents {
+		if verb, _, _ := strings.Cut(accident, " "); slices.Contains(conditions, verb) && number(t, 3) == 0 {
+			add(accident)
 		}
 	}
 	for _, event := range scene {

@@ -6,6 +6,9 @@ import (
 
 // found holds sequences that once broke an invariant.
 var found = map[string]string{
+	"a killed container comes back at the next boot": `
+		aoi$ ringside containers kill e1/cache
+		it says starts again when the engine restarts`,
 	"users arrive while a prompt to stop their colour is open": `
 		aoi$ ringside containers stop e1/GREEN e2/GREEN # hesitate
 		ben$ ringside swap web

@@ -47,11 +47,13 @@ type thing struct {
 	ID, Name, State string
 	Names, RepoTags []string
 	Labels          map[string]string
-	Mounts          []struct{}
+	Mounts          []mount
+	HostConfig      struct{ NetworkMode string }
 
 	engine, kind string
 	aliases      []string
 	makers       []*run
+	stopper      *process // who stopped it, if anyone did
 }
 
 // boot is a host's latest power request.
@@ -179,7 +181,7 @@ func (w *world) requested(p *process, server, request string) {
 	if !names(p.run.plans, server) && !p.overrides() && !strings.Contains(p.plan, "not checked") {
 		w.fail("destroyed", "%v switched the power of %s, which its plan did not name", p, server)
 	}
-	if last := w.booting[server]; p.family() == "install" && on && last.run() == p.run && m.netboots > 0 && last.netboots < m.netboots {
+	if last := w.booting[server]; p.family() == "install" && on && last.run() == p.run && m.netboots > 0 && last.netboots < m.netboots && !m.looping {
 		w.fail("destroyed", "%v cut the power of %s, which it had started to install", p, server)
 	}
 	w.booting[server] = boot{p, m.netboots, w.used[server] && !(p.run.first.has("--release") && names(strings.Join(p.run.first.args[slices.Index(p.run.first.args, "--release")+1:], " "), server))}
@@ -281,6 +283,7 @@ func (w *world) compare(engine string, now map[string]*thing) {
 	delete(w.suspects, engine)
 	for key, t := range now {
 		if was := w.things[key]; was != nil {
+			t.stopper = was.stopper
 			t.makers, t.aliases = was.makers, slices.Compact(slices.Sorted(slices.Values(append(t.aliases, was.aliases...))))
 			continue
 		}
@@ -301,6 +304,7 @@ func (w *world) compare(engine string, now map[string]*thing) {
 		}
 	}
 	w.twins(now, suspects)
+	w.neighbours(now, suspects)
 	maps.Copy(w.things, now)
 }
 

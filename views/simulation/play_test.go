@@ -17,6 +17,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/maintenance"
+	"ringside/backends/lab/bmc"
 	"ringside/views/cli"
 )
 
@@ -243,7 +244,13 @@ func (w *world) accident(verb, object string) {
 			w.untagged[object] = time.Now()
 		}
 		w.configure()
-	case "hangs", "dawdles":
+	case "no-health-checks":
+		for _, name := range proxies {
+			w.proxy(name).HideChecks()
+		}
+	case "legacy-only":
+		must(w.bmcs[object].Set(bmc.LegacyOnly, true))
+	case "hangs", "dawdles", "loops":
 		w.inRack(func() { w.rack.machines[object].next = verb })
 	case "delay-log":
 		w.inRack(func() { w.rack.lag = 30 * time.Second })
@@ -279,6 +286,17 @@ func (w *world) resolve(account, word string) string {
 			}
 		}
 		return ""
+	case name == "KEPT":
+		var found []string
+		for _, t := range w.things {
+			if t.engine == engine && t.kind == "container" && strings.Contains(t.Name, "-old-") {
+				found = append(found, engine+"/"+t.Name)
+			}
+		}
+		if found == nil {
+			return ""
+		}
+		return slices.Min(found)
 	case name == "BLUE", name == "GREEN":
 		var found []string
 		for _, t := range w.things {

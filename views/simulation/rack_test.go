@@ -25,6 +25,7 @@ type machine struct {
 	ssh      *sshd.Host
 	system   bool   // its disk has one
 	netboots int    // so far
+	looping  bool   // its installer has started again by itself
 	next     string // what goes wrong in its next network boot
 }
 
@@ -69,7 +70,7 @@ func (w *world) up(name string) bool { return w.bmcs[name].Running() && w.machin
 
 func (w *world) netboot(m *machine, name, mac, ip string) []bmc.Moment {
 	var fault string
-	w.inRack(func() { fault, m.next, m.system, m.netboots = m.next, "", false, m.netboots+1 })
+	w.inRack(func() { fault, m.next, m.system, m.looping, m.netboots = m.next, "", false, false, m.netboots+1 })
 	w.note("%s boots from the network", name)
 	log := func(line string) {
 		w.inRack(func() { time.AfterFunc(w.rack.lag, func() { w.appendLog(line) }) })
@@ -86,13 +87,16 @@ func (w *world) netboot(m *machine, name, mac, ip string) []bmc.Moment {
 		{After: 5 * time.Second, Do: get("/vmlinuz")},
 		{After: 50 * time.Second, Do: get("/ks/" + name)},
 		{After: 20 * time.Second, Do: get("/report")},
-		{After: 10 * time.Second, Up: true, Do: func(time.Time) { w.inRack(func() { m.system = true }) }},
+		{After: 10 * time.Second, Up: true, Do: func(time.Time) { w.inRack(func() { m.system, m.looping = true, false }) }},
 	}
 	switch fault {
 	case "hangs":
 		return boot[:2]
 	case "dawdles":
 		boot[3].After = 2 * time.Minute
+	case "loops": // the network comes first in its boot order, and serves it once more
+		again := bmc.Moment{After: 5 * time.Second, Do: func(time.Time) { w.inRack(func() { m.looping = true }) }}
+		return slices.Concat(boot[:4], []bmc.Moment{again}, boot)
 	}
 	return slices.Clip(boot)
 }

@@ -36,8 +36,8 @@ func init() {
 		"storage:power.force":   "power force " + anyNode,
 		"storage:power.on":      "power on " + anyNode,
 		"storage:power.restart": "power restart " + anyNode + "{| s2 --wave 1}",
-	}, theme{[]string{"storage:", "storage:", "storage:", "swift.", "hosts.", "changes.", "units."}, anyNode, "", []int{4, 8},
-		[]string{"{silent|slow} {s1|s2|ssh|node:s3}", "heal", "{cut|press} " + anyNode, "clocks-jump", "wait {2s|20s}"}})
+	}, theme{[]string{"storage:", "storage:", "storage:", "storage:power.off", "storage:power.off", "swift.", "hosts.", "changes.", "units."}, anyNode, "", []int{4, 8},
+		[]string{"{silent|slow} {s1|s2|ssh|node:s3}", "heal", "{cut|press} " + anyNode, "unlist-addresses", "new-disks {s1|s1 s2|s1 s2}", "clocks-jump", "wait {2s|20s}"}})
 }
 
 // storage is a Swift cluster whose nodes have a BMC, sshd and a daemon.
@@ -46,6 +46,7 @@ type storage struct {
 	bmcs    *bmc.BMCs
 	cluster *swift.Cluster
 	proxy   string
+	unknown bool                 // the configuration does not say which host has which of the rings' addresses
 	down    map[string]time.Time // since when
 	cutter  map[string]*process  // who last asked for a node to go down
 	exposed map[string]string    // by node: another whose fate its cutter could know
@@ -92,8 +93,12 @@ func (s *storage) settings() settings {
 			"units:\n  - {name: swiftd, hosts: \"s[1-6]\", pid_file: /run/swiftd.pid, files: /etc/swiftd.conf}\n" +
 			"changes:\n  - {name: timeouts, hosts: \"s[1-6]\", directory: puppet, puppet: site.pp, settle: 1s}\n"}
 	for i, name := range nodes {
+		address := s.cluster.Address(name)
+		if s.unknown {
+			address = fmt.Sprint("10.0.0.", i+101)
+		}
 		out.hosts += fmt.Sprintf("  - {name: %s, ip: [%q], bmc: {address: 10.1.1.%d, driver: redfish, plain: true, credential: storage}, ssh: {address: 10.0.0.%d, user: %[1]s, config: %[5]s, identity: ssh-key, known_hosts: known-hosts}}\n",
-			name, s.cluster.Address(name), i+1, i+101, fleet.NoSSHConfig)
+			name, address, i+1, i+101, fleet.NoSSHConfig)
 	}
 	return out
 }
@@ -105,7 +110,21 @@ func (s *storage) close() {
 	s.bmcs.Close()
 }
 
-func (s *storage) accident(string, string) bool { return false }
+func (s *storage) accident(verb, object string) bool {
+	switch verb {
+	case "unlist-addresses":
+		s.unknown = true
+		s.w.configure()
+	case "new-disks":
+		for node := range strings.FieldsSeq(object) {
+			s.cluster.Empty(node, "d2")
+			s.cluster.Empty(node, "d1")
+		}
+	default:
+		return false
+	}
+	return true
+}
 
 func (s *storage) requested(p *process, server, request string) bool {
 	if !slices.Contains(nodes, server) {

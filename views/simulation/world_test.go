@@ -85,9 +85,10 @@ func newWorld() *world {
 	w.client = &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true, DialContext: sockets{}.Dial}}
 
 	o := lab.Options{Dir: w.root, Seed: 1, Now: w.theirTime, Releases: releases, Services: []lab.ServiceOptions{{Name: "web", Engines: engines, Image: repository, Proxies: len(proxies)}}}
+	policies := []string{"unless-stopped", "always"}
 	for i, name := range engines {
 		o.Engines = append(o.Engines, lab.EngineOptions{Name: name, Host: hosts[i], PullTakes: time.Second, Images: []string{"postgres:16.4", "debian:12"},
-			Containers: []lab.ContainerSpec{colour("blue", "2", time.Hour), colour("green", "1", 2*time.Hour)}})
+			Containers: []lab.ContainerSpec{colour("blue", "2", policies[i], time.Hour), colour("green", "1", policies[i], 2*time.Hour)}})
 	}
 	o.Engines[0].Containers = append(o.Engines[0].Containers,
 		lab.ContainerSpec{Name: "db", Image: "postgres:16.3", Policy: "unless-stopped", Takes: 8 * time.Second, Env: []string{"DATABASE_URL=postgres://app:" + planted + "@db/app"},
@@ -123,14 +124,15 @@ func newWorld() *world {
 		w.servers[fmt.Sprintf("10.0.0.%d:22", i+1)] = [2]string{"ssh:" + name, sshServer}
 	}
 	w.unbox()
-	w.write("eval.yaml", "services:\n  db:\n    image: postgres:16.4\n    mem_limit: 1g\n    volumes: [\"data:/data\"]\nvolumes:\n  data:\n")
+	w.write("eval.yaml", "services:\n  db:\n    image: postgres:16.4\n    mem_limit: 1g\n    restart: always\n    volumes: [\"data:/data\"]\nvolumes:\n  data:\n")
+	w.write("bound.yaml", "services:\n  db:\n    image: postgres:16.4\n    mem_limit: 1g\n    volumes: [{type: bind, source: /srv/data, target: /data, bind: {create_host_path: false}}, \"logs:/logs\"]\nvolumes:\n  logs:\n")
 	w.configure()
 	return w
 }
 
-func colour(colour, tag string, age time.Duration) lab.ContainerSpec {
+func colour(colour, tag, policy string, age time.Duration) lab.ContainerSpec {
 	image := repository + ":" + tag
-	return lab.ContainerSpec{Name: "web-" + colour + "-" + tag, Image: image, Age: age, Policy: "unless-stopped", Health: &lab.HealthSpec{Test: []string{"CMD", "probe"}, Interval: time.Second},
+	return lab.ContainerSpec{Name: "web-" + colour + "-" + tag, Image: image, Age: age, Policy: policy, Health: &lab.HealthSpec{Test: []string{"CMD", "probe"}, Interval: time.Second},
 		Labels: map[string]string{"ringside.service": "web", "ringside.colour": colour, "ringside.run": "01k9q2m4xt7a" + tag, "ringside.image": image, "ringside.version": tag}}
 }
 
@@ -177,6 +179,7 @@ func (w *world) configure() {
   - {name: base, machines: machines.txt, logs: [boot.log], report: /report, dhcp_within: 40s, kernel_within: 40s, answers_within: 70s, install_within: 40s, ssh_within: 40s}
 sandboxes:
   - {name: eval, compose: eval.yaml, keep: 3h, warn: 1h, grace: 1h}
+  - {name: bound, compose: bound.yaml, keep: 3h, warn: 1h, grace: 1h}
 services:
   - name: web
     engines: [e1, e2]

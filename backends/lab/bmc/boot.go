@@ -75,9 +75,9 @@ func (b *bootOptions) set(flags [5]byte, now time.Time, forgets bool) {
 func (c *chassis) start(at time.Time, cause event) {
 	c.boots++
 	c.started = at
-	c.booted = "disk"
+	c.booted, c.efi = "disk", false
 	if c.boot.valid(at) {
-		c.booted = c.boot.device().says
+		c.booted, c.efi = c.boot.device().says, c.boot.flags[0]&flagEFI != 0
 		c.boot.expires = time.Time{}
 		if c.boot.flags[0]&flagPersistent == 0 {
 			c.boot.flags = [5]byte{}

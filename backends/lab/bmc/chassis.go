@@ -35,6 +35,7 @@ type chassis struct {
 	boot      bootOptions
 	running   bool   // the OS is running
 	booted    string // device used for the last boot
+	efi       bool   // the override of the last boot asked for UEFI
 	boots     int
 	netboot   func()    // simulates a network boot; nil for the default
 	started   time.Time // time of the last boot

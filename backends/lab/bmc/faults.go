@@ -18,6 +18,7 @@ const (
 	Starting      Fault = "starting"       // the BMC reports that it is not ready
 	NeverSoftOff  Fault = "never-soft-off" // the OS ignores the power button
 	Stuck         Fault = "stuck"          // power commands are accepted but ignored
+	LegacyOnly    Fault = "legacy-only"    // Redfish accepts a boot mode, but stores Legacy
 	FanFault      Fault = "fan"            // a fan has stopped
 	SupplyFault   Fault = "power-supply"   // a power supply has failed
 	UnknownCA     Fault = "unknown-ca"     // the Redfish certificate is signed by an untrusted CA

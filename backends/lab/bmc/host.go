@@ -150,6 +150,13 @@ func (b *BMC) Booted() (from string, times int) {
 	return b.chassis.booted, b.chassis.boots
 }
 
+// BootedEFI reports whether the last boot followed an override that asked for UEFI.
+func (b *BMC) BootedEFI() bool {
+	b.chassis.look()
+	defer b.chassis.mu.Unlock()
+	return b.chassis.efi
+}
+
 // Reboot is the host's own reboot command.
 func (b *BMC) Reboot() {
 	now := b.chassis.look()

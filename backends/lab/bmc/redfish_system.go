@@ -148,6 +148,9 @@ func (q *request) changeSystem() {
 	now := c.look()
 	if change.Boot != nil {
 		c.boot.change(now, change.Boot.BootSourceOverrideEnabled, change.Boot.BootSourceOverrideTarget, change.Boot.BootSourceOverrideMode)
+		if c.wrong.has(LegacyOnly) {
+			c.boot.flags[0] &^= flagEFI
+		}
 	}
 	if p := change.PowerRestorePolicy; p != nil {
 		c.restores = byte(slices.Index(restorePolicies, *p))
