@@ -40,7 +40,7 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	}
 	t := o.Items[0].Target
 	reserve, reserved := once(c.reserve)
-	start, startedOnce := once(c.Wake)
+	start, startedOnce := once(c.start)
 	await, ready := once(c.await)
 	steps := []actions.Step{
 		{Key: "reserve", Name: "reserve " + t.String() + " for " + c.lease.Owner, Do: reserve, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return reserved() || s.Built })},
@@ -168,6 +168,25 @@ func (c creation) build(ctx context.Context, p actions.Progress) error {
 	}
 	return errors.Join(failed, err)
 }
+
+// start refuses to write where another sandbox does, if that one has appeared since the plan.
+func (c creation) start(ctx context.Context) error {
+	if c.writesOutside() {
+		s, _, err := c.Read(ctx)
+		if err != nil {
+			return actions.NothingDone(err)
+		}
+		for _, share := range s.Shares {
+			if share.Collides() && s.NeverRan() && !slices.Contains(c.Shared, share.Name) {
+				return actions.NothingDone(fmt.Errorf("it would share %s, which its plan did not show; to start it anyway: ringside sandbox wake %s", share, s.Name))
+			}
+		}
+	}
+	return c.Wake(ctx)
+}
+
+// writesOutside is false if the sandbox is known to use nothing outside itself.
+func (c creation) writesOutside() bool { return c.recipe == nil || c.recipe.Outlets() != nil }
 
 // await waits until every part is ready, and fails as soon as one cannot become ready.
 func (c creation) await(ctx context.Context) error {

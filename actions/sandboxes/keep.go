@@ -175,6 +175,9 @@ var wake = verb{
 			b.uncounted(s)
 			s.Awake = b.set.Now() // count it when checking the next one in this plan
 		}
+		if s.NeverRan() {
+			b.shares(s, s.Shares)
+		}
 		if missing := s.Missing(); missing != nil {
 			b.say("parts-missing", actions.Warn, s, "someone has removed its %s", strings.Join(missing, ", "))
 		}

@@ -65,6 +65,7 @@ type order struct {
 	Wait   bool              `json:"wait,omitempty"`    // wait until it is healthy
 	Silent []string          `json:"silent,omitempty"`  // places that did not respond and are not queried again
 	Makes  string            `json:"creates,omitempty"` // used in the step's name
+	Shared []string          `json:"shared,omitempty"`  // paths that the plan showed another sandbox to write to
 
 	recipe *sandbox.Recipe // as shown in the plan; nil in a resumed run
 }
@@ -117,7 +118,9 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		if err := b.join(earlier, s); err != nil {
 			return nil, err
 		}
-		s, o.Exists = earlier, true
+		if s, o.Exists = earlier, true; s.NeverRan() {
+			o.Shared = b.shares(s, s.Sharing(recipe.Outlets(), b.Sandboxes))
+		}
 	} else {
 		if s.RunsOn, err = b.choose(t); err != nil {
 			return nil, err
@@ -125,7 +128,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		b.tooLong(s, s.Ends)
 		o.Over = b.crowded(s)
 		b.say("terms", actions.Note, s, "%s", terms(&s.Lease))
-		b.shares(s, recipe)
+		o.Shared = b.shares(s, s.Sharing(recipe.Outlets(), b.Sandboxes))
 		for _, n := range recipe.Notes {
 			b.say("mapped-"+n.Key, actions.Note, s, "%s", n.Text)
 		}
@@ -148,10 +151,10 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 	return plan, err
 }
 
-// shares reports what a new sandbox would use outside itself. An external volume is shared on
-// purpose.
-func (b *planner) shares(s *sandbox.Sandbox, r sandbox.Recipe) {
-	for _, share := range s.Sharing(r.Outlets(), b.Sandboxes) {
+// shares reports what a new sandbox would use outside itself, and returns the paths that it warned of.
+// An external volume is shared on purpose.
+func (b *planner) shares(s *sandbox.Sandbox, all []sandbox.Common) (warned []string) {
+	for _, share := range all {
 		others := strings.Join(share.With, ", ")
 		switch {
 		case share.With == nil:
@@ -162,8 +165,10 @@ func (b *planner) shares(s *sandbox.Sandbox, r sandbox.Recipe) {
 			b.say("shares", actions.Warn, s, "its ports may be taken: %s also uses the host's network; remove network_mode from the template", others)
 		default:
 			b.say("shares", actions.Warn, s, "may overwrite the data of %s: both write to %s; use a plain volume, or put ${COMPOSE_PROJECT_NAME} in the path", others, share.Name)
+			warned = append(warned, share.Name)
 		}
 	}
+	return warned
 }
 
 func terms(l *sandbox.Lease) string {

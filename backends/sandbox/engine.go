@@ -81,7 +81,7 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 			continue
 		}
 		p := Part{Kind: Container, ID: c.ID, Name: c.Name, Running: up(c), Users: strangers(h, c.ID, s.ID), Addresses: e.addresses(c),
-			service: c.Service, needs: needsOf(c.Labels), always: c.Labels[labelRestart] == always, copier: c.Name == s.copier()}
+			service: c.Service, needs: needsOf(c.Labels), always: c.Labels[labelRestart] == always, copier: c.Name == s.copier(), ran: c.State != docker.Created}
 		p.order, _ = strconv.Atoi(c.Labels[labelOrder])
 		s.Parts, s.outlets = append(s.Parts, p), append(s.outlets, h.Outlets[c.ID]...)
 	}
@@ -265,14 +265,18 @@ func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error
 }
 
 // Stop stops the containers. An engine that restarts would start those with "restart: always"
-// again, so they get "unless-stopped" until the sandbox wakes.
-func (e engine) Stop(ctx context.Context, s *Sandbox) error {
+// again, so they get "unless-stopped" until the sandbox wakes. They are stopped even if that fails.
+func (e engine) Stop(ctx context.Context, s *Sandbox) (failed error) {
 	for _, p := range slices.Backward(s.Parts) {
 		if p.Kind != Container {
 			continue
 		}
-		if c, err := e.Get(ctx, p.ID); err == nil && c.Policy == always {
-			_ = e.SetPolicy(ctx, p.ID, "unless-stopped") // an engine that cannot do this must still stop it
+		c, err := e.Get(ctx, p.ID)
+		if err == nil && c.Policy == always {
+			err = e.SetPolicy(ctx, p.ID, "unless-stopped")
+		}
+		if err != nil && p.always && !docker.Refused(err) { // an engine that refuses would do so every time
+			failed = fmt.Errorf("%s may start again when the engine restarts: %w", p.Name, err)
 		}
 		if !p.Running {
 			continue
@@ -281,7 +285,7 @@ func (e engine) Stop(ctx context.Context, s *Sandbox) error {
 			return err
 		}
 	}
-	return nil
+	return failed
 }
 
 func (e engine) Remove(ctx context.Context, p Part) (err error) {

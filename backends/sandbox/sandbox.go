@@ -54,6 +54,7 @@ type Part struct {
 	order   int // of starting
 	needs   []compose.Dependency
 	always  bool // its restart policy is "always" while it is awake
+	ran     bool // a container that has been started
 	copier  bool // it is there only while files are copied in
 }
 

@@ -21,6 +21,14 @@ func (s Common) String() string {
 	return s.Outlet.String() + " with " + strings.Join(s.With, ", ")
 }
 
+// Collides reports whether another sandbox writes to the same path.
+func (s Common) Collides() bool { return s.With != nil && s.Kind == docker.HostPath }
+
+// NeverRan reports whether none of the sandbox's containers has been started.
+func (s *Sandbox) NeverRan() bool {
+	return !slices.ContainsFunc(s.Parts, func(p Part) bool { return p.ran && !p.copier })
+}
+
 // Sharing returns what s shares with the host and the given sandboxes.
 func (s *Sandbox) Sharing(outlets []docker.Outlet, all []*Sandbox) (out []Common) {
 	for _, o := range outlets {

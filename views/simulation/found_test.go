@@ -6,6 +6,22 @@ import (
 
 // found holds sequences that once broke an invariant.
 var found = map[string]string{
+	"a sandbox takes a directory while another's creation is interrupted": `
+		aoi$ ringside sandbox up bound --name trial --engine e2 # kill-after 8
+		aoi$ ringside sandbox up bound --name other --engine e2
+		wait 20s
+		aoi$ ringside sandbox up bound --name trial --engine e2
+		it says may overwrite the data of other`,
+	"a sandbox takes a directory while another's prompt is open": `
+		aoi$ ringside sandbox up bound --name trial --engine e2 # hesitate
+		ben$ ringside sandbox up bound --name other --engine e2
+		confirm
+		aoi$ ringside sandbox wake trial
+		it says may overwrite the data of other`,
+	"the change of a sleeping sandbox's restart policy is lost": `
+		aoi$ ringside sandbox up eval --name trial --engine e2
+		slow e2
+		aoi$ ringside sandbox sleep trial # disconnect 1`,
 	"a killed container comes back at the next boot": `
 		aoi$ ringside containers kill e1/cache
 		it says starts again when the engine restarts`,
