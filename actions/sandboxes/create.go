@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -178,7 +179,8 @@ func (c creation) start(ctx context.Context) error {
 		}
 		for _, share := range s.Shares {
 			if share.Collides() && s.NeverRan() && !slices.Contains(c.Shared, share.Name) {
-				return actions.NothingDone(fmt.Errorf("it would share %s, which its plan did not show; to start it anyway: ringside sandbox wake %s", share, s.Name))
+				return actions.NothingDone(fmt.Errorf("not started: it may overwrite the data of %s, which also writes to %s; to start it anyway, run: ringside sandbox wake %s",
+					strings.Join(share.With, ", "), share.Name, s.Name))
 			}
 		}
 	}

@@ -12,6 +12,12 @@ var found = map[string]string{
 		wait 20s
 		aoi$ ringside sandbox up bound --name trial --engine e2
 		it says may overwrite the data of other`,
+	"a resumed creation finds its directory taken": `
+		aoi$ ringside sandbox up bound --name trial --engine e2 # kill-after 8
+		ben$ ringside sandbox up bound --name other --engine e2
+		wait 20s
+		aoi$ ringside runs resume LAST
+		it says not started: it may overwrite the data of other, which also writes to /srv/data`,
 	"a sandbox takes a directory while another's prompt is open": `
 		aoi$ ringside sandbox up bound --name trial --engine e2 # hesitate
 		ben$ ringside sandbox up bound --name other --engine e2
