@@ -192,12 +192,16 @@ func (a act) step(plan *actions.Plan, e *docker.Engine, s seen, p params) action
 			return err
 		}}}
 	}
+	if a.verb == "start" || a.verb == "restart" {
+		step.Requires = []actions.Precondition{noTwinRuns(e, s.ID)}
+	}
 	if a.undo != nil {
 		step.Undo = func(ctx context.Context, pr actions.Progress) error { return a.undo(ctx, call{e, s, p, pr}) }
 	}
 	if a.verb == "stop" && !goes {
 		x := &stopper{e: e, id: s.ID, started: s.Started, timeout: p.Timeout, grace: s.Grace, plan: plan}
 		step.Do, step.Undo, step.Undone = x.stop, x.undo, x.undone
+		step.UndoRequires = []actions.Precondition{noTwinRuns(e, s.ID)}
 	}
 	if a.verb == "remove" {
 		step.Removes = &actions.Removal{Container: s.Target, Volumes: p.Volumes}

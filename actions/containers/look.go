@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +23,9 @@ const readLimit = 5 * time.Second
 func (a act) look(ctx context.Context, env *actions.Env, engines Engines, targets []fleet.Target, p *params) ([]actions.Finding, error) {
 	var findings []actions.Finding
 	shown := watched(env, targets)
-	for i, r := range readAll(ctx, engines, targets) {
+	readings := readAll(ctx, engines, targets)
+	twins := newTwins(engines, readings)
+	for i, r := range readings {
 		t, c := targets[i], r.c
 		tell := func(id string, level actions.Level, text string) {
 			findings = append(findings, actions.NewFinding(id, level, t.String(), text))
@@ -59,7 +60,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			continue
 		}
 		if (a.verb == "start" || a.verb == "restart") && !lives(c) {
-			if f, skip := superseded(ctx, engines, t, c, targets); skip {
+			if f, skip := twins.keepStopped(ctx, t, c); skip {
 				findings = append(findings, f)
 				continue
 			}
@@ -113,26 +114,6 @@ func (r reading) trouble(t fleet.Target) actions.Finding {
 	f := actions.NotChecked("stale/unread", t.String(), fmt.Sprintf("cannot be read: %v; unmark it, or override to continue with the others", r.err))
 	f.Level = actions.Block
 	return f
-}
-
-// superseded reports whether c must stay stopped, because a recreate kept it for a rollback
-// and its successor would run on the same volumes. It still has the labels of its project, so
-// filters select it along with the successor.
-func superseded(ctx context.Context, engines Engines, t fleet.Target, c *docker.Container, targets []fleet.Target) (f actions.Finding, skip bool) {
-	name, kept := c.Replaced()
-	if !kept {
-		return f, false
-	}
-	next := read(ctx, engines, fleet.Target{Scope: t.Scope, Name: name})
-	if next.err != nil {
-		return actions.NotChecked("state/successor", t.String(), "cannot tell whether "+name+" runs on the same volumes; skipped"), !docker.IsNotFound(next.err)
-	}
-	level := actions.Warn
-	if len(targets) > 1 {
-		level = actions.Note
-	}
-	planned := slices.ContainsFunc(targets, func(o fleet.Target) bool { return o.Scope == t.Scope && (o.ID == next.c.ID || o.Name == name) })
-	return actions.NewFinding("state/superseded", level, t.String(), "is kept for a rollback, and "+name+" uses the same volumes; skipped"), planned || lives(next.c)
 }
 
 // readAll reads the targets, up to eight at a time.

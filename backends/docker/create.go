@@ -186,6 +186,27 @@ func (e *Engine) Attach(ctx context.Context, c *Container, s Spec) error {
 	return nil
 }
 
+// Brief lists the containers that have all the given labels in one request, and inspects none.
+func (e *Engine) Brief(ctx context.Context, labels ...string) ([]*Container, error) {
+	cl, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+	o := client.ContainerListOptions{All: true}
+	if len(labels) > 0 {
+		o.Filters = make(client.Filters).Add("label", labels...)
+	}
+	list, err := cl.ContainerList(ctx, o)
+	if err != nil {
+		return nil, e.fail("list containers", err)
+	}
+	out := make([]*Container, len(list.Items))
+	for i := range list.Items {
+		out[i] = e.container(&list.Items[i], nil)
+	}
+	return out, nil
+}
+
 // Labelled lists and inspects the containers that have all the given labels. Each label is
 // "name" or "name=value". One that cannot be inspected is returned without Known.
 func (e *Engine) Labelled(ctx context.Context, labels ...string) ([]*Container, error) {
