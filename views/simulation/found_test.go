@@ -188,6 +188,35 @@ var found = map[string]string{
 		aoi$ ringside power restart s3 s2 --wave 1
 		aoi$ ringside ADVICE # meanwhile 1
 		press s3`,
+	"a project is restarted after a recreate was killed": `
+		add project
+		aoi$ ringside containers recreate e1/store --image redis:8 # kill-after 6
+		aoi$ ringside containers restart --filter project:shop
+		it says is left from an unfinished recreate`,
+	"a project is started while the container kept for a rollback runs": `
+		add project
+		aoi$ ringside containers recreate e1/store --image redis:8
+		aoi$ ringside containers stop --filter project:shop
+		aoi$ ringside containers restart e1/KEPT
+		aoi$ ringside containers start --filter project:shop
+		it says cannot run beside store-old-`,
+	"a restart is resumed after its container was recreated": `
+		add project
+		ben$ ringside containers restart --filter project:shop # disk-full 3
+		aoi$ ringside containers recreate e1/store --image postgres:16.4
+		ben$ ringside runs resume LAST
+		it says is kept for a rollback`,
+	"a stop is rolled back while the container kept for a rollback runs": `
+		add project
+		aoi$ ringside containers recreate e1/store --image redis:8
+		ben$ ringside containers stop e1/store
+		aoi$ ringside containers start e1/KEPT
+		ben$ ringside runs rollback LAST
+		it says is running on the same volumes; stop it first`,
+	"an apply whose preview has ended cannot record its own end": `
+		add storage
+		aoi$ ringside power off s1 s2 # kill-after 4
+		ben$ ringside apply timeouts s1 s2 # disk-full 7`,
 }
 
 func TestFound(t *testing.T) {

@@ -75,7 +75,7 @@ func (w *world) began(p *process, r actions.RunRecord) {
 	if i < 0 {
 		i, w.runs = len(w.runs), append(w.runs, &run{id: r.ID, kind: r.Kind, first: p})
 	}
-	p.run, p.session = w.runs[i], r.Actor.Session
+	p.run, p.session, p.ended = w.runs[i], r.Actor.Session, false
 	p.run.plans += p.plan
 	for _, t := range r.Targets {
 		p.run.plans += fmt.Sprintln(t.Name, t.ID)
