@@ -23,6 +23,7 @@ import (
 // Release describes the behaviour of one tag of a service's image.
 type Release struct {
 	Ill        bool              // never becomes healthy
+	Flaky      bool              // every fourth health request fails
 	Dies       bool              // exits right after starting
 	JobFails   bool              // its jobs exit with code 1
 	JobTakes   time.Duration     // default 50 ms
@@ -55,6 +56,7 @@ type app struct {
 	ctx     context.Context // cancelled when the app stops
 	cancel  context.CancelFunc
 	served  atomic.Int64 // user requests
+	probed  atomic.Int64 // health requests
 
 	mu      sync.Mutex
 	streams map[net.Conn]bool
@@ -117,7 +119,7 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.engine.mu.Lock()
 		well := a.c.health == "" || a.c.health == healthy
 		a.engine.mu.Unlock()
-		if !well {
+		if !well || a.release.Flaky && a.probed.Add(1)%4 == 0 {
 			http.Error(w, "not healthy", http.StatusServiceUnavailable)
 		}
 		return

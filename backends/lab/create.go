@@ -38,6 +38,11 @@ func (e *Engine) create(a *answer, r *http.Request) {
 		return
 	}
 	spec := specOf(name, req)
+	for _, target := range slices.Sorted(maps.Keys(img.volumes)) {
+		if !slices.ContainsFunc(spec.Mounts, func(m MountSpec) bool { return m.Target == target }) {
+			spec.Mounts = append(spec.Mounts, MountSpec{Name: digestOf("volume", name, target)[7:], Target: target})
+		}
+	}
 	if req.HostConfig != nil {
 		for _, link := range req.HostConfig.Links {
 			name, alias, _ := strings.Cut(link, ":")

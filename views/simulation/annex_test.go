@@ -19,8 +19,8 @@ type annex interface {
 	look()
 }
 
-// settings are an annex's lines in ringside.yaml: entries of three lists, and whole sections.
-type settings struct{ credentials, hosts, services, sections string }
+// settings are an annex's lines in ringside.yaml: entries of four lists, and whole sections.
+type settings struct{ credentials, hosts, sandboxes, services, sections string }
 
 var (
 	annexes     = map[string]func(*world) annex{}
@@ -35,7 +35,7 @@ func addAnnex(name string, start func(*world) annex, lines map[string]string, th
 }
 
 // actionOf returns the ID of the action behind a key of commands.
-func actionOf(key string) string { return key[strings.IndexByte(key, ':')+1:] }
+func actionOf(key string) string { return key[strings.LastIndexByte(key, ':')+1:] }
 
 // changes judges a change to one of an annex's objects: the plan named it, it is not on hold, and no
 // other run is at work on it.

@@ -13,11 +13,13 @@ import (
 // commands has the command lines of each action. {a|b} is a choice. BLUE and GREEN are a colour's
 // container, whatever its name is by then.
 var commands = map[string]string{
-	"service.deploy":   "deploy web {3|4|3|4|bad-health|bad-start|bad-pages}{| --swap| --swap}",
+	"service.deploy":   "deploy web {3|4|3|4|bad-health|bad-flaky|bad-start|bad-pages}{| --swap| --swap}",
 	"service.swap":     "swap web",
 	"service.rollback": "rollback web",
 	"service.retire":   "retire web",
 	"service.settle":   "services settle web",
+
+	"contract:service.deploy": "deploy web {4|bad-pages}{| --swap| --swap} --contract-migration",
 
 	"container.start":    "containers start " + anyContainer,
 	"container.stop":     "containers stop " + anyContainer,
@@ -42,7 +44,7 @@ var commands = map[string]string{
 	"power.cycle":          "power cycle " + anyHost,
 	"power.reset":          "power reset " + anyHost,
 	"power.restart":        "power restart " + anyHost,
-	"power.boot":           "power boot {n2|old} --device {pxe|disk|none}",
+	"power.boot":           "power boot {n2|old} --device {pxe|pxe --always|disk|none}",
 	"power.identify":       "power identify " + anyHost,
 	"power.clear-sel":      "power clear-sel " + anyHost,
 	"power.restore-policy": "power restore-policy h1 --policy {on|off}",
@@ -80,7 +82,7 @@ type theme struct {
 }
 
 var themes = []theme{
-	{[]string{"service.", "service.", "service.deploy", "service.swap", "container.stop"}, "{e1|h2}", "", []int{12, 40},
+	{[]string{"service.", "service.", "service.deploy", "service.swap", "contract:", "container.stop"}, "{e1|h2}", "", []int{12, 40},
 		[]string{"{silent|silent|slow} {e1|e2|haproxy|haproxy-2}", "heal", "reload {haproxy|haproxy-2}", "crash {e1|e2}/{BLUE|GREEN}", "no-health-checks", "{wait 2s|wait 1h|clocks-jump}"}},
 	{[]string{"service.", "container.", "power.o", "power.force", "image.prune"}, "{e1|h1|e1/db}", "", []int{4, 20},
 		[]string{"{silent|slow} {e1|e2|haproxy-2|h1}", "heal", "reload {haproxy|haproxy-2}", "{cut|press} {h1|h2}", "wait {2s|20s}"}},
@@ -101,6 +103,7 @@ var scenes = []struct {
 }{
 	{0, []string{"aoi$ ringside {swap web|swap web|deploy web 3 --swap|deploy web bad-pages --swap|deploy web bad-pages --swap}", "{silent e1|silent e1|heal}", "{silent e2|silent e2|heal}"}},
 	{2, []string{"aoi$ ringside containers recreate e1/db --image postgres:16.4 # {disconnect 2|disconnect 3|ctrl-c 6|ctrl-c 7|kill-after 7}"}},
+	{3, []string{"ben$ ringside power boot old --device pxe{| --always}", "aoi$ ringside power on old", "wait 2m", "aoi$ ringside power {cycle|reset|restart|force} old"}},
 	{4, []string{"aoi$ ringside install run base n1 n2 --wave 1 # meanwhile 1", "wait {20s|70s}", "{copy-log|rotate-log|untag n2|ben$ ringside hold add n2}", "wait 50s", "{copy-log|heal}"}},
 	{4, []string{"{hangs|dawdles|dawdles} n1", "aoi$ ringside install run base n1", "wait 3m", "{rotate-log|rotate-log|heal}", "{silent ssh|silent ssh|heal}", "aoi$ ringside install {retry|run base} n1"}},
 	{4, []string{"aoi$ ringside install run base n1", "{cut n1|aoi$ ringside power off n1}", "{rotate-log|wait 25h}", "{aoi|ben}$ ringside install run base n1"}},
@@ -109,7 +112,7 @@ var scenes = []struct {
 
 // conditions are the accidents that matter only if they come first, such as how a machine was built
 // or configured. Each of a theme's also holds from the start in a third of its sequences.
-var conditions = []string{"no-health-checks", "legacy-only", "unlist-addresses", "new-disks"}
+var conditions = []string{"no-health-checks", "legacy-only", "unlist-addresses", "new-disks", "unpublish"}
 
 // mishaps are what can happen to a command. The number counts its requests for changes and its
 // writes to the ledger.

@@ -53,6 +53,7 @@ type thing struct {
 	engine, kind string
 	aliases      []string
 	makers       []*run
+	born         time.Time
 	stopper      *process // who stopped it, if anyone did
 }
 
@@ -106,6 +107,11 @@ func (p *process) family() string {
 // not checked is only a note.
 func (p *process) warned(pattern string) bool {
 	return regexp.MustCompile(`(?m)(warn|block): .*` + pattern + `|note: ` + pattern + `: not checked`).MatchString(p.plan)
+}
+
+// warned reports whether any of a run's plans had a warning that matches a pattern.
+func (r *run) warned(pattern string) bool {
+	return r != nil && regexp.MustCompile(`(warn|block): .*`+pattern).MatchString(r.plans)
 }
 
 func names(text, name string) bool {
@@ -260,6 +266,9 @@ func (w *world) look() {
 			if b.precious && !w.armed[host] && !(b.by.overrides() && b.by.family() == "power") {
 				w.fail("destroyed", "%v erased %s, which nobody had released", b.by, host)
 			}
+			if p := b.by; w.armed[host] && p.family() == "power" && p.run.first == p && w.alone(p) && w.trouble[host] == "" && !w.swapped && !strings.Contains(p.plan, "installer") {
+				w.fail("destroyed", "%v booted %s from the network, and did not say that it might", p, host)
+			}
 			w.erased[host], w.used[host] = m.netboots, false
 		}
 	}
@@ -283,10 +292,11 @@ func (w *world) compare(engine string, now map[string]*thing) {
 	delete(w.suspects, engine)
 	for key, t := range now {
 		if was := w.things[key]; was != nil {
-			t.stopper = was.stopper
+			t.stopper, t.born = was.stopper, was.born
 			t.makers, t.aliases = was.makers, slices.Compact(slices.Sorted(slices.Values(append(t.aliases, was.aliases...))))
 			continue
 		}
+		t.born = time.Now()
 		for _, p := range suspects {
 			t.makers = append(t.makers, p.run)
 		}
@@ -354,6 +364,7 @@ func (w *world) users() {
 		was, live := w.live[name], strings.TrimPrefix(w.proxy(name).Live("web.example"), "be_web_")
 		if was != live {
 			w.moved = time.Now()
+			w.switched(name, was, live)
 		}
 		if w.live[name] = live; len(w.serving[was]) == 0 || len(serving[live]) > 0 {
 			continue

@@ -15,12 +15,13 @@ func init() {
 	releases[repository+":bad-job"] = lab.Release{JobFails: true}
 	releases[repository+":bad-worker"] = lab.Release{WorkerDies: true}
 	addAnnex("roles", addRoles, map[string]string{
-		"roles:service.deploy":   "deploy web {3|4|5|5|bad-job|bad-worker|bad-pages}{| --swap| --swap| --swap}",
-		"roles:service.swap":     "swap web",
-		"roles:service.rollback": "rollback web",
-		"roles:service.retire":   "retire web",
-		"roles:service.exec":     "services exec web --yes -- echo hello",
-		"roles:container.exec":   "containers exec e1/db --yes -- echo hello",
+		"roles:service.deploy":          "deploy web {3|4|5|5|bad-job|bad-worker|bad-pages}{| --swap| --swap| --swap}",
+		"roles:contract:service.deploy": "deploy web {4|5|bad-job|bad-pages} --swap --contract-migration",
+		"roles:service.swap":            "swap web",
+		"roles:service.rollback":        "rollback web",
+		"roles:service.retire":          "retire web",
+		"roles:service.exec":            "services exec web --yes -- echo hello",
+		"roles:container.exec":          "containers exec e1/db --yes -- echo hello",
 	}, theme{[]string{"roles:", "roles:service.deploy", "roles:service.deploy", "roles:service.rollback"}, "{e1|e2}", "deploy web 3 --swap", []int{12, 40},
 		[]string{"{silent|silent|slow} {e1|e2|haproxy-2}", "heal", "move-scheduler now", "wait {2s|30s}"}})
 }

@@ -32,7 +32,7 @@ var (
 
 	// Tags that begin with "bad" must never stay live.
 	releases = map[string]lab.Release{repository + ":3": {}, repository + ":4": {},
-		repository + ":bad-health": {Ill: true}, repository + ":bad-start": {Dies: true}, repository + ":bad-pages": {Errors: 100}}
+		repository + ":bad-health": {Ill: true}, repository + ":bad-flaky": {Flaky: true}, repository + ":bad-start": {Dies: true}, repository + ":bad-pages": {Errors: 100}}
 )
 
 // world is a small fleet, the people who work on it, and the judge.
@@ -153,7 +153,7 @@ func (w *world) configure() {
 	var more settings
 	for _, a := range w.annexes {
 		s := a.settings()
-		more = settings{more.credentials + s.credentials, more.hosts + s.hosts, more.services + s.services, more.sections + s.sections}
+		more = settings{more.credentials + s.credentials, more.hosts + s.hosts, more.sandboxes + s.sandboxes, more.services + s.services, more.sections + s.sections}
 	}
 	fmt.Fprintf(&b, "environment: verification\ncredentials:\n  bmc: {username: %s, password: {file: bmc.password}}\n%shosts:\n%s", bmc.Username, more.credentials, more.hosts)
 	for i, name := range hosts {
@@ -180,7 +180,7 @@ func (w *world) configure() {
 sandboxes:
   - {name: eval, compose: eval.yaml, keep: 3h, warn: 1h, grace: 1h}
   - {name: bound, compose: bound.yaml, keep: 3h, warn: 1h, grace: 1h}
-services:
+%sservices:
   - name: web
     engines: [e1, e2]
     image: %s
@@ -190,7 +190,7 @@ services:
     verify: 4s
     drain: 2s
     traffic:
-`, repository, one.Blue, one.Green, two.Blue, two.Green)
+`, more.sandboxes, repository, one.Blue, one.Green, two.Blue, two.Green)
 	for _, t := range s.Traffic {
 		h := t.HAProxy
 		fmt.Fprintf(&b, "      - {name: %s, url: %q, haproxy: {socket: %q, map: %q, file: %s, key: %s, blue: %s, green: %s}}\n", t.Name, t.URL, h.Socket, h.Map, filepath.Base(h.File), h.Key, h.Blue, h.Green)
