@@ -88,7 +88,8 @@ func (w *world) reported(p *process) (restored string) {
 			claim(kind != "service.deploy" || version == args[2], "users get version %q", version)
 			claim(kind == "service.rollback" || !strings.HasPrefix(version, "bad") || p.overrides() || strings.Contains(output, "checked") || w.badBefore, "version %s is live", version)
 		}
-		if old := map[string]string{"blue": "green", "green": "blue"}[w.live[proxies[0]]]; kind != "service.rollback" && !p.overrides() && w.good(old) {
+		if old := map[string]string{"blue": "green", "green": "blue"}[w.live[proxies[0]]]; kind != "service.rollback" && !p.overrides() && w.good(old) &&
+			!slices.ContainsFunc(w.containersOf(w.live[proxies[0]]), (*thing).contracts) {
 			w.back, w.swapper = slices.Sorted(slices.Values(w.serving[old])), p
 		}
 	}

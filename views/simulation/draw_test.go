@@ -102,6 +102,7 @@ var scenes = []struct {
 	events []string
 }{
 	{0, []string{"aoi$ ringside {swap web|swap web|deploy web 3 --swap|deploy web bad-pages --swap|deploy web bad-pages --swap}", "{silent e1|silent e1|heal}", "{silent e2|silent e2|heal}"}},
+	{0, []string{"aoi$ ringside deploy web {bad-flaky|bad-health|4 --contract-migration|bad-pages --contract-migration} --swap{|| # kill-after 25| # ctrl-c 30}"}},
 	{2, []string{"aoi$ ringside containers recreate e1/db --image postgres:16.4 # {disconnect 2|disconnect 3|ctrl-c 6|ctrl-c 7|kill-after 7}"}},
 	{3, []string{"ben$ ringside power boot old --device pxe{| --always}", "aoi$ ringside power on old", "wait 2m", "aoi$ ringside power {cycle|reset|restart|force} old"}},
 	{4, []string{"aoi$ ringside install run base n1 n2 --wave 1 # meanwhile 1", "wait {20s|70s}", "{copy-log|rotate-log|untag n2|ben$ ringside hold add n2}", "wait 50s", "{copy-log|heal}"}},

@@ -3,6 +3,8 @@ package simulation
 import (
 	"slices"
 	"strings"
+
+	"ringside/backends/fleet"
 )
 
 // switched judges the release that a proxy has just begun to send users to.
@@ -12,21 +14,23 @@ func (w *world) switched(proxy, from, to string) {
 		return
 	}
 	p := all[len(all)-1]
-	back := p.has("rollback") || p.run != nil && p.run.kind == "service.rollback"
+	back := p.run == nil || p.has("rollback") || p.run.kind == "service.rollback" || slices.Contains(all[:len(all)-1], p) // a run may take its own switch back
 	for _, t := range w.containersOf(to) {
-		version := t.Labels["ringside.version"]
-		if !back && len(all) > 1 && all[len(all)-2] == p { // it takes its own switch back
-			back = true
-		}
-		if !back && (strings.HasSuffix(version, "bad-flaky") || strings.HasSuffix(version, "bad-health")) && !p.run.first.overrides() {
+		image := t.Labels[fleet.LabelImage]
+		if !back && (strings.HasSuffix(image, ":bad-flaky") || strings.HasSuffix(image, ":bad-health")) && !p.run.first.overrides() {
 			w.fail("outage", "%v sent the users of %s to %s, which fails its health requests", p, proxy, t.Name)
 		}
 		for _, later := range w.containersOf(from) {
-			if t.born.Before(later.born) && len(later.makers) == 1 && later.makers[0] != nil && later.makers[0].first.has("--contract-migration") {
+			if t.born.Before(later.born) && later.contracts() {
 				w.fail("outage", "%v sent the users of %s back to %s, which cannot run after %s", p, proxy, t.Name, later.Name)
 			}
 		}
 	}
+}
+
+// contracts reports whether older releases cannot run after that of a container.
+func (t *thing) contracts() bool {
+	return len(t.makers) == 1 && t.makers[0] != nil && t.makers[0].first.has("--contract-migration")
 }
 
 // containersOf returns the running containers of a colour.
