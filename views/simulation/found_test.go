@@ -217,6 +217,12 @@ var found = map[string]string{
 		add storage
 		aoi$ ringside power off s1 s2 # kill-after 4
 		ben$ ringside apply timeouts s1 s2 # disk-full 7`,
+	"a rollback is resumed after a contract migration": `
+		add roles
+		aoi$ ringside rollback web # disk-full 25
+		ben$ ringside deploy web 5 --swap --contract-migration
+		aoi$ ringside runs resume LAST
+		it says included a contract migration`,
 }
 
 func TestFound(t *testing.T) {

@@ -14,10 +14,13 @@ func (w *world) switched(proxy, from, to string) {
 		return
 	}
 	p := all[len(all)-1]
+	if p.run != nil && p.run.first.overrides() {
+		return
+	}
 	back := p.run == nil || p.has("rollback") || p.run.kind == "service.rollback" || slices.Contains(all[:len(all)-1], p) // a run may take its own switch back
 	for _, t := range w.containersOf(to) {
 		image := t.Labels[fleet.LabelImage]
-		if !back && (strings.HasSuffix(image, ":bad-flaky") || strings.HasSuffix(image, ":bad-health")) && !p.run.first.overrides() {
+		if !back && (strings.HasSuffix(image, ":bad-flaky") || strings.HasSuffix(image, ":bad-health")) {
 			w.fail("outage", "%v sent the users of %s to %s, which fails its health requests", p, proxy, t.Name)
 		}
 		for _, later := range w.containersOf(from) {

@@ -41,7 +41,30 @@ func Guards(w services.World) []actions.Guard {
 		}
 		judge(ctx, w, &t, st, true)
 		return actions.Found(unblocked(t.Findings)...)
-	}}, {Name: "hold", Check: heldAround}, markerGuard(w)}
+	}}, migratedSince(w), {Name: "hold", Check: heldAround}, markerGuard(w)}
+}
+
+// migratedSince blocks the resume of a run that would move users away from a contract migration
+// that its plan did not know of.
+func migratedSince(w services.World) actions.Guard {
+	return actions.Guard{Name: "migration", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+		p, ok := moveOf(plan)
+		if !ok || plan.Undo || plan.Recorded == nil {
+			return actions.DoesNotApply
+		}
+		s, err := services.Find(env, fleet.Target{Name: p.Service})
+		if err != nil {
+			return actions.Answer{} // unreachable: rebuilding the plan would have failed
+		}
+		st := services.Now(ctx, env, w, s)
+		if now, _ := st.Colour(p.From).Release(); st.Live == p.To || !st.Colour(p.From).Migration() || now.Run == p.Was.Run {
+			return actions.DoesNotApply
+		}
+		var t services.Tell
+		st.Live = p.From
+		Migrations(&t, st.Service, false, false)
+		return actions.Found(t.Findings...)
+	}}
 }
 
 // heldAround reports the holds on a service's engines that a plan has not found by itself: those
