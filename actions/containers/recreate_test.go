@@ -207,6 +207,18 @@ func TestRealRecreateAndAttach(t *testing.T) {
 	if err := e.AttachTo(t.Context(), after.ID, docker.Attachment{In: keys, Out: closing{typing}, Opened: func(bool) {}}); err != nil || r.named(t, old).State != docker.Running {
 		t.Errorf("attach: %v", err)
 	}
+
+	fresh := old
+	fresh.ID = after.ID
+	cli("", "stop", fresh.ID)
+	early := r.build(t, "container.start", nil, fresh)
+	cli("", "start", old.ID)
+	id, err := r.Start(t.Context(), early, confirmed)
+	if start := r.ended(t, id, err); start.Status != actions.Failed || cli("", "inspect", "-f", "{{.State.Running}}", fresh.ID) != "false" {
+		t.Errorf("both run on the same volumes: %+v", start)
+	}
+	cli("", "stop", old.ID)
+	cli("", "start", fresh.ID)
 	r.rollBack(t, run)
 	r.isBack(t, old)
 }

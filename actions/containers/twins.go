@@ -116,7 +116,8 @@ func rivalOf(ctx context.Context, e *docker.Engine, c *docker.Container, list []
 			return nil, err
 		}
 		if slices.ContainsFunc(ours.MountList, func(m docker.Mount) bool {
-			return !m.ReadOnly && m.Name+m.Source != "" && slices.Contains(theirs.MountList, m)
+			return !m.ReadOnly && m.Name+m.Source != "" &&
+				slices.ContainsFunc(theirs.MountList, func(n docker.Mount) bool { return !n.ReadOnly && n.Name == m.Name && n.Source == m.Source })
 		}) {
 			return o, nil
 		}
