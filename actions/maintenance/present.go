@@ -70,13 +70,52 @@ func (r *round) recent(ctx context.Context) (*present, error) {
 	return r.read(ctx, time.Now())
 }
 
+// fresh is how long a sweep may take before what it read first has to be read again.
+const fresh = 5 * time.Second
+
+// source is one system's part in a sweep.
+type source struct {
+	name  string
+	read  func(context.Context)
+	again func(context.Context) // a quick check; if nil, read is repeated unless it was slow
+}
+
+// readAll reads the sources concurrently. If a slow one has let the others' facts grow old, it renews those.
+func readAll(ctx context.Context, sources []source) {
+	pass := func(do func(context.Context, *source)) {
+		ctx, cancel := context.WithTimeout(ctx, readLimit)
+		defer cancel()
+		var wg safe.Group
+		for i, s := range sources {
+			wg.Go("read "+s.name, func() { do(ctx, &sources[i]) })
+		}
+		wg.Wait()
+	}
+	began := time.Now()
+	pass(func(ctx context.Context, s *source) {
+		if s.read(ctx); s.again == nil && time.Since(began) < fresh {
+			s.again = s.read
+		}
+	})
+	if time.Since(began) >= fresh {
+		pass(func(ctx context.Context, s *source) {
+			if s.again != nil {
+				s.again(ctx)
+			}
+		})
+	}
+}
+
 func (r *round) sweep(ctx context.Context) *present {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
-	defer cancel()
 	f, store, now := r.env.Fleet, watch.NewStore(), &present{began: time.Now()}
-	var wg safe.Group
+	var sources []source
+	add := func(name string, read func(context.Context)) {
+		sources = append(sources, source{name: name, read: read})
+	}
 	for _, c := range r.Swift.All() {
-		wg.Go("sweep "+c.Name(), func() { _ = c.Sweep(ctx, store.Put) }) // the readings have the error
+		sources = append(sources, source{c.Name(),
+			func(ctx context.Context) { _ = c.Sweep(ctx, store.Put) }, // the readings have the error
+			func(ctx context.Context) { c.Recheck(ctx, store.Put) }})
 	}
 	involved, engines := map[string]bool{}, map[string]bool{}
 	for _, s := range f.Services {
@@ -87,20 +126,20 @@ func (r *round) sweep(ctx context.Context) *present {
 			engines[e] = true
 		}
 		for _, p := range r.Proxies(s.Name) {
-			wg.Go("read "+p.Name(), func() { store.Put(p.Read(ctx)) })
+			add(p.Name(), func(ctx context.Context) { store.Put(p.Read(ctx)) })
 		}
 	}
 	for _, spec := range f.Engines {
 		if e, ok := r.Engine(spec.Name); ok && (engines[spec.Name] || spec.Host == "" || r.has(spec.Host)) {
-			wg.Go("read "+e.Name(), func() { e.Read(ctx, store.Put) })
+			add(e.Name(), func(ctx context.Context) { e.Read(ctx, store.Put) })
 		}
 	}
 	for i, c := range r.Clouds.All() {
 		if r.has(c.Spec.Host) {
-			wg.Go("read "+c.Spec.Name, func() { r.Clouds.Sources()[i].Read(ctx, store.Put) })
+			add(c.Spec.Name, func(ctx context.Context) { r.Clouds.Sources()[i].Read(ctx, store.Put) })
 		}
 	}
-	wg.Wait()
+	readAll(ctx, sources)
 	now.state = store.State()
 	for _, c := range f.Clusters {
 		now.clusters = append(now.clusters, impact.Cluster(f, c, now.state, time.Now(), nil))

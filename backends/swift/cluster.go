@@ -244,6 +244,36 @@ func (c *Cluster) sweep(ctx context.Context, report func(fleet.Reading)) error {
 	return nil
 }
 
+// Recheck probes every node once, and reports those that do not answer. It is for after a slow
+// Sweep, which read most nodes at its start.
+func (c *Cluster) Recheck(ctx context.Context, report func(fleet.Reading)) {
+	c = New(c.fleet, c.spec)
+	defer c.close()
+	r, err := c.rings.read(ctx, func(x fleet.Reading) {
+		if x.Err != nil {
+			report(x)
+		}
+	})
+	if err != nil {
+		return
+	}
+	var wg safe.Group
+	defer wg.Wait()
+	for _, p := range r.places(c.spec) {
+		n := c.newNode(p)
+		wg.Go(c.Name()+" node", func() {
+			leave, err := bound.Turn(ctx, c.probes, givesWay)
+			if err == nil {
+				defer leave()
+				err = n.alive(ctx, p)
+			}
+			if err != nil {
+				report(fleet.Reading{Source: c.nodeSource(p.node), At: time.Now(), Err: err})
+			}
+		})
+	}
+}
+
 // remember saves the nodes' history.
 func (c *Cluster) remember() {
 	if r := c.rings.seen(); r != nil {

@@ -223,6 +223,11 @@ var found = map[string]string{
 		ben$ ringside deploy web 5 --swap --contract-migration
 		aoi$ ringside runs resume LAST
 		it says included a contract migration`,
+	"a node goes down while maintenance waits for a slow one to report": `
+		add maintenance
+		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s # hesitate
+		press m2
+		slow node:m4`,
 }
 
 func TestFound(t *testing.T) {
