@@ -199,7 +199,7 @@ func (r *Registry) fresh(ctx context.Context, env *Env) context.Context {
 }
 
 func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
-	findings, checks := r.ask(ctx, env, p, false)
+	findings, checks := r.ask(ctx, env, p, nil)
 	p.weigh(p.Findings)
 	p.Findings, p.Checks = append(p.Findings, findings...), checks
 	p.Findings = append(p.Findings, r.approval(env, p)...)

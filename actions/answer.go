@@ -20,7 +20,12 @@ type Guard struct {
 	// Strict lists the values of Finding.Guard whose warnings, like any block, stop a plan that was
 	// shown without such a warning about their subject.
 	Strict []string
+	// Races marks a quick guard that looks at other runs. It runs once more when the run holds its
+	// locks, so that of two runs that start at the same moment, at least one sees the other.
+	Races bool
 }
+
+func (g Guard) blocks() bool { return !g.Advises }
 
 // Answer is what a guard says about a plan: that it does not apply, or what it found, checked
 // and could not check. The zero value says that nothing was checked.
@@ -106,10 +111,10 @@ func (p *Plan) Destroys() bool {
 	return false
 }
 
-// ask runs the guards. If start is set, it runs only those that can block.
-func (r *Registry) ask(ctx context.Context, env *Env, p *Plan, start bool) (findings []Finding, checks []Check) {
+// ask runs the guards that which selects, or all if it is nil.
+func (r *Registry) ask(ctx context.Context, env *Env, p *Plan, which func(Guard) bool) (findings []Finding, checks []Check) {
 	for _, g := range r.guards {
-		if !start || !g.Advises {
+		if which == nil || which(g) {
 			a := g.Check(ctx, env, p).complete(g.Name)
 			findings, checks = append(findings, a.Findings...), append(checks, a.Checks...)
 		}
@@ -121,7 +126,11 @@ func (r *Registry) ask(ctx context.Context, env *Env, p *Plan, start bool) (find
 // Recheck asks the guards again about a plan that may have been waiting for confirmation. The user
 // has not seen what appeared in the meantime, so neither the confirmation nor an override covers it.
 func (r *Registry) Recheck(ctx context.Context, env *Env, p *Plan) error {
-	findings, _ := r.ask(OneReading(ctx), env, p, true)
+	return r.recheck(ctx, env, p, Guard.blocks)
+}
+
+func (r *Registry) recheck(ctx context.Context, env *Env, p *Plan, which func(Guard) bool) error {
+	findings, _ := r.ask(OneReading(ctx), env, p, which)
 	for _, f := range findings {
 		strict := f.Level == Warn && !f.Unchecked && slices.ContainsFunc(r.guards, func(g Guard) bool { return slices.Contains(g.Strict, f.Guard) })
 		shown := func(old Finding) bool {

@@ -19,10 +19,14 @@ type Mutex interface {
 // mutexTimeout is the timeout for acquiring or releasing a Mutex.
 const mutexTimeout = 20 * time.Second
 
-// lock acquires the plan's mutex. If that fails, the run ends before its first step.
+// lock looks for runs that have started at the same moment, and acquires the plan's mutex. If either
+// fails, the run ends before its first step.
 func (x *run) lock(ctx context.Context) error {
-	if x.plan.Mutex == nil {
-		return nil
+	if !x.undo {
+		x.refused = x.r.reg.recheck(ctx, x.r.env, x.plan, func(g Guard) bool { return g.Races })
+	}
+	if x.refused != nil || x.plan.Mutex == nil {
+		return x.refused
 	}
 	ctx, cancel := context.WithTimeout(ctx, mutexTimeout)
 	defer cancel()

@@ -22,7 +22,7 @@ func (r *Registry) Safe(ctx context.Context, env *Env, blocked *Plan, args Args)
 		}
 		part := *blocked
 		part.Targets = slices.Concat(kept, more)
-		part.Findings, _ = r.ask(ctx, env, &part, true)
+		part.Findings, _ = r.ask(ctx, env, &part, Guard.blocks)
 		switch {
 		case !part.Blocked():
 			kept = part.Targets

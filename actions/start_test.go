@@ -90,3 +90,22 @@ func TestTwoRunners(t *testing.T) {
 		t.Errorf("%s %s", rec.Status, rec.Error)
 	}
 }
+
+func TestARunThatStartsAtTheSameMomentIsSeen(t *testing.T) {
+	w := &world{Dir: t.TempDir(), Steps: 1, Lanes: 1, Fail: -1}
+	// The rival shows only once this run holds its own locks.
+	rival := actions.Guard{Name: "rival", Races: true, Strict: []string{"rival"}, Check: func(ctx context.Context, env *actions.Env, _ *actions.Plan) actions.Answer {
+		if locks, _ := env.Ledger.Locks(ctx); len(locks) == 0 {
+			return actions.DoesNotApply
+		}
+		return actions.Found(actions.NewFinding("rival/there", actions.Warn, "x", "another run has begun"))
+	}}
+	r := newRig(t, filepath.Join(t.TempDir(), "ledger.db"), w, actions.Options{}, rival)
+	before := w.files()
+	if _, err := r.Start(t.Context(), w.plan(), actions.Approval{Confirmed: true}); !errors.Is(err, actions.ErrBlocked) || w.files() != before {
+		t.Errorf("%v, with the files %q", err, w.files())
+	}
+	if locks, err := r.env.Ledger.Locks(t.Context()); err != nil || len(locks) > 0 {
+		t.Errorf("%v: it keeps %v", err, locks)
+	}
+}

@@ -16,7 +16,7 @@ import (
 func Guards() []actions.Guard {
 	return []actions.Guard{
 		{Name: "runs there", Check: runsThere, Strict: []string{"partitions", "services"}},
-		{Name: "together", Check: together, Strict: []string{"together"}},
+		{Name: "together", Check: together, Strict: []string{"together"}, Races: true},
 		{Name: "hold", Check: carried},
 		{Name: "address", Check: readdressed},
 	}

@@ -228,6 +228,11 @@ var found = map[string]string{
 		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s # hesitate
 		press m2
 		slow node:m4`,
+	"two power actions are confirmed at the same moment": `
+		add storage
+		aoi$ ringside power off s3 # hesitate
+		ben$ ringside power force s2 # hesitate
+		confirm`,
 }
 
 func TestFound(t *testing.T) {
