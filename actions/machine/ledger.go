@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -206,9 +207,13 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 
 // Hold implements actions.Ledger.
 func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
+	was := l.postOf(ctx, h.Target.Key())
 	err := l.Ledger.Hold(ctx, h)
 	if err == nil {
 		l.failed(l.post(ctx, h))
+	}
+	if err == nil && was != postName(h) && was != holdName(h.Target.Key()) {
+		l.failed(l.board.remove(ctx, was))
 	}
 	return err
 }
@@ -216,8 +221,26 @@ func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
 func (l *Ledger) post(ctx context.Context, h actions.Hold) error {
 	env := l.env()
 	actions.Resolve(ctx, env, h.Target)
-	return l.board.put(ctx, holdName(h.Target.Key()), post{Text: h.Why, Purpose: h.Purpose, Person: env.Actor.Person, Since: h.Since, Until: h.Until, Target: h.Target,
+	return l.board.put(ctx, postName(h), post{Text: h.Why, Purpose: h.Purpose, Person: env.Actor.Person, Since: h.Since, Until: h.Until, Target: h.Target,
 		Keys: actions.KeysOf(env, h.Target), On: actions.CarriersOf(env, h.Target)})
+}
+
+// postName keeps the hold of a maintenance run apart from a person's hold on the same host. People who
+// share an account, but not a state directory, post in one place.
+func postName(h actions.Hold) string {
+	if strings.HasPrefix(h.Purpose, actions.InWave("")) {
+		return holdName(h.Target.Key() + " " + h.Purpose)
+	}
+	return holdName(h.Target.Key())
+}
+
+// postOf returns the name of the post for this ledger's hold on a target.
+func (l *Ledger) postOf(ctx context.Context, target string) string {
+	own, _ := l.Ledger.Holds(ctx) // the write that follows reports a broken ledger
+	if i := slices.IndexFunc(own, func(h actions.Hold) bool { return h.Target.Key() == target }); i >= 0 {
+		return postName(own[i])
+	}
+	return holdName(target)
 }
 
 func holdName(target string) string {
@@ -227,9 +250,10 @@ func holdName(target string) string {
 
 // Release implements actions.Ledger. It cannot release another account's hold.
 func (l *Ledger) Release(ctx context.Context, target string) error {
+	name := l.postOf(ctx, target)
 	err := l.Ledger.Release(ctx, target)
 	if err == nil {
-		l.failed(l.board.remove(ctx, holdName(target)))
+		l.failed(l.board.remove(ctx, name))
 	}
 	return err
 }
@@ -248,7 +272,7 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 			continue
 		}
 		h := p.hold()
-		i := slices.IndexFunc(out[:own], func(o actions.Hold) bool { return h.Account == "" && o.Target.Key() == h.Target.Key() })
+		i := slices.IndexFunc(out[:own], func(o actions.Hold) bool { return h.Account == "" && postName(o) == postName(h) })
 		if i < 0 {
 			out = append(out, h)
 		} else {

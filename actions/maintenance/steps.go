@@ -162,15 +162,15 @@ func (h *host) attempt(ctx context.Context, pr actions.Progress, key string, do 
 	return err
 }
 
-// holdOn returns the hold on the host itself, or nil.
-func (h *host) holdOn(ctx context.Context) (*actions.Hold, error) {
+// holdOn returns the hold on the host itself, or nil. The run's own comes first.
+func (h *host) holdOn(ctx context.Context) (found *actions.Hold, err error) {
 	holds, err := h.env.Ledger.Holds(ctx)
 	for _, x := range holds {
-		if x.Target.Kind == fleet.KindHost && x.Concerns(h.env, h.member.Target) && (x.Account == "" || h.ours(x)) {
-			return &x, nil
+		if x.Target.Kind == fleet.KindHost && x.Concerns(h.env, h.member.Target) && (x.Account == "" && found == nil || h.ours(x)) {
+			found = &x
 		}
 	}
-	return nil, err
+	return found, err
 }
 
 // hold leaves a colleague's hold as it is.
