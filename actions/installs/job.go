@@ -144,6 +144,9 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	errors.As(err, &s)
 	j.failed.Add(1)
 	r.Missing, r.Cause = s.missing, s.cause
+	if r.Stage == install.Installed && !r.Used { // its report may be missing from the logs only
+		r.Used = knock(ctx, j.shell, 3*time.Second) == present
+	}
 	err = errors.Join(fmt.Errorf("stuck at %s: %w", r.Stage, s), j.save())
 	for _, line := range r.Console[max(0, len(r.Console)-5):] {
 		progress.Log("console: %s", line)
