@@ -41,13 +41,13 @@ func Guards(w services.World) []actions.Guard {
 		}
 		judge(ctx, w, &t, st, true)
 		return actions.Found(unblocked(t.Findings)...)
-	}}, migratedSince(w), {Name: "hold", Check: heldAround}, markerGuard(w)}
+	}}, resumed(w), {Name: "hold", Check: heldAround}, markerGuard(w)}
 }
 
-// migratedSince blocks the resume of a run that would move users away from a contract migration
-// that its plan did not know of.
-func migratedSince(w services.World) actions.Guard {
-	return actions.Guard{Name: "migration", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+// resumed blocks the resume of a run that would move users to a colour that is stopped, or away from
+// a contract migration that its plan did not know of.
+func resumed(w services.World) actions.Guard {
+	return actions.Guard{Name: "resume", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
 		p, ok := moveOf(plan)
 		if !ok || plan.Undo || plan.Recorded == nil {
 			return actions.DoesNotApply
@@ -57,12 +57,21 @@ func migratedSince(w services.World) actions.Guard {
 			return actions.Answer{} // unreachable: rebuilding the plan would have failed
 		}
 		st := services.Now(ctx, env, w, s)
-		if now, _ := st.Colour(p.From).Release(); st.Live == p.To || !st.Colour(p.From).Migration() || now.Run == p.Was.Run {
+		if st.Live == p.To {
 			return actions.DoesNotApply
 		}
 		var t services.Tell
-		st.Live = p.From
-		Migrations(&t, st.Service, false, false)
+		from, to := st.Colour(p.From), st.Colour(p.To)
+		if now, _ := from.Release(); now.Run != p.Was.Run {
+			st.Live = p.From
+			Migrations(&t, st.Service, false, false)
+		}
+		if _, why := to.Up(); plan.Kind != "service.deploy" && !p.Headless && stopped(to) && !stopped(from) { // a deploy starts its colour
+			t.Add("health/not-ready", actions.Block, s.Name, "%s is not ready for users: %s", p.To, why)
+		}
+		if t.Findings == nil {
+			return actions.DoesNotApply
+		}
 		return actions.Found(t.Findings...)
 	}}
 }
