@@ -233,6 +233,31 @@ var found = map[string]string{
 		aoi$ ringside power off s3 # hesitate
 		ben$ ringside power force s2 # hesitate
 		confirm`,
+	"a colleague on the same account puts a host on hold that maintenance holds": `
+		add maintenance
+		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s # kill-after 6
+		ben$ ringside hold add m1`,
+	"maintenance releases its own hold beside a colleague's": `
+		add maintenance
+		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s # kill-after 3
+		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s # meanwhile 33
+		ben$ ringside hold add m2`,
+	"a resumed install misses the report of a host that is up": `
+		dawdles n1
+		aoi$ ringside install run base n1
+		wait 3m
+		rotate-log
+		aoi$ ringside runs resume LAST
+		press n1
+		wait 3m
+		aoi$ ringside install run base n1
+		it says an operating system has been seen on it`,
+	"an overridden rollback to a stopped colour is resumed without an override": `
+		no-health-checks
+		aoi$ ringside deploy web 3 --swap # ctrl-c 30
+		aoi$ ringside rollback web --override sure # kill 10
+		aoi$ ringside runs resume LAST
+		it says is not ready for users`,
 }
 
 func TestFound(t *testing.T) {

@@ -179,7 +179,8 @@ func (w *world) requested(p *process, server, request string) {
 		w.armed[server] = true
 	}
 	if p.family() == "install" && first {
-		w.used[server] = w.used[server] || up || binds(w.untagged[server])
+		unseen := p.run.released(server) || p.run.first != p && w.trouble["ssh"] != "" // it had no reason, or no way, to look
+		w.used[server] = w.used[server] || up && !unseen || binds(w.untagged[server])
 	}
 	if object == "" {
 		return
@@ -190,7 +191,12 @@ func (w *world) requested(p *process, server, request string) {
 	if last := w.booting[server]; p.family() == "install" && on && last.run() == p.run && m.netboots > 0 && last.netboots < m.netboots && !m.looping {
 		w.fail("destroyed", "%v cut the power of %s, which it had started to install", p, server)
 	}
-	w.booting[server] = boot{p, m.netboots, w.used[server] && !(p.run.first.has("--release") && names(strings.Join(p.run.first.args[slices.Index(p.run.first.args, "--release")+1:], " "), server))}
+	w.booting[server] = boot{p, m.netboots, w.used[server] && !p.run.released(server)}
+}
+
+func (r *run) released(host string) bool {
+	i := slices.Index(r.first.args, "--release")
+	return i >= 0 && slices.Contains(r.first.args[i+1:], host)
 }
 
 func (b boot) run() *run {
