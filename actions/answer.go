@@ -111,7 +111,7 @@ func (p *Plan) Destroys() bool {
 	return false
 }
 
-// ask runs the guards that which selects, or all if it is nil.
+// ask runs the selected guards. If which is nil, it runs them all.
 func (r *Registry) ask(ctx context.Context, env *Env, p *Plan, which func(Guard) bool) (findings []Finding, checks []Check) {
 	for _, g := range r.guards {
 		if which == nil || which(g) {
