@@ -79,12 +79,17 @@ func newer(st services.Present) fleet.Colour {
 type record struct {
 	live  fleet.Colour // where the last run left users; "" if unknown
 	ahead string       // ID of the run since which the idle colour has the newer release, or ""
+
+	contract bool // the release in live includes a contract migration
 }
 
 // recorded reads a service's latest runs. They may be out of date, since other machines keep
 // their own.
 func recorded(ctx context.Context, env *actions.Env, st services.Present) (out record) {
-	type move struct{ From, To fleet.Colour }
+	type move struct {
+		From, To fleet.Colour
+		Contract bool
+	}
 	for _, r := range services.Runs(ctx, env, st.Service.Service) {
 		var p struct {
 			move
@@ -101,6 +106,7 @@ func recorded(ctx context.Context, env *actions.Env, st services.Present) (out r
 		}
 		if switched {
 			out.live = cmp.Or(out.live, p.To, p.Swap.To)
+			out.contract = out.live == cmp.Or(p.To, p.Swap.To) && (p.Contract || p.Swap.Contract)
 			break
 		}
 		out.live = cmp.Or(out.live, p.From, p.Swap.From)
@@ -112,6 +118,16 @@ func recorded(ctx context.Context, env *actions.Env, st services.Present) (out r
 func forwardOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, st services.Present) {
 	if r := recorded(ctx, env, st); r.ahead != "" && r.live == st.Live && len(st.Behind) == 0 {
 		t.Add("back/recorded", actions.Block, st.Name, "not a rollback: run %s left the newer release in %s, and users on the older one in %s", r.ahead, st.Live.Other(), st.Live)
+	}
+}
+
+// contractOnRecord is like Migrations, for a live colour whose engines do not answer.
+func contractOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, st services.Present) {
+	if live := st.Colour(st.Live); !live.Empty() || known(live) {
+		return
+	}
+	if r := recorded(ctx, env, st); r.contract && r.live == st.Live {
+		t.Add("migration/live", actions.Block, st.Name, "%s (live) included a contract migration, according to the ledger: the older release may no longer work", st.Live)
 	}
 }
 

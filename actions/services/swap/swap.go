@@ -156,6 +156,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p.Partial = !known(st.Colour(to))
 	judge(ctx, a.World, &t, st, p.Back)
 	if p.Back {
+		contractOnRecord(ctx, env, &t, st)
 		if next, ok := ahead(ctx, env, st); ok {
 			forward(&t, st, next)
 		} else if st.Colour(to).Empty() {
