@@ -325,6 +325,8 @@ func (x *run) verdict(todo int) ending {
 		for i, s := range x.plan.Steps {
 			if s.RestoredIfSkipped != "" && x.rec.Steps[i].Status == Skipped {
 				restored = s.RestoredIfSkipped
+			} else if r := x.rec.Steps[i]; s.RestoredIfUnreached != "" && !r.Acted && (r.Status == Pending || r.Status == NotStarted) {
+				restored = s.RestoredIfUnreached
 			}
 		}
 		so = strings.TrimSpace("Rolled back automatically. " + restored)

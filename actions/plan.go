@@ -118,6 +118,8 @@ type Step struct {
 	// RestoredIfSkipped replaces Plan.Restored if the step found its effect in place, since a
 	// rollback then leaves it so.
 	RestoredIfSkipped string
+	// RestoredIfUnreached likewise replaces it if the run never got to this step.
+	RestoredIfUnreached string
 	// Done reports whether the step's effect is already in place. It may return an Observed
 	// error that describes the current state, or true with an Unconfirmed error. Any other
 	// error means that the state could not be read.

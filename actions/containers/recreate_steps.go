@@ -245,7 +245,8 @@ func (x recreating) stop() actions.Step {
 	s := &stopper{e: x.e, id: x.Old.ID, started: x.Started, grace: x.Grace, watch: min(x.Watch, restoreWatch), plan: x.p, key: "stop"}
 	return actions.Step{Key: s.key, Name: "stop the old container", Timeout: stopLimit(params{}, x.Grace),
 		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }), Do: s.stop, Undo: s.undo, Undone: s.undone,
-		UndoRequires: []actions.Precondition{x.unrivalled()}, RestoredIfSkipped: x.leftStopped()}
+		UndoRequires: []actions.Precondition{x.unrivalled()}, RestoredIfSkipped: x.leftStopped(),
+		RestoredIfUnreached: "This run did not touch the old container."}
 }
 
 // change returns a step that changes one property of a container.

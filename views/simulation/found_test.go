@@ -258,6 +258,17 @@ var found = map[string]string{
 		aoi$ ringside rollback web --override sure # kill 10
 		aoi$ ringside runs resume LAST
 		it says is not ready for users`,
+	"no engine can show that the live release has a contract migration": `
+		aoi$ ringside deploy web 4 --contract-migration --swap
+		silent e1
+		silent e2
+		aoi$ ringside rollback web
+		it says included a contract migration`,
+	"a resumed recreate fails early, while another has left the container stopped": `
+		ben$ ringside containers recreate e1/db --image redis:8 # sigterm 4
+		ben$ ringside containers recreate e1/db --image postgres:16.4 # hesitate
+		confirm
+		silent e1`,
 }
 
 func TestFound(t *testing.T) {
