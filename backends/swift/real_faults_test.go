@@ -172,16 +172,23 @@ func realFull(t *testing.T, r *rig, w *world) {
 // A replaced disk holds less than its weight suggests, and the estimated shortfall is
 // roughly its share of the data.
 func realReplaced(t *testing.T, r *rig, w *world) {
-	for _, n := range rigNodes {
-		for _, d := range []string{"d1", "d2"} {
-			if err := os.WriteFile(r.root(n, "/srv/node/"+d+"/filler"), make([]byte, 6<<20), 0o600); err != nil {
-				t.Fatal(err)
-			}
+	// Swift's own files are few and differ from run to run, so that by chance a disk has a
+	// fifth less than the others. A filler brings every disk to the same level.
+	const level = 12 << 20
+	filler := func(d *DeviceView) string { return r.root(d.Node.Host, "/srv/node/"+d.Name+"/filler") }
+	fill := func(d *DeviceView) {
+		if err := os.WriteFile(filler(d), make([]byte, level-d.Usage.Used), 0o600); err != nil {
+			t.Fatal(err)
 		}
 	}
-	w.until("some data", func(o *Overview) bool {
-		return o.mustDevice(t, "n1/d1").Usage.Used > 6<<20 && len(o.Recovery.Filling) == 0
-	})
+	even := func(o *Overview) bool {
+		return fourUp(o) && len(o.Recovery.Filling) == 0 &&
+			!slices.ContainsFunc(o.Devices, func(d *DeviceView) bool { return d.Usage.Used < level*9/10 })
+	}
+	for _, d := range r.world(t).sweep().Devices {
+		fill(d)
+	}
+	w.until("some data", even)
 	r.rig("replace", "n1", "d1")
 	o := w.until("the empty disk", func(o *Overview) bool { return len(o.Recovery.Filling) == 1 })
 	d := o.mustDevice(t, "n1/d1")
@@ -191,13 +198,16 @@ func realReplaced(t *testing.T, r *rig, w *world) {
 	if rec := o.Recovery; rec.Filling[0] != d || rec.Parts < int64(d.Parts)*8/10 || rec.Parts > int64(d.Parts)*12/10 {
 		t.Errorf("%d partitions to move, of %d that it has", rec.Parts, d.Parts)
 	}
-	for _, n := range rigNodes {
-		for _, d := range []string{"d1", "d2"} {
-			os.Remove(r.root(n, "/srv/node/"+d+"/filler"))
+	r.rig("once", "all", "account-replicator", "container-replicator")
+	w.until("less to recover", func(now *Overview) bool {
+		return len(now.Recovery.Filling) == 1 && now.Recovery.Bytes < o.Recovery.Bytes-1<<20
+	})
+	fill(r.world(t).sweep().mustDevice(t, "n1/d1"))
+	for _, d := range w.until("nothing to recover", even).Devices {
+		if err := os.Remove(filler(d)); err != nil {
+			t.Fatal(err)
 		}
 	}
-	r.rig("once", "all", "account-replicator", "container-replicator")
-	w.until("nothing to recover", func(o *Overview) bool { return len(o.Recovery.Filling) == 0 })
 }
 
 // One ring push misses a node, and then a second push misses the proxy.
