@@ -102,5 +102,6 @@ type Hold struct {
 	Account string `json:"account,omitempty"` // the owning account, if not ours
 	Keys    Keys   `json:"-"`                 // identifies the target regardless of its name; if nil, Target is used
 	On      Keys   `json:"-"`                 // identifies what the target runs on
+	Posted  bool   `json:"-"`                 // it is in another ledger on this machine
 	Team    bool   `json:"-"`                 // it is from the team, whose bastions agree on names but not on addresses
 }

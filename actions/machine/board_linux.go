@@ -354,7 +354,7 @@ func readFile(dir *os.File, name string, by account, size map[account]int64) (p 
 		return p, fs.ErrInvalid
 	}
 	if p, err = parse(f, time.Now()); err == nil {
-		p.account, p.state = by, stateOf(f)
+		p.account, p.file, p.state = by, name, stateOf(f)
 		if fi, err := os.Stat(fmt.Sprintf("/proc/%d", p.PID)); err != nil || owner(fi) != by {
 			p.PID = 0 // do not point the user at another account's process
 		}

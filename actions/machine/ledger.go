@@ -3,12 +3,9 @@ package machine
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -202,92 +199,5 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 	if q.Limit > 0 && len(out) > q.Limit {
 		out = out[:q.Limit]
 	}
-	return out, nil
-}
-
-// Hold implements actions.Ledger.
-func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
-	was := l.postOf(ctx, h.Target.Key())
-	err := l.Ledger.Hold(ctx, h)
-	if err == nil {
-		l.failed(l.post(ctx, h))
-	}
-	if err == nil && was != postName(h) && was != holdName(h.Target.Key()) {
-		l.failed(l.board.remove(ctx, was))
-	}
-	return err
-}
-
-func (l *Ledger) post(ctx context.Context, h actions.Hold) error {
-	env := l.env()
-	actions.Resolve(ctx, env, h.Target)
-	return l.board.put(ctx, postName(h), post{Text: h.Why, Purpose: h.Purpose, Person: env.Actor.Person, Since: h.Since, Until: h.Until, Target: h.Target,
-		Keys: actions.KeysOf(env, h.Target), On: actions.CarriersOf(env, h.Target)})
-}
-
-// postName keeps the hold of a maintenance run apart from a person's hold on the same host. People who
-// share an account, but not a state directory, post in one place.
-func postName(h actions.Hold) string {
-	if strings.HasPrefix(h.Purpose, actions.InWave("")) {
-		return holdName(h.Target.Key() + " " + h.Purpose)
-	}
-	return holdName(h.Target.Key())
-}
-
-// postOf returns the name of the post for this ledger's hold on a target.
-func (l *Ledger) postOf(ctx context.Context, target string) string {
-	own, _ := l.Ledger.Holds(ctx) // the write that follows reports a broken ledger
-	if i := slices.IndexFunc(own, func(h actions.Hold) bool { return h.Target.Key() == target }); i >= 0 {
-		return postName(own[i])
-	}
-	return holdName(target)
-}
-
-func holdName(target string) string {
-	sum := sha256.Sum256([]byte(target))
-	return "hold-" + hex.EncodeToString(sum[:16])
-}
-
-// Release implements actions.Ledger. It cannot release another account's hold.
-func (l *Ledger) Release(ctx context.Context, target string) error {
-	name := l.postOf(ctx, target)
-	err := l.Ledger.Release(ctx, target)
-	if err == nil {
-		l.failed(l.board.remove(ctx, name))
-	}
-	return err
-}
-
-// Holds implements actions.Ledger. Errors reading other accounts' holds are reported by
-// Locks.
-func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
-	out, err := l.Ledger.Holds(ctx)
-	if err != nil {
-		return nil, err
-	}
-	all, err := l.board.all(ctx)
-	own := len(out)
-	for _, p := range all {
-		if p.Run != "" {
-			continue
-		}
-		h := p.hold()
-		i := slices.IndexFunc(out[:own], func(o actions.Hold) bool { return h.Account == "" && postName(o) == postName(h) })
-		if i < 0 {
-			out = append(out, h)
-		} else {
-			out[i].Keys, out[i].On = h.Keys, h.On
-		}
-	}
-	if env := l.env(); err == nil && env.Fleet != nil {
-		l.posted.Do(func() { // repost holds that predate the board or were removed by a cleanup of old files
-			for _, h := range out[:own] {
-				if h.Keys == nil && actions.Identified(env, h.Target) { // a bare name would mean nothing to other accounts
-					l.failed(l.post(ctx, h))
-				}
-			}
-		})
-	}
-	slices.SortStableFunc(out, func(a, b actions.Hold) int { return a.Since.Compare(b.Since) })
 	return out, nil
 }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -336,7 +337,9 @@ func TestHoldIsPostedAnew(t *testing.T) {
 	posts := func() []string { return must(filepath.Glob(filepath.Join(place, prefix+"*", "hold-*"))) }
 	want := must(os.ReadFile(posts()[0]))
 	for _, f := range []*fleet.Fleet{nil, {}, fleets["sw"]} {
-		os.Remove(filepath.Join(place, fmt.Sprint(prefix, os.Getuid()), filepath.Base(holdName(host("sw001").Key()))))
+		for _, path := range posts() {
+			os.Remove(path)
+		}
 		later := Share(l.Ledger, place, func() *actions.Env { e := *env; e.Fleet = f; return &e })
 		must(later.Holds(t.Context()))
 		if all := posts(); f != fleets["sw"] && len(all) > 0 {
@@ -502,6 +505,48 @@ func TestOtherHome(t *testing.T) {
 	if err := b.Release(t.Context(), host("sw002").Key()); err != nil || len(must(b.Holds(t.Context()))) > 0 {
 		t.Errorf("an account cannot release its own hold: %v", err)
 	}
+}
+
+func TestTwoHomesHoldOneHost(t *testing.T) {
+	place := place(t)
+	a, _ := here(t, place, "sw")
+	b, _ := here(t, place, "sw")
+	hold := func(l *Ledger, why string) {
+		t.Helper()
+		if err := l.Hold(t.Context(), actions.Hold{Target: host("sw001"), By: "me", Why: why, Since: time.Now()}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(want ...string) {
+		t.Helper()
+		for _, l := range []*Ledger{a, b} {
+			var got []string
+			for _, h := range must(l.Holds(t.Context())) {
+				got = append(got, h.Why)
+			}
+			if !slices.Equal(got, want) {
+				t.Fatalf("holds %q, want %q", got, want)
+			}
+		}
+	}
+	release := func(l *Ledger) {
+		t.Helper()
+		if err := l.Release(t.Context(), host("sw001").Key()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	hold(a, "disks")
+	first := must(filepath.Glob(filepath.Join(place, prefix+"*", "hold-*")))[0]
+	if err := os.Rename(first, filepath.Join(filepath.Dir(first), "hold-named-by-an-earlier-release")); err != nil {
+		t.Fatal(err)
+	}
+	hold(b, "fans")
+	hold(b, "fans and cables")
+	expect("disks", "fans and cables")
+	release(b)
+	expect("disks")
+	release(a)
+	expect()
 }
 
 // If accounts cannot share posts, runs still work and the plan says so.

@@ -38,6 +38,7 @@ type post struct {
 	Building bool `json:"building,omitempty"` // the run yields to a rollback
 
 	account account // the file's owner, regardless of its contents
+	file    string  // its name
 	state   state
 }
 
@@ -122,7 +123,7 @@ func (p post) lock() actions.Lock {
 }
 
 func (p post) hold() actions.Hold {
-	h := actions.Hold{Target: p.Target, By: p.account.with(p.Person), Why: p.Text, Since: p.Since, Until: p.Until, Keys: p.Keys, On: p.On,
+	h := actions.Hold{Target: p.Target, By: p.account.with(p.Person), Why: p.Text, Since: p.Since, Until: p.Until, Keys: p.Keys, On: p.On, Posted: true,
 		Purpose: cmp.Or(p.Purpose, ledger.ReleasedPurpose(p.Text))}
 	if !p.account.ours() {
 		h.Account = p.account.String()

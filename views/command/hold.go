@@ -276,7 +276,7 @@ func holdRelease(a *cli.App) *cobra.Command {
 				if len(found) == 0 && others == "" {
 					found, others = holdsOn(ctx, a, all, arg)
 				}
-				switch {
+				switch found = onePerTarget(found); {
 				case len(found) == 0 && others != "":
 					return cli.Usagef("the hold on %q belongs to %s, and only that account can release it; to bypass it, add --override WHY to the blocked command", arg, others)
 				case len(found) == 0:
@@ -293,6 +293,19 @@ func holdRelease(a *cli.App) *cobra.Command {
 			}
 			return changeHolds(ctx, a, list, "released", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h.Target.Key()) })
 		})}
+}
+
+// onePerTarget keeps the hold that a release would end. People who share an account can each have
+// a hold on one target, and release their own first.
+func onePerTarget(holds []actions.Hold) (out []actions.Hold) {
+	for _, h := range holds {
+		if i := slices.IndexFunc(out, func(o actions.Hold) bool { return o.Target.Key() == h.Target.Key() }); i < 0 {
+			out = append(out, h)
+		} else if !h.Posted {
+			out[i] = h
+		}
+	}
+	return out
 }
 
 // named finds holds by the name their creator used. It returns our own holds and, if
