@@ -65,7 +65,7 @@ func (x twins) keepStopped(ctx context.Context, t fleet.Target, c *docker.Contai
 
 // noTwinRuns is the precondition for starting a container. A twin may have come since the plan was made.
 func noTwinRuns(e *docker.Engine, id string) actions.Precondition {
-	return actions.Precondition{Text: "no copy of it from a recreate is running", Holds: func(ctx context.Context) error {
+	return actions.Precondition{Text: "it would be the only copy running", Holds: func(ctx context.Context) error {
 		c, err := e.Get(ctx, id)
 		if err != nil || lives(c) || c.Mounts == 0 && !isSpare(c) {
 			return err
