@@ -242,6 +242,14 @@ var found = map[string]string{
 		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s # kill-after 3
 		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s # meanwhile 33
 		ben$ ringside hold add m2`,
+	"two people on one account hold a container, and one releases it": `
+		aoi$ ringside hold add e1/db
+		wait 1s
+		ben$ ringside hold add e1/db
+		ben$ ringside hold release e1/db
+		it says released 1 hold
+		ben$ ringside containers stop e1/db
+		it says put on hold by`,
 	"a resumed install misses the report of a host that is up": `
 		dawdles n1
 		aoi$ ringside install run base n1
@@ -264,6 +272,30 @@ var found = map[string]string{
 		silent e2
 		aoi$ ringside rollback web
 		it says included a contract migration`,
+	"no engine can show another account's contract migration": `
+		ben$ ringside deploy web 4 --contract-migration --swap
+		silent e1
+		silent e2
+		aoi$ ringside rollback web
+		it says may include a contract migration`,
+	"a rollback is resumed after a contract migration that no engine can show": `
+		add roles
+		aoi$ ringside rollback web # disk-full 25
+		aoi$ ringside deploy web 5 --swap --contract-migration
+		silent e1
+		silent e2
+		aoi$ ringside runs resume EARLIER
+		it says included a contract migration`,
+	"the idle colour is deployed again while a swap waits for confirmation": `
+		aoi$ ringside swap web # hesitate
+		ben$ ringside deploy web 4
+		confirm
+		wait 20s`,
+	"a swap is resumed after the idle colour was deployed again": `
+		aoi$ ringside swap web # kill-after 6
+		aoi$ ringside deploy web bad-pages --contract-migration
+		aoi$ ringside runs resume EARLIER
+		it says it has been deployed again`,
 	"a resumed recreate fails early, while another has left the container stopped": `
 		ben$ ringside containers recreate e1/db --image redis:8 # sigterm 4
 		ben$ ringside containers recreate e1/db --image postgres:16.4 # hesitate

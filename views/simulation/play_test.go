@@ -213,7 +213,7 @@ func (w *world) accident(verb, object string) {
 	blameless := func(object string) { w.touches[object] = append(w.touches[object], nil) }
 	switch verb {
 	case "silent", "slow":
-		w.trouble[object] = verb
+		w.trouble[object], w.troubled = verb, true
 	case "heal":
 		clear(w.trouble)
 	case "reload":

@@ -23,13 +23,28 @@ func (w *world) switched(proxy, from, to string) {
 		if !back && (strings.HasSuffix(image, ":bad-flaky") || strings.HasSuffix(image, ":bad-health")) {
 			w.fail("outage", "%v sent the users of %s to %s, which fails its health requests", p, proxy, t.Name)
 		}
+		if p.run != nil && p.run.namesAnother(to, image) && t.deployed() && t.born.After(p.run.first.started) && !w.troubled {
+			w.fail("untrue", "%v sent the users of %s to %s, which its plan did not name", p, proxy, t.Name)
+		}
 		for _, later := range w.containersOf(from) {
 			if t.born.Before(later.born) && later.contracts() &&
-				(later.makers[0].first.account == p.account || !strings.Contains(p.plan, "because its engines do not answer")) {
+				(later.makers[0].first.account == p.account || !strings.Contains(p.plan, "may include a contract migration")) {
 				w.fail("outage", "%v sent the users of %s back to %s, which cannot run after %s", p, proxy, t.Name, later.Name)
 			}
 		}
 	}
+}
+
+// namesAnother reports whether r is a swap or rollback to a colour, and has another image in its title.
+func (r *run) namesAnother(colour, image string) bool {
+	title, _, _ := strings.Cut(r.first.plan, "\n")
+	_, tag, found := strings.Cut(title, " to "+colour+" ")
+	return (r.kind == "service.swap" || r.kind == "service.rollback") && found && !strings.HasSuffix(image, ":"+tag)
+}
+
+// deployed reports whether a deploy made a container.
+func (t *thing) deployed() bool {
+	return len(t.makers) == 1 && t.makers[0] != nil && t.makers[0].kind == "service.deploy"
 }
 
 // contracts reports whether older releases cannot run after that of a container.

@@ -56,6 +56,7 @@ type world struct {
 	mu        sync.Mutex // guards the rest, and the processes; never held while time passes
 	processes []*process
 	trouble   map[string]string // by server: silent or slow
+	troubled  bool              // a server has been silent or slow
 	swapped   bool              // the configuration has the BMC addresses of n1 and old the wrong way round
 	untagged  map[string]time.Time
 	judge

@@ -128,6 +128,8 @@ func contractOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, s
 	}
 	if r := recorded(ctx, env, st); r.contract && r.live == st.Live {
 		t.Add("migration/live", actions.Block, st.Name, "%s (live) included a contract migration, according to the ledger: the older release may no longer work", st.Live)
+	} else { // another account or machine may have deployed it
+		t.Unseen("migration/unknown", actions.Warn, st.Name, "%s (live) may include a contract migration that breaks the older release", st.Live)
 	}
 }
 

@@ -73,6 +73,8 @@ type Params struct {
 	Contract bool             `json:"contract,omitempty"` // the old release cannot run any more, so nothing is undone automatically
 	Headless bool             `json:"headless,omitempty"` // there are no users to move
 
+	// Planned holds what each engine had in the new colour at planning time.
+	Planned map[string]deployed `json:"planned,omitempty"`
 	// Before holds each proxy's counters for the old colour at planning time. Later requests
 	// come from users; earlier ones may be test requests or belong to other releases.
 	Before map[string]counted `json:"before,omitempty"`
@@ -144,6 +146,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	}
 	p := Prepare(env, st, actions.NewID(env.Now()))
 	p.Will, _ = st.Colour(to).Release()
+	p.Planned = deployedIn(st.Colour(to))
 	if !a.hold {
 		p.Hold, p.Keep, p.Back = 0, nil, true
 	}
@@ -376,6 +379,10 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	}
 	if !p.Headless {
 		more = append([]actions.Step{gate(a.World, s, p)}, more...)
+	}
+	again := []string{services.StepGate, services.StepUp, services.StepRoles} // a resume repeats these steps
+	if i := slices.IndexFunc(more, func(st actions.Step) bool { return slices.Contains(again, st.Key) }); i >= 0 && len(p.Planned) > 0 {
+		more[i].Requires = append(more[i].Requires, asPlanned(a.World, s, p))
 	}
 	locked := a.World
 	if p.Back {

@@ -65,6 +65,9 @@ func resumed(w services.World) actions.Guard {
 		if now, _ := from.Release(); now.Run != p.Was.Run {
 			st.Live = p.From
 			Migrations(&t, st.Service, false, false)
+			if plan.Kind != "service.deploy" { // its migration job brings the data forward
+				contractOnRecord(ctx, env, &t, st)
+			}
 		}
 		if _, why := to.Up(); plan.Kind != "service.deploy" && !p.Headless && stopped(to) && !stopped(from) { // a deploy starts its colour
 			t.Add("health/not-ready", actions.Block, s.Name, "%s is not ready for users: %s", p.To, why)

@@ -1,0 +1,48 @@
+package swap
+
+import (
+	"context"
+	"fmt"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/backends/fleet"
+)
+
+// deployed identifies what one engine has in a colour. It is zero if the colour is empty there.
+type deployed struct {
+	Run    string `json:"run,omitempty"`
+	Digest string `json:"digest,omitempty"`
+}
+
+// deployedIn returns what each engine that answers has in a colour.
+func deployedIn(c *impact.ColourState) map[string]deployed {
+	out := map[string]deployed{}
+	for _, place := range c.Engines {
+		if lead := place.Lead(); lead != nil {
+			r := impact.ReleaseOf(lead)
+			out[place.Engine] = deployed{r.Run, r.Digest}
+		} else if place.Known && place.Err == nil {
+			out[place.Engine] = deployed{}
+		}
+	}
+	return out
+}
+
+// asPlanned requires that no deploy has replaced the release that the plan named, while it waited
+// for confirmation or a resume. An engine that does not answer is left to the gate.
+func asPlanned(w services.World, s fleet.Service, p Params) actions.Precondition {
+	return actions.Precondition{Text: fmt.Sprintf("%s has the planned release", p.To), Holds: func(ctx context.Context) error {
+		st := services.Look(ctx, services.Without{World: w, Silent: p.Proxies, Deaf: p.Deaf}, s)
+		for _, place := range st.Colour(p.To).Engines {
+			was, seen := p.Planned[place.Engine]
+			if lead := place.Lead(); seen && lead != nil {
+				if now := impact.ReleaseOf(lead); now.Run != was.Run || now.Digest != was.Digest && now.Digest != "" && was.Digest != "" {
+					return fmt.Errorf("it has been deployed again, and %s now has %s; make a new plan", place.Engine, version(now))
+				}
+			}
+		}
+		return nil
+	}}
+}
