@@ -296,6 +296,18 @@ var found = map[string]string{
 		aoi$ ringside deploy web bad-pages --contract-migration
 		aoi$ ringside runs resume EARLIER
 		it says it has been deployed again`,
+	"a contract migration is rolled back while no proxy answers in time": `
+		aoi$ ringside deploy web bad-pages --contract-migration --swap
+		slow haproxy-2
+		silent haproxy
+		aoi$ ringside runs rollback LAST
+		it says included a contract migration`,
+	"a contract migration is rolled back while no engine answers": `
+		aoi$ ringside deploy web bad-pages --contract-migration --swap
+		silent e1
+		silent e2
+		aoi$ ringside runs rollback LAST
+		it says included a contract migration`,
 	"a resumed recreate fails early, while another has left the container stopped": `
 		ben$ ringside containers recreate e1/db --image redis:8 # sigterm 4
 		ben$ ringside containers recreate e1/db --image postgres:16.4 # hesitate

@@ -121,12 +121,13 @@ func forwardOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, st
 	}
 }
 
-// contractOnRecord is like Migrations, for a live colour whose engines do not answer.
-func contractOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, st services.Present) {
+// contractOnRecord is like Migrations, for a live colour whose engines do not answer. planned is
+// set if the run that is being undone knew of one.
+func contractOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, st services.Present, planned bool) {
 	if live := st.Colour(st.Live); !live.Empty() || known(live) {
 		return
 	}
-	if r := recorded(ctx, env, st); r.contract && r.live == st.Live {
+	if r := recorded(ctx, env, st); planned || r.contract && r.live == st.Live {
 		t.Add("migration/live", actions.Block, st.Name, "%s (live) included a contract migration, according to the ledger: the older release may no longer work", st.Live)
 	} else { // another account or machine may have deployed it
 		t.Unseen("migration/unknown", actions.Warn, st.Name, "%s (live) may include a contract migration that breaks the older release", st.Live)

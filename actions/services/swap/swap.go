@@ -159,7 +159,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p.Partial = !known(st.Colour(to))
 	judge(ctx, a.World, &t, st, p.Back)
 	if p.Back {
-		contractOnRecord(ctx, env, &t, st)
+		contractOnRecord(ctx, env, &t, st, false)
 		if next, ok := ahead(ctx, env, st); ok {
 			forward(&t, st, next)
 		} else if st.Colour(to).Empty() {

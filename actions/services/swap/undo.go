@@ -30,7 +30,7 @@ func Guards(w services.World) []actions.Guard {
 			return actions.Answer{} // unreachable: rebuilding the plan would have failed
 		}
 		st := services.Now(ctx, env, w, s)
-		if !(p.Headless && st.Live == p.To) && !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return x.View != nil && (x.View.Live == p.To || x.View.Unknown()) }) {
+		if !(p.Headless && st.Live == p.To) && !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return mayBeOn(x, p.To, plan.Recorded) }) {
 			return actions.DoesNotApply // no users would be moved
 		}
 		st.Live = p.To
@@ -40,8 +40,20 @@ func Guards(w services.World) []actions.Guard {
 				p.From, version(now), cmp.Or(version(p.Was), "nothing"), now.Run)
 		}
 		judge(ctx, w, &t, st, true)
+		contractOnRecord(ctx, env, &t, st, p.Contract)
 		return actions.Found(unblocked(t.Findings)...)
 	}}, resumed(w), {Name: "hold", Check: heldAround}, markerGuard(w)}
+}
+
+// mayBeOn reports whether a proxy may send users to a run's new colour. One that does not answer
+// may, if the run has begun a switch that it has not undone.
+func mayBeOn(x impact.ProxyState, to fleet.Colour, steps []actions.StepRecord) bool {
+	if x.View != nil {
+		return x.View.Live == to || x.View.Unknown()
+	}
+	return slices.ContainsFunc(steps, func(s actions.StepRecord) bool {
+		return (s.Key == services.StepSwitch || s.Key == services.StepSwitchAgain) && s.Acted && s.Status != actions.RolledBack
+	})
 }
 
 // resumed blocks the resume of a run that would move users to a colour that is stopped, or away from
@@ -66,7 +78,7 @@ func resumed(w services.World) actions.Guard {
 			st.Live = p.From
 			Migrations(&t, st.Service, false, false)
 			if plan.Kind != "service.deploy" { // its migration job brings the data forward
-				contractOnRecord(ctx, env, &t, st)
+				contractOnRecord(ctx, env, &t, st, false)
 			}
 		}
 		if _, why := to.Up(); plan.Kind != "service.deploy" && !p.Headless && stopped(to) && !stopped(from) { // a deploy starts its colour
