@@ -308,6 +308,14 @@ var found = map[string]string{
 		silent e2
 		aoi$ ringside runs rollback LAST
 		it says included a contract migration`,
+	"a swap is resumed while users are on a later contract migration in its colour": `
+		add roles
+		ben$ ringside swap web # disk-full 20
+		aoi$ ringside deploy web 4 --swap --contract-migration
+		ben$ ringside runs resume LAST
+		it says included a contract migration
+		ben$ ringside runs resume LAST --override tidy
+		it says done      watch green`,
 	"a resumed recreate fails early, while another has left the container stopped": `
 		ben$ ringside containers recreate e1/db --image redis:8 # sigterm 4
 		ben$ ringside containers recreate e1/db --image postgres:16.4 # hesitate

@@ -30,19 +30,29 @@ func deployedIn(c *impact.ColourState) map[string]deployed {
 	return out
 }
 
-// asPlanned requires that no deploy has replaced the release that the plan named, while it waited
-// for confirmation or a resume. An engine that does not answer is left to the gate.
+// replaced returns an error if a deploy has replaced the release that the plan named.
+func (p Params) replaced(to *impact.ColourState) error {
+	for _, place := range to.Engines {
+		was, seen := p.Planned[place.Engine]
+		if lead := place.Lead(); seen && lead != nil {
+			if now := impact.ReleaseOf(lead); now.Run != was.Run || now.Digest != was.Digest && now.Digest != "" && was.Digest != "" {
+				return fmt.Errorf("it has been deployed again, and %s now has %s; make a new plan", place.Engine, version(now))
+			}
+		}
+	}
+	return nil
+}
+
+// asPlanned keeps users from a release that was deployed while the plan waited for confirmation or
+// a resume. It holds if they are already there, since a failure would then move them back. An engine
+// that does not answer is left to the gate.
 func asPlanned(w services.World, s fleet.Service, p Params) actions.Precondition {
 	return actions.Precondition{Text: fmt.Sprintf("%s has the planned release", p.To), Holds: func(ctx context.Context) error {
 		st := services.Look(ctx, services.Without{World: w, Silent: p.Proxies, Deaf: p.Deaf}, s)
-		for _, place := range st.Colour(p.To).Engines {
-			was, seen := p.Planned[place.Engine]
-			if lead := place.Lead(); seen && lead != nil {
-				if now := impact.ReleaseOf(lead); now.Run != was.Run || now.Digest != was.Digest && now.Digest != "" && was.Digest != "" {
-					return fmt.Errorf("it has been deployed again, and %s now has %s; make a new plan", place.Engine, version(now))
-				}
-			}
+		err := p.replaced(st.Colour(p.To))
+		if err != nil && services.Look(ctx, services.Without{World: w, Deaf: p.Deaf}, s).Live == p.To {
+			return nil
 		}
-		return nil
+		return err
 	}}
 }

@@ -30,7 +30,7 @@ func Guards(w services.World) []actions.Guard {
 			return actions.Answer{} // unreachable: rebuilding the plan would have failed
 		}
 		st := services.Now(ctx, env, w, s)
-		if !(p.Headless && st.Live == p.To) && !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return mayBeOn(x, p.To, plan.Recorded) }) {
+		if !p.mayHaveMoved(st, plan.Recorded) {
 			return actions.DoesNotApply // no users would be moved
 		}
 		st.Live = p.To
@@ -45,19 +45,19 @@ func Guards(w services.World) []actions.Guard {
 	}}, resumed(w), {Name: "hold", Check: heldAround}, markerGuard(w)}
 }
 
-// mayBeOn reports whether a proxy may send users to a run's new colour. One that does not answer
-// may, if the run has begun a switch that it has not undone.
-func mayBeOn(x impact.ProxyState, to fleet.Colour, steps []actions.StepRecord) bool {
-	if x.View != nil {
-		return x.View.Live == to || x.View.Unknown()
-	}
-	return slices.ContainsFunc(steps, func(s actions.StepRecord) bool {
+// mayHaveMoved reports whether users may be on a run's new colour. Those of a proxy that does not
+// answer may be, if the run has begun a switch that it has not undone.
+func (p Params) mayHaveMoved(st services.Present, steps []actions.StepRecord) bool {
+	switched := slices.ContainsFunc(steps, func(s actions.StepRecord) bool {
 		return (s.Key == services.StepSwitch || s.Key == services.StepSwitchAgain) && s.Acted && s.Status != actions.RolledBack
+	})
+	return p.Headless && st.Live == p.To || slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool {
+		return x.View == nil && switched || x.View != nil && (x.View.Live == p.To || x.View.Unknown())
 	})
 }
 
 // resumed blocks the resume of a run that would move users to a colour that is stopped, or away from
-// a contract migration that its plan did not know of.
+// a contract migration that its plan did not know of, be it by its switch or by undoing it.
 func resumed(w services.World) actions.Guard {
 	return actions.Guard{Name: "resume", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
 		p, ok := moveOf(plan)
@@ -69,20 +69,26 @@ func resumed(w services.World) actions.Guard {
 			return actions.Answer{} // unreachable: rebuilding the plan would have failed
 		}
 		st := services.Now(ctx, env, w, s)
-		if st.Live == p.To {
-			return actions.DoesNotApply
-		}
 		var t services.Tell
-		from, to := st.Colour(p.From), st.Colour(p.To)
-		if now, _ := from.Release(); now.Run != p.Was.Run {
-			st.Live = p.From
+		leaves := func(c fleet.Colour, planned impact.Release) {
+			if now, _ := st.Colour(c).Release(); now.Run == planned.Run {
+				return
+			}
+			st := st
+			st.Live = c
 			Migrations(&t, st.Service, false, false)
-			if plan.Kind != "service.deploy" { // its migration job brings the data forward
+			if c == p.To || plan.Kind != "service.deploy" { // its migration job brings the data forward
 				contractOnRecord(ctx, env, &t, st, false)
 			}
 		}
-		if _, why := to.Up(); plan.Kind != "service.deploy" && !p.Headless && stopped(to) && !stopped(from) { // a deploy starts its colour
-			t.Add("health/not-ready", actions.Block, s.Name, "%s is not ready for users: %s", p.To, why)
+		if !p.Contract && p.mayHaveMoved(st, plan.Recorded) { // a failure would undo the switch
+			leaves(p.To, p.Will)
+		}
+		if from, to := st.Colour(p.From), st.Colour(p.To); st.Live != p.To {
+			leaves(p.From, p.Was)
+			if _, why := to.Up(); plan.Kind != "service.deploy" && !p.Headless && stopped(to) && !stopped(from) { // a deploy starts its colour
+				t.Add("health/not-ready", actions.Block, s.Name, "%s is not ready for users: %s", p.To, why)
+			}
 		}
 		if t.Findings == nil {
 			return actions.DoesNotApply
