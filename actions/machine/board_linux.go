@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -367,17 +368,24 @@ func readFile(dir *os.File, name string, by account, size map[account]int64) (p 
 func (b *board) take(ctx context.Context, p post, past func(post) bool) (free func(), err error) {
 	var f *os.File
 	var path string
-	err = b.do(ctx, func() (err error) {
-		f, path, err = b.write("run-"+rand.Text(), p, true)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	free = func() {
+	remove := func() {
 		os.Remove(path)
 		f.Close()
 	}
+	var half atomic.Bool // if we stop waiting for the write, whichever of the two ends last removes the post
+	err = b.do(ctx, func() (err error) {
+		if f, path, err = b.write("run-"+rand.Text(), p, true); err == nil && half.Swap(true) {
+			remove()
+		}
+		return err
+	})
+	if err != nil {
+		if half.Swap(true) {
+			remove()
+		}
+		return nil, err
+	}
+	free = remove
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {

@@ -29,7 +29,10 @@ func (p post) announces(h actions.Hold) bool {
 // postsOn returns the names of our account's posts for a target: those of this ledger's hold, if
 // it has one, or else those of colleagues. A maintenance run releases its holds itself.
 func (l *Ledger) postsOn(ctx context.Context, target string) (own, colleagues []string) {
-	holds, _ := l.Ledger.Holds(ctx) // the write that follows reports a broken ledger
+	holds, err := l.Ledger.Holds(ctx)
+	if err != nil {
+		return nil, nil // ours cannot be told from a colleague's, so all stay
+	}
 	i := slices.IndexFunc(holds, func(h actions.Hold) bool { return h.Target.Key() == target })
 	if i >= 0 {
 		own = []string{postName(holds[i])}

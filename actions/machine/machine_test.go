@@ -507,6 +507,36 @@ func TestOtherHome(t *testing.T) {
 	}
 }
 
+// A cancelled caller does not wait for its post to be written, which happens in about half of the tries.
+func TestCancelledRunLeavesNoLock(t *testing.T) {
+	l, env := here(t, place(t), "sw")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 50 {
+		if err := l.Begin(ctx, record(env, host("sw001"))); err == nil {
+			t.Fatal("a cancelled run began")
+		}
+		if posts := must(l.board.all(t.Context())); len(posts) > 0 {
+			t.Fatalf("left behind: %+v", posts)
+		}
+	}
+}
+
+type unreadable struct{ actions.Ledger }
+
+func (unreadable) Holds(context.Context) ([]actions.Hold, error) { return nil, actions.ErrBrokenLedger }
+
+func TestUnreadableLedgerReleasesNoColleague(t *testing.T) {
+	place := place(t)
+	a, _ := here(t, place, "sw")
+	b, env := here(t, place, "sw")
+	err := errors.Join(a.Hold(t.Context(), actions.Hold{Target: host("sw001"), By: "me", Why: "disks", Since: time.Now()}),
+		Share(unreadable{b.Ledger}, place, func() *actions.Env { return env }).Release(t.Context(), host("sw001").Key()))
+	if holds := must(b.Holds(t.Context())); err != nil || len(holds) != 1 {
+		t.Errorf("%v, %+v", err, holds)
+	}
+}
+
 func TestTwoHomesHoldOneHost(t *testing.T) {
 	place := place(t)
 	a, _ := here(t, place, "sw")

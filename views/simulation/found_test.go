@@ -316,6 +316,10 @@ var found = map[string]string{
 		it says included a contract migration
 		ben$ ringside runs resume LAST --override tidy
 		it says done      watch green`,
+	"a deploy is cancelled while it takes its lock": `
+		add canary
+		aoi$ ringside deploy web 4 --swap
+		aoi$ ringside deploy web bad-pages --swap # ctrl-c 1`,
 	"a resumed recreate fails early, while another has left the container stopped": `
 		ben$ ringside containers recreate e1/db --image redis:8 # sigterm 4
 		ben$ ringside containers recreate e1/db --image postgres:16.4 # hesitate
