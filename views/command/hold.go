@@ -291,8 +291,29 @@ func holdRelease(a *cli.App) *cobra.Command {
 					return cli.Usagef("%q is ambiguous: %s", arg, strings.Join(names, ", "))
 				}
 			}
-			return changeHolds(ctx, a, list, "released", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h.Target.Key()) })
+			err = changeHolds(ctx, a, list, "released", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h.Target.Key()) })
+			if err == nil && len(all) > len(list) {
+				warnIfStillHeld(ctx, a, list)
+			}
+			return err
 		})}
+}
+
+// warnIfStillHeld names the holds that other people have on the targets of the released ones.
+func warnIfStillHeld(ctx context.Context, a *cli.App, released []actions.Hold) {
+	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	defer cancel()
+	left, err := a.Ledger().Holds(ctx)
+	if err != nil {
+		a.Complain("could not check for other holds: %v", err)
+	}
+	for _, h := range left {
+		if slices.ContainsFunc(released, func(r actions.Hold) bool {
+			return h.Keys.Meet(r.Keys) || h.Account == "" && h.Target.Key() == r.Target.Key()
+		}) {
+			a.Complain("%s is still on hold by %s: %s", h.Target, h.By, h.Why)
+		}
+	}
 }
 
 // onePerTarget keeps the hold that a release would end. People who share an account can each have

@@ -248,6 +248,7 @@ var found = map[string]string{
 		ben$ ringside hold add e1/db
 		ben$ ringside hold release e1/db
 		it says released 1 hold
+		it says e1/db is still on hold by
 		ben$ ringside containers stop e1/db
 		it says put on hold by`,
 	"a resumed install misses the report of a host that is up": `
