@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/backends/docker"
@@ -47,14 +46,24 @@ func (x recreating) unclaimed() actions.Precondition {
 	}}
 }
 
-// unrivalled requires that no successor of the old container runs on its volumes. An automatic
-// rollback goes on after a step that it could not undo, and would start a second writer.
-func (x recreating) unrivalled() actions.Precondition {
-	return actions.Precondition{Text: "no successor runs on its volumes", Holds: func(ctx context.Context) error {
-		list, err := x.e.Labelled(ctx, labelReplaces)
-		for _, c := range list {
-			if lives(c) && c.Mounts > 0 && slices.Contains(strings.Fields(c.Labels[labelReplaces]), fmt.Sprintf("%.12s", x.Old.ID)) {
-				return fmt.Errorf("%s is running; stop it, and roll back again", c.Name)
+// unrivalled requires that no twin writes to the volumes of the container that find returns. A twin
+// may have started while the run was interrupted, and an automatic rollback goes on after a step
+// that it could not undo. again says what to repeat once the twin is stopped.
+func (x recreating) unrivalled(find finder, again string) actions.Precondition {
+	return actions.Precondition{Text: "no other copy runs on its volumes", Holds: func(ctx context.Context) error {
+		c, err := find(ctx)
+		if c == nil || c.Mounts == 0 {
+			return err
+		}
+		list, err := x.e.Brief(ctx)
+		for _, o := range list {
+			if o.ID == c.ID || !lives(o) || !related(c, o) {
+				continue
+			}
+			if both, err := writeTogether(ctx, x.e, c, o); err != nil {
+				return err
+			} else if both {
+				return fmt.Errorf("%s is running; stop it, and %s again", o.Name, again)
 			}
 		}
 		return err

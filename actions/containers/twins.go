@@ -108,21 +108,28 @@ func rivalOf(ctx context.Context, e *docker.Engine, c *docker.Container, list []
 		if isSpare(c) {
 			return o, nil
 		}
-		ours, err1 := e.Inspect(ctx, c.ID)
-		theirs, err2 := e.Inspect(ctx, o.ID)
-		if err := cmp.Or(err1, err2); docker.IsNotFound(err) {
-			continue
-		} else if err != nil {
+		if both, err := writeTogether(ctx, e, c, o); err != nil {
 			return nil, err
-		}
-		if slices.ContainsFunc(ours.MountList, func(m docker.Mount) bool {
-			return !m.ReadOnly && m.Name+m.Source != "" &&
-				slices.ContainsFunc(theirs.MountList, func(n docker.Mount) bool { return !n.ReadOnly && n.Name == m.Name && n.Source == m.Source })
-		}) {
+		} else if both {
 			return o, nil
 		}
 	}
 	return nil, nil
+}
+
+// writeTogether reports whether two containers both write to one volume or directory.
+func writeTogether(ctx context.Context, e *docker.Engine, a, b *docker.Container) (bool, error) {
+	ours, err1 := e.Inspect(ctx, a.ID)
+	theirs, err2 := e.Inspect(ctx, b.ID)
+	if err := cmp.Or(err1, err2); docker.IsNotFound(err) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(ours.MountList, func(m docker.Mount) bool {
+		return !m.ReadOnly && m.Name+m.Source != "" &&
+			slices.ContainsFunc(theirs.MountList, func(n docker.Mount) bool { return !n.ReadOnly && n.Name == m.Name && n.Source == m.Source })
+	}), nil
 }
 
 func predecessors(c *docker.Container) []string { return strings.Fields(c.Labels[labelReplaces]) }

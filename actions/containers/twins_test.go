@@ -45,3 +45,24 @@ func TestOnlyOneTwinStarts(t *testing.T) {
 		t.Errorf("a container with volumes of its own: %s", status)
 	}
 }
+
+// Docker Compose starts both twins. A recreate that stopped one could then start neither.
+func TestRecreateStopsNothingWhileATwinRuns(t *testing.T) {
+	t.Parallel()
+	l, r, old := labWithOld(t)
+	l.Push(image)
+	r.recreate(t, old, actions.Args{"watch": "0"})
+	fresh := old
+	fresh.ID = r.named(t, old).ID
+	e, _ := r.set.Engine(old.Scope)
+	if err := e.Start(t.Context(), old.ID); err != nil {
+		t.Fatal(err)
+	}
+	started := r.get(t, fresh).Started
+	l.Push(image)
+	id, err := r.Start(t.Context(), r.build(t, "container.recreate", actions.Args{"watch": "0"}, fresh), confirmed)
+	run := r.ended(t, id, err)
+	if c := r.get(t, fresh); run.Status != actions.Failed || c.State != docker.Running || !c.Started.Equal(started) {
+		t.Errorf("the run is %s, and the container is %s since %v, not %v", run.Status, c.State, c.Started, started)
+	}
+}

@@ -326,6 +326,21 @@ var found = map[string]string{
 		ben$ ringside containers recreate e1/db --image postgres:16.4 # hesitate
 		confirm
 		silent e1`,
+	"a killed recreate is resumed after its new container was replaced": `
+		ben$ ringside containers recreate e1/db --image postgres:16.4 # kill-after 15
+		ben$ ringside containers recreate e1/db --image redis:8
+		aoi$ ringside containers rename e1/db spare
+		ben$ ringside runs resume EARLIER
+		it says spare is running; stop it`,
+	"a recreate is rolled back while an older container runs": `
+		aoi$ ringside containers recreate e1/db --image postgres:16.4
+		aoi$ ringside containers rename e1/KEPT older
+		aoi$ ringside containers recreate e1/db --image redis:8
+		ben$ ringside containers stop e1/db
+		ben$ ringside containers start e1/older
+		it succeeded
+		aoi$ ringside runs rollback LAST
+		it says older is running; stop it`,
 }
 
 func TestFound(t *testing.T) {
