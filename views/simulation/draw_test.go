@@ -96,7 +96,7 @@ var themes = []theme{
 		[]string{"{silent|slow} e2", "heal", "wait {2h|4h}", "wait {2h|4h}", "{wait 2h|wait 4h|clocks-jump}"}},
 }
 
-// scenes are beginnings that chance alone would seldom reach. A sequence continues them in a theme.
+// scenes are beginnings that chance alone would seldom reach. Most sequences continue them in a theme.
 var scenes = []struct {
 	theme  int
 	events []string
@@ -104,11 +104,13 @@ var scenes = []struct {
 	{0, []string{"aoi$ ringside {swap web|swap web|deploy web 3 --swap|deploy web bad-pages --swap|deploy web bad-pages --swap}", "{silent e1|silent e1|heal}", "{silent e2|silent e2|heal}"}},
 	{0, []string{"aoi$ ringside deploy web {bad-flaky|bad-health|4 --contract-migration|bad-pages --contract-migration} --swap{|| # kill-after 25| # ctrl-c 30}"}},
 	{2, []string{"aoi$ ringside containers recreate e1/db --image postgres:16.4 # {disconnect 2|disconnect 3|ctrl-c 6|ctrl-c 7|kill-after 7}"}},
+	{2, []string{"aoi$ ringside containers recreate e1/db --image postgres:16.4{| # kill-after 11| # kill-after 13| # kill-after 15}", "ben$ ringside containers recreate e1/db --image redis:8", "ben$ ringside containers {rename e1/db spare|stop e1/db}"}},
 	{3, []string{"ben$ ringside power boot old --device pxe{| --always}", "aoi$ ringside power on old", "wait 2m", "aoi$ ringside power {cycle|reset|restart|force} old"}},
 	{4, []string{"aoi$ ringside install run base n1 n2 --wave 1 # meanwhile 1", "wait {20s|70s}", "{copy-log|rotate-log|untag n2|ben$ ringside hold add n2}", "wait 50s", "{copy-log|heal}"}},
 	{4, []string{"{hangs|dawdles|dawdles} n1", "aoi$ ringside install run base n1", "wait 3m", "{rotate-log|rotate-log|heal}", "{silent ssh|silent ssh|heal}", "aoi$ ringside install {retry|run base} n1"}},
 	{4, []string{"aoi$ ringside install run base n1", "{cut n1|aoi$ ringside power off n1}", "{rotate-log|wait 25h}", "{aoi|ben}$ ringside install run base n1"}},
 	{4, []string{"{loops|loops|dawdles} n1", "aoi$ ringside install run base n1 # {kill|kill-after|ctrl-c} {7|8|9|10}", "wait {70s|2m|4m|4m}", "aoi$ ringside runs resume LAST"}},
+	{5, []string{"aoi$ ringside sandbox up {eval|bound|bound} --name trial --engine e2", "{heal|aoi$ ringside sandbox sleep trial}", "{aoi|ben}$ ringside sandbox up bound --name other --engine e2"}},
 }
 
 // conditions are the accidents that matter only if they come first, such as how a machine was built
@@ -196,6 +198,9 @@ var sequences = rapid.Custom(func(t *rapid.T) (events []string) {
 	}
 	for _, event := range scene {
 		add(event)
+	}
+	if scene != nil && number(t, 3) == 0 { // further events seldom leave the scene for recover to check
+		return events
 	}
 	if th.opening != "" && scene == nil {
 		attempt("aoi", th.opening, 0)
