@@ -341,6 +341,14 @@ var found = map[string]string{
 		it succeeded
 		aoi$ ringside runs rollback LAST
 		it says older is running; stop it`,
+	"two runs create and rename containers on a slow engine": `
+		add stock
+		slow e1
+		aoi$ ringside containers recreate e1/cache --image postgres:16.4
+		aoi$ ringside sandbox up served --name trial --engine e2
+		aoi$ ringside runs rollback EARLIER # meanwhile 1
+		aoi$ ringside containers recreate e1/db --image postgres:18
+		it says may not find its data`,
 }
 
 func TestFound(t *testing.T) {

@@ -247,7 +247,10 @@ func (p *process) connect(c *conn, server string) {
 				c.out.change(func() { c.out.late = true })
 				return nil
 			}
-			time.Sleep(lag)
+			// A body follows its header at once, or the judge would blame the change on a later request.
+			if line, _, _ := bytes.Cut(data, []byte("\n")); !slices.Contains(engines, server) || bytes.Contains(line, []byte(" HTTP/1.")) {
+				time.Sleep(lag)
+			}
 		}
 		request := string(change.Find(data))
 		if request == "" || strings.Contains(request, "/Sessions") || strings.Contains(request, "/auth/tokens") {
