@@ -48,23 +48,20 @@ func (x recreating) unclaimed() actions.Precondition {
 
 // unrivalled requires that no twin writes to the volumes of the container that find returns. A twin
 // may have started while the run was interrupted, and an automatic rollback goes on after a step
-// that it could not undo. again says what to repeat once the twin is stopped.
-func (x recreating) unrivalled(find finder, again string) actions.Precondition {
+// that it could not undo. next says what to do once the twin is stopped.
+func (x recreating) unrivalled(find finder, next string) actions.Precondition {
 	return actions.Precondition{Text: "no other copy runs on its volumes", Holds: func(ctx context.Context) error {
 		c, err := find(ctx)
 		if c == nil || c.Mounts == 0 {
 			return err
 		}
 		list, err := x.e.Brief(ctx)
-		for _, o := range list {
-			if o.ID == c.ID || !lives(o) || !related(c, o) {
-				continue
-			}
-			if both, err := writeTogether(ctx, x.e, c, o); err != nil {
-				return err
-			} else if both {
-				return fmt.Errorf("%s is running; stop it, and %s again", o.Name, again)
-			}
+		if err != nil {
+			return err
+		}
+		twin, err := secondWriter(ctx, x.e, c, twinsOf(c, list, lives))
+		if twin != nil {
+			return fmt.Errorf("%s is running; stop it, and %s", twin.Name, next)
 		}
 		return err
 	}}

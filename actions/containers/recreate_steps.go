@@ -53,14 +53,14 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	}
 	create := x.create()
 	if r.Running { // otherwise the old container would be stopped, and neither could start
-		create.Requires = append(create.Requires, x.unrivalled(x.old, "recreate"))
+		create.Requires = append(create.Requires, x.unrivalled(x.old, "recreate again"))
 	}
 	add(true, create)
 	add(r.Running, x.stop())
 	// With these policies, restarting the engine could start the old container again.
 	disarm := x.change("policy", "turn off the restart policy of the old container", x.old, "no", r.Policy,
 		func(c *docker.Container) string { return c.Policy }, e.SetPolicy)
-	disarm.UndoRequires = []actions.Precondition{x.unrivalled(x.old, "roll back")}
+	disarm.UndoRequires = []actions.Precondition{x.unrivalled(x.old, "roll back again")}
 	add(r.Policy != "no" && r.Policy != "unless-stopped", disarm)
 	name := func(c *docker.Container) string { return c.Name }
 	add(true, x.change("rename-old", "rename the old container to "+r.aside(), x.old, r.aside(), r.Old.Name, name, e.Rename))
@@ -249,7 +249,7 @@ func (x recreating) stop() actions.Step {
 	s := &stopper{e: x.e, id: x.Old.ID, started: x.Started, grace: x.Grace, watch: min(x.Watch, restoreWatch), plan: x.p, key: "stop"}
 	return actions.Step{Key: s.key, Name: "stop the old container", Timeout: stopLimit(params{}, x.Grace),
 		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }), Do: s.stop, Undo: s.undo, Undone: s.undone,
-		UndoRequires: []actions.Precondition{x.unrivalled(x.old, "roll back")}, RestoredIfSkipped: x.leftStopped(),
+		UndoRequires: []actions.Precondition{x.unrivalled(x.old, "roll back again")}, RestoredIfSkipped: x.leftStopped(),
 		RestoredIfUnreached: "This run did not touch the old container."}
 }
 
@@ -268,7 +268,7 @@ func fit(c *docker.Container) bool {
 
 func (x recreating) start() actions.Step {
 	return actions.Step{Key: "start", Name: "start the new container and check that it stays up", Timeout: max(healthLimit+x.Watch, stopLimit(params{}, x.Grace)),
-		Done: is(x.fresh, fit), Requires: []actions.Precondition{x.unrivalled(x.fresh, "recreate")},
+		Done: is(x.fresh, fit), Requires: []actions.Precondition{x.unrivalled(x.fresh, "resume or roll back this run")},
 		Do: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
 			if err := x.e.Start(ctx, c.ID); err != nil {
 				return err

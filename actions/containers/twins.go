@@ -101,35 +101,36 @@ func whyNotBeside(c, twin *docker.Container) string {
 // rivalOf returns a twin of c for which runs reports true, or nil. A spare gives way to any twin. Other
 // containers do so only if both write to one place, since a committed image passes the labels on.
 func rivalOf(ctx context.Context, e *docker.Engine, c *docker.Container, list []*docker.Container, runs func(*docker.Container) bool) (*docker.Container, error) {
-	for _, o := range list {
-		if o.ID == c.ID || !runs(o) || !related(c, o) {
+	others := twinsOf(c, list, runs)
+	if isSpare(c) && len(others) > 0 {
+		return others[0], nil
+	}
+	return secondWriter(ctx, e, c, others)
+}
+
+// twinsOf returns the twins of c in list for which runs reports true.
+func twinsOf(c *docker.Container, list []*docker.Container, runs func(*docker.Container) bool) []*docker.Container {
+	return slices.DeleteFunc(slices.Clone(list), func(o *docker.Container) bool { return o.ID == c.ID || !runs(o) || !related(c, o) })
+}
+
+// secondWriter returns the first of others that writes to a volume or directory that c writes to, or nil.
+func secondWriter(ctx context.Context, e *docker.Engine, c *docker.Container, others []*docker.Container) (*docker.Container, error) {
+	for _, o := range others {
+		ours, err1 := e.Inspect(ctx, c.ID)
+		theirs, err2 := e.Inspect(ctx, o.ID)
+		if err := cmp.Or(err1, err2); docker.IsNotFound(err) {
 			continue
-		}
-		if isSpare(c) {
-			return o, nil
-		}
-		if both, err := writeTogether(ctx, e, c, o); err != nil {
+		} else if err != nil {
 			return nil, err
-		} else if both {
+		}
+		if slices.ContainsFunc(ours.MountList, func(m docker.Mount) bool {
+			return !m.ReadOnly && m.Name+m.Source != "" &&
+				slices.ContainsFunc(theirs.MountList, func(n docker.Mount) bool { return !n.ReadOnly && n.Name == m.Name && n.Source == m.Source })
+		}) {
 			return o, nil
 		}
 	}
 	return nil, nil
-}
-
-// writeTogether reports whether two containers both write to one volume or directory.
-func writeTogether(ctx context.Context, e *docker.Engine, a, b *docker.Container) (bool, error) {
-	ours, err1 := e.Inspect(ctx, a.ID)
-	theirs, err2 := e.Inspect(ctx, b.ID)
-	if err := cmp.Or(err1, err2); docker.IsNotFound(err) {
-		return false, nil
-	} else if err != nil {
-		return false, err
-	}
-	return slices.ContainsFunc(ours.MountList, func(m docker.Mount) bool {
-		return !m.ReadOnly && m.Name+m.Source != "" &&
-			slices.ContainsFunc(theirs.MountList, func(n docker.Mount) bool { return !n.ReadOnly && n.Name == m.Name && n.Source == m.Source })
-	}), nil
 }
 
 func predecessors(c *docker.Container) []string { return strings.Fields(c.Labels[labelReplaces]) }

@@ -1,6 +1,7 @@
 package containers_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,5 +65,9 @@ func TestRecreateStopsNothingWhileATwinRuns(t *testing.T) {
 	run := r.ended(t, id, err)
 	if c := r.get(t, fresh); run.Status != actions.Failed || c.State != docker.Running || !c.Started.Equal(started) {
 		t.Errorf("the run is %s, and the container is %s since %v, not %v", run.Status, c.State, c.Started, started)
+	}
+	want := r.get(t, old).Name + " is running; stop it, and recreate again"
+	if !slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return strings.Contains(s.Error, want) }) {
+		t.Errorf("no step says %q: %+v", want, run.Steps)
 	}
 }

@@ -331,7 +331,10 @@ var found = map[string]string{
 		ben$ ringside containers recreate e1/db --image redis:8
 		aoi$ ringside containers rename e1/db spare
 		ben$ ringside runs resume EARLIER
-		it says spare is running; stop it`,
+		it says spare is running; stop it, and resume or roll back this run
+		aoi$ ringside containers stop e1/spare
+		ben$ ringside runs resume EARLIER
+		it succeeded`,
 	"a recreate is rolled back while an older container runs": `
 		aoi$ ringside containers recreate e1/db --image postgres:16.4
 		aoi$ ringside containers rename e1/KEPT older
