@@ -52,7 +52,7 @@ func breach(from, to string) string {
 	if below(t, "views/demo") && f != "" {
 		return "only main.go knows that there is a demo"
 	}
-	if f == "actions" && !below(t, "backends/base") && t != "backends/fleet" && t != "backends/watch" {
+	if f == "actions" && !below(t, "backends/base") && !below(t, "backends/fleet") && t != "backends/watch" {
 		return "the core knows no system"
 	}
 	if t == "" {

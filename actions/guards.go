@@ -242,7 +242,7 @@ func Fold(list []Finding) (out []Finding) {
 	at := map[Finding]int{}
 	subjects := map[int][]string{}
 	for _, f := range list {
-		key := f
+		key := f.WithoutAdvice()
 		key.Subject = ""
 		i, known := at[key]
 		if !known || f.Subject == "" || out[i].Subject == "" {

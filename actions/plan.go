@@ -251,6 +251,8 @@ type Finding struct {
 
 	Unchecked bool `json:"unchecked,omitempty"` // the guard could not see; see NotChecked
 	Predicate bool `json:"-"`                   // Text goes on from Subject as one sentence
+
+	Advice *Advice `json:"advice,omitempty"` // the command that Text recommends; see Advise
 }
 
 // NewFinding returns the finding with the given ID.

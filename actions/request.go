@@ -54,7 +54,7 @@ func (q Request) Open() bool { return q.State == Waiting || q.State == Approved 
 // Digest identifies all that the approver sees, and all that the plan is rebuilt from.
 func (q Request) Digest() string {
 	r := q.Run
-	text, _ := json.Marshal([]any{r.ID, r.Kind, r.Title, r.Params, r.Reason, r.Override, r.Targets, r.Findings, len(r.Earlier), q.Resumes, q.Places, q.Shown, outline(r.Steps)}) // plain data
+	text, _ := json.Marshal([]any{r.ID, r.Kind, r.Title, r.Params, r.Reason, r.Override, r.Targets, withoutAdvice(r.Findings), len(r.Earlier), q.Resumes, q.Places, q.Shown, outline(r.Steps)}) // plain data
 	return hash(string(text))
 }
 

@@ -1,0 +1,42 @@
+package actions
+
+import (
+	"slices"
+
+	"ringside/backends/fleet/advice"
+)
+
+// Advice is a command that a finding, a problem or an error recommends.
+type Advice = advice.Advice
+
+// Advise returns the finding with advice. Its text goes on with lead, and then the command line.
+func (f Finding) Advise(lead string, a *Advice) Finding {
+	f.Text += lead + a.String()
+	f.Advice = a
+	return f
+}
+
+// WithoutAdvice returns the finding in a form that == can compare. Text still has the command.
+func (f Finding) WithoutAdvice() Finding {
+	f.Advice = nil
+	return f
+}
+
+// withoutAdvice returns findings as a release that knows no advice reads them. A colleague with
+// such a release must arrive at the same digest of a request.
+func withoutAdvice(findings []Finding) []Finding {
+	findings = slices.Clone(findings)
+	for i, f := range findings {
+		findings[i] = f.WithoutAdvice()
+	}
+	return findings
+}
+
+// Advice returns the follow-up as a command.
+func (n Next) Advice() *Advice {
+	a := advice.Action(n.Action, n.Targets...)
+	for name, value := range n.Args {
+		a = a.With(name, value)
+	}
+	return a
+}

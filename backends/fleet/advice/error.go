@@ -1,0 +1,46 @@
+package advice
+
+import "fmt"
+
+// advisedError is an error whose text recommends commands.
+type advisedError struct {
+	error
+	advice []*Advice
+}
+
+func (e *advisedError) Unwrap() error { return e.error }
+
+func (e *advisedError) Advice() []*Advice { return e.advice }
+
+// Errorf is fmt.Errorf, but keeps each *Advice among args for Of.
+func Errorf(format string, args ...any) error {
+	err := &advisedError{error: fmt.Errorf(format, args...)}
+	for _, arg := range args {
+		if a, ok := arg.(*Advice); ok {
+			err.advice = append(err.advice, a)
+		}
+	}
+
+	if err.advice == nil {
+		return err.error
+	}
+	return err
+}
+
+// Of returns what an error and those that it wraps recommend, outermost first. An error type takes
+// part by having the method Advice.
+func Of(err error) (all []*Advice) {
+	if advised, ok := err.(interface{ Advice() []*Advice }); ok {
+		all = append(all, advised.Advice()...)
+	}
+
+	switch wrapper := err.(type) {
+	case interface{ Unwrap() error }:
+		all = append(all, Of(wrapper.Unwrap())...)
+	case interface{ Unwrap() []error }:
+		for _, inner := range wrapper.Unwrap() {
+			all = append(all, Of(inner)...)
+		}
+	}
+	return all
+}
