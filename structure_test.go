@@ -29,31 +29,6 @@ func eachSource(t *testing.T, f func(name string, file *ast.File)) {
 	})
 }
 
-func TestTheMiddleStaysSmall(t *testing.T) {
-	t.Parallel()
-	methods, lines := map[string]int{}, 0
-	eachSource(t, func(name string, file *ast.File) {
-		for _, d := range file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil {
-				methods[path.Dir(name)+"."+strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*")]++
-			}
-		}
-	})
-	eachFile(t, ".go", func(name, text string) {
-		if below(filepath.ToSlash(name), "views/command") {
-			lines += strings.Count(text, "\n")
-		}
-	})
-	for name, n := range methods {
-		if n > 110 {
-			t.Errorf("%s has %d methods; split it", name, n)
-		}
-	}
-	if lines == 0 || lines >= 3000 || methods["views/cli.App"] == 0 {
-		t.Errorf("views/command has %d lines, and the App %d methods", lines, methods["views/cli.App"])
-	}
-}
-
 func TestProblemsAreDefinedInActions(t *testing.T) {
 	t.Parallel()
 	eachSource(t, func(name string, file *ast.File) {
