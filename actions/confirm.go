@@ -52,3 +52,11 @@ func confirmation(p *Plan) Confirm {
 	}
 	return Confirm{Yes, "", all}
 }
+
+// AddFinding adds to a checked plan what only the caller can know, such as how the targets were
+// chosen. The plan may then need a stronger confirmation.
+func (p *Plan) AddFinding(f Finding) {
+	p.Findings = append([]Finding{f}, p.Findings...)
+	slices.SortStableFunc(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
+	p.Confirm = confirmation(p)
+}

@@ -57,6 +57,13 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
+func (s *Screen) HiddenMarks() (out []fleet.Target) {
+	for _, it := range s.list.HiddenMarks() {
+		out = append(out, it.Spec.Target())
+	}
+	return out
+}
+
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	it, ok := s.list.Current()
 	if !ok {

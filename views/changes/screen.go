@@ -90,6 +90,8 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
+func (s *Screen) HiddenMarks() []fleet.Target { return nil }
+
 func hostsOf(r *row, groups []*group) []fleet.Host {
 	return slices.DeleteFunc(slices.Clone(r.store.Hosts), func(h fleet.Host) bool {
 		return !slices.ContainsFunc(groups, func(g *group) bool { return slices.Contains(g.Hosts, h.Name) })

@@ -168,7 +168,7 @@ func offers(choices []actions.Choice, failed map[string]string) (items []kit.Ite
 func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
 	fields := make([]kit.Field, len(a.Args))
 	for i, x := range a.Args {
-		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(x.Name, "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag}
+		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(x.Name, "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, Exact: true}
 		if x.Suggest != nil {
 			f.Value = x.Suggest(m.o.Env, targets)
 		}
@@ -194,6 +194,7 @@ func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args
 
 // plan opens the plan dialog for an action.
 func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args) tea.Cmd {
+	hidden := m.room().HiddenMarks()
 	op := operation{
 		title: title(a, targets),
 		retitle: func(p *actions.Plan) string {
@@ -205,6 +206,9 @@ func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args
 		args: args,
 		build: func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
 			p, err := m.o.Registry.Build(ctx, m.o.Env, a.ID, targets, args)
+			if err == nil {
+				warnOfHidden(p, targets, hidden)
+			}
 			return p, nil, err
 		},
 		start: m.o.Runner.Start,
@@ -239,7 +243,7 @@ func (m *model) followUp(result any) tea.Cmd {
 }
 
 // spoken holds titles for actions whose verb is unclear without its parent command.
-var spoken = map[string]string{"power.on": "power on", "power.off": "power off", "power.force": "force off", "power.cycle": "power cycle", "sync.run": "sync"}
+var spoken = map[string]string{"power.on": "power on", "power.off": "power off", "power.force": "force off", "power.cycle": "power cycle", "power.restart": "reboot", "sync.run": "sync"}
 
 func title(a actions.Action, targets []fleet.Target) string {
 	verb := cmp.Or(spoken[a.ID], a.Verb)

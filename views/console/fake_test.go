@@ -31,6 +31,7 @@ var noon = time.Date(2026, 11, 23, 12, 4, 0, 0, time.UTC)
 type fakeScreen struct {
 	name      string
 	selection []fleet.Target
+	hidden    []fleet.Target
 	typing    bool
 	typed     string
 	did       []keymap.ID
@@ -66,6 +67,7 @@ func (s *fakeScreen) Restyle(screen.Look)             {}
 func (s *fakeScreen) Refresh(screen.Snapshot) tea.Cmd { s.refreshed++; return nil }
 func (s *fakeScreen) Cursor() *tea.Cursor             { return nil }
 func (s *fakeScreen) Selection() []fleet.Target       { return s.selection }
+func (s *fakeScreen) HiddenMarks() []fleet.Target     { return s.hidden }
 func (s *fakeScreen) Looking() map[string][]string    { return nil }
 func (s *fakeScreen) Show(subject string) tea.Cmd     { s.shown = subject; return nil }
 func (s *fakeScreen) Close()                          {}

@@ -1,12 +1,14 @@
 package console
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/changes"
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
@@ -60,6 +62,7 @@ type verb struct {
 	hint  string   // what to type after the verb
 	fits  func(*model, []fleet.Target) bool
 	start func(*model, []fleet.Target) tea.Cmd
+	loose bool // changes nothing in the fleet, so it also takes a host as an alert spells it
 }
 
 // verbs returns all actions and notes, with the words that operators use for them.
@@ -77,14 +80,14 @@ func (m *model) verbs() (out []verb) {
 	}
 	for _, n := range notes {
 		fits := func(m *model, targets []fleet.Target) bool { return n.why(m, targets) == "" }
-		out = append(out, verb{append([]string{n.verb}, n.words...), n.hint, fits, n.start})
+		out = append(out, verb{append([]string{n.verb}, n.words...), n.hint, fits, n.start, true})
 	}
 	return out
 }
 
 func actionVerb(a actions.Action) verb {
 	return verb{
-		words: []string{a.Verb},
+		words: []string{cmp.Or(spoken[a.ID], a.Verb), a.Verb},
 		hint:  a.Verb + ": add the " + a.Takes + "'s name",
 		fits:  func(_ *model, targets []fleet.Target) bool { return targets[0].Kind == a.Takes },
 		start: func(m *model, targets []fleet.Target) tea.Cmd {
@@ -104,23 +107,14 @@ func (m *model) direct(entries []entry, query string) (out []entry) {
 		out = append(out, entries[i])
 	}
 	word, rest, _ := strings.Cut(strings.TrimSpace(strings.ToLower(query)), " ")
-	var choices [][]fleet.Target
-	if selected := m.selection(); rest == "" && len(selected) > 0 {
-		choices = append(choices, selected)
-	}
-	found, _ = resolve(entries, rest)
-	for _, i := range found {
-		if !entries[i].secondary || len(found) == 1 {
-			choices = append(choices, []fleet.Target{entries[i].target})
-		}
-	}
+	choices, exact := m.targetsNamed(entries, strings.TrimSpace(rest))
 	var hints []entry
 	for _, v := range m.verbs() {
 		if !slices.Contains(v.words, word) {
 			continue
 		}
 		for _, targets := range choices {
-			if v.fits(m, targets) {
+			if (exact || v.loose) && v.fits(m, targets) {
 				out = append(out, newEntry(v.words[0]+" "+named(targets), "action", func(m *model) tea.Cmd { return v.start(m, targets) }))
 			}
 		}
@@ -129,6 +123,51 @@ func (m *model) direct(entries []entry, query string) (out []entry) {
 		}
 	}
 	return append(out, hints...)
+}
+
+// targetsNamed returns what the text after a verb may mean, and whether it says so exactly. No
+// text means the selection.
+func (m *model) targetsNamed(entries []entry, text string) (choices [][]fleet.Target, exact bool) {
+	if selected := m.selection(); text == "" && len(selected) > 0 {
+		return [][]fleet.Target{selected}, true
+	}
+	if unit, ok := m.unitNamed(text); ok {
+		choices = append(choices, []fleet.Target{unit})
+	}
+
+	found, how := resolve(entries, text)
+	exact = namesWhole(text, how)
+	namesAPart := strings.Contains(text, "/") && !strings.Contains(text, "://")
+	if namesAPart && !exact {
+		return choices, true
+	}
+
+	for _, i := range found {
+		if !entries[i].secondary || len(found) == 1 {
+			choices = append(choices, []fleet.Target{entries[i].target})
+		}
+	}
+	return choices, exact
+}
+
+// unitNamed returns the configured daemon that text names as HOST/UNIT.
+func (m *model) unitNamed(text string) (fleet.Target, bool) {
+	host, unit, ok := strings.Cut(text, "/")
+	if !ok {
+		return fleet.Target{}, false
+	}
+
+	for _, h := range m.o.Fleet.Hosts {
+		if !strings.EqualFold(h.Name, host) {
+			continue
+		}
+		for _, u := range m.o.Fleet.UnitsByHost()[h.Name] {
+			if strings.EqualFold(u.Name, unit) {
+				return changes.UnitTarget(h, u.Name), true
+			}
+		}
+	}
+	return fleet.Target{}, false
 }
 
 // seek implements "ringside open". The palette starts with the subject typed in, and

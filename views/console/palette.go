@@ -20,6 +20,7 @@ type entry struct {
 	title, note string
 	lower       string // lower-case search text
 	run         func(*model) tea.Cmd
+	verb        string // set for an action on the selection
 
 	// Set for items that a subject can refer to; see screen.Found.
 	target    fleet.Target
@@ -29,6 +30,18 @@ type entry struct {
 
 func newEntry(title, note string, run func(*model) tea.Cmd) entry {
 	return entry{title: title, note: note, lower: strings.ToLower(title + " " + note), run: run}
+}
+
+// actsOnOtherThan reports whether the entry is an action whose target only resembles the one in the
+// query: "restart db" must not offer to restart the selected db1.
+func (e entry) actsOnOtherThan(query string) bool {
+	if e.verb == "" {
+		return false
+	}
+
+	words := strings.Fields(strings.ToLower(query))
+	namesATarget := len(words) > 1 && !strings.HasPrefix(e.verb, strings.Join(words, " "))
+	return namesATarget && !strings.HasSuffix(strings.ToLower(e.title), " "+words[len(words)-1])
 }
 
 // paletteCache caches the entries built from the fleet and its state, so that opening the
@@ -68,9 +81,11 @@ func (m *model) fixedEntries() []entry {
 	if targets := m.selection(); len(targets) > 0 {
 		for _, a := range m.o.Registry.All(targets[0].Kind) {
 			if m.why(a, targets) == "" {
-				out = append(out, newEntry(title(a, targets), "action", func(m *model) tea.Cmd {
+				e := newEntry(title(a, targets), "action", func(m *model) tea.Cmd {
 					return m.act(screen.Act{Action: a.ID, Targets: targets})
-				}))
+				})
+				e.verb = cmp.Or(spoken[a.ID], a.Verb)
+				out = append(out, e)
 			}
 		}
 	}
@@ -159,6 +174,9 @@ func (p *palette) look() {
 	p.at, p.found = 0, direct
 	for _, i := range search(p.entries, p.query) {
 		e := p.entries[i]
+		if e.actsOnOtherThan(p.query) {
+			continue
+		}
 		if !slices.ContainsFunc(direct, func(d entry) bool { return d.title == e.title && d.target == e.target }) {
 			p.found = append(p.found, e)
 		}

@@ -92,3 +92,18 @@ func resolve(entries []entry, text string) (found []int, best fit) {
 	}
 	return found, best
 }
+
+// namesWhole reports whether a match used all of the text. What a loose match drops may name a
+// part of the target, as in sw021/swiftd and sw021:6200, or another target, as in sw021.osaka.
+func namesWhole(text string, how fit) bool {
+	s, text := parseSubject(text), strings.ToLower(strings.TrimSpace(text))
+	switch how {
+	case byName:
+		return text == s.text
+	case byID:
+		return true
+	case byHost:
+		return text == s.host
+	}
+	return false
+}

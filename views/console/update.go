@@ -226,12 +226,14 @@ func (m *model) habit(key string, scopes []keymap.Scope) tea.Cmd {
 func (m *model) paste(msg tea.PasteMsg) tea.Cmd {
 	top, text := m.top(), strings.TrimSpace(msg.Content) != ""
 	switch {
-	case !text || m.touring != nil || m.leaving || m.small():
+	case m.touring != nil || m.leaving || m.small():
 		return nil
 	case top != nil && top.Typing() && !m.early():
 		return m.dialogUpdate(len(m.dialogs)-1, msg)
 	case top == nil && m.room().Typing():
 		return m.room().Type(msg)
+	case !text:
+		return nil
 	}
 	return m.toast(screen.Toast{Text: "pasted text ignored: no text field is open here"})
 }

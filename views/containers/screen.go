@@ -207,6 +207,8 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 
 func (s *Screen) Selection() []fleet.Target { return targets(s.top().items()) }
 
+func (s *Screen) HiddenMarks() []fleet.Target { return targets(s.list().HiddenMarks()) }
+
 // Show jumps to a container, or to an engine's containers, given a target key.
 func (s *Screen) Show(subject string) tea.Cmd {
 	for len(s.places) > 1 {

@@ -98,6 +98,8 @@ func (s *Screen) Strip() screen.Strip {
 
 func (s *Screen) Selection() []fleet.Target { return nil }
 
+func (s *Screen) HiddenMarks() []fleet.Target { return nil }
+
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	r, ok := s.list.Current()
 	switch {

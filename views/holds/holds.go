@@ -151,6 +151,9 @@ func (s *Screen) release(items []*item) tea.Cmd {
 	const listed = 5
 	var all screen.Releases
 	var lines []string
+	if hidden := len(s.list.HiddenMarks()); hidden > 0 {
+		lines = append(lines, s.theme.Glyph.Warn+" the filter hides "+human.Count(hidden, "marked row"))
+	}
 	for i, it := range items {
 		if it.account != "" {
 			return screen.Error("only " + it.by + " can release the hold on " + it.Target.String())
@@ -174,6 +177,13 @@ func (s *Screen) Selection() (out []fleet.Target) {
 		if !slices.Contains(out, it.Target) {
 			out = append(out, it.Target)
 		}
+	}
+	return out
+}
+
+func (s *Screen) HiddenMarks() (out []fleet.Target) {
+	for _, it := range s.list.HiddenMarks() {
+		out = append(out, it.Target)
 	}
 	return out
 }

@@ -334,3 +334,5 @@ func (s *Screen) Selection() []fleet.Target {
 	}
 	return []fleet.Target{r.Target}
 }
+
+func (s *Screen) HiddenMarks() []fleet.Target { return nil }

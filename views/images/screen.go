@@ -122,6 +122,8 @@ func (s *Screen) Selection() []fleet.Target {
 	return targets(s.list.Items())
 }
 
+func (s *Screen) HiddenMarks() []fleet.Target { return targets(s.list.HiddenMarks()) }
+
 // prunable returns the shown items that are on reachable engines.
 func (s *Screen) prunable() []*stock.Item {
 	return slices.DeleteFunc(slices.Clone(s.list.Shown()), func(it *stock.Item) bool { return s.failed[it.Target.Scope] != nil })

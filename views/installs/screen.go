@@ -76,6 +76,15 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
+func (s *Screen) HiddenMarks() (out []fleet.Target) {
+	for _, g := range s.list.HiddenMarks() {
+		for _, h := range g.Hosts {
+			out = append(out, plans.Target(h.Spec))
+		}
+	}
+	return out
+}
+
 var acts = map[keymap.ID]string{keymap.Install: plans.RunID, keymap.RetryInstall: plans.RetryID, keymap.SkipStage: plans.SkipID, keymap.SetAside: plans.AsideID}
 
 func (s *Screen) Do(id keymap.ID) tea.Cmd {

@@ -95,6 +95,13 @@ func (s *Screen) Selection() []fleet.Target {
 	return byKind[fleet.KindHost]
 }
 
+func (s *Screen) HiddenMarks() (out []fleet.Target) {
+	for _, it := range s.list.HiddenMarks() {
+		out = append(out, it.Target)
+	}
+	return out
+}
+
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	m, ok := s.list.Current()
 	if s.open != nil {

@@ -15,6 +15,7 @@ type Field struct {
 	Help  string
 	Value string
 	Flag  bool
+	Exact bool               // the value goes into a plan: refuse it if it is not as given
 	Check func(string) error // nil accepts any text
 }
 
@@ -149,6 +150,10 @@ func (x *field) value() string {
 
 func (x *field) check() {
 	x.fault = ""
+	if err := x.input.Altered(); x.Exact && err != nil {
+		x.fault = err.Error()
+		return
+	}
 	if x.Check == nil {
 		return
 	}

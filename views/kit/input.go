@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
@@ -22,6 +23,9 @@ type Input struct {
 	theme *Theme
 	left  int // horizontal scroll offset, in columns
 	x     int // cursor column in the last View
+
+	altered   error // see Altered
+	lineEnded bool  // the last input was a paste that ended with a line break
 }
 
 // inputMost is the maximum length of typed or pasted input. It is large enough for any
@@ -55,6 +59,7 @@ func (i *Input) Value() string { return i.edit.Value() }
 
 // SetValue replaces the text, without truncating it, and moves the cursor to the end.
 func (i *Input) SetValue(v string) {
+	i.altered, i.lineEnded = checkOneLine(v), false
 	v = oneLine(v)
 	i.edit.CharLimit = max(inputMost, utf8.RuneCountInString(v))
 	i.edit.SetValue(v)
@@ -68,15 +73,63 @@ func (i *Input) Restyle(t *Theme) { i.theme = t }
 func (i *Input) Update(msg tea.Msg) tea.Cmd {
 	switch m := msg.(type) {
 	case tea.PasteMsg:
-		most := utf8.UTFMax * inputMost // ignore the rest without scanning it
-		msg = tea.PasteMsg{Content: oneLine(m.Content[:min(len(m.Content), most)])}
+		most := utf8.UTFMax * (inputMost + 1) // ignore the rest without scanning it
+		text := m.Content[:min(len(m.Content), most)]
+		if i.lineEnded && oneLine(text) != "" { // a paste may arrive in pieces
+			text = "\n" + text
+		}
+		i.noteAlteration(text)
+		msg = tea.PasteMsg{Content: oneLine(text)}
 	case tea.KeyPressMsg:
+		i.noteAlteration(m.Text)
 		m.Text = oneLine(m.Text)
 		msg = m
 	default:
 		return nil
 	}
+
 	i.edit, _ = i.edit.Update(msg)
+	if i.Value() == "" {
+		i.altered, i.lineEnded = nil, false
+	}
+	return nil
+}
+
+// Altered returns an error if the field could not keep its text as it was given. That does a
+// search no harm, but such text must not be executed. The error stays until the field is emptied,
+// since no smaller edit proves that the user has seen the difference.
+func (i *Input) Altered() error { return i.altered }
+
+var (
+	errLines     = errors.New("several lines were pasted; ctrl+u clears")
+	errInvisible = errors.New("has a tab or hidden character; ctrl+u clears")
+	errTooLong   = fmt.Errorf("longer than %d characters; ctrl+u clears", inputMost)
+)
+
+// noteAlteration records what the field will lose of text that is about to be inserted.
+func (i *Input) noteAlteration(text string) {
+	i.lineEnded = strings.TrimRight(text, "\r\n") != text
+	textFollows := i.edit.Position() < utf8.RuneCountInString(i.Value())
+	switch {
+	case i.altered != nil:
+	case utf8.RuneCountInString(i.Value()+oneLine(text)) > i.edit.CharLimit:
+		i.altered = errTooLong
+	case i.lineEnded && textFollows:
+		i.altered = errLines
+	default:
+		i.altered = checkOneLine(text)
+	}
+}
+
+// checkOneLine returns an error if oneLine would remove more than the line break at the end.
+func checkOneLine(text string) error {
+	text = strings.TrimRight(text, "\r\n")
+	switch {
+	case strings.ContainsAny(text, "\r\n"):
+		return errLines
+	case oneLine(text) != text:
+		return errInvisible
+	}
 	return nil
 }
 

@@ -154,9 +154,9 @@ func (m *Menu) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 		}
 	}
 	if m.o.Filter {
-		before := m.input.Value()
+		before, altered := m.input.Value(), m.input.Altered()
 		m.input.Update(msg)
-		if m.input.Value() != before {
+		if m.input.Value() != before || m.input.Altered() != altered {
 			m.filter()
 			m.cursor, m.top = 0, 0
 		}
@@ -209,6 +209,9 @@ func (m *Menu) filter() {
 	if query != "" {
 		if m.o.Typed != nil && !slices.ContainsFunc(m.items[:m.known], func(it Item) bool { return it.Title == query }) {
 			m.items[m.known] = m.o.Typed(query)
+			if err := m.input.Altered(); err != nil {
+				m.items[m.known].Why = err.Error()
+			}
 			m.rows, m.shown = append(m.rows, menuRow{}), append(m.shown, match{item: m.known})
 		}
 		for _, f := range fuzzy.FindFrom(query, titles(m.items[:m.known])) {

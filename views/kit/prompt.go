@@ -13,6 +13,7 @@ type Prompt struct {
 // PromptOptions configures a prompt's text and callbacks.
 type PromptOptions struct {
 	Title, Hint, Value string
+	Exact              bool                               // the line will be executed: refuse it if it is not as given
 	Live               func(line string)                  // called on every change; may be nil
 	Enter              func(line string) (tea.Cmd, error) // accepts or rejects the line
 	Esc                func()                             // called on cancel; may be nil
@@ -41,6 +42,9 @@ func (p *Prompt) Key(msg tea.Msg) tea.Cmd {
 	if k, ok := msg.(tea.KeyPressMsg); ok {
 		switch k.String() {
 		case "enter":
+			if p.err = p.refusal(); p.err != nil {
+				return nil
+			}
 			cmd, err := p.o.Enter(p.input.Value())
 			if p.err = err; err == nil {
 				p.input = nil
@@ -54,13 +58,20 @@ func (p *Prompt) Key(msg tea.Msg) tea.Cmd {
 			return nil
 		}
 	}
-	p.err = nil
 	before := p.input.Value()
 	cmd := p.input.Update(msg)
+	p.err = p.refusal()
 	if v := p.input.Value(); v != before && p.o.Live != nil {
 		p.o.Live(v)
 	}
 	return cmd
+}
+
+func (p *Prompt) refusal() error {
+	if !p.o.Exact {
+		return nil
+	}
+	return p.input.Altered()
 }
 
 // Line draws the prompt in w columns. If the prompt is closed, Line returns the fallback

@@ -60,10 +60,11 @@ func newScreen(find func(host string) (controller, bool)) *Screen {
 }
 
 // Name implements screen.Screen, as do the methods below.
-func (s *Screen) Name() string              { return "power" }
-func (s *Screen) Selection() []fleet.Target { return targets(s.selected()) }
-func (s *Screen) Turn(int) tea.Cmd          { return nil }
-func (s *Screen) Close()                    { s.leave() }
+func (s *Screen) Name() string                { return "power" }
+func (s *Screen) Selection() []fleet.Target   { return targets(s.selected()) }
+func (s *Screen) HiddenMarks() []fleet.Target { return targets(s.list.HiddenMarks()) }
+func (s *Screen) Turn(int) tea.Cmd            { return nil }
+func (s *Screen) Close()                      { s.leave() }
 
 func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{"Hosts"}, Over: s.detail != nil}

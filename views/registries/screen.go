@@ -121,6 +121,20 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
+func (s *Screen) HiddenMarks() (out []fleet.Target) {
+	if s.tab == syncsPage {
+		for _, it := range s.pairs.HiddenMarks() {
+			out = append(out, it.Target)
+		}
+		return out
+	}
+
+	for _, it := range s.tags.HiddenMarks() {
+		out = append(out, s.places(it)...)
+	}
+	return out
+}
+
 // Do handles a key.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if s.wanted != "" { // the subject has not appeared yet, so the cursor is elsewhere

@@ -300,6 +300,8 @@ func (s *Screen) Cursor() *tea.Cursor { return s.list.Cursor() }
 // Selection returns nil, since runs are not action targets.
 func (s *Screen) Selection() []fleet.Target { return nil }
 
+func (s *Screen) HiddenMarks() []fleet.Target { return nil }
+
 func (s *Screen) Looking() map[string][]string { return nil }
 
 // Show opens the run with the given ID, or the list if id is empty.

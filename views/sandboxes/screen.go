@@ -65,6 +65,13 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
+func (s *Screen) HiddenMarks() (out []fleet.Target) {
+	for _, it := range s.list.HiddenMarks() {
+		out = append(out, it.Target())
+	}
+	return out
+}
+
 var acts = map[keymap.ID]string{keymap.ExtendSandbox: plans.ExtendID, keymap.SandboxDone: plans.DoneID, keymap.SleepSandbox: plans.SleepID, keymap.DropSandbox: plans.DropID}
 
 func (s *Screen) Do(id keymap.ID) tea.Cmd {

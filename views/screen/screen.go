@@ -76,6 +76,8 @@ type Screen interface {
 	// Selection returns the targets for an action: the marked rows, or else the row under
 	// the cursor.
 	Selection() []fleet.Target
+	// HiddenMarks returns the targets of the marked rows that the filter hides. A plan warns of them.
+	HiddenMarks() []fleet.Target
 	// Looking returns the visible subjects by source, so that sources can read them in more
 	// detail.
 	Looking() map[string][]string

@@ -90,6 +90,13 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
+func (s *Screen) HiddenMarks() (out []fleet.Target) {
+	for _, it := range s.list.HiddenMarks() {
+		out = append(out, it.target())
+	}
+	return out
+}
+
 // Do handles a key binding.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if s.wanted != "" {

@@ -141,16 +141,27 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 
 // Selection returns the hosts of the marked nodes, or of the node under the cursor. Actions
 // apply to hosts, not nodes.
-func (s *Screen) Selection() (out []fleet.Target) {
+func (s *Screen) Selection() []fleet.Target {
 	if !s.onDisks() {
 		return s.hosts(s.selected())
 	}
-	for _, d := range s.disks.Items() {
+	return s.devices(s.disks.Items())
+}
+
+func (s *Screen) devices(disks []*disk) (out []fleet.Target) {
+	for _, d := range disks {
 		if c := s.o.Cluster; !d.stray {
 			out = append(out, fleet.Target{Kind: fleet.KindDevice, Scope: c.Name, Name: d.Label(), Site: c.Site, Environment: c.Environment})
 		}
 	}
 	return out
+}
+
+func (s *Screen) HiddenMarks() []fleet.Target {
+	if s.onDisks() {
+		return s.devices(s.disks.HiddenMarks())
+	}
+	return s.hosts(views(s.nodes.HiddenMarks()))
 }
 
 func (s *Screen) onDisks() bool { return s.detail == nil && s.tab == disksPage }

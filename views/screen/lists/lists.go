@@ -299,6 +299,9 @@ func (l *List[S, T]) Items() []T {
 // Marked returns the marked items, including those hidden by the filter.
 func (l *List[S, T]) Marked() []T { return slices.Clone(l.marked) }
 
+// HiddenMarks returns the marked items that the filter hides.
+func (l *List[S, T]) HiddenMarks() []T { return slices.DeleteFunc(l.Marked(), l.filter.Match) }
+
 // IsMarked reports whether an item is marked.
 func (l *List[S, T]) IsMarked(it T) bool { return l.table.Marked(it.Key()) }
 

@@ -132,6 +132,13 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
+func (s *Screen) HiddenMarks() (out []fleet.Target) {
+	for _, it := range s.list.HiddenMarks() {
+		out = append(out, it.Target)
+	}
+	return out
+}
+
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	switch {
 	case id == keymap.Copy:
