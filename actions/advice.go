@@ -9,7 +9,7 @@ import (
 // Advice is a command that a finding, a problem or an error recommends.
 type Advice = advice.Advice
 
-// Advise returns the finding with advice. Its text goes on with lead, and then the command line.
+// Advise returns the finding with advice. Its text continues with lead, and then the command line.
 func (f Finding) Advise(lead string, a *Advice) Finding {
 	f.Text += lead + a.String()
 	f.Advice = a

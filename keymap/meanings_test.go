@@ -32,6 +32,7 @@ var meanings = []struct {
 	{"force off", "F", destroys, []ID{ActForce}},
 	{"reset", "R", destroys, []ID{ActReset}},
 	{"pause", "Z", destroys, []ID{ActPause, SleepSandbox}},
+	{"follow advice", "J", destroys, []ID{FollowAdvice}},
 
 	{"start", "U", changes, []ID{ActStart, ActOn, StartInstance}},
 	{"create", "ctrl+n", changes, []ID{NewSandbox, NewEndpoint}},

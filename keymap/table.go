@@ -49,6 +49,7 @@ const (
 	HomeService   Scope = "home: services"
 	HomeSync      Scope = "home: syncs"
 	HomeProblem   Scope = "home: problems"
+	HomeAdvice    Scope = "home: problems with advice"
 )
 
 // ScopeSets lists the sets of scopes that are active together, innermost first. Global is
@@ -92,7 +93,7 @@ var ScopeSets = [][]Scope{
 	{Run, Movement},
 	{Request, Run, Movement},
 	{Holds, List, Movement, Pages},
-	{HomeProblem, HomeContainer, HomeHost, HomeService, HomeSync, HomeActs, Home, Movement},
+	{HomeAdvice, HomeProblem, HomeContainer, HomeHost, HomeService, HomeSync, HomeActs, Home, Movement},
 }
 
 // Binding IDs.
@@ -226,9 +227,10 @@ const (
 	RollbackRun   ID = "run.rollback"
 	ReviewRequest ID = "run.review"
 
-	Hold        ID = "hold"
-	Release     ID = "hold.release"
-	Acknowledge ID = "acknowledge"
+	Hold         ID = "hold"
+	Release      ID = "hold.release"
+	Acknowledge  ID = "acknowledge"
+	FollowAdvice ID = "follow_advice"
 )
 
 // GoTo returns the ID of the binding that opens a room.
@@ -422,6 +424,7 @@ var Table = []Binding{
 	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 
 	{Acknowledge, HomeProblem, []string{"!"}, "ack", "acknowledge this problem", 32},
+	{FollowAdvice, HomeAdvice, []string{"J"}, "fix", "plan the recommended action", 15},
 
 	{Acts, HomeActs, []string{"a"}, "actions", "show actions for the selected item", 30},
 

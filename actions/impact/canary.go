@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -26,7 +27,8 @@ func canaryProblem(s *Service) (p Problem, ok bool) {
 	r, _ := s.Colour(share.To).Release()
 	p = Problem{ID: "service/canary/" + s.Name, Severity: Warning, System: "services", Subject: s.Target(),
 		Text: fmt.Sprintf("%d %% of users are on the canary %s", share.Percent, strings.TrimSpace(string(share.To)+" "+r.Version)),
-		Why:  "no run in this ledger is watching it", Do: "ringside rollback " + s.Name + " ends it at once"}
+		Why:  "no run in this ledger is watching it"}
+	p.Advise("%s ends it at once", advice.Action("service.rollback", s.Target()))
 	if s.Unfinished != "" {
 		p.Severity, p.Text = Critical, p.Text+", and nothing watches it"
 		p.Why, p.Do = "run "+s.Unfinished+" was interrupted", p.Do+", or resume that run"

@@ -8,6 +8,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -64,7 +65,7 @@ func engine(out []Problem, e fleet.Engine, entry watch.Entry, facts *docker.Fact
 	case entry.Err != nil:
 		p := about("unreachable")
 		p.Severity, p.Text, p.Why, p.Since = Critical, "no answer", entry.Err.Error(), entry.Since
-		p.Do = "Ringside keeps retrying; run ringside check to test the connection"
+		p.Advise("Ringside keeps retrying; run %s to test the connection", advice.Command("check"))
 		if bound.Of(entry.Err) != nil {
 			p.Text = "invalid responses"
 		}

@@ -27,6 +27,7 @@ func Endpoints(targets []endpoint.Target, state *watch.State) (out []Problem) {
 				break
 			}
 			p.ID, p.Text, p.Do, p.Severity = t.Source()+"/"+f.Kind, f.Text, f.Fix, Warning
+			p.Advice = f.Advice
 			if slices.ContainsFunc(out, func(q Problem) bool { return q.ID == p.ID }) {
 				p.ID += "/" + f.At[0].String()
 			}

@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
@@ -93,7 +94,7 @@ func StartedOnHold(reports []*HostReport, heldSince map[string]time.Time) []*Hos
 			since, held := heldSince[r.Name+"/"+u.Name]
 			if started := r.Entry.At.Add(-u.Age); held && u.Life() != 0 && !u.Started.IsZero() && started.After(since) {
 				r.Findings = append(slices.Clone(r.Findings), survey.Finding{Kind: survey.KindUnit, Key: u.Name + "/started-on-hold", Level: survey.Warning,
-					Text: u.Name + " was started while on hold", Do: "stop it with ringside units stop, or release the hold", Since: started})
+					Text: u.Name + " was started while on hold", Do: "release the hold, or stop it", Advice: advice.Action("units.stop", u.Target(r.Host)), Since: started})
 				slices.SortStableFunc(r.Findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
 			}
 		}
@@ -118,7 +119,7 @@ func noAnswer(r *HostReport, state *watch.State, now time.Time) survey.Finding {
 }
 
 // HostGroup is a finding and the hosts that share it. Detail and Do come from the first
-// host.
+// host; Advice covers them all.
 type HostGroup struct {
 	survey.Finding
 	ID    string
@@ -170,7 +171,13 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 				if g.Rack != "" {
 					g.Do = fmt.Sprintf("%d hosts in rack %s lost the same leg: check its switch", inRack[k], g.Rack)
 				}
+				if f.Advice != nil {
+					g.Advice = advice.Action(f.Advice.Action) // the group's own, for the targets of all its hosts
+				}
 				groups[k], out = g, append(out, g)
+			}
+			if g.Advice != nil && f.Advice != nil {
+				g.Advice.Targets = append(g.Advice.Targets, f.Advice.Targets...)
 			}
 			g.Hosts, g.Since = append(g.Hosts, r), earlier(g.Since, f.Since)
 		}
@@ -189,7 +196,7 @@ func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem
 			continue
 		}
 		first := g.Hosts[0]
-		p := Problem{ID: g.ID, former: g.former, Severity: Warning, System: "hosts", Text: g.Text, Why: cmp.Or(g.Detail, "read over SSH"), Do: g.Do, Since: g.Since, Scope: first.Entry.Source,
+		p := Problem{ID: g.ID, former: g.former, Severity: Warning, System: "hosts", Text: g.Text, Why: cmp.Or(g.Detail, "read over SSH"), Do: g.Fix(), Advice: g.Advice, Since: g.Since, Scope: first.Entry.Source,
 			Subject: fleet.Target{Kind: KindHosts, Name: g.Names(), Site: first.Site, Environment: first.Environment}}
 		if g.Level == survey.Critical {
 			p.Severity = Critical

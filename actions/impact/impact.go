@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Severity is how serious a problem is.
@@ -35,12 +36,19 @@ type Problem struct {
 	Acked    string    // "acknowledged by mika: disk ordered"; "" if unacknowledged
 	Scope    string    // the source that reported it, if different from its subject; see Onset
 
+	Advice *advice.Advice // the command that Do recommends, or nil
+
 	dark   []string // hosts that this problem leaves without power
 	former string   // the ID that earlier releases stored in acknowledgements, if it differs
 }
 
 // Is reports whether a stored ID means this problem.
 func (p Problem) Is(id string) bool { return id == p.ID || id != "" && id == p.former }
+
+// Advise sets Do, and keeps the advice among args.
+func (p *Problem) Advise(format string, args ...any) {
+	p.Do, p.Advice = advice.Sprintf(format, args...)
+}
 
 // Line returns Text, marked if the problem is acknowledged.
 func (p Problem) Line() string {

@@ -12,6 +12,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
 )
@@ -190,27 +191,33 @@ func Overdue(in cloud.Instance, now time.Time) bool {
 func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem) {
 	for _, c := range fleet.Clouds.Of(f) {
 		list, e := Instances(s, c.Name)
-		add := func(id, text, why, do string, since time.Time) {
-			out = append(out, Problem{ID: "instances/" + c.Name + "/" + id, System: "instances", Severity: Warning, Text: text, Why: why, Do: do, Since: since, Scope: e.Source,
+		add := func(id, text, why string, since time.Time) *Problem {
+			out = append(out, Problem{ID: "instances/" + c.Name + "/" + id, System: "instances", Severity: Warning, Text: text, Why: why, Since: since, Scope: e.Source,
 				Subject: fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment}})
+			return &out[len(out)-1]
 		}
 		if e.Err != nil {
-			add("unread", "cannot list its instances", fleet.Reason(e.Err), "run: ringside check", e.Since)
+			add("unread", "cannot list its instances", fleet.Reason(e.Err), e.Since).Advise("run: %s", advice.Command("check"))
 			continue
 		}
 		if list.Missing != "" {
-			add("partial", "its list of instances is incomplete", list.Missing, "see which are unknown: ringside instances list state:unknown", time.Time{})
+			add("partial", "its list of instances is incomplete", list.Missing, time.Time{}).Advise("see which are unknown: %s", advice.Command("instances list", "state:unknown"))
 		}
 		for _, kind := range []struct {
 			id, one, several, do string
 			wanted               func(cloud.Instance) bool
 		}{
 			{"error", "has failed", "have failed", "see the fault on the Instances page", func(in cloud.Instance) bool { return in.State == cloud.Failed }},
-			{"unowned", "has no owner", "have no owner", "set one: ringside instances assign NAME --owner WHO", func(in cloud.Instance) bool { return Unowned(in) }},
+			{"unowned", "has no owner", "have no owner", "set one", func(in cloud.Instance) bool { return Unowned(in) }},
 			{"overdue", "runs past its end date", "run past their end date", "ask the owner, then stop it or extend the date", func(in cloud.Instance) bool { return Overdue(in, now) && sandbox.OfInstance(in) == nil }},
 		} {
 			if names := namesOf(list.Items, kind.wanted); names != nil {
-				add(kind.id, many(len(names), "instance "+kind.one, "instances "+kind.several), some(names), kind.do, time.Time{})
+				p := add(kind.id, many(len(names), "instance "+kind.one, "instances "+kind.several), some(names), time.Time{})
+				p.Do = kind.do
+				if kind.id == "unowned" { // one at a time, since their owners may differ
+					first := list.Items[slices.IndexFunc(list.Items, Unowned)]
+					p.Advise("%s: %s", kind.do, advice.Action("instance.assign", cloud.TargetOf(c, first)).Needing("owner"))
+				}
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Lingering describes an idle colour that is still running although nobody needs it.
@@ -18,12 +19,14 @@ type Lingering struct {
 // leftovers returns the problems with containers that users no longer reach. The live colour
 // must be up: otherwise the idle one may be the way back.
 func leftovers(s *Service) (out []Problem) {
+	cure := advice.Action("service.retire", s.Target())
+	retire := cure.String()
 	add := func(what string, since time.Time, text, why, do string) {
-		out = append(out, Problem{ID: "service/" + what + "/" + s.Name, Severity: Warning, System: "services", Subject: s.Target(), Since: since, Text: text, Why: why, Do: do})
+		out = append(out, Problem{ID: "service/" + what + "/" + s.Name, Severity: Warning, System: "services", Subject: s.Target(), Since: since, Text: text, Why: why, Do: do, Advice: cure})
 	}
 	if idle := s.Colour(s.Live.Other()); idle.Lingers != nil {
 		r, _ := idle.Release()
-		name, retire := strings.TrimSpace(string(idle.Colour)+" "+r.Version), "ringside retire "+s.Name
+		name := strings.TrimSpace(string(idle.Colour) + " " + r.Version)
 		const twice = "; any scheduler or worker in it runs as well"
 		if idle.Lingers.Failed {
 			add("refused", idle.Lingers.Since, name+" failed its gate and is still running: "+retire, "it gets no users"+twice, retire+" removes it, or deploy another release")
@@ -42,7 +45,7 @@ func leftovers(s *Service) (out []Problem) {
 	}
 	if len(rivals) > 0 {
 		add("rivals", time.Time{}, "a reboot may bring back a replaced release", "replaced, but still with a restart policy: "+human.Few(rivals, 3),
-			"the next deploy fixes this, and so does ringside retire "+s.Name)
+			"the next deploy fixes this, and so does "+retire)
 	}
 	return out
 }

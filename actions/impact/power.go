@@ -8,6 +8,7 @@ import (
 
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -69,6 +70,7 @@ type hostRule struct {
 	many     func(*host) string // for several hosts, shown after the count; nil means use the text field
 	why      func(*host) string
 	do       string
+	advice   *advice.Advice // the command in do
 	since    func(*host) time.Time
 	kind     func(*host) string // hosts of the same kind are grouped; nil groups all
 	by       grouping
@@ -95,13 +97,15 @@ const (
 	overdueAfter = 10 * time.Minute
 )
 
+var checkConnections = advice.Command("check")
+
 // hostRules holds groups of rules. Only the first match in each group is reported.
 var hostRules = [][]hostRule{
 	{
 		{name: "unreachable", severity: Warning, holds: unreachable,
 			text: func(l *host) string { return troubleWords(l).one }, many: func(l *host) string { return troubleWords(l).many },
 			kind: func(l *host) string { return string(trouble(l.entry.Err)) },
-			why:  whySilent, do: "run ringside check", since: func(l *host) time.Time { return l.entry.Since }},
+			why:  whySilent, do: "run " + checkConnections.String(), advice: checkConnections, since: func(l *host) time.Time { return l.entry.Since }},
 		{name: "stale", severity: Warning, holds: func(l *host) bool { age, ok := l.entry.Age(l.now); return ok && age > 2*StaleAfter },
 			text: func(*host) string { return "no updates from the BMC" }, many: func(*host) string { return "BMCs stopped reporting" },
 			why: func(*host) string { return "the last update is old, but there was no error" }, do: "press r to refresh",

@@ -10,6 +10,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
 )
@@ -94,7 +95,7 @@ func syncTrouble(f *fleet.Fleet, spec fleet.Sync, entry watch.Entry, facts *regi
 	case entry.Err != nil:
 		p.ID, p.Severity, p.Since = "registry/unread/"+spec.Name, Warning, entry.Since
 		p.Text, p.Why = "cannot be compared: "+reason(entry.Err), entry.Err.Error()
-		p.Do = "Ringside keeps retrying; run ringside check to test both registries"
+		p.Advise("Ringside keeps retrying; run %s to test both registries", advice.Command("check"))
 	case facts != nil && SyncStale(facts, now):
 		p.ID, p.Severity, p.Since = "registry/stale/"+spec.Name, Warning, facts.Swept
 		p.Text, p.Why = "not compared recently", "the last comparison finished at "+facts.Swept.Local().Format(time.TimeOnly)

@@ -8,6 +8,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Role is a container of a job, a worker or a singleton.
@@ -137,9 +138,10 @@ func roleProblems(s *Service) (out []Problem) {
 			}
 		}
 	}
+	show := advice.Command("services show", s.Name)
 	add := func(id string, severity Severity, text, why string) {
 		out = append(out, Problem{ID: "service/" + id + "/" + s.Name, Severity: severity, System: "services", Subject: s.Target(), Text: text, Why: why,
-			Do: "if a swap or rollback did not finish, resume it; see ringside services show " + s.Name})
+			Do: "if a swap or rollback did not finish, resume it; see " + show.String(), Advice: show})
 	}
 	if down != nil {
 		add("role-down", Critical, "work is not being done: "+some(down), "it belongs to live "+string(s.Live))

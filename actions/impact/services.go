@@ -10,6 +10,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 	"ringside/backends/watch"
 )
@@ -396,18 +397,24 @@ func ServiceProblems(list []Service) (out []Problem) {
 		about := func(what string, severity Severity, text, why, do string) {
 			out = append(out, Problem{ID: "service/" + what + "/" + svc.Name, Severity: severity, System: "services", Subject: svc.Target(), Text: text, Why: why, Do: do})
 		}
+		settle := advice.Action("service.settle", svc.Target())
+		unsettled := func(what, text, why, do string) {
+			about(what, Critical, text, why, do)
+			out[len(out)-1].Advice = settle
+		}
+
 		read := 0
 		for _, p := range svc.Proxies {
 			switch {
 			case p.Missed != "":
-				about("late/"+p.Name, Critical, fmt.Sprintf("proxy %s may still send users to %s, not %s", p.Name, p.Missed.Other(), p.Missed),
-					"it was unreachable during the swap", "Ringside will switch it once it answers, or run: ringside services settle "+svc.Name)
+				unsettled("late/"+p.Name, fmt.Sprintf("proxy %s may still send users to %s, not %s", p.Name, p.Missed.Other(), p.Missed),
+					"it was unreachable during the swap", "Ringside will switch it once it answers, or run: "+settle.String())
 			case p.Err != nil:
 				out = append(out, Problem{ID: "service/proxy/" + svc.Name + "/" + p.Name, Severity: Warning, System: "services", Subject: svc.Target(),
 					Text: "proxy " + p.Name + " does not answer", Why: p.Err.Error(), Do: "Ringside keeps retrying; users may still be served"})
 			case p.View != nil && !p.View.Agrees():
-				about("half/"+p.Name, Critical, fmt.Sprintf("reloading proxy %s would switch users from %s to %s", p.Name, orName(p.View.Live, p.View.LiveName), orName(p.View.Kept, p.View.KeptName)),
-					"its running config and saved config differ", "ringside services settle "+svc.Name+" saves the live colour")
+				unsettled("half/"+p.Name, fmt.Sprintf("reloading proxy %s would switch users from %s to %s", p.Name, orName(p.View.Live, p.View.LiveName), orName(p.View.Kept, p.View.KeptName)),
+					"its running config and saved config differ", settle.String()+" saves the live colour")
 			}
 			if p.View != nil {
 				read++
@@ -420,7 +427,7 @@ func ServiceProblems(list []Service) (out []Problem) {
 			continue
 		}
 		if slices.ContainsFunc(svc.Proxies, func(p ProxyState) bool { return p.View.Unknown() }) {
-			about("live", Critical, "the live colour is unknown", svc.Why, "ringside services settle "+svc.Name+" reloads the proxy")
+			unsettled("live", "the live colour is unknown", svc.Why, settle.String()+" reloads the proxy")
 			continue
 		}
 		if svc.Headless() && (svc.Live == "" || svc.Colour(svc.Live).Empty()) {

@@ -55,6 +55,12 @@ func (l *cluster) add(id string, s Severity, since time.Time, text, why, do stri
 		Subject: ClusterTarget(l.o.Cluster), Text: text, Why: why, Do: do, Since: since})
 }
 
+// adviseCheck ends the Do of the newest problem with the command that tests the connections.
+func (l *cluster) adviseCheck() {
+	p := &l.out[len(l.out)-1]
+	p.Advise("%s %s", p.Do, checkConnections)
+}
+
 // on records a problem on one node.
 func (l *cluster) on(n *swift.NodeView, id string, s Severity, since time.Time, text, why, do string) {
 	l.add(id+"/"+n.Name, s, since, text, why, do)

@@ -34,11 +34,12 @@ func deafProxies(l *cluster) {
 		}
 	}
 	if l.o.APIErr != nil && (len(l.o.Proxies) == 0 || l.o.Proxies[0].State == swift.Up) {
-		text, do := "API requests fail", "check the proxy's log, and that it can reach memcached"
 		if t := swift.TroubleOf(l.o.APIErr); t == swift.BadLogin || t == swift.NoSecret {
-			text, do = "API login refused", "check the cluster's auth: settings, then run ringside check"
+			l.add("api", Warning, l.o.APISince, "API login refused", l.o.APIErr.Error(), "check the cluster's auth: settings, then run")
+			l.adviseCheck()
+		} else {
+			l.add("api", Warning, l.o.APISince, "API requests fail", l.o.APIErr.Error(), "check the proxy's log, and that it can reach memcached")
 		}
-		l.add("api", Warning, l.o.APISince, text, l.o.APIErr.Error(), do)
 	}
 }
 

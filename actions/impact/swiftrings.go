@@ -12,9 +12,11 @@ func unreadRings(l *cluster) {
 	switch o := l.o; {
 	case o.Rings == nil && o.RingsErr == nil: // not read yet
 	case o.Rings == nil:
-		l.add("rings", Critical, time.Time{}, "cluster state unknown: cannot read its rings", o.RingsErr.Error(), "check clusters: in the configuration, then run ringside check")
+		l.add("rings", Critical, time.Time{}, "cluster state unknown: cannot read its rings", o.RingsErr.Error(), "check clusters: in the configuration, then run")
+		l.adviseCheck()
 	case o.RingsErr != nil:
-		l.add("rings", Warning, time.Time{}, "cannot reload its rings; using the last good ones", o.RingsErr.Error(), "run ringside check")
+		l.add("rings", Warning, time.Time{}, "cannot reload its rings; using the last good ones", o.RingsErr.Error(), "run")
+		l.adviseCheck()
 	default:
 		for _, b := range o.Rings.Broken {
 			severity, text := Warning, b.Name+" cannot be read here"

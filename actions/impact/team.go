@@ -7,6 +7,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // TeamProblems returns what needs attention in a team: a database that is gone, requests that wait for
@@ -26,9 +27,11 @@ func TeamProblems(s actions.TeamState, now time.Time) (out []Problem) {
 			Why: "the request expires at " + q.Expires.Local().Format(time.TimeOnly)}
 		switch {
 		case q.State == actions.Waiting && !q.Mine:
-			p.Text, p.Do = "asks for approval: "+q.Record().Title, "ringside runs approve "+q.ID
+			p.Text = "asks for approval: " + q.Record().Title
+			p.Advise("%s", advice.Command("runs approve", q.ID))
 		case q.State == actions.Approved && q.Mine:
-			p.Text, p.Do = "approved by "+q.Approver+": "+q.Record().Title, "ringside runs start "+q.ID
+			p.Text = "approved by " + q.Approver + ": " + q.Record().Title
+			p.Advise("%s", advice.Command("runs start", q.ID))
 		default:
 			continue
 		}

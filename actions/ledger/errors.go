@@ -18,9 +18,9 @@ func (v newerError) Error() string {
 		int(v), len(migrations))
 }
 
-// advice maps SQLite primary result codes (https://www.sqlite.org/rescode.html) to suggested
+// remedies maps SQLite primary result codes (https://www.sqlite.org/rescode.html) to suggested
 // fixes.
-var advice = map[int]string{
+var remedies = map[int]string{
 	sqlite3.SQLITE_BUSY:     "locked by another console; retry",
 	sqlite3.SQLITE_FULL:     "the disk is full: free some space and try again",
 	sqlite3.SQLITE_IOERR:    "disk error: check free space and the kernel log",
@@ -38,7 +38,7 @@ func (l *Ledger) wrap(doing string, err error) error {
 	if code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB {
 		return broken{fmt.Errorf("ledger %s is damaged (%w): quit every ringside, move the file away with its -wal and -shm files (mv %[1]s %[1]s.damaged), and start again; its history stays in the moved file", l.path, err)}
 	}
-	if a, ok := advice[code]; ok {
+	if a, ok := remedies[code]; ok {
 		return broken{fmt.Errorf("ledger %s: %s: %w; %s", l.path, doing, err, a)}
 	}
 	return fmt.Errorf("ledger %s: %s: %w", l.path, doing, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet/advice"
 )
 
 // Run returns the run with the given ID or unique ID prefix, including saved logs.
@@ -192,7 +193,7 @@ func each(ctx context.Context, q querier, row func(scan func(...any) error) erro
 var ErrUnknownRun = errors.New("unknown run")
 
 func unknown(id string) error {
-	return fmt.Errorf("%w %q; see `ringside runs list`", ErrUnknownRun, id)
+	return advice.Errorf("%w %q; see `%s`", ErrUnknownRun, id, advice.Command("runs list"))
 }
 
 // column reads a JSON column into a value.

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
 )
@@ -42,37 +43,38 @@ func Rows(state *watch.State, now time.Time) (out []*Row) {
 const late = time.Hour
 
 // trouble returns a sandbox's problem and the suggested fix, or "" if there is none.
-func (r *Row) trouble() (text, do string) {
-	const reap = "run ringside sandbox reap --yes, and schedule it with cron or a timer"
+func (r *Row) trouble() (text, do string, command *advice.Advice) {
+	reap := advice.Command("sandbox reap").WithFlag("yes")
+	runReap := "run " + reap.String() + ", and schedule it with cron or a timer"
 	switch state := r.State(r.Now); {
 	case state == sandbox.NoLease:
-		return "has no lease, so it is never reaped", "ask " + r.Owner + ", then extend it or drop it"
+		return "has no lease, so it is never reaped", "ask " + r.Owner + ", then extend it or drop it", nil
 	case r.Shared && r.InUse() != nil:
-		return "deleted, except for parts in use", "a reap deletes the rest once it is no longer in use"
+		return "deleted, except for parts in use", "a reap deletes the rest once it is no longer in use", nil
 	case state == sandbox.Deleting:
-		return "is only partly deleted", "drop it, or wait for the next reap"
+		return "is only partly deleted", "drop it, or wait for the next reap", nil
 	case r.Created.After(r.Now.Add(sandbox.MaxSkew)):
-		return "its lease begins in the future", "a clock was wrong; drop it once " + r.Owner + " is done"
+		return "its lease begins in the future", "a clock was wrong; drop it once " + r.Owner + " is done", nil
 	case state == sandbox.Overdue && r.Now.Sub(r.Ends) > late:
-		return "has ended, but no reap has stopped it", reap
+		return "has ended, but no reap has stopped it", runReap, reap
 	case state == sandbox.Ended && r.Now.Sub(r.Deletion(r.Now)) > late:
-		return "should have been deleted by now", reap
+		return "should have been deleted by now", runReap, reap
 	case state == sandbox.Ended && r.Use.Disk != nil:
-		return "has ended and uses " + human.Size(*r.Use.Disk), "extend it to keep its data, or drop it"
+		return "has ended and uses " + human.Size(*r.Use.Disk), "extend it to keep its data, or drop it", nil
 	case state == sandbox.Ended:
-		return "has ended and will be deleted", "extend it to keep its data, or drop it"
+		return "has ended and will be deleted", "extend it to keep its data, or drop it", nil
 	case state == sandbox.Ending:
-		return "ends " + r.When(), "extend it if " + r.Owner + " still needs it"
+		return "ends " + r.When(), "extend it if " + r.Owner + " still needs it", nil
 	}
-	return "", ""
+	return "", "", nil
 }
 
 // Problems reports the sandboxes that need a decision or a reap, and wrong clocks.
 func Problems(state *watch.State, now time.Time) (out []impact.Problem) {
 	for _, r := range Rows(state, now) {
-		if text, do := r.trouble(); text != "" {
+		if text, do, command := r.trouble(); text != "" {
 			out = append(out, impact.Problem{ID: fmt.Sprintf("sandboxes/%s/%s", r.State(r.Now), r.ID), System: "sandboxes", Severity: impact.Warning,
-				Subject: r.Target(), Scope: sandbox.Source + r.RunsOn.Name, Text: "sandbox " + text, Do: do,
+				Subject: r.Target(), Scope: sandbox.Source + r.RunsOn.Name, Text: "sandbox " + text, Do: do, Advice: command,
 				Why: cmp.Or(r.Lost, strings.Join(r.InUse(), "; "), strings.TrimSuffix("it belongs to "+r.Owner+": "+r.Purpose, ": "))})
 		}
 	}

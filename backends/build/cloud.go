@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // CloudImage returns the ID of the image that a build's newest successful run produced for
@@ -32,11 +33,11 @@ func (b *Store) CloudImage(name string, c fleet.Cloud) (string, error) {
 	case err != nil:
 		return "", err
 	case c.Libvirt != "":
-		return "", fmt.Errorf("%s is a KVM cloud: copy the file (see ringside builds images) into a pool, and specify it as POOL/VOLUME", c.Name)
+		return "", advice.Errorf("%s is a KVM cloud: copy the file (see %s) into a pool, and specify it as POOL/VOLUME", c.Name, advice.Command("build images"))
 	case !built:
-		return "", fmt.Errorf("%s has no machine image yet: run ringside build %[1]s", name)
+		return "", advice.Errorf("%s has no machine image yet: run %s", name, advice.Action("build.run", fleet.Build{Name: name}.Target()))
 	case len(ids) == 0:
-		return "", fmt.Errorf("the newest run of %s made no image for %s; see ringside builds images", name, c.Name)
+		return "", advice.Errorf("the newest run of %s made no image for %s; see %s", name, c.Name, advice.Command("build images"))
 	case len(ids) > 1:
 		return "", fmt.Errorf("%s made several images that may fit %s: name one of %s, or set region: for an EC2 cloud", name, c.Name, strings.Join(ids, ", "))
 	case r.Environment != "" && fleet.Misplaced(r.Environment, c.Environment):

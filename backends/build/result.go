@@ -17,6 +17,8 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Result is what a build produced. It comes from Packer's manifest or Docker's iidfile,
@@ -195,11 +197,11 @@ func (b *Store) MachineImage(ctx context.Context, name string) (r Record, m Mach
 		}
 	}
 	if err != nil || m.File == "" {
-		return r, m, cmp.Or(err, fmt.Errorf("%s has no machine image yet: run ringside build %[1]s", name))
+		return r, m, cmp.Or(err, advice.Errorf("%s has no machine image yet: run %s", name, advice.Action("build.run", fleet.Build{Name: name}.Target())))
 	}
 	now, err := Measure(ctx, m.File)
 	if err == nil && now.SHA256 != m.SHA256 {
-		err = fmt.Errorf("%s has changed since it was built: run ringside build %s", m.File, name)
+		err = advice.Errorf("%s has changed since it was built: run %s", m.File, advice.Action("build.run", fleet.Build{Name: name}.Target()))
 	}
 	return r, m, err
 }

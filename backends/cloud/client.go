@@ -168,8 +168,11 @@ func (c *Client) History(ctx context.Context, id string) (events []Event, err er
 }
 
 // Target returns the action target for an instance. A tag can make it production, but never less.
-func (c *Client) Target(in Instance) fleet.Target {
-	t := fleet.Target{Kind: fleet.KindInstance, Scope: c.Spec.Name, ID: in.ID, Name: in.Name, Site: c.Spec.Site, Environment: c.Spec.Environment}
+func (c *Client) Target(in Instance) fleet.Target { return TargetOf(c.Spec, in) }
+
+// TargetOf is Target for a caller that has no client.
+func TargetOf(c fleet.Cloud, in Instance) fleet.Target {
+	t := fleet.Target{Kind: fleet.KindInstance, Scope: c.Name, ID: in.ID, Name: in.Name, Site: c.Site, Environment: c.Environment}
 	for key, value := range in.Tags {
 		if (strings.EqualFold(key, "environment") || strings.EqualFold(key, "env")) && fleet.IsProduction(value) && !fleet.IsProduction(t.Environment) {
 			t.Environment = "production"

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/human"
+	"ringside/backends/fleet/advice"
 )
 
 // Level is how serious a finding or a difference is.
@@ -40,6 +41,7 @@ type Finding struct {
 	Promised string           `json:"promised,omitempty"`
 	Answered string           `json:"answered,omitempty"`
 	Fix      string           `json:"fix,omitempty"`
+	Advice   *advice.Advice   `json:"-"` // the command in Fix
 	Recipes  []Recipe         `json:"recipes,omitempty"`
 	At       []netip.AddrPort `json:"addresses,omitempty"` // empty if it applies to the whole endpoint
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/fleet/advice"
 )
 
 // dead reports an address that does not respond over TCP.
@@ -253,8 +254,9 @@ func slow(_ *Report, a *Address) Finding {
 	if l := a.Legs[h1].doubted; l == nil || !l.hurried {
 		return Finding{}
 	}
+	check := advice.Command("endpoints check")
 	return Finding{Kind: "slow", Level: Warning, Text: "no response yet{on}", Users: "visitors wait, and may get an error",
-		Answered: a.Legs[h1].Why, Fix: "run ringside endpoints check, which waits longer"}
+		Answered: a.Legs[h1].Why, Fix: "run " + check.String() + ", which waits longer", Advice: check}
 }
 
 func unmeasured(_ *Report, a *Address) Finding {

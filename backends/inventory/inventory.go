@@ -20,6 +20,7 @@ import (
 	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Limit is how long the program may run.
@@ -83,7 +84,7 @@ func (i *Inventory) Get(ctx context.Context, maxAge time.Duration, acceptShrink 
 		kept.Warning = "the inventory program failed: " + err.Error()
 		return kept
 	case !acceptShrink && shrank(len(kept.Hosts), len(l.Hosts)):
-		kept.Warning = fmt.Sprintf("the inventory shrank from %d to %s; if that is correct, run ringside hosts inventory --accept", len(kept.Hosts), human.Count(len(l.Hosts), "host"))
+		kept.Warning = fmt.Sprintf("the inventory shrank from %d to %s; if that is correct, run %s", len(kept.Hosts), human.Count(len(l.Hosts), "host"), advice.Command("hosts inventory").WithFlag("accept"))
 		return kept
 	case len(l.Hosts) == 0 && !acceptShrink: // Ansible exits with code 0 even if it cannot read its sources
 		kept.Warning = "the inventory program lists no hosts"

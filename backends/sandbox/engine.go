@@ -15,6 +15,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // engine implements Provider for a Docker engine.
@@ -253,9 +254,9 @@ func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error
 	case c.State == docker.Exited && c.ExitCode == 0:
 		return "", nil
 	case c.State == docker.Exited || c.State == docker.Dead:
-		return "", fmt.Errorf("%s exited with code %d; see ringside containers logs %s/%s", p.service, c.ExitCode, c.Engine, c.Name)
+		return "", advice.Errorf("%s exited with code %d; see %s", p.service, c.ExitCode, advice.Command("containers logs", c.Engine+"/"+c.Name))
 	case c.Health == docker.Unhealthy:
-		return "", fmt.Errorf("%s is unhealthy; see ringside containers logs %s/%s", p.service, c.Engine, c.Name)
+		return "", advice.Errorf("%s is unhealthy; see %s", p.service, advice.Command("containers logs", c.Engine+"/"+c.Name))
 	case c.Health == docker.Starting:
 		return p.service + " is not healthy yet", nil
 	case c.State != docker.Running || toExit:

@@ -222,7 +222,7 @@ func (c *caddy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 		if now, look := c.look(ctx); look == nil && now.Live == was.Live {
 			if back := c.leave(ctx, was.Live); back != nil {
 				return &reason{why: fmt.Sprintf("%v; also failed to restore %s: %v", err, c.File, back), err: err,
-					hint: "a reload would switch colours; run: ringside services settle"}
+					hint: "a reload would switch colours", unsettled: true}
 			}
 		}
 	}

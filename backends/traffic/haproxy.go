@@ -199,7 +199,7 @@ func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 		if now, look := h.look(context.WithoutCancel(ctx)); look == nil && now.Live == was.Live {
 			if back := h.keep(context.WithoutCancel(ctx), was.LiveName); back != nil {
 				return &reason{why: fmt.Sprintf("%v; also failed to restore the map file: %v", err, back), err: err,
-					hint: "the file says " + backend + ": a reload would switch colours; run: ringside services settle"}
+					hint: "the file says " + backend + ": a reload would switch colours", unsettled: true}
 			}
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh"
 )
 
@@ -205,6 +206,7 @@ func (p *Proxy) Settle(ctx context.Context) error {
 // reason is an error with a user-facing explanation and hint.
 type reason struct {
 	why, hint string
+	unsettled bool // the saved config now differs from the running one
 	err       error
 }
 
@@ -240,6 +242,11 @@ func (p *Proxy) fail(op string, err error) error {
 		return err
 	}
 	why, hint := explain(err)
+	if r, ok := errors.AsType[*reason](err); ok && r.unsettled {
+		settle := advice.Action("service.settle", fleet.Target{Kind: fleet.KindService, Name: p.service})
+		hint += "; run: " + settle.String()
+		err = advice.Wrap(err, settle)
+	}
 	return &fleet.Error{Where: "service " + p.service + ": proxy " + p.spec.Name, Op: op, Why: why, Hint: hint, Err: err}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet/advice"
 	"ringside/views/console"
 )
 
@@ -80,7 +81,7 @@ func (c *CodedError) Error() string {
 func (c *CodedError) Unwrap() error { return c.err }
 
 func Exitf(code int, format string, args ...any) error {
-	return &CodedError{code, fmt.Errorf(format, args...)}
+	return &CodedError{code, advice.Errorf(format, args...)}
 }
 
 func Usagef(format string, args ...any) error { return Exitf(ExitUsage, format, args...) }

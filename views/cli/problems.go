@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"ringside/actions/impact"
+	"ringside/backends/fleet/advice"
 	"ringside/views/screen"
 )
 
@@ -20,6 +21,8 @@ type problemRow struct {
 	Since    *time.Time `json:"since"`
 	Cause    string     `json:"cause"`        // subject of the problem that causes this one; "" if none
 	Acked    string     `json:"acknowledged"` // by whom and why; "" if not acknowledged
+
+	Advice []*advice.Advice `json:"advice"`
 }
 
 // ProblemSection includes every problem in structured output. Its table shows only root
@@ -31,7 +34,7 @@ func (a *App) ProblemSection(problems []impact.Problem) Section {
 		subjects[p.ID] = p.Subject.String()
 	}
 	for _, p := range problems {
-		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", ID: p.ID, Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked}
+		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", ID: p.ID, Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked, Advice: advice.List(p.Advice)}
 		if !p.Since.IsZero() {
 			r.Since = &p.Since
 		}

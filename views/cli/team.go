@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/team"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // joinTeam puts the team's ledger over the machine's, if the configuration has a team.
@@ -39,7 +40,7 @@ func (a *App) peek() *fleet.Fleet {
 	}
 	f, err := fleet.Load(a.signalled, path)
 	if _, never := os.Stat(filepath.Join(a.StateDir(), "team")); err != nil && never == nil {
-		a.Complain("using only this bastion's records, because the configuration cannot be read; see ringside check")
+		a.Complain("using only this bastion's records, because the configuration cannot be read; see %s", advice.Command("check"))
 	}
 	return f
 }

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 )
@@ -61,7 +62,7 @@ func ackCommand(a *cli.App) *cobra.Command {
 				}
 				list, unknown := acksNamed(all, args)
 				if unknown != nil {
-					return cli.Usagef("no problem of %q is acknowledged; see ringside ack list", unknown[0])
+					return cli.Usagef("no problem of %q is acknowledged; see %s", unknown[0], advice.Command("ack list"))
 				}
 				return changeAcks(ctx, a, list, "released", func(ctx context.Context, k actions.Ack) error { return a.Ledger().Unacknowledge(ctx, k.Problem) })
 			})})
@@ -100,7 +101,7 @@ as a note. A problem is reported again after --for, or if a warning turns critic
 		}
 		list, unknown := acksNamed(all, args)
 		if unknown != nil {
-			return cli.Usagef("nothing was acknowledged: %q has no problem now, or is ambiguous; ringside status lists the subjects", unknown[0])
+			return cli.Usagef("nothing was acknowledged: %q has no problem now, or is ambiguous; %s lists the subjects", unknown[0], advice.Command("status"))
 		}
 		return changeAcks(ctx, a, list, "acknowledged", a.Ledger().Acknowledge)
 	})

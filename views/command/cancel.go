@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/ledger"
+	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
 	"ringside/views/runs"
 )
@@ -69,7 +70,7 @@ func cancelRun(ctx context.Context, a *cli.App, rec actions.RunRecord) (actions.
 		case !heard:
 			return now, cli.Exitf(cli.ExitFailed, "run %s was not cancelled: its process, pid %d, did not answer; it may be suspended, an older version or ringside serve", rec.ID, rec.Actor.PID)
 		case time.Now().After(end):
-			return now, cli.Exitf(cli.ExitFailed, "run %s is being cancelled, but has not ended yet; see ringside runs show %[1]s", rec.ID)
+			return now, cli.Exitf(cli.ExitFailed, "run %s is being cancelled, but has not ended yet; see %s", rec.ID, advice.Command("runs show", rec.ID))
 		}
 	}
 	return rec, err

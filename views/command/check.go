@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
 	"ringside/keymap"
@@ -52,7 +53,7 @@ and 2 if the file is invalid.`,
 				a.Complain("%s", n)
 			}
 			if n := len(a.Survey.Hosts) - len(a.Survey.Watched()); n > 0 && a.Flags.Output == "table" {
-				a.Complain("no login is tried on %s without watch: true or a unit; ringside hosts list tries all", human.Count(n, "host"))
+				a.Complain("no login is tried on %s without watch: true or a unit; %s tries all", human.Count(n, "host"), advice.Command("hosts list"))
 			}
 			rows := checkAll(ctx, a, f)
 			shown := rows

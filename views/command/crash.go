@@ -8,6 +8,7 @@ import (
 
 	"ringside/backends/base/records"
 	"ringside/backends/base/secrets"
+	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
 )
 
@@ -24,6 +25,6 @@ func crashed(a *cli.App, where string, value any, stack []byte) int {
 			note = "\ncrash report: " + file
 		}
 	}
-	a.Complain("crashed in %s: %v%s\nto list the runs you can resume: ringside runs list --unfinished", where, value, note)
+	a.Complain("crashed in %s: %v%s\nto list the runs you can resume: %s", where, value, note, advice.Command("runs list").WithFlag("unfinished"))
 	return cli.ExitCrash
 }

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	changescli "ringside/views/changes/cli"
 	"ringside/views/cli"
@@ -280,7 +281,7 @@ func holdRelease(a *cli.App) *cobra.Command {
 				case len(found) == 0 && others != "":
 					return cli.Usagef("the hold on %q belongs to %s, and only that account can release it; to bypass it, add --override WHY to the blocked command", arg, others)
 				case len(found) == 0:
-					return cli.Usagef("there is no hold on %q; see ringside hold list", arg)
+					return cli.Usagef("there is no hold on %q; see %s", arg, advice.Command("hold list"))
 				case len(found) == 1:
 					list = append(list, found[0])
 				default:

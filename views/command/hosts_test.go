@@ -45,10 +45,8 @@ func (b *sshBench) want(code int, args string, parts ...string) string {
 	if dash {
 		list = append(list, "--", command)
 	}
-	var out, errOut bytes.Buffer
-	got := execute(b.t, newApp(cli.Options{Args: list, In: strings.NewReader(""), Out: &out, Err: &errOut,
-		Getenv: func(name string) string { return b.env[name] }, Signals: make(chan os.Signal)}))
-	all := out.String() + errOut.String()
+	r := b.run(list...)
+	got, all := r.code, r.out+r.err
 	if got != code {
 		b.t.Fatalf("%s: exit code %d, want %d\n%s", args, got, code, all)
 	}
@@ -57,7 +55,14 @@ func (b *sshBench) want(code int, args string, parts ...string) string {
 			b.t.Errorf("%s: no %q in\n%s", args, part, all)
 		}
 	}
-	return out.String()
+	return r.out
+}
+
+func (b *sshBench) run(args ...string) result {
+	var out, errOut bytes.Buffer
+	code := execute(b.t, newApp(cli.Options{Args: args, In: strings.NewReader(""), Out: &out, Err: &errOut,
+		Getenv: func(name string) string { return b.env[name] }, Signals: make(chan os.Signal)}))
+	return result{code, out.String(), errOut.String()}
 }
 
 func (b *sshBench) lastRun() string {

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/screen"
@@ -61,7 +62,7 @@ func printSections(a *cli.App, sections []cli.Section) error {
 		rows = append(rows, s.Rows...)
 	}
 	if len(rows) == 0 { // empty output would suggest that there are no problems
-		a.Complain("nothing was read: a host needs a BMC or watch: true, and a registry needs a sync; ringside check tests the connections")
+		a.Complain("nothing was read: a host needs a BMC or watch: true, and a registry needs a sync; %s tests the connections", advice.Command("check"))
 	}
 	if a.Flags.Output == "table" {
 		return nil

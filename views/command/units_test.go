@@ -11,7 +11,8 @@ import (
 	"ringside/views/cli"
 )
 
-func TestUnitsWithAnInitScript(t *testing.T) {
+// newDaemonBench returns two hosts, each with a stopped daemon d that has an init script.
+func newDaemonBench(t *testing.T) *sshBench {
 	b := newSSHBench(t, 2, "units: [{name: d, hosts: 'h[1-2]', pid_file: /proc/self/cwd/d.pid, files: /proc/self/cwd/d.conf, settle: 10ms}]")
 	for _, h := range []string{"h1", "h2"} {
 		b.Write(h, "d.conf", "")
@@ -23,6 +24,11 @@ esac`)
 		os.MkdirAll(b.Path(h, "etc/init.d"), 0o755)
 		os.Symlink(b.Path(h, "bin/d"), b.Path(h, "etc/init.d/d"))
 	}
+	return b
+}
+
+func TestUnitsWithAnInitScript(t *testing.T) {
+	b := newDaemonBench(t)
 	const yes = " -y --reason test"
 	b.want(cli.ExitFailed, "units reload h1/d"+yes, "cannot reload d: it is stopped")
 	b.want(0, "hold add h1/d --reason repair")

@@ -56,6 +56,11 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 				r.Targets = append(r.Targets, impact.HostTarget(h))
 			}
 		}
+		if p.Advice != nil && p.Advice.Action != "" {
+			words := strings.Fields(p.Advice.Command)
+			r.Advice = p.Advice
+			r.Remedy = summary.Remedy{Key: keymap.FollowAdvice, Does: words[len(words)-1]}
+		}
 		for _, x := range remedies {
 			if strings.HasPrefix(p.ID, x.problem) {
 				r.Remedy = x.Remedy

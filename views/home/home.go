@@ -131,6 +131,9 @@ func (s *Screen) Scopes() []keymap.Scope {
 		if r.Problem != "" {
 			out = append([]keymap.Scope{keymap.HomeProblem}, out...)
 		}
+		if r.Advice != nil {
+			out = append([]keymap.Scope{keymap.HomeAdvice}, out...)
+		}
 	}
 	return append(out[:len(out):len(out)], keymap.Home, keymap.Movement)
 }
@@ -284,6 +287,10 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return screen.Send(s.systems.Locate(r.Target))
 	case keymap.Acknowledge:
 		return screen.Send(screen.Acknowledge{Problem: r.Problem})
+	case keymap.FollowAdvice:
+		if r.Advice != nil {
+			return screen.Send(screen.ActOn(r.Advice))
+		}
 	case keymap.DeploySwap:
 		return screen.Send(screen.Act{Action: "service.deploy", Targets: s.Selection(), Args: actions.Args{"swap": "true"}})
 	case keymap.ActMaintain:

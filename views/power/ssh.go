@@ -97,6 +97,9 @@ func (it *item) findingName() string {
 // advice describes the host's worst finding and what to do about it.
 func (it *item) advice() string {
 	parts := []string{it.finding.Text, it.finding.Do, it.report.Findings[0].Detail}
+	if it.finding.Advice != nil { // a command is long, and must not push the evidence off the line
+		parts[1], parts[2] = parts[2], it.finding.Fix()
+	}
 	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "; ")
 }
 

@@ -3,6 +3,7 @@
 package screen
 
 import (
+	"maps"
 	"strings"
 	"time"
 
@@ -93,6 +94,16 @@ type Act struct {
 	Action  string
 	Targets []fleet.Target
 	Args    actions.Args // if nil, the console prompts for them
+}
+
+// ActOn asks for the plan of advice that is an action. The console prompts for what it needs.
+func ActOn(a *actions.Advice) Act {
+	args := actions.Args{}
+	maps.Copy(args, a.Args)
+	for _, name := range a.Flags {
+		args[name] = "true"
+	}
+	return Act{Action: a.Action, Targets: a.Targets, Args: args}
 }
 
 // Menu asks the console to show the action menu for the targets.

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/base/poll"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/registry"
 )
 
@@ -76,11 +77,7 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.
 				p.Text += "; " + human.Count(len(w.Unread), "engine") + " not read"
 			}
 			if services := rebuildable(t); services != nil {
-				p.Do = "run ringside rebuild"
-				for _, s := range services {
-					p.Do += " " + s.Name
-				}
-				p.Do += ", or open the trace"
+				p.Advise("run %s, or open the trace", advice.Action("build.rebuild", services...))
 			}
 		case len(t.Unknown) > 0:
 			p.ID, p.Text = "images/unknown/"+b.Name, human.Count(len(t.Unknown), "container")+" may have this base"

@@ -22,6 +22,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 const (
@@ -203,12 +204,18 @@ func (d *DB) probe() {
 // denied is PostgreSQL's code for a missing right.
 const denied = "42501"
 
-// advice is for the error codes of PostgreSQL that a setup can cause.
-var advice = map[string]string{
-	"3F000": "run ringside team init",
-	"42883": "run ringside team init",
-	denied:  "ringside team init prints the grants that your role needs",
-	"28P01": `check your role, and its password in "credential:" or ~/.pgpass`,
+// explainRefusal adds what to do to the errors of PostgreSQL that a setup can cause.
+func explainRefusal(e *pgconn.PgError) error {
+	err := fmt.Errorf("%w: %s", actions.ErrNoTeam, sanitize.Line(e.Message))
+	switch e.Code {
+	case "3F000", "42883":
+		return advice.Errorf("%w; run %s", err, advice.Command("team init"))
+	case denied:
+		return advice.Errorf("%w; %s prints the grants that your role needs", err, advice.Command("team init"))
+	case "28P01":
+		return fmt.Errorf(`%w; check your role, and its password in "credential:" or ~/.pgpass`, err)
+	}
+	return err
 }
 
 func unusable(err error) error {
@@ -218,8 +225,9 @@ func unusable(err error) error {
 	why := err.Error()
 	var e *pgconn.PgError
 	if errors.As(err, &e) {
-		why = strings.TrimSuffix(e.Message+"; "+advice[e.Code], "; ")
-	} else if c := new(*pgconn.ConnectError); errors.As(err, c) {
+		return explainRefusal(e)
+	}
+	if c := new(*pgconn.ConnectError); errors.As(err, c) {
 		lines := strings.Split((*c).Unwrap().Error(), "\n") // one for each address and TLS mode
 		why = lines[len(lines)-1]
 	}

@@ -4,6 +4,7 @@ package advice
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -101,6 +102,16 @@ func (a Advice) MarshalJSON() ([]byte, error) {
 		fields
 		Argv []string `json:"argv"`
 	}{fields(a), a.Argv()})
+}
+
+// List returns the advice that is not nil. In JSON it is a list even if there is none.
+func List(all ...*Advice) []*Advice {
+	return slices.DeleteFunc(append([]*Advice{}, all...), func(a *Advice) bool { return a == nil })
+}
+
+// Sprintf returns a text, and the first advice that it was made from.
+func Sprintf(format string, args ...any) (string, *Advice) {
+	return fmt.Sprintf(format, args...), Among(args)
 }
 
 // Among returns the first advice among the arguments of a format, or nil.

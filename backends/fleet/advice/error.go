@@ -27,6 +27,9 @@ func Errorf(format string, args ...any) error {
 	return err
 }
 
+// Wrap attaches advice to an error, for a caller that puts the command into a message of its own.
+func Wrap(err error, a *Advice) error { return &advisedError{err, []*Advice{a}} }
+
 // Of returns what an error and those that it wraps recommend, outermost first. An error type takes
 // part by having the method Advice.
 func Of(err error) (all []*Advice) {

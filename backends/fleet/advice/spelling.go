@@ -19,6 +19,7 @@ var commands = map[string]string{
 	"changes.apply":    "apply",
 	"image.pull":       "engines pull",
 	"instance.delete":  "instances remove",
+	"instance.reboot":  "instances restart",
 	"sandbox.drop":     "sandbox remove",
 	"service.deploy":   "deploy",
 	"service.retire":   "retire",
@@ -39,7 +40,7 @@ func nameTargets(targets []fleet.Target) []string {
 		names = append(names, t.String())
 	}
 
-	if len(targets) > 1 && targets[0].Kind == fleet.KindHost {
+	if len(targets) > 1 && (targets[0].Kind == fleet.KindHost || targets[0].Kind == fleet.KindUnit) {
 		return []string{fleet.Fold(names)}
 	}
 	return names

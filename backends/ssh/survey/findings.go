@@ -8,6 +8,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Level is the severity of a finding.
@@ -48,6 +49,21 @@ type Finding struct {
 	Detail string
 	Do     string
 	Since  time.Time // zero if unknown
+
+	Advice *advice.Advice // the command that does what Do says, or nil
+}
+
+// Fix returns what to do, with the command if there is one.
+func (f Finding) Fix() string {
+	if f.Advice == nil {
+		return f.Do
+	}
+	return f.Do + ": " + f.Advice.String()
+}
+
+// Target returns the unit as a target on its host.
+func (u Unit) Target(h fleet.Host) fleet.Target {
+	return fleet.Target{Kind: fleet.KindUnit, Scope: h.Name, Name: u.Name, Site: h.Site, Environment: h.Environment}
 }
 
 // Thresholds.
@@ -60,17 +76,18 @@ const (
 
 // judge lists what is wrong with a host, worst first.
 func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
+	stamp := advice.Action("hosts.stamp", fleet.Target{Kind: fleet.KindHost, Name: h.Name, Site: h.Site, Environment: h.Environment})
 	switch conflict := f.Marker.Conflict(h); {
 	case f.markerUnreadable:
 		out = append(out, Finding{Kind: KindMarker, Key: "unread", Level: Warning, Text: "marker is not readable", Do: "make " + fleet.MarkerFile + " readable by all"})
 	case conflict != "":
 		out = append(out, Finding{Kind: KindMarker, Level: Warning, Text: conflict, Detail: string(f.Marker),
-			Do: "find out which is right, then fix ringside.yaml or run ringside hosts stamp"})
+			Do: "find out which is right, then fix ringside.yaml, or the marker with an override", Advice: stamp})
 	case f.Marker == "":
-		out = append(out, Finding{Kind: KindNoMarker, Level: Note, Text: "no marker", Do: "ringside hosts stamp writes one"})
+		out = append(out, Finding{Kind: KindNoMarker, Level: Note, Text: "no marker", Do: "write one", Advice: stamp})
 	}
 	for _, u := range f.Units {
-		out = slices.Concat(out, u.findings(), u.crashes(), u.deletions())
+		out = slices.Concat(out, u.findings(h), u.crashes(), u.deletions())
 	}
 	for _, b := range f.Bonds {
 		out = append(out, b.findings()...)
@@ -91,10 +108,10 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 	return out
 }
 
-func (u Unit) findings() []Finding {
+func (u Unit) findings(h fleet.Host) []Finding {
 	switch u.State {
 	case Stopped:
-		return []Finding{u.down()}
+		return []Finding{u.down(h)}
 	case Frozen:
 		return []Finding{{Kind: KindUnit, Key: u.Name + "/frozen", Level: Critical, Text: u.Name + " is frozen (SIGSTOP)", Detail: fmt.Sprint("process ", u.PID), Do: "kill -CONT resumes it"}}
 	case Unknown:
@@ -104,10 +121,11 @@ func (u Unit) findings() []Finding {
 		}
 		return []Finding{f}
 	case Stale:
-		f := Finding{Kind: KindStale, Key: u.Name, Level: Warning, Text: u.Name + " is using an old configuration: restart due", Since: u.Changed}
+		f := Finding{Kind: KindStale, Key: u.Name, Level: Warning, Text: u.Name + " is using an old configuration: restart due", Since: u.Changed,
+			Do: "restart it", Advice: advice.Action("units.restart", u.Target(h))}
 		switch {
 		case u.DaemonReloadDue:
-			f.Detail, f.Do, f.Since = "its unit file changed, and systemd has not read it", "ringside units restart runs daemon-reload first", time.Time{}
+			f.Detail, f.Do, f.Since = "its unit file changed, and systemd has not read it", "a restart runs daemon-reload first", time.Time{}
 		case u.Changed.After(u.Loaded):
 			f.Detail = u.File + " changed " + human.Span(u.Changed.Sub(u.Loaded)) + " after it started"
 		default:
@@ -119,8 +137,8 @@ func (u Unit) findings() []Finding {
 }
 
 // down describes a unit that is not up.
-func (u Unit) down() Finding {
-	f := Finding{Kind: KindUnit, Key: u.Name + "/stopped", Unit: u.Name, Level: Critical, Text: u.Name + " is stopped", Do: "start it, or put the host on hold if that is intended"}
+func (u Unit) down(h fleet.Host) Finding {
+	f := Finding{Kind: KindUnit, Key: u.Name + "/stopped", Unit: u.Name, Level: Critical, Text: u.Name + " is stopped", Do: "put the host on hold if that is intended, or start it"}
 	const journal = "see why with journalctl -u on the host"
 	switch {
 	case u.Load == "not-found": // a hold must not hide this
@@ -133,6 +151,8 @@ func (u Unit) down() Finding {
 		f.Key, f.Text, f.Detail, f.Do = u.Name+"/failed", u.Name+" is stopped: it failed", "systemd reports "+u.Result, journal
 	case u.Active == "activating":
 		f.Key, f.Unit, f.Level, f.Text, f.Do = u.Name+"/starting", "", Warning, u.Name+" is still starting", ""
+	default:
+		f.Advice = advice.Action("units.start", u.Target(h))
 	}
 	return f
 }

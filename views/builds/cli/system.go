@@ -14,6 +14,7 @@ import (
 	"ringside/actions/services/deploy"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/builds"
 	"ringside/views/cli"
@@ -85,7 +86,7 @@ func (buildChoice) Flags(a *cli.App, cmd *cobra.Command) {
 
 func (buildChoice) Check(args []string) error {
 	if len(args) == 0 {
-		return cli.Usagef("which build? See ringside build list")
+		return cli.Usagef("which build? See %s", advice.Command("build list"))
 	}
 	return nil
 }

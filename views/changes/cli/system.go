@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/changes"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/change"
 	"ringside/backends/watch"
 	"ringside/views/changes"
@@ -125,7 +126,7 @@ func changeCommand(a *cli.App, c *cobra.Command, do func(context.Context, chosen
 	}
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if len(args) == 0 {
-			return cli.Usagef("which change? See ringside changes list")
+			return cli.Usagef("which change? See %s", advice.Command("changes list"))
 		}
 		f, err := a.Load()
 		if err != nil {
@@ -296,7 +297,7 @@ func suggestRollback(a *cli.App, x chosenChange) {
 	for _, h := range x.hosts {
 		if r, _ := x.Record(h.Name); r.Failed != "" && r.Run != "" && !slices.Contains(runs, r.Run) {
 			runs = append(runs, r.Run)
-			a.Complain("to go back:\n  %s runs rollback %s", a.SameFleet(), r.Run)
+			a.Complain("to go back:\n  %s", advice.Command("runs rollback", r.Run).Line(a.SameFleet()))
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -49,7 +50,7 @@ not shown. The exit code is 3 if a source did not answer.`,
 			if sides[i] == nil && partial != nil {
 				return cli.Exitf(cli.ExitFailed, "no reachable engine has a container for %s in %s", args[0], environment)
 			} else if sides[i] == nil {
-				return cli.Usagef("%s has no container in %s; see ringside containers list", args[0], environment)
+				return cli.Usagef("%s has no container in %s; see %s", args[0], environment, advice.Command("containers list"))
 			}
 			for _, in := range sides[i] {
 				names[i] = append(names[i], in.Engine.Engine+"/"+fleet.Spoken(in.Name))

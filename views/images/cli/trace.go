@@ -14,6 +14,7 @@ import (
 	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 )
@@ -143,7 +144,7 @@ func traceFile(ctx context.Context, w *trace.World, path string) (*trace.Trace, 
 				return w.Trace(r.Machines[0].SHA256), nil
 			}
 		}
-		return nil, cli.Usagef("the build %s has no image to trace yet; run ringside build %[1]s", b.Name)
+		return nil, cli.Usagef("the build %s has no image to trace yet; run %s", b.Name, advice.Action("build.run", b.Target()))
 	}
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
@@ -156,7 +157,7 @@ func traceFile(ctx context.Context, w *trace.World, path string) (*trace.Trace, 
 	if t := w.Trace(m.SHA256); t.Found() {
 		return t, nil
 	}
-	return nil, cli.Exitf(cli.ExitFailed, "no recorded build produced %s: its SHA-256 is %s; see ringside build images", path, m.SHA256)
+	return nil, cli.Exitf(cli.ExitFailed, "no recorded build produced %s: its SHA-256 is %s; see %s", path, m.SHA256, advice.Command("build images"))
 }
 
 var traceColumns = []cli.Column[trace.Row]{

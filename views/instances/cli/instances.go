@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -126,7 +127,7 @@ func pickMachines(all []*instances.Machine, args []string) (out []*instances.Mac
 		found := slices.DeleteFunc(slices.Clone(all), func(m *instances.Machine) bool { return name != m.Name && name != m.Target.String() && name != m.ID })
 		switch {
 		case len(found) == 0:
-			return nil, cli.Usagef("no instance matches %q; see ringside instances list", name)
+			return nil, cli.Usagef("no instance matches %q; see %s", name, advice.Command("instances list"))
 		case len(found) > 1:
 			use := "CLOUD/NAME or the ID"
 			if found[0].Target.Scope == found[1].Target.Scope {

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -53,7 +54,7 @@ func pickSyncs(a *cli.App, names []string) ([]*registry.Sync, error) {
 	case err != nil:
 		return nil, err
 	case len(f.Syncs) == 0:
-		return nil, cli.Usagef("no syncs configured; add registries and syncs to ringside.yaml, or convert a regsync file with ringside sync import")
+		return nil, cli.Usagef("no syncs configured; add registries and syncs to ringside.yaml, or convert a regsync file with %s", advice.Command("sync import", "FILE"))
 	case len(names) == 0:
 		return a.Registries.Syncs(), nil
 	}

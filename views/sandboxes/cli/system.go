@@ -16,6 +16,7 @@ import (
 	plans "ringside/actions/sandboxes"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -130,7 +131,7 @@ func findSandboxes(survey sandbox.Survey, names []string) (out []*sandbox.Sandbo
 		case len(found) == 0 && survey.Silent != nil:
 			return nil, cli.Exitf(cli.ExitFailed, "no sandbox named %q was found, but some engines or clouds did not answer", name)
 		case len(found) == 0:
-			return nil, cli.Usagef("there is no sandbox named %q; see ringside sandbox list", name)
+			return nil, cli.Usagef("there is no sandbox named %q; see %s", name, advice.Command("sandbox list"))
 		case slices.ContainsFunc(found, func(s *sandbox.Sandbox) bool { return s.RunsOn != found[0].RunsOn }):
 			return nil, cli.Usagef("%q exists in several places; name one, as in %s", name, found[0].Target())
 		}
@@ -188,7 +189,7 @@ func printSandboxes(a *cli.App, rows []*plans.Row) error {
 	for _, r := range rows {
 		if a.Flags.Output == "env" {
 			if a.Printf("%s", variables(r.Sandbox)); len(r.Addresses()) == 0 {
-				a.Complain("%s has no address, so only its name is set; if it is still booting, try: ringside sandbox show %s --output env", r.Target(), r.Name)
+				a.Complain("%s has no address, so only its name is set; if it is still booting, try: %s", r.Target(), advice.Command("sandbox show", r.Name).With("output", "env"))
 			}
 			continue
 		}
@@ -292,7 +293,7 @@ func (c *SandboxChoice) Targets(ctx context.Context, a *cli.App, args []string) 
 				return nil, nil, cli.Exitf(cli.ExitFailed, "no sandbox for job %q was found, but some engines or clouds did not answer", c.job)
 			}
 			if !c.tidies {
-				return nil, nil, cli.Usagef("job %q has no sandbox; see ringside sandbox list", c.job)
+				return nil, nil, cli.Usagef("job %q has no sandbox; see %s", c.job, advice.Command("sandbox list"))
 			}
 			a.Complain("job %s has no sandbox", sanitize.Line(c.job))
 			err = &cli.CodedError{Code: cli.ExitDone}

@@ -84,7 +84,7 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 	for _, f := range r.Findings {
 		glyph, style := Sign(t, f)
 		s.Text(style.Paint(glyph + " " + f.Text))
-		for _, more := range []string{f.Detail, f.Do} {
+		for _, more := range []string{f.Detail, f.Fix()} {
 			if more != "" {
 				s.Dim("  " + more)
 			}

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
@@ -49,7 +50,7 @@ func (c *serviceChoice) Flags(a *cli.App, cmd *cobra.Command) {
 
 func (c *serviceChoice) Check(args []string) error {
 	if len(args) == 0 {
-		return cli.Usagef("which service? See ringside services list")
+		return cli.Usagef("which service? See %s", advice.Command("services list"))
 	}
 	return nil
 }
@@ -109,7 +110,7 @@ func namedServices(a *cli.App, names []string) ([]fleet.Service, error) {
 		return nil, err
 	}
 	if len(f.Services) == 0 {
-		return nil, cli.Usagef("no services configured; ringside init writes an example")
+		return nil, cli.Usagef("no services configured; %s writes an example", advice.Command("init"))
 	}
 	if len(names) == 0 {
 		return f.Services, nil

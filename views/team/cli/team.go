@@ -11,6 +11,7 @@ import (
 	"ringside/actions/team"
 	"ringside/actions/team/database"
 	"ringside/backends/base/human"
+	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
 	"ringside/views/screen"
 )
@@ -33,7 +34,7 @@ func changing(a *cli.App, would string) (*team.Ledger, error) {
 	case a.Flags.DryRun:
 		return nil, cli.Exitf(cli.ExitPlanned, "this would %s", would)
 	case a.TeamLedger == nil:
-		return nil, cli.Usagef("the configuration has no team: section; ringside schema describes it")
+		return nil, cli.Usagef("the configuration has no team: section; %s describes it", advice.Command("schema"))
 	}
 	return a.TeamLedger, nil
 }

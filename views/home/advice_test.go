@@ -1,0 +1,40 @@
+package home
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/keymap"
+	"ringside/views/kit"
+	"ringside/views/screen"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+func TestAKeyPlansTheAdviceOfAProblem(t *testing.T) {
+	unit := fleet.Target{Kind: fleet.KindUnit, Scope: "sw021", Name: "swiftd"}
+	show := func(a *advice.Advice) *Screen {
+		snap := picture(false)
+		snap.Problems = []impact.Problem{{ID: "stopped", Severity: impact.Critical, Subject: fleet.Target{Kind: impact.KindHosts, Name: "sw021"}, Advice: a}}
+		return home(snap, 80, 24, screen.Look{Theme: kit.NewTheme(true, false)})
+	}
+
+	s := show(advice.Action("units.start", unit).With("wave", "1"))
+	if !slices.Contains(s.Scopes(), keymap.HomeAdvice) {
+		t.Fatalf("the key is not offered: the scopes are %v", s.Scopes())
+	}
+	want := screen.Act{Action: "units.start", Targets: []fleet.Target{unit}, Args: actions.Args{"wave": "1"}}
+	if got := s.Do(keymap.FollowAdvice)(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+
+	for _, a := range []*advice.Advice{nil, advice.Command("check")} {
+		if slices.Contains(show(a).Scopes(), keymap.HomeAdvice) {
+			t.Errorf("the key is offered for %v, which makes no plan", a)
+		}
+	}
+}
