@@ -29,6 +29,10 @@ type Action struct {
 	// Local marks an action whose runs depend on files of the bastion that started them.
 	Local bool
 
+	// TakesOver lists the actions whose runs give way to a new run of this one on the same target.
+	// They stop at once, and undo nothing there.
+	TakesOver []string
+
 	// Why returns the reason the action does not currently apply to the targets, or "" if it
 	// does. It uses only cached state.
 	Why func(env *Env, targets []fleet.Target) string
@@ -85,126 +89,14 @@ type Env struct {
 	Actor  Actor
 	Now    func() time.Time
 
+	// Read reads what runs on the targets and depends on them, except the sources that are in known.
+	// If it is nil, State is all that there is.
+	Read func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State
+
+	Actions *Registry // set while a guard is asked
+
 	// EngineAddress resolves an engine's Docker context. If it is nil, only addresses count.
 	EngineAddress func(fleet.Engine) string
-}
-
-// Registry holds a program's actions and guards.
-type Registry struct {
-	actions map[string]Action
-	order   []string
-	guards  []Guard
-}
-
-// NewRegistry returns a registry with the given guards.
-func NewRegistry(guards ...Guard) *Registry {
-	return &Registry{actions: map[string]Action{}, guards: guards}
-}
-
-// Add registers actions. Menus list them in registration order.
-func (r *Registry) Add(actions ...Action) {
-	for _, a := range actions {
-		if _, ok := r.actions[a.ID]; ok {
-			panic("actions: duplicate action ID " + a.ID)
-		}
-		r.actions[a.ID] = a
-		r.order = append(r.order, a.ID)
-	}
-}
-
-// Get returns the action with the given ID.
-func (r *Registry) Get(id string) (Action, bool) { a, ok := r.actions[id]; return a, ok }
-
-// All returns the actions for one target kind, in registration order. If takes is "", it
-// returns every action.
-func (r *Registry) All(takes string) []Action {
-	var out []Action
-	for _, id := range r.order {
-		if a := r.actions[id]; takes == "" || a.Takes == takes {
-			out = append(out, a)
-		}
-	}
-	return out
-}
-
-// Build returns a checked plan: the action's steps, the guards' findings and the
-// confirmation required for its risk level. It has no side effects.
-func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fleet.Target, args Args) (*Plan, error) {
-	a, ok := r.actions[id]
-	if !ok {
-		return nil, fmt.Errorf("unknown action %q", id)
-	}
-	if len(targets) == 0 {
-		return nil, fmt.Errorf("%s: no target given", a.Verb)
-	}
-	if len(targets) > 1 && !a.Many {
-		return nil, fmt.Errorf("%s takes one target, got %d", a.Verb, len(targets))
-	}
-	full, err := a.complete(args)
-	if err != nil {
-		return nil, err
-	}
-	ctx = r.fresh(ctx, env)
-	p, err := a.Build(ctx, env, targets, full)
-	if err != nil {
-		return nil, err
-	}
-	if _, ok := r.actions[p.Kind]; !ok {
-		return nil, fmt.Errorf("action %s made a plan of the unknown kind %q, which could not be resumed or rolled back", id, p.Kind)
-	}
-	r.check(ctx, env, p)
-	return p, nil
-}
-
-// Rebuild recreates and rechecks the plan of a recorded run, in order to resume it or roll
-// it back.
-func (r *Registry) Rebuild(ctx context.Context, env *Env, run RunRecord, undo bool) (*Plan, error) {
-	a, ok := r.actions[run.Kind]
-	if !ok {
-		return nil, fmt.Errorf("run %s is a %q run, which this version of ringside does not support", run.ID, run.Kind)
-	}
-	if a.Local && run.Elsewhere != "" {
-		return nil, fmt.Errorf("%w: run %s depends on the files of %s; continue it there", ErrNoWay, run.ID, run.Elsewhere)
-	}
-	ctx = r.fresh(ctx, env)
-	p, err := a.Rebuild(ctx, env, run.Params)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the plan of run %s: %w", run.ID, err)
-	}
-	p.Undo, p.approved = undo, run.stillApproved()
-	if err := p.fit(run); err != nil {
-		return nil, err
-	}
-	p.Findings = append(p.Findings, Fold(since(ctx, env, run, undo))...)
-	r.check(ctx, env, p)
-	return p, nil
-}
-
-// Next returns the suggested follow-up to a finished run, if any.
-func (r *Registry) Next(run RunRecord) (Next, bool) {
-	a, ok := r.actions[run.Kind]
-	if !ok || a.Next == nil || run.Status != Failed && run.Status != RolledBack {
-		return Next{}, false
-	}
-	n, ok := a.Next(run)
-	return n, ok && len(n.Targets) > 0
-}
-
-// fresh prepares for building a plan from the team's latest records.
-func (r *Registry) fresh(ctx context.Context, env *Env) context.Context {
-	if env.Team != nil {
-		env.Team.Refresh(ctx)
-	}
-	return OneReading(ctx)
-}
-
-func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
-	findings, checks := r.ask(ctx, env, p, nil)
-	p.weigh(p.Findings)
-	p.Findings, p.Checks = append(p.Findings, findings...), checks
-	p.Findings = append(p.Findings, r.approval(env, p)...)
-	slices.SortStableFunc(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
-	p.Confirm = confirmation(p)
 }
 
 func (a Action) complete(args Args) (Args, error) {

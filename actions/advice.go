@@ -16,18 +16,12 @@ func (f Finding) Advise(lead string, a *Advice) Finding {
 	return f
 }
 
-// WithoutAdvice returns the finding in a form that == can compare. Text still has the command.
-func (f Finding) WithoutAdvice() Finding {
-	f.Advice = nil
-	return f
-}
-
 // withoutAdvice returns findings as a release that knows no advice reads them. A colleague with
 // such a release must arrive at the same digest of a request.
 func withoutAdvice(findings []Finding) []Finding {
 	findings = slices.Clone(findings)
-	for i, f := range findings {
-		findings[i] = f.WithoutAdvice()
+	for i := range findings {
+		findings[i].Advice = nil
 	}
 	return findings
 }

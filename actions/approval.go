@@ -8,7 +8,6 @@ import (
 	"path"
 	"slices"
 
-	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 )
 
@@ -29,29 +28,27 @@ func (e *WaitingError) Unwrap() error { return ErrNotApproved }
 
 // IDs of the findings about approval.
 const (
-	approvalNeeded = "approval/needed"
+	ApprovalNeeded = "approval/needed"
 	approvalGiven  = "approval/given"
 )
 
 // NeedsApproval reports whether confirming the plan makes a request instead of starting it.
-func (p *Plan) NeedsApproval() bool { return p.Request == nil && has(p.Findings, approvalNeeded) }
-
-func has(findings []Finding, id string) bool {
-	return slices.ContainsFunc(findings, func(f Finding) bool { return f.ID() == id })
+func (p *Plan) NeedsApproval() bool {
+	return p.Request == nil && HasFinding(p.Findings, ApprovalNeeded)
 }
 
-// rules returns the rules that may apply to a plan. None applies to the way back.
-func (r *Registry) rules(env *Env, p *Plan) []fleet.ApprovalRule {
+// ApprovalRules returns the rules that may apply to a plan. None applies to the way back.
+func (r *Registry) ApprovalRules(env *Env, p *Plan) []fleet.ApprovalRule {
 	if a := r.actions[p.Kind]; env.Fleet == nil || env.Fleet.Team == nil || p.Urgent || p.Undo || a.Looks || a.Completes {
 		return nil
 	}
 	return env.Fleet.Team.Approvals
 }
 
-// needsApproval reports whether a rule selects a plan.
-func (r *Registry) needsApproval(env *Env, p *Plan) bool {
-	return slices.ContainsFunc(r.rules(env, p), func(rule fleet.ApprovalRule) bool { return rule.Matches(p.Kind, p.Targets, p.Blocked()) }) &&
-		(!p.approved || p.Blocked())
+// NeedsApproval reports whether a rule selects a plan, and no earlier approval covers it.
+func (r *Registry) NeedsApproval(env *Env, p *Plan) bool {
+	selects := func(rule fleet.ApprovalRule) bool { return rule.Matches(p.Kind, p.Targets, p.Blocked()) }
+	return slices.ContainsFunc(r.ApprovalRules(env, p), selects) && !p.stillApproved()
 }
 
 // CheckRules returns an error if an approval rule names no action, since that would turn it off.
@@ -66,74 +63,48 @@ func (r *Registry) CheckRules(rules []fleet.ApprovalRule) error {
 	return nil
 }
 
-// approval returns the findings about a plan's approval, given its other findings.
-func (r *Registry) approval(env *Env, p *Plan) []Finding {
-	refuse := func(key, text string) []Finding {
-		return []Finding{{Guard: "approval", Key: key, Level: Block, Firm: true, Text: text}}
+// stillApproved reports whether the plan only continues what a colleague approved.
+func (p *Plan) stillApproved() bool {
+	run := p.Origin
+	if !p.Continues() || run == nil || !HasFinding(run.Findings, approvalGiven) {
+		return false
 	}
-	switch err := r.CheckRules(r.rules(env, p)); {
-	case err != nil:
-		return refuse("rule", err.Error())
-	case !r.needsApproval(env, p):
-		return nil
-	case env.Team == nil || has(p.Findings, teamUnread):
-		return refuse("unread", "needs a colleague's approval, which is impossible without the team's database")
-	case has(p.Findings, "secret") || secrets.Mask(string(p.Params)) != string(p.Params):
-		return refuse("secret", "needs a colleague's approval, but contains a secret that a request cannot store; keep the secret in a file on the hosts")
-	}
-	return []Finding{NewFinding(approvalNeeded, Note, "", "needs a colleague's approval: confirming it sends a request")}
+
+	wentBack := run.Back || slices.ContainsFunc(run.Steps, func(s StepRecord) bool { return s.Status == RolledBack || s.Undoing })
+	gotWorse := slices.ContainsFunc(p.earlierConsent().Beyond(p.Findings), func(f Finding) bool { return f.Guard != LeaseGuard })
+	return !wentBack && !gotWorse
 }
 
-// stillApproved reports whether resuming a run only continues what was approved.
-func (r RunRecord) stillApproved() bool {
-	return has(r.Findings, approvalGiven) && !r.Back && !slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Status == RolledBack || s.Undoing })
-}
+// NewRequest returns the request for a plan that the user has confirmed. run is the plan's record.
+func (r *Registry) NewRequest(ctx context.Context, env *Env, a Approval, run RunRecord) (Request, error) {
+	p := a.Plan
+	run.Actor, run.Created, run.Terms = env.Actor, env.Now(), Terms{}
+	run.Reason, run.Override, run.Consent = cmp.Or(a.Reason, run.Reason), a.Override, a.Consent
+	run.Findings = slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool { return f.ID() == ApprovalNeeded })
+	q := Request{ID: run.ID, Run: run, Resumes: p.Continues(), State: Waiting, Shown: Shown{p.Confirm, p.Sides, p.Parallel, p.StopAt, p.Waves, p.Pause}}
 
-// permit returns nil if a plan needs no approval, or carries one. Otherwise it asks for one. run is
-// the plan's record; resumes says whether the ledger has it.
-func (r *Runner) permit(ctx context.Context, p *Plan, a Approval, run RunRecord, resumes bool) error {
-	switch {
-	case p.Request != nil && (p.digest == "" || a.Override != p.Request.Run.Override):
-		return fmt.Errorf("%w: this is not the plan of request %s, or not its override", ErrNotApproved, p.Request.ID)
-	case p.Request != nil, !r.reg.needsApproval(r.env, p):
-		return nil
-	case r.env.Team == nil:
-		return fmt.Errorf("%w: %w", ErrNotApproved, ErrNoTeam)
-	}
-	q := Request{ID: run.ID, Run: run, Resumes: resumes, State: Waiting, Shown: Shown{p.Confirm, p.Sides, p.Parallel, p.StopAt, p.Waves, p.Pause}}
-	q.Run.Findings = slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool { return f.ID() == approvalNeeded })
-	q.Run.Actor, q.Run.Reason, q.Run.Override, q.Run.Created, q.Run.Terms = r.env.Actor, cmp.Or(a.Reason, run.Reason), a.Override, r.env.Now(), Terms{}
-	if resumes {
-		q.ID = NewID(r.env.Now())
-	} else if rebuilt, err := r.reg.rebuildRequest(ctx, r.env, q); err != nil { // the colleague must see what will run
-		return fmt.Errorf("%w: %w", ErrNotApproved, err)
-	} else {
-		p = rebuilt
-		for _, f := range p.Findings {
-			if f.Level >= Warn && !f.among(q.Run.Findings) {
-				q.Run.Findings = append(q.Run.Findings, f)
-			}
+	if q.Resumes {
+		q.ID = NewID(env.Now())
+	} else { // the colleague must see what will run
+		rebuilt, err := r.rebuildRequest(ctx, env, q)
+		if err != nil {
+			return q, err
 		}
+		more := run.Consent.Beyond(rebuilt.Findings)
+		q.Run.Findings, q.Run.Consent = append(run.Findings, more...), run.Consent.accept(more)
+		q.Order, p = p.order.storable(), rebuilt
 	}
-	q.Run.Steps, q.Run.Targets, q.Places = pending(p), p.Targets, places(r.env, p.Targets)
-	for _, o := range r.env.Team.State(ctx).Requests { // a schedule asks again and again
-		if o.Mine && o.Open() && o.Resumes == resumes && (!resumes || o.Run.ID == run.ID) && o.Run.Title == q.Run.Title && o.Places == q.Places &&
-			o.Run.Reason == q.Run.Reason && o.Run.Override == q.Run.Override && slices.Equal(outline(o.Run.Steps), outline(q.Run.Steps)) {
-			return &WaitingError{o}
-		}
-	}
-	if err := r.env.Team.Ask(ctx, q); err != nil {
-		return fmt.Errorf("%w: %w", ErrNotApproved, err)
-	}
-	return &WaitingError{q}
+
+	q.Run.Steps, q.Run.Targets, q.Places = p.PendingSteps(), p.Targets, places(env, p.Targets)
+	return q, nil
 }
 
-// among reports whether a finding is one of those seen. The text of a warning may hold an age, so
-// only that of a block must be the same.
-func (f Finding) among(seen []Finding) bool {
-	return slices.ContainsFunc(seen, func(o Finding) bool {
-		return o.ID() == f.ID() && o.Subject == f.Subject && o.Run == f.Run && o.Level >= f.Level && (f.Level != Block || o.Text == f.Text)
-	})
+// storable returns the order, or nil if it has a command line, which may hold a password.
+func (o *Order) storable() *Order {
+	if o == nil || o.Args["command"] != "" {
+		return nil
+	}
+	return o
 }
 
 // withRequest is a ledger that also knows the run that a request would start, for the actions that
@@ -191,30 +162,33 @@ func (r *Registry) Reopen(ctx context.Context, env *Env, q Request) (p *Plan, er
 		if p, err = r.rebuildRequest(ctx, env, q); err != nil {
 			return nil, err
 		}
-		p.Findings = append(p.Findings, Fold(since(ctx, env, q.Run, false))...)
+		p.Origin, p.order = &q.Run, q.Order
+		p.Findings = append(p.Findings, Consent{}.accept(p.Findings).Beyond(r.BlocksOfNewPlan(ctx, env, p))...)
 		r.check(ctx, env, p)
 	}
-	now.Run.Steps, now.Run.Targets, now.Places = pending(p), p.Targets, places(env, p.Targets)
+	now.Run.Steps, now.Run.Targets, now.Places = p.PendingSteps(), p.Targets, places(env, p.Targets)
 	if now.Digest() != q.Digest() {
 		return nil, &ChangedError{q.ID, "its steps or the addresses of its targets have changed"}
 	}
-	for _, f := range p.Findings {
+
+	for _, f := range q.approvedConsent().Beyond(p.Findings) {
 		switch says := cmp.Or(f.Subject, "the plan") + ": " + f.Says(); {
-		case f.Level < Warn || f.Guard == leaseGuard || f.among(q.Run.Findings):
+		case f.Guard == LeaseGuard:
 		case f.Unchecked || f.Run != "" || f.Guard == "approval": // it may pass, and the approval's override does not cover it
 			return nil, fmt.Errorf("%w; new since the approval: %s", ErrBlocked, says)
 		default:
 			return nil, &ChangedError{q.ID, "there is a new finding about " + says}
 		}
 	}
-	p.Findings = slices.DeleteFunc(p.Findings, func(f Finding) bool { return f.ID() == approvalNeeded })
+	p.Findings = slices.DeleteFunc(p.Findings, func(f Finding) bool { return f.ID() == ApprovalNeeded })
 	for _, f := range q.Run.Findings { // some checks are made only when a plan is first built
-		if !f.among(p.Findings) {
+		foundAgain := slices.ContainsFunc(p.Findings, func(now Finding) bool { return now.ID() == f.ID() && now.Subject == f.Subject })
+		if !foundAgain {
 			p.Findings = append(p.Findings, f)
 		}
 	}
 	p.Findings = append(p.Findings, NewFinding(approvalGiven, Note, "", fmt.Sprintf("requested by %s, approved by %s", q.Requester, q.Approver)))
-	slices.SortStableFunc(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
+	sortFindings(p.Findings)
 	p.Request, p.digest, p.Confirm = &q, now.Digest(), confirmation(p)
 	return p, nil
 }

@@ -9,6 +9,23 @@ import (
 	"ringside/backends/fleet"
 )
 
+// ConfirmKind is what the user must do to confirm a plan.
+type ConfirmKind uint8
+
+// Confirmation kinds, in order of increasing risk.
+const (
+	Enter   ConfirmKind = iota + 1 // press enter
+	Yes                            // type yes
+	TypeOut                        // type Word
+)
+
+// Confirm is the confirmation that a plan requires.
+type Confirm struct {
+	Kind ConfirmKind
+	Word string // TypeOut only: the target's name, or the count
+	Why  string // "production", "14 targets", "2 warnings"
+}
+
 // ManyTargets is the number of targets above which the user must type the count to confirm.
 const ManyTargets = 10
 
@@ -25,7 +42,7 @@ func confirmation(p *Plan) Confirm {
 	}
 	warns := 0
 	for _, f := range p.Findings {
-		if f.Level == Warn {
+		if f.Level == Warn && !f.Accepted {
 			warns++
 		}
 	}

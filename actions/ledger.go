@@ -3,8 +3,6 @@ package actions
 import (
 	"context"
 	"time"
-
-	"ringside/backends/fleet"
 )
 
 // Ledger stores runs, holds and locks. It is safe for concurrent use by several consoles on
@@ -57,51 +55,4 @@ type RunQuery struct {
 	Target     string // target key
 	Kind       string
 	Since      time.Time // started or ended since this time, including other accounts' runs
-}
-
-// Lock is a lock on one target.
-type Lock struct {
-	Target string // fleet.Target.Key
-	Run    string
-	Title  string
-	Actor  Actor
-	Since  time.Time
-
-	Building bool // the run, on another account or machine, is reported as still building
-
-	Account string // the owning account, if not ours
-	Keys    Keys   // identifies the target regardless of its name; if nil, Target is used
-
-	Team    bool // it is from the team's database, which has its run too
-	Expired bool // its lease has run out, so a plan that shows it may take it
-}
-
-// HeldError reports that a target is locked by another run.
-type HeldError struct {
-	Target fleet.Target
-	Lock   Lock
-}
-
-// KeptBy is the Purpose of the holds that a swap puts on the old colour.
-func KeptBy(run string) string { return "keep/" + run }
-
-// Replacing is the Purpose of the hold on a host while one of its disks is replaced.
-func Replacing(disk string) string { return "replace/" + disk }
-
-// Hold is a request to leave a target alone: who made it, why, and until when.
-type Hold struct {
-	Target fleet.Target `json:"target"`
-	By     string       `json:"by"`
-	Why    string       `json:"why"`
-	Since  time.Time    `json:"since"`
-	Until  time.Time    `json:"until,omitzero"` // zero means until released
-
-	// Purpose lets a plan recognise the holds that it places; see KeptBy and Replacing.
-	Purpose string `json:"-"`
-
-	Account string `json:"account,omitempty"` // the owning account, if not ours
-	Keys    Keys   `json:"-"`                 // identifies the target regardless of its name; if nil, Target is used
-	On      Keys   `json:"-"`                 // identifies what the target runs on
-	Posted  bool   `json:"-"`                 // it is in another ledger on this machine
-	Team    bool   `json:"-"`                 // it is from the team, whose bastions agree on names but not on addresses
 }

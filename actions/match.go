@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -34,11 +35,12 @@ func positions(ids []stepID) map[stepID]int {
 	return at
 }
 
-// pending returns the initial records for a plan's steps.
-func pending(p *Plan) []StepRecord {
+// PendingSteps returns the initial records for a plan's steps.
+func (p *Plan) PendingSteps() []StepRecord {
 	out := make([]StepRecord, len(p.Steps))
 	for i, s := range p.Steps {
-		out[i] = StepRecord{Index: i, Key: cmp.Or(s.Key, p.Kind), Part: s.Part, Stage: s.Stage, Name: s.Name, Target: s.Target, Status: Pending}
+		out[i] = StepRecord{Index: i, Key: cmp.Or(s.Key, p.Kind), Part: s.Part, Stage: s.Stage, Name: s.Name, Target: s.Target, Status: Pending,
+			Effects: s.recordedEffects(p.Undo)}
 		if s.Undo == nil {
 			out[i].Final = cmp.Or(s.Final, "this step cannot be undone")
 		}
@@ -47,13 +49,13 @@ func pending(p *Plan) []StepRecord {
 }
 
 // passed reports whether a run got as far as the step, and has not been rolled back since.
-func (s StepRecord) passed() bool { return s.ran() || s.Status == Succeeded || s.Status == Skipped }
+func (s StepRecord) passed() bool { return s.Ran() || s.Status == Succeeded || s.Status == Skipped }
 
 // fit adapts a rebuilt plan to the run that it continues, which another version may have
 // started with other steps. A step that the run lacks stays in the plan only if it is still
 // ahead. A step that the plan lacks gets a stand-in, so that its record is kept.
 func (p *Plan) fit(run RunRecord) error {
-	planned, recorded := stepIDs(pending(p)), stepIDs(run.Steps)
+	planned, recorded := stepIDs(p.PendingSteps()), stepIDs(run.Steps)
 	inPlan, inRun := positions(planned), positions(recorded)
 
 	standIns := map[int][]Step{} // by the position in the plan that they follow
@@ -83,6 +85,9 @@ func (p *Plan) fit(run RunRecord) error {
 		k, known := inRun[planned[i]]
 		switch behind := lanes[planned[i].target] || len(stages) > 1 || len(stages) == 1 && !stages[s.Stage]; {
 		case known:
+			if run.Elsewhere == "" { // another bastion may reach the same host at another address
+				s.keepIdentities(run.Steps[k].Effects)
+			}
 			if steps = append(steps, s); run.Steps[k].passed() {
 				stages[s.Stage], lanes[planned[i].target] = true, true
 			}
@@ -115,7 +120,7 @@ func standIn(was StepRecord) Step {
 // records returns the run's steps in the order and with the names that the plan has for
 // them. Index is still the position in the run, or -1 for a step that is new to it.
 func (p *Plan) records(run RunRecord) ([]StepRecord, error) {
-	out, inRun := pending(p), positions(stepIDs(run.Steps))
+	out, inRun := p.PendingSteps(), positions(stepIDs(run.Steps))
 	for i, id := range stepIDs(out) {
 		k, known := inRun[id]
 		if !known {
@@ -126,6 +131,11 @@ func (p *Plan) records(run RunRecord) ([]StepRecord, error) {
 		was := run.Steps[k]
 		was.Rename(out[i].Name)
 		was.Stage, was.Final = out[i].Stage, cmp.Or(was.Final, out[i].Final)
+		was.Effects = out[i].Effects
+		if was.Notes[NotePaused] != nil {
+			was.Notes = maps.Clone(was.Notes)
+			delete(was.Notes, NotePaused)
+		}
 		out[i] = was
 	}
 	if len(inRun) > 0 {
@@ -137,10 +147,10 @@ func (p *Plan) records(run RunRecord) ([]StepRecord, error) {
 // Steps returns the steps that a run has once the approval adopts it. The Index of each is
 // its position so far, or -1 if it is new; see Renumber.
 func (a Approval) Steps(run RunRecord) ([]StepRecord, error) {
-	if a.plan == nil {
+	if a.Plan == nil {
 		return slices.Clone(run.Steps), nil
 	}
-	return a.plan.records(run)
+	return a.Plan.records(run)
 }
 
 // Renumber sets the Index of each step to its position.

@@ -29,6 +29,7 @@ type Request struct {
 	Resumes bool      `json:"resumes,omitempty"` // Run exists, and is to continue
 	Places  string    `json:"places"`            // a hash of the targets' addresses
 	Shown   Shown     `json:"shown"`
+	Order   *Order    `json:"order,omitempty"` // to check it again as a new plan
 
 	// The database vouches for these.
 	State     Status    `json:"-"`
@@ -50,6 +51,23 @@ type Shown struct {
 
 // Open reports whether the request can still lead to a run.
 func (q Request) Open() bool { return q.State == Waiting || q.State == Approved }
+
+// approvedConsent returns what an approval of the request covers.
+func (q Request) approvedConsent() Consent {
+	if q.Run.Consent.Given() {
+		return q.Run.Consent
+	}
+	return Consent{}.accept(q.Run.Findings)
+}
+
+// Repeats reports whether the request asks for nothing but what an earlier one asks for.
+func (q Request) Repeats(earlier Request) bool {
+	now, was := q.Run, earlier.Run
+	sameRun := q.Resumes == earlier.Resumes && (!q.Resumes || now.ID == was.ID)
+	sameWords := now.Title == was.Title && now.Reason == was.Reason && now.Override == was.Override
+	sameWork := q.Places == earlier.Places && slices.Equal(outline(now.Steps), outline(was.Steps))
+	return sameRun && sameWords && sameWork
+}
 
 // Digest identifies all that the approver sees, and all that the plan is rebuilt from.
 func (q Request) Digest() string {

@@ -77,12 +77,13 @@ type RunRecord struct {
 	Ended    time.Time       `json:"ended,omitzero"`
 	Targets  []fleet.Target  `json:"targets"`
 	Findings []Finding       `json:"findings,omitempty"`
+	Consent  Consent         `json:"consent,omitzero"` // for the latest execution
 	Steps    []StepRecord    `json:"steps"`
 	Back     bool            `json:"back,omitempty"` // its latest execution was a rollback
 	Alive    bool            `json:"alive"`          // its process is still alive
 
 	// Keys identify what another account's run changed, since its steps are private. Keys is
-	// nil for our own runs and for runs in progress.
+	// nil for our own runs, and for runs in progress unless they have taken over from another.
 	Keys Keys `json:"-"`
 
 	Terms   Terms    `json:"-"` // set by the runner, for Ledger.Begin
@@ -112,10 +113,11 @@ type StepRecord struct {
 	Total   int64        `json:"progress_total,omitempty"`
 	Unit    string       `json:"progress_unit,omitempty"`
 	Undoing bool         `json:"undoing,omitempty"`
-	Acted   bool         `json:"acted,omitempty"` // it started, so it may have had an effect
-	Saw     string       `json:"saw,omitempty"`   // state found by the last check, if not yet done: "still on"
-	Final   string       `json:"final,omitempty"` // why it cannot be undone
-	Log     []string     `json:"log,omitempty"`   // tail of the removed container's log; loaded only by Ledger.Run
+	Acted   bool         `json:"acted,omitempty"`   // it started, so it may have had an effect
+	Saw     string       `json:"saw,omitempty"`     // state found by the last check, if not yet done: "still on"
+	Final   string       `json:"final,omitempty"`   // why it cannot be undone
+	Log     []string     `json:"log,omitempty"`     // tail of the removed container's log; loaded only by Ledger.Run
+	Effects []Effect     `json:"effects,omitempty"` // in the direction of the latest execution
 	Notes   Notes        `json:"-"`
 }
 
@@ -128,7 +130,8 @@ const (
 	NoteStarted  = "started"   // units that run despite a hold
 	NoteOwed     = "owed"      // units that still use their old configuration
 	NoteDown     = "down"      // units that a rollback found stopped
-	noteUnsure   = "unsure"    // the step was not repeated, since it may have worked
+	NotePaused   = "paused"    // what had changed when the run paused before the step
+	NoteUnsure   = "unsure"    // the step was not repeated, since it may have worked
 )
 
 // Why returns the step's error without its name.
@@ -163,3 +166,9 @@ func (s StepRecord) EndsBuilding() bool { return s.Acted && s.Target.Kind != fle
 
 // Unfinished reports whether the run's process exited before completing it.
 func (r RunRecord) Unfinished() bool { return !r.Status.Final() && !r.Alive && r.Request == nil }
+
+// Ran reports whether the step itself may have had an effect. A skipped step was either
+// already done or never started, and a step can fail before it acts.
+func (s StepRecord) Ran() bool {
+	return s.Acted && (s.Status == Running || s.Status == Succeeded || s.Status == Sent || s.Status == Failed)
+}

@@ -20,9 +20,17 @@ func (r *Registry) Safe(ctx context.Context, env *Env, blocked *Plan, args Args)
 		if len(more) == 0 || ctx.Err() != nil {
 			return
 		}
-		part := *blocked
-		part.Targets = slices.Concat(kept, more)
-		part.Findings, _ = r.ask(ctx, env, &part, Guard.blocks)
+		targets := slices.Concat(kept, more)
+		var steps []int
+		for i, s := range blocked.Steps {
+			if slices.Contains(targets, s.Target) || !slices.Contains(blocked.Targets, s.Target) {
+				steps = append(steps, i)
+			}
+		}
+
+		part := blocked.Only(steps...)
+		part.Targets = targets
+		part.Findings, _ = r.Ask(ctx, env, part, EveryStep|WhileNarrowing)
 		switch {
 		case !part.Blocked():
 			kept = part.Targets

@@ -3,7 +3,6 @@ package actions
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // Tally counts the steps of a run by outcome. The console, the CLI and JSON output all use
@@ -70,7 +69,7 @@ func (t Tally) String() string {
 func (r *RunRecord) Order() []int {
 	out := make([]int, 0, len(r.Steps))
 	for i, s := range r.Steps {
-		if !r.Back || s.Undoing || s.ran() {
+		if !r.Back || s.Undoing || s.Ran() {
 			out = append(out, i)
 		}
 	}
@@ -95,7 +94,7 @@ func (t Tally) Short() string {
 // ToUndo returns the indexes of the steps that a rollback would undo, last first.
 func (r *RunRecord) ToUndo() (out []int) {
 	for i, s := range slices.Backward(r.Steps) {
-		if s.ran() {
+		if s.Ran() {
 			out = append(out, i)
 		}
 	}
@@ -117,14 +116,5 @@ func (r *RunRecord) Again(back bool) error {
 
 // CanUndo reports whether any step that ran can be undone.
 func (r *RunRecord) CanUndo() bool {
-	return slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.ran() && s.Final == "" })
-}
-
-// named lists the first few steps for an error message and counts the rest.
-func named(steps []string) string {
-	const most = 3
-	if n := len(steps) - most; n > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(steps[:most], ", "), n)
-	}
-	return strings.Join(steps, ", ")
+	return slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Ran() && s.Final == "" })
 }

@@ -3,11 +3,8 @@ package actions
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
-
-	"ringside/backends/base/human"
 )
 
 // ErrNoTeam is wrapped by every error that the team's database, or the way to it, has caused.
@@ -41,89 +38,6 @@ type Overlap struct {
 	Run   string    `json:"run"`
 	Other string    `json:"other"`
 	At    time.Time `json:"at"` // when it was found
-}
-
-// Terms say how an execution of a run may start. The runner sets them, and a team's ledger checks them.
-type Terms struct {
-	Back     bool      // it takes users back, so it needs nothing from the database
-	Override string    // given for this execution
-	Findings []Finding // what the user saw
-
-	Request, Digest string // the approval that it uses up, if it needs one
-}
-
-// Terms returns the terms on which a run is adopted.
-func (a Approval) Terms() Terms {
-	if a.plan == nil {
-		return Terms{Override: a.Override}
-	}
-	return a.plan.terms(a)
-}
-
-func (p *Plan) terms(a Approval) Terms {
-	t := Terms{Back: p.Urgent || p.Undo, Override: a.Override, Findings: p.Findings}
-	if p.Request != nil {
-		t.Request, t.Digest = p.Request.ID, p.digest
-	}
-	return t
-}
-
-// Alone reports whether the execution may start and continue without the database.
-func (t Terms) Alone() bool {
-	for _, f := range t.Findings {
-		if f.ID() == teamUnread && t.Override != "" && t.Request == "" {
-			return true
-		}
-	}
-	return t.Back
-}
-
-// Takes returns the runs whose locks the user agreed to take, by the reason.
-func (t Terms) Takes() (overridden, yielding, expired []string) {
-	for _, f := range t.Findings {
-		switch {
-		case f.Run == "":
-		case f.Guard == yieldGuard:
-			yielding = append(yielding, f.Run)
-		case f.Guard == leaseGuard:
-			expired = append(expired, f.Run)
-		case overrides(t.Override, []Finding{f}, f.Run):
-			overridden = append(overridden, f.Run)
-		}
-	}
-	return overridden, yielding, expired
-}
-
-const (
-	teamUnread = "team/unread"
-	leaseGuard = "lease"
-)
-
-// teamAnswers blocks new plans while the other bastions' locks and holds are unknown.
-func teamAnswers(ctx context.Context, env *Env, p *Plan) Answer {
-	if env.Team == nil {
-		return DoesNotApply
-	}
-	s := env.Team.State(ctx)
-	if s.Err == nil {
-		return Found().Or("team/read", "the team's locks and holds were read", s.At)
-	}
-	f := NotChecked(teamUnread, "", fmt.Sprintf("other bastions may have locked or held a target, since %v", s.Err))
-	if !p.Urgent && !p.Undo {
-		f.Level = Block
-	}
-	return Found(f)
-}
-
-// expiredLease returns the finding for a lock whose run has stopped renewing it.
-func expiredLease(env *Env, p *Plan, l Lock, subject string) Finding {
-	f := Finding{Guard: leaseGuard, Key: "expired", Level: Warn, Subject: subject, Run: l.Run,
-		Text: fmt.Sprintf("takes over the lock of %q, which has been silent for more than %s: %s; if that process is only paused or cut off, it may still finish its current steps",
-			l.Title, human.Span(env.Fleet.Team.Lease), l.Holder())}
-	if p.Urgent || p.Undo {
-		f.Level = Note
-	}
-	return f
 }
 
 type readingKey struct{}

@@ -5,13 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"ringside/actions"
 	"ringside/actions/services"
-	"ringside/actions/services/deploy"
-	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 )
 
@@ -114,27 +111,6 @@ func (p params) title() string {
 		return title + ", then deploy and swap " + strings.Join(services, ", then ")
 	}
 	return title + ", then deploy to " + strings.Join(services, ", then ")
-}
-
-// Guards applies the deploy guards to each deploy that follows a build.
-func (x Set) Guards() (out []actions.Guard) {
-	for _, g := range slices.Concat(deploy.Guards(x.World), swap.Guards(x.World)) {
-		out = append(out, actions.Guard{Name: g.Name, Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
-			var p params
-			if plan.Kind != RunID && plan.Kind != RebuildID || json.Unmarshal(plan.Params, &p) != nil {
-				return actions.DoesNotApply
-			}
-			parts := make([]actions.Answer, len(p.Deploys))
-			for i, d := range p.Deploys {
-				if part, err := x.deploy(env, p, d); err == nil {
-					part.Undo = plan.Undo
-					parts[i] = g.Check(ctx, env, part)
-				}
-			}
-			return actions.Join(g.Name, parts...)
-		}})
-	}
-	return out
 }
 
 // mutexes locks several services together: either all of them or none.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
@@ -66,7 +67,7 @@ var ErrPreviewCancelled = errors.New("the preview was cancelled; nothing was app
 
 // Preview runs the preview that an apply needs, and waits for it. With reuse, it skips hosts whose
 // preview is still valid. The errors of single hosts are in their records.
-func Preview(ctx context.Context, env *actions.Env, reg *actions.Registry, runner *actions.Runner, c fleet.Target, hosts string, reuse bool, reason string, say func(string, ...any)) error {
+func Preview(ctx context.Context, env *actions.Env, reg *actions.Registry, runner *runner.Runner, c fleet.Target, hosts string, reuse bool, reason string, say func(string, ...any)) error {
 	plan, err := reg.Build(ctx, env, PreviewID, []fleet.Target{c}, actions.Args{"hosts": hosts, "reuse": strconv.FormatBool(reuse)})
 	if errors.Is(err, actions.ErrNothingToDo) {
 		return nil

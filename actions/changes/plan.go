@@ -164,8 +164,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 	if ready == nil {
 		return nil, fmt.Errorf("no host is ready for %s: a host needs a preview that shows changes and is less than %s old", name, human.Span(change.Fresh))
 	}
-	var losses []actions.Finding
-	p.Waves, losses = pace(env, among(hosts, ready), args, func(host string) bool {
+	p.Waves = pace(env, among(hosts, ready), args, func(host string) bool {
 		return slices.ContainsFunc(p.effects(host), func(e change.Effect) bool { return e.Kind == change.Restart || e.Kind == change.Stop })
 	})
 	plan, err := s.plan(env, p, nil)
@@ -178,7 +177,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 	if unsent := f.Files.Unsent; unsent != nil {
 		findings = append(findings, actions.NewFinding("preview/unsent", actions.Note, name, "not sent, because Git ignores them: "+human.Few(unsent, 3)))
 	}
-	plan.Findings = slices.Concat(plan.Findings, playbookFindings(f, p.Waves), losses, findings)
+	plan.Findings = slices.Concat(plan.Findings, playbookFindings(f, p.Waves), findings)
 	return plan, nil
 }
 
@@ -213,6 +212,7 @@ func (s *Set) waves(waves [][]string, earlier map[string]actions.StepRecord, ste
 			was := earlier[name]
 			x := step(h.Host, stage == 0, was)
 			x.Target, x.Stage, x.Detached = impact.HostTarget(h.Spec()), stage, true
+			x.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: x.Target, Identity: actions.ViaSSH(h.Spec())})
 			x.Done = func(context.Context) (bool, error) { return was.Status == actions.Succeeded, nil }
 			plan.Targets, plan.Steps = append(plan.Targets, x.Target), append(plan.Steps, x)
 		}
@@ -245,7 +245,8 @@ func (s *Set) plan(env *actions.Env, p *params, earlier map[string]actions.StepR
 		for _, d := range x.delegates() {
 			delegates = append(delegates, impact.HostTarget(d.run.Host.Spec()))
 		}
-		return actions.Step{Name: "apply on " + h.Spec().Name, Timeout: limit(p.Change) + p.Settle, Do: x.do, Undo: x.undo, Undone: x.undone}
+		return actions.Step{Name: "apply on " + h.Spec().Name, Timeout: limit(p.Change) + p.Settle, Do: x.do, Undo: x.undo, Undone: x.undone,
+			Effects: x.declareEffects(), UndoEffects: []actions.Effect{{Verb: actions.Changes, Target: impact.HostTarget(h.Spec()), Detail: x}}}
 	})
 	if err != nil {
 		return nil, err

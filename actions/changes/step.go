@@ -44,6 +44,23 @@ type hostStep struct {
 func (x *hostStep) name() string { return x.run.Host.Spec().Name }
 func (x *hostStep) job() ssh.Job { return ssh.Job{Host: x.run.Host, ID: x.run.ID} }
 
+// declareEffects returns what the preview says of daemons. The step leaves a held one alone.
+func (x *hostStep) declareEffects() (declared []actions.Effect) {
+	for _, e := range x.effects {
+		if e.Kind != change.Restart && e.Kind != change.Stop {
+			continue
+		}
+
+		// Stops add up over the waves, unless the daemon is started again or is none that Swift may need.
+		startsAgain := slices.ContainsFunc(x.effects, func(o change.Effect) bool { return o.Kind == change.Start && o.Name == e.Name })
+		mayMatter := hosts.MayCarryOthers(x.store.Units[x.name()], e.Name)
+		effect := actions.Effect{Verb: actions.TakesDown, Target: UnitTarget(x.run.Host.Spec(), e.Name), Unproven: true, DespiteHold: true}
+		effect.Awaited = e.Kind == change.Restart || startsAgain || !mayMatter
+		declared = append(declared, effect)
+	}
+	return declared
+}
+
 // state returns the state of the tool, wherever it runs.
 func (x *hostStep) state(ctx context.Context) (ssh.JobState, error) {
 	if x.wave != nil {

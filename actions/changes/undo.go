@@ -3,7 +3,6 @@ package changes
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,27 +16,19 @@ import (
 )
 
 // Guards returns the check that names what the rollback of a change will leave.
-func Guards(set func() *Set) []actions.Guard {
-	return []actions.Guard{{Name: "restore", Check: func(_ context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
-		var p params
-		if plan.Kind != ApplyID || !plan.Undo || json.Unmarshal(plan.Params, &p) != nil {
-			return actions.DoesNotApply
+func Guards() []actions.Guard {
+	return []actions.Guard{{Name: "restore", Check: checkRestore, Asked: actions.AtPlanning}}
+}
+
+func checkRestore(_ context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
+	var found []actions.Finding
+	for _, e := range plan.EffectsAhead() {
+		if x, undoesChange := e.Detail.(*hostStep); undoesChange {
+			host := x.name()
+			found = append(found, lastingFindings(host, lasting(x.store, host, x.run.ID, x.effects), x.store.Units[host])...)
 		}
-		b, err := set().Store(p.Change.Name)
-		if err != nil {
-			return actions.Answer{} // unreachable: rebuilding the plan would have failed
-		}
-		var out []actions.Finding
-		for i, s := range plan.Steps {
-			if host := s.Target.Name; i < len(plan.Recorded) && plan.Recorded[i].Acted {
-				out = append(out, lastingFindings(host, lasting(b, host, p.ID, p.effects(host)), b.Units[host])...)
-			}
-		}
-		if out == nil {
-			return actions.DoesNotApply
-		}
-		return actions.Found(out...)
-	}}}
+	}
+	return actions.FoundIfAny(found)
 }
 
 // lastingFindings names what a rollback cannot undo.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -58,7 +57,7 @@ type unitParams struct {
 
 func (v unitVerb) action(set func() *Set) actions.Action {
 	return actions.Action{ID: v.id, Verb: v.verb, Title: v.title, Help: v.help, Takes: fleet.KindUnit, Many: true, Args: pacing,
-		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+		Build: func(_ context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			p := &unitParams{ID: actions.NewID(env.Now()), Created: env.Now(), Units: map[string][]string{}, StopAt: budget(args)}
 			var hosts []fleet.Host
 			for _, t := range targets {
@@ -68,17 +67,8 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 				}
 				p.Units[t.Scope] = append(p.Units[t.Scope], t.Name)
 			}
-			var losses []actions.Finding
-			interrupts := func(string) bool { return v == restart || v == stop }
-			if p.Waves, losses = pace(env, hosts, args, interrupts); v == stop { // a stop leaves the hosts of all waves down together
-				losses = outages(env, [][]string{slices.Concat(p.Waves...)}, interrupts)
-			}
-			plan, err := v.plan(ctx, set(), env, p, nil)
-			if err != nil {
-				return nil, err
-			}
-			plan.Findings = append(plan.Findings, losses...)
-			return plan, nil
+			p.Waves = pace(env, hosts, args, func(string) bool { return v == restart || v == stop })
+			return v.plan(set(), env, p, nil)
 		},
 		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p unitParams
@@ -89,37 +79,26 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			return v.plan(ctx, set(), env, &p, earlier)
+			return v.plan(set(), env, &p, earlier)
 		}}
 }
 
-func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitParams, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
+func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
 	all := env.Fleet.UnitsByHost()
-	var targets []fleet.Target
 	var names []string
-	var known []actions.Hold // the guards report these, and the operator may override them
-	if v != stop {
-		var err error
-		if known, err = env.Ledger.Holds(ctx); err != nil {
-			return nil, err
-		}
-	}
 	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, _ actions.StepRecord) actions.Step {
 		name := h.Spec().Name
 		units := slices.DeleteFunc(slices.Clone(all[name]), func(u fleet.Unit) bool { return !slices.Contains(p.Units[name], u.Name) })
+		var effects []actions.Effect
 		for _, unit := range p.Units[name] {
-			targets, names = append(targets, UnitTarget(h.Spec(), unit)), append(names, unit)
+			effects = append(effects, v.effectOn(UnitTarget(h.Spec(), unit)))
+			names = append(names, unit)
 		}
-		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10*time.Minute + settlingOf(units), Final: v.final,
+		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10*time.Minute + settlingOf(units), Final: v.final, Effects: effects,
 			Do: func(ctx context.Context, progress actions.Progress) error {
 				err := errors.New("the unit is no longer configured")
 				if len(units) == len(p.Units[name]) {
-					err = v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress, func() error {
-						if v == stop {
-							return nil
-						}
-						return heldSince(ctx, env, h.Spec(), units, known)
-					})
+					err = v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress)
 				}
 				if err != nil && canary && v != stop {
 					return actions.Halt(err)
@@ -130,10 +109,7 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 	if err != nil {
 		return nil, err
 	}
-	if v != stop { // the standard guard already checks for holds on the hosts
-		held := slices.DeleteFunc(actions.Held(ctx, env, targets), func(f actions.Finding) bool { return !strings.Contains(f.Subject, "/") })
-		plan.Findings = append(plan.Findings, actions.Fold(held)...)
-	}
+
 	slices.Sort(names)
 	plan.ID, plan.Kind, plan.StopAt = p.ID, v.id, p.StopAt
 	plan.Title = fmt.Sprintf("%s %s on %s", v.verb, strings.Join(slices.Compact(names), ", "), where(plan.Targets))
@@ -141,23 +117,20 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 	return plan, err
 }
 
-// heldSince fails if the host or one of the units has a hold that is not listed in known.
-func heldSince(ctx context.Context, env *actions.Env, h fleet.Host, units []fleet.Unit, known []actions.Hold) error {
-	holds, err := env.Ledger.Holds(ctx)
-	holds = slices.DeleteFunc(slices.Clone(holds), func(hold actions.Hold) bool {
-		return slices.ContainsFunc(known, func(k actions.Hold) bool {
-			return k.Target.Kind == hold.Target.Kind && k.Target.String() == hold.Target.String()
-		})
-	})
-	fresh := describe(env.Fleet, []fleet.Host{h}, map[string][]fleet.Unit{h.Name: units}, holds, env.Now())
-	if subjects := slices.Sorted(maps.Keys(fresh)); len(subjects) > 0 {
-		return fmt.Errorf("left alone: %s is now %s", subjects[0], fresh[subjects[0]])
+func (v unitVerb) effectOn(unit fleet.Target) actions.Effect {
+	switch v {
+	case stop:
+		return actions.Effect{Verb: actions.TakesDown, Target: unit, DespiteHold: true}
+	case restart:
+		return actions.Effect{Verb: actions.TakesDown, Target: unit, Manner: actions.ByRestart, Awaited: true}
+	case start:
+		return actions.Effect{Verb: actions.Starts, Target: unit, Awaited: true}
 	}
-	return err
+	return actions.Effect{Verb: actions.Changes, Target: unit}
 }
 
-// do starts the command and waits for it to take effect, unless allowed returns an error.
-func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress, allowed func() error) error {
+// do starts the command and waits for it to take effect.
+func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress) error {
 	spec := job.Host.Spec()
 	facts, err := s.facts(ctx, spec.Name)
 	if err != nil {
@@ -176,7 +149,7 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 	}
 	command := v.command(units, facts, sudo)
 	if now.Phase == ssh.Absent {
-		if err := cmp.Or(allowed(), v.possible(statesOf(facts, units))); err != nil {
+		if err := v.possible(statesOf(facts, units)); err != nil {
 			return actions.NothingDone(err)
 		}
 	}

@@ -28,20 +28,23 @@ func budget(args actions.Args) int {
 	return n
 }
 
-// pace chooses the waves and reports what Swift would lose while their hosts restart their
-// daemons.
-func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, restarts func(host string) bool) (waves [][]string, losses []actions.Finding) {
-	sizes := []int{10, 5, 2, 1}
-	if n, err := strconv.Atoi(args["wave"]); err == nil {
-		sizes = []int{n}
+// pace chooses the largest waves that leave Swift readable while their hosts restart their daemons.
+func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, restarts func(host string) bool) [][]string {
+	if size, err := strconv.Atoi(args["wave"]); err == nil {
+		return split(hosts, size)
 	}
-	for _, size := range sizes {
-		waves = split(hosts, size)
-		if losses = outages(env, waves, restarts); losses == nil || losses[0].Level < actions.Block {
-			break
+
+	tooLarge := func(wave []string) bool {
+		down := slices.DeleteFunc(slices.Clone(wave), func(host string) bool { return !restarts(host) })
+		losses := impact.Outage{DaemonHosts: down}.DaemonLoss(env.Fleet, env.State(), env.Now())
+		return slices.ContainsFunc(losses, func(l impact.Loss) bool { return l.Level == "block" })
+	}
+	for _, size := range []int{10, 5, 2} {
+		if waves := split(hosts, size); !slices.ContainsFunc(waves, tooLarge) {
+			return waves
 		}
 	}
-	return waves, losses
+	return split(hosts, 1)
 }
 
 // split divides hosts into a canary followed by waves, each within a single rack.
@@ -56,31 +59,4 @@ func split(hosts []fleet.Host, size int) (waves [][]string) {
 		waves[open[rack]] = append(waves[open[rack]], h.Name)
 	}
 	return waves
-}
-
-// outages reports what Swift would lose if all hosts in a wave restarted their daemons
-// together. It picks the wave with the most severe loss, or the largest such wave if there
-// is a tie, and adds what could not be checked.
-func outages(env *actions.Env, waves [][]string, restarts func(host string) bool) (out []actions.Finding) {
-	worst, size := actions.Warn, 0
-	var unseen []actions.Finding
-	for _, wave := range waves {
-		down := slices.DeleteFunc(slices.Clone(wave), func(host string) bool { return !restarts(host) })
-		if len(down) == 0 || worst == actions.Block {
-			continue
-		}
-		for _, f := range impact.GuardAnswer(impact.HostLoss(env.Fleet, env.State(), down, env.Now()), nil).Findings {
-			switch {
-			case f.Guard != "partitions":
-			case f.Unchecked:
-				if !slices.ContainsFunc(unseen, func(u actions.Finding) bool { return u.ID() == f.ID() && u.Subject == f.Subject }) {
-					unseen = append(unseen, f)
-				}
-			case f.Level > worst || f.Level == worst && len(down) > size:
-				f.Text = "with daemons down on " + fleet.Fold(down) + ", " + f.Text
-				worst, size, out = f.Level, len(down), []actions.Finding{f}
-			}
-		}
-	}
-	return append(out, unseen...)
 }

@@ -184,7 +184,7 @@ func (a act) step(plan *actions.Plan, e *docker.Engine, s seen, p params) action
 		},
 	}
 	if a.verb == "remove" || goes {
-		step.Destroys, step.Requires = true, []actions.Precondition{{Text: "the container is as it was planned", Holds: func(ctx context.Context) error {
+		step.Requires = []actions.Precondition{{Text: "the container is as it was planned", Holds: func(ctx context.Context) error {
 			c, err := e.Get(ctx, s.ID)
 			if err == nil && c.Started.After(s.Started) && !lives(&docker.Container{State: s.State}) {
 				return errors.New("it has been started since")
@@ -203,11 +203,8 @@ func (a act) step(plan *actions.Plan, e *docker.Engine, s seen, p params) action
 		step.Do, step.Undo, step.Undone = x.stop, x.undo, x.undone
 		step.UndoRequires = []actions.Precondition{noTwinRuns(e, s.ID)}
 	}
-	if a.verb == "remove" {
-		step.Removes = &actions.Removal{Container: s.Target, Volumes: p.Volumes}
-	}
+	step.Effects, step.UndoEffects = a.effects(s, p)
 	if goes {
-		step.Removes = &actions.Removal{Container: s.Target, Volumes: true}
 		step.Undo, step.Final = nil, "it was started with --rm: the engine removes it when it stops"
 	}
 	if a.limit != nil {

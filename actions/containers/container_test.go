@@ -10,6 +10,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -226,14 +228,14 @@ func TestTwoConsolesStopOne(t *testing.T) {
 		web := r.make(t, 0, docker.Running, nil, nil)
 		other := *r.env
 		other.Actor.User, other.Actor.Session = "ren", "another"
-		two := actions.NewRunner(&other, r.reg, actions.Options{})
+		two := runnertest.New(&other, r.reg, runner.Options{})
 		type answer struct {
-			r   *actions.Runner
+			r   *runnertest.Runner
 			id  string
 			err error
 		}
 		answers := make(chan answer)
-		for _, runner := range []*actions.Runner{r.Runner, two} {
+		for _, runner := range []*runnertest.Runner{r.Runner, two} {
 			p := r.build(t, "container.stop", actions.Args{"timeout": "2"}, web)
 			go func() {
 				id, err := runner.Start(t.Context(), p, confirmed)
@@ -296,6 +298,11 @@ func TestDependents(t *testing.T) {
 	store := watch.NewStore()
 	store.Put(fleet.Reading{Source: "docker/tokyo-1", At: time.Now(), Facts: &docker.Facts{Engine: "tokyo-1", Containers: all}})
 	env := &actions.Env{State: store.State, Now: time.Now}
+	effects := map[string]actions.Effect{
+		"container.stop":    {Verb: actions.TakesDown},
+		"container.restart": {Verb: actions.TakesDown, Manner: actions.ByRestart},
+		"container.start":   {Verb: actions.Starts},
+	}
 	for _, tt := range []struct{ kind, targets, want string }{
 		{"container.stop", "db1", "warn dependents: db is needed by web in project shop, which stays up while this container goes down: include it, or expect errors"},
 		{"container.restart", "db1", "db is needed by web in project shop, which stays up while this container restarts"},
@@ -307,9 +314,11 @@ func TestDependents(t *testing.T) {
 		{"container.stop", "q1 q2", "warn dependents: queue is needed by worker"},
 		{"container.stop", "elsewhere", ""},
 	} {
-		p := &actions.Plan{Kind: tt.kind}
+		p := &actions.Plan{}
 		for id := range strings.FieldsSeq(tt.targets) {
-			p.Targets = append(p.Targets, fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-1", ID: id, Name: id})
+			effect := effects[tt.kind]
+			effect.Target = fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-1", ID: id, Name: id}
+			p.Steps = append(p.Steps, actions.Step{Effects: []actions.Effect{effect}})
 		}
 		got := said(containers.Guards(nil)[0].Check(context.Background(), env, p).Findings)
 		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" || strings.Contains(got, "\n") {

@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -17,38 +17,24 @@ import (
 
 // Guards returns the checks for container plans.
 func Guards(engines Engines) []actions.Guard {
-	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours, Strict: []string{"services"}}, {Name: "hold", Check: successors}, {Name: "lock", Check: beingRecreated},
-		remains.Guard(engines)}
-}
-
-// colours reports the services whose users would be affected by losing the targets.
-func colours(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	effect, ok := effectOf(p)
-	if !ok || env.Fleet == nil || len(env.Fleet.Services) == 0 {
-		return actions.DoesNotApply
+	return []actions.Guard{
+		{Name: "dependents", Check: dependents},
+		{Name: "hold", Check: successors, Asked: actions.BeforeLocks | actions.AfterLocks},
+		{Name: "lock", Check: beingRecreated, Asked: actions.BeforeLocks | actions.AfterLocks},
+		remains.Guard(engines),
 	}
-	planned := map[string]bool{}
-	for _, t := range p.Targets {
-		planned[t.ID] = true
-	}
-	unseen, at := impact.EnginesUnseen(env, "services", enginesOf(p))
-	a := actions.Found(append(unseen, impact.GuardAnswer(impact.LiveLoss(impact.Services(env.Fleet, env.State()), planned, effect), nil).Findings...)...)
-	for i, f := range a.Findings {
-		if p.Kind == "container.restart" && f.Level == actions.Block {
-			a.Findings[i].Level = actions.Warn // the outage is temporary
-		}
-	}
-	return a.Or("services/none", "no service runs in these containers", at)
 }
 
 // successors checks the holds and locks on the containers that a recorded recreate has made. They have other
 // IDs than its targets, and the run stops and removes them on its way back.
 func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	if p.Kind != "container.recreate" || len(p.Recorded) == 0 {
+	replaced := actions.TargetsOf(p.EffectsAhead(), replacesContainer)
+	if replaced == nil || !p.Continues() {
 		return actions.DoesNotApply
 	}
+
 	var made []fleet.Target
-	for _, t := range p.Targets {
+	for _, t := range replaced {
 		entry, _ := env.State().Entry("docker/" + t.Scope)
 		if facts, ok := entry.Facts.(*docker.Facts); ok { // the other guards report an unread engine
 			for _, c := range facts.Containers {
@@ -58,11 +44,11 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 			}
 		}
 	}
-	found := actions.Held(ctx, env, made)
+	found := guards.Held(ctx, env, made)
 	if env.Ledger != nil {
 		locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
 		for _, t := range made {
-			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Concerns(env, t) }); i >= 0 {
+			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Run != p.ID && l.Concerns(env, t) }); i >= 0 {
 				found = append(found, actions.NewFinding("lock/successor", actions.Block, t.String(), fmt.Sprintf("locked by %q: %s; wait for that run", locks[i].Title, locks[i].Holder())))
 			}
 		}
@@ -91,7 +77,7 @@ func beingRecreated(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 				continue
 			}
 			locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
-			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Concerns(env, impact.ContainerTarget(old)) }); i >= 0 {
+			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Run != p.ID && l.Concerns(env, impact.ContainerTarget(old)) }); i >= 0 {
 				out = append(out, actions.NewFinding("lock/recreating", actions.Block, t.String(), "is still being recreated by "+locks[i].Holder()+"; wait for that run"))
 			}
 		}
@@ -102,54 +88,38 @@ func beingRecreated(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 	return actions.Found(out...)
 }
 
-// enginesOf returns the engines of a plan's containers.
-func enginesOf(p *actions.Plan) (names []string) {
-	for _, t := range p.Targets {
-		if !slices.Contains(names, t.Scope) {
-			names = append(names, t.Scope)
-		}
-	}
-	return names
+// interruption is how a plan takes its containers down.
+type interruption struct {
+	manner actions.Manner
+	undo   bool
 }
 
-// takesAway describes how each kind of plan affects a container that others depend on.
-var takesAway = map[string]string{
-	"container.stop":     "goes down",
-	"container.kill":     "goes down",
-	"container.remove":   "goes down",
-	"container.pause":    "is paused",
-	"container.restart":  "restarts",
-	"container.recreate": "restarts",
-}
-
-// effectOf is like takesAway, but includes the rollbacks that take a container away again.
-func effectOf(p *actions.Plan) (string, bool) {
-	kind := p.Kind
-	if p.Undo {
-		kind = cmp.Or(map[string]string{"container.start": "container.stop", "container.unpause": "container.pause"}[kind], kind)
-	}
-	effect, ok := takesAway[kind]
-	return effect, ok
-}
+func (i interruption) undoesRecreate() bool { return i.undo && i.manner == actions.ByReplacement }
 
 // dependents reports running services in the same Compose project that depend on a target
 // and are not part of the plan, and the containers that link to a target or share its namespaces.
 func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	effect, ok := effectOf(p)
-	if !ok {
+	ahead := interruptions(p.EffectsAhead())
+	if len(ahead) == 0 {
 		return actions.DoesNotApply
 	}
+	how := interruption{manner: ahead[0].Manner, undo: p.Undo}
+	effect := impact.MannerText(how.manner)
+
 	planned := map[string]bool{}
-	for _, t := range p.Targets {
-		planned[t.ID] = true
+	for _, e := range slices.Concat(ahead, interruptions(p.EffectsBehind())) {
+		planned[e.Target.ID] = true
 	}
-	out, at := impact.EnginesUnseen(env, "dependents", enginesOf(p))
+
+	targets := actions.TargetsOf(ahead, actions.Effect.Interrupts)
+	out, at := impact.EnginesUnseen(env, "dependents", impact.EnginesOf(targets))
 	for _, facts := range watch.Latest[*docker.Facts](env.State()) {
 		told := map[string]bool{}
 		for _, c := range facts.Containers {
 			// The rollback of a recreate also takes away the container that has the name now.
-			if planned[c.ID] || p.Undo && p.Kind == "container.recreate" && p.Targets[0].Scope == facts.Engine && p.Targets[0].Name == c.Name {
-				out = slices.Concat(out, guests(p, facts, c, planned), linkers(p, facts, c, planned))
+			hasItsName := targets[0].Scope == facts.Engine && targets[0].Name == c.Name
+			if planned[c.ID] || (how.undoesRecreate() && hasItsName) {
+				out = slices.Concat(out, guests(how, facts, c, planned), linkers(how, facts, c, planned))
 			}
 			if !planned[c.ID] || c.Project == "" || c.Service == "" || told[c.Project+"/"+c.Service] {
 				continue
@@ -160,6 +130,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 				continue
 			}
 			f := actions.Finding{Guard: "dependents", Level: actions.Warn, Subject: facts.Engine + "/" + c.Name}
+			f.About, f.Affects = []string{facts.Engine + "/" + c.Project + "/" + c.Service}, users
 			who := fmt.Sprintf("%s is needed by %s in project %s", c.Service, strings.Join(users, ", "), c.Project)
 			if f.Text = fmt.Sprintf("%s, which stays up while this container %s: include it, or expect errors", who, effect); others > 0 {
 				f.Level, f.Text = actions.Note, fmt.Sprintf("%s; still running after this: %d", who, others)

@@ -22,17 +22,17 @@ type joining struct {
 }
 
 // guests reports the containers that a plan cuts off from c.
-func guests(p *actions.Plan, facts *docker.Facts, c *docker.Container, planned map[string]bool) []actions.Finding {
-	advice, replaced := "restart them once it runs again", p.Kind == "container.recreate" || p.Kind == "container.remove"
+func guests(how interruption, facts *docker.Facts, c *docker.Container, planned map[string]bool) []actions.Finding {
+	advice, replaced := "restart them once it runs again", how.manner == actions.ByReplacement || how.manner == actions.ByRemoval
 	switch {
-	case p.Kind == "container.pause", p.Undo && p.Kind != "container.recreate":
+	case how.manner == actions.ByPause, how.undo && how.manner != actions.ByReplacement:
 		return nil
 	case replaced:
 		advice = "recreate them afterwards"
 	}
 	var names, kinds []string
 	for _, g := range facts.Containers {
-		if _, kept := g.Replaced(); planned[g.ID] && p.Kind != "container.restart" || !lives(g) && (kept || !replaced) {
+		if _, kept := g.Replaced(); planned[g.ID] && how.manner != actions.ByRestart || !lives(g) && (kept || !replaced) {
 			continue
 		}
 		for kind, ref := range g.Joins.All() {
@@ -44,13 +44,14 @@ func guests(p *actions.Plan, facts *docker.Facts, c *docker.Container, planned m
 	if names == nil {
 		return nil
 	}
+	names = slices.Compact(names)
 	slices.Sort(kinds)
 	level := actions.Warn
-	if p.Undo {
+	if how.undo {
 		level = actions.Note
 	}
 	return []actions.Finding{actions.NewFinding("dependents/namespace", level, facts.Engine+"/"+c.Name,
-		fmt.Sprintf("cuts off the containers that share its %s (%s); %s", strings.Join(slices.Compact(kinds), " and "), human.Few(slices.Compact(names), 5), advice))}
+		fmt.Sprintf("cuts off the containers that share its %s (%s); %s", strings.Join(slices.Compact(kinds), " and "), human.Few(names, 5), advice)).Affecting(names...)}
 }
 
 // rejoin finds the containers that own c's namespaces today. stale reports that c is cut off

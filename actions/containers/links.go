@@ -14,16 +14,16 @@ import (
 // It cannot start while that one is stopped, and loses the link when that one is removed.
 
 // linkers reports the containers whose link to c a plan breaks.
-func linkers(p *actions.Plan, facts *docker.Facts, c *docker.Container, planned map[string]bool) []actions.Finding {
+func linkers(how interruption, facts *docker.Facts, c *docker.Container, planned map[string]bool) []actions.Finding {
 	text, lasting := "breaks the containers that link to it (%s) until it runs again", true
 	switch {
-	case p.Undo && p.Kind != "container.recreate":
+	case how.undo && how.manner != actions.ByReplacement:
 		return nil
-	case p.Undo:
+	case how.undo:
 		text = "breaks the containers that link to it (%s); roll them back afterwards"
-	case p.Kind == "container.recreate":
+	case how.manner == actions.ByReplacement:
 		text = "breaks the containers that link to it (%s), which keep their link to the old container; recreate them afterwards"
-	case p.Kind == "container.remove":
+	case how.manner == actions.ByRemoval:
 		text = "the containers that link to it (%s) lose that link for good"
 	default:
 		lasting = false
@@ -38,10 +38,10 @@ func linkers(p *actions.Plan, facts *docker.Facts, c *docker.Container, planned 
 		return nil
 	}
 	level := actions.Warn
-	if p.Undo {
+	if how.undo {
 		level = actions.Note
 	}
-	return []actions.Finding{actions.NewFinding("dependents/link", level, facts.Engine+"/"+c.Name, fmt.Sprintf(text, human.Few(names, 5)))}
+	return []actions.Finding{actions.NewFinding("dependents/link", level, facts.Engine+"/"+c.Name, fmt.Sprintf(text, human.Few(names, 5))).Affecting(names...)}
 }
 
 // relink finds the containers that have replaced those that c links to.

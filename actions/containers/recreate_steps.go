@@ -45,6 +45,7 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	p.Targets = append(p.Targets, r.Old)
 	add := func(wanted bool, s actions.Step) {
 		if s.Target, s.Together = r.Old, "recreate"; wanted {
+			s.AddEffectsBothWays(actions.Effect{Verb: actions.TakesDown, Target: r.Old, Manner: actions.ByReplacement})
 			p.Steps = append(p.Steps, s)
 		}
 	}
@@ -178,7 +179,8 @@ func (x recreating) create() actions.Step {
 			}
 			return x.e.Attach(ctx, c, spec)
 		},
-		UndoDestroys: true, UndoRequires: []actions.Precondition{{Text: "the new container is no longer needed", Holds: x.spare}},
+		UndoEffects:  []actions.Effect{{Verb: actions.Destroys, Target: x.Old, Manner: actions.ByReplacement}},
+		UndoRequires: []actions.Precondition{{Text: "the new container is no longer needed", Holds: x.spare}},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			c, err := x.fresh(ctx)
 			if err != nil {

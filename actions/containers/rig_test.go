@@ -16,7 +16,10 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers"
 	"ringside/actions/containers/remains"
+	"ringside/actions/guards"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -29,7 +32,7 @@ func init() { remains.ReadLimit = time.Minute }
 
 // rig is the full stack from the action registry to an engine.
 type rig struct {
-	*actions.Runner
+	*runnertest.Runner
 	reg   *actions.Registry
 	env   *actions.Env
 	set   *docker.Set
@@ -47,9 +50,9 @@ func newRig(t testing.TB, specs []fleet.Engine) *rig {
 	r := &rig{set: docker.NewSet(specs), specs: specs}
 	t.Cleanup(func() { r.set.Close(); led.Close() })
 	r.env = &actions.Env{State: r.watched, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
-	r.reg = actions.NewRegistry(append(actions.Guards(), containers.Guards(r.set)...)...)
+	r.reg = actions.NewRegistry(append(guards.Common(), containers.Guards(r.set)...)...)
 	r.reg.Add(containers.Actions(r.set)...)
-	r.Runner = actions.NewRunner(r.env, r.reg, actions.Options{})
+	r.Runner = runnertest.New(r.env, r.reg, runner.Options{})
 	return r
 }
 

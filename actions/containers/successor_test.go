@@ -75,7 +75,9 @@ func TestTheNewContainerStaysUntilTheOldOneIsBack(t *testing.T) {
 	l, r, old := labWithOld(t)
 	l.Push(image)
 	p := r.build(t, "container.recreate", actions.Args{"watch": "0"}, old)
-	if !slices.ContainsFunc(p.Steps, func(s actions.Step) bool { return s.Key == "create" && s.UndoDestroys }) {
+	if !slices.ContainsFunc(p.Steps, func(s actions.Step) bool {
+		return s.Key == "create" && slices.ContainsFunc(s.UndoEffects, actions.Effect.LosesData)
+	}) {
 		t.Error("removing the new container does not count as destructive")
 	}
 	l.Engine("tokyo-1").Refuse("POST /containers/*/start", http.StatusInternalServerError, "no", 1)

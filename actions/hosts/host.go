@@ -90,7 +90,7 @@ func Actions(hosts Hosts) (out []actions.Action) {
 			if err != nil {
 				return nil, err
 			}
-			return k.plan(hosts, &p, actions.ByTarget(earlier.Steps, k.ID))
+			return k.plan(env, hosts, &p, actions.ByTarget(earlier.Steps, k.ID))
 		}
 		out = append(out, a)
 	}
@@ -182,14 +182,14 @@ func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets 
 	if findings = actions.Fold(findings); len(p.Hosts) == 0 {
 		return nil, fmt.Errorf("%s: no hosts are left; %s %s", k.Verb, findings[0].Subject, findings[0].Text)
 	}
-	plan, err := k.plan(hosts, p, nil)
+	plan, err := k.plan(env, hosts, p, nil)
 	if err == nil {
 		plan.Findings = append(plan.Findings, findings...)
 	}
 	return plan, err
 }
 
-func (k kind) plan(hosts Hosts, p *params, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
+func (k kind) plan(env *actions.Env, hosts Hosts, p *params, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
 	list, err := hosts.find(p.Hosts)
 	if err != nil {
 		return nil, err
@@ -205,9 +205,18 @@ func (k kind) plan(hosts Hosts, p *params, earlier map[string]actions.StepRecord
 	if p.StopAt > 0 {
 		plan.StopAt = p.StopAt
 	}
+
+	command := readCommand(p.Command)
+	var units map[string][]fleet.Unit
+	if command.stops != nil {
+		units = env.Fleet.UnitsByHost()
+	}
+
 	for _, h := range list {
 		step := k.step(p, h, earlier[h.Spec().Name])
 		step.Target = impact.HostTarget(h.Spec())
+		step.Effects = command.effectsOn(step.Target, units[step.Target.Name])
+		step.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: step.Target, Identity: actions.ViaSSH(h.Spec())})
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
 		if conflict := p.Markers[step.Target.Name].Conflict(h.Spec()); conflict != "" {
 			plan.Findings = append(plan.Findings, actions.Finding{Guard: "marker", Key: "conflict", Level: actions.Block, Subject: step.Target.Name,

@@ -31,6 +31,8 @@ type Outcome struct {
 	Code   *int   `json:"exit_code"` // null if there is no exit code
 	Output string `json:"output"`    // stdout and stderr together
 	Error  string `json:"error"`
+
+	Verdict string `json:"verdict,omitempty"` // of the whole run, if there is one; newline-separated
 }
 
 // Retry reports whether the command failed and is definitely no longer running.

@@ -91,7 +91,8 @@ func (it item) imageStep(e *docker.Engine) actions.Step {
 			}
 			return false, err
 		},
-		Destroys: true, Requires: []actions.Precondition{{Text: "the image has no new tag", Holds: func(ctx context.Context) error {
+		Effects: actions.Destroys.On(it.Target),
+		Requires: []actions.Precondition{{Text: "the image has no new tag", Holds: func(ctx context.Context) error {
 			tags, err := e.Names(ctx, it.Image)
 			if i := slices.IndexFunc(tags, func(tag string) bool { return !slices.Contains(it.Tags, tag) }); i >= 0 {
 				return actions.LeftOut(errors.New("kept: it was tagged " + tags[i] + " after the plan was made"))
@@ -126,7 +127,8 @@ func (it item) volumeStep(e *docker.Engine) actions.Step {
 			now, err := e.VolumeUsers(ctx, it.Name)
 			return err == nil && len(now) == 0, err
 		},
-		Destroys: true, Requires: []actions.Precondition{{Text: "it is the same volume, and unused", Holds: func(ctx context.Context) error {
+		Effects: actions.Destroys.On(it.Target),
+		Requires: []actions.Precondition{{Text: "it is the same volume, and unused", Holds: func(ctx context.Context) error {
 			now, err := e.VolumeUsers(ctx, it.Name)
 			switch {
 			case len(now) == 0:

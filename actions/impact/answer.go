@@ -1,9 +1,11 @@
 package impact
 
 import (
+	"slices"
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 )
 
 // GuardAnswer returns the answer of a guard that reports what goes down. With neither losses nor
@@ -13,15 +15,34 @@ func GuardAnswer(losses []Loss, spared []Spared) (a actions.Answer) {
 		return actions.DoesNotApply
 	}
 	for _, l := range losses {
-		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
-		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
-		f.Unchecked, f.Predicate = l.Unchecked(), l.predicate
-		a.Findings = append(a.Findings, f)
+		a.Findings = append(a.Findings, l.Finding())
 	}
 	for _, s := range spared {
 		a.Checks = append(a.Checks, actions.Check(s))
 	}
 	return a
+}
+
+// Finding returns the loss as a guard reports it.
+func (l Loss) Finding() actions.Finding {
+	f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
+	_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
+	f.Unchecked, f.Predicate = l.Unchecked(), l.predicate
+	f.Affects, f.Extent, f.Within = l.affects, l.extent, includedIn[l.ID]
+	return f
+}
+
+// includedIn lists, for a loss, the worse ones that include it. The rest of a plan does less harm
+// than the whole, and that must not pass for news.
+var includedIn = map[string][]string{
+	"services/reduced":     {"services/outage"},
+	"services/unknown":     {"services/outage"},
+	"services/canary":      {"services/outage"},
+	"services/saved":       {"services/outage"},
+	"services/idle":        {"services/outage", "services/reduced"},
+	"partitions/quorum":    {"partitions/unreadable"},
+	"partitions/doubtful":  {"partitions/unreadable"},
+	"partitions/unarrived": {"partitions/unreadable"},
 }
 
 // EnginesUnseen returns a guard's findings for those of the engines whose containers are
@@ -37,4 +58,14 @@ func EnginesUnseen(env *actions.Env, guard string, engines []string) (out []acti
 		}
 	}
 	return out, at
+}
+
+// EnginesOf returns the engines of containers, each once.
+func EnginesOf(containers []fleet.Target) (names []string) {
+	for _, t := range containers {
+		if !slices.Contains(names, t.Scope) {
+			names = append(names, t.Scope)
+		}
+	}
+	return names
 }

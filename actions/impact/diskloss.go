@@ -28,7 +28,9 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 	}
 	add := func(key, level string, f figures, one, several, advice string) {
 		if f.total > 0 {
-			out = append(out, loss("partitions/"+key, level, d.Label(), many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+advice))
+			l := loss("partitions/"+key, level, d.Label(), many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+advice)
+			l.extent = f.total
+			out = append(out, l)
 		}
 	}
 	add("unreadable", "block", lost, "has no other good copy", "have no other good copy", "; bring the other disks back first")

@@ -18,11 +18,19 @@ type Loss struct {
 	Subject string // the host, or the cluster, service or engine on it
 	Text    string
 
-	predicate bool // see actions.Finding
+	// See actions.Finding.
+	predicate bool
+	affects   []string
+	extent    int
 }
 
 func loss(id, level, subject, text string) Loss {
 	return Loss{ID: id, Level: level, Subject: subject, Text: text}
+}
+
+func (l Loss) affecting(names []string) Loss {
+	l.affects = names
+	return l
 }
 
 // losses has one function per system. A function added here applies to every plan that
@@ -76,6 +84,7 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		case len(names) > 0 && Stale(entry, now):
 			l.Text = fmt.Sprintf("ran %s on engine %s when last seen; the engine does not answer now: %s", many(len(names), "container", "containers"), e.Name, some(names))
 		case len(names) > 0:
+			l.affects = names
 			l.ID, l.Text = "containers/running", fmt.Sprintf("runs %s on engine %s: %s", many(len(names), "container", "containers"), e.Name, some(names))
 		case Stale(entry, now):
 			l.Text = fmt.Sprintf("runs engine %s, which does not answer; it had no running containers when last seen", e.Name)

@@ -1,7 +1,6 @@
 package impact
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"net/url"
@@ -136,24 +135,9 @@ func guestsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Time
 		}
 		list, e := Instances(s, c.Name)
 		if names := namesOf(list.Items, func(in cloud.Instance) bool { return in.State != cloud.Stopped }); names != nil {
-			out = append(out, loss("instances/running", "warn", c.Host, fmt.Sprintf("runs %s of %s: %s", human.Count(len(names), "instance"), c.Name, some(names))))
+			out = append(out, loss("instances/running", "warn", c.Host, fmt.Sprintf("runs %s of %s: %s", human.Count(len(names), "instance"), c.Name, some(names))).affecting(names))
 		} else if e.Facts == nil || e.Err != nil || list.Missing != "" {
 			out = append(out, loss("instances/unread", "warn", c.Host, "is the hypervisor "+c.Name+", which does not answer: its instances are unknown"))
-		}
-	}
-	return out
-}
-
-// InstanceLoss returns the impact of losing all the given instances at once.
-func InstanceLoss(f *fleet.Fleet, s *watch.State, targets []fleet.Target, now time.Time) []Loss {
-	f, hosts := AsHosts(f, s, targets)
-	if hosts == nil {
-		return nil
-	}
-	out := HostLoss(f, s, hosts, now)
-	for _, t := range targets {
-		if box := SandboxOf(s, t); box != nil {
-			out = append(out, loss("sandboxes/down", "warn", box.Name, "this sandbox goes down: ask "+cmp.Or(box.Owner, "its owner")+" first"))
 		}
 	}
 	return out

@@ -157,7 +157,7 @@ func roleLoss(s *Service, containers map[string]bool, effect string) (out []Loss
 	for _, p := range slices.Concat(s.Blue.Engines, s.Green.Engines) {
 		for _, r := range p.Roles {
 			if containers[r.ID] && r.Active() {
-				out = append(out, Loss{ID: "services/role", Level: "warn", Subject: s.Name, Text: fmt.Sprintf("its %s %s on %s %s", r.Kind(), r.Called(), p.Engine, effect)})
+				out = append(out, Loss{ID: "services/role", Level: "warn", Subject: s.Name, affects: []string{r.ID}, Text: fmt.Sprintf("its %s %s on %s %s", r.Kind(), r.Called(), p.Engine, effect)})
 			}
 		}
 	}

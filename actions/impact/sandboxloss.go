@@ -28,7 +28,7 @@ func sandboxesOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.T
 		}
 		slices.Sort(names)
 		if names = slices.Compact(names); names != nil {
-			out = append(out, Loss{ID: "sandboxes/down", Level: "warn", Subject: e.Host, Text: fmt.Sprintf("takes down %s: %s", human.Count(len(names), "sandbox"), some(names))})
+			out = append(out, Loss{ID: "sandboxes/down", Level: "warn", Subject: e.Host, affects: names, Text: fmt.Sprintf("takes down %s: %s", human.Count(len(names), "sandbox"), some(names))})
 		}
 	}
 	return out

@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -18,8 +19,8 @@ func TestHostLossNamesSandboxes(t *testing.T) {
 	f, store := &fleet.Fleet{Engines: []fleet.Engine{{Name: "dev", Host: "sw1"}}}, watch.NewStore()
 	store.Put(fleet.Reading{Source: "docker/dev", At: time.Now(), Facts: &docker.Facts{Containers: []*docker.Container{
 		part("a", "eval", docker.Running), part("b", "eval", docker.Running), part("c", "asleep", docker.Exited)}}})
-	want := loss("sandboxes/down", "warn", "sw1", "takes down 1 sandbox: eval of wang")
-	if got := HostLoss(f, store.State(), []string{"sw1"}, time.Now()); !slices.Contains(got, want) {
+	want := loss("sandboxes/down", "warn", "sw1", "takes down 1 sandbox: eval of wang").affecting([]string{"eval of wang"})
+	if got := HostLoss(f, store.State(), []string{"sw1"}, time.Now()); !slices.ContainsFunc(got, func(l Loss) bool { return reflect.DeepEqual(l, want) }) {
 		t.Error(got)
 	}
 	if got := HostLoss(f, store.State(), []string{"sw2"}, time.Now()); got != nil {

@@ -54,10 +54,10 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		left := undrained(o, nodes)
 		out = append(out, slices.DeleteFunc(clusterLoss(o, effect, nodes), func(l Loss) bool { return (silent != nil || left != nil) && l.ID == "partitions/safe" })...)
 		if left != nil {
-			out = append(out, loss("partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s; see ringside swift settled", many(len(left), "disk has", "disks have"), some(diskNames(left)))))
+			out = append(out, loss("partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s; see ringside swift settled", many(len(left), "disk has", "disks have"), some(diskNames(left)))).affecting(diskNames(left)))
 		}
 		if silent != nil {
-			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s silent and counted as down already, but may still serve users; see ringside swift nodes", are(silent))))
+			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s silent and counted as down already, but may still serve users; see ringside swift nodes", are(silent))).affecting(silent))
 		}
 		out = append(out, unsettled(o)...)
 	}
@@ -153,7 +153,9 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	}
 	add := func(key, level, one, several string, f figures, then string) {
 		if f.total > 0 {
-			out = append(out, loss("partitions/"+key, level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+then+unknown))
+			l := loss("partitions/"+key, level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+then+unknown)
+			l.extent = f.total
+			out = append(out, l)
 		}
 	}
 	add("unreadable", "block", "becomes unreadable", "become unreadable", h.lost, "")

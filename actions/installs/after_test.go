@@ -8,8 +8,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/bmc"
-	"ringside/backends/fleet"
 	"ringside/backends/install"
 )
 
@@ -146,11 +147,14 @@ func TestAHoldWithdrawsAWaitingHost(t *testing.T) {
 		run := r.startInOrder(RunID, "h[1-3]")
 		time.Sleep(time.Second)
 		r.must(r.env.Ledger.Hold(t.Context(), actions.Hold{Target: impact.HostTarget(r.env.Fleet.Hosts[1]), By: "ren", Why: "mine", Since: time.Now()}))
-		if r.wait(run); r.machines["h2"].boots != 0 || !strings.Contains(r.record("h2").Cause, "on hold by ren") || r.record("h3").Stage != install.Done {
-			t.Errorf("%+v\n%+v", r.record("h2"), r.record("h3"))
+		if status := r.wait(run); status != actions.Interrupted || r.machines["h2"].boots+r.machines["h3"].boots != 0 || r.record("h1").Stage != install.Done {
+			t.Errorf("the run is %s, want it paused after h1:\n%+v\n%+v", status, r.record("h2"), r.record("h3"))
 		}
 		if _, err := r.runner.Resume(t.Context(), run, actions.Approval{Confirmed: true, Override: "test"}); err != nil || r.wait(run) != actions.Failed || r.machines["h2"].boots != 0 {
 			t.Errorf("after a resume: %v: %+v", err, r.record("h2"))
+		}
+		if !strings.Contains(r.record("h2").Cause, "on hold by ren") || r.record("h3").Stage != install.Done {
+			t.Errorf("want h2 withdrawn and h3 installed:\n%+v\n%+v", r.record("h2"), r.record("h3"))
 		}
 	})
 }
@@ -163,8 +167,8 @@ func TestAnAbandonedInstallDoesNotEraseAtTheNextBoot(t *testing.T) {
 		r.start(RunID, "h1", actions.Args{})
 		time.Sleep(time.Second)
 		r.restart()
-		r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
-		on := &actions.Plan{Kind: "power.on", Targets: []fleet.Target{impact.HostTarget(r.env.Fleet.Hosts[0])}}
+		r.runner = runnertest.New(r.env, r.registry, runner.Options{})
+		on := planToPowerOn("h1")
 		blocked := func() bool {
 			return Guards(func() *Set { return r.set })[1].Check(t.Context(), r.env, on).Findings != nil
 		}

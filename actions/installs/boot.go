@@ -53,8 +53,11 @@ func (j *job) boot(ctx context.Context) error {
 
 // stillAllowed checks, just before a host is erased, what may have changed while it waited.
 func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool) error {
-	if held := actions.HeldSince(ctx, j.env, []fleet.Target{impact.HostTarget(j.host)}, j.params.Made); held != nil {
-		return stuck{"not started", held[0].Text}
+	if err := actions.Admit(ctx); err != nil {
+		return err
+	}
+	if err := j.stillUnclaimed(ctx); err != nil {
+		return err
 	}
 	if err := j.stillConfigured(ctx); err != nil {
 		return err
@@ -82,6 +85,19 @@ func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool)
 	}
 	j.record.Used = true
 	return stuck{"not erased again", "its last install seems to have finished while it waited"}
+}
+
+// stillUnclaimed is a precondition of the erase that no override lifts: whoever has put the host on
+// hold since it was found empty may have put data on it.
+func (j *job) stillUnclaimed(ctx context.Context) error {
+	holds, err := j.env.Ledger.Holds(ctx)
+	for _, h := range holds {
+		isLater := !h.Since.Before(j.params.Made) && h.Stands(j.env.Now())
+		if isLater && h.Concerns(j.env, impact.HostTarget(j.host)) {
+			return stuck{"not started", "put on hold by " + h.By + ": " + h.Why}
+		}
+	}
+	return err
 }
 
 // powerOn boots the host from the network, once. If a killed run already powered the host

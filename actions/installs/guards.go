@@ -3,7 +3,6 @@ package installs
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,7 +10,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/power"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
@@ -28,62 +26,71 @@ const NewTag = "new"
 // it.
 const ours = 24 * time.Hour
 
-// Guards returns the checks that only empty hosts are erased. They run again when a plan
-// starts or resumes.
+// Guards returns the checks that only empty hosts are erased.
 func Guards(set func() *Set) []actions.Guard {
-	return []actions.Guard{{Name: "empty", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
-		var out []actions.Finding
-		var p params
-		if !Follows(plan.Kind) || plan.Undo || json.Unmarshal(plan.Params, &p) != nil {
-			return actions.DoesNotApply
+	checkNetworkBoot := func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+		return set().checkNetworkBoot(ctx, env, actions.TargetsOf(plan.EffectsAhead(), actions.Effect.Boots))
+	}
+	return []actions.Guard{{Name: "empty", Check: checkEmpty}, {Name: "network boot", Check: checkNetworkBoot}, identityGuard(set)}
+}
+
+func checkEmpty(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+	jobs := actions.DetailsOf[*job](plan)
+	if jobs == nil {
+		return actions.DoesNotApply
+	}
+
+	var found []actions.Finding
+	var erased []string
+	for _, j := range jobs {
+		r, err := j.set.Store.Known(ctx, j.Name)
+		if err != nil && !errors.Is(err, install.ErrNotes) {
+			found = append(found, refuse("history-unread", j.Name, "cannot read its install history: "+fleet.Reason(err)))
+			continue
 		}
-		var erased []string
-		var lent []fleet.Target
-		for _, e := range p.Hosts {
-			h, _ := env.Fleet.Host(e.Name)
-			if e.Lent {
-				lent = append(lent, impact.HostTarget(h))
-			}
-			r, err := set().Store.Known(ctx, e.Name)
-			if err != nil && !errors.Is(err, install.ErrNotes) {
-				out = append(out, refuse("history-unread", e.Name, "cannot read its install history: "+fleet.Reason(err)))
-				continue
-			}
-			if !p.erases(e, &r) {
-				continue
-			}
-			if erased = append(erased, e.Name); err != nil && !e.Released {
-				out = append(out, actions.NotChecked("empty/notes-unread", e.Name, "may contain data: "+fleet.Reason(err)))
-			}
-			advice := "check, then list it in --release"
-			if r.Run == p.ID {
-				advice = "set it aside to resume the run without it"
-			}
-			if why := doubt(h, e, &r, env.Now()); why != "" {
-				out = append(out, refuse("not-released", e.Name, "may contain data: "+why+"; "+advice))
-			}
+		if !j.params.erases(j.entry, &r) {
+			continue
 		}
-		return actions.Found(slices.Concat(inUse(env, erased), out, actions.Held(ctx, env, lent))...).Or("empty/unused", "no ring, service or container is known on a host that is erased", env.Now())
-	}}, {Name: "network boot", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
-		if !power.Boots(plan) || Follows(plan.Kind) {
-			return actions.DoesNotApply
+
+		erased = append(erased, j.Name)
+		if err != nil && !j.Released {
+			found = append(found, actions.NotChecked("empty/notes-unread", j.Name, "may contain data: "+fleet.Reason(err)))
 		}
-		var out []actions.Finding
-		for _, t := range plan.Targets {
-			if r, err := set().Store.Known(ctx, t.Name); errors.Is(err, install.ErrNotes) && !r.Armed {
-				out = append(out, actions.NotChecked("network boot/unread", t.Name, "may be set to boot from the network: "+fleet.Reason(err)))
-			} else if err != nil && !r.Armed {
-				out = append(out, actions.NotChecked("network boot/unread", t.Name, "may be set to boot from the network: cannot read its install history: "+fleet.Reason(err)))
-			} else if r.Armed {
-				out = append(out, actions.Finding{Guard: "network boot", Level: actions.Block, Subject: t.Name,
-					Text: "may be erased: an unfinished install set it to boot from the network; resume that run, or clear this with install aside, under the account that started it"})
-			}
+
+		remedy := "check, then list it in --release"
+		if r.Run == j.params.ID {
+			remedy = "set it aside to resume the run without it"
 		}
-		if out == nil && fleet.Profiles.Of(env.Fleet) == nil {
-			return actions.DoesNotApply
+		if why := doubt(j.host, j.entry, &r, env.Now()); why != "" {
+			found = append(found, refuse("not-released", j.Name, "may contain data: "+why+"; "+remedy))
 		}
-		return actions.Found(out...).Or("network boot/none", "no unfinished install has set them to boot from the network", env.Now())
-	}}, identityGuard(set)}
+	}
+	return actions.Found(append(inUse(env, erased), found...)...).Or("empty/unused", "no ring, service or container is known on a host that is erased", env.Now())
+}
+
+// checkNetworkBoot blocks the boot of a host that would run an installer.
+func (s *Set) checkNetworkBoot(ctx context.Context, env *actions.Env, booting []fleet.Target) actions.Answer {
+	if booting == nil {
+		return actions.DoesNotApply
+	}
+
+	var found []actions.Finding
+	for _, t := range booting {
+		switch r, err := s.Store.Known(ctx, t.Name); {
+		case r.Armed:
+			found = append(found, actions.NewFinding("network boot", actions.Block, t.Name,
+				"may be erased: an unfinished install set it to boot from the network; resume that run, or clear this with install aside, under the account that started it"))
+		case errors.Is(err, install.ErrNotes):
+			found = append(found, actions.NotChecked("network boot/unread", t.Name, "may be set to boot from the network: "+fleet.Reason(err)))
+		case err != nil:
+			found = append(found, actions.NotChecked("network boot/unread", t.Name, "may be set to boot from the network: cannot read its install history: "+fleet.Reason(err)))
+		}
+	}
+
+	if found == nil && fleet.Profiles.Of(env.Fleet) == nil {
+		return actions.DoesNotApply
+	}
+	return actions.Found(found...).Or("network boot/none", "no unfinished install has set them to boot from the network", env.Now())
 }
 
 func block(key, subject, text string) actions.Finding {

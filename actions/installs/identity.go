@@ -2,7 +2,6 @@ package installs
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -77,19 +76,25 @@ func compare(h fleet.Host, said bmc.Identity, machines install.Machines, learnt 
 
 // identityGuard refuses to erase a machine that is not the listed one, and blocks switching it.
 func identityGuard(set func() *Set) actions.Guard {
-	return actions.Guard{Name: "identity", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
-		if power.Switches(plan) {
-			return set().switched(ctx, env, plan.Targets)
+	return actions.Guard{Name: "identity", NextWaveOnly: true, Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+		var switched []fleet.Target
+		for _, host := range actions.DetailsOf[power.Switched](plan) {
+			switched = append(switched, fleet.Target(host))
 		}
-		var p params
-		if !Follows(plan.Kind) || plan.Undo || json.Unmarshal(plan.Params, &p) != nil {
+		if switched != nil {
+			return set().switched(ctx, env, switched)
+		}
+
+		jobs := actions.DetailsOf[*job](plan)
+		if jobs == nil {
 			return actions.DoesNotApply
 		}
 		var out []actions.Finding
 		proven := 0
-		for _, e := range p.Hosts {
+		for _, j := range jobs {
+			e := j.entry
 			switch r, err := set().Store.Record(e.Name); {
-			case err == nil && !p.erases(e, &r):
+			case err == nil && !j.params.erases(e, &r):
 			case e.Identity.Stranger != "":
 				f := actions.NewFinding("identity/stranger", actions.Block, e.Name, e.Identity.Stranger+correct)
 				f.Firm = true
@@ -107,7 +112,7 @@ func identityGuard(set func() *Set) actions.Guard {
 		if out == nil && proven == 0 { // a BMC that could not be asked has its own finding, and is asked before the erase
 			return actions.DoesNotApply
 		}
-		return actions.Found(out...).Or("identity/listed", reportedBy(proven), p.Made)
+		return actions.Found(out...).Or("identity/listed", reportedBy(proven), jobs[0].params.Made)
 	}}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/power"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
@@ -179,7 +180,7 @@ func TestAnotherAccountSeesWhatProtectsADisk(t *testing.T) {
 				t.Errorf("%s: %+v, %v", host, plan, err)
 			}
 		}
-		on := &actions.Plan{Kind: "power.on", Targets: []fleet.Target{{Kind: fleet.KindHost, Name: "h4"}}}
+		on := planToPowerOn("h4")
 		if Guards(func() *Set { return other.set })[1].Check(t.Context(), other.env, on).Findings == nil {
 			t.Error("it may power on a host that is set to boot from the network")
 		}
@@ -195,7 +196,7 @@ func TestAnotherMachineIsNotSwitched(t *testing.T) {
 		r := newRig(t, "", "", "", "silent")
 		r.machines["h2"].reports, r.machines["h3"].reports = &bmc.Identity{MACs: []string{r.machines["h1"].mac()}}, &bmc.Identity{}
 		for host, want := range map[string][]actions.Level{"h1": nil, "h2": {actions.Block}, "h3": {actions.Note}, "h4": {actions.Warn}} {
-			plan := &actions.Plan{Kind: "power.force", Targets: []fleet.Target{{Kind: fleet.KindHost, Name: host}}}
+			plan := planToPowerOn(host)
 			a := identityGuard(func() *Set { return r.set }).Check(t.Context(), r.env, plan)
 			if !slices.EqualFunc(a.Findings, want, func(f actions.Finding, l actions.Level) bool { return f.Level == l }) || (a.Checks != nil) != (want == nil) {
 				t.Errorf("%s: %+v", host, a)
@@ -326,4 +327,9 @@ func TestOnlyStagesThatRanAreLogged(t *testing.T) {
 			p.Change = ""
 		}
 	})
+}
+
+func planToPowerOn(host string) *actions.Plan {
+	t := fleet.Target{Kind: fleet.KindHost, Name: host}
+	return &actions.Plan{Steps: []actions.Step{{Effects: []actions.Effect{{Verb: actions.Starts, Target: t, Detail: power.Switched(t)}}}}}
 }

@@ -295,8 +295,13 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		case e.Skips == "":
 			kept = append(kept, e.Name)
 		}
+		effect := actions.Effect{Verb: actions.Changes, Target: impact.HostTarget(j.host), Detail: j}
 		if len(erased) > 0 && erased[len(erased)-1] == e.Name {
-			step.Final, step.Destroys, step.Requires = "Ringside keeps no copy of the disks", true, []actions.Precondition{j.notAnother()}
+			effect.Verb, effect.Manner = actions.Destroys, actions.ByReplacement
+			step.Final, step.Requires = "Ringside keeps no copy of the disks", []actions.Precondition{j.notAnother()}
+		}
+		if p.Kind != AsideID {
+			step.Effects = []actions.Effect{effect}
 		}
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
 	}

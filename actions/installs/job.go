@@ -121,7 +121,8 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 		return j.save()
 	}
 	cancelled := errors.Is(context.Cause(ctx), context.Canceled)
-	if ctx.Err() != nil && !cancelled { // Ringside is exiting; the host continues without it
+	exiting := ctx.Err() != nil && !cancelled // the host continues without Ringside
+	if exiting || errors.Is(err, actions.ErrPaused) {
 		return errors.Join(err, j.save())
 	}
 	if r.Earlier != nil && r.Earlier.Run == j.After { // the host was not touched, so its previous record still holds

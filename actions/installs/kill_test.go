@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
@@ -79,7 +81,7 @@ func (p *mortal) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
 func (r *rig) restart() (resume func(run string)) {
 	r.must(r.runner.Interrupt(r.Context()))
 	return func(run string) {
-		r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
+		r.runner = runnertest.New(r.env, r.registry, runner.Options{})
 		_, err := r.runner.Resume(r.Context(), run, confirmed)
 		r.must(err)
 	}
@@ -145,7 +147,7 @@ func TestAnUnfinishedInstallIsNotRolledBack(t *testing.T) {
 		run := r.start(RunID, "h1", actions.Args{})
 		time.Sleep(30 * time.Second) // its disks are being erased
 		r.restart()
-		r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
+		r.runner = runnertest.New(r.env, r.registry, runner.Options{})
 		_, err := r.runner.Rollback(t.Context(), run, confirmed)
 		r.must(err)
 		if rec := r.ended(run); rec.Status == actions.RolledBack || !strings.Contains(rec.Steps[0].Error, "cannot be undone") {

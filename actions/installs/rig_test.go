@@ -13,7 +13,10 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -28,7 +31,7 @@ type rig struct {
 	set      *Set
 	env      *actions.Env
 	registry *actions.Registry
-	runner   *actions.Runner
+	runner   *runnertest.Runner
 	log      string
 
 	mu            sync.Mutex // also guards the machines
@@ -77,9 +80,9 @@ func newRig(t *testing.T, faults ...string) *rig {
 		}}
 	set := func() *Set { return r.set }
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return &watch.State{} }, Ledger: l, Actor: ledger.SelfAs("command", ""), Now: time.Now}
-	r.registry = actions.NewRegistry(append(actions.Guards(), Guards(set)...)...)
+	r.registry = actions.NewRegistry(append(guards.Common(), Guards(set)...)...)
 	r.registry.Add(Actions(set)...)
-	r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
+	r.runner = runnertest.New(r.env, r.registry, runner.Options{})
 	t.Cleanup(func() {
 		for _, m := range r.machines {
 			m.stop()

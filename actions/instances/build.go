@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"ringside/actions"
@@ -102,7 +101,7 @@ func Located(name string, w cloud.Where, p *actions.Plan) actions.Finding {
 	switch text := "the cloud does not say whose it is: " + w.Text; {
 	case w.Account != "":
 		return actions.NewFinding("instances/where", actions.Note, name, w.Text)
-	case slices.ContainsFunc(p.Steps, func(s actions.Step) bool { return s.Destroys }):
+	case p.Destroys():
 		return actions.NotChecked("instances/where", name, text)
 	default:
 		return actions.NewFinding("instances/where", actions.Note, name, text)

@@ -168,6 +168,7 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 			s = m.stateStep(cloud.Verb(verb))
 		}
 		s.Target, s.Name, s.Timeout, s.Pace = t, verb+" "+t.String()+s.Name, p.Timeout, pace
+		s.Effects, s.UndoEffects = effectsOf(cloud.Verb(verb), t, p.Loses[t.Key()])
 		plan.Steps = append(plan.Steps, s)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Where)) {

@@ -68,7 +68,7 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 			return m.await(ctx, v, p)
 		}}
 	if v == cloud.Delete {
-		s.Destroys, s.Requires = true, m.deletable()
+		s.Requires = m.deletable()
 	} else if v == cloud.Stop && m.shown != nil {
 		s.Requires = []actions.Precondition{m.losesOnly(cloud.StopLoss{})}
 	}
@@ -84,7 +84,7 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 // can be started again.
 func (m machine) destructiveStop(loss cloud.StopLoss) actions.Step {
 	s := m.stateStep(cloud.Stop)
-	s.Destroys, s.Requires = true, []actions.Precondition{m.same(), m.losesOnly(loss)}
+	s.Requires = []actions.Precondition{m.same(), m.losesOnly(loss)}
 	if !loss.Deletes {
 		return s
 	}
@@ -155,4 +155,22 @@ func (m machine) rebootStep(asked time.Time) actions.Step {
 		}
 	}
 	return s
+}
+
+// effectsOf returns what a verb, and its undo, does to an instance. loss is what a stop costs it.
+func effectsOf(v cloud.Verb, t fleet.Target, loss cloud.StopLoss) (do, undo []actions.Effect) {
+	down, up := actions.TakesDown.On(t), actions.Starts.On(t)
+	switch {
+	case v == cloud.Delete, loss.Deletes:
+		return append(down, actions.Destroys.On(t)...), nil
+	case loss.Why != "":
+		return append(down, actions.Destroys.On(fleet.Target{Kind: "disks", Scope: t.String(), Name: "local-disks"})...), up
+	case v == cloud.Stop:
+		return down, up
+	case v == cloud.Start:
+		return up, down
+	case v == cloud.Reboot:
+		return []actions.Effect{{Verb: actions.TakesDown, Target: t, Manner: actions.ByRestart}}, nil
+	}
+	return nil, nil
 }

@@ -119,13 +119,13 @@ func load(ctx context.Context, q querier, where string, args ...any) ([]actions.
 		var params string
 		var created, ended, touched int64
 		err := scan(&r.ID, &r.Kind, &r.Title, &params, into(&r.Actor), into(&r.Earlier), &r.Reason, &r.Override, &r.Status, &r.Error,
-			&created, &ended, &touched, into(&r.Targets), into(&r.Findings), &r.Back)
+			&created, &ended, &touched, into(&r.Targets), into(&r.Findings), &r.Back, into(&r.Consent))
 		r.Params, r.Created, r.Ended = json.RawMessage(params), moment(created), moment(ended)
 		r.Alive = (r.Status == actions.Pending || r.Status == actions.Running) && alive.of(r.Actor, moment(touched))
 		at[r.ID] = len(runs)
 		runs, ids = append(runs, r), append(ids, r.ID)
 		return err
-	}, `SELECT id, kind, title, params, actor, earlier, reason, override, status, error, created, ended, touched, targets, findings, back
+	}, `SELECT id, kind, title, params, actor, earlier, reason, override, status, error, created, ended, touched, targets, findings, back, consent
 		FROM runs `+where, args...)
 	if err != nil || len(runs) == 0 {
 		return nil, err
@@ -135,7 +135,7 @@ func load(ctx context.Context, q querier, where string, args ...any) ([]actions.
 		var run string
 		var started, ended int64
 		err := scan(&run, &s.Index, &s.Stage, &s.Name, into(&s.Target), &s.Status, &s.Error, &started, &ended, into(&s.Output),
-			&s.Done, &s.Total, &s.Unit, &s.Undoing, &s.Acted, &s.Saw, &s.Final, &s.Key, &s.Part, into(&s.Notes))
+			&s.Done, &s.Total, &s.Unit, &s.Undoing, &s.Acted, &s.Saw, &s.Final, &s.Key, &s.Part, into(&s.Notes), into(&s.Effects))
 		s.Started, s.Ended = moment(started), moment(ended)
 		r := &runs[at[run]]
 		if s.Key == "" {
@@ -149,7 +149,7 @@ func load(ctx context.Context, q querier, where string, args ...any) ([]actions.
 		}
 		r.Steps = append(r.Steps, s)
 		return err
-	}, `SELECT run, idx, stage, name, target, status, error, started, ended, output, done, total, unit, undoing, acted, saw, final, key, part, notes
+	}, `SELECT run, idx, stage, name, target, status, error, started, ended, output, done, total, unit, undoing, acted, saw, final, key, part, notes, effects
 		FROM steps WHERE run IN (SELECT value FROM json_each(?)) ORDER BY run, idx`, text(ids))
 	return runs, err
 }

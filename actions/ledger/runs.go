@@ -20,7 +20,7 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 		if err := insertRun(ctx, tx, run); err != nil {
 			return err
 		}
-		return lock(ctx, tx, run, run.Overrides)
+		return lock(ctx, tx, run, run.FirstTerms().Takes())
 	})
 	if err == nil {
 		l.owned.Store(run.ID, run.Actor.Session)
@@ -31,9 +31,9 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 
 func insertRun(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
 	_, err := tx.ExecContext(ctx, `INSERT INTO runs (id, kind, title, params, actor, session, earlier, reason, override,
-		status, error, created, ended, touched, targets, findings, back) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`,
+		status, error, created, ended, touched, targets, findings, back, consent) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`,
 		run.ID, run.Kind, run.Title, text(run.Params), text(run.Actor), run.Actor.Session, text(run.Earlier), run.Reason, run.Override,
-		run.Status, run.Error, stamp(run.Created), stamp(run.Ended), time.Now().UnixNano(), text(run.Targets), text(run.Findings), run.Back)
+		run.Status, run.Error, stamp(run.Created), stamp(run.Ended), time.Now().UnixNano(), text(run.Targets), text(run.Findings), run.Back, text(run.Consent))
 	if err != nil {
 		return err
 	}
@@ -47,13 +47,13 @@ func insertRun(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
 
 func insertSteps(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
 	insert, err := tx.PrepareContext(ctx, `INSERT INTO steps (status, error, started, ended, output, done, total, unit, undoing, acted, saw, notes,
-		key, part, stage, name, target, final, run, idx) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
+		key, part, stage, name, target, final, effects, run, idx) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
 	if err != nil {
 		return err
 	}
 	defer insert.Close()
 	for _, s := range run.Steps {
-		args := append(changing(s), s.Key, s.Part, s.Stage, s.Name, text(s.Target), s.Final, run.ID, s.Index)
+		args := append(changing(s), s.Key, s.Part, s.Stage, s.Name, text(s.Target), s.Final, text(s.Effects), run.ID, s.Index)
 		if _, err := insert.ExecContext(ctx, args...); err != nil {
 			return err
 		}
@@ -102,14 +102,14 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 			return err
 		}
 		run.Earlier = append(run.Earlier, run.Actor)
-		run.Back = back
+		run.Back, run.Consent = back, a.Consent
 		run.Actor, run.Reason, run.Override = actor, cmp.Or(a.Reason, run.Reason), cmp.Or(a.Override, run.Override)
-		_, err = tx.ExecContext(ctx, "UPDATE runs SET actor = ?, session = ?, earlier = ?, reason = ?, override = ?, status = ?, error = '', ended = 0, back = ?, touched = ? WHERE id = ?",
-			text(actor), actor.Session, text(run.Earlier), run.Reason, run.Override, actions.Running, back, time.Now().UnixNano(), id)
+		_, err = tx.ExecContext(ctx, "UPDATE runs SET actor = ?, session = ?, earlier = ?, reason = ?, override = ?, status = ?, error = '', ended = 0, back = ?, consent = ?, touched = ? WHERE id = ?",
+			text(actor), actor.Session, text(run.Earlier), run.Reason, run.Override, actions.Running, back, text(run.Consent), time.Now().UnixNano(), id)
 		if err != nil {
 			return err
 		}
-		return lock(ctx, tx, run, a.Overrides)
+		return lock(ctx, tx, run, a.Terms().Takes())
 	})
 	if err != nil {
 		return actions.RunRecord{}, l.held("adopt run "+id, err)
@@ -171,6 +171,13 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 	if err == nil {
 		l.owned.Delete(run)
 	}
+
+	if errors.As(err, new(actions.TakenOver)) { // it still has the locks that the other run did not need
+		err = errors.Join(err, l.change(ctx, func(tx *sql.Tx) error {
+			_, err := tx.ExecContext(ctx, "DELETE FROM locks WHERE run IN (SELECT id FROM runs WHERE id = ? AND session = '')", run)
+			return err
+		}))
+	}
 	return l.wrap("record the end of run "+run, err)
 }
 
@@ -193,7 +200,7 @@ func (l *Ledger) own(ctx context.Context, tx *sql.Tx, run string) error {
 // lock locks a run's targets. It takes over locks whose process is dead or has been
 // overridden, and marks their runs as interrupted, so that they can be resumed or rolled
 // back. If such a process wakes up, it finds that it no longer owns its run.
-func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run string) bool) error {
+func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, takes actions.Takings) error {
 	now := time.Now()
 	for _, target := range unique(run.Locked()) {
 		found, err := locks(ctx, tx, "WHERE l.target = ?", target.Key())
@@ -204,21 +211,10 @@ func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run 
 			if held.Run == run.ID {
 				continue
 			}
-			what := "its process died"
-			if held.alive {
-				holder, err := load(ctx, tx, "WHERE id = ?", held.Run)
-				switch {
-				case err != nil:
-					return err
-				case !past(held.Run), run.Override == "" && !slices.ContainsFunc(holder, actions.RunRecord.Building):
-					return &actions.HeldError{Target: target, Lock: held.Lock}
-				case run.Override == "":
-					what = "it gave way to a rollback"
-				default:
-					what = "it was overridden"
-				}
+			why, err := explainTaking(ctx, tx, run, takes, target, held)
+			if err != nil {
+				return err
 			}
-			why := fmt.Sprintf("%s; run %s took over the lock on %s", what, run.ID, target)
 			if _, err := tx.ExecContext(ctx, "UPDATE runs SET status = ?, error = ?, session = '' WHERE id = ? AND status IN (?, ?)",
 				actions.Interrupted, why, held.Run, actions.Pending, actions.Running); err != nil {
 				return err
@@ -229,6 +225,26 @@ func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run 
 		}
 	}
 	return nil
+}
+
+// explainTaking returns why a run may take the lock on a target, for the record of the run that
+// loses it. If it may not, the error is an *actions.HeldError.
+func explainTaking(ctx context.Context, tx *sql.Tx, run actions.RunRecord, takes actions.Takings, target fleet.Target, held heldLock) (string, error) {
+	took := fmt.Sprintf("; run %s took over the lock on %s", run.ID, target)
+	switch {
+	case !held.alive:
+		return "its process died" + took, nil
+	case slices.Contains(takes.TakenOver, held.Run):
+		return actions.TakenOverBy(run).Error(), nil
+	case slices.Contains(takes.Overridden, held.Run):
+		return "it was overridden" + took, nil
+	case slices.Contains(takes.Yielding, held.Run):
+		holder, err := load(ctx, tx, "WHERE id = ?", held.Run)
+		if err != nil || slices.ContainsFunc(holder, actions.RunRecord.Building) {
+			return "it gave way to a rollback" + took, err
+		}
+	}
+	return "", &actions.HeldError{Target: target, Lock: held.Lock}
 }
 
 // unique returns targets with duplicate keys removed, preserving order.
@@ -247,7 +263,7 @@ func changing(s actions.StepRecord) []any {
 	if notes == nil {
 		notes = actions.Notes{} // null is for the steps of earlier versions
 	}
-	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw, text(notes)}, 8)
+	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw, text(notes)}, 9)
 }
 
 // held is like wrap, but returns an *actions.HeldError unchanged, because callers check for

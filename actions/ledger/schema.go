@@ -101,6 +101,9 @@ ALTER TABLE steps ADD COLUMN part TEXT NOT NULL DEFAULT '';
 `, `
 ALTER TABLE steps ADD COLUMN notes TEXT NOT NULL DEFAULT 'null'; -- see releasedNotes
 ALTER TABLE holds ADD COLUMN purpose TEXT NOT NULL DEFAULT '';   -- see ReleasedPurpose
+`, `
+ALTER TABLE runs ADD COLUMN consent TEXT NOT NULL DEFAULT 'null'; -- for old runs, their findings stand in
+ALTER TABLE steps ADD COLUMN effects TEXT NOT NULL DEFAULT 'null';
 `}
 
 // migrate brings the ledger to the current schema. Unless upgrade is set, it refuses one that

@@ -37,7 +37,7 @@ func Share(own actions.Ledger, place string, env func() *actions.Env) *Ledger {
 
 // Begin implements actions.Ledger.
 func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
-	return l.take(ctx, run, run.Overrides, func() error { return l.Ledger.Begin(ctx, run) })
+	return l.take(ctx, run, run.FirstTerms().Takes(), func() error { return l.Ledger.Begin(ctx, run) })
 }
 
 // Adopt implements actions.Ledger.
@@ -45,19 +45,26 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 	if run, err = l.Ledger.Run(ctx, id); err != nil {
 		return run, err
 	}
-	run.Actor = actor
-	err = l.take(ctx, run, a.Overrides, func() error { run, err = l.Ledger.Adopt(ctx, id, actor, a, back); return err })
+	run.Actor, run.Back = actor, back
+	if run.Steps, err = a.Steps(run); err != nil {
+		return run, err
+	}
+	err = l.take(ctx, run, a.Terms().Takes(), func() error { run, err = l.Ledger.Adopt(ctx, id, actor, a, back); return err })
 	return run, err
 }
 
 // take locks a run's targets for all accounts, from before the run is recorded until it
 // ends. If sharing is unavailable, only the ledger's own locks apply; the plan has already
 // reported this.
-func (l *Ledger) take(ctx context.Context, run actions.RunRecord, past func(run string) bool, record func() error) error {
+func (l *Ledger) take(ctx context.Context, run actions.RunRecord, takes actions.Takings, record func() error) error {
 	env := l.env()
 	actions.Resolve(ctx, env, run.Targets...)
 	p := post{Run: run.ID, Text: run.Title, Person: run.Actor.Person, Console: run.Actor.Console, PID: run.Actor.PID, Since: env.Now(), Keys: actions.KeysOf(env, run.Locked()...), Building: run.Building()}
-	free, err := l.board.take(ctx, p, func(o post) bool { return past(o.Run) })
+	p.Kind, p.TakesOver = run.Kind, takes.TakenOver
+	p.Down = actions.KeysOf(env, actions.TargetsOf(run.ImminentEffects(), func(e actions.Effect) bool { return e.Interrupts() && !e.Awaited })...)
+
+	passed := slices.Concat(takes.Overridden, takes.TakenOver, takes.Yielding)
+	free, err := l.board.take(ctx, p, func(o post) bool { return slices.Contains(passed, o.Run) })
 	var taken *takenError
 	if errors.As(err, &taken) {
 		held := &actions.HeldError{Lock: taken.by.lock()}
@@ -143,9 +150,14 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 // tell posts what a run changed, to warn accounts that resume or roll back an older run.
 func (l *Ledger) tell(ctx context.Context, id string) {
 	run, err := l.Ledger.Run(ctx, id)
-	if changed := run.Changed(); err == nil && len(changed) > 0 {
+	changed, tookOver := run.Changed(), run.FirstTerms().Takes().TakenOver
+	if tookOver != nil { // the other run may not have noticed yet
+		changed = run.Targets
+	}
+
+	if err == nil && len(changed) > 0 {
 		env := l.env()
-		l.failed(l.board.put(ctx, ended+id, post{Run: id, Text: run.Title, Reason: run.Reason, Person: run.Actor.Person, Console: run.Actor.Console, Since: env.Now(), Keys: actions.KeysOf(env, changed...)}))
+		l.failed(l.board.put(ctx, ended+id, post{Run: id, TakesOver: tookOver, Text: run.Title, Reason: run.Reason, Person: run.Actor.Person, Console: run.Actor.Console, Since: env.Now(), Keys: actions.KeysOf(env, changed...)}))
 	}
 }
 
@@ -192,6 +204,10 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 		r := actions.RunRecord{ID: p.Run, Title: p.Text, Reason: p.Reason, Actor: p.lock().Actor, Status: actions.Running, Alive: true, Created: p.Since}
 		if p.state == gone {
 			r.Alive, r.Keys = false, p.Keys
+		}
+		for _, id := range p.TakesOver {
+			r.Keys = p.Keys
+			r.Findings = append(r.Findings, actions.Finding{Guard: actions.TakeoverGuard, Level: actions.Warn, Run: id, Text: "takes over from run " + id})
 		}
 		out = append(out, r)
 	}

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/ledger"
 	"ringside/backends/fleet"
 )
@@ -169,7 +170,7 @@ func here(t *testing.T, place, config string) (*Ledger, *actions.Env) {
 
 func findings(t *testing.T, env *actions.Env, targets ...fleet.Target) (out []string) {
 	t.Helper()
-	for _, g := range actions.Guards() {
+	for _, g := range guards.Common() {
 		for _, f := range g.Check(t.Context(), env, &actions.Plan{Targets: targets}).Findings {
 			out = append(out, fmt.Sprintf("%s %s %s: %s", f.Level, f.Guard, f.Subject, f.Text))
 		}
@@ -181,7 +182,7 @@ func findings(t *testing.T, env *actions.Env, targets ...fleet.Target) (out []st
 // findings.
 func rollback(t *testing.T, env *actions.Env) actions.RunRecord {
 	run := record(env, web)
-	for _, g := range actions.Guards() {
+	for _, g := range guards.Common() {
 		run.Findings = append(run.Findings, g.Check(t.Context(), env, &actions.Plan{Targets: run.Targets, Urgent: true}).Findings...)
 	}
 	return run
@@ -286,7 +287,7 @@ func TestLaterRunsOfAnotherAccount(t *testing.T) {
 	_, env := here(t, place, "db")
 	run := record(env, host("db"))
 	as(t, mika, place, "ran", "sw", "sw002").Process.Kill() // unrelated to our targets
-	reg := actions.NewRegistry()
+	reg := actions.NewRegistry(guards.Common()[0])
 	reg.Add(actions.Action{ID: run.Kind, Rebuild: func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) {
 		return &actions.Plan{}, nil
 	}})

@@ -35,7 +35,10 @@ type post struct {
 	Keys    actions.Keys `json:"keys"`
 	On      actions.Keys `json:"on,omitempty"`
 
-	Building bool `json:"building,omitempty"` // the run yields to a rollback
+	Kind      string       `json:"kind,omitempty"`       // the run's action
+	Down      actions.Keys `json:"down,omitempty"`       // what it takes down
+	TakesOver []string     `json:"takes_over,omitempty"` // the runs that must give way to it
+	Building  bool         `json:"building,omitempty"`   // the run yields to a rollback
 
 	account account // the file's owner, regardless of its contents
 	file    string  // its name
@@ -76,14 +79,15 @@ func parse(r io.Reader, now time.Time) (p post, err error) {
 		return p, err
 	}
 	switch {
-	case !runForm.MatchString(p.Run):
+	case !runForm.MatchString(p.Run), slices.ContainsFunc(p.TakesOver, func(id string) bool { return !runForm.MatchString(id) }):
 		return p, errors.New("invalid run ID")
-	case len(p.Keys) == 0, len(p.Keys) > maxKeys, len(p.On) > maxKeys,
-		slices.ContainsFunc(slices.Concat(p.Keys, p.On), func(k string) bool { return !keyForm.MatchString(k) }):
+	case len(p.Keys) == 0, len(p.Keys) > maxKeys, len(p.On) > maxKeys, len(p.Down) > maxKeys,
+		slices.ContainsFunc(slices.Concat(p.Keys, p.On, p.Down), func(k string) bool { return !keyForm.MatchString(k) }):
 		return p, errors.New("missing or invalid keys")
 	}
 	slices.Sort(p.Keys)
 	slices.Sort(p.On)
+	slices.Sort(p.Down)
 	for _, s := range p.texts() {
 		*s = short(*s)
 	}
@@ -96,7 +100,7 @@ func parse(r io.Reader, now time.Time) (p post, err error) {
 // texts returns pointers to a post's free-text fields.
 func (p *post) texts() []*string {
 	t := &p.Target
-	return []*string{&p.Text, &p.Reason, &p.Purpose, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
+	return []*string{&p.Kind, &p.Text, &p.Reason, &p.Purpose, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
 }
 
 func short(s string) string {
@@ -114,7 +118,7 @@ func (p post) over(now time.Time) bool {
 
 // lock converts a run from another account or process to a Lock.
 func (p post) lock() actions.Lock {
-	l := actions.Lock{Run: p.Run, Title: p.Text, Since: p.Since, Keys: p.Keys, Building: p.Building,
+	l := actions.Lock{Run: p.Run, Title: p.Text, Since: p.Since, Keys: p.Keys, Building: p.Building, Kind: p.Kind, Down: p.Down,
 		Actor: actions.Actor{User: p.account.with(p.Person), Host: hostname(), PID: p.PID, Console: p.Console}}
 	if !p.account.ours() {
 		l.Account = p.account.String()

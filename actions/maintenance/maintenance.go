@@ -113,8 +113,8 @@ func Action(c *clients.Set) actions.Action {
 
 // Guards returns the checks for maintenance plans.
 func Guards() []actions.Guard {
-	return []actions.Guard{{Name: "maintenance", Check: func(_ context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
-		if p.Kind != ID || p.Undo || !slices.ContainsFunc(p.Recorded, func(s actions.StepRecord) bool { return s.Undoing }) {
+	return []actions.Guard{{Name: "maintenance", Asked: actions.BeforeLocks, Check: func(_ context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
+		if actions.DetailsOf[*round](p) == nil || !slices.ContainsFunc(p.Recorded, func(s actions.StepRecord) bool { return s.Undoing }) {
 			return actions.DoesNotApply
 		}
 		// The rollback has cleared the notes that say which hosts have rebooted.

@@ -14,8 +14,11 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/clients"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
@@ -31,7 +34,7 @@ type rig struct {
 	set     *clients.Set
 	env     *actions.Env
 	reg     *actions.Registry
-	runner  *actions.Runner
+	runner  *runnertest.Runner
 	systems map[string]*sshd.Host
 
 	mu          sync.Mutex
@@ -77,7 +80,7 @@ func web(n int) lab.Options {
 
 func newRig(t *testing.T, o lab.Options, edit ...func(*fleet.Fleet)) *rig {
 	t.Parallel()
-	r := &rig{T: t, systems: map[string]*sshd.Host{}, reg: actions.NewRegistry(append(actions.Guards(), Guards()...)...)}
+	r := &rig{T: t, systems: map[string]*sshd.Host{}, reg: actions.NewRegistry(append(guards.Common(), Guards()...)...)}
 	for i := range o.Hosts {
 		o.Hosts[i].BootsIn = 50 * time.Millisecond
 	}
@@ -117,7 +120,7 @@ func newRig(t *testing.T, o lab.Options, edit ...func(*fleet.Fleet)) *rig {
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return &watch.State{} }, Ledger: book, Actor: ledger.SelfAs("command", ""), Now: time.Now}
 	r.set = &set
 	r.reg.Add(Action(&set))
-	r.runner = actions.NewRunner(r.env, r.reg, actions.Options{})
+	r.runner = runnertest.New(r.env, r.reg, runner.Options{})
 	t.Cleanup(func() { _ = r.runner.Interrupt(context.Background()) })
 	return r
 }

@@ -110,7 +110,7 @@ func (r *round) conduct(ctx context.Context, pr actions.Progress) error {
 			notes[noteAhead] = append(notes[noteAhead], strings.Join(w, " "))
 		}
 		pr.Note(notes)
-		if err := r.turn(pr, ahead[0]); err != nil {
+		if err := r.turn(ctx, pr, ahead[0]); err != nil {
 			return err
 		}
 	}
@@ -127,7 +127,7 @@ func (n notingAside) Note(notes actions.Notes) {
 }
 
 // turn runs one wave.
-func (r *round) turn(pr actions.Progress, wave []string) error {
+func (r *round) turn(ctx context.Context, pr actions.Progress, wave []string) error {
 	r.wave, r.going, r.number, r.verdict.of = wave, nil, 1, nil
 	for h, l := range r.records {
 		if !slices.Contains(wave, h) {
@@ -141,11 +141,13 @@ func (r *round) turn(pr actions.Progress, wave []string) error {
 		}
 	}
 	pr.Log("wave %d: %s", cmp.Or(r.records[wave[0]].wave(), r.number), fleet.Fold(wave))
-	steps, more := actions.Turn(pr, targets)
+	steps, stopped := actions.Turn(ctx, targets)
 	r.records = lanesOf(steps)
 	failed := slices.DeleteFunc(slices.Clone(wave), func(h string) bool { return r.records[h].done() })
 	switch {
-	case !more:
+	case errors.Is(stopped, actions.ErrPaused):
+		return stopped
+	case stopped != nil:
 		return errors.New("stopped during a wave, whose hosts may still be on hold and out of their load balancers")
 	case len(failed) > 0:
 		return fmt.Errorf("paused at %s. To retry: ringside runs resume %s. To set a host aside, first put it on hold: ringside hold add %s", fleet.Fold(failed), r.ID, failed[0])

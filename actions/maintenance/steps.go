@@ -48,7 +48,7 @@ const forever = 365 * 24 * time.Hour
 
 // steps returns the plan for the parameters.
 func (r *round) steps() (*actions.Plan, error) {
-	p := &actions.Plan{ID: r.ID, Kind: ID, Title: r.title(), Waves: true, Waiting: true}
+	p := &actions.Plan{ID: r.ID, Kind: ID, Title: r.title(), Waves: true, Waiting: true, HoldPurpose: actions.InWave(r.ID)}
 	// A detached step that has succeeded is not repeated on resume, and keeps its notes.
 	add := func(s actions.Step) {
 		s.Timeout, s.Detached, s.Done = forever, true, func(context.Context) (bool, error) { return false, nil }
@@ -65,7 +65,8 @@ func (r *round) steps() (*actions.Plan, error) {
 		}
 		p.Steps = append(p.Steps, s)
 	}
-	add(actions.Step{Key: keyWaves, Target: actions.Turns, Name: "pick the waves", Do: r.conduct})
+	add(actions.Step{Key: keyWaves, Target: actions.Turns, Name: "pick the waves", Do: r.conduct,
+		Effects: []actions.Effect{{Verb: actions.Changes, Target: actions.Turns, Detail: r}}})
 	stages := map[string]int{}
 	for i, wave := range r.Waves {
 		for _, h := range wave {
@@ -131,13 +132,17 @@ func (h *host) steps() (out []actions.Step) {
 			out = append(out, s)
 		}
 	}
+
+	spec, _ := h.env.Fleet.Host(h.name())
+	goesDown := []actions.Effect{{Verb: actions.TakesDown, Target: h.member.Target, Manner: actions.ByRestart, Awaited: true, Unproven: h.ByHand, Identity: actions.ViaSSH(spec)}}
+
 	add(true, actions.Step{Key: keyHold, Name: "hold %s and note what runs", Do: h.note, Undo: h.release})
 	add(h.member.Balanced, actions.Step{Key: keyDrain, Name: "drain %s", Do: h.drain, Undo: h.undrain})
 	add(h.Change != "", actions.Step{Key: keyChange, Name: "apply the change on %s", Do: h.apply, Final: "the change stays"})
-	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Final: "its effects are unknown"})
+	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Effects: actions.RunsCommand.On(h.member.Target), Final: "its effects are unknown"})
 	add(h.ByHand, actions.Step{Key: keyHandOver, Name: "check that %s may go down", Do: h.lastCheck})
-	add(h.ByHand, actions.Step{Key: keyByHand, Name: "wait until %s is released", Do: h.byHand})
-	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Final: "the host restarts"})
+	add(h.ByHand, actions.Step{Key: keyByHand, Name: "wait until %s is released", Do: h.byHand, Effects: goesDown})
+	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Effects: goesDown, Final: "the host restarts"})
 	add(true, actions.Step{Key: keyProve, Name: "check %s", Do: h.prove})
 	add(h.member.Storage, actions.Step{Key: keyReplicate, Name: "wait for Swift to catch up on %s", Do: h.replicate})
 	add(true, actions.Step{Key: keyReturn, Name: "put %s back", Do: h.putBack})

@@ -11,7 +11,7 @@ import (
 // acts lists the host actions in menu order.
 var acts = []act{
 	{
-		verb: "on", title: "Turn hosts on", does: "turn on", surge: true,
+		verb: "on", title: "Turn hosts on", does: "turn on", surge: true, effect: actions.Starts,
 		help: "Turn hosts on, in waves. Waits until the BMC reports them on.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		there: inState("is already on", bmc.On), read: readBoot, notes: netboots,
@@ -19,7 +19,7 @@ var acts = []act{
 		next: onNext,
 	},
 	{
-		verb: "off", title: "Shut hosts down", does: "shut down",
+		verb: "off", title: "Shut hosts down", does: "shut down", effect: actions.TakesDown,
 		help: "Shut hosts down through their operating system. Hosts that do not shut down in time are left on; you can then force them off.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		there: inState("is already off", bmc.Off),
@@ -27,14 +27,14 @@ var acts = []act{
 		next: offNext,
 	},
 	{
-		verb: "force", title: "Force hosts off", does: "force off",
+		verb: "force", title: "Force hosts off", does: "force off", effect: actions.TakesDown, takesOver: graceful,
 		help: "Cut the power to hosts without a shutdown.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		there: inState("is already off", bmc.Off), notes: loses,
 		done: is(bmc.Off), do: send(bmc.ForceOff), undo: turnOn, undone: is(bmc.On),
 	},
 	{
-		verb: "cycle", title: "Power-cycle hosts", does: "power-cycle", surge: true,
+		verb: "cycle", title: "Power-cycle hosts", does: "power-cycle", surge: true, effect: actions.TakesDown, takesOver: graceful,
 		help: "Turn the power off and on again, in waves.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(loses, otherWay, netboots),
@@ -42,7 +42,7 @@ var acts = []act{
 		next: cycleNext("cycle", "power-cycled"),
 	},
 	{
-		verb: "reset", title: "Reset hosts", does: "reset",
+		verb: "reset", title: "Reset hosts", does: "reset", effect: actions.TakesDown, takesOver: graceful,
 		help: "Reset hosts without a shutdown, like the reset button. The power stays on.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(loses, otherWay, netboots),
@@ -50,7 +50,7 @@ var acts = []act{
 		next: cycleNext("reset", "reset"),
 	},
 	{
-		verb: "restart", title: "Restart hosts", does: "restart", surge: true,
+		verb: "restart", title: "Restart hosts", does: "restart", surge: true, effect: actions.TakesDown,
 		help: "Restart hosts through their operating system, in waves. Hosts that do not restart in time are not forced.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(otherWay, netboots),

@@ -135,12 +135,3 @@ func (b *AskCache) settle() {
 		}
 	}
 }
-
-// Boots reports whether a plan makes its hosts boot.
-func Boots(p *actions.Plan) bool {
-	w := wants[p.Kind]
-	if p.Undo {
-		return w.back == bmc.TurnOn
-	}
-	return w.want == bmc.On
-}

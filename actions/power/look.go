@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +34,7 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 		}
 		h := r.Host()
 		t.Site, t.Environment = h.Site, h.Environment
-		r.seen.Target, r.seen.At = t, address(h)
+		r.seen.Target, r.seen.At = t, actions.BMCAddress(h)
 		now := r.seen.Power
 		if was := shown(env, t.Name); was != "" && was != bmc.Unknown && was != now && !a.blind {
 			tell("stale/changed", actions.Note, fmt.Sprintf("was shown as %s but is now %s", saw(was), saw(now)))
@@ -220,12 +219,4 @@ func inrush(a act, p params) []actions.Finding {
 	}
 	return []actions.Finding{{Guard: "inrush", Level: actions.Note,
 		Text: fmt.Sprintf("%d hosts start at once and may trip a breaker: use smaller waves", size)}}
-}
-
-// TakesAway reports whether running or rolling back p takes hosts down.
-func TakesAway(p *actions.Plan) bool {
-	if p.Undo {
-		return p.Kind == "power.on"
-	}
-	return slices.Contains([]string{"power.off", "power.force", "power.cycle", "power.reset", "power.restart"}, p.Kind)
 }

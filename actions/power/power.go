@@ -56,8 +56,10 @@ type act struct {
 	args              []actions.Arg                     // in addition to the wave arguments
 	parse             func(actions.Args, *params) error // nil if args is empty
 	text              func(params) string               // text after the hosts in titles; may be nil
-	surge             bool                              // starts hosts, which draws inrush current
-	blind             bool                              // ignores the power state
+	effect            actions.Verb                      // set if it switches the power or the boot device
+	takesOver         []string
+	surge             bool // starts hosts, which draws inrush current
+	blind             bool // ignores the power state
 
 	there  func(bmc.Power) string                       // why there is nothing to do, or ""; may be nil
 	same   func(seen, params) string                    // like there, but depends on the arguments; may be nil
@@ -91,7 +93,7 @@ type params struct {
 // seen is a target and its state at planning time.
 type seen struct {
 	fleet.Target
-	At     string     `json:"at,omitempty"` // where its BMC was; see address
+	At     string     `json:"at,omitempty"` // where its BMC was; see actions.BMCAddress
 	Power  bmc.Power  `json:"power,omitempty"`
 	Boot   bmc.Boot   `json:"boot,omitzero"`
 	Light  bool       `json:"light,omitempty"`
@@ -115,7 +117,7 @@ func (a act) action(c Controllers) actions.Action {
 	return actions.Action{
 		ID: "power." + a.verb, Verb: a.verb, Title: a.title, Help: a.help,
 		Takes: fleet.KindHost, Many: true, Args: append(a.args[:len(a.args):len(a.args)], waveArgs(a.surge)...),
-		Why: a.why, Next: a.next,
+		Why: a.why, Next: a.next, TakesOver: a.takesOver,
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var p params
 			if err := a.parseAll(args, &p); err != nil {
@@ -179,6 +181,7 @@ func (a act) step(j *job) actions.Step {
 		Done: func(ctx context.Context) (bool, error) { return a.done(ctx, j) },
 		Do:   func(ctx context.Context, pr actions.Progress) error { return j.begin(ctx, pr, a.do) },
 	}
+	step.Effects, step.UndoEffects = a.effects(j.seen)
 	if a.text != nil {
 		step.Name += a.text(j.params)
 	}
@@ -195,7 +198,7 @@ func (a act) step(j *job) actions.Step {
 		}
 	}
 	if a.needs != nil {
-		step.Destroys, step.Requires = true, []actions.Precondition{a.needs(j)}
+		step.Requires = []actions.Precondition{a.needs(j)}
 	}
 	if a.undone != nil {
 		step.Undone = func(ctx context.Context) (bool, error) { return a.undone(ctx, j) }

@@ -12,6 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/power"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/bmc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -433,7 +435,7 @@ func TestTwoConsoles(t *testing.T) {
 	r := newRig(t, t.TempDir(), 1, bmc.On)
 	other := *r.env
 	other.Actor.User, other.Actor.Session = "ren", "another"
-	two := actions.NewRunner(&other, r.reg, actions.Options{})
+	two := runnertest.New(&other, r.reg, runner.Options{})
 	p, q := r.build(t, "off", nil, r.hosts()...), r.build(t, "off", nil, r.hosts()...)
 	in, out := make(chan struct{}), make(chan struct{})
 	r.at = func(point, _ string) {

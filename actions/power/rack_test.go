@@ -15,9 +15,12 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/actions/ledger"
 	"ringside/actions/power"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -298,7 +301,7 @@ func (r *rack) powers() string {
 
 // rig is the full stack from the action registry to the boards.
 type rig struct {
-	*actions.Runner
+	*runnertest.Runner
 	*rack
 	reg   *actions.Registry
 	env   *actions.Env
@@ -329,9 +332,9 @@ func newRig(t testing.TB, dir string, n int, now bmc.Power) *rig {
 	}
 	r := &rig{rack: k, fleet: f, state: watch.NewStore().State()}
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return r.state }, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
-	r.reg = actions.NewRegistry(append(actions.Guards(), power.Guards()...)...)
+	r.reg = actions.NewRegistry(guards.Common()...)
 	r.reg.Add(power.Actions(k)...)
-	r.Runner = actions.NewRunner(r.env, r.reg, actions.Options{})
+	r.Runner = runnertest.New(r.env, r.reg, runner.Options{})
 	return r
 }
 

@@ -75,7 +75,7 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 	}
 	// From here on, a cancellation must not leave the host powered off.
 	end, _ := ctx.Deadline()
-	ctx = context.WithoutCancel(ctx)
+	ctx = actions.WhileOwned(ctx)
 	waiting, stop := context.WithDeadline(ctx, end)
 	defer stop()
 	pause := retry.Backoff{Min: pace / 10, Max: pace}
@@ -86,10 +86,14 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 		}
 		if !pause.Wait(waiting) {
 			if err != nil {
-				return fmt.Errorf("power-off requested, but cannot read the result: %w", err)
+				return fmt.Errorf("power-off requested, but cannot read the result: %w; if the host is off, turn it on", err)
 			}
-			return fmt.Errorf("power-off requested, but the host is still %s", saw(p))
+			return fmt.Errorf("power-off requested, but the host is still %s; if it shuts down later, it stays off until you turn it on", saw(p))
 		}
+	}
+
+	if err := actions.StillOwned(ctx); err != nil { // it may be off because somebody wants it off
+		return err
 	}
 	j.dark = true
 	last, stop := context.WithTimeout(ctx, time.Minute)

@@ -16,7 +16,7 @@ import (
 func Guards(r Registries) []actions.Guard {
 	return []actions.Guard{
 		{Name: "running", Check: stillRun},
-		{Name: "sync", Check: func(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+		{Name: "sync", Asked: actions.AtPlanning, Check: func(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 			if notes := comesBack(env, r, p); notes != nil {
 				return actions.Found(notes...)
 			}
@@ -25,25 +25,15 @@ func Guards(r Registries) []actions.Guard {
 	}
 }
 
-// takesAway returns the tags that a plan deletes, and those that it moves to a different
-// image.
-func takesAway(p *actions.Plan) (gone, moved []fleet.Target) {
-	for _, s := range p.Steps {
-		switch {
-		case s.Target.Kind != fleet.KindTag || p.Undo:
-		case s.Key == stepDelete:
-			gone = append(gone, s.Target)
-		case p.Kind == "tag.copy":
-			moved = append(moved, s.Target)
-		}
-	}
-	return gone, moved
+// deletedTags returns the tags that a plan has yet to delete.
+func deletedTags(p *actions.Plan) []fleet.Target {
+	return actions.TargetsOf(p.EffectsAhead(), func(e actions.Effect) bool { return e.Is(actions.Destroys, fleet.KindTag) })
 }
 
 // stillRun reports containers that use a tag being deleted. They keep running but cannot be
 // recreated on another host, which blocks the plan in production.
 func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	gone, _ := takesAway(p)
+	gone := deletedTags(p)
 	if len(gone) == 0 || len(env.Fleet.Engines) == 0 {
 		return actions.DoesNotApply
 	}
@@ -72,7 +62,7 @@ func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answ
 			continue
 		}
 		slices.Sort(names)
-		out = append(out, actions.Finding{Guard: "running", Level: level, Subject: t.String(),
+		out = append(out, actions.Finding{Guard: "running", Level: level, Subject: t.String(), Affects: names,
 			Text: fmt.Sprintf("in use by %s: they keep running but cannot be recreated; deploy another tag first", human.Few(names, 3))})
 	}
 	return actions.Found(out...).Or("running/none", "no container uses these tags", at)
@@ -80,10 +70,10 @@ func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answ
 
 // comesBack adds a note if a sync will restore a deleted tag.
 func comesBack(env *actions.Env, r Registries, p *actions.Plan) (out []actions.Finding) {
-	if p.Kind != "tag.delete" || p.Undo {
-		return nil
-	}
-	for _, t := range p.Targets {
+	for _, t := range deletedTags(p) {
+		if !slices.Contains(p.Targets, t) { // a sync deletes it
+			continue
+		}
 		repository, tag, err := SplitTag(t.Name)
 		if err != nil {
 			continue

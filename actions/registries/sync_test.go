@@ -10,9 +10,12 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/actions/ledger"
 	"ringside/actions/registries"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/registry"
@@ -23,7 +26,7 @@ import (
 // rig is two lab registries, a sync between them, and a runner.
 type rig struct {
 	*testing.T
-	*actions.Runner
+	*runnertest.Runner
 	lib  *lab.Library
 	a, b *lab.Registry
 	f    *fleet.Fleet
@@ -64,9 +67,9 @@ func newRig(t *testing.T, o lab.Options, change func(*fleet.Sync)) *rig {
 	t.Cleanup(func() { led.Close() })
 	r.set = set
 	r.env = &actions.Env{Fleet: r.f, State: r.state, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
-	r.reg = actions.NewRegistry(append(actions.Guards(), registries.Guards(set)...)...)
+	r.reg = actions.NewRegistry(append(guards.Common(), registries.Guards(set)...)...)
 	r.reg.Add(registries.Actions(set)...)
-	r.Runner = actions.NewRunner(r.env, r.reg, actions.Options{})
+	r.Runner = runnertest.New(r.env, r.reg, runner.Options{})
 	return r
 }
 
@@ -303,7 +306,7 @@ func TestRefusedTags(t *testing.T) {
 	}
 	r.reg = actions.NewRegistry()
 	r.reg.Add(registries.Actions(r.set)...)
-	r.Runner = actions.NewRunner(r.env, r.reg, actions.Options{})
+	r.Runner = runnertest.New(r.env, r.reg, runner.Options{})
 	wants(t, "the rest", r.run(r.plan("sync.run", actions.Args{"deep": "true"}, r.sync())).Status, actions.Succeeded)
 	wants(t, "whole", r.b.Broken(), "[]")
 }

@@ -245,6 +245,7 @@ func (p deleteParams) plan(r Registries) (*actions.Plan, error) {
 func deleteStep(r *registry.Registry, t fleet.Target, repository, tag, digest string) actions.Step {
 	return actions.Step{
 		Target: t, Key: stepDelete, Name: fmt.Sprintf("delete %s (%s)", t, registry.Short(digest)), Timeout: deleteLimit,
+		Effects: []actions.Effect{{Verb: actions.Destroys, Target: t, Manner: actions.Recoverably}},
 		Done: func(ctx context.Context) (bool, error) {
 			now, err := r.Digest(ctx, repository, tag)
 			switch {

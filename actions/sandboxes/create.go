@@ -51,7 +51,8 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	for i := range steps {
 		if steps[i].Final = "the sandbox already existed"; !o.Exists {
 			steps[i].Undo = func(ctx context.Context, p actions.Progress) error { return c.withdraw(ctx, p.Log) }
-			steps[i].UndoDestroys, steps[i].UndoRequires = true, []actions.Precondition{{Text: "nobody wants to keep the sandbox", Holds: c.unwanted}}
+			steps[i].UndoEffects = actions.Destroys.On(t)
+			steps[i].UndoRequires = []actions.Precondition{{Text: "nobody wants to keep the sandbox", Holds: c.unwanted}}
 			steps[i].Undone = holds(c.Handle, true, deleted)
 		}
 	}
@@ -65,6 +66,7 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	}
 	for _, s := range steps {
 		s.Target, s.Timeout = t, createLimit
+		s.AddEffectsBothWays(actions.Changes.On(o.Items[0].Touches...)...)
 		p.Steps = append(p.Steps, refreshing(set, s))
 	}
 	p.Title, p.Targets = "create sandbox "+t.Name+" on "+t.Scope, append(p.Targets, t)

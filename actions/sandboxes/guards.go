@@ -2,10 +2,8 @@ package sandboxes
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/backends/docker"
@@ -15,38 +13,39 @@ import (
 
 // Guards returns the checks for sandboxes.
 func Guards() []actions.Guard {
-	return []actions.Guard{{Name: "sandbox", Check: own}, {Name: "sandbox", Check: members, Advises: true}}
+	return []actions.Guard{{Name: "sandbox", Check: warnOfUndo, Asked: actions.AtPlanning}, {Name: "sandbox", Check: members}}
 }
 
-// own checks this package's plans: a hold on an engine or a container also covers its
-// sandbox.
-func own(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	var out []actions.Finding
-	var record params
-	if !strings.HasPrefix(p.Kind, "sandbox.") || p.Kind == ExtendID || json.Unmarshal(p.Params, &record) != nil {
+// warnOfUndo says that a rollback deletes the sandbox that its run created.
+func warnOfUndo(_ context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
+	if !p.Undo {
 		return actions.DoesNotApply
 	}
-	var targets []fleet.Target
-	for _, it := range record.Items {
-		targets = append(targets, it.Touches...)
-		if p.Kind == UpID && p.Undo {
-			out = append(out, actions.Finding{Guard: "sandbox", Key: "undo", Level: actions.Warn, Subject: it.Target.String(), Text: "deletes the sandbox with all its data, if this run created it"})
-		}
+
+	var found []actions.Finding
+	for _, t := range actions.TargetsOf(p.EffectsAhead(), func(e actions.Effect) bool { return e.Is(actions.Destroys, fleet.KindSandbox) }) {
+		found = append(found, actions.NewFinding("sandbox/undo", actions.Warn, t.String(), "deletes the sandbox with all its data, if this run created it"))
 	}
-	return actions.Found(append(out, actions.Held(ctx, env, targets)...)...).Or("hold/parts", "no part of a sandbox is on hold", env.Now())
+	return actions.FoundIfAny(found)
 }
 
-// disturbing lists the container actions that affect a container's users.
-var disturbing = []string{"container.stop", "container.kill", "container.restart", "container.pause", "container.remove", "container.rename", "container.recreate"}
+func renames(e actions.Effect) bool { return e.Manner == actions.ByRename }
+
+// disturbs reports whether an effect concerns the users of a container.
+func disturbs(e actions.Effect) bool {
+	return e.Target.Kind == fleet.KindContainer && (e.Interrupts() || renames(e))
+}
 
 // members reports whose sandboxes a container plan affects.
 func members(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	var out []actions.Finding
-	if !slices.Contains(disturbing, p.Kind) || env.State == nil || env.Fleet == nil {
+	effects := p.EffectsAhead()
+	disturbed := actions.TargetsOf(effects, disturbs)
+	if disturbed == nil || env.State == nil || env.Fleet == nil {
 		return actions.DoesNotApply
 	}
 	at := env.Now()
-	for _, t := range p.Targets {
+	for _, t := range disturbed {
 		e, _ := env.State().Entry("docker/" + t.Scope)
 		facts, _ := e.Facts.(*docker.Facts)
 		if facts == nil {
@@ -67,7 +66,7 @@ func members(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answe
 			continue
 		case err == nil:
 			f.Key, f.Text = "lease", fmt.Sprintf("holds the lease of %s's sandbox %s, which cannot be reaped without it", owner, name)
-		case p.Kind == "container.rename":
+		case slices.ContainsFunc(effects, renames):
 			f.Text += ", and will not be deleted with it once renamed"
 		case owner == env.Actor.User:
 			f.Level = actions.Note

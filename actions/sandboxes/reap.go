@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -39,7 +40,8 @@ func deleted(s *sandbox.Sandbox) bool {
 
 func deleting(h sandbox.Handle, it item, may sandbox.Change) actions.Step {
 	return actions.Step{Name: "delete " + it.Target.String(), Final: "its data is lost", Done: holds(h, true, deleted),
-		Destroys: true, Requires: []actions.Precondition{{Text: "the sandbox is as it was planned", Holds: func(ctx context.Context) error {
+		Effects: actions.Destroys.On(it.Target),
+		Requires: []actions.Precondition{{Text: "the sandbox is as it was planned", Holds: func(ctx context.Context) error {
 			s, facts, err := h.Read(ctx)
 			if err != nil {
 				return err
@@ -96,7 +98,7 @@ var reap = verb{
 			return b.say("clock", actions.Warn, s, "left alone: %s", b.Facts[s.RunsOn.Name].Skewed())
 		}
 		// Anything that blocks one sandbox would block the whole reap.
-		if held := actions.Held(b.ctx, b.env, append(it.Touches, it.Target)); len(held) > 0 {
+		if held := guards.Held(b.ctx, b.env, append(it.Touches, it.Target)); len(held) > 0 {
 			return b.say("held", actions.Note, s, "left alone: %s", strings.TrimPrefix(held[0].Subject+": ", ": ")+held[0].Text)
 		}
 		if holder := Busy(b.ctx, b.env, it.Target); holder != "" {

@@ -16,7 +16,10 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	plans "ringside/actions/sandboxes"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
@@ -100,7 +103,7 @@ type bastion struct {
 	clouds *cloud.Set
 	env    *actions.Env
 	reg    *actions.Registry
-	runner *actions.Runner
+	runner *runnertest.Runner
 	wrong  atomic.Int64 // how far its clock is ahead
 }
 
@@ -117,12 +120,12 @@ func (w *world) bastion(change ...func(*fleet.Fleet)) *bastion {
 	w.must(err)
 	clouds := cloud.NewSet(f, cloud.Options{Getenv: func(name string) string { return map[string]string{"HOME": dir}[name] }})
 	w.t.Cleanup(func() { engines.Close(); clouds.Close(); led.Close() })
-	b := &bastion{world: w, clouds: clouds, set: sandbox.NewSet(f, engines, clouds, dir), reg: actions.NewRegistry(append(actions.Guards(), plans.Guards()...)...)}
+	b := &bastion{world: w, clouds: clouds, set: sandbox.NewSet(f, engines, clouds, dir), reg: actions.NewRegistry(append(guards.Common(), plans.Guards()...)...)}
 	b.set.Now = func() time.Time { return w.now().Add(time.Duration(b.wrong.Load())) }
 	b.env = &actions.Env{Fleet: f, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
 	b.env.Actor.User = "wang"
 	b.reg.Add(plans.Actions(func() *sandbox.Set { return b.set })...)
-	b.runner = actions.NewRunner(b.env, b.reg, actions.Options{})
+	b.runner = runnertest.New(b.env, b.reg, runner.Options{})
 	return b
 }
 

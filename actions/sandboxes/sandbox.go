@@ -202,6 +202,9 @@ func (v verb) assemble(set *sandbox.Set, p params) (*actions.Plan, error) {
 		}
 		step := v.step(sandbox.Handle{Set: set, Provider: place, ID: it.ID}, it)
 		step.Target, step.Timeout = it.Target, stepLimit
+		if v.ID != ExtendID { // a hold on an engine or a container also covers its sandbox
+			step.AddEffectsBothWays(actions.Changes.On(it.Touches...)...)
+		}
 		plan.Targets, plan.Steps = append(plan.Targets, it.Target), append(plan.Steps, refreshing(set, step))
 	}
 	plan.Title = v.Verb + " " + human.Count(len(p.Items), "sandbox")

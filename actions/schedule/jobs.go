@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/runner"
 	"ringside/backends/base/retry"
 )
 
@@ -37,7 +38,7 @@ func (j Job) Do(ctx context.Context, env *actions.Env, reg *actions.Registry, se
 	} else if err != nil {
 		return rec, err
 	}
-	runner := actions.NewRunner(env, reg, actions.Options{}) // of its own, since a runner remembers its runs
+	runner := runner.New(env, reg, runner.Options{}) // of its own, since a runner remembers its runs
 	id, err := runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: j.Reason})
 	if errors.Is(err, actions.ErrNothingToDo) {
 		return rec, nil

@@ -43,6 +43,7 @@ func runs(c *docker.Container) bool {
 func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Target, policy, name string) actions.Step {
 	return actions.Step{
 		Target: t, Key: StepStop, Name: name, Timeout: stopLimit + s.Drain,
+		Effects: []actions.Effect{{Verb: actions.TakesDown, Target: t, Manner: actions.WhileIdle, DespiteHold: true}},
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := get(ctx, e, t)
 			switch {
@@ -142,8 +143,9 @@ func down(ctx context.Context, e *docker.Engine, t fleet.Target) error {
 // Remove returns a step that removes a container that has been stopped.
 func Remove(e *docker.Engine, t fleet.Target, name string) actions.Step {
 	return actions.Step{
-		Destroys: true, Requires: []actions.Precondition{{Text: "the container is stopped", Holds: func(ctx context.Context) error { return down(ctx, e, t) }}},
-		Target: t, Key: StepRemove, Name: name, Final: "the container is removed; its image stays", Removes: &actions.Removal{Container: t},
+		Effects:  []actions.Effect{{Verb: actions.Destroys, Target: t, DespiteHold: true}},
+		Requires: []actions.Precondition{{Text: "the container is stopped", Holds: func(ctx context.Context) error { return down(ctx, e, t) }}},
+		Target:   t, Key: StepRemove, Name: name, Final: "the container is removed; its image stays",
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := get(ctx, e, t)
 			if err != nil || c == nil {

@@ -13,8 +13,11 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	plans "ringside/actions/swift"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/swift"
@@ -24,7 +27,7 @@ import (
 
 // rig is the full stack from the action registry to a cluster.
 type rig struct {
-	*actions.Runner
+	*runnertest.Runner
 	reg   *actions.Registry
 	env   *actions.Env
 	fleet *fleet.Fleet
@@ -41,9 +44,9 @@ func newRig(t testing.TB, dir string, f *fleet.Fleet) *rig {
 	t.Cleanup(func() { led.Close() })
 	r := &rig{fleet: f, at: func(string) {}}
 	r.env = &actions.Env{Fleet: f, State: watch.NewStore().State, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
-	r.reg = actions.NewRegistry(actions.Guards()...)
+	r.reg = actions.NewRegistry(guards.Common()...)
 	r.reg.Add(plans.Actions(clusters{r, swift.NewSet(f)})...)
-	r.Runner = actions.NewRunner(r.env, r.reg, actions.Options{})
+	r.Runner = runnertest.New(r.env, r.reg, runner.Options{})
 	return r
 }
 

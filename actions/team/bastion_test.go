@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/actions/team/teamtest"
 	"ringside/backends/fleet"
 )
@@ -87,7 +90,7 @@ type bastion struct {
 	link    *teamtest.Link
 	env     *actions.Env
 	reg     *actions.Registry
-	runner  *actions.Runner
+	runner  *runnertest.Runner
 }
 
 // open returns a bastion that keeps its state in dir.
@@ -100,14 +103,14 @@ func open(t testing.TB, f *fleet.Fleet, dir, name string, w *world) *bastion {
 	b.Ledger = New(Options{Fleet: f, Own: journal, Dir: dir, Env: func() *actions.Env { return b.env }, Journal: func(context.Context) (*ledger.Ledger, error) { return journal, nil }})
 	t.Cleanup(func() { b.Close(); journal.Close() })
 	b.env.Ledger, b.env.Team = b.Ledger, b.Ledger
-	b.reg = actions.NewRegistry(append(actions.Guards(), actions.Guard{Name: "test", Check: func(context.Context, *actions.Env, *actions.Plan) actions.Answer {
+	b.reg = actions.NewRegistry(append(guards.Common(), actions.Guard{Name: "test", Check: func(context.Context, *actions.Env, *actions.Plan) actions.Answer {
 		if w.warns == "" {
 			return actions.DoesNotApply
 		}
 		return actions.Found(actions.NewFinding("test/warns", actions.Warn, "", w.warns))
 	}})...)
 	b.reg.Add(w.action("test.act"), w.action("test.back"), w.action("test.local"))
-	b.runner = actions.NewRunner(b.env, b.reg, actions.Options{})
+	b.runner = runnertest.New(b.env, b.reg, runner.Options{})
 	return b
 }
 

@@ -14,10 +14,8 @@ import (
 
 // Begin implements actions.Ledger.
 func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
-	terms := run.Terms
-	terms.Override, terms.Findings = run.Override, run.Findings
 	_ = l.flush(ctx) // frees the locks of this journal's dead runs; start reports errors
-	return l.start(ctx, run, terms, 0, func() error { return l.o.Own.Begin(ctx, run) })
+	return l.start(ctx, run, run.FirstTerms(), 0, func() error { return l.o.Own.Begin(ctx, run) })
 }
 
 // Adopt implements actions.Ledger. It takes a run of another bastion into the journal.
@@ -48,6 +46,7 @@ func (l *Ledger) adopt(ctx context.Context, id string, actor actions.Actor, a ac
 	next.Earlier, next.Actor, next.Back = append(slices.Clip(was.Earlier), was.Actor), actor, back
 	next.Reason, next.Override = cmp.Or(a.Reason, was.Reason), cmp.Or(a.Override, was.Override)
 	next.Status, next.Error, next.Ended = actions.Running, "", time.Time{}
+	next.Consent = a.Consent
 	terms := a.Terms()
 	terms.Back = terms.Back || back
 	err = l.start(ctx, next, terms, version, func() error {
@@ -73,8 +72,9 @@ func (l *Ledger) start(ctx context.Context, run actions.RunRecord, terms actions
 		return err
 	}
 	p := l.whole(run, x.entry.Keys, true)
-	overridden, yielding, expired := terms.Takes()
-	p["overrides"], p["yields"], p["expired"], p["request"], p["digest"], p["version"] = overridden, yielding, expired, terms.Request, terms.Digest, version
+	takes := terms.Takes()
+	p["overrides"], p["yields"], p["expired"] = slices.Concat(takes.Overridden, takes.TakenOver), takes.Yielding, takes.Expired
+	p["request"], p["digest"], p["version"] = terms.Request, terms.Digest, version
 	var answer struct {
 		Token   int64
 		Refused string

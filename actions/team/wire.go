@@ -42,6 +42,10 @@ func clean(v reflect.Value) {
 				clean(v.Field(i))
 			}
 		}
+	case reflect.Map: // of notes
+		for _, list := range v.Seq2() {
+			clean(list)
+		}
 	case reflect.Slice:
 		for i := 0; i < v.Len() && v.Type().Elem().Kind() != reflect.Uint8; i++ {
 			clean(v.Index(i))

@@ -75,6 +75,25 @@ func (s *State) All() iter.Seq[Entry] {
 	}
 }
 
+// With returns the state with the entries of a newer reading in place of its own. A source that was
+// failing already, and still is, keeps its last good facts.
+func (s *State) With(newer *State) *State {
+	if s == nil {
+		return newer
+	}
+
+	merged := &State{Seq: s.Seq, entries: make(map[string]Entry, len(s.entries))}
+	maps.Copy(merged.entries, s.entries)
+	for e := range newer.All() {
+		if e.Err == nil || s.entries[e.Source].Err == nil {
+			merged.entries[e.Source] = e
+			merged.Seq++
+		}
+	}
+	merged.order = slices.Sorted(maps.Keys(merged.entries))
+	return merged
+}
+
 // Latest yields the entries whose facts have type T, with those facts.
 func Latest[T any](s *State) iter.Seq2[Entry, T] {
 	return func(yield func(Entry, T) bool) {

@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/changes"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/ssh"
@@ -110,7 +111,7 @@ func carryOut(t *testing.T, set *changes.Set, env *actions.Env, holds []actions.
 	registry.Add(changes.Actions(func() *changes.Set { return set })...)
 	plan, err := registry.Build(t.Context(), env, act.Action, act.Targets, act.Args)
 	must(err)
-	runner := actions.NewRunner(env, registry, actions.Options{})
+	runner := runner.New(env, registry, runner.Options{})
 	id, err := runner.Start(t.Context(), plan, actions.Approval{Confirmed: true})
 	must(err)
 	_, err = runner.Wait(t.Context(), id)

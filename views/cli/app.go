@@ -25,6 +25,7 @@ import (
 	"ringside/actions/clients"
 	"ringside/actions/ledger"
 	"ringside/actions/machine"
+	"ringside/actions/runner"
 	"ringside/actions/team"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/secrets"
@@ -62,15 +63,15 @@ type App struct {
 	Closers       []func() error
 	Actions       *actions.Registry
 	choosers      Choosers
-	Inventory     *inventory.Inventory           // nil without hosts_from
-	ListedHosts   *inventory.List                // the inventory's hosts that are in the fleet
-	NewerHosts    atomic.Pointer[NewList]        // a newer host list that differs, or nil
-	configured    *fleet.Fleet                   // the fleet without the inventory's hosts
-	InventoryWait inventoryWait                  // must be set before the fleet is loaded
-	Runner        atomic.Pointer[actions.Runner] // the latest runner; on a signal, we wait for its runs
-	Planning      string                         // ID of the action that the command is planning
-	encoded       bool                           // JSON or YAML has been printed
-	hungUp        atomic.Bool                    // the first signal was SIGHUP
+	Inventory     *inventory.Inventory          // nil without hosts_from
+	ListedHosts   *inventory.List               // the inventory's hosts that are in the fleet
+	NewerHosts    atomic.Pointer[NewList]       // a newer host list that differs, or nil
+	configured    *fleet.Fleet                  // the fleet without the inventory's hosts
+	InventoryWait inventoryWait                 // must be set before the fleet is loaded
+	Runner        atomic.Pointer[runner.Runner] // the latest runner; on a signal, we wait for its runs
+	Planning      string                        // ID of the action that the command is planning
+	encoded       bool                          // JSON or YAML has been printed
+	hungUp        atomic.Bool                   // the first signal was SIGHUP
 }
 
 // globals holds the flags shared by all commands.
@@ -256,12 +257,15 @@ func (a *App) closeLedger() error {
 // Env returns the environment for actions and guards; face is "console" or "command".
 func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actions.Env {
 	a.LatestEnv = &actions.Env{Fleet: f, State: state, Ledger: a.Ledger(), Team: a.Team(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now, EngineAddress: docker.Address}
+	a.LatestEnv.Read = func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State {
+		return a.readAround(ctx, f, targets, known)
+	}
 	return a.LatestEnv
 }
 
 // NewRunner returns the runner for this invocation's plans.
-func (a *App) NewRunner(env *actions.Env, changed func()) *actions.Runner {
-	r := a.cancellable(env, actions.Options{ReadOnly: a.Flags.ReadOnly, Changed: changed})
+func (a *App) NewRunner(env *actions.Env, changed func()) *runner.Runner {
+	r := a.cancellable(env, runner.Options{ReadOnly: a.Flags.ReadOnly, Changed: changed})
 	a.Runner.Store(r)
 	return r
 }

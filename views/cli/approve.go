@@ -31,6 +31,8 @@ type planRow struct {
 
 	Answer string   `json:"answer"`      // of a guard: finding, not checked or checked
 	Age    *float64 `json:"age_seconds"` // of a check's evidence
+
+	Accepted bool `json:"accepted"` // a warning that was accepted earlier in the run
 }
 
 var planColumns = []Column[planRow]{
@@ -66,8 +68,8 @@ const notChecked = "not checked"
 // says returns the text of a row for people.
 func (r planRow) says() string {
 	switch {
-	case r.Answer == notChecked:
-		return notChecked + ": " + r.Text
+	case r.Type == "finding":
+		return actions.Finding{Text: r.Text, Unchecked: r.Answer == notChecked, Accepted: r.Accepted}.Says()
 	case r.Age != nil && *r.Age >= 1:
 		return fmt.Sprintf("%s (read %s ago)", r.Text, kit.Age(time.Duration(*r.Age*float64(time.Second))))
 	}
@@ -85,7 +87,7 @@ func planRows(j Job) []planRow {
 			engine = ""
 		}
 		out = append(out, planRow{Type: "finding", Kind: p.Kind, Key: f.ID(), Level: f.Level.String(), Target: f.Subject, Engine: engine, Text: f.Text, Confirm: asks(p.Confirm),
-			Answer: map[bool]string{false: "finding", true: notChecked}[f.Unchecked]})
+			Accepted: f.Accepted, Answer: map[bool]string{false: "finding", true: notChecked}[f.Unchecked]})
 	}
 	run := actions.RunRecord{Steps: j.Was, Back: j.Undo}
 	if !j.Undo {
@@ -192,6 +194,7 @@ func (a *App) approve(ctx context.Context, j Job) (actions.Approval, error) {
 		}
 		return ok, Usagef("%s needs confirmation (%s), but there is no terminal: add %s, or use --dry-run; nothing was started", j.title(), p.Confirm.Why, flags)
 	}
+	ok.Prompted = true
 	a.present(j)
 	return ok, a.ask(ctx, j)
 }
@@ -278,7 +281,7 @@ func (a *App) line(ctx context.Context) (string, error) {
 func (a *App) tell(p *actions.Plan, least actions.Level) {
 	for _, f := range p.Findings {
 		if f.Level >= least {
-			a.Complain("%s: %s", f.Level, strings.TrimPrefix(f.Subject+": ", ": ")+f.Says())
+			a.Complain("%s: %s", f.Level, f.Line())
 		}
 	}
 }

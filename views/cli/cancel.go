@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/records"
 	"ringside/backends/base/safe"
@@ -27,8 +28,8 @@ func (a *App) cancelFile(run string) string {
 }
 
 // cancellable returns a runner whose runs other processes can cancel.
-func (a *App) cancellable(env *actions.Env, o actions.Options) *actions.Runner {
-	var r *actions.Runner
+func (a *App) cancellable(env *actions.Env, o runner.Options) *runner.Runner {
+	var r *runner.Runner
 	var looking atomic.Bool
 	changed := o.Changed
 	o.Changed = func() {
@@ -39,12 +40,12 @@ func (a *App) cancellable(env *actions.Env, o actions.Options) *actions.Runner {
 			safe.Go("requests to cancel", func() { a.heedRequests(r, env.Actor.Session, &looking) })
 		}
 	}
-	r = actions.NewRunner(env, a.Actions, o)
+	r = runner.New(env, a.Actions, o)
 	return r
 }
 
 // heedRequests cancels the runs that it is asked to, and returns once none is in progress.
-func (a *App) heedRequests(r *actions.Runner, session string, looking *atomic.Bool) {
+func (a *App) heedRequests(r *runner.Runner, session string, looking *atomic.Bool) {
 	for {
 		looking.Store(false) // before the check, so that a run that starts now is not missed
 		live := r.Live()

@@ -15,12 +15,11 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
-	"ringside/actions/power"
+	"ringside/actions/runner"
 	"ringside/actions/services"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
-	"ringside/backends/watch"
 )
 
 // Job is a plan about to be run.
@@ -61,17 +60,14 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	if err != nil {
 		return err
 	}
-	if err := a.lookAgain(ctx, env, j.Plan); err != nil {
-		return err
-	}
 	news := make(chan struct{}, 1)
-	runner := a.NewRunner(env, func() {
+	r := a.NewRunner(env, func() {
 		select {
 		case news <- struct{}{}:
 		default:
 		}
 	})
-	id, err := start(ctx, runner, j, ok)
+	id, err := r.Start(ctx, j.Plan, ok)
 	if errors.Is(err, actions.ErrNothingToDo) {
 		a.Complain("%v", err)
 		return a.PrintResults(SkippedRows(j.Asked))
@@ -80,16 +76,23 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		return err
 	}
 	a.Log.Info("run", "id", id, "kind", j.Plan.Kind, "title", j.title(), "targets", len(j.Plan.Targets))
-	rec, err := a.follow(ctx, runner, id, j, news)
+	rec, err := a.follow(ctx, r, id, j, news)
 	a.Log.Info("run ended", "id", id, "status", rec.Status, "error", rec.Error)
 	var out error
 	if rec.Kind == hosts.RunID && !j.Undo {
-		out = a.PrintOutcomes(hosts.Outcomes(rec))
+		outcomes, verdict := hosts.Outcomes(rec), strings.Join(rec.Verdict(), "\n")
+		for i := range outcomes {
+			outcomes[i].Verdict = verdict
+		}
+		out = a.PrintOutcomes(outcomes)
 	} else {
 		out = a.PrintResults(resultRows(j, rec))
 	}
 	if rec.Status == actions.Sent {
 		a.Complain("run %s: %s", rec.ID, rec.Error)
+	}
+	for _, line := range rec.Verdict() {
+		fmt.Fprintln(a.Err, line)
 	}
 	a.suggest(rec)
 	a.offerBuilt(rec)
@@ -97,20 +100,6 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		return err
 	}
 	return cmp.Or(out, a.leftBehind(ctx, rec))
-}
-
-// lookAgain checks a plan on containers or on the power of hosts against the present. While the
-// prompt was open, a swap may have sent users there, or another storage node may have gone down.
-func (a *App) lookAgain(ctx context.Context, env *actions.Env, p *actions.Plan) error {
-	if a.Flags.Yes || len(p.Targets) == 0 || p.Targets[0].Kind != fleet.KindContainer && !power.TakesAway(p) {
-		return nil
-	}
-	state, err := a.ReadAround(ctx, p.Targets)
-	if err != nil {
-		return err
-	}
-	env.State = func() *watch.State { return state }
-	return a.Actions.Recheck(ctx, env, p)
 }
 
 // leftBehind returns an error if a run continued without some of its proxies. A script must
@@ -178,23 +167,13 @@ func (a *App) SameFleet() string {
 
 func SingleQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
-func start(ctx context.Context, r *actions.Runner, j Job, ok actions.Approval) (string, error) {
-	switch {
-	case j.Undo:
-		return r.Rollback(ctx, j.Run, ok)
-	case j.Run != "":
-		return r.Resume(ctx, j.Run, ok)
-	}
-	return r.Start(ctx, j.Plan, ok)
-}
-
 // SafePoint is how long to wait for a safe point after a signal: the default step timeout
 // plus time to record the result.
 const SafePoint = actions.DefaultStepTimeout + 5*time.Second
 
 // follow prints each step as it finishes, until the run ends. A signal cancels the run or
 // stops it at a safe point; either outcome is recorded.
-func (a *App) follow(ctx context.Context, r *actions.Runner, id string, j Job, news <-chan struct{}) (actions.RunRecord, error) {
+func (a *App) follow(ctx context.Context, r *runner.Runner, id string, j Job, news <-chan struct{}) (actions.RunRecord, error) {
 	// Without a terminal, a lost SSH session only closes the pipes. The run continues with no
 	// output.
 	pipes := make(chan os.Signal, 1)
@@ -253,7 +232,7 @@ func (a *App) follow(ctx context.Context, r *actions.Runner, id string, j Job, n
 }
 
 // halt cancels a run, or interrupts it and lets its running steps finish.
-func (a *App) halt(r *actions.Runner, id string, cause error) {
+func (a *App) halt(r *runner.Runner, id string, cause error) {
 	if errors.Is(cause, errCancelled) {
 		r.Cancel(id)
 		a.Complain("cancelling run %s; press ctrl-c again to quit now", id)
@@ -275,6 +254,8 @@ func (a *App) halt(r *actions.Runner, id string, cause error) {
 // RunVerdict converts a run's outcome to an exit code and a hint about what to do next.
 func RunVerdict(rec actions.RunRecord) error {
 	switch {
+	case rec.Paused() != nil:
+		return pausedError(rec)
 	case rec.Status == actions.Interrupted && !slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Final == "" }):
 		return Exitf(ExitCancelled, "run %s was interrupted and cannot be undone; to continue: ringside runs resume %[1]s", rec.ID)
 	case rec.Status == actions.Interrupted:
@@ -287,6 +268,17 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitFailed, "run %s failed: %s", rec.ID, rec.Error)
 	}
 	return nil
+}
+
+// pausedError says what changed, and how to go on.
+func pausedError(rec actions.RunRecord) error {
+	ways := "to review that and continue: ringside runs resume " + rec.ID
+	if rec.Back {
+		ways = "to review that and continue: ringside runs rollback " + rec.ID
+	} else if rec.CanUndo() {
+		ways += "\nto undo it: ringside runs rollback " + rec.ID
+	}
+	return Exitf(ExitFailed, "run %s paused; new since the plan was made:\n  %s\n%s", rec.ID, strings.Join(rec.Paused(), "\n  "), ways)
 }
 
 // progress prints the steps that finished since the last call. told holds the end time of

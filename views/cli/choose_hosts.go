@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/impact"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -222,89 +221,6 @@ func fleetOf(known map[string]bool) string {
 		return ", which has " + text
 	}
 	return "; see ringside power status"
-}
-
-// ReadAround reads the state that guards need to assess the impact on targets: their engines,
-// the services on those engines and, for hosts, the Swift clusters. A source that does not
-// answer is reported but is not fatal; guards treat it as unknown.
-func (a *App) ReadAround(ctx context.Context, targets []fleet.Target) (*watch.State, error) {
-	f, err := a.Load()
-	if err != nil {
-		return nil, err
-	}
-	store := watch.NewStore()
-	f, targets = a.withGuests(ctx, f, targets, store)
-	var wg safe.Group
-	engines := enginesOf(f, targets)
-	for _, s := range servicesAt(f, targets, engines) {
-		for _, e := range s.Engines { // the other engines that could serve the service's users
-			if !slices.Contains(engines, e) {
-				engines = append(engines, e)
-			}
-		}
-		for _, p := range a.Proxies(s.Name) {
-			wg.Go("read "+p.Name(), func() { store.Put(p.Read(ctx)) })
-		}
-	}
-	for _, name := range engines {
-		e, ok := a.Docker.Engine(name)
-		if !ok { // a recorded run may name an engine that has since been removed
-			continue
-		}
-		wg.Go("read "+e.Name(), func() { a.readEngine(ctx, e, store) })
-	}
-	if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost }) {
-		a.ReadClusters(ctx, a.Swift.All(), store)
-	}
-	wg.Wait()
-	state := store.State()
-	for e := range state.All() {
-		if e.Err != nil && (strings.HasPrefix(e.Source, "docker/") || strings.HasSuffix(e.Source, "/rings")) {
-			a.Complain("%v", e.Err)
-		}
-	}
-	return state, ctx.Err()
-}
-
-// servicesAt returns the services on the given engines, if an action on the targets could
-// take them down.
-func servicesAt(f *fleet.Fleet, targets []fleet.Target, engines []string) (out []fleet.Service) {
-	if !slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost || t.Kind == fleet.KindContainer }) {
-		return nil
-	}
-	for _, s := range f.Services {
-		if slices.ContainsFunc(s.Engines, func(e string) bool { return slices.Contains(engines, e) }) {
-			out = append(out, s)
-		}
-	}
-	return out
-}
-
-// enginesOf returns the engines that the targets run on, or that run on the targets,
-// without duplicates.
-func enginesOf(f *fleet.Fleet, targets []fleet.Target) []string {
-	var out []string
-	hosts := map[string]bool{}
-	for _, t := range targets {
-		switch {
-		case t.Kind == fleet.KindHost:
-			hosts[t.Name] = true
-		case t.Kind == fleet.KindTag: // any engine may run an image
-			for _, e := range f.Engines {
-				if !slices.Contains(out, e.Name) {
-					out = append(out, e.Name)
-				}
-			}
-		case t.Engine() != "" && !slices.Contains(out, t.Engine()):
-			out = append(out, t.Engine())
-		}
-	}
-	for _, e := range f.Engines {
-		if (hosts[e.Host] || e.Host == "" && len(hosts) > 0) && !slices.Contains(out, e.Name) { // one that names no host may run on any
-			out = append(out, e.Name)
-		}
-	}
-	return out
 }
 
 // Complete completes host names, tags, racks and sites.

@@ -64,7 +64,7 @@ func (a *App) WatchInventory(s *screen.System) {
 		a.NewerHosts.Store(newer)
 		return &facts{impact.Inventory(l, a.HostChanges())}, nil
 	}
-	s.Guards = append(s.Guards, actions.Guard{Name: "inventory", Check: a.OutdatedHosts})
+	s.Guards = append(s.Guards, actions.Guard{Name: "inventory", Check: a.OutdatedHosts, Asked: actions.EveryStep})
 	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))
 	s.Checks = append(s.Checks, screen.Check{Kind: "inventory", Name: a.Fleet.HostsFrom.Command[0], Do: func(context.Context) (string, error) {
 		if inUse.Warning != "" {
@@ -96,8 +96,9 @@ func (a *App) OutdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) 
 		return actions.DoesNotApply
 	}
 	var out []actions.Finding
+	ahead := p.TargetsAhead()
 	for _, old := range a.ListedHosts.Hosts {
-		used := slices.ContainsFunc(p.Targets, func(t fleet.Target) bool {
+		used := slices.ContainsFunc(ahead, func(t fleet.Target) bool {
 			return t.Kind == fleet.KindHost && t.Name == old.Name || t.Kind == fleet.KindUnit && t.Scope == old.Name
 		})
 		if used && !slices.ContainsFunc(newer.Hosts, func(h fleet.Host) bool { return h.Name == old.Name && reflect.DeepEqual(h, old) }) {

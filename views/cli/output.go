@@ -237,6 +237,9 @@ func (a *App) RunColumns() []Column[runs.Row] {
 	return []Column[runs.Row]{
 		{Title: "RUN", Cell: TextCell(func(r runs.Row) string { return r.ID })},
 		{Title: "STATUS", Cell: func(r runs.Row) Cell {
+			if r.Paused != "" {
+				return Cell{a.Glyphs().Paused + " paused", WarnStyle}
+			}
 			s := r.Status
 			if r.Unfinished {
 				s = "unfinished"

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"ringside/actions/impact"
@@ -189,27 +188,6 @@ func (w *Engines) engineRow(e fleet.Engine, problems []impact.Problem) EngineRow
 		}
 	}
 	return r
-}
-
-// withGuests stores the known state of the instances that would go down with the targets.
-// It returns a fleet and targets in which those instances appear as hosts.
-func (a *App) withGuests(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, store *watch.Store) (*fleet.Fleet, []fleet.Target) {
-	for i, c := range a.Clouds.All() {
-		source := a.Clouds.Sources()[i]
-		ctx, cancel := a.WithReadLimit(ctx, ReadLimit)
-		switch {
-		case slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == c.Spec.Host }):
-			source.Read(ctx, store.Put)
-		case slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindInstance && t.Scope == c.Spec.Name }):
-			source.ReadOnce(ctx, store.Put)
-		}
-		cancel()
-	}
-	f, hosts := impact.AsHosts(f, store.State(), targets)
-	for _, name := range hosts {
-		targets = append(slices.Clip(targets), fleet.Target{Kind: fleet.KindHost, Name: name})
-	}
-	return f, targets
 }
 
 // SweepLimit is the timeout for reading one cluster. It allows for fetching rings over SSH.

@@ -19,6 +19,9 @@ type resultRow struct {
 	Error  string `json:"error"`
 	Run    string `json:"run"`
 
+	Verdict string `json:"verdict"` // of the whole run, newline-separated
+	Paused  string `json:"paused"`  // what had changed, if the run paused; likewise
+
 	why string // Error without the names of steps
 }
 
@@ -66,6 +69,11 @@ func resultRows(j Job, rec actions.RunRecord) []resultRow {
 			}
 			out = append(out, resultRow{Target: t.String(), Engine: t.Engine(), Name: t.Name, Kind: t.Kind, Status: status, Error: f.Text, Run: rec.ID})
 		}
+	}
+
+	verdict, paused := strings.Join(rec.Verdict(), "\n"), strings.Join(rec.Paused(), "\n")
+	for i := range out {
+		out[i].Verdict, out[i].Paused = verdict, paused
 	}
 	return out
 }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/backends/base/safe"
 )
 
@@ -90,7 +90,7 @@ func (a *App) InsistOnSignals() {
 // FinishBuilds waits for runs that are in the middle of a build if the terminal has hung
 // up, because a build cannot continue without Ringside. The wait also ends if the build
 // times out or another SIGINT or SIGTERM arrives.
-func (a *App) FinishBuilds(r *actions.Runner) {
+func (a *App) FinishBuilds(r *runner.Runner) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	for _, rec := range r.Live() {

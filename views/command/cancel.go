@@ -38,7 +38,7 @@ The command waits until the run has ended. You can then resume it or roll it bac
 			default:
 				rec, err = cancelRun(ctx, a, rec)
 			}
-			if failed := cli.Emit(a, runs.Rows([]actions.RunRecord{rec}, time.Now()), a.RunColumns()); failed != nil {
+			if failed := cli.Emit(a, runs.FullRows([]actions.RunRecord{rec}, time.Now()), a.RunColumns()); failed != nil {
 				return failed
 			}
 			return err

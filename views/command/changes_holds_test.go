@@ -23,7 +23,7 @@ func TestRestartRespectsLateHold(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		b.want(cli.ExitFailed, "units restart h[1-2]/swiftd -y --reason test", "left alone: h2/swiftd is now on hold (swap)")
+		b.want(cli.ExitFailed, "units restart h[1-2]/swiftd -y --reason test", "h2/swiftd: put on hold by")
 	}()
 	sshtest.Until(t, "the restart on h1", func() bool { return b.Read("h1", "began") != "" })
 	b.want(0, "hold add h2/swiftd --reason swap")

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/actions/team"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -64,7 +64,7 @@ func runConsole(ctx context.Context, a *cli.App) error {
 // showConsole wires everything together and runs one console. Nothing here waits for an
 // engine, a BMC or the ledger. On a signal, the process waits for the runner stored in
 // latest.
-func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[actions.Runner], reloaded *console.Reload) error {
+func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.Runner], reloaded *console.Reload) error {
 	f := a.Fleet
 	keys, faults := keymap.New(keymap.Table, f.Keys)
 	if len(faults) > 0 {

@@ -43,7 +43,7 @@ func runsList(a *cli.App) *cobra.Command {
 		if !*unfinished {
 			list = actions.WithRequests(list, team.Requests)
 		}
-		rows := slices.DeleteFunc(runs.Rows(list, time.Now()), func(r runs.Row) bool { return !runs.Match(r, *filter) })
+		rows := slices.DeleteFunc(runs.FullRows(list, time.Now()), func(r runs.Row) bool { return !runs.Match(r, *filter) })
 		return cli.Emit(a, rows, a.RunColumns())
 	})
 	return c

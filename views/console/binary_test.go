@@ -16,6 +16,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
@@ -116,7 +117,7 @@ func showSources(n int) error {
 	keys, _ := keymap.New(keymap.Table, nil)
 	list := containers.New(docker.NewSet(nil), store.Touch)
 	return console.Run(ctx, console.Options{Fleet: f, Store: store, Set: set, Env: env, Registry: reg, Keys: keys,
-		Runner: actions.NewRunner(env, reg, actions.Options{}), Rooms: []*screen.Room{screen.NewRoom("containers", startAt{list}), screen.NewRoom("home", home.New(nil))}, StateDir: os.TempDir()})
+		Runner: runner.New(env, reg, runner.Options{}), Rooms: []*screen.Room{screen.NewRoom("containers", startAt{list}), screen.NewRoom("home", home.New(nil))}, StateDir: os.TempDir()})
 }
 
 // startAt makes the containers screen open first.

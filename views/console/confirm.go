@@ -128,7 +128,7 @@ func (f *confirmForm) turn(to int) {
 }
 
 func (f *confirmForm) approval() actions.Approval {
-	return actions.Approval{Confirmed: true, Reason: f.value("reason"), Override: f.value("override")}
+	return actions.Approval{Confirmed: true, Prompted: true, Reason: f.value("reason"), Override: f.value("override")}
 }
 
 func sortedKeys(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }

@@ -25,11 +25,9 @@ import (
 	"ringside/views/screen"
 )
 
-// Runner is the part of actions.Runner that the console uses.
+// Runner is the part of runner.Runner that the console uses.
 type Runner interface {
 	Start(ctx context.Context, p *actions.Plan, a actions.Approval) (string, error)
-	Resume(ctx context.Context, id string, a actions.Approval) (string, error)
-	Rollback(ctx context.Context, id string, a actions.Approval) (string, error)
 	Cancel(id string)
 	Live() []actions.RunRecord
 	Interrupt(ctx context.Context) error

@@ -97,13 +97,7 @@ func (r *fakeRunner) Start(_ context.Context, _ *actions.Plan, a actions.Approva
 	r.started = append(r.started, a)
 	return "run-1", r.err
 }
-func (r *fakeRunner) Resume(_ context.Context, _ string, a actions.Approval) (string, error) {
-	r.started = append(r.started, a)
-	return "run-1", r.err
-}
-func (r *fakeRunner) Rollback(context.Context, string, actions.Approval) (string, error) {
-	return "run-1", r.err
-}
+
 func (r *fakeRunner) Cancel(id string)          { r.cancelled = append(r.cancelled, id) }
 func (r *fakeRunner) Live() []actions.RunRecord { return r.runs }
 func (r *fakeRunner) Busy() bool                { return len(r.runs) > 0 && !r.runs[0].Status.Final() }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/actions/ledger"
 	"ringside/backends/bmc"
@@ -191,14 +192,14 @@ func TestHoldFromHome(t *testing.T) {
 	r.write("disk swap")
 	r.press("enter", "enter")
 	host := []fleet.Target{{Kind: fleet.KindHost, Name: "sw002"}}
-	if f := actions.Held(t.Context(), r.o.Env, host); len(f) != 1 || f[0].Level != actions.Block || !strings.Contains(f[0].Text, "disk swap") {
+	if f := guards.Held(t.Context(), r.o.Env, host); len(f) != 1 || f[0].Level != actions.Block || !strings.Contains(f[0].Text, "disk swap") {
 		t.Fatalf("the hold does not block plans: %+v", f)
 	}
 	r.tick()
 	r.press("7")
 	r.sees("sw002", "disk swap", "in 2 h")
 	r.press("x", "y")
-	if f := actions.Held(t.Context(), r.o.Env, host); len(f) != 0 {
+	if f := guards.Held(t.Context(), r.o.Env, host); len(f) != 0 {
 		t.Errorf("still blocked after the release: %+v", f)
 	}
 }

@@ -284,7 +284,7 @@ func (d *planDialog) reviewKey(key tea.KeyPressMsg) (cmd tea.Cmd, result any, do
 
 func (d *planDialog) startCmd(ok actions.Approval) tea.Cmd {
 	return func() tea.Msg {
-		ctx, cancel := context.WithTimeout(context.Background(), planTime)
+		ctx, cancel := context.WithTimeout(context.Background(), 3*planTime) // it plans again, reads again, and locks
 		defer cancel()
 		run, err := d.op.start(ctx, d.plan, ok)
 		return startedMsg{d, run, err}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -62,7 +63,7 @@ func TestPlanDialog(t *testing.T) {
 	r.press("enter")
 	golden("plan-missing", 78, 22)
 	r.press("5", "0", "tab", "n", "o", "tab", "y", "e", "s", "enter")
-	if len(r.runner.started) != 1 || r.runner.started[0] != (actions.Approval{Confirmed: true, Reason: "no", Override: "yes"}) {
+	if len(r.runner.started) != 1 || !reflect.DeepEqual(r.runner.started[0], actions.Approval{Prompted: true, Confirmed: true, Reason: "no", Override: "yes"}) {
 		t.Fatalf("approved %+v", r.runner.started)
 	}
 	run := actions.RunRecord{ID: "run-1", Title: "restart", Status: actions.Running, Alive: true, Created: noon, Actor: actions.Actor{Session: "me"}}

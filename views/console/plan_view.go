@@ -62,6 +62,20 @@ type fixedLine struct {
 	x      int
 }
 
+// verdictLines returns the verdict of a run that has ended, in at most the given number of rows.
+func (d *planDialog) verdictLines(w, rows int) (lines []fixedLine) {
+	for _, line := range d.record.Verdict() {
+		for _, part := range kit.Wrap(line, w) {
+			lines = append(lines, fixedLine{text: part})
+		}
+	}
+
+	if rows = max(1, rows); len(lines) > rows {
+		lines = append(lines[:rows-1], fixedLine{text: d.theme.Dim.Paint(d.theme.Glyph.Ellipsis + " the whole verdict is in Runs")})
+	}
+	return lines
+}
+
 // content returns the dialog's lines for w columns and about h rows.
 func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, note string) {
 	t := d.theme
@@ -69,7 +83,7 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	case building:
 		return []string{d.alive("checking current state")}, nil, ""
 	case starting:
-		return []string{d.alive("locking targets and recording the run")}, nil, ""
+		return []string{d.alive("checking again, and locking targets")}, nil, ""
 	case refused:
 		return d.refusal(w), nil, ""
 	case review:
@@ -91,6 +105,9 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	if d.phase == ended {
 		g, style := screen.StatusLook(t, d.record.Status)
 		head = style.Paint(g + " " + string(d.record.Status))
+		if d.record.Paused() != nil {
+			head = style.Paint(t.Glyph.Paused + " paused")
+		}
 		if d.record.Error == "" { // an error already starts with the count
 			head += t.Dim.Paint("  " + count.String())
 		}
@@ -104,6 +121,7 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 			fixed = append(fixed, fixedLine{text: t.Bad.Paint(l)})
 		}
 	}
+	fixed = append(fixed, d.verdictLines(w, h-len(fixed)-2*foldLeast)...)
 	if d.next != nil {
 		for _, l := range kit.Wrap(d.next.Why, w) {
 			fixed = append(fixed, fixedLine{text: t.Warn.Paint(l)})

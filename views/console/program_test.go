@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions"
+	"ringside/actions/runner"
 )
 
 // output is a terminal that only records what is written, and can be made to block.
@@ -217,4 +217,4 @@ func TestLeavingWaitsForRuns(t *testing.T) {
 	}
 }
 
-var _ Runner = (*actions.Runner)(nil)
+var _ Runner = (*runner.Runner)(nil)

@@ -24,15 +24,9 @@ func (m *model) runAct(a screen.RunAct) tea.Cmd {
 			return func() tea.Msg { runner.Cancel(a.Run); return nil }
 		})
 	case "resume":
-		return m.openRun(a.Run, operation{title: "resume run " + a.Run,
-			start: func(ctx context.Context, _ *actions.Plan, ok actions.Approval) (string, error) {
-				return runner.Resume(ctx, a.Run, ok)
-			}})
+		return m.openRun(a.Run, operation{title: "resume run " + a.Run, start: runner.Start})
 	case "rollback":
-		return m.openRun(a.Run, operation{title: "roll back run " + a.Run, undo: true,
-			start: func(ctx context.Context, _ *actions.Plan, ok actions.Approval) (string, error) {
-				return runner.Rollback(ctx, a.Run, ok)
-			}})
+		return m.openRun(a.Run, operation{title: "roll back run " + a.Run, undo: true, start: runner.Start})
 	case "review", "decline":
 		return m.requestAct(a)
 	case "logs":

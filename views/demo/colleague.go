@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -32,7 +33,7 @@ type colleague struct {
 
 	asking sync.Mutex // held while mika makes the request
 	env    *actions.Env
-	runner *actions.Runner
+	runner *runner.Runner
 
 	mu      sync.Mutex
 	request *actions.Request
@@ -111,7 +112,7 @@ func (c *colleague) ask(ctx context.Context) {
 		return // the next reading tries again
 	}
 	p.ID = requestID
-	runner := actions.NewRunner(env, c.app.Actions, actions.Options{})
+	runner := runner.New(env, c.app.Actions, runner.Options{})
 	if _, err := runner.Start(ctx, p, actions.Approval{Confirmed: true, Reason: "its network card hangs"}); errors.As(err, new(*actions.WaitingError)) {
 		c.env, c.runner = env, runner
 	}

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/ledger"
 	"ringside/actions/registries"
+	"ringside/actions/runner"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/registry"
 	"ringside/backends/registry"
@@ -53,9 +55,9 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 	defer led.Close()
 	w := &world{fleet: f, store: watch.NewStore(), now: time.Now()}
 	env := &actions.Env{Fleet: f, State: w.store.State, Ledger: led, Actor: ledger.SelfAs("console", ""), Now: time.Now}
-	reg := actions.NewRegistry(append(actions.Guards(), registries.Guards(set)...)...)
+	reg := actions.NewRegistry(append(guards.Common(), registries.Guards(set)...)...)
 	reg.Add(registries.Actions(set)...)
-	runner := actions.NewRunner(env, reg, actions.Options{Changed: w.store.Touch})
+	runner := runner.New(env, reg, runner.Options{Changed: w.store.Touch})
 	running := watch.Run(context.Background(), w.store, set.Syncs()[0])
 	defer running.Close(time.Minute)
 

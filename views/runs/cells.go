@@ -32,14 +32,21 @@ var signs = map[actions.Status]sign{
 	actions.Declined:    {func(g kit.Glyphs) string { return g.Off }, func(t *kit.Theme) kit.Style { return t.Off }},
 	actions.Void:        {func(g kit.Glyphs) string { return g.Off }, func(t *kit.Theme) kit.Style { return t.Off }},
 	actions.Expired:     {func(g kit.Glyphs) string { return g.Off }, func(t *kit.Theme) kit.Style { return t.Off }},
+	paused:              {func(g kit.Glyphs) string { return g.Paused }, func(t *kit.Theme) kit.Style { return t.Warn }},
 	unfinished:          {func(g kit.Glyphs) string { return g.Warn }, func(t *kit.Theme) kit.Style { return t.Warn }},
 }
 
 // unfinished is displayed in place of the status of a run whose process has died.
 const unfinished actions.Status = "unfinished"
 
+// paused is displayed for a run that stopped because something had changed.
+const paused actions.Status = "paused"
+
 // word returns a run's status for display.
 func word(r Row) string {
+	if r.Paused != "" {
+		return string(paused)
+	}
 	if r.Unfinished {
 		return string(unfinished)
 	}

@@ -48,7 +48,13 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 			out = append(out, "", t.Warn.Paint(t.Glyph.Warn+" "+nextStep(*q, how)))
 		}
 	}
-	if x.Unfinished {
+	if verdict := r.Verdict(); verdict != nil {
+		out = append(append(out, "", t.Strong.Paint("Verdict")), verdict...)
+	}
+	if changes := r.Paused(); changes != nil {
+		out = append(append(out, "", t.Strong.Paint("Changes since the plan")), changes...)
+		out = append(out, t.Warn.Paint(t.Glyph.Warn+" It has paused. "+how.resume+" resumes it, "+how.rollback+" rolls it back."))
+	} else if x.Unfinished {
 		left := " The process that ran it is gone. " + how.resume + " resumes it, " + how.rollback + " rolls it back."
 		if r.Back {
 			left = " The process that was rolling it back is gone. " + how.rollback + " continues the rollback, " + how.resume + " reruns its steps."

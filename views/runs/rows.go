@@ -36,6 +36,8 @@ type Row struct {
 	Reason     string     `json:"reason"`
 	Override   string     `json:"override"`
 	Error      string     `json:"error"`
+	Paused     string     `json:"paused"`  // what had changed, if it has paused; newline-separated
+	Verdict    string     `json:"verdict"` // likewise; see FullRows
 }
 
 // Rows returns active runs first, then unfinished ones, then the rest, each group newest
@@ -51,12 +53,26 @@ func Rows(list []actions.RunRecord, now time.Time) []Row {
 	return out
 }
 
+// FullRows is like Rows, and adds the verdicts, which a list on screen has no use for.
+func FullRows(list []actions.RunRecord, now time.Time) []Row {
+	verdicts := map[string]string{}
+	for _, r := range list {
+		verdicts[r.ID] = strings.Join(r.Verdict(), "\n")
+	}
+
+	rows := Rows(list, now)
+	for i := range rows {
+		rows[i].Verdict = verdicts[rows[i].ID]
+	}
+	return rows
+}
+
 func row(r actions.RunRecord, now time.Time) Row {
 	count := r.Tally()
 	out := Row{
 		ID: r.ID, Status: string(r.Status), Kind: r.Kind, Title: r.Title, User: r.Actor.User, Host: r.Actor.Host,
 		Console: r.Actor.Console, Targets: len(r.Targets), Steps: count.All, Ended: count.Good, Failed: count.Failed, NotStarted: count.NotStarted, Sent: count.Sent, Alive: r.Alive, Unfinished: r.Unfinished(),
-		Created: r.Created, Reason: r.Reason, Override: r.Override, Error: r.Error,
+		Created: r.Created, Reason: r.Reason, Override: r.Override, Error: r.Error, Paused: strings.Join(r.Paused(), "\n"),
 	}
 	if d, ok := took(r.Created, r.Ended, r.Alive, now); ok {
 		seconds := d.Seconds()

@@ -73,7 +73,7 @@ func TestRows(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	b, err := json.Marshal(rows[3])
-	want := `{"id":"r3","status":"failed","kind":"container.stop","title":"stop tokyo-2/ショップ🛒","user":"ben","host":"ops-2","console":"command","targets":1,"steps":1,"steps_ended":0,"steps_failed":1,"steps_not_started":0,"steps_not_confirmed":0,"alive":false,"unfinished":false,"created":"2026-11-21T10:00:00Z","ended":"2026-11-21T10:00:12Z","duration_seconds":12,"reason":"","override":"","error":"1 of 1 steps failed"}`
+	want := `{"id":"r3","status":"failed","kind":"container.stop","title":"stop tokyo-2/ショップ🛒","user":"ben","host":"ops-2","console":"command","targets":1,"steps":1,"steps_ended":0,"steps_failed":1,"steps_not_started":0,"steps_not_confirmed":0,"alive":false,"unfinished":false,"created":"2026-11-21T10:00:00Z","ended":"2026-11-21T10:00:12Z","duration_seconds":12,"reason":"","override":"","error":"1 of 1 steps failed","paused":"","verdict":""}`
 	if err != nil || string(b) != want {
 		t.Errorf("%s, %v\nwant %s", b, err, want)
 	}

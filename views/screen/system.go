@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -171,11 +172,11 @@ func (all Systems) Stage(targets []fleet.Target) Go {
 
 // Registry returns a registry with the actions and guards of all systems.
 func (all Systems) Registry() *actions.Registry {
-	guards := actions.Guards()
+	checks := guards.Common()
 	for _, s := range all {
-		guards = append(guards, s.Guards...)
+		checks = append(checks, s.Guards...)
 	}
-	r := actions.NewRegistry(guards...)
+	r := actions.NewRegistry(checks...)
 	for _, s := range all {
 		r.Add(s.Actions...)
 	}

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // Engines looks up engines by name. It is implemented by docker.Set.
@@ -33,16 +34,13 @@ const (
 )
 
 // Guard reports the data that would be lost when a plan, or its rollback, removes
-// containers.
+// containers. Measuring that is slow, so it is asked only once.
 func Guard(engines Engines) actions.Guard {
-	return actions.Guard{Name: "data", Advises: true, Check: func(ctx context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
-		var removed []*actions.Removal
-		for _, s := range p.Steps {
-			if s.Removes != nil && s.Removes.Back == p.Undo {
-				removed = append(removed, s.Removes)
-			}
-		}
-		if removed == nil {
+	return actions.Guard{Name: "data", Asked: actions.AtPlanning, Check: func(ctx context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
+		removed := slices.DeleteFunc(p.EffectsAhead(), func(e actions.Effect) bool {
+			return !e.Is(actions.Destroys, fleet.KindContainer) || e.Manner == actions.ByReplacement
+		})
+		if len(removed) == 0 {
 			return actions.DoesNotApply
 		}
 		return actions.Found(lost(ctx, engines, removed, p.Undo)...).Or("data/none", "the removed containers hold no data", time.Now())
@@ -50,13 +48,13 @@ func Guard(engines Engines) actions.Guard {
 }
 
 // lost inspects the containers concurrently.
-func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo bool) []actions.Finding {
+func lost(ctx context.Context, engines Engines, removed []actions.Effect, undo bool) []actions.Finding {
 	ctx, cancel := context.WithTimeout(ctx, ReadLimit)
 	defer cancel()
 	sizes := map[string]func() map[string]int64{} // volume sizes by engine, read lazily
 	for _, r := range removed {
-		if e, ok := engines.Engine(r.Container.Scope); ok && sizes[r.Container.Scope] == nil {
-			sizes[r.Container.Scope] = sync.OnceValue(func() map[string]int64 {
+		if e, ok := engines.Engine(r.Target.Scope); ok && sizes[r.Target.Scope] == nil {
+			sizes[r.Target.Scope] = sync.OnceValue(func() map[string]int64 {
 				s, _ := e.VolumeSizes(ctx) // missing sizes are reported as unknown
 				return s
 			})
@@ -66,14 +64,14 @@ func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo
 	turn := make(chan struct{}, readMost)
 	var wg safe.Group
 	for i, r := range removed {
-		e, ok := engines.Engine(r.Container.Scope)
+		e, ok := engines.Engine(r.Target.Scope)
 		if !ok {
 			continue // the plan cannot reach it either
 		}
 		turn <- struct{}{}
-		wg.Go("read what "+r.Container.String()+" wrote", func() {
+		wg.Go("read what "+r.Target.String()+" wrote", func() {
 			defer func() { <-turn }()
-			left, err := e.Left(ctx, cmp.Or(r.Container.ID, r.Container.Name))
+			left, err := e.Left(ctx, cmp.Or(r.Target.ID, r.Target.Name))
 			switch {
 			case docker.IsNotFound(err):
 			case err != nil:
@@ -84,10 +82,10 @@ func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo
 				found[i] = []actions.Finding{{Key: "layer-unknown", Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
 			default:
 				maps.DeleteFunc(left.Anonymous, func(name, _ string) bool { return shared(ctx, e, name, removed) })
-				found[i] = append(layer(left), volumes(left, r.Volumes, sizes[r.Container.Scope])...)
+				found[i] = append(layer(left), volumes(left, r.Manner == actions.WithVolumes, sizes[r.Target.Scope])...)
 			}
 			for n := range found[i] {
-				found[i][n].Guard, found[i][n].Subject = "data", r.Container.String()
+				found[i][n].Guard, found[i][n].Subject = "data", r.Target.String()
 			}
 		})
 	}
@@ -125,10 +123,10 @@ func written(left docker.Left) (amount, where string) {
 
 // shared reports whether a container that is not being removed mounts a volume, which then
 // stays. If that cannot be read, the volume counts as lost.
-func shared(ctx context.Context, e *docker.Engine, volume string, removed []*actions.Removal) bool {
+func shared(ctx context.Context, e *docker.Engine, volume string, removed []actions.Effect) bool {
 	found, _ := e.VolumeUsers(ctx, volume)
 	return len(found) == 1 && slices.ContainsFunc(found[0].Mounters, func(c *docker.Container) bool {
-		return !slices.ContainsFunc(removed, func(r *actions.Removal) bool { return c.Is(cmp.Or(r.Container.ID, r.Container.Name)) })
+		return !slices.ContainsFunc(removed, func(r actions.Effect) bool { return c.Is(cmp.Or(r.Target.ID, r.Target.Name)) })
 	})
 }
 

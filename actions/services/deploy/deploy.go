@@ -122,6 +122,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 			return nil, err
 		}
 		st.Stage = stageSync
+		st.Effects = append(st.Effects, actions.Changes.On(b.Sync)...)
 		plan.Steps = append(plan.Steps, st)
 	}
 	behind, err := swap.Follow(env, d.World, s, p.Behind, p.Colour.Other())
@@ -158,11 +159,18 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		return nil, err
 	}
 	if p.Swap != nil {
-		more, err := swap.Steps(env, d.World, s, *p.Swap, next)
+		more, err := swap.Steps(env, d.World, s, p.Swap.AfterDeploy(), next)
 		if err != nil {
 			return nil, err
 		}
 		plan.Steps, plan.Sides, plan.Restored = append(plan.Steps, more...), swap.Sides(*p.Swap), swap.Restored(*p.Swap)
+	}
+
+	swap.DeclareWorkOn(env, s, plan.Steps)
+	if p.Swap == nil {
+		for i := range plan.Steps {
+			plan.Steps[i].AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: s.Target(), Detail: &p})
+		}
 	}
 	return plan, nil
 }

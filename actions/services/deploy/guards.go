@@ -2,36 +2,45 @@ package deploy
 
 import (
 	"context"
-	"encoding/json"
+	"slices"
 
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )
 
-// Guards returns a check that stops a resumed or rolled-back deploy from touching a colour
-// that has since gone live. A deploy that also swaps moves users away first.
+// Guards returns a check that stops a deploy, or its rollback, from touching a colour that has
+// since gone live. A deploy that also swaps moves users away first.
 func Guards(w services.World) []actions.Guard {
 	return []actions.Guard{{Name: "live", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
-		var p params
-		if plan.Kind != "service.deploy" || json.Unmarshal(plan.Params, &p) != nil || p.Swap != nil {
-			return actions.DoesNotApply
+		var answers []actions.Answer
+		for _, p := range actions.DetailsOf[*params](plan) {
+			answers = append(answers, p.checkIdle(ctx, env, w, plan))
 		}
-		var silent []string
-		s, err := services.Find(env, fleet.Target{Name: p.Service})
-		if err == nil {
-			silent, err = services.Users(ctx, services.Without{World: w, Silent: p.Behind}, s, p.Colour) // the plan itself switches the proxies that missed a switch
-		}
-		if err != nil {
-			return actions.Found(actions.Finding{Guard: "live", Level: actions.Block, Subject: p.Service, Text: err.Error()})
-		}
-		if silent != nil && plan.Recorded == nil {
-			return actions.DoesNotApply // a new plan names them itself
-		}
-		var unseen []actions.Finding
-		for _, name := range silent {
+		return actions.Join("live", answers...)
+	}}}
+}
+
+func (p *params) checkIdle(ctx context.Context, env *actions.Env, w services.World, plan *actions.Plan) actions.Answer {
+	var silent []string
+	s, err := services.Find(env, fleet.Target{Name: p.Service})
+	if err == nil {
+		silent, err = services.Users(ctx, services.Without{World: w, Silent: p.Behind}, s, p.Colour) // the plan itself switches the proxies that missed a switch
+	}
+	if err != nil {
+		return actions.Found(actions.NewFinding("live", actions.Block, p.Service, err.Error()))
+	}
+	if silent == nil {
+		return actions.Found().Or("live/idle", "no proxy sends users to "+string(p.Colour), env.Now())
+	}
+
+	untouched := plan.Origin == nil || len(plan.Origin.Changed()) == 0
+	var unseen []actions.Finding
+	for _, name := range silent {
+		namedByPlan := untouched && slices.Contains(p.Silent, name)
+		if !namedByPlan && !slices.Contains(p.Behind, name) {
 			unseen = append(unseen, actions.NotChecked("live/unread", s.Name+"/"+name, "does not answer, and may send users to "+string(p.Colour)+"; see ringside check"))
 		}
-		return actions.Found(unseen...).Or("live/idle", "no proxy sends users to "+string(p.Colour), env.Now())
-	}}}
+	}
+	return actions.FoundIfAny(unseen)
 }

@@ -130,7 +130,6 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	}
 	l.p.Ways = l.Gate(ctx, d.World, l.st, actions.Warn)
 	l.p.Takeover = l.Locks(ctx, env, d.World, s)
-	l.Findings = append(l.Findings, actions.Held(ctx, env, l.around())...)
 	if err := l.replaced(ctx); err != nil {
 		return nil, err
 	}
@@ -327,7 +326,7 @@ func (l *look) replaced(ctx context.Context) error {
 	}
 	for _, h := range all {
 		for _, p := range l.p.Places {
-			if slices.ContainsFunc(p.Stop, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }) {
+			if h.KeepsColour() && slices.ContainsFunc(p.Stop, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }) {
 				l.Add("hold/replaced", actions.Warn, h.Target.String(), "%s: %s until %s; this deploy replaces it", h.By, h.Why, until(h))
 				return nil
 			}

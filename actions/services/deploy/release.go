@@ -10,7 +10,6 @@ import (
 	"ringside/actions"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
-	"ringside/actions/services/swap"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -192,16 +191,6 @@ func (l *look) offer(b *syncs.Bring, sync bool, lag string) (actions.Level, stri
 		l.p.Sync = append(l.p.Sync, *b)
 	}
 	return actions.Note, fmt.Sprintf("%s: sync %s copies it first", lag, b.Sync.Name)
-}
-
-// around returns what the plan affects besides the service: its engines and the syncs that
-// copy the image.
-func (l *look) around() []fleet.Target {
-	out := swap.Around(l.env, l.s)
-	for _, b := range l.p.Sync {
-		out = append(out, b.Sync)
-	}
-	return out
 }
 
 func host(repository string) string {

@@ -169,7 +169,7 @@ func (o on) ref() string {
 // its own container.
 func (o on) create() actions.Step {
 	return actions.Step{
-		Key: services.StepCreate, Name: "create " + o.target().String(), Removes: &actions.Removal{Container: o.target(), Volumes: true, Back: true},
+		Key: services.StepCreate, Name: "create " + o.target().String(),
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := o.mine(ctx)
 			if err != nil || c == nil {
@@ -211,7 +211,8 @@ func (o on) create() actions.Step {
 			}
 			return o.Attach(ctx, c, spec)
 		},
-		UndoDestroys: true, UndoRequires: []actions.Precondition{{Text: "no user reaches it", Holds: o.unused}},
+		UndoEffects:  []actions.Effect{{Verb: actions.Destroys, Target: o.target(), Manner: actions.WithVolumes, DespiteHold: true}},
+		UndoRequires: []actions.Precondition{{Text: "no user reaches it", Holds: o.unused}},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			err := remains.Remove(ctx, pr, o.Engine, o.name(), true, true)
 			if docker.IsNotFound(err) {

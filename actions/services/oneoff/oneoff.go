@@ -86,7 +86,7 @@ func Action(w services.World) actions.Action {
 				return user.run(ctx, pr, e, t, argv)
 			})
 			if err == nil {
-				p.Findings = actions.Held(ctx, env, targets)
+				p.Steps[0].Effects = append(p.Steps[0].Effects, actions.Changes.On(s.Target())...)
 			}
 			return p, err
 		},
@@ -170,9 +170,10 @@ func plan(w Engines, p params, do func(context.Context, actions.Progress, *docke
 	}
 	return &actions.Plan{Kind: kind, Params: raw, Targets: []fleet.Target{p.Container}, Parallel: 1, Title: fmt.Sprintf("run in %s: %s", cmp.Or(p.Service, p.Container.String()), shown),
 		Steps: []actions.Step{{Target: p.Container, Key: services.StepExec, Name: "run in " + p.Container.String(), Timeout: limit, Once: true, Detached: true, Final: "its effects are unknown",
-			Done:   func(context.Context) (bool, error) { return false, nil },
-			Undone: func(context.Context) (bool, error) { return false, nil },
-			Do:     func(ctx context.Context, pr actions.Progress) error { return do(ctx, pr, e) }}}}, err
+			Effects: actions.RunsCommand.On(p.Container),
+			Done:    func(context.Context) (bool, error) { return false, nil },
+			Undone:  func(context.Context) (bool, error) { return false, nil },
+			Do:      func(ctx context.Context, pr actions.Progress) error { return do(ctx, pr, e) }}}}, err
 }
 
 func (u User) run(ctx context.Context, pr actions.Progress, e *docker.Engine, t fleet.Target, argv []string) (err error) {

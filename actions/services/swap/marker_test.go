@@ -3,6 +3,7 @@
 package swap_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,13 +22,16 @@ func TestAWrongMarkerBlocksSwapsButNotTheWayBack(t *testing.T) {
 	defer hosts.Close()
 	web := fleet.Service{Name: "web", Traffic: []fleet.Traffic{{Name: "edge", SSH: "lb1", HAProxy: &fleet.HAProxy{}}}}
 	guards := swap.Guards(world{proxies: traffic.NewSet([]fleet.Service{web}, hosts.All()...)})
+	marker := guards[slices.IndexFunc(guards, func(g actions.Guard) bool { return g.Name == "marker" })]
 	for _, c := range []struct {
 		marker, back  string
 		undo, blocked bool
 	}{{"host=lb1", "false", false, false}, {"host=lb2", "false", false, true}, {"host=lb2", "true", false, false}, {"host=lb2", "false", true, false}} {
 		farm.Write("lb1", "etc/ringside/marker", c.marker)
-		plan := &actions.Plan{Kind: "service.swap", Undo: c.undo, Params: []byte(`{"service": "web", "to": "green", "back": ` + c.back + `}`)}
-		if got := said(guards[len(guards)-1].Check(t.Context(), nil, plan).Findings); strings.HasPrefix(got, "block marker: lb1") != c.blocked {
+		var step actions.Step
+		step.AddEffectsBothWays(actions.Effect{Verb: actions.SendsUsers, Detail: &swap.Params{Service: "web", To: fleet.Green, Back: c.back == "true"}})
+		plan := &actions.Plan{Undo: c.undo, Steps: []actions.Step{step}}
+		if got := said(marker.Check(t.Context(), &actions.Env{Fleet: &fleet.Fleet{}}, plan).Findings); strings.HasPrefix(got, "block marker: lb1") != c.blocked {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

@@ -118,7 +118,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 		t.Add("digest/retire", actions.Note, s.Name, "removes %s %s; users stay on %s", old.Colour, services.Named(p.Release), st.Live)
 	}
 	for _, h := range p.Holds {
-		if h.Until.IsZero() || h.Until.After(env.Now()) {
+		if h.KeepsColour() && h.Stands(env.Now()) {
 			t.Add("hold/kept", actions.Warn, h.Target.String(), "%s until %s: after this you cannot roll back", h.Why, h.Until.Local().Format(time.TimeOnly))
 			break
 		}
@@ -127,7 +127,6 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 	t.Cut(st.Service, old)
 	t.Working(st.Service, old)
 	p.Takeover = t.Locks(ctx, env, w, s)
-	t.Findings = append(t.Findings, actions.Held(ctx, env, Around(env, s))...)
 	plan, err := planRetire(env, w, s, p)
 	if err == nil {
 		plan.Findings = t.Findings
@@ -177,6 +176,8 @@ func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) 
 		st.Stage = stage + 3
 		plan.Steps = append(plan.Steps, st)
 	}
+
+	DeclareWorkOn(env, s, plan.Steps)
 	return plan, nil
 }
 

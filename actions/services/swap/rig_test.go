@@ -15,8 +15,11 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/actions/ledger"
+	"ringside/actions/runner"
+	"ringside/actions/runner/runnertest"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/oneoff"
@@ -48,7 +51,7 @@ func (w world) Proxies(service string) []*traffic.Proxy { return w.proxies.Proxi
 
 // rig is the full stack from the action registry to engines and proxies.
 type rig struct {
-	*actions.Runner
+	*runnertest.Runner
 	reg   *actions.Registry
 	env   *actions.Env
 	led   *ledger.Ledger
@@ -73,14 +76,14 @@ func open(ctx context.Context, f *fleet.Fleet, path string, at func(point string
 	hosts := ssh.NewPool(f.Hosts, "")
 	r := &rig{world: world{docker.NewSet(f.Engines), traffic.NewSet(f.Services, hosts.All()...), hosts}, led: led, path: path, fleet: f, s: f.Services[0]}
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return nil }, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
-	r.reg = actions.NewRegistry(slices.Concat(actions.Guards(), containers.Guards(r.world), deploy.Guards(r.world), swap.Guards(r.world))...)
+	r.reg = actions.NewRegistry(slices.Concat(guards.Common(), containers.Guards(r.world), deploy.Guards(r.world), swap.Guards(r.world))...)
 	if r.sites, err = registry.NewSet(f); err != nil {
 		return nil, err
 	}
 	for _, a := range slices.Concat(deploy.Actions(r.world, r.sites), swap.Actions(r.world), []actions.Action{oneoff.Action(r.world)}, containers.Actions(r.world)) {
 		r.reg.Add(watched(a, at))
 	}
-	r.Runner = actions.NewRunner(r.env, r.reg, actions.Options{})
+	r.Runner = runnertest.New(r.env, r.reg, runner.Options{})
 	return r, nil
 }
 

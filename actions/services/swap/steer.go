@@ -109,7 +109,7 @@ func buildPromote(ctx context.Context, env *actions.Env, w services.World, st se
 	t.Add("canary/promote", actions.Note, st.Name, "all users move to %s without further stages; the swap still watches it, and rolls back if it fails", share.To)
 	plan, err := p.plan(env, w, Promote)
 	if err == nil {
-		plan.Findings = append(t.Findings, actions.Held(ctx, env, append(Around(env, st.Service.Service), st.Target()))...)
+		plan.Findings = t.Findings
 	}
 	return plan, err
 }
@@ -131,6 +131,7 @@ func (p steered) plan(env *actions.Env, w services.World, kind string) (*actions
 		plan.Title, plan.Steps = fmt.Sprintf("abort the canary of %s: %s has %d %%", s.Name, p.Colour, p.Percent), m.abortSteps()
 	} else {
 		plan.Title, plan.Steps = fmt.Sprintf("promote %s %s from %d %% to all users", s.Name, p.Colour, p.Percent), m.promoteSteps(p.Colour)
+		DeclareWorkOn(env, s, plan.Steps)
 	}
 	plan.Params, err = json.Marshal(p)
 	return plan, err

@@ -29,7 +29,14 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 		return nil, err
 	}
 	var steps []actions.Step
+	moved := false
 	add := func(st actions.Step) {
+		// Once users move, the run must get to its end: workers, drain and hold follow them.
+		if moved = moved || st.Together != ""; moved {
+			st.Unbroken = together
+		}
+		p.declareMove(s, &st)
+
 		if st.Stage = stage; p.Contract {
 			st.Together = ""
 		}

@@ -81,6 +81,8 @@ type Params struct {
 	// Legs holds the responses that users were getting at planning time, by endpoint. See
 	// Survey.
 	Legs map[string]*endpoint.Report `json:"legs,omitempty"`
+
+	deploys bool // see AfterDeploy
 }
 
 func (a *way) action() actions.Action {
@@ -177,7 +179,6 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		p.Survey(ctx, env, &t)
 	}
 	p.Takeover = t.Locks(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, s)
-	t.Findings = append(t.Findings, actions.Held(ctx, env, Around(env, s))...)
 	plan, err := a.plan(env, s, p)
 	if err == nil {
 		plan.Findings = t.Findings
@@ -192,7 +193,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 // that they cannot prevent a rollback.
 func unblocked(findings []actions.Finding) []actions.Finding {
 	for i, f := range findings {
-		if f.Level == actions.Block && (f.Guard == "proxy" || f.Guard == "digest" || f.Guard == "hold" && f.Subject == "") {
+		if f.Level == actions.Block && (f.Guard == "proxy" || f.Guard == "digest") {
 			findings[i].Level = actions.Warn
 		}
 	}
@@ -321,17 +322,6 @@ func Migrations(t *services.Tell, st impact.Service, contract, migrated bool) {
 	}
 }
 
-// Around returns a service's engines, so that callers can check for holds on them or on
-// their locations.
-func Around(env *actions.Env, s fleet.Service) (out []fleet.Target) {
-	for _, name := range s.Engines {
-		if e, ok := env.Fleet.Engine(name); ok {
-			out = append(out, impact.EngineTarget(e))
-		}
-	}
-	return out
-}
-
 // holdsOn returns the holds on a colour's containers.
 func holdsOn(ctx context.Context, env *actions.Env, c *impact.ColourState) (out []actions.Hold, err error) {
 	if env.Ledger == nil {
@@ -384,6 +374,8 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	if i := slices.IndexFunc(more, func(st actions.Step) bool { return slices.Contains(again, st.Key) }); i >= 0 && len(p.Planned) > 0 {
 		more[i].Requires = append(more[i].Requires, asPlanned(a.World, s, p))
 	}
+	DeclareWorkOn(env, s, more)
+
 	locked := a.World
 	if p.Back {
 		locked = services.Without{World: locked, Deaf: p.Deaf}

@@ -6,8 +6,34 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/fleet"
 	"ringside/backends/swift"
 )
+
+// pulled is the Detail of an effect that has somebody pull a disk.
+type pulled struct {
+	world World
+	params
+}
+
+// Guard checks that the partitions on a disk have other copies.
+func Guard() actions.Guard { return actions.Guard{Name: "disk", Check: checkCopies} }
+
+func checkCopies(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+	for _, e := range plan.EffectsAhead() {
+		disk, pulls := e.Detail.(*pulled)
+		if !pulls {
+			continue
+		}
+
+		o, d, err := disk.world.look(ctx, env, disk.Target.Scope, disk.Device)
+		if err != nil {
+			return actions.Found(actions.NotChecked("partitions/unread", disk.Target.Name, "its partitions may have no other copy: "+fleet.Reason(err)))
+		}
+		return impact.GuardAnswer(loss(ctx, env, o, d), nil)
+	}
+	return actions.DoesNotApply
+}
 
 // loss returns the impact of pulling a disk. It detects other replacements in progress by
 // their holds, because a healthy disk that is waiting to be pulled still looks like a good

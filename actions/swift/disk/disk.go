@@ -73,11 +73,21 @@ func (w World) look(ctx context.Context, env *actions.Env, cluster, device strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	store := watch.NewStore()
-	if err := c.Sweep(ctx, store.Put); err != nil {
-		return nil, nil, err
+
+	type sweep struct {
+		state *watch.State
+		err   error
 	}
-	o := impact.Cluster(env.Fleet, c.Spec(), store.State(), env.Now(), nil)
+	read := actions.ReadOnce(ctx, c, func() sweep { // a plan and its guard share it
+		store := watch.NewStore()
+		err := c.Sweep(ctx, store.Put)
+		return sweep{store.State(), err}
+	})
+	if read.err != nil {
+		return nil, nil, read.err
+	}
+
+	o := impact.Cluster(env.Fleet, c.Spec(), read.state, env.Now(), nil)
 	i := slices.IndexFunc(o.Devices, func(d *swift.DeviceView) bool { return d.ID() == device || d.Label() == device })
 	if i < 0 {
 		return nil, nil, &actions.ArgumentError{Err: fmt.Errorf("the rings of %s have no device %s; see ringside swift devices", cluster, sanitize.Line(device))}
@@ -96,9 +106,7 @@ func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Targ
 	if _, known := d.Fullness(); known {
 		p.Used = d.Usage.Used
 	}
-	losses := loss(ctx, env, o, d)
-	p.Forced = blocking(losses) != ""
-	findings := impact.GuardAnswer(losses, nil).Findings
+	p.Forced = blocking(loss(ctx, env, o, d)) != ""
 	slot := actions.Finding{Guard: "slot", Level: actions.Warn, Subject: d.Label()}
 	if p.Serial, err = w.serial(ctx, p); err != nil {
 		slot.Key, slot.Text = "no-serial", "no slot will be lit, because its serial number is unknown: "+fleet.Reason(err)
@@ -111,10 +119,7 @@ func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Targ
 	if err != nil {
 		return nil, err
 	}
-	plan.Findings = append(findings, slot)
-	if h, ok := env.Fleet.Host(p.Host); ok {
-		plan.Findings = append(plan.Findings, actions.Held(ctx, env, []fleet.Target{impact.HostTarget(h)})...)
-	}
+	plan.Findings = []actions.Finding{slot}
 	return plan, nil
 }
 

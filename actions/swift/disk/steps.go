@@ -49,6 +49,16 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 				return mounted(d) && d.Data == swift.Up
 			})
 		}}}, after)
+
+	// The steps up to the light invite somebody to pull the disk. From then on, awaitDisk watches the
+	// other copies, and the run must get to releasing its hold.
+	for i := range max(1, len(before)) {
+		steps[i].Effects = []actions.Effect{{Verb: actions.Changes, Target: p.Target, Detail: &pulled{w, p}}}
+		if h, ok := env.Fleet.Host(p.Host); ok {
+			steps[i].Effects = append(steps[i].Effects, actions.Changes.On(impact.HostTarget(h))...)
+		}
+	}
+
 	for i := range steps {
 		s := &steps[i]
 		s.Target, s.Detached, s.Done = p.Target, true, func(context.Context) (bool, error) { return false, nil }
@@ -57,7 +67,8 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		}
 	}
 	params, err := json.Marshal(p)
-	return &actions.Plan{Kind: id, Title: "replace disk " + p.Target.String(), Params: params, Targets: []fleet.Target{p.Target}, Steps: steps}, err
+	return &actions.Plan{Kind: id, Title: "replace disk " + p.Target.String(), Params: params, Targets: []fleet.Target{p.Target}, Steps: steps,
+		HoldPurpose: actions.Replacing(p.Target.String())}, err
 }
 
 // hold stops others from powering the host off during the replacement. It never touches

@@ -26,7 +26,7 @@ import (
 func System(a *cli.App) cli.System {
 	set := plans.Set{Ahead: deploy.Ahead{World: a, Registries: a}, Store: func() *build.Store { return a.Builds }}
 	s := builds.System(a.Builds)
-	s.Actions, s.Guards = set.Actions(), set.Guards()
+	s.Actions = set.Actions()
 	for _, b := range a.Builds.Builds {
 		s.Checks = append(s.Checks, screen.Check{Kind: fleet.KindBuild, Name: b.Name, Do: func(ctx context.Context) (string, error) {
 			_, err := a.Builds.Check(ctx, b)

@@ -26,7 +26,7 @@ import (
 func System(a *cli.App) cli.System {
 	s := changes.System(a.Changes, a.Flags.ReadOnly)
 	s.Actions = plans.Actions(func() *plans.Set { return a.Changes })
-	s.Guards = plans.Guards(func() *plans.Set { return a.Changes })
+	s.Guards = plans.Guards()
 	for _, b := range a.Changes.Stores {
 		s.Checks = append(s.Checks, screen.Check{Kind: fleet.KindChange, Name: b.Change.Name, Do: func(ctx context.Context) (string, error) {
 			f, err := b.Facts(ctx)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -38,12 +37,7 @@ func (c *containerChoice) Targets(ctx context.Context, a *cli.App, args []string
 	if len(list) == 0 {
 		return nil, nil, cli.Usagef("no container matches; nothing was started")
 	}
-	targets := ContainerTargets(list)
-	if slices.ContainsFunc(list, func(c *docker.Container) bool { return c.Labels[fleet.LabelService] != "" }) {
-		state, err := a.ReadAround(ctx, targets) // only the proxies know which colour is live
-		return targets, state, err
-	}
-	return targets, w.State, nil
+	return ContainerTargets(list), w.State, nil
 }
 
 // LookForAct is like look, but for commands that change something. It requires every engine

@@ -23,7 +23,7 @@ import (
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
 	s := power.System(a.BMCs)
-	s.Actions, s.Guards, s.Checks = plans.Actions(a), plans.Guards(), bmcChecks(a)
+	s.Actions, s.Checks = plans.Actions(a), bmcChecks(a)
 	return cli.System{
 		System:   s,
 		Commands: func() []*cobra.Command { return []*cobra.Command{powerCommand(a)} },

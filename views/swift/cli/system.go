@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	plans "ringside/actions/swift"
+	"ringside/actions/swift/disk"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -26,6 +27,7 @@ import (
 func System(a *cli.App) cli.System {
 	s := view.System(a.Swift)
 	s.Actions, s.Checks = append(plans.Actions(a), replaceDisk(a)), clusterChecks(a)
+	s.Guards = []actions.Guard{disk.Guard()}
 	return cli.System{
 		System:   s,
 		Commands: func() []*cobra.Command { return []*cobra.Command{swiftCommand(a)} },

@@ -1,0 +1,167 @@
+package actions
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/backends/fleet"
+)
+
+// Effect is what a step, or its undo, does to one object.
+type Effect struct {
+	Verb   Verb         `json:"verb"`
+	Target fleet.Target `json:"target"`
+	Manner Manner       `json:"manner,omitempty"`
+
+	// Identity says which very object was planned, where Target has no ID: see ViaBMC and ViaSSH.
+	// For SendsUsers, it is the colour and release that they get.
+	Identity string `json:"identity,omitempty"`
+
+	// Awaited means that the step lasts until what it took down works again, so the targets of two
+	// waves are never down together.
+	Awaited bool `json:"awaited,omitempty"`
+
+	// Unproven means that the effect is expected, but that the step's success does not show it.
+	Unproven bool `json:"unproven,omitempty"`
+
+	// DespiteHold means that a hold on Target does not forbid the effect, as when a held daemon is
+	// stopped. Holds on the plan's targets still do.
+	DespiteHold bool `json:"-"`
+
+	// Detail is for the guards of the system that made the step; see DetailsOf.
+	Detail any `json:"-"`
+}
+
+// Verb is the kind of an effect. Verbs are stored, so they never change.
+type Verb string
+
+// Verbs.
+const (
+	TakesDown   Verb = "takes down"
+	Starts      Verb = "starts"
+	Destroys    Verb = "destroys"
+	SendsUsers  Verb = "sends users to"
+	Changes     Verb = "changes"
+	RunsCommand Verb = "runs a command" // with effects that Ringside cannot know
+)
+
+// Manner qualifies a verb. Manners are stored, so they never change.
+type Manner string
+
+// Manners of TakesDown. Without one, the target stays down.
+const (
+	ByRestart     Manner = "restart"
+	ByPause       Manner = "pause"
+	BySignal      Manner = "signal" // which it may survive
+	ByRemoval     Manner = "removal"
+	ByReplacement Manner = "replacement" // also of Destroys: something else takes its place
+	WhileIdle     Manner = "idle"        // the step proves that it has no users
+)
+
+// Manners of Destroys and Changes.
+const (
+	WithVolumes Manner = "with volumes" // a container's anonymous volumes go too
+	Recoverably Manner = "recoverably"  // a rollback brings it back
+	ByRename    Manner = "rename"
+)
+
+// On returns the plain effect of a verb on each target.
+func (v Verb) On(targets ...fleet.Target) []Effect {
+	effects := make([]Effect, len(targets))
+	for i, t := range targets {
+		effects[i] = Effect{Verb: v, Target: t}
+	}
+	return effects
+}
+
+// Is reports whether the effect has the given verb and kind of target.
+func (e Effect) Is(verb Verb, kind string) bool { return e.Verb == verb && e.Target.Kind == kind }
+
+// LosesData reports whether the effect deletes data for good.
+func (e Effect) LosesData() bool { return e.Verb == Destroys && e.Manner != Recoverably }
+
+// Interrupts reports whether the effect takes down something that may be in use.
+func (e Effect) Interrupts() bool { return e.Verb == TakesDown && e.Manner != WhileIdle }
+
+// Boots reports whether the effect makes a host boot.
+func (e Effect) Boots() bool {
+	return e.Target.Kind == fleet.KindHost && (e.Verb == Starts || e.Manner == ByRestart)
+}
+
+// TargetsOf returns the targets of the effects that match, each once.
+func TargetsOf(effects []Effect, matches func(Effect) bool) (targets []fleet.Target) {
+	seen := map[fleet.Target]bool{}
+	for _, e := range effects {
+		if matches(e) && !seen[e.Target] {
+			seen[e.Target] = true
+			targets = append(targets, e.Target)
+		}
+	}
+	return targets
+}
+
+// BMCAddress returns what selects a host's BMC, whatever the protocol, or "" if it has none.
+func BMCAddress(h fleet.Host) string {
+	if h.BMC == nil {
+		return ""
+	}
+	return strings.TrimSpace(h.BMC.Address + " " + h.BMC.System)
+}
+
+// ViaBMC returns the Identity of the host behind a BMCAddress.
+func ViaBMC(address string) string {
+	if address == "" {
+		return ""
+	}
+	return "BMC=" + address
+}
+
+// ViaSSH returns the Identity of a host that is reached over SSH.
+func ViaSSH(h fleet.Host) string {
+	if h.SSH == nil {
+		return ""
+	}
+	return fmt.Sprintf("SSH address=%s:%d", h.SSH.Address, cmp.Or(h.SSH.Port, 22))
+}
+
+// AddEffectsBothWays adds effects that Do and Undo both have.
+func (s *Step) AddEffectsBothWays(effects ...Effect) {
+	s.Effects = slices.Concat(s.Effects, effects)
+	s.UndoEffects = slices.Concat(s.UndoEffects, effects)
+}
+
+func (s Step) effects(undo bool) []Effect {
+	if undo {
+		return s.UndoEffects
+	}
+	return s.Effects
+}
+
+// recordedEffects returns the effects that other runs, a resume and the verdict need.
+func (s Step) recordedEffects(undo bool) (recorded []Effect) {
+	for _, e := range s.effects(undo) {
+		if e.Verb != Changes || e.Identity != "" {
+			e.DespiteHold, e.Detail = false, nil
+			recorded = append(recorded, e)
+		}
+	}
+	return recorded
+}
+
+// keepIdentities makes a rebuilt step name the hosts that its run was planned for.
+func (s *Step) keepIdentities(recorded []Effect) {
+	for _, was := range recorded {
+		if was.Identity == "" || was.Target.Kind != fleet.KindHost {
+			continue
+		}
+		for _, effects := range [][]Effect{s.Effects, s.UndoEffects} {
+			for i, e := range effects {
+				if e.Identity != "" && e.Target.Key() == was.Target.Key() {
+					effects[i].Identity = was.Identity
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package guards
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+)
+
+// checkLocks says which other runs have locked a target, and which of them give way.
+func checkLocks(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	if env.Ledger == nil {
+		return actions.DoesNotApply
+	}
+
+	var found []actions.Finding
+	locks, err := env.Ledger.Locks(ctx)
+	var alone *actions.AloneError
+	switch {
+	case errors.As(err, &alone):
+		found = append(found, actions.NewFinding("lock/alone", actions.Note, "", alone.Error()))
+	case err != nil:
+		return actions.Found(actions.NotChecked("lock/unread", "", fmt.Sprintf("cannot read locks: %v", err)))
+	}
+
+	targets := p.Targets
+	if p.TakesTurns() {
+		targets = []fleet.Target{actions.Turns}
+	}
+	if len(locks) > 0 {
+		actions.Resolve(ctx, env, targets...)
+	}
+
+	for _, l := range locks {
+		for _, t := range targets {
+			if l.Concerns(env, t) {
+				found = append(found, describeLock(ctx, env, p, l, t))
+			}
+		}
+	}
+	return actions.Found(found...).Or("lock/none", "no other run has locked a target", env.Now())
+}
+
+func describeLock(ctx context.Context, env *actions.Env, p *actions.Plan, l actions.Lock, t fleet.Target) actions.Finding {
+	goesBack := p.Urgent || p.Undo
+	locksService := slices.ContainsFunc(p.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService && l.Concerns(env, t) })
+
+	guard, level, hint := "lock", actions.Warn, "wait, or skip this target"
+	switch {
+	case l.Expired:
+		return expiredLease(env, p, l, t.String())
+	case takesOver(ctx, env, p, l):
+		guard, hint = actions.TakeoverGuard, "this plan takes over, and that run stops"
+	case goesBack && locksService && l.Yields(ctx, env):
+		guard, hint = actions.YieldGuard, actions.GivesWay
+	case l.Account != "": // we can neither stop another account's run nor verify its details
+		level, hint = actions.Block, "wait, ask its owner, or override"
+	}
+
+	return actions.Finding{Guard: guard, Key: "held", Level: level, Subject: t.String(), Run: l.Run,
+		Text: fmt.Sprintf("locked by %q: %s; %s", l.Title, l.Holder(), hint)}
+}
+
+// kindOfRun is the key under which the action of a run is read once.
+type kindOfRun string
+
+// takesOver reports whether the holder of a lock gives way to the plan. The run of a release that
+// recorded no consent would not notice, so it keeps its lock.
+func takesOver(ctx context.Context, env *actions.Env, p *actions.Plan, l actions.Lock) bool {
+	if env.Actions == nil || p.Continues() {
+		return false
+	}
+	action, _ := env.Actions.Get(p.Kind)
+	if action.TakesOver == nil {
+		return false
+	}
+
+	kind := actions.ReadOnce(ctx, kindOfRun(l.Run), func() string {
+		if run, err := env.Ledger.Run(ctx, l.Run); err == nil && run.Consent.Given() {
+			return run.Kind
+		}
+		return l.Kind
+	})
+	return slices.Contains(action.TakesOver, kind)
+}
+
+// expiredLease returns the finding for a lock whose run has stopped renewing it.
+func expiredLease(env *actions.Env, p *actions.Plan, l actions.Lock, subject string) actions.Finding {
+	f := actions.Finding{Guard: actions.LeaseGuard, Key: "expired", Level: actions.Warn, Subject: subject, Run: l.Run,
+		Text: fmt.Sprintf("takes over the lock of %q, which has been silent for more than %s: %s; if that process is only paused or cut off, it may still finish its current steps",
+			l.Title, human.Span(env.Fleet.Team.Lease), l.Holder())}
+	if p.Urgent || p.Undo {
+		f.Level = actions.Note
+	}
+	return f
+}

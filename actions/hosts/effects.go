@@ -1,0 +1,131 @@
+package hosts
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/fleet"
+)
+
+// commandEffects is what a shell command is seen to do.
+type commandEffects struct {
+	reboots, powersOff bool
+	stops              []string // units
+	unknown            bool     // it does more than that
+}
+
+// shellWord matches a comment, an operator that ends a simple command, a redirection, or a word.
+var shellWord = regexp.MustCompile(`#.*|[0-9&]?[<>]+&?\s*[^\s;&|()]+|[;&|()\n]|(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s;&|()<>])+`)
+
+// readCommand recognises the plain ways to take a host or a daemon down, also as one part of a
+// longer command. It is no shell: what a script or a variable hides stays unknown.
+func readCommand(command string) (c commandEffects) {
+	var words []string
+	for _, token := range append(shellWord.FindAllString(strings.ReplaceAll(command, "\\\n", " "), -1), ";") {
+		switch operator := strings.TrimLeft(token, "0123456789&"); {
+		case strings.HasPrefix(operator, "<<"): // the following lines are text
+			c.unknown = true
+			return c
+		case len(token) == 1 && strings.Contains(";&|()\n", token):
+			c.readSimpleCommand(skipWrappers(words))
+			words = nil
+		case strings.HasPrefix(token, "#"), strings.HasPrefix(operator, "<"), strings.HasPrefix(operator, ">"):
+		default:
+			words = append(words, strings.Trim(token, `'"`))
+		}
+	}
+	return c
+}
+
+// wrappers come before the name of the program that does the work.
+var wrappers = []string{"sudo", "doas", "env", "exec", "nohup", "setsid", "then", "else", "do", "{"}
+
+func skipWrappers(words []string) []string {
+	for len(words) > 0 {
+		switch word := words[0]; {
+		case word == "-u" && len(words) > 1:
+			words = words[2:]
+		case slices.Contains(wrappers, path.Base(word)), strings.HasPrefix(word, "-"), strings.Contains(word, "="):
+			words = words[1:]
+		default:
+			return words
+		}
+	}
+	return nil
+}
+
+func (c *commandEffects) readSimpleCommand(words []string) {
+	if words == nil {
+		return
+	}
+	program := path.Base(words[0])
+	operands := slices.DeleteFunc(slices.Clone(words[1:]), func(word string) bool { return strings.HasPrefix(word, "-") })
+	has := func(options ...string) bool {
+		return slices.ContainsFunc(words[1:], func(word string) bool { return slices.Contains(options, word) })
+	}
+
+	if isShell := program == "sh" || program == "bash"; isShell && has("-c") && len(operands) > 0 {
+		inner := readCommand(operands[0])
+		*c = commandEffects{c.reboots || inner.reboots, c.powersOff || inner.powersOff, append(c.stops, inner.stops...), c.unknown || inner.unknown}
+		return
+	}
+	if (program == "systemctl" || program == "init") && len(operands) > 0 {
+		program, operands = program+" "+operands[0], operands[1:]
+	}
+
+	powersOff := slices.Contains([]string{"poweroff", "halt", "shutdown", "systemctl poweroff", "systemctl halt", "init 0"}, program)
+	reboots := slices.Contains([]string{"reboot", "systemctl reboot", "systemctl kexec", "init 6"}, program)
+	disables := program == "systemctl disable" || program == "systemctl mask"
+
+	switch {
+	case has("--help", "--dry-run", "--show", "--user", "-c", "-k", "-w", "--wtmp-only"): // these take no system down
+		c.unknown = true
+	case reboots, powersOff && has("-r", "--reboot"):
+		c.reboots = true
+	case powersOff:
+		c.powersOff = true
+	case program == "systemctl stop", disables && has("--now"):
+		c.stops = append(c.stops, operands...)
+	case program == "service" && len(operands) == 2 && operands[1] == "stop":
+		c.stops = append(c.stops, operands[0])
+	default:
+		c.unknown = true
+	}
+}
+
+// MayCarryOthers reports whether Swift or containers may depend on a unit. listed holds the units
+// that the configuration gives to its host.
+func MayCarryOthers(listed []fleet.Unit, name string) bool {
+	name = strings.TrimSuffix(name, ".service")
+	isListed := slices.ContainsFunc(listed, func(u fleet.Unit) bool { return u.Name == name || strings.TrimSuffix(u.Systemd, ".service") == name })
+	return isListed || strings.Contains(name, "swift") || impact.IsEngineUnit(name)
+}
+
+// effectsOn returns the command's effects on a host. An exit code does not prove them.
+func (c commandEffects) effectsOn(host fleet.Target, listed []fleet.Unit) (effects []actions.Effect) {
+	switch {
+	case c.powersOff:
+		effects = append(effects, actions.Effect{Verb: actions.TakesDown, Target: host, Unproven: true})
+	case c.reboots:
+		effects = append(effects, actions.Effect{Verb: actions.TakesDown, Target: host, Manner: actions.ByRestart, Unproven: true})
+	}
+
+	unknown := c.unknown
+	for _, name := range c.stops {
+		if !MayCarryOthers(listed, name) {
+			unknown = true
+			continue
+		}
+		unit := fleet.Target{Kind: fleet.KindUnit, Scope: host.Name, Name: strings.TrimSuffix(name, ".service"), Site: host.Site, Environment: host.Environment}
+		effects = append(effects, actions.Effect{Verb: actions.TakesDown, Target: unit, Unproven: true, DespiteHold: true})
+	}
+
+	if unknown {
+		effects = append(effects, actions.RunsCommand.On(host)...)
+	}
+	return effects
+}

@@ -1,0 +1,40 @@
+package power
+
+import (
+	"cmp"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+)
+
+// Switched is the Detail of an effect that changes a host's power or boot device through its BMC,
+// other than to undo a run.
+type Switched fleet.Target
+
+// effects returns what the action, and its undo, does to a host.
+func (a act) effects(host seen) (do, undo []actions.Effect) {
+	forward := actions.Effect{Verb: cmp.Or(a.effect, actions.Changes), Target: host.Target, Identity: actions.ViaBMC(host.At)}
+	back := forward
+	if a.effect != "" {
+		forward.Detail = Switched(host.Target)
+	}
+
+	switch {
+	case a.effect == actions.TakesDown && a.once:
+		forward.Manner = actions.ByRestart
+		return []actions.Effect{forward}, nil
+	case a.effect == actions.TakesDown:
+		back.Verb = actions.Starts
+	case a.effect == actions.Starts:
+		back.Verb = actions.TakesDown
+	}
+
+	do = []actions.Effect{forward}
+	if a.needs != nil {
+		do = append(do, actions.Destroys.On(fleet.Target{Kind: "log", Scope: host.Name, Name: "event-log"})...)
+	}
+	return do, []actions.Effect{back}
+}
+
+// graceful lists the actions that wait for the operating system, and so give way to a power cut.
+var graceful = []string{"power.off", "power.restart"}

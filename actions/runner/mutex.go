@@ -1,0 +1,36 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"ringside/actions"
+)
+
+// mutexTimeout is the timeout for acquiring or releasing a Mutex.
+const mutexTimeout = 20 * time.Second
+
+// lock acquires the plan's mutex.
+func (x *run) lock(ctx context.Context) error {
+	if x.plan.Mutex == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, mutexTimeout)
+	defer cancel()
+	return x.plan.Mutex.Lock(ctx, x.picture())
+}
+
+// unlock releases the mutex. An interrupted run keeps it, so that no other run can intervene
+// before it is resumed. One that has paused has left nothing half done.
+func (x *run) unlock(end *ending) {
+	keeps := end.status == actions.Interrupted && !x.isPaused()
+	if x.plan.Mutex == nil || x.refused != nil || keeps {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), mutexTimeout)
+	defer cancel()
+	if err := x.plan.Mutex.Unlock(ctx, x.picture()); err != nil {
+		end.note(fmt.Sprintf("could not unlock its targets: %v", err))
+	}
+}

@@ -1,0 +1,45 @@
+package swap
+
+import (
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/backends/fleet"
+)
+
+// DeclareWorkOn notes in steps that they change a service and its engines, so that a hold on any of
+// those, or on their locations, stops them.
+func DeclareWorkOn(env *actions.Env, s fleet.Service, steps []actions.Step) {
+	targets := []fleet.Target{s.Target()}
+	for _, name := range s.Engines {
+		if e, ok := env.Fleet.Engine(name); ok {
+			targets = append(targets, impact.EngineTarget(e))
+		}
+	}
+
+	for i := range steps {
+		steps[i].AddEffectsBothWays(actions.Changes.On(targets...)...)
+	}
+}
+
+// AfterDeploy returns the parameters for a swap whose plan first deploys the new colour.
+func (p Params) AfterDeploy() Params {
+	p.deploys = true
+	return p
+}
+
+// declareMove gives a step of a swap its effects, if it moves users or work. Their Detail is p.
+func (p *Params) declareMove(s fleet.Service, step *actions.Step) {
+	switches := step.Key == services.StepSwitch
+	if !switches && step.Key != services.StepRoles && !services.IsShare(step.Key) {
+		return
+	}
+
+	there := actions.Effect{Verb: actions.SendsUsers, Target: s.Target(), Detail: p}
+	back := there
+	if switches {
+		there.Identity, back.Identity = labelled(p.To, p.Will), labelled(p.From, p.Was)
+	}
+	step.Effects = append(step.Effects, there)
+	step.UndoEffects = append(step.UndoEffects, back)
+}

@@ -1,0 +1,168 @@
+package swap
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/backends/fleet"
+)
+
+// Guards returns the checks for plans that move users, or take an idle colour away.
+func Guards(w services.World) []actions.Guard {
+	forEachMove := func(name string, check func(move, context.Context) actions.Answer) actions.Guard {
+		return actions.Guard{Name: name, Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+			var answers []actions.Answer
+			for _, p := range actions.DetailsOf[*Params](plan) {
+				service, _ := env.Fleet.Service(p.Service) // the plan has found it
+				answers = append(answers, check(move{p, w, env, plan, service}, ctx))
+			}
+			return actions.Join(name, answers...)
+		}}
+	}
+
+	return []actions.Guard{
+		forEachMove("back", move.checkWayBack),
+		forEachMove("resume", move.checkDestination),
+		forEachMove("marker", move.checkMarkers),
+		{Name: "idle holds", Check: checkIdleHolds, Asked: actions.EveryStep},
+	}
+}
+
+// move is a move of users that a guard judges.
+type move struct {
+	*Params
+	world   services.World
+	env     *actions.Env
+	plan    *actions.Plan
+	service fleet.Service
+}
+
+// checkWayBack judges the old colour like the target of any other rollback. By the time a run is
+// rolled back, it may have died, been retired or received a new release.
+func (m move) checkWayBack(ctx context.Context) actions.Answer {
+	if !m.plan.Undo {
+		return actions.DoesNotApply
+	}
+	st := services.Now(ctx, m.env, m.world, m.service)
+	if !m.mayHaveMoved(st, m.plan.Recorded) {
+		return actions.DoesNotApply // no users would be moved
+	}
+
+	st.Live = m.To
+	var t services.Tell
+	if now, _ := st.Colour(m.From).Release(); now.Digest != "" && now.Digest != m.Was.Digest {
+		t.Add("back/replaced", actions.Block, m.Service, "users would not get their old release back: %s now has %s, not %s. Roll back the later deploy first: ringside runs rollback %s",
+			m.From, version(now), cmp.Or(version(m.Was), "nothing"), now.Run)
+	}
+	judge(ctx, m.world, &t, st, true)
+	contractOnRecord(ctx, m.env, &t, st, m.Contract)
+	return actions.Found(unblocked(t.Findings)...)
+}
+
+// checkDestination blocks a run that would go on to move users to a colour that is stopped, or away
+// from a contract migration that its plan did not know of, be it by its switch or by undoing it.
+func (m move) checkDestination(ctx context.Context) actions.Answer {
+	if m.plan.Undo || !m.plan.Continues() { // a new plan has just chosen the colour
+		return actions.DoesNotApply
+	}
+
+	var t services.Tell
+	st := services.Now(ctx, m.env, m.reachable(), m.service)
+	checkLeaving := func(c fleet.Colour, planned impact.Release) {
+		if now, _ := st.Colour(c).Release(); now.Run == planned.Run {
+			return
+		}
+		st := st
+		st.Live = c
+		Migrations(&t, st.Service, false, false)
+		if c == m.To || !m.deploys { // a deploy's migration job brings the data forward
+			contractOnRecord(ctx, m.env, &t, st, false)
+		}
+	}
+
+	if !m.Contract && m.mayHaveMoved(st, m.plan.Recorded) { // a failure would undo the switch
+		checkLeaving(m.To, m.Will)
+	}
+	if from, to := st.Colour(m.From), st.Colour(m.To); st.Live != m.To {
+		checkLeaving(m.From, m.Was)
+
+		mustBeRunning := !m.deploys && !m.Headless // a deploy starts its colour
+		if _, why := to.Up(); mustBeRunning && stopped(to) && !stopped(from) {
+			t.Add("health/not-ready", actions.Block, m.Service, "%s is not ready for users: %s", m.To, why)
+		}
+	}
+	return actions.FoundIfAny(t.Findings)
+}
+
+// reachable returns the world to read. A run does not wait again before each stage for the proxies
+// that were silent when it was planned.
+func (m move) reachable() services.World {
+	if m.plan.Underway() && m.plan.Origin == nil {
+		return services.Without{World: m.world, Silent: m.Silent, Deaf: m.Deaf}
+	}
+	return m.world
+}
+
+// checkMarkers blocks a swap through a proxy if the marker on the proxy's host does not match the
+// configuration. It never checks rollbacks.
+func (m move) checkMarkers(ctx context.Context) actions.Answer {
+	if m.plan.Undo || m.Back {
+		return actions.DoesNotApply
+	}
+
+	var t services.Tell
+	var asked []string
+	for _, x := range (services.Without{World: m.world, Silent: m.Silent}).Proxies(m.Service) {
+		host := x.Spec().SSH
+		if host == "" || slices.Contains(asked, host) {
+			continue
+		}
+
+		asked = append(asked, host)
+		if conflict, err := x.MarkerConflict(ctx); err != nil {
+			t.Findings = append(t.Findings, actions.NotChecked("marker/unread", host, "cannot read its marker: "+fleet.Reason(err)))
+		} else if conflict != "" {
+			t.Add("marker/conflict", actions.Block, host, "this may not be the intended proxy: its %s", conflict)
+		}
+	}
+
+	if asked == nil {
+		return actions.DoesNotApply
+	}
+	return actions.Found(t.Findings...).Or("marker/agrees", "no proxy's host has a marker that contradicts the configuration", time.Now())
+}
+
+// checkIdleHolds warns of people's holds on the idle containers that a plan stops or removes. The
+// plan itself says what becomes of a colour that a swap keeps for rollback.
+func checkIdleHolds(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+	effects := plan.EffectsAhead()
+	idle := actions.TargetsOf(effects, func(e actions.Effect) bool { return e.DespiteHold && e.Target.Kind == fleet.KindContainer })
+	if idle == nil || env.Ledger == nil || plan.Undo {
+		return actions.DoesNotApply
+	}
+	removed := actions.TargetsOf(effects, actions.Effect.LosesData)
+
+	var found []actions.Finding
+	holds, _ := env.Ledger.Holds(ctx) // the common guard reports an error
+	for _, h := range holds {
+		isHeld := func(t fleet.Target) bool { return t.Key() == h.Target.Key() }
+		if h.KeepsColour() || !h.Stands(env.Now()) || !slices.ContainsFunc(idle, isHeld) {
+			continue
+		}
+
+		id, fate := "hold/replaced", "stops"
+		if slices.ContainsFunc(removed, isHeld) {
+			id, fate = "hold/kept", "removes"
+		}
+		f := actions.NewFinding(id, actions.Warn, h.Target.String(), fmt.Sprintf("put on hold by %s: %s; this plan %s it", h.By, h.Why, fate))
+		f.Affects, f.Within = []string{h.Identity()}, []string{"hold/kept"}
+		found = append(found, f)
+	}
+	return actions.FoundIfAny(found)
+}

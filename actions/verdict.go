@@ -1,0 +1,225 @@
+package actions
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+)
+
+// Paused returns what had changed when the run paused, or nil if it is not paused.
+func (r *RunRecord) Paused() []string {
+	if r.Status != Interrupted {
+		return nil
+	}
+	for _, s := range r.Steps {
+		if changes := s.Notes[NotePaused]; changes != nil {
+			return changes
+		}
+	}
+	return nil
+}
+
+// Verdict returns the last lines about a run: how it left things, what was checked and what was not.
+// It is nil until the run has ended.
+func (r *RunRecord) Verdict() []string {
+	if r.Ended.IsZero() || r.Request != nil {
+		return nil
+	}
+
+	lines := r.describeTargets()
+	if r.Consent.Checked != nil {
+		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
+	}
+
+	const most = 3
+	unchecked := slices.Concat(r.describeUnproven(), r.Consent.Unchecked)
+	if more := len(unchecked) - most; more > 1 {
+		unchecked = append(unchecked[:most], fmt.Sprintf("%d more, as the plan showed", more))
+	}
+	for _, what := range unchecked {
+		lines = append(lines, "Not checked: "+what+".")
+	}
+	return lines
+}
+
+// standing is how a run has left a target.
+type standing int
+
+// In the order of the verdict. A target with several steps has the first that applies.
+const (
+	failed standing = iota
+	unconfirmed
+	unfinished
+	notUndone
+	notStarted
+	deleted
+	down
+	frozen
+	restarted
+	started
+	rolledBack
+	changed
+	leftOut
+	unchanged
+)
+
+var standingLabels = [...]string{"Failed", "Not confirmed", "Unfinished", "Not rolled back", "Not started", "Deleted", "Down", "Frozen", "Restarted", "Started", "Rolled back", "Done", "Left out", "Unchanged"}
+
+func (r *RunRecord) describeTargets() (lines []string) {
+	standings := map[string]standing{}
+	note := func(name string, now standing) {
+		if before, known := standings[name]; known {
+			partlyDone := min(before, now) == notStarted && before != now
+			if now = min(before, now); partlyDone {
+				now = unfinished
+			}
+		}
+		standings[name] = now
+	}
+
+	isTarget := map[string]bool{}
+	for _, t := range r.Targets {
+		isTarget[t.Key()] = true
+	}
+
+	for _, i := range r.Order() {
+		s := r.Steps[i]
+		switch now := r.standingAfter(s); {
+		case s.Target == Turns:
+		case len(r.Targets) == 1 && !isTarget[s.Target.Key()] && now != leftOut: // a part of it, such as a service's container
+			note(r.Targets[0].String(), now)
+		case now != changed && now != rolledBack, s.Status == RolledBack && !r.Back:
+			note(s.Target.String(), now)
+		default:
+			effects := slices.DeleteFunc(slices.Clone(s.Effects), func(e Effect) bool { return e.standing() == changed })
+			for _, e := range effects {
+				note(e.Target.String(), e.standing())
+			}
+			if len(effects) == 0 {
+				note(s.Target.String(), now)
+			}
+		}
+	}
+
+	var names [len(standingLabels)][]string
+	for name, now := range standings {
+		names[now] = append(names[now], name)
+	}
+	for now, list := range names {
+		if list != nil {
+			lines = append(lines, standingLabels[now]+": "+listNames(list)+".")
+		}
+	}
+	return append(lines, r.describeUsers()...)
+}
+
+func (r *RunRecord) standingAfter(s StepRecord) standing {
+	switch {
+	case r.Back && (!s.Undoing || s.Status == Succeeded):
+		return notUndone
+	case s.Status == Failed:
+		return failed
+	case s.Status == Sent:
+		return unconfirmed
+	case s.Status == Running:
+		return unfinished
+	case s.Status == RolledBack:
+		return rolledBack
+	case s.Status == Succeeded:
+		return changed
+	case s.Status == Skipped && s.Error != "":
+		return leftOut
+	case s.Status == Skipped:
+		return unchanged
+	}
+	return notStarted
+}
+
+// standing returns how the effect of a successful step leaves its target.
+func (e Effect) standing() standing {
+	switch {
+	case e.Unproven, e.Manner == BySignal, e.Manner == ByReplacement, e.Manner == WhileIdle:
+		return changed
+	case e.Verb == Destroys, e.Manner == ByRemoval:
+		return deleted
+	case e.Manner == ByRestart:
+		return restarted
+	case e.Manner == ByPause:
+		return frozen
+	case e.Verb == TakesDown:
+		return down
+	case e.Verb == Starts:
+		return started
+	}
+	return changed
+}
+
+// describeUsers says where users are, for each service whose switches all took effect.
+func (r *RunRecord) describeUsers() (lines []string) {
+	arrived := []standing{changed, unchanged}
+	if r.Back {
+		arrived = []standing{rolledBack}
+	}
+
+	sentTo, incomplete := map[string]string{}, map[string]bool{}
+	for _, i := range r.Order() {
+		for _, e := range r.Steps[i].Effects {
+			if e.Verb != SendsUsers || e.Identity == "" {
+				continue
+			}
+			sentTo[e.Target.Name] = e.Identity
+			if !slices.Contains(arrived, r.standingAfter(r.Steps[i])) {
+				incomplete[e.Target.Name] = true
+			}
+		}
+	}
+
+	for _, service := range slices.Sorted(maps.Keys(sentTo)) {
+		if !incomplete[service] {
+			lines = append(lines, fmt.Sprintf("Users of %s are on %s.", service, sentTo[service]))
+		}
+	}
+	return lines
+}
+
+// describeUnproven lists what the run's steps did not wait to see.
+func (r *RunRecord) describeUnproven() (unproven []string) {
+	var cameUp, commanded []string
+	for _, s := range r.Steps {
+		tookEffect := s.Status == Succeeded || s.Status == Sent
+		if r.Back {
+			tookEffect = s.Status == RolledBack
+		}
+
+		for _, e := range s.Effects {
+			comesUp := e.Verb == Starts || e.Manner == ByRestart
+			if e.Verb == RunsCommand && s.Acted {
+				commanded = append(commanded, e.Target.String())
+			} else if comesUp && tookEffect && !e.Awaited {
+				cameUp = append(cameUp, e.Target.String())
+			}
+		}
+	}
+
+	if cameUp != nil {
+		unproven = append(unproven, "whether the software on "+listNames(cameUp)+" works again")
+	}
+	if commanded != nil {
+		unproven = append(unproven, "what the command did to "+listNames(commanded))
+	}
+	return unproven
+}
+
+// listNames returns names as a range, or the first few if that would be long.
+func listNames(names []string) string {
+	const room = 60
+	if folded := fleet.Fold(names); len(folded) <= room {
+		return folded
+	}
+	slices.Sort(names)
+	return human.Few(slices.Compact(names), 3)
+}
