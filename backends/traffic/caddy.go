@@ -91,6 +91,9 @@ func (c *caddy) look(ctx context.Context) (*View, error) {
 	if u, err := url.Parse(c.base); err == nil && u.Scheme == "http" && !strings.HasPrefix(c.Admin, "/") && !loopback(u.Hostname()) {
 		v.Insecure = "the admin API is plain HTTP: neither encrypted nor authenticated"
 	}
+	if err := c.share(ctx, v); err != nil { // before the live colour; see switchAll
+		return nil, err
+	}
 	n, err := c.read(ctx)
 	if err != nil {
 		return nil, err
@@ -110,9 +113,6 @@ func (c *caddy) look(ctx context.Context) (*View, error) {
 	}
 	v.Notes = append(v.Notes, "every switch reloads Caddy and closes idle keep-alive connections on all its sites")
 	if err := c.kept(ctx, v); err != nil {
-		return nil, err
-	}
-	if err := c.share(ctx, v); err != nil {
 		return nil, err
 	}
 	return v, c.counts(ctx, v, delay || err != nil)

@@ -73,6 +73,9 @@ func (p *Proxy) Raise(ctx context.Context, to Share, first bool) error {
 
 // switchAll switches a proxy that may have a canary, and ends that. No user moves away from
 // the target colour in between, and a canary that cannot be ended does not stop the switch.
+//
+// The canary's colour becomes live before its share ends, so a driver must read the share first.
+// Otherwise it could combine the old live colour with the ended share, which looks like an abort.
 func (p *Proxy) switchAll(ctx context.Context, v *View, to fleet.Colour) (err error) {
 	switched := v.Live == to && v.Agrees()
 	if _, atOnce := p.drv.(*nginx); v.Canary == (Share{}) || atOnce {

@@ -27,6 +27,9 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 	if !strings.Contains(h.Socket, "/") && h.on == (here{}) {
 		v.Insecure = "the runtime socket is plain TCP: neither encrypted nor authenticated"
 	}
+	if err := h.share(ctx, v); err != nil { // before the live colour; see switchAll
+		return nil, err
+	}
 	out, err := h.command(ctx, "show map "+h.Map)
 	if err != nil {
 		return nil, err
@@ -53,9 +56,6 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 		if err := h.stat(ctx, side); err != nil {
 			return nil, err
 		}
-	}
-	if err := h.share(ctx, v); err != nil {
-		return nil, err
 	}
 	return v, h.earlier(ctx, v)
 }

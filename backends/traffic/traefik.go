@@ -59,6 +59,9 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 		v.NoCanary = `it needs "api"`
 		return v, nil
 	}
+	if err := t.share(ctx, v); err != nil { // before the live colour; see switchAll
+		return nil, err
+	}
 	have, servers, err := t.inForce(ctx)
 	if err != nil {
 		return nil, err
@@ -70,7 +73,7 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	if v.Live != "" {
 		v.side(v.Live).Servers = servers
 	}
-	return v, t.share(ctx, v)
+	return v, nil
 }
 
 // inFile returns the colour that the file routes to.
