@@ -1,8 +1,9 @@
 // Package compat tests that a script written against a release keeps working.
 //
 // testdata/releases holds the facts that each release's own binary showed: commands, flags,
-// configuration keys, key IDs, and the exit codes and JSON of testdata/scenarios.txt. The
-// test builds the program and looks for the same facts, from the outside.
+// configuration keys, console keys, metrics, alerts, the input of hooks, and the exit codes and
+// JSON of testdata/scenarios.txt. The test builds the program and looks for the same facts,
+// from the outside.
 package compat
 
 import (
@@ -35,6 +36,9 @@ func TestScriptsKeepWorking(t *testing.T) {
 		checkCommands(t, p, want, got)
 		observeSchema(t, p, got)
 		checkKeys(t, p, want, got)
+		observeDefaultKeys(t, p, got)
+		observeServe(t, p, want, got)
+		observeHooks(t, p, got)
 		observeScenarios(t, p, want.has, got)
 	})
 	if !ok {

@@ -79,6 +79,23 @@ func listKeys(t *testing.T, p program) map[string][]string {
 	return ids
 }
 
+// observeDefaultKeys adds the keys that each ID has without a configuration.
+func observeDefaultKeys(t *testing.T, p program, s *surface) {
+	for line := range strings.Lines(p.run(t, t.TempDir(), "help", "keys").out) {
+		m := keyLine.FindStringSubmatchIndex(line)
+		if m == nil {
+			continue
+		}
+
+		keys, id := strings.TrimSpace(line[:m[2]]), line[m[2]:m[3]]
+		for key := range strings.SplitSeq(keys, ", ") {
+			if key != "" {
+				s.add("default keys", "%s is on %s", id, key)
+			}
+		}
+	}
+}
+
 // checkKeys adds the key IDs in want that a configuration can still bind to got. It halves a
 // list that is refused.
 func checkKeys(t *testing.T, p program, want, got *surface) {

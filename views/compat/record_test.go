@@ -24,6 +24,7 @@ func TestRecord(t *testing.T) {
 	p, s := program(*releaseBinary), &surface{}
 	t.Run("commands", func(t *testing.T) { recordCommands(t, p, nil, s) })
 	observeSchema(t, p, s)
+	observeDefaultKeys(t, p, s)
 	keys := listKeys(t, p)
 	for _, id := range slices.Concat(slices.Collect(maps.Values(keys))...) {
 		s.add(keyIDs, "%s", id)
@@ -31,6 +32,8 @@ func TestRecord(t *testing.T) {
 	seen := make([]surface, *rounds)
 	for i := range seen {
 		t.Run("round", func(t *testing.T) {
+			observeServe(t, p, nil, &seen[i])
+			observeHooks(t, p, &seen[i])
 			observeScenarios(t, p, func(subject string) bool { return knows(s, subject) }, &seen[i])
 		})
 	}

@@ -177,7 +177,7 @@ var laterKeys = regexp.MustCompile(`, interval: [^,}]+`)
 // startLab starts a small fleet in which time stands still, writes its configuration to
 // home, and returns the directory of its rings. Recordings depend on it: to test something
 // that it lacks, add a different fleet.
-func startLab(t *testing.T, home string, withSwift bool) (rings string) {
+func startLab(t *testing.T, home string, withSwift bool, edits ...func(*fleet.Fleet)) (rings string) {
 	blue := map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue", fleet.LabelImage: "team/web:1"}
 	o := lab.Options{Seed: 1, Releases: map[string]lab.Release{"team/web:2": {}},
 		Engines: []lab.EngineOptions{
@@ -205,6 +205,9 @@ func startLab(t *testing.T, home string, withSwift bool) (rings string) {
 	if withSwift {
 		f.Clusters[0].Recon.Timeout = 30 * time.Second
 		f.Hosts, rings = nil, f.Clusters[0].Rings.Path // the nodes share an address, so they match no host
+	}
+	for _, edit := range edits {
+		edit(f)
 	}
 	write(t, filepath.Join(home, "ringside.yaml"), laterKeys.ReplaceAllString(string(fleet.Starter(f)), ""))
 	write(t, filepath.Join(home, "invalid.yaml"), "nonsense: true\n")

@@ -110,17 +110,23 @@ type result struct {
 // turns keeps the programs from starving each other into their deadlines.
 var turns = make(chan struct{}, 4)
 
-// run runs the program in a home directory that holds its configuration and state.
+// command prepares the program for a home directory that holds its configuration and state.
+func (p program) command(ctx context.Context, home string, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, string(p), args...)
+	c.Dir = home
+	c.Env = []string{"HOME=" + home, "USERPROFILE=" + home, "RINGSIDE_SHARED=" + home, "PATH=" + os.Getenv("PATH"), "SystemRoot=" + os.Getenv("SystemRoot"),
+		"RINGSIDE_CONFIG=" + filepath.Join(home, "ringside.yaml")} // so that it never discovers this machine's own engines
+	return c
+}
+
+// run runs the program to its end.
 func (p program) run(t *testing.T, home string, args ...string) result {
 	t.Helper()
 	turns <- struct{}{}
 	defer func() { <-turns }()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	c := exec.CommandContext(ctx, string(p), args...)
-	c.Dir = home
-	c.Env = []string{"HOME=" + home, "USERPROFILE=" + home, "RINGSIDE_SHARED=" + home, "PATH=" + os.Getenv("PATH"), "SystemRoot=" + os.Getenv("SystemRoot"),
-		"RINGSIDE_CONFIG=" + filepath.Join(home, "ringside.yaml")} // so that it never discovers this machine's own engines
+	c := p.command(ctx, home, args...)
 	var out, said bytes.Buffer
 	c.Stdout, c.Stderr = &out, &said
 	if err := c.Run(); c.ProcessState == nil || ctx.Err() != nil {

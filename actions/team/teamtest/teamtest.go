@@ -59,12 +59,15 @@ func (d *Database) Init() *Database {
 	return d
 }
 
+// CreateRole makes a role without any grants.
+func (d *Database) CreateRole(role string) {
+	d.Must(fmt.Sprintf("DO $$ BEGIN CREATE ROLE %s LOGIN PASSWORD '%s'; EXCEPTION WHEN duplicate_object OR unique_violation THEN END $$;", role, password))
+}
+
 // Member makes a role with the grants that `ringside team init` prints.
 func (d *Database) Member(role string, approves bool) {
-	create := fmt.Sprintf("DO $$ BEGIN CREATE ROLE %s LOGIN PASSWORD '%s'; EXCEPTION WHEN duplicate_object OR unique_violation THEN END $$;", role, password)
-	if err := d.Exec("postgres", create+database.Grants(role, approves)); err != nil {
-		d.t.Fatal(err)
-	}
+	d.CreateRole(role)
+	d.Must(database.Grants(role, approves))
 }
 
 // Join gives a fleet a team, which it reaches as role at address. Nothing times out on a busy machine.

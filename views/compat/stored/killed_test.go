@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/ssh/sshtest"
 	"ringside/views/cli"
 )
 
@@ -43,10 +44,13 @@ func TestKilledRuns(t *testing.T) {
 				// resume must repeat what the release did.
 				w := k.prepare(t, "")
 				s := w.recordedState(release, k.name())
-				w.restore(s)
-				k.rollBack(w)
-				w.restore(s)
-				k.resume(w)
+				for _, finish := range []func(*world){k.rollBack, k.resume} {
+					w.restore(s)
+					if k.left != nil {
+						k.left(w)
+					}
+					finish(w)
+				}
 			})
 		}
 	}
@@ -106,20 +110,23 @@ func (k killed) live(t *testing.T) *world {
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+	if k.killWhen != nil {
+		sshtest.Until(t, "the moment to kill", func() bool { return k.killWhen(w) })
+	}
 	w.must(c.Process.Kill())
 	<-ended
 	w.exec(db, "DROP TRIGGER stall; DROP VIEW forever")
 	w.must(db.Close())
-	s := w.capture()
-	recorded.Store(k.name(), s)
+	w.keep(k.name(), w.capture())
 	return w
 }
 
 // unfinished returns the ID of the killed run.
 func (k killed) unfinished(w *world) string {
 	w.t.Helper()
+	schema := w.ledgerSchema()
 	r := w.run("", "runs list --unfinished")
-	if !strings.Contains(r.err, "the copy for older versions of ringside is "+w.stateDir()) {
+	if migrated := w.ledgerSchema() > schema; migrated && !strings.Contains(r.err, "the copy for older versions of ringside is "+w.stateDir()) {
 		w.t.Errorf("no word of the copy: %+v", r)
 	}
 	rows := w.rows("", "runs list --unfinished")
@@ -165,7 +172,7 @@ func (k killed) resume(w *world) {
 	}
 	r := k.again(w, "resume", id)
 	switch {
-	case k.unsure && strings.Contains(r.err, "not repeated"):
+	case k.unsure && (strings.Contains(r.err, "not repeated") || strings.Contains(r.err, "not run again")):
 	case r.code != 0:
 		w.t.Fatalf("resume: %+v", r)
 	case k.done != nil && !k.done(w):

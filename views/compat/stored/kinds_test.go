@@ -4,6 +4,7 @@ package stored
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"time"
 )
@@ -16,8 +17,10 @@ type killed struct {
 	setup         []string // commands that run to their end first
 	learn         string   // a listing whose IDs the run records
 	line          string
-	at            string       // the step in which it is killed, by a word of its name; default the first
-	meanwhile     func(*world) // happens before the resume
+	at            string            // the step in which it is killed, by a word of its name; default the first
+	killWhen      func(*world) bool // how far that step must get first
+	left          func(*world)      // does to a new lab what the release did, and a resume must not repeat
+	meanwhile     func(*world)      // happens before the resume
 
 	done  func(*world) bool // whether the lab shows the run's effect; nil if it leaves none
 	final bool              // a rollback leaves the effect in place
@@ -64,6 +67,40 @@ func green(services ...string) func(*world) bool {
 	}
 }
 
+// usersOnGreen reports whether web's green colour has any users.
+func usersOnGreen(w *world) bool {
+	_, percent := w.lab.Proxies("web")[0].Canary("web.example")
+	return percent > 0 || green("web")(w)
+}
+
+// workOnGreen reports whether release 2 has the users, a worker and one scheduler.
+func workOnGreen(w *world) bool {
+	running := map[string]int{}
+	for _, start := range w.lab.RoleStarts() {
+		if start.Version == "2" && start.To.IsZero() {
+			running[start.Role]++
+		}
+	}
+	return green("web")(w) && running["worker"] == 1 && running["cron"] == 1
+}
+
+// maintained reports whether each host has rebooted once, and none is still on hold.
+func maintained(w *world) bool {
+	for _, h := range w.fleet.Hosts {
+		if _, boots := w.lab.BMC(h.Name).Booted(); boots != 1 {
+			return false
+		}
+	}
+	return len(w.rows("", "hold list")) == 0
+}
+
+// installed reports whether the record of sw121 is complete. A new lab has no installer that a
+// resume could wait for.
+func installed(w *world) bool {
+	record, _ := os.ReadFile(w.stateDir() + "/installs/sw121.json") // it may not exist yet
+	return strings.Contains(string(record), `"stage":"done"`)
+}
+
 func power(host, want string) func(*world) bool {
 	return func(w *world) bool { return strings.EqualFold(w.lab.BMC(host).Power(), want) }
 }
@@ -83,7 +120,8 @@ var (
 )
 
 // kinds has every kind of run that a release can start from its command line. The console
-// alone starts image.pull, which has the parameters and steps of container.pull.
+// alone starts image.pull, which has the parameters and steps of container.pull. service.promote
+// needs a second run that is alive, and has the parameters of service.abort.
 var kinds = []killed{
 	{kind: "container.start", shape: engines, learn: containers, line: "containers start off", done: container("name=off", "state=running")},
 	{kind: "container.stop", shape: engines, learn: containers, line: "containers stop app", done: container("name=app", "state=exited")},
@@ -97,6 +135,7 @@ var kinds = []killed{
 	{kind: "container.limits", shape: engines, learn: containers, line: "containers limits app --memory 512m", done: says("containers show app --output json", "536870912")},
 	{kind: "container.pull", shape: engines, learn: containers, line: "containers pull app --ref team/app:2", done: says("images list --output json", "team/app:2"), final: true},
 	{kind: "container.recreate", since: 1, shape: engines, learn: containers, line: "containers recreate app --image team/app:2 --watch 10ms", at: "rename the new", done: container("name=app", "tag=2")},
+	{kind: "container.exec", since: 2, shape: engines, learn: containers, line: "containers exec app -- true", unsure: true, final: true},
 	{kind: "image.remove", since: 1, shape: engines, line: "images remove team/unused:1", done: not(says("images list --output json", "team/unused")), final: true},
 	{kind: "image.prune", since: 1, shape: engines, line: "images prune --all", done: not(says("images list --output json", "team/unused")), final: true},
 	{kind: "volume.remove", since: 1, shape: engines, line: "volumes remove spare", done: not(says("volumes list --output json", "spare")), final: true},
@@ -110,12 +149,18 @@ var kinds = []killed{
 	{kind: "power.restart", since: 1, shape: bmcs, line: "power restart sw001", unsure: true, final: true},
 	{kind: "power.boot", shape: bmcs, line: "power boot sw001 --device pxe --always", done: says("power info sw001 --output json", "pxe")},
 	{kind: "power.identify", shape: bmcs, line: "power identify sw001"},
-	{kind: "power.clear-sel", since: 1, shape: bmcs, line: "power clear-sel sw001", final: true, done: func(w *world) bool { return len(w.rows("", "power sel sw001")) <= 1 }},
+	{kind: "power.clear-sel", since: 1, shape: eventLog, line: "power clear-sel sw001", final: true, done: func(w *world) bool { return len(w.rows("", "power sel sw001")) <= 1 }},
+	{kind: "power.restore-policy", since: 2, shape: bmcs, line: "power restore-policy sw001 --policy off", done: lists("power info sw001", "restore_policy=off")},
 	{kind: "power.reset-bmc", since: 1, shape: bmcs, line: "power reset-bmc sw001", unsure: true, final: true},
 
 	{kind: "service.deploy", shape: services, learn: containers, line: "deploy web 2", at: "stop", done: lists("services show web", "colour=green", "version=2", "state=running")},
 	{kind: "service.deploy", variant: "swap", shape: services, learn: containers, line: "deploy web 2 --swap", at: "keep", done: green("web")},
 	{kind: "service.swap", shape: services, learn: containers, line: "swap web", at: "watch", done: green("web")},
+	{kind: "service.swap", variant: "canary", since: 2, shape: visited, learn: containers, line: "swap web --canary 25,50,100", at: "compare", left: startCanary, done: usersOnGreen},
+	{kind: "service.abort", since: 2, shape: abandonedCanary, line: "services abort web", left: startCanary, done: not(usersOnGreen), final: true},
+	{kind: "service.deploy", variant: "job", since: 2, shape: roles, learn: containers, line: "deploy web 2 --swap", at: "run the job", unsure: true, done: workOnGreen},
+	{kind: "service.deploy", variant: "roles", since: 2, shape: roles, learn: containers, line: "deploy web 2 --swap --skip-jobs", at: "start the singletons", done: workOnGreen},
+	{kind: "service.exec", since: 2, shape: services, learn: containers, line: "services exec web -- true", unsure: true, final: true},
 	{kind: "service.rollback", shape: services, learn: containers, line: "rollback web", at: "switch", done: green("web")},
 	{kind: "service.retire", shape: services, learn: containers, line: "retire web", at: "stop", done: not(container("name=web-green")), final: true},
 	{kind: "service.settle", shape: unsaved, line: "services settle web", done: lists("services list", "service=web", "settled=true"), final: true},
@@ -134,10 +179,14 @@ var kinds = []killed{
 	{kind: "hosts.stamp", since: 1, shape: shells, line: "hosts stamp h1", done: file("h1", "etc/ringside/marker", "host=h1")},
 	{kind: "changes.preview", since: 1, shape: shells, line: "apply c --dry-run"},
 	{kind: "changes.apply", since: 1, shape: shells, setup: []string{"apply c --dry-run"}, line: "apply c h1", done: file("h1", "etc/d.conf", "8")},
+	{kind: "changes.apply", variant: "playbook", since: 2, shape: playbook, setup: []string{"apply c --dry-run"}, line: "apply c h1", done: file("h1", "etc/d.conf", "8")},
+	{kind: "hosts.maintain", since: 2, shape: rebooting, line: "hosts maintain sw[001-002]", at: "reboot", done: maintained, final: true},
+	{kind: "units.start", since: 2, shape: shells, setup: []string{"units stop h1/d"}, line: "units start h1/d", done: lists("units list h1", "unit=d", "state=running"), final: true},
+	{kind: "units.reload", since: 2, shape: shells, line: "units reload h1/d", done: file("h1", "d.log", "reload"), final: true},
 	{kind: "units.restart", since: 1, shape: shells, line: "units restart h1/d", done: file("h1", "d.log", "restart"), final: true},
 	{kind: "units.stop", since: 1, shape: shells, line: "units stop h1/d", done: file("h1", "d.log", "stop"), final: true},
 
-	{kind: "install.run", since: 1, shape: installs, line: "install run storage sw121", done: lists("install show sw121", "state=tested"), final: true},
+	{kind: "install.run", since: 1, shape: installs, line: "install run storage sw121", killWhen: installed, done: lists("install show sw121", "state=tested"), final: true},
 	{kind: "install.retry", since: 1, shape: failingTests, setup: stuck, line: "install retry sw121", meanwhile: passingTests, done: lists("install show sw121", "state=tested"), final: true},
 	{kind: "install.skip", since: 1, shape: failingTests, setup: stuck, line: "install skip sw121", final: true},
 	{kind: "install.aside", since: 1, shape: failingTests, setup: stuck, line: "install aside sw121", done: lists("install show sw121", "state=set aside")},

@@ -23,12 +23,12 @@ import (
 )
 
 // releases are the released commits, oldest first.
-var releases = []string{"3f98bea", "32ffebba"}
+var releases = []string{"3f98bea", "32ffebba", "a055e97a"}
 
 var (
 	binary = flag.String("binary", "", "a release's binary: run it now, instead of reading what it left in testdata")
 	commit = flag.String("commit", "", "which release -binary is")
-	update = flag.Bool("update", false, "with -binary: write what it leaves to testdata")
+	update = flag.Bool("update", false, "with -binary: write what it leaves in the tests that pass to testdata")
 )
 
 // TestMain lets the test binary stand in for ringside and for Packer, under those names.
@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	_ = flag.Set("test.parallel", "6") // each test starts processes, which the labs must keep up with
 	code := labtest.Run(m)
-	if code == 0 && *update {
+	if *update {
 		if err := saveRecorded(*commit); err != nil {
 			fmt.Println(err)
 			code = 1

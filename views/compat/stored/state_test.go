@@ -44,6 +44,13 @@ func (w *world) openLedger() *sql.DB {
 	return db
 }
 
+func (w *world) ledgerSchema() (version int) {
+	db := w.openLedger()
+	defer db.Close()
+	w.must(db.QueryRow("PRAGMA user_version").Scan(&version))
+	return version
+}
+
 func (w *world) exec(db *sql.DB, query string, args ...any) {
 	w.t.Helper()
 	_, err := db.Exec(query, args...)
@@ -64,14 +71,26 @@ func (w *world) capture() state {
 		}
 		return err
 	}))
+	for name, data := range s.files {
+		if strings.HasPrefix(name, "team/") {
+			s.files[name] = w.hideMachine(data)
+		}
+	}
 	return s
+}
+
+// hideMachine replaces this machine's name in JSON, which may itself be inside a JSON string.
+func (w *world) hideMachine(data []byte) []byte {
+	host, err := os.Hostname()
+	w.must(err)
+	return regexp.MustCompile(`("host\\?":\\?"|@)`+regexp.QuoteMeta(host)).ReplaceAll(data, []byte("${1}bastion"))
 }
 
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)`)
 
 // restore replaces the state directory by s, with this lab's names. It also moves all
-// times, as if the release had just run.
-func (w *world) restore(s state) {
+// times, as if the release had just run, and returns by how much.
+func (w *world) restore(s state) time.Duration {
 	var pairs []string
 	for what, was := range s.Names {
 		if w.names[what] == "" {
@@ -102,16 +121,23 @@ func (w *world) restore(s state) {
 	for _, run := range w.column(db, "SELECT id FROM runs") {
 		pairs = append(pairs, w.sums(s, run)...)
 	}
-	for _, c := range []string{"runs.params", "runs.targets", "steps.target", "run_targets.target", "locks.target", "holds.key", "holds.target"} {
+	texts := []string{"runs.params", "runs.targets", "steps.target", "run_targets.target", "locks.target", "holds.key", "holds.target"}
+	times := []string{"runs.created", "runs.ended", "steps.started", "steps.ended", "holds.since", "holds.until"}
+	if w.ledgerSchema() >= 9 {
+		texts = append(texts, "steps.part", "steps.notes", "steps.saw", "acks.problem", "acks.ack")
+		times = append(times, "acks.until")
+	}
+	for _, c := range texts {
 		table, column, _ := strings.Cut(c, ".")
 		for _, text := range w.column(db, fmt.Sprintf("SELECT DISTINCT %s FROM %s", column, table)) {
 			w.exec(db, fmt.Sprintf("UPDATE %s SET %s = ? WHERE %[2]s = ?", table, column), move(text), text)
 		}
 	}
-	for _, c := range []string{"runs.created", "runs.ended", "steps.started", "steps.ended", "holds.since", "holds.until"} {
+	for _, c := range times {
 		table, column, _ := strings.Cut(c, ".")
 		w.exec(db, fmt.Sprintf("UPDATE %s SET %s = %[2]s + ? WHERE %[2]s > 0", table, column), later)
 	}
+	return later
 }
 
 func (w *world) column(db *sql.DB, query string) (out []string) {
@@ -166,9 +192,45 @@ func (w *world) recordedState(release, name string) state {
 
 var recorded sync.Map // of state, by name
 
-// saveRecorded writes a release's archive.
-func saveRecorded(release string) (err error) {
+// keep marks a state for the archive, provided that the test passes.
+func (w *world) keep(name string, s state) {
+	w.t.Cleanup(func() {
+		if !w.t.Failed() {
+			recorded.Store(name, s)
+		}
+	})
+}
+
+// readUntouched returns the files of the states in a release's archive that were not recorded again.
+func readUntouched(release string) (map[string][]byte, error) {
 	files := map[string][]byte{}
+	z, err := zip.OpenReader(archive(release))
+	if errors.Is(err, fs.ErrNotExist) {
+		return files, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer z.Close()
+
+	for _, f := range z.File {
+		name, _, _ := strings.Cut(f.Name, "/")
+		if _, again := recorded.Load(name); again {
+			continue
+		}
+		if files[f.Name], err = fs.ReadFile(z, f.Name); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}
+
+// saveRecorded adds the recorded states to a release's archive.
+func saveRecorded(release string) error {
+	files, err := readUntouched(release)
+	if err != nil {
+		return err
+	}
+
 	for name, value := range recorded.Range {
 		s := value.(state)
 		for file, data := range s.files {

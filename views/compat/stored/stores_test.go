@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +19,7 @@ type store struct {
 	since  int // as in killed
 	shape  func(*world)
 	writes []string
+	leaves func(*world) // for a command that does not end by itself
 	file   string       // a pattern for the file that must result
 	reads  []string     // MONTH stands for that of the recording, and RUN for the newest run
 	opens  func(*world) // for a file that no command lists
@@ -35,6 +37,25 @@ var stores = []store{
 	{name: "clouds", since: 1, shape: clouds, file: "clouds/*.json", writes: []string{"instances list", "instances delete off", "instances list"}, reads: []string{"cost --by instance --month MONTH"}},
 	{name: "inventory", since: 1, shape: inventory, file: "inventory-*.json", writes: []string{"hosts inventory"}, opens: usesOldList},
 	{name: "swift", since: 1, shape: cluster, file: "swift-objects-*.json", writes: []string{"swift status"}, opens: keepsBaseline},
+	{name: "acks", since: 2, shape: silentEngine, file: "ledger.db", writes: []string{"ack gone --for 2d"}, reads: []string{"ack list"}},
+	{name: "waves", since: 2, shape: rebooting, file: "ledger.db", writes: []string{"hosts maintain sw[001-002]"}, reads: []string{"hosts waves", "runs show RUN"}},
+	{name: "identities", since: 2, shape: identified, file: "identities/*/h1.json", writes: []string{"hosts list"}, opens: knowsMachine},
+	{name: "alerts", since: 2, shape: silentEngine, file: "alerts-lab.json", leaves: raiseAlert, opens: keepsAlert},
+}
+
+// knowsMachine checks that this version finds and reads a host's identity: it would otherwise store it anew.
+func knowsMachine(w *world) {
+	file := path.Join(w.stateDir(), w.names["identities"], "h1.json")
+	w.must(os.Chtimes(file, epoch, epoch))
+	w.rows("", "hosts list")
+
+	info, err := os.Stat(file)
+	w.must(err)
+	all, err := filepath.Glob(w.stateDir() + "/identities/*/*")
+	w.must(err)
+	if len(all) != 1 || !info.ModTime().Equal(epoch) {
+		w.t.Errorf("the identities are %q, written at %s; want only the release's, unchanged", all, info.ModTime())
+	}
 }
 
 func usesOldList(w *world) {
@@ -96,6 +117,9 @@ func (st store) record(t *testing.T) state {
 			t.Fatalf("%s: %+v", line, r)
 		}
 	}
+	if st.leaves != nil {
+		st.leaves(w)
+	}
 	runs := w.rows(*binary, "runs list")
 	s := w.capture()
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(s.files)), func(name string) bool { ok, _ := path.Match(st.file, name); return ok }) {
@@ -110,7 +134,7 @@ func (st store) record(t *testing.T) state {
 			t.Fatalf("%s shows nothing", line)
 		}
 	}
-	recorded.Store(st.name, s)
+	w.keep(st.name, s)
 	return s
 }
 
@@ -121,6 +145,12 @@ func (st store) check(t *testing.T, s state) {
 	if st.opens != nil {
 		st.opens(w)
 	}
+	w.compareListings(s)
+}
+
+// compareListings checks that this version shows all that the release showed.
+func (w *world) compareListings(s state) {
+	t := w.t
 	for line, want := range s.Saw {
 		got := w.rows("", line)
 		if len(got) != len(want) {

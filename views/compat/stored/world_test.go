@@ -26,8 +26,10 @@ import (
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
 	"ringside/backends/lab/cloud"
+	"ringside/backends/lab/sshd"
 	"ringside/backends/lab/swift"
 	"ringside/backends/ssh/sshtest"
+	"ringside/backends/traffic"
 )
 
 // world is a lab, a configuration file for it, and a state directory.
@@ -78,12 +80,12 @@ func (w *world) write(name, text string) {
 	w.must(os.WriteFile(w.path(name), []byte(text), 0o700))
 }
 
-// newKeys matches the keys of a starter file that the releases refuse.
+// newKeys matches the keys of a starter file that the first two releases refuse.
 var newKeys = regexp.MustCompile(`, (interval|settle): \w+`)
 
 func (w *world) configure() {
 	text := string(fleet.Starter(w.fleet)) + "\n" + w.more
-	if *binary != "" {
+	if *binary != "" && slices.Index(releases, *commit) < 2 {
 		text = newKeys.ReplaceAllString(text, "")
 	}
 	w.write("ringside.yaml", text)
@@ -187,7 +189,9 @@ func sandboxes(w *world) {
 }
 
 // services has web and api, each with release 1 live on blue and release 0 idle on green.
-func services(w *world) {
+func services(w *world) { w.services(func(*lab.ServiceOptions) {}) }
+
+func (w *world) services(editWeb func(*lab.ServiceOptions)) {
 	o := lab.Options{Releases: map[string]lab.Release{"team/web:2": {}}, Engines: []lab.EngineOptions{{Name: "e", Environment: "development", PullTakes: time.Millisecond}}}
 	for _, name := range []string{"web", "api"} {
 		for version, colour := range []string{"green", "blue"} {
@@ -198,12 +202,35 @@ func services(w *world) {
 		o.Services = append(o.Services, lab.ServiceOptions{Name: name, Engines: []string{"e"}, Image: "team/" + name, Health: 30 * time.Millisecond,
 			Gate: fleet.Gate{Times: 2, Within: time.Minute}, Verify: 100 * time.Millisecond, Drain: 100 * time.Millisecond})
 	}
+	editWeb(&o.Services[0])
 	w.start(o)
 	for _, s := range w.fleet.Services {
 		for _, c := range fleet.Colours {
 			w.names[fmt.Sprint(s.Name, " ", c)] = s.Ports.On("e").Address(c)
 		}
 	}
+}
+
+// visited has users on web, whose responses a canary can count.
+func visited(w *world) {
+	w.services(func(web *lab.ServiceOptions) { web.Rate, web.Canary = 100, fleet.Canary{Responses: 20} })
+}
+
+func startCanary(w *world) {
+	web := w.fleet.Services[0]
+	w.must(traffic.New(web, web.Traffic[0]).Raise(w.t.Context(), traffic.Share{To: fleet.Green, Percent: 25}, true))
+}
+
+func abandonedCanary(w *world) {
+	services(w)
+	startCanary(w)
+}
+
+// roles gives web's next release a job, a worker and a singleton.
+func roles(w *world) {
+	w.services(func(web *lab.ServiceOptions) {
+		web.Roles = []fleet.Role{{Name: "migrate", Kind: fleet.Job}, {Name: "worker", Kind: fleet.Worker}, {Name: "cron", Kind: fleet.Singleton}}
+	})
 }
 
 // unsaved has a proxy whose file names the idle colour.
@@ -236,6 +263,39 @@ func bmcs(w *world) {
 	hosts := bmc.Many(3)
 	hosts[2].Off = true
 	w.start(lab.Options{Speed: 200, Hosts: hosts, Engines: []lab.EngineOptions{}})
+}
+
+// eventLog names the time of sw001's newest event, by which a run recognises the log.
+func eventLog(w *world) {
+	bmcs(w)
+	w.configure()
+	w.elsewhere(func() {
+		at, err := time.Parse(time.RFC3339, fmt.Sprint(w.rows("", "power sel sw001")[0]["at"]))
+		w.must(err)
+		w.names["newest event"] = fmt.Sprintf(" %d ", at.Unix())
+	})
+}
+
+// rebooting has sw001 and sw002, which reboot over SSH into a newer kernel.
+func rebooting(w *world) {
+	hosts := bmc.Many(2)
+	for i := range hosts {
+		hosts[i].BootsIn = 50 * time.Millisecond
+	}
+	w.start(lab.Options{Speed: 1, Hosts: hosts, Engines: []lab.EngineOptions{}})
+
+	systems := map[string]*sshd.Host{}
+	for _, h := range hosts {
+		systems[h.Name] = &sshd.Host{Name: h.Name, Kernel: "6.1.0-38-amd64", Installed: "6.1.0-42-amd64", Now: time.Now, Files: map[string]string{}, Machine: w.lab.BMC(h.Name)}
+	}
+
+	server, err := sshd.Start(w.dir, func(host string) bool { return w.lab.BMC(host).Running() },
+		func(ctx context.Context, s sshd.Session) int { return systems[s.Host].Serve(ctx, s) })
+	w.must(err)
+	w.t.Cleanup(server.Close)
+	for i, h := range w.fleet.Hosts {
+		w.fleet.Hosts[i].SSH = server.SSH(h.Name)
+	}
 }
 
 func cluster(w *world) {
@@ -305,6 +365,50 @@ fi
 	w.more = `units: [{name: d, hosts: "h[1-2]", pid_file: /proc/self/cwd/d.pid, files: /proc/self/cwd/etc/d.conf, settle: 10ms}]
 changes: [{name: c, hosts: "h[1-2]", environment: development, directory: files, script: run, dry_run: -n, settle: 0s}]
 `
+}
+
+// playbook has h1, and the change c for the real Ansible.
+func playbook(w *world) {
+	ansible, err := exec.LookPath("ansible-playbook")
+	if err != nil && os.Getenv("RINGSIDE_REQUIRE_HOSTS") == "" {
+		w.t.Skip("needs ansible-playbook")
+	}
+	w.must(err)
+	w.must(os.Symlink(ansible, w.path("bin/ansible-playbook")))
+
+	w.farm = sshtest.Start(w.t, "h1")
+	w.fleet.Hosts, w.names["hosts"] = w.farm.Hosts, w.farm.Path("", "")
+	w.farm.Write("h1", "etc/ringside/marker", "environment=development\n")
+	w.farm.Write("h1", "etc/d.conf", "workers = 4\n")
+
+	// What differs between labs stays outside the repository, so that it keeps its revision.
+	to := w.farm.Hosts[0].SSH
+	w.env = append(w.env, "LC_ALL=C.UTF-8", "H1="+w.farm.Path("h1", ""),
+		fmt.Sprintf("ANSIBLE_SSH_ARGS=-F none -p %d -i %s -o UserKnownHostsFile=%s", to.Port, to.Identity, to.KnownHosts))
+	w.write("files/ansible.cfg", "[defaults]\ninventory = hosts.ini\nremote_tmp = $HOME/tmp\n[ssh_connection]\npipelining = true\n")
+	w.write("files/hosts.ini", "h1 ansible_host=127.0.0.1 ansible_user=h1 ansible_python_interpreter=/usr/bin/python3\n")
+	w.write("files/site.yml", `- hosts: all
+  gather_facts: false
+  tasks:
+    - lineinfile: {path: "{{ lookup('env', 'H1') }}/etc/d.conf", regexp: ^workers, line: workers = 8}
+`)
+	w.more = "changes: [{name: c, hosts: h1, environment: development, directory: files, playbook: site.yml, settle: 0s}]\n"
+}
+
+// identified has a host that reports its machine's UUID.
+func identified(w *world) {
+	w.farm = sshtest.Start(w.t, "h1")
+	w.fleet.Hosts = w.farm.Hosts
+	w.farm.Write("h1", "sys/class/dmi/id/product_uuid", "4c4c4544-0042-3510-8052-b4c04f385931\n")
+
+	to := w.farm.Hosts[0].SSH
+	w.names["h1's address"] = fmt.Sprint(to.Address, ":", to.Port)
+	w.names["identities"] = fmt.Sprintf("identities/%.6x", sha256.Sum256([]byte(w.path("ringside.yaml"))))
+}
+
+// silentEngine has a problem: the engine gone does not answer.
+func silentEngine(w *world) {
+	w.fleet.Engines = append(w.fleet.Engines, fleet.Engine{Name: "gone", Environment: "development", Address: "unix:///proc/self/cwd/gone.sock"})
 }
 
 // installs has the new server sw121.
