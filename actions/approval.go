@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // ErrNotApproved means that a plan needs an approval that it does not have.
@@ -19,10 +20,22 @@ type WaitingError struct{ Request Request }
 
 func (e *WaitingError) Error() string {
 	if e.Request.State == Approved {
-		return fmt.Sprintf("nothing was started: request %s for this plan is approved; start it with: ringside runs start %[1]s", e.Request.ID)
+		return fmt.Sprintf("nothing was started: request %s for this plan is approved; start it with: %s", e.Request.ID, e.start())
 	}
-	return fmt.Sprintf("nothing was started: request %s waits for a colleague, who runs: ringside runs approve %[1]s\nthen start it with: ringside runs start %[1]s", e.Request.ID)
+	return fmt.Sprintf("nothing was started: request %s waits for a colleague, who runs: %s\nthen start it with: %s", e.Request.ID, e.approve(), e.start())
 }
+
+// Advice returns the commands that the request still needs, in order.
+func (e *WaitingError) Advice() []*Advice {
+	if e.Request.State == Approved {
+		return []*Advice{e.start()}
+	}
+	return []*Advice{e.approve(), e.start()}
+}
+
+func (e *WaitingError) approve() *Advice { return advice.Command("runs approve", e.Request.ID) }
+
+func (e *WaitingError) start() *Advice { return advice.Command("runs start", e.Request.ID) }
 
 func (e *WaitingError) Unwrap() error { return ErrNotApproved }
 
@@ -56,7 +69,7 @@ func (r *Registry) CheckRules(rules []fleet.ApprovalRule) error {
 	for _, rule := range rules {
 		for _, pattern := range rule.Actions {
 			if !slices.ContainsFunc(r.order, func(id string) bool { ok, _ := path.Match(pattern, id); return ok }) {
-				return fmt.Errorf("an approval rule names %q, which is no action; ringside team actions lists them", pattern)
+				return advice.Errorf("an approval rule names %q, which is no action; %s lists them", pattern, advice.Command("team actions"))
 			}
 		}
 	}

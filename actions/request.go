@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // States of a request. One that is used has become a run.
@@ -133,7 +134,7 @@ func FindRequest(ctx context.Context, team Team, id string) (Request, error) {
 	found := slices.DeleteFunc(slices.Clone(s.Requests), func(q Request) bool { return id == "" || !strings.HasPrefix(q.ID, id) })
 	switch len(found) {
 	case 0:
-		return Request{}, fmt.Errorf("%w: request %q is unknown or already used; see ringside runs list", ErrNotApproved, id)
+		return Request{}, advice.Errorf("%w: request %q is unknown or already used; see %s", ErrNotApproved, id, advice.Command("runs list"))
 	case 1:
 		return found[0], nil
 	}

@@ -119,6 +119,7 @@ type StepRecord struct {
 	Log     []string     `json:"log,omitempty"`     // tail of the removed container's log; loaded only by Ledger.Run
 	Effects []Effect     `json:"effects,omitempty"` // in the direction of the latest execution
 	Notes   Notes        `json:"-"`
+	Advice  []*Advice    `json:"-"` // what Error recommends; not stored
 }
 
 // Notes are what a step found, for the program to read later. Output is only for people.

@@ -19,6 +19,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
 	"ringside/backends/ssh/survey"
@@ -50,7 +51,7 @@ func (s *Set) Store(name string) (*change.Store, error) {
 			return b, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no change %q; see ringside changes list", name)
+	return nil, advice.Errorf("there is no change %q; see %s", name, advice.Command("changes list"))
 }
 
 const callLimit = time.Minute // timeout for one short script

@@ -6,6 +6,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // GuardAnswer returns the answer of a guard that reports what goes down. With neither losses nor
@@ -28,6 +29,7 @@ func (l Loss) Finding() actions.Finding {
 	f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
 	_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
 	f.Unchecked, f.Predicate = l.Unchecked(), l.predicate
+	f.Advice = l.Advice
 	f.Affects, f.Extent, f.Within = l.affects, l.extent, includedIn[l.ID]
 	return f
 }
@@ -52,7 +54,7 @@ func EnginesUnseen(env *actions.Env, guard string, engines []string) (out []acti
 	for _, name := range engines {
 		switch e, _ := env.State().Entry("docker/" + name); {
 		case e.Facts == nil || Stale(e, env.Now()):
-			out = append(out, actions.NotChecked(guard+"/unread", name, "its current containers are unknown; see ringside check"))
+			out = append(out, actions.NotChecked(guard+"/unread", name, "its current containers are unknown").Advise("; see ", advice.Command("check")))
 		case e.At.Before(at):
 			at = e.At
 		}

@@ -38,5 +38,6 @@ func canaryProblem(s *Service) (p Problem, ok bool) {
 
 // canaryLoss describes what taking containers of the canary's colour away does to its users.
 func (l *Loss) canaryLoss(s *Service, what string) {
-	l.ID, l.Level, l.Text = "services/canary", "warn", fmt.Sprintf("%d %% of users may get errors: the canary %s; first run: ringside services abort %s", s.Share().Percent, what, s.Name)
+	l.ID, l.Level, l.Text = "services/canary", "warn", fmt.Sprintf("%d %% of users may get errors: the canary %s", s.Share().Percent, what)
+	*l = l.advise("; first run: ", advice.Action("service.abort", s.Target()))
 }

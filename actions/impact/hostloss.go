@@ -8,6 +8,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -18,10 +19,19 @@ type Loss struct {
 	Subject string // the host, or the cluster, service or engine on it
 	Text    string
 
+	Advice *advice.Advice // the command that Text recommends, or nil
+
 	// See actions.Finding.
 	predicate bool
 	affects   []string
 	extent    int
+}
+
+// advise is like Advise of a finding.
+func (l Loss) advise(lead string, a *advice.Advice) Loss {
+	l.Text += lead + a.String()
+	l.Advice = a
+	return l
 }
 
 func loss(id, level, subject, text string) Loss {

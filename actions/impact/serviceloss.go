@@ -8,6 +8,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -71,7 +72,8 @@ func (l *Loss) idle(svc *Service, away map[string]bool) {
 
 // savedLoss describes the loss of an idle colour that a proxy has saved as the live one.
 func (l *Loss) savedLoss(svc *Service, c fleet.Colour, what string) {
-	l.ID, l.Text = "services/saved", fmt.Sprintf("outage when proxy %s reloads: idle %s, and the saved config names it; first run ringside services settle %s", svc.savedBy(c), what, svc.Name)
+	l.ID, l.Text = "services/saved", fmt.Sprintf("outage when proxy %s reloads: idle %s, and the saved config names it", svc.savedBy(c), what)
+	*l = l.advise("; first run ", advice.Action("service.settle", svc.Target()))
 }
 
 // Serving returns the engines on which the colour is known to be running and healthy.
@@ -115,7 +117,8 @@ func LiveLoss(list []Service, containers map[string]bool, effect string) (out []
 			case svc.Live != c.Colour && svc.savedBy(c.Colour) != "":
 				l.savedLoss(svc, c.Colour, name+" "+effect)
 			case svc.Live != c.Colour:
-				l.ID, l.Level, l.Text = "services/idle", "note", fmt.Sprintf("idle %s %s: no swap or rollback to it afterwards. To remove it cleanly: ringside retire", name, effect)
+				l.ID, l.Level, l.Text = "services/idle", "note", fmt.Sprintf("idle %s %s: no swap or rollback to it afterwards", name, effect)
+				l = l.advise(". To remove it cleanly: ", advice.Action("service.retire", svc.Target()))
 			case len(left) > 0:
 				l.ID, l.Text = "services/reduced", fmt.Sprintf("live %s %s here; all users move to %s", name, effect, some(left))
 			default:

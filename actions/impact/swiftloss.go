@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
 )
@@ -54,10 +55,10 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		left := undrained(o, nodes)
 		out = append(out, slices.DeleteFunc(clusterLoss(o, effect, nodes), func(l Loss) bool { return (silent != nil || left != nil) && l.ID == "partitions/safe" })...)
 		if left != nil {
-			out = append(out, loss("partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s; see ringside swift settled", many(len(left), "disk has", "disks have"), some(diskNames(left)))).affecting(diskNames(left)))
+			out = append(out, loss("partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s", many(len(left), "disk has", "disks have"), some(diskNames(left)))).affecting(diskNames(left)).advise("; see ", advice.Command("swift settled", c.Name)))
 		}
 		if silent != nil {
-			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s silent and counted as down already, but may still serve users; see ringside swift nodes", are(silent))).affecting(silent))
+			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s silent and counted as down already, but may still serve users", are(silent))).affecting(silent).advise("; see ", advice.Command("swift nodes", c.Name)))
 		}
 		out = append(out, unsettled(o)...)
 	}

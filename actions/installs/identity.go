@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/install"
 )
 
@@ -143,7 +144,7 @@ func (s *Set) switched(ctx context.Context, env *actions.Env, targets []fleet.Ta
 		case h.SSH == nil:
 			found[i] = actions.NewFinding("identity/unknown", actions.Note, t.Name, "its BMC is not verified: Ringside learns a machine's identity over SSH, and it has no ssh:")
 		default:
-			found[i] = actions.NewFinding("identity/unknown", actions.Note, t.Name, "its BMC is not verified: the machine's identity is unknown; ringside hosts list learns it")
+			found[i] = actions.NewFinding("identity/unknown", actions.Note, t.Name, "its BMC is not verified: the machine's identity is unknown").Advise("; to learn it, run: ", advice.Command("hosts list"))
 		}
 		if h.BMC == nil || len(machines) == 0 && learnt.Empty() {
 			continue

@@ -7,6 +7,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Guards returns the checks that instances need besides those of hosts.
@@ -29,7 +30,7 @@ func listed(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer
 		}
 		switch list, e := impact.Instances(env.State(), c.Name); {
 		case e.Facts == nil || e.Err != nil:
-			out = append(out, actions.NotChecked("instances/unread", c.Name, "its instances could not be listed, so what runs on them is unknown; see ringside check"))
+			out = append(out, actions.NotChecked("instances/unread", c.Name, "its instances could not be listed, so what runs on them is unknown").Advise("; see ", advice.Command("check")))
 		case list.Missing != "":
 			out = append(out, actions.NotChecked("instances/partial", c.Name, "another instance may have the same name: "+list.Missing))
 		case e.At.Before(at):

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/base/secrets"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 )
 
@@ -163,7 +164,7 @@ func againstLease(env *actions.Env, in cloud.Instance, set map[string]string) st
 		case k == cloud.TagOwner && v != s.Owner:
 			return "whose owner cannot change; leave it out"
 		case k == cloud.TagUntil && until.Before(s.Ends):
-			return "whose end can only be made later than " + s.Ends.UTC().Format("2006-01-02 15:04 UTC") + "; to end it sooner, run: ringside sandbox done " + s.Name
+			return "whose end can only be made later than " + s.Ends.UTC().Format("2006-01-02 15:04 UTC") + "; to end it sooner, run: " + advice.Action("sandbox.done", s.Target()).String()
 		case k == cloud.TagUntil && most > 0 && until.Sub(env.Now()) > most:
 			return "which " + s.Owner + " may keep for up to " + human.Span(most) + " from now; choose an earlier date"
 		}

@@ -233,11 +233,11 @@ func (b *builder) checkSwift(now *present) {
 	for _, l := range impact.HostLoss(b.env.Fleet, now.state, b.names(), now.ended) {
 		switch l.ID {
 		case "partitions/unmatched", "partitions/undrained": // the rings do not say what these hosts hold
-			b.findings = append(b.findings, actions.NewFinding(l.ID, actions.Block, l.Subject, l.Text))
+			b.findings = append(b.findings, findingOf(l, actions.Block))
 		case "partitions/quarantined", "containers/unmatched":
-			b.findings = append(b.findings, actions.NewFinding(l.ID, actions.Warn, l.Subject, l.Text))
+			b.findings = append(b.findings, findingOf(l, actions.Warn))
 		case "partitions/unsettled":
-			b.findings = append(b.findings, actions.NewFinding(l.ID, actions.Note, l.Subject, l.Text))
+			b.findings = append(b.findings, findingOf(l, actions.Note))
 		}
 	}
 	for _, m := range b.Hosts {
@@ -320,4 +320,10 @@ func (b *builder) checkBoot(ctx context.Context, now *present) {
 			}
 		}
 	}
+}
+
+func findingOf(l impact.Loss, level actions.Level) actions.Finding {
+	f := actions.NewFinding(l.ID, level, l.Subject, l.Text)
+	f.Advice = l.Advice
+	return f
 }

@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
 )
 
@@ -150,7 +151,7 @@ func (r *round) turn(ctx context.Context, pr actions.Progress, wave []string) er
 	case stopped != nil:
 		return errors.New("stopped during a wave, whose hosts may still be on hold and out of their load balancers")
 	case len(failed) > 0:
-		return fmt.Errorf("paused at %s. To retry: ringside runs resume %s. To set a host aside, first put it on hold: ringside hold add %s", fleet.Fold(failed), r.ID, failed[0])
+		return advice.Errorf("paused at %s. To retry: %s. To set a host aside, first put it on hold: %s", fleet.Fold(failed), advice.Command("runs resume", r.ID), advice.Command("hold add", failed[0]).Needing("reason"))
 	}
 	return nil
 }

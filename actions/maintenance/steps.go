@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Keys of the steps, in their order.
@@ -204,7 +205,7 @@ func (h *host) byHand(ctx context.Context, pr actions.Progress) error {
 		if there, err := h.holdOn(ctx); there == nil && err == nil {
 			return "", nil
 		}
-		return "your work; when it is done: ringside hold release " + h.name(), nil
+		return "your work; when it is done: " + advice.Command("hold release", h.name()).String(), nil
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // readLimit is the timeout for reading one target. It allows for BMCs that take seconds per
@@ -153,7 +154,7 @@ func (x *troubles) add(t fleet.Target, err error) {
 	} else if x.why[kind] != fleet.Reason(err) {
 		x.why[kind] = kind
 		if kind == string(bmc.BadTLS) { // the remedy differs from host to host
-			x.why[kind] += " (ringside power status --each shows why)"
+			x.why[kind] += " (" + advice.Command("power status").WithFlag("each").String() + " shows why)"
 		}
 	}
 	x.by[kind] = append(x.by[kind], t)

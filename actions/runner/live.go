@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet/advice"
 )
 
 // kept is the number of finished runs that Live retains.
@@ -112,7 +113,7 @@ func (r *Runner) Interrupt(ctx context.Context) error {
 		case <-x.done:
 		case <-ctx.Done():
 			if !x.ended() {
-				errs = append(errs, fmt.Errorf("run %s (%s) did not stop in time: check it with `ringside runs show %[1]s`, then resume it or roll it back", x.id, x.picture().Title))
+				errs = append(errs, advice.Errorf("run %s (%s) did not stop in time: check it with `%s`, then resume it or roll it back", x.id, x.picture().Title, advice.Command("runs show", x.id)))
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet/advice"
 )
 
 const nothingToUndo = "nothing to undo"
@@ -209,6 +210,7 @@ func (x *run) result(i int, status actions.Status, why error) bool {
 		}
 		if why != nil {
 			r.Error = sanitize.Line(why.Error())
+			r.Advice = advice.Of(why)
 		}
 	})
 	phase := actions.Aside

@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 )
 
@@ -90,7 +91,7 @@ func (c creation) withdraw(ctx context.Context, log sandbox.Log) error {
 func (c creation) unwanted(ctx context.Context) error {
 	s, _, err := c.Read(ctx)
 	if err == nil && !s.Deleting && s.Ends.After(c.lease.Ends) {
-		return fmt.Errorf("it was extended until %s; to delete it anyway, run: ringside sandbox remove %s", stamp(s.Ends), s.Name)
+		return advice.Errorf("it was extended until %s; to delete it anyway, run: %s", stamp(s.Ends), advice.Action("sandbox.drop", s.Target()))
 	}
 	return err
 }
@@ -181,8 +182,8 @@ func (c creation) start(ctx context.Context) error {
 		}
 		for _, share := range s.Shares {
 			if share.Collides() && s.NeverRan() && !slices.Contains(c.Shared, share.Name) {
-				return actions.NothingDone(fmt.Errorf("not started: it may overwrite the data of %s, which also writes to %s; to start it anyway, run: ringside sandbox wake %s",
-					strings.Join(share.With, ", "), share.Name, s.Name))
+				return actions.NothingDone(advice.Errorf("not started: it may overwrite the data of %s, which also writes to %s; to start it anyway, run: %s",
+					strings.Join(share.With, ", "), share.Name, advice.Action("sandbox.wake", s.Target())))
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 )
 
@@ -49,7 +50,7 @@ func members(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answe
 		e, _ := env.State().Entry("docker/" + t.Scope)
 		facts, _ := e.Facts.(*docker.Facts)
 		if facts == nil {
-			out = append(out, actions.NotChecked("sandbox/unread", t.Scope, "its current containers are unknown; see ringside check"))
+			out = append(out, actions.NotChecked("sandbox/unread", t.Scope, "its current containers are unknown").Advise("; see ", advice.Command("check")))
 			continue
 		}
 		if e.At.Before(at) {

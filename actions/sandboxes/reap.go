@@ -12,6 +12,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 )
 
@@ -153,7 +154,7 @@ func (c chore) read(ctx context.Context) (*sandbox.Sandbox, error) {
 }
 
 func (c chore) notify(ctx context.Context, s *sandbox.Sandbox, event, format string, args ...any) error {
-	text := fmt.Sprintf("Your sandbox %s on %s %s. To keep it, run: ringside sandbox extend %[1]s", s.Name, s.RunsOn.Name, fmt.Sprintf(format, args...))
+	text := fmt.Sprintf("Your sandbox %s on %s %s. To keep it, run: %s", s.Name, s.RunsOn.Name, fmt.Sprintf(format, args...), advice.Action("sandbox.extend", s.Target()))
 	return sandbox.LimitsOf(c.Set.Fleet, s.Owner).Notify(ctx, s, event, text)
 }
 

@@ -54,7 +54,7 @@ func TestTwoStepsToTheEnd(t *testing.T) {
 	w.add(time.Second)
 	other.do(plans.ReapID)
 	one.idle()
-	contains(t, w.mail(), "wang ending: Your sandbox eval-wang-2 on a ends in 24 h", "ringside sandbox extend eval-wang-2")
+	contains(t, w.mail(), "wang ending: Your sandbox eval-wang-2 on a ends in 24 h", "ringside sandbox extend a/eval-wang-2")
 	w.add(day)
 	one.is(sandbox.Overdue)
 	other.do(plans.ReapID)

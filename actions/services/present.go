@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -101,7 +101,7 @@ func missedBy(ctx context.Context, env *actions.Env, service string) map[string]
 func Stranded(ctx context.Context, env *actions.Env, s fleet.Service, c fleet.Colour) error {
 	for _, x := range s.Traffic {
 		if missedBy(ctx, env, s.Name)[x.Name] == c.Other() {
-			return actions.LeftOut(fmt.Errorf("keeping %s: %s may still send users to it; once that proxy is back, run: ringside retire %s", c, x.Name, s.Name))
+			return actions.LeftOut(advice.Errorf("keeping %s: %s may still send users to it; once that proxy is back, run: %s", c, x.Name, advice.Action("service.retire", s.Target())))
 		}
 	}
 	return nil
@@ -122,11 +122,11 @@ func Users(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (silen
 		case v == nil:
 			silent = append(silent, proxies[i].Spec().Name)
 		case v.Live == c:
-			return nil, fmt.Errorf("users are on %s through %s; move them away first: ringside swap %s", c, proxies[i].Spec().Name, s.Name)
+			return nil, advice.Errorf("users are on %s through %s; move them away first: %s", c, proxies[i].Spec().Name, advice.Action("service.swap", s.Target()))
 		case v.Canary.To == c:
-			return nil, fmt.Errorf("%d %% of users are on %s through %s; first end the canary: ringside services abort %s", v.Canary.Percent, c, proxies[i].Spec().Name, s.Name)
+			return nil, advice.Errorf("%d %% of users are on %s through %s; first end the canary: %s", v.Canary.Percent, c, proxies[i].Spec().Name, advice.Action("service.abort", s.Target()))
 		case v.Unknown():
-			return nil, fmt.Errorf("users may be on %s through %s: %s; first run: ringside services settle %s", c, proxies[i].Spec().Name, v.Why, s.Name)
+			return nil, advice.Errorf("users may be on %s through %s: %s; first run: %s", c, proxies[i].Spec().Name, v.Why, advice.Action("service.settle", s.Target()))
 		}
 	}
 	return silent, nil

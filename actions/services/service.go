@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -105,7 +106,9 @@ type Tell struct {
 
 // Add adds the finding with the given ID.
 func (t *Tell) Add(id string, level actions.Level, subject, format string, args ...any) {
-	t.Findings = append(t.Findings, actions.NewFinding(id, level, subject, fmt.Sprintf(format, args...)))
+	f := actions.NewFinding(id, level, subject, fmt.Sprintf(format, args...))
+	f.Advice = advice.Among(args)
+	t.Findings = append(t.Findings, f)
 }
 
 // Unseen is like Add, for something that could not be checked.
@@ -123,7 +126,7 @@ func (t *Tell) Proxies(st Present) {
 		case p.View == nil:
 			continue // reported by Silent
 		case !p.View.Agrees() && !slices.Contains(st.Behind, p.Name):
-			t.Add("proxy/unsaved", actions.Block, subject, "sends users to %s, but its saved config says %s: first run ringside services settle %s", p.View.LiveName, p.View.KeptName, st.Name)
+			t.Add("proxy/unsaved", actions.Block, subject, "sends users to %s, but its saved config says %s: first run %s", p.View.LiveName, p.View.KeptName, advice.Action("service.settle", st.Target()))
 		}
 		for _, g := range p.View.Gaps {
 			if g.Promise == traffic.Saves { // after a reload, users would need the colour that a deploy or retire removes
@@ -140,7 +143,7 @@ func (t *Tell) Proxies(st Present) {
 	}
 	for _, p := range st.Proxies {
 		if p.View != nil && p.View.Splits() && !slices.Contains(st.Behind, p.Name) {
-			t.Add("canary/running", actions.Block, st.Name, "has a canary, with %d %% of users on %s: let its run finish, or end it: ringside services abort %s", p.View.Canary.Percent, p.View.Canary.To, st.Name)
+			t.Add("canary/running", actions.Block, st.Name, "has a canary, with %d %% of users on %s: let its run finish, or end it: %s", p.View.Canary.Percent, p.View.Canary.To, advice.Action("service.abort", st.Target()))
 			break
 		}
 	}
@@ -148,7 +151,7 @@ func (t *Tell) Proxies(st Present) {
 		t.Add("proxy/late", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", strings.Join(st.Behind, ", "))
 	}
 	if slices.ContainsFunc(st.Proxies, func(p impact.ProxyState) bool { return p.View != nil && p.View.Unknown() }) && st.Live == "" {
-		t.Unseen("proxy/unknown", actions.Block, st.Name, "has no known live colour: %s; to reload the proxy, run: ringside services settle %s", st.Why, st.Name)
+		t.Unseen("proxy/unknown", actions.Block, st.Name, "has no known live colour: %s; to reload the proxy, run: %s", st.Why, advice.Action("service.settle", st.Target()))
 	} else if st.Live == "" && st.Settled() && !st.Headless() {
 		t.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
 	}

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/views/kit"
 )
 
@@ -31,6 +32,8 @@ type planRow struct {
 
 	Answer string   `json:"answer"`      // of a guard: finding, not checked or checked
 	Age    *float64 `json:"age_seconds"` // of a check's evidence
+
+	Advice adviceList `json:"advice"`
 
 	Accepted bool `json:"accepted"` // a warning that was accepted earlier in the run
 }
@@ -86,7 +89,7 @@ func planRows(j Job) []planRow {
 		if len(p.Targets) > 0 && p.Targets[0].Kind == fleet.KindHost {
 			engine = ""
 		}
-		out = append(out, planRow{Type: "finding", Kind: p.Kind, Key: f.ID(), Level: f.Level.String(), Target: f.Subject, Engine: engine, Text: f.Text, Confirm: asks(p.Confirm),
+		out = append(out, planRow{Type: "finding", Kind: p.Kind, Key: f.ID(), Level: f.Level.String(), Target: f.Subject, Engine: engine, Text: f.Text, Advice: advice.List(f.Advice), Confirm: asks(p.Confirm),
 			Accepted: f.Accepted, Answer: map[bool]string{false: "finding", true: notChecked}[f.Unchecked]})
 	}
 	run := actions.RunRecord{Steps: j.Was, Back: j.Undo}
@@ -117,7 +120,7 @@ func (a *App) showBlocked(err error) error {
 	if err == nil || CodeOf(err) != ExitBlocked || !a.Flags.DryRun || a.Flags.Output == "table" || a.encoded {
 		return err
 	}
-	row := planRow{Type: "finding", Kind: a.Planning, Level: actions.Block.String(), Answer: "finding", Text: sanitize.Line(err.Error())}
+	row := planRow{Type: "finding", Kind: a.Planning, Level: actions.Block.String(), Answer: "finding", Text: sanitize.Line(err.Error()), Advice: advice.Of(err)}
 	return cmp.Or(WithCode(Emit(a, []planRow{row}, nil)), err)
 }
 

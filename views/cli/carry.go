@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Job is a plan about to be run.
@@ -122,7 +122,7 @@ func (a *App) leftBehind(ctx context.Context, rec actions.RunRecord) error {
 	if len(late) == 0 {
 		for _, s := range rec.Steps {
 			if leftOut[s.Target] { // the ledger did not take the missed switch
-				return Exitf(ExitFailed, "the switch is incomplete on %s; once that is fixed, run: %s services settle %s", s.Target.Name, a.SameFleet(), s.Target.Scope)
+				return Exitf(ExitFailed, "the switch is incomplete on %s; once that is fixed, run: %s", s.Target.Name, a.settleLine(s.Target.Scope))
 			}
 		}
 		return nil
@@ -131,8 +131,8 @@ func (a *App) leftBehind(ctx context.Context, rec actions.RunRecord) error {
 	for _, l := range late {
 		names = append(names, l.Proxy.Name)
 	}
-	return Exitf(ExitFailed, "the switch to %s is incomplete on %s; once that is fixed, run: %s services settle %s",
-		late[0].Want, strings.Join(names, ", "), a.SameFleet(), late[0].Proxy.Scope)
+	return Exitf(ExitFailed, "the switch to %s is incomplete on %s; once that is fixed, run: %s",
+		late[0].Want, strings.Join(names, ", "), a.settleLine(late[0].Proxy.Scope))
 }
 
 // suggest prints the follow-up command for a finished run. It never runs that command.
@@ -141,16 +141,7 @@ func (a *App) suggest(rec actions.RunRecord) {
 	if !ok {
 		return
 	}
-	group, verb, _ := strings.Cut(n.Action, ".")
-	var names []string
-	for _, t := range n.Targets {
-		names = append(names, t.String())
-	}
-	flags := ""
-	for _, name := range slices.Sorted(maps.Keys(n.Args)) {
-		flags += " --" + name + " " + SingleQuoted(n.Args[name])
-	}
-	a.Complain("%s\n  %s %s %s '%s'%s", n.Why, a.SameFleet(), group, verb, fleet.Fold(names), flags)
+	a.Complain("%s\n  %s", n.Why, n.Advice().Line(a.SameFleet()))
 }
 
 // SameFleet returns the command-line prefix that selects the current fleet. A different
@@ -257,13 +248,13 @@ func RunVerdict(rec actions.RunRecord) error {
 	case rec.Paused() != nil:
 		return pausedError(rec)
 	case rec.Status == actions.Interrupted && !slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Final == "" }):
-		return Exitf(ExitCancelled, "run %s was interrupted and cannot be undone; to continue: ringside runs resume %[1]s", rec.ID)
+		return Exitf(ExitCancelled, "run %s was interrupted and cannot be undone; to continue: %s", rec.ID, advice.Command("runs resume", rec.ID))
 	case rec.Status == actions.Interrupted:
-		return Exitf(ExitCancelled, "run %s was interrupted; to continue: ringside runs resume %[1]s; to undo it: ringside runs rollback %[1]s", rec.ID)
+		return Exitf(ExitCancelled, "run %s was interrupted; to continue: %s; to undo it: %s", rec.ID, advice.Command("runs resume", rec.ID), advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Cancelled && !rec.CanUndo():
-		return Exitf(ExitCancelled, "run %s was cancelled and has nothing that can be undone; to continue: ringside runs resume %[1]s", rec.ID)
+		return Exitf(ExitCancelled, "run %s was cancelled and has nothing that can be undone; to continue: %s", rec.ID, advice.Command("runs resume", rec.ID))
 	case rec.Status == actions.Cancelled:
-		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: ringside runs rollback %[1]s", rec.ID)
+		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: %s", rec.ID, advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Failed:
 		return Exitf(ExitFailed, "run %s failed: %s", rec.ID, rec.Error)
 	}
@@ -272,11 +263,11 @@ func RunVerdict(rec actions.RunRecord) error {
 
 // pausedError says what changed, and how to go on.
 func pausedError(rec actions.RunRecord) error {
-	ways := "to review that and continue: ringside runs resume " + rec.ID
+	ways := "to review that and continue: " + advice.Command("runs resume", rec.ID).String()
 	if rec.Back {
-		ways = "to review that and continue: ringside runs rollback " + rec.ID
+		ways = "to review that and continue: " + advice.Command("runs rollback", rec.ID).String()
 	} else if rec.CanUndo() {
-		ways += "\nto undo it: ringside runs rollback " + rec.ID
+		ways += "\nto undo it: " + advice.Command("runs rollback", rec.ID).String()
 	}
 	return Exitf(ExitFailed, "run %s paused; new since the plan was made:\n  %s\n%s", rec.ID, strings.Join(rec.Paused(), "\n  "), ways)
 }

@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -86,7 +87,7 @@ func Alike(all []*docker.Container, name string) string {
 		}
 	}
 	if len(near) == 0 {
-		return "; see ringside containers list"
+		return "; see " + advice.Command("containers list").String()
 	}
 	return "; did you mean " + SomeNames(near) + "?"
 }

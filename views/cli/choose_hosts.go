@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -220,7 +221,7 @@ func fleetOf(known map[string]bool) string {
 	if text := fleet.Fold(names); len(text) <= room {
 		return ", which has " + text
 	}
-	return "; see ringside power status"
+	return "; see " + advice.Command("power status").String()
 }
 
 // Complete completes host names, tags, racks and sites.

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -143,7 +144,7 @@ func (a *App) readItems(ctx context.Context, system string, names []string) ([]s
 	y := a.PlainSystem(system)
 	known := y.Items(&screen.Snapshot{Fleet: f, Now: time.Now()})
 	none := func(name string) error {
-		return Usagef("%s: %q not found; see ringside %s list", system, name, system)
+		return Usagef("%s: %q not found; see %s", system, name, advice.Command(system+" list"))
 	}
 	if n := missing(known, names); n != "" && !slices.ContainsFunc(known, plain.Source) {
 		return nil, nil, none(n)
@@ -153,7 +154,7 @@ func (a *App) readItems(ctx context.Context, system string, names []string) ([]s
 	state := watch.Once(ctx, y.Sources...)
 	list := y.Items(&screen.Snapshot{Fleet: f, State: state, Now: time.Now()})
 	if n := missing(list, names); n != "" && unread(list) != nil {
-		return nil, nil, Exitf(ExitFailed, "%s: %q was not found, but not everything could be read; see ringside %s list", system, n, system)
+		return nil, nil, Exitf(ExitFailed, "%s: %q was not found, but not everything could be read; see %s", system, n, advice.Command(system+" list"))
 	} else if n != "" {
 		return nil, nil, none(n)
 	}

@@ -22,7 +22,7 @@ type problemRow struct {
 	Cause    string     `json:"cause"`        // subject of the problem that causes this one; "" if none
 	Acked    string     `json:"acknowledged"` // by whom and why; "" if not acknowledged
 
-	Advice []*advice.Advice `json:"advice"`
+	Advice adviceList `json:"advice"`
 }
 
 // ProblemSection includes every problem in structured output. Its table shows only root

@@ -22,6 +22,8 @@ type resultRow struct {
 	Verdict string `json:"verdict"` // of the whole run, newline-separated
 	Paused  string `json:"paused"`  // what had changed, if the run paused; likewise
 
+	Advice adviceList `json:"advice"` // what Error recommends
+
 	why string // Error without the names of steps
 }
 
@@ -55,6 +57,7 @@ func resultRows(j Job, rec actions.RunRecord) []resultRow {
 		if s.Error != "" && !strings.HasSuffix(out[i].Error, s.Error) {
 			out[i].Error = strings.TrimPrefix(out[i].Error+"; "+s.Error, "; ")
 			out[i].why = strings.TrimPrefix(out[i].why+"; "+s.Why(), "; ")
+			out[i].Advice = append(out[i].Advice, s.Advice...)
 		}
 	}
 	for _, f := range rec.Findings {
@@ -144,21 +147,21 @@ func (a *App) PrintResults(rows []resultRow) error {
 // foldResults merges hosts with the same outcome into one row. It strips the step name from
 // errors, because that name differs for each host.
 func foldResults(rows []resultRow) []resultRow {
+	type outcome struct{ status, why, run string }
 	var out []resultRow
-	at := map[resultRow]int{}
+	at := map[outcome]int{}
 	names := map[int][]string{}
 	for _, r := range rows {
 		if r.Kind != fleet.KindHost {
 			out = append(out, r)
 			continue
 		}
-		key := r
-		key.Target, key.Name, key.Error = "", "", cmp.Or(r.why, r.Error)
+		key := outcome{r.Status, cmp.Or(r.why, r.Error), r.Run}
 		i, known := at[key]
 		if !known {
 			i = len(out)
 			at[key] = i
-			out = append(out, key)
+			out = append(out, resultRow{Kind: r.Kind, Status: r.Status, Error: key.why, Run: r.Run})
 		}
 		names[i] = append(names[i], r.Name)
 	}

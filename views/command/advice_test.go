@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,6 +43,39 @@ func inspectSources(t *testing.T, folders []string, visit func(at token.Position
 		if err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// mentionsCommands lists the files whose strings name a command without recommending it as data.
+var mentionsCommands = map[string]string{
+	"actions/alerts/alerts.go":        "says that serve is running",
+	"actions/team/database/schema.go": "PostgreSQL stores this text, and raises it for every release",
+}
+
+func TestActionsRecommendCommandsOnlyAsAdvice(t *testing.T) {
+	t.Parallel()
+	next := []string{"%", "--", `"$`} // the command may be filled in
+	for _, c := range newRoot().Commands() {
+		for _, name := range append([]string{c.Name()}, c.Aliases...) {
+			next = append(next, name+`\b`)
+		}
+	}
+	command := regexp.MustCompile(`ringside (` + strings.Join(next, "|") + `)`)
+
+	excused := map[string]bool{}
+	inspectSources(t, []string{"actions"}, func(at token.Position, n ast.Node) bool {
+		text, ok := n.(*ast.BasicLit)
+		switch file := strings.TrimPrefix(at.Filename, "../../"); {
+		case !ok || !command.MatchString(text.Value):
+		case mentionsCommands[file] != "":
+			excused[file] = true
+		default:
+			t.Errorf("%s: %s; make the command with advice.Action or advice.Command", at, text.Value)
+		}
+		return true
+	})
+	if len(excused) != len(mentionsCommands) {
+		t.Errorf("found commands in %v, want them in all of %v", excused, mentionsCommands)
 	}
 }
 
@@ -215,4 +249,43 @@ func TestAdviceCuresDaemons(t *testing.T) {
 	b.want(0, "hold add h1/d --reason repair")
 	b.want(0, "units start h1/d --override test --yes --reason x")
 	followAdvice(t, run, "units stop h1/d")
+}
+
+func TestAdviceUnblocksAPlan(t *testing.T) {
+	t.Parallel()
+	b := newServices(t)
+	follow := func(blocked, want string) {
+		t.Helper()
+		r := b.line(t, blocked+" --dry-run -o json")
+		if r.code != cli.ExitBlocked || !slices.Contains(advisedIn(t, r.out), want) {
+			t.Fatalf("%s: got %+v, want it blocked with the advice %s", blocked, r, want)
+		}
+		if r := b.line(t, strings.Replace(want, "IMAGE", "2", 1)+" --yes --reason advised"); r.code != cli.ExitDone {
+			t.Fatalf("%s: %+v", want, r)
+		}
+		if r := b.line(t, blocked+" --dry-run"); r.code != cli.ExitPlanned {
+			t.Fatalf("%s after %s: %+v", blocked, want, r)
+		}
+	}
+
+	follow("swap web", "deploy web --image IMAGE") // an error: there is no plan yet
+
+	if err := os.WriteFile(b.lab.Proxies("web")[0].MapFile(), []byte("web.example be_web_green\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	follow("swap web", "services settle web")
+}
+
+func TestAFailedStepReportsItsAdvice(t *testing.T) {
+	t.Parallel()
+	b := newServices(t)
+	if r := b.line(t, "deploy web 2 --swap --yes --reason x"); r.code != cli.ExitDone {
+		t.Fatalf("deploy: %+v", r)
+	}
+
+	b.lab.Proxies("web")[0].Refuse("Permission denied")
+	r := b.line(t, "rollback web --yes --reason x -o json")
+	if want := "services settle web"; !slices.Contains(advisedIn(t, r.out), want) {
+		t.Errorf("got %+v, want the advice %s", r, want)
+	}
 }

@@ -37,8 +37,8 @@ func TestNoRestartIsSuggestedForHeldUnit(t *testing.T) {
 	b.want(cli.ExitUsage, "hold add h2/swift --reason swap", `h2 has no unit "swift"; it has swiftd`)
 	b.want(0, "hold add h2/swiftd --reason swap")
 	b.write("files/run", shellChange(8, "", ""))
-	b.want(cli.ExitFailed, "apply c -y --reason test", "ringside units restart 'h1/swiftd'")
-	b.want(cli.ExitFailed, "apply c", "ringside units restart 'h1/swiftd'", "is still in use; on hold (swap)")
+	b.want(cli.ExitFailed, "apply c -y --reason test", "ringside units restart h1/swiftd")
+	b.want(cli.ExitFailed, "apply c", "ringside units restart h1/swiftd", "is still in use; on hold (swap)")
 	b.want(0, "hold release h2/swiftd")
 	b.want(cli.ExitFailed, "apply c", "ringside units restart 'h[1-2]/swiftd'")
 }

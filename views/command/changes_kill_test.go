@@ -158,7 +158,7 @@ func TestRollbackAfterKillChecksHolds(t *testing.T) {
 	sshtest.Until(t, "the daemon to leave the job, which the rollback stops", func() bool {
 		return b.Read("h1", "proc/"+b.Read("h1", "run/swiftd.pid")+"/comm") == "sleep"
 	})
-	b.want(0, "runs rollback -y --reason test "+b.lastRun(), "ringside units stop 'h1/swiftd'")
+	b.want(0, "runs rollback -y --reason test "+b.lastRun(), "ringside units stop h1/swiftd")
 	b.want(0, "status", "started a held unit on h1")
 }
 

@@ -61,7 +61,7 @@ func TestRollbackOffersToStartWhatDied(t *testing.T) {
 	b := scriptBench(t, 1, "")
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd stop; exit 1"))
 	b.want(cli.ExitFailed, "apply c"+anyway)
-	b.want(0, "runs rollback "+b.lastRun()+" -y --reason test", "still stopped: swiftd", "ringside units restart 'h1/swiftd'")
+	b.want(0, "runs rollback "+b.lastRun()+" -y --reason test", "still stopped: swiftd", "ringside units restart h1/swiftd")
 	b.want(0, "changes show c", "swiftd did not come back after the rollback")
 	b.want(0, "units restart h1/swiftd -y --reason test")
 	b.is("h1", "workers = 4 running")

@@ -124,7 +124,7 @@ func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string
 
 	b.write("files/"+entry, sloppy)
 	b.want(cli.ExitFailed, "apply c"+yes, "swiftd is not restarted, so it keeps the old configuration", "applied, restart owed",
-		"the change started swiftd despite a hold", "ringside units stop '"+held+"/swiftd'")
+		"the change started swiftd despite a hold", "ringside units stop "+held+"/swiftd")
 	run := b.lastRun()
 	b.want(0, "changes show c", normal+"  restart owed")
 	b.want(0, "status", "started a held unit on "+held)
@@ -135,7 +135,7 @@ func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string
 	documented(b.t, "changes show", decode(b.t, b.want(0, "changes show c -o json")))
 	b.is(held, "workers = 16 stopped")
 
-	b.want(0, "runs rollback "+run+" -y --reason test", "ringside units restart '"+normal+"/swiftd'")
+	b.want(0, "runs rollback "+run+" -y --reason test", "ringside units restart "+normal+"/swiftd")
 	b.is(normal, "workers = 8 running")
 	b.is(held, after)
 	if files := b.in(wrong, "find .ringside root/.ringside 2>/dev/null || true"); files != "" {

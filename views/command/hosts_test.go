@@ -132,7 +132,7 @@ func TestHostsRunPlan(t *testing.T) {
 	}
 	b.want(cli.ExitBlocked, "runs rollback -y "+b.lastRun())
 	config := b.env["RINGSIDE_CONFIG"]
-	b.want(cli.ExitFailed, "hosts run h2 -y --config "+config+" -- exit 7", "s: exit code 7\n", "Nothing can be rolled back", "ringside --config '"+config+"' hosts run 'h2'")
+	b.want(cli.ExitFailed, "hosts run h2 -y --config "+config+" -- exit 7", "s: exit code 7\n", "Nothing can be rolled back", "ringside --config '"+config+"' hosts run h2")
 	b.want(cli.ExitFailed, "hosts run h[2-3] -y --parallel 1 --max-failures 1 -- [ ! -e fail ]", "h3  not started")
 }
 

@@ -7,6 +7,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Guards returns a check that stops a deploy, or its rollback, from touching a colour that has
@@ -39,7 +40,7 @@ func (p *params) checkIdle(ctx context.Context, env *actions.Env, w services.Wor
 	for _, name := range silent {
 		namedByPlan := untouched && slices.Contains(p.Silent, name)
 		if !namedByPlan && !slices.Contains(p.Behind, name) {
-			unseen = append(unseen, actions.NotChecked("live/unread", s.Name+"/"+name, "does not answer, and may send users to "+string(p.Colour)+"; see ringside check"))
+			unseen = append(unseen, actions.NotChecked("live/unread", s.Name+"/"+name, "does not answer, and may send users to "+string(p.Colour)).Advise("; see ", advice.Command("check")))
 		}
 	}
 	return actions.FoundIfAny(unseen)

@@ -19,6 +19,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // part is a role as the Compose file defines it for one engine.
@@ -145,7 +146,7 @@ func (l *look) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) 
 				last, where = r, p.Engine
 			}
 			if r.Kind() == fleet.Job && r.Called() == role.Name && r.Active() {
-				l.Add("job/running", actions.Block, p.Engine+"/"+r.Name, "is still running; wait for it, or follow it: ringside runs resume %s", r.Run())
+				l.Add("job/running", actions.Block, p.Engine+"/"+r.Name, "is still running; wait for it, or follow it: %s", advice.Command("runs resume", r.Run()))
 			}
 		}
 	}

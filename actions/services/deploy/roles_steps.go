@@ -16,6 +16,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // addRoles adds the steps for roles and hooks to a plan that has those of the web role. It
@@ -101,7 +102,7 @@ func (o on) label(spec *docker.Spec) {
 func (o on) resting(ctx context.Context) error {
 	c, err := o.mine(ctx)
 	if c != nil && c.State != docker.Created && c.State != docker.Exited && c.State != docker.Dead {
-		return fmt.Errorf("it is %s; first run: ringside rollback %s", c.State, o.s.Name)
+		return advice.Errorf("it is %s; first run: %s", c.State, advice.Action("service.rollback", o.s.Target()))
 	}
 	return err
 }

@@ -20,6 +20,7 @@ import (
 	"ringside/backends/base/secrets"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // ID is the action's ID.
@@ -149,8 +150,8 @@ func choose(st impact.Service, role, engine string) (fleet.Target, error) {
 			return services.ContainerTarget(st.Service, p.Engine, list[i].ID, list[i].Name), nil
 		}
 	}
-	return fleet.Target{}, fmt.Errorf("exec: nothing was run: no container of %s is known to run in live %s on %s; see ringside services show %s",
-		cmp.Or(role, st.Name), st.Live, cmp.Or(engine, "any engine"), st.Name)
+	return fleet.Target{}, advice.Errorf("exec: nothing was run: no container of %s is known to run in live %s on %s; see %s",
+		cmp.Or(role, st.Name), st.Live, cmp.Or(engine, "any engine"), advice.Command("services show", st.Name))
 }
 
 // plan locks the container and not the service, so that an open shell never delays a rollback.

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // ahead returns the idle colour's release if it was deployed after the live one, in which
@@ -100,9 +101,9 @@ func forward(t *services.Tell, st services.Present, next impact.Release) {
 	for _, p := range st.Colour(to).Engines {
 		i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return order(c) < liveOrder(st) })
 		if i >= 0 {
-			text += fmt.Sprintf(". To get %s back into %s, run: ringside runs rollback %s; then roll back again", version(impact.ReleaseOf(p.Others[i])), to, next.Run)
+			text += fmt.Sprintf(". To get %s back into %s, run: %s; then roll back again", version(impact.ReleaseOf(p.Others[i])), to, advice.Command("runs rollback", next.Run))
 			break
 		}
 	}
-	t.Add("back/newer", actions.Block, st.Name, "%s. To move users to %s, run: ringside swap %s", text, version(next), st.Name)
+	t.Add("back/newer", actions.Block, st.Name, "%s. To move users to %s, run: %s", text, version(next), advice.Action("service.swap", st.Target()))
 }

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Guards returns the checks for plans that move users, or take an idle colour away.
@@ -57,8 +58,8 @@ func (m move) checkWayBack(ctx context.Context) actions.Answer {
 	st.Live = m.To
 	var t services.Tell
 	if now, _ := st.Colour(m.From).Release(); now.Digest != "" && now.Digest != m.Was.Digest {
-		t.Add("back/replaced", actions.Block, m.Service, "users would not get their old release back: %s now has %s, not %s. Roll back the later deploy first: ringside runs rollback %s",
-			m.From, version(now), cmp.Or(version(m.Was), "nothing"), now.Run)
+		t.Add("back/replaced", actions.Block, m.Service, "users would not get their old release back: %s now has %s, not %s. Roll back the later deploy first: %s",
+			m.From, version(now), cmp.Or(version(m.Was), "nothing"), advice.Command("runs rollback", now.Run))
 	}
 	judge(ctx, m.world, &t, st, true)
 	contractOnRecord(ctx, m.env, &t, st, m.Contract)

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -90,7 +91,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 				err = actions.NothingDone(err)
 			case free && m.force(ctx, x, to):
 				_ = services.Switched(m.env, m.s, x, to, err)
-				return actions.LeftOut(fmt.Errorf("users are on %s, but reloading %s would switch them back; once that is fixed, run: ringside services settle %s: %w", to, name, m.s.Name, err))
+				return actions.LeftOut(advice.Errorf("users are on %s, but reloading %s would switch them back; once that is fixed, run: %s: %w", to, name, advice.Action("service.settle", m.s.Target()), err))
 			case free:
 				m.late(pr, x, to, err)
 			}
@@ -135,10 +136,10 @@ func (m *moving) late(pr actions.Progress, x *traffic.Proxy, to fleet.Colour, wh
 		pr.Log("%s will start with %s: its saved config was updated", name, to)
 	}
 	if err := services.Switched(m.env, m.s, x, to, why); err != nil {
-		pr.Log("users of %s may stay on %s; once it is back, run: ringside services settle %s. Could not record this: %v", name, to.Other(), m.s.Name, err)
+		pr.Log("users of %s may stay on %s; once it is back, run: %s. Could not record this: %v", name, to.Other(), advice.Action("service.settle", m.s.Target()), err)
 		return
 	}
-	pr.Log("users of %s may stay on %s until it is back; a running console then switches it, or run: ringside services settle %s", name, to.Other(), m.s.Name)
+	pr.Log("users of %s may stay on %s until it is back; a running console then switches it, or run: %s", name, to.Other(), advice.Action("service.settle", m.s.Target()))
 }
 
 // Follow returns steps that switch the named late proxies to the live colour. Rolling back

@@ -11,6 +11,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -90,7 +91,7 @@ func (s *stage) read(ctx context.Context) (raised, whole bool, err error) {
 			return false, false, ctx.Err()
 		case v == nil || v.Unknown() || v.Uncounted() != "":
 			if s.silent[i]++; s.silent[i] >= patience {
-				return false, false, fmt.Errorf("cannot watch %s: %s does not report its responses; see ringside check", s.p.To, name)
+				return false, false, advice.Errorf("cannot watch %s: %s does not report its responses; see %s", s.p.To, name, advice.Command("check"))
 			}
 			whole = false
 			continue

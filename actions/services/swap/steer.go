@@ -11,6 +11,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -97,7 +98,7 @@ func buildAbort(env *actions.Env, w services.World, st services.Present) (*actio
 func buildPromote(ctx context.Context, env *actions.Env, w services.World, st services.Present) (*actions.Plan, error) {
 	share := st.Share()
 	if holder, err := services.Busy(ctx, env, w, st.Service.Service); err == nil && holder == "" {
-		return nil, fmt.Errorf("promote: %w: no run is watching the canary of %s; resume its run first, or end it: ringside rollback %[2]s", actions.ErrNoWay, st.Name)
+		return nil, advice.Errorf("promote: %w: no run is watching the canary of %s; resume its run first, or end it: %s", actions.ErrNoWay, st.Name, advice.Action("service.rollback", st.Target()))
 	}
 	p := steered{Service: st.Name, Colour: share.To, Percent: share.Percent}
 	for _, x := range st.Proxies {
@@ -140,7 +141,7 @@ func (p steered) plan(env *actions.Env, w services.World, kind string) (*actions
 // abortSteps ends the canary on all proxies at once. They never switch colours: once the swap
 // has done that, its workers have to move back too.
 func (m *moving) abortSteps() (steps []actions.Step) {
-	late := fmt.Errorf("too late to abort: the swap has switched users to %s. If it was killed, roll back its run; otherwise let it end, and run: ringside rollback %s", m.p.From, m.s.Name)
+	late := advice.Errorf("too late to abort: the swap has switched users to %s. If it was killed, roll back its run; otherwise let it end, and run: %s", m.p.From, advice.Action("service.rollback", m.s.Target()))
 	for _, x := range m.proxies {
 		st := m.switchStep(x)
 		end := st.Do
@@ -191,7 +192,7 @@ func (m *moving) promoteSteps(to fleet.Colour) []actions.Step {
 					return fmt.Errorf("users are back on %s; the run of the swap says why", v.Live)
 				}
 				if !retry.Rest(ctx, stagePace, nil) {
-					return fmt.Errorf("%s gets all users of %s, but no run has switched to it; resume the swap, or run: ringside rollback %s", to, x.Spec().Name, m.s.Name)
+					return advice.Errorf("%s gets all users of %s, but no run has switched to it; resume the swap, or run: %s", to, x.Spec().Name, advice.Action("service.rollback", m.s.Target()))
 				}
 			}
 		})}

@@ -18,6 +18,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -144,7 +145,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	t.Silent(st, actions.Warn, fmt.Sprintf("its users stay on %s until it is back; Ringside will then switch it", st.Live))
 	to := st.Live.Other()
 	if st.Colour(to).Empty() && known(st.Colour(to)) {
-		return nil, fmt.Errorf("nothing to %s to; %w: users are on %s, and %s is empty. Deploy first: ringside deploy %s IMAGE", map[string]string{"swap": "swap", "rollback": "roll back"}[a.verb], actions.ErrNoWay, st.Live, to, s.Name)
+		return nil, advice.Errorf("nothing to %s to; %w: users are on %s, and %s is empty. Deploy first: %s", map[string]string{"swap": "swap", "rollback": "roll back"}[a.verb], actions.ErrNoWay, st.Live, to, advice.Action("service.deploy", s.Target()).Needing("image"))
 	}
 	p := Prepare(env, st, actions.NewID(env.Now()))
 	p.Will, _ = st.Colour(to).Release()

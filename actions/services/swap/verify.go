@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -63,7 +64,7 @@ type verifying struct {
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	v.meters, v.restarts = map[string]*meter{}, map[string]int{}
 	if v.proxies = v.there(); len(v.proxies) == 0 && !v.p.Headless {
-		return fmt.Errorf("no proxy could be switched. Once one is back, a running console will send its users to %s, or run: ringside services settle %s", v.p.To, v.s.Name)
+		return advice.Errorf("no proxy could be switched. Once one is back, a running console will send its users to %s, or run: %s", v.p.To, advice.Action("service.settle", v.s.Target()))
 	}
 	for _, x := range v.proxies {
 		v.meters[x.Spec().Name] = &meter{}

@@ -17,6 +17,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
@@ -90,7 +91,7 @@ func (w World) look(ctx context.Context, env *actions.Env, cluster, device strin
 	o := impact.Cluster(env.Fleet, c.Spec(), read.state, env.Now(), nil)
 	i := slices.IndexFunc(o.Devices, func(d *swift.DeviceView) bool { return d.ID() == device || d.Label() == device })
 	if i < 0 {
-		return nil, nil, &actions.ArgumentError{Err: fmt.Errorf("the rings of %s have no device %s; see ringside swift devices", cluster, sanitize.Line(device))}
+		return nil, nil, &actions.ArgumentError{Err: advice.Errorf("the rings of %s have no device %s; see %s", cluster, sanitize.Line(device), advice.Command("swift devices", cluster))}
 	}
 	return o, o.Devices[i], nil
 }

@@ -305,18 +305,18 @@ func suggestRollback(a *cli.App, x chosenChange) {
 // suggestUnits prints the commands that stop or restart units left in the wrong state by
 // earlier runs.
 func suggestUnits(a *cli.App, x chosenChange) {
-	units := map[string][]string{}
+	units := map[string][]fleet.Target{}
 	for _, h := range x.hosts {
 		r, _ := x.Record(h.Name) // the record was just read
 		for verb, list := range map[string][]string{"stop": r.Started, "restart": x.at.Holds.Free(h.Name, r.Owed)} {
 			for _, unit := range list {
-				units[verb] = append(units[verb], h.Name+"/"+unit)
+				units[verb] = append(units[verb], plans.UnitTarget(h, unit))
 			}
 		}
 	}
 	for _, verb := range []string{"stop", "restart"} {
 		if units[verb] != nil {
-			a.Complain("to fix this:\n  %s units %s '%s'", a.SameFleet(), verb, fleet.Fold(units[verb]))
+			a.Complain("to fix this:\n  %s", advice.Action("units."+verb, units[verb]...).Line(a.SameFleet()))
 		}
 	}
 }
