@@ -19,6 +19,7 @@ var update = flag.Bool("update", false, "write docs/safety.md anew")
 
 // areas lists the sections of docs/safety.md in order.
 var areas = []struct{ name, title string }{
+	{"consent", "A run does only what was accepted"},
 	{"strangers", "Strangers stay out"},
 	{"secrets", "Secrets stay in"},
 	{"bounds", "Nothing outside can exhaust Ringside"},

@@ -112,9 +112,9 @@ func (r *Registry) NewRequest(ctx context.Context, env *Env, a Approval, run Run
 	return q, nil
 }
 
-// storable returns the order, or nil if it has a command line, which may hold a password.
+// storable returns the order, or nil if it has a command line or variables, which may hold a password.
 func (o *Order) storable() *Order {
-	if o == nil || o.Args["command"] != "" {
+	if o == nil || o.Args["command"] != "" || o.Args["set"] != "" {
 		return nil
 	}
 	return o

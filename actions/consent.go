@@ -53,7 +53,7 @@ func (c Consent) Beyond(findings []Finding) []Finding {
 
 // Covers reports whether a finding was accepted for each of its subjects. A note needs no consent.
 func (c Consent) Covers(f Finding) bool {
-	if f.Level < Warn {
+	if f.Level < Warn || f.Transient {
 		return true
 	}
 
@@ -125,7 +125,7 @@ func (p *Plan) markAccepted() {
 	}
 	earlier := p.earlierConsent()
 	for i, f := range p.Findings {
-		p.Findings[i].Accepted = f.Level == Warn && earlier.Covers(f)
+		p.Findings[i].Accepted = f.Level == Warn && !f.Transient && earlier.Covers(f)
 	}
 }
 

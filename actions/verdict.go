@@ -188,7 +188,7 @@ func (r *RunRecord) describeUsers() (lines []string) {
 
 // describeUnproven lists what the run's steps did not wait to see.
 func (r *RunRecord) describeUnproven() (unproven []string) {
-	var cameUp, commanded []string
+	var cameUp, wentDown, commanded []string
 	for _, s := range r.Steps {
 		tookEffect := s.Status == Succeeded || s.Status == Sent
 		if r.Back {
@@ -197,16 +197,23 @@ func (r *RunRecord) describeUnproven() (unproven []string) {
 
 		for _, e := range s.Effects {
 			comesUp := e.Verb == Starts || e.Manner == ByRestart
-			if e.Verb == RunsCommand && s.Acted {
-				commanded = append(commanded, e.Target.String())
-			} else if comesUp && tookEffect && !e.Awaited {
-				cameUp = append(cameUp, e.Target.String())
+			switch name := e.Target.String(); {
+			case e.Verb == RunsCommand && s.Acted:
+				commanded = append(commanded, name)
+			case !tookEffect, e.Awaited:
+			case comesUp:
+				cameUp = append(cameUp, name)
+			case e.Unproven:
+				wentDown = append(wentDown, name)
 			}
 		}
 	}
 
 	if cameUp != nil {
 		unproven = append(unproven, "whether the software on "+listNames(cameUp)+" works again")
+	}
+	if wentDown != nil {
+		unproven = append(unproven, "whether "+listNames(wentDown)+" went down")
 	}
 	if commanded != nil {
 		unproven = append(unproven, "what the command did to "+listNames(commanded))

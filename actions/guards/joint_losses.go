@@ -23,12 +23,16 @@ func checkJointLosses(ctx context.Context, env *actions.Env, p *actions.Plan) ac
 
 	// What other runs are known to take down counts in full. What they have only locked is a warning.
 	var known, possible []takedown
-	own := p.AtRisk()
+	own := map[string]bool{}
+	for _, t := range slices.Concat(p.Targets, p.AtRisk()) {
+		own[t.Key()] = true
+	}
 	for _, run := range others {
-		for _, down := range takedownsOf(env, run) {
-			if slices.ContainsFunc(own, func(t fleet.Target) bool { return t.Key() == down.target.Key() }) {
-				continue // checkLocks reports it
-			}
+		takedowns := takedownsOf(env, run)
+		if slices.ContainsFunc(takedowns, func(down takedown) bool { return own[down.target.Key()] }) {
+			continue // the locks let only one of the two continue
+		}
+		for _, down := range takedowns {
 			possible = append(possible, down)
 			if !down.guessed {
 				known = append(known, down)

@@ -28,6 +28,7 @@ func GuardAnswer(losses []Loss, spared []Spared) (a actions.Answer) {
 func (l Loss) Finding() actions.Finding {
 	f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
 	_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
+	f.Transient = l.transient
 	f.Unchecked, f.Predicate = l.Unchecked(), l.predicate
 	f.Advice = l.Advice
 	f.Affects, f.Extent, f.Within = l.affects, l.extent, includedIn[l.ID]

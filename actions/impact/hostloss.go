@@ -25,6 +25,7 @@ type Loss struct {
 	predicate bool
 	affects   []string
 	extent    int
+	transient bool
 }
 
 // advise is like Advise of a finding.
@@ -79,11 +80,14 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		entry, _ := s.Entry("docker/" + e.Name)
 		facts, _ := entry.Facts.(*docker.Facts)
 		l := Loss{ID: "containers/unread", Level: "warn", Subject: e.Host}
-		var names []string
+		var names, lasting []string
 		if facts != nil {
 			for _, c := range facts.Containers {
 				if c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting {
 					names = append(names, c.Name)
+					if !meantToEnd(c) {
+						lasting = append(lasting, c.Name)
+					}
 				}
 			}
 		}
@@ -94,7 +98,7 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		case len(names) > 0 && Stale(entry, now):
 			l.Text = fmt.Sprintf("ran %s on engine %s when last seen; the engine does not answer now: %s", many(len(names), "container", "containers"), e.Name, some(names))
 		case len(names) > 0:
-			l.affects = names
+			l.affects, l.transient = lasting, lasting == nil
 			l.ID, l.Text = "containers/running", fmt.Sprintf("runs %s on engine %s: %s", many(len(names), "container", "containers"), e.Name, some(names))
 		case Stale(entry, now):
 			l.Text = fmt.Sprintf("runs engine %s, which does not answer; it had no running containers when last seen", e.Name)
@@ -104,6 +108,12 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		out = append(out, l)
 	}
 	return out
+}
+
+// meantToEnd reports whether a container is a job: one from "compose run", or one that its engine
+// removes when it stops and that has no port for users.
+func meantToEnd(c *docker.Container) bool {
+	return c.Labels["com.docker.compose.oneoff"] == "True" || (c.Fleeting && len(c.Ports) == 0)
 }
 
 func many(n int, one, more string) string {

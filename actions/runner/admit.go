@@ -82,20 +82,23 @@ func (r *Runner) admitConfirmed(ctx context.Context, a actions.Approval) []actio
 		return slices.DeleteFunc(news, func(f actions.Finding) bool { return f.Level < actions.Block })
 	}
 
-	news := r.admit(ctx, a.Plan, a.Consent, actions.BeforeLocks)
+	now := actions.BeforeLocks
+	if takesOver(a.Plan) { // once it has stopped the other run, it must not be refused
+		now |= actions.AfterLocks
+	}
+	news := r.admit(ctx, a.Plan, a.Consent, now)
 	if len(news) == 0 && a.Prompted {
 		news = a.Consent.Beyond(r.reg.BlocksOfNewPlan(ctx, r.env, a.Plan))
 	}
 	return news
 }
 
-// admitStart admits an execution that holds its locks.
+// admitStart admits an execution that holds its locks, unless admitConfirmed has asked all guards.
 func (x *run) admitStart(ctx context.Context) error {
-	if x.plan.TakesUsersBack() {
-		return nil
-	}
-	if news := x.r.admit(ctx, x.plan, x.consent, actions.AfterLocks); len(news) > 0 {
-		return refusal(ctx, news)
+	if !x.plan.TakesUsersBack() && !takesOver(x.plan) {
+		if news := x.r.admit(ctx, x.plan, x.consent, actions.AfterLocks); len(news) > 0 {
+			return refusal(ctx, news)
+		}
 	}
 
 	x.admittedAt = time.Now()

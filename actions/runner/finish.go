@@ -88,6 +88,8 @@ func (x *run) outcome(todo int) ending {
 		so = strings.TrimSpace("Rolled back automatically. " + restored)
 	}
 	switch {
+	case errors.Is(x.refused, actions.ErrBlocked) && x.plan.Continues() && x.plan.Origin.Unfinished():
+		end.status, end.message = actions.Interrupted, "not continued: "+x.refused.Error()
 	case x.refused != nil:
 		end.status, end.message = actions.Failed, "not started: "+x.refused.Error()
 	case x.gaveWay():

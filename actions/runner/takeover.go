@@ -66,6 +66,10 @@ func (x *run) stepContext(parent context.Context, i int) (context.Context, conte
 	}
 }
 
+func takesOver(p *actions.Plan) bool {
+	return actions.Terms{Findings: p.Findings}.Takes().TakenOver != nil
+}
+
 func (x *run) mayBeTakenOver() bool {
 	return slices.ContainsFunc(x.r.reg.All(""), func(a actions.Action) bool { return slices.Contains(a.TakesOver, x.plan.Kind) })
 }

@@ -23,12 +23,13 @@ import (
 // process. Creating a file twice or removing a missing one is an error, since no step may
 // run twice.
 type world struct {
-	Dir   string `json:"dir"`
-	Steps int    `json:"steps"`
-	Lanes int    `json:"lanes"` // steps are spread over this many targets
-	Fail  int    `json:"fail"`  // step that always fails; -1 for none
-	From  int    `json:"from"`  // steps in [From, To) form a Together group
-	To    int    `json:"to"`
+	Dir    string `json:"dir"`
+	Steps  int    `json:"steps"`
+	Lanes  int    `json:"lanes"` // steps are spread over this many targets
+	Fail   int    `json:"fail"`  // step that always fails; -1 for none
+	From   int    `json:"from"`  // steps in [From, To) form a Together group
+	To     int    `json:"to"`
+	Staged bool   `json:"staged"` // each step is a stage
 
 	mutex        actions.Mutex
 	requires     []actions.Precondition
@@ -98,6 +99,9 @@ func (w *world) plan() *actions.Plan {
 				return err
 			},
 		})
+		if w.Staged {
+			p.Steps[i].Stage = i
+		}
 		if i >= w.From && i < w.To {
 			p.Steps[i].Together = "all"
 		}

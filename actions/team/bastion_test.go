@@ -24,10 +24,11 @@ func host(name string) fleet.Target {
 
 // world is what the test action changes: the steps that are in effect.
 type world struct {
-	mu     sync.Mutex
-	done   map[string]bool
-	during func(step string) error // may be nil
-	warns  string                  // a guard's warning
+	mu      sync.Mutex
+	done    map[string]bool
+	during  func(step string) error // may be nil
+	warns   string                  // a guard's warning
+	victims []string
 }
 
 func (w *world) has(step string) bool {
@@ -107,9 +108,11 @@ func open(t testing.TB, f *fleet.Fleet, dir, name string, w *world) *bastion {
 		if w.warns == "" {
 			return actions.DoesNotApply
 		}
-		return actions.Found(actions.NewFinding("test/warns", actions.Warn, "", w.warns))
+		return actions.Found(actions.NewFinding("test/warns", actions.Warn, "", w.warns).Affecting(w.victims...))
 	}})...)
-	b.reg.Add(w.action("test.act"), w.action("test.back"), w.action("test.local"))
+	rescue := w.action("test.rescue")
+	rescue.TakesOver = []string{"test.slow"}
+	b.reg.Add(rescue, w.action("test.slow"), w.action("test.act"), w.action("test.back"), w.action("test.local"))
 	b.runner = runnertest.New(b.env, b.reg, runner.Options{})
 	return b
 }

@@ -27,6 +27,7 @@ func TestRestartRespectsLateHold(t *testing.T) {
 	}()
 	sshtest.Until(t, "the restart on h1", func() bool { return b.Read("h1", "began") != "" })
 	b.want(0, "hold add h2/swiftd --reason swap")
+	b.want(0, "hold add h1 --reason late", "h1 is part of run")
 	b.Write("h1", "go", "")
 	<-done
 	b.is("h2", "workers = 4 stopped")

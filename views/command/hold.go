@@ -141,7 +141,11 @@ Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node
 			}
 			list = append(list, h)
 		}
-		return changeHolds(ctx, a, list, "", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Hold(ctx, h) })
+		err = changeHolds(ctx, a, list, "", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Hold(ctx, h) })
+		if err == nil {
+			warnOfRunsInProgress(ctx, a, env, list)
+		}
+		return err
 	})
 	return c
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -201,6 +202,9 @@ const unfinishedShown = 6
 func (d *unfinishedDialog) View(w, h int) string {
 	t, now := d.theme, d.now()
 	lines := []string{"A console exited during these runs. Finished steps are kept.", "A run continues only if you resume it.", ""}
+	if slices.ContainsFunc(d.runs, func(r actions.RunRecord) bool { return r.Paused() != nil }) {
+		lines[0] = "These runs paused or were cut short. Finished steps are kept."
+	}
 	top := max(0, d.at-unfinishedShown+1)
 	for i := top; i < min(len(d.runs), top+unfinishedShown); i++ {
 		r := d.runs[i]

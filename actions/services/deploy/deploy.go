@@ -166,6 +166,9 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		plan.Steps, plan.Sides, plan.Restored = append(plan.Steps, more...), swap.Sides(*p.Swap), swap.Restored(*p.Swap)
 	}
 
+	if p.Swap != nil && p.Migration {
+		swap.NeverPauseAfterJobs(plan.Steps)
+	}
 	swap.DeclareWorkOn(env, s, plan.Steps)
 	if p.Swap == nil {
 		for i := range plan.Steps {

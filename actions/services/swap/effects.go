@@ -1,6 +1,8 @@
 package swap
 
 import (
+	"slices"
+
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
@@ -19,6 +21,20 @@ func DeclareWorkOn(env *actions.Env, s fleet.Service, steps []actions.Step) {
 
 	for i := range steps {
 		steps[i].AddEffectsBothWays(actions.Changes.On(targets...)...)
+	}
+}
+
+// NeverPauseAfterJobs joins a deploy's jobs, and all that follows them, to its swap. After a contract
+// migration the live release may no longer work, so users cannot wait there.
+func NeverPauseAfterJobs(steps []actions.Step) {
+	first := slices.IndexFunc(steps, func(s actions.Step) bool { return s.Key == services.StepJob })
+	if first < 0 {
+		return
+	}
+	for i, s := range steps {
+		if s.Key == services.StepJob || s.Stage > steps[first].Stage {
+			steps[i].Unbroken = together
+		}
 	}
 }
 
