@@ -124,4 +124,4 @@ changelog:
   disable: true # CHANGELOG.md is written by hand
 
 release:
-  disable: true # there is no download site
+  disable: true # .github/workflows/release.yml uploads the files

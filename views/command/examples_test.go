@@ -62,7 +62,7 @@ const imaginary = "queues"
 
 // toolCommand matches the commands in the docs that are not Ringside's: tests, CI scripts,
 // and the commands that CI runs. Only scripts/pictures is run by hand.
-var toolCommand = regexp.MustCompile(`^((\w+=1 )?go test .*|go build \.|\.ci/run|scripts/(release|pictures))$`)
+var toolCommand = regexp.MustCompile(`^((\w+=1 )?go test .*|go build \.|make check|\.ci/run|scripts/(release|pictures))$`)
 
 // examples returns the arguments of the Ringside commands in a page's shell blocks.
 func examples(t *testing.T, path, text string) (out [][]string) {

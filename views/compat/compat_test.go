@@ -24,6 +24,7 @@ import (
 func TestMain(m *testing.M) { os.Exit(labtest.Run(m)) }
 
 func TestScriptsKeepWorking(t *testing.T) {
+	labtest.Slow(t)
 	releases := readReleases(t)
 	want := &surface{}
 	for _, r := range releases {

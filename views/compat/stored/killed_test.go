@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh/sshtest"
 	"ringside/views/cli"
 )
@@ -27,6 +28,7 @@ func tested(t *testing.T) []string {
 
 // Promise (data): A run that a released version left unfinished can be resumed or rolled back by every later version.
 func TestKilledRuns(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for _, release := range tested(t) {
 		for _, k := range kinds {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringside/backends/lab/labtest"
 )
 
 // store is something that a release wrote, and the commands that show it.
@@ -92,6 +94,7 @@ func keepsBaseline(w *world) {
 
 // Promise (data): What a released version stored opens whole in every later version.
 func TestStores(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for _, release := range tested(t) {
 		for _, st := range stores {
