@@ -138,10 +138,21 @@ func (r *Registry) askOne(ctx context.Context, env *Env, g Guard, p *Plan) Answe
 	return g.Check(ctx, &own, p).complete(g.Name)
 }
 
+// distrustFor is longer than a console takes to poll all its sources again.
+const distrustFor = 5 * time.Minute
+
+// DistrustState makes the next plans read the fleet themselves. The runner has seen something that
+// the last plan did not show, and another plan from the same snapshot would be stopped for it too.
+func (r *Registry) DistrustState() { r.outdatedAt.Store(new(time.Now())) }
+
 // check completes a plan with the answers of all guards, and the confirmation that they call for.
 func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
 	if env.Read != nil {
-		env = env.ReadFor(ctx, p, env.State())
+		known := env.State()
+		if at := r.outdatedAt.Load(); at != nil && time.Since(*at) < distrustFor {
+			known = nil
+		}
+		env = env.ReadFor(ctx, p, known)
 	}
 
 	findings, checks := r.Ask(ctx, env, p, AtPlanning)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"ringside/backends/fleet"
 )
@@ -13,6 +15,8 @@ type Registry struct {
 	actions map[string]Action
 	order   []string
 	guards  []Guard
+
+	outdatedAt atomic.Pointer[time.Time] // see DistrustState
 }
 
 // NewRegistry returns a registry with the given guards.
@@ -127,6 +131,12 @@ type Order struct {
 	Args    Args           `json:"args"`
 }
 
+type blocksOnlyKey struct{}
+
+// WantsOnlyBlocks reports whether a plan is built for BlocksOfNewPlan. An action can then leave out
+// the probes that block nothing.
+func WantsOnlyBlocks(ctx context.Context) bool { return ctx.Value(blocksOnlyKey{}) != nil }
+
 // BlocksOfNewPlan returns the blocks that the action itself would raise if a plan that has not
 // started were made now. If none could be made, the steps will find out why.
 func (r *Registry) BlocksOfNewPlan(ctx context.Context, env *Env, p *Plan) []Finding {
@@ -138,7 +148,7 @@ func (r *Registry) BlocksOfNewPlan(ctx context.Context, env *Env, p *Plan) []Fin
 		return nil
 	}
 
-	again, err := a.Build(ctx, env, p.order.Targets, p.order.Args)
+	again, err := a.Build(context.WithValue(ctx, blocksOnlyKey{}, true), env, p.order.Targets, p.order.Args)
 	if err != nil {
 		return nil
 	}

@@ -41,7 +41,12 @@ func (r *Runner) admit(ctx context.Context, p *actions.Plan, consent actions.Con
 
 		findings, _ := r.reg.Ask(once, env, p, now)
 		news := consent.Beyond(findings)
-		if len(news) == 0 || !time.Now().Before(giveUp) || !r.mayPass(env, p, news) {
+		if len(news) == 0 {
+			return nil
+		}
+
+		r.reg.DistrustState()
+		if !time.Now().Before(giveUp) || !r.mayPass(env, p, news) {
 			return news
 		}
 		if retry.Sleep(ctx, askAgainAfter) != nil {

@@ -15,6 +15,7 @@ import (
 	"ringside/actions/guards"
 	"ringside/actions/runner"
 	"ringside/backends/fleet"
+	"ringside/backends/watch"
 )
 
 // changing is a world of four steps in as many waves, with a guard whose findings a test sets.
@@ -187,5 +188,48 @@ func TestATakeoverLeavesTheGroupAlone(t *testing.T) {
 	stored, _ := first.led.Run(t.Context(), id)
 	if why := "run " + taker.ID + " (rescue)"; w.files() != "0" || !strings.Contains(ended.Error, why) || !strings.Contains(stored.Error, why) {
 		t.Errorf("got the files %q, %q and on record %q; want 0 and %q", w.files(), ended.Error, stored.Error, why)
+	}
+}
+
+// A console plans from its last snapshot. If that is behind, the next plan must not be.
+func TestThePlanAfterARefusalShowsWhy(t *testing.T) {
+	stateOf := func(facts string) *watch.State {
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "node", Facts: facts})
+		return store.State()
+	}
+	w := &world{Dir: t.TempDir(), Steps: 1, Lanes: 1, Fail: -1}
+	r := newRig(t, filepath.Join(t.TempDir(), "ledger.db"), w, runner.Options{}, actions.Guard{Name: "test",
+		Check: func(_ context.Context, env *actions.Env, _ *actions.Plan) actions.Answer {
+			if e, _ := env.State().Entry("node"); e.Facts == "down" {
+				return actions.Found(news)
+			}
+			return actions.DoesNotApply
+		}})
+	r.env.State = func() *watch.State { return stateOf("up") }
+	r.env.Read = func(_ context.Context, _ []fleet.Target, known *watch.State) *watch.State {
+		if known.Heard("node") {
+			return nil
+		}
+		return stateOf("down")
+	}
+	r.reg.Add(actions.Action{ID: "test.stop", Build: func(context.Context, *actions.Env, []fleet.Target, actions.Args) (*actions.Plan, error) {
+		p := w.plan()
+		p.Steps[0].Effects = actions.TakesDown.On(p.Targets...)
+		return p, nil
+	}})
+	build := func() *actions.Plan {
+		p, err := r.reg.Build(t.Context(), r.env, "test.stop", w.plan().Targets, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+
+	if _, err := r.Start(t.Context(), build(), confirmed); !errors.Is(err, actions.ErrBlocked) {
+		t.Fatalf("the plan from the old snapshot: %v, want it blocked", err)
+	}
+	if rec := r.run(t, build()); rec.Status != actions.Succeeded || len(rec.Findings) != 1 {
+		t.Errorf("the next plan is %s with %v, want it done with the warning", rec.Status, rec.Findings)
 	}
 }

@@ -234,6 +234,10 @@ func (t *Tell) Gate(ctx context.Context, w World, st impact.Service, level actio
 		t.Add("gate/headers", actions.Block, st.Name, "%s cannot be tested: %v", st.Live.Other(), err)
 		return nil
 	}
+	if level < actions.Block && actions.WantsOnlyBlocks(ctx) { // a probe of an empty colour counts as an error at the proxy
+		return nil
+	}
+
 	ways, blind := Ways(ctx, w, st)
 	places := slices.DeleteFunc(slices.Clone(st.Engines), func(e string) bool { return blind[e] == "" })
 	if len(places) == 0 || slices.ContainsFunc(ways, func(w Way) bool { return w.Proxy != "" }) {

@@ -68,7 +68,7 @@ func TestPlanDialog(t *testing.T) {
 	}
 	run := actions.RunRecord{ID: "run-1", Title: "restart", Status: actions.Running, Alive: true, Created: noon, Actor: actions.Actor{Session: "me"}}
 	for i, s := range d.plan.Steps {
-		run.Steps = append(run.Steps, actions.StepRecord{Index: i, Name: s.Name, Status: actions.Pending})
+		run.Steps = append(run.Steps, actions.StepRecord{Index: i, Name: s.Name, Target: s.Target, Status: actions.Pending})
 	}
 	run.Steps[0].Status, run.Steps[0].Acted, run.Steps[0].Started, run.Steps[0].Ended = actions.Succeeded, true, noon, noon.Add(1500*time.Millisecond)
 	run.Steps[1].Status, run.Steps[1].Error, run.Steps[1].Output = actions.Failed, "tokyo-1/web-0: no such container; nothing was changed", []string{"one", "two", "three", "four"}
