@@ -32,7 +32,7 @@ type Outcome struct {
 	Output string `json:"output"`    // stdout and stderr together
 	Error  string `json:"error"`
 
-	Verdict string `json:"verdict,omitempty"` // of the whole run, if there is one; newline-separated
+	Verdict string `json:"verdict"` // of the whole run, if there is one; newline-separated
 }
 
 // Retry reports whether the command failed and is definitely no longer running.

@@ -97,7 +97,7 @@ func TestHostsRunReadOnly(t *testing.T) {
 	if want := "✓ 2 hosts  h[1-2]\n    a\n    b\n    c\n    d\n✓ 1 host  h3  differs from the first group:\n    - c\n    + C\n✗ 1 host  h4  exit code 1\n"; head != want || !strings.HasSuffix(out, "✗ 1 host  h5  connection lost\n") {
 		t.Errorf("got\n%s", out)
 	}
-	b.want(0, "hosts run h1 -o json -- echo hi", `{"host":"h1","state":"ok","exit_code":0,"output":"hi","error":""}`)
+	b.want(0, "hosts run h1 -o json -- echo hi", `{"host":"h1","state":"ok","exit_code":0,"output":"hi","error":"","verdict":""}`)
 	for _, args := range []string{"hosts run -- true", "hosts run h1", "hosts run h1 --except h1 -- true", "hosts run tag:none -- true", "hosts run h9 -- true", "hosts stamp", "hosts copy a /b", "hosts run h1 -- touch ran"} {
 		b.want(cli.ExitUsage, args)
 	}
