@@ -116,3 +116,27 @@ func TestRemovingTheOldContainerLosesNoSharedVolume(t *testing.T) {
 		t.Errorf("both: %s", got)
 	}
 }
+
+func TestHoldsAndLocksFollowARecreate(t *testing.T) {
+	t.Parallel()
+	l, r, old := labWithOld(t)
+	l.Push(image)
+	run := r.recreate(t, old, actions.Args{"watch": "0"})
+	fresh := old
+	fresh.ID = r.named(t, old).ID
+	r.look(t)
+
+	if err := r.env.Ledger.Hold(t.Context(), actions.Hold{Target: fresh, Why: "debugging"}); err != nil {
+		t.Fatal(err)
+	}
+	if back, err := r.reg.Rebuild(t.Context(), r.env, run, true); err != nil || !actions.HasFinding(back.Findings, "hold/held") {
+		t.Errorf("the rollback: %+v, %v; want it blocked by the hold on the new container", back, err)
+	}
+
+	if _, err := r.env.Ledger.Adopt(t.Context(), run.ID, r.env.Actor, actions.Approval{}, false); err != nil {
+		t.Fatal(err)
+	}
+	if stop := r.build(t, "container.stop", nil, fresh); !actions.HasFinding(stop.Findings, "lock/recreating") {
+		t.Errorf("want the new container locked with the old one, got:\n%s", said(stop.Findings))
+	}
+}

@@ -152,6 +152,10 @@ func TestRollingBackUpDeletesOnlyWhatItCreated(t *testing.T) {
 	second := b.start(b.planned(plans.UpID))()
 	b.is(sandbox.Running)
 	for i, rec := range []actions.RunRecord{second, first} {
+		p, err := b.reg.Rebuild(t.Context(), b.env, rec, true)
+		if deletes := rec.ID == first.ID; err != nil || actions.HasFinding(p.Findings, "sandbox/undo") != deletes {
+			t.Fatalf("rollback %d: %+v, %v; want a warning only if it deletes", i+1, p, err)
+		}
 		if id, err := b.runner.Rollback(t.Context(), rec.ID, actions.Approval{Confirmed: true}); err == nil {
 			b.runner.Wait(t.Context(), id)
 		}
