@@ -194,12 +194,14 @@ func complete(t *testing.T, r *rig, rec actions.RunRecord, want actions.Status) 
 // Resuming reaches the normal end state, and rolling back restores the initial state. No
 // request fails, and no container is left over.
 func TestKilledAtEveryStep(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	killEveryStep(t, labScene, "")
 }
 
 // The same applies to rolling back a whole run, which undoes as much as it can.
 func TestUndoKilledAtEveryStep(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	killEveryUndo(t, labScene)
 }

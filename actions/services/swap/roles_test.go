@@ -17,6 +17,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 )
 
 var appRoles = []fleet.Role{{Name: "migrate", Kind: fleet.Job}, {Name: "worker", Kind: fleet.Worker}, {Name: "cron", Kind: fleet.Singleton}}
@@ -142,6 +143,7 @@ func TestRolesFollowTheRelease(t *testing.T) {
 }
 
 func TestRolesKilledAtEveryStep(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	set := func(t *testing.T) (*lab.Lab, string, *rig) {
 		l, dir, r := roleLab(t, roleOptions(shape{verify: 50 * time.Millisecond}), nil)
