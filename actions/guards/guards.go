@@ -27,6 +27,7 @@ func Common() []actions.Guard {
 		{Name: "lock", Check: checkLocks, Asked: actions.WhileNarrowing},
 		{Name: "team", Check: checkTeam, Asked: actions.WhileNarrowing},
 
+		{Name: "overridden", Check: checkOverriders, Asked: actions.BeforeWave},
 		{Name: "runs there", Check: checkLosses},
 		{Name: "together", Check: checkJointLosses},
 		{Name: "carried", Check: checkCarriedHolds, Asked: actions.EveryStep},

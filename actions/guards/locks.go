@@ -45,6 +45,44 @@ func checkLocks(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 	return actions.Found(found...).Or("lock/none", "no other run has locked a target", env.Now())
 }
 
+// checkOverriders stops a run once a later one has overridden its lock. Only a run in the same ledger,
+// or in the team's, can take the lock away; that of another account on the machine works beside it.
+func checkOverriders(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	if env.Ledger == nil || !p.Underway() || p.TakesTurns() || hasBuildAhead(p) {
+		return actions.DoesNotApply
+	}
+
+	locks, _ := env.Ledger.Locks(ctx) // a broken ledger stops the run at its next step
+	own := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Run == p.ID })
+	if own < 0 {
+		return actions.DoesNotApply
+	}
+
+	var found []actions.Finding
+	targets := p.TargetsAhead()
+	for _, l := range locks {
+		if l.Run == p.ID || l.Team || !l.Since.After(locks[own].Since) {
+			continue
+		}
+		for _, t := range targets {
+			if l.Concerns(env, t) {
+				found = append(found, describeLock(ctx, env, p, l, t))
+			}
+		}
+	}
+	return actions.FoundIfAny(found)
+}
+
+// hasBuildAhead reports whether a run is still building. A rollback may go first until it is done.
+func hasBuildAhead(p *actions.Plan) bool {
+	for i, s := range p.Steps {
+		if s.Target.Kind == fleet.KindBuild && p.PhaseOf(i) == actions.Ahead {
+			return true
+		}
+	}
+	return false
+}
+
 func describeLock(ctx context.Context, env *actions.Env, p *actions.Plan, l actions.Lock, t fleet.Target) actions.Finding {
 	goesBack := p.Urgent || p.Undo
 	locksService := slices.ContainsFunc(p.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService && l.Concerns(env, t) })

@@ -17,7 +17,42 @@ func checkLosses(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 	if env.Fleet == nil || p.AtRisk() == nil {
 		return actions.DoesNotApply
 	}
-	return actions.Join("runs there", checkMachines(env, p), checkDaemons(env, p), checkContainers(env, p))
+
+	answer := actions.Join("runs there", checkMachines(env, p), checkDaemons(env, p), checkContainers(env, p))
+	for i, f := range answer.Findings {
+		if f.ID() == "partitions/unarrived" && unsettledByRun(env, p, f.Subject) {
+			answer.Findings[i].Level = actions.Note
+		}
+	}
+	return answer
+}
+
+// unsettledByRun reports whether the run itself is why a cluster's replication looks unfinished: a
+// node that it took down reports no pass, and the others fail to reach it. What was unfinished before
+// is in the confirmed plan, so only a ring that was pushed since is news.
+func unsettledByRun(env *actions.Env, p *actions.Plan, cluster string) bool {
+	at := slices.IndexFunc(env.Fleet.Clusters, func(c fleet.Cluster) bool { return c.Name == cluster })
+	if at < 0 {
+		return false
+	}
+	o := impact.Cluster(env.Fleet, env.Fleet.Clusters[at], env.State(), env.Now(), nil)
+
+	outage := impact.OutageOf(p.EffectsBehind())
+	isNode := func(host string) bool { return len(o.NodesOf(host)) > 0 }
+	if !slices.ContainsFunc(slices.Concat(outage.Hosts, outage.DaemonHosts), isNode) {
+		return false
+	}
+
+	began := env.Now()
+	for _, s := range p.Recorded {
+		if !s.Started.IsZero() && s.Started.Before(began) {
+			began = s.Started
+		}
+	}
+	if p.Origin != nil {
+		began = p.Origin.Created
+	}
+	return !slices.ContainsFunc(impact.Pushes(o), func(push impact.Push) bool { return push.Pushed.After(began) })
 }
 
 // simultaneousEffects returns the sets of remaining effects that may be in place at the same time.
