@@ -56,6 +56,12 @@ func lasting(b *change.Store, host, run string, previewed []change.Effect) []cha
 func (x *hostStep) undone(context.Context) (bool, error) { return x.restored, nil }
 
 func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
+	if marker, err := x.run.Host.Marker(ctx); err == nil { // a host that does not answer fails below
+		if conflict := marker.Conflict(x.run.Host.Spec()); conflict != "" {
+			return actions.Alone(errors.New("left alone: its " + conflict))
+		}
+	}
+
 	job, err := x.state(ctx)
 	switch {
 	case err == nil && x.wave != nil:

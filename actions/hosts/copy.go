@@ -63,7 +63,12 @@ var copyFile = kind{
 				f.Content = content
 				return plain(h.WriteFile(ctx, f))
 			},
-			Undo: func(ctx context.Context, _ actions.Progress) error { return plain(h.Restore(ctx, f)) }}
+			Undo: func(ctx context.Context, _ actions.Progress) error {
+				if err := p.checkMarker(ctx, h); err != nil {
+					return err
+				}
+				return plain(h.Restore(ctx, f))
+			}}
 	},
 }
 

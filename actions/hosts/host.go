@@ -216,7 +216,8 @@ func (k kind) plan(env *actions.Env, hosts Hosts, p *params, earlier map[string]
 		step := k.step(p, h, earlier[h.Spec().Name])
 		step.Target = impact.HostTarget(h.Spec())
 		step.Effects = command.effectsOn(step.Target, units[step.Target.Name])
-		step.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: step.Target, Identity: actions.ViaSSH(h.Spec())})
+		step.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: step.Target, Identity: actions.ViaSSH(h.Spec()),
+			Detail: plannedHost{h, p.Markers[step.Target.Name]}})
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
 		if conflict := p.Markers[step.Target.Name].Conflict(h.Spec()); conflict != "" {
 			plan.Findings = append(plan.Findings, actions.Finding{Guard: "marker", Key: "conflict", Level: actions.Block, Subject: step.Target.Name,

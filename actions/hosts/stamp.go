@@ -38,6 +38,11 @@ var stamp = kind{
 				progress.Log("%s", after)
 				return plain(h.SetMarker(ctx, after))
 			},
-			Undo: func(ctx context.Context, _ actions.Progress) error { return plain(h.SetMarker(ctx, before)) }}
+			Undo: func(ctx context.Context, _ actions.Progress) error {
+				if err := p.checkMarker(ctx, h); err != nil {
+					return err
+				}
+				return plain(h.SetMarker(ctx, before))
+			}}
 	},
 }

@@ -29,6 +29,7 @@ import (
 func System(a *cli.App) cli.System {
 	s := hosts.System(a.Survey, a.Flags.ReadOnly)
 	s.Actions = plans.Actions(func(name string) (*ssh.Host, bool) { return a.SSH.Host(name) })
+	s.Guards = plans.Guards()
 	s.Actions, s.Guards = append(s.Actions, maintenance.Action(&a.Set)), append(s.Guards, maintenance.Guards()...)
 	for _, h := range a.Survey.Watched() {
 		s.Checks = append(s.Checks, screen.Check{Kind: "ssh", Name: h.Spec().Name, Do: func(ctx context.Context) (string, error) {
