@@ -91,10 +91,13 @@ func identityGuard(set func() *Set) actions.Guard {
 			return actions.DoesNotApply
 		}
 		var out []actions.Finding
+		var trusted []*job // nothing spoke against their BMCs when the plan was made
 		proven := 0
 		for _, j := range jobs {
 			e := j.entry
 			switch r, err := set().Store.Record(e.Name); {
+			case e.Skips != "" && !e.Boot && j.host.BMC != nil:
+				trusted = append(trusted, j)
 			case err == nil && !j.params.erases(e, &r):
 			case e.Identity.Stranger != "":
 				f := actions.NewFinding("identity/stranger", actions.Block, e.Name, e.Identity.Stranger+correct)
@@ -108,13 +111,34 @@ func identityGuard(set func() *Set) actions.Guard {
 				out = append(out, actions.NotChecked("identity/unreported", e.Name, "its BMC may control another machine: it reports no UUID, and no listed MAC address"))
 			case e.Identity.Proven:
 				proven++
+				trusted = append(trusted, j)
 			}
+		}
+
+		if !plan.Underway() { // from then on, each host is asked when its turn comes
+			out = append(out, findReplaced(ctx, trusted)...)
 		}
 		if out == nil && proven == 0 { // a BMC that could not be asked has its own finding, and is asked before the erase
 			return actions.DoesNotApply
 		}
 		return actions.Found(out...).Or("identity/listed", reportedBy(proven), jobs[0].params.Made)
 	}}
+}
+
+// findReplaced asks the BMCs again, and blocks the hosts whose BMC now controls another machine.
+func findReplaced(ctx context.Context, jobs []*job) []actions.Finding {
+	found := make([]actions.Finding, len(jobs))
+	var wg safe.Group
+	for i, j := range jobs {
+		wg.Go("identify "+j.Name, func() {
+			if err := j.notAnother().Holds(ctx); err != nil {
+				found[i] = actions.NewFinding("identity/changed", actions.Block, j.Name, err.Error()+correct)
+			}
+		})
+	}
+	wg.Wait()
+
+	return slices.DeleteFunc(found, func(f actions.Finding) bool { return f.Text == "" })
 }
 
 // switched checks the BMCs of the hosts whose power a plan switches. A doubt is only a note, and a

@@ -66,7 +66,12 @@ func TestAReleaseDoesNotFollowItsNameToAnotherBMC(t *testing.T) {
 		r.wait(run)
 		r.with("h1", func(m *machine) { m.fault = "" })
 		r.env.Fleet.Hosts[0].BMC = &fleet.BMC{Address: "elsewhere"}
-		if r.restart()(run); r.wait(run) != actions.Failed || r.machines["h1"].boots != 0 {
+		if _, err := r.runner.Resume(t.Context(), run, confirmed); !errors.Is(err, actions.ErrBlocked) {
+			t.Fatalf("the resume gave %v, want a block", err)
+		}
+
+		_, err := r.runner.Resume(t.Context(), run, overridden)
+		if r.must(err); r.wait(run) != actions.Failed || r.machines["h1"].boots != 0 {
 			t.Errorf("%+v", r.ended(run).Steps)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/ledger"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -168,8 +169,8 @@ func Alive(runs []actions.RunRecord) map[string]bool {
 }
 
 // Locking returns this account's and the team's runs that currently hold a lock.
-func Locking(ctx context.Context, ledger actions.Ledger) (runs []actions.RunRecord, err error) {
-	locks, err := ledger.Locks(ctx)
+func Locking(ctx context.Context, from actions.Ledger) (runs []actions.RunRecord, err error) {
+	locks, err := from.Locks(ctx)
 	if err != nil && !errors.As(err, new(*actions.AloneError)) {
 		return nil, err
 	}
@@ -177,7 +178,10 @@ func Locking(ctx context.Context, ledger actions.Ledger) (runs []actions.RunReco
 		if l.Account != "" && !l.Team || l.Expired || slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == l.Run }) {
 			continue
 		}
-		r, err := ledger.Run(ctx, l.Run)
+		r, err := from.Run(ctx, l.Run)
+		if errors.Is(err, ledger.ErrUnknownRun) { // it has another state directory; the plan shows its lock
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

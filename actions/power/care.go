@@ -16,7 +16,7 @@ import (
 
 // clearEvents saves and then clears event logs.
 var clearEvents = act{
-	verb: "clear-sel", title: "Clear event logs", does: "clear the event log of", blind: true,
+	verb: "clear-sel", title: "Clear event logs", does: "clear the event log of", blind: true, effect: actions.Changes,
 	help:  "Clear the system event logs of hosts, in waves. All entries are first saved with the run.",
 	limit: func(params) time.Duration { return bmc.ClearLimit },
 	read: func(ctx context.Context, j *job) error {
@@ -97,7 +97,7 @@ func eventLines(list []bmc.Event) []string {
 var policies = []string{string(bmc.StartUp), string(bmc.StayOff), string(bmc.AsBefore)}
 
 var policy = act{
-	verb: "restore-policy", title: "Set the power restore policy", does: "set the restore policy of", blind: true,
+	verb: "restore-policy", title: "Set the power restore policy", does: "set the restore policy of", blind: true, effect: actions.Changes,
 	help:  "Set what hosts do when power returns: start (on), stay off (off), or return to their previous state (last).",
 	args:  []actions.Arg{{Name: "policy", Required: true, Check: checkPolicy, Help: strings.Join(policies, ", ")}},
 	parse: func(a actions.Args, p *params) error { p.Policy = bmc.Policy(a["policy"]); return nil },

@@ -7,17 +7,17 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Switched is the Detail of an effect that changes a host's power or boot device through its BMC,
-// other than to undo a run.
+// Switched is the Detail of an effect that changes a machine through its BMC, which must therefore
+// control the right one.
 type Switched fleet.Target
 
 // effects returns what the action, and its undo, does to a host.
 func (a act) effects(host seen) (do, undo []actions.Effect) {
 	forward := actions.Effect{Verb: cmp.Or(a.effect, actions.Changes), Target: host.Target, Identity: actions.ViaBMC(host.At)}
-	back := forward
 	if a.effect != "" {
 		forward.Detail = Switched(host.Target)
 	}
+	back := forward
 
 	switch {
 	case a.effect == actions.TakesDown && a.once:

@@ -56,7 +56,7 @@ type act struct {
 	args              []actions.Arg                     // in addition to the wave arguments
 	parse             func(actions.Args, *params) error // nil if args is empty
 	text              func(params) string               // text after the hosts in titles; may be nil
-	effect            actions.Verb                      // set if it switches the power or the boot device
+	effect            actions.Verb                      // set if it would harm the wrong machine
 	takesOver         []string
 	surge             bool // starts hosts, which draws inrush current
 	blind             bool // ignores the power state
