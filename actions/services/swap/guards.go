@@ -31,6 +31,7 @@ func Guards(w services.World) []actions.Guard {
 		forEachMove("back", move.checkWayBack),
 		forEachMove("resume", move.checkDestination),
 		forEachMove("marker", move.checkMarkers),
+		{Name: "engine", Check: checkRetiredEngines},
 		{Name: "idle holds", Check: checkIdleHolds, Asked: actions.EveryStep},
 	}
 }
@@ -96,9 +97,43 @@ func (m move) checkDestination(ctx context.Context) actions.Answer {
 		mustBeRunning := !m.deploys && !m.Headless // a deploy starts its colour
 		if _, why := to.Up(); mustBeRunning && stopped(to) && !stopped(from) {
 			t.Add("health/not-ready", actions.Block, m.Service, "%s is not ready for users: %s", m.To, why)
+		} else if m.passedGate() {
+			t.Findings = append(t.Findings, m.findChangesSinceGate(to)...)
 		}
 	}
 	return actions.FoundIfAny(t.Findings)
+}
+
+// passedGate reports whether this execution has tested the new colour, so that no later step will.
+func (m move) passedGate() bool {
+	for i, s := range m.plan.Steps {
+		if s.Key == services.StepGate && s.Target.Name == m.Service {
+			return m.plan.Underway() && m.plan.PhaseOf(i) != actions.Ahead
+		}
+	}
+	return false
+}
+
+// findChangesSinceGate blocks the move to a colour that is no longer what the gate tested.
+func (m move) findChangesSinceGate(to *impact.ColourState) []actions.Finding {
+	planned := *m.Params
+	if m.deploys {
+		planned.Planned = map[string]deployed{}
+		for _, engine := range m.service.Engines {
+			planned.Planned[engine] = deployed{Run: m.Will.Run}
+		}
+	}
+	if err := planned.replaced(to); err != nil {
+		return []actions.Finding{actions.NewFinding("digest/replaced", actions.Block, m.Service, fmt.Sprintf("users would get an untested release in %s: %v", m.To, err))}
+	}
+
+	up, why := to.Up()
+	if up || m.Partial {
+		return nil
+	}
+	f := actions.NewFinding("health/lost", actions.Block, m.Service, fmt.Sprintf("%s is no longer ready for users: %s", m.To, why))
+	f.Unchecked, f.Within = !known(to), []string{"health/not-ready", "engine/unread"}
+	return []actions.Finding{f}
 }
 
 // reachable returns the world to read. A run does not wait again before each stage for the proxies

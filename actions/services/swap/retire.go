@@ -169,6 +169,7 @@ func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) 
 		}
 		st := services.Remove(e, c.Target, "remove "+c.String())
 		st.Stage = stage + 2
+		st.Effects = append(st.Effects, actions.Effect{Verb: actions.Changes, Target: s.Target(), Detail: retiredOn{e}})
 		plan.Steps = append(plan.Steps, st)
 	}
 	if len(p.Holds) > 0 {
@@ -179,6 +180,26 @@ func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) 
 
 	DeclareWorkOn(env, s, plan.Steps)
 	return plan, nil
+}
+
+// retiredOn is the Detail of a step that removes a retired container from an engine.
+type retiredOn struct{ *docker.Engine }
+
+// checkRetiredEngines stops a run that could remove a colour from only some of its engines.
+func checkRetiredEngines(ctx context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
+	if !plan.Continues() { // a new plan has just read them
+		return actions.DoesNotApply
+	}
+
+	var t services.Tell
+	for _, e := range actions.DetailsOf[retiredOn](plan) {
+		ctx, cancel := context.WithTimeout(ctx, services.AnswerLimit)
+		if _, _, err := e.Ping(ctx); err != nil {
+			t.Unseen("engine/unread", actions.Block, e.Spec().Name, "cannot be read, so its containers stay: %v", err)
+		}
+		cancel()
+	}
+	return actions.FoundIfAny(t.Findings)
 }
 
 // stillLive checks that the live colour has not changed since planning, so that a colour is
