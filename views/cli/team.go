@@ -16,6 +16,9 @@ func (a *App) joinTeam() {
 	if a.TeamLedger != nil || a.Fleet == nil && a.peeked {
 		return
 	}
+	if a.Embedded != nil && a.Embedded.Team != nil {
+		return
+	}
 	f := a.Fleet
 	if f == nil {
 		f, a.peeked = a.peek(), true

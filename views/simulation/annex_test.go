@@ -44,7 +44,7 @@ func (w *world) changes(p *process, object string) {
 		w.fail("destroyed", "%v changed %s without a run", p, object)
 		return
 	}
-	if since := w.holds[object]; !since.IsZero() && since.Before(p.confirmed) && !p.overrides() {
+	if w.bound(p, object) {
 		w.fail("hold", "%v changed %s, which is on hold", p, object)
 	}
 	if !names(p.run.plans, object) {

@@ -30,7 +30,7 @@ func (w *world) reported(p *process) (restored string) {
 		}
 		w.holds[target] = time.Now()
 	}
-	if p.run == nil {
+	if p.run == nil || w.unjudged {
 		return ""
 	}
 	args, kind := p.run.first.args, p.run.kind

@@ -131,17 +131,21 @@ func (w *world) requested(p *process, server, request string) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.note("    %s: %s %.100s", filepath.Base(p.link), server, request)
+	if w.recordRequest(p, server, request); w.unjudged {
+		return
+	}
 	if slices.ContainsFunc(w.annexes, func(a annex) bool { return a.requested(p, server, request) }) {
 		return
 	}
 	object, covers := server, []string{server}
+	locks := strings.Contains(request, "ringside-lock")
 	if i := slices.Index(engines, server); i >= 0 {
 		w.suspects[server], w.restless = append(w.suspects[server], p), time.Now().Add(12*time.Second)
 		object, covers = "", append(covers, hosts[i])
 		if found := containerRequest.FindStringSubmatch(request); found != nil {
 			if c := w.container(server, found[1]); c != nil {
 				object, covers = c.ID, append(covers, c.ID)
+				locks = strings.HasPrefix(c.Name, "ringside-lock-")
 			}
 		}
 	}
@@ -155,11 +159,13 @@ func (w *world) requested(p *process, server, request string) {
 	binds := func(since time.Time) bool {
 		return !since.IsZero() && (since.Before(p.confirmed) || isHost && first && p.family() == "install" && w.booting[server].run() != p.run && time.Since(since) > queued && p.run.first == p)
 	}
-	if p.run != nil && (p.run.kind == "service.settle" || p.run.kind == "sandbox.extend") { // on an engine, they change only Ringside's own records
+	keepsRecords := p.run != nil && (p.run.kind == "service.settle" || p.run.kind == "sandbox.extend")
+	if locks || keepsRecords { // on an engine, they change only Ringside's own records
 		covers = nil
 	}
 	for _, held := range covers {
-		if binds(w.holds[held]) && !p.overrides() && !(isHost && w.swapped) {
+		forbidden := w.bound(p, held) || (binds(w.holds[held]) && !w.overridesHold(p, held))
+		if forbidden && !(isHost && w.swapped) {
 			w.fail("hold", "%v sent %s to %s, although %.12s is on hold", p, request, server, held)
 		}
 	}
@@ -258,6 +264,9 @@ func (w *world) list(engine string) (map[string]*thing, bool) {
 
 // look judges what has changed in the lab. Everything else is at rest.
 func (w *world) look() {
+	if w.unjudged {
+		return
+	}
 	for i, engine := range engines {
 		on := w.lab.BMC(hosts[i]).Running()
 		if on && (on != w.powered[hosts[i]] || time.Now().Before(w.restless) && w.lookAt(engine)) {

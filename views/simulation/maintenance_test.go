@@ -71,7 +71,7 @@ func startRolling(w *world) annex {
 		w.servers[fmt.Sprintf("10.0.0.%d:22", i+171)] = [2]string{"ssh:" + name, sshServer}
 		w.servers[recon] = [2]string{"node:" + name, recon}
 		w.inRack(func() {
-			w.rack.machines[name] = &machine{system: true, ssh: &sshd.Host{Name: name, Now: w.theirTime, Booted: time.Now(), Machine: rollingNode{b, r},
+			w.rack.machines[name] = &machine{system: true, ssh: &sshd.Host{Name: name, Asked: w.watchScripts(name), Now: w.theirTime, Booted: time.Now(), Machine: rollingNode{b, r},
 				Files: map[string]string{fleet.MarkerFile: "environment=verification host=" + name + "\n"}}}
 		})
 	}

@@ -23,6 +23,9 @@ import (
 
 var accounts = []string{"aoi", "ben"}
 
+// firstDay is later than the dates of real files.
+var firstDay = time.Date(2040, 3, 1, 9, 0, 0, 0, time.UTC)
+
 // outcome is what came of a sequence.
 type outcome struct {
 	broken []string // each begins with the name of an invariant
@@ -56,7 +59,7 @@ func watchForStall(events []string) (stop func()) {
 func play(t *testing.T, events []string) (o outcome) {
 	defer watchForStall(events)()
 	synctest.Test(t, func(*testing.T) {
-		time.Sleep(time.Until(time.Date(2040, 3, 1, 9, 0, 0, 0, time.UTC))) // later than the dates of real files
+		time.Sleep(time.Until(firstDay))
 		w := newWorld()
 		defer w.close()
 		w.pass(0)

@@ -45,12 +45,15 @@ type process struct {
 	output    strings.Builder
 	conns     []*conn
 	moments   int
+	prompts   int
 	struck    bool
 	buried    bool
 	code      int       // -1 if it was killed
 	plan      string    // all that it showed and recorded before it started
 	confirmed time.Time // zero if it has not asked
 	run       *run
+	steps     map[int]actions.StepRecord // those that it has announced, by index
+	committed time.Time                  // when it began an all-or-nothing group
 	session   string
 	ended     bool // it has recorded the end of its run
 	saved     bool // it has saved a log
@@ -81,7 +84,7 @@ func (w *world) start(account string, args []string, fault string, at int) *proc
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := &process{w: w, account: account, args: args, fault: fault, at: at, started: time.Now(), link: filepath.Join(w.dir, fmt.Sprint("p", len(w.processes))),
-		signals: make(chan os.Signal, 1), answer: make(chan struct{}), returned: make(chan struct{})}
+		steps: map[int]actions.StepRecord{}, signals: make(chan os.Signal, 1), answer: make(chan struct{}), returned: make(chan struct{})}
 	for _, other := range w.processes {
 		if !other.dead.Load() {
 			other.disturbed, p.disturbed = true, true
@@ -93,7 +96,7 @@ func (w *world) start(account string, args []string, fault string, at int) *proc
 		"RINGSIDE_CONFIG": filepath.Join(p.link, "ringside.yaml"), "RINGSIDE_SHARED": filepath.Join(p.link, "shared")}
 	go pprof.Do(context.Background(), pprof.Labels("process", p.link), func(ctx context.Context) {
 		w.labels.Store(goroutineLabels(), p)
-		code := command.Main(ctx, cli.Options{Args: slices.Concat(args, []string{"--reason", "simulation"}), In: p, Out: p, Err: p, Signals: p.signals,
+		code := command.Main(ctx, cli.Options{Args: withFlags(args, "--reason", "simulation"), In: p, Out: p, Err: p, Signals: p.signals,
 			Getenv: func(name string) string { return env[name] }, Extra: p.attach})
 		p.end(code)
 		close(p.returned)
@@ -101,11 +104,24 @@ func (w *world) start(account string, args []string, fault string, at int) *proc
 	return p
 }
 
+// withFlags adds flags to a command line, ahead of the words that it passes on.
+func withFlags(args []string, flags ...string) []string {
+	end := slices.Index(args, "--")
+	if end < 0 {
+		end = len(args)
+	}
+	return slices.Concat(args[:end], flags, args[end:])
+}
+
 // attach gives the command a terminal, and a ledger that can fail.
 func (p *process) attach(a *cli.App, _ func(*cli.App) *cobra.Command) *cobra.Command {
 	safe.OnPanic(func(where string, value any, stack []byte) { p.w.fail("crash", "%s: %v\n%s", where, value, stack) })
-	a.IsTerminal = func(stream any) bool { return stream != any(a.Out) }
+	stdout := a.Out // "exec" replaces it
+	a.IsTerminal = func(stream any) bool { return stream != any(stdout) }
 	a.SharedLedger = frailLedger{a.Ledger(), p}
+	if p.w.prepare != nil {
+		p.w.prepare(p, a)
+	}
 	return &cobra.Command{Use: "simulation", Hidden: true}
 }
 
@@ -138,7 +154,9 @@ func (p *process) Read(into []byte) (int, error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if p.dead.Load() {
+	p.prompts++
+	declines := w.unjudged && p.prompts > 1 // the table is about the old plan, not about a new one
+	if p.dead.Load() || declines {
 		return 0, io.EOF
 	}
 	p.plan, p.confirmed = p.output.String(), time.Now()
@@ -331,6 +349,7 @@ func (l frailLedger) Adopt(ctx context.Context, id string, by actions.Actor, a a
 }
 
 func (l frailLedger) Step(ctx context.Context, run string, steps ...actions.StepRecord) error {
+	l.p.noteSteps(steps)
 	return l.write(func() error { return l.Ledger.Step(ctx, run, steps...) }, nil)
 }
 

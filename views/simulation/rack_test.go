@@ -23,6 +23,7 @@ type rack struct {
 
 type machine struct {
 	ssh      *sshd.Host
+	served   func() // if set, it is called after each SSH session
 	system   bool   // its disk has one
 	netboots int    // so far
 	looping  bool   // its installer has started again by itself
@@ -35,14 +36,21 @@ func (w *world) unbox() {
 	for i, name := range hosts {
 		b, mac := w.lab.BMC(name), fmt.Sprintf("52:54:00:00:00:%02x", i+1)
 		list += name + " " + mac + " " + b.UUID() + "\n"
-		m := &machine{system: name[0] != 'n', ssh: &sshd.Host{Name: name, UUID: b.UUID(), Now: time.Now, Booted: time.Now(),
+		m := &machine{system: name[0] != 'n', ssh: &sshd.Host{Name: name, UUID: b.UUID(), Asked: w.watchScripts(name), Now: time.Now, Booted: time.Now(),
 			Files: map[string]string{fleet.MarkerFile: "environment=verification host=" + name + "\n"}}}
 		if w.rack.machines[name] = m; i >= len(engines) {
 			b.Unbox(func(int) []bmc.Moment { return w.netboot(m, name, mac, fmt.Sprint("10.0.0.", i+1)) })
 		}
 	}
 	var err error
-	w.sshd, err = sshd.Start(w.root, w.up, func(ctx context.Context, s sshd.Session) int { return w.rack.machines[s.Host].ssh.Serve(ctx, s) })
+	w.sshd, err = sshd.Start(w.root, w.up, func(ctx context.Context, s sshd.Session) int {
+		m := w.machine(s.Host)
+		code := m.ssh.Serve(ctx, s)
+		if m.served != nil {
+			m.served()
+		}
+		return code
+	})
 	must(err)
 	known, err := os.ReadFile(w.file("ssh-known-hosts"))
 	must(err)

@@ -79,7 +79,7 @@ type served struct {
 
 func serving(t *testing.T, annexed []string, test func(*served)) {
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2040, 3, 1, 9, 0, 0, 0, time.UTC)))
+		time.Sleep(time.Until(firstDay))
 		s := &served{t: t, world: newWorld(), pager: &pager{alerts: map[string]alertmanager.Alert{}, silences: map[string]alertmanager.Silence{}, paged: map[string]bool{}}}
 		defer s.close()
 		ln, err := s.net.listen("10.2.0.1:9093")

@@ -136,15 +136,19 @@ func shrink(t *testing.T, events []string, o outcome) ([]string, outcome) {
 	return events, o
 }
 
-// A new action has to join the simulation, or be listed as outside it.
-func TestEveryActionIsDrawn(t *testing.T) {
-	var registered []string
+func registeredActions(t *testing.T) (registered []string) {
 	command.Main(t.Context(), cli.Options{Args: []string{"--help"}, Out: io.Discard, Extra: func(a *cli.App, _ func(*cli.App) *cobra.Command) *cobra.Command {
 		for _, x := range a.Actions.All("") {
 			registered = append(registered, x.ID)
 		}
 		return &cobra.Command{Use: "simulation"}
 	}})
+	return registered
+}
+
+// A new action has to join the simulation, or be listed as outside it.
+func TestEveryActionIsDrawn(t *testing.T) {
+	registered := registeredActions(t)
 	known := slices.Clone(outside)
 	for key := range commands {
 		known = append(known, actionOf(key))

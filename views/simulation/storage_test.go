@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/bmc"
 	"ringside/backends/lab/sshd"
@@ -29,32 +30,34 @@ func init() {
 		"changes.preview":       "apply timeouts s1 s2 --dry-run",
 		"changes.apply":         "apply timeouts s1 s2",
 		"units.start":           "units start " + anyNode + "/swiftd",
-		"units.stop":            "units stop " + anyNode + "/swiftd",
+		"units.stop":            "units stop " + anyNode + "/swiftd{|| s2/swiftd}",
 		"units.restart":         "units restart " + anyNode + "/swiftd",
 		"units.reload":          "units reload " + anyNode + "/swiftd",
-		"storage:power.off":     "power off " + anyNode + "{|| s2}",
+		"storage:power.off":     "power off " + anyNode + "{|| s2| s2 --wave 1}",
 		"storage:power.force":   "power force " + anyNode,
 		"storage:power.on":      "power on " + anyNode,
 		"storage:power.restart": "power restart " + anyNode + "{| s2 --wave 1}",
 	}, theme{[]string{"storage:", "storage:", "storage:", "storage:power.off", "storage:power.off", "swift.", "hosts.", "changes.", "units."}, anyNode, "", []int{4, 8},
-		[]string{"{silent|slow} {s1|s2|ssh|node:s3}", "heal", "{cut|press} " + anyNode, "unlist-addresses", "new-disks {s1|s1 s2|s1 s2}", "clocks-jump", "wait {2s|20s}"}})
+		[]string{"{silent|slow} {s1|s2|ssh|node:s3}", "heal", "{cut|press} " + anyNode, "lose-disks {s5|s5 s6}", "unlist-addresses", "new-disks {s1|s1 s2|s1 s2}", "clocks-jump", "wait {2s|20s}"}})
 }
 
 // storage is a Swift cluster whose nodes have a BMC, sshd and a daemon.
 type storage struct {
-	w       *world
-	bmcs    *bmc.BMCs
-	cluster *swift.Cluster
-	proxy   string
-	unknown bool                 // the configuration does not say which host has which of the rings' addresses
-	down    map[string]time.Time // since when
-	cutter  map[string]*process  // who last asked for a node to go down
-	exposed map[string]string    // by node: another whose fate its cutter could know
-	files   map[string]map[string]string
+	w        *world
+	bmcs     *bmc.BMCs
+	cluster  *swift.Cluster
+	proxy    string
+	pulled   bool                 // the technician has taken a disk out
+	unknown  bool                 // the configuration does not say which host has which of the rings' addresses
+	down     map[string]time.Time // since when
+	cutter   map[string]*process  // who last asked for a node to go down
+	diskless map[string]bool
+	exposed  map[string][]string // by node: the others whose fate its cutter could know
+	files    map[string]map[string]string
 }
 
 func startStorage(w *world) annex {
-	s := &storage{w: w, down: map[string]time.Time{}, cutter: map[string]*process{}, exposed: map[string]string{}, files: map[string]map[string]string{}}
+	s := &storage{w: w, down: map[string]time.Time{}, cutter: map[string]*process{}, diskless: map[string]bool{}, exposed: map[string][]string{}, files: map[string]map[string]string{}}
 	must(os.MkdirAll(w.file("storage"), 0o700))
 	o := bmc.Options{Dir: w.file("storage"), Seed: 2, Now: w.theirTime, Changed: func(string) { w.wake() }}
 	for _, name := range nodes {
@@ -74,7 +77,7 @@ func startStorage(w *world) annex {
 		recon := s.cluster.Address(name) + ":6200"
 		w.servers[recon] = [2]string{"node:" + name, recon}
 		w.inRack(func() {
-			w.rack.machines[name] = &machine{system: true, ssh: &sshd.Host{Name: name, UUID: b.UUID(), Now: w.theirTime, Booted: booted, Started: booted, Changed: booted.Add(-time.Hour),
+			w.rack.machines[name] = &machine{system: true, served: func() { s.followDaemon(name) }, ssh: &sshd.Host{Name: name, UUID: b.UUID(), Asked: s.watchScripts(name), Now: w.theirTime, Booted: booted, Started: booted, Changed: booted.Add(-time.Hour),
 				Files: map[string]string{fleet.MarkerFile: "environment=verification host=" + name + "\n", "/etc/swiftd.conf": "[swiftd]\nworkers = 4\n"}}}
 		})
 	}
@@ -115,6 +118,12 @@ func (s *storage) accident(verb, object string) bool {
 	case "unlist-addresses":
 		s.unknown = true
 		s.w.configure()
+	case "lose-disks":
+		for node := range strings.FieldsSeq(object) {
+			s.diskless[node] = true
+			s.cluster.Unmount(node, "d1")
+			s.cluster.Unmount(node, "d2")
+		}
 	case "new-disks":
 		for node := range strings.FieldsSeq(object) {
 			s.cluster.Empty(node, "d2")
@@ -139,34 +148,98 @@ func (s *storage) requested(p *process, server, request string) bool {
 		delete(s.cutter, server)
 		return true
 	}
-	s.cutter[server], s.exposed[server] = p, ""
-	for _, other := range nodes {
-		since, q := s.down[other], s.cutter[other]
-		if other != server && s.down[server].IsZero() && (!since.IsZero() && since.Before(p.started) || !since.IsZero() && since.Before(p.confirmed) && p.fault == "hesitate" || q != nil && !q.dead.Load() && !q.confirmed.After(p.confirmed)) {
-			s.exposed[server] = other
+	s.noteCut(p, server)
+	return true
+}
+
+// watchScripts judges what runs ask of a node over SSH. The sender is the one that is in a step there.
+func (s *storage) watchScripts(node string) func(string, []string) {
+	w, record := s.w, s.w.watchScripts(node)
+	return func(script string, args []string) {
+		record(script, args)
+		previews := strings.Contains(strings.Join(args, " "), "# preview ")
+		if slices.Contains(readingScripts, script) || previews {
+			return
+		}
+
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for _, p := range w.processes {
+			atWork := slices.ContainsFunc(p.runningSteps(), func(step actions.StepRecord) bool { return step.Target.Name == node })
+			if w.unjudged || p.dead.Load() || p.run == nil || !atWork {
+				continue
+			}
+
+			w.changes(p, node)
+			switch p.run.kind {
+			case "units.stop":
+				s.noteCut(p, node)
+			case "units.restart": // too brief for the judge to see
+				s.noteCut(p, node)
+				s.judgeCut(node)
+				delete(s.cutter, node)
+			}
 		}
 	}
-	return true
+}
+
+// followDaemon makes a node's servers answer only while its daemon runs.
+func (s *storage) followDaemon(node string) {
+	if s.w.machine(node).ssh.DaemonRuns() {
+		must(s.cluster.Go(node))
+	} else {
+		s.cluster.Stop(node)
+	}
+}
+
+// noteCut notes that a process has asked for a node to go down, and of which others it had to know.
+func (s *storage) noteCut(p *process, node string) {
+	s.cutter[node], s.exposed[node] = p, nil
+	if !s.down[node].IsZero() {
+		return
+	}
+
+	for _, other := range nodes {
+		since, q := s.down[other], s.cutter[other]
+		wasDown := !since.IsZero() && since.Before(p.waveBegan())
+		wasGoingDown := q != nil && !q.dead.Load() && !q.confirmed.After(p.confirmed)
+		if other != node && (wasDown || wasGoingDown) {
+			s.exposed[node] = append(s.exposed[node], other)
+		}
+	}
+}
+
+// judgeCut fails unless the plan warned of the very loss that a node's absence causes. A warning
+// about the quorum does not cover unreadable data.
+func (s *storage) judgeCut(node string) {
+	p := s.cutter[node]
+	others := slices.DeleteFunc(slices.Clone(s.exposed[node]), func(other string) bool { return s.down[other].IsZero() })
+
+	loss, harms := map[int]string{1: "below primary quorum|unreadable", 2: "unreadable"}[len(others)] // with more, it was unreadable before
+	blind := (s.unknown || s.w.troubled) && strings.Contains(p.run.plans, "objects: not checked")
+	if harms && !blind && !p.run.warned(`\bobjects\b.*(`+loss+`)`) {
+		s.w.fail("quorum", "%v took %s down together with %s, and gave no warning that says %q", p, node, others, loss)
+	}
 }
 
 func (s *storage) look() {
 	w := s.w
 	s.replaceDisk()
 	for _, name := range nodes {
-		switch running := s.bmcs.Host(name).Running(); {
-		case running:
+		switch serves := s.bmcs.Host(name).Running() && w.machine(name).ssh.DaemonRuns() && !s.diskless[name]; {
+		case serves:
 			delete(s.down, name)
 		case s.down[name].IsZero():
 			s.down[name] = time.Now()
 		}
-		all, p := w.touches[name], s.cutter[name]
-		if other := s.exposed[name]; p != nil && all[len(all)-1] == p && !s.down[name].IsZero() && !s.down[other].IsZero() && !p.overrides() && !p.warned(`\bobjects\b`) && !strings.Contains(p.plan, "not checked") {
-			w.fail("quorum", "%v took %s down together with %s, and did not warn of it", p, name, other)
+
+		if all, p := w.touches[name], s.cutter[name]; p != nil && all[len(all)-1] == p && !s.down[name].IsZero() {
+			s.judgeCut(name)
 		}
+
 		files := maps.Clone(w.machine(name).ssh.Files)
 		if was := s.files[name]; was != nil && !maps.Equal(was, files) && !slices.ContainsFunc(w.processes, func(p *process) bool {
-			since := w.holds[name]
-			return p.run != nil && p.family() != "power" && names(p.run.plans, name) && (since.IsZero() || since.After(p.confirmed) || p.overrides())
+			return p.run != nil && p.family() != "power" && names(p.run.plans, name) && !w.bound(p, name)
 		}) {
 			w.fail("hold", "files on %s changed, although no run was allowed to touch it", name)
 		}
@@ -183,9 +256,14 @@ func (s *storage) replaceDisk() {
 		switch waited := time.Since(p.confirmed); {
 		case waited > 10*time.Minute:
 			p.signal(os.Interrupt)
-		case waited > 2*time.Minute:
+		case waited > 80*time.Second:
+			s.cluster.Backfill("s4", "d1")
+		case waited > 40*time.Second && s.pulled:
+			s.pulled = false
 			s.cluster.Mount("s4", "d1")
-		case waited > time.Minute:
+			s.cluster.Empty("s4", "d1")
+		case waited > 20*time.Second && waited <= 40*time.Second:
+			s.pulled = true
 			s.cluster.Unmount("s4", "d1")
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
 	"ringside/backends/lab/sshd"
+	"ringside/views/cli"
 )
 
 const (
@@ -53,12 +54,18 @@ type world struct {
 	secrets   []string
 	labels    sync.Map // the processes, by the labels of their goroutines
 
+	// The table of gaps sets these before its commands start.
+	production bool
+	unjudged   bool                     // the judge of sequences does not look at the engines
+	prepare    func(*process, *cli.App) // adjusts each command; may be nil
+
 	mu        sync.Mutex // guards the rest, and the processes; never held while time passes
 	processes []*process
 	trouble   map[string]string // by server: silent or slow
 	troubled  bool              // a server has been silent or slow
 	swapped   bool              // the configuration has the BMC addresses of n1 and old the wrong way round
 	untagged  map[string]time.Time
+	record    []request
 	judge
 
 	verdict sync.Mutex
@@ -156,7 +163,11 @@ func (w *world) configure() {
 		s := a.settings()
 		more = settings{more.credentials + s.credentials, more.hosts + s.hosts, more.sandboxes + s.sandboxes, more.services + s.services, more.sections + s.sections}
 	}
-	fmt.Fprintf(&b, "environment: verification\ncredentials:\n  bmc: {username: %s, password: {file: bmc.password}}\n%shosts:\n%s", bmc.Username, more.credentials, more.hosts)
+	environment := "verification"
+	if w.production {
+		environment = "production"
+	}
+	fmt.Fprintf(&b, "environment: %s\ncredentials:\n  bmc: {username: %s, password: {file: bmc.password}}\n%shosts:\n%s", environment, bmc.Username, more.credentials, more.hosts)
 	for i, name := range hosts {
 		at, more := i+1, ""
 		if other := map[string]string{"n1": "old", "old": "n1"}[name]; w.swapped && other != "" {
@@ -197,8 +208,10 @@ sandboxes:
 		fmt.Fprintf(&b, "      - {name: %s, url: %q, haproxy: {socket: %q, map: %q, file: %s, key: %s, blue: %s, green: %s}}\n", t.Name, t.URL, h.Socket, h.Map, filepath.Base(h.File), h.Key, h.Blue, h.Green)
 	}
 	w.write("ringside.yaml", b.String()+more.services+more.sections)
-	_, err := fleet.Load(context.Background(), w.file("ringside.yaml"))
-	must(err)
+	if !w.unjudged && len(w.processes)+len(w.annexes) > 0 { // a sequence would not notice that all its commands fail
+		_, err := fleet.Load(context.Background(), w.file("ringside.yaml"))
+		must(err)
+	}
 }
 
 // route returns the name of the server at an address, and where it listens.

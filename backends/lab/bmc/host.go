@@ -15,7 +15,7 @@ import (
 type BMC struct {
 	bmcs    *BMCs
 	spec    Spec
-	guid    [16]byte
+	guid    atomic.Pointer[[16]byte]
 	chassis *chassis
 	wrong   trouble
 	count   counters
@@ -39,9 +39,16 @@ func newBMC(s *BMCs, spec Spec) *BMC {
 		spec.Sessions = 4
 	}
 	h := sha256.Sum256(fmt.Appendf(nil, "%d\x00%s", s.opts.Seed, spec.Name))
-	b := &BMC{bmcs: s, spec: spec, guid: [16]byte(h[:16])}
+	b := &BMC{bmcs: s, spec: spec}
+	b.guid.Store((*[16]byte)(h[:16]))
 	b.chassis = newChassis(s, &b.spec, binary.LittleEndian.Uint64(h[16:]), &b.wrong)
 	return b
+}
+
+// ReplaceMachine puts another machine behind the BMC, with a UUID and serial numbers of its own.
+func (b *BMC) ReplaceMachine() {
+	h := sha256.Sum256(b.guid.Load()[:])
+	b.guid.Store((*[16]byte)(h[:16]))
 }
 
 // Name returns the host's name in the fleet.

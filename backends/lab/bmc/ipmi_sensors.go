@@ -90,7 +90,7 @@ func sensorHysteresis(_ *BMC, data []byte) ([]byte, types.CompletionCode) {
 
 // systemGUID implements section 22.14. RAKP message 2 carries the same GUID.
 func systemGUID(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
-	return b.guid[:], types.CodeOK
+	return b.guid.Load()[:], types.CodeOK
 }
 
 // coldReset implements section 20.2. It restarts the BMC but not the host.

@@ -45,6 +45,8 @@ func (b *BMC) model() *model {
 }
 
 // serial returns a serial number for the given kind of part.
-func (b *BMC) serial(kind string) string { return fmt.Sprintf("%s%X", kind, b.guid[:5]) }
+func (b *BMC) serial(kind string) string { return fmt.Sprintf("%s%X", kind, b.guid.Load()[:5]) }
 
-func (b *BMC) assetTag() string { return fmt.Sprintf("DC-%05d", int(b.guid[6])<<8|int(b.guid[7])) }
+func (b *BMC) assetTag() string {
+	return fmt.Sprintf("DC-%05d", int(b.guid.Load()[6])<<8|int(b.guid.Load()[7]))
+}

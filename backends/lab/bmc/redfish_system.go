@@ -24,7 +24,8 @@ func (q *request) root() {
 
 // UUID returns the UUID of the host.
 func (b *BMC) UUID() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b.guid[0:4], b.guid[4:6], b.guid[6:8], b.guid[8:10], b.guid[10:16])
+	guid := b.guid.Load()
+	return fmt.Sprintf("%x-%x-%x-%x-%x", guid[0:4], guid[4:6], guid[6:8], guid[8:10], guid[10:16])
 }
 
 func (q *request) systems() {

@@ -31,6 +31,9 @@ type Host struct {
 	Now               func() time.Time
 	Machine           Machine // nil if the host never reboots
 
+	// Asked, if set, is called with the name and the arguments of each script, before it runs.
+	Asked func(script string, args []string)
+
 	mu      sync.Mutex
 	boot    int // how often it has booted
 	jobs    map[string]job
@@ -61,6 +64,9 @@ func (h *Host) Serve(_ context.Context, s Session) int {
 		args, rest = append(args, strings.ReplaceAll(m[1], `'\''`, "'")), rest[len(m[0]):]
 	}
 	input, _ := io.ReadAll(in)
+	if h.Asked != nil {
+		h.Asked(strings.TrimPrefix(name, "ringside-"), args)
+	}
 	boots := h.boots()
 	h.mu.Lock()
 	h.follow(boots)

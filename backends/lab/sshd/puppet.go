@@ -72,6 +72,13 @@ func (h *Host) revert() string {
 	return "ringside:" + confFile + "\nringside:" + sysctlFile + "\n"
 }
 
+// DaemonRuns reports whether the host's daemon is running.
+func (h *Host) DaemonRuns() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.Started.IsZero()
+}
+
 // StopDaemon stops the host's daemon, as an operator would.
 func (h *Host) StopDaemon() {
 	h.mu.Lock()

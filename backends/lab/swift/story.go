@@ -109,6 +109,16 @@ func (c *Cluster) Fill(node, disk string, on bool) {
 	c.change(func() { d.full = on })
 }
 
+// Backfill gives a disk as much data as the fullest of its node, as replication would.
+func (c *Cluster) Backfill(node, disk string) {
+	d := c.must(node).disk(disk)
+	c.change(func() {
+		for _, other := range d.node.disks {
+			d.filled = max(d.filled, other.filled)
+		}
+	})
+}
+
 // Empty replaces a disk with an empty one that fills slowly.
 func (c *Cluster) Empty(node, disk string) {
 	d := c.must(node).disk(disk)
