@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/fleet"
 )
 
 // This file says which holds a command has to heed, and from when it has to know of a loss.
@@ -85,7 +86,10 @@ func (w *world) bound(p *process, object string) bool {
 	return !since.IsZero() && since.Before(p.lastChance()) && !w.overridesHold(p, object)
 }
 
-var holdFinding = regexp.MustCompile(`block: .*on hold.*`)
+var (
+	holdFinding = regexp.MustCompile(`block: .*on hold.*`)
+	foldedNames = regexp.MustCompile(`[\w/-]+\[[\d,-]+\][\w/-]*`)
+)
 
 // overridesHold reports whether a command has an override, and showed the hold on this very object.
 func (w *world) overridesHold(p *process, object string) bool {
@@ -97,5 +101,10 @@ func (w *world) overridesHold(p *process, object string) bool {
 	}
 
 	shown := strings.Join(holdFinding.FindAllString(p.plan, -1), "\n")
+	for _, folded := range foldedNames.FindAllString(shown, -1) {
+		each, err := fleet.Expand(folded)
+		must(err)
+		shown += " " + strings.Join(each, " ")
+	}
 	return p.overrides() && slices.ContainsFunc(aliases, func(name string) bool { return names(shown, name) })
 }

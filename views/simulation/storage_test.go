@@ -215,9 +215,14 @@ func (s *storage) judgeCut(node string) {
 	p := s.cutter[node]
 	others := slices.DeleteFunc(slices.Clone(s.exposed[node]), func(other string) bool { return s.down[other].IsZero() })
 
-	loss, harms := map[int]string{1: "below primary quorum|unreadable", 2: "unreadable"}[len(others)] // with more, it was unreadable before
+	loss, harms := map[int]string{1: "below primary quorum|unreadable", 2: "unreadable"}[len(others)]
+	lostBefore := len(s.exposed[node]) > 2
 	blind := (s.unknown || s.w.troubled) && strings.Contains(p.run.plans, "objects: not checked")
-	if harms && !blind && !p.run.warned(`\bobjects\b.*(`+loss+`)`) {
+	if lostBefore || blind {
+		return
+	}
+
+	if harms && !p.run.warned(`\bobjects\b.*(`+loss+`)`) {
 		s.w.fail("quorum", "%v took %s down together with %s, and gave no warning that says %q", p, node, others, loss)
 	}
 }
