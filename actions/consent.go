@@ -141,6 +141,11 @@ func (p *Plan) Consent(now time.Time) Consent {
 			c.Unchecked = append(c.Unchecked, strings.TrimPrefix(f.Subject+": ", ": ")+f.Text)
 		}
 	}
+	for _, s := range p.Steps {
+		if s.Unchecked != "" && !p.Undo {
+			c.Unchecked = append(c.Unchecked, s.Unchecked)
+		}
+	}
 	for _, check := range p.Checks {
 		if topic := check.Topic(); !doubted[topic] && !slices.Contains(c.Checked, topic) {
 			c.Checked = append(c.Checked, topic)

@@ -159,6 +159,10 @@ func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
 	p.weigh(p.Findings)
 	p.Findings, p.Checks = append(p.Findings, findings...), checks
 
+	if HasFinding(p.Findings, "hold/held") { // two guards look for holds, and one has found some
+		p.Checks = slices.DeleteFunc(p.Checks, func(c Check) bool { return strings.HasPrefix(c.ID, "hold/") })
+	}
+
 	for _, g := range r.guards {
 		if g.Last {
 			p.Findings = append(p.Findings, r.askOne(ctx, env, g, p).Findings...)

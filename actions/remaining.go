@@ -38,6 +38,8 @@ func (p *Plan) PhaseOf(i int) Phase {
 	was, step := p.Recorded[i], p.Steps[i]
 	finished := was.Status == Succeeded || was.Status == Sent
 	switch {
+	case was.Notes[NoteTakenOver] != nil:
+		return Aside
 	case p.Undo && was.Ran():
 		return Ahead
 	case p.Undo && was.Status == RolledBack:

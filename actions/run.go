@@ -127,12 +127,13 @@ type Notes map[string][]string
 
 // Keys of Notes. They are stored, so they never change.
 const (
-	NoteExitCode = "exit-code" // of a command that failed
-	NoteStarted  = "started"   // units that run despite a hold
-	NoteOwed     = "owed"      // units that still use their old configuration
-	NoteDown     = "down"      // units that a rollback found stopped
-	NotePaused   = "paused"    // what had changed when the run paused before the step
-	NoteUnsure   = "unsure"    // the step was not repeated, since it may have worked
+	NoteExitCode  = "exit-code"  // of a command that failed
+	NoteStarted   = "started"    // units that run despite a hold
+	NoteOwed      = "owed"       // units that still use their old configuration
+	NoteDown      = "down"       // units that a rollback found stopped
+	NoteTakenOver = "taken-over" // why the step's target is no longer the run's
+	NotePaused    = "paused"     // what had changed when the run paused before the step
+	NoteUnsure    = "unsure"     // the step was not repeated, since it may have worked
 )
 
 // Why returns the step's error without its name.

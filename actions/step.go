@@ -67,6 +67,9 @@ type Step struct {
 	// and is not simply the opposite of Done. If nil, Done is negated.
 	Undone func(context.Context) (bool, error)
 
+	// Unchecked says what the step should check, but cannot in this set-up. It goes into the verdict.
+	Unchecked string
+
 	// Effects say what Do does, and UndoEffects what Undo does. Guards judge a plan by them. Unless
 	// it only Looks, a step also counts as a change to its target.
 	Effects, UndoEffects []Effect

@@ -158,29 +158,43 @@ func (e Effect) standing() standing {
 	return changed
 }
 
-// describeUsers says where users are, for each service whose switches all took effect.
+// describeUsers says where the users of each service are, as far as its switches agree.
 func (r *RunRecord) describeUsers() (lines []string) {
-	arrived := []standing{changed, unchanged}
-	if r.Back {
-		arrived = []standing{rolledBack}
+	type move struct {
+		to           string
+		incomplete   bool // a switch has not taken effect
+		mayHaveMoved bool // a switch or a share may be in effect
 	}
+	moves := map[string]move{}
 
-	sentTo, incomplete := map[string]string{}, map[string]bool{}
 	for _, i := range r.Order() {
-		for _, e := range r.Steps[i].Effects {
-			if e.Verb != SendsUsers || e.Identity == "" {
+		s := r.Steps[i]
+		now := r.standingAfter(s)
+		arrived := now == changed || now == unchanged
+		if r.Back {
+			arrived = now == rolledBack
+		}
+
+		for _, e := range s.Effects {
+			if e.Verb != SendsUsers {
 				continue
 			}
-			sentTo[e.Target.Name] = e.Identity
-			if !slices.Contains(arrived, r.standingAfter(r.Steps[i])) {
-				incomplete[e.Target.Name] = true
+			m := moves[e.Target.Name]
+			m.mayHaveMoved = m.mayHaveMoved || r.Back || now != notStarted
+			if e.Identity != "" {
+				m.to, m.incomplete = e.Identity, m.incomplete || !arrived
 			}
+			moves[e.Target.Name] = m
 		}
 	}
 
-	for _, service := range slices.Sorted(maps.Keys(sentTo)) {
-		if !incomplete[service] {
-			lines = append(lines, fmt.Sprintf("Users of %s are on %s.", service, sentTo[service]))
+	for _, service := range slices.Sorted(maps.Keys(moves)) {
+		switch m := moves[service]; {
+		case m.to == "": // it has no users
+		case !m.incomplete:
+			lines = append(lines, fmt.Sprintf("Users of %s are on %s.", service, m.to))
+		case !m.mayHaveMoved:
+			lines = append(lines, fmt.Sprintf("Users of %s were not moved.", service))
 		}
 	}
 	return lines

@@ -34,6 +34,9 @@ func TestVerdict(t *testing.T) {
 		"Done: web. Users of web are on green 2.": {
 			Targets: []fleet.Target{web}, Steps: steps{switching("a", actions.Succeeded, ""), switching("b", actions.Skipped, "")},
 		},
+		"Not started: web. Users of web were not moved.": {
+			Targets: []fleet.Target{web}, Steps: steps{switching("a", actions.NotStarted, "")},
+		},
 		"Done: web. Left out: web/b.": {
 			Targets: []fleet.Target{web}, Steps: steps{switching("a", actions.Succeeded, ""), switching("b", actions.Skipped, "it does not answer")},
 		},

@@ -14,7 +14,7 @@ import (
 // commandEffects is what a shell command is seen to do.
 type commandEffects struct {
 	reboots, powersOff bool
-	stops              []string // units
+	stops, restarts    []string // units
 	unknown            bool     // it does more than that
 }
 
@@ -39,6 +39,14 @@ func readCommand(command string) (c commandEffects) {
 		}
 	}
 	return c
+}
+
+func (c *commandEffects) add(more commandEffects) {
+	c.reboots = c.reboots || more.reboots
+	c.powersOff = c.powersOff || more.powersOff
+	c.unknown = c.unknown || more.unknown
+	c.stops = append(c.stops, more.stops...)
+	c.restarts = append(c.restarts, more.restarts...)
 }
 
 // wrappers come before the name of the program that does the work.
@@ -69,8 +77,7 @@ func (c *commandEffects) readSimpleCommand(words []string) {
 	}
 
 	if isShell := program == "sh" || program == "bash"; isShell && has("-c") && len(operands) > 0 {
-		inner := readCommand(operands[0])
-		*c = commandEffects{c.reboots || inner.reboots, c.powersOff || inner.powersOff, append(c.stops, inner.stops...), c.unknown || inner.unknown}
+		c.add(readCommand(operands[0]))
 		return
 	}
 	if (program == "systemctl" || program == "init") && len(operands) > 0 {
@@ -90,6 +97,8 @@ func (c *commandEffects) readSimpleCommand(words []string) {
 		c.powersOff = true
 	case program == "systemctl stop", disables && has("--now"):
 		c.stops = append(c.stops, operands...)
+	case program == "systemctl restart":
+		c.restarts = append(c.restarts, operands...)
 	case program == "service" && len(operands) == 2 && operands[1] == "stop":
 		c.stops = append(c.stops, operands[0])
 	default:
@@ -115,13 +124,23 @@ func (c commandEffects) effectsOn(host fleet.Target, listed []fleet.Unit) (effec
 	}
 
 	unknown := c.unknown
-	for _, name := range c.stops {
+	takeDown := func(name string, manner actions.Manner) {
 		if !MayCarryOthers(listed, name) {
 			unknown = true
-			continue
+			return
 		}
 		unit := fleet.Target{Kind: fleet.KindUnit, Scope: host.Name, Name: strings.TrimSuffix(name, ".service"), Site: host.Site, Environment: host.Environment}
-		effects = append(effects, actions.Effect{Verb: actions.TakesDown, Target: unit, Unproven: true, DespiteHold: true})
+		effects = append(effects, actions.Effect{Verb: actions.TakesDown, Target: unit, Manner: manner, Unproven: true, DespiteHold: true})
+	}
+	for _, name := range c.stops {
+		takeDown(name, "")
+	}
+	for _, name := range c.restarts {
+		if impact.IsEngineUnit(name) { // it takes its containers along; other daemons are back in a moment
+			takeDown(name, actions.ByRestart)
+		} else {
+			unknown = true
+		}
 	}
 
 	if unknown {

@@ -25,6 +25,7 @@ func TestEffectsOfCommands(t *testing.T) {
 		"systemctl stop store.service 2>/dev/null": "takes down h1/store",
 		"systemctl stop 'swift-*' docker":          "takes down h1/swift-*, takes down h1/docker",
 		"systemctl disable --now store":            "takes down h1/store",
+		"systemctl restart docker store":           "takes down h1/docker restart, " + unknown,
 		"service swift-object stop":                "takes down h1/swift-object",
 
 		"systemctl stop cron":             unknown,

@@ -76,6 +76,8 @@ func Outcomes(rec actions.RunRecord) []Outcome {
 			o.State = Waiting
 		case s.Acted:
 			o.State = Unknown
+		case s.Status == actions.Pending && o.Error == "":
+			o.Error = "not started yet: resume the run"
 		}
 		out[i] = o
 	}

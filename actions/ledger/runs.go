@@ -121,11 +121,16 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 
 // Step atomically records the state of steps and returns once it is on disk.
 func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepRecord) error {
+	var lost error
 	err := l.change(ctx, func(tx *sql.Tx) error {
-		if err := l.own(ctx, tx, run); err != nil {
-			return err
+		if lost = l.own(ctx, tx, run); lost != nil && !l.gaveWay(ctx, tx, run) {
+			return lost
 		}
+
 		for _, s := range steps {
+			if lost != nil && s.Status == actions.Running { // it may only say how its steps ended
+				continue
+			}
 			args := append(changing(s), run, s.Index)
 			res, err := tx.ExecContext(ctx, `UPDATE steps SET status = ?, error = ?, started = ?, ended = ?, output = ?,
 				done = ?, total = ?, unit = ?, undoing = ?, acted = ?, saw = ?, notes = ? WHERE run = ? AND idx = ?`, args...)
@@ -140,7 +145,7 @@ func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepReco
 		}
 		return nil
 	})
-	return l.wrap("record a step of run "+run, err)
+	return l.wrap("record a step of run "+run, cmp.Or(err, lost))
 }
 
 // SaveLog stores the tail of a log that a step is about to remove, and returns once it is on
@@ -195,6 +200,14 @@ func (l *Ledger) own(ctx context.Context, tx *sql.Tx, run string) error {
 	var why string // recorded by lock, unless the run has since been adopted
 	_ = tx.QueryRowContext(ctx, "SELECT error FROM runs WHERE id = ? AND session = ''", run).Scan(&why)
 	return actions.TakenOver(cmp.Or(why, fmt.Sprintf("run %s does not belong to this process, or was taken over by another", run)))
+}
+
+// gaveWay reports whether this process's run has lost a lock, and nobody has adopted it since.
+func (l *Ledger) gaveWay(ctx context.Context, tx *sql.Tx, run string) bool {
+	session, _ := l.owned.Load(run)
+	var actor actions.Actor
+	err := tx.QueryRowContext(ctx, "SELECT actor FROM runs WHERE id = ? AND session = ''", run).Scan(into(&actor))
+	return err == nil && session == actor.Session
 }
 
 // lock locks a run's targets. It takes over locks whose process is dead or has been

@@ -59,6 +59,12 @@ func TestAPowerCutTakesOver(t *testing.T) {
 		if locks, err := r.env.Ledger.Locks(t.Context()); err != nil || len(locks) > 0 {
 			t.Errorf("locks are left: %v, %v", locks, err)
 		}
+
+		r.bmcs["sw003"].never = false
+		id, err = r.Resume(t.Context(), id, confirmed)
+		if rest := r.ended(t, id, err); rest.Status != actions.Succeeded || r.powers() != "1 off, 2 on" {
+			t.Errorf("the resume is %s (%s) with %s, want it done without sw001", rest.Status, rest.Error, r.powers())
+		}
 	})
 }
 

@@ -11,8 +11,9 @@ import (
 // finish sets the status of steps that never started and records the outcome.
 func (x *run) finish(todo int) {
 	x.mu.Lock()
+	ceded := x.cedeTakenSteps()
 	end := x.outcome(todo)
-	rest := x.deferredSteps()
+	rest := append(x.deferredSteps(), ceded...)
 	if x.pausedFor != nil {
 		rest = append(rest, x.notePause())
 	}
@@ -31,6 +32,8 @@ func (x *run) finish(todo int) {
 		switch s.Status = actions.NotStarted; {
 		case end.status == actions.Cancelled:
 			s.Status, why = actions.Cancelled, "not started: the run was cancelled"
+		case x.gaveWay():
+			why = "not started: another run took over"
 		case x.undo:
 			why = "not started: the run was rolled back"
 		}
@@ -94,6 +97,9 @@ func (x *run) outcome(todo int) ending {
 		end.status, end.message = actions.Failed, "not started: "+x.refused.Error()
 	case x.gaveWay():
 		end.status, end.message = actions.Failed, "stopped: "+x.takenOver().Error()
+		if count.NotStarted > 0 && x.plan.Waves {
+			end.message += ". Resume the run for its other targets."
+		}
 	case errors.As(x.broken, new(actions.TakenOver)):
 		end.status, end.message = actions.Failed, "stopped: "+x.broken.Error()
 	case errors.Is(x.broken, actions.ErrNoTeam):

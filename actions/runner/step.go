@@ -16,6 +16,10 @@ const nothingToUndo = "nothing to undo"
 // step runs or undoes one step and reports whether the lane may continue.
 func (x *run) step(i int) bool {
 	s := x.plan.Steps[i]
+	if why := x.rec.Steps[i].Notes[actions.NoteTakenOver]; len(why) > 0 {
+		return x.result(i, actions.Skipped, errors.New(why[0]))
+	}
+
 	// A step that paces itself asks for admission at its turn.
 	expected := x.phaseOf(i) == actions.Ahead
 	if expected && !x.plan.Waiting && !x.admitStep(i) {

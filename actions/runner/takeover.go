@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
@@ -137,4 +138,22 @@ func (x *run) ownsGroup(group string) bool {
 		}
 	}
 	return true
+}
+
+// cedeTakenSteps marks the steps whose targets were taken over, so that neither a resume nor a
+// rollback returns to them. Only where targets are independent can the rest do without them. The
+// caller must hold mu.
+func (x *run) cedeTakenSteps() (ceded []actions.StepRecord) {
+	if !x.plan.Waves {
+		return nil
+	}
+	for i := range x.rec.Steps {
+		if why := context.Cause(x.ownershipOf(i).ctx); why != nil {
+			s := &x.rec.Steps[i]
+			s.Status, s.Saw, s.Error = actions.Skipped, "", sanitize.Line(why.Error())
+			s.Notes = actions.Notes{actions.NoteTakenOver: {s.Error}}
+			ceded = append(ceded, *s)
+		}
+	}
+	return ceded
 }

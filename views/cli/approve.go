@@ -36,6 +36,8 @@ type planRow struct {
 	Advice adviceList `json:"advice"`
 
 	Accepted bool `json:"accepted"` // a warning that was accepted earlier in the run
+
+	earlier actions.Status // of a step that a resumed run is past
 }
 
 var planColumns = []Column[planRow]{
@@ -45,6 +47,9 @@ var planColumns = []Column[planRow]{
 			return Cell{"ok", GoodStyle}
 		case r.Answer == notChecked:
 			return Cell{r.Level + " ?", map[string]kit.Style{"block": BadStyle, "warn": WarnStyle, "note": DimStyle}[r.Level]}
+		}
+		if r.earlier != "" {
+			return Cell{"past", DimStyle}
 		}
 		switch r.Level {
 		case "block":
@@ -101,6 +106,8 @@ func planRows(j Job) []planRow {
 		r := planRow{Type: "step", Kind: p.Kind, Key: cmp.Or(s.Key, p.Kind), Stage: s.Stage, Target: s.Target.String(), Engine: s.Target.Engine(), Text: s.Name, Confirm: asks(p.Confirm)}
 		if j.Undo {
 			r.Text = "undo: " + s.Name
+		} else if p.PhaseOf(i) != actions.Ahead {
+			r.earlier = p.Recorded[i].Status
 		}
 		if s.Undo == nil {
 			r.Final = s.Final
@@ -137,7 +144,7 @@ func foldWaves(p *actions.Plan, rows []planRow) []planRow {
 			out = append(out, r)
 			continue
 		}
-		same := fmt.Sprint(r.Stage, r.Key)
+		same := fmt.Sprint(r.Stage, r.Key, r.earlier)
 		i, known := at[same]
 		if !known {
 			i = len(out)
@@ -220,7 +227,9 @@ func (a *App) present(j Job) {
 		case !strings.Contains(r.Text, r.Target): // a collapsed wave
 			what = r.Target + ": " + r.Text
 		}
-		if r.Final != "" {
+		if r.earlier != "" {
+			what += " (earlier: " + string(r.earlier) + ")"
+		} else if r.Final != "" {
 			what += " (cannot be undone: " + r.Final + ")"
 		}
 		fmt.Fprintf(a.Err, "  %s %s\n", sign, what)

@@ -34,6 +34,7 @@ func (v *verifying) step() actions.Step {
 	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute}, v.watch)
 	if st.Together = together; len(v.p.Blind) > 0 {
 		st.Name += " (" + unchecked + ")"
+		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")
 	}
 	return st
 }
