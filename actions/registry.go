@@ -85,10 +85,15 @@ func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fle
 func (r *Registry) Rebuild(ctx context.Context, env *Env, run RunRecord, undo bool) (*Plan, error) {
 	ctx = r.fresh(ctx, env)
 	p, err := r.rebuildSteps(ctx, env, run, undo)
-	if err == nil {
-		r.check(ctx, env, p)
+	if err != nil {
+		return nil, err
 	}
-	return p, err
+
+	if !undo {
+		p.showRepeats(ctx)
+	}
+	r.check(ctx, env, p)
+	return p, nil
 }
 
 func (r *Registry) rebuildSteps(ctx context.Context, env *Env, run RunRecord, undo bool) (*Plan, error) {

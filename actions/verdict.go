@@ -164,6 +164,7 @@ func (r *RunRecord) describeUsers() (lines []string) {
 		to           string
 		incomplete   bool // a switch has not taken effect
 		mayHaveMoved bool // a switch or a share may be in effect
+		undone       bool // one was rolled back automatically
 	}
 	moves := map[string]move{}
 
@@ -180,7 +181,8 @@ func (r *RunRecord) describeUsers() (lines []string) {
 				continue
 			}
 			m := moves[e.Target.Name]
-			m.mayHaveMoved = m.mayHaveMoved || r.Back || now != notStarted
+			m.mayHaveMoved = m.mayHaveMoved || r.Back || (now != notStarted && now != rolledBack)
+			m.undone = m.undone || now == rolledBack
 			if e.Identity != "" {
 				m.to, m.incomplete = e.Identity, m.incomplete || !arrived
 			}
@@ -193,6 +195,8 @@ func (r *RunRecord) describeUsers() (lines []string) {
 		case m.to == "": // it has no users
 		case !m.incomplete:
 			lines = append(lines, fmt.Sprintf("Users of %s are on %s.", service, m.to))
+		case !m.mayHaveMoved && m.undone:
+			lines = append(lines, fmt.Sprintf("Users of %s are back on the old colour.", service))
 		case !m.mayHaveMoved:
 			lines = append(lines, fmt.Sprintf("Users of %s were not moved.", service))
 		}

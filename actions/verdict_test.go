@@ -37,6 +37,9 @@ func TestVerdict(t *testing.T) {
 		"Not started: web. Users of web were not moved.": {
 			Targets: []fleet.Target{web}, Steps: steps{switching("a", actions.NotStarted, "")},
 		},
+		"Rolled back: web. Users of web are back on the old colour.": {
+			Targets: []fleet.Target{web}, Steps: steps{switching("a", actions.RolledBack, "")},
+		},
 		"Done: web. Left out: web/b.": {
 			Targets: []fleet.Target{web}, Steps: steps{switching("a", actions.Succeeded, ""), switching("b", actions.Skipped, "it does not answer")},
 		},

@@ -81,9 +81,18 @@ func TestAHoldOnAFinishedHost(t *testing.T) {
 		}
 		first := r.run(t, r.build(t, "off", actions.Args{"wave": "1"}, r.hosts()...))
 		r.env.Ledger.Release(t.Context(), r.hosts("sw002")[0].Key())
-		r.bmcs["sw001"].write(state{Power: now})
+		shown, err := r.reg.Rebuild(t.Context(), r.env, first, false)
+		if err != nil {
+			t.Fatal(err)
+		}
 
-		id, err := r.Resume(t.Context(), first.ID, confirmed)
+		r.bmcs["sw001"].write(state{Power: now})
+		fresh, err := r.reg.Rebuild(t.Context(), r.env, first, false)
+		if err != nil || fresh.Blocked() != pauses || actions.HasFinding(fresh.Findings, "resume/repeats") != pauses {
+			t.Fatalf("sw001 is %s: a new resume shows %+v, %v; want the repeat and its block only if it is on", now, fresh, err)
+		}
+
+		id, err := r.Start(t.Context(), shown, confirmed)
 		if rec := r.ended(t, id, err); (rec.Paused() != nil) != pauses || r.sent("sw001") != string(bmc.SoftOff) {
 			t.Errorf("sw001 is %s: the resume is %s (%s), and it got %q; want one shutdown", now, rec.Status, rec.Error, r.sent("sw001"))
 		}
