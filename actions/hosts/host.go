@@ -224,6 +224,9 @@ func (k kind) plan(env *actions.Env, hosts Hosts, p *params, earlier map[string]
 				Text: "this may not be the intended host: its " + conflict + "; skip it, or override with a reason"})
 		}
 	}
+	if k.ID == StampID && earlier == nil {
+		plan.Findings = append(plan.Findings, describeMarkers(env.Fleet, p, list)...)
+	}
 	plan.Findings = append(actions.Fold(plan.Findings), p.secretFindings()...)
 	plan.Params, err = json.Marshal(p)
 	return plan, err

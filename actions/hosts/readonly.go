@@ -29,6 +29,10 @@ var plainWords = regexp.MustCompile(`^[A-Za-z0-9 _./:=,@+%-]+$`)
 
 // ReadOnly reports whether a command is on the built-in list or the fleet's list.
 func ReadOnly(f *fleet.Fleet, command string) bool {
+	if readsJournal(command) {
+		return true
+	}
+
 	words := strings.Fields(command)
 	return plainWords.MatchString(command) && slices.ContainsFunc(slices.Concat(readOnly, f.ReadOnlyCommands), func(rule string) bool {
 		rule, anyArguments := strings.CutSuffix(rule, " *")
@@ -90,7 +94,7 @@ func Fetch(ctx context.Context, hosts []*ssh.Host, path string, keep func(host s
 		}
 		turns <- struct{}{}
 		defer func() { <-turns }()
-		content, err := h.ReadFile(ctx, path, fetchLimit)
+		content, err := h.Fetch(ctx, path, fetchLimit)
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,11 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
@@ -45,4 +49,37 @@ var stamp = kind{
 				return plain(h.SetMarker(ctx, before))
 			}}
 	},
+}
+
+// describeMarkers says what each marker will read, and where its values come from. Hosts whose
+// markers differ only in the name share a finding.
+func describeMarkers(f *fleet.Fleet, p *params, hosts []*ssh.Host) (found []actions.Finding) {
+	const file = "the configuration"
+	for _, host := range hosts {
+		h := host.Spec()
+		configured := file
+		if h.Environment == f.Environment {
+			configured = "the configuration's default"
+		}
+
+		origins := "environment from " + cmp.Or(h.From.Environment, configured)
+		if h.Role != "" {
+			origins += ", role from " + cmp.Or(h.From.Role, file)
+		} else if p.Markers[h.Name].Get("role") != "" {
+			origins += ", role from its old marker"
+		}
+		origins += ", host from " + cmp.Or(h.From.Name, file)
+
+		shown := h
+		shown.Name = "NAME"
+		found = append(found, actions.NewFinding("marker/text", actions.Note, h.Name, fmt.Sprintf("gets %q: %s", p.Markers[h.Name].For(shown), origins)))
+	}
+
+	found = actions.Fold(found)
+	for i, finding := range found {
+		if slices.Contains(p.Hosts, finding.Subject) {
+			found[i].Text = strings.Replace(finding.Text, "host=NAME", "host="+finding.Subject, 1)
+		}
+	}
+	return found
 }

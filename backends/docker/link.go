@@ -67,6 +67,9 @@ func newLink(spec fleet.Engine) (*link, error) {
 			return nil, err
 		}
 		l.connect = l.tunnel.dial
+		if spec.Sudo {
+			l.connect = (&sudoRoute{tunnel: l.tunnel}).dial
+		}
 	case "tcp", "http", "https":
 		return l, l.overTCP(u, conf, plain || u.Scheme == "http")
 	default:

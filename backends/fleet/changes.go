@@ -20,7 +20,7 @@ const (
 // apply it. Exactly one of Puppet, Playbook, Ansible and Script is set.
 type Change struct {
 	Name        string        `key:"name" doc:"Name of the change."`
-	Hosts       []string      `key:"hosts" need:"yes" doc:"Where to apply it: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
+	Hosts       []string      `key:"hosts" need:"yes" doc:"Where to apply it: host names, ranges, groups, patterns, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
 	Environment string        `key:"environment"`
 	Directory   string        `key:"directory" need:"yes" doc:"Its files, relative to the main file."`
 	Include     []string      `key:"include" doc:"Files to send although Git ignores them, as patterns."`
@@ -33,6 +33,7 @@ type Change struct {
 	Program     string        `key:"program" doc:"Name or path of puppet or ansible-playbook, where it runs."`
 	Args        []string      `key:"args" use:"free" doc:"Extra arguments. They are recorded with each run, so do not include secrets."`
 	Sudo        bool          `key:"sudo" doc:"Run as root with sudo -n."`
+	NoStaging   bool          `key:"no_staging" json:",omitempty" doc:"Set if there is nowhere to verify it, so that production needs no override."`
 	Units       []string      `key:"units" doc:"The units that it configures (default: all units of each host)."`
 	Settle      string        `key:"settle" use:"duration" doc:"How long the units must stay up afterwards. Default: 10s."`
 	Health      string        `key:"health" use:"command" doc:"Command that must succeed on the host afterwards."`
@@ -65,8 +66,8 @@ func (c Change) Dir(f *Fleet) string {
 func (c Change) Selects(f *Fleet) (out []Host) {
 	var tests []func(Host) bool
 	for _, text := range c.Hosts {
-		selects, _ := selector(text) // checked when the file was read
-		tests = append(tests, selects)
+		selection, _ := f.Select(text) // checked when the file was read
+		tests = append(tests, selection.Has)
 	}
 	for _, h := range f.Hosts {
 		if h.SSH != nil && slices.ContainsFunc(tests, func(selects func(Host) bool) bool { return selects(h) }) {

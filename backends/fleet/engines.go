@@ -26,6 +26,7 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 		if i, ok := d.hosts[e.Host]; ok {
 			e.Site = cmp.Or(e.Site, d.fleet.Hosts[i].Site)
 			e.Environment = cmp.Or(e.Environment, d.fleet.Hosts[i].Environment)
+			e.Sudo = d.fleet.Hosts[i].SSH != nil && d.fleet.Hosts[i].SSH.Sudo
 		} else if !d.gaps {
 			d.none(v.get("host").at, `hosts are defined under "hosts:"`, "host", e.Host, maps.Keys(d.hosts))
 		}

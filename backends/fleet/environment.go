@@ -75,6 +75,12 @@ func knownCare(name string) (Care, bool) {
 	return care.(Care), true
 }
 
+// IsEnvironment reports whether a name is that of a usual or a declared environment.
+func IsEnvironment(name string) bool {
+	_, known := knownCare(name)
+	return known
+}
+
 // IsProduction reports whether an environment gets production's guards.
 func IsProduction(name string) bool { return CareOf(name) == Production }
 

@@ -19,7 +19,7 @@ type Fleet struct {
 	Clusters    []Cluster
 	Registries  []Registry
 	Syncs       []Sync
-	HostsFrom   *HostsFrom // nil if all hosts are listed in the file
+	HostsFrom   []HostsFrom // nil if all hosts are listed in the file
 	Units       []Unit
 	Team        *Team // nil if nothing is shared with other machines
 	Credentials map[string]Credential
@@ -54,7 +54,12 @@ type Host struct {
 	SSH         *SSH
 	IPs         []string // extra addresses, as they appear in rings
 	Where       Position
+	From        Origins `json:",omitzero"`
 }
+
+// Origins says where an inventory found a host's values: "group staging". They are empty for
+// values from the configuration file.
+type Origins struct{ Name, Environment, Role string }
 
 // BMC holds the connection settings for a host's management controller.
 type BMC struct {
@@ -86,6 +91,8 @@ type SSH struct {
 	KnownHosts string // known_hosts file; "" defers to ssh_config
 	Watch      bool   // poll the host in the background and report its problems
 	Sudo       bool   // use sudo for facts, units, commands and copies
+
+	Extra string `json:",omitempty"` // more options from an inventory, a line for each: "ProxyJump=bastion"
 }
 
 // Engine is one Docker Engine. Exactly one of Context and Address is set.
@@ -97,6 +104,7 @@ type Engine struct {
 	Context     string // name of a Docker context
 	Address     string // unix:///path, tcp://host:port, ssh://user@host, npipe:////./pipe/x
 	Socket      string // ssh only: remote socket path, default /var/run/docker.sock
+	Sudo        bool   `json:"-"` // ssh only: its Host allows sudo, in case the user may not open the socket
 	TLS         *TLS   // tcp only
 	Plain       bool   // tcp without TLS; must be set explicitly
 	Origin      string // where it came from: "ringside.yaml:12", "context", "DOCKER_HOST", "local socket"

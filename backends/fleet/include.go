@@ -106,7 +106,7 @@ func (d *decoder) join(main, more *value) {
 			main.keys, main.items = append(main.keys, k), append(main.items, v)
 		case main.items[at] == nil:
 			main.items[at] = v
-		case kind == kindList:
+		case kind == kindList, kind == kindMany:
 			main.items[at].items = append(main.items[at].items, v.items...)
 		case kind == kindDict:
 			d.joinNames(main.items[at], v)

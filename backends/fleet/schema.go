@@ -156,7 +156,7 @@ var ssh = &shape{kind: kindObject, doc: "SSH settings for the host, on top of ~/
 	{name: "identity", shape: fileAt("Private key file; no other key is offered.")},
 	{name: "known_hosts", shape: fileAt("known_hosts file to use instead of your own.")},
 	{name: "watch", shape: yes("Log in once a minute and report the host's problems. Hosts that have a unit are always watched.")},
-	{name: "sudo", shape: yes("Read facts, control units, run commands and copy files as root, with sudo -n.")},
+	{name: "sudo", shape: yes("Read facts, control units, run commands and copy files as root, with sudo -n. Fetches and engines use it when access is denied.")},
 }}
 
 var engine = &shape{kind: kindObject, doc: "One Docker Engine: a Docker context, or an address.",

@@ -25,6 +25,9 @@ func (s SSH) Options() (args []string) {
 	if s.KnownHosts != "" {
 		args = append(args, "-o", `UserKnownHostsFile="`+strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%").Replace(s.KnownHosts)+`"`)
 	}
+	for option := range strings.Lines(s.Extra) {
+		args = append(args, "-o", strings.TrimSpace(option))
+	}
 	return args
 }
 

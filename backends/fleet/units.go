@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -18,33 +17,14 @@ type Unit struct {
 	Settle  time.Duration // how long it must stay up after a start, restart or reload; 0 for the default
 }
 
-// Traits holds the attributes by which hosts can be selected, keyed by prefix, such as
-// "tag" in "tag:swift".
-var Traits = map[string]func(Host) []string{
-	"site": func(h Host) []string { return []string{h.Site} },
-	"rack": func(h Host) []string { return []string{h.Rack, h.Site + "/" + h.Rack} },
-	"role": func(h Host) []string { return []string{h.Role} },
-	"tag":  func(h Host) []string { return h.Tags },
-}
-
-// selector returns a predicate for the hosts matching a name, range or trait.
-func selector(text string) (func(Host) bool, error) {
-	if trait, word, _ := strings.Cut(text, ":"); Traits[trait] != nil && word != "" {
-		return func(h Host) bool { return slices.Contains(Traits[trait](h), word) }, nil
-	}
-	names, err := Expand(text)
-	slices.Sort(names)
-	return func(h Host) bool { _, ok := slices.BinarySearch(names, h.Name); return ok }, err
-}
-
 // UnitsByHost returns the units of each host that has any.
 func (f *Fleet) UnitsByHost() map[string][]Unit {
 	out := map[string][]Unit{}
 	for _, u := range f.Units {
 		for _, text := range u.Hosts {
-			selects, _ := selector(text) // checked when the file was read
+			selection, _ := f.Select(text) // checked when the file was read
 			for _, h := range f.Hosts {
-				if selects(h) && !slices.ContainsFunc(out[h.Name], func(o Unit) bool { return o.Name == u.Name }) {
+				if selection.Has(h) && !slices.ContainsFunc(out[h.Name], func(o Unit) bool { return o.Name == u.Name }) {
 					out[h.Name] = append(out[h.Name], u)
 				}
 			}
@@ -59,7 +39,7 @@ var remotePath = written(`^/`, "an absolute path on the host")
 
 var unitShape = &shape{kind: kindObject, doc: "One daemon.", one: []string{"pid_file", "systemd"}, fields: []field{
 	{name: "name", required: true, shape: &shape{kind: kindText, syntax: nameSyntax, max: maxName, doc: "Name of the daemon."}},
-	{name: "hosts", required: true, shape: &shape{kind: kindTexts, min: 1, doc: "Where it runs: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."}},
+	{name: "hosts", required: true, shape: &shape{kind: kindTexts, min: 1, doc: "Where it runs: host names, ranges, groups, patterns, tag:TAG, role:ROLE, site:SITE or rack:RACK."}},
 	{name: "pid_file", shape: &shape{kind: kindText, syntax: remotePath, doc: "File that holds its process ID."}},
 	{name: "systemd", shape: &shape{kind: kindText, syntax: written(`^[A-Za-z0-9][A-Za-z0-9:_.@-]*$`, "the name of a systemd unit"), max: 255, doc: "Its systemd unit."}},
 	{name: "files", shape: &shape{kind: kindTexts, min: 1, syntax: remotePath, doc: "Files that it reads when it starts; * and ? are expanded on the host."}},
@@ -93,11 +73,11 @@ func (d *decoder) units(list *value) {
 
 // unitHosts rejects a host selection that would leave nothing to watch.
 func (d *decoder) unitHosts(v *value) {
-	selects, err := selector(v.text)
+	selection, err := d.fleet.Select(v.text)
 	switch {
 	case err != nil:
 		d.bad(v.at, "a range looks like sw[001-240] or sw[1-3,7]", "host range", err)
-	case !d.gaps && d.fleet.HostsFrom == nil && !slices.ContainsFunc(d.fleet.Hosts, func(h Host) bool { return h.SSH != nil && selects(h) }):
+	case !d.gaps && d.fleet.HostsFrom == nil && !slices.ContainsFunc(d.fleet.Hosts, func(h Host) bool { return h.SSH != nil && selection.Has(h) }):
 		d.add(v.at, `these hosts need "ssh:"`, "%q matches no host with an SSH address", v.text)
 	}
 }

@@ -34,14 +34,19 @@ func (g *group) UnmarshalJSON(text []byte) error {
 
 type vars map[string]any
 
-// get returns the first of the named variables that is set.
-func (v vars) get(names ...string) string {
+// find returns the first of the named variables that is set, and a description of it.
+func (v vars) find(names ...string) (text, origin string) {
 	for _, name := range names {
 		if text, _ := v.resolve(name, 0); text != "" {
-			return text
+			return text, "variable " + name
 		}
 	}
-	return ""
+	return "", ""
+}
+
+func (v vars) get(names ...string) string {
+	text, _ := v.find(names...)
+	return text
 }
 
 // need is like get, but fails for a value that only Ansible can work out.
@@ -95,13 +100,17 @@ func (v vars) resolve(name string, depth int) (text, obstacle string) {
 	return sanitize.Line(text), ""
 }
 
-// parse reads an inventory. skipped lists hosts with an unusable name or address, and those
-// that are left without an SSH address because of a variable, with the reason. Only
-// variables that describe a host are kept, since the others may be secrets.
-func parse(text []byte, ssh fleet.SSH) (hosts []fleet.Host, skipped []string, err error) {
+// member is a host as its inventory has it.
+type member struct {
+	groups []string
+	vars   vars
+}
+
+// parse reads an inventory's hosts, by name.
+func parse(text []byte) (map[string]member, error) {
 	var groups map[string]group
 	if err := json.Unmarshal(text, &groups); err != nil {
-		return nil, nil, errors.New("its output is not JSON in the format of ansible-inventory --list")
+		return nil, errors.New("its output is not JSON in the format of ansible-inventory --list")
 	}
 	own, parents := groups["_meta"].Hostvars, map[string][]string{}
 	memberOf := map[string][]string{}
@@ -114,10 +123,11 @@ func parse(text []byte, ssh fleet.SSH) (hosts []fleet.Host, skipped []string, er
 		}
 	}
 	if len(memberOf) > fleet.MaxHosts {
-		return nil, nil, errors.New("it lists more than " + human.Count(fleet.MaxHosts, "host"))
+		return nil, errors.New("it lists more than " + human.Count(fleet.MaxHosts, "host"))
 	}
-	for _, name := range slices.Sorted(maps.Keys(memberOf)) {
-		in := memberOf[name] // nearest groups first
+
+	members := map[string]member{}
+	for name, in := range memberOf { // nearest groups first
 		for i := 0; i < len(in); i++ {
 			for _, parent := range parents[in[i]] {
 				if !slices.Contains(in, parent) {
@@ -137,42 +147,51 @@ func parse(text []byte, ssh fleet.SSH) (hosts []fleet.Host, skipped []string, er
 		slices.Sort(tags)
 		v["inventory_hostname"] = name
 		v["inventory_hostname_short"], _, _ = strings.Cut(name, ".")
-		h := host(name, tags, v)
-		var unusable error
-		if h.SSH, unusable = login(name, v, ssh); !fleet.ValidHost(h) {
+		members[name] = member{tags, v}
+	}
+	return members, nil
+}
+
+// describeAll returns an inventory's hosts. skipped lists those with an unusable name or address, and
+// those that are left without an SSH address because of a variable, with the reason. Only
+// variables that describe a host are kept, since the others may be secrets.
+func (s *source) describeAll(members map[string]member) (hosts []fleet.Host, skipped []string) {
+	defaults := s.readDefaults()
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		h := s.describe(name, members[name])
+		login, unusable := s.login(name, members[name].vars, defaults)
+		h.SSH = login
+		if !fleet.ValidHost(h) {
 			skipped = append(skipped, sanitize.Line(name))
 			continue
 		}
-		if hosts = append(hosts, h); unusable != nil {
+
+		hosts = append(hosts, h)
+		if unusable != nil {
 			skipped = append(skipped, name+" ("+unusable.Error()+")")
 		}
 	}
-	return hosts, skipped, nil
+	return hosts, skipped
 }
 
-func host(name string, tags []string, v vars) fleet.Host {
-	return fleet.Host{Name: name, Tags: tags, Site: v.get("ringside_site", "site", "sites"), Rack: v.get("ringside_rack", "rack", "racks"),
-		Role: strings.Join(strings.Fields(v.get("ringside_role", "role", "device_roles")), "-"), Environment: v.get("ringside_environment", "environment", "env")}
-}
+func (s *source) describe(name string, m member) fleet.Host {
+	h := fleet.Host{Name: name, Tags: m.groups, From: fleet.Origins{Name: s.name},
+		Site: m.vars.get("ringside_site", "site", "sites"), Rack: m.vars.get("ringside_rack", "rack", "racks")}
+	h.Role, h.From.Role = m.vars.find("ringside_role", "role", "device_roles")
+	h.Role = strings.Join(strings.Fields(h.Role), "-")
 
-// login returns a host's SSH settings, or nil if it is reached in another way. A default never
-// stands in for a value that cannot be read, since it could lead to another machine.
-func login(name string, v vars, ssh fleet.SSH) (*fleet.SSH, error) {
-	by, err := v.need("ansible_connection")
-	if err != nil || by != "" && by != "smart" && !strings.Contains(by, "ssh") && !strings.Contains(by, "paramiko") {
-		return nil, err
+	if h.Environment, h.From.Environment = m.vars.find("ringside_environment"); h.Environment != "" {
+		return h
 	}
-	address, badAddress := v.need("ringside_host", "ansible_host", "ansible_ssh_host")
-	port, badPort := v.need("ringside_port", "ansible_port", "ansible_ssh_port")
-	user, badUser := v.need("ringside_user", "ansible_user", "ansible_ssh_user")
-	if err := cmp.Or(badAddress, badPort, badUser); err != nil {
-		return nil, err
+	offerEnvironment(&h, s.from.Environment, "hosts_from")
+	environment, origin := m.vars.find("environment", "env")
+	offerEnvironment(&h, environment, origin)
+
+	strictestFirst := func(a, b string) int { return cmp.Compare(fleet.CareOf(b), fleet.CareOf(a)) }
+	named := slices.DeleteFunc(slices.Clone(m.groups), func(group string) bool { return !fleet.IsEnvironment(group) })
+	slices.SortStableFunc(named, strictestFirst)
+	if len(named) > 0 {
+		offerEnvironment(&h, named[0], "group "+named[0])
 	}
-	if port != "" {
-		if ssh.Port, err = strconv.Atoi(port); err != nil || ssh.Port < 1 || ssh.Port > 65535 {
-			return nil, errors.New("its port is not a number from 1 to 65535")
-		}
-	}
-	ssh.Address, ssh.User = cmp.Or(address, name), cmp.Or(user, ssh.User)
-	return &ssh, nil
+	return h
 }

@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/records"
+	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -26,9 +27,16 @@ import (
 // Limit is how long the program may run.
 const Limit = 2 * time.Minute
 
-// Inventory runs the hosts_from program of one configuration file.
+// Inventory runs the hosts_from programs of one configuration file.
 type Inventory struct {
+	Every   time.Duration // the shortest of their intervals
+	sources []*source
+}
+
+// source is one of the programs.
+type source struct {
 	from  fleet.HostsFrom
+	name  string // in messages: "the inventory"
 	dir   string // the program's working directory
 	cache string // cache file; "" for none
 }
@@ -41,30 +49,57 @@ type List struct {
 	Warning string    `json:"-"` // why the list could not be refreshed or saved
 }
 
-// New returns a fleet's inventory, or nil if it has none. The list is cached in stateDir.
+// New returns a fleet's inventory, or nil if it has none. The lists are cached in stateDir.
 func New(f *fleet.Fleet, stateDir string) *Inventory {
-	if f.HostsFrom == nil {
+	if len(f.HostsFrom) == 0 {
 		return nil
 	}
-	i := &Inventory{from: *f.HostsFrom}
-	i.dir, _ = filepath.Abs(filepath.Dir(f.File))
-	if stateDir != "" {
-		// The fields are listed so that a new one does not orphan the lists already cached.
-		s := i.from.SSH
-		settings := fmt.Sprintf("{%s %d %s %s %s %s %t}", s.Address, s.Port, s.User, s.Config, s.Identity, s.KnownHosts, s.Watch)
-		if s.Sudo {
-			settings += " sudo"
+
+	i := &Inventory{Every: f.HostsFrom[0].Every}
+	for n, from := range f.HostsFrom {
+		s := &source{from: from, name: "the inventory"}
+		s.dir, _ = filepath.Abs(cmp.Or(from.Directory, filepath.Dir(f.File)))
+		if len(f.HostsFrom) > 1 {
+			s.name = fmt.Sprint("inventory ", n+1)
+			if from.Environment != "" {
+				s.name = "the " + from.Environment + " inventory"
+			}
 		}
-		id := sha256.Sum256(fmt.Appendf(nil, "%s%v %s", i.dir, i.from.Command, settings))
-		i.cache = filepath.Join(stateDir, fmt.Sprintf("inventory-%x.json", id[:6]))
+		if stateDir != "" {
+			s.cache = filepath.Join(stateDir, s.cacheName())
+		}
+		i.sources, i.Every = append(i.sources, s), min(i.Every, from.Every)
 	}
 	return i
 }
 
+// cacheName lists the fields that it hashes, so that a new one does not orphan the lists already cached.
+func (s *source) cacheName() string {
+	to := s.from.SSH
+	settings := fmt.Sprintf("{%s %d %s %s %s %s %t}", to.Address, to.Port, to.User, to.Config, to.Identity, to.KnownHosts, to.Watch)
+	if to.Sudo {
+		settings += " sudo"
+	}
+	id := sha256.Sum256(fmt.Appendf(nil, "%s%v %s%s", s.dir, s.from.Command, settings, s.from.Environment))
+	return fmt.Sprintf("inventory-%x.json", id[:6])
+}
+
+func (i *Inventory) readAll(read func(*source) *List) *List {
+	lists := make([]*List, len(i.sources))
+	var wg safe.Group
+	for n, s := range i.sources {
+		wg.Go("read "+s.name, func() { lists[n] = read(s) })
+	}
+	wg.Wait()
+	return merge(lists)
+}
+
 // Kept returns the last good list without running the program.
-func (i *Inventory) Kept() *List {
+func (i *Inventory) Kept() *List { return i.readAll((*source).kept) }
+
+func (s *source) kept() *List {
 	var l List
-	if records.Load(i.cache, &l) != nil {
+	if records.Load(s.cache, &l) != nil {
 		return &List{}
 	}
 	return &l
@@ -74,25 +109,29 @@ func (i *Inventory) Kept() *List {
 // fails, or the list shrinks suddenly and acceptShrink is not set, Get returns the cached
 // list with a warning.
 func (i *Inventory) Get(ctx context.Context, maxAge time.Duration, acceptShrink bool) *List {
-	kept := i.Kept()
+	return i.readAll(func(s *source) *List { return s.get(ctx, maxAge, acceptShrink) })
+}
+
+func (s *source) get(ctx context.Context, maxAge time.Duration, acceptShrink bool) *List {
+	kept := s.kept()
 	if time.Since(kept.At) < maxAge {
 		return kept
 	}
-	l, err := i.run(ctx)
+	l, err := s.run(ctx)
 	switch {
 	case err != nil:
-		kept.Warning = "the inventory program failed: " + err.Error()
+		kept.Warning = s.name + " program failed: " + err.Error()
 		return kept
 	case !acceptShrink && shrank(len(kept.Hosts), len(l.Hosts)):
-		kept.Warning = fmt.Sprintf("the inventory shrank from %d to %s; if that is correct, run %s", len(kept.Hosts), human.Count(len(l.Hosts), "host"), advice.Command("hosts inventory").WithFlag("accept"))
+		kept.Warning = s.name + fmt.Sprintf(" shrank from %d to %s; if that is correct, run %s", len(kept.Hosts), human.Count(len(l.Hosts), "host"), advice.Command("hosts inventory").WithFlag("accept"))
 		return kept
 	case len(l.Hosts) == 0 && !acceptShrink: // Ansible exits with code 0 even if it cannot read its sources
-		kept.Warning = "the inventory program lists no hosts"
+		kept.Warning = s.name + " program lists no hosts"
 		return kept
 	}
-	if i.cache != "" {
-		if err := records.Save(i.cache, l); err != nil {
-			l.Warning = "the inventory cannot be saved: " + sanitize.Line(err.Error())
+	if s.cache != "" {
+		if err := records.Save(s.cache, l); err != nil {
+			l.Warning = s.name + " cannot be saved: " + sanitize.Line(err.Error())
 		}
 	}
 	return l
@@ -105,12 +144,12 @@ func shrank(before, after int) bool {
 	return before > 0 && after == 0 || before-after > max(2, before/10)
 }
 
-func (i *Inventory) run(ctx context.Context) (*List, error) {
+func (s *source) run(ctx context.Context) (*List, error) {
 	ctx, cancel := bound.Within(ctx, Limit)
 	defer cancel()
 	out, stderr := bound.NewOutput(256<<20), bound.NewOutput(16<<10)
-	cmd := proc.Command(ctx, i.from.Command[0], i.from.Command[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = i.dir, out, stderr, 15*time.Second
+	cmd := proc.Command(ctx, s.from.Command[0], s.from.Command[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = s.dir, out, stderr, 15*time.Second
 	l := &List{At: time.Now()}
 	if err := cmd.Run(); ctx.Err() != nil {
 		return nil, errors.New("it did not finish in time")
@@ -119,10 +158,26 @@ func (i *Inventory) run(ctx context.Context) (*List, error) {
 		return nil, errors.New(cmp.Or(said[strings.LastIndexByte(said, '\n')+1:], sanitize.Line(err.Error())))
 	}
 	text, err := out.All()
-	if err == nil {
-		l.Hosts, l.Skipped, err = parse(text, i.from.SSH)
+	if err != nil {
+		return nil, err
 	}
-	return l, err
+	members, err := parse(text)
+	if err != nil {
+		return nil, err
+	}
+
+	s.fillTemplates(ctx, members)
+	if ctx.Err() != nil {
+		return nil, errors.New("it did not finish in time")
+	}
+	l.Hosts, l.Skipped = s.describeAll(members)
+	return l, nil
+}
+
+// Same reports whether two lists say the same of a host, wherever they found it.
+func Same(a, b fleet.Host) bool {
+	a.From = b.From
+	return reflect.DeepEqual(a, b)
 }
 
 // Changes describes how a list differs from an earlier one, or returns "" if they match.
@@ -135,7 +190,7 @@ func (l *List) Changes(earlier *List) string {
 	for _, h := range l.Hosts {
 		if old, ok := before[h.Name]; !ok {
 			added = append(added, h.Name)
-		} else if !reflect.DeepEqual(old, h) {
+		} else if !Same(old, h) {
 			changed = append(changed, h.Name)
 		}
 		delete(before, h.Name)

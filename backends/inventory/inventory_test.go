@@ -3,12 +3,14 @@ package inventory
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 )
 
 const sample = `{
@@ -25,7 +27,7 @@ const sample = `{
  "ungrouped": {"hosts": ["win", "dash", "template", "-x", "a\u001b[2J"]}}`
 
 func TestParse(t *testing.T) {
-	hosts, skipped, err := parse([]byte(strings.Replace(sample, `"site": "nowhere"`, "", 1)), fleet.SSH{User: "ops"})
+	hosts, skipped, err := parseHosts([]byte(strings.Replace(sample, `"site": "nowhere"`, "", 1)), fleet.SSH{User: "ops"})
 	var got []string
 	for _, h := range hosts {
 		line := fmt.Sprint(h.Name, h.Tags, h.Site, "/", h.Rack, "/", h.Role, "/", h.Environment)
@@ -54,7 +56,7 @@ func TestLoginIsResolvedOrRefused(t *testing.T) {
 		`"ansible_host": ` + vault:                                                       "h1.lan (ansible_host is encrypted with Ansible Vault)",
 		`"ansible_connection": "{% if here %}local{% else %}ssh{% endif %}"`:             "h1.lan (ansible_connection is a template)",
 	} {
-		hosts, skipped, err := parse([]byte(`{"g": {"hosts": ["h1.lan"], "vars": {`+variables+`}}}`), fleet.SSH{User: "ops", Port: 22})
+		hosts, skipped, err := parseHosts([]byte(`{"g": {"hosts": ["h1.lan"], "vars": {`+variables+`}}}`), fleet.SSH{User: "ops", Port: 22})
 		if err != nil || len(hosts) != 1 {
 			t.Fatalf("%s: %v, %v", variables, hosts, err)
 		}
@@ -71,7 +73,7 @@ func TestLoginIsResolvedOrRefused(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(sample))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		hosts, skipped, _ := parse(text, fleet.SSH{})
+		hosts, skipped, _ := parseHosts(text, fleet.SSH{})
 		if shown := fmt.Sprint(hosts, skipped); strings.ContainsRune(shown, '\x1b') {
 			t.Errorf("%q", shown)
 		}
@@ -80,7 +82,7 @@ func FuzzParse(f *testing.F) {
 
 func TestLastGoodListStays(t *testing.T) {
 	dir := t.TempDir()
-	i := New(&fleet.Fleet{File: filepath.Join(dir, "ringside.yaml"), HostsFrom: &fleet.HostsFrom{Command: []string{"cat", "list"}}}, dir)
+	i := New(&fleet.Fleet{File: filepath.Join(dir, "ringside.yaml"), HostsFrom: []fleet.HostsFrom{{Command: []string{"cat", "list"}}}}, dir)
 	list := func(pattern string) string {
 		names, _ := fleet.Expand(pattern)
 		return `{"g": ["` + strings.Join(names, `","`) + `"], "all": {"vars": {"password": "s3cret"}}}`
@@ -109,7 +111,75 @@ func TestLastGoodListStays(t *testing.T) {
 	if l := i.Get(t.Context(), 0, false); l.Changes(i.Kept()) != "" {
 		t.Errorf("the same list changed on disk: %s", l.Changes(i.Kept()))
 	}
-	if text, err := os.ReadFile(i.cache); err != nil || strings.Contains(string(text), "s3cret") {
+	if text, err := os.ReadFile(i.sources[0].cache); err != nil || strings.Contains(string(text), "s3cret") {
 		t.Errorf("a variable reached the disk: %v", err)
+	}
+}
+
+func parseHosts(text []byte, ssh fleet.SSH) ([]fleet.Host, []string, error) {
+	members, err := parse(text)
+	hosts, skipped := (&source{from: fleet.HostsFrom{SSH: ssh}}).describeAll(members)
+	return hosts, skipped, err
+}
+
+func TestSeveralInventories(t *testing.T) {
+	l := New(&fleet.Fleet{HostsFrom: []fleet.HostsFrom{
+		{Environment: "staging", Command: []string{"echo", `{"web": ["s1", "both", "twin"], "all": {"vars": {"env": "dev"}}}`}},
+		{Command: []string{"echo", `{"production": {"children": ["db"]}, "db": ["p1", "both"], "qa": ["q1"], "dev": ["q1", "twin"],
+			"_meta": {"hostvars": {"twin": {"ansible_port": 2222}, "p1": {"env": "staging"}}}}`}},
+		{Command: []string{"false"}},
+	}}, "").Get(t.Context(), 0, false)
+
+	got := fmt.Sprintln(l.Skipped, l.Warning)
+	for _, h := range l.Hosts {
+		got += fmt.Sprintln(h.Name, h.Environment, "from", h.From.Environment, h.SSH != nil)
+	}
+	const want = `[twin (two inventories give it different addresses)] inventory 3 program failed: exit status 1
+both production from group production true
+s1 staging from hosts_from true
+twin staging from hosts_from false
+p1 production from group production true
+q1 qa from group qa true
+`
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestLoginIsAnsibles(t *testing.T) {
+	labtest.Slow(t)
+	if _, err := exec.LookPath(ansibleInventory); err != nil {
+		t.Skip("needs Ansible")
+	}
+	t.Setenv("LC_ALL", "C.UTF-8")
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"ansible.cfg": "[defaults]\ninventory = hosts\nremote_user = deploy\nremote_port = 2200\nprivate_key_file = keys/all\n" +
+			"[ssh_connection]\nssh_args = -C -F ssh.cfg -o ControlMaster=auto -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null\n",
+		"hosts": `a
+b ansible_user=ops ansible_ssh_private_key_file=/keys/b ansible_ssh_common_args='-J gate'
+c ansible_port="{{ port | default(23) }}" ansible_ssh_common_args='-o ProxyCommand="ssh -W %h:%p {{ groups.all[0] }}"'
+d ansible_host="{{ undefined_address | lower }}"
+`,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	l := New(&fleet.Fleet{HostsFrom: []fleet.HostsFrom{{Command: []string{ansibleInventory, "--list"}, Directory: dir}}}, "").Get(t.Context(), 0, false)
+	got := l.Warning + fmt.Sprintln(l.Skipped)
+	for _, h := range l.Hosts {
+		if h.SSH != nil {
+			got += strings.ReplaceAll(fmt.Sprintln(h.SSH.Options()), dir, ".")
+		}
+	}
+	const want = `[d (ansible_host is a template)]
+[-F ./ssh.cfg -l deploy -p 2200 -o IdentityFile="./keys/all"]
+[-F ./ssh.cfg -l ops -p 2200 -o ProxyJump=gate -o IdentityFile="/keys/b"]
+[-F ./ssh.cfg -l deploy -p 23 -o ProxyCommand=ssh -W %h:%p a -o IdentityFile="./keys/all"]
+`
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }

@@ -76,7 +76,7 @@ func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error
 	if strings.HasPrefix(to.Address, "-") || strings.HasPrefix(to.User, "-") {
 		return nil, &reason{Misconfigured, "the SSH address or user starts with a dash", "ssh could mistake it for an option", nil}
 	}
-	if to.Config == fleet.NoSSHConfig {
+	if to.Config == fleet.NoSSHConfig && to.Extra == "" {
 		return defaults(to), nil
 	}
 	args := slices.Concat([]string{program(), "-G", "-v"}, to.Options(), []string{"--", to.Address})
@@ -95,7 +95,7 @@ func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error
 	cmd := proc.Command(ctx, args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, log, pipeLimit
 	switch err := cmd.Run(); {
-	case errors.Is(err, exec.ErrNotFound) && to.Config == "":
+	case errors.Is(err, exec.ErrNotFound) && to.Config == "" && to.Extra == "":
 		return defaults(to), nil
 	case err != nil:
 		return nil, &reason{Misconfigured, "ssh -G failed: " + cmp.Or(complaint(log.String()), err.Error()), "check your ssh_config", err}
@@ -111,6 +111,15 @@ func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error
 		r.mu.Unlock()
 	}
 	return s, nil
+}
+
+// User returns the name under which Ringside logs in, or "" if ssh_config cannot be read.
+func (h *Host) User(ctx context.Context) string {
+	s, err := h.pool.config.settings(ctx, *h.spec.SSH)
+	if err != nil {
+		return ""
+	}
+	return s.User
 }
 
 // complaint returns the first line of ssh's log that is not debug output.

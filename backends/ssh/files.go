@@ -33,8 +33,21 @@ const noSuchFile = 44
 
 // ReadFile returns the content of a regular file. The size limit is approximate.
 func (h *Host) ReadFile(ctx context.Context, path string, limit int) ([]byte, error) {
-	return h.Answer(ctx, Script{Name: "get", Args: []string{path}, Limit: limit + 4<<10,
-		Text: `[ -f "$1" ] || { echo "$1: no such file" >&2; exit 44; }; printf ringside:; cat <"$1"`})
+	return h.Answer(ctx, readScript(path, limit))
+}
+
+// Fetch is like ReadFile, but tries sudo if the host allows it and the user cannot read the file.
+func (h *Host) Fetch(ctx context.Context, path string, limit int) ([]byte, error) {
+	s := readScript(path, limit)
+	if h.spec.SSH.Sudo {
+		s.Text = `[ -r "$1" ] || exec ` + sudo + Quote("sh", "-c", s.Text, "sh") + ` "$1"` + "\n" + s.Text
+	}
+	return h.Answer(ctx, s)
+}
+
+func readScript(path string, limit int) Script {
+	return Script{Name: "get", Args: []string{path}, Limit: limit + 4<<10,
+		Text: `[ -f "$1" ] || { echo "$1: no such file" >&2; exit 44; }; printf ringside:; cat <"$1"`}
 }
 
 // Tail returns the last bytes of a regular file.

@@ -49,7 +49,7 @@ func (a *App) ActionCommand(x actions.Action) *cobra.Command {
 	choice := a.choosers[x.Takes](x)
 	choice.Flags(a, c)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		a.Planning = x.ID
+		a.BeginPlanning(x)
 		values := actions.Args{}
 		for _, arg := range x.Args {
 			if f := c.Flags().Lookup(arg.Name); f.Changed {

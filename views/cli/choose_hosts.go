@@ -81,7 +81,7 @@ func (c *HostChoice) Targets(ctx context.Context, a *App, args []string) ([]flee
 // Pick returns the selected hosts in fleet order, without duplicates. An explicitly named
 // host must meet the requirement returned by c.needs.
 func (c *HostChoice) Pick(a *App, args []string) ([]fleet.Host, error) {
-	a.InventoryWait = WaitIfOld
+	a.InventoryWait = max(a.InventoryWait, WaitIfOld)
 	f, err := a.Load()
 	if err != nil {
 		return nil, err
@@ -154,7 +154,11 @@ func FindHosts(f *fleet.Fleet, args []string) (found, byName map[string]bool, er
 			}
 			continue
 		}
+
 		names, err := hostNames(known, arg)
+		if err != nil && f.IsPattern(arg) {
+			err = addMatches(f, arg, found)
+		}
 		if err != nil {
 			return nil, nil, err
 		}
@@ -163,6 +167,25 @@ func FindHosts(f *fleet.Fleet, args []string) (found, byName map[string]bool, er
 		}
 	}
 	return found, byName, nil
+}
+
+// addMatches adds the hosts that a pattern selects. A term that matches nothing is an error, since a
+// slip after "!" would select more than was meant.
+func addMatches(f *fleet.Fleet, pattern string, found map[string]bool) error {
+	selection, err := f.Select(pattern)
+	if err != nil {
+		return Usagef("hosts %q: %w", pattern, err)
+	}
+	if selection.Unmatched != nil {
+		return Usagef("no host or group matches %q", selection.Unmatched[0])
+	}
+
+	for _, h := range f.Hosts {
+		if selection.Has(h) {
+			found[h.Name] = true
+		}
+	}
+	return nil
 }
 
 // hostNames expands one argument: a name, a range in brackets, a comma-separated list of

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"math"
-	"reflect"
 	"slices"
 
 	"ringside/actions"
@@ -23,7 +22,19 @@ const (
 	waitNever     inventoryWait = iota
 	WaitIfMissing               // wait if there is no list yet
 	WaitIfOld
+	WaitAlways // the command plans on hosts
 )
+
+// listedKinds are the kinds of targets that an inventory selects.
+var listedKinds = []string{fleet.KindHost, fleet.KindUnit, fleet.KindChange}
+
+// BeginPlanning notes the action of a new plan, before the fleet is loaded.
+func (a *App) BeginPlanning(x actions.Action) {
+	a.Planning = x.ID
+	if slices.Contains(listedKinds, x.Takes) {
+		a.InventoryWait = WaitAlways
+	}
+}
 
 // withInventory adds the hosts listed by hosts_from to a newly loaded fleet.
 func (a *App) withInventory(f *fleet.Fleet) *fleet.Fleet {
@@ -36,7 +47,9 @@ func (a *App) withInventory(f *fleet.Fleet) *fleet.Fleet {
 	case WaitIfMissing:
 		a.ListedHosts = a.Inventory.Get(a.signalled, math.MaxInt64, false)
 	case WaitIfOld:
-		a.ListedHosts = a.Inventory.Get(a.signalled, f.HostsFrom.Every, false)
+		a.ListedHosts = a.Inventory.Get(a.signalled, a.Inventory.Every, false)
+	case WaitAlways:
+		a.ListedHosts = a.Inventory.Get(a.signalled, 0, false)
 	}
 	if a.ListedHosts.Warning != "" {
 		a.Complain("%s (%s)", a.ListedHosts.Warning, impact.ListInUse(a.ListedHosts))
@@ -51,22 +64,19 @@ func (a *App) WatchInventory(s *screen.System) {
 	}
 	type facts struct{ problems []impact.Problem }
 	const name = impact.InventorySource
-	every, inUse := a.Fleet.HostsFrom.Every, a.ListedHosts
+	every, inUse := a.Inventory.Every, a.ListedHosts
 	look := func(ctx context.Context) (any, error) {
 		l := inUse
-		if a.InventoryWait != WaitIfOld { // otherwise this command has just refreshed it
+		if a.InventoryWait < WaitIfOld { // otherwise this command has just refreshed it
 			l = a.Inventory.Get(ctx, every, false)
 		}
-		var newer *NewList
-		if changes := l.Changes(inUse); changes != "" && !l.At.IsZero() {
-			newer = &NewList{l, changes}
-		}
-		a.NewerHosts.Store(newer)
+		a.noteNewerHosts(l)
 		return &facts{impact.Inventory(l, a.HostChanges())}, nil
 	}
-	s.Guards = append(s.Guards, actions.Guard{Name: "inventory", Check: a.OutdatedHosts, Asked: actions.EveryStep})
+	s.Guards = append(s.Guards, actions.Guard{Name: "listing", Check: a.refreshForPlan, Asked: actions.AtPlanning},
+		actions.Guard{Name: "inventory", Check: a.OutdatedHosts, Asked: actions.EveryStep})
 	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))
-	s.Checks = append(s.Checks, screen.Check{Kind: "inventory", Name: a.Fleet.HostsFrom.Command[0], Do: func(context.Context) (string, error) {
+	s.Checks = append(s.Checks, screen.Check{Kind: "inventory", Name: a.Fleet.HostsFrom[0].Command[0], Do: func(context.Context) (string, error) {
 		if inUse.Warning != "" {
 			return "", &fleet.Error{Why: inUse.Warning}
 		}
@@ -80,6 +90,45 @@ func (a *App) WatchInventory(s *screen.System) {
 		}
 		return others(snap)
 	}
+}
+
+func (a *App) noteNewerHosts(l *inventory.List) {
+	var newer *NewList
+	if changes := l.Changes(a.ListedHosts); changes != "" && !l.At.IsZero() {
+		newer = &NewList{l, changes}
+	}
+	a.NewerHosts.Store(newer)
+}
+
+// refreshForPlan reads the inventory again for a new plan on its hosts, unless the command has just
+// done so. OutdatedHosts then judges by the new list.
+func (a *App) refreshForPlan(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	x, _ := env.Actions.Get(p.Kind)
+	isTarget := func(h fleet.Host) bool { return hasHost(p.Targets, h.Name) }
+	if p.Continues() || !slices.Contains(listedKinds, x.Takes) || !slices.ContainsFunc(a.ListedHosts.Hosts, isTarget) {
+		return actions.DoesNotApply
+	}
+
+	l := a.ListedHosts
+	if a.InventoryWait != WaitAlways {
+		l = a.Inventory.Get(ctx, 0, false)
+		a.noteNewerHosts(l)
+	}
+
+	switch changes := a.HostChanges(); {
+	case l.Warning != "":
+		return actions.Found(actions.NotChecked("listing/unread", "", "whether these are still the right hosts: "+l.Warning+" ("+impact.ListInUse(l)+")"))
+	case changes != "" && x.Takes == fleet.KindChange:
+		return actions.Found(actions.NewFinding("listing/changed", actions.Warn, "", "hosts may be missed, because the inventory has changed ("+changes+"): press r to reload"))
+	}
+	return actions.DoesNotApply
+}
+
+// hasHost reports whether a host, or one of its units, is among the targets.
+func hasHost(targets []fleet.Target, host string) bool {
+	return slices.ContainsFunc(targets, func(t fleet.Target) bool {
+		return t.Kind == fleet.KindHost && t.Name == host || t.Kind == fleet.KindUnit && t.Scope == host
+	})
 }
 
 // NewList is a list of hosts that the console has not loaded yet.
@@ -98,10 +147,7 @@ func (a *App) OutdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) 
 	var out []actions.Finding
 	ahead := p.TargetsAhead()
 	for _, old := range a.ListedHosts.Hosts {
-		used := slices.ContainsFunc(ahead, func(t fleet.Target) bool {
-			return t.Kind == fleet.KindHost && t.Name == old.Name || t.Kind == fleet.KindUnit && t.Scope == old.Name
-		})
-		if used && !slices.ContainsFunc(newer.Hosts, func(h fleet.Host) bool { return h.Name == old.Name && reflect.DeepEqual(h, old) }) {
+		if hasHost(ahead, old.Name) && !slices.ContainsFunc(newer.Hosts, func(h fleet.Host) bool { return h.Name == old.Name && inventory.Same(h, old) }) {
 			out = append(out, actions.Finding{Guard: "inventory", Level: actions.Block, Subject: old.Name, Text: "changed or removed in the inventory: press r to reload, then try again"})
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/fleet"
+	"ringside/backends/inventory/ansiblecfg"
 )
 
 // maxBundle limits the total size of the files that are sent, which are held in memory.
@@ -47,7 +48,7 @@ func walk(ctx context.Context, dir string, c fleet.Change, visit func(name strin
 	}
 	include, exclude, scratch := append(installed(dir), c.Include...), append([]string{".git", ".svn"}, c.Exclude...), []string(nil)
 	if c.Playbook != "" {
-		exclude, scratch = append(exclude, "*.retry", "*.log", "__pycache__", ".ansible"), activeConfig(dir).scratch(dir)
+		exclude, scratch = append(exclude, "*.retry", "*.log", "__pycache__", ".ansible"), ansiblecfg.Active(dir).Scratch(dir)
 	}
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if name == "." || ctx.Err() != nil {
@@ -103,7 +104,7 @@ func scan(ctx context.Context, dir string, c fleet.Change, w io.Writer) (b Bundl
 
 func (b *Bundle) archiveTo(ctx context.Context, dir string, c fleet.Change, w io.Writer) (err error) {
 	tw, room := tar.NewWriter(w), int64(maxBundle)
-	inventories := readConfig(filepath.Join(dir, "ansible.cfg")).inside(dir, "defaults.inventory")
+	inventories := ansiblecfg.Read(filepath.Join(dir, "ansible.cfg")).Inside(dir, "defaults.inventory")
 	b.Unsent, err = walk(ctx, dir, c, func(name string, info fs.FileInfo) (err error) {
 		h, content := &tar.Header{Name: name, Mode: 0o755, Format: tar.FormatGNU}, []byte(nil)
 		switch room -= 512 + info.Size(); {

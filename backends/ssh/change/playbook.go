@@ -22,6 +22,7 @@ import (
 	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/inventory/ansiblecfg"
 	"ringside/backends/ssh"
 )
 
@@ -217,8 +218,8 @@ func (p Play) launch(allowed rules, facts bool, args []string, files map[string]
 	if _, err := exec.LookPath(program); err != nil {
 		return fmt.Errorf("%s is not installed on this machine", program)
 	}
-	config := activeConfig(dir)
-	if info, err := os.Stat(dir); err == nil && info.Mode()&0o002 != 0 && config.dir == dir && os.Getenv("ANSIBLE_CONFIG") == "" {
+	config := ansiblecfg.Active(dir)
+	if info, err := os.Stat(dir); err == nil && info.Mode()&0o002 != 0 && config.Dir == dir && os.Getenv("ANSIBLE_CONFIG") == "" {
 		return errors.New("anyone may write to the change's directory, so Ansible would ignore its ansible.cfg; run chmod o-w on it")
 	}
 	p.forgetOldRuns()
@@ -231,14 +232,14 @@ func (p Play) launch(allowed rules, facts bool, args []string, files map[string]
 			return err
 		}
 	}
-	plugins := cmp.Or(os.Getenv("ANSIBLE_CALLBACK_PLUGINS"), strings.Join(config.paths(":", "defaults.callback_plugins"), ":"),
+	plugins := cmp.Or(os.Getenv("ANSIBLE_CALLBACK_PLUGINS"), strings.Join(config.Paths(":", "defaults.callback_plugins"), ":"),
 		"~/.ansible/plugins/callback:/usr/share/ansible/plugins/callback")
 	env := append(os.Environ(), "ANSIBLE_NOCOLOR=1", "ANSIBLE_FORCE_COLOR=0", "ANSIBLE_CALLBACK_PLUGINS="+p.path("plugins")+":"+plugins,
 		"RINGSIDE_OUT="+p.dir, "RINGSIDE_ENVIRONMENT="+p.change.Environment, "LANG="+cmp.Or(os.Getenv("LANG"), "C.UTF-8"))
 	// A wave sees the facts of the other hosts only through a cache.
-	if own := cmp.Or(os.Getenv("ANSIBLE_CACHE_PLUGIN"), config.values["defaults.fact_caching"], "memory"); facts && strings.HasSuffix(own, "memory") {
+	if own := cmp.Or(os.Getenv("ANSIBLE_CACHE_PLUGIN"), config.Values["defaults.fact_caching"], "memory"); facts && strings.HasSuffix(own, "memory") {
 		env = append(env, "ANSIBLE_CACHE_PLUGIN=jsonfile", "ANSIBLE_CACHE_PLUGIN_CONNECTION="+filepath.Join(p.store.state, "facts"), "ANSIBLE_CACHE_PLUGIN_TIMEOUT=0")
-		if cmp.Or(os.Getenv("ANSIBLE_GATHERING"), config.values["defaults.gathering"]) == "smart" { // it would take the cached facts for those of this run
+		if cmp.Or(os.Getenv("ANSIBLE_GATHERING"), config.Values["defaults.gathering"]) == "smart" { // it would take the cached facts for those of this run
 			env = append(env, "ANSIBLE_GATHERING=implicit")
 		}
 	}

@@ -86,6 +86,7 @@ func changeRows(a *cli.App, snap *screen.Snapshot) (out []changeRow) {
 func changesList(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List changes and their progress", Args: cobra.NoArgs,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
+			a.InventoryWait = cli.WaitIfOld
 			f, err := a.Load()
 			if err != nil {
 				return err
@@ -128,6 +129,7 @@ func changeCommand(a *cli.App, c *cobra.Command, do func(context.Context, chosen
 		if len(args) == 0 {
 			return cli.Usagef("which change? See %s", advice.Command("changes list"))
 		}
+		a.InventoryWait = max(a.InventoryWait, cli.WaitIfOld)
 		f, err := a.Load()
 		if err != nil {
 			return err
@@ -224,6 +226,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 			c.Flags().String(arg.Name, arg.Default, arg.Help)
 		}
 	}
+	c.PreRun = func(*cobra.Command, []string) { a.InventoryWait = cli.WaitAlways }
 	return changeCommand(a, c, func(ctx context.Context, x chosenChange) error {
 		a.Planning = action.ID
 		args := actions.Args{}

@@ -54,6 +54,7 @@ func unitsList(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "list [HOST...] [UNIT...]", Aliases: []string{"ls"}, Short: "Show whether daemons run, and with their current configuration",
 		GroupID: "look", ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: a.Handle(func(ctx context.Context, args []string) error {
+			a.InventoryWait = cli.WaitIfOld
 			f, err := a.Load()
 			if err != nil {
 				return err

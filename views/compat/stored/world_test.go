@@ -448,8 +448,8 @@ func inventory(w *world) {
 	w.configure()
 	f, err := fleet.Load(w.t.Context(), w.path("ringside.yaml"))
 	w.must(err)
-	s := f.HostsFrom.SSH
+	s := f.HostsFrom[0].SSH
 	released := struct{ Address, Port, User, Config, Identity, KnownHosts, Watch any }{s.Address, s.Port, s.User, s.Config, s.Identity, s.KnownHosts, s.Watch}
-	sum := sha256.Sum256(fmt.Append(nil, w.dir, f.HostsFrom.Command, released))
+	sum := sha256.Sum256(fmt.Append(nil, w.dir, f.HostsFrom[0].Command, released))
 	w.names["inventory's file"] = fmt.Sprintf("inventory-%x", sum[:6])
 }

@@ -37,7 +37,7 @@ progress. The exit code is 3 unless every host was done.`}
 	choice := &cli.HostChoice{Ssh: true}
 	choice.Flags(a, c)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		a.Planning = x.ID
+		a.BeginPlanning(x)
 		values := actions.Args{}
 		for _, arg := range x.Args {
 			values[arg.Name] = c.Flags().Lookup(arg.Name).Value.String()

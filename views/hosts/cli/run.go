@@ -57,6 +57,9 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 		if err := cmp.Or(cli.CheckArgs(c, x, args, values), choice.Check(args)); err != nil {
 			return err
 		}
+		if !plans.ReadOnly(&fleet.Fleet{}, values["command"]) {
+			a.InventoryWait = cli.WaitAlways
+		}
 		picked, err := choice.Pick(a, args)
 		if err != nil {
 			return err
