@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
@@ -33,7 +34,7 @@ func TestHangingPreviewBlocksNobody(t *testing.T) {
 	b, at := s.Stores[0], change.Situation{Now: time.Now()}
 	facts, err := b.Facts(t.Context())
 	if err == nil {
-		err = s.previewAll(t.Context(), b, facts.Revision, b.Hosts, at, silent{})
+		err = s.previewAll(t.Context(), b, lookParams{Revision: facts.Revision, Hosts: namesOf(b.Hosts)}, at, silent{})
 	}
 	if err == nil {
 		facts, err = b.Facts(t.Context())
@@ -64,7 +65,7 @@ func TestSplit(t *testing.T) {
 	for i, rack := range "aaaabab" {
 		hosts = append(hosts, fleet.Host{Name: fmt.Sprint(rack-'a'+1, "-", i), Rack: string(rack)})
 	}
-	if got := fmt.Sprint(split(hosts, 2)); got != "[[1-0] [1-1 1-2] [1-3 1-5] [2-4 2-6]]" {
+	if got := fmt.Sprint(pace(nil, hosts, actions.Args{"wave": "2"}, nil)); got != "[[1-0] [1-1 1-2] [1-3 1-5] [2-4 2-6]]" {
 		t.Error(got)
 	}
 }

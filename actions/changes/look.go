@@ -22,6 +22,7 @@ type lookParams struct {
 	Change   string   `json:"change"`
 	Revision string   `json:"revision"`
 	Hosts    []string `json:"hosts"`
+	Unmarked bool     `json:"unmarked,omitempty"` // no apply follows, so it also looks at hosts without a marker
 }
 
 // previewAction records a preview as a run. The run has one step for all hosts and takes no
@@ -39,15 +40,14 @@ func previewAction(set func() *Set) actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			p := lookParams{Change: b.Change.Name, Revision: f.Revision}
-			for _, h := range hosts {
-				r := f.Records[h.Name]
-				ready := b.Valid(f, h.Name, at) && len(r.Preview.Effects) > 0 && r.Preview.Error == "" && len(r.Started) == 0
-				if !(ready && args["reuse"] == "true") && !taken(f, h.Name, at) {
-					p.Hosts = append(p.Hosts, h.Name)
-				}
+
+			reuse := args["reuse"] == "true"
+			p := lookParams{Change: b.Change.Name, Revision: f.Revision, Unmarked: !reuse}
+			p.Hosts = slices.DeleteFunc(namesOf(hosts), func(host string) bool { return taken(f, host, at) })
+			if reuse {
+				p.Hosts = needPreview(b, f, p.Hosts, at)
 			}
-			if p.Hosts == nil {
+			if len(p.Hosts) == 0 {
 				return nil, fmt.Errorf("%w: the hosts are on hold or busy", actions.ErrNothingToDo)
 			}
 			return set().lookPlan(env, p)
@@ -60,6 +60,29 @@ func previewAction(set func() *Set) actions.Action {
 			return set().lookPlan(env, p)
 		},
 	}
+}
+
+// needPreview returns the hosts whose previews cannot be reused. Those of a playbook serve only together.
+func needPreview(b *change.Store, f *change.Facts, hosts []string, at change.Situation) []string {
+	isSound := func(host string) bool {
+		r := f.Records[host]
+		return b.Valid(f, host, at) && r.Preview.Error+r.Preview.Refused == "" && len(r.Started) == 0
+	}
+	isReady := func(host string) bool { return isSound(host) && len(f.Records[host].Preview.Effects) > 0 }
+	if b.Change.Playbook == "" {
+		return slices.DeleteFunc(hosts, isReady)
+	}
+
+	first := slices.IndexFunc(hosts, isReady)
+	if first < 0 {
+		return hosts
+	}
+	id := f.Records[hosts[first]].Preview.Outline
+	isApart := func(host string) bool { return !isSound(host) || f.Records[host].Preview.Outline != id }
+	if outline, err := b.Outline(id); err != nil || !slices.Equal(outline.Hosts, hosts) || slices.ContainsFunc(hosts, isApart) {
+		return hosts
+	}
+	return nil
 }
 
 // ErrPreviewCancelled is the error of a Preview whose context ended.
@@ -127,7 +150,7 @@ func (s *Set) look(ctx context.Context, env *actions.Env, b *change.Store, p loo
 		return err
 	}
 	hosts := among(b.Hosts, p.Hosts)
-	if err := s.previewAll(ctx, b, p.Revision, hosts, at, progress); err != nil {
+	if err := s.previewAll(ctx, b, p, at, progress); err != nil {
 		return err
 	}
 	f, at, err := current(ctx, env, b)

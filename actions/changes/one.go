@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -23,7 +24,7 @@ func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Ho
 		err = s.finish(ctx, env, b, h.Name, f.Records[h.Name], progress)
 	}
 	if err == nil {
-		err = s.previewAll(ctx, b, f.Revision, hosts, at, progress)
+		err = s.previewAll(ctx, b, lookParams{Revision: f.Revision, Hosts: []string{h.Name}}, at, progress)
 	}
 	if err == nil {
 		f, at, err = current(ctx, env, b)
@@ -45,9 +46,18 @@ func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Ho
 			return errors.New(f.Text)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, plan.Steps[0].Timeout)
-	defer cancel()
-	return plan.Steps[0].Do(ctx, progress)
+
+	for _, step := range plan.Steps {
+		limited, cancel := context.WithTimeout(ctx, step.Timeout)
+		err = step.Do(limited, progress)
+		if cancel(); err != nil {
+			break
+		}
+	}
+	if plan.Mutex != nil {
+		err = cmp.Or(err, plan.Mutex.Unlock(ctx, actions.RunRecord{}))
+	}
+	return err
 }
 
 // finish follows the job that an interrupted install left on a host, and returns its result.
@@ -57,12 +67,24 @@ func (s *Set) finish(ctx context.Context, env *actions.Env, b *change.Store, hos
 		return nil
 	}
 	x := &hostStep{set: s, env: env, store: b, run: NewRun(b, s.hosts[host].Host, "", r.Run, nil)} // the next preview finds the revision
-	if x.settle = b.Change.Settling(); r.Wave != "" {
-		newWave(b, b.Change, r.Run, r.Wave, false).add(x)
-	}
+	x.settle = b.Change.Settling()
 	ctx, cancel := context.WithTimeout(ctx, limit(b.Change)+x.settle)
 	defer cancel()
-	if job, err := x.state(ctx); err != nil || job.Phase == ssh.Absent { // it never started, or the host was erased since
+
+	if r.Wave == "" {
+		if job, err := state(ctx, x.job()); err != nil || job.Phase == ssh.Absent { // it never started, or the host was erased since
+			return err
+		}
+		return x.apply(ctx, progress)
+	}
+
+	newWave(env, b, &params{ID: r.Run, Change: b.Change}, r.Wave).add(x)
+	play := x.wave.play
+	job, err := awaitUntil(ctx, play, progress, play.IsWaiting)
+	if err == nil {
+		err = play.Dismiss(ctx)
+	}
+	if err != nil || job.Phase == ssh.Absent || play.EndedAtGate() { // the next preview finds the other plays
 		return err
 	}
 	return x.apply(ctx, progress)

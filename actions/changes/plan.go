@@ -1,10 +1,12 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -37,6 +39,13 @@ type params struct {
 	Settle time.Duration `json:"settle,omitempty"`
 	Strict bool          `json:"strict,omitempty"` // see hostStep
 	Facts  bool          `json:"facts,omitempty"`  // see change.Order
+
+	Canaries int `json:"canaries,omitempty"` // how many of the waves are; at least the first
+
+	// A playbook has these in place of Waves.
+	Batches []change.Batch `json:"batches,omitempty"`
+	Plays   []string       `json:"plays,omitempty"`  // their names
+	Shares  bool           `json:"shares,omitempty"` // hosts may read what others have gathered or set
 }
 
 // foreseen is the preview result for a group of hosts, without diffs.
@@ -58,7 +67,7 @@ func (p *params) effects(host string) []change.Effect {
 func Actions(set func() *Set) []actions.Action {
 	return []actions.Action{previewAction(set), {
 		ID: ApplyID, Verb: "apply", Title: "Apply a change", Help: "Apply a previewed change: one host first, then in waves.", Takes: fleet.KindChange, Local: true,
-		Args: slices.Concat([]actions.Arg{hostsArg}, pacing, []actions.Arg{partialArg}),
+		Args: slices.Concat([]actions.Arg{hostsArg}, pacing, []actions.Arg{partialArg, unchangedArg}),
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return set().build(ctx, env, targets[0].Name, args)
 		},
@@ -67,32 +76,35 @@ func Actions(set func() *Set) []actions.Action {
 			if err := json.Unmarshal(raw, &p); err != nil {
 				return nil, err
 			}
-			earlier, err := recorded(ctx, env, p.ID, p.Created)
+			rec, err := recentRun(ctx, env, p.ID, p.Created)
 			if err != nil {
 				return nil, err
 			}
-			plan, err := set().plan(env, &p, earlier)
-			if err == nil {
-				plan.Findings = nil // they say which host goes first, but a rollback ends with it
-			}
-			return plan, err
+			return set().plan(env, &p, rec.Steps)
 		},
 		Next: next,
 	}, start.action(set), restart.action(set), reload.action(set), stop.action(set)}
 }
 
-// recorded returns a run's step for each host. It fails if the hosts may have discarded the run's jobs.
+// recorded returns a recent run's step for each host.
 func recorded(ctx context.Context, env *actions.Env, id string, created time.Time) (map[string]actions.StepRecord, error) {
-	if env.Now().Sub(created) > ssh.JobsKept {
-		return nil, fmt.Errorf("it is older than %s, so the hosts may no longer have a record of it", human.Span(ssh.JobsKept))
-	}
-	rec, err := env.Ledger.Run(ctx, id)
+	rec, err := recentRun(ctx, env, id, created)
 	return actions.ByTarget(rec.Steps, rec.Kind), err
+}
+
+// recentRun returns a run, unless the hosts may have discarded its jobs.
+func recentRun(ctx context.Context, env *actions.Env, id string, created time.Time) (actions.RunRecord, error) {
+	if env.Now().Sub(created) > ssh.JobsKept {
+		return actions.RunRecord{}, fmt.Errorf("it is older than %s, so the hosts may no longer have a record of it", human.Span(ssh.JobsKept))
+	}
+	return env.Ledger.Run(ctx, id)
 }
 
 var hostsArg = actions.Arg{Name: "hosts", Help: "only these hosts, as a range (default: all of the change's hosts)"}
 
 var partialArg = actions.Arg{Name: "partial", Flag: true, Help: "accept a preview that does not show everything, as when Ansible's dry run stops at a failed task"}
+
+var unchangedArg = actions.Arg{Name: "unchanged", Flag: true, Help: "also apply it where the preview shows nothing to change"}
 
 // choose returns a change and the subset of its hosts named by hostsArg.
 func (s *Set) choose(name string, args actions.Args) (*change.Store, []fleet.Host, error) {
@@ -135,14 +147,82 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 	}
 	p := &params{ID: actions.NewID(env.Now()), Created: env.Now(), Change: b.Change, Revision: f.Revision, StopAt: budget(args),
 		Settle: b.Change.Settling(), Facts: f.Files.NeedsFacts()}
-	at.Partial = args[partialArg.Name] == "true"
+	at.Partial, at.Unchanged = args[partialArg.Name] == "true", args[unchangedArg.Name] == "true"
 	p.Strict = !at.Partial
-	var findings []actions.Finding
-	var ready []string
+
+	groups := b.Judge(f, hosts, at)
+	ready, findings := p.addPreviews(b, groups)
+	if ready == nil {
+		return nil, fmt.Errorf("no host is ready for %s: a host needs a preview that shows changes and is less than %s old", name, human.Span(change.Fresh))
+	}
+
+	var order []actions.Finding
+	if b.Change.Playbook == "" {
+		order = p.planWaves(env, among(hosts, ready), args)
+	} else if order, err = p.planBatches(env, b, f, groups, args); err != nil {
+		return nil, err
+	}
+	plan, err := s.plan(env, p, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if why := s.unverified(ctx, f); why != "" {
+		order = append(order, actions.NewFinding("verification", actions.Block, name, why))
+	} else if b.Change.NoStaging && fleet.IsProduction(b.Change.Environment) {
+		order = append(order, actions.NewFinding("verification/none", actions.Note, name, "has no staging, so production is the first to get it"))
+	}
+	if unsent := f.Files.Unsent; unsent != nil {
+		findings = append(findings, actions.NewFinding("preview/unsent", actions.Note, name, "not sent, because Git ignores them: "+human.Few(unsent, 3)))
+	}
+	plan.Findings = slices.Concat(order, findings, s.describeUsers(ctx, f, ready))
+	return plan, nil
+}
+
+// Course returns the findings of a plan that its preview does not show: in which order and as whom
+// the change would run, and what stands in its way.
+func (s *Set) Course(ctx context.Context, env *actions.Env, name string, args actions.Args) ([]actions.Finding, error) {
+	plan, err := s.build(ctx, env, name, args)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(plan.Findings, func(f actions.Finding) bool { return f.Guard == "preview" || f.Guard == "restore" }), nil
+}
+
+func (p *params) planWaves(env *actions.Env, hosts []fleet.Host, args actions.Args) []actions.Finding {
+	p.Waves, p.Canaries = paceByPreview(env, hosts, args, p.effects)
+	if len(p.Waves) == 1 {
+		return nil
+	}
+	return []actions.Finding{actions.NewFinding("waves", actions.Note, "", describeWaves(slices.Concat(p.Waves[:p.Canaries]...), len(p.Waves)))}
+}
+
+// describeUsers says as whom a change runs on each host.
+func (s *Set) describeUsers(ctx context.Context, f *change.Facts, hosts []string) (found []actions.Finding) {
+	for _, name := range hosts {
+		h, user := s.hosts[name].Host, "root, with sudo"
+		switch {
+		case f.Change.Playbook != "":
+			user = cmp.Or(strings.Join(f.Records[name].Preview.Users, " and "), "the user that Ansible chooses")
+		case !f.Change.Sudo:
+			if user = h.User(ctx); user == "" || user == name {
+				user = "the SSH user"
+			}
+			if h.Spec().SSH.Sudo && user != "root" {
+				user += `; for root, set "sudo: true" in the change itself`
+			}
+		}
+		found = append(found, actions.NewFinding("user", actions.Note, name, "runs as "+user))
+	}
+	return actions.Fold(found)
+}
+
+// addPreviews keeps the effects of the hosts that are ready, and says what the preview found.
+func (p *params) addPreviews(b *change.Store, groups []change.Group) (ready []string, findings []actions.Finding) {
 	say := func(key string, level actions.Level, g change.Group, text string) {
 		findings = append(findings, actions.Finding{Guard: "preview", Key: key, Level: level, Subject: fleet.Fold(g.Hosts), Text: text})
 	}
-	for _, g := range b.Judge(f, hosts, at) {
+	for _, g := range groups {
 		switch g.State {
 		case change.Ready:
 			say("changes", actions.Note, g, g.Says)
@@ -153,36 +233,24 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 			effects := g.Effects
 			for i := range effects {
 				effects[i].Diff = nil
+				if b.Change.Playbook != "" && effects[i].Kind == change.Command { // its result may reach any host
+					p.Strict = false
+				}
 			}
 			ready, p.Groups = append(ready, g.Hosts...), append(p.Groups, foreseen{g.Hosts, effects})
 		case change.Current, change.Held:
 			say("unchanged", actions.Note, g, g.Says)
+		case change.Owing:
+			say("left-out", actions.Warn, g, "nothing to change; "+g.Says)
 		default:
 			say("left-out", actions.Warn, g, "left out: "+g.Says)
 		}
 	}
-	if ready == nil {
-		return nil, fmt.Errorf("no host is ready for %s: a host needs a preview that shows changes and is less than %s old", name, human.Span(change.Fresh))
-	}
-	p.Waves = pace(env, among(hosts, ready), args, func(host string) bool {
-		return slices.ContainsFunc(p.effects(host), func(e change.Effect) bool { return e.Kind == change.Restart || e.Kind == change.Stop })
-	})
-	plan, err := s.plan(env, p, nil)
-	if err != nil {
-		return nil, err
-	}
-	if why := s.unverified(ctx, f); why != "" {
-		plan.Findings = append(plan.Findings, actions.Finding{Guard: "verification", Level: actions.Block, Subject: name, Text: why})
-	}
-	if unsent := f.Files.Unsent; unsent != nil {
-		findings = append(findings, actions.NewFinding("preview/unsent", actions.Note, name, "not sent, because Git ignores them: "+human.Few(unsent, 3)))
-	}
-	plan.Findings = slices.Concat(plan.Findings, playbookFindings(f, p.Waves), findings)
-	return plan, nil
+	return ready, findings
 }
 
 func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
-	if !fleet.IsProduction(f.Change.Environment) {
+	if !fleet.IsProduction(f.Change.Environment) || f.Change.NoStaging {
 		return ""
 	}
 	var others []*change.Facts
@@ -196,7 +264,12 @@ func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
 	if change.Verified(f, others) {
 		return ""
 	}
-	return "revision " + change.Short(f.Revision) + " has not been applied cleanly in verification, with the same arguments; apply it there first"
+
+	text := "revision " + change.Short(f.Revision) + " has not been applied cleanly in verification, with the same arguments; apply it there first"
+	if !slices.ContainsFunc(others, func(o *change.Facts) bool { return o.Change.Entry() == f.Change.Entry() }) {
+		text += `, or set "no_staging: true" in the change`
+	}
+	return text
 }
 
 // waves returns a plan with a step for each host. The first host is the canary.
@@ -218,49 +291,60 @@ func (s *Set) waves(waves [][]string, earlier map[string]actions.StepRecord, ste
 		}
 	}
 	if len(waves) > 1 {
-		plan.Findings = []actions.Finding{{Guard: "waves", Level: actions.Note, Text: waves[0][0] + " goes first, then the rest in " + human.Count(len(waves)-1, "wave")}}
+		plan.Findings = []actions.Finding{{Guard: "waves", Level: actions.Note, Text: describeWaves(waves[0], len(waves))}}
 	}
 	return plan, nil
 }
 
-func (s *Set) plan(env *actions.Env, p *params, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
+func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*actions.Plan, error) {
 	b, err := s.Store(p.Change.Name)
 	if err != nil {
 		return nil, err
 	}
-	waves := map[string]*wave{} // by host
-	for i, hosts := range p.Waves {
-		w := newWave(b, p.Change, p.ID, fmt.Sprint("wave", i), p.Facts)
-		for _, host := range hosts {
-			waves[host] = w
-		}
+
+	steps := s.hostSteps
+	if p.Batches != nil {
+		steps = s.playbookSteps
 	}
-	var delegates []fleet.Target
-	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, was actions.StepRecord) actions.Step {
-		x := &hostStep{set: s, env: env, store: b, run: NewRun(b, h, p.Revision, p.ID, p.effects(h.Spec().Name)), effects: p.effects(h.Spec().Name), canary: canary, was: was}
-		x.run.Change, x.settle, x.strict = p.Change, p.Settle, p.Strict
-		if p.Change.Playbook != "" {
-			waves[x.name()].add(x)
-		}
-		for _, d := range x.delegates() {
-			delegates = append(delegates, impact.HostTarget(d.run.Host.Spec()))
-		}
-		return actions.Step{Name: "apply on " + h.Spec().Name, Timeout: limit(p.Change) + p.Settle, Do: x.do, Undo: x.undo, Undone: x.undone,
-			Effects: x.declareEffects(), UndoEffects: []actions.Effect{{Verb: actions.Changes, Target: impact.HostTarget(h.Spec()), Detail: x}}}
-	})
+	plan, err := steps(env, b, p, earlier)
 	if err != nil {
 		return nil, err
 	}
+
+	effects := plan.EffectsAhead()
+	changesHost := func(e actions.Effect) bool { return e.Is(actions.Changes, fleet.KindHost) }
+	withSteps := actions.TargetsOf(effects, func(e actions.Effect) bool { return changesHost(e) && e.Identity != "" })
+	plan.Targets = actions.TargetsOf(append(actions.Changes.On(withSteps...), effects...), changesHost)
+
 	plan.ID, plan.Kind, plan.StopAt = p.ID, ApplyID, p.StopAt
-	plan.Title = fmt.Sprintf("apply %s %s to %s", p.Change.Name, change.Short(p.Revision), where(plan.Targets))
-	plan.Waiting = p.Change.Playbook != "" // a wave starts when all its steps have
-	for _, t := range delegates {
-		if !slices.Contains(plan.Targets, t) {
-			plan.Targets = append(plan.Targets, t)
-		}
-	}
+	plan.Title = fmt.Sprintf("apply %s %s to %s", p.Change.Name, change.Short(p.Revision), where(withSteps))
 	plan.Params, err = json.Marshal(p)
 	return plan, err
+}
+
+// hostSteps returns a plan with one step for each host of p.Waves.
+func (s *Set) hostSteps(env *actions.Env, b *change.Store, p *params, earlier []actions.StepRecord) (*actions.Plan, error) {
+	plan := &actions.Plan{Waves: true, Waiting: p.Change.Playbook != ""} // Ansible starts when all its steps have
+	records := actions.ByTarget(earlier, ApplyID)
+	for stage, hosts := range p.Waves {
+		plan.Parallel = max(plan.Parallel, len(hosts))
+		w := newWave(env, b, p, fmt.Sprint("wave", stage))
+		for _, host := range hosts {
+			x, err := s.newHostStep(env, b, p, host, p.effects(host))
+			if err != nil {
+				return nil, err
+			}
+			x.canary, x.was = stage < max(1, p.Canaries), records[host]
+			if p.Change.Playbook != "" {
+				w.add(x)
+			}
+
+			step := x.step()
+			step.Stage = stage
+			plan.Steps = append(plan.Steps, step)
+		}
+	}
+	return plan, nil
 }
 
 func where(hosts []fleet.Target) string {

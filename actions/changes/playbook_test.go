@@ -24,14 +24,14 @@ func TestSilentDelegateIsReported(t *testing.T) {
 	s := NewSet(f, survey.NewSource(f, pool), filepath.Join(t.TempDir(), "state"))
 	b, effects := s.Stores[0], []change.Effect{{Kind: change.File, Name: "/etc/lb.conf", Host: "lb"}}
 	x := &hostStep{set: s, store: b, effects: effects, run: NewRun(b, s.hosts["web"].Host, "revision", "run", effects)}
-	newWave(b, b.Change, "run", "wave0", false).add(x)
+	newWave(nil, b, &params{ID: "run", Change: b.Change}, "wave0").add(x)
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := x.wave.abandon(cancelled, x, nil); !strings.Contains(err.Error(), "Ansible has ended") {
+	if err := x.wave.abandon(cancelled, x); !strings.Contains(err.Error(), "Ansible has ended") {
 		t.Fatalf("with both hosts up: %v", err)
 	}
 	farm.SetDown("lb", true)
-	if err := x.wave.abandon(cancelled, x, nil); !strings.Contains(err.Error(), "may still be running: on lb") {
+	if err := x.wave.abandon(cancelled, x); !strings.Contains(err.Error(), "may still be running: on lb") {
 		t.Errorf("cancel: %v", err)
 	}
 	if err := x.restoreDelegates(t.Context(), silent{}); err == nil || !strings.Contains(err.Error(), "lb, which it delegated to") {

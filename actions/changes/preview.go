@@ -65,7 +65,7 @@ func Situation(f *fleet.Fleet, b *change.Store, holds []actions.Hold, runs []act
 	if b.Change.Playbook != "" {
 		hosts = b.Fleet
 	}
-	s := change.Situation{Holds: describe(f, hosts, b.Units, holds, now), Alive: map[string]bool{}, Now: now}
+	s := change.Situation{Holds: describe(f, hosts, holds, now), Alive: map[string]bool{}, Now: now}
 	for _, r := range runs {
 		if r.Kind == ApplyID && r.Alive && !r.Status.Final() {
 			s.Alive[r.ID] = true
@@ -84,7 +84,7 @@ func Present(ctx context.Context, env *actions.Env, b *change.Store) (change.Sit
 	return Situation(env.Fleet, b, holds, runs, env.Now()), err
 }
 
-func describe(f *fleet.Fleet, hosts []fleet.Host, units map[string][]fleet.Unit, holds []actions.Hold, now time.Time) change.Holds {
+func describe(f *fleet.Fleet, hosts []fleet.Host, holds []actions.Hold, now time.Time) change.Holds {
 	out, env := change.Holds{}, &actions.Env{Fleet: f}
 	for _, hold := range holds {
 		text := "on hold (" + hold.Why + ")"
@@ -102,7 +102,7 @@ func describe(f *fleet.Fleet, hosts []fleet.Host, units map[string][]fleet.Unit,
 				if hold.Concerns(env, impact.HostTarget(h)) {
 					out[h.Name] = text
 				}
-			} else if hold.Target.Scope == h.Name && slices.ContainsFunc(units[h.Name], func(u fleet.Unit) bool { return u.Name == hold.Target.Name }) {
+			} else if hold.Target.Scope == h.Name {
 				out[hold.Target.String()] = text
 			}
 		}
@@ -127,15 +127,15 @@ func (s *Set) grace(elapsed, age time.Duration) time.Duration {
 // previewAll runs a change in dry-run mode on all the given hosts concurrently and records
 // each result as it arrives. It skips hosts that are on hold or busy. One hung host barely
 // delays the others: see grace.
-func (s *Set) previewAll(ctx context.Context, b *change.Store, revision string, hosts []fleet.Host, at change.Situation, progress actions.Progress) error {
+func (s *Set) previewAll(ctx context.Context, b *change.Store, asked lookParams, at change.Situation, progress actions.Progress) error {
 	f, bundle, err := b.Pack(ctx)
 	if err != nil {
 		return err
 	}
-	if f.Revision != revision {
+	if f.Revision != asked.Revision {
 		return errors.New("its files have changed in the meantime; start a new preview")
 	}
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return taken(f, h.Name, at) || !b.SetBusy(h.Name, true) })
+	hosts := slices.DeleteFunc(among(b.Hosts, asked.Hosts), func(h fleet.Host) bool { return taken(f, h.Name, at) || !b.SetBusy(h.Name, true) })
 	// Follow stops a job only on a plain cancellation, and no preview should outlive its run.
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -157,7 +157,7 @@ func (s *Set) previewAll(ctx context.Context, b *change.Store, revision string, 
 		return previewOnHost(running, b, run, bundle, p)
 	}
 	if b.Change.Playbook != "" {
-		all := &dryRun{meeting: newMeeting(len(hosts)), store: b, id: id, order: change.Order{Preview: true, Holds: at.Holds, Facts: bundle.NeedsFacts()}}
+		all := &dryRun{meeting: newMeeting(len(hosts)), store: b, id: id, asked: namesOf(hosts), order: change.Order{Preview: true, Holds: at.Holds, Facts: bundle.NeedsFacts()}}
 		preview = func(run change.Run, p *change.Preview, admitted error) error {
 			return all.preview(running, run.Host, p, admitted)
 		}
@@ -168,7 +168,13 @@ func (s *Set) previewAll(ctx context.Context, b *change.Store, revision string, 
 			run := change.Run{Change: b.Change, Revision: f.Revision, Host: s.hosts[h.Name].Host, ID: id, Preview: true, Several: len(b.Hosts) > 1}
 			p := &change.Preview{Key: f.Key()}
 			run.Held, p.Held = at.Holds.Units(h.Name, b.Units[h.Name])
-			err := preview(run, p, s.admit(running, b, run, bundle, f.Records[h.Name], p))
+			run.Unmarked = asked.Unmarked && fleet.SameEnvironment(cmp.Or(h.Environment, b.Change.Environment), b.Change.Environment)
+			err := s.admit(running, b, run, bundle, f.Records[h.Name], p)
+			run.Unmarked = p.Unmarked
+			if err = preview(run, p, err); p.Unmarked {
+				p.Refused = cmp.Or(p.Refused, change.NoMarker)
+			}
+
 			var unwell error
 			if was := f.Records[h.Name]; err == nil && p.Refused == "" && len(p.Effects) == 0 && (was.Open || was.Failed != "") {
 				unwell = s.unwell(ctx, b, run)
@@ -226,25 +232,38 @@ func (s *Set) admit(ctx context.Context, b *change.Store, run change.Run, bundle
 	if err != nil {
 		return err
 	}
-	if p.Refused = cmp.Or(change.Refusal(b.Change, spec, facts.Marker), bundle.Unfit(b.Change)); p.Refused != "" {
+
+	if p.Unmarked = run.Unmarked && facts.Marker == ""; !p.Unmarked {
+		p.Refused = change.Refusal(b.Change, spec, facts.Marker)
+	}
+	if p.Refused = cmp.Or(p.Refused, bundle.Unfit(b.Change)); p.Refused != "" {
 		return nil
 	}
+	if p.Hold, err = agentHold(ctx, run); err != nil || p.Hold != "" {
+		p.Refused = p.Hold
+		return err
+	}
+
 	p.Units = map[string]survey.UnitState{}
 	for _, u := range facts.Units {
 		if p.Units[u.Name] = u.State; (was.Open || was.Failed != "" || was.Down != nil) && died(u, was.Running) {
 			p.Units[u.Name] = survey.Stopped
 		}
 	}
-	if was.Open {
-		earlier := hostStep{run: change.Run{Host: run.Host, ID: was.Run}}
-		if was.Wave != "" {
-			earlier.wave = newWave(b, b.Change, was.Run, was.Wave, false)
-		}
-		if job, err := earlier.state(ctx); err != nil || job.Phase == ssh.Running {
-			return cmp.Or(err, fmt.Errorf("run %s is still running here; resume it or roll it back", was.Run))
-		}
+	if !was.Open {
+		return nil
 	}
-	return nil
+
+	var job ssh.JobState
+	if was.Wave == "" {
+		job, err = state(ctx, ssh.Job{Host: run.Host, ID: was.Run})
+	} else if play := b.Play(b.Change, was.Run, was.Wave); !play.IsWaiting() {
+		job, err = play.State()
+	}
+	if job.Phase == ssh.Running {
+		return fmt.Errorf("run %s is still running here; resume it or roll it back", was.Run)
+	}
+	return err
 }
 
 // previewOnHost sends the files to a host and runs the tool there.

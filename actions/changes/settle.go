@@ -32,7 +32,7 @@ func (x *hostStep) compare(ctx context.Context, before map[string]int) (o outcom
 	if err != nil {
 		return o, err
 	}
-	fed := x.store.Fed(x.name())
+	fed := x.watched()
 	for try := 0; try == 0 || o.broken != nil && try < 5 && retry.Rest(ctx, x.set.patience/60, nil); try++ {
 		facts, err := x.set.facts(ctx, x.name())
 		if err != nil {
@@ -65,7 +65,7 @@ func (x *hostStep) compare(ctx context.Context, before map[string]int) (o outcom
 				if o.stale = append(o.stale, u.Name); held || holds[x.name()] != "" {
 					o.held = append(o.held, u.Name)
 				}
-			case u.State == survey.Stopped && !held && !x.foresees(spec, change.Stop) && (pid != 0 || x.foresees(spec, change.Start, change.Restart)):
+			case u.State == survey.Stopped && !held && !x.leavesStopped(spec) && (pid != 0 || x.foresees(spec, change.Start, change.Restart)):
 				o.broken = fmt.Errorf("%s is not running after the change", u.Name)
 			}
 		}
@@ -110,7 +110,7 @@ func (x *hostStep) settled(ctx context.Context, before map[string]int) (outcome,
 		o, err = x.compare(ctx, before)
 		for _, u := range x.store.Fed(x.name()) {
 			switch was, now := lives[u.Name], o.lives[u.Name]; {
-			case err != nil, was == 0, now == was, now == 0 && x.foresees(u, change.Stop):
+			case err != nil, was == 0, now == was, now == 0 && x.leavesStopped(u):
 			case now != 0 && was == before[u.Name] && x.foresees(u, change.Restart): // the change did not wait for its restart
 				lives[u.Name], end = now, time.Now().Add(x.settle)
 			default:
@@ -147,8 +147,10 @@ func (x *hostStep) healthy(ctx context.Context) (failed error) {
 		limited, cancel := context.WithTimeout(ctx, callLimit)
 		if failed = x.run.Host.Verify(limited, 0); failed != nil {
 			failed = fmt.Errorf("a new login fails since the change: %s; mend that on the host's console, since a rollback must log in too", why(failed))
-		} else if failed = x.run.Healthy(limited); failed != nil {
-			failed = fmt.Errorf("the health check failed: %s", why(failed))
+		} else if !x.midway {
+			if failed = x.run.Healthy(limited); failed != nil {
+				failed = fmt.Errorf("the health check failed: %s", why(failed))
+			}
 		}
 		cancel()
 	}

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -34,39 +36,83 @@ type hostStep struct {
 
 	// These are only for a playbook.
 	wave       *wave
+	play       int          // the step's play, with which effects end; 0 for all
+	continues  bool         // the host has a step in a later play
+	midway     bool         // and the preview shows changes there, so it need not work yet
+	opened     bool         // the step has opened the host's record
 	unreadable []string     // files without a backup
 	elsewhere  func() error // checks the hosts that tasks were delegated to
 
 	running  []string // see change.Record
-	restored bool
+	restored *atomic.Bool
+}
+
+func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host string, effects []change.Effect) (*hostStep, error) {
+	h, ok := s.hosts[host]
+	if !ok {
+		return nil, fmt.Errorf("%s has no SSH address", host)
+	}
+
+	run := NewRun(b, h.Host, p.Revision, p.ID, p.effects(host)) // the first play may touch the files of any
+	run.Change = p.Change
+	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, restored: new(atomic.Bool)}, nil
+}
+
+// step returns x as the runner sees it.
+func (x *hostStep) step() actions.Step {
+	host := x.run.Host.Spec()
+	target := impact.HostTarget(host)
+	step := actions.Step{Target: target, Name: "apply on " + host.Name, Detached: true, Timeout: limit(x.run.Change) + x.settle,
+		Do: x.do, Undo: x.undo, Undone: x.undone,
+		Done:        func(context.Context) (bool, error) { return x.was.Status == actions.Succeeded, nil },
+		Effects:     x.set.declareEffects(x.store, host.Name, x.ownEffects()),
+		UndoEffects: []actions.Effect{{Verb: actions.Changes, Target: target, Detail: x}}}
+	step.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: target, Identity: actions.ViaSSH(host)})
+	return step
+}
+
+// ownEffects returns what the preview shows for this very step.
+func (x *hostStep) ownEffects() []change.Effect { return x.inOwnPlay(x.effects) }
+
+func (x *hostStep) inOwnPlay(effects []change.Effect) []change.Effect {
+	if x.play == 0 {
+		return effects
+	}
+	return inPlays(effects, x.play, x.play)
 }
 
 func (x *hostStep) name() string { return x.run.Host.Spec().Name }
 func (x *hostStep) job() ssh.Job { return ssh.Job{Host: x.run.Host, ID: x.run.ID} }
 
-// declareEffects returns what the preview says of daemons. The step leaves a held one alone.
-func (x *hostStep) declareEffects() (declared []actions.Effect) {
-	for _, e := range x.effects {
-		if e.Kind != change.Restart && e.Kind != change.Stop {
+// declareEffects returns what a host's preview says of daemons and of other hosts. The step leaves a
+// held daemon alone.
+func (s *Set) declareEffects(b *change.Store, host string, effects []change.Effect) (declared []actions.Effect) {
+	for i, e := range effects {
+		on, inFleet := s.hosts[cmp.Or(e.Host, host)]
+		if !inFleet {
+			continue
+		}
+		if e.Host != "" {
+			declared = append(declared, actions.Changes.On(impact.HostTarget(on.Spec()))...)
+		}
+		if !takesDown(e) {
 			continue
 		}
 
 		// Stops add up over the waves, unless the daemon is started again or is none that Swift may need.
-		startsAgain := slices.ContainsFunc(x.effects, func(o change.Effect) bool { return o.Kind == change.Start && o.Name == e.Name })
-		mayMatter := hosts.MayCarryOthers(x.store.Units[x.name()], e.Name)
-		effect := actions.Effect{Verb: actions.TakesDown, Target: UnitTarget(x.run.Host.Spec(), e.Name), Unproven: true, DespiteHold: true}
-		effect.Awaited = e.Kind == change.Restart || startsAgain || !mayMatter
+		startsAgain := slices.ContainsFunc(effects[i:], func(o change.Effect) bool {
+			return (o.Kind == change.Start || o.Kind == change.Restart) && o.Label() == e.Label()
+		})
+		mayMatter := hosts.MayCarryOthers(b.Units[on.Spec().Name], e.Name)
+		effect := actions.Effect{Verb: actions.TakesDown, Target: UnitTarget(on.Spec(), e.Name), Unproven: true, DespiteHold: true, Awaited: startsAgain}
+		if startsAgain {
+			effect.Manner = actions.ByRestart
+		} else if !mayMatter {
+			effect.Manner = actions.WhileIdle
+		}
 		declared = append(declared, effect)
 	}
 	return declared
-}
-
-// state returns the state of the tool, wherever it runs.
-func (x *hostStep) state(ctx context.Context) (ssh.JobState, error) {
-	if x.wave != nil {
-		return x.wave.play.State()
-	}
-	return state(ctx, x.job())
 }
 
 // owed is the error for a step that succeeded but left a restart pending.
@@ -75,9 +121,10 @@ type owed struct{ error }
 func (x *hostStep) do(ctx context.Context, progress actions.Progress) error {
 	err := x.apply(ctx, progress)
 	switch {
-	case errors.As(err, new(owed)):
+	case err == nil:
+	case errors.As(err, new(owed)), errors.Is(err, errFailedEarlier) && !x.canary && x.wave.isAdmitted():
 		return actions.Alone(err)
-	case err != nil && x.canary:
+	case x.canary, x.wave != nil && !x.wave.goesOnWithout(x.name()):
 		return actions.Halt(err)
 	}
 	return err
@@ -87,7 +134,7 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 	if x.wave != nil {
 		return x.wave.apply(ctx, x, progress)
 	}
-	job, err := x.state(ctx)
+	job, err := state(ctx, x.job())
 	if err == nil && job.Phase == ssh.Absent {
 		err = x.prepare(ctx)
 	}
@@ -109,28 +156,38 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 
 // leftAlone records why the tool did not start.
 func (x *hostStep) leftAlone(err error) error {
+	if errors.Is(err, errFailedEarlier) {
+		return actions.NothingDone(err)
+	}
+
 	return actions.NothingDone(errors.Join(errors.New(why(err)), x.store.Update(x.name(), func(r *change.Record) {
 		if r.Preview != nil {
 			r.Preview = &change.Preview{Key: r.Preview.Key, At: r.Preview.At, Held: r.Preview.Held, Error: why(err)}
 		}
-		if x.wave != nil && r.Open && r.Run == x.run.ID && x.was.Unit == "" { // it was ready, but its wave was not
-			r.Open = false
+		if x.opened && x.was.Unit == "" { // it was ready, but its wave was not
+			r.Open, r.Wave = false, ""
 		}
 	})))
 }
 
-// prepare admits the host and opens its record.
+// prepare admits the host and opens its record, unless an earlier play has.
 func (x *hostStep) prepare(ctx context.Context) error {
-	if x.was.Unit != "" || len(x.was.Output) > 0 { // the job was seen running earlier
+	seenRunning := x.was.Unit != "" || len(x.was.Output) > 0
+	accountedFor := x.play != 0 && (x.wave.batch < x.wave.run.finished || len(x.wave.run.attempts) > 1)
+	if seenRunning && !accountedFor {
 		return errors.New("it ran before, but the host no longer has a record of the job; apply the change again")
 	}
+
 	before, err := x.admit(ctx)
 	if err != nil {
 		return err
 	}
 	return x.store.Update(x.name(), func(r *change.Record) {
-		r.Running = x.running
-		if r.Run, r.Wave, r.Open, r.Before, r.Preview, r.Lasting = x.run.ID, "", true, before, nil, nil; x.wave != nil {
+		if x.play == 0 || r.Run != x.run.ID || !r.Open {
+			r.Before, r.Running, x.opened = before, x.running, x.wave != nil
+		}
+		r.Run, r.Wave, r.Open, r.Preview, r.Lasting = x.run.ID, "", true, nil, nil
+		if x.wave != nil {
 			r.Wave = x.wave.part
 		}
 	})
@@ -159,6 +216,10 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	if refusal := change.Refusal(x.run.Change, x.run.Host.Spec(), facts.Marker); refusal != "" {
 		return nil, errors.New("left alone: " + refusal)
 	}
+	if hold, err := agentHold(ctx, x.run); err != nil || hold != "" {
+		return nil, cmp.Or(err, errors.New("left alone: "+hold))
+	}
+
 	before := map[string]int{}
 	x.running = nil
 	for _, u := range facts.Units {
@@ -172,13 +233,36 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	return before, nil
 }
 
+func agentHold(ctx context.Context, run change.Run) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	return run.AgentHold(ctx)
+}
+
 func (x *hostStep) holds(ctx context.Context) (change.Holds, error) {
 	holds, err := x.env.Ledger.Holds(ctx)
-	return describe(x.env.Fleet, []fleet.Host{x.run.Host.Spec()}, x.store.Units, holds, x.env.Now()), err
+	return describe(x.env.Fleet, []fleet.Host{x.run.Host.Spec()}, holds, x.env.Now()), err
 }
 
 func (x *hostStep) foresees(u fleet.Unit, kinds ...change.Kind) bool {
 	return slices.ContainsFunc(x.effects, func(e change.Effect) bool { return e.On(u, kinds...) })
+}
+
+// leavesStopped reports whether the last thing that the preview shows for a unit is a stop.
+func (x *hostStep) leavesStopped(u fleet.Unit) bool {
+	for _, e := range slices.Backward(x.effects) {
+		if e.On(u, change.Start, change.Restart, change.Stop) {
+			return e.Kind == change.Stop
+		}
+	}
+	return false
+}
+
+// watched returns the units that must work after the step. Midway, those are the ones that it starts.
+func (x *hostStep) watched() []fleet.Unit {
+	return slices.DeleteFunc(x.store.Fed(x.name()), func(u fleet.Unit) bool {
+		return x.midway && !slices.ContainsFunc(x.ownEffects(), func(e change.Effect) bool { return e.On(u, change.Start, change.Restart) })
+	})
 }
 
 // check inspects the host after the tool exits, successfully or not, and closes the host's
@@ -215,13 +299,15 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 	if failed = cmp.Or(failed, o.broken); failed == nil && !errors.As(elsewhere, new(owed)) {
 		failed = elsewhere
 	}
-	if failed != nil {
-		o.stale, o.held = nil, nil // a restart would load what may be broken
+	if failed != nil || x.continues {
+		o.stale, o.held = nil, nil // a restart would load what may be broken, or is still to come
 	}
 	if err := x.store.Update(x.name(), func(r *change.Record) {
 		r.Lasting, r.Down = x.run.Lasting(x.effects, made, x.unreadable), nil
 		if r.Preview, r.Open, r.Failed, r.Owed, r.Started = nil, false, "", o.stale, o.started; failed != nil {
 			r.Failed, r.Applied = why(failed), ""
+		} else if x.continues {
+			r.Open = true
 		} else {
 			r.Applied, r.With, r.At = x.run.Revision, change.Behaviour(x.run.Change), x.env.Now()
 		}

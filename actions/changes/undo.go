@@ -5,30 +5,77 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
 )
 
-// Guards returns the check that names what the rollback of a change will leave.
+// Guards returns the checks that say what the rollback of a change replaces and leaves, and what its
+// resume repeats.
 func Guards() []actions.Guard {
-	return []actions.Guard{{Name: "restore", Check: checkRestore, Asked: actions.AtPlanning}}
+	return []actions.Guard{{Name: "restore", Check: checkRestore, Asked: actions.AtPlanning}, {Name: "playbook", Check: checkRepeats, Asked: actions.BeforeLocks}}
 }
 
-func checkRestore(_ context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
-	var found []actions.Finding
+// driftLimit is how long the plan of a rollback waits for hosts. It keeps copies in any case.
+const driftLimit = 15 * time.Second
+
+func checkRestore(ctx context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
+	last := map[string]*hostStep{} // a host's last step knows what all of them did
 	for _, e := range plan.EffectsAhead() {
 		if x, undoesChange := e.Detail.(*hostStep); undoesChange {
-			host := x.name()
-			found = append(found, lastingFindings(host, lasting(x.store, host, x.run.ID, x.effects), x.store.Units[host])...)
+			last[x.name()] = x
 		}
 	}
-	return actions.FoundIfAny(found)
+
+	var found []actions.Finding
+	runs := map[string]change.Run{}
+	for _, host := range slices.Sorted(maps.Keys(last)) {
+		x := last[host]
+		found = append(found, lastingFindings(host, lasting(x.store, host, x.run.ID, x.effects), x.store.Units[host])...)
+		for _, y := range append(x.delegatesOf(x.effects), x) {
+			runs[fmt.Sprint(y.name(), " ", y.run.Become)] = y.run // root has backups of its own
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, driftLimit)
+	defer cancel()
+	drifts := make([][]actions.Finding, len(runs))
+	var wg safe.Group
+	for i, key := range slices.Sorted(maps.Keys(runs)) {
+		wg.Go("compare the files of "+key, func() { drifts[i] = describeDrift(ctx, runs[key]) })
+	}
+	wg.Wait()
+	return actions.FoundIfAny(append(slices.Concat(drifts...), found...))
+}
+
+// describeDrift names the files that a rollback replaces or removes on a host.
+func describeDrift(ctx context.Context, run change.Run) (found []actions.Finding) {
+	const kept = "; a copy is kept in ~/" + change.KeptDir
+	host := run.Host.Spec().Name
+	drift, err := run.Drift(ctx)
+	if err != nil {
+		return []actions.Finding{actions.NotChecked("restore/unread", host, "whether its files changed since the run: "+why(err))}
+	}
+
+	if drift.Edited != nil {
+		text := "later edits are undone too: " + human.Few(drift.Edited, 20) + " changed since the run" + kept
+		found = append(found, actions.NewFinding("restore/edited", actions.Warn, host, text).Affecting(drift.Edited...))
+	}
+	if drift.Unknown != nil {
+		found = append(found, actions.NotChecked("restore/unrecorded", host, "whether "+human.Few(drift.Unknown, 5)+" changed since the run"+kept))
+	}
+	if drift.Untouched != nil {
+		found = append(found, actions.NewFinding("restore/untouched", actions.Note, host, "rolls back "+human.Few(drift.Untouched, 5)))
+	}
+	return found
 }
 
 // lastingFindings names what a rollback cannot undo.
@@ -53,7 +100,7 @@ func lasting(b *change.Store, host, run string, previewed []change.Effect) []cha
 
 // undone never fails, so an unreachable host cannot block the rollback of the others.
 // Restoring is safe to repeat.
-func (x *hostStep) undone(context.Context) (bool, error) { return x.restored, nil }
+func (x *hostStep) undone(context.Context) (bool, error) { return x.restored.Load(), nil }
 
 func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	if marker, err := x.run.Host.Marker(ctx); err == nil { // a host that does not answer fails below
@@ -62,13 +109,8 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 		}
 	}
 
-	job, err := x.state(ctx)
-	switch {
-	case err == nil && x.wave != nil:
-		err = x.wave.stop(ctx, x)
-	case err == nil && (job.Phase == ssh.Running || job.Phase == ssh.Vanished): // a failed stop leaves root's processes
-		err = x.job().Stop(ctx)
-	}
+	x.midway = false // the rollback is for all its plays
+	began, err := x.stopTool(ctx)
 	var paths []string
 	if err == nil {
 		paths, err = x.run.Restore(ctx)
@@ -81,7 +123,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	}
 	left := x.restoreDelegates(ctx, progress)
 	var files, others []string
-	if job.Phase != ssh.Absent {
+	if began {
 		files, others = change.Lasting(lasting(x.store, x.name(), x.run.ID, x.effects), x.store.Units[x.name()])
 	}
 	for _, name := range slices.Concat(files, others) {
@@ -96,8 +138,23 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	if left != nil {
 		return actions.Alone(actions.NothingDone(left))
 	}
-	x.restored = true
+	x.restored.Store(true)
 	return nil
+}
+
+// stopTool ends whatever the step has left running, and reports whether the tool had begun.
+func (x *hostStep) stopTool(ctx context.Context) (began bool, _ error) {
+	if x.wave != nil {
+		err := x.wave.stop(ctx, x)
+		hadEarlierPlay := len(x.effects) > len(x.ownEffects())
+		return x.wave.hasBegun() || hadEarlierPlay, err
+	}
+
+	job, err := state(ctx, x.job())
+	if err == nil && (job.Phase == ssh.Running || job.Phase == ssh.Vanished) { // a failed stop leaves root's processes
+		err = x.job().Stop(ctx)
+	}
+	return job.Phase != ssh.Absent, err
 }
 
 // checkRestored inspects the host after a rollback and resets its record. If the run was
@@ -143,7 +200,7 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 
 // restoreDelegates stops and undoes the tasks that were delegated to other hosts.
 func (x *hostStep) restoreDelegates(ctx context.Context, progress actions.Progress) (failed error) {
-	for _, d := range x.delegates() {
+	for _, d := range x.delegatesOf(x.effects) {
 		x.set.restoring.Lock() // the steps of a wave share their delegates
 		var paths []string
 		err := d.run.EndTasks(ctx) // or else a task could overwrite what is restored
@@ -152,7 +209,7 @@ func (x *hostStep) restoreDelegates(ctx context.Context, progress actions.Progre
 		}
 		x.set.restoring.Unlock()
 		for _, path := range paths {
-			progress.Log("restored %s on %s", path, d.name())
+			progress.Log("on %s, restored %s", d.name(), path)
 		}
 		var o outcome
 		if err == nil && paths != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -26,7 +27,6 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 		if i, ok := d.hosts[e.Host]; ok {
 			e.Site = cmp.Or(e.Site, d.fleet.Hosts[i].Site)
 			e.Environment = cmp.Or(e.Environment, d.fleet.Hosts[i].Environment)
-			e.Sudo = d.fleet.Hosts[i].SSH != nil && d.fleet.Hosts[i].SSH.Sudo
 		} else if !d.gaps {
 			d.none(v.get("host").at, `hosts are defined under "hosts:"`, "host", e.Host, maps.Keys(d.hosts))
 		}
@@ -43,7 +43,19 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 		}
 	}
 	d.belongs(v, scheme)
+	e.Sudo = d.fleet.allowsSudo(e)
 	d.fleet.Engines = append(d.fleet.Engines, e)
+}
+
+// allowsSudo reports whether an engine is on a host with ssh.sudo: its Host, or the one in its address.
+func (f *Fleet) allowsSudo(e Engine) bool {
+	name := e.Host
+	if u, err := url.Parse(e.Address); err == nil {
+		name = cmp.Or(name, u.Hostname())
+	}
+	return name != "" && slices.ContainsFunc(f.Hosts, func(h Host) bool {
+		return h.SSH != nil && h.SSH.Sudo && (h.Name == name || h.SSH.Address == name)
+	})
 }
 
 // tls decodes the TLS settings. It returns nil if there is no tls key.

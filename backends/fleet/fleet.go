@@ -104,7 +104,7 @@ type Engine struct {
 	Context     string // name of a Docker context
 	Address     string // unix:///path, tcp://host:port, ssh://user@host, npipe:////./pipe/x
 	Socket      string // ssh only: remote socket path, default /var/run/docker.sock
-	Sudo        bool   `json:"-"` // ssh only: its Host allows sudo, in case the user may not open the socket
+	Sudo        bool   `json:"-"` // ssh only: its host allows sudo, in case the user may not open the socket
 	TLS         *TLS   // tcp only
 	Plain       bool   // tcp without TLS; must be set explicitly
 	Origin      string // where it came from: "ringside.yaml:12", "context", "DOCKER_HOST", "local socket"

@@ -93,9 +93,7 @@ func (f *Fleet) With(hosts []Host) *Fleet {
 
 	out.Engines = slices.Clone(f.Engines)
 	for i, e := range out.Engines {
-		if host, known := at[e.Host]; known && out.Hosts[host].SSH != nil {
-			out.Engines[i].Sudo = out.Hosts[host].SSH.Sudo
-		}
+		out.Engines[i].Sudo = out.allowsSudo(e)
 	}
 	return &out
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/mattn/go-shellwords"
 
+	"ringside/backends/base/ansiblecfg"
 	"ringside/backends/fleet"
-	"ringside/backends/inventory/ansiblecfg"
 )
 
 // loginSetting is a setting of Ansible's ssh connection.

@@ -41,10 +41,13 @@ func diff(t *kit.Theme, effects []change.Effect) (lines []string) {
 		case change.Command:
 			lines = append(lines, t.Warn.Paint("? run "+e.Label())+t.Dim.Paint(" (a command: effect unknown)"))
 		default:
-			lines = append(lines, t.Warn.Paint("! "+string(e.Kind)+" "+e.Label()))
+			lines = append(lines, t.Warn.Paint("! "+e.Verb()+" "+e.Label()))
+		}
+		if e.Blind {
+			lines[len(lines)-1] = "? " + e.Label() + t.Dim.Paint(" (a dry run cannot see its effect)")
 		}
 		if e.Once {
-			lines[len(lines)-1] += t.Dim.Paint(" (once in each wave)")
+			lines[len(lines)-1] += t.Dim.Paint(" (once for its batch)")
 		}
 		if e.Lost {
 			lines[len(lines)-1] += t.Dim.Paint(" (no rollback)")

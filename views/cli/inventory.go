@@ -59,6 +59,9 @@ func (a *App) withInventory(f *fleet.Fleet) *fleet.Fleet {
 
 // WatchInventory makes a system refresh the inventory and report its problems.
 func (a *App) WatchInventory(s *screen.System) {
+	// Guards are registered before the fleet is loaded.
+	s.Guards = append(s.Guards, actions.Guard{Name: "listing", Check: a.refreshForPlan, Asked: actions.AtPlanning},
+		actions.Guard{Name: "inventory", Check: a.OutdatedHosts, Asked: actions.EveryStep})
 	if a.Inventory == nil {
 		return
 	}
@@ -73,8 +76,6 @@ func (a *App) WatchInventory(s *screen.System) {
 		a.noteNewerHosts(l)
 		return &facts{impact.Inventory(l, a.HostChanges())}, nil
 	}
-	s.Guards = append(s.Guards, actions.Guard{Name: "listing", Check: a.refreshForPlan, Asked: actions.AtPlanning},
-		actions.Guard{Name: "inventory", Check: a.OutdatedHosts, Asked: actions.EveryStep})
 	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))
 	s.Checks = append(s.Checks, screen.Check{Kind: "inventory", Name: a.Fleet.HostsFrom[0].Command[0], Do: func(context.Context) (string, error) {
 		if inUse.Warning != "" {
@@ -103,6 +104,10 @@ func (a *App) noteNewerHosts(l *inventory.List) {
 // refreshForPlan reads the inventory again for a new plan on its hosts, unless the command has just
 // done so. OutdatedHosts then judges by the new list.
 func (a *App) refreshForPlan(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	if a.Inventory == nil {
+		return actions.DoesNotApply
+	}
+
 	x, _ := env.Actions.Get(p.Kind)
 	isTarget := func(h fleet.Host) bool { return hasHost(p.Targets, h.Name) }
 	if p.Continues() || !slices.Contains(listedKinds, x.Takes) || !slices.ContainsFunc(a.ListedHosts.Hosts, isTarget) {

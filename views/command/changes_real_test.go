@@ -79,7 +79,7 @@ func TestRealPlaybook(t *testing.T) {
 	b.configure(`hosts: "tag:swift", environment`, `hosts: "h[007-008]", environment`)
 
 	shown := b.want(cli.ExitBlocked, "apply c -y --reason test", "+db.production h007 h008", "/etc/member-h008 on h009", "run app : first",
-		`migrate" is meant to run once, but would run in each of 2 waves`)
+		"keeps its 2 hosts in one batch", "run_once", "runs as root")
 	if strings.Contains(shown, "elsewhere") {
 		t.Errorf("it went for the facts of a host that no play targets:\n%s", shown)
 	}

@@ -143,7 +143,7 @@ func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string
 	}
 }
 
-// Promise (strangers): A host gets no file of a change unless its marker names the change's environment.
+// Promise (strangers): A change is applied only where the marker names its environment, and a host whose marker names another gets none of its files.
 func TestApplyScript(t *testing.T) {
 	scriptBench(t, 3, "").troubles("h1", "h2", "h3", "run",
 		shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"), shellChange(16, "kick", "etc/init.d/swiftd start"), false)
@@ -237,7 +237,7 @@ func TestPreviewIsARun(t *testing.T) {
 	b.in("h2", "rm etc/ringside/marker")
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
 	b.want(cli.ExitFailed, "apply c --dry-run")
-	b.want(0, "runs show "+b.lastRun(), "preview c", "on 2 hosts", "h1: 2 changes", "h2: no marker, nothing was sent")
+	b.want(0, "runs show "+b.lastRun(), "preview c", "on 2 hosts", "h1: 2 changes", "h2: 2 changes; no marker, so it cannot be applied yet")
 	b.want(0, "apply c h1 -y --reason test") // it reuses the preview
 	if runs := decode(t, b.want(0, "runs list -o json")); len(runs) != 2 || runs[0]["kind"] != "changes.apply" || runs[1]["kind"] != "changes.preview" {
 		t.Errorf("runs: %v", runs)

@@ -126,6 +126,10 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		delete(h.Files, args[0])
 	case "report":
 		out = "ringside:report\n" + h.report
+	case "agent":
+		out = "ringside:"
+	case "drift":
+		out = "ringside:untouched " + confFile + "\nringside:untouched " + sysctlFile + "\n"
 	case "revert":
 		out = h.revert()
 	case "stamp":

@@ -21,8 +21,10 @@ var (
 	callbackSource string
 	//go:embed guard.py
 	guardSource string
+	//go:embed batches.py
+	batchesSource string
 
-	plugin = callbackSource + guardSource
+	plugin = callbackSource + guardSource + batchesSource
 )
 
 // rules tells guard.py what a playbook may do. Hosts go by any name that Ansible may use.
@@ -38,6 +40,12 @@ type rules struct {
 	Environments []string            `json:"environments"`
 	Identify     string              `json:"identify,omitempty"`
 	Tag          string              `json:"tag,omitempty"`
+	Unmarked     []string            `json:"unmarked,omitempty"` // see Order
+
+	Names    map[string]string `json:"names"` // each host's name in the fleet, which Batches use
+	Batches  []Batch           `json:"batches,omitempty"`
+	Patience float64           `json:"patience,omitempty"` // in seconds
+	PID      int               `json:"pid,omitempty"`      // of the Ringside that admitted a batch
 }
 
 // ansibleCommand writes an inventory of one host, whose groups are its role and its tags.
@@ -65,14 +73,23 @@ export LANG="${LANG:-C.UTF-8}" ANSIBLE_NOCOLOR=1 ANSIBLE_FORCE_COLOR=0 ANSIBLE_C
 ` + ssh.Quote(append(args, r.Change.Args...)...) + ` -i "$out/inventory" ` + ssh.Quote("./"+r.Change.Ansible)
 }
 
-// event is a line of the report that callback.py and guard.py write.
+// event is a line of the report that the plugin writes.
 type event struct {
 	Host, On                                       string // On is where the task was delegated to
 	Play                                           int
 	Task, Module, Message, Path, Name, State, Diff string
 	Changed, Unchecked, Failed, Unreachable        bool
 	Tree, Once, Become                             bool
+	Blind                                          bool // see Effect
+	Step                                           int  // the task's number
+	Picked                                         bool // it ran here, under a condition that may exclude other hosts
 
+	Outline *PlayOutline
+	Tie     string // see PlayOutline
+	Waits   bool   // Ansible has come to the gate of Batch
+	Batch   int
+
+	User            string // as whom tasks run
 	Refused         string
 	Reached, Marked string // a machine whose marker was read, and the host that the marker names
 	Root            string // a machine on which Ansible logged in as root, or became another user
@@ -97,14 +114,17 @@ var serviceStates = map[string]Kind{"started": Start, "restarted": Restart, "rel
 
 // effect returns what a task changed, if anything.
 func (e event) effect() (x Effect, ok bool) {
-	x = Effect{Kind: Other, Name: e.Task, Diff: changedLines(e.Diff), Once: e.Once, Become: e.Become}
+	x = Effect{Kind: Other, Name: e.Task, Diff: changedLines(e.Diff), Once: e.Once, Become: e.Become, Play: e.Play}
 	switch {
 	case e.Unchecked, e.Changed && slices.Contains([]string{"command", "shell", "script", "raw"}, e.Module):
 		x.Kind, x.Diff = Command, nil
-	case !e.Changed:
+	case e.Blind && !e.Changed:
+		x.Blind = true
+	case !e.Changed, e.Module == "group_by", e.Module == "add_host":
 		return x, false
 	case serviceStates[e.State] != "" && slices.Contains([]string{"service", "systemd", "systemd_service", "sysvinit"}, e.Module):
 		x.Kind, x.Name, x.Diff = serviceStates[e.State], e.Name, nil
+		x.Reload = e.State == "reloaded"
 	case path.IsAbs(e.Path):
 		x.Kind, x.Name, x.Lost, x.Bare = File, e.Path, e.Tree, e.Module == "file" && e.State == "directory"
 	default:
@@ -163,7 +183,7 @@ func parseAnsible(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 	}
 	for _, e := range events {
 		if x, ok := e.effect(); ok && !e.Failed {
-			x.Once, x.Become = false, false
+			x.Once, x.Become, x.Play = false, false, 0
 			out = append(out, x)
 		}
 	}

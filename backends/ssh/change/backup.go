@@ -8,9 +8,11 @@ import (
 	"ringside/backends/ssh"
 )
 
-// sameFile tests whether two files have the same content, mode and owner.
+// sameFile tests whether two files have the same content, mode and owner. Its state sums those
+// up for one file.
 const sameFile = `owner() { ls -ldn "$1" | awk '{ print $1, $3, $4 }'; }
 same() { [ "$(owner "$1")" = "$(owner "$2")" ] && if [ -h "$1" ]; then [ "$(readlink "$1")" = "$(readlink "$2")" ]; else cmp -s "$1" "$2"; fi; } 2>/dev/null
+state() { if [ -h "$1" ]; then readlink "$1"; elif [ -e "$1" ]; then owner "$1"; [ ! -f "$1" ] || cksum <"$1"; fi; } 2>/dev/null
 `
 
 // keepFile saves a file as N and its path as N.path. If the file does not exist yet, it
@@ -26,10 +28,11 @@ n=$((n + 1)); while [ -e "$out/$n.path" ]; do n=$((n + 1)); done
 `
 
 // forgetUnchanged drops the backups of unchanged files, so a rollback restores only what
-// this run changed.
+// this run changed. For the others, it writes the state in which the run left them to N.left.
 const forgetUnchanged = `for p in "$out"/*.path; do
 f=$(cat "$p" 2>/dev/null) || continue
-if same "$f" "${p%.path}" || [ ! -e "$f" -a ! -e "${p%.path}" -a ! -h "${p%.path}" ]; then rm -f "$p" "${p%.path}"; fi
+if same "$f" "${p%.path}" || [ ! -e "$f" -a ! -e "${p%.path}" -a ! -h "${p%.path}" ]; then rm -f "$p" "${p%.path}"
+elif [ ! -e "${p%.path}.left" ]; then state "$f" >"${p%.path}.left"; fi
 done
 `
 
@@ -67,7 +70,7 @@ func (r Run) answers(ctx context.Context, name, script string) (lines []string, 
 // Backup saves the files of a run whose tool is on this machine. It returns the files that the
 // login could not put back.
 func (r Run) Backup(ctx context.Context) (lost []string, _ error) {
-	return r.answers(ctx, "backup", r.checkMarker()+keepFile+`(umask 077; mkdir -p "$out") && rm -f "$out/restored" || exit
+	return r.answers(ctx, "backup", r.checkMarker()+keepFile+`(umask 077; mkdir -p "$out") && rm -f "$out/restored" "$out"/*.left || exit
 find "$base" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -rf {} +
 try() {
 d=${1%/*}; while [ -n "$d" ] && [ ! -e "$d" ]; do d=${d%/*}; done
@@ -88,20 +91,57 @@ func (r Run) Trim(ctx context.Context) error {
 // ErrRolledBack means that a run finished, but its files have since been restored.
 var ErrRolledBack = errors.New("it was rolled back; apply the change again")
 
-// Restore restores the files that the run replaced and removes those it created. It returns
-// their paths.
-func (r Run) Restore(ctx context.Context) ([]string, error) {
-	return r.answers(ctx, "revert", sameFile+`[ -d "$out" ] || exit 0
+// eachToRestore begins a loop over the files $f that differ from their backups $old.
+const eachToRestore = sameFile + `[ -d "$out" ] || exit 0
+there() { [ -e "$1" ] || [ -h "$1" ]; }
 for p in "$out"/*.path; do
 f=$(cat "$p" 2>/dev/null) && old=${p%.path} && ! same "$f" "$old" || continue
-if [ -e "$old" ] || [ -h "$old" ]; then
-{ [ -d "${f%/*}/" ] || mkdir -p "${f%/*}"; } && cp -pP "$old" "$f.ringside" && mv -f "$f.ringside" "$f" || exit
-elif [ -f "$f" ] || [ -h "$f" ]; then
-rm -f "$f" || exit
-else
-continue
+there "$old" || [ -f "$f" ] || [ -h "$f" ] || continue
+`
+
+// Drift sorts the files that a rollback would replace or remove, by what happened after the run.
+type Drift struct {
+	Untouched, Edited []string
+	Unknown           []string // the run did not record how it left them
+}
+
+// Drift compares the host's files with what the run left.
+func (r Run) Drift(ctx context.Context) (d Drift, _ error) {
+	lines, err := r.answers(ctx, "drift", eachToRestore+`if [ ! -e "$old.left" ]; then echo "ringside:unknown $f"
+elif [ "$(state "$f")" = "$(cat "$old.left")" ]; then echo "ringside:untouched $f"
+else echo "ringside:edited $f"; fi
+done
+`)
+
+	lists := map[string]*[]string{"unknown": &d.Unknown, "untouched": &d.Untouched, "edited": &d.Edited}
+	for _, line := range lines {
+		if word, path, _ := strings.Cut(line, " "); lists[word] != nil {
+			*lists[word] = append(*lists[word], clip(path))
+		}
+	}
+	return d, err
+}
+
+// KeptDir is where a rollback puts what it replaces or removes, in the home directory of the user
+// that the change runs as. Nothing expires there.
+const KeptDir = ".ringside/kept"
+
+// Restore restores the files that the run replaced and removes those it created. It first copies
+// each to KeptDir. It returns a line for each file.
+func (r Run) Restore(ctx context.Context) ([]string, error) {
+	return r.answers(ctx, "revert", eachToRestore+`[ ! -d "$f" ] || [ -h "$f" ] || { echo "$f is a directory now; move it away, then retry the rollback" >&2; exit 1; }
+kept=
+if there "$f"; then
+kept=$HOME/`+KeptDir+`/${out##*/}$f
+while there "$kept"; do kept=$kept~; done
+(umask 077; mkdir -p "${kept%/*}") && cp -pP "$f" "$kept" || exit
 fi
-echo "ringside:$f"
+if there "$old"; then
+{ [ -d "${f%/*}/" ] || mkdir -p "${f%/*}"; } && cp -pP "$old" "$f.ringside" && { [ ! -d "$f" ] || rm -f "$f"; } && mv -f "$f.ringside" "$f" || exit
+else
+rm -f "$f" || exit
+fi
+echo "ringside:$f${kept:+ (what was there is kept as $kept)}"
 done
 true >"$out/restored"
 `)

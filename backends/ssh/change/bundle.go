@@ -16,9 +16,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"ringside/backends/base/ansiblecfg"
 	"ringside/backends/base/bound"
 	"ringside/backends/fleet"
-	"ringside/backends/inventory/ansiblecfg"
 )
 
 // maxBundle limits the total size of the files that are sent, which are held in memory.
@@ -176,6 +176,3 @@ func pack(ctx context.Context, dir string, c fleet.Change) (Bundle, error) {
 	b.archive = buf.Bytes()
 	return b, err
 }
-
-// CountsHosts returns a file of a playbook that lists the hosts of its play, or "".
-func (b Bundle) CountsHosts() string { return b.uses.playHosts }

@@ -1,5 +1,5 @@
 # An Ansible callback plugin that writes one line of JSON per result to the file "report" in
-# $RINGSIDE_OUT. guard.py is appended to it.
+# $RINGSIDE_OUT. guard.py and batches.py are appended to it.
 import hashlib
 import json
 import os
@@ -10,6 +10,7 @@ OUT = os.environ["RINGSIDE_OUT"]
 # A playbook may start another Ansible, which inherits this plugin and is none of its business.
 OURS = os.environ.setdefault("RINGSIDE_OWNER", str(os.getpid())) == str(os.getpid())
 TREES = ("unarchive", "synchronize", "git", "subversion")
+PACKAGES = ("apt", "package", "apk", "pacman", "zypper", "apt_rpm", "opkg", "xbps")
 
 
 def write(**line):
@@ -57,20 +58,44 @@ def written(module, args, r):
     return path, False
 
 
+def is_set(value):
+    return str(value).lower() not in ("", "none", "false", "no", "0")
+
+
+def failed_hosts(stats):
+    return sorted(h for h in stats.processed if stats.summarize(h)["failures"] or stats.summarize(h)["unreachable"])
+
+
 class CallbackModule(CallbackBase):
     CALLBACK_VERSION = 2.0
     CALLBACK_TYPE = "aggregate"
     CALLBACK_NAME = "ringside"
 
-    plays, started, serial, early = 0, (), False, False
+    plays, started, early = (), (), False
     turns = {}
+    steps = {}  # by task: its number, whether its conditions pick hosts, and whether it may fail in a dry run
+    unrefreshed = set()  # hosts whose package lists a real run would have refreshed
+
+    def is_blind(self, host, task, args, r, passed_over):
+        """Reports whether a real run may change something where the dry run saw nothing."""
+        if not task.check_mode:
+            return False
+        if passed_over:
+            return "ansible_check_mode" in str(r.get("false_condition", task.when)) and module_of(task) not in ("debug", "assert", "fail")
+        if module_of(task) in PACKAGES:
+            refreshes = is_set(args.get("update_cache")) or is_set(args.get("cache_valid_time"))
+            if refreshes:
+                self.unrefreshed.add(host)
+            upgrades = is_set(args.get("upgrade")) or args.get("state") == "latest"
+            return host in self.unrefreshed and upgrades or refreshes and not any(args.get(key) for key in ("name", "package", "pkg", "deb"))
+        return module_of(task) in COMMANDS and "would have run" in str(r.get("msg"))
 
     def turn(self, result):
         self.turns.setdefault((result._host.get_name(), result._task._uuid), []).append((result._task, dict(result._result)))
 
     v2_runner_item_on_ok = v2_runner_item_on_failed = v2_runner_item_on_skipped = turn
 
-    def result(self, result, failed=False, skipped=False):
+    def result(self, result, failed=False, skipped=False, ignored=False):
         host, whole, items = result._host.get_name(), result._task, result._result.get("results")
         loops = whole.loop or whole.loop_with
         items = items if loops and isinstance(items, list) else []
@@ -90,6 +115,9 @@ class CallbackModule(CallbackBase):
                 args = {} if loops else {k: v for k, v in task.args.items() if k in ("dest", "path", "state") or k in ("name", "service", "unit") and module_of(task) in SERVICES}
             path, tree = written(module_of(task), args, r)
             delegated = r.get("_ansible_delegated_vars") or {}
+            unchecked = bool(r.get("skipped", skipped) and "skip_reason" not in r and "skipped_reason" not in r and ("censored" not in r or os.path.exists(begun(host, whole))))
+            passed_over = bool(r.get("skipped", skipped)) and not unchecked
+            step, picks, excused = self.steps.get(whole._uuid, (0, False, False))
             write(
                 host=host,
                 on=str(delegated.get("ansible_delegated_host") or task.delegate_to or ("localhost" if task.connection == "local" else "")),
@@ -97,7 +125,10 @@ class CallbackModule(CallbackBase):
                 task=task.get_name(),
                 module=module_of(task),
                 changed=bool(r.get("changed")),
-                unchecked=bool(r.get("skipped", skipped) and "skip_reason" not in r and "skipped_reason" not in r and ("censored" not in r or os.path.exists(begun(host, whole)))),
+                unchecked=unchecked,
+                blind=bool(ignored and excused or self.is_blind(host, task, args, r, passed_over)),
+                step=step,
+                picked=picks and not passed_over,
                 failed=bool(failed and r.get("failed", not items)),
                 message=str(r.get("msg", "")) if failed else "",
                 path=path,
@@ -117,18 +148,30 @@ class CallbackModule(CallbackBase):
         self.result(result, skipped=True)
 
     def v2_runner_on_failed(self, result, ignore_errors=False):
-        self.result(result, not ignore_errors)
+        self.result(result, not ignore_errors, ignored=ignore_errors)
 
     def v2_runner_on_unreachable(self, result):
         write(host=result._host.get_name(), task=result._task.get_name(), unreachable=True, message=str(result._result.get("msg", "")))
 
     def v2_playbook_on_start(self, playbook):
-        self.plays += len(playbook.get_plays())
+        self.plays += tuple(playbook.get_plays())
+        for play in self.plays if OURS else ():
+            check_strategy(play)
+
+    def v2_playbook_on_task_start(self, task, is_conditional=False):
+        self.steps.setdefault(task._uuid, (len(self.steps) + 1, pace.picks_hosts(task), "ansible_check_mode" in str(task.ignore_errors)))
+        if pace.executor:
+            pace.note_task(task)
+
+    def v2_playbook_on_handler_task_start(self, task):
+        self.v2_playbook_on_task_start(task)
 
     def v2_playbook_on_play_start(self, play):
         if play._uuid not in self.started:
             self.started += (play._uuid,)
-        self.serial = bool(play.serial)
+        if OURS and not RULES.get("on_host") and pace.play != len(self.started):
+            stop("batches cannot be paused under ansible-core %s; choose another version with program:" % VERSION)
+        pace.begin_batch()
 
     def v2_playbook_on_no_hosts_remaining(self):
         self.early = True
@@ -137,5 +180,7 @@ class CallbackModule(CallbackBase):
         write(refused="the playbook asks for %s, and nobody can answer; set it with -e in args" % varname)
 
     def v2_playbook_on_stats(self, stats):
-        bad = sorted(h for h in stats.processed if stats.summarize(h)["failures"] or stats.summarize(h)["unreachable"])
-        write(end=True, verdict=True, bad=bad, early=bool(bad and (self.early or self.serial or len(self.started) < self.plays)))
+        bad = failed_hosts(stats)
+        early = bool(bad and (self.early or pace.was_cut_short(bad) or len(self.started) < len(self.plays)))
+        pace.describe_rest(self.plays)
+        write(end=True, verdict=True, bad=bad, early=early)

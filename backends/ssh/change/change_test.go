@@ -57,7 +57,7 @@ func TestRead(t *testing.T) {
 		{ansible, 0, `{"host":"h1","task":"a","failed":true}` + "\n" + `{"host":"h1","task":"b","changed":true}` + "\n" + `{"end":true,"verdict":true}`, "", "[{other b []}]"},
 		{ansible, 4, `{"host":"h1","refused":"it delegates"}` + "\n" + `{"end":true,"verdict":true}`, "", "it delegates"},
 		{script, 0, "echo x >/etc/swiftd.conf\n\n/etc/init.d/swiftd start\nsystemctl restart swift.service\nstart other\n", "",
-			"[{file /etc/swiftd.conf [echo x >/etc/swiftd.conf]} {start swiftd []} {restart swift.service []} {other start other []}]"},
+			"[{file /etc/swiftd.conf [echo x >/etc/swiftd.conf]} {start swiftd []} {restart swift.service []} {start other []}]"},
 		{script, 0, "rm /etc/systemd/system/swift.service.d/limits.conf\n", "", "[{file /etc/systemd/system/swift.service.d/limits.conf [rm /etc/systemd/system/swift.service.d/limits.conf]}]"},
 		{script, 3, "", "", "exit code 3"},
 		{script, 3, "", "\x1b[0m\n", "exit code 3"},

@@ -39,6 +39,10 @@ def admit_task(task, host):
             refuse(host, "the play does not name localhost")
     elif host not in RULES["hosts"] and not RULES.get("gathers"):
         refuse(host, "%s is not one of the hosts of this wave" % host)
+    if pace.admitted is not None and host not in pace.admitted:
+        refuse(host, "%s is not one of the hosts of this wave" % host)
+    if host in RULES.get("unmarked", ()) and not task.check_mode and task.changed_when not in (False, [False]):
+        refuse(host, 'no marker, and task "%s" would really run in a preview' % task.get_name())
     if target != host and target in RULES["held"]:
         refuse(host, "it delegates to %s, which is %s" % (target, RULES["held"][target]))
     name = str(service_of(task.args))
@@ -57,10 +61,10 @@ def admit_machine(action, variables):
     if local and (target in HERE and target not in RULES["hosts"] or variables["hostvars"][target].get("ansible_connection") != "local"):
         return False  # this task, not the host, is meant to run on the control machine
     key = "%s %s %s %s" % (target, connection.transport, action._play_context.remote_addr, action._play_context.port)
-    seen = flag("seen %s %s" % (host, key))
+    seen = flag("seen %s %s %s" % (host, key, RULES["hosts"].get(target)))
     if os.path.exists(seen):
         return True
-    answer = execute(action, 'echo "uid=$(id -u);"; ' + RULES["identify"], sudoable=False)
+    answer = execute(action, 'echo "uid=$(id -u);user=$(id -un);"; ' + RULES["identify"], sudoable=False)
     words = answer["stdout"].partition("ringside:")[2].split()
     marker = {}
     for word in reversed(words[1:]):
@@ -68,14 +72,17 @@ def admit_machine(action, variables):
     where = "Ansible reaches %s" % words[0] if words and target == host else "it delegates to %s" % target
     if not words:
         refuse(host, "the marker of %s cannot be read through Ansible's connection" % target)
-    if marker.get("environment", "").lower() not in RULES["environments"]:
+    only_looks = not marker and host in RULES.get("unmarked", ())
+    if marker.get("environment", "").lower() not in RULES["environments"] and not only_looks:
         refuse(host, "%s, %s" % (where, "whose marker says " + marker["environment"] if marker.get("environment") else "which has no marker"))
     expected = RULES["hosts"].get(target)
-    if expected and expected.split() != words:
+    if expected not in (None, "?") and expected.split() != words:
         refuse(host, "%s, which is not the machine that Ringside logs in to (%s)" % (where, expected.split()[0]))
     if target != host and marker.get("host") in RULES["held"]:
         refuse(host, "%s, which is %s" % (where, RULES["held"][marker["host"]]))
     write(host=host, reached=target, marked=marker.get("host", ""), root=target if "uid=0;" in answer["stdout"] else "")
+    if target == host:
+        write(host=host, user=answer["stdout"].partition(";user=")[2].partition(";")[0])
     open(seen, "w").close()
     return True
 
@@ -85,9 +92,11 @@ def note_rights(action, variables):
     if action._connection.become:
         host = variables.get("inventory_hostname")
         target = action._task.delegate_to or host
-        if not os.path.exists(flag("root " + target)):
-            write(host=host, root=target)
-            open(flag("root " + target), "w").close()
+        user = str(action.get_become_option("become_user") or "root")
+        noted = flag("become %s %s %s" % (host, target, user))
+        if not os.path.exists(noted):
+            write(host=host, root=target, user=user + " (become)" if target == host else "")
+            open(noted, "w").close()
 
 
 def guarded_run(self, tmp=None, task_vars=None):
@@ -137,7 +146,7 @@ def own_batches(self, play):
 
 
 def whole_play(self, *args, **more):
-    """Lets a play list all hosts of the change, as it would without the --limit of a wave."""
+    """Lets a play list all hosts of the change, as it would without --limit and smaller batches."""
     variables = magic(self, *args, **more)
     play = more.get("play") or args and args[0]
     if "ansible_play_hosts_all" not in variables or "{{" in str(play.hosts):
@@ -150,17 +159,3 @@ def whole_play(self, *args, **more):
         if key in variables:
             variables[key] = active[:]
     return variables
-
-
-if OURS:
-    from ansible.executor.playbook_executor import PlaybookExecutor
-    from ansible.executor.task_executor import TaskExecutor
-    from ansible.vars.manager import VariableManager
-
-    current, local_play = {}, False
-    run, execute, start = ActionBase.run, ActionBase._low_level_execute_command, TaskExecutor.run
-    ActionBase.run = guarded_run
-    if not RULES.get("on_host"):
-        ActionBase._low_level_execute_command, TaskExecutor.run = guarded_execute, remember
-        batches, PlaybookExecutor._get_serialized_batches = PlaybookExecutor._get_serialized_batches, own_batches
-        magic, VariableManager._get_magic_variables = VariableManager._get_magic_variables, whole_play

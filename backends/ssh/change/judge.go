@@ -3,6 +3,8 @@ package change
 import (
 	"cmp"
 	"fmt"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,12 +43,25 @@ type Holds map[string]string
 
 // Units returns the host's units that are on hold.
 func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names []string) {
-	for _, u := range units {
+	for _, u := range h.withUnlisted(host, units) {
 		if h[host+"/"+u.Name] != "" {
 			held, names = append(held, u), append(names, u.Name)
 		}
 	}
 	return held, names
+}
+
+// withUnlisted returns a host's listed units, and the other services that are on hold there.
+func (h Holds) withUnlisted(host string, listed []fleet.Unit) []fleet.Unit {
+	var others []fleet.Unit
+	for key := range h {
+		name, here := strings.CutPrefix(key, host+"/")
+		if here && !slices.ContainsFunc(listed, func(u fleet.Unit) bool { return u.Name == name }) {
+			others = append(others, fleet.Unit{Name: name, Systemd: name})
+		}
+	}
+	slices.SortFunc(others, func(a, b fleet.Unit) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.Concat(listed, others)
 }
 
 // Free returns those of the given units that are not on hold on the host.
@@ -60,7 +75,8 @@ type Situation struct {
 	Alive map[string]bool // IDs of the runs in progress
 	Now   time.Time
 
-	Partial bool // a dry run that stopped at a failed task counts as a preview
+	Partial   bool // a dry run that stopped at a failed task counts as a preview
+	Unchanged bool // a host is Ready although its preview shows nothing
 }
 
 // Group is a set of hosts with the same verdict.
@@ -87,9 +103,14 @@ func (b *Store) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
 	at := map[string]int{}
 	for _, h := range hosts {
 		g := b.judge(f, h.Name, s)
-		key := fmt.Sprintf("%#v", g)
-		if _, known := at[key]; !known {
+		general := g
+		general.Effects = withoutOwnNames(g.Effects, h)
+
+		key := fmt.Sprintf("%#v", general)
+		if i, known := at[key]; !known {
 			at[key], out = len(out), append(out, g)
+		} else if !reflect.DeepEqual(out[i].Effects, g.Effects) {
+			out[i].Effects = general.Effects
 		}
 		out[at[key]].Hosts = append(out[at[key]].Hosts, h.Name)
 	}
@@ -97,6 +118,33 @@ func (b *Store) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
 		return cmp.Or(slices.Index(States, a.State)-slices.Index(States, b.State), len(b.Hosts)-len(a.Hosts))
 	})
 	return out
+}
+
+var nameOrAddress = regexp.MustCompile(`\w[\w.-]*`)
+
+// withoutOwnNames replaces a host's name and addresses in diffs, so that those of several hosts fold.
+func withoutOwnNames(effects []Effect, h fleet.Host) []Effect {
+	names := aliases(h)
+	replace := func(word string) string {
+		switch {
+		case word == h.Name:
+			return "{name}"
+		case slices.Contains(names, word):
+			return "{address}"
+		}
+		return word
+	}
+
+	effects = slices.Clone(effects)
+	for i, e := range effects {
+		effects[i].Diff = slices.Clone(e.Diff)
+		for j, line := range e.Diff {
+			if slices.ContainsFunc(names, func(name string) bool { return strings.Contains(line, name) }) {
+				effects[i].Diff[j] = nameOrAddress.ReplaceAllStringFunc(line, replace)
+			}
+		}
+	}
+	return effects
 }
 
 // Count returns the number of hosts in each state. It is much cheaper than Judge.
@@ -121,6 +169,11 @@ func (b *Store) judge(f *Facts, host string, s Situation) Group {
 		g.State, g.Says = Held, s.Holds[host]
 	case len(r.Started) > 0:
 		g.State, g.Says = Failed, r.Trouble(s)
+	case valid && p.Hold != "":
+		g.State, g.Says = Held, p.Hold
+	case valid && p.Unmarked && p.Refused == NoMarker:
+		g.Effects = append(g.Effects, p.Effects...)
+		g.State, g.Says = Refused, cmp.Or(p.Error, human.Count(len(p.Effects), "change"))+"; no marker, so it cannot be applied yet"
 	case valid && p.Refused != "":
 		if g.State, g.Says = Refused, p.Refused; !p.Tried {
 			g.Says += ", nothing was sent"
@@ -137,6 +190,10 @@ func (b *Store) judge(f *Facts, host string, s Situation) Group {
 		g.State, g.Says = Unknown, p.Error
 	case valid && len(p.Effects) > 0:
 		g = b.foresee(host, p, s.Holds)
+	case valid && s.Unchanged:
+		whole := *p
+		whole.Effects = []Effect{{Kind: Other, Name: b.Change.Entry(), Blind: true}}
+		g = b.foresee(host, &whole, s.Holds)
 	case r.Trouble(s) != "":
 		g.State, g.Says = Failed, r.Trouble(s)
 	case len(r.Owed) > 0:
@@ -196,7 +253,7 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 	if p.Unread != nil {
 		g.Warnings = append(g.Warnings, "the facts of "+human.Few(p.Unread, 3)+" could not be read; templates that use them may come out wrong")
 	}
-	for _, u := range b.Units[host] {
+	for _, u := range holds.withUnlisted(host, b.Units[host]) {
 		has := func(kinds ...Kind) bool {
 			return slices.ContainsFunc(p.Effects, func(e Effect) bool { return e.On(u, kinds...) })
 		}
@@ -216,10 +273,12 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 			g.Warnings = append(g.Warnings, u.Name+" is restarted before its files change, so it keeps the old configuration")
 		}
 	}
-	commands := 0
+	commands, blind := 0, 0
 	for _, e := range g.Effects {
 		if e.Kind == Command {
 			commands++
+		} else if e.Blind {
+			blind++
 		}
 	}
 	if commands > 0 {
@@ -227,6 +286,11 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 	}
 	if g.Says = human.Count(len(g.Effects), "change"); len(g.Effects) == 0 {
 		g.State, g.Says = Held, "nothing else to change"
+	}
+	if unseen := human.Count(blind, "task") + " that a dry run cannot see"; blind > 0 && blind == len(g.Effects) {
+		g.Says = unseen
+	} else if blind > 0 {
+		g.Says = human.Count(len(g.Effects)-blind, "change") + ", and " + unseen
 	}
 	g.Says = strings.Join(append([]string{g.Says}, spared...), "; ")
 	return g

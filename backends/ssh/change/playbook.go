@@ -17,16 +17,16 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/ansiblecfg"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
-	"ringside/backends/inventory/ansiblecfg"
 	"ringside/backends/ssh"
 )
 
-// Play is one run of ansible-playbook on this machine, for a preview or for one wave.
+// Play is one run of ansible-playbook on this machine, for a preview or to apply a change.
 type Play struct {
 	localJob
 	store  *Store
@@ -45,6 +45,10 @@ type Order struct {
 	Hosts   map[string]string `json:"hosts"` // with their answers to Identify
 	Holds   Holds             `json:"holds"`
 	Facts   bool              `json:"facts"` // the playbook may read the facts of other hosts
+
+	Unmarked []string `json:"unmarked,omitempty"` // hosts that a preview may look at although they have no marker
+	Batches  []Batch  `json:"batches,omitempty"`  // nil lets Ansible run through
+	Paced    bool     `json:"-"`                  // Hosts are those of one batch
 
 	Before     map[string]map[string]int `json:"before"`     // as in Record, for the hosts that tasks are delegated to
 	Unreadable map[string][]string       `json:"unreadable"` // by host: the labels of files without a backup
@@ -183,11 +187,17 @@ func (b Bundle) NeedsFacts() bool { return b.uses.facts != "" }
 func (p Play) rules(o Order) rules {
 	r := rules{Hosts: map[string]string{}, Held: map[string]string{}, HeldUnits: map[string][]string{}, Identify: identify, Tag: "ringside-" + p.run,
 		Environments: append(slices.Clone(fleet.EnvironmentNames(p.change.Environment)), strings.ToLower(p.change.Environment))}
+	r.Names, r.Batches, r.Patience = map[string]string{}, o.Batches, (Patience + p.change.Settling()).Seconds()
+
 	whole := map[string]bool{}
 	for _, h := range p.store.Hosts {
 		whole[h.Name] = true
 	}
 	for name, h := range p.store.named() {
+		r.Names[name] = h.Name
+		if slices.Contains(o.Unmarked, h.Name) {
+			r.Unmarked = append(r.Unmarked, name)
+		}
 		if identity, ok := o.Hosts[h.Name]; ok {
 			r.Hosts[name] = identity
 		}
@@ -236,7 +246,7 @@ func (p Play) launch(allowed rules, facts bool, args []string, files map[string]
 		"~/.ansible/plugins/callback:/usr/share/ansible/plugins/callback")
 	env := append(os.Environ(), "ANSIBLE_NOCOLOR=1", "ANSIBLE_FORCE_COLOR=0", "ANSIBLE_CALLBACK_PLUGINS="+p.path("plugins")+":"+plugins,
 		"RINGSIDE_OUT="+p.dir, "RINGSIDE_ENVIRONMENT="+p.change.Environment, "LANG="+cmp.Or(os.Getenv("LANG"), "C.UTF-8"))
-	// A wave sees the facts of the other hosts only through a cache.
+	// Ansible sees the facts of hosts outside its --limit only through a cache.
 	if own := cmp.Or(os.Getenv("ANSIBLE_CACHE_PLUGIN"), config.Values["defaults.fact_caching"], "memory"); facts && strings.HasSuffix(own, "memory") {
 		env = append(env, "ANSIBLE_CACHE_PLUGIN=jsonfile", "ANSIBLE_CACHE_PLUGIN_CONNECTION="+filepath.Join(p.store.state, "facts"), "ANSIBLE_CACHE_PLUGIN_TIMEOUT=0")
 		if cmp.Or(os.Getenv("ANSIBLE_GATHERING"), config.Values["defaults.gathering"]) == "smart" { // it would take the cached facts for those of this run

@@ -23,8 +23,19 @@ type Effect struct {
 	Host   string `json:"on,omitempty"`             // where a delegated task acts
 	Lost   bool   `json:"not_restorable,omitempty"` // it changes files that a rollback cannot restore
 	Bare   bool   `json:"directory,omitempty"`      // the file is a directory, which a rollback leaves
-	Once   bool   `json:"run_once,omitempty"`       // Ansible does it once in each run, for all hosts
+	Once   bool   `json:"run_once,omitempty"`       // Ansible does it once in each batch, for all its hosts
 	Become bool   `json:"become,omitempty"`
+	Blind  bool   `json:"not_previewed,omitempty"` // the dry run cannot tell whether it changes anything
+	Reload bool   `json:"reload,omitempty"`        // the Restart is only a reload
+	Play   int    `json:"play,omitempty"`          // counted from 1; 0 if it may be any
+}
+
+// Verb returns the effect's kind, for people.
+func (e Effect) Verb() string {
+	if e.Reload {
+		return "reload"
+	}
+	return string(e.Kind)
 }
 
 // Kind is the kind of an effect.
@@ -197,7 +208,7 @@ func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
 			verb = cmp.Or(verb, scriptVerbs[w])
 		}
 		for _, w := range words {
-			for _, e := range []Effect{{Kind: File, Name: w, Diff: []string{line}}, {Kind: verb, Name: path.Base(w)}} {
+			for _, e := range []Effect{{Kind: File, Name: w, Diff: []string{line}}, {Kind: verb, Name: path.Base(w), Reload: verb == Restart && !slices.Contains(words, "restart")}} {
 				if slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, File, Start, Restart, Stop) }) {
 					out = append(out, e)
 				}
@@ -207,8 +218,21 @@ func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
 		// written first.
 		slices.SortStableFunc(out[n:], func(a, b Effect) int { return len(b.Diff) - len(a.Diff) })
 		if len(out) == n && line != "" {
-			out = append(out, Effect{Kind: Other, Name: line})
+			out = append(out, parseOtherLine(line))
 		}
 	}
 	return out, nil
+}
+
+var (
+	verbThenService = regexp.MustCompile(`^(?:would )?(?:sudo )?(?:systemctl )?(start|restart|reload|stop) (\w[\w@.-]*)$`)
+	serviceThenVerb = regexp.MustCompile(`^(?:sudo )?(?:service |/etc/init\.d/)(\w[\w@.-]*) (start|restart|reload|stop)$`)
+)
+
+// parseOtherLine reads a line that names none of the listed units. It may still control a service.
+func parseOtherLine(line string) Effect {
+	if m := verbThenService.FindStringSubmatch(serviceThenVerb.ReplaceAllString(line, "$2 $1")); m != nil {
+		return Effect{Kind: scriptVerbs[m[1]], Name: m[2], Reload: m[1] == "reload"}
+	}
+	return Effect{Kind: Other, Name: line}
 }

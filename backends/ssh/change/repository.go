@@ -126,7 +126,6 @@ type uses struct {
 	variables string // variables that only its inventory supplies
 	groups    string // a look at other hosts
 	facts     string // hostvars
-	playHosts string // the list of a play's hosts, which --limit shortens
 }
 
 var (
@@ -153,5 +152,4 @@ func (u *uses) note(c fleet.Change, inventories []string, name string, text []by
 	otherPlaybook := name != entry && path.Dir(name) == path.Dir(entry) && bytes.Contains(text, []byte("hosts:"))
 	first(&u.groups, !otherPlaybook && otherHosts.Match(text))
 	first(&u.facts, bytes.Contains(text, []byte("hostvars")))
-	first(&u.playHosts, !otherPlaybook && (bytes.Contains(text, []byte("play_hosts")) || bytes.Contains(text, []byte("ansible_play_batch"))))
 }

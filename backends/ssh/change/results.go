@@ -15,7 +15,7 @@ import (
 // Result is what a Play did, or would do, for one host.
 type Result struct {
 	Effects []Effect
-	Once    []string // see Preview
+	Users   []string // see Preview
 	Err     error
 }
 
@@ -35,67 +35,97 @@ func (p Play) events() ([]event, error) {
 // Results reads the report of a play that has ended, for each of the order's hosts.
 func (p Play) Results(o Order, job ssh.JobState) map[string]Result {
 	events, unread := p.events()
-	named, ended := p.store.named(), slices.ContainsFunc(events, func(e event) bool { return e.End })
-	by, once := map[string][]event{}, map[int][]string{} // by host; by play
-	var local []Effect                                   // of plays for localhost, which every wave repeats
-	root := map[string]bool{}
+	return p.results(events, unread, o, job)
+}
+
+// sortedReport is a report by host. Hosts have their names in the fleet.
+type sortedReport struct {
+	named         map[string]fleet.Host
+	byHost        map[string][]event
+	local         []Effect // of plays for localhost
+	root, reached map[string]bool
+}
+
+func (p Play) sortReport(events []event, o Order) sortedReport {
+	s := sortedReport{named: p.store.named(), byHost: map[string][]event{}, root: map[string]bool{}, reached: map[string]bool{}}
 	for _, e := range events {
-		if h, ok := named[e.Marked]; ok && named[e.Reached].Name == "" {
-			named[e.Reached] = h
+		if h, ok := s.named[e.Marked]; ok && s.named[e.Reached].Name == "" {
+			s.named[e.Reached] = h
 		}
-		if h, ok := named[e.Root]; ok {
-			root[h.Name] = true
-		}
-		x, changes := e.effect()
-		if h, ok := named[e.Host]; ok && o.Hosts[h.Name] != "" {
-			by[h.Name] = append(by[h.Name], e)
-		} else if isLocal(e.Host) && changes && !e.Failed {
-			x.Host, x.Lost, x.Once = cmp.Or(e.On, "localhost"), x.Lost || x.Kind == File && !x.Bare, true
-			local = append(local, x)
-		}
-		if changes && e.Once {
-			once[e.Play] = append(once[e.Play], clip(e.Task))
+		s.root[s.named[e.Root].Name] = true
+		s.reached[s.named[e.Reached].Name] = true
+
+		if h, ok := s.named[e.Host]; ok && o.Hosts[h.Name] != "" {
+			s.byHost[h.Name] = append(s.byHost[h.Name], e)
+		} else if x, changes := e.effect(); isLocal(e.Host) && changes && !e.Failed {
+			x.Host = cmp.Or(s.named[e.On].Name, e.On, "localhost")
+			x.Lost, x.Once = x.Lost || x.Kind == File && !x.Bare, true
+			s.local = append(s.local, x)
 		}
 	}
-	out := map[string]Result{}
-	for host := range o.Hosts {
-		r := Result{Err: verdict(events, func(name string) bool { return named[name].Name == host })}
-		reached := false
-		for _, e := range by[host] {
-			reached = reached || named[e.Reached].Name == host
-			r.Once = append(r.Once, once[e.Play]...)
-			x, changes := e.effect()
-			if !changes || e.Failed {
-				continue
-			}
-			if there, known := named[e.On]; e.On != "" && there.Name != host {
-				x.Host = cmp.Or(there.Name, e.On)
-				x.Lost = x.Lost || x.Kind == File && !x.Bare && (!known || there.SSH == nil)
-			}
-			x.Become = x.Become || root[cmp.Or(x.Host, host)]
-			r.Effects = append(r.Effects, x)
+	return s
+}
+
+// resultOf returns a host's effects, with an error if one was made where no marker had been read.
+func (s sortedReport) resultOf(host string) (r Result) {
+	for _, e := range s.byHost[host] {
+		if user := clip(e.User); user != "" && !slices.Contains(r.Users, user) {
+			r.Users = append(r.Users, user)
 		}
-		switch {
+		x, changes := e.effect()
+		if !changes || e.Failed {
+			continue
+		}
+
+		there := s.named[e.On]
+		if e.On != "" && there.Name != host {
+			x.Host = cmp.Or(there.Name, e.On)
+			x.Lost = x.Lost || x.Kind == File && !x.Bare && there.SSH == nil
+		}
+		machine := cmp.Or(x.Host, host)
+		x.Become = x.Become || s.root[machine]
+		r.Effects = append(r.Effects, x)
+
+		loggedIn := x.Kind != Other && x.Kind != Command && (x.Host == "" || there.SSH != nil && !isLocal(e.On))
+		if loggedIn && !s.reached[machine] {
+			r.Err = Declined("the marker of " + cmp.Or(x.Host, "the host") + " cannot be read through Ansible's connection")
+		}
+	}
+	return r
+}
+
+func (p Play) results(events []event, unread error, o Order, job ssh.JobState) map[string]Result {
+	report := p.sortReport(events, o)
+	ended := slices.ContainsFunc(events, func(e event) bool { return e.End })
+
+	out, hostsChange := map[string]Result{}, false
+	for host := range o.Hosts {
+		r, mine := report.resultOf(host), func(name string) bool { return report.named[name].Name == host }
+		if host == ThisMachine {
+			r.Effects, mine = report.local, isLocal
+		}
+
+		switch failed := verdict(events, mine); {
 		case !ended && job.Phase != ssh.Exited, !ended && job.Code > 128:
 			r.Err = ErrUnknown
 		case !ended && events == nil && bytes.Contains(job.Output, []byte("no hosts to target")):
 			r.Err = errNoTask
-		case !ended && job.Code != 0 && !reported(r.Err):
+		case !ended && job.Code != 0 && !reported(failed):
 			r.Err = complaint(job)
-		case unread != nil:
-			r.Err = unread
-		case r.Err != nil:
-		case by[host] == nil:
+		case unread != nil, failed != nil:
+			r.Err = cmp.Or(unread, failed)
+		case report.byHost[host] == nil && !o.Paced:
 			r.Err = errNoTask
-		case !reached && slices.ContainsFunc(r.Effects, func(x Effect) bool { return x.Host == "" && x.Kind == File }):
-			r.Err = Declined("its marker cannot be read through Ansible's connection")
 		}
-		if r.Effects != nil { // they alone are no reason to apply
-			for _, x := range local {
-				r.Effects, r.Once = append(r.Effects, x), append(r.Once, clip(x.Label()))
-			}
+		out[host], hostsChange = r, hostsChange || r.Effects != nil
+	}
+
+	for host, r := range out {
+		showsLocal := r.Effects != nil || (o.Preview && !hostsChange)
+		if showsLocal && host != ThisMachine {
+			r.Effects = append(r.Effects, report.local...)
+			slices.SortStableFunc(r.Effects, func(a, b Effect) int { return cmp.Compare(a.Play, b.Play) })
 		}
-		r.Once = slices.Compact(slices.Sorted(slices.Values(r.Once)))
 		r.Effects, r.Err = tidy(r.Effects, r.Err, host)
 		out[host] = r
 	}

@@ -20,6 +20,7 @@ type Run struct {
 	Host     *ssh.Host
 	ID       string
 	Preview  bool
+	Unmarked bool // a preview of a host that has no marker yet
 	Several  bool // the change has other hosts too
 	Become   bool // a playbook becomes another user here
 	Held     []fleet.Unit
@@ -42,6 +43,10 @@ func (r Run) places() string {
 
 // checkMarker repeats the Refusal check on the host, in case the commands are run by hand.
 func (r Run) checkMarker() string {
+	if r.Preview && r.Unmarked {
+		return `! grep -qs '[^[:space:]]' "${RINGSIDE_ROOT-}` + fleet.MarkerFile + `" || { echo "it has a marker now; preview it again" >&2; exit 1; }` + "\n"
+	}
+
 	var names []string
 	for _, name := range fleet.EnvironmentNames(r.Change.Environment) {
 		names = append(names, "-e", "environment="+name)
@@ -50,12 +55,15 @@ func (r Run) checkMarker() string {
 		fleet.MarkerFile, ssh.Quote(append(names, "-e", "environment="+r.Change.Environment)...))
 }
 
+// NoMarker is the Refusal of a host without a marker.
+const NoMarker = "no marker"
+
 // Refusal returns the reason a host with this marker must not receive a change, or "" if
 // there is none.
 func Refusal(c fleet.Change, h fleet.Host, m fleet.Marker) string {
 	switch env := m.Get("environment"); {
 	case m == "":
-		return "no marker"
+		return NoMarker
 	case env == "":
 		return "marker names no environment"
 	case !fleet.SameEnvironment(env, c.Environment):

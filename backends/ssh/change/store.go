@@ -39,17 +39,20 @@ type Record struct {
 
 // Preview is the result of a dry run on one host.
 type Preview struct {
-	Key     string                      `json:"key"` // see Facts.Key
-	At      time.Time                   `json:"at"`
-	Held    []string                    `json:"held,omitempty"` // the units on hold at the time
-	Units   map[string]survey.UnitState `json:"units,omitempty"`
-	Effects []Effect                    `json:"effects,omitempty"`
-	Refused string                      `json:"refused,omitempty"` // see Refusal
-	Error   string                      `json:"error,omitempty"`
-	Tried   bool                        `json:"tried,omitempty"`   // the refusal came during the dry run
-	Partial bool                        `json:"partial,omitempty"` // Error is a failed task, and Effects are those before it
-	Once    []string                    `json:"once,omitempty"`    // the tasks of its plays that change something once for all hosts
-	Unread  []string                    `json:"unread,omitempty"`  // other hosts, whose facts are missing
+	Key      string                      `json:"key"` // see Facts.Key
+	At       time.Time                   `json:"at"`
+	Held     []string                    `json:"held,omitempty"` // the units on hold at the time
+	Units    map[string]survey.UnitState `json:"units,omitempty"`
+	Effects  []Effect                    `json:"effects,omitempty"`
+	Refused  string                      `json:"refused,omitempty"` // see Refusal
+	Error    string                      `json:"error,omitempty"`
+	Tried    bool                        `json:"tried,omitempty"`    // the refusal came during the dry run
+	Partial  bool                        `json:"partial,omitempty"`  // Error is a failed task, and Effects are those before it
+	Outline  string                      `json:"outline,omitempty"`  // the dry run of a playbook that it came from; see Store.Outline
+	Users    []string                    `json:"users,omitempty"`    // as whom that playbook's tasks run
+	Hold     string                      `json:"hold,omitempty"`     // see Run.AgentHold; it is also the Refused
+	Unmarked bool                        `json:"unmarked,omitempty"` // it is Refused only because it has no marker, and has Effects
+	Unread   []string                    `json:"unread,omitempty"`   // other hosts, whose facts are missing
 }
 
 // Facts is an immutable snapshot of a change's state.

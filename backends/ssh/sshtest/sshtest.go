@@ -57,7 +57,10 @@ func Start(t testing.TB, names ...string) *Farm {
 
 func (f *Farm) serve(ctx context.Context, s sshd.Session) int {
 	home := f.Path(s.Host, "")
-	cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+s.Command)
+	if !strings.ContainsAny(s.Command, ";|") { // Ansible sends lists of commands
+		s.Command = "exec " + s.Command
+	}
+	cmd := exec.CommandContext(ctx, "sh", "-c", s.Command)
 	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "RINGSIDE_ROOT=" + home, "PATH=" + home + "/bin:" + os.Getenv("PATH")}
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = s, s.Stderr, time.Minute
 	stdin, _ := cmd.StdinPipe()

@@ -212,7 +212,7 @@ func applyCommand(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "apply CHANGE [HOST...]", Short: "Preview a change on its hosts, then apply it in waves",
 		Example: "  ringside apply base --dry-run\n  ringside apply base rack:r12 --wave 4",
 		Long: `Preview a change with Puppet, Ansible or a script on all its hosts, show what would
-happen, and ask before applying it: one host first, then in waves. A host whose marker
+happen, and ask before applying it: canaries first, then in waves. A host whose marker
 does not match the change's environment is skipped. Afterwards, Ringside checks that held
 units are still stopped, and that the others have read their new files and stay up.
 
@@ -247,7 +247,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		if err := preview(ctx, a, &x, args["hosts"]); err != nil {
 			return err
 		}
-		x.at.Partial = args["partial"] == "true"
+		x.at.Partial, x.at.Unchanged = args["partial"] == "true", args["unchanged"] == "true"
 		groups, err := x.judge(ctx)
 		if err != nil {
 			return err
@@ -264,6 +264,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 				return err
 			}
 		}
+		suggestStamp(a, x)
 		if !ready || !a.Flags.DryRun {
 			defer suggestRollback(a, x)
 		}
@@ -271,13 +272,27 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 			suggestUnits(a, x)
 			return outcome
 		}
+
+		store := watch.NewStore()
+		a.ReadClusters(ctx, a.Swift.All(), store)
+		if a.Flags.Output == "table" && (a.Flags.DryRun || a.Flags.Yes) {
+			printCourse(ctx, a, x, store, args)
+		}
 		if a.Flags.DryRun {
 			return cmp.Or(outcome, cli.ExitQuietly(cli.ExitPlanned))
 		}
-		store := watch.NewStore()
-		a.ReadClusters(ctx, a.Swift.All(), store)
 		return cmp.Or(a.Act(ctx, action, []fleet.Target{x.Target()}, store.State(), args), outcome)
 	})
+}
+
+// printCourse says how a change would proceed, for those who are not shown its plan.
+func printCourse(ctx context.Context, a *cli.App, x chosenChange, store *watch.Store, args actions.Args) {
+	findings, _ := a.Changes.Course(ctx, a.Env(a.Fleet, store.State, "command"), x.Change.Name, args) // the plan itself reports an error
+	for _, f := range findings {
+		if a.Flags.DryRun || f.Level == actions.Note {
+			a.Complain("%s: %s", f.Level, f.Line())
+		}
+	}
 }
 
 // preview runs the preview, if any host needs one, and updates x. Errors on individual
@@ -292,6 +307,19 @@ func preview(ctx context.Context, a *cli.App, x *chosenChange, hosts string) err
 	}
 	x.at, err = plans.Present(ctx, env, x.Store)
 	return err
+}
+
+// suggestStamp prints the command that writes the markers which a change's hosts lack.
+func suggestStamp(a *cli.App, x chosenChange) {
+	var unmarked []string
+	for _, h := range x.hosts {
+		if r, _ := x.Record(h.Name); r.Preview != nil && r.Preview.Refused == change.NoMarker {
+			unmarked = append(unmarked, h.Name)
+		}
+	}
+	if unmarked != nil {
+		a.Complain("to write the missing markers:\n  %s", advice.Command("hosts stamp", fleet.Fold(unmarked)).Line(a.SameFleet()))
+	}
 }
 
 // suggestRollback prints the commands that take back the runs that failed on a change's hosts.

@@ -1,0 +1,241 @@
+
+
+# The rest describes each play in a preview. In a run, it gives each play the batches that were
+# planned, and waits before each of them until Ringside writes its gate.
+import re
+import sys
+import time
+
+from ansible.release import __version__ as VERSION
+
+STRATEGIES = ("linear", "free", "host_pinned")
+THIS_MACHINE = "(localhost)"
+ADDRESSES = ("ansible_host", "ansible_ssh_host", "ansible_port", "ansible_user", "ansible_connection")
+# A condition with one of these words is about a host's state, and not about which host it is.
+OF_STATE = re.compile(r"ringside_holds|check_mode|os_family|distribution|pkg_mgr|service_mgr|architecture|virtualization")
+
+
+def stop(why):
+    write(refused=why)
+    sys.exit(4)  # Ansible would go on after an exception in a callback
+
+
+def check_strategy(play):
+    name = re.sub(r"^ansible\.(builtin|legacy)\.", "", str(play.strategy))
+    if name not in STRATEGIES and "{{" not in name:
+        stop("markers and holds cannot be checked under the strategy %s; use linear, free or host_pinned" % name)
+
+
+def in_fleet(name):
+    return THIS_MACHINE if name in HERE and name not in RULES["hosts"] else RULES["names"].get(name, name)
+
+
+def tasks_in(items):
+    for item in items:
+        if hasattr(item, "rescue"):
+            for task in tasks_in(list(item.block) + list(item.rescue) + list(item.always)):
+                yield task
+        else:
+            yield item
+
+
+def tie_of(task):
+    """Returns what makes a task depend on which hosts share its batch, or None."""
+    module = module_of(task)
+    if module == "meta":
+        return next((word for word in ("end_play", "end_batch", "refresh_inventory") if word in str(task.args)), None)
+    if module in ("add_host", "group_by", "pause"):
+        return module
+    return next((word for word in ("run_once", "any_errors_fatal", "throttle") if getattr(task, word)), None)
+
+
+class Pace:
+    """Where the playbook stands. Each worker inherits a copy."""
+
+    def __init__(self):
+        self.executor, self.known_groups = None, None
+        self.play = 0  # counted from 1
+        self.peers = set()  # the play's hosts
+        self.produced = set()  # the variables that its tasks set
+        self.ahead = []  # its batches that have not begun
+        self.split = False  # they are smaller than its own
+        self.admitted = None if RULES.get("batches") is None else set()
+
+    def batches_of(self, executor, play):
+        check_strategy(play)
+        self.executor, self.play, self.produced, self.split = executor, self.play + 1, set(), False
+        own = own_batches(executor, play)
+        self.peers = {host.name for batch in own for host in batch}
+        if self.admitted is not None:
+            return self.planned_batches(play, own)
+
+        self.ahead = [None] * len(own)
+        self.describe(play, own)
+        return own
+
+    def describe(self, play, own):
+        inventory = self.executor._inventory
+        if self.known_groups is None:
+            self.known_groups = set(inventory.groups)
+        terms = [term.lstrip("&!") for term in split_host_pattern(play.hosts)]
+        written = str(play.get_ds().get("hosts"))
+
+        write(play=self.play, outline=dict(
+            name=play.get_name(),
+            listed=[in_fleet(h.name) for h in inventory.get_hosts(play.hosts, ignore_limits=True, ignore_restrictions=True)],
+            batches=[[in_fleet(h.name) for h in batch] for batch in own],
+            serial=bool(play.serial),
+            new_group=any(term not in self.known_groups and term not in inventory.hosts and term not in HERE for term in terms),
+            open="{{" in str(play.hosts) or "hostvars" in written,
+        ))
+        if play.max_fail_percentage is not None:
+            self.tie("max_fail_percentage")
+        if play.order not in (None, "inventory"):
+            self.tie("order")
+        for task in tasks_in(play.compile() + play.compile_roles_handlers() + play.handlers):
+            if "{{" in str(task.tags) or task.evaluate_tags(play.only_tags, play.skip_tags, {}):
+                self.note_task(task)
+
+    def describe_rest(self, plays):
+        """Describes the plays that a dry run did not reach."""
+        if self.executor is None or self.admitted is not None:
+            return
+        self.executor._inventory.remove_restriction()
+        for play in plays[self.play:]:
+            try:
+                play.serial = play.serial if isinstance(play.serial, list) else [play.serial]
+                self.batches_of(self.executor, play)
+            except Exception:  # its templates are not filled in
+                write(play=self.play, outline=dict(name=play.get_name(), open=True))
+
+    def planned_batches(self, play, own):
+        planned = [dict(batch, number=n) for n, batch in enumerate(RULES["batches"]) if batch["play"] == self.play]
+        if planned and planned[0].get("open"):
+            self.ahead = planned * len(own) if planned[0]["hosts"] else []
+            return own[:len(self.ahead)]
+
+        hosts = [host for batch in own for host in batch]
+        expected = {name for batch in planned for name in batch["hosts"] + batch.get("done", [])}
+        for host in hosts:
+            if in_fleet(host.name) not in expected:
+                stop('play "%s" is also for %s, which the preview did not show; preview the change again' % (play.get_name(), host.name))
+
+        filled = [(batch, [host for host in hosts if in_fleet(host.name) in batch["hosts"]]) for batch in planned]
+        self.ahead = [batch for batch, members in filled if members]
+        self.split = len(planned) > 1 and not play.serial
+        return [members for _, members in filled if members]
+
+    def begin_batch(self):
+        batch = self.ahead.pop(0) if self.ahead else None
+        if batch is None:
+            return
+
+        number = batch["number"]
+        gate, begun = (os.path.join(OUT, "%s-%d" % (name, number)) for name in ("gate", "begun"))
+        if os.path.exists(begun):  # the batches of an open play share a gate
+            try:
+                return os.kill(self.admitter, 0)
+            except OSError:
+                stop("Ringside ended in the middle of a play; apply the change again")
+
+        self.admitted = set()
+        write(waits=True, batch=number, bad=failed_hosts(self.executor._tqm._stats))
+        with open(os.path.join(OUT, "reached.part"), "w") as f:
+            f.write(str(number))
+        os.rename(f.name, os.path.join(OUT, "reached"))
+
+        since = time.monotonic()
+        while not os.path.exists(gate):
+            waited = time.monotonic() - since
+            if waited > RULES["patience"] or os.path.exists(os.path.join(OUT, "dismissed")) or not os.path.isdir(OUT):
+                sys.exit(0)
+            time.sleep(0.02 if waited < 60 else 0.5)
+
+        with open(gate) as f:
+            leave = json.load(f)["rules"]
+        RULES["hosts"].update(leave["hosts"])
+        RULES.update(held=leave["held"], held_units=leave["held_units"])
+        open(begun, "w").close()
+        self.admitted, self.admitter = set(leave["hosts"]).union(name for name in HERE if name not in RULES["hosts"]), leave["pid"]
+
+    def was_cut_short(self, bad):
+        """Reports whether Ansible has left out batches, or hosts that did not fail."""
+        return bool(self.ahead or self.executor and set(self.executor._tqm._failed_hosts).difference(bad))
+
+    def tie(self, what, host=None):
+        """Notes that the play needs its own batches. If that comes too late, the play ends."""
+        if self.split:
+            why = 'the play uses %s, which the preview did not see; give it serial: "100%%" to keep its hosts together' % what
+            refuse(host, why) if host else stop(why)
+        elif not os.path.exists(flag("tie %d %s" % (self.play, what))):
+            open(flag("tie %d %s" % (self.play, what)), "w").close()
+            write(play=self.play, tie=what)
+
+    def note_task(self, task):
+        self.produced.update([str(task.register)] if task.register else [], task.args if module_of(task) == "set_fact" else [])
+        if tie_of(task):
+            self.tie(tie_of(task))
+
+        # A dry run may skip the task, and never evaluate what it reads.
+        text = str(task.get_ds())
+        if not self.split and re.search(r"hostvars(?!\[\s*inventory_hostname\s*\])", text):
+            own = set(task.args).union([str(task.register)])
+            if self.produced.difference(own).intersection(re.findall(r"\w+", text)):
+                self.tie("hostvars")
+
+    def note_read(self, host, owner, variable):
+        if owner == host or owner not in self.peers:
+            return
+        is_fact = str(variable).startswith("ansible_") and variable not in ADDRESSES
+        if variable in self.produced or is_fact and not self.split:  # the preview has cached the facts
+            self.tie("hostvars", host)
+
+    def picks_hosts(self, task):
+        """Reports whether a condition may keep a task to some of the play's hosts."""
+        while task is not None:
+            conditions = task.when if isinstance(task.when, list) else [task.when]
+            for text in map(str, conditions):
+                names_hosts = re.search(r"inventory_hostname|group", text)
+                if names_hosts or not (OF_STATE.search(text) or self.produced.intersection(re.findall(r"\w+", text))):
+                    return True
+            task = task._parent
+        return False
+
+
+def label_variables(self, host):
+    variables = variables_of(self, host)
+    if isinstance(variables, HostVarsVars):
+        variables._ringside_owner = str(host)
+    return variables
+
+
+def watch_variable(self, name):
+    if current:
+        pace.note_read(current.get("inventory_hostname"), getattr(self, "_ringside_owner", None), name)
+    return variable_of(self, name)
+
+
+def wrap(owner, method, wrapper):
+    original = getattr(owner, method)
+    setattr(owner, method, wrapper)
+    return original
+
+
+pace, current, local_play = Pace(), {}, False
+if OURS:
+    try:
+        from ansible.executor.playbook_executor import PlaybookExecutor
+        from ansible.executor.task_executor import TaskExecutor
+        from ansible.vars.hostvars import HostVars, HostVarsVars
+        from ansible.vars.manager import VariableManager
+
+        run = wrap(ActionBase, "run", guarded_run)
+        if not RULES.get("on_host"):
+            execute = wrap(ActionBase, "_low_level_execute_command", guarded_execute)
+            start = wrap(TaskExecutor, "run", remember)
+            batches = wrap(PlaybookExecutor, "_get_serialized_batches", lambda self, play: pace.batches_of(self, play))
+            magic = wrap(VariableManager, "_get_magic_variables", whole_play)
+            variables_of = wrap(HostVars, "__getitem__", label_variables)
+            variable_of = wrap(HostVarsVars, "__getitem__", watch_variable)
+    except (AttributeError, ImportError) as lack:
+        stop("markers and holds cannot be checked under ansible-core %s (%s); choose another version with program:" % (VERSION, lack))

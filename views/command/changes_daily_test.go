@@ -1,0 +1,79 @@
+package command
+
+import (
+	"fmt"
+	"testing"
+
+	"ringside/views/cli"
+)
+
+func TestRollbackKeepsLaterEdits(t *testing.T) {
+	b := scriptBench(t, 2, "")
+	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
+	b.want(0, "apply c -y --reason test")
+	run := b.lastRun()
+
+	b.in("h1", "echo key >>etc/swiftd.conf")
+	b.want(cli.ExitPlanned, "runs rollback "+run+" --dry-run", "swiftd.conf changed since the run", "rolls back /proc/self/cwd/etc/swiftd.conf")
+	b.want(0, "runs rollback "+run+" -y --reason test", "h1: later edits are undone too", "is kept as")
+	b.is("h1", "workers = 4 running")
+	b.has("h1", ".ringside/kept/*/proc/self/cwd/etc/swiftd.conf", "workers = 8 key")
+	b.has("h2", ".ringside/kept/*/proc/self/cwd/etc/swiftd.conf", "workers = 8")
+}
+
+func TestEachKindOfRestartHasACanary(t *testing.T) {
+	b := scriptBench(t, 4, "")
+	b.write("files/run", "#!/bin/sh\ncd\nif [ \"$1\" = -n ]; then echo \"edit $HOME/app\"; cat balancer 2>/dev/null; exit 0; fi\necho x >ran; [ ! -e balancer ]\n")
+	b.Write("h3", "balancer", "systemctl restart haproxy")
+	b.Write("h4", "balancer", "systemctl restart haproxy")
+
+	b.want(cli.ExitFailed, "apply c -y --reason test", "! restart haproxy", "are canaries")
+	for host, want := range map[string]string{"h1": "x", "h2": "absent", "h3": "x", "h4": "absent"} {
+		b.has(host, "ran", want)
+	}
+}
+
+func TestFirstChangeNeedsNoOverride(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.configure("development", "production")
+	b.in("h1", "rm etc/ringside/marker")
+	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
+
+	b.want(cli.ExitFailed, "apply c"+anyway, "no marker, nothing was sent")
+	b.want(cli.ExitFailed, "apply c --dry-run", "! restart swiftd", "ringside hosts stamp h1")
+	b.is("h1", "workers = 4 running")
+
+	b.want(cli.ExitPlanned, "hosts stamp swift --dry-run", `"environment=production host=h1"`, "environment from the configuration")
+	b.want(0, "hosts stamp swift -y --reason test")
+	b.want(cli.ExitBlocked, "apply c -y --reason test", "no_staging: true")
+	b.configure("dry_run: -n", "dry_run: -n, no_staging: true")
+	b.want(0, "apply c -y --reason test", "has no staging", "runs as the SSH user")
+	b.want(0, "apply c --unchanged -y --reason test", "apply on h1")
+}
+
+func TestDisabledAgentIsAHold(t *testing.T) {
+	b := toolBench(t, 1, "puppet: site.pp, program: openvox")
+	b.write("files/site.pp", "")
+	b.Write("h1", "var/cache/puppet/state/agent_disabled.lock", `{"disabled_message":"testing a new disk"}`)
+	b.want(0, "apply c"+anyway, "on hold (Puppet's agent is disabled: testing a new disk)")
+}
+
+func TestPlanReadsTheInventoryAgain(t *testing.T) {
+	b := scriptBench(t, 2, "")
+	to := b.Hosts[0].SSH
+	b.write("files/run", shellChange(8, "", ""))
+	b.write("ringside.yaml", fmt.Sprintf(`hosts_from: {command: [cat, list], ssh: {config: none, port: %d, identity: %q, known_hosts: %q}}
+changes: [{name: c, hosts: web, environment: development, directory: files, script: run, dry_run: -n}]`, to.Port, to.Identity, to.KnownHosts))
+	const list = `{"all": {"vars": {"ansible_host": "127.0.0.1", "ansible_user": "{{ inventory_hostname }}"}}, "dev": ["h1", "h2"], "web": [%q]}`
+
+	b.write("list", fmt.Sprintf(list, "h1"))
+	b.want(cli.ExitPlanned, "apply c --dry-run", "1 host  h1")
+	b.write("list", fmt.Sprintf(list, "h2"))
+	b.want(0, "apply c -y")
+	b.is("h1", "workers = 4 running")
+	b.is("h2", "workers = 8 running")
+
+	b.want(cli.ExitUsage, "hosts stamp all:!wbe", `no host or group matches "wbe"`)
+	b.write("list", "broken")
+	b.want(cli.ExitPlanned, "hosts stamp all:!web --dry-run", "host=h1", "environment from group dev", "whether these are still the right hosts")
+}

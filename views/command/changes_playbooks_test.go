@@ -1,0 +1,207 @@
+package command
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/backends/lab/labtest"
+	"ringside/backends/ssh/sshtest"
+	"ringside/views/cli"
+)
+
+// playbookBench returns in-process hosts for the real Ansible. The inventory lists them in another
+// order than the fleet.
+func playbookBench(t *testing.T, playbook string) *changeBench {
+	labtest.Slow(t)
+	if _, err := exec.LookPath("ansible-playbook"); err != nil && os.Getenv("RINGSIDE_REQUIRE_HOSTS") == "" {
+		t.Skip("needs ansible-playbook")
+	}
+
+	b := toolBench(t, 4, "playbook: site.yml")
+	to := b.Hosts[0].SSH
+	b.writeAll(map[string]string{
+		"ansible.cfg": "[defaults]\ninventory = inventory\ngathering = explicit\ninterpreter_python = /usr/bin/python3\nremote_tmp = $HOME/tmp\ninternal_poll_interval = 0.01\n" +
+			"[ssh_connection]\npipelining = true\nusetty = false\ntransfer_method = piped\n" +
+			fmt.Sprintf("ssh_args = -F none -p %d -i %s -o UserKnownHostsFile=%s -o KexAlgorithms=curve25519-sha256 -o HostName=127.0.0.1\n", to.Port, to.Identity, to.KnownHosts),
+		"inventory": "[db]\nh4 ansible_user=h4\n[app]\nh3 ansible_user=h3\nh2 ansible_user=h2\nh1 ansible_user=h1\n[all:vars]\nfarm=" + b.Path("", "") + "\n",
+		"peers.j2":  "{% for h in groups.app %}{{ hostvars[h].token }} {% endfor %}\n",
+		"site.yml":  logTask.ReplaceAllString(playbook, `raw: "echo $1 $2 >>log; echo $1 >>../order; test ! -e fail"`),
+	})
+	return b
+}
+
+// logTask matches LOG(PHASE TEXT), a task that writes to its host's log and to the order of all
+// phases. It then fails if the host has the file "fail", which no dry run can foresee.
+var logTask = regexp.MustCompile(`LOG\((\w+) ?([^)]*)\)`)
+
+// takeLogs returns and removes what the tasks wrote: each host's lines, and the order of the phases.
+func (b *changeBench) takeLogs() (logs map[string][]string, order []string) {
+	logs = map[string][]string{}
+	for _, h := range b.Hosts {
+		logs[h.Name] = slices.Collect(strings.Lines(b.in(h.Name, "cat log conf 2>/dev/null || true; rm -f log conf")))
+	}
+	return logs, slices.Compact(strings.Fields(b.in("h1", "cat ../order 2>/dev/null || true; rm -f ../order")))
+}
+
+var playbooksAcrossHosts = []struct {
+	name, failing, says, text string
+	always                    bool
+}{
+	{name: "order of plays", always: true, failing: "h4", says: "h1 goes first", text: `
+- {hosts: db, tasks: [{LOG(migrate)}]}
+- {hosts: app, tasks: [{LOG(release)}]}
+- {hosts: db, tasks: [{LOG(clean)}]}`},
+	{name: "serial", always: true, failing: "h2", says: "keeps its own batches", text: `
+- {hosts: app, serial: 1, max_fail_percentage: 0, tasks: [{LOG(down)}, {LOG(up {{ ansible_play_batch[0] }})}]}`},
+	{name: "growing batches", failing: "h3", text: `
+- {hosts: all, serial: [1, 50%], tasks: [{LOG(once {{ ansible_play_batch | length }}), run_once: true}, {LOG(each)}]}`},
+	{name: "run_once", failing: "h3", says: "because it uses run_once", text: `
+- {hosts: app, tasks: [{LOG(stop)}, {LOG(migrate), run_once: true}, {LOG(start)}]}`},
+	{name: "any_errors_fatal", failing: "h2", text: `
+- {hosts: app, any_errors_fatal: true, tasks: [{LOG(check)}, {LOG(switch)}]}
+- {hosts: db, tasks: [{LOG(clean)}]}`},
+	{name: "max_fail_percentage", failing: "h3", text: `
+- {hosts: all, max_fail_percentage: 30, tasks: [{LOG(first)}]}
+- {hosts: app, tasks: [{LOG(second)}]}`},
+	{name: "result of another play", failing: "h2", text: `
+- {hosts: db, tasks: [{raw: "printf 42", register: secret}]}
+- {hosts: app, tasks: [{LOG(join {{ hostvars.h4.secret.stdout if 'stdout' in hostvars.h4.secret else 0 }})}]}`},
+	{name: "variable of an unchanged host", failing: "h1", text: `
+- {hosts: db, tasks: [set_fact: {port_of_db: 5432}]}
+- {hosts: app, tasks: [{LOG(connect {{ hostvars.h4.port_of_db }})}]}`},
+	{name: "peers in a template", failing: "h2", says: "because it uses hostvars", text: `
+- hosts: app
+  tasks: [set_fact: {token: "t-{{ inventory_hostname }}"}, template: {src: peers.j2, dest: "{{ farm }}/{{ inventory_hostname }}/conf"}, {LOG(join)}]`},
+	{name: "facts", failing: "h2", text: `
+- {hosts: db, gather_facts: true, gather_subset: ["!all", "!min", env]}
+- {hosts: app, tasks: [{LOG(use {{ hostvars.h4.ansible_facts.env.HOME }})}]}`},
+	{name: "handlers", failing: "h3", text: `
+- hosts: app
+  tasks: [{LOG(configure), notify: [restart, announce]}]
+  handlers: [{name: restart, LOG(restart)}, {name: announce, LOG(announce), run_once: true, delegate_to: h4}]`},
+	{name: "conditions", failing: "h2", says: "are canaries", text: `
+- {hosts: all, tasks: [{LOG(migrate), when: "'db' in group_names"}, {LOG(release), when: "'app' in group_names"}]}`},
+	{name: "leader", failing: "h3", says: "alternate", text: `
+- {hosts: app, tasks: [{LOG(stop)}, {LOG(migrate), when: "inventory_hostname == groups.app[0]"}, {LOG(start)}]}`},
+	{name: "localhost", failing: "h4", text: `
+- {hosts: localhost, tasks: [raw: "echo build >>{{ farm }}/order"]}
+- {hosts: app, serial: 2, tasks: [{LOG(drain), delegate_to: h4}, {LOG(release)}]}
+- {hosts: localhost, tasks: [raw: "echo announce >>{{ farm }}/order"]}`},
+	{name: "groups made on the way", failing: "h2", says: "known only when it runs", text: `
+- {hosts: app, tasks: [{raw: "grep -q h1 etc/hostname && printf leader || printf follower", register: part}, group_by: {key: "{{ part.stdout | default('none') }}"}]}
+- {hosts: follower, serial: 1, tasks: [{LOG(follower)}]}
+- {hosts: leader, tasks: [{LOG(leader)}]}`},
+	{name: "end_play", failing: "h3", text: `
+- {hosts: app, serial: 1, tasks: [{LOG(try)}, {meta: end_play, when: not ansible_check_mode}]}
+- {hosts: all, strategy: free, tasks: [{LOG(after)}]}`},
+}
+
+func TestPlaybookMeansWhatAnsibleMeans(t *testing.T) {
+	t.Parallel()
+	for _, c := range playbooksAcrossHosts {
+		t.Run(c.name, func(t *testing.T) {
+			if !c.always && os.Getenv("RINGSIDE_TEST_ALL") == "" {
+				t.Skip("set RINGSIDE_TEST_ALL=1")
+			}
+			b := playbookBench(t, c.text)
+			if !strings.Contains(c.text, "hosts: db") && !strings.Contains(c.text, "hosts: all") {
+				b.configure(`hosts: "tag:swift", environment`, `hosts: "all:!h4", environment`)
+			}
+
+			b.tool("ansible-playbook", "site.yml")
+			want := fmt.Sprint(b.takeLogs())
+			b.want(0, "apply c -y --reason test", c.says)
+			if got := fmt.Sprint(b.takeLogs()); got != want {
+				t.Errorf("got %q\nAnsible alone: %q", got, want)
+			}
+
+			b.Write(c.failing, "fail", "")
+			b.tool("sh", "-c", "! ansible-playbook site.yml")
+			allowed, _ := b.takeLogs()
+			b.want(cli.ExitFailed, "apply c -y --reason test")
+			logs, _ := b.takeLogs()
+			if logs[c.failing] == nil {
+				t.Errorf("the run did not reach %s", c.failing)
+			}
+			for host, lines := range logs {
+				if len(lines) > len(allowed[host]) || !slices.Equal(lines, allowed[host][:len(lines)]) {
+					t.Errorf("with a failing host, %s got %q; Ansible alone: %q", host, lines, allowed[host])
+				}
+			}
+		})
+	}
+}
+
+// attemptFile returns the path of a file of the run's first Ansible.
+func (b *changeBench) attemptFile(name string) string {
+	return filepath.Join(b.dir, "ringside/changes/c/runs", b.lastRun(), "attempt1", name)
+}
+
+// Promise (consent): After Ringside is killed, no further batch of a playbook starts, and a resume says what it repeats.
+func TestKilledPlaybookWaits(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, then, says, want string
+		ansibleEnds            bool
+	}{
+		{"waiting", "resume", "no task of the playbook is repeated", "migrate read release", false},
+		{"ended", "resume", `play "h1" is repeated`, "migrate read read release", true},
+		{"rolled back", "rollback", "", "migrate read", false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := playbookBench(t, `
+- {hosts: h4, tasks: [{LOG(migrate)}]}
+- {hosts: h1, tasks: [set_fact: {version: 7}, {LOG(read)}]}
+- {hosts: h2, tasks: [raw: "echo x >began; until [ -e go ]; do sleep 0.05; done"]}
+- {hosts: h1, tasks: [{LOG(release {{ version }})}]}`)
+			b.writeAll(map[string]string{"peers.j2": ""}) // its hostvars would make a resume repeat everything
+			cmd := b.child("apply c h[1-2,4]"+anyway, "")
+			cmd.Env = append(cmd.Env, "PATH="+os.Getenv("PATH"))
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			sshtest.Until(t, "the first play", func() bool { return b.Read("h4", "log") != "" })
+			sshtest.Until(t, "the third play", func() bool { return b.Read("h2", "began") != "" })
+			cmd.Process.Kill()
+			cmd.Wait()
+
+			b.Write("h2", "go", "")
+			await := func(file, want string) {
+				path := b.attemptFile(file)
+				sshtest.Until(t, file+" to say "+want, func() bool { text, _ := os.ReadFile(path); return strings.TrimSpace(string(text)) == want })
+			}
+			await("reached", "3")
+			if c.ansibleEnds {
+				b.in("h1", "touch '"+b.attemptFile("dismissed")+"'")
+				await("code", "0")
+			}
+			b.has("h1", "../order", "migrate read")
+
+			b.want(cli.ExitPlanned, "runs "+c.then+" "+b.lastRun()+" --dry-run", c.says)
+			b.want(0, "runs "+c.then+" "+b.lastRun()+" -y --reason test")
+			b.has("h1", "../order", c.want)
+		})
+	}
+}
+
+func TestPlaybookIsRefused(t *testing.T) {
+	b := playbookBench(t, playbooksAcrossHosts[0].text)
+	b.SetDown("h4", true)
+	b.want(cli.ExitBlocked, "apply c -y --reason test", `later plays would run without play "db"`)
+
+	b.writeAll(map[string]string{"site.yml": "- {hosts: app, strategy: mitogen_linear, tasks: [raw: touch log]}"})
+	b.want(cli.ExitFailed, "apply c h1"+anyway, "under the strategy mitogen_linear")
+	b.has("h1", "log", "absent")
+}
+
+func TestEmptyDryRunIsNoProof(t *testing.T) {
+	b := playbookBench(t, "- {hosts: h1, tasks: [{name: hidden, LOG(ran), when: not ansible_check_mode}]}")
+	b.want(0, "apply c h1 -y", "1 task that a dry run cannot see", "? hidden")
+	b.has("h1", "log", "ran")
+}
