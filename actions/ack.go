@@ -1,6 +1,8 @@
 package actions
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"ringside/backends/fleet"
@@ -20,4 +22,17 @@ type Ack struct {
 	Note     string       `json:"note"`
 	Since    time.Time    `json:"since"`
 	Until    time.Time    `json:"until"`
+
+	// Members has the ID of each problem that the person saw, with whether it was critical. Earlier
+	// releases stored none.
+	Members map[string]bool `json:"members,omitempty"`
+}
+
+// Key returns what the ledgers store the acknowledgement under. A group keeps its ID while its
+// members change, so one group can have several.
+func (a Ack) Key() string {
+	if _, single := a.Members[a.Problem]; single || a.Members == nil {
+		return a.Problem
+	}
+	return a.Problem + "#" + hash(slices.Sorted(maps.Keys(a.Members))...)[:12]
 }

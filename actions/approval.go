@@ -50,9 +50,16 @@ func (p *Plan) NeedsApproval() bool {
 	return p.Request == nil && HasFinding(p.Findings, ApprovalNeeded)
 }
 
-// ApprovalRules returns the rules that may apply to a plan. None applies to the way back.
+// ApprovalRules returns the rules that may apply to a plan. None applies to taking users back, or to
+// cleaning up after a run that did not finish.
 func (r *Registry) ApprovalRules(env *Env, p *Plan) []fleet.ApprovalRule {
-	if a := r.actions[p.Kind]; env.Fleet == nil || env.Fleet.Team == nil || p.Urgent || p.Undo || a.Looks || a.Completes {
+	if env.Fleet == nil || env.Fleet.Team == nil {
+		return nil
+	}
+
+	harmless := r.actions[p.Kind].Looks || r.actions[p.Kind].Completes
+	cleansUp := p.Undo && !p.undoesFinishedRun()
+	if harmless || cleansUp || p.TakesUsersBack() {
 		return nil
 	}
 	return env.Fleet.Team.Approvals
@@ -60,7 +67,9 @@ func (r *Registry) ApprovalRules(env *Env, p *Plan) []fleet.ApprovalRule {
 
 // NeedsApproval reports whether a rule selects a plan, and no earlier approval covers it.
 func (r *Registry) NeedsApproval(env *Env, p *Plan) bool {
-	selects := func(rule fleet.ApprovalRule) bool { return rule.Matches(p.Kind, p.Targets, p.Blocked()) }
+	selects := func(rule fleet.ApprovalRule) bool {
+		return slices.ContainsFunc(p.countsAs(), func(kind string) bool { return rule.Matches(kind, p.Targets, p.Blocked()) })
+	}
 	return slices.ContainsFunc(r.ApprovalRules(env, p), selects) && !p.stillApproved()
 }
 
@@ -83,7 +92,7 @@ func (p *Plan) stillApproved() bool {
 		return false
 	}
 
-	wentBack := run.Back || slices.ContainsFunc(run.Steps, func(s StepRecord) bool { return s.Status == RolledBack || s.Undoing })
+	wentBack := p.Undo || run.Back || slices.ContainsFunc(run.Steps, func(s StepRecord) bool { return s.Status == RolledBack || s.Undoing })
 	gotWorse := slices.ContainsFunc(p.earlierConsent().Beyond(p.Findings), func(f Finding) bool { return f.Guard != LeaseGuard })
 	return !wentBack && !gotWorse
 }
@@ -94,7 +103,7 @@ func (r *Registry) NewRequest(ctx context.Context, env *Env, a Approval, run Run
 	run.Actor, run.Created, run.Terms = env.Actor, env.Now(), Terms{}
 	run.Reason, run.Override, run.Consent = cmp.Or(a.Reason, run.Reason), a.Override, a.Consent
 	run.Findings = slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool { return f.ID() == ApprovalNeeded })
-	q := Request{ID: run.ID, Run: run, Resumes: p.Continues(), State: Waiting, Shown: Shown{p.Confirm, p.Sides, p.Parallel, p.StopAt, p.Waves, p.Pause}}
+	q := Request{ID: run.ID, Run: run, Resumes: p.Continues(), Undoes: p.Undo, State: Waiting, Shown: Shown{p.Confirm, p.Sides, p.Parallel, p.StopAt, p.Waves, p.Pause}}
 
 	if q.Resumes {
 		q.ID = NewID(env.Now())
@@ -166,7 +175,7 @@ func (r *Registry) Reopen(ctx context.Context, env *Env, q Request) (p *Plan, er
 		if err != nil {
 			return nil, err
 		}
-		if p, err = r.Rebuild(ctx, env, run, false); err != nil {
+		if p, err = r.Rebuild(ctx, env, run, q.Undoes); err != nil {
 			return nil, err
 		}
 		now.Run.Earlier = run.Earlier

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 )
 
@@ -26,7 +27,7 @@ func Quiet(f *fleet.Fleet, holds []Hold, now time.Time) map[string]string {
 	out := map[string]string{}
 	env := &Env{Fleet: f}
 	for _, h := range holds {
-		if h.Account != "" || !h.Until.IsZero() && !h.Until.After(now) {
+		if !h.Silences(now) {
 			continue
 		}
 		if h.Target.Kind == fleet.KindUnit { // listed as HOST/UNIT
@@ -51,6 +52,12 @@ type Hold struct {
 	Since  time.Time    `json:"since"`
 	Until  time.Time    `json:"until,omitzero"` // zero means until released
 
+	Loud bool `json:"loud,omitempty"` // it blocks plans, but silences nothing
+
+	// ID is what the ledgers store the hold under. It is empty in a new hold; see Key.
+	ID   string `json:"id,omitempty"`
+	Role string `json:"role,omitempty"` // in the team's database; it tells apart people with the same login
+
 	// Purpose lets a plan recognise the holds that it places; see KeptBy and Replacing.
 	Purpose string `json:"-"`
 
@@ -58,6 +65,7 @@ type Hold struct {
 	Keys    Keys   `json:"-"`                 // identifies the target regardless of its name; if nil, Target is used
 	On      Keys   `json:"-"`                 // identifies what the target runs on
 	Posted  bool   `json:"-"`                 // it is in another ledger on this machine
+	PostOf  string `json:"-"`                 // its ID there
 	Team    bool   `json:"-"`                 // it is from the team, whose bastions agree on names but not on addresses
 }
 
@@ -136,3 +144,36 @@ func (h Hold) Identity() string { return h.Target.Key() + " held by " + h.By + "
 
 // KeepsColour reports whether a swap placed the hold.
 func (h Hold) KeepsColour() bool { return strings.HasPrefix(h.Purpose, KeptBy("")) }
+
+// Silences reports whether the hold keeps its target's problems quiet.
+func (h Hold) Silences(now time.Time) bool {
+	wantsQuiet := !h.Loud && !h.KeepsColour()
+	return wantsQuiet && h.Account == "" && h.Stands(now)
+}
+
+// Key returns the hold's ID, or the one that it gets when it is stored. Earlier releases kept one
+// hold for each target, so the ID of theirs is the target's key.
+func (h Hold) Key() string {
+	if h.ID != "" {
+		return h.ID
+	}
+	return h.Target.Key() + "#" + hash(h.By, h.Role, secrets.Mask(h.Why))[:12]
+}
+
+// BelongsTo reports whether a person placed the hold. A role that is unknown counts as the same.
+func (h Hold) BelongsTo(user, role string) bool {
+	sameRole := h.Role == role || h.Role == "" || role == ""
+	return h.Account == "" && h.By == user && sameRole
+}
+
+// Renewing returns the new hold with the ID of the one that it renews: the same person's, on the same
+// target and for the same reason.
+func (h Hold) Renewing(standing []Hold) Hold {
+	for _, old := range standing {
+		same := old.Target.Key() == h.Target.Key() && old.Why == secrets.Mask(h.Why)
+		if same && !old.Posted && old.BelongsTo(h.By, h.Role) {
+			h.ID, h.Purpose = old.Key(), old.Purpose
+		}
+	}
+	return h
+}

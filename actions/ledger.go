@@ -32,13 +32,15 @@ type Ledger interface {
 	// account's locks are still returned.
 	Locks(ctx context.Context) ([]Lock, error)
 
+	// Hold places a hold, or renews the one with the same key. Release ends one hold, and records
+	// who did, unless by is empty.
 	Hold(ctx context.Context, h Hold) error
-	Release(ctx context.Context, target string) error
+	Release(ctx context.Context, h Hold, by string) error
 	Holds(ctx context.Context) ([]Hold, error)
 
 	// Acknowledgements are per account: other accounts on the machine do not see them.
 	Acknowledge(ctx context.Context, a Ack) error
-	Unacknowledge(ctx context.Context, problem string) error
+	Unacknowledge(ctx context.Context, a Ack, by string) error
 	Acks(ctx context.Context) ([]Ack, error)
 
 	// MissedSwitches returns the proxies that missed a switch, oldest first. SetLate replaces the list
@@ -55,4 +57,7 @@ type RunQuery struct {
 	Target     string // target key
 	Kind       string
 	Since      time.Time // started or ended since this time, including other accounts' runs
+
+	// Partial, if set, is called with the reason if runs may be missing from the answer.
+	Partial func(why error)
 }

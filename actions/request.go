@@ -28,6 +28,7 @@ type Request struct {
 	ID      string    `json:"id"`                // the run's, unless it resumes one
 	Run     RunRecord `json:"run"`               // the plan, as a run that has not started
 	Resumes bool      `json:"resumes,omitempty"` // Run exists, and is to continue
+	Undoes  bool      `json:"undoes,omitempty"`  // it continues as a rollback
 	Places  string    `json:"places"`            // a hash of the targets' addresses
 	Shown   Shown     `json:"shown"`
 	Order   *Order    `json:"order,omitempty"` // to check it again as a new plan
@@ -66,7 +67,7 @@ func (q Request) Repeats(earlier Request) bool {
 	now, was := q.Run, earlier.Run
 	sameRun := q.Resumes == earlier.Resumes && (!q.Resumes || now.ID == was.ID)
 	sameWords := now.Title == was.Title && now.Reason == was.Reason && now.Override == was.Override
-	sameWork := q.Places == earlier.Places && slices.Equal(outline(now.Steps), outline(was.Steps))
+	sameWork := q.Undoes == earlier.Undoes && q.Places == earlier.Places && slices.Equal(outline(now.Steps), outline(was.Steps))
 	return sameRun && sameWords && sameWork
 }
 
@@ -74,6 +75,9 @@ func (q Request) Repeats(earlier Request) bool {
 func (q Request) Digest() string {
 	r := q.Run
 	text, _ := json.Marshal([]any{r.ID, r.Kind, r.Title, r.Params, r.Reason, r.Override, r.Targets, withoutAdvice(r.Findings), len(r.Earlier), q.Resumes, q.Places, q.Shown, outline(r.Steps)}) // plain data
+	if q.Undoes {
+		return hash(string(text), "undo")
+	}
 	return hash(string(text))
 }
 
@@ -89,7 +93,9 @@ func outline(steps []StepRecord) (out []string) {
 func (q Request) Record() RunRecord {
 	r := q.Run
 	r.ID, r.Status, r.Request, r.Alive, r.Error, r.Ended = q.ID, q.State, &q, false, "", time.Time{}
-	if q.Resumes {
+	if q.Undoes {
+		r.Title = "roll back: " + r.Title
+	} else if q.Resumes {
 		r.Title = "resume: " + r.Title
 	}
 	return r
@@ -105,6 +111,9 @@ func (q Request) Plan() *Plan {
 	p.Findings = append(p.Findings, NewFinding("approval/asked", Note, "", strings.TrimSuffix("requested by "+q.Requester+": "+q.Run.Reason, ": ")))
 	for _, s := range q.Run.Steps {
 		step := Step{Key: s.Key, Part: s.Part, Stage: s.Stage, Name: s.Name, Target: s.Target, Final: s.Final}
+		if q.Undoes {
+			step.Name = "undo: " + s.Name
+		}
 		if s.Final == "" {
 			step.Undo = func(context.Context, Progress) error { return ErrNotApproved }
 		}

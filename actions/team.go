@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"ringside/backends/base/human"
 )
 
 // ErrNoTeam is wrapped by every error that the team's database, or the way to it, has caused.
@@ -28,6 +30,7 @@ type TeamState struct {
 	Role     string    // ours
 	Requests []Request // newest first
 	Overlaps []Overlap
+	Restore  *Restore  // nil unless there was one lately
 	At       time.Time // when it was read; zero if never
 	Err      error     // why it is not current
 }
@@ -38,6 +41,21 @@ type Overlap struct {
 	Run   string    `json:"run"`
 	Other string    `json:"other"`
 	At    time.Time `json:"at"` // when it was found
+}
+
+// Restore says that the database was restored, or has lost its latest writes in a failover.
+type Restore struct {
+	ID      string    `json:"id"`
+	At      time.Time `json:"at"`      // when it was noticed
+	Missing []string  `json:"missing"` // the bastions that have not uploaded their journals since
+}
+
+// Lacks says what the database may still lack.
+func (r Restore) Lacks() string {
+	if len(r.Missing) == 0 {
+		return "every bastion that it knows has uploaded its journal again"
+	}
+	return "it may lack holds and runs of " + human.Few(r.Missing, 4)
 }
 
 type readingKey struct{}

@@ -56,7 +56,7 @@ func (r RunRecord) FirstTerms() Terms {
 // Alone reports whether the execution may start and continue without the database.
 func (t Terms) Alone() bool {
 	overridden := t.Override != "" && HasFinding(t.Findings, TeamUnread)
-	return t.Back || (overridden && t.Request == "")
+	return (t.Back || overridden) && t.Request == ""
 }
 
 // Takings lists the runs whose locks an execution may take, by the reason.

@@ -39,6 +39,7 @@ const (
 	Run         Scope = "run detail"
 	Request     Scope = "team requests"
 	Holds       Scope = "holds"
+	History     Scope = "history"
 )
 
 // Scopes for the selected line on the home screen, one for each kind of item.
@@ -93,6 +94,7 @@ var ScopeSets = [][]Scope{
 	{Run, Movement},
 	{Request, Run, Movement},
 	{Holds, List, Movement, Pages},
+	{History, List, Movement},
 	{HomeAdvice, HomeProblem, HomeContainer, HomeHost, HomeService, HomeSync, HomeActs, Home, Movement},
 }
 
@@ -228,6 +230,7 @@ const (
 	ReviewRequest ID = "run.review"
 
 	Hold         ID = "hold"
+	ShowHistory  ID = "timeline"
 	Release      ID = "hold.release"
 	Acknowledge  ID = "acknowledge"
 	FollowAdvice ID = "follow_advice"
@@ -250,6 +253,7 @@ var Table = []Binding{
 	{Palette, Global, []string{":", "ctrl+p"}, "go to", "find any screen, host or action by name", 80},
 	{Help, Global, []string{"?"}, "help", "show the keys for this screen", 0},
 	{Hold, Global, []string{"="}, "hold", "put the selection on hold", 0},
+	{ShowHistory, Global, []string{"<"}, "history", "show what happened to the selection", 0},
 	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
 	{Redraw, Global, []string{"ctrl+l"}, "redraw", "redraw the screen", 0},
 	{Suspend, Global, []string{"ctrl+z"}, "suspend", "suspend Ringside; fg brings it back", 0},
@@ -538,6 +542,9 @@ var Table = []Binding{
 	{RollbackRun, Runs, []string{"b"}, "roll back", "roll back an unfinished run", 55},
 
 	{ReviewRequest, Request, []string{"A"}, "review", "approve a request, or start your own", 5},
+
+	{Open, History, []string{"enter"}, "open", "go to the run or the target", 10},
+	{Since, History, []string{"@"}, "around", "jump to a time: 03:12, 2h or a date", 12},
 
 	{Open, Holds, []string{"enter"}, "open", "go to the target", 10},
 	{Release, Holds, []string{"x"}, "release", "release the hold or acknowledgement", 12},

@@ -25,6 +25,7 @@ type Moment struct {
 	State    *watch.State
 	Problems []impact.Problem
 	Clusters []*swift.Overview
+	Services []impact.Service
 	Runs     []actions.RunRecord
 	Asked    []impact.Asked // newest first
 	Holds    []actions.Hold
@@ -54,7 +55,10 @@ type Incident struct {
 	Dark    []string          `json:"dark,omitempty"`    // hosts that must have power for that
 	Effects []string          `json:"effects,omitempty"` // the IDs of the problems that it has caused
 
-	gone time.Time // since when its problem is; zero while that lasts
+	Members map[string]Member `json:"members,omitempty"` // by the IDs of its problem's Extent
+
+	acked string    // as its problem was at the last update
+	gone  time.Time // since when its problem is; zero while that lasts
 }
 
 // Tracker decides which alerts fire. It is not safe for concurrent use.
@@ -65,64 +69,78 @@ type Tracker struct {
 	seen  map[string]time.Time // when each cause appeared
 }
 
-// Update returns the incidents that have ended, and reports whether any has begun or ended.
-func (t *Tracker) Update(m Moment) (ended []*Incident, news bool) {
+// Update returns the incidents that have ended, and reports whether any has changed. quiet is what a
+// Planner derives from the same moment.
+func (t *Tracker) Update(m Moment, quiet []Quiet) (ended []*Incident, news bool) {
 	if t.began.IsZero() {
 		t.began, t.Firing = m.Now, maps.Collect(maps.All(t.Firing))
 		maps.DeleteFunc(t.Firing, func(_ string, in *Incident) bool { return in == nil })
 	}
+
+	alerting := chooseAlerts(m, quiet)
 	present, effects := map[string]impact.Problem{}, map[string][]string{}
-	for _, p := range m.Problems {
+	for _, p := range slices.Concat(m.Problems, alerting) {
 		present[p.ID], effects[p.Cause] = p, append(effects[p.Cause], p.ID)
 	}
-	covered := map[string]bool{} // by an incident that is recovering
-	for id, in := range t.Firing {
-		switch _, ok := present[id]; {
-		case ok: // even if another problem explains it by now
-			in.gone = time.Time{}
-		case t.stays(m, in, present):
-			for _, effect := range in.Effects {
-				covered[effect] = true
-			}
-		default:
-			delete(t.Firing, id)
-			ended = append(ended, in)
-		}
-	}
+
+	ended, covered := t.endIncidents(m, present, quiet)
 	seen := map[string]time.Time{}
-	for _, p := range impact.Causes(m.Problems) {
-		if strings.HasPrefix(p.ID, "bmc/unasked-on/") { // usually the end of an outage
-			continue
-		}
+	for _, p := range alerting {
 		seen[p.ID] = cmp.Or(t.seen[p.ID], m.Now)
 		was := t.Firing[p.ID]
-		if was == nil && (m.Now.Sub(seen[p.ID]) < pending || covered[p.ID] || strings.HasPrefix(p.ID, "bmc/off/") && t.darkens(p.Subject.Name)) {
+		if was == nil && (m.Now.Sub(seen[p.ID]) < pending || covered[p.ID]) {
 			continue
 		}
-		in := &Incident{Labels: labels(m.Fleet, p), Notes: notes(p), Since: seen[p.ID], Sources: sourcesOf(m, p), Dark: p.Dark(), Effects: effects[p.ID]}
-		if was == nil {
-			news = true
-		} else if in.Since, in.Effects = was.Since, union(was.Effects, in.Effects); !maps.Equal(was.Labels, in.Labels) {
-			ended = append(ended, was) // its severity has changed
+
+		in := newIncident(m.Fleet, p)
+		in.Notes, in.Since = notes(p), seen[p.ID]
+		in.Sources, in.Effects = SourcesOf(m, p), effects[p.ID]
+		if was != nil {
+			in.continueFrom(was)
 		}
+		if was != nil && !maps.Equal(was.Labels, in.Labels) { // it has grown, or its severity has changed
+			ended = append(ended, was)
+		}
+		news = news || was == nil || !maps.Equal(was.Members, in.Members)
 		t.Firing[p.ID] = in
 	}
+
 	t.seen = seen
 	return ended, news || ended != nil
 }
 
-func union(a, b []string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
-}
+// endIncidents removes the incidents that are over. Those that outlast their problem cover some
+// others, which then need no alert of their own.
+func (t *Tracker) endIncidents(m Moment, present map[string]impact.Problem, quiet []Quiet) (ended []*Incident, covered map[string]bool) {
+	covered = map[string]bool{}
+	for id, in := range t.Firing {
+		p, listed := present[id]
+		in.acked = p.Acked
+		if listed { // even if another problem explains it by now
+			in.gone = time.Time{}
+			continue
+		}
+		if !t.stays(m, in, present) || t.hasSplit(m, in) {
+			delete(t.Firing, id)
+			ended = append(ended, in)
+			continue
+		}
 
-// darkens reports whether an alert already says that a host has lost power.
-func (t *Tracker) darkens(host string) bool {
-	for _, in := range t.Firing {
-		if slices.Contains(in.Dark, host) {
-			return true
+		silenced := in.isSilenced(m, quiet)
+		for _, other := range in.aftermath(present) {
+			samePager := in.Labels["severity"] == other.Severity.String() && in.Labels["environment"] == other.Subject.Environment
+			notifies := samePager && !silenced
+			booting := other.Subject.Kind == fleet.KindEngine && !in.gone.IsZero()
+			if other.Severity != impact.Critical || notifies || booting {
+				covered[other.ID] = true
+			}
 		}
 	}
-	return false
+	return ended, covered
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // stays reports whether an incident goes on although its problem is no longer listed.
@@ -150,11 +168,12 @@ func powerOf(s *watch.State, host string) bmc.Power {
 	return ""
 }
 
-// sourcesOf returns the sources from which a problem is known.
-func sourcesOf(m Moment, p impact.Problem) []string {
+// SourcesOf returns the sources from which a problem is known.
+func SourcesOf(m Moment, p impact.Problem) []string {
 	t := p.Subject
 	out := []string{p.Scope}
 	switch hosts := hostsOf(m.Fleet, t); {
+	case p.System == impact.ServeSystem:
 	case p.System == "bmc":
 		for _, h := range slices.Concat(hosts, p.Dark()) {
 			out = append(out, "bmc/"+h)
@@ -229,7 +248,7 @@ func labels(f *fleet.Fleet, p impact.Problem) map[string]string {
 }
 
 func notes(p impact.Problem) map[string]string {
-	return clean(map[string]string{"summary": p.Subject.String() + ": " + p.Text, "description": p.Why, "action": p.Do})
+	return clean(map[string]string{"summary": p.Subject.String() + ": " + p.Text, "description": p.Why, "action": p.Do, "before": p.Before})
 }
 
 // clean drops empty values, and makes the others fit to leave the process.

@@ -36,11 +36,10 @@ type Planner struct {
 	back map[string]string // by host: the run after which it was seen to be back
 }
 
-// Silences returns all that should be quiet now.
+// Silences returns what holds and runs keep quiet now. Tracker.Silences adds the acknowledgements.
 func (p *Planner) Silences(m Moment) (out []Quiet) {
 	for _, h := range m.Holds {
-		// As on the screen, another account's hold hides nothing. Nor does the one on a rollback's colour.
-		if h.Account != "" || !h.Until.IsZero() && !h.Until.After(m.Now) || strings.HasPrefix(h.Purpose, actions.KeptBy("")) {
+		if !h.Silences(m.Now) {
 			continue
 		}
 		why := fmt.Sprintf("on hold by %s: %s", h.By, h.Why)
@@ -49,15 +48,6 @@ func (p *Planner) Silences(m Moment) (out []Quiet) {
 		}
 		if h.Target.Kind != fleet.KindHost {
 			out = append(out, about(h.Target, why))
-		}
-	}
-	for _, a := range m.Acks {
-		q := Quiet{Why: strings.TrimSuffix("acknowledged by "+a.By+": "+a.Note, ": "), Labels: map[string]string{"problem": a.Problem}}
-		if !a.Critical {
-			q.Labels["severity"] = impact.Warning.String()
-		}
-		if a.Until.After(m.Now) {
-			out = append(out, q)
 		}
 	}
 	for _, r := range m.Runs {

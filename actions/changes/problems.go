@@ -14,9 +14,9 @@ import (
 // markers are reported by the Hosts page, which monitors them continuously.
 func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string, now time.Time) (out []impact.Problem) {
 	for _, b := range s.Stores {
-		add := func(severity impact.Severity, id, text, do string) {
+		add := func(severity impact.Severity, id, text, do string, hosts ...string) {
 			out = append(out, impact.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
-				Text: text, Why: "based on its preview and run history", Do: do})
+				Text: text, Why: "based on its preview and run history", Do: do, Affects: hosts})
 		}
 		e, _ := state.Entry(b.Name())
 		if e.Err != nil {
@@ -42,13 +42,13 @@ func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunR
 			}
 		}
 		if started != nil {
-			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or release the hold, then preview")
+			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or release the hold, then preview", started...)
 		}
 		if failed != nil {
-			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed), "preview it again to see what is missing")
+			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed), "preview it again to see what is missing", failed...)
 		}
 		if behind != nil && rolledOut {
-			add(impact.Warning, "behind", "has not reached "+fleet.Fold(behind), "apply it again when the hosts are back")
+			add(impact.Warning, "behind", "has not reached "+fleet.Fold(behind), "apply it again when the hosts are back", behind...)
 		}
 	}
 	return out

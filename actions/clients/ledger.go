@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/ledger"
+	"ringside/actions/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 )
@@ -20,14 +21,17 @@ type Ledger struct {
 	err    error
 }
 
-// OpenLedger opens a ledger and adds holds to it.
-func OpenLedger(open func(context.Context, string) (*ledger.Ledger, error), path string, holds ...actions.Hold) *Ledger {
+// OpenLedger opens a ledger and adds holds and events to it.
+func OpenLedger(open func(context.Context, string) (*ledger.Ledger, error), path string, holds []actions.Hold, events []timeline.Event) *Ledger {
 	p := &Ledger{since: time.Now(), ready: make(chan struct{})}
 	safe.Go("open the ledger", func() {
 		defer close(p.ready)
 		p.ledger, p.err = open(context.Background(), path)
 		for i := 0; i < len(holds) && p.err == nil; i++ {
 			p.err = p.ledger.Hold(context.Background(), holds[i])
+		}
+		if p.err == nil && len(events) > 0 {
+			p.err = p.ledger.Record(context.Background(), events...)
 		}
 	})
 	return p
@@ -110,8 +114,8 @@ func (p *Ledger) Hold(ctx context.Context, h actions.Hold) error {
 	return p.do(ctx, func(l actions.Ledger) error { return l.Hold(ctx, h) })
 }
 
-func (p *Ledger) Release(ctx context.Context, target string) error {
-	return p.do(ctx, func(l actions.Ledger) error { return l.Release(ctx, target) })
+func (p *Ledger) Release(ctx context.Context, h actions.Hold, by string) error {
+	return p.do(ctx, func(l actions.Ledger) error { return l.Release(ctx, h, by) })
 }
 
 func (p *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
@@ -122,8 +126,8 @@ func (p *Ledger) Acknowledge(ctx context.Context, a actions.Ack) error {
 	return p.do(ctx, func(l actions.Ledger) error { return l.Acknowledge(ctx, a) })
 }
 
-func (p *Ledger) Unacknowledge(ctx context.Context, problem string) error {
-	return p.do(ctx, func(l actions.Ledger) error { return l.Unacknowledge(ctx, problem) })
+func (p *Ledger) Unacknowledge(ctx context.Context, a actions.Ack, by string) error {
+	return p.do(ctx, func(l actions.Ledger) error { return l.Unacknowledge(ctx, a, by) })
 }
 
 func (p *Ledger) Acks(ctx context.Context) ([]actions.Ack, error) {
@@ -136,6 +140,30 @@ func (p *Ledger) MissedSwitches(ctx context.Context) ([]actions.MissedSwitch, er
 
 func (p *Ledger) SetMissedSwitches(ctx context.Context, service string, list []actions.MissedSwitch) error {
 	return p.do(ctx, func(l actions.Ledger) error { return l.SetMissedSwitches(ctx, service, list) })
+}
+
+func (p *Ledger) Record(ctx context.Context, events ...timeline.Event) error {
+	l, err := p.Opened(ctx)
+	if err != nil {
+		return err
+	}
+	return l.Record(ctx, events...)
+}
+
+func (p *Ledger) Events(ctx context.Context, q timeline.Query) ([]timeline.Event, error) {
+	l, err := p.Opened(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return l.Events(ctx, q)
+}
+
+func (p *Ledger) Observations(ctx context.Context, after int64, keys ...string) ([]timeline.Event, int64, error) {
+	l, err := p.Opened(ctx)
+	if err != nil {
+		return nil, after, err
+	}
+	return l.Observations(ctx, after, keys...)
 }
 
 // Close waits until the ledger is open and then closes it.

@@ -78,6 +78,9 @@ func checkTeam(ctx context.Context, env *actions.Env, p *actions.Plan) actions.A
 		return actions.DoesNotApply
 	}
 	s := env.Team.State(ctx)
+	if s.Err == nil && s.Restore != nil && len(s.Restore.Missing) > 0 {
+		return actions.Found(actions.NewFinding("team/restored", actions.Note, "", "the team's database went back in time; "+s.Restore.Lacks()))
+	}
 	if s.Err == nil {
 		return actions.Found().Or("team/read", "the team's locks and holds were read", s.At)
 	}

@@ -64,8 +64,8 @@ func (c *crowd) add(l *host, r hostRule, quiet string) {
 
 // same is the key by which problems are merged.
 type same struct {
-	rule, kind, quiet string
-	severity          Severity
+	rule, kind, quiet, environment string
+	severity                       Severity
 	spot
 }
 
@@ -105,12 +105,14 @@ func (c *crowd) problems() []Problem {
 			out = append(out, o.problem())
 		}
 	}
+
+	distinguishIDs(out)
 	return out
 }
 
 // same returns o's rack-level merge key.
 func (o one) same() same {
-	return same{o.rule.name, o.kind, o.quiet, o.rule.severity, spot{o.Site, o.Rack}}
+	return same{o.rule.name, o.kind, o.quiet, o.Environment, o.rule.severity, spot{o.Site, o.Rack}}
 }
 
 // atSite returns the site-level merge key.
@@ -133,15 +135,36 @@ func (c *crowd) fold(k same, list []one) Problem {
 	}
 	text := fmt.Sprintf("%d %s", len(list), first.rule.many(first.host))
 	p := Problem{ID: fmt.Sprintf("bmc/%s/%s/%s/%s", k.rule, k.kind, k.site, k.rack), Severity: k.severity, System: "bmc", Since: since, Do: first.rule.do, Advice: first.rule.advice}
-	if k.rule == "unreachable" && len(list) == c.hosts[k.spot] {
-		text = "all " + text
+	if k.rule == "unreachable" && c.isAllSilent(k) {
+		if len(list) == c.hosts[k.spot] {
+			text = "all " + text
+		}
 		if k.quiet == "" {
 			p.Severity = Critical
 		}
 	}
 	p.Subject, p.Text, p.dark = k.target(names), text+k.where()+held(k.quiet), first.rule.dark(names)
 	p.Why = fleet.Fold(names) + "; first: " + first.rule.why(first.host)
+	p.Subject.Environment = k.environment
+
+	for _, o := range list {
+		member := o.problem()
+		member.Severity = p.Severity
+		p.Members = append(p.Members, member)
+	}
 	return p
+}
+
+// isAllSilent reports whether every BMC of k's rack or site fails in k's way, in whatever environment.
+func (c *crowd) isAllSilent(k same) bool {
+	count := 0
+	for _, o := range c.found {
+		there := o.Site == k.site && (k.rack == "" || o.Rack == k.rack)
+		if there && o.rule.name == k.rule && o.kind == k.kind {
+			count++
+		}
+	}
+	return count == c.hosts[k.spot]
 }
 
 // target returns the rack or site, or the host names if there is no site.

@@ -126,7 +126,8 @@ type HostGroup struct {
 	Rack  string // set if hosts in one rack lost the same leg, which suggests a switch fault
 	Hosts []*HostReport
 
-	former string // see Problem.former
+	former   string           // see Problem.former
+	findings []survey.Finding // one for each host
 }
 
 // Names returns the hosts as a range.
@@ -141,21 +142,22 @@ func (g *HostGroup) Names() string {
 // HostGroups groups identical findings across hosts, worst first.
 func HostGroups(reports []*HostReport) (out []*HostGroup) {
 	type key struct {
-		text string
+		text  string
+		level survey.Level
 		spot
 	}
 	inRack := map[key]int{}
 	for _, r := range reports {
 		for _, f := range r.Findings {
 			if f.Kind == survey.KindLostLeg && r.Rack != "" {
-				inRack[key{f.Text, spot{r.Site, r.Rack}}]++
+				inRack[key{f.Text, f.Level, spot{r.Site, r.Rack}}]++
 			}
 		}
 	}
 	groups, taken := map[key]*HostGroup{}, map[string]bool{}
 	for _, r := range reports {
 		for _, f := range r.Findings {
-			k := key{f.Text, spot{r.Site, r.Rack}}
+			k := key{f.Text, f.Level, spot{r.Site, r.Rack}}
 			if inRack[k] < foldFrom {
 				k.spot = spot{}
 			}
@@ -180,36 +182,70 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 				g.Advice.Targets = append(g.Advice.Targets, f.Advice.Targets...)
 			}
 			g.Hosts, g.Since = append(g.Hosts, r), earlier(g.Since, f.Since)
+			g.findings = append(g.findings, f)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *HostGroup) int { return cmp.Compare(b.Level, a.Level) })
 	return out
 }
 
-// HostProblems returns one problem for each group that needs attention. Hosts in the quiet
-// map are on hold and are skipped, because any stopped daemon on them was stopped on
-// purpose.
+// HostProblems returns one problem for each group that needs attention, within a site and an
+// environment. Hosts in the quiet map are on hold and are skipped, because any stopped daemon on
+// them was stopped on purpose.
 func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem) {
-	reports = slices.DeleteFunc(slices.Clone(reports), func(r *HostReport) bool { return quiet[r.Name] != "" })
-	for _, g := range HostGroups(reports) {
-		if g.Level < survey.Warning {
+	type route struct{ site, environment string }
+	var routes []route
+	byRoute := map[route][]*HostReport{}
+	for _, r := range reports {
+		if quiet[r.Name] != "" {
 			continue
 		}
-		first := g.Hosts[0]
-		p := Problem{ID: g.ID, former: g.former, Severity: Warning, System: "hosts", Text: g.Text, Why: cmp.Or(g.Detail, "read over SSH"), Do: g.Fix(), Advice: g.Advice, Since: g.Since, Scope: first.Entry.Source,
-			Subject: fleet.Target{Kind: KindHosts, Name: g.Names(), Site: first.Site, Environment: first.Environment}}
-		if g.Level == survey.Critical {
-			p.Severity = Critical
+		k := route{r.Site, r.Environment}
+		if byRoute[k] == nil {
+			routes = append(routes, k)
 		}
-		if len(g.Hosts) > 1 && g.Detail != "" {
-			p.Why = first.Name + ": " + g.Detail
-		}
-		if g.Rack != "" {
-			p.Text, p.Why, p.Do = g.Do, g.Text, ""
-		}
-		out = append(out, p)
+		byRoute[k] = append(byRoute[k], r)
 	}
+
+	for _, k := range routes {
+		for _, g := range HostGroups(byRoute[k]) {
+			if g.Level >= survey.Warning {
+				out = append(out, g.problem())
+			}
+		}
+	}
+
+	slices.SortStableFunc(out, func(a, b Problem) int { return cmp.Compare(b.Severity, a.Severity) })
+	distinguishIDs(out)
 	return out
+}
+
+func (g *HostGroup) problem() Problem {
+	first := g.Hosts[0]
+	p := findingProblem(first, g.Finding)
+	p.ID, p.former, p.Subject.Name = g.ID, g.former, g.Names()
+	if len(g.Hosts) > 1 && g.Detail != "" {
+		p.Why = first.Name + ": " + g.Detail
+	}
+	if g.Rack != "" {
+		p.Text, p.Why, p.Do = g.Do, g.Text, ""
+	}
+
+	for i, r := range g.Hosts {
+		p.Members = append(p.Members, findingProblem(r, g.findings[i]))
+	}
+	return p
+}
+
+// findingProblem returns one host's finding as a problem.
+func findingProblem(r *HostReport, f survey.Finding) Problem {
+	p := Problem{ID: "ssh///" + f.Kind + "/" + f.Key + "/" + r.Name, Severity: Warning, System: "hosts", Scope: r.Entry.Source,
+		Subject: fleet.Target{Kind: KindHosts, Name: r.Name, Site: r.Site, Environment: r.Environment},
+		Text:    f.Text, Why: cmp.Or(f.Detail, "read over SSH"), Do: f.Fix(), Advice: f.Advice, Since: f.Since}
+	if f.Level == survey.Critical {
+		p.Severity = Critical
+	}
+	return p
 }
 
 // RunsOn lists what Ringside knows to be running on a host: "engine tokyo-1", "service web".

@@ -38,12 +38,23 @@ type Problem struct {
 
 	Advice *advice.Advice // the command that Do recommends, or nil
 
+	// Members are the problems of single targets that this one groups. Each has an ID that stays the
+	// same in any group.
+	Members []Problem
+	// Affects names what a problem of one target extends to, if that can grow: the hosts on which a change failed.
+	Affects []string
+
+	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
+	Recalled bool   // it comes from the timeline, since this process cannot see it
+
 	dark   []string // hosts that this problem leaves without power
 	former string   // the ID that earlier releases stored in acknowledgements, if it differs
 }
 
 // Is reports whether a stored ID means this problem.
-func (p Problem) Is(id string) bool { return id == p.ID || id != "" && id == p.former }
+func (p Problem) Is(id string) bool {
+	return id == p.ID || id != "" && (id == p.former || strings.HasPrefix(p.ID, id+"@"))
+}
 
 // Advise sets Do, and keeps the advice among args.
 func (p *Problem) Advise(format string, args ...any) {

@@ -2,6 +2,7 @@ package impact
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,6 +62,9 @@ func (l *cluster) adviseCheck() {
 	p.Advise("%s %s", p.Do, checkConnections)
 }
 
+// affecting sets the Affects of the newest problem.
+func (l *cluster) affecting(names []string) { l.out[len(l.out)-1].Affects = names }
+
 // on records a problem on one node.
 func (l *cluster) on(n *swift.NodeView, id string, s Severity, since time.Time, text, why, do string) {
 	l.add(id+"/"+n.Name, s, since, text, why, do)
@@ -72,12 +76,13 @@ func (l *cluster) on(n *swift.NodeView, id string, s Severity, since time.Time, 
 func (l *cluster) each(list []*swift.NodeView, id string, s Severity, since func(*swift.NodeView) time.Time,
 	one func(*swift.NodeView) string, many string, why func(*swift.NodeView) string, do string) {
 	const few = 2
+	for _, n := range list {
+		l.on(n, id, s, since(n), one(n), why(n), do)
+	}
 	if len(list) <= few {
-		for _, n := range list {
-			l.on(n, id, s, since(n), one(n), why(n), do)
-		}
 		return
 	}
+
 	names := make([]string, len(list))
 	first := since(list[0])
 	for i, n := range list {
@@ -87,6 +92,14 @@ func (l *cluster) each(list []*swift.NodeView, id string, s Severity, since func
 		}
 	}
 	l.add(id, s, first, fmt.Sprintf("%d of %d nodes %s", len(list), len(l.o.Nodes), many), fleet.Fold(names)+"; "+why(list[0]), do)
+	l.group(len(list))
+}
+
+// group makes the newest problem the group of the count problems before it.
+func (l *cluster) group(count int) {
+	last := len(l.out) - 1
+	l.out[last].Members = slices.Clone(l.out[last-count : last])
+	l.out = slices.Delete(l.out, last-count, last)
 }
 
 // names maps addresses to node labels.

@@ -21,12 +21,12 @@ func badDisks(l *cluster) {
 	}
 	const few = 4
 	do := "replace it; until then, set its weight to 0 and rebalance"
-	if len(list) > few {
-		l.add("disks", Warning, time.Time{}, fmt.Sprintf("%d of %d disks have failed", len(list), len(l.o.Devices)), some(diskNames(list)), do)
-		return
-	}
 	for _, d := range list {
 		l.on(d.Node, "disk/"+d.Name, Warning, time.Time{}, "disk "+d.Name+" "+words[d.State], d.Why, do)
+	}
+	if len(list) > few {
+		l.add("disks", Warning, time.Time{}, fmt.Sprintf("%d of %d disks have failed", len(list), len(l.o.Devices)), some(diskNames(list)), do)
+		l.group(len(list))
 	}
 }
 
@@ -52,12 +52,12 @@ func diskNames(list []*swift.DeviceView) []string {
 func emptyDisks(l *cluster) {
 	const few, do = 4, "keep the other copies up until every node has replicated"
 	list := lacking(l.o)
-	if len(list) > few {
-		l.add("empty", Warning, time.Time{}, fmt.Sprintf("%d disks are still backfilling", len(list)), some(diskNames(list))+"; "+list[0].Lacks(), do)
-		return
-	}
 	for _, d := range list {
 		l.on(d.Node, "empty/"+d.Name, Warning, d.Usage.Since, "disk "+d.Name+" is still backfilling", d.Lacks(), do)
+	}
+	if len(list) > few {
+		l.add("empty", Warning, time.Time{}, fmt.Sprintf("%d disks are still backfilling", len(list)), some(diskNames(list))+"; "+list[0].Lacks(), do)
+		l.group(len(list))
 	}
 }
 
@@ -80,13 +80,12 @@ func fullDisks(l *cluster) {
 	})
 	tell := func(list []*swift.DeviceView, id string, s Severity, one func(*swift.DeviceView) string, many string) {
 		const do = "add disks or move weight elsewhere: a full disk returns 507 and writes go to handoffs"
-		switch len(list) {
-		case 0:
-		case 1:
-			d := list[0]
+		for _, d := range list {
 			l.on(d.Node, id+"/"+d.Name, s, time.Time{}, "disk "+d.Name+" is "+one(d), fmt.Sprintf("%.1f GB of %.1f GB left", float64(d.Usage.Avail)/(1<<30), float64(d.Usage.Size)/(1<<30)), do)
-		default:
+		}
+		if len(list) > 1 {
 			l.add(id, s, time.Time{}, fmt.Sprintf("%d disks are %s", len(list), many), some(diskNames(list))+"; the first is "+one(list[0]), do)
+			l.group(len(list))
 		}
 	}
 	tell(full, "full", Critical, func(d *swift.DeviceView) string {

@@ -52,6 +52,7 @@ func staleRings(l *cluster) {
 		}{{"missing", "no " + a.Name + " ring file", "swift-recon reports this as a match", a.Missing}, {"unreadable", "an unreadable " + a.Name + " ring file", "its servers will fail to restart", a.Unreadable}} {
 			if len(x.list) > 0 {
 				l.add(x.id+"/"+a.Name, Critical, time.Time{}, owners(l.names(x.list))+" "+x.what, some(l.names(x.list))+"; "+x.why, "copy the ring there")
+				l.affecting(l.names(x.list))
 			}
 		}
 		major := a.Majority()
@@ -68,6 +69,7 @@ func staleRings(l *cluster) {
 				text += ", " + map[bool]string{true: "up to "}[len(who) > 1] + many(behind, "version", "versions") + " behind"
 			}
 			l.add("stale/"+a.Name, Warning, time.Time{}, text, some(l.names(who))+most(major), "push the ring to all nodes and proxies, then compare again")
+			l.affecting(l.names(who))
 		}
 		if a.OursDiffers() {
 			l.add("ours/"+a.Name, Warning, time.Time{}, "our "+a.Name+" ring file differs from the majority",

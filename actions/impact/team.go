@@ -22,6 +22,14 @@ func TeamProblems(s actions.TeamState, now time.Time) (out []Problem) {
 		add(Problem{ID: "team/unreachable", Subject: fleet.Target{Kind: "team", Name: "team"}, Since: s.At,
 			Text: "no database: new plans are blocked", Why: fmt.Sprintf("%s; %v", seen, s.Err), Do: "rollbacks still work"})
 	}
+	if r := s.Restore; r != nil && (len(r.Missing) > 0 || now.Sub(r.At) < time.Hour) {
+		p := Problem{ID: "team/restored/" + r.ID, Subject: fleet.Target{Kind: "team", Name: "team"}, Since: r.At,
+			Text: "the database went back in time: a restore or failover", Why: r.Lacks(), Do: "approve the open requests again"}
+		if len(r.Missing) > 0 {
+			p.Advise("run %s on those bastions", advice.Command("team join"))
+		}
+		add(p)
+	}
 	for _, q := range s.Requests {
 		p := Problem{ID: "team/" + string(q.State) + "/" + q.ID, Subject: fleet.Target{Kind: fleet.KindRun, ID: q.ID, Name: q.Requester}, Since: q.Run.Created,
 			Why: "the request expires at " + q.Expires.Local().Format(time.TimeOnly)}

@@ -105,10 +105,16 @@ func Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, qu
 	}
 	// A paused install is reported as an unfinished run.
 	for _, g := range Fold(slices.DeleteFunc(Hosts(all, state, runs), func(h Host) bool { return h.State != install.Stuck || quiet[h.Spec.Name] != "" })) {
-		subject := Target(g.Spec)
-		subject.Name = g.Names
-		out = append(out, impact.Problem{ID: "installs/" + g.key, System: "installs", Severity: impact.Warning, Subject: subject, Scope: install.Source, Since: g.Since,
-			Text: "install " + g.Says() + ": " + g.Cause, Why: g.Missing, Do: "fix the cause and retry, or set it aside"})
+		p := impact.Problem{ID: "installs/" + g.key, System: "installs", Severity: impact.Warning, Subject: Target(g.Spec), Scope: install.Source, Since: g.Since,
+			Text: "install " + g.Says() + ": " + g.Cause, Why: g.Missing, Do: "fix the cause and retry, or set it aside"}
+
+		group := p
+		group.Subject.Name = g.Names
+		for _, h := range g.Hosts {
+			p.ID, p.Subject, p.Since = "installs/stuck/"+h.Spec.Name, Target(h.Spec), h.Since
+			group.Members = append(group.Members, p)
+		}
+		out = append(out, group)
 	}
 	return out
 }

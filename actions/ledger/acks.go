@@ -6,24 +6,32 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/timeline"
 )
 
-// Acknowledge records an acknowledgement, replacing any earlier one for the same
-// problem. It also deletes those that have expired.
+// Acknowledge records an acknowledgement, replacing any earlier one with the same
+// key. It also deletes those that have expired.
 func (l *Ledger) Acknowledge(ctx context.Context, a actions.Ack) error {
 	return l.wrap("acknowledge "+a.Subject.String(), l.change(ctx, func(tx *sql.Tx) error {
 		if _, err := tx.ExecContext(ctx, "DELETE FROM acks WHERE until <= ?", stamp(a.Since)); err != nil {
 			return err
 		}
-		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO acks (problem, ack, until) VALUES (?,?,?)", a.Problem, text(a), stamp(a.Until))
-		return err
+		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO acks (problem, ack, until) VALUES (?,?,?)", a.Key(), text(a), stamp(a.Until))
+		if err != nil {
+			return err
+		}
+		return insertEvent(ctx, tx, timeline.AckPlaced(a))
 	}))
 }
 
-// Unacknowledge deletes the acknowledgement of a problem, if there is one.
-func (l *Ledger) Unacknowledge(ctx context.Context, problem string) error {
-	_, err := l.write.ExecContext(ctx, "DELETE FROM acks WHERE problem = ?", problem)
-	return l.wrap("remove acknowledgement", err)
+// Unacknowledge ends an acknowledgement.
+func (l *Ledger) Unacknowledge(ctx context.Context, a actions.Ack, by string) error {
+	return l.wrap("remove acknowledgement", l.change(ctx, func(tx *sql.Tx) error {
+		if _, err := tx.ExecContext(ctx, "DELETE FROM acks WHERE problem = ?", a.Key()); err != nil {
+			return err
+		}
+		return insertEvent(ctx, tx, timeline.AckReleased(a, by, time.Now()))
+	}))
 }
 
 // Acks returns the unexpired acknowledgements, soonest to expire first.

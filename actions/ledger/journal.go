@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/timeline"
 )
 
 // What a team needs of the ledger, which is then one bastion's journal.
@@ -56,3 +57,55 @@ func (l *Ledger) Before(ctx context.Context, id string, limit int) ([]actions.Ru
 
 // Alive reports whether an actor's process, last heard of at the given time, still exists.
 func Alive(a actions.Actor, heard time.Time) bool { return liveness{}.of(a, heard) }
+
+// Cursor says how far the timeline has been exchanged with a team's database.
+type Cursor struct {
+	Era                  string // of the database; another one starts the exchange over
+	Events, Observations int64  // the last that were sent
+	Fetched              int64  // the database's version of the last observation that it sent
+}
+
+// Unsent is a part of the timeline that a team's database lacks.
+type Unsent struct {
+	Events, Observations []timeline.Event
+	Next                 Cursor // once the database has them
+}
+
+// Unsent returns up to limit events and observations. Observations wait until all events are sent,
+// since the database would take an event for a repeat of its own observation.
+func (l *Ledger) Unsent(ctx context.Context, team, era string, limit int) (u Unsent, err error) {
+	c := &u.Next
+	err = each(ctx, l.read, func(scan func(...any) error) error { return scan(into(c)) }, "SELECT cursor FROM cursors WHERE team = ?", team)
+	if err != nil {
+		return u, l.wrap("read the timeline", err)
+	}
+	if c.Era != era {
+		*c = Cursor{Era: era}
+	}
+
+	observations, last, err := l.loadEvents(ctx, c.Observations, "observations WHERE seq > ? AND ours ORDER BY seq LIMIT ?", c.Observations, limit)
+	if err != nil {
+		return u, err
+	}
+	u.Events, c.Events, err = l.loadEvents(ctx, c.Events, "events WHERE seq > ? ORDER BY seq LIMIT ?", c.Events, limit)
+	if len(u.Events) < limit {
+		u.Observations, c.Observations = observations, last
+	}
+	return u, err
+}
+
+// Exchanged stores a team's observations, and how far the exchange has come.
+func (l *Ledger) Exchanged(ctx context.Context, team string, c Cursor, theirs []timeline.Event) error {
+	return l.wrap("record the team's observations", l.change(ctx, func(tx *sql.Tx) error {
+		for _, e := range theirs {
+			_, err := tx.ExecContext(ctx, `INSERT OR REPLACE INTO observations (key, value, at, ours, body) SELECT ?1, ?2, ?3, 0, ?4
+				WHERE NOT EXISTS (SELECT 1 FROM observations WHERE key = ?1 AND (at = ?3 OR at > ?3 AND value <> ?2))`, e.Key, e.Value, stamp(e.At), text(e))
+			if err != nil {
+				return err
+			}
+		}
+
+		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO cursors VALUES (?,?)", team, text(c))
+		return err
+	}))
+}

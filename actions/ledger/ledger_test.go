@@ -201,6 +201,7 @@ func TestHolds(t *testing.T) {
 	now := time.Now().Round(0)
 	past := actions.Hold{Target: fleet.Target{Kind: "host", Name: "sw-1"}, By: "ren", Why: "old", Since: now, Until: now.Add(-time.Second)}
 	kept := actions.Hold{Target: web, By: "aoi", Why: "debugging", Since: now, Until: now.Add(time.Hour)}
+	kept.ID = kept.Key()
 	for _, h := range []actions.Hold{past, kept} {
 		if err := l.Hold(ctx, h); err != nil {
 			t.Fatal(err)
@@ -209,7 +210,7 @@ func TestHolds(t *testing.T) {
 	if got, err := l.Holds(ctx); err != nil || len(got) != 1 || !reflect.DeepEqual(got[0], kept) {
 		t.Errorf("holds: %+v, %v", got, err)
 	}
-	if err := l.Release(ctx, web.Key()); err != nil {
+	if err := l.Release(ctx, kept, "aoi"); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := l.Holds(ctx); err != nil || len(got) != 0 {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/timeline"
 	"ringside/backends/fleet"
 )
 
@@ -18,6 +19,9 @@ import (
 func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 	err := l.change(ctx, func(tx *sql.Tx) error {
 		if err := insertRun(ctx, tx, run); err != nil {
+			return err
+		}
+		if err := insertEvent(ctx, tx, timeline.RunBegan(run, run.Created, run.Reason, run.Override)); err != nil {
 			return err
 		}
 		return lock(ctx, tx, run, run.FirstTerms().Takes())
@@ -109,6 +113,9 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 		if err != nil {
 			return err
 		}
+		if err := insertEvent(ctx, tx, timeline.RunBegan(run, time.Now(), a.Reason, a.Override)); err != nil {
+			return err
+		}
 		return lock(ctx, tx, run, a.Terms().Takes())
 	})
 	if err != nil {
@@ -170,8 +177,10 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 		if _, err := tx.ExecContext(ctx, "UPDATE runs SET status = ?, error = ?, ended = ? WHERE id = ?", status, message, stamp(at), run); err != nil {
 			return err
 		}
-		_, err := tx.ExecContext(ctx, "DELETE FROM locks WHERE run = ?", run)
-		return err
+		if _, err := tx.ExecContext(ctx, "DELETE FROM locks WHERE run = ?", run); err != nil {
+			return err
+		}
+		return recordEnd(ctx, tx, run)
 	})
 	if err == nil {
 		l.owned.Delete(run)
@@ -214,7 +223,7 @@ func (l *Ledger) gaveWay(ctx context.Context, tx *sql.Tx, run string) bool {
 // overridden, and marks their runs as interrupted, so that they can be resumed or rolled
 // back. If such a process wakes up, it finds that it no longer owns its run.
 func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, takes actions.Takings) error {
-	now := time.Now()
+	now, stopped := time.Now(), map[string]bool{}
 	for _, target := range unique(run.Locked()) {
 		found, err := locks(ctx, tx, "WHERE l.target = ?", target.Key())
 		if err != nil {
@@ -231,6 +240,12 @@ func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, takes actions.
 			if _, err := tx.ExecContext(ctx, "UPDATE runs SET status = ?, error = ?, session = '' WHERE id = ? AND status IN (?, ?)",
 				actions.Interrupted, why, held.Run, actions.Pending, actions.Running); err != nil {
 				return err
+			}
+			if !stopped[held.Run] {
+				stopped[held.Run] = true
+				if err := recordEnd(ctx, tx, held.Run); err != nil {
+					return err
+				}
 			}
 		}
 		if _, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO locks (target, run, since) VALUES (?,?,?)", target.Key(), run.ID, now.UnixNano()); err != nil {

@@ -104,7 +104,41 @@ ALTER TABLE holds ADD COLUMN purpose TEXT NOT NULL DEFAULT '';   -- see Released
 `, `
 ALTER TABLE runs ADD COLUMN consent TEXT NOT NULL DEFAULT 'null'; -- for old runs, their findings stand in
 ALTER TABLE steps ADD COLUMN effects TEXT NOT NULL DEFAULT 'null';
+`, `
+ALTER TABLE holds ADD COLUMN loud INTEGER NOT NULL DEFAULT 0; -- key is now the hold's ID
+ALTER TABLE holds ADD COLUMN role TEXT NOT NULL DEFAULT '';
+CREATE TABLE events (               -- the timeline; rows are only added and pruned
+	seq  INTEGER PRIMARY KEY AUTOINCREMENT,
+	id   TEXT NOT NULL UNIQUE,
+	at   INTEGER NOT NULL,
+	kind TEXT NOT NULL,
+	body TEXT NOT NULL
+) STRICT;
+CREATE INDEX events_at ON events (at);
+CREATE TABLE event_subjects (
+	subject TEXT NOT NULL,
+	at      INTEGER NOT NULL,
+	seq     INTEGER NOT NULL REFERENCES events (seq) ON DELETE CASCADE,
+	PRIMARY KEY (subject, at, seq)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX event_subjects_seq ON event_subjects (seq);
+CREATE TABLE observations (         -- the latest of each key: open problems, power states, boots, images
+	seq   INTEGER PRIMARY KEY AUTOINCREMENT,
+	key   TEXT NOT NULL UNIQUE,
+	value TEXT NOT NULL,
+	at    INTEGER NOT NULL,
+	ours  INTEGER NOT NULL,         -- it did not come from the team
+	body  TEXT NOT NULL
+) STRICT;
+CREATE INDEX observations_over ON observations (at) WHERE value = '';
+CREATE TABLE cursors (              -- how much of the timeline each team's database has
+	team   TEXT PRIMARY KEY,
+	cursor TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
 `}
+
+// timelineSchema is the first schema with a timeline.
+const timelineSchema = 11
 
 // migrate brings the ledger to the current schema. Unless upgrade is set, it refuses one that
 // an older version wrote.
@@ -130,6 +164,7 @@ func (l *Ledger) apply(ctx context.Context, before func(schema int)) error {
 		if v > 0 && v < len(migrations) {
 			before(v)
 		}
+		lacksTimeline := v > 0 && v < timelineSchema
 		for ; v < len(migrations); v++ {
 			if _, err := tx.ExecContext(ctx, migrations[v]); err != nil {
 				return fmt.Errorf("schema version %d: %w", v+1, err)
@@ -137,6 +172,10 @@ func (l *Ledger) apply(ctx context.Context, before func(schema int)) error {
 			if _, err := tx.ExecContext(ctx, fmt.Sprintf("PRAGMA user_version = %d", v+1)); err != nil {
 				return err
 			}
+		}
+
+		if lacksTimeline {
+			return startTimeline(ctx, tx)
 		}
 		return nil
 	})

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -16,43 +17,41 @@ import (
 
 // postName returns the name of a hold's post.
 func postName(h actions.Hold) string {
-	sum := sha256.Sum256(fmt.Append(nil, h.Target.Key(), " ", h.Since.UnixNano()))
+	sum := sha256.Sum256(fmt.Append(nil, h.Key(), " ", h.Since.UnixNano()))
 	return "hold-" + hex.EncodeToString(sum[:16])
 }
 
-// announces reports whether p is the post of h, a hold in our ledger. Release 32ffebba named
-// posts after their target alone, so only the time tells.
+// announces reports whether p is the post of h, a hold in our ledger. Earlier releases named
+// posts otherwise, so only the time tells.
 func (p post) announces(h actions.Hold) bool {
-	return p.account.ours() && (p.file == postName(h) || p.Target.Key() == h.Target.Key() && p.Since.Equal(h.Since))
+	sameStart := p.Target.Key() == h.Target.Key() && p.Since.Equal(h.Since)
+	return p.account.ours() && (p.file == postName(h) || sameStart && cmp.Or(p.Hold, h.Key()) == h.Key())
 }
 
-// postsOn returns the names of our account's posts for a target: those of this ledger's hold, if
-// it has one, or else those of colleagues. A maintenance run releases its holds itself.
-func (l *Ledger) postsOn(ctx context.Context, target string) (own, colleagues []string) {
-	holds, err := l.Ledger.Holds(ctx)
-	if err != nil {
-		return nil, nil // ours cannot be told from a colleague's, so all stay
+// postsOf returns the names of our account's posts for a hold, as this ledger or a colleague's has it.
+// A colleague's maintenance run releases its holds itself.
+func (l *Ledger) postsOf(ctx context.Context, h actions.Hold) (names []string) {
+	holds, _ := l.Ledger.Holds(ctx) // the write that follows reports errors
+	if i := slices.IndexFunc(holds, func(own actions.Hold) bool { return own.Key() == h.Key() }); i >= 0 {
+		h = holds[i]
+		names = []string{postName(h)}
+	} else if strings.HasPrefix(h.Purpose, actions.InWave("")) {
+		return nil
 	}
-	i := slices.IndexFunc(holds, func(h actions.Hold) bool { return h.Target.Key() == target })
-	if i >= 0 {
-		own = []string{postName(holds[i])}
-	}
+
 	all, _ := l.board.all(ctx) // read errors are reported by Locks
 	for _, p := range all {
-		switch {
-		case p.Run != "" || !p.account.ours() || p.Target.Key() != target || slices.Contains(own, p.file):
-		case i >= 0 && p.announces(holds[i]):
-			own = append(own, p.file)
-		case i < 0 && !strings.HasPrefix(p.Purpose, actions.InWave("")):
-			colleagues = append(colleagues, p.file)
+		isHold := p.announces(h) || p.account.ours() && p.file == h.ID
+		if p.Run == "" && isHold && !slices.Contains(names, p.file) {
+			names = append(names, p.file)
 		}
 	}
-	return own, colleagues
+	return names
 }
 
 // Hold implements actions.Ledger.
 func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
-	was, _ := l.postsOn(ctx, h.Target.Key())
+	was := l.postsOf(ctx, h)
 	if err := l.Ledger.Hold(ctx, h); err != nil {
 		return err
 	}
@@ -66,7 +65,7 @@ func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
 func (l *Ledger) post(ctx context.Context, h actions.Hold) error {
 	env := l.env()
 	actions.Resolve(ctx, env, h.Target)
-	return l.board.put(ctx, postName(h), post{Text: h.Why, Purpose: h.Purpose, Person: env.Actor.Person, Since: h.Since, Until: h.Until, Target: h.Target,
+	return l.board.put(ctx, postName(h), post{Hold: h.Key(), Text: h.Why, Purpose: h.Purpose, Loud: h.Loud, Person: env.Actor.Person, Since: h.Since, Until: h.Until, Target: h.Target,
 		Keys: actions.KeysOf(env, h.Target), On: actions.CarriersOf(env, h.Target)})
 }
 
@@ -77,11 +76,11 @@ func (l *Ledger) unpost(ctx context.Context, names []string) {
 }
 
 // Release implements actions.Ledger. It cannot release another account's hold.
-func (l *Ledger) Release(ctx context.Context, target string) error {
-	own, colleagues := l.postsOn(ctx, target)
-	err := l.Ledger.Release(ctx, target)
+func (l *Ledger) Release(ctx context.Context, h actions.Hold, by string) error {
+	posts := l.postsOf(ctx, h)
+	err := l.Ledger.Release(ctx, h, by)
 	if err == nil {
-		l.unpost(ctx, append(own, colleagues...))
+		l.unpost(ctx, posts)
 	}
 	return err
 }

@@ -24,6 +24,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/guards"
 	"ringside/actions/ledger"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/fleet"
 )
 
@@ -322,7 +323,7 @@ func TestHoldOfAnotherAccount(t *testing.T) {
 	if quiet := actions.Quiet(env.Fleet, must(l.Holds(t.Context())), time.Now()); len(quiet) > 0 {
 		t.Errorf("another account silences what is wrong with %v", quiet)
 	}
-	if l.Release(t.Context(), host("sw001").Key()); len(must(l.Holds(t.Context()))) != 1 {
+	if runnertest.ReleaseAll(t.Context(), l, host("sw001")); len(must(l.Holds(t.Context()))) != 1 {
 		t.Error("a hold was released by another account")
 	}
 }
@@ -503,7 +504,7 @@ func TestOtherHome(t *testing.T) {
 	if holds := must(b.Holds(t.Context())); len(holds) != 1 || holds[0].Account != "" {
 		t.Errorf("%+v", holds)
 	}
-	if err := b.Release(t.Context(), host("sw002").Key()); err != nil || len(must(b.Holds(t.Context()))) > 0 {
+	if err := runnertest.ReleaseAll(t.Context(), b, host("sw002")); err != nil || len(must(b.Holds(t.Context()))) > 0 {
 		t.Errorf("an account cannot release its own hold: %v", err)
 	}
 }
@@ -532,7 +533,7 @@ func TestUnreadableLedgerReleasesNoColleague(t *testing.T) {
 	a, _ := here(t, place, "sw")
 	b, env := here(t, place, "sw")
 	err := errors.Join(a.Hold(t.Context(), actions.Hold{Target: host("sw001"), By: "me", Why: "disks", Since: time.Now()}),
-		Share(unreadable{b.Ledger}, place, func() *actions.Env { return env }).Release(t.Context(), host("sw001").Key()))
+		Share(unreadable{b.Ledger}, place, func() *actions.Env { return env }).Release(t.Context(), actions.Hold{Target: host("sw001"), By: "me", Why: "fans"}, "me"))
 	if holds := must(b.Holds(t.Context())); err != nil || len(holds) != 1 {
 		t.Errorf("%v, %+v", err, holds)
 	}
@@ -560,9 +561,9 @@ func TestTwoHomesHoldOneHost(t *testing.T) {
 			}
 		}
 	}
-	release := func(l *Ledger) {
+	release := func(l *Ledger, why string) {
 		t.Helper()
-		if err := l.Release(t.Context(), host("sw001").Key()); err != nil {
+		if err := l.Release(t.Context(), actions.Hold{Target: host("sw001"), By: "me", Why: why}, "me"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -572,11 +573,13 @@ func TestTwoHomesHoldOneHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	hold(b, "fans")
-	hold(b, "fans and cables")
-	expect("disks", "fans and cables")
-	release(b)
+	hold(b, "fans")
+	hold(b, "cables")
+	expect("disks", "fans", "cables")
+	release(b, "fans")
+	release(b, "cables")
 	expect("disks")
-	release(a)
+	release(a, "disks")
 	expect()
 }
 

@@ -26,6 +26,8 @@ type post struct {
 	Text    string       `json:"text"`              // run title, or reason for the hold
 	Reason  string       `json:"reason,omitempty"`  // set for a finished run
 	Purpose string       `json:"purpose,omitempty"` // of a hold
+	Hold    string       `json:"hold,omitempty"`    // its ID
+	Loud    bool         `json:"loud,omitempty"`    // likewise
 	Person  string       `json:"person,omitempty"`
 	Console string       `json:"console,omitempty"`
 	PID     int          `json:"pid,omitempty"`
@@ -100,7 +102,7 @@ func parse(r io.Reader, now time.Time) (p post, err error) {
 // texts returns pointers to a post's free-text fields.
 func (p *post) texts() []*string {
 	t := &p.Target
-	return []*string{&p.Kind, &p.Text, &p.Reason, &p.Purpose, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
+	return []*string{&p.Kind, &p.Text, &p.Reason, &p.Purpose, &p.Hold, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
 }
 
 func short(s string) string {
@@ -128,6 +130,7 @@ func (p post) lock() actions.Lock {
 
 func (p post) hold() actions.Hold {
 	h := actions.Hold{Target: p.Target, By: p.account.with(p.Person), Why: p.Text, Since: p.Since, Until: p.Until, Keys: p.Keys, On: p.On, Posted: true,
+		ID: short(p.file), PostOf: cmp.Or(p.Hold, p.Target.Key()), Loud: p.Loud,
 		Purpose: cmp.Or(p.Purpose, ledger.ReleasedPurpose(p.Text))}
 	if !p.account.ours() {
 		h.Account = p.account.String()

@@ -198,7 +198,9 @@ func (r *rig) hold(host string) {
 	r.must(r.env.Ledger.Hold(r.Context(), actions.Hold{Target: r.target(host), By: "mika", Why: "repair", Since: time.Now()}))
 }
 
-func (r *rig) release(host string) { r.must(r.env.Ledger.Release(r.Context(), r.target(host).Key())) }
+func (r *rig) release(host string) {
+	r.must(runnertest.ReleaseAll(r.Context(), r.env.Ledger, r.target(host)))
+}
 
 // is compares the hosts that have rebooted, and those on hold.
 func (r *rig) is(rebooted, held string) {

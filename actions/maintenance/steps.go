@@ -196,7 +196,7 @@ func (h *host) release(ctx context.Context, _ actions.Progress) error {
 	if there == nil || !h.ours(*there) {
 		return err
 	}
-	return h.env.Ledger.Release(ctx, h.member.Key())
+	return h.env.Ledger.Release(ctx, *there, h.env.Actor.User)
 }
 
 // byHand waits until the operator has released the host's hold.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner/runnertest"
 	"ringside/backends/bmc"
 )
 
@@ -80,7 +81,7 @@ func TestAHoldOnAFinishedHost(t *testing.T) {
 			}
 		}
 		first := r.run(t, r.build(t, "off", actions.Args{"wave": "1"}, r.hosts()...))
-		r.env.Ledger.Release(t.Context(), r.hosts("sw002")[0].Key())
+		runnertest.ReleaseAll(t.Context(), r.env.Ledger, r.hosts("sw002")[0])
 		shown, err := r.reg.Rebuild(t.Context(), r.env, first, false)
 		if err != nil {
 			t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner/runnertest"
 	plans "ringside/actions/sandboxes"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
@@ -178,7 +179,7 @@ func TestHoldsProtect(t *testing.T) {
 		if !b.planned(plans.DropID).Blocked() {
 			t.Errorf("a hold on %s does not block a drop", target.Kind)
 		}
-		b.must(b.env.Ledger.Release(t.Context(), target.Key()))
+		b.must(runnertest.ReleaseAll(t.Context(), b.env.Ledger, target))
 	}
 	b.do(plans.ReapID)
 	b.has()

@@ -78,11 +78,13 @@ func TestAnApprovalIsForOnePlanOnce(t *testing.T) {
 	_, err = aoi.runner.Start(ctx, p, yes)
 	refused(t, "a second use", err, "the request is used")
 
-	if run = ren.wait(ren.runner.Rollback(ctx, run.ID, yes)); run.Status != actions.RolledBack || w.has("a h1") {
-		t.Errorf("a rollback needs no approval: %+v", run)
+	undo, err := ren.reg.Rebuild(ctx, ren.env, run, true)
+	must(t, err)
+	if run = ren.wait(ren.runner.Start(ctx, ren.approved(undo, aoi), yes)); run.Status != actions.RolledBack || w.has("a h1") {
+		t.Errorf("the approved rollback: %+v", run)
 	}
 	if run := ren.wait(ren.runner.Start(ctx, ren.plan("test.back", host("h9")), yes)); run.Status != actions.Succeeded {
-		t.Errorf("nor does an urgent plan: %+v", run)
+		t.Errorf("an urgent plan needs no approval: %+v", run)
 	}
 	again := aoi.asked(aoi.runner.Resume(ctx, run.ID, yes)) // that would apply it a second time
 	ren.approve(again.ID)

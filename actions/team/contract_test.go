@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/ledger"
+	"ringside/actions/runner/runnertest"
 	"ringside/actions/team/teamtest"
 	"ringside/backends/base/secrets"
 )
@@ -217,6 +218,6 @@ func notes(t *testing.T, a, b actions.Ledger) {
 		}
 	}
 	check("aoi disk replace/d1 true;ordered;web/edge blue")
-	must(t, errors.Join(b.Release(ctx, host("n1").Key()), b.Unacknowledge(ctx, "p/1"), b.SetMissedSwitches(ctx, "web", nil)))
+	must(t, errors.Join(runnertest.ReleaseAll(ctx, b, host("n1")), b.Unacknowledge(ctx, actions.Ack{Problem: "p/1"}, "ren"), b.SetMissedSwitches(ctx, "web", nil)))
 	check("")
 }

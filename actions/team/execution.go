@@ -20,7 +20,8 @@ type execution struct {
 	alone bool          // it continues without the database
 	turn  chan struct{} // held during a call, so that writes arrive in order
 	ended chan struct{}
-	token int64 // 0 until the database knows the execution; guarded by turn
+	token int64  // 0 until the database knows the execution; guarded by turn
+	era   string // of the database that gave the token; likewise
 
 	mu        sync.Mutex
 	entry     runEntry
@@ -140,11 +141,16 @@ func (x *execution) send(ctx context.Context, end object) error {
 	maps.Copy(p, end)
 	var answer uploaded
 	var err error
+	if x.token != 0 {
+		err = x.l.DB.Call(ctx, "write_run", p, &answer)
+		if era, _ := x.l.DB.Era(); err == nil && era != x.era { // it may have lost the run, and given its locks away
+			x.token, entry.Behind = 0, true
+		}
+	}
 	if x.token == 0 {
 		answer, err = x.l.upload(ctx, entry, end == nil)
 		x.token = answer.Token
-	} else {
-		err = x.l.DB.Call(ctx, "write_run", p, &answer)
+		x.era, _ = x.l.DB.Era()
 	}
 	if err != nil {
 		return err

@@ -37,7 +37,11 @@ func (l *Ledger) join(ctx context.Context, all bool) (n int, err error) {
 		return 0, err
 	}
 	if !j.Notes {
-		if err := l.joinNotes(ctx, journal); err != nil {
+		notes, err := l.journalNotes(ctx, journal)
+		if err == nil && notes != nil { // they replace none that the team has written since
+			err = l.DB.Call(ctx, "write_notes", object{"notes": notes, "late": true}, nil)
+		}
+		if err != nil {
 			return 0, err
 		}
 		j.Notes = true
@@ -51,17 +55,10 @@ func (l *Ledger) join(ctx context.Context, all bool) (n int, err error) {
 		if runs, err = journal.Before(ctx, j.Before, joinBatch); err != nil {
 			break
 		}
-		batch := []object{}
-		for _, run := range runs {
-			p := l.whole(run, actions.NamesOf(run.Targets...), false)
-			p["joining"], p["began"], p["touched"] = true, run.Created, lastSign(run, run.Created)
-			if !run.Alive { // its own process uploads it, or is not part of the team
-				batch = append(batch, p)
-			}
-			j.Before = run.ID
-		}
-		if len(batch) > 0 {
-			err = call(ctx, "upload_runs", object{"runs": batch}, nil)
+		batch := l.packRuns(runs)
+		if len(runs) > 0 {
+			j.Before = runs[len(runs)-1].ID
+			err = call(ctx, "mend_runs", object{"runs": batch}, nil)
 		}
 		if j.Done = len(runs) < joinBatch; err == nil {
 			n, err = n+len(batch), records.Save(path, j)
@@ -70,19 +67,33 @@ func (l *Ledger) join(ctx context.Context, all bool) (n int, err error) {
 	return n, err
 }
 
-// joinNotes uploads the journal's notes. They replace none that the team has written since.
-func (l *Ledger) joinNotes(ctx context.Context, journal actions.Ledger) error {
+// packRuns returns the argument of mend_runs.
+func (l *Ledger) packRuns(runs []actions.RunRecord) []object {
+	batch := []object{}
+	for _, run := range runs {
+		if run.Alive { // its own process uploads it, or is not part of the team
+			continue
+		}
+		p := l.whole(run, actions.NamesOf(run.Targets...), false)
+		p["began"], p["touched"] = run.Created, lastSign(run, run.Created)
+		batch = append(batch, p)
+	}
+	return batch
+}
+
+// journalNotes returns the journal's holds, acknowledgements and missed switches.
+func (l *Ledger) journalNotes(ctx context.Context, journal actions.Ledger) ([]note, error) {
 	holds, err := journal.Holds(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	acks, err := journal.Acks(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	missed, err := journal.MissedSwitches(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var notes []note
 	add := func(n note, at time.Time) { n.At = at; notes = append(notes, n) }
@@ -95,8 +106,5 @@ func (l *Ledger) joinNotes(ctx context.Context, journal actions.Ledger) error {
 	for service, list := range byService(missed) {
 		add(missedNote(service, list), list[len(list)-1].Since)
 	}
-	if notes == nil {
-		return nil
-	}
-	return l.DB.Call(ctx, "write_notes", object{"notes": notes, "late": true}, nil)
+	return notes, nil
 }

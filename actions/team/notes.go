@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/team/database"
+	"ringside/backends/base/sanitize"
 )
 
 // Kinds of notes. They are stored, so they never change.
@@ -42,12 +43,12 @@ func (l *Ledger) holdNote(ctx context.Context, h actions.Hold) note {
 	env := *l.o.Env()
 	env.Fleet = l.o.Fleet
 	actions.Resolve(ctx, &env, h.Target)
-	return note{Kind: kindHold, Key: database.Text(h.Target.Key()), Until: h.Until,
+	return note{Kind: kindHold, Key: database.Text(h.Key()), Until: h.Until,
 		Body: body(holdBody{h, h.Purpose, actions.KeysOf(&env, h.Target), actions.CarriersOf(&env, h.Target)})}
 }
 
 func ackNote(a actions.Ack) note {
-	return note{Kind: kindAck, Key: database.Text(a.Problem), Body: body(a), Until: a.Until}
+	return note{Kind: kindAck, Key: database.Text(a.Key()), Body: body(a), Until: a.Until}
 }
 
 func missedNote(service string, list []actions.MissedSwitch) note {
@@ -74,15 +75,28 @@ func (l *Ledger) write(ctx context.Context, n note, own func() error) error {
 	if err == nil {
 		err = own()
 	}
-	if err != nil || behind == nil && l.DB.Call(ctx, "write_notes", object{"notes": []note{n}}, nil) == nil {
+	if err != nil {
+		l.drop(file)
+		return err
+	}
+
+	if behind == nil {
+		behind = l.DB.Call(ctx, "write_notes", object{"notes": []note{n}}, nil)
+	}
+	if database.IsOtherFleet(behind) { // it must not wait for the right fleet's next command
+		l.drop(file)
+		return nil
+	} else if behind == nil {
 		l.drop(file)
 	}
-	if err == nil {
-		s := l.cached()
-		s.Notes = append(slices.Clip(s.Notes), n) // in case the database goes before the next reading
-		l.keep(s)
+
+	if n.Gone {
+		l.rememberEnding(n)
 	}
-	return err
+	s := l.cached()
+	s.Notes = append(slices.Clip(s.Notes), n) // in case the database goes before the next reading
+	l.keep(s)
+	return nil
 }
 
 func (l *Ledger) flushNotes(ctx context.Context) error {
@@ -103,10 +117,10 @@ func (l *Ledger) ownKeys(ctx context.Context) (keys []string) {
 	acks, _ := l.o.Own.Acks(ctx)
 	missed, _ := l.o.Own.MissedSwitches(ctx)
 	for _, h := range holds {
-		keys = append(keys, database.Text(h.Target.Key()))
+		keys = append(keys, database.Text(cmp.Or(h.PostOf, h.Key())))
 	}
 	for _, a := range acks {
-		keys = append(keys, database.Text(a.Problem))
+		keys = append(keys, database.Text(a.Key()))
 	}
 	return slices.AppendSeq(keys, maps.Keys(byService(missed)))
 }
@@ -137,8 +151,8 @@ func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
 }
 
 // Release implements actions.Ledger. Anyone may release a team's hold; the database records who did.
-func (l *Ledger) Release(ctx context.Context, target string) error {
-	return l.write(ctx, note{Kind: kindHold, Key: database.Text(target), Gone: true}, func() error { return l.o.Own.Release(ctx, target) })
+func (l *Ledger) Release(ctx context.Context, h actions.Hold, by string) error {
+	return l.write(ctx, note{Kind: kindHold, Key: database.Text(h.Key()), Gone: true}, func() error { return l.o.Own.Release(ctx, h, by) })
 }
 
 // Holds implements actions.Ledger. Without the database, it includes the holds last seen.
@@ -155,22 +169,23 @@ func (l *Ledger) Holds(ctx context.Context) (out []actions.Hold, err error) {
 			err = errors.Join(err, bad)
 		}
 		h := b.Hold
+		h.ID = sanitize.Line(key)
 		h.Purpose, h.Keys, h.On, h.Account, h.Team = b.Purpose, b.Keys, b.On, "", true
 		if theirs[key] = h; n.stands() {
 			out = append(out, h)
 		}
 	}
 	for _, h := range own {
-		key := h.Target.Key()
+		key := cmp.Or(h.PostOf, h.Key())
 		switch n, shared := notes[key]; {
-		case !shared, h.Account != "" && !h.Since.Equal(theirs[key].Since), !n.replaces(h.Since, theirs[key].Since):
+		case !shared, h.Posted && !h.Since.Equal(theirs[key].Since), !n.replaces(h.Since, theirs[key].Since):
 			out = append(out, h)
 		case current && !n.stands() && h.Account == "":
-			_ = l.o.Own.Release(ctx, key) // the next reading tries again
+			_ = l.o.Own.Release(ctx, h, "") // the next reading tries again
 		}
 	}
 	slices.SortFunc(out, func(a, b actions.Hold) int {
-		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Target.Key(), b.Target.Key()))
+		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Key(), b.Key()))
 	})
 	return out, err
 }
@@ -181,8 +196,8 @@ func (l *Ledger) Acknowledge(ctx context.Context, a actions.Ack) error {
 }
 
 // Unacknowledge implements actions.Ledger.
-func (l *Ledger) Unacknowledge(ctx context.Context, problem string) error {
-	return l.write(ctx, note{Kind: kindAck, Key: database.Text(problem), Gone: true}, func() error { return l.o.Own.Unacknowledge(ctx, problem) })
+func (l *Ledger) Unacknowledge(ctx context.Context, a actions.Ack, by string) error {
+	return l.write(ctx, note{Kind: kindAck, Key: database.Text(a.Key()), Gone: true}, func() error { return l.o.Own.Unacknowledge(ctx, a, by) })
 }
 
 // Acks implements actions.Ledger.
@@ -195,7 +210,7 @@ func (l *Ledger) Acks(ctx context.Context) ([]actions.Ack, error) {
 	for key, n := range notes {
 		var a actions.Ack
 		readable := decode(n.Body, &a) == nil
-		out = slices.DeleteFunc(out, func(o actions.Ack) bool { return o.Problem == key && (n.stands() || n.replaces(o.Since, a.Since)) })
+		out = slices.DeleteFunc(out, func(o actions.Ack) bool { return o.Key() == key && (n.stands() || n.replaces(o.Since, a.Since)) })
 		if n.stands() && readable {
 			out = append(out, a)
 		}

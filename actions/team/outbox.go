@@ -84,6 +84,8 @@ func (l *Ledger) flush(ctx context.Context) error {
 			return err
 		}
 	}
+
+	l.sendEvents(ctx)
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/team/database"
+	"ringside/actions/timeline"
 	"ringside/backends/base/sanitize"
 )
 
@@ -36,7 +37,11 @@ func (l *Ledger) Ask(ctx context.Context, q actions.Request) error {
 	if err := decode(text, &seen); err != nil { // the digest is of what the colleague will see
 		return err
 	}
-	return l.DB.Call(ctx, "ask", object{"id": q.ID, "digest": seen.Digest(), "body": text, "lasts": l.o.Fleet.Team.Expires.Seconds()}, nil)
+	err := l.DB.Call(ctx, "ask", object{"id": q.ID, "digest": seen.Digest(), "body": text, "lasts": l.o.Fleet.Team.Expires.Seconds()}, nil)
+	if err == nil {
+		l.recordRequest(ctx, q, "requested", q.Run.Reason)
+	}
+	return err
 }
 
 // Answer implements actions.Team.
@@ -49,6 +54,14 @@ func (l *Ledger) Answer(ctx context.Context, q actions.Request, yes bool, note s
 	if answer.Refused != "" {
 		return fmt.Errorf("%w: cannot answer request %s: %s", actions.ErrNoWay, q.ID, sanitize.Line(answer.Refused))
 	}
+
+	verdict := actions.Declined
+	if yes {
+		verdict = actions.Approved
+	}
+	if err == nil {
+		l.recordRequest(ctx, q, string(verdict), note)
+	}
 	return err
 }
 
@@ -59,5 +72,15 @@ func (l *Ledger) Void(ctx context.Context, id, why string) error {
 	if err == nil && answer.State != actions.Void {
 		return fmt.Errorf("%w: request %s is %s", actions.ErrNoWay, id, answer.State)
 	}
+
+	if q, unknown := actions.FindRequest(ctx, l, id); err == nil && unknown == nil {
+		l.recordRequest(ctx, q, string(actions.Void), why)
+	}
 	return err
+}
+
+// recordRequest adds to the timeline what this role has done to a request.
+func (l *Ledger) recordRequest(ctx context.Context, q actions.Request, verb, note string) {
+	role, _ := l.DB.Login(ctx)                                                  // it has just been used
+	_ = l.Record(ctx, timeline.RequestChanged(q, verb, role, note, time.Now())) // the request stands either way
 }

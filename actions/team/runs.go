@@ -108,12 +108,16 @@ func (l *Ledger) teamRuns(ctx context.Context, q actions.RunQuery, own []actions
 			p[key] = value
 		}
 	}
-	if q.Since.IsZero() && !q.Unfinished && (q.Limit == 0 || q.Limit > maxKnown) {
+	forPerson := q.Partial != nil // a guard must not wait that long
+	if large := q.Limit == 0 || q.Limit > maxKnown; large && !q.Unfinished && (q.Since.IsZero() || forPerson) {
 		call = l.DB.Bulk
 	}
 	var rows []runRow
 	out := map[string]actions.RunRecord{}
-	if call(ctx, "read_runs", p, &rows) != nil { // State reports it
+	if err := call(ctx, "read_runs", p, &rows); err != nil {
+		if q.Partial != nil { // otherwise State reports it
+			q.Partial(err)
+		}
 		for id, v := range known {
 			if matches(v.run, q) {
 				out[id] = v.run

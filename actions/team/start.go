@@ -104,7 +104,12 @@ func (l *Ledger) start(ctx context.Context, run actions.RunRecord, terms actions
 		}
 		return err
 	}
+
+	if terms.Request != "" {
+		l.rememberEnding(note{Kind: kindUsed, Key: terms.Request})
+	}
 	x.token = answer.Token
+	x.era, _ = l.DB.Era()
 	l.mu.Lock()
 	l.going[run.ID] = x
 	l.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/team/database"
 	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
 )
@@ -30,15 +31,33 @@ type state struct {
 func (l *Ledger) read(ctx context.Context) state {
 	return actions.ReadOnce(ctx, l, func() state {
 		_ = l.flush(ctx) // if this fails, so does the call
-		s := state{At: time.Now()}
-		if err := l.DB.Call(ctx, "read_state", object{"also": l.ownKeys(ctx)}, &s); err != nil {
-			s = l.cached()
-			s.err = err
-			return s
+		s := l.fetchState(ctx)
+		if s.err == nil && l.owesJournal() {
+			if _, s.err = l.mend(ctx); s.err == nil {
+				_ = l.flush(ctx)
+				s = l.fetchState(ctx)
+			}
 		}
-		l.keep(s)
+
+		switch _, mended := l.DB.Era(); {
+		case database.IsOtherFleet(s.err):
+			return state{err: s.err}
+		case s.err != nil:
+			last := l.cached()
+			last.err = s.err
+			return last
+		case mended: // until then, the last state has holds that the database has lost
+			l.keep(s)
+		}
 		return s
 	})
+}
+
+func (l *Ledger) fetchState(ctx context.Context) state {
+	s := state{At: time.Now()}
+	err := l.DB.Call(ctx, "read_state", object{"also": l.ownKeys(ctx)}, &s)
+	s.err = err
+	return s
 }
 
 // keepEvery is how often an unchanged state is saved, so that its age is right.
@@ -75,7 +94,7 @@ func (l *Ledger) cached() (s state) {
 // State implements actions.Team.
 func (l *Ledger) State(ctx context.Context) actions.TeamState {
 	s := l.read(ctx)
-	out := actions.TeamState{Role: sanitize.Line(s.Role), Overlaps: slices.Clone(s.Overlaps), At: s.At, Err: s.err}
+	out := actions.TeamState{Role: sanitize.Line(s.Role), Overlaps: slices.Clone(s.Overlaps), Restore: l.DB.Restore(), At: s.At, Err: s.err}
 	clean(reflect.ValueOf(out.Overlaps))
 	for _, row := range s.Requests {
 		if q, ok := row.request(s.Role); ok {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/actions"
@@ -41,7 +42,9 @@ type Ledger struct {
 	stop    context.CancelFunc
 	workers safe.Group
 
-	flushing, swapping, joining sync.Mutex
+	flushing, swapping, joining, mending sync.Mutex
+
+	mended atomic.Bool // this process has uploaded the journal after a restore
 
 	mu    sync.Mutex
 	going map[string]*execution // by run
@@ -55,6 +58,7 @@ func New(o Options) *Ledger {
 	host, _ := os.Hostname()
 	l := &Ledger{DB: database.New(o.Fleet), o: o, dir: filepath.Join(o.Dir, "team", short(o.Fleet.Team.Database)), bastion: short(host + " " + o.Dir),
 		going: map[string]*execution{}, known: map[string]version{}}
+	l.DB.Remember(l.bastion, filepath.Join(l.dir, "database.json"))
 	l.life, l.stop = context.WithCancel(context.Background())
 	return l
 }
@@ -76,13 +80,26 @@ func (l *Ledger) KeepInSync() {
 
 // Sync uploads all that the database lacks, and returns the number of runs from before this bastion joined.
 func (l *Ledger) Sync(ctx context.Context) (joined int, err error) {
-	if err = l.flush(ctx); err == nil {
+	if err := l.DB.Ping(ctx); err != nil {
+		return 0, err
+	}
+	if err := l.flush(ctx); err != nil {
+		return 0, err
+	}
+
+	mended, err := l.mend(ctx)
+	if err == nil {
 		err = l.swapRecords(ctx)
+	}
+	if err == nil && !l.o.ReadOnly {
+		err = l.swapAllEvents(ctx)
 	}
 	if err != nil {
 		return 0, err
 	}
-	return l.join(ctx, true)
+
+	joined, err = l.join(ctx, true)
+	return mended + joined, err
 }
 
 // Refresh implements actions.Team. It asks the database only if there is something to exchange.

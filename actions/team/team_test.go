@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner/runnertest"
 	"ringside/actions/team/database"
 	"ringside/actions/team/teamtest"
 	"ringside/backends/base/records"
@@ -101,7 +102,7 @@ func TestWithoutTheDatabase(t *testing.T) {
 	forced := aoi.wait(aoi.runner.Start(ctx, aoi.plan("test.act", host("h1")), actions.Approval{Confirmed: true, Override: "it cannot wait"}))
 	wake()
 	ren.wait(rival, nil)
-	must(t, errors.Join(aoi.Release(ctx, host("held").Key()), aoi.Hold(ctx, actions.Hold{Target: host("new"), Why: "offline", Since: time.Now()})))
+	must(t, errors.Join(runnertest.ReleaseAll(ctx, aoi, host("held")), aoi.Hold(ctx, actions.Hold{Target: host("new"), Why: "offline", Since: time.Now()})))
 
 	aoi.reconnect()
 	for id, want := range map[string]actions.Status{own.ID: actions.RolledBack, urgent.ID: actions.Succeeded, forced.ID: actions.Succeeded} {

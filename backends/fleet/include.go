@@ -132,15 +132,20 @@ func (d *decoder) joinNames(to, more *value) {
 
 // Stamp returns a text that changes when one of the fleet's files is changed, added or removed.
 func (f *Fleet) Stamp() string {
-	paths := []string{f.File}
-	for _, pattern := range f.includes {
-		paths = append(paths, matching(pattern)...)
-	}
 	var b strings.Builder
-	for _, path := range paths {
+	for _, path := range f.Files() {
 		if info, err := os.Stat(path); err == nil {
 			fmt.Fprintln(&b, path, info.Size(), info.ModTime().UnixNano())
 		}
 	}
 	return b.String()
+}
+
+// Files returns the configuration's file, and those that it includes now.
+func (f *Fleet) Files() []string {
+	paths := []string{f.File}
+	for _, pattern := range f.includes {
+		paths = append(paths, matching(pattern)...)
+	}
+	return paths
 }

@@ -14,6 +14,7 @@ const KindRun = "run"
 // Team says where the bastions of a team share their state, and which plans need approval.
 type Team struct {
 	Database   string        // a postgres:// URL without a password
+	Fleet      string        // the name by which the database knows the fleet; may be ""
 	Credential string        // "" leaves the login to PGUSER and ~/.pgpass
 	Timeout    time.Duration // for one call
 	Lease      time.Duration // how long a silent run keeps its locks
@@ -44,6 +45,7 @@ const teamDoc = "A PostgreSQL database in which several bastions share runs, loc
 
 var teamShape = &shape{kind: kindObject, doc: teamDoc, fields: []field{
 	{name: "database", required: true, shape: &shape{kind: kindText, hidden: true, doc: "A postgres:// URL, without a password."}},
+	{name: "fleet", shape: &shape{kind: kindText, max: 64, doc: "A name for this fleet; the database refuses any other. Default: it goes by the environment and the addresses."}},
 	{name: "credential", shape: &shape{kind: kindText, max: 64, doc: "Your own role and its password. Default: as for psql, from PGUSER and ~/.pgpass."}},
 	{name: "timeout", shape: span("How long the database may take to answer. Default: 2s.")},
 	{name: "lease", shape: span("How long a run that has gone silent keeps its locks. Default: 30s.")},
@@ -60,7 +62,7 @@ func (d *decoder) team(v *value) {
 	if v == nil {
 		return
 	}
-	t := &Team{Database: v.str("database"), Credential: d.credentialOf(v, "credential"),
+	t := &Team{Database: v.str("database"), Fleet: v.str("fleet"), Credential: d.credentialOf(v, "credential"),
 		Timeout: d.span(v, "timeout", 2*time.Second), Lease: d.span(v, "lease", 30*time.Second), Expires: d.span(v, "requests_expire", time.Hour)}
 	if at := v.get("database"); at != nil {
 		u, err := url.Parse(t.Database)
@@ -105,6 +107,6 @@ func (w *writer) team(f *Fleet) {
 	for _, r := range t.Approvals {
 		rules = append(rules, flow(kv{"environment", r.Environments}, kv{"action", r.Actions}, kv{"override", r.Override}))
 	}
-	w.fields(kv{"database", t.Database}, kv{"credential", t.Credential}, kv{"timeout", span1(t.Timeout)}, kv{"lease", span1(t.Lease)},
+	w.fields(kv{"database", t.Database}, kv{"fleet", t.Fleet}, kv{"credential", t.Credential}, kv{"timeout", span1(t.Timeout)}, kv{"lease", span1(t.Lease)},
 		kv{"requests_expire", span1(t.Expires)}, kv{"approvals", raw("[" + strings.Join(rules, ", ") + "]")})
 }

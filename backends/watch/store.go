@@ -192,3 +192,18 @@ func (s *Store) Subscribe() (<-chan struct{}, func()) {
 		s.mu.Unlock()
 	}
 }
+
+// WithFacts returns the state with other facts for some of its sources.
+func (s *State) WithFacts(facts map[string]any) *State {
+	if len(facts) == 0 {
+		return s
+	}
+
+	changed := &State{Seq: s.Seq, entries: maps.Clone(s.entries), order: s.order}
+	for source, f := range facts {
+		e := changed.entries[source]
+		e.Facts = f
+		changed.entries[source] = e
+	}
+	return changed
+}

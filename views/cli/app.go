@@ -27,6 +27,7 @@ import (
 	"ringside/actions/machine"
 	"ringside/actions/runner"
 	"ringside/actions/team"
+	"ringside/actions/timeline"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/secrets"
 	"ringside/backends/build"
@@ -47,6 +48,9 @@ type App struct {
 	Log     *slog.Logger
 
 	signalled context.Context // cancelled by a signal, once the command watches for signals
+
+	// Reloads, if set before the command runs, receives SIGHUP, which then ends nothing.
+	Reloads chan struct{}
 
 	// IsTerminal reports whether a stream is an interactive terminal.
 	IsTerminal func(stream any) bool
@@ -164,6 +168,21 @@ func (a *App) Load() (*fleet.Fleet, error) {
 	return a.Fleet, nil
 }
 
+// Reloaded returns a new app with the configuration as it is now.
+func (a *App) Reloaded() (*App, error) {
+	if a.Rereader(a.Fleet) == nil {
+		return nil, errors.New("the configuration is not in a file that can be read again")
+	}
+
+	next := New(a.Options, a.declare)
+	next.Options, next.Flags, next.Log, next.signalled = a.Options, a.Flags, a.Log, a.signalled
+	next.Flags.Config, next.InventoryWait = a.Fleet.File, a.InventoryWait
+	if _, err := next.Load(); err != nil {
+		return nil, errors.Join(err, next.Close())
+	}
+	return next, nil
+}
+
 // adopt makes f the fleet of this invocation.
 func (a *App) adopt(f *fleet.Fleet) error {
 	if err := a.use(f); err != nil {
@@ -232,7 +251,8 @@ func (a *App) Ledger() actions.Ledger {
 		if len(a.Args) > 0 && (a.Args[0] == cobra.ShellCompRequestCmd || a.Args[0] == cobra.ShellCompNoDescRequestCmd) {
 			open = ledger.OpenCurrent // the shell would hide the message about a migration
 		}
-		a.opening = clients.OpenLedger(open, a.LedgerPath(), cmp.Or(a.Embedded, &Embedded{}).Holds...)
+		start := cmp.Or(a.Embedded, &Embedded{})
+		a.opening = clients.OpenLedger(open, a.LedgerPath(), start.Holds, start.History)
 		a.Closers = append(a.Closers, a.closeLedger)
 		a.SharedLedger = a.opening
 		if a.Embedded == nil {
@@ -331,6 +351,7 @@ type Embedded struct {
 	Dir     string            // for its ledger and records
 	Command string            // how a command line selects it
 	Holds   []actions.Hold    // those that it starts with
+	History []timeline.Event  // likewise
 	Team    actions.Team      // takes the place of a team's database, if set
 	Builder build.Simulation  // takes the place of Packer, if set
 	UUIDs   map[string]string // of the hosts, as if each had been read over SSH before

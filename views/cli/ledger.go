@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/timeline"
 	"ringside/backends/fleet"
+	"ringside/views/screen"
 )
 
 // Acks returns the ledger's acknowledgements. Read-only commands work without them.
@@ -28,7 +30,7 @@ const ledgerLimit = 5 * time.Second
 func (a *App) RecentRuns(ctx context.Context) []actions.RunRecord {
 	ctx, cancel := a.WithReadLimit(ctx, ledgerLimit)
 	defer cancel()
-	list, err := a.Ledger().Runs(ctx, actions.RunQuery{Limit: 100})
+	list, err := screen.ReadRuns(ctx, a.Ledger())
 	if err != nil {
 		a.Log.Warn("cannot read the ledger", "error", err)
 	}
@@ -60,4 +62,12 @@ func (a *App) MissedSwitches(ctx context.Context) []actions.MissedSwitch {
 // OnHold maps each host that is on hold to the reason for the hold.
 func (a *App) OnHold(ctx context.Context, f *fleet.Fleet) map[string]string {
 	return actions.Quiet(f, a.Holds(ctx), time.Now())
+}
+
+// Timeline returns the team's timeline, or else this account's.
+func (a *App) Timeline() timeline.Store {
+	if a.Ledger(); a.TeamLedger != nil {
+		return a.TeamLedger
+	}
+	return a.opening
 }

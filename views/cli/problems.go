@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"time"
 
 	"ringside/actions/impact"
@@ -21,6 +22,8 @@ type problemRow struct {
 	Since    *time.Time `json:"since"`
 	Cause    string     `json:"cause"`        // subject of the problem that causes this one; "" if none
 	Acked    string     `json:"acknowledged"` // by whom and why; "" if not acknowledged
+	Before   string     `json:"before"`       // what changed just before it
+	Members  []string   `json:"members"`      // the subjects that it groups
 
 	Advice adviceList `json:"advice"`
 }
@@ -35,6 +38,10 @@ func (a *App) ProblemSection(problems []impact.Problem) Section {
 	}
 	for _, p := range problems {
 		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", ID: p.ID, Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked, Advice: advice.List(p.Advice)}
+		r.Before = p.Before
+		for _, single := range p.Singles() {
+			r.Members = append(r.Members, single.Subject.String())
+		}
 		if !p.Since.IsZero() {
 			r.Since = &p.Since
 		}
@@ -53,7 +60,7 @@ func (a *App) ProblemColumns() []Column[impact.Problem] {
 			return Cell{g.Warn + " warning", WarnStyle}
 		}},
 		{Title: "SUBJECT", Cell: TextCell(func(p impact.Problem) string { return p.Subject.String() })},
-		{Title: "WHAT", Flex: true, Cell: TextCell(impact.Problem.Line)},
+		{Title: "WHAT", Flex: true, Cell: TextCell(func(p impact.Problem) string { return strings.TrimSuffix(p.Line()+"; "+p.Before, "; ") })},
 		{Title: "SINCE", Right: true, Cell: func(p impact.Problem) Cell { return Cell{screen.Since(p.Since, now), DimStyle} }},
 	}
 }

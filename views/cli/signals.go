@@ -51,6 +51,12 @@ func (a *App) watchSignals(ctx context.Context) context.Context {
 			select {
 			case s := <-signals:
 				switch {
+				case s == syscall.SIGHUP && a.Reloads != nil:
+					select {
+					case a.Reloads <- struct{}{}:
+					default: // one is waiting already
+					}
+					continue
 				case !first.IsZero() && (time.Since(first) < echo || s == syscall.SIGHUP):
 					continue
 				case !first.IsZero():
@@ -80,7 +86,10 @@ func (a *App) InsistOnSignals() {
 		return // the caller owns the process
 	}
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	if a.Reloads == nil {
+		signal.Notify(signals, syscall.SIGHUP)
+	}
 	safe.Go("forced exit", func() {
 		a.hungUp.Store(<-signals == syscall.SIGHUP)
 		a.lastWayOut()

@@ -28,7 +28,15 @@ func (a *App) joinTeam() {
 	}
 	a.TeamLedger = team.New(team.Options{Fleet: f, Own: a.SharedLedger, Journal: a.opening.Opened, Dir: filepath.Dir(a.LedgerPath()),
 		Env: func() *actions.Env { return a.LatestEnv }, ReadOnly: a.Flags.ReadOnly})
-	a.SharedLedger, a.Closers = a.TeamLedger, append(a.Closers, a.TeamLedger.Close)
+	a.SharedLedger, a.Closers = a.TeamLedger, append(a.Closers, a.closeTeam)
+}
+
+// closeTeam closes the team's ledger, and reports a restore now that no screen hides the message.
+func (a *App) closeTeam() error {
+	if a.TeamLedger.HasMended() {
+		a.Complain("the team's database went back in time, by a restore or a failover; this bastion has uploaded its journal again")
+	}
+	return a.TeamLedger.Close()
 }
 
 // peek reads the configuration for a command that needs only the ledger. Such a command also works

@@ -9,11 +9,13 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
+	"ringside/views/screen"
 )
 
 // ackRow is one acknowledgement in output.
@@ -64,7 +66,9 @@ func ackCommand(a *cli.App) *cobra.Command {
 				if unknown != nil {
 					return cli.Usagef("no problem of %q is acknowledged; see %s", unknown[0], advice.Command("ack list"))
 				}
-				return changeAcks(ctx, a, list, "released", func(ctx context.Context, k actions.Ack) error { return a.Ledger().Unacknowledge(ctx, k.Problem) })
+				return changeAcks(ctx, a, list, "released", func(ctx context.Context, k actions.Ack) error {
+					return a.Ledger().Unacknowledge(ctx, k, ledger.SelfAs("command", a.Flags.As).User)
+				})
 			})})
 	return c
 }
@@ -73,7 +77,8 @@ func ackAdd(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "add SUBJECT...", Short: "Acknowledge the current problems of a host, container or other subject", Args: cobra.MinimumNArgs(1),
 		Long: `Acknowledge the current problems of each SUBJECT, as ringside status names it. To pick
 one of several problems, give its id from ringside status --output json. --reason is kept
-as a note. A problem is reported again after --for, or if a warning turns critical.`,
+as a note. SUBJECT may be one host of a group. A problem is reported again after --for,
+if it spreads, or if a warning turns critical.`,
 		ValidArgsFunction: a.CompleteHoldable}
 	length := c.Flags().Duration("for", 8*time.Hour, "how long the acknowledgement lasts")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
@@ -93,19 +98,40 @@ as a note. A problem is reported again after --for, or if a warning turns critic
 			return err
 		}
 		env := a.Env(f, func() *watch.State { return snap.State }, "command")
-		var all []actions.Ack
-		now := env.Now()
-		for _, p := range snap.Problems {
-			all = append(all, actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == impact.Critical,
-				By: env.Actor.User, Note: sanitize.Line(a.Flags.Reason), Since: now, Until: now.Add(*length)})
-		}
-		list, unknown := acksNamed(all, args)
+		list, unknown := chooseProblems(snap, args)
 		if unknown != nil {
 			return cli.Usagef("nothing was acknowledged: %q has no problem now, or is ambiguous; %s lists the subjects", unknown[0], advice.Command("status"))
+		}
+
+		now := env.Now()
+		for i := range list {
+			list[i].By, list[i].Note = env.Actor.User, sanitize.Line(a.Flags.Reason)
+			list[i].Since, list[i].Until = now, now.Add(*length)
 		}
 		return changeAcks(ctx, a, list, "acknowledged", a.Ledger().Acknowledge)
 	})
 	return c
+}
+
+// chooseProblems returns an acknowledgement for each problem that the names mean: a listed one, a
+// member of a group, or else one that only a watcher sees.
+func chooseProblems(snap *screen.Snapshot, names []string) (found []actions.Ack, unknown []string) {
+	var visible, stored []actions.Ack
+	for _, p := range snap.Problems {
+		visible = append(visible, impact.AckOf(p, snap.Problems))
+		for _, member := range p.Members {
+			if len(p.Members) > 1 {
+				visible = append(visible, impact.AckOf(member, nil))
+			}
+		}
+	}
+	for _, p := range snap.Memory.Open() {
+		stored = append(stored, impact.AckOf(p, nil))
+	}
+
+	found, unknown = acksNamed(visible, names)
+	more, unknown := acksNamed(stored, unknown)
+	return append(found, more...), unknown
 }
 
 func currentAcks(ctx context.Context, a *cli.App) ([]actions.Ack, error) {
@@ -124,9 +150,9 @@ func acksNamed(all []actions.Ack, names []string) (found []actions.Ack, unknown 
 		subjects := map[fleet.Target]bool{}
 		for _, k := range all {
 			if name == k.Problem || name == k.Subject.String() {
-				exact = append(exact, k.Problem)
+				exact = append(exact, k.Key())
 			} else if name == k.Subject.Name {
-				short, subjects[k.Subject] = append(short, k.Problem), true
+				short, subjects[k.Subject] = append(short, k.Key()), true
 			}
 		}
 		if len(subjects) == 1 {
@@ -139,7 +165,7 @@ func acksNamed(all []actions.Ack, names []string) (found []actions.Ack, unknown 
 			picked[id] = true
 		}
 	}
-	return slices.DeleteFunc(all, func(k actions.Ack) bool { return !picked[k.Problem] }), unknown
+	return slices.DeleteFunc(slices.Clone(all), func(k actions.Ack) bool { return !picked[k.Key()] }), unknown
 }
 
 // changeAcks writes or releases acknowledgements and prints them.

@@ -9,12 +9,15 @@ import (
 
 	"ringside/actions/runner"
 	"ringside/actions/team"
+	"ringside/actions/timeline"
+	"ringside/actions/timeline/watcher"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/cli"
 	"ringside/views/console"
+	"ringside/views/history"
 	"ringside/views/holds"
 	"ringside/views/home"
 	"ringside/views/kit"
@@ -90,7 +93,7 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.
 	set := watch.Run(ctx, store, systems.Sources()...)
 	o := console.Options{
 		Fleet: f, Store: store, Set: set, Env: env, Registry: a.Actions, Runner: runner, Keys: keys,
-		Rooms: rooms(systems, store.Touch), Systems: systems,
+		Rooms: rooms(systems, a.Timeline(), store.Touch), Systems: systems, Watcher: watcher.New(a.Timeline(), env.Ledger, watcher.Console),
 		ASCII: a.Flags.Ascii, ReadOnly: a.Flags.ReadOnly, Dark: dark(f.Theme),
 		Version: a.Release(), StateDir: a.StateDir(), Getenv: a.Getenv, Open: a.Subject, Mouse: a.Flags.Mouse,
 		NewHosts: a.HostChanges, Reloaded: reloaded,
@@ -109,16 +112,17 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.
 	return err
 }
 
-func rooms(systems screen.Systems, touch func()) []*screen.Room {
-	return systems.Rooms(home.New(systems), []screen.Screen{runs.New(), holds.New(systems)}, touch)
+func rooms(systems screen.Systems, events timeline.Store, touch func()) []*screen.Room {
+	return systems.Rooms(home.New(systems), []screen.Screen{runs.New(), holds.New(systems), history.New(systems, events)}, touch)
 }
 
 // consoleHandover returns the notes of "ringside handover" for what the console has read.
 func consoleHandover(ctx context.Context, a *cli.App, snap *screen.Snapshot) (string, error) {
-	if err := readShift(ctx, a, snap, snap.Now.Add(-shift)); err != nil {
+	past, err := readShift(ctx, a, snap, snap.Now.Add(-shift))
+	if err != nil {
 		return "", err
 	}
-	return handoverNotes(handoverRows(snap, snap.Now, shift), snap.Now, shift, shift), nil
+	return handoverNotes(handoverRows(snap, past, snap.Now, shift), snap.Now, shift, shift), nil
 }
 
 // dark reports whether the configured theme is dark; nil means use the terminal's setting.

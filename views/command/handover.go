@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/views/cli"
@@ -22,7 +23,7 @@ import (
 // handoverRow is one line of the handover notes.
 type handoverRow struct {
 	Section string     `json:"section"` // see handoverSections
-	Kind    string     `json:"kind"`    // problem, run, hold, old colour, acknowledgement
+	Kind    string     `json:"kind"`    // problem, run, hold, old colour, acknowledgement, event, notice
 	Subject string     `json:"subject"` // a target, or the ID of a run
 	Text    string     `json:"text"`
 	Status  string     `json:"status"` // a problem's severity or a run's status
@@ -30,14 +31,17 @@ type handoverRow struct {
 	Note    string     `json:"note"`
 	Since   *time.Time `json:"since"` // null: unknown
 	Until   *time.Time `json:"until"`
+	Targets string     `json:"targets"` // of a run
 }
 
 // handoverSections lists the sections of the notes, in order. An empty section is omitted
 // unless it has placeholder text.
 var handoverSections = []struct{ name, title, empty string }{
+	{"partial", "These notes are partial", ""},
 	{"problems", "Open problems", "No problems."},
 	{"unfinished", "Running or unfinished", ""},
 	{"changes", "Changes", "No runs."},
+	{"events", "What else happened", ""},
 	{"ending", "Ending soon", "Nothing."},
 	{"holds", "Still on hold", ""},
 }
@@ -51,7 +55,7 @@ func handover(a *cli.App) *cobra.Command {
 wrong and since when, who changed what, and which holds, acknowledgements and old
 colours end soon.`,
 		Example: "  ringside handover\n  ringside handover --since 24h --output json"}
-	back := c.Flags().Duration("since", shift, "how far back to list runs")
+	back := c.Flags().Duration("since", shift, "how far back to list runs and events")
 	ahead := c.Flags().Duration("ahead", shift, "how far ahead to look for items ending soon")
 	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
 		if *back <= 0 || *ahead <= 0 {
@@ -69,10 +73,11 @@ colours end soon.`,
 		if err != nil {
 			return err
 		}
-		if err := readShift(ctx, a, snap, start.Add(-*back)); err != nil {
+		past, err := readShift(ctx, a, snap, start.Add(-*back))
+		if err != nil {
 			return err
 		}
-		rows := handoverRows(snap, start, *ahead)
+		rows := handoverRows(snap, past, start, *ahead)
 		if a.Flags.Output != "table" {
 			return cli.Emit(a, rows, nil)
 		}
@@ -82,43 +87,50 @@ colours end soon.`,
 	return c
 }
 
-func handoverRows(snap *screen.Snapshot, now time.Time, ahead time.Duration) []handoverRow {
-	return slices.Concat(problemNotes(snap, now), runNotes(snap.Runs), holdNotes(snap, now.Add(ahead)))
+func handoverRows(snap *screen.Snapshot, past timeline.Answer, now time.Time, ahead time.Duration) []handoverRow {
+	return slices.Concat(problemNotes(snap, now), runNotes(snap.Runs, past.Entries), eventNotes(past, snap.Problems), holdNotes(snap, now.Add(ahead)))
 }
 
 func handoverNotes(rows []handoverRow, now time.Time, back, ahead time.Duration) string {
 	return fmt.Sprintf("# Handover, %s\n\nCovers the last %s and the next %s.\n%s", now.Format("Mon 2 Jan 2006 15:04 MST"), human.Span(back), human.Span(ahead), handoverMarkdown(rows, now))
 }
 
-// readShift adds to snap all runs since the given time, plus any older unfinished ones.
+// readShift returns the timeline since the given time, and gives snap its runs and any older unfinished ones.
 // Unlike a snapshot, it fails if the ledger is unreadable, because "no holds" would be
 // misleading.
-func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since time.Time) (err error) {
+func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since time.Time) (past timeline.Answer, err error) {
+	if past, err = readTimeline(ctx, a, timeline.Query{Since: since}); err != nil {
+		return past, err
+	}
+	partial := func(why error) {
+		past.Partial = append(past.Partial, fmt.Sprintf("other bastions' runs are missing: %v", why))
+	}
+
 	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
 	defer cancel()
 	l := a.Ledger()
 	if snap.Holds, err = l.Holds(ctx); err != nil {
-		return err
+		return past, err
 	}
 	if snap.Acks, err = l.Acks(ctx); err != nil {
-		return err
+		return past, err
 	}
-	recent, err := l.Runs(ctx, actions.RunQuery{Since: since})
+	recent, err := l.Runs(ctx, actions.RunQuery{Since: since, Partial: partial})
 	if err != nil {
-		return err
+		return past, err
 	}
-	older, err := l.Runs(ctx, actions.RunQuery{Unfinished: true})
+	older, err := l.Runs(ctx, actions.RunQuery{Unfinished: true, Partial: partial})
 	snap.Runs = slices.Concat(recent, older)
 	slices.SortFunc(snap.Runs, func(a, b actions.RunRecord) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID)) })
 	snap.Runs = slices.CompactFunc(snap.Runs, func(a, b actions.RunRecord) bool { return a.ID == b.ID })
-	return err
+	return past, err
 }
 
 // problemNotes lists the problems. A problem's Since is omitted unless it is before start,
 // because a later time shows only when this command noticed the problem.
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	for _, p := range impact.Causes(snap.Problems) {
-		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: p.Acked}
+		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: strings.Trim(p.Acked+"; "+p.Before, "; ")}
 		if p.Since.Before(start) {
 			r.Since = timeOrNil(p.Since)
 		}
@@ -127,9 +139,17 @@ func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	return out
 }
 
-func runNotes(list []actions.RunRecord) (out []handoverRow) {
+// runNotes lists each execution of the runs, with its own person and reason.
+func runNotes(list []actions.RunRecord, entries []timeline.Entry) (out []handoverRow) {
+	events := map[string][]timeline.Event{}
+	for _, e := range entries {
+		if e.Kind == timeline.Run {
+			events[e.Run] = append(events[e.Run], e.Event)
+		}
+	}
+
 	for _, run := range list {
-		r := handoverRow{Section: "changes", Kind: "run", Subject: run.ID, Text: run.Title, Status: string(run.Status), By: run.Actor.User, Since: timeOrNil(run.Created)}
+		r := handoverRow{Section: "changes", Kind: "run", Subject: run.ID, Text: run.Title, Status: string(run.Status), By: run.Actor.User, Since: timeOrNil(run.Created), Targets: timeline.Names(run.Targets)}
 		var notes []string
 		for _, n := range [][2]string{{"reason", run.Reason}, {"override", run.Override}, {"error", run.Error}} {
 			if n[1] != "" {
@@ -140,13 +160,19 @@ func runNotes(list []actions.RunRecord) (out []handoverRow) {
 		switch {
 		case run.Keys != nil: // another account's run: we know only that it ended
 			r.Status = "ended"
+		case len(run.Paused()) > 0:
+			r.Section, r.Status = "unfinished", "paused"
 		case run.Unfinished():
 			r.Section, r.Status = "unfinished", "unfinished"
 		case !run.Status.Final():
 			r.Section = "unfinished"
 		}
-		out = append(out, r)
+		out = append(out, splitExecutions(r, run, events[run.ID])...)
 	}
+
+	slices.SortStableFunc(out, func(a, b handoverRow) int {
+		return cmp.Or(a.Since, &time.Time{}).Compare(*cmp.Or(b.Since, &time.Time{}))
+	})
 	return out
 }
 
@@ -230,8 +256,19 @@ func (r handoverRow) markdown(now time.Time) string {
 		return t.Local().Format("2 Jan 15:04")
 	}
 	subject, text, by := plain(r.Subject), plain(r.Text), plain(r.By)
+	if r.Targets != "" && !slices.Contains(strings.Fields(r.Text), r.Targets) {
+		text += " (" + plain(r.Targets) + ")"
+	}
+
 	var line string
 	switch {
+	case r.Kind == "notice":
+		line = text
+	case r.Kind == "event":
+		line = fmt.Sprintf("%s **%s** %s", clock(r.Since), plain(r.Status), strings.TrimPrefix(subject+": "+text, ": "))
+		if by != "" {
+			line += ", " + by
+		}
 	case r.Kind == "problem" && r.Since == nil:
 		line = fmt.Sprintf("**%s** %s: %s (start unknown)", r.Status, subject, text)
 	case r.Kind == "problem":

@@ -39,7 +39,7 @@ func TestHandoverMarkdown(t *testing.T) {
 		},
 		Acks: []actions.Ack{{Subject: host("sw089"), Text: "BMC silent", By: "mika", Until: at(4)}},
 	}
-	got := handoverMarkdown(slices.Concat(problemNotes(snap, now), runNotes(snap.Runs), holdNotes(snap, at(12))), now)
+	got := handoverMarkdown(slices.Concat(problemNotes(snap, now), runNotes(snap.Runs, nil), holdNotes(snap, at(12))), now)
 	const want = `
 ## Open problems
 

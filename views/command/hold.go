@@ -14,7 +14,6 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	changescli "ringside/views/changes/cli"
 	"ringside/views/cli"
@@ -35,7 +34,9 @@ type holdRow struct {
 	Why    string     `json:"why"`
 	Since  time.Time  `json:"since"`
 	Until  *time.Time `json:"until"` // null means until released
-	Key    string     `json:"key"`
+	Key    string     `json:"key"`   // of the target
+	ID     string     `json:"id"`
+	Loud   bool       `json:"loud"` // it silences no alerts
 
 	Account string `json:"account"` // the owning account, if it is not ours
 }
@@ -43,7 +44,12 @@ type holdRow struct {
 var holdColumns = []cli.Column[holdRow]{
 	{Title: "TARGET", Cell: cli.TextCell(func(r holdRow) string { return r.Target })},
 	{Title: "BY", Cell: cli.TextCell(func(r holdRow) string { return r.By })},
-	{Title: "WHY", Flex: true, Cell: cli.TextCell(func(r holdRow) string { return r.Why })},
+	{Title: "WHY", Flex: true, Cell: cli.TextCell(func(r holdRow) string {
+		if r.Loud {
+			return "[loud] " + r.Why
+		}
+		return r.Why
+	})},
 	{Title: "UNTIL", Cell: cli.TextCell(func(r holdRow) string {
 		if r.Until == nil {
 			return "no end"
@@ -56,7 +62,7 @@ var holdColumns = []cli.Column[holdRow]{
 func holdRows(list []actions.Hold) []holdRow {
 	var out []holdRow
 	for _, h := range list {
-		r := holdRow{Target: h.Target.String(), Kind: h.Target.Kind, Engine: h.Target.Engine(), Name: h.Target.Name, By: h.By, Why: h.Why, Since: h.Since, Key: h.Target.Key(), Account: h.Account}
+		r := holdRow{Target: h.Target.String(), Kind: h.Target.Kind, Engine: h.Target.Engine(), Name: h.Target.Name, By: h.By, Why: h.Why, Since: h.Since, Key: h.Target.Key(), ID: h.Key(), Loud: h.Loud, Account: h.Account}
 		if h.Target.Kind == fleet.KindEngine {
 			r.Engine = h.Target.Name
 		}
@@ -103,9 +109,13 @@ If an engine and a host share a name, use engine:NAME or host:NAME.
 Name a daemon from "units:" as HOST/UNIT, such as sw001/swiftd.
 Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node:22.
 
---reason is required.`,
+--reason is required. A target can have several holds, and each ends on its own. To
+renew yours, add it again with the same reason.
+
+A hold also silences the target's alerts. For a change freeze, add --loud.`,
 		ValidArgsFunction: a.CompleteHoldable}
 	for_ := c.Flags().Duration("for", 0, "how long to hold, such as 2h (default: until released)")
+	loud := c.Flags().Bool("loud", false, "only block plans: silence no alerts, and hide no problems")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if a.Flags.Reason == "" {
 			return cli.Usagef("hold add needs --reason WHY, which is shown to anyone the hold blocks")
@@ -115,7 +125,7 @@ Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node
 		}
 		targets, err := holdTargets(ctx, a, args)
 		if err != nil {
-			return err
+			return suggestPlace(a.Fleet, args, err)
 		}
 		var engines []string
 		for _, t := range targets {
@@ -132,17 +142,23 @@ Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node
 			state = w.State
 		}
 		env := a.Env(a.Fleet, func() *watch.State { return state }, "command")
+		standing, role, err := readHoldsAndRole(ctx, a)
+		if err != nil {
+			return err
+		}
+
 		now := env.Now()
 		var list []actions.Hold
 		for _, t := range targets {
-			h := actions.Hold{Target: t, By: env.Actor.User, Why: a.Flags.Reason, Since: now}
+			h := actions.Hold{Target: t, By: env.Actor.User, Role: role, Why: a.Flags.Reason, Since: now, Loud: *loud}.Renewing(standing)
 			if *for_ > 0 {
 				h.Until = now.Add(*for_)
 			}
 			list = append(list, h)
 		}
 		err = changeHolds(ctx, a, list, "", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Hold(ctx, h) })
-		if err == nil {
+		if err == nil || cli.CodeOf(err) == cli.ExitPlanned {
+			describeNewHolds(a, env, list, standing)
 			warnOfRunsInProgress(ctx, a, env, list)
 		}
 		return err
@@ -264,111 +280,6 @@ func places(f *fleet.Fleet, what, name string) ([]fleet.Target, error) {
 		names = append(names, "rack:"+t.String())
 	}
 	return nil, cli.Usagef("several sites have a rack %q; use %s", name, strings.Join(names, " or "))
-}
-
-func holdRelease(a *cli.App) *cobra.Command {
-	return &cobra.Command{Use: "release TARGET...", Short: "Release holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.CompleteHolds,
-		RunE: a.Handle(func(ctx context.Context, args []string) error {
-			limited, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
-			defer cancel()
-			all, err := a.Ledger().Holds(limited)
-			if err != nil {
-				return err
-			}
-			var list []actions.Hold
-			for _, arg := range args {
-				found, others := named(all, arg)
-				if len(found) == 0 && others == "" {
-					found, others = holdsOn(ctx, a, all, arg)
-				}
-				switch found = onePerTarget(found); {
-				case len(found) == 0 && others != "":
-					return cli.Usagef("the hold on %q belongs to %s, and only that account can release it; to bypass it, add --override WHY to the blocked command", arg, others)
-				case len(found) == 0:
-					return cli.Usagef("there is no hold on %q; see %s", arg, advice.Command("hold list"))
-				case len(found) == 1:
-					list = append(list, found[0])
-				default:
-					var names []string
-					for _, h := range found {
-						names = append(names, h.Target.String())
-					}
-					return cli.Usagef("%q is ambiguous: %s", arg, strings.Join(names, ", "))
-				}
-			}
-			err = changeHolds(ctx, a, list, "released", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h.Target.Key()) })
-			if err == nil && len(all) > len(list) {
-				warnIfStillHeld(ctx, a, list)
-			}
-			return err
-		})}
-}
-
-// warnIfStillHeld names the holds that other people have on the targets of the released ones.
-func warnIfStillHeld(ctx context.Context, a *cli.App, released []actions.Hold) {
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
-	defer cancel()
-	left, err := a.Ledger().Holds(ctx)
-	if err != nil {
-		a.Complain("could not check for other holds: %v", err)
-	}
-	for _, h := range left {
-		if slices.ContainsFunc(released, func(r actions.Hold) bool {
-			return h.Keys.Meet(r.Keys) || h.Account == "" && h.Target.Key() == r.Target.Key()
-		}) {
-			a.Complain("%s is still on hold by %s: %s", h.Target, h.By, h.Why)
-		}
-	}
-}
-
-// onePerTarget keeps the hold that a release would end. People who share an account can each have
-// a hold on one target, and release their own first.
-func onePerTarget(holds []actions.Hold) (out []actions.Hold) {
-	for _, h := range holds {
-		if i := slices.IndexFunc(out, func(o actions.Hold) bool { return o.Target.Key() == h.Target.Key() }); i < 0 {
-			out = append(out, h)
-		} else if !h.Posted {
-			out[i] = h
-		}
-	}
-	return out
-}
-
-// named finds holds by the name their creator used. It returns our own holds and, if
-// another account has a matching hold, its owner.
-func named(all []actions.Hold, name string) (ours []actions.Hold, others string) {
-	for _, h := range all {
-		switch {
-		case name != h.Target.String() && name != h.Target.Name && (name != h.Target.Key() || h.Account != ""):
-		case h.Account != "":
-			others = h.By
-		default:
-			ours = append(ours, h)
-		}
-	}
-	return ours, others
-}
-
-// holdsOn is like named, but resolves the name using this configuration.
-func holdsOn(ctx context.Context, a *cli.App, all []actions.Hold, name string) (ours []actions.Hold, others string) {
-	if len(all) == 0 {
-		return nil, ""
-	}
-	targets, err := holdTargets(ctx, a, []string{name})
-	if err != nil {
-		return nil, "" // the caller reports that there is no such hold
-	}
-	keys := actions.KeysOf(a.Env(a.Fleet, func() *watch.State { return &watch.State{} }, "command"), targets...)
-	for _, h := range all {
-		if !h.Keys.Meet(keys) {
-			continue
-		} else if h.Account != "" {
-			others = h.By
-		} else {
-			ours = append(ours, h)
-		}
-	}
-	return ours, others
 }
 
 // changeHolds writes or releases holds and prints them.

@@ -235,7 +235,7 @@ units: [{name: swiftd, hosts: "tag:db", pid_file: /nowhere}]`, to.Port, to.Ident
 	b.want(0, "hosts run site:osaka tag:own -- cat etc/hostname", "h1\n    h1\n", "h2\n    h2\n")
 	os.WriteFile(list, []byte("{}"), 0o600)
 	b.want(cli.ExitFailed, "hosts inventory", "shrank from 2 to 0 hosts")
-	b.want(0, "status", "h[1-2]", "swiftd is stopped", "warning   inventory")
+	b.want(0, "status", "critical  h1", "critical  h2", "swiftd is stopped", "warning   inventory") // they are at different sites
 	b.want(0, "hosts inventory --accept", "gone: h[1-2]")
 	b.want(cli.ExitUsage, "hosts run --all -- true")
 }

@@ -35,7 +35,7 @@ var readers = map[string][]string{
 	"build images": {""}, "build list": {""}, "build show": {"storage-node"}, "changes list": {""}, "changes show": {"timeouts-test"}, "check": {""},
 	"containers list": {""}, "containers show": {"tokyo-1/shop-api-1"}, "containers logs": {"tokyo-1/shop-api-1 --tail 3"},
 	"cost": {""}, "cost instances": {"--by instance"}, "cost sandboxes": {"", "--each"}, "diff": {"web verification production"},
-	"endpoints check": {"search.example"}, "endpoints list": {""}, "engines list": {""}, "handover": {""},
+	"endpoints check": {"search.example"}, "endpoints list": {""}, "engines list": {""}, "handover": {""}, "history": {""},
 	"hold add": {"sw240 --reason why"}, "hold list": {""}, "hold release": {"sw240"},
 	"hosts check": {"sw021"}, "hosts list": {"sw001 sw017 sw021 sw089"}, "hosts show": {"sw021"}, "hosts run": {"sw001 sw017 -- uptime"}, "hosts inventory": nil,
 	"images list": {""}, "volumes list": {""}, "install list": {""}, "install show": {"sw121"},

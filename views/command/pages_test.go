@@ -23,7 +23,7 @@ func TestTwentyPagesAtMostAndAllInTheManual(t *testing.T) {
 		systems = append(systems, e.System)
 	}
 	var all []string
-	for _, r := range rooms(systems, func() {}) {
+	for _, r := range rooms(systems, nil, func() {}) {
 		pages, _ := r.Pages()
 		for _, p := range pages {
 			if all = append(all, p); !strings.Contains(string(manual), " | "+p+" | ") {

@@ -34,7 +34,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	globalFlags(a, root)
 	root.Flags().BoolVar(&a.Flags.Mouse, "mouse", a.Embedded != nil, "use the mouse in the console: click selects, double click opens, the wheel scrolls")
 	root.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Monitor and manage:"}, &cobra.Group{ID: "set", Title: "Set up:"})
-	root.AddCommand(cli.Grouped("look", statusCommand(a), openCommand(a), handover(a))...)
+	root.AddCommand(cli.Grouped("look", statusCommand(a), openCommand(a), historyCommand(a), handover(a))...)
 	for _, s := range a.Entries() {
 		root.AddCommand(cli.Grouped("act", s.Commands()...)...)
 	}

@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,29 +22,6 @@ func runsCommand(a *cli.App) *cobra.Command {
 		runsAgain(a, "resume RUN", "Resume an unfinished run", false),
 		runsAgain(a, "rollback RUN", "Undo a run, as far as possible", true))
 	c.AddCommand(teamcli.RequestCommands(a)...)
-	return c
-}
-
-func runsList(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List runs: running, unfinished, then most recent", Args: cobra.NoArgs}
-	limit := c.Flags().Int("limit", 50, "maximum number to list (0 for all)")
-	unfinished := c.Flags().Bool("unfinished", false, "only unfinished runs")
-	filter := c.Flags().String("filter", "", "`QUERY`: words, ~fuzzy, !not, user: host: status: kind: id:")
-	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
-		ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
-		defer cancel()
-		list, err := a.Ledger().Runs(ctx, actions.RunQuery{Limit: *limit, Unfinished: *unfinished})
-		if err != nil {
-			return err
-		}
-		team := a.TeamState(ctx)
-		a.WarnIfAlone(team, "other bastions' runs are missing")
-		if !*unfinished {
-			list = actions.WithRequests(list, team.Requests)
-		}
-		rows := slices.DeleteFunc(runs.FullRows(list, time.Now()), func(r runs.Row) bool { return !runs.Match(r, *filter) })
-		return cli.Emit(a, rows, a.RunColumns())
-	})
 	return c
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/timeline/watcher"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -81,6 +82,20 @@ func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot
 	}
 	state := watch.Once(reading, systems.Sources()...)
 	ctx = actions.OneReading(ctx)
-	snap := screen.NewPainter(f, systems).Paint(state, screen.Ledger{Runs: a.RecentRuns(ctx), Holds: a.Holds(ctx), Acks: a.Acks(ctx), Missed: a.MissedSwitches(ctx), Team: a.TeamState(ctx)}, time.Now())
+	known := screen.Ledger{Runs: a.RecentRuns(ctx), Holds: a.Holds(ctx), Acks: a.Acks(ctx), Missed: a.MissedSwitches(ctx), Team: a.TeamState(ctx)}
+
+	limited, cancel := context.WithTimeout(ctx, cli.ReadLimit)
+	defer cancel()
+	w := watcher.New(a.Timeline(), a.Ledger(), watcher.Command)
+	var err error
+	known.Memory, err = w.Recall(limited, time.Now())
+
+	snap := screen.NewPainter(f, systems).Paint(state, known, time.Now())
+	if err == nil && !a.Flags.ReadOnly && !a.Flags.DryRun {
+		err = w.Observe(limited, snap.Moment())
+	}
+	if err != nil {
+		a.Log.Warn("cannot use the timeline", "error", err)
+	}
 	return &snap, ctx.Err()
 }

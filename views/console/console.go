@@ -17,6 +17,7 @@ import (
 	"github.com/charmbracelet/colorprofile"
 
 	"ringside/actions"
+	"ringside/actions/timeline/watcher"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -56,6 +57,7 @@ type Options struct {
 	Tour     *tour.Script // if set, the console opens with the "Try this" card
 	Mouse    bool
 
+	Watcher  *watcher.Watcher                                                    // may be nil
 	Handover func(context.Context, screen.Snapshot) (markdown string, err error) // may be nil
 
 	NewHosts func() string // describes how the inventory differs from Fleet, or returns ""; may be nil
@@ -124,6 +126,17 @@ func Run(ctx context.Context, o Options) error {
 	m.life, m.post = ctx, p.Send
 	safe.Go("ledger reader", func() { m.history.watch(ctx, o.Store.Touch) })
 	safe.Go("pump", func() { m.pump.run(ctx, p.Send) })
+	if o.Watcher != nil {
+		stopped := make(chan struct{})
+		safe.Go("timeline", func() { defer close(stopped); m.pump.keepTimeline(ctx, o.Watcher, o.ReadOnly) })
+		defer func() {
+			cancel()
+			select {
+			case <-stopped:
+			case <-time.After(stopLimit):
+			}
+		}()
+	}
 	for _, s := range o.Systems {
 		if s.Tend != nil && !o.ReadOnly && o.Env.Ledger != nil {
 			safe.Go("tend "+s.Name, func() { s.Tend(ctx, o.Env, o.Registry, o.Runner.Start) })

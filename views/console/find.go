@@ -82,7 +82,9 @@ func (m *model) verbs() (out []verb) {
 		fits := func(m *model, targets []fleet.Target) bool { return n.why(m, targets) == "" }
 		out = append(out, verb{append([]string{n.verb}, n.words...), n.hint, fits, n.start, true})
 	}
-	return out
+
+	always := func(*model, []fleet.Target) bool { return true }
+	return append(out, verb{[]string{"history", "timeline"}, "type a host, service or container", always, (*model).showHistory, true})
 }
 
 func actionVerb(a actions.Action) verb {

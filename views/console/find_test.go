@@ -229,7 +229,7 @@ func TestReadOnlyRefusesNotes(t *testing.T) {
 	t.Parallel()
 	r := onCall(t, true)
 	r.press(r.o.Keys.Key(keymap.Hold), r.o.Keys.Key(keymap.Acknowledge))
-	r.send(screen.Releases{{Problem: "any"}})
+	r.send(screen.Releases{{Ack: &actions.Ack{Problem: "any"}}})
 	r.sees("cannot hold", "cannot acknowledge", "cannot release")
 	if len(r.dialogs) > 0 {
 		t.Error("a form is open")

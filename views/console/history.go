@@ -5,18 +5,17 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/views/screen"
 )
 
-// The number of runs the console caches, and how often it polls for other consoles' changes.
-const (
-	historyLen  = 100
-	historyPace = 3 * time.Second
-)
+// historyPace is how often the console polls for other consoles' changes.
+const historyPace = 3 * time.Second
 
 // history caches the ledger's recent runs and its holds.
 type history struct {
@@ -30,6 +29,8 @@ type history struct {
 	acked  []actions.Ack
 	missed []actions.MissedSwitch
 	shared actions.TeamState
+
+	loaded atomic.Bool // the ledger has been read
 
 	fleet *fleet.Fleet
 	now   func() time.Time
@@ -87,7 +88,7 @@ func (h *history) read(ctx context.Context, changed func()) {
 	defer h.turn.Unlock()
 	ctx, cancel := context.WithTimeout(actions.OneReading(ctx), deadline)
 	defer cancel()
-	list, err := h.ledger.Runs(ctx, actions.RunQuery{Limit: historyLen})
+	list, err := screen.ReadRuns(ctx, h.ledger)
 	if err != nil {
 		return
 	}
@@ -114,13 +115,14 @@ func (h *history) read(ctx context.Context, changed func()) {
 	same = same && sameTeam(h.shared, team)
 	h.list, h.hosts, h.held, h.acked, h.missed, h.shared = list, hosts, holds, acks, late, team
 	h.mu.Unlock()
+	h.loaded.Store(true)
 	if !same {
 		changed()
 	}
 }
 
 func sameHold(a, b actions.Hold) bool {
-	return a.Target == b.Target && a.By == b.By && a.Why == b.Why && a.Until.Equal(b.Until)
+	return a.Key() == b.Key() && a.Loud == b.Loud && a.Until.Equal(b.Until)
 }
 
 func sameTeam(a, b actions.TeamState) bool {

@@ -96,11 +96,26 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 		return nil
 	}}
 	about := "Plans leave it alone until the hold ends."
-	for _, h := range m.snap.Holds {
-		if h.Account == "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }) {
-			reason.Value, about = h.Why, "This replaces the hold that "+h.By+" set."
+	loud := false // a renewal keeps it
+	standing, role := m.snap.Holds, m.snap.Team.Role
+	var others []string
+	for _, h := range standing {
+		switch {
+		case !slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }):
+		case h.BelongsTo(m.o.Env.Actor.User, role):
+			reason.Value, about = h.Why, "With the same reason, this renews your hold."
+			loud = h.Loud
+		case !slices.Contains(others, h.By):
+			others = append(others, h.By)
 		}
 	}
+	if !loud {
+		about += " It silences alerts."
+	}
+	if others != nil {
+		about += "\nThe hold by " + human.Few(others, 3) + " stays."
+	}
+
 	span := kit.Field{Name: "for", Title: "for", Value: "2h", Help: "such as 30m or 48h; empty: until released", Check: func(text string) error {
 		if text == "" {
 			return nil
@@ -110,13 +125,13 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 	what := named(targets)
 	return m.open(kit.NewForm("Hold "+what, about, []kit.Field{reason, span}), func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
-		h := actions.Hold{By: m.o.Env.Actor.User, Why: sanitize.Line(values["reason"]), Since: m.o.Env.Now()}
+		h := actions.Hold{By: m.o.Env.Actor.User, Why: sanitize.Line(values["reason"]), Since: m.o.Env.Now(), Role: role, Loud: loud}
 		if d, err := human.ParseSpan(values["for"]); err == nil {
 			h.Until = h.Since.Add(d)
 		}
 		return record(m, what+" on hold", targets, func(ctx context.Context, l actions.Ledger, t fleet.Target) error {
 			h.Target = t
-			return l.Hold(ctx, h)
+			return l.Hold(ctx, h.Renewing(standing))
 		})
 	})
 }
@@ -124,9 +139,22 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 // problemsOf returns the problems of targets. It omits those caused by another problem,
 // since they are shown and acknowledged along with their cause.
 func (m *model) problemsOf(targets []fleet.Target) (out []impact.Problem) {
+	selected := map[string]bool{}
+	for _, t := range targets {
+		selected[t.Key()] = true
+	}
+	isSelected := func(p impact.Problem) bool {
+		asHost := fleet.Target{Kind: fleet.KindHost, Name: p.Subject.Name}
+		return selected[p.Subject.Key()] || p.Subject.Kind == impact.KindHosts && selected[asHost.Key()]
+	}
+
 	for _, p := range m.snap.Problems {
-		if p.Cause == "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == p.Subject.Key() }) {
+		switch {
+		case p.Cause != "":
+		case isSelected(p):
 			out = append(out, p)
+		default:
+			out = append(out, slices.DeleteFunc(slices.Clone(p.Members), func(member impact.Problem) bool { return !isSelected(member) })...)
 		}
 	}
 	return out
@@ -163,18 +191,20 @@ func (m *model) acknowledge(problems []impact.Problem) tea.Cmd {
 	if len(problems) > listed {
 		lines = append(lines, "and "+human.Count(len(problems)-listed, "other"))
 	}
-	what := human.Count(len(problems), "problem")
+	what, shown := human.Count(len(problems), "problem"), m.snap.Problems
 	form := kit.NewForm("Acknowledge "+what, strings.Join(lines, "\n"), []kit.Field{
 		{Name: "note", Title: "note", Help: "optional: a ticket, or what you are doing about it"},
-		{Name: "for", Title: "for", Value: "8h", Help: "reported again after this time, or if a warning turns critical", Check: checkSpan},
+		{Name: "for", Title: "for", Value: "8h", Help: "reported again after this time, or if it spreads or gets worse", Check: checkSpan},
 	})
 	return m.open(form, func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
 		d, _ := human.ParseSpan(values["for"])
 		by, now := m.o.Env.Actor.User, m.o.Env.Now()
 		return record(m, "acknowledged "+what+" for "+human.Span(d), problems, func(ctx context.Context, l actions.Ledger, p impact.Problem) error {
-			return l.Acknowledge(ctx, actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == impact.Critical,
-				By: by, Note: sanitize.Line(values["note"]), Since: now, Until: now.Add(d)})
+			a := impact.AckOf(p, shown)
+			a.By, a.Note = by, sanitize.Line(values["note"])
+			a.Since, a.Until = now, now.Add(d)
+			return l.Acknowledge(ctx, a)
 		})
 	})
 }
@@ -191,11 +221,12 @@ func (m *model) release(all screen.Releases) tea.Cmd {
 	if m.o.ReadOnly {
 		return m.toast(screen.Toast{Bad: true, Text: "cannot release: this console is read-only"})
 	}
+	by := m.o.Env.Actor.User
 	return record(m, "released", all, func(ctx context.Context, l actions.Ledger, r screen.Release) error {
-		if r.Problem != "" {
-			return l.Unacknowledge(ctx, r.Problem)
+		if r.Ack != nil {
+			return l.Unacknowledge(ctx, *r.Ack, by)
 		}
-		return l.Release(ctx, r.Target.Key())
+		return l.Release(ctx, r.Hold, by)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/timeline/watcher"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 )
@@ -35,6 +36,9 @@ type pump struct {
 	pace    atomic.Int64 // a time.Duration
 	credit  chan struct{}
 	painter *screen.Painter
+
+	memory atomic.Pointer[watcher.Memory]
+	latest atomic.Pointer[screen.Snapshot]
 }
 
 func newPump(o Options, h *history) *pump {
@@ -74,6 +78,7 @@ func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 		default:
 		}
 		snap := p.picture()
+		p.latest.Store(&snap)
 		send(tickMsg{snap})
 		next = time.Now().Add(aging(snap))
 		select {
@@ -86,7 +91,7 @@ func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 
 // picture takes a snapshot for the screens.
 func (p *pump) picture() screen.Snapshot {
-	return p.painter.Paint(p.store.State(), screen.Ledger{Runs: merge(p.live(), p.history.runs()), Holds: p.history.holds(), Acks: p.history.acks(), Missed: p.history.late(), Team: p.history.teamState()}, p.now())
+	return p.painter.Paint(p.store.State(), screen.Ledger{Memory: p.memory.Load(), Runs: merge(p.live(), p.history.runs()), Holds: p.history.holds(), Acks: p.history.acks(), Missed: p.history.late(), Team: p.history.teamState()}, p.now())
 }
 
 // aging returns the time until displayed ages change. They tick every second while a source

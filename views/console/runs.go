@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/timeline/watcher"
 	"ringside/backends/base/human"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -135,7 +136,7 @@ func (m *model) unfinished() tea.Cmd {
 	return func() tea.Msg {
 		ctx, cancel := m.context()
 		defer cancel()
-		runs, err := ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Limit: historyLen})
+		runs, err := ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Limit: watcher.RecentRuns})
 		if err != nil {
 			return screen.Toast{Bad: true, Text: "cannot read the ledger: " + oneLine(err)}
 		}

@@ -243,16 +243,17 @@ var commands map[keymap.ID]func(*model) tea.Cmd
 
 func init() { // set here to avoid an initialisation cycle
 	commands = map[keymap.ID]func(*model) tea.Cmd{
-		keymap.Quit:      (*model).closeOrQuit,
-		keymap.Interrupt: (*model).interrupt,
-		keymap.Suspend:   (*model).suspend,
-		keymap.Back:      (*model).goBack,
-		keymap.Help:      (*model).help,
-		keymap.Palette:   (*model).openPalette,
-		keymap.Hold:      func(m *model) tea.Cmd { return holdNote.start(m, m.selection()) },
-		keymap.Refresh:   (*model).refresh,
-		keymap.Redraw:    func(*model) tea.Cmd { return tea.ClearScreen },
-		keymap.Acts:      func(m *model) tea.Cmd { return m.menu(m.selection()) },
+		keymap.Quit:        (*model).closeOrQuit,
+		keymap.Interrupt:   (*model).interrupt,
+		keymap.Suspend:     (*model).suspend,
+		keymap.Back:        (*model).goBack,
+		keymap.Help:        (*model).help,
+		keymap.Palette:     (*model).openPalette,
+		keymap.ShowHistory: func(m *model) tea.Cmd { return m.showHistory(m.selection()) },
+		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m, m.selection()) },
+		keymap.Refresh:     (*model).refresh,
+		keymap.Redraw:      func(*model) tea.Cmd { return tea.ClearScreen },
+		keymap.Acts:        func(m *model) tea.Cmd { return m.menu(m.selection()) },
 	}
 	for _, p := range screen.RoomNames {
 		commands[keymap.GoTo(p.Name)] = func(m *model) tea.Cmd { return m.jump(p.Name) }

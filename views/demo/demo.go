@@ -95,6 +95,7 @@ func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer)
 		return cli.WithCode(err)
 	}
 	w.Dir, w.Command, w.Holds = dir, "ringside demo", Holds(w.Held)
+	w.History = lastNight(w.Fleet, time.Now())
 	inner := d.outer.Nested(args, &w.Embedded)
 	inner.Out, inner.Err, inner.Closers = out, errOut, append(inner.Closers, w.Close)
 	mika := &colleague{app: inner}

@@ -175,7 +175,7 @@ func (p *player) releaseKept() {
 	holds, p.err = p.Env.Ledger.Holds(p.ctx)
 	for _, h := range holds {
 		if p.err == nil && h.Target.Kind == fleet.KindContainer && strings.Contains(h.Target.Name, "web-") && !h.Until.IsZero() {
-			p.err = p.Env.Ledger.Release(p.ctx, h.Target.Key())
+			p.err = p.Env.Ledger.Release(p.ctx, h, p.Env.Actor.User)
 		}
 	}
 }

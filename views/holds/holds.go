@@ -11,6 +11,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -33,6 +34,8 @@ var _ screen.Screen = (*Screen)(nil)
 // item is a hold or an acknowledgement.
 type item struct {
 	screen.Release
+	Target       fleet.Target
+	id           string
 	kind         string // "hold" or "ack"
 	by, why      string
 	about        string // shown below the list
@@ -41,7 +44,7 @@ type item struct {
 }
 
 func (it *item) Key() string {
-	return strings.Join([]string{it.kind, it.account, it.Target.Key(), it.Problem}, "\x00")
+	return strings.Join([]string{it.kind, it.account, it.id}, "\x00")
 }
 
 // New returns the page. Enter opens the target's page in its own system.
@@ -97,7 +100,7 @@ var kind = lists.Kind[*Screen, *item]{
 func counts(s *Screen, all []*item) string {
 	acks := 0
 	for _, it := range all {
-		if it.Problem != "" {
+		if it.Ack != nil {
 			acks++
 		}
 	}
@@ -109,22 +112,36 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.now = snap.Now
 	var all []*item
 	for _, h := range snap.Holds {
-		all = append(all, &item{Release: screen.Release{Target: h.Target}, kind: "hold", by: h.By, why: h.Why, since: h.Since, until: h.Until,
+		why := h.Why
+		if h.Loud {
+			why = "[loud] " + why
+		}
+		all = append(all, &item{Release: screen.Release{Hold: h}, Target: h.Target, id: h.Key(), kind: "hold", by: h.By, why: why, since: h.Since, until: h.Until,
 			account: h.Account, about: "plans leave this " + cmp.Or(h.Target.Kind, "target") + " alone: " + h.Why})
 	}
 	for _, a := range snap.Acks {
-		state := "not reported now: " + a.Text
-		if i := slices.IndexFunc(snap.Problems, func(p impact.Problem) bool { return p.Is(a.Problem) }); i >= 0 {
-			state = "still open: " + snap.Problems[i].Text
-			if snap.Problems[i].Acked == "" {
-				state = "now critical, so reported again: " + snap.Problems[i].Text
-			}
-		}
-		all = append(all, &item{Release: screen.Release{Target: a.Subject, Problem: a.Problem}, kind: "ack", by: a.By, why: cmp.Or(a.Note, a.Text),
-			since: a.Since, until: a.Until, about: state})
+		all = append(all, &item{Release: screen.Release{Ack: &a}, Target: a.Subject, id: a.Key(), kind: "ack", by: a.By, why: cmp.Or(a.Note, a.Text),
+			since: a.Since, until: a.Until, about: describeAck(a, snap.Problems)})
 	}
 	s.list.Load(all)
 	return nil
+}
+
+// describeAck says what has become of an acknowledged problem.
+func describeAck(a actions.Ack, problems []impact.Problem) string {
+	for _, p := range problems {
+		isMember := func(single impact.Problem) bool { _, saw := a.Members[single.ID]; return saw }
+		switch {
+		case !p.Is(a.Problem) && !slices.ContainsFunc(p.Singles(), isMember):
+		case p.Acked != "":
+			return "still open: " + p.Text
+		case p.Severity == impact.Critical && !a.Critical:
+			return "now critical, so reported again: " + p.Text
+		default:
+			return "reported, since it also affects others: " + p.Text
+		}
+	}
+	return "not reported now: " + a.Text
 }
 
 func (s *Screen) Do(id keymap.ID) tea.Cmd {

@@ -44,7 +44,7 @@ func TestKeys(t *testing.T) {
 		t.Errorf("releasing another account's hold: %+v", got)
 	}
 	ask := r.Press("down", "x").Last().(screen.Overlay)
-	if got := ask.Answer(true).(screen.Releases); len(got) != 1 || got[0].Target.Name != "sw017" || got[0].Problem != "" {
+	if got := ask.Answer(true).(screen.Releases); len(got) != 1 || got[0].Hold.Target.Name != "sw017" || got[0].Ack != nil {
 		t.Errorf("released %+v", got)
 	}
 }

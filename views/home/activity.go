@@ -24,6 +24,8 @@ func activity(s screen.Snapshot) []summary.Row {
 	for _, r := range s.Runs {
 		status, look := string(r.Status), runSigns[r.Status]
 		switch {
+		case len(r.Paused()) > 0:
+			status, look = "paused", summary.Warn
 		case r.Unfinished():
 			status, look = "unfinished", summary.Warn
 		case r.Alive && !r.Status.Final():

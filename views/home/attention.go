@@ -44,6 +44,9 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if p.Do != "" {
 			r.Why += "; " + p.Do
 		}
+		if p.Before != "" {
+			r.Why = p.Before + "; " + r.Why
+		}
 		if p.Acked != "" {
 			r.Why = p.Acked + "; " + r.Why
 		}

@@ -38,6 +38,8 @@ type Row struct {
 	Error      string     `json:"error"`
 	Paused     string     `json:"paused"`  // what had changed, if it has paused; newline-separated
 	Verdict    string     `json:"verdict"` // likewise; see FullRows
+
+	names string // of the targets, for the filter
 }
 
 // Rows returns active runs first, then unfinished ones, then the rest, each group newest
@@ -74,6 +76,7 @@ func row(r actions.RunRecord, now time.Time) Row {
 		Console: r.Actor.Console, Targets: len(r.Targets), Steps: count.All, Ended: count.Good, Failed: count.Failed, NotStarted: count.NotStarted, Sent: count.Sent, Alive: r.Alive, Unfinished: r.Unfinished(),
 		Created: r.Created, Reason: r.Reason, Override: r.Override, Error: r.Error, Paused: strings.Join(r.Paused(), "\n"),
 	}
+	out.names = joinTargets(r)
 	if d, ok := took(r.Created, r.Ended, r.Alive, now); ok {
 		seconds := d.Seconds()
 		out.Duration = &seconds

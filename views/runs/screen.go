@@ -18,6 +18,7 @@ import (
 
 // Screen is the run history screen: the list, or the detail view of one run.
 type Screen struct {
+	hint string // the key for the timeline
 	look screen.Look
 	snap screen.Snapshot
 	w, h int
@@ -54,7 +55,7 @@ func New() *Screen {
 func (s *Screen) Name() string { return "runs" }
 
 func (s *Screen) Strip() screen.Strip {
-	return screen.Strip{Pages: []string{"Runs"}, Over: s.open != ""}
+	return screen.Strip{Pages: []string{"Runs"}, Over: s.open != "", Note: s.hint}
 }
 func (s *Screen) Turn(int) tea.Cmd { return nil }
 
@@ -260,6 +261,9 @@ func (s *Screen) Resize(w, h int) {
 }
 
 func (s *Screen) Restyle(l screen.Look) {
+	if l.Keys != nil {
+		s.hint = l.Theme.Dim.Paint(l.Keys.Key(keymap.ShowHistory) + " history")
+	}
 	s.look = l
 	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.text.Restyle(l.Theme)

@@ -15,12 +15,13 @@ func TestAcknowledge(t *testing.T) {
 		{ID: "known", Severity: impact.Critical}, {ID: "worse", Severity: impact.Critical},
 		{ID: "expired", Severity: impact.Warning}, {ID: "new", Severity: impact.Warning},
 	}
-	acknowledge(problems, []actions.Ack{
+	snap := Snapshot{Problems: problems, Now: now, Acks: []actions.Ack{
 		{Problem: "known", Critical: true, By: "mika", Until: now.Add(time.Hour)},
 		{Problem: "worse", By: "mika", Until: now.Add(time.Hour)},
 		{Problem: "expired", By: "mika", Until: now},
 		{Problem: "cleared", By: "mika", Until: now.Add(time.Hour)},
-	}, now)
+	}}
+	snap.acknowledge()
 	var got []string
 	for _, p := range problems {
 		got = append(got, p.ID+":"+p.Acked)

@@ -1,12 +1,16 @@
 package screen
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/alerts"
 	"ringside/actions/impact"
 	"ringside/actions/power"
 	"ringside/actions/services"
+	"ringside/actions/timeline/watcher"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
@@ -38,12 +42,35 @@ type Ledger struct {
 	Acks   []actions.Ack
 	Missed []actions.MissedSwitch // proxies that missed a switch
 	Team   actions.TeamState
+
+	Memory *watcher.Memory  // nil if the timeline has not been read
+	Own    []impact.Problem // of this process itself
+}
+
+// ReadRuns returns the recent runs and the older unfinished ones, newest first.
+func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error) {
+	runs, err := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns})
+	if err != nil || len(runs) < watcher.RecentRuns {
+		return runs, err
+	}
+
+	unfinished, err := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Unfinished: true})
+	oldest := runs[len(runs)-1].Created
+	for _, run := range unfinished {
+		if run.Created.Before(oldest) {
+			runs = append(runs, run)
+		}
+	}
+	return runs, err
 }
 
 // Paint builds a snapshot from the sources' readings and the ledger.
 func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
-	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Team: l.Team, Now: now}
+	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Team: l.Team, Memory: l.Memory, Now: now}
 	s.Quiet, s.Asked = actions.Quiet(p.fleet, l.Holds, now), p.asks.Read(l.Runs)
+	state = l.Memory.WithPowerChanges(p.fleet, state, s.Asked, now)
+	s.State = state
+
 	for i, c := range p.fleet.Clusters {
 		s.Clusters = append(s.Clusters, impact.Cluster(p.fleet, c, state, now, &p.clusters[i]))
 	}
@@ -58,12 +85,21 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		s.Problems = append(s.Problems, y.Problems(&s)...)
 		y.Read(&s, func(scope string) { read[scope] = true })
 	}
-	s.Problems = append(s.Problems, impact.TeamProblems(l.Team, now)...)
+	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), l.Memory.AbandonedRuns(l.Runs), l.Own)
 	p.onset.Fill(s.Problems, read, now)
+	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
+
 	impact.Sort(s.Problems)
 	impact.Explain(p.fleet, s.Problems)
 	s.Problems = impact.Fallout(p.fleet, s.Problems, s.Clusters, s.Services)
 	s.Problems = impact.Absent(p.fleet, state, s.Problems, now)
-	acknowledge(s.Problems, l.Acks, now)
+	s.acknowledge()
+	l.Memory.SetBefore(s.Moment())
 	return s
+}
+
+// Moment returns what alerts and the timeline need of the snapshot.
+func (s *Snapshot) Moment() alerts.Moment {
+	return alerts.Moment{Fleet: s.Fleet, State: s.State, Problems: s.Problems, Clusters: s.Clusters, Services: s.Services,
+		Runs: s.Runs, Asked: s.Asked, Holds: s.Holds, Acks: s.Acks, Unread: s.Team.Err != nil, Now: s.Now}
 }

@@ -166,6 +166,9 @@ func (r *Room) Do(id keymap.ID) tea.Cmd {
 
 func (r *Room) Back() bool {
 	left := r.Screen.Back()
+	if !left && len(r.Screen.Strip().Pages) == 0 { // a view with no page of its own lies over the first
+		r.enter(r.screens[0])
+	}
 	r.settled(nil)
 	return left
 }

@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/timeline/watcher"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -34,6 +35,7 @@ type Snapshot struct {
 	Runs     []actions.RunRecord // newest first: this process's runs, then the ledger's
 	Asked    []impact.Asked      // power changes requested by Runs
 	Team     actions.TeamState   // zero without a team
+	Memory   *watcher.Memory     // nil until the timeline has been read
 	Now      time.Time
 
 	Reports []*impact.HostReport // what hosts report over SSH; set only for the Hosts page
@@ -150,11 +152,10 @@ type RunLogs struct{ Run actions.RunRecord }
 // Acknowledge asks the console to acknowledge the problem with this ID.
 type Acknowledge struct{ Problem string }
 
-// Release identifies what to end: the acknowledgement of Problem or, if Problem is empty,
-// the hold on Target.
+// Release identifies what to end: Ack or, if that is nil, Hold.
 type Release struct {
-	Target  fleet.Target
-	Problem string
+	Hold actions.Hold
+	Ack  *actions.Ack
 }
 
 // Releases asks the console to end holds and acknowledgements.

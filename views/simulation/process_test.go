@@ -365,8 +365,8 @@ func (l frailLedger) Hold(ctx context.Context, h actions.Hold) error {
 	return l.write(func() error { return l.Ledger.Hold(ctx, h) }, nil)
 }
 
-func (l frailLedger) Release(ctx context.Context, target string) error {
-	return l.write(func() error { return l.Ledger.Release(ctx, target) }, nil)
+func (l frailLedger) Release(ctx context.Context, h actions.Hold, by string) error {
+	return l.write(func() error { return l.Ledger.Release(ctx, h, by) }, nil)
 }
 
 func (l frailLedger) SetMissedSwitches(ctx context.Context, service string, list []actions.MissedSwitch) error {

@@ -263,3 +263,37 @@ func TestTwoCopiesDoEachJobOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestPowerLossDuringARestartAlerts(t *testing.T) {
+	serving(t, nil, func(s *served) {
+		s.serve("aoi")
+		s.stop()
+		s.happen("cut h2")
+		s.pass(time.Minute)
+		s.serve("aoi")
+		s.expect("wait 1m", "bmc/unasked/h2", "bmc/unasked/h2")
+		s.expect("aoi$ ringside ack h2; wait 20s", "bmc/unasked/h2", "bmc/unasked/h2")
+		if n := s.silenceCount(); n != 1 {
+			t.Errorf("%d silences after the acknowledgement, want 1", n)
+		}
+	})
+}
+
+func TestHangUpReloads(t *testing.T) {
+	serving(t, nil, func(s *served) {
+		reload := func(old, new string) {
+			s.edit(old, new)
+			s.world.mu.Lock()
+			defer s.world.mu.Unlock()
+			s.copies[0].signal(syscall.SIGHUP)
+		}
+		host, _ := os.Hostname()
+		bad := "serve/configuration/" + host
+
+		s.serve("aoi")
+		reload("alertmanagers:", "alertmangers:")
+		s.expect("wait 1m", bad, bad)
+		reload("alertmangers:", "alertmanagers:")
+		s.expect("wait 90s", bad, "")
+	})
+}

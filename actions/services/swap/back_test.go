@@ -221,7 +221,7 @@ var errFull = fmt.Errorf("the disk is full: %w", actions.ErrBrokenLedger)
 
 func (broken) Begin(context.Context, actions.RunRecord) error            { return errFull }
 func (broken) Step(context.Context, string, ...actions.StepRecord) error { return errFull }
-func (broken) Release(context.Context, string) error                     { return errFull }
+func (broken) Release(context.Context, actions.Hold, string) error       { return errFull }
 func (broken) SetMissedSwitches(context.Context, string, []actions.MissedSwitch) error {
 	return errFull
 }

@@ -127,20 +127,19 @@ func find(w services.World, p Params) (out []*traffic.Proxy, err error) {
 	return out, nil
 }
 
-// holdStep puts the old colour's containers on hold for a while. An existing hold on any of
-// them takes precedence and is left unchanged.
+// holdStep puts the old colour's containers on hold for a while. Other holds on them stay
+// as they are.
 func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 	why := fmt.Sprintf("kept for rollback of %s (run %s)", p.Service, p.Run)
 	written := false // a hold expires at once if the clock jumps; used by a single lane, so no race
-	look := func(ctx context.Context) (ours, free []fleet.Target, err error) {
+	look := func(ctx context.Context) (ours []actions.Hold, free []fleet.Target, err error) {
 		all, err := env.Ledger.Holds(ctx)
 		for _, t := range p.Keep {
-			i := slices.IndexFunc(all, func(h actions.Hold) bool { return h.Target.Key() == t.Key() })
-			switch {
-			case i < 0:
+			i := slices.IndexFunc(all, func(h actions.Hold) bool { return h.Target.Key() == t.Key() && h.Purpose == actions.KeptBy(p.Run) })
+			if i < 0 {
 				free = append(free, t)
-			case all[i].Purpose == actions.KeptBy(p.Run):
-				ours = append(ours, t)
+			} else {
+				ours = append(ours, all[i])
 			}
 		}
 		return ours, free, err
@@ -166,9 +165,9 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 		},
 		Undo: func(ctx context.Context, _ actions.Progress) error {
 			ours, _, err := look(ctx)
-			for _, t := range ours {
+			for _, h := range ours {
 				if err == nil {
-					err = env.Ledger.Release(ctx, t.Key())
+					err = env.Ledger.Release(ctx, h, env.Actor.User)
 				}
 			}
 			return err
@@ -203,12 +202,14 @@ func Release(env *actions.Env, s fleet.Service, holds []actions.Hold) actions.St
 			return err == nil && n == 0, err
 		},
 		Do: func(ctx context.Context, _ actions.Progress) error {
-			for _, h := range holds {
-				if err := env.Ledger.Release(ctx, h.Target.Key()); err != nil {
-					return err
+			all, err := env.Ledger.Holds(ctx) // the parameters of earlier releases have no IDs
+			for _, h := range all {
+				planned := slices.ContainsFunc(holds, func(o actions.Hold) bool { return o.Target.Key() == h.Target.Key() && o.Why == h.Why })
+				if planned && err == nil {
+					err = env.Ledger.Release(ctx, h, env.Actor.User)
 				}
 			}
-			return nil
+			return err
 		},
 		Undo: func(ctx context.Context, _ actions.Progress) error {
 			for _, h := range holds {

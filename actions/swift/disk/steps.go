@@ -79,38 +79,36 @@ type hold struct {
 	disk   string
 }
 
-func (h hold) find(ctx context.Context) (ours, other bool, err error) {
+// find returns the hold for this disk, or nil.
+func (h hold) find(ctx context.Context) (*actions.Hold, error) {
 	all, err := h.env.Ledger.Holds(ctx)
 	for _, x := range all {
-		if x.Account == "" && x.Target.Key() == h.target.Key() && (x.Until.IsZero() || x.Until.After(h.env.Now())) {
-			ours = x.Purpose == actions.Replacing(h.disk)
-			return ours, !ours, err
+		forDisk := x.Target.Key() == h.target.Key() && x.Purpose == actions.Replacing(h.disk)
+		if forDisk && x.Account == "" && x.Stands(h.env.Now()) {
+			return &x, err
 		}
 	}
-	return false, false, err
+	return nil, err
 }
 
 func (h hold) gone(ctx context.Context) (bool, error) {
-	ours, _, err := h.find(ctx)
-	return !ours, err
+	ours, err := h.find(ctx)
+	return ours == nil, err
 }
 
-func (h hold) set(ctx context.Context, progress actions.Progress) error {
-	ours, other, err := h.find(ctx)
-	if other {
-		progress.Log("it is already on hold")
-	}
-	if err != nil || ours || other {
+func (h hold) set(ctx context.Context, _ actions.Progress) error {
+	if ours, err := h.find(ctx); err != nil || ours != nil {
 		return err
 	}
 	return h.env.Ledger.Hold(ctx, actions.Hold{Target: h.target, By: h.env.Actor.User, Why: "replacing disk " + h.disk, Purpose: actions.Replacing(h.disk), Since: h.env.Now()})
 }
 
 func (h hold) release(ctx context.Context, _ actions.Progress) error {
-	if gone, err := h.gone(ctx); gone || err != nil {
+	ours, err := h.find(ctx)
+	if ours == nil || err != nil {
 		return err
 	}
-	return h.env.Ledger.Release(ctx, h.target.Key())
+	return h.env.Ledger.Release(ctx, *ours, h.env.Actor.User)
 }
 
 // lamp is the light on the disk's slot.

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -43,6 +45,8 @@ type DB struct {
 
 	mu   sync.Mutex
 	away error // nil while the database answers
+
+	witness witness
 }
 
 // New returns the database of a fleet that has a team. It connects on first use.
@@ -89,10 +93,19 @@ func (d *DB) open(ctx context.Context) (*pgxpool.Pool, error) {
 	c.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec // PgBouncer loses prepared statements
 	c.ConnConfig.ConnectTimeout, c.ConnConfig.MaxProtocolMessageBodyLen = team.Timeout, maxAnswer
 	c.ConnConfig.RuntimeParams["application_name"] = "ringside"
+	if c.ConnConfig.ValidateConnect == nil && namesSeveralServers(c.ConnConfig) {
+		c.ConnConfig.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	}
 	c.MaxConns = 4
 	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // Call retries instead
 	d.pool, err = pgxpool.NewWithConfig(d.life, c)
 	return d.pool, err
+}
+
+// namesSeveralServers reports whether there may be a primary to look for. That costs a round trip.
+func namesSeveralServers(c *pgx.ConnConfig) bool {
+	mayHaveAddresses := net.ParseIP(c.Host) == nil && !strings.HasPrefix(c.Host, "/")
+	return mayHaveAddresses || slices.ContainsFunc(c.Fallbacks, func(o *pgconn.FallbackConfig) bool { return o.Host != c.Host || o.Port != c.Port })
 }
 
 // dropClientSettings removes settings of psql that pgx would send to the server, which refuses them.
@@ -156,9 +169,11 @@ func (d *DB) ask(ctx context.Context, limit time.Duration, function string, in [
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	query := fmt.Sprintf("SELECT ringside.%s(ringside.expect(%d, $1::jsonb))", function, Version)
+
+	var heard []byte
+	query := fmt.Sprintf("SELECT heard, ringside.%s($1::jsonb) FROM ringside.attend(ringside.expect(%d, $2::jsonb)) heard", function, Version)
 	for range 2 { // the connections in the pool may be from before a restart
-		err = pool.QueryRow(limited, query, string(in)).Scan(&out)
+		err = pool.QueryRow(limited, query, string(in), d.witness.greeting(d.fleet, function)).Scan(&heard, &out)
 		if err == nil || answered(err) || limited.Err() != nil || errors.As(err, new(*pgconn.ConnectError)) {
 			break
 		}
@@ -168,14 +183,22 @@ func (d *DB) ask(ctx context.Context, limit time.Duration, function string, in [
 		pool.Reset()
 		err = fmt.Errorf("no answer within %s", human.Span(limit))
 	}
+	if err == nil {
+		err = d.witness.hear(heard)
+	}
 	return out, err
 }
 
-// answered reports whether an error is the database's answer to a statement, and not about the
-// connection (class 08) or a shutdown (57).
+// answered reports whether an error is the answer of a working database to a statement. One that
+// refuses writes counts as gone.
 func answered(err error) bool {
 	var e *pgconn.PgError
-	return errors.As(err, &e) && !errors.As(err, new(*pgconn.ConnectError)) && !strings.HasPrefix(e.Code, "08") && !strings.HasPrefix(e.Code, "57")
+	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) {
+		return false
+	}
+
+	const connection, readOnly, noResources, shutdown, inputOutput = "08", "25006", "53", "57", "58"
+	return !slices.ContainsFunc([]string{connection, readOnly, noResources, shutdown, inputOutput}, func(class string) bool { return strings.HasPrefix(e.Code, class) })
 }
 
 // lost remembers that the database does not answer, and returns the first reason.
@@ -208,7 +231,11 @@ const denied = "42501"
 func explainRefusal(e *pgconn.PgError) error {
 	err := fmt.Errorf("%w: %s", actions.ErrNoTeam, sanitize.Line(e.Message))
 	switch e.Code {
-	case "3F000", "42883":
+	case "RS001":
+		return otherFleetError{advice.Errorf("%w; give this fleet a database of its own, or if it is the same fleet, run %s as the database's owner", err, adoptFleet())}
+	case "42883":
+		return advice.Errorf("%w: its schema is older than this ringside's; run %s as its owner", actions.ErrNoTeam, advice.Command("team init"))
+	case "3F000":
 		return advice.Errorf("%w; run %s", err, advice.Command("team init"))
 	case denied:
 		return advice.Errorf("%w; %s prints the grants that your role needs", err, advice.Command("team init"))

@@ -13,7 +13,7 @@ import (
 
 // Version is the schema that this program uses. N.sql leads to version N from the one before; never
 // edit one that is released.
-const Version = 1
+const Version = 2
 
 //go:embed *.sql
 var migrations embed.FS

@@ -6,6 +6,8 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
+	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -102,4 +104,17 @@ func (d *Database) Must(sql string, results ...any) {
 	if err := d.Exec("postgres", sql, results...); err != nil {
 		d.t.Fatal(err)
 	}
+}
+
+// psqlOnly matches the lines of a dump that are no SQL.
+var psqlOnly = regexp.MustCompile(`(?m)^\\.*\n`)
+
+// Dump runs pg_dump, and returns a function that restores what it wrote.
+func (d *Database) Dump() (restore func()) {
+	d.t.Helper()
+	script, err := exec.Command("pg_dump", "--inserts", d.URL("postgres", d.Direct)).Output()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return func() { d.Must("DROP SCHEMA ringside CASCADE;" + psqlOnly.ReplaceAllString(string(script), "")) }
 }

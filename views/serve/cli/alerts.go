@@ -70,17 +70,17 @@ func (s *server) newAlerter(ctx context.Context, a *cli.App, workers *safe.Group
 	return x
 }
 
-func (x *alerter) update(s *screen.Snapshot, unread bool) {
+func (x *alerter) update(m alerts.Moment) {
 	if len(x.wake) == 0 {
 		return
 	}
-	m := alerts.Moment{Fleet: s.Fleet, State: s.State, Problems: s.Problems, Clusters: s.Clusters, Runs: s.Runs, Asked: s.Asked, Holds: s.Holds, Acks: s.Acks, Unread: unread, Now: s.Now}
-	ended, news := x.tracker.Update(m)
+	quiet := x.planner.Silences(m)
+	ended, news := x.tracker.Update(m, quiet)
 	if news {
 		x.saved(records.Save(x.file, &x.tracker))
 	}
 	for in, at := range x.ended {
-		if s.Now.Sub(at) > resolving {
+		if m.Now.Sub(at) > resolving {
 			delete(x.ended, in)
 		} else {
 			ended = append(ended, in)
@@ -88,11 +88,11 @@ func (x *alerter) update(s *screen.Snapshot, unread bool) {
 	}
 	for _, in := range ended {
 		if x.ended[in].IsZero() {
-			x.ended[in] = s.Now
+			x.ended[in] = m.Now
 		}
 	}
 	slices.SortFunc(ended, func(a, b *alerts.Incident) int { return a.Since.Compare(b.Since) })
-	x.batch.Store(&alerts.Batch{Alerts: x.tracker.Alerts(ended, s.Now), Quiet: x.planner.Silences(m), Keep: unread})
+	x.batch.Store(&alerts.Batch{Alerts: x.tracker.Alerts(ended, m.Now), Quiet: x.tracker.Silences(m, quiet), Keep: m.Unread})
 	for _, wake := range x.wake {
 		select {
 		case wake <- struct{}{}:

@@ -62,7 +62,12 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
 	put(desc("snapshot_age_seconds", "Time since Ringside last looked at its readings."), now.Sub(s.Now).Seconds())
-	put(desc("holds", "Targets on hold."), float64(len(s.Holds)))
+
+	held := map[string]bool{}
+	for _, h := range s.Holds {
+		held[h.Target.Key()] = true
+	}
+	put(desc("holds", "Targets on hold."), float64(len(held)))
 
 	up, age := desc("source_up", "Whether the source's last poll succeeded.", "source"), desc("source_age_seconds", "Age of the source's last good reading.", "source")
 	for e := range s.State.All() {

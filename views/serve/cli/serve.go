@@ -14,9 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/actions/team"
+	"ringside/actions/timeline/watcher"
 	"ringside/backends/base/network"
-	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/watch"
@@ -36,18 +37,20 @@ func Command(a *cli.App) *cobra.Command {
 		Long: `Watch the fleet until stopped, and do what needs no person: run the syncs that have a
 schedule, reap sandboxes, switch proxies that missed a swap, and retire the old colour
 of services with auto_retire. With --read-only, it does none of these.
---dry-run lists the jobs and exits.
+--dry-run lists the jobs and exits. SIGHUP reloads the configuration.
 
 Problems go to the configured Alertmanagers. /metrics has the last readings for
 Prometheus, and /healthz answers while Ringside works. Nothing can be changed over HTTP.`,
 		Example: "  ringside serve\n  ringside serve --listen 10.0.0.5:9793 --read-only"}
 	listen := c.Flags().String("listen", "127.0.0.1:9793", "serve /metrics and /healthz on this `ADDRESS`")
 	_ = c.RegisterFlagCompletionFunc("listen", cobra.NoFileCompletions)
+	c.PreRun = func(*cobra.Command, []string) { a.Reloads = make(chan struct{}, 1) }
 	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
 		if a.Flags.Override != "" {
 			return cli.Usagef("serve overrides no block: nobody would see what it overrides")
 		}
 		a.InventoryWait = cli.WaitIfMissing
+		lasting := len(a.Closers) // closers that outlive a fleet, such as the log's
 		if _, err := a.Load(); err != nil {
 			return err
 		}
@@ -58,23 +61,26 @@ Prometheus, and /healthz answers while Ringside works. Nothing can be changed ov
 		if err != nil {
 			return cli.Usagef("cannot listen: %w; choose another address with --listen", err)
 		}
-		return serve(ctx, a, ln)
+		return serve(ctx, a, ln, lasting)
 	})
 	return c
 }
 
-// server is the state that outlives a change of the inventory.
+// server is the state that outlives a change of the inventory or the configuration.
 type server struct {
 	snap    atomic.Pointer[screen.Snapshot] // nil before the first round
 	metrics *metrics
 	log     *cli.App
+
+	next     *cli.App         // with the reloaded configuration, until it takes over
+	problems []impact.Problem // of the last reload
 }
 
 func (s *server) say(format string, args ...any) {
 	s.log.Complain("%s", sanitize.Line(fmt.Sprintf(format, args...)))
 }
 
-func serve(ctx context.Context, a *cli.App, ln net.Listener) error {
+func serve(ctx context.Context, a *cli.App, ln net.Listener, lasting int) error {
 	s := &server{log: a}
 	s.metrics = newMetrics(a.Release(), s.snap.Load)
 	mux := http.NewServeMux()
@@ -84,19 +90,44 @@ func serve(ctx context.Context, a *cli.App, ln net.Listener) error {
 	defer web.Close()
 	safe.Go("http", func() { _ = web.Serve(ln) }) // it returns after Close
 	s.say("serving /metrics and /healthz on %s", ln.Addr())
-	for now := a; ; {
-		reload, err := s.watch(ctx, now)
-		if now != a {
-			err = errors.Join(err, now.Close())
+	for now := a; ; lasting = 0 {
+		again := s.watch(ctx, now)
+		err := now.CloseFrom(lasting)
+		if !again {
+			return errors.Join(err, s.dropNext())
+		} else if err != nil {
+			s.say("%v", err)
 		}
-		if !reload || err != nil {
-			return err
+
+		if s.next != nil {
+			s.say("reloaded the configuration")
+			now, s.next = s.next, nil
+			continue
 		}
 		s.say("the inventory has changed; loading its hosts")
 		if now, err = now.WithNewHosts(); err != nil {
 			return err
 		}
 	}
+}
+
+// reload reads the configuration again. If it is bad, the old one stays, and that is a problem.
+func (s *server) reload(a *cli.App) {
+	_ = s.dropNext() // it has not connected to anything
+
+	var err error
+	s.problems = nil
+	if s.next, err = a.Reloaded(); err != nil {
+		s.say("cannot reload, so the old configuration stays: %v", err)
+		s.problems = append(s.problems, impact.BadConfiguration(a.Fleet, a.LatestEnv.Actor.Host, err, time.Now()))
+	}
+}
+
+func (s *server) dropNext() error {
+	if s.next == nil {
+		return nil
+	}
+	return s.next.Close()
 }
 
 // health fails if the rounds have stopped. It says nothing about the fleet.
@@ -108,8 +139,8 @@ func (s *server) health(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, "ok")
 }
 
-// watch works on one fleet, until ctx is done or its inventory has other hosts.
-func (s *server) watch(ctx context.Context, a *cli.App) (reload bool, err error) {
+// watch works on one fleet, until ctx is done or there is a newer one. A job in progress ends first.
+func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 	store, systems := watch.NewStore(), a.Systems()
 	env := a.Env(a.Fleet, store.State, "serve")
 	var workers safe.Group
@@ -129,33 +160,54 @@ func (s *server) watch(ctx context.Context, a *cli.App) (reload bool, err error)
 	}
 	alerter := s.newAlerter(ctx, a, &workers)
 	painter, failing := screen.NewPainter(a.Fleet, systems), s.streak("the ledger")
+	w, recording := watcher.New(a.Timeline(), env.Ledger, watcher.Serve), s.streak("the timeline")
+	defer func() { w.Stop(time.Now()) }()
+
 	var known screen.Ledger
 	for pause := time.Second; ; pause = min(2*pause, round) {
-		err := read(ctx, a, &known)
+		state := store.State() // before the ledger, which then has every run that shows in it
+		err := read(ctx, a, w, &known)
 		if ctx.Err() != nil {
-			return false, nil
+			return false
 		}
 		failing(err)
-		snap := painter.Paint(store.State(), known, time.Now())
+
+		known.Own = s.problems
+		snap := painter.Paint(state, known, time.Now())
 		s.snap.Store(&snap)
-		alerter.update(&snap, err != nil)
-		if a.NewerHosts.Load() != nil && busy.Load() == 0 {
-			return true, nil
+		moment := snap.Moment()
+		moment.Unread = err != nil
+		alerter.update(moment)
+
+		limited, stop := context.WithTimeout(context.WithoutCancel(ctx), ledgerLimit)
+		recording(w.Observe(limited, moment))
+		stop()
+
+		if outdated := s.next != nil || a.NewerHosts.Load() != nil; outdated && busy.Load() == 0 {
+			return true
 		}
-		retry.Rest(ctx, pause, nil)
+		select {
+		case <-ctx.Done():
+		case <-s.log.Reloads:
+			s.reload(a)
+		case <-time.After(pause):
+		}
 	}
 }
 
 // read updates what is known from the ledger. A part that cannot be read stays as it was.
-func read(ctx context.Context, a *cli.App, known *screen.Ledger) error {
+func read(ctx context.Context, a *cli.App, w *watcher.Watcher, known *screen.Ledger) error {
 	ctx, cancel := context.WithTimeout(actions.OneReading(ctx), ledgerLimit)
 	defer cancel()
 	l := a.Ledger()
 	known.Team = a.TeamState(ctx)
 	runs := func(ctx context.Context) ([]actions.RunRecord, error) {
-		return l.Runs(ctx, actions.RunQuery{Limit: 100})
+		return screen.ReadRuns(ctx, l)
 	}
-	return errors.Join(known.Team.Err, update(ctx, &known.Runs, runs), update(ctx, &known.Holds, l.Holds), update(ctx, &known.Acks, l.Acks), update(ctx, &known.Missed, l.MissedSwitches))
+
+	var forgotten error
+	known.Memory, forgotten = w.Recall(ctx, time.Now())
+	return errors.Join(known.Team.Err, forgotten, update(ctx, &known.Runs, runs), update(ctx, &known.Holds, l.Holds), update(ctx, &known.Acks, l.Acks), update(ctx, &known.Missed, l.MissedSwitches))
 }
 
 func update[T any](ctx context.Context, into *T, read func(context.Context) (T, error)) error {

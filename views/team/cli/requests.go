@@ -85,5 +85,10 @@ func start(ctx context.Context, a *cli.App, q actions.Request) error {
 	if err != nil {
 		return err
 	}
-	return a.CarryOut(ctx, env, cli.Job{Plan: plan, Was: plan.Recorded})
+
+	job := cli.Job{Plan: plan, Was: plan.Recorded}
+	if q.Undoes {
+		job.Run, job.Undo = q.Run.ID, true
+	}
+	return a.CarryOut(ctx, env, job)
 }

@@ -47,12 +47,15 @@ a role that nobody works with: it owns the tables, and can change them.
 
 Then print the SQL that lets ROLE use the schema. Nothing is granted until you run it.`}
 	unattended := c.Flags().Bool("unattended", false, "print the grants for a role that cannot approve")
+	adopt := c.Flags().Bool("adopt", false, "make this configuration's fleet the database's own, after it was renamed or renumbered")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		l, err := changing(a, "create or migrate the schema")
-		if err != nil {
+		if _, err := changing(a, "create or migrate the schema"); err != nil {
 			return err
 		}
-		switch was, err := l.DB.Init(ctx); {
+
+		db := database.New(a.Fleet) // the owner is no bastion
+		defer db.Close()
+		switch was, err := db.Init(ctx); {
 		case err != nil:
 			return err
 		case was == 0:
@@ -62,6 +65,16 @@ Then print the SQL that lets ROLE use the schema. Nothing is granted until you r
 		default:
 			a.Complain("schema %d is current", was)
 		}
+
+		if *adopt {
+			if err := db.ForgetFleet(ctx); err != nil {
+				return err
+			}
+		}
+		if err := db.Ping(ctx); err != nil {
+			return err
+		}
+
 		a.Printf("-- Give each person a role of their own: createuser --pwprompt ROLE\n%s\n", database.Grants(append(args, "ROLE")[0], !*unattended))
 		return nil
 	})

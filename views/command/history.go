@@ -1,0 +1,180 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions/timeline"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+	"ringside/views/cli"
+	"ringside/views/kit"
+)
+
+// eventRow is one entry of the timeline.
+type eventRow struct {
+	ID       string     `json:"id"`
+	At       time.Time  `json:"at"`
+	Kind     string     `json:"kind"`
+	Verb     string     `json:"verb"`
+	Subject  string     `json:"subject"`
+	Targets  []string   `json:"targets"`
+	Text     string     `json:"text"`
+	Severity string     `json:"severity"`
+	By       string     `json:"by"`
+	Reason   string     `json:"reason"`
+	Run      string     `json:"run"`
+	Problem  string     `json:"problem"`
+	Before   string     `json:"before"`
+	Since    *time.Time `json:"since"` // the start of a gap or a problem; null: unknown
+	Count    int        `json:"count"` // of the events that are folded into it
+	Last     time.Time  `json:"last"`
+}
+
+func historyCommand(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "history [TARGET...]", Short: "Show what happened: problems, runs, holds and outside changes", ValidArgsFunction: a.CompleteHoldable,
+		Long: `Show the timeline, oldest first: problems, runs, holds, acknowledgements, approvals,
+changes that Ringside did not make, and the times when nobody was watching.
+
+TARGET is a name, a range of hosts, or KIND:NAME such as rack:r3 or service:web. A host's
+history includes its units, engines and containers. Times are local: 12h (ago), 03:12
+or 2026-03-01T03:12. If the answer is partial, stderr says why.`,
+		Example: "  ringside history\n  ringside history sw017 --since 2d\n  ringside history --around 03:12 --output json"}
+	since := c.Flags().String("since", "", "start at this `TIME` (default 12h)")
+	until := c.Flags().String("until", "", "end at this `TIME`")
+	around := c.Flags().String("around", "", "show the 30 minutes before and after this `TIME`")
+	limit := c.Flags().Int("limit", 200, "list only this many of the newest matches (0 for all)")
+	for _, name := range []string{"since", "until", "around", "limit"} {
+		_ = c.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
+	}
+
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		q, err := parseRange(*since, *until, *around, time.Now())
+		if err != nil {
+			return cli.Usagef("%w", err)
+		}
+		if q.Limit = *limit; q.Limit < 0 {
+			return cli.Usagef("--limit must not be negative")
+		}
+		if q.Subjects, err = findSubjects(a, args); err != nil {
+			return err
+		}
+
+		answer, err := readTimeline(ctx, a, q)
+		if err != nil {
+			return err
+		}
+		for _, why := range answer.Partial {
+			a.Complain("this answer is partial: %s", why)
+		}
+		if len(args) > 0 && !slices.ContainsFunc(answer.Entries, func(e timeline.Entry) bool { return len(e.Targets) > 0 }) {
+			a.Complain("no event in this period names %s; check the name, or widen --since", sanitize.Line(strings.Join(args, " or ")))
+		}
+		return printEntries(a, answer.Entries)
+	})
+	return c
+}
+
+func readTimeline(ctx context.Context, a *cli.App, q timeline.Query) (timeline.Answer, error) {
+	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	defer cancel()
+
+	team := a.TeamState(ctx) // it also uploads the journal
+	if !a.Flags.ReadOnly {
+		_ = a.Timeline().Record(ctx) // the holds that have expired; a later call can add them
+	}
+
+	answer, err := timeline.Read(ctx, a.Timeline(), q, time.Now())
+	if r := team.Restore; r != nil && len(r.Missing) > 0 {
+		answer.Partial = append(answer.Partial, "the team's database went back in time; "+r.Lacks())
+	}
+	return answer, err
+}
+
+func parseRange(since, until, around string, now time.Time) (q timeline.Query, err error) {
+	const window = 30 * time.Minute
+	if around != "" {
+		if since != "" || until != "" {
+			return q, errors.New("--around cannot be combined with --since or --until")
+		}
+		middle, err := timeline.ParseTime(around, now)
+		return timeline.Query{Since: middle.Add(-window), Until: middle.Add(window)}, err
+	}
+
+	if until != "" {
+		if q.Until, err = timeline.ParseTime(until, now); err != nil {
+			return q, err
+		}
+	}
+	end := cmp.Or(q.Until, now)
+	if q.Since = end.Add(-shift); since != "" {
+		q.Since, err = timeline.ParseTime(since, now)
+	}
+	if err == nil && q.Since.After(end) {
+		err = errors.New("--since is after --until")
+	}
+	return q, err
+}
+
+// findSubjects returns the timeline's subjects for names, or nil without any. It asks no system,
+// since the targets may be down or gone.
+func findSubjects(a *cli.App, names []string) (subjects []string, err error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	f, err := a.Load()
+	if err != nil {
+		return nil, err
+	}
+
+	kinds := []string{fleet.KindRack, fleet.KindSite, fleet.KindUnit, fleet.KindProxy, fleet.KindRun}
+	for _, s := range a.Systems() {
+		kinds = append(kinds, s.Kinds...)
+	}
+	for _, name := range names {
+		subjects = append(subjects, name)
+		for _, kind := range kinds {
+			subjects = append(subjects, kind+":"+name)
+		}
+
+		hosts, _, _ := cli.FindHosts(f, []string{strings.TrimPrefix(name, "host:")}) // it may be no host
+		for host, chosen := range hosts {
+			if chosen {
+				subjects = append(subjects, fleet.KindHost+":"+host)
+			}
+		}
+	}
+	return timeline.Around(f, subjects), nil
+}
+
+func printEntries(a *cli.App, entries []timeline.Entry) error {
+	if a.Flags.Output == "table" {
+		now := time.Now()
+		styles := map[string]kit.Style{"critical": cli.BadStyle, "warning": cli.WarnStyle, "cleared": cli.GoodStyle}
+		return cli.Emit(a, entries, []cli.Column[timeline.Entry]{
+			{Title: "TIME", Cell: cli.TextCell(func(e timeline.Entry) string { return timeline.Clock(e.At, now) })},
+			{Title: "KIND", Cell: func(e timeline.Entry) cli.Cell { return cli.Cell{Text: e.Label(), Style: styles[e.Label()]} }},
+			{Title: "TARGET", Flex: true, Cell: cli.TextCell(func(e timeline.Entry) string { return timeline.Names(e.Targets) })},
+			{Title: "WHAT", Flex: true, Cell: cli.TextCell(timeline.Entry.Says)},
+			{Title: "WHO", Cell: cli.TextCell(func(e timeline.Entry) string { return e.By })},
+			{Title: "RUN", Drop: 1, Cell: cli.TextCell(func(e timeline.Entry) string { return e.Run })},
+		})
+	}
+
+	var rows []eventRow
+	for _, e := range entries {
+		r := eventRow{ID: e.ID, At: e.At, Kind: string(e.Kind), Verb: e.Verb, Subject: timeline.Names(e.Targets), Targets: []string{}, Text: e.Text, Severity: e.Severity,
+			By: e.By, Reason: e.Reason, Run: e.Run, Problem: e.Problem, Before: e.Before, Since: timeOrNil(e.Since), Count: e.Count, Last: e.Last}
+		for _, t := range e.Targets {
+			r.Targets = append(r.Targets, timeline.Subject(t))
+		}
+		rows = append(rows, r)
+	}
+	return cli.Emit(a, rows, nil)
+}

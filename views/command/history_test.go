@@ -1,0 +1,60 @@
+package command
+
+import (
+	"strings"
+	"testing"
+
+	"ringside/backends/fleet"
+	"ringside/views/cli"
+)
+
+// expectLine runs a command line, and checks its exit code and that it says the phrases in order.
+func (b *bench) expectLine(t *testing.T, code int, line string, phrases ...string) result {
+	t.Helper()
+	r := b.run(t, strings.Fields(line)...)
+	rest, found := r.out+r.err, true
+	for i := 0; i < len(phrases) && found; i++ {
+		_, rest, found = strings.Cut(rest, phrases[i])
+	}
+	if r.code != code || !found {
+		t.Fatalf("%s: code %d, want %d with %q\n%s%s", line, r.code, code, phrases, r.out, r.err)
+	}
+	return r
+}
+
+func TestHoldsBelongToPeople(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.change = func(f *fleet.Fleet) { f.Hosts = []fleet.Host{{Name: "h1", Site: "tokyo", Rack: "r3"}} }
+	b.expectLine(t, cli.ExitUsage, "hold add r3 --reason freeze", "rack:r3")
+	b.expectLine(t, cli.ExitDone, "hold add h1 --as aoi --reason RAID", "also silences")
+	b.expectLine(t, cli.ExitDone, "hold add h1 --as aoi --reason RAID --for 2d", "renews your hold")
+	b.expectLine(t, cli.ExitDone, "hold add h1 --as ren --reason look --loud", "already on hold by", "aoi", "RAID", "silences no alerts")
+
+	b.expectLine(t, cli.ExitUsage, "hold release h1 --as mika", "RAID", "look", "--everyone")
+	b.expectLine(t, cli.ExitDone, "hold release h1 --as ren", "released 1 hold", "still on hold", "RAID")
+	b.expectLine(t, cli.ExitDone, "hold release h1 --as mika", "released 1 hold", "RAID")
+	b.expectLine(t, cli.ExitDone, "history rack:r3", "until released", "on hold for", "look", "released", "released", "RAID", "mika")
+}
+
+func TestHistoryKeepsEachPersonAndReason(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.expectLine(t, cli.ExitDone, "containers stop dev/db dev/web --yes --as aoi --reason noisy")
+	id := decode(t, b.run(t, "runs", "list", "-o", "json").out)[0]["id"].(string)
+	b.expectLine(t, cli.ExitDone, "runs rollback --yes --as ren --reason needed "+id)
+	for _, name := range []string{"n01", "n02"} {
+		b.expectLine(t, cli.ExitDone, "containers pause --yes many/"+name)
+	}
+
+	b.expectLine(t, cli.ExitDone, "history db --around 1s", "noisy", "aoi", "roll back", "needed", "ren", "nobody has been watching")
+	b.expectLine(t, cli.ExitDone, "history engine:dev --limit 1 -o json", "rolled back", "partial", "3 earlier events")
+	b.expectLine(t, cli.ExitDone, "history nothing", "no event in this period names nothing")
+	b.expectLine(t, cli.ExitUsage, "history --around noon", "not a time")
+	b.expectLine(t, cli.ExitDone, "handover", "aoi", "dev/db", "**done**", "noisy", "ren", "**rolled back**", "needed")
+
+	for _, filter := range []string{"--target db", "--filter target:dev/db", "--filter dev/db --since 1h"} {
+		b.expectLine(t, cli.ExitDone, "runs list --limit 1 "+filter, id)
+	}
+	b.expectLine(t, cli.ExitDone, "runs list --limit 1", "n02", "partial")
+}

@@ -1,0 +1,81 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/team/database"
+	"ringside/actions/timeline"
+	"ringside/backends/fleet"
+	"ringside/views/cli"
+)
+
+// readHoldsAndRole returns the standing holds, and the caller's role in the team, if it has one.
+func readHoldsAndRole(ctx context.Context, a *cli.App) ([]actions.Hold, string, error) {
+	ctx, cancel := a.WithReadLimit(actions.OneReading(ctx), cli.ReadLimit)
+	defer cancel()
+
+	team := a.TeamState(ctx)
+	if database.IsOtherFleet(team.Err) {
+		return nil, "", team.Err
+	}
+	holds, err := a.Ledger().Holds(ctx)
+	return holds, team.Role, err
+}
+
+// describeNewHolds says which holds were there before, and what the new ones do to alerts.
+func describeNewHolds(a *cli.App, env *actions.Env, added, standing []actions.Hold) {
+	var lines []string
+	targets := map[string][]fleet.Target{}
+	for _, old := range standing {
+		end := "until released"
+		if !old.Until.IsZero() {
+			end = "until " + cli.Stamp(&old.Until)
+		}
+
+		var line string
+		switch {
+		case slices.ContainsFunc(added, func(h actions.Hold) bool { return h.ID == old.Key() }):
+			line = "this renews your hold, which lasted " + end
+		case slices.ContainsFunc(added, func(h actions.Hold) bool { return old.Concerns(env, h.Target) || h.Concerns(env, old.Target) }):
+			line = fmt.Sprintf("already on hold by %s %s: %s; that hold stays", old.By, end, old.Why)
+		default:
+			continue
+		}
+
+		if targets[line] == nil {
+			lines = append(lines, line)
+		}
+		targets[line] = append(targets[line], old.Target)
+	}
+	for _, line := range lines {
+		a.Complain("%s: %s", timeline.Names(targets[line]), line)
+	}
+
+	if slices.ContainsFunc(added, func(h actions.Hold) bool { return h.Loud }) {
+		a.Complain("this hold silences no alerts")
+	} else {
+		a.Complain("this hold also silences its target's alerts; to keep them, add --loud")
+	}
+}
+
+// suggestPlace replaces the error for an unknown target, if that is a rack or site without its prefix.
+func suggestPlace(f *fleet.Fleet, args []string, err error) error {
+	if f == nil || cli.CodeOf(err) != cli.ExitUsage {
+		return err
+	}
+
+	for _, arg := range args {
+		if known, _ := inFleet(f, arg); len(known) > 0 {
+			continue
+		}
+		for _, kind := range []string{fleet.KindRack, fleet.KindSite} {
+			if slices.ContainsFunc(f.Hosts, func(h fleet.Host) bool { return arg != "" && slices.Contains(cli.HostSelectors[kind](h), arg) }) {
+				return cli.Usagef("%q is a %s; write %[2]s:%[1]s", arg, kind)
+			}
+		}
+	}
+	return err
+}

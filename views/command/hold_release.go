@@ -1,0 +1,153 @@
+package command
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/ledger"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/watch"
+	"ringside/views/cli"
+)
+
+func holdRelease(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "release TARGET...", Short: "Release holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.CompleteHolds,
+		Long: `Release your own holds on each TARGET, and name those that remain. A target's only
+hold is released whoever placed it. To release one of several, give its id from
+ringside hold list --output json.`}
+	everyones := c.Flags().Bool("everyone", false, "also release other people's holds on the targets")
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		all, role, err := readHoldsAndRole(ctx, a)
+		if err != nil {
+			return err
+		}
+
+		user := ledger.SelfAs("command", a.Flags.As).User
+		var list []actions.Hold
+		for _, arg := range args {
+			found, err := findHolds(ctx, a, all, arg)
+			if err == nil && len(found) > 1 && !*everyones {
+				found, err = keepOwnHolds(found, arg, user, role)
+			}
+			if err != nil {
+				return err
+			}
+			list = append(list, found...)
+		}
+
+		err = changeHolds(ctx, a, list, "released", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h, user) })
+		if err == nil && len(all) > len(list) {
+			warnIfStillHeld(ctx, a, list)
+		}
+		return err
+	})
+	return c
+}
+
+// findHolds returns the holds that this account can release on the one target that arg names.
+func findHolds(ctx context.Context, a *cli.App, all []actions.Hold, arg string) ([]actions.Hold, error) {
+	found, others := named(all, arg)
+	if len(found) == 0 && others == "" {
+		found, others = holdsOn(ctx, a, all, arg)
+	}
+
+	targets := map[string]string{}
+	for _, h := range found {
+		targets[h.Target.Key()] = h.Target.String()
+	}
+	switch {
+	case len(found) == 0 && others != "":
+		return nil, cli.Usagef("the hold on %q belongs to %s, and only that account can release it; to bypass it, add --override WHY to the blocked command", arg, others)
+	case len(found) == 0:
+		return nil, cli.Usagef("there is no hold on %q; see %s", arg, advice.Command("hold list"))
+	case len(targets) > 1:
+		return nil, cli.Usagef("%q is ambiguous: %s", arg, strings.Join(slices.Sorted(maps.Values(targets)), ", "))
+	}
+	return found, nil
+}
+
+// keepOwnHolds returns the caller's among several holds on one target. Those that the caller's runs
+// have placed count only if there are no others.
+func keepOwnHolds(holds []actions.Hold, arg, user, role string) ([]actions.Hold, error) {
+	var own, ofRuns []actions.Hold
+	var rest []string
+	for _, h := range holds {
+		switch {
+		case h.Posted || !h.BelongsTo(user, role):
+			rest = append(rest, h.By+": "+h.Why)
+		case h.Purpose != "":
+			ofRuns = append(ofRuns, h)
+		default:
+			own = append(own, h)
+		}
+	}
+
+	if own == nil {
+		own = ofRuns
+	}
+	if own == nil {
+		return nil, cli.Usagef("nothing was released: none of the holds on %q is yours (%s); to release them all, add --everyone", arg, strings.Join(rest, "; "))
+	}
+	return own, nil
+}
+
+// warnIfStillHeld names the holds that other people have on the targets of the released ones.
+func warnIfStillHeld(ctx context.Context, a *cli.App, released []actions.Hold) {
+	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	defer cancel()
+	left, err := a.Ledger().Holds(ctx)
+	if err != nil {
+		a.Complain("could not check for other holds: %v", err)
+	}
+	for _, h := range left {
+		if slices.ContainsFunc(released, func(r actions.Hold) bool {
+			return h.Keys.Meet(r.Keys) || h.Account == "" && h.Target.Key() == r.Target.Key()
+		}) {
+			a.Complain("%s is still on hold by %s: %s", h.Target, h.By, h.Why)
+		}
+	}
+}
+
+// named finds holds by the name their creator used. It returns our own holds and, if
+// another account has a matching hold, its owner.
+func named(all []actions.Hold, name string) (ours []actions.Hold, others string) {
+	for _, h := range all {
+		byName := name == h.Target.String() || name == h.Target.Name
+		byKey := h.Account == "" && (name == h.Target.Key() || name == h.Key())
+		switch {
+		case !byName && !byKey:
+		case h.Account != "":
+			others = h.By
+		default:
+			ours = append(ours, h)
+		}
+	}
+	return ours, others
+}
+
+// holdsOn is like named, but resolves the name using this configuration.
+func holdsOn(ctx context.Context, a *cli.App, all []actions.Hold, name string) (ours []actions.Hold, others string) {
+	if len(all) == 0 {
+		return nil, ""
+	}
+	targets, err := holdTargets(ctx, a, []string{name})
+	if err != nil {
+		return nil, "" // the caller reports that there is no such hold
+	}
+	keys := actions.KeysOf(a.Env(a.Fleet, func() *watch.State { return &watch.State{} }, "command"), targets...)
+	for _, h := range all {
+		if !h.Keys.Meet(keys) {
+			continue
+		} else if h.Account != "" {
+			others = h.By
+		} else {
+			ours = append(ours, h)
+		}
+	}
+	return ours, others
+}
