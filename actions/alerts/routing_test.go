@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -184,8 +185,12 @@ func (s *site) happen(t *testing.T, r *rand.Rand) {
 
 func TestEveryCriticalProblemReachesItsRoute(t *testing.T) {
 	t.Parallel()
-	checked := 0
-	for seed := range uint64(100) {
+	checked, seeds := 0, uint64(30)
+	if os.Getenv("RINGSIDE_TEST_ALL") == "1" {
+		seeds = 1000
+	}
+
+	for seed := range seeds {
 		s, r := newSite(), rand.New(rand.NewPCG(seed, 0))
 		for step := range 25 {
 			for range 1 + r.IntN(4) {

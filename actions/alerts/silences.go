@@ -46,6 +46,9 @@ func (p *Planner) Silences(m Moment) (out []Quiet) {
 		if k := h.Target.Kind; k == fleet.KindHost || k == fleet.KindRack || k == fleet.KindSite {
 			out = append(out, Quiet{Why: why, Hosts: hostsOf(m.Fleet, h.Target)})
 		}
+		if h.Target.Kind == fleet.KindEngine { // its containers
+			out = append(out, Quiet{Why: why, Labels: map[string]string{"engine": h.Target.Name}})
+		}
 		if h.Target.Kind != fleet.KindHost {
 			out = append(out, about(h.Target, why))
 		}
@@ -61,9 +64,6 @@ func (p *Planner) Silences(m Moment) (out []Quiet) {
 }
 
 func about(t fleet.Target, why string) Quiet {
-	if t.Kind == fleet.KindEngine {
-		return Quiet{Why: why, Labels: map[string]string{"engine": t.Name}}
-	}
 	return Quiet{Why: why, Labels: map[string]string{"kind": t.Kind, "subject": t.String()}}
 }
 

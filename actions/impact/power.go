@@ -202,6 +202,10 @@ func (l *host) last() (last Asked) {
 
 // lost reports whether the host is off although the last request was to power it on.
 func lost(l *host) bool {
+	if l.fresh() && l.now.Sub(l.facts.Changed) < askedGrace { // it is about to be reported as unasked
+		return false
+	}
+
 	a := l.last()
 	return l.fresh() && l.facts.Power == bmc.Off && a.Want == bmc.On && !a.Failed && !a.Until.IsZero() &&
 		l.entry.At.After(a.Until) && l.now.Sub(a.Until) < askedWindow

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions"
 	"ringside/actions/timeline"
 )
 
@@ -144,6 +145,9 @@ func startTimeline(ctx context.Context, tx *sql.Tx) error {
 			first.Reason, first.Override = "", ""
 		}
 		events = append(events, timeline.RunBegan(first, run.Created, first.Reason, first.Override))
+		if at := firstUndo(run); len(run.Earlier) > 0 && run.Back && !at.IsZero() {
+			events = append(events, timeline.RunBegan(run, at, run.Reason, run.Override))
+		}
 		if !run.Ended.IsZero() {
 			events = append(events, timeline.RunEnded(run))
 		}
@@ -160,4 +164,14 @@ func startTimeline(ctx context.Context, tx *sql.Tx) error {
 		}
 	}
 	return nil
+}
+
+// firstUndo returns when a run began to undo its steps, or zero.
+func firstUndo(run actions.RunRecord) (at time.Time) {
+	for _, s := range run.Steps {
+		if s.Undoing && (at.IsZero() || s.Started.Before(at)) {
+			at = s.Started
+		}
+	}
+	return at
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/base/sanitize"
@@ -77,7 +78,7 @@ func continuesFlapping(events []Event, series []int, e Event) bool {
 }
 
 func foldTargets(entries []Entry) (out []Entry) {
-	type wording struct{ verb, text, severity, by, reason, kind string }
+	type wording struct{ verb, text, severity, by, reason, before, kind string }
 	latest, lastOf := map[wording]int{}, map[fleet.Target]int{}
 	for _, e := range entries {
 		if len(e.Targets) != 1 || e.Run != "" {
@@ -86,7 +87,8 @@ func foldTargets(entries []Entry) (out []Entry) {
 		}
 
 		target := e.Targets[0]
-		w := wording{e.Verb, e.Text, e.Severity, e.By, e.Reason, target.Kind}
+		_, before, _ := strings.Cut(e.Before, ": ") // without how much earlier
+		w := wording{e.Verb, e.Text, e.Severity, e.By, e.Reason, before, target.Kind}
 		i, found := latest[w]
 		last, hasEntry := lastOf[target]
 		keepsOrder := !hasEntry || last < i

@@ -256,7 +256,7 @@ func (r handoverRow) markdown(now time.Time) string {
 		return t.Local().Format("2 Jan 15:04")
 	}
 	subject, text, by := plain(r.Subject), plain(r.Text), plain(r.By)
-	if r.Targets != "" && !slices.Contains(strings.Fields(r.Text), r.Targets) {
+	if r.Targets != "" && !slices.Contains(strings.FieldsFunc(r.Text, func(c rune) bool { return strings.ContainsRune(" ():", c) }), r.Targets) {
 		text += " (" + plain(r.Targets) + ")"
 	}
 

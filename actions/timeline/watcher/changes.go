@@ -197,7 +197,8 @@ func (c *comparison) compareProxies() {
 				c.agreed[e.Key] = p.At
 			}
 			c.compare(e, func(was timeline.Event) timeline.Event {
-				if c.wasWorkedOn(service, cmp.Or(c.agreed[e.Key], c.memory.looked, was.At), c.Now) {
+				unchanged := slices.MaxFunc([]time.Time{cmp.Or(c.agreed[e.Key], c.memory.looked), was.At}, time.Time.Compare)
+				if c.wasWorkedOn(service, unchanged, c.Now) {
 					return e
 				}
 				return asChange(e, "switch", service, fmt.Sprintf("proxy %s switched from %s to %s, not by Ringside", p.Name, was.Value, e.Value))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/alerts"
 	"ringside/actions/impact"
 	"ringside/actions/ledger"
 	"ringside/actions/timeline"
@@ -20,6 +21,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/traffic"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 )
@@ -197,6 +199,24 @@ func TestFlappingIsFolded(t *testing.T) {
 	}
 	serve(10 * time.Minute)
 	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "critical e/app unhealthy (flapping: 6 more changes)", "cleared e/app unhealthy (flapping: it came back 26 more times)")
+}
+
+func TestProxySwitchedByHandIsAChange(t *testing.T) {
+	w := newWorld(t, 0)
+	own, web := watcher.New(w.ledger, w.ledger, watcher.Serve), fleet.Service{Name: "web"}
+	look := func(live fleet.Colour, runs ...actions.RunRecord) {
+		w.now = w.now.Add(5 * time.Second)
+		_, err := own.Recall(t.Context(), w.now)
+		w.must(err)
+		service := impact.Service{Service: web, Proxies: []impact.ProxyState{{Name: "edge", View: &traffic.View{Live: live}, At: w.now}}}
+		w.must(own.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, Services: []impact.Service{service}, Runs: runs, Now: w.now}))
+	}
+
+	look(fleet.Blue)
+	swap := actions.RunRecord{Targets: []fleet.Target{web.Target()}, Created: w.now, Ended: w.now.Add(time.Second)}
+	look(fleet.Green, swap)
+	look(fleet.Blue, swap)
+	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change web proxy edge switched from green to blue, not by Ringside")
 }
 
 func TestEditedConfigurationIsAChange(t *testing.T) {
