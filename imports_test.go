@@ -61,7 +61,7 @@ func breach(from, to string) string {
 	if strings.HasSuffix(t, "/cli") && t != "views/cli" && f != "views/command" {
 		return "only views/command imports a system's commands"
 	}
-	if (t == "views/cli" || t == "views/runs") && strings.HasSuffix(f, "/cli") {
+	if (t == "views/cli" || t == "views/cli/logs" || t == "views/runs") && strings.HasSuffix(f, "/cli") {
 		return ""
 	}
 	for _, l := range layers {

@@ -30,7 +30,7 @@ func (r *RunRecord) Verdict() []string {
 		return nil
 	}
 
-	lines := r.describeTargets()
+	lines := append(r.describeTargets(), r.notedVerdict()...)
 	if r.Consent.Checked != nil {
 		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
 	}

@@ -506,6 +506,7 @@ var Table = []Binding{
 	{ActRetire, Services, []string{"E"}, "retire", "remove the idle colour", 55},
 	{ActSettle, Services, []string{"K"}, "", "save the live colour in proxy configs", 0},
 	{Acts, Services, []string{"a"}, "actions", "show actions for this service", 50},
+	{ShowLogs, Services, []string{"l"}, "logs", "follow the log of the live release", 0},
 	{CancelRun, Services, []string{"x"}, "", "cancel the current run", 0},
 	{ResumeRun, Services, []string{"u"}, "", "resume an unfinished run", 0},
 
@@ -520,6 +521,7 @@ var Table = []Binding{
 	{ActRetire, Service, []string{"E"}, "retire", "remove the idle colour", 40},
 	{ActSettle, Service, []string{"K"}, "settle", "save the live colour in proxy configs", 0},
 	{Acts, Service, []string{"a"}, "actions", "show actions", 50},
+	{ShowLogs, Service, []string{"l"}, "logs", "follow the log of the live release", 0},
 	{CancelRun, Service, []string{"x"}, "", "cancel the current run", 0},
 	{ResumeRun, Service, []string{"u"}, "", "resume an unfinished run", 0},
 	{Search, Service, []string{"/"}, "filter", "show only matching lines", 60},

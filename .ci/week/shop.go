@@ -6,7 +6,8 @@
 //	shop listen ADDRESS  answers every request
 //	shop sleep DURATION
 //
-// STATUS=404 in its environment makes it answer so to everything but /healthz.
+// STATUS=404 in its environment makes it answer so to everything but /healthz. With FINISH=4s, a
+// worker or scheduler takes that long to stop.
 package main
 
 import (
@@ -40,6 +41,8 @@ func main() {
 		rest(ctx, length)
 	default:
 		beat(ctx, connect(ctx), role)
+		finish, _ := time.ParseDuration(os.Getenv("FINISH"))
+		time.Sleep(finish)
 	}
 }
 

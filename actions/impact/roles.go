@@ -31,6 +31,14 @@ func (r Role) Active() bool {
 	return r.State == docker.Running || r.State == docker.Paused || r.State == docker.Restarting
 }
 
+// ShortestLife is how long a worker must have run for a clean exit to be no crash.
+const ShortestLife = time.Second
+
+// Recycles reports whether it has ended cleanly after some work, and is about to be restarted.
+func (r Role) Recycles() bool {
+	return r.State == docker.Restarting && r.ExitCode == 0 && r.Finished.Sub(r.Started) >= ShortestLife
+}
+
 // Trouble says why a worker or singleton is not doing its work, or returns "".
 func (r Role) Trouble() string {
 	switch {
@@ -38,6 +46,8 @@ func (r Role) Trouble() string {
 		return "was never started"
 	case r.State == docker.Exited:
 		return fmt.Sprintf("exited with code %d", r.ExitCode)
+	case r.Recycles():
+		return ""
 	case r.State != docker.Running:
 		return "is " + string(r.State)
 	case r.Health == docker.Unhealthy:
@@ -61,21 +71,21 @@ func RolesOf(service string, all []*docker.Container) (out []Role) {
 // container or, in a service without one, a worker or singleton. It is nil if there is none.
 func (p EngineColour) Lead() *docker.Container {
 	if !p.Headless {
-		return p.Container
+		return cmp.Or(p.Container, p.recalled)
 	}
 	for _, active := range []bool{true, false} {
 		if i := slices.IndexFunc(p.Roles, func(r Role) bool { return r.Kind().Lasts() && r.Active() == active }); i >= 0 {
 			return p.Roles[i].Container
 		}
 	}
-	return nil
+	return p.recalled
 }
 
 // Current returns the role containers of the colour's release on the engine.
 func (p EngineColour) Current() (out []Role) {
 	lead := p.Lead()
 	for _, r := range p.Roles {
-		if lead != nil && r.Run() == lead.Labels[fleet.LabelRun] {
+		if lead != nil && !p.Behind && r.Run() == lead.Labels[fleet.LabelRun] {
 			out = append(out, r)
 		}
 	}
@@ -123,33 +133,57 @@ func (s *Service) working() (live fleet.Colour, why string) {
 
 // roleProblems returns the workers and singletons that should run and do not, and the reverse.
 func roleProblems(s *Service) (out []Problem) {
+	if s.Moving {
+		return nil
+	}
+
 	var down, stray []string
 	for _, c := range []*ColourState{&s.Blue, &s.Green} {
 		for _, p := range c.Engines {
+			live, _ := s.Colour(s.Live).On(p.Engine)
+			if p.Err != nil || live.Behind {
+				continue // each is a problem of its own
+			}
+
 			for _, r := range p.Roles {
-				due := c.Colour == s.Live && slices.Contains(p.Current(), r)
+				due := c.Colour == s.Live && (slices.Contains(p.Current(), r) || p.Record.Has(r.Name))
 				switch {
-				case p.Err != nil || !r.Kind().Lasts():
+				case !r.Kind().Lasts():
 				case due && r.Trouble() != "":
 					down = append(down, fmt.Sprintf("%s on %s %s", r.Called(), p.Engine, r.Trouble()))
 				case !due && r.Active():
 					stray = append(stray, r.Called()+" on "+p.Engine)
 				}
 			}
+			for _, part := range p.Missing() {
+				reportedAsDown := part.Role == "" && p.Container == nil
+				if c.Colour == s.Live && !reportedAsDown {
+					down = append(down, fmt.Sprintf("%s on %s has no container", part.Called(), p.Engine))
+				}
+			}
 		}
 	}
-	show := advice.Command("services show", s.Name)
+
+	cure := SettleRoles(s.Service)
 	add := func(id string, severity Severity, text, why string) {
 		out = append(out, Problem{ID: "service/" + id + "/" + s.Name, Severity: severity, System: "services", Subject: s.Target(), Text: text, Why: why,
-			Do: "if a swap or rollback did not finish, resume it; see " + show.String(), Advice: show})
+			Do: "if a swap or rollback did not finish, resume it; otherwise run: " + cure.String(), Advice: cure})
 	}
 	if down != nil {
 		add("role-down", Critical, "work is not being done: "+some(down), "it belongs to live "+string(s.Live))
 	}
 	if stray != nil {
-		add("role-idle", Warning, "a release that is not live is working: "+some(stray), "a swap stops it once the watch is over")
+		add("role-idle", Warning, "a release that is not live is working: "+some(stray), "a swap did not finish, or someone started it")
 	}
 	return out
+}
+
+// RolesInOrder reports whether all parts of the live release work, and no others.
+func (s *Service) RolesInOrder() bool { return s.Live == "" || roleProblems(s) == nil }
+
+// SettleRoles recommends the plan that gives all work to the live release.
+func SettleRoles(s fleet.Service) *advice.Advice {
+	return advice.Action("service.settle", s.Target()).WithFlag("roles")
 }
 
 // roleLoss returns a Loss for each job, worker and singleton that runs in one of the containers.

@@ -84,7 +84,7 @@ func (c *ColourState) Serving() []string { return c.serving(func(EngineColour) b
 func (c *ColourState) serving(counts func(EngineColour) bool) (out []string) {
 	for _, p := range c.Engines {
 		one := ColourState{Colour: c.Colour, Engines: []EngineColour{p}}
-		if up, _ := one.Up(); up && counts(p) {
+		if up, _ := one.Up(); up && !p.Behind && counts(p) {
 			out = append(out, p.Engine)
 		}
 	}

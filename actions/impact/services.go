@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -22,9 +23,11 @@ type Service struct {
 	Why     string       // why Live is ""
 	Blue    ColourState
 	Green   ColourState
-	Proxies []ProxyState // in switch order
+	Proxies []ProxyState   // in switch order
+	History record.History // from all engines, and from the ledger once it is marked
 
 	Running    bool   // according to the ledger, a run is at work on it
+	Moving     bool   // a run is moving its work from one colour to the other
 	Unfinished string // according to the ledger, its newest interrupted run, or ""
 	Unproven   string // according to the ledger, the run that moved its users and whose watch never passed, or ""
 }
@@ -38,11 +41,11 @@ func (s *Service) Colour(c fleet.Colour) *ColourState {
 }
 
 // Ready reports whether c can take traffic and, if not, why. The colour must not have
-// failed its last gate, and it must be up on every engine and on every proxy that was
+// failed a trial, and it must be up on every engine and on every proxy that was
 // polled.
 func (s *Service) Ready(c fleet.Colour) (bool, string) {
-	if s.Colour(c).Refused {
-		return false, "it failed its gate"
+	if s.Colour(c).Failed != "" {
+		return false, "it failed its " + string(s.Colour(c).Failed)
 	}
 	if up, why := s.Colour(c).Up(); !up {
 		return false, why
@@ -95,7 +98,7 @@ type ColourState struct {
 	Colour   fleet.Colour
 	Engines  []EngineColour // one per engine of this colour, in the service's order
 	Strays   []EngineColour // running containers of this colour on the other colour's engines
-	Refused  bool           // according to the ledger, its release failed its last gate
+	Failed   record.Trial   // the trial that its release or digest has failed, or ""
 	Lingers  *Lingering     // according to the ledger, it is idle and no longer needed; otherwise nil
 	Sessions int            // total across proxies; -1 if unknown
 	Rate     traffic.Rate
@@ -120,6 +123,11 @@ type EngineColour struct {
 	Others    []*docker.Container // older containers left by a deploy
 	Roles     []Role              // of all releases, newest first
 	Headless  bool                // the service has no web role
+
+	History  record.History    // as this engine has it
+	Record   *record.Release   // of the colour's release; nil if there is none
+	Behind   bool              // the colour's release was deployed without this engine
+	recalled *docker.Container // see Recall
 }
 
 // Rivals returns the replaced containers that would race for the port at the engine's next
@@ -150,6 +158,9 @@ func (c *ColourState) Release() (r Release, same bool) {
 	read := 0
 	for _, p := range c.Engines {
 		var x Release
+		if p.Behind {
+			continue
+		}
 		if lead := p.Lead(); lead != nil {
 			x = ReleaseOf(lead)
 		} else if p.Err != nil || !p.Known || p.Headless {
@@ -186,6 +197,8 @@ func (c *ColourState) Empty() bool {
 func (c *ColourState) Up() (bool, string) {
 	for _, p := range c.Engines {
 		switch {
+		case p.Behind:
+			continue
 		case p.Err != nil:
 			return false, fmt.Sprintf("%s cannot be read", p.Engine)
 		case !p.Known:
@@ -222,13 +235,16 @@ type Reading[T any] struct {
 
 // ServiceOf assembles a service's state from its engines' containers and its proxies' views,
 // both keyed by name.
-func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container], proxies map[string]Reading[*traffic.Facts]) Service {
+func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], proxies map[string]Reading[*traffic.Facts]) Service {
 	out := Service{Service: s, Blue: ColourState{Colour: fleet.Blue}, Green: ColourState{Colour: fleet.Green}}
 	for _, e := range s.Engines {
 		r := engines[e]
+		out.Moving = out.Moving || r.Facts.Moving
+		out.History = record.Merge(out.History, r.Facts.History)
 		for _, c := range []*ColourState{&out.Blue, &out.Green} {
 			p := EngineColour{Engine: e, Known: !r.At.IsZero(), At: r.At, Err: r.Err, Headless: s.Headless()}
-			p.choose(s.Name, c.Colour, r.Facts)
+			p.choose(s.Name, c.Colour, r.Facts.Containers)
+			p.findRecord(c.Colour, r.Facts.History)
 			if slices.Contains(s.EnginesOf(c.Colour), e) {
 				c.Engines = append(c.Engines, p)
 			} else if p.Container != nil && p.Container.State == docker.Running {
@@ -244,8 +260,14 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container],
 		}
 		out.Proxies = append(out.Proxies, p)
 	}
-	out.Blue.add(out.Proxies)
-	out.Green.add(out.Proxies)
+	for _, c := range []*ColourState{&out.Blue, &out.Green} {
+		c.add(out.Proxies)
+		c.markBehind()
+		if s.Headless() { // nothing of its idle colour runs, so a prune takes all of it
+			c.Recall()
+		}
+	}
+	out.MarkFailures()
 	if out.Live, out.Why = Live(out.Proxies); s.Headless() {
 		out.Live, out.Why = out.working()
 	}
@@ -341,7 +363,13 @@ func Services(f *fleet.Fleet, s *watch.State) []Service { return new(ServiceMemo
 // ServiceMemo caches each engine's service containers until the engine's facts change. The
 // zero value is ready to use.
 type ServiceMemo struct {
-	labelled map[*docker.Facts][]*docker.Container
+	gathered map[holder]record.Holdings
+}
+
+// holder is a service on one reading of an engine.
+type holder struct {
+	facts   *docker.Facts
+	service string
 }
 
 // Services is like the package-level Services, but uses the cache.
@@ -349,25 +377,23 @@ func (m *ServiceMemo) Services(f *fleet.Fleet, s *watch.State) []Service {
 	if len(f.Services) == 0 {
 		return nil
 	}
-	engines, next := map[string]Reading[[]*docker.Container]{}, map[*docker.Facts][]*docker.Container{}
-	for _, e := range f.Engines {
-		entry, ok := s.Entry("docker/" + e.Name)
-		if !ok {
-			continue
-		}
-		r := Reading[[]*docker.Container]{Err: entry.Err, At: entry.At}
-		if facts, ok := entry.Facts.(*docker.Facts); ok {
-			of, known := m.labelled[facts]
-			if !known {
-				of = labelled(facts.Containers)
-			}
-			r.Facts, next[facts] = of, of
-		}
-		engines[e.Name] = r
-	}
-	m.labelled = next
+	next := map[holder]record.Holdings{}
 	out := make([]Service, 0, len(f.Services))
 	for _, svc := range f.Services {
+		engines := map[string]Reading[record.Holdings]{}
+		for _, name := range svc.Engines {
+			entry, _ := s.Entry("docker/" + name)
+			r := Reading[record.Holdings]{Err: entry.Err, At: entry.At}
+			if facts, ok := entry.Facts.(*docker.Facts); ok {
+				key := holder{facts, svc.Name}
+				if r.Facts, ok = m.gathered[key]; !ok {
+					r.Facts = record.Gather(svc.Name, facts.Containers, facts.Records)
+				}
+				next[key] = r.Facts
+			}
+			engines[name] = r
+		}
+
 		proxies := map[string]Reading[*traffic.Facts]{}
 		for _, t := range svc.Traffic {
 			if entry, ok := s.Entry("traffic/" + svc.Name + "/" + t.Name); ok {
@@ -377,16 +403,7 @@ func (m *ServiceMemo) Services(f *fleet.Fleet, s *watch.State) []Service {
 		}
 		out = append(out, ServiceOf(svc, engines, proxies))
 	}
-	return out
-}
-
-// labelled returns the containers that belong to a service.
-func labelled(all []*docker.Container) (out []*docker.Container) {
-	for _, c := range all {
-		if c.Labels[fleet.LabelService] != "" {
-			out = append(out, c)
-		}
-	}
+	m.gathered = next
 	return out
 }
 
@@ -440,7 +457,7 @@ func ServiceProblems(list []Service) (out []Problem) {
 		if svc.Unproven != "" && svc.Share().Percent == 0 {
 			about("unproven", Warning, "a swap did not finish, so nothing has watched the live release", "run "+svc.Unproven+" ended after it moved users", "resume that run or roll it back")
 		}
-		out = append(out, roleProblems(svc)...)
+		out = slices.Concat(out, roleProblems(svc), behindProblems(svc))
 		c := svc.Colour(svc.Live)
 		if slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Err != nil || !p.Known }) {
 			continue // already reported as an engine problem

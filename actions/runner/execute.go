@@ -45,6 +45,7 @@ type run struct {
 	broken   error    // the ledger error that ended the run
 	refused  error    // why the execution did not start
 	lost     error    // why an urgent run is not, or is no longer, being recorded
+	stale    bool     // a step found the plan out of date
 	absent   bool     // the run was never written to the ledger
 	standing []string // steps whose automatic rollback failed
 	deferred []int    // steps to record later, so that an automatic rollback does not wait for them

@@ -79,6 +79,8 @@ func (x *run) outcome(todo int) ending {
 		so = count.String() + ". Retry the rollback or resume the run."
 	case len(x.standing) > 0:
 		so = "Could not roll back automatically: " + named(x.standing) + ". " + so
+	case x.stale && !x.returned:
+		so = count.String() + "."
 	case x.returned:
 		restored := x.plan.Restored
 		for i, s := range x.plan.Steps {

@@ -207,6 +207,7 @@ func (x *run) already(i int, ran bool) bool {
 // result records a step's outcome and reports whether its lane may continue. If the write
 // fails, the run ends, but the in-memory record keeps the outcome.
 func (x *run) result(i int, status actions.Status, why error) bool {
+	x.noteEnding(why)
 	s := x.change(i, func(r *actions.StepRecord) {
 		r.Status, r.Ended = status, x.r.env.Now()
 		if status != actions.Failed {

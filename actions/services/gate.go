@@ -98,7 +98,7 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 		if !ok {
 			continue
 		}
-		list, err := e.Labelled(ctx, fleet.LabelService+"="+g.Service.Name, fleet.LabelColour+"="+string(g.Colour))
+		list, err := WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
 		if err == nil && len(list) == 0 && !g.Partial {
 			return &endedError{fmt.Sprintf("no %s container on %s", g.Colour, name)}
 		}
@@ -179,13 +179,13 @@ func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
 	defer cancel()
 	for _, name := range g.Service.EnginesOf(g.Colour) {
-		list, err := containers(ctx, g.World, name, g.Service.Name)
+		list, err := WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
 		if err != nil {
 			continue
 		}
 		for _, c := range list {
 			for _, p := range c.Ports {
-				if c.Labels[fleet.LabelColour] != string(g.Colour) || p.Public == 0 {
+				if p.Public == 0 {
 					continue
 				}
 				if why := astray(side, p.IP.String(), fmt.Sprint(p.Public)); why != "" {

@@ -46,6 +46,13 @@ const (
 	StepStopSingletons  = "stop-singletons"
 	StepStartSingletons = "start-singletons"
 	StepRolesVerdict    = "roles-verdict"
+	StepRecreateWeb     = "recreate-web"
+	StepAwaitRival      = "await-rival" // the run that a rollback has taken over from
+	StepTakeOut         = "take-out"    // the server of an engine that lacks the release
+	StepPutBack         = "put-back"
+	StepForget          = "forget" // note in the record that a colour is retired
+	StepRemoveImage     = "remove-image"
+	StepAdopt           = "adopt"
 	StepExec            = "exec"
 )
 

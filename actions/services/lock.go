@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -35,6 +36,9 @@ const (
 	lockConsole  = "ringside.lock.console"
 	lockSince    = "ringside.lock.since"
 	lockBuilding = "ringside.lock.building" // set while the lock container yields to a rollback
+	lockTo       = "ringside.lock.to"       // see Lock.To
+	lockDeploys  = "ringside.lock.deploys"
+	lockTookOver = "ringside.lock.took-over" // ID of the run that must stop
 )
 
 // Lock is an actions.Mutex implemented as a lock container on each of a service's
@@ -50,6 +54,11 @@ type Lock struct {
 	// Back is set for rollbacks, which proceed even if no engine is reachable to hold the
 	// lock. The ledger still excludes other runs on this machine.
 	Back bool
+
+	To      fleet.Colour // the colour that the run deploys or swaps to; if set, a rollback may take over
+	Deploys bool
+	Moves   bool   // the run moves users
+	Rival   string // the run that this one takes over from
 }
 
 func (l Lock) name() string { return "ringside-lock-" + l.Service.Name }
@@ -141,6 +150,7 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 			return err
 		case c.Labels[fleet.LabelRun] == run.ID:
 			return nil
+		case l.Rival != "" && c.Labels[fleet.LabelRun] == l.Rival:
 		case !slices.Contains(l.Takeover, c.ID) && !((l.Back || run.Back) && heldBy(l.Service, c).Building):
 			return &actions.HeldError{Target: l.Service.Target(), Lock: heldBy(l.Service, c)}
 		}
@@ -160,6 +170,16 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 		lockPID: strconv.Itoa(run.Actor.PID), lockConsole: run.Actor.Console, lockSince: time.Now().UTC().Format(time.RFC3339),
 	} {
 		s.SetLabel(k, v)
+	}
+	if l.To != "" && !run.Back {
+		s.SetLabel(lockTo, string(l.To))
+		s.SetLabel(lockDeploys, strconv.FormatBool(l.Deploys))
+	}
+	if l.Moves {
+		s.SetLabel(record.LabelMoves, "true")
+	}
+	if l.Rival != "" {
+		s.SetLabel(lockTookOver, l.Rival)
 	}
 	if run.Building() {
 		s.SetLabel(lockBuilding, "true")
@@ -207,10 +227,27 @@ func heldBy(s fleet.Service, c *docker.Container) actions.Lock {
 		Actor: actions.Actor{User: c.Labels[lockUser], Host: c.Labels[lockHost], PID: pid, Console: c.Labels[lockConsole]}}
 }
 
-// Unlock implements actions.Mutex.
+// Unlock implements actions.Mutex. It first records how the release has fared: by now, no user waits.
 func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
+	locks := l.read(ctx, AnswerLimit)
+	learned := HistoryIn([]actions.RunRecord{run}, l.Service)
+	if l.Rival != "" {
+		learned.Takeover = record.Takeover{From: l.Rival, By: run.ID}
+	}
+	hasNews := len(learned.Outcomes)+len(learned.Releases) > 0 || l.Rival != ""
+
+	var wg safe.Group
+	for _, m := range locks {
+		if m.err == nil && hasNews {
+			wg.Go("record the outcome of "+run.ID, func() {
+				_ = Amend(ctx, m.engine, l.Service.Name, func(h *record.History) { *h = record.Merge(*h, learned) }) // the ledger has it too
+			})
+		}
+	}
+	wg.Wait()
+
 	var errs []error
-	for _, m := range l.read(ctx, AnswerLimit) {
+	for _, m := range locks {
 		err := m.err
 		if m.is != nil && m.is.Labels[fleet.LabelRun] == run.ID {
 			limited, cancel := context.WithTimeout(ctx, 2*AnswerLimit)
@@ -235,7 +272,7 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 		}
 		takeover = append(takeover, m.is.ID)
 		lock := heldBy(s, m.is)
-		if seen[lock.Run] {
+		if seen[lock.Run] || t.rival != "" && lock.Run == t.rival {
 			continue
 		}
 		seen[lock.Run] = true

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/services/record"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -223,25 +224,22 @@ func (t *Tell) Silent(p Present, level actions.Level, effect string) {
 	}
 }
 
-// Mark annotates services with information from the ledger: releases that failed their last
-// gate, runs that have not ended, and late proxies. A proxy known to be late is ignored when determining the live
+// Mark annotates services with information from the ledger: releases that failed a
+// trial, runs that have not ended, and late proxies. A proxy known to be late is ignored when determining the live
 // colour.
 func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.RunRecord) {
-	gates := Gates(runs)
 	for i := range list {
 		s := &list[i]
-		for _, c := range fleet.Colours {
-			r, _ := s.Colour(c).Release()
-			gate := gates[Deployed{s.Name, r.Run}]
-			s.Colour(c).Refused = gate != nil && gate.Status == actions.Failed
-		}
+		s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
+		s.MarkFailures()
+
 		for _, r := range slices.Backward(runs) {
 			switch {
 			case r.Status.Final() || !slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }):
 			case r.Alive:
-				s.Running = true
+				s.Running, s.Moving = true, movesWork(Part(&r, s.Name))
 			default:
-				s.Unfinished = r.ID
+				s.Unfinished, s.Moving = r.ID, false
 			}
 		}
 		s.Unproven = Unproven(runs, s.Service)

@@ -4,6 +4,7 @@ package services
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -14,6 +15,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -50,7 +52,7 @@ func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
 func look(ctx context.Context, w World, s fleet.Service, engineLimit time.Duration) impact.Service {
 	var mu sync.Mutex
 	var wg safe.Group
-	engines := map[string]impact.Reading[[]*docker.Container]{}
+	engines := map[string]impact.Reading[record.Holdings]{}
 	proxies := map[string]impact.Reading[*traffic.Facts]{}
 	side := func(what string, limit time.Duration, f func(context.Context)) {
 		wg.Go("read "+what, func() {
@@ -61,10 +63,10 @@ func look(ctx context.Context, w World, s fleet.Service, engineLimit time.Durati
 	}
 	for _, name := range s.Engines {
 		side(name, engineLimit, func(ctx context.Context) {
-			list, err := containers(ctx, w, name, s.Name)
+			list, err := Holdings(ctx, w, name, s.Name)
 			mu.Lock()
 			defer mu.Unlock()
-			engines[name] = impact.Reading[[]*docker.Container]{Facts: list, Err: err, At: time.Now()}
+			engines[name] = impact.Reading[record.Holdings]{Facts: list, Err: err, At: time.Now()}
 		})
 	}
 	for _, p := range w.Proxies(s.Name) {
@@ -80,14 +82,6 @@ func look(ctx context.Context, w World, s fleet.Service, engineLimit time.Durati
 	return impact.ServiceOf(s, engines, proxies)
 }
 
-func containers(ctx context.Context, w World, engine, service string) ([]*docker.Container, error) {
-	e, ok := w.Engine(engine)
-	if !ok {
-		return nil, fmt.Errorf("engine %s is not in the fleet any more", engine)
-	}
-	return e.Labelled(ctx, fleet.LabelService+"="+service)
-}
-
 // Container returns the name of the container that a run creates for a colour.
 func Container(service string, c fleet.Colour, run string) string {
 	return fmt.Sprintf("%s-%s-%s", service, c, run)
@@ -101,7 +95,8 @@ func ContainerTarget(s fleet.Service, engine string, id, name string) fleet.Targ
 // Tell collects findings while a plan is being built.
 type Tell struct {
 	Findings []actions.Finding
-	Back     bool // the plan is a rollback
+	Back     bool   // the plan is a rollback
+	rival    string // see TakeOver
 }
 
 // Add adds the finding with the given ID.
@@ -152,6 +147,8 @@ func (t *Tell) Proxies(st Present) {
 	}
 	if slices.ContainsFunc(st.Proxies, func(p impact.ProxyState) bool { return p.View != nil && p.View.Unknown() }) && st.Live == "" {
 		t.Unseen("proxy/unknown", actions.Block, st.Name, "has no known live colour: %s; to reload the proxy, run: %s", st.Why, advice.Action("service.settle", st.Target()))
+	} else if i := slices.IndexFunc(st.Proxies, func(p impact.ProxyState) bool { return p.View != nil && p.View.Live == "" }); i >= 0 && st.Blue.Empty() && st.Green.Empty() {
+		t.Add("proxy/split", actions.Block, st.Name, "sends users to %s: %s", st.Proxies[i].View.LiveName, traffic.ToAdopt)
 	} else if st.Live == "" && st.Settled() && !st.Headless() {
 		t.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
 	}
@@ -242,6 +239,9 @@ func (t *Tell) Costs(st impact.Service) {
 			}
 			t.Add("proxy/cost", level, st.Name+"/"+p.Name, "%s", n)
 		}
+		if !t.Back && p.Kind != "haproxy" && p.View.Uncounted() == "" {
+			t.Add("proxy/hangs", actions.Note, st.Name+"/"+p.Name, "a page that hangs counts as failed only once the user or the proxy gives up")
+		}
 		for _, g := range p.View.Gaps {
 			level := actions.Note // a warning would make every swap and rollback with --yes ask for a reason
 			switch g.Promise {
@@ -293,6 +293,10 @@ func Check(s actions.Step, do func(context.Context, actions.Progress) error) act
 	s.Do = func(ctx context.Context, p actions.Progress) error {
 		err := do(ctx, p)
 		passed = err == nil
+		cutShort := errors.Is(ctx.Err(), context.Canceled)
+		if !passed && (cutShort || errors.As(err, new(inconclusive))) {
+			p.Note(actions.Notes{noteInconclusive: {"true"}})
+		}
 		return actions.NothingDone(err)
 	}
 	s.Undo = func(context.Context, actions.Progress) error { return nil }

@@ -68,6 +68,7 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 					return err
 				}
 			}
+			noteStop(ctx, e, s, t)
 			return e.Stop(ctx, t.ID, nil)
 		},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
@@ -161,4 +162,16 @@ func Remove(e *docker.Engine, t fleet.Target, name string) actions.Step {
 			return err
 		},
 	}
+}
+
+// Repeatable returns a step whose function goes by the current state. It has no undo of its own.
+func Repeatable(s fleet.Service, key, name string, do func(context.Context, actions.Progress) error) actions.Step {
+	done := false // used by a single lane, so no race
+	return Stays(actions.Step{Target: s.Target(), Key: key, Name: name, Timeout: GraceLimit,
+		Done: func(context.Context) (bool, error) { return done, nil },
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			err := do(ctx, pr)
+			done = err == nil
+			return err
+		}})
 }

@@ -14,6 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/services/record"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -72,7 +73,7 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 	if err != nil {
 		return asker{}, err
 	}
-	inside, err := owns(ctx, e, s, c, at)
+	inside, err := owns(ctx, world, w.Engine, s, c, at)
 	if err != nil {
 		return asker{}, err
 	}
@@ -91,8 +92,8 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 // owns checks that the address belongs to one of the colour's containers, since a response
 // from another program proves nothing. inside is the container port, or 0 with host
 // networking.
-func owns(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colour, at netip.AddrPort) (inside uint16, err error) {
-	list, err := e.Labelled(ctx, fleet.LabelService+"="+s.Name, fleet.LabelColour+"="+string(c))
+func owns(ctx context.Context, w World, engine string, s fleet.Service, c fleet.Colour, at netip.AddrPort) (inside uint16, err error) {
+	list, err := WebContainers(ctx, w, engine, s.Name, c)
 	if err != nil {
 		return 0, err
 	}
@@ -176,6 +177,8 @@ func wayAt(ctx context.Context, w World, st impact.Service, engine string) (Way,
 	switch c := live.Container; {
 	case st.EngineErr(engine) != nil:
 		return way, st.EngineErr(engine)
+	case record.Adopted(c): // it may have another port
+		return way, reachable(w, st, engine)
 	case c == nil || c.State != docker.Running || c.Health == docker.Unhealthy: // a test would prove nothing
 		return way, reachable(w, st, engine)
 	}

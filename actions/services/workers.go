@@ -10,6 +10,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/services/record"
+	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -30,19 +32,23 @@ type Workers struct {
 	s      fleet.Service
 	colour fleet.Colour
 	run    string
+
+	Unrecorded map[string][]record.Part // see the function of that name
 }
 
 // WorkersOf returns the workers and singletons of a colour. run names its release, for engines
 // on which no web container shows it; it may be "".
 func WorkersOf(w World, s fleet.Service, c fleet.Colour, run string) Workers {
-	return Workers{w, s, c, run}
+	return Workers{world: w, s: s, colour: c, run: run}
 }
 
 // member is a worker or singleton of any release.
 type member struct {
 	impact.Role
-	engine *docker.Engine
-	ours   bool
+	engine   *docker.Engine
+	ours     bool
+	stopping bool // it still runs, but was asked to stop
+	standsIn bool // it is not ours, but the release has no container for its role
 }
 
 func (m member) String() string { return m.engine.Spec().Name + "/" + m.Name }
@@ -50,9 +56,14 @@ func (m member) String() string { return m.engine.Spec().Name + "/" + m.Name }
 // off reports whether it is stopped, and stays so when its engine restarts.
 func (m member) off() bool { return !m.Active() && m.Known && m.Policy == docker.NoRestart }
 
-// read returns the service's workers and singletons. unread is about the engines that did not
-// answer.
-func (t Workers) read(ctx context.Context, limit time.Duration) (all []member, unread error) {
+// livePolicy returns its restart policy while its colour is live.
+func (m member) livePolicy() string {
+	return cmp.Or(m.Labels[fleet.LabelRoleRestart], docker.NoRestart)
+}
+
+// read returns the service's workers and singletons, and the parts that the release has lost. unread
+// is about the engines that did not answer.
+func (t Workers) read(ctx context.Context, limit time.Duration) (all []member, lost []lostPart, unread error) {
 	st := look(ctx, proxyless{t.world}, t.s, limit)
 	for _, name := range t.s.Engines {
 		e, ok := t.world.Engine(name)
@@ -60,19 +71,110 @@ func (t Workers) read(ctx context.Context, limit time.Duration) (all []member, u
 			unread = errors.Join(unread, err)
 			continue
 		}
+
 		own, _ := st.Colour(t.colour).On(name)
 		other, _ := st.Colour(t.colour.Other()).On(name)
-		run := t.run
-		if lead := own.Lead(); lead != nil && (run == "" || !own.Headless && lead.State == docker.Running) {
-			run = lead.Labels[fleet.LabelRun]
-		}
+		run, containers := t.runOn(own), slices.Concat(own.Web(), own.Others, other.Web())
 		for _, r := range slices.Concat(own.Roles, other.Roles) {
-			if r.Kind().Lasts() {
-				all = append(all, member{r, e, r.Run() == run && r.Colour() == t.colour})
+			if containers = append(containers, r.Container); !r.Kind().Lasts() {
+				continue
+			}
+			m := member{Role: r, engine: e, ours: r.Run() == run && r.Colour() == t.colour && !own.Behind}
+			disarmed := m.Policy == docker.NoRestart && m.livePolicy() != docker.NoRestart
+			m.stopping = m.Active() && m.Known && (disarmed || own.History.Stopping[m.ID].Equal(m.Started))
+			all = append(all, m)
+		}
+
+		release := t.recordOn(own, run)
+		for _, part := range release.Lacking(containers) {
+			lost = append(lost, lostPart{part, release, e, containers})
+		}
+	}
+
+	vacant := slices.Clone(st.Colour(t.colour).Record().LeftOut)
+	for _, part := range lost {
+		vacant = append(vacant, part.Role)
+	}
+	for i, m := range all {
+		staffed := slices.ContainsFunc(all, func(o member) bool { return o.ours && o.Called() == m.Called() })
+		all[i].standsIn = !staffed && slices.Contains(vacant, m.Called())
+	}
+	return all, lost, unread
+}
+
+// runOn returns the run that deployed the release to an engine.
+func (t Workers) runOn(own impact.EngineColour) string {
+	lead, adoption := own.Lead(), own.History.Adoption
+	switch {
+	case lead != nil && (t.run == "" || !own.Headless && lead.State == docker.Running):
+		return lead.Labels[fleet.LabelRun]
+	case t.run == "" && adoption != nil: // a project whose web container was not adopted
+		return adoption.Run
+	}
+	return t.run
+}
+
+// recordOn returns what the release should have on an engine.
+func (t Workers) recordOn(own impact.EngineColour, run string) (release record.Release) {
+	recorded, lead := own.History.Release(run), own.Lead()
+	switch {
+	case own.Behind:
+		return release
+	case recorded != nil && recorded.Colour == t.colour && (recorded.Kept || lead != nil):
+		release = *recorded
+	case lead != nil:
+		release = RecordOf(impact.ReleaseOf(lead), t.colour)
+	}
+
+	for _, part := range t.Unrecorded[own.Engine] {
+		if !release.Has(part.Name) {
+			release.Parts = append(slices.Clip(release.Parts), part)
+		}
+	}
+	return release
+}
+
+// complete is like read, but first recreates the lost parts of some kinds. failed names those that it could not.
+func (t Workers) complete(ctx context.Context, pr actions.Progress, kinds ...fleet.RoleKind) (all []member, failed, unread error) {
+	all, lost, unread := t.read(ctx, readLimit)
+	lost = slices.DeleteFunc(lost, func(l lostPart) bool { return !slices.Contains(kinds, l.Kind) })
+	for _, part := range lost {
+		if err := part.recreate(ctx, pr, t.s); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("cannot recreate %s: %w", part, err))
+		} else {
+			pr.Log("recreated %s", part)
+		}
+	}
+
+	if len(lost) > 0 {
+		all, _, unread = t.read(ctx, readLimit)
+	}
+	return all, failed, unread
+}
+
+// Recreate recreates the release's lost workers and singletons, without starting them.
+func (t Workers) Recreate(ctx context.Context, pr actions.Progress) error {
+	_, failed, unread := t.complete(ctx, pr, fleet.Worker, fleet.Singleton)
+	return errors.Join(unread, failed)
+}
+
+// RecreateWeb recreates and starts the release's lost web containers.
+func (t Workers) RecreateWeb(ctx context.Context, pr actions.Progress) error {
+	_, failed, _ := t.complete(ctx, pr, "")
+
+	st := look(ctx, proxyless{t.world}, t.s, readLimit)
+	for _, place := range st.Colour(t.colour).Engines {
+		for _, c := range place.Web() {
+			if e, ok := t.world.Engine(place.Engine); ok && c.State == docker.Created && c.Labels[fleet.LabelRun] == t.run {
+				err := e.Start(ctx, c.ID)
+				if err == nil {
+					err = Healthy(ctx, e, c.Name, t.s.Gate.Within)
+				}
+				failed = errors.Join(failed, err)
 			}
 		}
 	}
-	return all, unread
+	return failed
 }
 
 // proxyless is a World in which no proxy is asked.
@@ -92,27 +194,35 @@ func onEach(all []member, f func(member) error) error {
 	return errors.Join(errs...)
 }
 
-// Count returns how many workers and singletons the release has.
+// Count returns how many workers and singletons the release has, or can get back.
 func (t Workers) Count(ctx context.Context) (n int, unread error) {
-	all, unread := t.read(ctx, readLimit)
-	return len(slices.DeleteFunc(all, func(m member) bool { return !m.ours })), unread
+	all, lost, unread := t.read(ctx, readLimit)
+	return len(lost) + len(slices.DeleteFunc(all, func(m member) bool { return !m.ours })), unread
 }
 
 // Start starts the release's containers of one kind. left is the run that deployed the release
 // that is being left.
 func (t Workers) Start(ctx context.Context, pr actions.Progress, kind fleet.RoleKind, left string) error {
-	all, unread := t.read(ctx, readLimit)
-	return errors.Join(unread, onEach(all, func(m member) error {
-		policy := cmp.Or(m.Labels[fleet.LabelRoleRestart], docker.NoRestart)
-		if !m.ours || m.Kind() != kind || m.State == docker.Running && m.Policy == policy {
+	all, failed, unread := t.complete(ctx, pr, kind)
+	return errors.Join(unread, failed, onEach(all, func(m member) error {
+		policy := m.livePolicy()
+		works := m.State == docker.Running && m.Policy == policy && !m.stopping
+		if !m.ours || m.Kind() != kind || works {
 			return nil
 		}
-		if err := alone(m, all, left, unread != nil); kind == fleet.Singleton && !m.Active() && err != nil {
+
+		if m.stopping {
+			pr.Log("%s was asked to stop; it starts again once it has finished", m)
+			if err := halt(ctx, m.engine, m.ID); err != nil {
+				return err
+			}
+		}
+		if err := alone(m, all, left, unread != nil); kind == fleet.Singleton && (!m.Active() || m.stopping) && err != nil {
 			return fmt.Errorf("%s was not started: %w", m, err)
 		}
 		ctx, cancel := context.WithTimeout(ctx, roleLimit)
 		defer cancel()
-		err := m.engine.SetPolicy(ctx, m.ID, policy)
+		err := changePolicy(ctx, m.engine, m.ID, policy)
 		if err == nil {
 			err = m.engine.Start(ctx, m.ID)
 		}
@@ -128,7 +238,7 @@ func (t Workers) Start(ctx context.Context, pr actions.Progress, kind fleet.Role
 // when it was alone itself.
 func alone(m member, all []member, left string, silent bool) error {
 	for _, o := range all {
-		if o.Kind() != fleet.Singleton || o.ours {
+		if o.Kind() != fleet.Singleton || o.ours || o.standsIn {
 			continue
 		}
 		if !o.off() {
@@ -142,13 +252,25 @@ func alone(m member, all []member, left string, silent bool) error {
 	return nil
 }
 
-// StopOthers stops the containers of one kind that belong to any other release.
+// StopOthers stops the containers of one kind that belong to any other release. It leaves those
+// whose work nothing could take over.
 func (t Workers) StopOthers(ctx context.Context, pr actions.Progress, kind fleet.RoleKind) error {
-	all, unread := t.read(ctx, readLimit)
-	return errors.Join(unread, onEach(all, func(m member) error {
-		if m.ours || m.Kind() != kind || m.off() {
-			return nil
+	all, _, unread := t.complete(ctx, pr, kind) // Start reports what cannot be recreated
+	all = slices.DeleteFunc(all, func(m member) bool { return m.ours || m.Kind() != kind || m.off() })
+	for _, m := range all {
+		if m.standsIn {
+			pr.Log("%s keeps running: %s has no %s", m, t.colour, m.Called())
 		}
+	}
+
+	all = slices.DeleteFunc(all, func(m member) bool { return m.standsIn })
+	for _, engine := range t.s.Engines {
+		if err := t.recordBeforeStop(ctx, engine, all); err != nil {
+			pr.Log("warning: cannot update the record on %s: %v", engine, err)
+		}
+	}
+
+	return errors.Join(unread, onEach(all, func(m member) error {
 		err := halt(ctx, m.engine, m.ID)
 		if err == nil {
 			pr.Log("stopped %s", m)
@@ -157,11 +279,55 @@ func (t Workers) StopOthers(ctx context.Context, pr actions.Progress, kind fleet
 	}))
 }
 
+// recordBeforeStop records what an engine will no longer show once the members there are asked to stop.
+func (t Workers) recordBeforeStop(ctx context.Context, engine string, members []member) error {
+	var e *docker.Engine
+	stopping := map[string]time.Time{}
+	for _, m := range members {
+		needsRecord := m.livePolicy() == docker.NoRestart || m.Labels[docker.LabelRecord] == ""
+		if m.engine.Spec().Name == engine && needsRecord {
+			e, stopping[m.ID] = m.engine, m.Started
+		}
+	}
+	if e == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, roleLimit)
+	defer cancel()
+	has, err := Holdings(ctx, t.world, engine, t.s.Name)
+	if err != nil {
+		return err
+	}
+	for _, c := range has.Containers {
+		if runs(c) && has.History.Stopping[c.ID].Equal(c.Started) {
+			stopping[c.ID] = c.Started
+		}
+	}
+
+	captured, err := Capture(ctx, e, t.s, has)
+	return errors.Join(err, Amend(ctx, e, t.s.Name, func(h *record.History) {
+		*h = record.Merge(*h, captured)
+		h.Stopping = stopping
+	}))
+}
+
+// changePolicy sets a restart policy. Docker 20.10 refuses that in the moment in which the container exits.
+func changePolicy(ctx context.Context, e *docker.Engine, id, policy string) (err error) {
+	for range 5 {
+		err = e.SetPolicy(ctx, id, policy)
+		if !docker.IsExiting(err) || !retry.Rest(ctx, gatePace, nil) {
+			break
+		}
+	}
+	return err
+}
+
 // halt stops a container for good, within its own grace period.
 func halt(ctx context.Context, e *docker.Engine, id string) error {
 	limited, cancel := context.WithTimeout(ctx, roleLimit)
 	defer cancel()
-	err := e.SetPolicy(limited, id, docker.NoRestart)
+	err := changePolicy(limited, e, id, docker.NoRestart)
 	var c *docker.Container
 	if err == nil {
 		c, err = e.Get(limited, id)
@@ -207,35 +373,58 @@ func StopRole(e *docker.Engine, t fleet.Target) actions.Step {
 		Do: func(ctx context.Context, _ actions.Progress) error { return halt(ctx, e, t.ID) }})
 }
 
-// Failing returns an error if one of the release's containers has exited or is unhealthy.
-// restarts holds the restart counts of earlier calls. An engine that does not answer is no failure,
+// Failing returns an error if one of the release's containers is gone, has crashed or is unhealthy.
+// first holds each container as the first call saw it. An engine that does not answer is no failure,
 // and with partial, neither is a singleton that it kept from starting.
-func (t Workers) Failing(ctx context.Context, restarts map[string]int, partial bool) error {
-	all, _ := t.read(ctx, AnswerLimit)
+func (t Workers) Failing(ctx context.Context, first map[string]*docker.Container, partial bool) error {
+	all, lost, _ := t.read(ctx, AnswerLimit)
+	if i := slices.IndexFunc(lost, func(l lostPart) bool { return l.Kind.Lasts() }); i >= 0 {
+		return fmt.Errorf("%s has no container", lost[i])
+	}
+
 	for _, m := range all {
 		if !m.ours || !m.Known || m.Kind() == fleet.Singleton && m.off() && partial {
 			continue
 		}
+		first[m.ID] = cmp.Or(first[m.ID], m.Container)
+
 		why := m.Trouble()
-		if before, seen := restarts[m.ID]; m.State == docker.Restarting || seen && m.Restarts > before {
+		if m.crashedSince(ctx, first[m.ID]) {
 			why = "exited, and the engine restarts it"
 		}
 		if m.State == docker.Running && m.Health == docker.Unhealthy {
 			why += probeSaid(ctx, m.engine, m.ID) + "; if the image's check is meant for the web role, give this one its own healthcheck"
 		}
-		if restarts[m.ID] = m.Restarts; why != "" {
+		if why != "" {
 			return fmt.Errorf("the %s %s %s%s", m.Kind(), m, why, lastWords(ctx, m.engine, m.ID))
 		}
 	}
 	return nil
 }
 
+// crashedSince reports whether it has been restarted for another reason than an occasional clean exit.
+func (m member) crashedSince(ctx context.Context, was *docker.Container) bool {
+	restarts := m.Restarts - was.Restarts
+	switch {
+	case m.State == docker.Restarting:
+		return !m.Recycles()
+	case restarts <= 0:
+		return false
+	case m.Started.Sub(was.Started) < time.Duration(restarts)*impact.ShortestLife:
+		return true
+	}
+
+	codes, err := m.engine.ExitCodes(ctx, m.ID, was.Started, m.Started)
+	return err != nil || slices.ContainsFunc(codes, func(code int) bool { return code != 0 })
+}
+
 // Working blocks a plan that would remove an idle colour's workers or singletons while they run.
-func (t *Tell) Working(st impact.Service, idle *impact.ColourState) {
+// excused may be nil.
+func (t *Tell) Working(st impact.Service, idle *impact.ColourState, excused func(engine string, r impact.Role) bool) {
 	for _, p := range idle.Engines {
 		for _, r := range p.Roles {
-			if r.Kind().Lasts() && r.Active() {
-				t.Add("role/working", actions.Block, p.Engine+"/"+r.Name, "still works, although %s is live: first resume or roll back the run that was moving it", st.Live)
+			if r.Kind().Lasts() && r.Active() && (excused == nil || !excused(p.Engine, r)) {
+				t.Add("role/working", actions.Block, p.Engine+"/"+r.Name, "still works, although %s is live: first resume or roll back the run that was moving it, or run: %s", st.Live, impact.SettleRoles(st.Service))
 			}
 		}
 	}

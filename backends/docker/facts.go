@@ -25,6 +25,7 @@ type Facts struct {
 	Insecure      string // why the connection is not verified; "" if verified or local
 
 	Containers []*Container // sorted by name, then ID
+	Records    []Record     // of the releases of services
 }
 
 // Identity returns the ID that the engine reports.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -96,6 +97,9 @@ func (e *Engine) List(ctx context.Context) (*Facts, error) {
 		if k, ok := knowns[c.ID]; ok {
 			k.put(c)
 		}
+	}
+	if slices.ContainsFunc(f.Containers, mayHaveRecord) {
+		f.Records, _ = e.Records(ctx) // the containers carry a copy
 	}
 	return f, nil
 }

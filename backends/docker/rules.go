@@ -27,7 +27,8 @@ var rules = []struct {
 	{regexp.MustCompile(`/events$`), bound.Rule{What: "one event", Kind: bound.JSONStream}},
 	{regexp.MustCompile(`/images/create$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
 	{regexp.MustCompile(`/images/.+/push$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
-	{regexp.MustCompile(`/containers/[^/]+/logs$`), bound.Rule{Kind: bound.Free}}, // the splitter limits line length
+	{regexp.MustCompile(`/containers/[^/]+/logs$`), bound.Rule{Kind: bound.Free}},    // the splitter limits line length
+	{regexp.MustCompile(`/containers/[^/]+/archive$`), bound.Rule{Kind: bound.Free}}, // DatabaseIn has its own limits
 	{regexp.MustCompile(`/containers/[^/]+/json$`), bound.Rule{What: "one container"}},
 	// A container may have changed millions of files, which is not the engine's fault.
 	{regexp.MustCompile(`/containers/[^/]+/changes$`), bound.Rule{What: "the list of changed files", Told: func(error) {}}},

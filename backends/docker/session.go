@@ -2,6 +2,8 @@ package docker
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"ringside/backends/fleet"
@@ -96,6 +98,7 @@ func (w *watcher) list(ctx context.Context, began time.Time) error {
 	}
 	w.table.digests = digests
 	w.table.replace(all)
+	w.readRecords(limited, all)
 	w.publish(at, time.Since(began))
 	return nil
 }
@@ -123,6 +126,7 @@ func (w *watcher) apply(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		w.readRecords(limited, slices.Collect(maps.Values(w.table.pick(ids))))
 		w.table.update(ids, now)
 		ids = ids[:0]
 		for _, c := range now {

@@ -28,6 +28,7 @@ type Release struct {
 	JobFails   bool              // its jobs exit with code 1
 	JobTakes   time.Duration     // default 50 ms
 	WorkerDies bool              // its workers exit right after starting
+	Recycles   time.Duration     // its workers exit with 0 after this long
 	Errors     int               // percentage of requests that return 500
 	SickAfter  int               // becomes unhealthy after this many user requests; 0 means never
 	Slow       time.Duration     // delay before every response

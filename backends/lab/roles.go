@@ -52,6 +52,8 @@ func (e *Engine) play(c *instance) {
 			e.write(c, stdout, "migrated to "+tag+"\n")
 			e.die(c, 0, false)
 		})
+	case kind == fleet.Worker && release.Recycles > 0:
+		e.later(c, release.Recycles, func() { e.die(c, 0, false) })
 	case kind == fleet.Worker && release.WorkerDies:
 		e.later(c, 50*time.Millisecond, func() { e.lastWords(c); e.die(c, 1, false) })
 	}

@@ -19,18 +19,33 @@ import (
 // countLimit is the timeout for reading a log or metrics.
 const countLimit = 3 * time.Second
 
-// responses counts a colour's responses, and the 5xx among them.
-type responses struct{ all, errors int64 }
+// responses counts a colour's responses, the 5xx and 4xx among them, and the requests that got none.
+type responses struct{ all, errors, refused, abandoned int64 }
+
+// plusChange adds the difference between two readings.
+func (r responses) plusChange(was, now responses) responses {
+	return responses{r.all + now.all - was.all, r.errors + now.errors - was.errors, r.refused + now.refused - was.refused, r.abandoned + now.abandoned - was.abandoned}
+}
+
+func (r responses) addTo(s *Side) {
+	s.Requests += r.all
+	s.Errors += r.errors
+	s.Refused += r.refused
+	s.Abandoned += r.abandoned
+}
 
 // abandoned is the status that proxies record if the user left before the response came.
 const abandoned = 499
 
 func (r responses) plus(status int, n int64) responses {
 	if status == abandoned {
+		r.abandoned += n
 		return r
 	}
 	if status >= 500 {
 		r.errors += n
+	} else if status >= 400 {
+		r.refused += n
 	}
 	r.all += n
 	return r
@@ -42,6 +57,7 @@ type totals map[fleet.Colour]responses
 func (t totals) show(v *View) {
 	for _, c := range fleet.Colours {
 		v.side(c).Requests, v.side(c).Errors = t[c].all, t[c].errors
+		v.side(c).Refused, v.side(c).Abandoned = t[c].refused, t[c].abandoned
 	}
 }
 
@@ -98,8 +114,11 @@ func (c *caddy) count(ctx context.Context, v *View) {
 			return entry{}, false
 		}
 		e, sign := entry{status: l.Status, agent: l.Request.Headers.Get("User-Agent")}, l.Headers.Get(fleet.ColourHeader)
-		if l.Status == 0 {
-			return e, true
+		if l.Status == 0 || l.Status == abandoned { // the line names no upstream
+			if l.Request.Headers.Get("Upgrade") != "" || v.Splits() {
+				return e, true
+			}
+			e.status = abandoned
 		}
 		if strings.EqualFold(hostName(l.Request.Host), hostName(c.host)) {
 			e.by = v.served()
@@ -145,7 +164,7 @@ func (t *tally) add(at time.Time, now responses, v *View) {
 	}
 	if grew := now.all >= t.last.all && now.errors >= t.last.errors; at.After(t.at) {
 		if sum := t.totals[v.Live]; grew && v.Live == t.live {
-			t.totals[v.Live] = responses{sum.all + now.all - t.last.all, sum.errors + now.errors - t.last.errors}
+			t.totals[v.Live] = sum.plusChange(t.last, now)
 		}
 		t.at, t.last, t.live = at, now, v.Live
 	}
@@ -170,9 +189,7 @@ func (t *traefik) count(ctx context.Context, v *View) {
 		t.tally.add(began, serviceResponses(text, qualified(t.Service)), v)
 		for _, c := range fleet.Colours {
 			if t.Canary != nil {
-				more := serviceResponses(text, qualified(t.Canary.Member(c)))
-				v.side(c).Requests += more.all
-				v.side(c).Errors += more.errors
+				serviceResponses(text, qualified(t.Canary.Member(c))).addTo(v.side(c))
 			}
 		}
 	default:

@@ -303,7 +303,15 @@ func readStat(text string, side *Side) error {
 		case name == "BACKEND":
 			side.Sessions = int(count(get("scur")))
 			side.Requests, side.Errors = answered(get)
+			side.Refused = count(get("hrsp_4xx"))
+			if get("stot") != "" {
+				side.Waiting -= side.Errors // with the time-outs, which no server has sent
+			}
 		default:
+			// A server counts a response at its headers, so streams and downloads do not wait.
+			if all, failed := answered(get); all >= 0 && get("stot") != "" {
+				side.Waiting += count(get("stot")) - (all - failed)
+			}
 			side.Servers = append(side.Servers, Server{Name: sanitize.Line(name), Address: sanitize.Line(get("addr")),
 				State: serverState(get("status")), Why: sanitize.Line(lastCheck(get)), Open: int(count(get("scur"))), Idle: get("weight") == "0"})
 		}

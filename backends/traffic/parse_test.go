@@ -85,7 +85,7 @@ be_green,BACKEND,0,1,UP,,,,0,0,0,0,0,0,,
 	if err := readStat(text, &got); err != nil {
 		t.Fatal(err)
 	}
-	want := Side{Name: "be_blue", Sessions: 7, Requests: 101, Errors: 2, Servers: []Server{
+	want := Side{Name: "be_blue", Sessions: 7, Requests: 101, Errors: 2, Refused: 3, Servers: []Server{
 		{"s1", "127.0.0.1:1", Up, `L7OK 200 (OK, said "ok")`, 3, true}, {"s2", "127.0.0.1:2", Down, "cannot connect: L4CON (refused)", 0, false}, {"s3", "127.0.0.1:3", Off, "", 0, false}, {"s4", "", Unchecked, "", 0, false}}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)

@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -93,7 +94,7 @@ func (t *traefik) inFile(text string) (fleet.Colour, error) {
 		}
 	}
 	if found == "" {
-		return "", fmt.Errorf("it lists neither colour")
+		return "", errors.New("it lists neither colour; " + ToAdopt)
 	}
 	return found, nil
 }

@@ -123,6 +123,11 @@ type Side struct {
 	Sessions int      // open requests and streams, including those in old processes; -1 if unknown
 	Requests int64    // responses since the proxy started, or since its log was first read; -1 if unknown
 	Errors   int64    // 5xx responses among those; -1 if unknown
+
+	// These count only if Requests is known.
+	Refused   int64 // 4xx responses among Requests
+	Abandoned int64 // further requests, whose users left before a response came
+	Waiting   int64 // further requests without a response so far; only HAProxy shows them, and only a change means anything
 }
 
 // nothing returns a Side with a name and unknown counters.
@@ -226,3 +231,6 @@ func sameSet(a, b []string) bool {
 
 // joined formats a list of addresses.
 func joined(list []string) string { return sanitize.Line(strings.Join(list, ", ")) }
+
+// ToAdopt is the advice for a proxy that sends users to neither colour before the first deploy.
+const ToAdopt = "to adopt the application that runs there, make its address that of blue in ringside.yaml, under ports: and traffic:"

@@ -27,6 +27,7 @@ const (
 type logs struct {
 	s       *Screen
 	streams []*stream
+	service string // the target key of the service whose live release it follows, or ""
 	pane    *kit.LogPane
 	prompt  kit.Prompt
 	only    string
@@ -125,7 +126,7 @@ func (l *logs) close() {
 	l.asked++ // discard responses still in flight
 }
 
-func (l *logs) merged() bool { return len(l.streams) > 1 }
+func (l *logs) merged() bool { return len(l.streams) > 1 || l.service != "" }
 
 // refresh collects the lines that the followers have read since the last tick.
 func (l *logs) refresh() tea.Cmd {
@@ -137,6 +138,9 @@ func (l *logs) refresh() tea.Cmd {
 			st.begin(lines)
 		}
 		l.append(st, append(lines, l.look(st)...))
+	}
+	if l.service != "" {
+		l.followService()
 	}
 	return nil
 }

@@ -2,10 +2,12 @@ package containers
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -209,7 +211,7 @@ func (s *Screen) Selection() []fleet.Target { return targets(s.top().items()) }
 
 func (s *Screen) HiddenMarks() []fleet.Target { return targets(s.list().HiddenMarks()) }
 
-// Show jumps to a container, or to an engine's containers, given a target key.
+// Show jumps to a container, an engine's containers or a service's log, given a target key.
 func (s *Screen) Show(subject string) tea.Cmd {
 	for len(s.places) > 1 {
 		s.leave()
@@ -217,6 +219,9 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	s.wanted, s.then = "", ""
 	if subject == "" {
 		return nil
+	}
+	if slices.ContainsFunc(s.snap.Services, func(svc impact.Service) bool { return svc.Target().Key() == subject }) {
+		return s.openServiceLogs(subject)
 	}
 	s.list().Unmark() // so that the next action applies to the subject
 	if !s.list().show(subject) {

@@ -22,6 +22,18 @@ func (s *Screen) deployAndSwap() tea.Cmd {
 	return screen.Send(screen.Act{Action: "service.deploy", Targets: targets, Args: actions.Args{"swap": "true"}})
 }
 
+// showLogs opens the log of the service's live release.
+func (s *Screen) showLogs() tea.Cmd {
+	it := s.current()
+	switch {
+	case it == nil:
+		return screen.Error(nothing)
+	case len(it.svc.LiveContainers("")) == 0:
+		return screen.Error("no container of the live release is known")
+	}
+	return screen.Send(screen.Go{Screen: "containers", Subject: it.target().Key()})
+}
+
 // cancel requests cancellation of the service's active run.
 func (s *Screen) cancel() tea.Cmd {
 	it := s.current()

@@ -125,8 +125,8 @@ func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
 	switch ready, _ := svc.Ready(other.Colour); {
 	case other.Empty():
 		return name + " empty"
-	case other.Refused:
-		return name + " gate failed"
+	case other.Failed != "":
+		return name + " " + string(other.Failed) + " failed"
 	case !ready:
 		return name + " not ready"
 	}

@@ -38,6 +38,9 @@ func roleRows(s *impact.Service, c *impact.ColourState) (out []RoleRow) {
 				}
 				continue
 			}
+			if p.Record.Finished(role.Name) {
+				take("done")
+			}
 			for _, r := range p.Current() {
 				if r.Called() != role.Name {
 					continue
@@ -111,6 +114,13 @@ func roleParts(s *impact.Service, c fleet.Colour, p impact.EngineColour) (out []
 			r.ExitCode = &x.ExitCode
 		}
 		out = append(out, r)
+	}
+
+	for _, part := range p.Missing() {
+		if rel := p.Record; part.Role != "" {
+			out = append(out, Part{Type: "role", Service: s.Name, Colour: string(c), Live: s.Live == c, Engine: p.Engine, Name: part.Name, State: "missing",
+				Image: rel.Image, Version: rel.Version, Digest: rel.Digest, Run: rel.Run, By: rel.By, Role: part.Role, Kind: string(part.Kind)})
+		}
 	}
 	return out
 }

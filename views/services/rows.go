@@ -37,7 +37,7 @@ type Row struct {
 	Share       *int       `json:"share"` // of users, in percent; below 100 during a canary
 
 	Other         string     `json:"other"`       // the idle colour
-	OtherState    string     `json:"other_state"` // empty, ready, canary, held (for a rollback), gate failed, not ready, unknown
+	OtherState    string     `json:"other_state"` // empty, ready, canary, held (for a rollback), gate failed, canary failed, watch failed, not ready, unknown
 	OtherVersion  string     `json:"other_version"`
 	OtherDigest   string     `json:"other_digest"`
 	OtherHealth   string     `json:"other_health"`
@@ -113,8 +113,8 @@ func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
 		r.OtherState = "unknown"
 	case other.Empty():
 		r.OtherState = "empty"
-	case other.Refused:
-		r.OtherState = "gate failed"
+	case other.Failed != "":
+		r.OtherState = string(other.Failed) + " failed"
 	case !ready:
 		r.OtherState = "not ready"
 	case r.HeldBy != "":
@@ -167,6 +167,9 @@ func Health(c *impact.ColourState) string {
 	worst := ""
 	order := []string{"", "healthy", "running", "starting", "stopped", "missing", "unhealthy", "unknown"}
 	for _, p := range c.Engines {
+		if p.Behind {
+			continue
+		}
 		if p.Headless && p.Known && p.Err == nil && p.Lead() == nil && !c.Empty() {
 			continue // its roles run on other engines
 		}

@@ -108,6 +108,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.deployAndSwap()
 	case keymap.SwapCanary:
 		return s.swapWithCanary()
+	case keymap.ShowLogs:
+		return s.showLogs()
 	case keymap.CancelRun:
 		return s.cancel()
 	case keymap.ResumeRun:

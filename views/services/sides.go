@@ -126,7 +126,7 @@ func (d *detail) role(c *impact.ColourState) string {
 		return t.Glyph.Good + " " + d.ink(c.Colour).Paint(name) + t.Strong.Paint(" live")
 	}
 	state := it.OtherState
-	if it.HeldUntil != nil && state != "canary" {
+	if it.HeldUntil != nil && state != "canary" && c.Failed == "" {
 		state = fmt.Sprintf("kept %s for rollback", kit.Age(it.HeldUntil.Sub(d.s.snap.Now)))
 	}
 	return t.Off.Paint(t.Glyph.Off) + " " + d.ink(c.Colour).Paint(name) + " " + state

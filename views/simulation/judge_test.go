@@ -321,7 +321,7 @@ func (w *world) compare(engine string, now map[string]*thing) {
 			continue
 		}
 		delete(w.things, key)
-		if strings.HasPrefix(t.Name, "ringside-lock-") || t.Labels["ringside.sandbox.serial"] != "" { // Ringside's own records
+		if strings.HasPrefix(t.Name, "ringside-lock-") || strings.HasPrefix(t.Name, "ringside-record-") || t.Labels["ringside.sandbox.serial"] != "" { // Ringside's own records
 			continue
 		}
 		if !slices.ContainsFunc(suspects, func(p *process) bool { return w.mayDestroy(p, t) }) {

@@ -149,6 +149,9 @@ func Volumes(f *docker.Volumes, held Held) []*Item {
 		if name := v.Labels[docker.LabelSandbox]; name != "" { // its lease may have been lost
 			it.keep("sandbox "+name, false)
 		}
+		if v.Labels[docker.LabelRecord] != "" {
+			it.keep("releases of "+v.Labels[fleet.LabelService], false)
+		}
 		if v.External {
 			it.keep("external storage", false)
 		}

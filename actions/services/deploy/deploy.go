@@ -6,14 +6,18 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // params holds everything needed to rebuild a deploy plan.
@@ -38,7 +42,16 @@ type params struct {
 	Roles    []place        `json:"roles,omitempty"`    // containers of jobs, workers and singletons
 	Needs    []need         `json:"needs,omitempty"`    // long-lived parts to start, in order
 	Hooks    []fleet.Hook   `json:"hooks,omitempty"`
-	Was      impact.Release `json:"was,omitzero"` // the live release; set only for hooks
+	Was      impact.Release `json:"was,omitzero"` // the live release
+
+	Adoptions map[string]*record.Adoption `json:"adoptions,omitempty"` // by engine
+	Without   []string                    `json:"without,omitempty"`   // engines that the deploy leaves alone
+	TakeOut   []record.Server             `json:"take_out,omitempty"`  // their servers
+	PutBack   []record.Server             `json:"put_back,omitempty"`  // servers that an earlier deploy took out
+
+	Unsearched []string `json:"unsearched,omitempty"` // paths of shared volumes that may hold a database
+
+	drafts map[string]*record.History // by engine; see on.draft
 }
 
 // place holds the deploy's parameters for the web role on one engine, or for one container of
@@ -58,6 +71,8 @@ type place struct {
 	Platform string            `json:"platform,omitempty"` // of the image; "" is the engine's own
 	Hostname string            `json:"hostname,omitempty"` // replaces one that both colours would have
 	Files    bool              `json:"files,omitempty"`    // files are copied into the new container
+
+	Volumes map[int]map[string]string `json:"volumes,omitempty"` // unnamed volumes to carry over, by Nth and path
 }
 
 // Actions returns the deploy action. It uses r to copy the release to registries that lack
@@ -68,13 +83,14 @@ func Actions(w services.World, r syncs.Registries) []actions.Action {
 		ID: "service.deploy", Verb: "deploy", Title: "Deploy a release", Takes: fleet.KindService,
 		Help: "Deploy a release to a service's idle colour and test it. With --swap, also switch users to it.",
 		Args: []actions.Arg{
-			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG or REPOSITORY@DIGEST"},
+			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG, REPOSITORY@DIGEST, or @live"},
 			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "first copy it to registries that lack it, using the configured syncs"},
 			{Name: "swap", Flag: true, Default: "false", Check: checkBool, Help: "swap if the gate passes"},
 			swap.CanaryArg,
 			{Name: "contract-migration", Flag: true, Default: "false", Check: checkBool, Help: "the release includes a contract migration: older releases will not work after it"},
 			{Name: "skip-jobs", Flag: true, Default: "false", Check: checkBool, Help: "do not run the release's jobs, such as its migration"},
 			{Name: "start-missing", Flag: true, Default: "false", Check: checkBool, Help: "first start the long-lived parts that are not running, such as a database"},
+			{Name: "without", Help: "leave out these engines, separated by commas; they get no users until a later deploy"},
 		},
 		Why:   func(*actions.Env, []fleet.Target) string { return "" },
 		Build: d.build, Rebuild: d.rebuild,
@@ -109,13 +125,20 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	if err != nil {
 		return nil, err
 	}
+	s = services.Narrowed(s, p.Without)
+	p.drafts = map[string]*record.History{}
+	for _, pl := range p.Places {
+		p.drafts[pl.Engine] = &record.History{}
+	}
+	lock := services.Lock{World: d.World, Service: s, Takeover: p.Takeover, To: p.Colour, Deploys: true, Moves: p.Swap != nil}
+
 	verb := "deploy"
 	if p.Swap != nil {
 		verb = "deploy and swap to"
 	}
 	plan := &actions.Plan{ID: p.Run, Kind: "service.deploy", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(len(p.Places), len(p.Sync)),
 		Title: fmt.Sprintf("%s %s %s in %s", verb, s.Name, named(p.Release), p.Colour),
-		Mutex: services.Lock{World: d.World, Service: s, Takeover: p.Takeover}}
+		Mutex: lock}
 	for _, b := range p.Sync {
 		st, err := b.Step(d.registries)
 		if err != nil {
@@ -133,6 +156,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		st.Stage = stagePrepare
 		plan.Steps = append(plan.Steps, st)
 	}
+	plan.Steps = append(plan.Steps, on{deployment: d, s: s, p: p}.adoptElsewhere()...)
 	for _, t := range p.Rivals {
 		e, ok := d.Engine(t.Scope)
 		if !ok {
@@ -150,7 +174,11 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		o := on{Engine: e, deployment: d, env: env, s: s, p: p, place: pl}
 		plan.Steps = append(plan.Steps, o.steps()...)
 	}
-	gate := services.Gate{World: services.Without{World: d.World, Silent: p.Silent}, Service: s, Colour: p.Colour, Digest: p.Release.Digest, Times: s.Gate.Times, Ways: p.Ways, Fresh: true}
+	for _, st := range slices.Concat(services.TakeOut(d.World, s, p.Colour, p.TakeOut), services.PutBack(d.World, s, p.Colour, p.PutBack)) {
+		st.Stage = stageStart
+		plan.Steps = append(plan.Steps, st)
+	}
+	gate := services.Gate{World: services.Without{World: d.World, Silent: p.Silent}, Service: s, Colour: p.Colour, Digest: p.Release.Digest, Times: s.Gate.Times, Ways: p.Ways, Fresh: true, Partial: p.TakeOut != nil}
 	if !p.Headless {
 		plan.Steps = append(plan.Steps, gate.Step(stageGate))
 	}
@@ -175,6 +203,8 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 			plan.Steps[i].AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: s.Target(), Detail: &p})
 		}
 	}
+	p.addVerdict(s, plan.Steps)
+	lock.Yield(p.Run, plan.Steps)
 	return plan, nil
 }
 
@@ -191,4 +221,30 @@ func named(r impact.Release) string {
 		return r.Version
 	}
 	return services.Short(r.Digest)
+}
+
+// addVerdict makes the deploy's last test say what is left to do.
+func (p params) addVerdict(s fleet.Service, steps []actions.Step) {
+	if p.Unsearched != nil {
+		steps[0].Unchecked = "whether " + strings.Join(slices.Compact(p.Unsearched), ", ") + " holds a database"
+	}
+
+	var lines []string
+	if p.Swap == nil {
+		lines = append(lines, fmt.Sprintf("Ready: %s %s. Still live: %s. To switch, run: %s", p.Colour, named(p.Release),
+			strings.TrimSpace(string(p.Colour.Other())+" "+named(p.Was)), advice.Action("service.swap", s.Target())))
+	}
+	if p.Without != nil {
+		lines = append(lines, fmt.Sprintf("Not deployed to %s. To catch up later, run: %s", strings.Join(p.Without, ", "), impact.CatchUp(s)))
+	}
+
+	for i, st := range slices.Backward(steps) {
+		if lines != nil && (st.Key == services.StepGate || st.Key == services.StepCreate) {
+			steps[i].Do = func(ctx context.Context, pr actions.Progress) error {
+				pr.Note(actions.Notes{actions.NoteVerdict: lines}) // shown only if the step succeeds
+				return st.Do(ctx, pr)
+			}
+			return
+		}
+	}
 }

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringside/actions"
+	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -30,12 +30,8 @@ func CheckRoles(ctx context.Context, s fleet.Service) (errs []error) {
 	return errs
 }
 
-// Stand-ins for a release that is still unknown. A build learns its digest only after the plan
-// is confirmed, so checksums are always taken with anyDigest.
-const (
-	anyTag    = "latest"
-	anyDigest = "sha256:0000000000000000000000000000000000000000000000000000000000000000"
-)
+// anyTag stands for a release that is still unknown.
+const anyTag = "latest"
 
 // wish selects one container of the Compose file.
 type wish struct {
@@ -55,8 +51,7 @@ func (w wish) read(ctx context.Context) (compose.Container, error) {
 	if src.Role == "" {
 		at = at.Nth(w.nth)
 	}
-	src.Vars = map[string]string{"RINGSIDE_SERVICE": w.s.Name, "RINGSIDE_COLOUR": string(w.colour), "RINGSIDE_ENGINE": w.engine,
-		"RINGSIDE_IP": at.IP, "RINGSIDE_PORT": fmt.Sprint(at.Port(w.colour)), "RINGSIDE_TAG": w.tag, "RINGSIDE_DIGEST": cmp.Or(w.digest, anyDigest)}
+	src.Vars = services.ComposeVars(w.s, w.engine, w.colour, at, w.tag, cmp.Or(w.digest, services.AnyDigest))
 	in, err := compose.Read(ctx, src)
 	if err != nil {
 		return compose.Container{}, err
@@ -87,12 +82,6 @@ func (w wish) unchanged(ctx context.Context, run, sum string) (compose.Container
 		err = fmt.Errorf("%s, or a variable in it, has changed since the plan was made: roll the run back and deploy again", w.s.Compose.File)
 	}
 	return in, err
-}
-
-// remote reports whether an engine may be on another host, which does not have this machine's files.
-func remote(e *docker.Engine) bool {
-	scheme, _, _ := strings.Cut(docker.Address(e.Spec()), "://")
-	return scheme != "unix" && scheme != "npipe"
 }
 
 // judgeNotes reports what the deploy does differently from the Compose file, once for all engines.

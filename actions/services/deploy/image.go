@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 )
@@ -17,12 +18,17 @@ var digestSyntax = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 type wanted struct {
 	repository  string   // empty if only a tag or digest was given
 	tag, digest string   // at least one is set
+	live        bool     // it is the live release's, so the engines need no registry
 	unbuilt     *Unbuilt // set if the image does not exist yet
 }
 
-// parseImage parses TAG, :TAG, @DIGEST, REPOSITORY:TAG, REPOSITORY@DIGEST or
+// parseImage parses @live, TAG, :TAG, @DIGEST, REPOSITORY:TAG, REPOSITORY@DIGEST or
 // REPOSITORY:TAG@DIGEST.
 func parseImage(text string) (w wanted, err error) {
+	if text == impact.LiveImage {
+		return wanted{live: true}, nil
+	}
+
 	rest, digest, pinned := strings.Cut(strings.TrimSpace(text), "@")
 	w.digest = digest
 	switch i := strings.LastIndexByte(rest, ':'); {
@@ -80,4 +86,16 @@ func (w wanted) asked(repository string) string {
 		return repository + ":" + w.tag
 	}
 	return repository
+}
+
+// liveImage returns the image of the live release.
+func liveImage(st impact.Service) (wanted, error) {
+	live, _ := st.Colour(st.Live).Release()
+	if recorded := st.Colour(st.Live).Record(); live.Digest == "" {
+		live.Version, live.Digest = recorded.Version, recorded.Digest
+	}
+	if live.Digest == "" {
+		return wanted{}, fmt.Errorf("deploy: nothing was changed: live %s has no image that came from a registry; name the image to deploy", st.Live)
+	}
+	return wanted{tag: live.Version, digest: live.Digest, live: true}, nil
 }

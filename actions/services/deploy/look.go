@@ -12,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -27,17 +28,19 @@ const askLimit = 20 * time.Second
 type look struct {
 	services.Tell
 	*deployment
-	env     *actions.Env
-	s       fleet.Service
-	st      impact.Service
-	want    wanted
-	colour  fleet.Colour
-	engines []string // the engines that the colour runs on
-	p       params
-	found   []found           // indexed like engines
-	labels  map[string]string // the image's labels, if no engine has the image
-	older   bool              // the release came before the live one
-	noted   []compose.Note    // already among the findings
+	env      *actions.Env
+	s        fleet.Service
+	st       impact.Service
+	want     wanted
+	args     actions.Args
+	colour   fleet.Colour
+	engines  []string // the engines that the colour runs on
+	p        params
+	found    []found                        // indexed like engines
+	labels   map[string]string              // the image's labels, if no engine has the image
+	older    bool                           // the release came before the live one
+	projects map[string][]*docker.Container // what "docker compose up" has made, by engine
+	noted    []compose.Note                 // already among the findings
 }
 
 // found holds the results of querying one engine.
@@ -84,14 +87,38 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 
 // prepare checks the service, its engines and the image, and returns the plan.
 func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Service, want wanted, run string, args actions.Args) (*actions.Plan, error) {
+	without, err := parseWithout(s, args["without"])
+	if err != nil {
+		return nil, err
+	}
+	whole := s
+	s = services.Narrowed(whole, without)
+
 	now := services.NowWithin(ctx, env, d.World, s, askLimit)
-	l := &look{deployment: d, env: env, s: s, st: now.Service, want: want}
+	l := &look{deployment: d, env: env, s: s, st: now.Service, args: args}
 	l.Proxies(now)
 	if now.Live == "" {
 		return nil, swap.Undecided("deploy", now, l.Findings)
 	}
 	l.colour = now.Live.Other()
-	l.engines = s.EnginesOf(l.colour)
+	if l.engines = s.EnginesOf(l.colour); len(l.engines) == 0 {
+		return nil, &actions.ArgumentError{Err: fmt.Errorf("deploy: --without leaves no engine for %s", l.colour)}
+	}
+
+	adoptions := l.adopt(ctx)
+	if len(adoptions) > 0 {
+		again := services.NowWithin(ctx, env, services.Adopting{World: d.World, Planned: adoptions}, s, askLimit)
+		now.Blue, now.Green = again.Blue, again.Green
+	}
+	runs := services.Runs(ctx, env, s)
+	now.History = record.Merge(now.History, services.HistoryIn(runs, s))
+	if want.live {
+		if want, err = liveImage(now.Service); err != nil {
+			return nil, err
+		}
+	}
+	l.st, l.want = now.Service, want
+
 	if now.Colour(l.colour).Empty() {
 		l.Silent(now, actions.Warn, "no test requests go through it, and its users stay where they are until it is back")
 	} else {
@@ -101,9 +128,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		Release: impact.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
 	l.p.Release.Run, l.p.Silent, l.p.Behind = l.p.Run, now.Silent, now.Behind
 	l.p.Count, l.p.Headless = s.Ports.Count, s.Headless()
-	if l.p.Hooks = services.Hooks(s, fleet.BeforeDeploy, fleet.AfterDeploy); len(l.p.Hooks) > 0 {
-		l.p.Was, _ = now.Colour(now.Live).Release()
-	}
+	l.p.Hooks, l.p.Adoptions, l.p.Without = services.Hooks(s, fleet.BeforeDeploy, fleet.AfterDeploy), adoptions, without
+	l.p.Was, _ = now.Colour(now.Live).Release()
+
 	l.ask(ctx)
 	if want.unbuilt == nil {
 		l.askSyncs(ctx)
@@ -116,17 +143,28 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, err
 	}
 	l.judgeSiblings()
+	l.judgeVolumes(ctx)
+	l.judgeWithout(whole)
 	SharedNames(ctx, &l.Tell, s)
+
+	sameImage := l.p.Was.Digest != "" && l.p.Was.Digest == l.p.Release.Digest
+	if !sameImage {
+		l.FailedBefore(l.st, runs, l.p.Release)
+	}
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)
 		sw.Will, sw.Contract = l.p.Release, l.p.Migration
+		sw.Without, sw.Partial = without, l.p.TakeOut != nil
 		if err := sw.AddCanary(&l.Tell, now, args[swap.CanaryArg.Name]); err != nil {
 			return nil, err
 		}
 		sw.Survey(ctx, env, &l.Tell)
 		l.p.Swap = &sw
-		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !l.older)
+		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !l.older || sameImage)
+		l.BeforeContract(l.st, l.p.Release, actions.Block)
 		l.Costs(l.st)
+	} else {
+		l.BeforeContract(l.st, l.p.Release, actions.Warn)
 	}
 	l.p.Ways = l.Gate(ctx, d.World, l.st, actions.Warn)
 	l.p.Takeover = l.Locks(ctx, env, d.World, s)
@@ -168,7 +206,7 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 		return f
 	}
 	repository := l.repository(name)
-	w := wish{s: l.s, engine: name, remote: remote(e), colour: l.colour, tag: l.want.tag}
+	w := wish{s: l.s, engine: name, remote: services.Remote(e), colour: l.colour, tag: l.want.tag}
 	if !l.s.Headless() {
 		web, err := w.read(ctx)
 		f.spec, f.notes, f.image, f.compose = web.Spec, web.Notes, web.Image, err
@@ -194,7 +232,12 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 			return f
 		}
 	}
-	if l.want.unbuilt == nil {
+	if l.want.live {
+		if _, err := e.ImageOf(ctx, l.want.ref(repository)); err == nil {
+			f.digest = l.want.digest
+		}
+	}
+	if l.want.unbuilt == nil && f.digest == "" {
 		f.digest, f.resolve = e.Resolve(ctx, l.want.ref(repository))
 	}
 	digest := f.digest
@@ -247,7 +290,7 @@ func (l *look) judge(sync bool) error {
 		}
 		l.judgeNotes(f.notes)
 		if f.err != nil {
-			l.Unseen("engine/unread", actions.Block, name, "does not answer: %v; wait for it, or remove it from the service", f.err)
+			l.judgeSilent(name, f.err)
 		}
 		for _, n := range f.networks {
 			if _, own := f.all().Own[n]; own {

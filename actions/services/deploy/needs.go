@@ -49,7 +49,7 @@ func (n need) met(c *docker.Container) bool {
 }
 
 func (n need) wish(s fleet.Service, e *docker.Engine, c fleet.Colour, tag string) wish {
-	return wish{s: s, engine: n.Engine, remote: remote(e), colour: c, tag: tag, role: fleet.Role{Name: n.Service, Kind: fleet.LongLived}}
+	return wish{s: s, engine: n.Engine, remote: services.Remote(e), colour: c, tag: tag, role: fleet.Role{Name: n.Service, Kind: fleet.LongLived}}
 }
 
 // needing checks the parts that a release depends on.

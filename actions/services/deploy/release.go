@@ -8,11 +8,13 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/registry"
 )
 
@@ -132,6 +134,9 @@ func (l *look) judgeImage(sync bool) error {
 		errs := []error{fmt.Errorf("deploy: no engine can pull %s; nothing was changed", l.p.Release.Image)}
 		for i, f := range l.found {
 			errs = append(errs, fmt.Errorf("%s: %w", l.engines[i], errors.Join(f.err, f.resolve, f.asked)))
+		}
+		if live, err := liveImage(l.st); err == nil && live.tag == l.want.tag {
+			errs = append(errs, advice.Errorf("to deploy the live image again without a registry, run: %s", impact.CatchUp(l.s)))
 		}
 		return errors.Join(errs...)
 	}

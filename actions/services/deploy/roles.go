@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/distribution/reference"
@@ -16,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -74,7 +73,7 @@ func (l *look) ours(image string, f found) bool {
 
 // judgeRoles adds the containers of the roles to the plan, with the findings about them.
 func (l *look) judgeRoles(ctx context.Context, args actions.Args) error {
-	l.Working(l.st, l.st.Colour(l.colour))
+	l.Working(l.st, l.st.Colour(l.colour), l.worksInstead)
 	l.older = l.s.Has(fleet.Job) && l.cameBefore(ctx)
 	var jobs []string
 	for _, role := range l.s.Roles {
@@ -154,6 +153,9 @@ func (l *look) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) 
 		l.Add("job/skipped", actions.Warn, l.s.Name, "the release starts without its job %s", role.Name)
 		return false
 	}
+	if pruned, ok := l.recordedJob(role); ok && (last.Container == nil || last.Run() < pruned.Run()) && l.lost(ctx, role) <= pruned.Run() {
+		last, where = pruned, l.engines[i]
+	}
 	if last.Container == nil || last.Digest == "" || last.Digest != l.p.Release.Digest || last.Active() {
 		if run := l.lost(ctx, role); run != "" && (last.Container == nil || last.Run() < run) {
 			l.Add("job/again", actions.Warn, l.s.Name, "%s runs again: run %s started it for this image; to leave it out, deploy with --skip-jobs", role.Name, run)
@@ -164,13 +166,24 @@ func (l *look) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) 
 		l.Add("job/again", actions.Warn, l.s.Name, "%s runs again: for this image it %s in run %s, and may be partly done", role.Name, last.Trouble(), last.Run())
 		return true
 	}
-	then, err := wish{s: l.s, engine: where, remote: remote(l.found[i].engine), colour: last.Colour(), role: role, tag: l.want.tag}.read(ctx)
+	then, err := wish{s: l.s, engine: where, remote: services.Remote(l.found[i].engine), colour: last.Colour(), role: role, tag: l.want.tag}.read(ctx)
 	if err != nil || then.Sum(last.Run()) != last.Labels[fleet.LabelRoleSum] {
 		l.Add("job/again", actions.Note, l.s.Name, "%s runs again for this image, because its definition has changed", role.Name)
 		return true
 	}
 	l.Add("job/done", actions.Note, l.s.Name, "%s does not run again: it succeeded with this image and definition in run %s", role.Name, last.Run())
 	return false
+}
+
+// recordedJob returns the job's latest run as its container would show it, if the record says that it succeeded.
+func (l *look) recordedJob(role fleet.Role) (job impact.Role, ok bool) {
+	for _, r := range l.st.History.Releases {
+		if i := slices.IndexFunc(r.Parts, func(p record.Part) bool { return p.Role == role.Name }); i >= 0 {
+			labels := map[string]string{fleet.LabelRun: r.Run, fleet.LabelRoleColour: string(r.Colour), fleet.LabelRoleSum: r.Parts[i].Sum}
+			return impact.Role{Container: &docker.Container{State: docker.Exited, Digest: r.Digest, Labels: labels}}, r.Parts[i].Done
+		}
+	}
+	return job, false
 }
 
 // deploys calls f with each recorded deploy of the requested image, newest first.
@@ -203,22 +216,7 @@ func (l *look) cameBefore(ctx context.Context) (older bool) {
 	idle, _ := l.st.Colour(l.colour).Release()
 	older = idle.Digest != "" && idle.Digest == l.p.Release.Digest && idle.Run < live.Run
 	l.deploys(ctx, func(r actions.RunRecord) { older = older || r.ID < live.Run })
-	a, b := numbers(l.p.Release.Version), numbers(live.Version)
-	return older || a != nil && len(a) == len(b) && slices.Compare(a, b) < 0
-}
-
-var plainVersion = regexp.MustCompile(`^v?\d{1,14}(\.\d{1,14})*$`)
-
-// numbers returns the parts of a version such as v1.9.2, or nil for any other tag.
-func numbers(tag string) (out []int64) {
-	if !plainVersion.MatchString(tag) {
-		return nil
-	}
-	for text := range strings.SplitSeq(strings.TrimPrefix(tag, "v"), ".") {
-		n, _ := strconv.ParseInt(text, 10, 64)
-		out = append(out, n)
-	}
-	return out
+	return older || l.st.History.Predates(l.p.Release.Digest, l.p.Release.Version, services.RecordOf(live, l.st.Live))
 }
 
 // spent returns the role containers that no rollback needs. It keeps those of the release that

@@ -88,16 +88,6 @@ func insert(plan *actions.Plan, stage int, steps []actions.Step) int {
 	return len(steps)
 }
 
-// label marks the spec as that of a role. Its restart policy is off until a swap starts it.
-func (o on) label(spec *docker.Spec) {
-	delete(spec.Config.Labels, fleet.LabelColour)
-	for k, v := range map[string]string{fleet.LabelRole: o.place.Role.Name, fleet.LabelRoleKind: string(o.place.Role.Kind),
-		fleet.LabelRoleColour: string(o.p.Colour), fleet.LabelRoleRestart: spec.Policy(), fleet.LabelRoleSum: o.place.Sum} {
-		spec.SetLabel(k, v)
-	}
-	spec.Host.RestartPolicy.Name, spec.Host.RestartPolicy.MaximumRetryCount = docker.NoRestart, 0
-}
-
 // resting fails if the container runs.
 func (o on) resting(ctx context.Context) error {
 	c, err := o.mine(ctx)

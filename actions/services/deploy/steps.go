@@ -11,7 +11,9 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
 	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
@@ -29,14 +31,7 @@ type on struct {
 }
 
 func (o on) name() string {
-	name := o.s.Name
-	if o.place.Role.Name != "" {
-		name += "-" + o.place.Role.Name
-	}
-	if o.place.Nth > 1 {
-		name += fmt.Sprint(".", o.place.Nth)
-	}
-	return services.Container(name, o.p.Colour, o.p.Run)
+	return services.PartName(o.s.Name, o.place.Role.Name, o.place.Nth, o.p.Colour, o.p.Run)
 }
 
 // web returns the engine's web containers.
@@ -175,7 +170,7 @@ func (o on) create() actions.Step {
 			if err != nil || c == nil {
 				return false, err
 			}
-			spec, err := o.spec(ctx)
+			spec, err := o.define(ctx)
 			if err != nil {
 				return true, nil // it was created from the spec that applied then
 			}
@@ -187,10 +182,15 @@ func (o on) create() actions.Step {
 			return true, nil
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			spec, err := o.spec(ctx)
+			in, err := o.define(ctx)
+			spec := in.Spec
+			if err == nil {
+				err = o.finish(ctx, &spec)
+			}
 			if err != nil {
 				return err
 			}
+
 			made, err := o.MakeNetworks(ctx, spec)
 			for _, n := range made {
 				pr.Log("created network %s", n)
@@ -209,11 +209,17 @@ func (o on) create() actions.Step {
 			if err != nil || c == nil {
 				return err
 			}
+			if o.p.Headless && o.place.Role.Kind.Lasts() {
+				o.keep(ctx, pr)
+			}
 			return o.Attach(ctx, c, spec)
 		},
 		UndoEffects:  []actions.Effect{{Verb: actions.Destroys, Target: o.target(), Manner: actions.WithVolumes, DespiteHold: true}},
 		UndoRequires: []actions.Precondition{{Text: "no user reaches it", Holds: o.unused}},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
+			if err := services.Forget(ctx, o.Engine, o.s.Name, func(r record.Release) bool { return r.Run == o.p.Run }); err != nil {
+				pr.Log("warning: the record still lists the release: %v", err)
+			}
 			err := remains.Remove(ctx, pr, o.Engine, o.name(), true, true)
 			if docker.IsNotFound(err) {
 				return nil
@@ -238,7 +244,7 @@ func (o on) files() actions.Step {
 			return c != nil && (c.ID == copied || c.State != docker.Created), err
 		},
 		Do: func(ctx context.Context, _ actions.Progress) error {
-			spec, err := o.spec(ctx)
+			spec, err := o.define(ctx)
 			if err != nil {
 				return actions.NothingDone(err)
 			}
@@ -264,12 +270,12 @@ func (o on) mine(ctx context.Context) (*docker.Container, error) {
 }
 
 func (o on) wish() wish {
-	return wish{s: o.s, engine: o.place.Engine, remote: remote(o.Engine), colour: o.p.Colour, role: o.place.Role, tag: o.p.Release.Version}
+	return wish{s: o.s, engine: o.place.Engine, remote: services.Remote(o.Engine), colour: o.p.Colour, role: o.place.Role, tag: o.p.Release.Version}
 }
 
-// spec returns the container spec from the Compose file, plus this run's image and labels.
+// define returns the container from the Compose file, plus this run's image and labels.
 // It fails if the file has changed since the plan was confirmed.
-func (o on) spec(ctx context.Context) (docker.Spec, error) {
+func (o on) define(ctx context.Context) (compose.Container, error) {
 	w := o.wish()
 	in, err := w.unchanged(ctx, o.p.Run, o.place.Sum)
 	if err == nil {
@@ -277,7 +283,7 @@ func (o on) spec(ctx context.Context) (docker.Spec, error) {
 		in, err = w.read(ctx)
 	}
 	if err != nil {
-		return docker.Spec{}, err
+		return in, err
 	}
 	spec := in.Clone()
 	spec.Config.Hostname = cmp.Or(o.place.Hostname, spec.Config.Hostname)
@@ -290,14 +296,15 @@ func (o on) spec(ctx context.Context) (docker.Spec, error) {
 		spec.SetLabel(k, v)
 	}
 	if o.place.Role.Name != "" {
-		o.label(&spec)
+		services.LabelRole(&spec, o.part(), o.p.Colour)
 	} else if o.place.Nth > 1 {
 		spec.SetLabel(fleet.LabelReplica, fmt.Sprint(o.place.Nth))
 	}
 	if o.p.Migration {
 		spec.SetLabel(fleet.LabelMigration, fleet.MigrationContract)
 	}
-	return spec, nil
+	in.Spec = spec
+	return in, nil
 }
 
 // start starts the container. One that exits immediately still counts as started; the next
@@ -320,7 +327,7 @@ func (o on) start() actions.Step {
 			}
 			return true, nil
 		},
-		Do: func(ctx context.Context, _ actions.Progress) error {
+		Do: func(ctx context.Context, pr actions.Progress) error {
 			c, err := o.mine(ctx)
 			if err == nil && c != nil && c.State != docker.Running && slices.Contains(c.Networks, "host") {
 				err = services.Taken(ctx, o.Engine, o.s, o.p.Colour, o.place.Nth)
@@ -330,6 +337,9 @@ func (o on) start() actions.Step {
 			}
 			if err := services.SetPolicy(ctx, o.Engine, o.target(), o.place.Restart); err != nil { // an unfinished rollback has turned it off
 				return err
+			}
+			if o.place.Nth == 1 {
+				o.keep(ctx, pr)
 			}
 			err = o.Start(ctx, o.name())
 			started = err == nil

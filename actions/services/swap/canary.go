@@ -74,6 +74,11 @@ func (p *Params) AddCanary(t *services.Tell, st services.Present, asked string) 
 	p.Canary = &Stages{c.Shares, int64(c.Responses), max(c.Timeout, p.Verify)}
 	t.Add("canary/stages", actions.Note, st.Name, "%s gets %s %% of users in turn; errors, or too few responses, send them back to %s", p.To,
 		strings.ReplaceAll(fleet.FormatShares(c.Shares), ",", ", "), p.From)
+	for _, x := range st.Proxies {
+		if x.Kind == "caddy" {
+			t.Add("canary/hangs", actions.Note, st.Name+"/"+x.Name, "its log does not say which colour left a request unanswered; the watch counts those, the canary does not")
+		}
+	}
 	if len(p.Roles) > 0 {
 		t.Add("canary/roles", actions.Note, st.Name, "the workers and singletons of %s do all the work until 100 %%", p.From)
 	}

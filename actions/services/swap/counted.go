@@ -67,11 +67,13 @@ func (c counted) beyondChance(allowed float64) bool {
 // meter adds up what users got from one colour through one proxy, across resets of its
 // counters.
 type meter struct {
-	sum     counted
-	last    *counted     // nil before the first reading
-	probes  int64        // the watch's own good requests among sum
-	blind   string       // why the latest reading has no counts, or ""
-	partial *traffic.Gap // why sum may lack responses, or nil
+	sum      counted
+	success  successMeter
+	baseline asked        // what the old colour got before
+	last     *counted     // nil before the first reading
+	probes   int64        // the watch's own good requests among sum
+	blind    string       // why the latest reading has no counts, or ""
+	partial  *traffic.Gap // why sum may lack responses, or nil
 }
 
 // read takes a reading.

@@ -44,7 +44,7 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 			}
 			// A failed release is flagged wherever it is offered.
 			failed := c.want == actions.Failed
-			if got := said(r.build(t, "service.swap", nil).Findings); strings.Contains(got, "warn gate: web green 2 failed its gate at ") != failed || strings.Contains(got, "tested again: green failed the gate") != failed {
+			if got := said(r.build(t, "service.swap", nil).Findings); strings.Contains(got, "warn gate: web release 2 failed its gate at ") != failed || strings.Contains(got, ": green failed the gate") != failed {
 				t.Errorf("the plan of a swap says\n%s", got)
 			}
 			st := []impact.Service{r.look(t)}

@@ -335,7 +335,7 @@ func TestRollbackAfterKilledSwap(t *testing.T) {
 // A suspended swap, as after ctrl-Z, holds its locks forever. When it wakes up, it finds
 // that it has lost them and changes nothing.
 //
-// Promise (way back): An override takes users back past a swap that hangs, and what hung changes nothing when it wakes up.
+// Promise (way back): A rollback takes users back past a swap that hangs, and what hung changes nothing when it wakes up.
 func TestRollbackPastAHungSwap(t *testing.T) {
 	t.Parallel()
 	dir, r := setLab(t)
@@ -356,14 +356,19 @@ func TestRollbackPastAHungSwap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	<-hangs
-	p := r.build(t, "service.rollback", nil)
-	if !p.Blocked() || !strings.Contains(said(p.Findings), "or override") {
-		t.Fatalf("no way past it is told\n%s", said(p.Findings))
+	for hanging := false; !hanging; {
+		select {
+		case <-hangs:
+			hanging = true
+		case <-time.After(time.Second):
+			if !hung.Busy() {
+				t.Fatalf("the swap ended before its watch:\n%s", steps(hung.ended(t, first, nil)))
+			}
+		}
 	}
-	over := confirmed
-	over.Override = "it hangs"
-	id, err := r.Start(t.Context(), p, over)
+	p := r.build(t, "service.rollback", nil)
+	finds(t, p, "takeover/held", actions.Warn)
+	id, err := r.Start(t.Context(), p, confirmed)
 	if rec := r.ended(t, id, err); rec.Status != actions.Succeeded {
 		t.Errorf("%s %s\n%s", rec.Status, rec.Error, steps(rec))
 	}

@@ -75,8 +75,8 @@ func newer(st services.Present) fleet.Colour {
 	return fleet.Green
 }
 
-// record is what the ledger says about a service.
-type record struct {
+// lastMove is what the ledger says about a service.
+type lastMove struct {
 	live  fleet.Colour // where the last run left users; "" if unknown
 	ahead string       // ID of the run since which the idle colour has the newer release, or ""
 
@@ -85,7 +85,7 @@ type record struct {
 
 // recorded reads a service's latest runs. They may be out of date, since other machines keep
 // their own.
-func recorded(ctx context.Context, env *actions.Env, st services.Present) (out record) {
+func recorded(ctx context.Context, env *actions.Env, st services.Present) (out lastMove) {
 	type move struct {
 		From, To fleet.Colour
 		Contract bool

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -23,8 +25,10 @@ type retired struct {
 	Containers []doomed       `json:"containers"`
 	Holds      []actions.Hold `json:"holds,omitempty"`
 	Takeover   []string       `json:"takeover,omitempty"`
-	Silent     []string       `json:"silent,omitempty"` // proxies unreachable at planning time
-	Behind     []string       `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the old colour first
+	Silent     []string       `json:"silent,omitempty"`   // proxies unreachable at planning time
+	Behind     []string       `json:"behind,omitempty"`   // proxies that missed a switch; their users are moved off the old colour first
+	Recorded   []string       `json:"recorded,omitempty"` // engines whose record could bring the colour back
+	Images     []oldImage     `json:"images,omitempty"`
 }
 
 // doomed is a container to be removed.
@@ -40,6 +44,7 @@ func retire(w services.World) actions.Action {
 	return actions.Action{
 		ID: "service.retire", Verb: "retire", Title: "Retire the old colour", Takes: fleet.KindService,
 		Help: "Remove a service's idle colour. After this you cannot roll back to it.",
+		Args: []actions.Arg{keepImagesArg},
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			st := watched(env, targets)
 			if st.Live == "" || !known(&st.Blue) || !known(&st.Green) || !st.Colour(st.Live.Other()).Empty() || leftovers(st.Colour(st.Live)) {
@@ -47,12 +52,12 @@ func retire(w services.World) actions.Action {
 			}
 			return fmt.Sprintf("%s is live, and the idle colour of %s is empty", st.Live, st.Name)
 		},
-		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			s, err := services.Find(env, targets[0])
 			if err != nil {
 				return nil, err
 			}
-			return buildRetire(ctx, env, w, s)
+			return buildRetire(ctx, env, w, s, args)
 		},
 		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p retired
@@ -73,7 +78,7 @@ func leftovers(c *impact.ColourState) bool {
 	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool { return len(p.Others) > 0 })
 }
 
-func buildRetire(ctx context.Context, env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
+func buildRetire(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
 	st := services.Now(ctx, env, w, s)
 	var t services.Tell
 	t.Proxies(st)
@@ -89,6 +94,9 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 	for _, place := range old.Engines {
 		if place.Err != nil {
 			t.Unseen("engine/unread", actions.Block, place.Engine, "cannot be read, so its %s containers stay: %v", old.Colour, place.Err)
+		}
+		if place.History.KeptIn(old.Colour) != nil {
+			p.Recorded = append(p.Recorded, place.Engine)
 		}
 		for _, c := range slices.Concat(place.Web(), place.Others) {
 			p.add(s, place, c)
@@ -107,7 +115,11 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 			}
 		}
 	}
-	if len(p.Containers) == 0 {
+	if keep, err := strconv.Atoi(args[keepImagesArg.Name]); err == nil {
+		st.History = record.Merge(st.History, services.HistoryIn(services.Runs(ctx, env, s), s))
+		p.findOldImages(ctx, w, &t, st.Service, keep)
+	}
+	if len(p.Containers)+len(p.Recorded)+len(p.Images) == 0 {
 		return nil, fmt.Errorf("retire: %w: %s is live, and the idle colour of %s is empty", actions.ErrNothingToDo, st.Live, s.Name)
 	}
 	var err error
@@ -125,7 +137,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 	}
 	t.LastGood(ctx, env, s, old)
 	t.Cut(st.Service, old)
-	t.Working(st.Service, old)
+	t.Working(st.Service, old, nil)
 	p.Takeover = t.Locks(ctx, env, w, s)
 	plan, err := planRetire(env, w, s, p)
 	if err == nil {
@@ -170,6 +182,10 @@ func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) 
 		st := services.Remove(e, c.Target, "remove "+c.String())
 		st.Stage = stage + 2
 		st.Effects = append(st.Effects, actions.Effect{Verb: actions.Changes, Target: s.Target(), Detail: retiredOn{e}})
+		plan.Steps = append(plan.Steps, st)
+	}
+	for _, st := range p.cleanUp(w, s) {
+		st.Stage = stage + 3
 		plan.Steps = append(plan.Steps, st)
 	}
 	if len(p.Holds) > 0 {

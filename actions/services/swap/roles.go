@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -26,13 +29,25 @@ func lasting(st impact.Service) (out []fleet.RoleKind) {
 // has reports whether a colour's release has a role of the given kind.
 func has(c *impact.ColourState, kind fleet.RoleKind) bool {
 	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
-		return slices.ContainsFunc(p.Current(), func(r impact.Role) bool { return r.Kind() == kind })
+		recorded := p.Record != nil && slices.ContainsFunc(p.Record.Parts, func(part record.Part) bool { return part.Kind == kind })
+		return recorded || slices.ContainsFunc(p.Current(), func(r impact.Role) bool { return r.Kind() == kind })
 	})
 }
 
 // judgeRoles adds the findings about the roles of both colours.
-func judgeRoles(t *services.Tell, st services.Present, back bool) {
-	to := st.Colour(st.Live.Other())
+func judgeRoles(t *services.Tell, st services.Present, plan Params) {
+	to, back := st.Colour(st.Live.Other()), plan.Back
+	var lost []string
+	expected := slices.Clone(to.Record().LeftOut)
+	for _, p := range to.Engines {
+		for _, part := range slices.Concat(p.Missing(), plan.Unrecorded[p.Engine]) {
+			lost, expected = append(lost, part.Called()+" on "+p.Engine), append(expected, part.Role)
+		}
+	}
+	if lost != nil {
+		t.Add("role/recreated", actions.Note, st.Name, "recreates what %s has lost: %s", to.Colour, human.Few(slices.Compact(lost), 4))
+	}
+
 	if back && (st.Has(fleet.Job) || has(st.Colour(st.Live), fleet.Job)) {
 		t.Add("job/stays", actions.Note, st.Name, "jobs are not undone: %s runs on the data as they left it", to.Colour)
 	}
@@ -43,7 +58,8 @@ func judgeRoles(t *services.Tell, st services.Present, back bool) {
 		on := func(p impact.EngineColour) bool {
 			return p.Err != nil || slices.ContainsFunc(p.Current(), func(r impact.Role) bool { return r.Called() == role.Name })
 		}
-		if role.Kind.Lasts() && !to.Empty() && !slices.ContainsFunc(to.Engines, on) {
+		accounted := slices.Contains(expected, role.Name) || slices.ContainsFunc(to.Engines, on)
+		if role.Kind.Lasts() && !to.Empty() && !accounted {
 			level := actions.Warn
 			if back { // a warning would make --yes ask for a reason
 				level = actions.Note
@@ -72,7 +88,9 @@ func (s *shift) from() services.Workers {
 }
 
 func (s *shift) to() services.Workers {
-	return services.WorkersOf(s.World, s.s, s.p.To, s.p.Will.Run)
+	workers := services.WorkersOf(s.World, s.s, s.p.To, s.p.Will.Run)
+	workers.Unrecorded = s.p.Unrecorded
+	return workers
 }
 
 // free reports whether a failure must not stop the plan, or undo it.
@@ -89,9 +107,9 @@ func (s *shift) anchor() []actions.Step {
 		Target: s.s.Target(), Key: services.StepRoles, Name: fmt.Sprintf("prepare to move the work from %s", s.p.From), Together: together, Timeout: services.GraceLimit,
 		Done:   func(context.Context) (bool, error) { return passed, nil },
 		Undone: func(context.Context) (bool, error) { return undone, nil },
-		Do: func(ctx context.Context, _ actions.Progress) (err error) {
+		Do: func(ctx context.Context, pr actions.Progress) (err error) {
 			if !s.free() {
-				_, err = s.to().Count(ctx)
+				err = s.to().Recreate(ctx, pr)
 			}
 			passed = err == nil
 			return actions.NothingDone(err)
@@ -132,6 +150,9 @@ func (s *shift) begin() []actions.Step {
 		s.step(fleet.Worker, services.StepStartWorkers, "start the workers of "+string(s.p.To), start(fleet.Worker)),
 		s.stop(fleet.Singleton, services.StepStopSingletons),
 		s.step(fleet.Singleton, services.StepStartSingletons, "start the singletons of "+string(s.p.To), start(fleet.Singleton)))
+	if s.p.recreatesLate() {
+		steps = slices.Insert(steps, 0, s.attempt(services.StepRecreateWeb, "recreate the web containers of "+string(s.p.To), s.to().RecreateWeb))
+	}
 	if s.hurries() {
 		steps = append(steps, s.stop(fleet.Worker, services.StepStopWorkers)...)
 	}
@@ -156,9 +177,15 @@ func (s *shift) end() []actions.Step {
 }
 
 func (s *shift) stop(kind fleet.RoleKind, key string) []actions.Step {
-	return s.step(kind, key, fmt.Sprintf("stop the %ss of %s", kind, s.p.From), func(ctx context.Context, pr actions.Progress) error {
+	steps := s.step(kind, key, fmt.Sprintf("stop the %ss of %s", kind, s.p.From), func(ctx context.Context, pr actions.Progress) error {
 		return s.to().StopOthers(ctx, pr, kind)
 	})
+	for i := range steps {
+		for _, t := range s.p.Adopted {
+			steps[i].Effects = append(steps[i].Effects, actions.Effect{Verb: actions.TakesDown, Target: t, Manner: actions.WhileIdle})
+		}
+	}
+	return steps
 }
 
 // step returns a step that anchor undoes, or none if the service has no role of that kind.
@@ -166,27 +193,37 @@ func (s *shift) step(kind fleet.RoleKind, key, name string, do func(context.Cont
 	if !slices.Contains(s.p.Roles, kind) {
 		return nil
 	}
-	done := false // used by a single lane, so no race
-	return []actions.Step{services.Stays(actions.Step{Target: s.s.Target(), Key: key, Name: name, Timeout: services.GraceLimit,
-		Done: func(context.Context) (bool, error) { return done, nil },
-		Do: func(ctx context.Context, pr actions.Progress) error {
-			err := do(ctx, pr)
-			if done = err == nil; !done && s.free() {
-				s.missed = err
-				return actions.LeftOut(err)
-			}
+	return []actions.Step{s.attempt(key, name, do)}
+}
+
+// attempt returns a step whose failure is left to verdict, if it must not stop the plan.
+func (s *shift) attempt(key, name string, do func(context.Context, actions.Progress) error) actions.Step {
+	return services.Repeatable(s.s, key, name, func(ctx context.Context, pr actions.Progress) error {
+		err := do(ctx, pr)
+		if err == nil || !s.free() {
 			return err
-		}})}
+		}
+
+		if s.missed == nil {
+			s.missed = err
+		} else if !strings.Contains(s.missed.Error(), err.Error()) {
+			s.missed = fmt.Errorf("%w; %w", s.missed, err)
+		}
+		return actions.LeftOut(err)
+	})
 }
 
 // verdict returns the step that fails a plan which had to leave work behind, so that it can be
 // resumed.
 func (s *shift) verdict() []actions.Step {
-	if len(s.p.Roles) == 0 || !s.free() {
+	if len(s.p.Roles) == 0 && !s.p.recreatesLate() || !s.free() {
 		return nil
 	}
 	return []actions.Step{services.Check(actions.Step{Target: s.s.Target(), Key: services.StepRolesVerdict, Name: fmt.Sprintf("check that the work has moved to %s", s.p.To)},
-		func(context.Context, actions.Progress) error {
+		func(ctx context.Context, _ actions.Progress) error {
+			if s.missed == nil {
+				s.missed = s.to().Failing(ctx, map[string]*docker.Container{}, false)
+			}
 			if s.missed != nil {
 				return fmt.Errorf("%s is live, but some of the work has not moved; resume the run once this is fixed: %w", s.p.To, s.missed)
 			}

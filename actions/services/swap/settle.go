@@ -7,8 +7,10 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // settled holds everything needed to rebuild a settle plan.
@@ -20,6 +22,7 @@ type settled struct {
 	Unknown  []string     `json:"unknown,omitempty"` // proxies whose live colour is unknown
 	Live     fleet.Colour `json:"live,omitempty"`    // the colour their users should be on
 	Takeover []string     `json:"takeover,omitempty"`
+	Roles    *Params      `json:"roles,omitempty"` // set if the work is settled too
 }
 
 // settle switches late proxies to the live colour and updates each proxy's saved config to
@@ -30,13 +33,16 @@ func settle(w services.World) actions.Action {
 	return actions.Action{
 		ID: "service.settle", Completes: true, Verb: "settle", Title: "Save the live colour", Takes: fleet.KindService,
 		Help: "Update proxies that missed a switch, and save the live colour in their config files so that a reload does not switch users.",
+		Args: []actions.Arg{{Name: "roles", Flag: true, Default: "false", Help: "also recreate and start the live release's parts, and stop other releases' workers"}},
 		Why: func(env *actions.Env, targets []fleet.Target) string {
-			if st := watched(env, targets); len(st.Proxies) > 0 && st.Settled() && !slices.ContainsFunc(st.Proxies, unknown) {
+			st := watched(env, targets)
+			saved := len(st.Proxies) > 0 && st.Settled() && !slices.ContainsFunc(st.Proxies, unknown)
+			if saved && st.RolesInOrder() {
 				return "all saved configs match the live colour"
 			}
 			return ""
 		},
-		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			s, err := services.Find(env, targets[0])
 			if err != nil {
 				return nil, err
@@ -63,10 +69,18 @@ func settle(w services.World) actions.Action {
 					return nil, Undecided("settle", st, nil)
 				}
 			}
-			if len(p.Proxies)+len(p.Behind)+len(p.Unknown) == 0 && len(t.Findings) > 0 {
+			if args["roles"] == "true" {
+				p.Roles = rolesToSettle(st)
+			}
+
+			idle := len(p.Proxies)+len(p.Behind)+len(p.Unknown) == 0 && p.Roles == nil
+			if idle && !st.RolesInOrder() {
+				return nil, advice.Errorf("settle: %w for the proxies; to mend the workers of %s, run: %s", actions.ErrNothingToDo, s.Name, impact.SettleRoles(s))
+			}
+			if idle && len(t.Findings) > 0 {
 				return nil, fmt.Errorf("settle: nothing was changed: %s %s", t.Findings[0].Subject, t.Findings[0].Text)
 			}
-			if len(p.Proxies)+len(p.Behind)+len(p.Unknown) == 0 {
+			if idle {
 				return nil, fmt.Errorf("settle: %w: all saved configs of %s match the live colour", actions.ErrNothingToDo, s.Name)
 			}
 			p.Takeover = t.Locks(ctx, env, w, s)
@@ -104,9 +118,16 @@ func planSettle(env *actions.Env, w services.World, s fleet.Service, p settled) 
 	}
 	plan := &actions.Plan{ID: p.Run, Kind: "service.settle", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: 1, Title: "save the live colour of " + s.Name, Steps: steps,
 		Mutex: services.Lock{World: w, Service: s, Takeover: p.Takeover, Back: true}}
+	var last []actions.Step
+	if p.Roles != nil {
+		plan.Title = fmt.Sprintf("give the work of %s to %s", s.Name, labelled(p.Roles.To, p.Roles.Will))
+		last = roleSettling(env, w, s, *p.Roles)
+	}
 	if len(p.Proxies) == 0 {
+		plan.Steps = append(plan.Steps, last...)
 		return plan, nil
 	}
+
 	proxies, err := find(w, Params{Service: p.Service, Proxies: p.Proxies})
 	if err != nil {
 		return nil, err
@@ -124,5 +145,24 @@ func planSettle(env *actions.Env, w services.World, s fleet.Service, p settled) 
 			Do: func(ctx context.Context, _ actions.Progress) error { return x.Settle(ctx) },
 		})
 	}
+	plan.Steps = append(plan.Steps, last...)
 	return plan, nil
+}
+
+// rolesToSettle returns the parameters of a move of the work to the live colour, or nil if it is there.
+func rolesToSettle(st services.Present) *Params {
+	live := st.Colour(st.Live)
+	lacksWeb := findLostWeb(live) != ""
+	if st.Live == "" || st.RolesInOrder() && !lacksWeb {
+		return nil
+	}
+
+	live.Recall()
+	p := &Params{Service: st.Name, From: st.Live.Other(), To: st.Live, Back: true, Roles: lasting(st.Service), Silent: st.Silent}
+	p.Will, _ = live.Release()
+	p.Was, _ = st.Colour(p.From).Release()
+	if lacksWeb {
+		p.LostWeb = someWeb
+	}
+	return p
 }

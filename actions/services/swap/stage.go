@@ -55,18 +55,24 @@ func (s *stage) run(ctx context.Context, pr actions.Progress) error {
 		}
 		both := fmt.Sprintf("%s had %v, %s %v", s.p.To, now, s.p.From, old)
 		past, worse := time.Since(began), now.exceeds(allowed, true)
+		wasAsked, isAsked := s.requests(s.old), s.requests(s.new)
+		doubtful, short := isAsked.fallsShort(wasAsked, max(canaryMargin, s.s.Gate.Errors))
+		undecided := worse || doubtful && past < c.Timeout
+
 		pr.Amount(min(now.Requests, c.Responses), c.Responses, "responses")
 		switch {
 		case worse && (now.beyondChance(allowed) || past >= c.Timeout):
 			return fmt.Errorf("%s failed: %s; the limit is %s more", s.p.To, both, human.Count(s.s.Gate.Errors, "percentage point"))
+		case short:
+			return fmt.Errorf("%s failed: only %s", s.p.To, isAsked.comparedWith(wasAsked))
 		case raised:
 			pr.Log("promoted: %s", both)
 			return nil
-		case whole && !worse && now.Requests >= c.Responses && past >= s.p.Verify:
+		case whole && !undecided && now.Requests >= c.Responses && past >= s.p.Verify:
 			pr.Log("%s", both)
 			return nil
 		case past >= c.Timeout:
-			return fmt.Errorf("too little traffic to judge %s: %d of %d responses in %s; start with a larger share, or raise canary.timeout", s.p.To, now.Requests, c.Responses, human.Span(c.Timeout))
+			return services.Inconclusive(fmt.Errorf("too little traffic to judge %s: %d of %d responses in %s; start with a larger share, or raise canary.timeout", s.p.To, now.Requests, c.Responses, human.Span(c.Timeout)))
 		}
 		if time.Since(checked) >= 2*verifyPace {
 			if err := s.checks.health(ctx); err != nil {
@@ -91,18 +97,19 @@ func (s *stage) read(ctx context.Context) (raised, whole bool, err error) {
 			return false, false, ctx.Err()
 		case v == nil || v.Unknown() || v.Uncounted() != "":
 			if s.silent[i]++; s.silent[i] >= patience {
-				return false, false, advice.Errorf("cannot watch %s: %s does not report its responses; see %s", s.p.To, name, advice.Command("check"))
+				return false, false, services.Inconclusive(advice.Errorf("cannot watch %s: %s does not report its responses; see %s", s.p.To, name, advice.Command("check")))
 			}
 			whole = false
 			continue
 		case v.Live == s.p.To || v.Canary.To == s.p.To && v.Canary.Percent > s.share.Percent:
 			raised = true
 		case v.Live != s.p.From || v.Canary != s.share:
-			return false, false, fmt.Errorf("%s: %w", name, traffic.ErrEnded)
+			return false, false, services.Inconclusive(fmt.Errorf("%s: %w", name, traffic.ErrEnded))
 		}
 		s.silent[i] = 0
 		for c, m := range map[fleet.Colour]*meter{s.p.From: &s.old[i], s.p.To: &s.new[i]} {
 			m.read(countedBy(v.Side(c)))
+			m.success.read(v.Side(c), time.Now())
 		}
 		if err := s.checks.servers(v.Side(s.p.To)); err != nil {
 			return false, false, err
@@ -114,6 +121,14 @@ func (s *stage) read(ctx context.Context) (raised, whole bool, err error) {
 func sum(meters []meter) (all counted) {
 	for _, m := range meters {
 		all = counted{all.Requests + m.sum.Requests, all.Errors + m.sum.Errors}
+	}
+	return all
+}
+
+// requests adds up one colour's requests through all proxies.
+func (s *stage) requests(meters []meter) (all asked) {
+	for i := range meters {
+		all = all.plus(meters[i].success.total(s.p.Open[s.proxies[i].Spec().Name]))
 	}
 	return all
 }

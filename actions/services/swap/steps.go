@@ -63,7 +63,7 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	if len(p.Silent) > 0 {
 		stage++
 	}
-	for _, st := range slices.Concat(after, work.begin()) {
+	for _, st := range slices.Concat(after, m.afterRival(), work.begin()) {
 		add(st)
 	}
 	v := &verifying{World: w, s: s, p: p, there: m.there}

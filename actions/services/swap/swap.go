@@ -15,6 +15,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -74,11 +75,23 @@ type Params struct {
 	Contract bool             `json:"contract,omitempty"` // the old release cannot run any more, so nothing is undone automatically
 	Headless bool             `json:"headless,omitempty"` // there are no users to move
 
+	Rival      string                   `json:"rival,omitempty"`    // the run that a rollback takes over from
+	Replaces   bool                     `json:"replaces,omitempty"` // that run is about to replace the new colour
+	LostWeb    lostWeb                  `json:"lost_web,omitempty"`
+	Unrecorded map[string][]record.Part `json:"unrecorded,omitempty"` // see services.Unrecorded
+	Adopted    []fleet.Target           `json:"adopted,omitempty"`    // workers and singletons of "docker compose up" that stop
+	Without    []string                 `json:"without,omitempty"`    // engines that the plan leaves alone
+	TakenOut   []record.Server          `json:"taken_out,omitempty"`  // servers that lack the new colour's release
+
 	// Planned holds what each engine had in the new colour at planning time.
 	Planned map[string]deployed `json:"planned,omitempty"`
 	// Before holds each proxy's counters for the old colour at planning time. Later requests
 	// come from users; earlier ones may be test requests or belong to other releases.
 	Before map[string]counted `json:"before,omitempty"`
+	// Asked is like Before, for all requests. It is empty if there is no old release to compare with.
+	Asked map[string]asked `json:"asked,omitempty"`
+	// Open holds the old colour's sessions at planning time, by proxy.
+	Open map[string]int `json:"open,omitempty"`
 	// Legs holds the responses that users were getting at planning time, by endpoint. See
 	// Survey.
 	Legs map[string]*endpoint.Report `json:"legs,omitempty"`
@@ -90,6 +103,8 @@ func (a *way) action() actions.Action {
 	x := actions.Action{ID: a.id, Urgent: !a.hold, Verb: a.verb, Title: a.title, Help: a.help, Takes: fleet.KindService, Why: a.why, Build: a.build, Rebuild: a.rebuild}
 	if a.hold {
 		x.Args = []actions.Arg{CanaryArg}
+	} else {
+		x.TakesOver = services.GivesWay
 	}
 	return x
 }
@@ -100,7 +115,7 @@ func (a *way) why(env *actions.Env, targets []fleet.Target) string {
 	if st.Live == "" || st.Share().Percent > 0 {
 		return ""
 	}
-	if other := st.Colour(st.Live.Other()); other.Empty() && known(other) {
+	if other := st.Colour(st.Live.Other()); other.Empty() && known(other) && other.Record().Run == "" && !st.Moving {
 		return fmt.Sprintf("%s is empty; nothing to %s to: deploy first", st.Live.Other(), a.verb)
 	}
 	return ""
@@ -135,20 +150,35 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	if t.Back && st.Share().Percent > 0 {
 		return buildAbort(env, a.World, st)
 	}
+
+	runs := services.Runs(ctx, env, s)
+	st.History = record.Merge(st.History, services.HistoryIn(runs, s))
+	var rival services.Rival
 	if t.Back {
+		rival = t.TakeOver(ctx, env, services.Without{World: a.World, Deaf: st.Deaf}, s, runs)
 		presume(ctx, env, &t, &st)
 	}
+	seen := st.Live
+	if undoes(rival, st) {
+		st.Live = rival.To
+	}
+
 	t.Proxies(st)
 	if st.Live == "" {
 		return nil, Undecided(a.verb, st, t.Findings)
 	}
 	t.Silent(st, actions.Warn, fmt.Sprintf("its users stay on %s until it is back; Ringside will then switch it", st.Live))
 	to := st.Live.Other()
+	st.Colour(to).Recall()
+	without := leaveOut(&st, t.Back)
 	if st.Colour(to).Empty() && known(st.Colour(to)) {
 		return nil, advice.Errorf("nothing to %s to; %w: users are on %s, and %s is empty. Deploy first: %s", map[string]string{"swap": "swap", "rollback": "roll back"}[a.verb], actions.ErrNoWay, st.Live, to, advice.Action("service.deploy", s.Target()).Needing("image"))
 	}
 	p := Prepare(env, st, actions.NewID(env.Now()))
 	p.Will, _ = st.Colour(to).Release()
+	p.Rival, p.Replaces = rival.Run, rival.To == to
+	p.Without, p.TakenOut = without, st.Colour(to).Record().TakenOut
+	p.LostWeb, p.Unrecorded = findLostWeb(st.Colour(to)), services.Unrecorded(runs, st.Service, to)
 	p.Planned = deployedIn(st.Colour(to))
 	if !a.hold {
 		p.Hold, p.Keep, p.Back = 0, nil, true
@@ -159,19 +189,26 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	if p.Contract = !p.Back && st.Colour(to).Migration(); p.Back {
 		p.Hooks = services.Hooks(s, fleet.BeforeRollback, fleet.AfterRollback)
 	}
-	p.Partial = !known(st.Colour(to))
-	judge(ctx, a.World, &t, st, p.Back)
+	p.Partial = !known(st.Colour(to)) || p.TakenOut != nil
+
+	judge(ctx, a.World, &t, st, p)
 	if p.Back {
 		contractOnRecord(ctx, env, &t, st, false)
+	}
+	if p.Back && rival.To != p.From {
 		if next, ok := ahead(ctx, env, st); ok {
 			forward(&t, st, next)
 		} else if st.Colour(to).Empty() {
 			forwardOnRecord(ctx, env, &t, st)
 		}
 	}
-	if g := services.Gates(services.Runs(ctx, env, s))[services.Deployed{Service: s.Name, Run: p.Will.Run}]; !p.Back && g != nil && g.Status == actions.Failed {
-		t.Add("gate/failed-before", actions.Warn, s.Name, "%s %s failed its gate at %s and will be tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), g.Why())
+	stays := seen == to
+	if stays {
+		sayUsersStay(&t, p)
+	} else {
+		t.FailedBefore(st.Service, runs, p.Will)
 	}
+
 	if !p.Back {
 		if err := p.AddCanary(&t, st, args[CanaryArg.Name]); err != nil {
 			return nil, err
@@ -179,7 +216,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
 		p.Survey(ctx, env, &t)
 	}
-	p.Takeover = t.Locks(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, s)
+	p.Takeover = t.Locks(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, st.Service.Service)
 	plan, err := a.plan(env, s, p)
 	if err == nil {
 		plan.Findings = t.Findings
@@ -217,6 +254,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 	p := Params{Run: run, Service: st.Name, From: st.Live, To: st.Live.Other(), Times: st.Gate.Times,
 		Verify: st.Verify, Drain: st.Drain, Hold: st.Hold, By: env.Actor.User, Silent: st.Silent, Deaf: st.Deaf, Before: map[string]counted{}}
 	p.Was, _ = st.Colour(p.From).Release()
+	p.Asked, p.Open, p.Adopted = map[string]asked{}, map[string]int{}, adoptedRoles(st.Service)
 	p.Roles, p.Hooks, p.Headless = lasting(st.Service), services.Hooks(st.Service.Service, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback), st.Headless()
 	for _, x := range st.Proxies {
 		p.Proxies = append(p.Proxies, x.Name)
@@ -224,6 +262,8 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 			p.Before[x.Name] = countedBy(x.View.Side(p.From))
 			if x.View.Uncounted() != "" {
 				p.Blind = append(p.Blind, x.Name)
+			} else if !st.Colour(p.From).Empty() {
+				p.Asked[x.Name], p.Open[x.Name] = askedOf(x.View.Side(p.From)), x.View.Side(p.From).Sessions
 			}
 		}
 	}
@@ -237,9 +277,10 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 	return p
 }
 
-// judge adds the findings for moving users to an idle colour that is already running. If
-// back is set, a partly healthy colour is acceptable.
-func judge(ctx context.Context, w services.World, t *services.Tell, st services.Present, back bool) {
+// judge adds the findings for moving users to an idle colour that is already running. In
+// a rollback, a partly healthy colour is acceptable.
+func judge(ctx context.Context, w services.World, t *services.Tell, st services.Present, p Params) {
+	back := p.Back
 	from, to := st.Colour(st.Live), st.Colour(st.Live.Other())
 	was, _ := from.Release()
 	will, same := to.Release()
@@ -257,7 +298,7 @@ func judge(ctx context.Context, w services.World, t *services.Tell, st services.
 	if !same {
 		t.Add("digest/mixed", actions.Block, st.Name, "%s runs different releases on different engines: deploy again", to.Colour)
 	}
-	if ok, why := to.Up(); !ok {
+	if ok, why := to.Up(); !ok && p.LostWeb == "" {
 		level, serves := actions.Block, ""
 		up, dead := serving(st, to), stopped(to)
 		if len(up) == 0 && !known(to) {
@@ -276,8 +317,11 @@ func judge(ctx context.Context, w services.World, t *services.Tell, st services.
 		}
 		t.Add("health/not-ready", level, st.Name, "%s is not ready for users: %s%s", to.Colour, why, serves)
 	}
-	Migrations(t, st.Service, to.Migration(), !back && newest(to) > newest(from) && has(to, fleet.Job))
-	judgeRoles(t, st, back)
+
+	migrated := !back && newest(to) > newest(from) && has(to, fleet.Job)
+	Migrations(t, st.Service, to.Migration(), migrated || will.Digest != "" && will.Digest == was.Digest)
+	t.BeforeContract(st.Service, will, actions.Block)
+	judgeRoles(t, st, p)
 	t.Addresses(st.Service, to.Colour)
 	t.Costs(st.Service)
 }
@@ -313,7 +357,7 @@ func serving(st services.Present, c *impact.ColourState) (out []string) {
 // Migrations adds findings for contract migrations. It is unsafe to switch away from a
 // release that includes one, whether that is the new release or the live one. contract is
 // set if the new release includes one, and migrated if its job has brought the data forward
-// from the live release's.
+// from the live release's, or it has the same image.
 func Migrations(t *services.Tell, st impact.Service, contract, migrated bool) {
 	if contract {
 		t.Add("migration/new", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration, so users stay on it even if it fails")
@@ -364,13 +408,20 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	if err != nil {
 		return nil, err
 	}
-	more, err := Steps(env, a.World, s, p, 1)
+	s = services.Narrowed(s, p.Without)
+	first := p.beforeGate(a.World, s)
+	more, err := Steps(env, a.World, s, p, len(first)+1)
 	if err != nil {
 		return nil, err
 	}
 	if !p.Headless {
-		more = append([]actions.Step{gate(a.World, s, p)}, more...)
+		first = append(first, gate(a.World, s, p))
 	}
+	for i := range first {
+		first[i].Stage = i
+	}
+	more = append(first, more...)
+
 	again := []string{services.StepGate, services.StepUp, services.StepRoles} // a resume repeats these steps
 	if i := slices.IndexFunc(more, func(st actions.Step) bool { return slices.Contains(again, st.Key) }); i >= 0 && len(p.Planned) > 0 {
 		more[i].Requires = append(more[i].Requires, asPlanned(a.World, s, p))
@@ -381,9 +432,15 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	if p.Back {
 		locked = services.Without{World: locked, Deaf: p.Deaf}
 	}
+	lock := services.Lock{World: locked, Service: s, Takeover: p.Takeover, Back: p.Back, Moves: true, Rival: p.Rival}
+	if !p.Back {
+		lock.To = p.To
+		lock.Yield(p.Run, more)
+	}
+
 	return &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: more,
 		Title: fmt.Sprintf("%s %s from %s to %s", a.verb, s.Name, labelled(p.From, p.Was), labelled(p.To, p.Will)),
-		Mutex: services.Lock{World: locked, Service: s, Takeover: p.Takeover, Back: p.Back}}, nil
+		Mutex: lock}, nil
 }
 
 // gate returns the check that the new colour must pass: the full gate for a swap, or a quick

@@ -242,6 +242,9 @@ func TestFindings(t *testing.T) {
 		"swap to half": {act: "service.swap", before: func(t *testing.T, l *lab.Lab, r *rig) {
 			r.done(t, "service.deploy", actions.Args{"image": "2"})
 			l.Engine("tokyo-2").Remove(r.look(t).Green.Engines[1].Container.Name)
+		}, want: "note role: web recreates what green has lost: web on tokyo-2"},
+		"swap to half, without a record": {act: "service.swap", before: func(t *testing.T, l *lab.Lab, r *rig) {
+			l.Engine("tokyo-1").Add(lab.ContainerSpec{Name: "web-green-2", Image: "team/web:2", Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: "green", fleet.LabelRun: "2"}})
 		}, want: "block digest: web green runs different releases on different engines"},
 		"no way back from a migration": {act: "service.rollback", before: func(t *testing.T, _ *lab.Lab, r *rig) {
 			p := r.build(t, "service.deploy", actions.Args{"image": "2", "swap": "true", "contract-migration": "true"})
@@ -359,7 +362,7 @@ func TestTwoOperators(t *testing.T) {
 	if _, err := elsewhere.Start(t.Context(), theirs, confirmed); !errors.As(err, &held) || held.Lock.Run != id || held.Lock.Actor.User != one.env.Actor.User {
 		t.Errorf("on another machine: %v", err)
 	}
-	p := elsewhere.build(t, "service.rollback", nil)
+	p := elsewhere.build(t, "service.swap", nil)
 	if want := "block service lock: web locked by \"swap web from blue 1 to green 2\": "; !strings.Contains(said(p.Findings), want) || !p.Blocked() {
 		t.Errorf("no %q in\n%s", want, said(p.Findings))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +36,8 @@ func (v *verifying) step() actions.Step {
 	if st.Together = together; len(v.p.Blind) > 0 {
 		st.Name += " (" + unchecked + ")"
 		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")
+	} else if !v.p.Back && slices.ContainsFunc(v.s.Traffic, func(x fleet.Traffic) bool { return x.HAProxy == nil }) {
+		st.Unchecked = "requests that still hang when the watch ends, which only HAProxy shows"
 	}
 	return st
 }
@@ -53,19 +56,21 @@ type verifying struct {
 	there   func() []*traffic.Proxy
 	proxies []*traffic.Proxy // the proxies that were switched
 
-	meters   map[string]*meter // the new colour's responses since it went live, by proxy
-	restarts map[string]int    // by container ID; the only sign of a crash between two checks
-	base     float64           // the old colour's error rate, in percent
-	blind    int               // consecutive failed checks
-	bad      int               // consecutive failed probes
-	down     int               // consecutive checks that found some servers down
-	ill      error             // problem found at the end; users are not moved back
+	meters   map[string]*meter            // the new colour's responses since it went live, by proxy
+	restarts map[string]int               // by container ID; the only sign of a crash between two checks
+	roles    map[string]*docker.Container // by ID, as first seen
+	base     float64                      // the old colour's error rate, in percent
+	blind    int                          // consecutive failed checks
+	bad      int                          // consecutive failed probes
+	down     int                          // consecutive checks that found some servers down
+	ill      error                        // problem found at the end; users are not moved back
 }
 
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	v.meters, v.restarts = map[string]*meter{}, map[string]int{}
+	v.roles = map[string]*docker.Container{}
 	if v.proxies = v.there(); len(v.proxies) == 0 && !v.p.Headless {
-		return advice.Errorf("no proxy could be switched. Once one is back, a running console will send its users to %s, or run: %s", v.p.To, advice.Action("service.settle", v.s.Target()))
+		return services.Inconclusive(advice.Errorf("no proxy could be switched. Once one is back, a running console will send its users to %s, or run: %s", v.p.To, advice.Action("service.settle", v.s.Target())))
 	}
 	for _, x := range v.proxies {
 		v.meters[x.Spec().Name] = &meter{}
@@ -84,7 +89,9 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		}
 		pr.Amount(int64(min(past, v.p.Verify).Seconds()), int64(v.p.Verify.Seconds()), "seconds")
 		if over {
-			pr.Log("%s", v.summary(ctx))
+			summary := v.summary(ctx)
+			pr.Log("%s", summary)
+			pr.Note(actions.Notes{actions.NoteVerdict: {"Watch: " + summary + "."}})
 			return nil
 		}
 		select {
@@ -118,13 +125,13 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 		view, err := x.Look(ctx)
 		if err != nil {
 			if v.blind++; v.blind >= patience && !v.p.Back {
-				return fmt.Errorf("cannot watch it: %w", err)
+				return services.Inconclusive(fmt.Errorf("cannot watch it: %w", err))
 			}
 			continue
 		}
 		v.blind = 0
 		if view.Live != v.p.To && !view.Unknown() {
-			return fmt.Errorf("someone switched %s by hand: %s is live there", x.Spec().Name, view.LiveName)
+			return services.Inconclusive(fmt.Errorf("someone switched %s by hand: %s is live there", x.Spec().Name, view.LiveName))
 		}
 		if err := v.servers(view.Side(v.p.To)); err != nil {
 			return err
@@ -140,7 +147,7 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 		return nil // as long as users are being served, do not send them back to the release they left
 	}
 	if len(v.p.Roles) > 0 {
-		if err := services.WorkersOf(v.World, v.s, v.p.To, v.p.Will.Run).Failing(ctx, v.restarts, len(v.p.Deaf) > 0); err != nil || v.p.Headless {
+		if err := services.WorkersOf(v.World, v.s, v.p.To, v.p.Will.Run).Failing(ctx, v.roles, len(v.p.Deaf) > 0); err != nil || v.p.Headless {
 			return err
 		}
 	}
@@ -174,13 +181,35 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 			v.base = max(v.base, old.percent())
 		}
 	}
+	if before, known := v.p.Asked[proxy]; known && m.last == nil {
+		m.baseline, _ = askedOf(view.Side(v.p.From)).since(before)
+	}
+
+	m.success.read(view.Side(v.p.To), time.Now())
 	m.read(countedBy(view.Side(v.p.To)))
 	m.blind = view.Uncounted()
 	if gone := m.users(); gone.exceeds(v.allowed(), last) {
 		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %s above that",
 			gone.percent(), gone.Errors, gone.Requests, proxy, v.base, human.Count(v.s.Gate.Errors, "percentage point"))
 	}
+
+	_, compared := v.p.Asked[proxy]
+	if _, short := v.requests(proxy).fallsShort(m.baseline, max(watchMargin, v.s.Gate.Errors)); short && compared {
+		return fmt.Errorf("through %s, only %s", proxy, v.requests(proxy).comparedWith(m.baseline))
+	}
 	return nil
+}
+
+// requests returns users' requests to the new colour through one proxy.
+func (v *verifying) requests(proxy string) asked {
+	m := v.meters[proxy]
+	all := m.success.total(v.p.Open[proxy])
+	if v.s.Gate.Accepts(http.StatusOK) || all.Refused < m.probes {
+		all.Good = max(0, all.Good-m.probes)
+	} else { // a gate may expect 401
+		all.Refused -= m.probes
+	}
+	return all
 }
 
 // allowed returns the highest acceptable error rate, in percent.
@@ -219,12 +248,8 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 // rollback, since the proxies know whether users are being served.
 func (v *verifying) health(ctx context.Context) error {
 	for _, name := range v.s.EnginesOf(v.p.To) {
-		e, ok := v.Engine(name)
-		if !ok {
-			continue
-		}
 		limited, cancel := context.WithTimeout(ctx, 3*time.Second)
-		list, err := e.Labelled(limited, fleet.LabelService+"="+v.s.Name, fleet.LabelColour+"="+string(v.p.To))
+		list, err := services.WebContainers(limited, v.World, name, v.s.Name, v.p.To)
 		cancel()
 		if err != nil {
 			continue
@@ -256,6 +281,7 @@ func (v *verifying) health(ctx context.Context) error {
 // them instead.
 func (v *verifying) summary(ctx context.Context) string {
 	var sum counted
+	var now, old asked
 	var blind, partial []string
 	for _, x := range v.proxies {
 		name := x.Spec().Name
@@ -273,6 +299,7 @@ func (v *verifying) summary(ctx context.Context) string {
 		} else if m.partial != nil {
 			partial = append(partial, name+": "+m.partial.String())
 		}
+		now, old = now.plus(v.requests(name)), old.plus(m.baseline)
 		sum = counted{sum.Requests + m.users().Requests, sum.Errors + m.users().Errors}
 	}
 	span, seen := human.Span(v.p.Verify), human.Count(sum.Requests, "request")+", "+human.Count(sum.Errors, "error")
@@ -286,6 +313,8 @@ func (v *verifying) summary(ctx context.Context) string {
 		return fmt.Sprintf("%s stayed up for %s; %s", v.p.To, span, strings.Join(append(blind, partial...), "; "))
 	case len(partial) > 0:
 		return fmt.Sprintf("%s stayed up for %s: %s; %s", v.p.To, span, seen, strings.Join(partial, "; "))
+	case now.Refused+now.Unanswered > max(stray, now.all()*canaryMargin/100):
+		return fmt.Sprintf("%s stayed up for %s: %s", v.p.To, span, now.comparedWith(old))
 	case sum.Requests == 0:
 		return fmt.Sprintf("%s stayed up for %s; %s: no user requests were seen", v.p.To, span, unchecked)
 	case sum.percent() > float64(v.s.Gate.Errors) && sum.Errors > stray:

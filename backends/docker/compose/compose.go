@@ -52,6 +52,9 @@ type Container struct {
 	Port  int    // the port behind the proxy, or 0
 	Notes []Note
 
+	Project string // its name, as Compose determines it
+	Written string // the text of the project's files, before variables are filled in
+
 	Scale  int    // containers that the file asks for
 	Called string // the name of a long-lived part's container
 
@@ -107,6 +110,10 @@ func Read(ctx context.Context, src Source) (*Container, error) {
 		}
 	}
 	c.out.Notes = append(r.notes, c.out.Notes...)
+	c.out.Project = p.Name
+	for _, f := range r.files {
+		c.out.Written += string(f.Content) + "\n"
+	}
 	return &c.out.Container, nil
 }
 

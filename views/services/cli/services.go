@@ -28,7 +28,7 @@ import (
 func servicesCommand(a *cli.App) *cobra.Command {
 	c := cli.Group("services", "Services: live colour, idle colour, history", "service", "s")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
-	c.AddCommand(cli.Grouped("look", servicesList(a), servicesShow(a), servicesHistory(a))...)
+	c.AddCommand(cli.Grouped("look", servicesList(a), servicesShow(a), servicesHistory(a), logsCommand(a))...)
 	c.AddCommand(a.CommandsOf("service.promote", "service.abort", "service.settle")...)
 	c.AddCommand(execCommand(a))
 	return c
@@ -245,7 +245,8 @@ func serviceColumns(a *cli.App) []cli.Column[view.Row] {
 			if r.Other == "" {
 				return cli.Cell{}
 			}
-			style := map[string]kit.Style{"ready": cli.GoodStyle, "held": cli.GoodStyle, "canary": cli.WarnStyle, "not ready": cli.BadStyle, "gate failed": cli.BadStyle, "unknown": cli.DimStyle, "empty": cli.DimStyle}[r.OtherState]
+			style := map[string]kit.Style{"ready": cli.GoodStyle, "held": cli.GoodStyle, "canary": cli.WarnStyle, "not ready": cli.BadStyle, "gate failed": cli.BadStyle,
+				"canary failed": cli.BadStyle, "watch failed": cli.BadStyle, "unknown": cli.DimStyle, "empty": cli.DimStyle}[r.OtherState]
 			return cli.Cell{Text: g.Off + " " + r.Other + " " + r.OtherStatus(), Style: style}
 		}},
 		{Title: "VERSION", Flex: true, Cell: cli.TextCell(func(r view.Row) string { return orDigest(r.OtherVersion, r.OtherDigest) })},

@@ -1,0 +1,118 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// adopt finds what "docker compose up" runs of the service, and returns by engine how that becomes
+// part of the live colour.
+func (l *look) adopt(ctx context.Context) map[string]*record.Adoption {
+	w := wish{s: l.s, engine: l.engines[0], colour: l.colour, tag: anyTag}
+	if l.s.Headless() {
+		w.role = l.s.Roles[0]
+	}
+	in, err := w.read(ctx)
+	if err != nil {
+		return nil // reported with the rest of the file
+	}
+	l.readProjects(ctx, in.Project)
+
+	since := l.env.Now().Add(-time.Second)
+	for _, c := range slices.Concat(slices.Collect(maps.Values(l.projects))...) {
+		if c.Created.Before(since) {
+			since = c.Created
+		}
+	}
+	run := actions.NewID(since)[:9] + "0000" // the same in every plan
+
+	adoptions := map[string]*record.Adoption{}
+	for _, engine := range l.s.Engines {
+		a := &record.Adoption{Project: in.Project, Run: run, Colour: l.st.Live, Roles: map[string]record.Duty{}}
+		if names := l.adoptOn(engine, a); names != nil {
+			adoptions[engine] = a
+			l.Add("compose/adopted", actions.Note, engine, "adopts %s from the Compose project %s as %s; a swap takes over from them", human.Few(names, 4), a.Project, a.Colour)
+		}
+	}
+	return adoptions
+}
+
+func (l *look) readProjects(ctx context.Context, project string) {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+
+	l.projects = map[string][]*docker.Container{}
+	for _, engine := range l.s.Engines {
+		e, ok := l.Engine(engine)
+		if !ok || l.st.EngineErr(engine) != nil {
+			continue
+		}
+		var err error
+		if l.projects[engine], err = services.Project(ctx, e, project); err != nil {
+			l.Unseen("compose/unread", actions.Block, engine, "cannot tell whether the Compose project %s runs there: %v", project, err)
+		}
+	}
+}
+
+// adoptOn fills in the adoption on one engine, and returns the names of the containers that are new to it.
+func (l *look) adoptOn(engine string, a *record.Adoption) (names []string) {
+	live, assigned := l.st.Colour(l.st.Live).On(engine)
+	if !assigned { // its workers still have to stop
+		a.Colour = l.colour
+	}
+
+	hasWorkers := slices.ContainsFunc(live.Current(), func(r impact.Role) bool { return r.Kind().Lasts() })
+	lead, earlier := live.Lead(), live.History.Adoption
+	switch {
+	case earlier != nil && earlier.Project == a.Project && lead != nil:
+		a.Run, a.Colour, a.Web = earlier.Run, earlier.Colour, earlier.Web
+		maps.Copy(a.Roles, earlier.Roles)
+	case lead != nil && !hasWorkers: // Ringside has deployed only the web role so far
+		a.Run = lead.Labels[fleet.LabelRun]
+	}
+
+	known := maps.Clone(a.Roles)
+	for _, c := range l.projects[engine] {
+		role, _ := l.s.Role(c.Service)
+		isWeb := c.Service == l.s.Compose.Service && !l.s.Headless()
+		switch {
+		case stopped(c) && !c.StartsAtBoot(), slices.Contains(a.Web, c.ID):
+		case role.Kind.Lasts() && known[role.Name].Kind == "":
+			a.Roles[role.Name], names = record.Duty{Kind: role.Kind, Restart: c.Policy}, append(names, c.Name)
+		case isWeb && assigned && lead == nil && l.getsUsers(engine, c):
+			a.Web, names = append(a.Web, c.ID), append(names, c.Name)
+		case isWeb:
+			l.Add("compose/not-adopted", actions.Note, engine+"/"+c.Name, "keeps running, and a rollback cannot return to it: it does not have the port of live %s", l.st.Live)
+		}
+	}
+	return names
+}
+
+// getsUsers reports whether a container is where the proxies send the live colour's users.
+func (l *look) getsUsers(engine string, c *docker.Container) bool {
+	var addresses []string
+	for n := range l.s.Ports.Replicas() {
+		addresses = append(addresses, l.s.Ports.On(engine).Nth(n+1).Address(l.st.Live))
+	}
+	for i, x := range l.deployment.Proxies(l.s.Name) {
+		if v := l.st.Proxies[i].View; v != nil {
+			addresses = append(addresses, x.Addresses(v, l.st.Live)...)
+		}
+	}
+
+	return slices.Contains(c.Networks, "host") || slices.ContainsFunc(c.Ports, func(p docker.Port) bool {
+		return slices.ContainsFunc(addresses, func(a string) bool { return strings.HasSuffix(a, fmt.Sprint(":", p.Public)) })
+	})
+}

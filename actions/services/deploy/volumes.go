@@ -1,0 +1,165 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// searchLimit is the timeout for looking into the volumes of one container.
+const searchLimit = time.Minute
+
+// judgeVolumes gives each new container the unnamed volumes of the one that it succeeds, as Compose does.
+func (l *look) judgeVolumes(ctx context.Context) {
+	for i, f := range l.found {
+		if f.err != nil {
+			continue
+		}
+		if !l.s.Headless() {
+			for n := range l.s.Ports.Replicas() {
+				l.carry(ctx, f.engine, &l.p.Places[i], n+1, f.spec)
+			}
+		}
+
+		for k, pl := range l.p.Roles {
+			if at := slices.IndexFunc(f.roles, func(p part) bool { return p.role == pl.Role }); at >= 0 && pl.Engine == l.engines[i] {
+				l.carry(ctx, f.engine, &l.p.Roles[k], pl.Nth, f.roles[at].Spec)
+			}
+		}
+	}
+	l.judgeVolumesElsewhere(ctx)
+}
+
+// predecessor returns the container that the nth of a role succeeds on an engine. If that has been
+// pruned, it returns its unnamed volumes instead.
+func (l *look) predecessor(engine, role string, nth int) (*docker.Container, map[string]string) {
+	for _, c := range []fleet.Colour{l.st.Live, l.colour} {
+		at, _ := l.st.Colour(c).On(engine)
+		own := at.Web()
+		if at.Behind = false; role != "" {
+			own = nil
+			for _, r := range at.Current() {
+				if r.Called() == role {
+					own = append(own, r.Container)
+				}
+			}
+		}
+
+		var recorded []record.Part
+		if at.Record != nil {
+			recorded = slices.DeleteFunc(slices.Clone(at.Record.Parts), func(p record.Part) bool { return p.Role != role })
+		}
+		if nth <= len(recorded) {
+			if i := slices.IndexFunc(own, func(c *docker.Container) bool { return c.Name == recorded[nth-1].Name }); i >= 0 {
+				return own[i], nil
+			}
+			return nil, recorded[nth-1].Volumes
+		}
+
+		if len(own) == 0 {
+			own = slices.DeleteFunc(slices.Clone(l.projects[engine]), func(c *docker.Container) bool { return c.Service != cmp.Or(role, l.s.Compose.Service) })
+		}
+		if nth <= len(own) {
+			return own[nth-1], nil
+		}
+	}
+	return nil, nil
+}
+
+// carry finds the volumes for one new container.
+func (l *look) carry(ctx context.Context, e *docker.Engine, pl *place, nth int, spec docker.Spec) {
+	if pl.Volumes == nil {
+		pl.Volumes = map[int]map[string]string{}
+	}
+	old, recorded := l.predecessor(pl.Engine, pl.Role.Name, nth)
+	if len(recorded) > 0 {
+		pl.Volumes[nth] = recorded
+	}
+	if old == nil || old.Mounts == 0 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, searchLimit)
+	defer cancel()
+	subject := pl.Engine + "/" + old.Name
+	mounts, err := e.StorageOf(ctx, old.ID)
+	if err != nil {
+		l.Unseen("volume/unread", actions.Block, subject, "its unnamed volumes would not be carried over: %v", err)
+	}
+
+	carried := map[string]string{}
+	overlaps := !stopped(old) && (pl.Role.Name == "" || pl.Role.Kind == fleet.Worker)
+	for _, m := range mounts {
+		source, readOnly := spec.SourceAt(m.Path)
+		twoWriters := overlaps && m.Written && !readOnly
+		shared := source != "" && (source == m.Volume || m.Volume == "")
+
+		switch {
+		case spec.Copies(m.Path):
+		case shared && twoWriters:
+			if kind, _ := e.ServerDatabaseAt(ctx, old.ID, m.Path); kind != "" { // the path may be a file or a socket
+				l.Add("volume/database", actions.Block, subject, "the %s files in %s would get a second writer, since both colours run at once: make the database a long-lived role, or mount them with :ro", kind, m.Path)
+			}
+		case !m.Unnamed || shared:
+		case source != "":
+			l.Add("volume/replaced", actions.Note, subject, "the files in %s stay in the volume %.12s: the Compose file now mounts %s there", m.Path, m.Volume, source)
+		case !twoWriters || l.mayShare(ctx, e, old, m):
+			carried[m.Path] = m.Volume
+		}
+	}
+
+	if len(carried) > 0 {
+		pl.Volumes[nth] = carried
+		l.Add("volume/carried", actions.Note, subject, "passes on its unnamed volume at %s", strings.Join(slices.Sorted(maps.Keys(carried)), ", "))
+	}
+}
+
+// mayShare reports whether both colours may write to an unnamed volume, and blocks the plan if not.
+func (l *look) mayShare(ctx context.Context, e *docker.Engine, old *docker.Container, m docker.Storage) bool {
+	subject := e.Spec().Name + "/" + old.Name
+	kind, err := e.DatabaseIn(ctx, old.ID, m.Path)
+	if errors.Is(err, docker.ErrTooLarge) || docker.IsNotFound(err) {
+		l.p.Unsearched = append(l.p.Unsearched, m.Path)
+		l.Add("volume/unsearched", actions.Note, subject, "both colours write to %s, and it was not fully checked for a database: %s", m.Path, fleet.Reason(err))
+	} else if err != nil {
+		l.Unseen("volume/unsearched", actions.Warn, subject, "both colours write to %s, which may hold a database: %s", m.Path, fleet.Reason(err))
+	}
+	if kind != "" {
+		l.Add("volume/database", actions.Block, subject, "%s would start empty: it holds %s files, which must not get a second writer. Make the database a long-lived role; "+
+			"if two processes may share it, mount the volume %s there as an external one", m.Path, kind, m.Volume)
+	}
+	return kind == ""
+}
+
+// judgeVolumesElsewhere warns of unnamed volumes on engines that only the live colour runs on.
+func (l *look) judgeVolumesElsewhere(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+
+	for _, at := range l.st.Colour(l.st.Live).Engines {
+		e, ok := l.Engine(at.Engine)
+		if !ok || at.Container == nil || slices.Contains(l.engines, at.Engine) {
+			continue
+		}
+		volumes, _ := services.UnnamedVolumes(ctx, e, at.Container.ID) // a swap must work while that engine is down
+		for _, dir := range slices.Sorted(maps.Keys(volumes)) {
+			if !l.found[0].spec.Copies(dir) && !scratch.MatchString(dir) {
+				l.Add("volume/elsewhere", actions.Warn, at.Engine+"/"+at.Container.Name, "the files in %s are not carried over: %s runs on other engines", dir, l.colour)
+			}
+		}
+	}
+}
+
+// scratch matches directories whose files no program expects to keep.
+var scratch = regexp.MustCompile(`^(/var)?/(tmp|run|cache|log)(/|$)`)

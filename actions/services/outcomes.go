@@ -1,0 +1,119 @@
+package services
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services/record"
+	"ringside/backends/fleet"
+)
+
+// noteInconclusive marks a failed step that says nothing about the release. It is stored with runs.
+const noteInconclusive = "inconclusive"
+
+type inconclusive struct{ error }
+
+func (e inconclusive) Unwrap() error { return e.error }
+
+// Inconclusive marks the error of a trial that could not judge the release.
+func Inconclusive(err error) error { return inconclusive{err} }
+
+// trialOf returns the trial that a step has decided, or "".
+func trialOf(s actions.StepRecord) record.Trial {
+	failed := s.Status == actions.Failed && s.Notes[noteInconclusive] == nil
+	switch {
+	case !failed && s.Status != actions.Succeeded:
+	case s.Key == StepGate, failed && s.Key == StepHealthy:
+		return record.Gate
+	case failed && strings.HasPrefix(s.Key, StepStage+"/"):
+		return record.Canary
+	case s.Key == StepWatch, failed && s.Key == StepLegsAfter:
+		return record.Watch
+	}
+	return ""
+}
+
+// HistoryIn returns what runs show of a service's releases and their trials.
+func HistoryIn(runs []actions.RunRecord, s fleet.Service) (h record.History) {
+	for i := range runs {
+		tests := runs[i].Kind == "service.deploy" || runs[i].Kind == "service.swap" || Builds(&runs[i])
+		if !tests || !concerns(runs[i], s) {
+			continue
+		}
+
+		r := Part(&runs[i], s.Name)
+		var p struct {
+			Release   impact.Release
+			Colour    fleet.Colour
+			Migration bool
+		}
+		began := slices.ContainsFunc(r.Steps, func(x actions.StepRecord) bool {
+			return !x.Started.IsZero() && (x.Key == StepStart || strings.HasPrefix(x.Key, StepJob+"/"))
+		})
+		if began && r.Kind == "service.deploy" && json.Unmarshal(r.Params, &p) == nil {
+			release := RecordOf(p.Release, p.Colour)
+			release.Contract = p.Migration
+			h.Releases = append(h.Releases, release)
+		}
+
+		tested := deployedBy(r)
+		for _, step := range slices.Backward(r.Steps) {
+			if trial := trialOf(step); trial != "" && tested != "" {
+				h.Outcomes = append(h.Outcomes, record.Outcome{Release: tested, Run: r.ID, Trial: trial, Failed: step.Status == actions.Failed, At: step.Ended.UnixMilli()})
+			}
+		}
+	}
+	return h
+}
+
+func concerns(r actions.RunRecord, s fleet.Service) bool {
+	return slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService && t.Name == s.Name })
+}
+
+// FailedBefore warns of a release, or a digest, that has failed a trial.
+func (t *Tell) FailedBefore(st impact.Service, runs []actions.RunRecord, r impact.Release) {
+	failure := st.History.Failure(r.Run, r.Digest)
+	if failure == nil {
+		return
+	}
+
+	why := ""
+	for _, run := range runs {
+		for _, step := range run.Steps {
+			if run.ID == failure.Run && step.Status == actions.Failed && trialOf(step) == failure.Trial {
+				why = ": " + step.Why()
+			}
+		}
+	}
+	t.Add(string(failure.Trial)+"/failed-before", actions.Warn, st.Name, "release %s failed its %s at %s, in run %s%s", cmp.Or(r.Version, Short(r.Digest)), failure.Trial,
+		time.UnixMilli(failure.At).Local().Format(time.DateTime), failure.Run, why)
+}
+
+// BeforeContract adds a finding if a release is older than a contract migration. level applies while
+// the data has that migration, as far as is known.
+func (t *Tell) BeforeContract(st impact.Service, r impact.Release, level actions.Level) {
+	h, contract := st.History, st.History.Contract()
+	live, _ := st.Colour(st.Live).Release()
+	alreadySaid := actions.HasFinding(t.Findings, "migration/live")
+	if contract == nil || alreadySaid || r.Digest == live.Digest || !h.Predates(r.Digest, r.Version, *contract) {
+		return
+	}
+
+	if livesWithIt := h.Predates(live.Digest, live.Version, *contract); livesWithIt && live.Run > contract.Run {
+		level = actions.Note
+	} else if livesWithIt {
+		level = actions.Warn
+	}
+	t.Add("migration/earlier", level, st.Name, "release %s may no longer work: it is older than the contract migration of %s (run %s)",
+		cmp.Or(r.Version, Short(r.Digest)), cmp.Or(contract.Version, Short(contract.Digest)), contract.Run)
+}
+
+// movesWork reports whether a run has begun to move users or work.
+func movesWork(r *actions.RunRecord) bool {
+	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Key == StepRoles && s.Status != actions.Pending })
+}

@@ -1,0 +1,239 @@
+package services
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+)
+
+// RecreateLimit is the timeout for recreating one container, whose image may have been pruned too.
+const RecreateLimit = 10 * time.Minute
+
+// Remote reports whether an engine may be on another host, which does not have this machine's files.
+func Remote(e *docker.Engine) bool {
+	scheme, _, _ := strings.Cut(docker.Address(e.Spec()), "://")
+	return scheme != "unix" && scheme != "npipe"
+}
+
+// ComposeVars returns the variables that Ringside gives to a service's Compose file.
+func ComposeVars(s fleet.Service, engine string, c fleet.Colour, at fleet.Publish, tag, digest string) map[string]string {
+	return map[string]string{"RINGSIDE_SERVICE": s.Name, "RINGSIDE_COLOUR": string(c), "RINGSIDE_ENGINE": engine,
+		"RINGSIDE_IP": at.IP, "RINGSIDE_PORT": fmt.Sprint(at.Port(c)), "RINGSIDE_TAG": tag, "RINGSIDE_DIGEST": digest}
+}
+
+// AnyDigest stands for the digest in checksums, since a build learns its own only after the plan is confirmed.
+const AnyDigest = "sha256:0000000000000000000000000000000000000000000000000000000000000000"
+
+// defineToday returns a part of a release as the Compose file would define it now.
+func defineToday(ctx context.Context, e *docker.Engine, s fleet.Service, r record.Release, part record.Part) (compose.Container, error) {
+	at := s.Ports.On(e.Spec().Name)
+	if part.Role == "" {
+		at = at.Nth(part.Nth)
+	}
+
+	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: cmp.Or(part.Role, s.Compose.Service), Role: part.Kind,
+		Port: s.Ports.Container, Remote: Remote(e), Vars: ComposeVars(s, e.Spec().Name, r.Colour, at, r.Version, r.Digest)})
+	if err != nil {
+		return compose.Container{}, err
+	}
+	return *in, nil
+}
+
+// LabelRole marks a spec as that of a role. Its restart policy is off until a swap starts it.
+func LabelRole(spec *docker.Spec, part record.Part, c fleet.Colour) {
+	delete(spec.Config.Labels, fleet.LabelColour)
+	for name, value := range map[string]string{fleet.LabelRole: part.Role, fleet.LabelRoleKind: string(part.Kind),
+		fleet.LabelRoleColour: string(c), fleet.LabelRoleRestart: spec.Policy(), fleet.LabelRoleSum: part.Sum} {
+		spec.SetLabel(name, value)
+	}
+	spec.Host.RestartPolicy.Name, spec.Host.RestartPolicy.MaximumRetryCount = docker.NoRestart, 0
+}
+
+// PartName returns the name of the nth container of a role. The web role is "".
+func PartName(service, role string, nth int, c fleet.Colour, run string) string {
+	if role != "" {
+		service += "-" + role
+	}
+	if nth > 1 {
+		service += fmt.Sprint(".", nth)
+	}
+	return Container(service, c, run)
+}
+
+// lostPart is a part of a release that has no container.
+type lostPart struct {
+	record.Part
+	release record.Release
+	engine  *docker.Engine
+	beside  []*docker.Container // the service's other containers there
+}
+
+func (l lostPart) String() string { return l.Called() + " on " + l.engine.Spec().Name }
+
+// recreate creates the part's container, ready to start. It has another name until then, so that a
+// killed run leaves nothing that would pass for the part.
+func (l lostPart) recreate(ctx context.Context, pr actions.Progress, s fleet.Service) error {
+	ctx, cancel := context.WithTimeout(ctx, RecreateLimit)
+	defer cancel()
+	spec, err := l.spec(ctx, pr, s)
+	if err != nil {
+		return err
+	}
+
+	e := l.engine
+	image, err := e.ImageOf(ctx, spec.Config.Image)
+	if docker.IsNotFound(err) && strings.Contains(spec.Config.Image, "@") {
+		if _, err = e.PullFor(ctx, spec.Config.Image, spec.Platform, docker.Summed(pr.Amount)); err == nil {
+			image, err = e.ImageOf(ctx, spec.Config.Image)
+		}
+	}
+	if err != nil {
+		return err
+	}
+
+	spec.Inherit(l.Volumes, image.Volumes)
+	if l.Kind.Lasts() {
+		spec.Host.RestartPolicy.Name, spec.Host.RestartPolicy.MaximumRetryCount = docker.NoRestart, 0
+	}
+	if _, err := e.MakeNetworks(ctx, spec); err != nil {
+		return err
+	}
+	if err := e.Remove(ctx, l.Name+record.Unready, false, false); err != nil && !docker.IsNotFound(err) {
+		return err
+	}
+	id, _, err := e.Create(ctx, l.Name+record.Unready, spec)
+	if err != nil {
+		return err
+	}
+
+	c, err := e.Get(ctx, id)
+	if err == nil {
+		err = e.Attach(ctx, c, spec)
+	}
+	if err == nil && spec.Files != nil {
+		pr.Log("%s gets its copied files as they are today", l)
+		err = e.Put(ctx, id, spec.Files)
+	}
+	if err != nil {
+		return err
+	}
+	return e.Rename(ctx, id, l.Name)
+}
+
+// spec returns the settings that the part was deployed with.
+func (l lostPart) spec(ctx context.Context, pr actions.Progress, s fleet.Service) (docker.Spec, error) {
+	if l.Settings == nil {
+		return l.specWithoutRecord(ctx, pr, s)
+	}
+
+	var others []docker.Spec
+	for _, c := range l.beside {
+		if original, err := l.engine.Original(ctx, c.ID); err == nil {
+			others = append(others, original.Settings())
+		}
+	}
+	today, unread := defineToday(ctx, l.engine, s, l.release, l.Part)
+	spec, err := record.Unseal(l.Settings, l.release.Run, today.Spec, others)
+	if err != nil {
+		return spec, errors.Join(err, unread)
+	}
+
+	if spec.Own == nil {
+		spec.Own = today.Own
+	}
+	spec.SetLabel(docker.LabelRecord, record.History{Releases: []record.Release{l.release}}.Label())
+	return spec, nil
+}
+
+// specWithoutRecord is for a part that was gone before its release got a record.
+func (l lostPart) specWithoutRecord(ctx context.Context, pr actions.Progress, s fleet.Service) (docker.Spec, error) {
+	unpinned := l.release
+	unpinned.Digest = AnyDigest
+	today, err := defineToday(ctx, l.engine, s, unpinned, l.Part)
+	web := slices.IndexFunc(l.beside, func(c *docker.Container) bool { return c.Labels[fleet.LabelRun] == l.release.Run })
+	switch {
+	case err != nil:
+		return docker.Spec{}, err
+	case web < 0:
+		return docker.Spec{}, errors.New("its release has no record, and no container is left")
+	case l.Sum == "":
+		pr.Log("%s has no record, so it gets the settings that the Compose file has today", l)
+	case l.Sum != today.Sum(l.release.Run):
+		return docker.Spec{}, errors.New("it has no record, and its definition in the Compose file has changed")
+	}
+
+	today, err = defineToday(ctx, l.engine, s, l.release, l.Part)
+	spec := today.Clone()
+	spec.Config.Image = pinnedImage(l.beside[web])
+	for _, name := range []string{fleet.LabelService, fleet.LabelRun, fleet.LabelImage, fleet.LabelBy} {
+		spec.SetLabel(name, l.beside[web].Labels[name])
+	}
+	LabelRole(&spec, l.Part, l.release.Colour)
+	return spec, err
+}
+
+// Unrecorded returns, by engine, the workers and singletons that an earlier version of Ringside
+// deployed with a colour's release, and that are gone without a record. The deploy's run lists them.
+// If that is on another machine, the release is taken to have the roles of the other colour's.
+func Unrecorded(runs []actions.RunRecord, st impact.Service, c fleet.Colour) map[string][]record.Part {
+	lost := map[string][]record.Part{}
+	for _, place := range st.Colour(c).Engines {
+		lead := place.Lead()
+		if lead == nil || lead.Labels[fleet.LabelOrder] == "" || lead.Labels[docker.LabelRecord] != "" {
+			continue
+		}
+
+		run := lead.Labels[fleet.LabelRun]
+		parts, known := plannedParts(runs, run, place.Engine)
+		if other, _ := st.Colour(c.Other()).On(place.Engine); !known && len(place.Current()) == 0 {
+			count := map[string]int{}
+			for _, r := range other.Current() {
+				count[r.Called()]++
+				parts = append(parts, record.Part{Role: r.Called(), Kind: r.Kind(), Nth: count[r.Called()]})
+			}
+		}
+
+		for _, part := range parts {
+			part.Name = PartName(st.Name, part.Role, part.Nth, c, run)
+			exists := slices.ContainsFunc(place.Roles, func(r impact.Role) bool { return r.Name == part.Name })
+			if part.Kind.Lasts() && !exists && !place.Record.Has(part.Name) {
+				lost[place.Engine] = append(lost[place.Engine], part)
+			}
+		}
+	}
+	return lost
+}
+
+// plannedParts returns the roles that a deploy planned for an engine, if it is among the runs.
+func plannedParts(runs []actions.RunRecord, run, engine string) (parts []record.Part, known bool) {
+	var p struct {
+		Roles []struct {
+			Role        fleet.Role
+			Nth         int
+			Engine, Sum string
+		}
+	}
+	i := slices.IndexFunc(runs, func(r actions.RunRecord) bool { return r.ID == run && r.Kind == "service.deploy" })
+	if i < 0 || json.Unmarshal(runs[i].Params, &p) != nil {
+		return nil, false
+	}
+
+	for _, r := range p.Roles {
+		if r.Engine == engine {
+			parts = append(parts, record.Part{Role: r.Role.Name, Kind: r.Role.Kind, Nth: r.Nth, Sum: r.Sum})
+		}
+	}
+	return parts, true
+}

@@ -1,0 +1,124 @@
+package swap
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+var keepImagesArg = actions.Arg{Name: "keep-images", Help: "also remove the images of earlier releases, except for this many of the newest",
+	Check: func(text string) error {
+		if n, err := strconv.Atoi(text); err != nil || n < 1 {
+			return errors.New("expected a number, 1 or more")
+		}
+		return nil
+	}}
+
+// oldImage is the image of an earlier release on one engine.
+type oldImage struct {
+	fleet.Target
+	Image   string   `json:"image"` // its ID
+	Tags    []string `json:"tags,omitempty"`
+	Version string   `json:"version,omitempty"`
+}
+
+// findOldImages adds the images of all but the newest releases. It leaves those that a remaining
+// container uses, and those that no registry has supplied.
+func (p *retired) findOldImages(ctx context.Context, w services.World, t *services.Tell, st impact.Service, keep int) {
+	live, _ := st.Colour(st.Live).Release()
+	seen, old := map[string]bool{live.Digest: true}, map[string]string{} // versions, by digest
+	for _, r := range st.History.Releases {
+		if r.Digest != "" && !seen[r.Digest] {
+			if seen[r.Digest] = true; len(seen) > keep {
+				old[r.Digest] = cmp.Or(r.Version, services.Short(r.Digest))
+			}
+		}
+	}
+	remains := func(c *docker.Container) bool {
+		return !slices.ContainsFunc(p.Containers, func(d doomed) bool { return d.ID == c.ID })
+	}
+
+	for _, name := range st.Engines {
+		e, ok := w.Engine(name)
+		if !ok || st.EngineErr(name) != nil {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, time.Minute)
+		images, err := e.Images(limited, false)
+		if cancel(); err != nil {
+			t.Add("image/unread", actions.Warn, name, "its images stay, because they cannot be read: %v", err)
+			continue
+		}
+
+		for _, image := range images.List {
+			version := ""
+			for _, ref := range image.Digests {
+				version = cmp.Or(version, old[ref[strings.IndexByte(ref, '@')+1:]])
+			}
+			if version != "" && !slices.ContainsFunc(image.Users, remains) {
+				target := fleet.Target{Kind: fleet.KindImage, Scope: name, Name: image.Name(), Environment: st.Environment}
+				p.Images = append(p.Images, oldImage{target, image.ID, image.Tags, version})
+			}
+		}
+	}
+}
+
+// cleanUp returns the steps that follow the removal of the containers.
+func (p retired) cleanUp(w services.World, s fleet.Service) (steps []actions.Step) {
+	if p.Recorded != nil {
+		removed := func(r record.Release) bool { return r.Colour != p.Live && r.Run < p.Run }
+		steps = append(steps, services.Repeatable(s, services.StepForget, fmt.Sprintf("record that %s is retired", p.Live.Other()), func(ctx context.Context, _ actions.Progress) (err error) {
+			for _, name := range p.Recorded {
+				if e, ok := w.Engine(name); ok {
+					err = errors.Join(err, services.Forget(ctx, e, s.Name, removed))
+				}
+			}
+			return err
+		}))
+	}
+
+	for _, image := range p.Images {
+		if e, ok := w.Engine(image.Scope); ok {
+			steps = append(steps, image.removal(e))
+		}
+	}
+	return steps
+}
+
+func (image oldImage) removal(e *docker.Engine) actions.Step {
+	return actions.Step{Target: image.Target, Key: services.StepRemoveImage, Name: fmt.Sprintf("remove the image of %s from %s", image.Version, image.Scope),
+		Final: "a removed image must be pulled again", Effects: actions.Destroys.On(image.Target),
+		Requires: []actions.Precondition{{Text: "the image has no new tag", Holds: func(ctx context.Context) error {
+			tags, err := e.Names(ctx, image.Image)
+			if slices.ContainsFunc(tags, func(tag string) bool { return !slices.Contains(image.Tags, tag) }) {
+				return actions.LeftOut(errors.New("kept: it was tagged after the plan was made"))
+			}
+			return err
+		}}},
+		Done: func(ctx context.Context) (bool, error) {
+			_, err := e.Names(ctx, image.Image)
+			if docker.IsNotFound(err) {
+				return true, nil
+			}
+			return false, err
+		},
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			err := e.DropImage(ctx, image.Image)
+			if docker.IsConflict(err) {
+				return actions.LeftOut(fmt.Errorf("kept: %w", err))
+			}
+			return err
+		}}
+}

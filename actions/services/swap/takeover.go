@@ -1,0 +1,82 @@
+package swap
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/backends/base/retry"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+// undoes reports whether a rollback returns to where users were before the rival. If not, that is a
+// deploy which has yet to replace the previous release, and users go back to it as usual.
+func undoes(rival services.Rival, st services.Present) bool {
+	if rival.Run == "" {
+		return false
+	}
+	if !rival.Deploys || st.Live != rival.To.Other() {
+		return true
+	}
+
+	previous := st.Colour(rival.To)
+	up, _ := staysUp(previous)
+	return !up || newest(previous) > liveOrder(st)
+}
+
+// staysUp is like Up, but does not count a container that was asked to stop.
+func staysUp(c *impact.ColourState) (bool, string) {
+	for _, place := range c.Engines {
+		for _, web := range place.Web() {
+			if started, asked := place.History.Stopping[web.ID]; asked && started.Equal(web.Started) {
+				return false, place.Engine + "/" + web.Name + " was asked to stop"
+			}
+		}
+	}
+	return c.Up()
+}
+
+// sayUsersStay corrects the findings of a rollback that stops a run before it has moved anybody.
+func sayUsersStay(t *services.Tell, p Params) {
+	t.Findings = slices.DeleteFunc(t.Findings, func(f actions.Finding) bool { return f.Guard == "digest" || f.Guard == "health" })
+	t.Add("digest/release", actions.Note, p.Service, "%s stays live: run %s stops before it moves on to %s", services.Holds(p.To, p.Will), p.Rival, p.From)
+}
+
+// awaitRival returns the step that lets the run that was taken over come to rest. If that was about to
+// replace the colour, the step fails unless it came in time.
+func (p Params) awaitRival(w services.World, s fleet.Service) actions.Step {
+	step := actions.Step{Target: s.Target(), Key: services.StepAwaitRival, Name: "wait for run " + p.Rival + " to stop"}
+	return services.Check(step, func(ctx context.Context, _ actions.Progress) error {
+		if err := retry.Sleep(ctx, services.YieldTime); err != nil || !p.Replaces {
+			return err
+		}
+
+		st := services.Look(ctx, services.Without{World: w, Silent: p.Proxies, Deaf: p.Deaf}, s)
+		if up, why := staysUp(st.Colour(p.To)); !up {
+			return advice.Errorf("users stay on %s: that run had begun to replace %s, and %s; to restore it, run: %s", p.From, p.To, why, advice.Command("runs rollback", p.Rival))
+		}
+		return nil
+	})
+}
+
+// afterRival returns the steps that follow a takeover's switches. Users do not wait for the other
+// run, so its last switch may arrive after ours.
+func (m *moving) afterRival() []actions.Step {
+	if m.p.Rival == "" || m.p.Replaces {
+		return nil
+	}
+
+	steps := []actions.Step{m.p.awaitRival(m.World, m.s)}
+	for _, x := range m.proxies {
+		if name := x.Spec().Name; !slices.Contains(m.p.Silent, name) {
+			again := m.switchStep(x)
+			again.Key, again.Name, again.Together = services.StepSwitchAgain, fmt.Sprintf("keep %s on %s", name, m.p.To), ""
+			steps = append(steps, again)
+		}
+	}
+	return steps
+}

@@ -1,0 +1,172 @@
+package services
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services/record"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// A run looks at its lock containers every yieldPace. A rollback gives it YieldTime to notice a
+// takeover, and for its last requests to arrive.
+const (
+	yieldPace = 500 * time.Millisecond
+	YieldTime = 3 * yieldPace
+)
+
+// GivesWay lists the actions that a rollback takes over from.
+var GivesWay = []string{"service.deploy", "service.swap"}
+
+// Rival is a deploy or swap that is running when a rollback is planned.
+type Rival struct {
+	Run     string
+	To      fleet.Colour
+	Deploys bool
+}
+
+// TakeOver returns the run that a rollback takes over from, or a zero Rival. The lock guard reports
+// those that it can see; TakeOver adds a finding for any other.
+func (t *Tell) TakeOver(ctx context.Context, env *actions.Env, w World, s fleet.Service, runs []actions.RunRecord) Rival {
+	for _, r := range runs {
+		var p struct{ Colour, To fleet.Colour }
+		yields := r.Alive && !r.Status.Final() && r.Consent.Given() && slices.Contains(GivesWay, r.Kind)
+		if yields && json.Unmarshal(r.Params, &p) == nil {
+			t.rival = r.ID
+			return Rival{r.ID, cmp.Or(p.Colour, p.To), p.Colour != "" && !r.Back}
+		}
+	}
+
+	for _, m := range (Lock{World: w, Service: s}).read(ctx, AnswerLimit) {
+		if m.is == nil {
+			continue
+		}
+		lock, to := heldBy(s, m.is), fleet.Colour(m.is.Labels[lockTo])
+		level, _ := judge(ctx, env, lock)
+		if level != actions.Block || lock.Building || to != fleet.Blue && to != fleet.Green {
+			continue
+		}
+
+		if t.rival = lock.Run; !guardTakesOver(ctx, env, lock.Run) {
+			t.locked(s, lock, actions.Warn, "this plan takes over, and that run stops")
+			t.Findings[len(t.Findings)-1].Guard = actions.TakeoverGuard
+		}
+		return Rival{lock.Run, to, m.is.Labels[lockDeploys] == "true"}
+	}
+	return Rival{}
+}
+
+// guardTakesOver reports whether the lock guard sees that another account's run gives way.
+func guardTakesOver(ctx context.Context, env *actions.Env, run string) bool {
+	if env.Ledger == nil {
+		return false
+	}
+	held, _ := env.Ledger.Locks(ctx)
+	return slices.ContainsFunc(held, func(l actions.Lock) bool { return l.Run == run && slices.Contains(GivesWay, l.Kind) })
+}
+
+// yielding stops a run whose lock container a rollback has taken. Without a team, that is all that
+// a run on another machine can see of it.
+type yielding struct {
+	lock  Lock
+	run   string
+	since string // when this execution was planned, as a run ID
+	taken atomic.Pointer[actions.TakenOver]
+	held  sync.Map // the run's actions.Lock, by the engine on which it was seen
+}
+
+// Yield makes a run's steps stop, and undo nothing, once a rollback has taken over.
+func (l Lock) Yield(run string, steps []actions.Step) {
+	y := &yielding{lock: l, run: run, since: actions.NewID(time.Now())}
+	for i := range steps {
+		s := &steps[i]
+		racesWithRollback := !s.Looks && (s.Unbroken != "" || s.Key == StepStop || s.Key == StepStart)
+		if do := y.untilTaken(s.Do); racesWithRollback {
+			s.Do = func(ctx context.Context, pr actions.Progress) error {
+				y.look(ctx, yieldPace)
+				return do(ctx, pr)
+			}
+		} else {
+			s.Do = do
+		}
+		if s.Undo != nil {
+			s.Undo = y.untilTaken(s.Undo)
+		}
+	}
+}
+
+// look reports whether the run has been taken over.
+func (y *yielding) look(ctx context.Context, limit time.Duration) bool {
+	for _, m := range y.lock.read(ctx, limit) {
+		switch {
+		case m.err != nil:
+		case m.is == nil:
+			y.explainLoss(ctx, m.engine)
+		case m.is.Labels[fleet.LabelRun] == y.run:
+			y.held.Store(m.engine, heldBy(y.lock.Service, m.is))
+		case m.is.Labels[lockTookOver] == y.run:
+			by := heldBy(y.lock.Service, m.is)
+			y.taken.Store(new(actions.TakenOverBy(actions.RunRecord{ID: by.Run, Title: by.Title, Actor: by.Actor})))
+		}
+	}
+	return y.taken.Load() != nil
+}
+
+// explainLoss finds out why an engine has no lock container. If no rollback has come and gone, it was
+// pruned, and is put back.
+func (y *yielding) explainLoss(ctx context.Context, e *docker.Engine) {
+	records, err := e.Records(ctx)
+	if last := record.Gather(y.lock.Service.Name, nil, records).History.Takeover; last.From == y.run && last.By > y.since {
+		y.taken.Store(new(actions.TakenOver("run " + last.By + " took over")))
+	}
+
+	if seen, ok := y.held.Load(e); ok && err == nil && y.taken.Load() == nil {
+		was := seen.(actions.Lock)
+		_ = y.lock.take(context.WithoutCancel(ctx), e, actions.RunRecord{ID: y.run, Title: was.Title, Actor: was.Actor}) // it must not appear after the run's end
+	}
+}
+
+func (y *yielding) untilTaken(act func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, pr actions.Progress) error {
+		if why := y.taken.Load(); why != nil {
+			pr.Note(actions.Notes{noteInconclusive: {"true"}})
+			return actions.NothingDone(*why)
+		}
+
+		acting, stop := context.WithCancel(ctx)
+		var watching safe.Group
+		watching.Go("watch the lock of "+y.lock.Service.Name, func() {
+			for retry.Sleep(acting, yieldPace) == nil {
+				if y.look(acting, YieldTime) {
+					stop()
+				}
+			}
+		})
+		err := act(acting, pr)
+		stop()
+		watching.Wait()
+
+		if err != nil && y.look(ctx, yieldPace) { // the rollback may be what made it fail
+			pr.Note(actions.Notes{noteInconclusive: {"true"}})
+			return *y.taken.Load()
+		}
+		return err
+	}
+}
+
+// noteStop records that a web container is about to be stopped, so that a rollback which takes over
+// sends no user there. Its restart policy cannot show that, since no label says what it was.
+func noteStop(ctx context.Context, e *docker.Engine, s fleet.Service, t fleet.Target) {
+	if c, _ := get(ctx, e, t); c != nil {
+		_ = Amend(ctx, e, s.Name, func(h *record.History) { h.Stopping = map[string]time.Time{c.ID: c.Started} }) // the rollback's watch remains
+	}
+}

@@ -1,0 +1,164 @@
+package docker
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
+
+	"ringside/backends/base/sanitize"
+)
+
+// Storage is a volume or a directory of the host, as a container mounts it.
+type Storage struct {
+	Path    string // in the container
+	Volume  string // "" for a directory of the host
+	Unnamed bool
+	Written bool
+}
+
+// StorageOf returns the volumes and directories that a container mounts, sorted by path.
+func (e *Engine) StorageOf(ctx context.Context, id string) (all []Storage, err error) {
+	in, _, err := e.inspect(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, m := range in.Container.Mounts {
+		if m.Type == mount.TypeVolume || m.Type == mount.TypeBind {
+			all = append(all, Storage{path.Clean(sanitize.Line(m.Destination)), sanitize.Line(m.Name), hexName.MatchString(m.Name), m.RW})
+		}
+	}
+	slices.SortFunc(all, func(a, b Storage) int { return strings.Compare(a.Path, b.Path) })
+	return all, nil
+}
+
+// Copies reports whether a path is filled from this machine.
+func (s Spec) Copies(at string) bool {
+	return slices.ContainsFunc(s.Files, func(f File) bool { return path.Clean(f.Target) == at })
+}
+
+// SourceAt returns the named volume, the host's directory or the "tmpfs" at a path, or else "".
+func (s Spec) SourceAt(at string) (source string, readOnly bool) {
+	for _, m := range s.Host.Mounts {
+		switch {
+		case path.Clean(m.Target) != at:
+		case m.Type == mount.TypeTmpfs:
+			return string(m.Type), false
+		default:
+			return m.Source, m.ReadOnly
+		}
+	}
+	for _, bind := range s.Host.Binds {
+		if parts := strings.Split(bind, ":"); len(parts) > 1 && path.Clean(parts[1]) == at {
+			return parts[0], len(parts) > 2 && slices.Contains(strings.Split(parts[2], ","), "ro")
+		}
+	}
+	if _, ok := s.Host.Tmpfs[at]; ok {
+		return string(mount.TypeTmpfs), false
+	}
+	return "", false
+}
+
+// Inherit mounts the given volumes, by path, wherever the container would get a new unnamed one.
+// declared lists the image's VOLUME paths.
+func (s *Spec) Inherit(volumes map[string]string, declared []string) {
+	s.Host.Mounts = slices.Clone(s.Host.Mounts)
+	for _, at := range slices.Sorted(maps.Keys(volumes)) {
+		if source, _ := s.SourceAt(at); source != "" || s.Copies(at) {
+			continue
+		}
+
+		if i := slices.IndexFunc(s.Host.Mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == at }); i >= 0 {
+			s.Host.Mounts[i].Source = volumes[at]
+		} else if slices.ContainsFunc(declared, func(p string) bool { return path.Clean(p) == at }) {
+			s.Host.Mounts = append(s.Host.Mounts, mount.Mount{Type: mount.TypeVolume, Source: volumes[at], Target: at})
+		}
+	}
+}
+
+// serverFiles names a file in the data directory of each database that allows only one process.
+var serverFiles = map[string]string{
+	"PG_VERSION": "PostgreSQL", "ibdata1": "MySQL", "WiredTiger": "MongoDB", "dump.rdb": "Redis", "appendonlydir": "Redis",
+}
+
+// ServerDatabaseAt returns the database server whose data directory is at a path of a container, or "".
+func (e *Engine) ServerDatabaseAt(ctx context.Context, id, dir string) (string, error) {
+	cl, err := e.open()
+	if err != nil {
+		return "", err
+	}
+
+	for _, file := range slices.Sorted(maps.Keys(serverFiles)) {
+		_, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: path.Join(dir, file)})
+		if err == nil {
+			return serverFiles[file], nil
+		} else if !IsNotFound(err) {
+			return "", e.fail("look into "+dir, err)
+		}
+	}
+	return "", nil
+}
+
+// searchBytes limits a search for databases. An engine lists a directory only by sending all of it.
+const searchBytes = 32 << 20
+
+// ErrTooLarge means that a search has reached that limit.
+var ErrTooLarge = fmt.Errorf("only its first %d MiB were searched", searchBytes>>20)
+
+// DatabaseIn is like ServerDatabaseAt, but also finds embedded databases, at any depth. It fails if it
+// finds none in the part that it could read.
+func (e *Engine) DatabaseIn(ctx context.Context, id, dir string) (string, error) {
+	if kind, err := e.ServerDatabaseAt(ctx, id, dir); kind != "" || err != nil {
+		return kind, err
+	}
+	cl, err := e.open()
+	if err != nil {
+		return "", err
+	}
+
+	r, err := cl.CopyFromContainer(ctx, id, client.CopyFromContainerOptions{SourcePath: dir})
+	if err != nil {
+		return "", e.fail("look into "+dir, err)
+	}
+	defer r.Content.Close()
+	return findDatabase(&io.LimitedReader{R: r.Content, N: searchBytes})
+}
+
+func findDatabase(archive *io.LimitedReader) (string, error) {
+	for files := tar.NewReader(archive); ; {
+		file, err := files.Next()
+		switch {
+		case archive.N <= 0:
+			return "", ErrTooLarge
+		case errors.Is(err, io.EOF):
+			return "", nil
+		case err != nil:
+			return "", err
+		}
+
+		head := make([]byte, 20)
+		_, _ = io.ReadFull(files, head) // a shorter file is no database
+		switch name := path.Base(file.Name); {
+		case serverFiles[name] != "":
+			return serverFiles[name], nil
+		case string(head[:16]) == "SQLite format 3\x00":
+			return "SQLite", nil
+		case string(head[16:]) == "\xed\xda\x0c\xed":
+			return "Bolt", nil
+		case name == "CURRENT" && string(head[:9]) == "MANIFEST-":
+			return "LevelDB", nil
+		}
+	}
+}
+
+// Settings returns the container's configuration as the engine reports it.
+func (o *Original) Settings() Spec { return Spec{Config: *o.in.Config, Host: *o.in.HostConfig} }

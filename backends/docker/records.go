@@ -1,0 +1,72 @@
+package docker
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moby/moby/client"
+
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+)
+
+// LabelRecord holds the record of a service's releases, on an empty volume and on its containers.
+const LabelRecord = "ringside.record"
+
+// recordsLimit is short, because a volume driver that hangs delays every list of volumes.
+const recordsLimit = 2 * time.Second
+
+// Record is a volume that only exists for its LabelRecord. Unlike a container that is not running,
+// it survives "docker system prune".
+type Record struct{ Volume, Service, Text string }
+
+// Records returns the records of all services, in descending order of their names.
+func (e *Engine) Records(ctx context.Context) (records []Record, err error) {
+	cl, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, recordsLimit)
+	defer cancel()
+	list, err := cl.VolumeList(ctx, client.VolumeListOptions{Filters: make(client.Filters).Add("label", LabelRecord)})
+	if err != nil {
+		return nil, e.fail("list the records of releases", err)
+	}
+
+	for _, v := range list.Items {
+		if text := v.Labels[LabelRecord]; text != "" {
+			records = append(records, Record{sanitize.Line(v.Name), sanitize.Line(v.Labels[fleet.LabelService]), text})
+		}
+	}
+	slices.SortFunc(records, func(a, b Record) int { return strings.Compare(b.Volume, a.Volume) })
+	return records, nil
+}
+
+// AddRecord stores a record. Labels cannot change, so each version needs a new volume.
+func (e *Engine) AddRecord(ctx context.Context, r Record) error {
+	cl, err := e.open()
+	if err != nil {
+		return err
+	}
+	_, err = cl.VolumeCreate(ctx, client.VolumeCreateOptions{Name: r.Volume, Labels: map[string]string{fleet.LabelService: r.Service, LabelRecord: r.Text}})
+	return e.fail("store the record of "+r.Service, err)
+}
+
+// mayHaveRecord reports whether a container is a service's, or could have been adopted by one.
+func mayHaveRecord(c *Container) bool {
+	return c != nil && c.Labels[fleet.LabelService]+c.Labels[fleet.LabelLock]+c.Project != ""
+}
+
+// readRecords refreshes the records if one of the containers may have one. It keeps the earlier
+// reading if they cannot be read.
+func (w *watcher) readRecords(ctx context.Context, containers []*Container) {
+	if !slices.ContainsFunc(containers, mayHaveRecord) {
+		return
+	}
+	if records, err := w.Records(ctx); err == nil && !slices.Equal(records, w.engine.Records) {
+		w.engine.Records, w.facts = records, nil
+	}
+}

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/views/cli"
+	"ringside/views/cli/logs"
+)
+
+// logsCommand returns `services logs`.
+func logsCommand(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "logs SERVICE", Short: "Print the logs of the live release", Args: cobra.ExactArgs(1), ValidArgsFunction: a.Completion(completeServices),
+		Long: `Print the logs of the live release's web containers, workers and singletons, merged
+in time order. With --follow, the log moves on to the new release after a swap.`}
+	var o logs.Options
+	o.Flags(c)
+	role := c.Flags().String("role", "", "only this service of the Compose file")
+	_ = c.RegisterFlagCompletionFunc("role", cobra.NoFileCompletions)
+
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		if err := o.Check(a); err != nil {
+			return err
+		}
+		list, err := namedServices(a, args)
+		if err != nil {
+			return err
+		}
+
+		s := list[0]
+		r, isRole := s.Role(*role)
+		inRelease := *role == s.Compose.Service || isRole && r.Kind != fleet.LongLived
+		if *role != "" && !inRelease {
+			return cli.Usagef("a release of %s has no role %q; see %s", s.Name, *role, advice.Command("services show", s.Name))
+		}
+		return o.PrintService(ctx, a, s, *role)
+	})
+	return c
+}
