@@ -114,7 +114,8 @@ func (r *fakeRunner) Interrupt(ctx context.Context) error {
 	return nil
 }
 
-// fakeLedger returns its runs; the rest of the interface is not used here.
+// fakeLedger returns its runs, and accepts the notes that random keys may write; the rest
+// of the interface is not used here.
 type fakeLedger struct {
 	actions.Ledger
 	unfinished []actions.RunRecord
@@ -128,6 +129,8 @@ func (l fakeLedger) Runs(_ context.Context, q actions.RunQuery) ([]actions.RunRe
 }
 
 func (l fakeLedger) Holds(context.Context) ([]actions.Hold, error)                  { return nil, nil }
+func (l fakeLedger) Hold(context.Context, actions.Hold) error                       { return nil }
+func (l fakeLedger) Acknowledge(context.Context, actions.Ack) error                 { return nil }
 func (l fakeLedger) Acks(context.Context) ([]actions.Ack, error)                    { return nil, nil }
 func (l fakeLedger) MissedSwitches(context.Context) ([]actions.MissedSwitch, error) { return nil, nil }
 

@@ -197,6 +197,15 @@ func (p *process) signal(s os.Signal) {
 	}
 }
 
+// hangUp makes "serve" reload. The process can still get the signal that ends it.
+func (p *process) hangUp() {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	if p.signals != nil {
+		p.signals <- syscall.SIGHUP
+	}
+}
+
 func (p *process) kill() { p.end(-1) }
 
 // end takes the network, the ledger and the files away from the process at once. The goroutines

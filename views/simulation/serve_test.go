@@ -283,9 +283,7 @@ func TestHangUpReloads(t *testing.T) {
 	serving(t, nil, func(s *served) {
 		reload := func(old, new string) {
 			s.edit(old, new)
-			s.world.mu.Lock()
-			defer s.world.mu.Unlock()
-			s.copies[0].signal(syscall.SIGHUP)
+			s.copies[0].hangUp()
 		}
 		host, _ := os.Hostname()
 		bad := "serve/configuration/" + host
