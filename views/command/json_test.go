@@ -43,7 +43,7 @@ var readers = map[string][]string{
 	"power info": {"sw001"}, "power sel": {"sw133"}, "power sensors": {"sw001"}, "power status": {"sw004 sw017 sw133"}, "power watts": {"sw001", "sw001 --each"},
 	"registry digest": {"tokyo/team/web:1.9.2 --details"}, "registry list": {""}, "registry tags": {"tokyo/team/web"},
 	"runs cancel": nil, "runs list": nil, "runs show": nil, "services history": nil, "sync history": nil, "hosts waves": nil, // their own tests have runs
-	"sandbox list": {""}, "sandbox show": {"eval-wang"}, "services list": {""}, "services show": {"web"}, "status": {""},
+	"sandbox list": {""}, "sandbox show": {"eval-wang"}, "services list": {""}, "services logs": {"web --tail 3"}, "services show": {"web"}, "status": {""},
 	"swift check": {""}, "swift containers": {"objects"}, "swift devices": {""}, "swift md5": {""}, "swift nodes": {""}, "swift settled": {""}, "swift status": {""},
 	"swift diff": {"RINGS RINGS"}, "swift locate": {"a/b/c --rings RINGS"}, "swift rings": {"--rings RINGS"}, "swift safe": {"--rings RINGS"}, "swift what-if": {"--rings RINGS --down zone=1"},
 	"sync status": {"", "--each"}, "team actions": {""}, "units list": {"sw021 sw089"}, "test read": {"TAP"}, "trace": {"--all", "tokyo-1/shop-api-1"}, "version": {""},
