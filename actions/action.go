@@ -93,7 +93,8 @@ type Env struct {
 	// If it is nil, State is all that there is.
 	Read func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State
 
-	Actions *Registry // set while a guard is asked
+	Comparer Comparer  // nil compares nothing
+	Actions  *Registry // set while a guard is asked
 
 	// EngineAddress resolves an engine's Docker context. If it is nil, only addresses count.
 	EngineAddress func(fleet.Engine) string

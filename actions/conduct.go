@@ -31,6 +31,7 @@ func InWave(run string) string { return "wave/" + run }
 type Conductor interface {
 	Turn(targets []fleet.Target) ([]StepRecord, error)
 	Admit() error
+	Compare(context.Context) error
 	Owned() context.Context
 	StillOwned() error
 }
@@ -56,6 +57,10 @@ var ErrPaused = errors.New("the run has paused")
 // Admit asks the guards again for a Detached step that has waited for its turn. If the error is
 // ErrPaused, the step must return it without acting.
 func Admit(ctx context.Context) error { return conductorOf(ctx).Admit() }
+
+// Compare compares a step's target with how it was before its turn, in a plan that TakesTurns. If the
+// error is ErrPaused, the step must return it; the other lanes of the turn finish.
+func Compare(ctx context.Context) error { return conductorOf(ctx).Compare(ctx) }
 
 // WhileOwned returns a context for what a step owes, such as the power-on of a restart. It outlasts
 // a cancellation and a timeout, and ends only if another run takes the step's target over.

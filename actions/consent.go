@@ -136,7 +136,7 @@ func (p *Plan) Consent(now time.Time) Consent {
 
 	doubted := map[string]bool{}
 	for _, f := range p.Findings {
-		if f.Unchecked {
+		if f.Unchecked || f.NoMeans {
 			doubted[Check{ID: f.ID()}.Topic()] = true
 			c.Unchecked = append(c.Unchecked, strings.TrimPrefix(f.Subject+": ", ": ")+f.Text)
 		}

@@ -45,6 +45,7 @@ type Finding struct {
 	Run     string `json:"run,omitempty"`     // the other run that this is about
 
 	Unchecked bool `json:"unchecked,omitempty"` // the guard could not see; see NotChecked
+	NoMeans   bool `json:"-"`                   // a note that this set-up cannot supply a check, which the verdict repeats
 	Predicate bool `json:"-"`                   // Text goes on from Subject as one sentence
 
 	// These say how far the finding goes, whatever its wording, so that consent to it covers no more.

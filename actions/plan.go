@@ -33,6 +33,9 @@ type Plan struct {
 	Waves bool
 	Pause time.Duration // delay after a stage that changed something
 
+	// Compare is set if the plan expects its targets to work afterwards. A rollback is never compared.
+	Compare *Comparing
+
 	// Waiting means that the steps mostly wait and pace themselves, so the runner's limit on
 	// lanes does not apply. Each calls Admit when its turn has come.
 	Waiting bool

@@ -94,6 +94,8 @@ type RunRecord struct {
 	// Resting is the start time of the next stage while the run pauses between stages. It is
 	// set only by Live and is not stored in the ledger.
 	Resting time.Time `json:"-"`
+	// Comparing names the places that are being compared with before. Only Live sets it.
+	Comparing string `json:"-"`
 }
 
 // StepRecord is one step of a run.

@@ -30,7 +30,8 @@ func (r *RunRecord) Verdict() []string {
 		return nil
 	}
 
-	lines := append(r.describeTargets(), r.notedVerdict()...)
+	compared, uncompared := r.describeComparison()
+	lines := slices.Concat(r.describeTargets(), r.notedVerdict(), compared)
 	if r.Consent.Checked != nil {
 		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
 	}
@@ -40,7 +41,7 @@ func (r *RunRecord) Verdict() []string {
 	if more := len(unchecked) - most; more > 1 {
 		unchecked = append(unchecked[:most], fmt.Sprintf("%d more, as the plan showed", more))
 	}
-	for _, what := range unchecked {
+	for _, what := range append(uncompared, unchecked...) {
 		lines = append(lines, "Not checked: "+what+".")
 	}
 	return lines
@@ -207,6 +208,7 @@ func (r *RunRecord) describeUsers() (lines []string) {
 // describeUnproven lists what the run's steps did not wait to see.
 func (r *RunRecord) describeUnproven() (unproven []string) {
 	var cameUp, wentDown, commanded []string
+	watched := !r.Back && slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Notes[NoteCompared] != nil })
 	for _, s := range r.Steps {
 		tookEffect := s.Status == Succeeded || s.Status == Sent
 		if r.Back {
@@ -218,7 +220,7 @@ func (r *RunRecord) describeUnproven() (unproven []string) {
 			switch name := e.Target.String(); {
 			case e.Verb == RunsCommand && s.Acted:
 				commanded = append(commanded, name)
-			case !tookEffect, e.Awaited:
+			case !tookEffect, e.Awaited, watched:
 			case comesUp:
 				cameUp = append(cameUp, name)
 			case e.Unproven:

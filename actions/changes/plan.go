@@ -317,6 +317,7 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 	plan.Targets = actions.TargetsOf(append(actions.Changes.On(withSteps...), effects...), changesHost)
 
 	plan.ID, plan.Kind, plan.StopAt = p.ID, ApplyID, p.StopAt
+	plan.Compare = &actions.Comparing{Settle: p.Settle, Undeclared: p.Change.Script != ""}
 	plan.Title = fmt.Sprintf("apply %s %s to %s", p.Change.Name, change.Short(p.Revision), where(withSteps))
 	plan.Params, err = json.Marshal(p)
 	return plan, err

@@ -21,7 +21,11 @@ import (
 // Guards returns the checks that say what the rollback of a change replaces and leaves, and what its
 // resume repeats.
 func Guards() []actions.Guard {
-	return []actions.Guard{{Name: "restore", Check: checkRestore, Asked: actions.AtPlanning}, {Name: "playbook", Check: checkRepeats, Asked: actions.BeforeLocks}}
+	return []actions.Guard{
+		{Name: "restore", Check: checkRestore, Asked: actions.AtPlanning},
+		{Name: "playbook", Check: checkRepeats, Asked: actions.BeforeLocks},
+		{Name: "configuration", Check: testConfigurations, NextWaveOnly: true},
+	}
 }
 
 // driftLimit is how long the plan of a rollback waits for hosts. It keeps copies in any case.

@@ -86,20 +86,23 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
 	all := env.Fleet.UnitsByHost()
 	var names []string
+	var settle time.Duration
 	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, _ actions.StepRecord) actions.Step {
 		name := h.Spec().Name
-		units := slices.DeleteFunc(slices.Clone(all[name]), func(u fleet.Unit) bool { return !slices.Contains(p.Units[name], u.Name) })
+		var units []fleet.Unit
 		var effects []actions.Effect
-		for _, unit := range p.Units[name] {
-			effects = append(effects, v.effectOn(UnitTarget(h.Spec(), unit)))
-			names = append(names, unit)
+		for _, unitName := range p.Units[name] {
+			unit, effect := fleet.UnitNamed(all[name], unitName), v.effectOn(UnitTarget(h.Spec(), unitName))
+			if v == restart || v == reload {
+				effect.Detail = &rereading{set: s, host: s.hosts[name], unit: unit, verb: v}
+			}
+			units, effects, names = append(units, unit), append(effects, effect), append(names, unitName)
 		}
+		settle = max(settle, settlingOf(units))
+
 		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10*time.Minute + settlingOf(units), Final: v.final, Effects: effects,
 			Do: func(ctx context.Context, progress actions.Progress) error {
-				err := errors.New("the unit is no longer configured")
-				if len(units) == len(p.Units[name]) {
-					err = v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress)
-				}
+				err := v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress)
 				if err != nil && canary && v != stop {
 					return actions.Halt(err)
 				}
@@ -108,6 +111,10 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 	})
 	if err != nil {
 		return nil, err
+	}
+
+	if v != stop {
+		plan.Compare = &actions.Comparing{Settle: settle}
 	}
 
 	slices.Sort(names)
@@ -132,22 +139,19 @@ func (v unitVerb) effectOn(unit fleet.Target) actions.Effect {
 // do starts the command and waits for it to take effect.
 func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress) error {
 	spec := job.Host.Spec()
-	facts, err := s.facts(ctx, spec.Name)
+	facts, err := s.readUnits(ctx, spec.Name, units)
 	if err != nil {
 		return actions.NothingDone(errors.New(why(err)))
 	}
 	if conflict := facts.Marker.Conflict(spec); conflict != "" {
 		return actions.NothingDone(errors.New("left alone: its " + conflict))
 	}
-	books := slices.DeleteFunc(slices.Clone(s.Stores), func(b *change.Store) bool {
-		return !slices.ContainsFunc(b.Hosts, func(h fleet.Host) bool { return h.Name == spec.Name })
-	})
-	sudo := spec.SSH.Sudo || slices.ContainsFunc(books, func(b *change.Store) bool { return b.Change.Sudo })
+
 	now, err := state(ctx, job)
 	if err != nil {
 		return err
 	}
-	command := v.command(units, facts, sudo)
+	command := v.command(units, facts, s.usesSudo(spec))
 	if now.Phase == ssh.Absent {
 		if err := v.possible(statesOf(facts, units)); err != nil {
 			return actions.NothingDone(err)
@@ -157,15 +161,16 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 		return err
 	}
 	if now.Phase != ssh.Exited || now.Code != 0 {
-		return commandFailure(string(now.Output))
+		return s.withJournal(ctx, spec.Name, units, progress, commandFailure(string(now.Output)))
 	}
 	after, err := v.await(ctx, s, spec.Name, units)
 	if err == nil && v != stop {
 		err = s.staysUp(ctx, spec.Name, units, after)
 	}
 	if err != nil {
-		return err
+		return s.withJournal(ctx, spec.Name, units, progress, err)
 	}
+
 	var named, fresh []string
 	for _, u := range after {
 		if named = append(named, u.Name); v == stop || v == restart || u.State == survey.Running {
@@ -178,7 +183,7 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 	without := func(list, names []string) []string {
 		return slices.DeleteFunc(slices.Clone(list), func(unit string) bool { return slices.Contains(names, unit) })
 	}
-	for _, b := range books {
+	for _, b := range s.storesOf(spec) {
 		err = cmp.Or(err, b.Update(spec.Name, func(r *change.Record) {
 			if r.Owed, r.Down = without(r.Owed, fresh), without(r.Down, named); v == stop {
 				r.Started, r.Preview = without(r.Started, named), nil
@@ -186,4 +191,14 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 		}))
 	}
 	return err
+}
+
+func (s *Set) storesOf(host fleet.Host) []*change.Store {
+	return slices.DeleteFunc(slices.Clone(s.Stores), func(b *change.Store) bool {
+		return !slices.ContainsFunc(b.Hosts, func(h fleet.Host) bool { return h.Name == host.Name })
+	})
+}
+
+func (s *Set) usesSudo(host fleet.Host) bool {
+	return host.SSH.Sudo || slices.ContainsFunc(s.storesOf(host), func(b *change.Store) bool { return b.Change.Sudo })
 }

@@ -8,12 +8,42 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 )
+
+// readUnits reads a host as if "units:" listed just these.
+func (s *Set) readUnits(ctx context.Context, host string, units []fleet.Unit) (*survey.Facts, error) {
+	return s.hosts[host].Facts(ctx, survey.Detail{Units: units})
+}
+
+// withJournal logs the units' last lines, and adds to a failure how to read more.
+func (s *Set) withJournal(ctx context.Context, host string, units []fleet.Unit, progress actions.Progress, failure error) error {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+
+	logged := ""
+	for _, u := range units {
+		if u.Systemd == "" {
+			continue
+		}
+		lines, _, _ := s.hosts[host].Journal(ctx, survey.JournalQuery{Unit: u.Systemd, Lines: 5, Bare: true}) // the failure matters more
+		for _, line := range lines {
+			logged = u.Name
+			progress.Log("%s | %s", u.Name, line)
+		}
+	}
+
+	if logged == "" {
+		return failure
+	}
+	return advice.Errorf("%w; to see why: %s", failure, advice.Command("units logs", host+"/"+logged))
+}
 
 // statesOf picks some units from a host's facts.
 func statesOf(facts *survey.Facts, units []fleet.Unit) []survey.Unit {
@@ -98,7 +128,7 @@ func (v unitVerb) reached(u survey.Unit) bool {
 // await returns the units' states once they show the verb's effect.
 func (v unitVerb) await(ctx context.Context, s *Set, host string, units []fleet.Unit) ([]survey.Unit, error) {
 	for try := 1; ; try++ {
-		facts, err := s.facts(ctx, host)
+		facts, err := s.readUnits(ctx, host, units)
 		if err != nil {
 			return nil, errors.New(why(err))
 		}
@@ -129,7 +159,7 @@ func (s *Set) staysUp(ctx context.Context, host string, units []fleet.Unit, firs
 			return errors.New("the command succeeded, but the wait for the units to stay up was interrupted")
 		}
 		last = !time.Now().Before(end)
-		facts, err := s.facts(ctx, host)
+		facts, err := s.readUnits(ctx, host, units)
 		if err != nil && last {
 			return fmt.Errorf("the command succeeded, but the units cannot be checked: %s", why(err))
 		}

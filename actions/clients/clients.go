@@ -66,9 +66,14 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 	if s.Registries, err = registry.NewSet(f); err != nil {
 		return err
 	}
-	s.fleet, s.sweep = f, o.Sweep
 	s.SSH = ssh.NewPool(f.Hosts, o.Cache)
 	s.Survey = survey.NewSource(f, s.SSH)
+	if o.Records != "" {
+		s.Survey.Remember(o.Records)
+	}
+	f = f.WithSightings(s.Survey)
+	s.fleet, s.sweep = f, o.Sweep
+
 	s.Changes = changes.NewSet(f, s.Survey, o.Records)
 	s.Builds = build.NewStore(f, o.Records, o.Builder)
 	s.Installs = s.newInstalls(f, o)

@@ -127,6 +127,9 @@ func (a act) action(engines Engines) actions.Action {
 // ten-second stop timeouts, but not so many that they overload an engine.
 const parallel = 8
 
+// settling is how long a container must stay up after its start.
+const settling = 2 * time.Second
+
 // plan builds the plan from its parameters alone.
 func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
@@ -142,6 +145,10 @@ func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 		plan.Targets = append(plan.Targets, s.Target)
 		plan.Steps = append(plan.Steps, a.step(plan, e, s, p))
 	}
+	if a.verb == "start" || a.verb == "restart" {
+		plan.Compare = &actions.Comparing{Settle: settling}
+	}
+
 	plan.Title = a.verb + " " + subject(plan.Targets, "container")
 	if a.text != nil {
 		plan.Title += a.text(p)

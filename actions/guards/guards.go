@@ -31,6 +31,8 @@ func Common() []actions.Guard {
 		{Name: "runs there", Check: checkLosses},
 		{Name: "together", Check: checkJointLosses},
 		{Name: "carried", Check: checkCarriedHolds, Asked: actions.EveryStep},
+		{Name: "compare", Check: checkStoppedWorking, Asked: actions.AtPlanning},
+		{Name: "daemons", Check: nameDaemons, Asked: actions.AtPlanning},
 		{Name: "approval", Check: checkApproval, Last: true},
 	}
 }

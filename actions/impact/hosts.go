@@ -90,9 +90,9 @@ func StartedOnHold(reports []*HostReport, heldSince map[string]time.Time) []*Hos
 		if r.Facts == nil || r.Entry.Err != nil {
 			continue
 		}
-		for _, u := range r.Facts.Units {
+		for _, u := range r.Facts.AllUnits() {
 			since, held := heldSince[r.Name+"/"+u.Name]
-			if started := r.Entry.At.Add(-u.Age); held && u.Life() != 0 && !u.Started.IsZero() && started.After(since) {
+			if started := r.Entry.At.Add(-u.Age); held && u.Life() != 0 && (!u.Started.IsZero() || u.Age > 0) && started.After(since) {
 				r.Findings = append(slices.Clone(r.Findings), survey.Finding{Kind: survey.KindUnit, Key: u.Name + "/started-on-hold", Level: survey.Warning,
 					Text: u.Name + " was started while on hold", Do: "release the hold, or stop it", Advice: advice.Action("units.stop", u.Target(r.Host)), Since: started})
 				slices.SortStableFunc(r.Findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
@@ -173,12 +173,12 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 				if g.Rack != "" {
 					g.Do = fmt.Sprintf("%d hosts in rack %s lost the same leg: check its switch", inRack[k], g.Rack)
 				}
-				if f.Advice != nil {
+				if f.Advice != nil && f.Advice.Action != "" {
 					g.Advice = advice.Action(f.Advice.Action) // the group's own, for the targets of all its hosts
 				}
 				groups[k], out = g, append(out, g)
 			}
-			if g.Advice != nil && f.Advice != nil {
+			if g.Advice != nil && f.Advice != nil && f.Advice.Action != "" && f.Advice.Action == g.Advice.Action {
 				g.Advice.Targets = append(g.Advice.Targets, f.Advice.Targets...)
 			}
 			g.Hosts, g.Since = append(g.Hosts, r), earlier(g.Since, f.Since)
@@ -250,7 +250,7 @@ func findingProblem(r *HostReport, f survey.Finding) Problem {
 
 // RunsOn lists what Ringside knows to be running on a host: "engine tokyo-1", "service web".
 func RunsOn(f *fleet.Fleet, clusters []*swift.Overview, host string) (out []string) {
-	for _, e := range f.Engines {
+	for _, e := range f.WithEnginesPlaced().Engines {
 		if e.Host != host {
 			continue
 		}

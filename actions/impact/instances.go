@@ -123,7 +123,7 @@ func withGuests(f *fleet.Fleet, s *watch.State, hosts []string) (*fleet.Fleet, [
 	for i, h := range hosts {
 		targets[i] = fleet.Target{Kind: fleet.KindHost, Name: h}
 	}
-	f, guests := AsHosts(f, s, targets)
+	f, guests := AsHosts(f.WithEnginesPlaced(), s, targets)
 	return f, slices.Concat(hosts, guests)
 }
 

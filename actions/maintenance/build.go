@@ -1,7 +1,6 @@
 package maintenance
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -15,7 +14,6 @@ import (
 	"ringside/actions/maintenance/waves"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
-	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -65,20 +63,19 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 		return nil, err
 	}
 	b.leaveOut(o.held)
-	var now *present
-	var unfit reasons
-	var wg safe.Group
-	wg.Go("read the systems", func() { now, err = r.read(ctx, time.Now()) })
-	unfit = b.unfit(ctx)
-	if wg.Wait(); err != nil || ctx.Err() != nil {
-		return nil, cmp.Or(err, ctx.Err())
+	b.leaveOut(b.unfit(ctx))
+	now, err := r.read(ctx, time.Now())
+	if err != nil {
+		return nil, err
 	}
-	b.leaveOut(unfit)
 	for _, c := range now.clusters {
 		if why := r.unreadRings(c); why != "" {
 			return nil, fmt.Errorf("%w: %s", actions.ErrBlocked, why)
 		}
 	}
+
+	b.classify(now)
+	b.findPeers(ctx)
 
 	s := r.schedule(now, o, r.names(), nil, nil, r.SingleFirst)
 	offer := b.offer(s)
@@ -94,11 +91,6 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 		b.say("waits", actions.Warn, "", "the run will pause for %s%s", s.later, now.down())
 	}
 	r.Waves = s.Waves
-	for i := range r.Hosts {
-		m := &r.Hosts[i]
-		m.Storage = slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return len(c.NodesOf(m.Name)) > 0 })
-		m.Balanced = len(r.serversOf(now, m.Name))+len(r.proxiesOn(now, m.Name)) > 0
-	}
 	b.describe(now, s)
 	b.checkSwift(now)
 	b.checkServices(ctx, now)
@@ -108,6 +100,20 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 		plan.Findings = append(actions.Fold(b.findings), b.held...)
 	}
 	return plan, err
+}
+
+// classify sets the members' flags.
+func (b *builder) classify(now *present) {
+	for i, m := range b.Hosts {
+		listedProxy := slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return slices.Contains(b.proxyHosts(c), m.Name) })
+		inService := slices.ContainsFunc(now.services, func(s impact.Service) bool { return slices.Contains(hostsOf(b.env.Fleet, s.Service), m.Name) })
+
+		m.Storage = slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return len(c.NodesOf(m.Name)) > 0 })
+		m.Unknown = !m.Storage && !listedProxy && !inService
+		m.UnlistedProxy = !listedProxy && b.facts[m.Name].RunsSwiftProxy()
+		m.Balanced = m.UnlistedProxy || len(b.serversOf(now, m.Name))+len(b.proxiesOn(now, m.Name)) > 0
+		b.Hosts[i], b.members[m.Name] = m, m
+	}
 }
 
 func (b *builder) checkChange(ctx context.Context) error {
@@ -136,6 +142,8 @@ func (b *builder) unfit(ctx context.Context) reasons {
 	why, names := reasons{}, b.names()
 	own, _ := bound.File("/proc/sys/kernel/random/boot_id", 1<<10) // only Linux has it
 	facts, errs := b.factsOf(ctx, names)
+	b.learnAddresses()
+
 	for i, h := range names {
 		switch b.facts[h] = facts[i]; {
 		case errs[i] != nil:
@@ -240,8 +248,20 @@ func (b *builder) checkSwift(now *present) {
 			b.findings = append(b.findings, findingOf(l, actions.Note))
 		}
 	}
+
+	isProxy := func(m member) bool { return m.UnlistedProxy || len(b.proxiesOn(now, m.Name)) > 0 }
+	allProxiesPlaced := slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return len(c.Proxies) > 0 }) &&
+		!slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return len(b.proxyHosts(c)) < len(c.Proxies) })
+	if b.DisablePath != "" && !slices.ContainsFunc(b.Hosts, isProxy) && !allProxiesPlaced {
+		b.say("no-proxy", actions.Block, "", `--disable-path applies to none of these hosts; list each proxy's own address under "proxy:", or leave the flag out`)
+	}
+
 	for _, m := range b.Hosts {
-		if b.DisablePath == "" && len(b.proxiesOn(now, m.Name)) > 0 {
+		if b.DisablePath != "" && m.UnlistedProxy {
+			b.say("unlisted-proxy", actions.Note, m.Name, `its Swift proxy is not asked whether --disable-path works: "proxy:" lacks its address`)
+			b.findings[len(b.findings)-1].NoMeans = true
+		}
+		if b.DisablePath == "" && isProxy(m) {
 			b.say("swift-proxy", actions.Warn, m.Name, "requests may fail: it is a Swift proxy, and stays in its load balancer without --disable-path")
 		}
 		if b.NoPass && m.Storage {
@@ -302,9 +322,11 @@ func (b *builder) checkBoot(ctx context.Context, now *present) {
 		if f := b.facts[m.Name]; b.Change+b.Command == "" && !b.ByHand && !slices.Contains([]string{"", anyKernel, f.Kernel, f.Installed}, b.Kernel) {
 			b.say("kernel", actions.Warn, m.Name, "may fail its check after the reboot: kernel %s is neither the one that runs nor the newest installed", b.Kernel)
 		}
-		for _, u := range b.facts[m.Name].Units {
-			if _, ok := held[m.Name+"/"+u.Name]; ok && u.Life() == 0 {
-				b.held = append(b.held, actions.NewFinding("hold/boot", actions.Warn, m.Name+"/"+u.Name, "is on hold and stopped, but a boot starts it unless it is disabled"))
+		b.findings = append(b.findings, impact.DescribeDaemons(m.Name, b.facts[m.Name])...)
+		for _, unit := range slices.Sorted(maps.Keys(held)) {
+			name, isHere := strings.CutPrefix(unit, m.Name+"/")
+			if isHere && !slices.ContainsFunc(b.facts[m.Name].AllUnits(), func(u survey.Unit) bool { return u.Name == name && u.Life() != 0 }) {
+				b.held = append(b.held, actions.NewFinding("hold/boot", actions.Warn, unit, "is on hold and stopped, but a boot starts it unless it is disabled"))
 			}
 		}
 		for _, e := range enginesOn(b.env.Fleet, m.Name) {

@@ -32,6 +32,7 @@ type params struct {
 	ID    string     `json:"id"`
 	Hosts []member   `json:"hosts"`
 	Waves [][]string `json:"waves"` // as first planned; a host that had to wait is in none
+	Peers []peers    `json:"peers,omitempty"`
 
 	Rule        waves.Rule `json:"rule"`
 	PerWave     int        `json:"per_wave,omitempty"`
@@ -58,6 +59,9 @@ type member struct {
 	Rack     string `json:"rack,omitempty"`
 	Balanced bool   `json:"balanced,omitempty"` // a load balancer may send users there
 	Storage  bool   `json:"storage,omitempty"`  // it is in a Swift ring
+	Unknown  bool   `json:"unknown,omitempty"`  // no ring or service says how many like it can be spared
+	// UnlistedProxy means that it runs a Swift proxy whose address no cluster lists.
+	UnlistedProxy bool `json:"unlisted_proxy,omitempty"`
 }
 
 var arguments = []actions.Arg{
@@ -68,7 +72,7 @@ var arguments = []actions.Arg{
 			}
 			return out
 		}},
-	{Name: "wave", Help: "maximum number of hosts per wave (default: no limit)", Check: positive},
+	{Name: "wave", Help: "maximum number of hosts per wave (default: what Swift and services can spare, and one other host)", Check: positive},
 	{Name: "per-rack", Help: "maximum number of hosts of one rack per wave (default: no limit)", Check: positive},
 	{Name: "single-first", Flag: true, Default: "true", Help: "start with a single host"},
 	{Name: "hours", Help: "start waves only in these hours, in local time, such as 22:00-06:00", Check: func(text string) error { _, err := parseHours(text); return err }},

@@ -154,6 +154,12 @@ func TestASwiftProxyIsDisabledWhileItIsAway(t *testing.T) {
 		f.Hosts[0].IPs = []string{"localhost"}
 		f.Clusters[0].Proxies = append(f.Clusters[0].Proxies, strings.Replace(proxy.URL, "127.0.0.1", "localhost", 1))
 	})
+	if _, err := r.build("sw001"); err == nil || !strings.Contains(err.Error(), "may be a load balancer") {
+		t.Errorf("got %v, want an address without a host to be no spare", err)
+	}
+
+	other, _, _ := strings.Cut(strings.TrimPrefix(r.env.Fleet.Clusters[0].Proxies[0], "http://"), ":")
+	r.env.Fleet.Hosts[1].IPs = []string{other}
 	p, err := r.build("sw001")
 	if r.must(err); finding(p, "maintenance/swift-proxy") == "" {
 		t.Errorf("no warning without the path: %v", p.Findings)

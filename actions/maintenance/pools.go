@@ -179,10 +179,14 @@ func (h *host) takeOut(ctx context.Context, pr actions.Progress) error {
 			return err
 		}
 	}
-	if h.DisablePath == "" || was.Proxies == nil || h.disabled {
+	if !h.usesDisablePath(was) || h.disabled {
 		return nil
 	}
 	return h.disable(ctx, pr, was.Proxies)
+}
+
+func (h *host) usesDisablePath(was *before) bool {
+	return h.DisablePath != "" && (was.Proxies != nil || h.member.UnlistedProxy)
 }
 
 // disable makes the Swift proxies fail their health check. Ringside cannot see their load balancer,
@@ -234,7 +238,7 @@ func (h *host) undrain(ctx context.Context, _ actions.Progress) error {
 		}
 		errs = append(errs, err)
 	}
-	if h.DisablePath != "" && was.Proxies != nil {
+	if h.usesDisablePath(was) {
 		errs = append(errs, h.setFlag(ctx, false))
 	}
 	return errors.Join(errs...)

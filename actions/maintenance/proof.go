@@ -127,11 +127,11 @@ func (h *host) awaitProof(ctx context.Context, pr actions.Progress, missing func
 }
 
 func (h *host) prove(ctx context.Context, pr actions.Progress) error {
-	err := h.awaitProof(ctx, pr, h.missing)
-	if err == nil {
-		h.backAt = time.Now()
+	if err := h.awaitProof(ctx, pr, h.missing); err != nil {
+		return err
 	}
-	return err
+	h.backAt = time.Now()
+	return actions.Compare(ctx)
 }
 
 // missing returns the first thing that the host does not have again.

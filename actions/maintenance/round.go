@@ -40,7 +40,8 @@ type round struct {
 	records map[string]lane // as of the last turn
 	wave    []string
 	number  int
-	aside   []string // hosts that began, and have not finished
+	aside   []string            // hosts that began, and have not finished
+	absent  map[string][]string // by peers.Name: the hosts that turned out not to stand in
 
 	mu      sync.Mutex
 	going   []string // hosts of the wave that were allowed to go down
@@ -60,6 +61,13 @@ func newRound(c *clients.Set, env *actions.Env, p params) *round {
 		r.shells[h.Spec().Name] = h
 	}
 	return r
+}
+
+// learnAddresses takes in those that the hosts have just shown.
+func (r *round) learnAddresses() {
+	env := *r.env
+	env.Fleet = env.Fleet.WithEnginesPlaced()
+	r.env, r.addresses = &env, env.Fleet.Addresses()
 }
 
 func (r *round) has(host string) bool { _, ok := r.members[host]; return ok }
@@ -164,7 +172,7 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 		return nil, nil, err.Error(), nil
 	}
 	var begun, todo []string
-	left, r.aside = reasons{}, nil
+	left, r.aside, r.absent = reasons{}, nil, map[string][]string{}
 	first := r.SingleFirst
 	for _, h := range r.names() {
 		switch l := r.records[h]; {
@@ -199,7 +207,7 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 		case len(s.Waves) == 0 && len(s.later) == 0:
 			return nil, left, "", nil
 		case len(s.Waves) == 0:
-			return nil, left, s.later.String() + now.down(), nil
+			return nil, left, s.later.String() + now.down() + r.describeAbsent(), nil
 		}
 		before := len(silent)
 		_, errs := r.factsOf(ctx, s.Waves[0])
@@ -208,7 +216,7 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 				silent[h], o.busy[h] = errs[i].Error(), errs[i].Error()
 			}
 		}
-		if len(silent) == before {
+		if len(silent) == before && r.confirmStandIns(ctx, s.Waves[0], s.input.Down) {
 			return s.Waves, left, "", ctx.Err()
 		}
 	}

@@ -127,10 +127,12 @@ func (r *round) schedule(now *present, o others, hosts, down, out []string, sing
 	for i := range now.services {
 		in.Groups = append(in.Groups, r.groupsOf(&now.services[i], out)...)
 	}
+	in.Groups = append(in.Groups, r.peerGroups(in.Hosts)...)
+
 	s.input, s.Schedule = in, waves.Plan(in)
 	for _, b := range s.Blocked {
 		if b.Always && (b.Cause == waves.ByRing || r.alone(now, b)) {
-			s.never[b.Host] = b.String()
+			s.never[b.Host] = b.String() + r.explainUnmatched(now, b)
 			delete(s.later, b.Host)
 		} else if s.never[b.Host] == "" {
 			b.Always = false
@@ -145,7 +147,7 @@ func (r *round) schedule(now *present, o others, hosts, down, out []string, sing
 func (r *round) alone(now *present, b waves.Blocked) bool {
 	for _, c := range now.clusters {
 		if b.Name == proxiesOf(c.Cluster.Name) {
-			return len(c.Proxies) == 1
+			return !slices.ContainsFunc(r.proxyHosts(c), func(h string) bool { return h != b.Host })
 		}
 	}
 	for _, s := range now.services {
@@ -157,6 +159,18 @@ func (r *round) alone(now *present, b waves.Blocked) bool {
 		}
 	}
 	return false
+}
+
+// explainUnmatched says why another address in the pool that blocks a host does not count.
+func (r *round) explainUnmatched(now *present, b waves.Blocked) string {
+	for _, c := range now.clusters {
+		for _, p := range c.Proxies {
+			if b.Name == proxiesOf(c.Cluster.Name) && r.hostAt(p.Address) == "" {
+				return "; " + p.Address + " may be a load balancer: if it is a proxy, add it to its host's ip:"
+			}
+		}
+	}
+	return ""
 }
 
 func proxiesOf(cluster string) string   { return "the proxy pool of " + cluster }
@@ -255,12 +269,33 @@ func ringsOf(c *swift.Overview) (out []waves.Ring) {
 	return out
 }
 
-// swiftProxies returns the proxies that are really in the pool.
+// proxyHosts returns the host of each of a cluster's proxies that has one.
+func (r *round) proxyHosts(c *swift.Overview) (hosts []string) {
+	for _, p := range c.Proxies {
+		if host := r.hostAt(p.Address); host != "" {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
+// swiftProxies returns the proxies that are really in the pool. An address that matches no host is no
+// spare: it may be the load balancer in front of the others.
 func (r *round) swiftProxies(c *swift.Overview, out []string) waves.Group {
 	g := waves.Group{Name: proxiesOf(c.Cluster.Name), Keep: 1}
 	for _, p := range c.Proxies {
-		if host := r.hostAt(p.Address); p.State == swift.Up && !p.Disabled || slices.Contains(out, host) {
-			g.Hosts = append(g.Hosts, cmp.Or(host, "proxy "+p.Address))
+		host := r.hostAt(p.Address)
+		if inPool := (p.State == swift.Up && !p.Disabled) || slices.Contains(out, host); inPool && host != "" {
+			g.Hosts = append(g.Hosts, host)
+		}
+	}
+
+	// The only listed address may be a floating one, which one of the proxies has for now.
+	if g.Hosts != nil && len(r.env.Fleet.Clusters) == 1 {
+		for _, m := range r.Hosts {
+			if m.UnlistedProxy {
+				g.Hosts = append(g.Hosts, m.Name)
+			}
 		}
 	}
 	return g

@@ -47,9 +47,14 @@ const (
 // forever is the timeout of the steps. Those that can be late have limits of their own.
 const forever = 365 * 24 * time.Hour
 
+// settling is how long the daemons must stay up after a boot.
+const settling = 10 * time.Second
+
 // steps returns the plan for the parameters.
 func (r *round) steps() (*actions.Plan, error) {
 	p := &actions.Plan{ID: r.ID, Kind: ID, Title: r.title(), Waves: true, Waiting: true, HoldPurpose: actions.InWave(r.ID)}
+	p.Compare = &actions.Comparing{Settle: settling, Patience: r.Timeout}
+
 	// A detached step that has succeeded is not repeated on resume, and keeps its notes.
 	add := func(s actions.Step) {
 		s.Timeout, s.Detached, s.Done = forever, true, func(context.Context) (bool, error) { return false, nil }

@@ -27,7 +27,9 @@ func (c conductor) Turn(targets []fleet.Target) ([]actions.StepRecord, error) {
 
 	if x.record(x.picture().Steps[0]) == nil { // its notes say whose turn it is
 		x.admitWave(lanes)
+		x.noteBefore(slices.Concat(lanes...))
 		x.stage(lanes)
+		x.pauseForLosses()
 	}
 	return x.picture().Steps, c.whyHeldUp()
 }

@@ -87,6 +87,9 @@ func (x *run) execute() {
 	if x.plan.TakesTurns() && !x.undo {
 		stages = [][][]int{{{0}}}
 	}
+	if !x.plan.Waves {
+		x.noteBefore(todo)
+	}
 	for _, stage := range stages {
 		if acts > 0 {
 			x.rest()
@@ -97,8 +100,17 @@ func (x *run) execute() {
 
 		x.admitWave(stage)
 		before := x.begun()
-		x.stage(stage)
+		if x.plan.Waves {
+			x.noteBefore(slices.Concat(stage...))
+			x.stage(stage)
+			x.compareWave(slices.Concat(stage...))
+		} else {
+			x.stage(stage)
+		}
 		acts = x.begun() - before
+	}
+	if !x.plan.Waves {
+		x.compareWave(todo)
 	}
 
 	if x.stopped() {

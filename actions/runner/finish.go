@@ -108,6 +108,8 @@ func (x *run) outcome(todo int) ending {
 		end.status, end.message = actions.Interrupted, fmt.Sprintf("stopped: %v. %s", x.broken, so)
 	case x.broken != nil:
 		end.status, end.message = actions.Failed, fmt.Sprintf("stopped: cannot write to the ledger: %v. %s", x.broken, so)
+	case x.losses != nil && x.stop != actions.Cancelled:
+		end.status, end.message = actions.Interrupted, "Paused; no longer works: "+x.losses[0]+". "+so
 	case x.pausedFor != nil && x.stop != actions.Cancelled:
 		end.status, end.message = actions.Interrupted, "Paused; new since the plan was made: "+summarize(x.pausedFor)+". "+so
 	case x.waits:

@@ -22,6 +22,9 @@ type admission struct {
 
 	pausedFor []string // what has changed; nil unless the run has paused
 	pausedAt  int      // the step that it paused before
+
+	losses []string // what the comparisons of the current wave have found
+	lostAt int      // a step whose notes hold some of them
 }
 
 // series identifies the steps between which a run never pauses. Its name is empty for other steps.

@@ -37,7 +37,9 @@ func (p *progress) Log(format string, args ...any) {
 }
 
 // Note implements Progress.
-func (p *progress) Note(n actions.Notes) { p.change(func(s *actions.StepRecord) { s.Notes = n }) }
+func (p *progress) Note(n actions.Notes) {
+	p.change(func(s *actions.StepRecord) { s.Notes = n.WithComparisonOf(s.Notes) })
+}
 
 // Amount implements Progress.
 func (p *progress) Amount(done, total int64, unit string) {

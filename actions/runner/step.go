@@ -41,7 +41,7 @@ func (x *run) step(i int) bool {
 	}
 	x.change(i, func(r *actions.StepRecord) {
 		r.Status, r.Error, r.Started, r.Ended, r.Undoing = actions.Running, "", began, time.Time{}, x.undo
-		r.Done, r.Total, r.Unit, r.Saw, r.Notes = 0, 0, "", "", nil
+		r.Done, r.Total, r.Unit, r.Saw, r.Notes = 0, 0, "", "", actions.Notes(nil).WithComparisonOf(r.Notes)
 		if n := len(r.Output); n > 0 && r.Output[n-1] == nothingToUndo { // it would pass for this attempt's progress
 			r.Output = r.Output[: n-1 : n-1]
 		}
@@ -186,7 +186,7 @@ func (x *run) once(ctx context.Context, i int, earlier actions.StepRecord) bool 
 	case earlier.Error != "":
 		why = fmt.Errorf("%w. Last error: %s", why, earlier.Error)
 	}
-	x.change(i, func(r *actions.StepRecord) { r.Notes = actions.Notes{actions.NoteUnsure: {}} })
+	x.change(i, func(r *actions.StepRecord) { r.Notes = actions.Notes{actions.NoteUnsure: {}}.WithComparisonOf(r.Notes) })
 	return x.result(i, actions.Failed, why)
 }
 

@@ -30,6 +30,7 @@ type world struct {
 	From   int    `json:"from"`  // steps in [From, To) form a Together group
 	To     int    `json:"to"`
 	Staged bool   `json:"staged"` // each step is a stage
+	Hosts  bool   `json:"hosts"`  // the targets are hosts, which are compared after each stage
 
 	mutex        actions.Mutex
 	requires     []actions.Precondition
@@ -62,6 +63,9 @@ func (w *world) plan() *actions.Plan {
 	p := &actions.Plan{Kind: "test.files", Title: "make files", Params: params, Parallel: w.Lanes, Mutex: w.mutex}
 	for i := range w.Steps {
 		target := fleet.Target{Kind: "file", Scope: w.Dir, Name: fmt.Sprint("lane", i%w.Lanes)}
+		if w.Hosts {
+			target.Kind, p.Waves, p.Compare = fleet.KindHost, true, &actions.Comparing{}
+		}
 		if i < w.Lanes {
 			p.Targets = append(p.Targets, target)
 		}

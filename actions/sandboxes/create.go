@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/retry"
+	"ringside/backends/docker/routes"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
@@ -47,7 +48,7 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	steps := []actions.Step{
 		{Key: "reserve", Name: "reserve " + t.String() + " for " + c.lease.Owner, Do: reserve, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return reserved() || s.Built })},
 		{Key: "create", Name: "create " + o.Makes, Do: c.build, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return s.Built })},
-		{Key: "start", Name: "start " + t.String(), Do: start, Done: started(c.Handle, startedOnce)},
+		{Key: "start", Name: "start " + t.String(), Do: start, Done: started(c.Handle, startedOnce), Effects: c.startEffects()},
 	}
 	for i := range steps {
 		if steps[i].Final = "the sandbox already existed"; !o.Exists {
@@ -74,13 +75,26 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	return p, nil
 }
 
+func (c creation) startEffects() []actions.Effect {
+	s := &starting{Handle: c.Handle, target: c.Items[0].Target}
+	if c.recipe != nil {
+		s.recipe = *c.recipe
+		if !c.Exists && !s.recipe.MayHaveRivals() {
+			return nil
+		}
+	}
+	return s.effects()
+}
+
 // template returns the template to create the sandbox from. A run does not record it, since
 // it may hold secrets.
 func (c creation) template(ctx context.Context) (sandbox.Recipe, error) {
 	if c.recipe != nil {
 		return *c.recipe, nil
 	}
-	return c.Set.Recipe(ctx, &c.lease)
+	r, err := c.Set.Recipe(ctx, &c.lease)
+	r.Reroute(routes.Renaming{Owner: c.lease.Name, Taken: c.Taken})
+	return r, err
 }
 
 func (c creation) withdraw(ctx context.Context, log sandbox.Log) error {

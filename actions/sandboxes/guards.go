@@ -14,7 +14,11 @@ import (
 
 // Guards returns the checks for sandboxes.
 func Guards() []actions.Guard {
-	return []actions.Guard{{Name: "sandbox", Check: warnOfUndo, Asked: actions.AtPlanning}, {Name: "sandbox", Check: members}}
+	return []actions.Guard{
+		{Name: "sandbox", Check: warnOfUndo, Asked: actions.AtPlanning},
+		{Name: "sandbox", Check: members},
+		{Name: "sandbox", Check: checkRivals, Asked: actions.AfterLocks | actions.BeforeStep}, // a build may come between them
+	}
 }
 
 // warnOfUndo says that a rollback deletes the sandbox that its run created.

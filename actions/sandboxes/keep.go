@@ -158,8 +158,9 @@ var sleep = verb{
 	},
 	step: func(h sandbox.Handle, it item) actions.Step {
 		return actions.Step{Name: "stop " + it.Target.String(), Done: holds(h, false, asleep),
-			Do:   func(ctx context.Context, _ actions.Progress) error { return h.Sleep(ctx) },
-			Undo: func(ctx context.Context, _ actions.Progress) error { return h.Wake(ctx) }}
+			UndoEffects: (&starting{Handle: h, target: it.Target}).effects(),
+			Do:          func(ctx context.Context, _ actions.Progress) error { return h.Sleep(ctx) },
+			Undo:        func(ctx context.Context, _ actions.Progress) error { return h.Wake(ctx) }}
 	},
 }
 
@@ -186,7 +187,8 @@ var wake = verb{
 	step: func(h sandbox.Handle, it item) actions.Step {
 		do, done := once(h.Wake)
 		return actions.Step{Name: "start " + it.Target.String(), Do: do, Done: started(h, done), Undone: holds(h, true, asleep),
-			Undo: func(ctx context.Context, _ actions.Progress) error { return h.Sleep(ctx) }}
+			Effects: (&starting{Handle: h, target: it.Target}).effects(),
+			Undo:    func(ctx context.Context, _ actions.Progress) error { return h.Sleep(ctx) }}
 	},
 }
 

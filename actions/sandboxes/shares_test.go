@@ -33,7 +33,7 @@ func TestSandboxesSayWhatTheyShare(t *testing.T) {
 	} {
 		use(c.service, c.rest)
 		p := b.planned(plans.UpID, "name", "two", "engine", c.engine)
-		if got := said(p.Findings); !strings.Contains(got, c.want) || strings.Contains(p.Confirm.Why, "warning") != (c.want != "") {
+		if got := said(p.Findings); !strings.Contains(got, c.want) || (p.Blocked() || strings.Contains(p.Confirm.Why, "warning")) != (c.want != "") {
 			t.Errorf("%s on %s: %s\n%s", c.service, c.engine, p.Confirm.Why, got)
 		}
 	}

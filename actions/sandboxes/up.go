@@ -13,6 +13,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/docker/routes"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
 )
@@ -66,6 +67,7 @@ type order struct {
 	Silent []string          `json:"silent,omitempty"`  // places that did not respond and are not queried again
 	Makes  string            `json:"creates,omitempty"` // used in the step's name
 	Shared []string          `json:"shared,omitempty"`  // paths that the plan showed another sandbox to write to
+	Taken  []routes.Route    `json:"taken,omitempty"`   // routes that it gets its own names for
 
 	recipe *sandbox.Recipe // as shown in the plan; nil in a resumed run
 }
@@ -133,6 +135,9 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 			b.say("mapped-"+n.Key, actions.Note, s, "%s", n.Text)
 		}
 	}
+	if !s.Built {
+		o.Taken = b.reroute(s, recipe)
+	}
 	for _, name := range b.set.Unused(recipe, &s.Lease) {
 		b.say("unused-variable", actions.Note, s, "template %s does not use the variable %s; check its spelling", t.Name, name)
 	}
@@ -152,7 +157,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 }
 
 // shares reports what a new sandbox would use outside itself, and returns the paths that it warned of.
-// An external volume is shared on purpose.
+// checkRivals judges the containers that run.
 func (b *planner) shares(s *sandbox.Sandbox, all []sandbox.Common) (warned []string) {
 	for _, share := range all {
 		others := strings.Join(share.With, ", ")
@@ -163,6 +168,8 @@ func (b *planner) shares(s *sandbox.Sandbox, all []sandbox.Common) (warned []str
 			b.say("shares", actions.Note, s, "shares %s", share)
 		case share.Kind == docker.HostNetwork:
 			b.say("shares", actions.Warn, s, "its ports may be taken: %s also uses the host's network; remove network_mode from the template", others)
+		case slices.ContainsFunc(b.Sandboxes, func(o *sandbox.Sandbox) bool { return o.Running() && slices.Contains(share.With, o.Name) }):
+			warned = append(warned, share.Name)
 		default:
 			b.say("shares", actions.Warn, s, "may overwrite the data of %s: both write to %s; use a plain volume, or put ${COMPOSE_PROJECT_NAME} in the path", others, share.Name)
 			warned = append(warned, share.Name)

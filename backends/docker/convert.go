@@ -38,7 +38,7 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 		Mounts:  len(s.Mounts),
 		Joins:   Joins{Network: joined(s.HostConfig.NetworkMode)},
 	}
-	c.Image, c.Tag = splitImage(sanitize.Line(s.Image))
+	c.Image, c.Tag = nameImage(sanitize.Line(s.Image), s.ImageID)
 	c.Digest = digestOf(c.Image, digests[c.ImageID])
 	c.Project, c.Service = c.Labels[composeProject], c.Labels[composeService]
 	c.Health = healthFromStatus(c.Status)
@@ -76,6 +76,17 @@ func splitImage(ref string) (repository, tag string) {
 		return ref[:i], ref[i+1:]
 	}
 	return ref, ""
+}
+
+// nameImage is like splitImage, but a bare name has the tag "latest", as it does for Docker. id is
+// that of the image, since any beginning of it may stand in for a name.
+func nameImage(ref, id string) (repository, tag string) {
+	repository, tag = splitImage(ref)
+	isID := strings.HasPrefix(ref, "sha256:") || strings.HasPrefix(strings.TrimPrefix(id, "sha256:"), ref) && len(ref) > 3
+	if repository == ref && ref != "" && !isID {
+		tag = "latest"
+	}
+	return repository, tag
 }
 
 // isImageID reports whether a list entry shows the image's ID instead of its name. That
@@ -205,7 +216,7 @@ func knownOf(in *container.InspectResponse) known {
 		if c.StopTimeout != nil {
 			k.grace = time.Duration(*c.StopTimeout) * time.Second
 		}
-		k.image, k.tag = splitImage(sanitize.Line(c.Image))
+		k.image, k.tag = nameImage(sanitize.Line(c.Image), in.Image)
 	}
 	return k
 }

@@ -71,6 +71,7 @@ func (f *Fleet) Addresses() map[string]string {
 			return []string{h.SSH.Address}
 		},
 		func(h Host) []string { return []string{h.Name} },
+		f.seenAddresses,
 	} {
 		found := map[string]string{}
 		for _, h := range f.Hosts {

@@ -31,6 +31,8 @@ type Fleet struct {
 	// the built-in ones.
 	ReadOnlyCommands []string
 
+	sightings Sightings // see WithSightings
+
 	includes []string       // patterns of the included files
 	sections map[string]any // sections added by systems; maps each name to a []T
 }

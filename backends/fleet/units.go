@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -15,6 +16,26 @@ type Unit struct {
 	Files   []string      // configuration files, or shell patterns for them
 	Workers bool          // a reload replaces its child processes, as with nginx
 	Settle  time.Duration // how long it must stay up after a start, restart or reload; 0 for the default
+	Test    string        // a shell command that fails if its configuration is broken
+}
+
+// Is reports whether a name is the unit's own, or its name in systemd.
+func (u Unit) Is(name string) bool {
+	name = strings.TrimSuffix(name, ".service")
+	return name != "" && (name == strings.TrimSuffix(u.Name, ".service") || name == strings.TrimSuffix(u.Systemd, ".service"))
+}
+
+// UnitNamed returns the listed unit of that name, or else the systemd service.
+func UnitNamed(listed []Unit, name string) Unit {
+	if i := slices.IndexFunc(listed, func(u Unit) bool { return u.Name == name }); i >= 0 {
+		return listed[i]
+	}
+	if i := slices.IndexFunc(listed, func(u Unit) bool { return u.Is(name) }); i >= 0 {
+		return listed[i]
+	}
+
+	name = strings.TrimSuffix(name, ".service")
+	return Unit{Name: name, Systemd: name + ".service"}
 }
 
 // UnitsByHost returns the units of each host that has any.
@@ -44,6 +65,7 @@ var unitShape = &shape{kind: kindObject, doc: "One daemon.", one: []string{"pid_
 	{name: "systemd", shape: &shape{kind: kindText, syntax: written(`^[A-Za-z0-9][A-Za-z0-9:_.@-]*$`, "the name of a systemd unit"), max: 255, doc: "Its systemd unit."}},
 	{name: "files", shape: &shape{kind: kindTexts, min: 1, syntax: remotePath, doc: "Files that it reads when it starts; * and ? are expanded on the host."}},
 	{name: "workers", shape: yes("Set if a reload replaces its child processes, as with nginx. The files are then compared with the oldest child.")},
+	{name: "test", shape: &shape{kind: kindText, max: 1000, doc: "Shell command that fails if its configuration is broken. It runs before a restart or reload. Default: the test in its systemd unit, if there is one."}},
 	{name: "settle", shape: span("How long it must stay up after ringside units start, restart or reload. Default: 10s.")},
 }}
 
@@ -54,7 +76,7 @@ func (d *decoder) units(list *value) {
 			continue
 		}
 		u := Unit{Name: v.str("name"), Hosts: v.get("hosts").texts(), PIDFile: v.str("pid_file"), Systemd: v.str("systemd"),
-			Files: v.get("files").texts(), Workers: v.true("workers")}
+			Files: v.get("files").texts(), Workers: v.true("workers"), Test: v.str("test")}
 		if v.get("settle") != nil {
 			u.Settle = max(d.span(v, "settle", 0), time.Millisecond)
 		}
@@ -87,6 +109,6 @@ func (w *writer) units(f *Fleet) {
   - {name: swiftd, hosts: "tag:swift", pid_file: /run/swiftd.pid, files: /etc/swiftd.conf}
   - {name: nginx, hosts: "sw[001-004]", systemd: nginx, workers: true, files: [/etc/nginx/nginx.conf, "/etc/nginx/conf.d/*"]}`)
 	for _, u := range f.Units {
-		w.line("  - " + flow(kv{"name", u.Name}, kv{"hosts", u.Hosts}, kv{"pid_file", u.PIDFile}, kv{"systemd", u.Systemd}, kv{"files", u.Files}, kv{"workers", u.Workers}, kv{"settle", span0(u.Settle)}))
+		w.line("  - " + flow(kv{"name", u.Name}, kv{"hosts", u.Hosts}, kv{"pid_file", u.PIDFile}, kv{"systemd", u.Systemd}, kv{"files", u.Files}, kv{"workers", u.Workers}, kv{"test", u.Test}, kv{"settle", span0(u.Settle)}))
 	}
 }

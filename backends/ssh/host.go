@@ -219,3 +219,12 @@ func open[T interface{ Close() error }](ctx context.Context, h *Host, channel fu
 	}
 	return ch, nil, err
 }
+
+// Resolved returns the name or address that ssh_config makes of the host's address, or "".
+func (h *Host) Resolved(ctx context.Context) string {
+	s, err := h.pool.config.settings(ctx, *h.spec.SSH)
+	if err != nil {
+		return ""
+	}
+	return s.Host
+}

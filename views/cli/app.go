@@ -23,6 +23,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/clients"
+	"ringside/actions/compare"
 	"ringside/actions/ledger"
 	"ringside/actions/machine"
 	"ringside/actions/runner"
@@ -188,7 +189,7 @@ func (a *App) adopt(f *fleet.Fleet) error {
 	if err := a.use(f); err != nil {
 		return Usagef("%w", err)
 	}
-	a.Fleet = f
+	a.Fleet = f.WithSightings(a.Survey)
 	a.Closers = append(a.Closers, a.Set.Close)
 	a.Log.Info("fleet", "file", f.File, "engines", len(f.Engines), "hosts", len(f.Hosts), "clusters", len(f.Clusters), "registries", len(f.Registries))
 	return nil
@@ -280,6 +281,12 @@ func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actio
 	a.LatestEnv.Read = func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State {
 		return a.readAround(ctx, f, targets, known)
 	}
+
+	comparer := compare.Comparer{Hosts: a.Survey, Engines: a.Docker}
+	if a.Embedded != nil {
+		comparer.LongestSettle = 200 * time.Millisecond // its machines are simulated, and as much quicker
+	}
+	a.LatestEnv.Comparer = comparer
 	return a.LatestEnv
 }
 

@@ -175,6 +175,7 @@ func (a *App) follow(ctx context.Context, r *runner.Runner, id string, j Job, ne
 		told[s.Index] = s.Ended
 	}
 	var rested time.Time
+	var compared string
 	lines := map[int]string{}
 	tell := func() {
 		for _, rec := range r.Live() {
@@ -183,6 +184,10 @@ func (a *App) follow(ctx context.Context, r *runner.Runner, id string, j Job, ne
 			}
 			a.progress(rec, told)
 			a.building(rec, lines)
+			if rec.Comparing != "" && rec.Comparing != compared {
+				fmt.Fprintf(a.Err, "%s comparing %s with before\n", a.Glyphs().Busy, rec.Comparing)
+			}
+			compared = rec.Comparing
 			if rec.Resting.After(rested) {
 				rested = rec.Resting
 				fmt.Fprintf(a.Err, "%s the next wave starts at %s\n", a.Glyphs().Paused, rested.Local().Format(time.TimeOnly))
@@ -263,13 +268,18 @@ func RunVerdict(rec actions.RunRecord) error {
 
 // pausedError says what changed, and how to go on.
 func pausedError(rec actions.RunRecord) error {
-	ways := "to review that and continue: " + advice.Command("runs resume", rec.ID).String()
+	why, ways := "new since the plan was made", "to review that and continue: "
+	if rec.PausedForLosses() {
+		why, ways = "this no longer works", "to continue once it is mended, or to accept it: "
+	}
+
+	ways += advice.Command("runs resume", rec.ID).String()
 	if rec.Back {
 		ways = "to review that and continue: " + advice.Command("runs rollback", rec.ID).String()
 	} else if rec.CanUndo() {
 		ways += "\nto undo it: " + advice.Command("runs rollback", rec.ID).String()
 	}
-	return Exitf(ExitFailed, "run %s paused; new since the plan was made:\n  %s\n%s", rec.ID, strings.Join(rec.Paused(), "\n  "), ways)
+	return Exitf(ExitFailed, "run %s paused; %s:\n  %s\n%s", rec.ID, why, strings.Join(rec.Paused(), "\n  "), ways)
 }
 
 // progress prints the steps that finished since the last call. told holds the end time of

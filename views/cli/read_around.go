@@ -4,12 +4,14 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
 )
@@ -46,7 +48,16 @@ func (a *App) readAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Ta
 	store := watch.NewStore()
 	a.readClouds(ctx, targets, known, store)
 
-	f, hosts := impact.AsHosts(f, known.With(store.State()), targets)
+	planning := known != nil
+	if planning {
+		isTarget := map[string]bool{}
+		for _, t := range targets {
+			isTarget[t.Name] = isTarget[t.Name] || t.Kind == fleet.KindHost
+		}
+		a.readHosts(ctx, known, store, func(host string) bool { return isTarget[host] })
+	}
+
+	f, hosts := impact.AsHosts(f.WithEnginesPlaced(), known.With(store.State()), targets)
 	for _, name := range append(hosts, impact.OutageOf(actions.TakesDown.On(targets...)).EngineHosts...) {
 		targets = append(slices.Clip(targets), fleet.Target{Kind: fleet.KindHost, Name: name})
 	}
@@ -54,7 +65,12 @@ func (a *App) readAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Ta
 	var wg safe.Group
 	if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost || t.Kind == fleet.KindUnit }) {
 		unread := slices.DeleteFunc(slices.Clone(a.Swift.All()), func(c *swift.Cluster) bool { return known.Heard(c.Name()) })
-		wg.Go("read the clusters", func() { a.ReadClusters(ctx, unread, store) })
+		wg.Go("read the clusters", func() {
+			a.ReadClusters(ctx, unread, store)
+			if sofar := known.With(store.State()); planning && hasUnmatchedNodes(f, sofar) {
+				a.readHosts(ctx, sofar, store, func(string) bool { return true })
+			}
+		})
 	}
 
 	// Hosts carry all the services of their engines. A container says whether it belongs to one.
@@ -71,6 +87,24 @@ func (a *App) readAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Ta
 
 	wg.Wait()
 	return store.State()
+}
+
+// readHosts reads what hosts carry, and so learns their addresses. Its limit is short, because the
+// plan may be to cut the power of a host that hangs.
+func (a *App) readHosts(ctx context.Context, known *watch.State, store *watch.Store, wanted func(host string) bool) {
+	hosts := slices.DeleteFunc(slices.Clone(a.Survey.Hosts), func(h *survey.Host) bool {
+		_, heard := known.Entry(h.Source)
+		return heard || !wanted(h.Spec().Name)
+	})
+
+	const first, each = 2 * time.Second, 50 * time.Millisecond
+	ctx, cancel := a.WithReadLimit(ctx, min(first+each*time.Duration(len(hosts)), survey.ReadLimit))
+	defer cancel()
+	survey.ReadAll(ctx, hosts, store.Put)
+}
+
+func hasUnmatchedNodes(f *fleet.Fleet, state *watch.State) bool {
+	return slices.ContainsFunc(f.Clusters, func(c fleet.Cluster) bool { return impact.Cluster(f, c, state, time.Now(), nil).Unmatched != nil })
 }
 
 // readClouds lists the instances of the clouds that the targets are in, or are the hypervisors of.

@@ -176,7 +176,10 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 	var out []fleet.Target
 	var rest []string
 	for _, arg := range args {
-		found, err := inFleet(f, arg)
+		found, err := changescli.FindUnits(ctx, a, arg)
+		if found == nil && err == nil {
+			found, err = inFleet(f, arg)
+		}
 		if kind, name, _ := strings.Cut(arg, ":"); kind == fleet.KindSandbox && name != "" {
 			found, _, err = new(sandboxescli.SandboxChoice).Targets(ctx, a, []string{name})
 		} else if name != "" && len(found) == 0 && err == nil {
@@ -206,15 +209,17 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 		return nil, err
 	}
 	picked, err := p.Pick(w, rest)
+	if err != nil && len(rest) == 1 { // a host may have the name of its engine
+		if units, _ := changescli.FindUnits(ctx, a, rest[0]+".service"); units != nil {
+			return append(out, units...), nil
+		}
+	}
 	return append(out, containerscli.ContainerTargets(picked)...), err
 }
 
 // inFleet resolves an argument without querying an engine. It returns nothing if the
 // argument can only be a container.
 func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
-	if units, err := changescli.FindUnits(f, arg); units != nil || err != nil {
-		return units, err
-	}
 	what, name, _ := strings.Cut(arg, ":")
 	switch what {
 	case "site", "rack":

@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	tea "charm.land/bubbletea/v2"
@@ -116,6 +117,9 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	if left := d.record.Resting.Sub(d.now()); d.phase == running && left > 0 {
 		fixed = append(fixed, fixedLine{text: t.Dim.Paint(t.Glyph.Paused + " the next wave starts in " + kit.Age(left))})
 	}
+	if d.phase == running && d.record.Comparing != "" {
+		fixed = append(fixed, fixedLine{text: t.Dim.Paint(t.Glyph.Busy + " comparing " + d.record.Comparing + " with before")})
+	}
 	if d.record.Error != "" {
 		for _, l := range kit.Wrap(d.record.Error, w) {
 			fixed = append(fixed, fixedLine{text: t.Bad.Paint(l)})
@@ -129,6 +133,13 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	}
 	if d.asking() {
 		fixed = append(fixed, fixedLine{text: t.Warn.Paint("Cancel? Running steps are stopped; no new steps start.")})
+	}
+	if d.record.PausedForLosses() {
+		var report []string
+		for _, line := range d.record.Paused() {
+			report = append(report, kit.Fit(line, w, false, t.Glyph.Ellipsis))
+		}
+		return slices.Concat(report, []string{""}, d.stepLines(w)), fixed, elapsed
 	}
 	return d.stepLines(w), fixed, elapsed
 }

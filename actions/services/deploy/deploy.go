@@ -138,7 +138,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	}
 	plan := &actions.Plan{ID: p.Run, Kind: "service.deploy", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(len(p.Places), len(p.Sync)),
 		Title: fmt.Sprintf("%s %s %s in %s", verb, s.Name, named(p.Release), p.Colour),
-		Mutex: lock}
+		Mutex: lock, Compare: &actions.Comparing{}}
 	for _, b := range p.Sync {
 		st, err := b.Step(d.registries)
 		if err != nil {

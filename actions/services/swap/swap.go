@@ -440,7 +440,7 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 
 	return &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: more,
 		Title: fmt.Sprintf("%s %s from %s to %s", a.verb, s.Name, labelled(p.From, p.Was), labelled(p.To, p.Will)),
-		Mutex: lock}, nil
+		Mutex: lock, Compare: &actions.Comparing{}}, nil
 }
 
 // gate returns the check that the new colour must pass: the full gate for a swap, or a quick

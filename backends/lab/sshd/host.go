@@ -89,6 +89,14 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 	switch name {
 	case "facts":
 		return h.facts(args), 0
+	case "services":
+		out = daemon + ".service enabled\nssh.service enabled\n"
+	case "journal":
+		out = h.journal(args)
+	case "unit-file":
+		out = "[Service]\nExecStartPre=/usr/sbin/" + daemon + " --test\n"
+	case "config-test":
+		out = "ringside:\n"
 	case "command":
 		out, code, _ = h.command(args[0])
 	case "start":
@@ -168,6 +176,10 @@ sys/class/net/bond0/bonding/active_slave:eth0
 sys/class/net/eth0/bonding_slave/mii_status:up
 sys/class/net/eth1/bonding_slave/mii_status:%s
 sys/class/net/eth1/bonding_slave/link_failure_count:%d
+proc/mounts:/dev/md0 / ext4 rw 0 0
+proc/loadavg:1.42 1.31 1.18 2/412 9120
+proc/meminfo:MemTotal: 67108864 kB
+proc/meminfo:MemAvailable: 41943040 kB
 installed:%s
 `, h.Kernel, h.bootID(), uptime, strings.TrimSpace(h.Files[fleet.MarkerFile]), h.UUID, eth1, failures, h.Installed)
 	const stat = "2006-01-02 15:04:05.000000000 -0700"
@@ -178,7 +190,7 @@ installed:%s
 				h.Started.Sub(h.Booted).Milliseconds()/10, uptime, now.UTC().Format(stat), h.Changed.UTC().Format(stat), args[4])
 		}
 	}
-	return b.String() + "df:blocks\n" + h.df() + "end:\n"
+	return b.String() + "df:blocks\n" + h.df() + h.carried() + "end:\n"
 }
 
 func (h *Host) df() string {

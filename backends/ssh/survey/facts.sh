@@ -1,4 +1,4 @@
-# Prints the facts of a host, one "key:value" per line. It only reads.
+# Prints the facts of a host, one "key:value" per line. It only reads. carried.sh follows it.
 # Arguments, for each unit: name, pid file, systemd unit, workers (yes or no), and its
 # files, one per line.
 echo ringside:1
@@ -6,7 +6,8 @@ export LC_ALL=C TZ=UTC0
 cd "${RINGSIDE_ROOT-}/" || exit
 grep -s ^ /dev/null proc/sys/kernel/osrelease proc/sys/kernel/random/boot_id proc/uptime etc/ringside/marker sys/class/dmi/id/product_uuid \
 	sys/class/net/*/bonding/slaves sys/class/net/*/bonding/mode sys/class/net/*/bonding/active_slave \
-	sys/class/net/*/bonding_slave/mii_status sys/class/net/*/bonding_slave/link_failure_count proc/mounts
+	sys/class/net/*/bonding_slave/mii_status sys/class/net/*/bonding_slave/link_failure_count proc/mounts \
+	proc/loadavg proc/meminfo proc/sys/net/ipv4/ip_local_port_range
 [ -e proc/uptime ] || echo "proc/sys/kernel/osrelease:$(uname -r)"
 if [ -e etc/ringside/marker ] && [ ! -r etc/ringside/marker ] || { [ -d etc/ringside ] && [ ! -x etc/ringside ]; }; then
 	echo marker:unreadable
@@ -148,4 +149,3 @@ echo df:blocks
 df -Pkl 2>/dev/null || df -Pk 2>/dev/null
 echo df:inodes
 df -Pil 2>/dev/null || df -Pi 2>/dev/null
-echo end:

@@ -89,6 +89,12 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 	for _, u := range f.Units {
 		out = slices.Concat(out, u.findings(h), u.crashes(), u.deletions())
 	}
+	for _, s := range f.Services.Items {
+		out = append(out, s.findings(h)...)
+	}
+	if f.Services.Failed {
+		out = append(out, Finding{Kind: KindUnit, Key: "unread", Level: Note, Text: "its services are unknown: systemctl does not answer"})
+	}
 	for _, b := range f.Bonds {
 		out = append(out, b.findings()...)
 	}
@@ -128,6 +134,9 @@ func (u Unit) findings(h fleet.Host) []Finding {
 			f.Detail, f.Do, f.Since = "its unit file changed, and systemd has not read it", "a restart runs daemon-reload first", time.Time{}
 		case u.Changed.After(u.Loaded):
 			f.Detail = u.File + " changed " + human.Span(u.Changed.Sub(u.Loaded)) + " after it started"
+			if u.canReload && !u.Rejected && !strings.HasPrefix(u.File, "/etc/systemd/") {
+				f.Do, f.Advice = "try a reload first, which does not stop it", advice.Action("units.reload", u.Target(h))
+			}
 		default:
 			f.Detail = u.File + " changed after it started, and a reload does not apply a unit file"
 		}
@@ -139,7 +148,7 @@ func (u Unit) findings(h fleet.Host) []Finding {
 // down describes a unit that is not up.
 func (u Unit) down(h fleet.Host) Finding {
 	f := Finding{Kind: KindUnit, Key: u.Name + "/stopped", Unit: u.Name, Level: Critical, Text: u.Name + " is stopped", Do: "put the host on hold if that is intended, or start it"}
-	const journal = "see why with journalctl -u on the host"
+	const journal = "see why"
 	switch {
 	case u.Load == "not-found": // a hold must not hide this
 		f.Key, f.Unit, f.Text, f.Do = u.Name+"/not-found", "", u.Name+" is not found: systemd has no such unit", `install it, or correct its "systemd:" name`
@@ -147,8 +156,10 @@ func (u Unit) down(h fleet.Host) Finding {
 		f.Key, f.Text, f.Do = u.Name+"/"+u.Load, u.Name+" is stopped, and its unit is "+u.Load, "see systemctl status on the host"
 	case strings.HasPrefix(u.Sub, "auto-restart"):
 		f.Key, f.Text, f.Detail, f.Do = u.Name+"/restarting", u.Name+" is down, and waits to be restarted", human.Count(u.Restarts, "restart")+" so far", journal
+		f.Advice = readJournalAdvice(h, u.Name)
 	case u.Active == "failed":
 		f.Key, f.Text, f.Detail, f.Do = u.Name+"/failed", u.Name+" is stopped: it failed", "systemd reports "+u.Result, journal
+		f.Advice = readJournalAdvice(h, u.Name)
 	case u.Active == "activating":
 		f.Key, f.Unit, f.Level, f.Text, f.Do = u.Name+"/starting", "", Warning, u.Name+" is still starting", ""
 	default:

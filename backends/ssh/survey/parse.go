@@ -19,6 +19,7 @@ const maxPorts = 64
 func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 	_, out, _ = strings.Cut(out, "ringside:1\n")
 	out, _, ok = strings.Cut(out, "\nend:\n")
+	out, carried, _ := strings.Cut(out, "\ncarries:")
 	out, df, _ := strings.Cut(out, "\ndf:blocks\n")
 	parts := strings.Split(out, "\nunit:")
 	host := fields(parts[0])
@@ -38,6 +39,9 @@ func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 	for i, spec := range units {
 		f.Units = append(f.Units, unit(spec, fields(parts[1+i])))
 	}
+
+	f.Carried = parseCarried(carried, host)
+	f.markListed(units)
 	return f, ok
 }
 
@@ -64,7 +68,7 @@ func (v values) one(key string) string {
 // short makes a value safe to display.
 func short(text string) string {
 	text = strings.TrimSpace(sanitize.Line(text))
-	return strings.ToValidUTF8(text[:min(len(text), 512)], "")
+	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), 512)], "")) // or it would keep the whole output in memory
 }
 
 // seconds parses the first field of /proc/uptime.

@@ -41,6 +41,8 @@ type Source struct {
 	// Learn is called with the identity in every reading. Set it before the first one.
 	Learn func(h fleet.Host, uuid string, macs []string)
 
+	byName  map[string]*Host
+	memory  memory
 	visible atomic.Bool
 	shown   chan struct{} // signals that visible became true
 }
@@ -59,11 +61,12 @@ type Host struct {
 
 // NewSource returns the source for the hosts of a pool.
 func NewSource(f *fleet.Fleet, pool *ssh.Pool) *Source {
-	s, units := &Source{shown: make(chan struct{}, 1)}, f.UnitsByHost()
+	s, units := &Source{byName: map[string]*Host{}, shown: make(chan struct{}, 1)}, f.UnitsByHost()
 	for _, h := range pool.All() {
 		spec := h.Spec()
 		s.Hosts = append(s.Hosts, &Host{Host: h, of: s, Watched: spec.SSH.Watch || units[spec.Name] != nil,
 			Source: Name + "/" + spec.Name, units: units[spec.Name], wake: make(chan struct{}, 1)})
+		s.byName[spec.Name] = s.Hosts[len(s.Hosts)-1]
 	}
 	return s
 }
@@ -83,21 +86,45 @@ func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
 
 // ReadAll reads hosts concurrently, whether they are watched or not.
 func ReadAll(ctx context.Context, hosts []*Host, report func(fleet.Reading)) {
-	var wg safe.Group
-	for _, h := range hosts {
-		wg.Go("read "+h.Source, func() { report(h.reading(ctx)) })
-	}
-	wg.Wait()
+	ReadInDetail(ctx, hosts, Detail{}, report)
 }
 
-func (h *Host) reading(ctx context.Context) fleet.Reading {
+// ReadInDetail is like ReadAll, but reads more.
+func ReadInDetail(ctx context.Context, hosts []*Host, d Detail, report func(fleet.Reading)) {
+	var wg safe.Group
+	for _, h := range hosts {
+		wg.Go("read "+h.Source, func() { report(h.reading(ctx, d)) })
+	}
+	wg.Wait()
+
+	if len(hosts) > 0 {
+		hosts[0].of.memory.save()
+	}
+}
+
+// Facts reads one host.
+func (h *Host) Facts(ctx context.Context, d Detail) (*Facts, error) {
+	r := h.reading(ctx, d)
+	h.of.memory.save()
+	f, _ := r.Facts.(*Facts)
+	return f, r.Err
+}
+
+// Host returns the host of that name, or nil if it has no SSH address.
+func (s *Source) Host(name string) *Host { return s.byName[name] }
+
+func (h *Host) reading(ctx context.Context, d Detail) fleet.Reading {
 	ctx, cancel := bound.Within(ctx, ReadLimit)
 	defer cancel()
 	r := fleet.Reading{Source: h.Source, At: time.Now()}
-	if r.Err = h.Verify(ctx, Interval/2); r.Err != nil {
+	loginAge := Interval / 2
+	if d.NewLogin {
+		loginAge = 0
+	}
+	if r.Err = h.Verify(ctx, loginAge); r.Err != nil {
 		return r
 	}
-	f, err := read(ctx, h.Host, h.units)
+	f, err := h.read(ctx, d)
 	if r.Took, r.Err = time.Since(r.At), err; err == nil {
 		if r.Facts = f; h.of.Learn != nil {
 			h.of.Learn(h.Spec(), f.UUID, f.MACs)
@@ -123,6 +150,12 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 	if !retry.Rest(ctx, firstWait, nil) {
 		return
 	}
+	wg.Go("remember the hosts", func() {
+		for retry.Rest(ctx, Interval/4, nil) {
+			s.memory.save()
+		}
+		s.memory.save()
+	})
 	start(true)
 	select {
 	case <-s.shown:
@@ -132,17 +165,20 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 }
 
 func (s *Source) poll(ctx context.Context, h *Host, report func(fleet.Reading)) {
+	detailed := true // or there is no reading to add to
 	for due := time.Now(); ; {
 		wait := time.Until(due)
 		switch {
 		case !h.Watched && !s.visible.Load():
 			wait = 24 * time.Hour
-		case h.asked.Swap(false) || wait <= 0:
-			r := h.reading(ctx)
+		case h.asked.Swap(false), wait <= 0, s.visible.Load() && !detailed:
+			onScreen := s.visible.Load()
+			r := h.reading(ctx, Detail{Containers: onScreen, Processes: onScreen})
 			if ctx.Err() != nil {
 				return
 			}
 			report(r)
+			detailed = onScreen || r.Err != nil
 			due = r.At.Add(Interval - rand.N(Interval/10))
 			if after, ok := retryAfter[fleet.TroubleOf(r.Err)]; ok {
 				due = time.Now().Add(after)

@@ -32,6 +32,7 @@ type Facts struct {
 	Shares    []string // where network file systems are mounted, unless on demand
 	Via       string   // which SSH client was used
 	Findings  []Finding
+	Carried
 
 	markerUnreadable bool
 	rebootAsked      bool   // /run/reboot-required exists
@@ -66,6 +67,7 @@ type Unit struct {
 	// started no new worker.
 	Rejected bool `json:"-"`
 
+	canReload  bool
 	activation int    // stands in for the PID of a unit without a main process
 	denied     bool   // it is Unknown for lack of permission
 	emptied    string // a directory modified more recently than any of the unit's files in it
@@ -136,13 +138,37 @@ func (d Disk) Full() int { return max(d.Used, d.Inodes) }
 //go:embed facts.sh
 var source string
 
-// script is facts.sh with comments and indentation removed, because the host reads it byte
+//go:embed carried.sh
+var carriedSource string
+
+// script is both files with comments and indentation removed, because the host reads it byte
 // by byte.
-var script = sync.OnceValue(func() string { return regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(source, "") })
+var script = sync.OnceValue(func() string {
+	return regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(source+carriedSource, "")
+})
+
+// Detail asks a reading for more than the usual.
+type Detail struct {
+	Units      []fleet.Unit // instead of those that "units:" lists
+	Containers bool
+	Processes  bool
+	NewLogin   bool // an open connection would hide a dead sshd
+}
+
+// variables returns the line that tells the script what to read.
+func (d Detail) variables() string {
+	value := map[bool]string{true: "yes"}
+	return "containers=" + value[d.Containers] + " processes=" + value[d.Processes] + "\n"
+}
 
 // read reads the facts of a host.
-func read(ctx context.Context, h *ssh.Host, units []fleet.Unit) (*Facts, error) {
-	s := ssh.Script{Name: "facts", Text: script(), Limit: 2 << 20, Sudo: h.Spec().SSH.Sudo}
+func (h *Host) read(ctx context.Context, d Detail) (*Facts, error) {
+	units := d.Units
+	if units == nil {
+		units = h.units
+	}
+
+	s := ssh.Script{Name: "facts", Text: d.variables() + script(), Limit: 8 << 20, Sudo: h.Spec().SSH.Sudo}
 	for _, u := range units {
 		workers := "no"
 		if u.Workers {
@@ -162,6 +188,8 @@ func read(ctx context.Context, h *ssh.Host, units []fleet.Unit) (*Facts, error) 
 		return nil, &fleet.Error{Where: "host " + h.Spec().Name, Op: s.Name, Trouble: ssh.Failed,
 			Why: "logged in, but the host did not run the script", Hint: "check that the account has a shell and no forced command"}
 	}
+
+	h.of.memory.learn(h.Spec(), h.Resolved(ctx), &f.Carried)
 	f.Via, f.Findings = h.Via(), judge(h.Spec(), f, r.Delay)
 	return f, nil
 }

@@ -58,7 +58,7 @@ func TestScript(t *testing.T) {
 		farm.Write("h1", "etc/a b.conf", "")
 		os.Chtimes(conf, time.Unix(0, 0), time.Unix(0, 0))
 		var err error
-		if f, err = read(t.Context(), h.Host, units); err != nil {
+		if f, err = h.read(t.Context(), Detail{Units: units}); err != nil {
 			t.Fatal(err)
 		}
 		return f.Units[1].State != Running
@@ -89,7 +89,7 @@ func TestAReadingIdentifiesTheMachine(t *testing.T) {
 	s := newSource(t, &fleet.Fleet{Hosts: farm.Hosts})
 	var got []string
 	s.Learn = func(h fleet.Host, uuid string, macs []string) { got = append([]string{h.Name, uuid}, macs...) }
-	r := s.Hosts[0].reading(t.Context())
+	r := s.Hosts[0].reading(t.Context(), Detail{})
 	if want := []string{"h1", uuid, "3c:ec:ef:00:00:01", "3c:ec:ef:00:00:02"}; r.Err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v; want %q", got, r.Err, want)
 	}
@@ -106,7 +106,7 @@ func TestNewLinkToAnOldFileIsAChange(t *testing.T) {
 	sshtest.Until(t, "a link newer than this process", func() bool {
 		os.Remove(link)
 		os.Symlink("/bin/sh", link)
-		f, err := read(t.Context(), h.Host, units)
+		f, err := h.read(t.Context(), Detail{Units: units})
 		return err == nil && f.Units[0].State == Stale
 	})
 }
@@ -116,7 +116,7 @@ func TestMissingFile(t *testing.T) {
 	farm := sshtest.Start(t, "h1")
 	farm.Script("h1", "systemctl", fmt.Sprintf("echo MainPID=%d", os.Getpid()))
 	units := []fleet.Unit{{Name: "web", Systemd: "web", Files: []string{"/bin/sh", "/nowhere/gone.conf", "/etc/optional*"}}}
-	f, err := read(t.Context(), newSource(t, &fleet.Fleet{Hosts: farm.Hosts}).Hosts[0].Host, units)
+	f, err := newSource(t, &fleet.Fleet{Hosts: farm.Hosts}).Hosts[0].read(t.Context(), Detail{Units: units})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -265,7 +265,7 @@ func TestRealFaults(t *testing.T) {
 					rig.In(name, step[0])
 					// If a host stalls between reading its two clocks, that one reading is wrong.
 					sshtest.Until(t, fmt.Sprintf("%q after %s", step[1], step[0]), func() bool {
-						f, err := read(t.Context(), h.Host, []fleet.Unit{swiftd})
+						f, err := h.read(t.Context(), Detail{Units: []fleet.Unit{swiftd}})
 						if err != nil {
 							t.Fatal(err)
 						}

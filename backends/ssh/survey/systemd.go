@@ -34,6 +34,7 @@ func (sd systemd) up() bool {
 
 func (sd systemd) describe(u *Unit) {
 	u.Load, u.Active, u.Sub, u.Result = sd.get("LoadState"), sd.get("ActiveState"), sd.get("SubState"), sd.get("Result")
+	u.canReload = sd.get("CanReload") == "yes"
 	u.Restarts = sd.number("NRestarts")
 	u.DaemonReloadDue = sd.get("NeedDaemonReload") == "yes" || u.Load == "loaded" && sd["Unread"] != nil
 }

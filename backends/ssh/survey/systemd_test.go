@@ -79,7 +79,7 @@ func TestRealSystemd(t *testing.T) {
 		rig.In("s002", "sleep 0.1; "+c.do) // longer than clockError
 		var u Unit
 		sshtest.Until(t, fmt.Sprintf("%q and %s after %s", c.want, c.life, c.do), func() bool {
-			f, err := read(t.Context(), h.Host, []fleet.Unit{spec})
+			f, err := h.read(t.Context(), Detail{Units: []fleet.Unit{spec}})
 			if err != nil {
 				t.Fatal(err)
 			}

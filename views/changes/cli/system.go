@@ -39,10 +39,10 @@ func System(a *cli.App) cli.System {
 	return cli.System{
 		System: s,
 		Commands: func() []*cobra.Command {
-			c, units := cli.Group("changes", "Changes: what ringside apply previewed and did, by host"), cli.Group("units", "Units: list, start, restart, reload or stop daemons")
+			c, units := cli.Group("changes", "Changes: what ringside apply previewed and did, by host"), cli.Group("units", "Units: list, start, restart, reload or stop daemons; their logs")
 			c.AddCommand(changesList(a), changesShow(a), changesScript(a))
 			units.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
-			units.AddCommand(unitsList(a))
+			units.AddCommand(unitsList(a), unitsLogs(a))
 			units.AddCommand(a.ActionCommands(fleet.KindUnit)...)
 			return []*cobra.Command{applyCommand(a), c, units}
 		},

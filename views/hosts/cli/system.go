@@ -95,22 +95,23 @@ func tallyHosts(reports []*impact.HostReport, problems []impact.Problem) sshRow 
 
 // hostFacts is one host in structured output.
 type hostFacts struct {
-	Host        string        `json:"host"`
-	Site        string        `json:"site"`
-	Rack        string        `json:"rack"`
-	Environment string        `json:"environment"`
-	State       string        `json:"state"`   // ok, note, warning, critical, unknown
-	Trouble     fleet.Trouble `json:"trouble"` // why it is unknown, in a word or two
-	Error       string        `json:"error"`
-	Findings    []hostFinding `json:"findings"`
-	Kernel      cli.Known     `json:"kernel"`
-	Installed   cli.Known     `json:"kernel_installed"`
-	Uptime      *float64      `json:"uptime_seconds"`
-	Marker      *fleet.Marker `json:"marker"`
-	Units       []survey.Unit `json:"units"`
-	Bonds       []survey.Bond `json:"bonds"`
-	Disks       []survey.Disk `json:"disks"`
-	Runs        []string      `json:"runs,omitempty"` // show only
+	Host        string          `json:"host"`
+	Site        string          `json:"site"`
+	Rack        string          `json:"rack"`
+	Environment string          `json:"environment"`
+	State       string          `json:"state"`   // ok, note, warning, critical, unknown
+	Trouble     fleet.Trouble   `json:"trouble"` // why it is unknown, in a word or two
+	Error       string          `json:"error"`
+	Findings    []hostFinding   `json:"findings"`
+	Kernel      cli.Known       `json:"kernel"`
+	Installed   cli.Known       `json:"kernel_installed"`
+	Uptime      *float64        `json:"uptime_seconds"`
+	Marker      *fleet.Marker   `json:"marker"`
+	Units       []survey.Unit   `json:"units"`
+	Bonds       []survey.Bond   `json:"bonds"`
+	Disks       []survey.Disk   `json:"disks"`
+	Runs        []string        `json:"runs,omitempty"`    // show only
+	Carries     *survey.Carried `json:"carries,omitempty"` // show only
 
 	report *impact.HostReport
 }
@@ -138,7 +139,7 @@ func factsOf(r *impact.HostReport) hostFacts {
 }
 
 // surveyHosts reads the chosen hosts once.
-func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args []string) ([]*impact.HostReport, error) {
+func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args []string, detail survey.Detail) ([]*impact.HostReport, error) {
 	picked, err := choice.Pick(a, args)
 	if err != nil {
 		return nil, err
@@ -151,7 +152,7 @@ func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args [
 	limited, cancel := a.WithReadLimit(ctx, survey.ReadLimit)
 	defer cancel()
 	store := watch.NewStore()
-	survey.ReadAll(limited, list, store.Put)
+	survey.ReadInDetail(limited, list, detail, store.Put)
 	holds, now := a.Holds(ctx), time.Now()
 	reports := impact.HostReports(list, store.State(), actions.Quiet(a.Fleet, holds, now), now)
 	return impact.StartedOnHold(reports, actions.UnitsHeldSince(holds, now)), ctx.Err()
@@ -196,7 +197,7 @@ changed or installed there. The exit code is 3 if a host does not answer.`}
 		}},
 	}
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		reports, err := surveyHosts(ctx, a, choice, args)
+		reports, err := surveyHosts(ctx, a, choice, args, survey.Detail{})
 		if err != nil {
 			return err
 		}
@@ -217,7 +218,7 @@ func hostsShow(a *cli.App) *cobra.Command {
 		if err := choice.Check(args); err != nil {
 			return err
 		}
-		reports, err := surveyHosts(ctx, a, choice, args)
+		reports, err := surveyHosts(ctx, a, choice, args, survey.Detail{Containers: true, Processes: true})
 		if err != nil {
 			return err
 		}
@@ -229,6 +230,9 @@ func hostsShow(a *cli.App) *cobra.Command {
 		for _, r := range reports {
 			row := factsOf(r)
 			row.Runs = impact.RunsOn(a.Fleet, snap.Clusters, r.Name)
+			if r.Facts != nil {
+				row.Carries = &r.Facts.Carried
+			}
 			rows, sheets = append(rows, row), append(sheets, strings.Join(hosts.Sheet(a.Theme(), r, row.Runs, snap.Now), "\n"))
 		}
 		return printFacts(a, rows, func() error { a.Printf("%s\n", strings.Join(sheets, "\n\n")); return nil })
@@ -245,7 +249,7 @@ Usage and configuration errors also exit with 3.`}
 	choice := &cli.HostChoice{Ssh: true}
 	choice.Flags(a, c)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		reports, err := surveyHosts(ctx, a, choice, args)
+		reports, err := surveyHosts(ctx, a, choice, args, survey.Detail{})
 		if err != nil {
 			return cli.Exitf(cli.PluginUnknown, "%w", err)
 		}

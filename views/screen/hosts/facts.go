@@ -105,8 +105,9 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 	s.Add("kernel", f.Kernel)
 	s.Add("installed", f.Installed)
 	s.Add("up", human.Span(cmp.Or(f.Uptime.Truncate(time.Minute), f.Uptime.Truncate(time.Second))))
+	addLoad(&s, f)
 	s.Add("marker", string(f.Marker))
-	s.Add("runs", strings.Join(runs, ", "))
+	s.Add("runs", cmp.Or(strings.Join(runs, ", "), strings.Join(f.Systems(), ", ")))
 	s.Add("read", fmt.Sprintf("%s from %s via the %s", ago(r.Entry.At, now), r.SSH.Address, f.Via))
 	if len(f.Units) > 0 {
 		s.Head("Units")
@@ -149,6 +150,12 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 		}
 		s.Text(style.Paint(fmt.Sprintf("%3d%% of %-6s %3d%% of inodes  %s", d.Used, syncs.Size(d.Size), d.Inodes, d.Mount)))
 	}
+
+	addBusiest(&s, f)
+	addServices(&s, f)
+	addContainers(&s, f)
+	addNetwork(&s, f)
+	addOtherMounts(&s, f)
 	return s.Lines
 }
 

@@ -1,0 +1,74 @@
+package changes
+
+import (
+	"context"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/ssh/survey"
+)
+
+// rereading is a daemon that a step makes read its configuration again.
+type rereading struct {
+	set  *Set
+	host *survey.Host
+	unit fleet.Unit
+	verb unitVerb
+}
+
+// testConfigurations keeps a working daemon from being stopped for files that it cannot start with.
+func testConfigurations(ctx context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
+	ctx, cancel := context.WithTimeout(ctx, survey.ReadLimit)
+	defer cancel()
+
+	daemons := actions.DetailsOf[*rereading](p)
+	answers := make([]actions.Answer, len(daemons))
+	reloads := make([]bool, len(daemons))
+	var wg safe.Group
+	for i, d := range daemons {
+		wg.Go("test "+d.unit.Name, func() { answers[i], reloads[i] = d.test(ctx) })
+	}
+	wg.Wait()
+
+	var reloadable []fleet.Target
+	for i, d := range daemons {
+		if reloads[i] && d.verb == restart {
+			reloadable = append(reloadable, UnitTarget(d.host.Spec(), d.unit.Name))
+		}
+	}
+
+	all := actions.Join("configuration", answers...)
+	all.Checks = all.Checks[:min(1, len(all.Checks))]
+	if reloadable != nil {
+		note := actions.NewFinding("configuration/reload", actions.Note, "", "a reload would not stop it")
+		all.Findings = append(all.Findings, note.Advise(": ", advice.Action(reloadID, reloadable...)))
+	}
+	return all
+}
+
+// test only notes a host that does not answer, since the step cannot reach it either.
+func (d *rereading) test(ctx context.Context) (_ actions.Answer, canReload bool) {
+	host := d.host.Spec()
+	untested := func(reason string) actions.Answer {
+		f := actions.NewFinding("configuration/untested", actions.Note, host.Name, "the configuration of "+d.unit.Name+" is not tested first: "+reason)
+		f.NoMeans = true
+		return actions.Found(f)
+	}
+
+	switch t, err := d.host.TestConfig(ctx, d.unit, d.set.usesSudo(host)); {
+	case err != nil:
+		return untested(why(err)), false
+	case t.Command == "":
+		return untested(`it has no "test:" under "units:"`), t.CanReload
+	case t.Untested != "":
+		return untested(t.Untested), t.CanReload
+	case t.Complaint != "":
+		text := "the configuration of " + d.unit.Name + " is broken; " + t.Command + " says: " + t.Complaint
+		return actions.Found(actions.NewFinding("configuration/broken", actions.Block, host.Name, text).Affecting(d.unit.Name)), false
+	default:
+		return actions.Found().Or("configuration/passed", "the configuration passes the daemon's own test", time.Now()), t.CanReload
+	}
+}

@@ -1,0 +1,29 @@
+package guards
+
+import (
+	"context"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/ssh/survey"
+)
+
+// nameDaemons says what runs on the hosts that a plan takes down. Every host runs something, so it
+// is only a note. So is a host that does not answer, since that is often why it is switched.
+func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	if env.State == nil || p.TakesTurns() {
+		return actions.DoesNotApply
+	}
+
+	var found []actions.Finding
+	for _, host := range impact.OutageOf(p.EffectsAhead()).Hosts {
+		entry, _ := env.State().Entry(survey.Name + "/" + host)
+		if facts, read := entry.Facts.(*survey.Facts); read {
+			found = append(found, impact.DescribeDaemons(host, facts)...)
+		}
+		if entry.Err != nil {
+			found = append(found, actions.NewFinding("daemons/unread", actions.Note, host, "what runs there now is unknown: it gave no answer over SSH"))
+		}
+	}
+	return actions.FoundIfAny(found)
+}

@@ -1,0 +1,109 @@
+package runner_test
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"ringside/actions"
+	"ringside/actions/guards"
+	"ringside/actions/runner"
+)
+
+// daemons is a Comparer for hosts that have one daemon each.
+type daemons struct {
+	broken  sync.Map      // by host
+	waiting chan struct{} // if set, Compare sends on it, and then waits until it is stopped
+}
+
+func (d *daemons) stateOn(p actions.Place) string {
+	if _, broken := d.broken.Load(p.Target.Name); broken {
+		return "broken"
+	}
+	return "works"
+}
+
+func (d *daemons) Note(_ context.Context, _ *actions.Env, _ *actions.Plan, places []actions.Place) {
+	for i, p := range places {
+		places[i].Before = d.stateOn(p)
+	}
+}
+
+func (d *daemons) Glance(ctx context.Context, env *actions.Env, p *actions.Plan, places []actions.Place) []actions.Comparison {
+	return d.Compare(ctx, env, p, places, actions.Consent{})
+}
+
+func (d *daemons) Compare(ctx context.Context, _ *actions.Env, _ *actions.Plan, places []actions.Place, consent actions.Consent) []actions.Comparison {
+	if d.waiting != nil {
+		d.waiting <- struct{}{}
+		<-ctx.Done()
+	}
+
+	results := make([]actions.Comparison, len(places))
+	for i, p := range places {
+		f := actions.NewFinding("compare/lost", actions.Warn, p.Target.Name, "app has failed").Affecting("app")
+		if p.Before == "works" && d.stateOn(p) == "broken" && !consent.Covers(f) {
+			results[i] = actions.Comparison{Lost: []actions.Finding{f}, Report: []string{f.Line()}}
+		}
+	}
+	return results
+}
+
+// newBreaking returns three waves, of which the first two break their daemons.
+func newBreaking(t *testing.T) (*changing, *daemons) {
+	c := &changing{world: &world{Dir: t.TempDir(), Steps: 3, Lanes: 3, Fail: -1, Staged: true, Hosts: true}}
+	guard := slices.DeleteFunc(guards.Common(), func(g actions.Guard) bool { return g.Name != "compare" })
+	c.rig = newRig(t, filepath.Join(t.TempDir(), "ledger.db"), c.world, runner.Options{}, guard...)
+
+	d := &daemons{}
+	c.env.Comparer = d
+	c.at = func(point string, i int) {
+		if point == "after" && i < 2 {
+			d.broken.Store(fmt.Sprint("lane", i), true)
+		}
+	}
+	return c, d
+}
+
+// continueRun resumes or rolls back a run as the ledger has it.
+func (c *changing) continueRun(t *testing.T, id string, undo bool) actions.RunRecord {
+	t.Helper()
+	rec, err := c.led.Run(t.Context(), id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := c.reg.Rebuild(t.Context(), c.env, rec, undo)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c.run(t, p)
+}
+
+// Promise (consent): A wave that breaks something pauses its run. Accepting that covers no later wave, and a rollback is not held up.
+func TestALossPausesTheRun(t *testing.T) {
+	c, _ := newBreaking(t)
+	rec := c.run(t, c.plan())
+	c.want(t, rec, "0", "lane0: app has failed")
+	c.want(t, c.continueRun(t, rec.ID, false), "01", "lane1: app has failed")
+	c.want(t, c.continueRun(t, rec.ID, true), "")
+}
+
+func TestBeforeOutlivesItsProcess(t *testing.T) {
+	c, d := newBreaking(t)
+	d.waiting = make(chan struct{})
+	first := runner.New(c.env, c.reg, runner.Options{})
+	id, err := first.Start(t.Context(), c.plan(), actions.Approval{Confirmed: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	<-d.waiting
+	if err := first.Interrupt(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	d.waiting = nil
+	c.want(t, c.continueRun(t, id, false), "0", "lane0: app has failed")
+}

@@ -1,0 +1,66 @@
+package sandboxes_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	plans "ringside/actions/sandboxes"
+)
+
+func (w *world) useService(settings string) {
+	w.must(os.WriteFile(filepath.Join(w.dir, "eval.yaml"), []byte("{services: {db: {image: 'team/app:1', "+settings+"}}}"), 0o600))
+}
+
+func (w *world) startStranger(name, settings string) {
+	w.call("POST /containers/create?name="+name, `{"Image": "team/app:1", `+settings+`}`)
+	w.call("POST /containers/"+name+"/start", "")
+}
+
+func TestASecondWriterIsStopped(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	b := w.bastion()
+	w.useService("volumes: [{type: bind, source: /srv/db, target: /data, bind: {create_host_path: false}}]")
+	b.do(plans.UpID, "name", "one", "engine", "a")
+	b.do(plans.SleepID)
+
+	w.startStranger("monitor", `"HostConfig": {"Mounts": [{"Type": "bind", "Source": "/", "Target": "/host"}]}`)
+	if p := b.planned(plans.WakeID); p.Blocked() {
+		t.Errorf("a monitor blocks it: %s", said(p.Findings))
+	}
+
+	w.startStranger("live", `"HostConfig": {"Mounts": [{"Type": "bind", "Source": "/srv/db/16", "Target": "/data"}]}`)
+	for _, p := range []*actions.Plan{b.planned(plans.WakeID), b.planned(plans.UpID, "job", "7", "engine", "a")} {
+		if got := said(p.Findings); !p.Blocked() || !strings.Contains(got, "the data of live") {
+			t.Errorf("%s: got %s, want it blocked for live", p.Title, got)
+		}
+	}
+}
+
+func TestATakenRouteIsRenamedOrStopped(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	b := w.bastion()
+	w.useService("environment: [VIRTUAL_HOST=shop.test], labels: {traefik.http.routers.w.rule: 'Host(`wiki.test`) || Path(`/x`)'}")
+	b.do(plans.UpID, "name", "one", "engine", "a")
+
+	for _, c := range []struct {
+		settings, want string
+		blocked        bool
+	}{
+		{"labels: {traefik.http.routers.w.rule: 'Host(`wiki.test`)'}", "router w becomes two-w, host wiki.test becomes two.wiki.test", false},
+		{"environment: [VIRTUAL_HOST=shop.test]", "host shop.test becomes two.shop.test", false},
+		{"labels: {traefik.http.routers.x.rule: 'Path(`/x`)'}", "both claim the Traefik rule", true},
+		{"labels: {traefik.http.routers.x.rule: 'Path(`/x`)', traefik.enable: 'false'}", "", false},
+		{"labels: {caddy: wiki.test}", "both claim the host wiki.test", true},
+	} {
+		w.useService(c.settings)
+		p := b.planned(plans.UpID, "name", "two", "engine", "a")
+		if got := said(p.Findings); p.Blocked() != c.blocked || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s, want %q and blocked %v", c.settings, got, c.want, c.blocked)
+		}
+	}
+}

@@ -1,0 +1,261 @@
+package survey
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Carried is what a host runs and holds, whoever put it there.
+type Carried struct {
+	Services   Listing[Service]   `json:"services"` // those that run, start or have failed
+	Ports      Listing[Port]      `json:"ports"`
+	Containers Listing[Container] `json:"containers"` // only with Detail.Containers
+	Mounts     []Mount            `json:"mounts"`
+	Addresses  []string           `json:"addresses"`
+	Engine     bool               `json:"engine"` // Docker runs there
+
+	Load            []float64 `json:"load"` // over 1, 5 and 15 minutes
+	Memory          int64     `json:"memory_bytes"`
+	MemoryAvailable int64     `json:"memory_available_bytes"`
+	Busiest         []Process `json:"busiest,omitempty"` // only with Detail.Processes
+}
+
+// Listing is a list that a host may be unable to give.
+type Listing[T any] struct {
+	Items  []T  `json:"items"`
+	Known  bool `json:"known"`
+	Failed bool `json:"failed,omitempty"` // the host has the means, but they did not answer
+}
+
+// Mount is a file system that is meant to stay mounted.
+type Mount struct {
+	At       string `json:"at"`
+	Type     string `json:"type"`
+	ReadOnly bool   `json:"read_only"`
+}
+
+// Container is a container of the host's own Docker engine.
+type Container struct {
+	ID       string    `json:"id"`
+	Name     string    `json:"name"`
+	State    string    `json:"state"`
+	Health   string    `json:"health,omitempty"`
+	Started  time.Time `json:"started,omitzero"`
+	Restarts int       `json:"restarts"`
+	Policy   string    `json:"policy"`
+
+	ExitCode      int               `json:"-"`
+	OOM, Fleeting bool              `json:"-"`
+	Labels        map[string]string `json:"-"` // raw, and maybe secret
+}
+
+// Process is a line of top. It has no arguments, since those may be secret.
+type Process struct {
+	PID    int     `json:"pid"`
+	User   string  `json:"user"`
+	Name   string  `json:"name"`
+	CPU    float64 `json:"cpu_percent"`
+	Memory float64 `json:"memory_percent"` // 0 if this top does not say
+}
+
+// sections holds the output of carried.sh.
+type sections struct {
+	text   map[string]string
+	failed map[string]bool
+}
+
+func splitSections(out string) sections {
+	s, last := sections{map[string]string{}, map[string]bool{}}, ""
+	for part := range strings.SplitSeq(out, "\ncarries:") {
+		name, text, _ := strings.Cut(part, "\n")
+		if name == "unread" {
+			s.failed[last] = true
+		}
+		s.text[name], last = text, name
+	}
+	return s
+}
+
+func listSection[T any](s sections, name string, parse func(string) []T) Listing[T] {
+	text, present := s.text[name]
+	if !present || s.failed[name] {
+		return Listing[T]{Failed: present}
+	}
+	return Listing[T]{Items: parse(text), Known: true}
+}
+
+func parseCarried(out string, host values) (c Carried) {
+	s := splitSections(out)
+	uptime := seconds(host.one("proc/uptime"))
+	c.Services = listSection(s, "services", func(text string) []Service { return parseServices(text, uptime) })
+	c.Ports = listSection(s, "ports", func(text string) []Port {
+		return parsePorts(text, fields(s.text["owners"]), host.one("proc/sys/net/ipv4/ip_local_port_range"))
+	})
+	c.Containers = listSection(s, "containers", parseContainers)
+	_, c.Engine = s.text["engine"]
+	c.Mounts = parseMounts(host["proc/mounts"])
+	c.Addresses = parseAddresses(s.text["addresses"])
+	c.Busiest = parseTop(s.text["processes"])
+
+	if load := strings.Fields(host.one("proc/loadavg")); len(load) >= 3 {
+		c.Load = []float64{decimal(load[0]), decimal(load[1]), decimal(load[2])}
+	}
+	memory := fields(strings.Join(host["proc/meminfo"], "\n"))
+	c.Memory = int64(decimal(memory.one("MemTotal"))) << 10
+	c.MemoryAvailable = int64(decimal(memory.one("MemAvailable"))) << 10
+	return c
+}
+
+var leadingNumber = regexp.MustCompile(`^\d{1,15}(\.\d+)?`)
+
+// decimal returns the number that a text begins with, or 0.
+func decimal(text string) float64 {
+	n, _ := strconv.ParseFloat(leadingNumber.FindString(text), 64)
+	return n
+}
+
+// passingMounts matches where the kernel, logins, containers and packages mount things for a while.
+var passingMounts = regexp.MustCompile(`^/(proc|sys|dev|run|snap|var/snap|var/lib/snapd)(/|$)|^/(var/)?tmp/|/(docker|containerd|containers|kubelet|lxd|lxcfs|incus)/.+/|/\.zfs/`)
+
+func parseMounts(lines []string) (mounts []Mount) {
+	var onDemand []string
+	for _, line := range lines {
+		f := strings.Fields(line)
+		if len(f) < 4 {
+			continue
+		}
+
+		m := Mount{At: short(strings.ReplaceAll(f[1], `\040`, " ")), Type: short(f[2]), ReadOnly: strings.HasPrefix(f[3]+",", "ro,")}
+		ofContainer := m.Type == "nsfs" || f[0] == "overlay" || f[0] == "shm"
+		isOnDemand := slices.ContainsFunc(onDemand, func(dir string) bool { return strings.HasPrefix(m.At+"/", dir+"/") })
+		switch {
+		case m.Type == "autofs":
+			onDemand = append(onDemand, m.At)
+		case !ofContainer && !isOnDemand && !passingMounts.MatchString(m.At):
+			mounts = append(slices.DeleteFunc(mounts, func(covered Mount) bool { return covered.At == m.At }), m)
+		}
+	}
+	return mounts
+}
+
+// innerLinks matches the interfaces that only a host's own containers and guests use. Many hosts
+// have the same addresses there.
+var innerLinks = regexp.MustCompile(`^(docker|br-[0-9a-f]{12}|veth|virbr|lx[cd]br|cni|podman|kube-ipvs)`)
+
+func parseAddresses(text string) (addresses []string) {
+	for line := range strings.Lines(text) {
+		f := strings.Fields(line)
+		if len(f) < 4 || innerLinks.MatchString(f[1]) || slices.Contains(f, "temporary") {
+			continue
+		}
+		ip, _, _ := strings.Cut(f[3], "/")
+		if a, err := netip.ParseAddr(ip); err == nil && !a.IsLinkLocalUnicast() && !fleet.IsLocalhost(ip) {
+			addresses = append(addresses, a.WithZone("").String())
+		}
+	}
+	return addresses
+}
+
+func parseContainers(text string) (list []Container) {
+	for line := range strings.Lines(text) {
+		var in struct {
+			Container
+			ExitCode      int
+			OOM, Fleeting bool
+			Labels        map[string]string
+		}
+		if json.Unmarshal([]byte(line), &in) != nil {
+			continue
+		}
+
+		list = append(list, Container{
+			ID: short(in.ID), Name: short(strings.TrimPrefix(in.Name, "/")), State: short(in.State), Health: short(in.Health), Policy: short(in.Policy),
+			Started: in.Started, Restarts: in.Restarts, ExitCode: in.ExitCode, OOM: in.OOM, Fleeting: in.Fleeting, Labels: in.Labels,
+		})
+	}
+	slices.SortFunc(list, func(a, b Container) int { return strings.Compare(a.Name, b.Name) })
+	return list
+}
+
+// parseTop goes by the titles of the columns, which differ between procps and busybox.
+func parseTop(text string) (busiest []Process) {
+	const most = 5
+	var titles []string
+	for line := range strings.Lines(text) {
+		f := strings.Fields(line)
+		if slices.Contains(f, "PID") && titles == nil {
+			titles = f
+			continue
+		}
+
+		column := func(title string) string {
+			if i := slices.Index(titles, title); i >= 0 && i < len(f) {
+				return short(f[i])
+			}
+			return ""
+		}
+		p := Process{int(decimal(column("PID"))), column("USER"), column("COMMAND"), decimal(column("%CPU")), decimal(column("%MEM"))}
+		if p.PID > 0 && p.Name != "top" && len(busiest) < most {
+			busiest = append(busiest, p)
+		}
+	}
+	return busiest
+}
+
+var (
+	swiftProxies = regexp.MustCompile(`swift.proxy`)
+	swiftStorage = regexp.MustCompile(`swift.(account|container|object)`)
+	webProxies   = regexp.MustCompile(`^(haproxy|nginx|caddy|traefik)\b`)
+)
+
+// RunsSwiftProxy reports whether a unit or a listening process has the name of Swift's proxy.
+func (c *Carried) RunsSwiftProxy() bool {
+	return slices.ContainsFunc(c.Daemons(), swiftProxies.MatchString)
+}
+
+// Systems names those that Ringside knows and the host runs.
+func (c *Carried) Systems() (names []string) {
+	daemons := c.Daemons()
+	for name, runs := range map[string]bool{
+		"Docker":        c.Engine,
+		"Swift's proxy": c.RunsSwiftProxy(),
+		"Swift storage": slices.ContainsFunc(daemons, swiftStorage.MatchString),
+		"a web proxy":   slices.ContainsFunc(daemons, webProxies.MatchString),
+	} {
+		if runs {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// plumbing matches the daemons that nearly every host has, and that serve only that host.
+var plumbing = regexp.MustCompile(`^(systemd-.*|dbus.*|sshd?|dropbear|crond?|atd|rsyslog|auditd|polkit|chronyd?|irqbalance|NetworkManager|containerd|unattended-upgrades|qemu-guest-agent)$`)
+
+// Daemons names what the host is there for: those that listen on a port first.
+func (c *Carried) Daemons() (names []string) {
+	add := func(name string) {
+		if name != "" && !plumbing.MatchString(name) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+
+	for _, p := range c.LastingPorts() {
+		add(cmp.Or(p.Unit, p.Process))
+	}
+	for _, s := range c.Services.Items {
+		if s.Runs() && s.Nature != Job {
+			add(s.Name)
+		}
+	}
+	return names
+}

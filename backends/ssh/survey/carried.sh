@@ -1,0 +1,52 @@
+# Prints what a host carries, in sections that each begin with "carries:NAME". It only reads. A
+# section is missing if the host lacks its program, and ends with "carries:unread" if that fails.
+# It continues facts.sh. $containers and $processes ask for the two sections that take longest.
+PATH=$PATH:/usr/sbin:/sbin
+has() { command -v "$1" >/dev/null; }
+# briefly is for the daemons that hang when a host is in trouble.
+briefly() { if has timeout; then timeout 10 "$@"; else "$@"; fi; }
+
+services() {
+	echo carries:services
+	briefly systemctl show -p Id,Type,ActiveState,SubState,Result,UnitFileState,WantedBy,RequiredBy,TriggeredBy,Transient,BusName,Job,MainPID,NRestarts,CanReload,ActiveEnterTimestampMonotonic,StateChangeTimestampMonotonic '*.service' ||
+		echo carries:unread
+}
+
+# A recent ss names a socket's unit to any user. Otherwise it has to search all processes, and
+# finds other users' only as root.
+ports() {
+	echo carries:ports
+	[ ! -d run/systemd/system ] || shown=$(ss -lntue)
+	case $shown in
+	*cgroup:/*.service*) printf '%s\n' "$shown" ;;
+	*)
+		shown=$(ss -lntup) || echo carries:unread
+		printf '%s\n' "$shown" carries:owners
+		[ ! -d run/systemd/system ] || grep -sE '^0::|name=systemd' /dev/null $(printf '%s\n' "$shown" | sed -n 's|.*pid=\([0-9]*\),.*|proc/\1/cgroup|p')
+		;;
+	esac
+}
+
+# A container may be removed between the two calls, so the second may fail.
+containers() {
+	echo carries:containers
+	docker='briefly docker -H unix:///run/docker.sock'
+	ids=$($docker ps -q && $docker ps -qn 100) || { echo carries:unread; return; }
+	[ -n "$ids" ] || return
+	$docker container inspect -f '{"ID":{{json .Id}},"Name":{{json .Name}},"State":{{json .State.Status}},"Health":"{{with index .State "Health"}}{{.Status}}{{end}}","Started":{{json .State.StartedAt}},"ExitCode":{{.State.ExitCode}},"OOM":{{.State.OOMKilled}},"Restarts":{{.RestartCount}},"Policy":{{json .HostConfig.RestartPolicy.Name}},"Fleeting":{{.HostConfig.AutoRemove}},"Labels":{{json .Config.Labels}}}' $(printf '%s\n' "$ids" | sort -u)
+	[ $? -le 1 ] || echo carries:unread
+}
+
+# These programs would not report on another root.
+if [ -z "${RINGSIDE_ROOT-}" ]; then
+	shown=
+	[ ! -d run/systemd/system ] || services
+	! has ss || ports
+	! has ip || { echo carries:addresses; ip -o address; }
+	if [ -S run/docker.sock ] && [ -e run/docker.pid ]; then # without the daemon, a request would start it
+		echo carries:engine
+		[ -z "$containers" ] || [ ! -w run/docker.sock ] || ! has docker || containers
+	fi
+	[ -z "$processes" ] || ! has top || { echo carries:processes; HOME=/nonexistent COLUMNS=120 top -bn 1 | head -n 14; }
+fi 2>/dev/null
+echo end:

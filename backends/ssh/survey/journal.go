@@ -1,0 +1,98 @@
+package survey
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringside/backends/base/redact"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+// JournalQuery selects lines from a unit's journal.
+type JournalQuery struct {
+	Unit  string        // its name in systemd
+	Lines int           // the last so many
+	Since time.Duration // 0 for no limit
+	Bare  bool          // without time, host and process
+	After string        // the cursor from an earlier call
+}
+
+// journalScript leaves out -q, which would hide that the user may not read the system's journal.
+const journalScript = `echo ringside:; LC_ALL=C exec journalctl --no-pager --show-cursor "$@"`
+
+// Journal returns lines that are safe to show, and the cursor after them.
+func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cursor string, err error) {
+	s := ssh.Script{Name: "journal", Text: journalScript, Limit: 16 << 20, Sudo: h.Spec().SSH.Sudo, Args: []string{"--unit=" + q.Unit, "--output=short-iso"}}
+	if q.Bare {
+		s.Args[1] = "--output=cat"
+	}
+	if q.After != "" {
+		s.Args = append(s.Args, "--after-cursor="+q.After)
+	} else {
+		s.Args = append(s.Args, fmt.Sprint("--lines=", q.Lines))
+	}
+	if q.Since > 0 && q.After == "" { // with --since, journalctl would count its lines from the start
+		s.Args = append(s.Args[:2], fmt.Sprintf("--since=-%.0fs", q.Since.Seconds()))
+	}
+
+	r, err := h.Run(ctx, s)
+	if err != nil {
+		return nil, "", err
+	}
+	if strings.Contains(r.Stderr, "insufficient permissions") || strings.Contains(r.Stderr, "not seeing messages") {
+		return nil, "", &fleet.Error{Where: "host " + h.Spec().Name, Op: "read the journal", Why: "the SSH user may not read the journal",
+			Hint: `add the user to the group systemd-journal, or set "sudo: true" in the host's ssh settings`}
+	}
+
+	cursor = q.After
+	for _, line := range safeLines(r.Out) {
+		if at, isCursor := strings.CutPrefix(line, "-- cursor: "); isCursor {
+			cursor = at
+		} else if line != "-- No entries --" && !strings.HasPrefix(line, "-- Logs begin") && !strings.HasPrefix(line, "-- Journal begins") {
+			lines = append(lines, line)
+		}
+	}
+	if q.After == "" {
+		lines = lines[max(0, len(lines)-q.Lines):]
+	}
+	return lines, cursor, h.Check(s, r)
+}
+
+// ContainerLog returns the last lines of a container on the host's own engine, with the secrets
+// among its variables masked.
+func (h *Host) ContainerLog(ctx context.Context, name string, lines int) ([]string, error) {
+	const script = `export DOCKER_HOST=unix:///run/docker.sock
+docker container inspect -f 'variables:{{json .Config.Env}}' -- "$1" && echo ringside: && docker logs --tail "$2" -- "$1" 2>&1`
+	out, err := h.Output(ctx, ssh.Script{Name: "container-log", Text: script, Args: []string{name, strconv.Itoa(lines)}, Sudo: h.Spec().SSH.Sudo})
+	if err != nil {
+		return nil, err
+	}
+
+	var variables, hidden []string
+	_, rest, _ := strings.Cut(string(out), "variables:")
+	list, rest, _ := strings.Cut(rest, "\n")
+	if err := json.Unmarshal([]byte(list), &variables); err != nil {
+		return nil, err
+	}
+	for _, pair := range variables {
+		name, value, _ := strings.Cut(pair, "=")
+		hidden = append(hidden, redact.Parts(value, redact.Value(name, value, true))...)
+	}
+	return safeLines([]byte(secrets.Own(hidden)(rest))), nil
+}
+
+// safeLines returns what a script printed after its "ringside:" line.
+func safeLines(out []byte) (lines []string) {
+	_, text, _ := strings.Cut(string(out), "ringside:\n")
+	for line := range strings.Lines(text) {
+		lines = append(lines, redact.Text(sanitize.Line(strings.TrimRight(line, "\r\n"))))
+	}
+	return lines
+}

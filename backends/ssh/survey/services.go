@@ -1,0 +1,175 @@
+package survey
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/ssh"
+)
+
+// Service is a systemd service that was found on a host.
+type Service struct {
+	Name     string `json:"name"` // without ".service"
+	Nature   Nature `json:"nature"`
+	Active   string `json:"active"`
+	Sub      string `json:"sub"`
+	Result   string `json:"result"`
+	AtBoot   bool   `json:"at_boot"` // it is enabled, or another unit pulls it in
+	PID      int    `json:"pid,omitempty"`
+	Restarts int    `json:"restarts,omitempty"` // automatic ones, since it was last started by hand
+
+	Listed       string `json:"listed,omitempty"`        // its name under "units:"
+	FailedBefore bool   `json:"failed_before,omitempty"` // it has not worked since the host was first read
+
+	Queued  bool          `json:"-"` // systemd has a job for it
+	Changed time.Duration `json:"-"` // when it last started, stopped or reloaded, after the boot
+	Age     time.Duration `json:"-"` // since it started
+
+	transient bool // made for one command, connection or login
+}
+
+// Nature says whether a service is meant to keep running.
+type Nature string
+
+// Natures.
+const (
+	Daemon   Nature = "daemon"
+	OnDemand Nature = "on demand" // a socket or the bus starts it, and it may end when it is idle
+	Job      Nature = "job"       // it runs once, or for a timer, a connection or a login
+)
+
+// Runs reports whether the service is up and has a process.
+func (s Service) Runs() bool { return s.Up() && s.Sub != "exited" }
+
+// Up reports whether systemd calls the service active.
+func (s Service) Up() bool { return s.Active == "active" || strings.HasPrefix(s.Active, "re") }
+
+// Failed reports whether the service has failed, whether or not systemd will try again.
+func (s Service) Failed() bool {
+	return s.Active == "failed" || (strings.HasPrefix(s.Sub, "auto-restart") && s.Result != "success")
+}
+
+// Unit returns the service as if "units:" listed it without files.
+func (s Service) Unit() Unit {
+	u := Unit{Name: s.Name, State: Stopped, Active: s.Active, Sub: s.Sub, Result: s.Result, Restarts: s.Restarts}
+	if s.Up() {
+		u.State, u.PID, u.Age = Running, s.PID, s.Age
+	}
+	return u
+}
+
+// Service looks a service up by its name in systemd.
+func (c *Carried) Service(name string) (Service, bool) {
+	i, found := slices.BinarySearchFunc(c.Services.Items, name, func(s Service, name string) int { return strings.Compare(s.Name, name) })
+	if !found {
+		return Service{}, false
+	}
+	return c.Services.Items[i], true
+}
+
+// parseServices reads the output of "systemctl show" for several units.
+func parseServices(text string, uptime time.Duration) (services []Service) {
+	for block := range strings.SplitSeq(text, "\n\n") {
+		sd := parseSystemd(strings.Split(block, "\n"))
+		name, isService := strings.CutSuffix(sd.get("Id"), ".service")
+		if !isService {
+			continue
+		}
+
+		services = append(services, Service{
+			Name: name, Nature: sd.nature(), Active: sd.get("ActiveState"), Sub: sd.get("SubState"), Result: sd.get("Result"),
+			AtBoot: sd.get("UnitFileState") == "enabled" || sd.get("WantedBy")+sd.get("RequiredBy") != "",
+			PID:    sd.number("MainPID"), Restarts: sd.number("NRestarts"), Queued: sd.number("Job") != 0,
+			Changed: sd.sinceBoot("StateChange"), Age: max(0, uptime-sd.sinceBoot("ActiveEnter")), transient: sd.transient(),
+		})
+	}
+	slices.SortFunc(services, func(a, b Service) int { return strings.Compare(a.Name, b.Name) })
+	return services
+}
+
+// perVisit matches the units of a login, and those of one connection to a socket.
+var perVisit = regexp.MustCompile(`^(user|user-runtime-dir|autovt|(serial-|container-)?getty)@|@\d+-[^-]+-.+`)
+
+func (sd systemd) transient() bool {
+	return sd.get("Transient") == "yes" || perVisit.MatchString(sd.get("Id"))
+}
+
+func (sd systemd) nature() Nature {
+	triggers, enabled := sd.get("TriggeredBy"), sd.get("UnitFileState") == "enabled"
+	scheduled := strings.Contains(triggers, ".timer") || strings.Contains(triggers, ".path")
+	runsOnce := sd.get("Type") == "oneshot" && !sd.up() // one that remains, such as a firewall, stands for what it set up
+
+	switch {
+	case sd.transient(), scheduled, runsOnce:
+		return Job
+	case triggers != "", sd.get("BusName") != "" && !enabled:
+		return OnDemand
+	}
+	return Daemon
+}
+
+// markListed ties the services to their entries under "units:".
+func (f *Facts) markListed(units []fleet.Unit) {
+	for i, s := range f.Services.Items {
+		for k, u := range units {
+			samePID := s.PID != 0 && s.PID == f.Units[k].PID
+			if samePID || u.Is(s.Name) {
+				f.Services.Items[i].Listed = u.Name
+			}
+		}
+	}
+}
+
+// findings judges a service that "units:" does not list.
+func (s Service) findings(h fleet.Host) []Finding {
+	if s.Listed != "" || s.transient || !s.Failed() {
+		return nil
+	}
+
+	f := Finding{Kind: KindUnit, Key: s.Name + "/failed", Unit: s.Name, Level: Critical, Text: s.Name + " is stopped: it failed",
+		Detail: "systemd reports " + s.Result, Do: "see why", Advice: readJournalAdvice(h, s.Name)}
+	switch {
+	case s.FailedBefore:
+		f.Key, f.Level, f.Text = s.Name+"/failed-before", Note, s.Name+" had failed before this host was first read"
+	case s.Nature == Job:
+		f.Key, f.Level, f.Text = s.Name+"/job-failed", Warning, "the last run of "+s.Name+" failed"
+	}
+	return []Finding{f}
+}
+
+func readJournalAdvice(h fleet.Host, unit string) *advice.Advice {
+	return advice.Command("units logs", h.Name+"/"+unit)
+}
+
+// Installed names all services of the host, also the stopped ones. It is empty without systemd.
+func (h *Host) Installed(ctx context.Context) (names []string, err error) {
+	const script = `[ -d "${RINGSIDE_ROOT-}/run/systemd/system" ] || exit 0
+systemctl list-unit-files --no-legend --full --type=service && systemctl list-units --all --plain --no-legend --full --type=service`
+	out, err := h.Output(ctx, ssh.Script{Name: "services", Text: script, Limit: 2 << 20, Sudo: h.Spec().SSH.Sudo})
+	for line := range strings.Lines(string(out)) {
+		f := append(strings.Fields(line), "", "")
+		name, isService := strings.CutSuffix(f[0], ".service")
+		isReal := f[1] != "not-found" && f[1] != "alias" && !strings.HasSuffix(name, "@")
+		if isService && isReal {
+			names = append(names, short(name))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// AllUnits returns the listed units, and then the other services that run or have failed.
+func (f *Facts) AllUnits() []Unit {
+	units := slices.Clone(f.Units)
+	for _, s := range f.Services.Items {
+		if s.Listed == "" && !s.transient {
+			units = append(units, s.Unit())
+		}
+	}
+	return units
+}
