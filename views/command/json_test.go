@@ -46,7 +46,7 @@ var readers = map[string][]string{
 	"sandbox list": {""}, "sandbox show": {"eval-wang"}, "services list": {""}, "services logs": {"web --tail 3"}, "services show": {"web"}, "status": {""},
 	"swift check": {""}, "swift containers": {"objects"}, "swift devices": {""}, "swift md5": {""}, "swift nodes": {""}, "swift settled": {""}, "swift status": {""},
 	"swift diff": {"RINGS RINGS"}, "swift locate": {"a/b/c --rings RINGS"}, "swift rings": {"--rings RINGS"}, "swift safe": {"--rings RINGS"}, "swift what-if": {"--rings RINGS --down zone=1"},
-	"sync status": {"", "--each"}, "team actions": {""}, "units list": {"sw021 sw089"}, "test read": {"TAP"}, "trace": {"--all", "tokyo-1/shop-api-1"}, "version": {""},
+	"sync status": {"", "--each"}, "team actions": {""}, "units list": {"sw021 sw089"}, "units logs": {"sw001/swiftd"}, "test read": {"TAP"}, "trace": {"--all", "tokyo-1/shop-api-1"}, "version": {""},
 }
 
 // withoutJSON lists the commands that the page names as printing something else.

@@ -54,7 +54,7 @@ func TestHelpNounsAndVerbs(t *testing.T) {
 // sharedFlags has every flag that several nouns use: its one meaning, then the nouns. A flag
 // that means something else needs another name.
 var sharedFlags = map[string][2]string{
-	"all":          {"every target", "containers engines hosts images install power sync trace volumes"},
+	"all":          {"every target", "containers engines hosts images install power sync trace units volumes"},
 	"by":           {"what one row stands for", "cost swift"},
 	"canary":       {"the shares of users", "deploy swap"},
 	"details":      {"show more about each row", "endpoints registry"},
@@ -63,7 +63,7 @@ var sharedFlags = map[string][2]string{
 	"every":        {"how often", "swift sync"},
 	"except":       {"hosts to leave out", "hosts install power"},
 	"filter":       {"a query, as in the console", "containers runs"},
-	"follow":       {"keep printing new lines", "containers services"},
+	"follow":       {"keep printing new lines", "containers services units"},
 	"for":          {"for how long from now, or from the present end", "ack hold instances power sandbox"},
 	"image":        {"the image to use", "containers deploy engines"},
 	"image-tag":    {"the tag of an image", "build sync"},
@@ -74,11 +74,11 @@ var sharedFlags = map[string][2]string{
 	"owner":        {"the owner", "instances sandbox"},
 	"rack":         {"only hosts in this rack", "hosts install power"},
 	"set":          {"NAME=VALUE pairs", "instances sandbox"},
-	"since":        {"how far back", "containers handover history runs services"},
+	"since":        {"how far back", "containers handover history runs services units"},
 	"site":         {"only hosts at this site", "hosts install power"},
 	"swap":         {"then swap", "build deploy"},
 	"tag":          {"only hosts with this tag", "hosts install power"},
-	"tail":         {"only the last lines", "containers services"},
+	"tail":         {"only the last lines", "containers services units"},
 	"timeout":      {"how long one target may take", "containers hosts instances power"},
 	"timestamps":   {"print the time of each line", "containers services"},
 	"to":           {"where the copy goes", "hosts registry"},
