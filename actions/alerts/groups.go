@@ -43,10 +43,20 @@ func (in *Incident) continueFrom(was *Incident) {
 	}
 
 	ids := slices.Sorted(maps.Keys(in.Members))
-	isNew := func(id string) bool { _, had := was.Members[id]; return !had }
-	if was.Members != nil && slices.ContainsFunc(ids, isNew) { // earlier releases saved no members
-		in.Labels[grownLabel] = fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, ids)))
+	isNews := func(id string) bool {
+		old, had := was.Members[id]
+		return !had || len(ids) > 1 && in.Members[id].Critical && !old.Critical
 	}
+	if was.Members == nil || !slices.ContainsFunc(ids, isNews) { // earlier releases saved no members
+		return
+	}
+
+	// The value comes from the members, so that several copies of "serve" agree on it.
+	grown := fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, ids)))
+	if grown == was.Labels[grownLabel] { // a member had recovered
+		grown += "-again"
+	}
+	in.Labels[grownLabel] = grown
 }
 
 // aftermath returns the present problems that the incident has already reported in other words.

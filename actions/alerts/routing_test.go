@@ -213,6 +213,24 @@ func TestEveryCriticalProblemReachesItsRoute(t *testing.T) {
 	}
 }
 
+func TestAMemberThatFailsAgainIsNews(t *testing.T) {
+	s := newSite()
+	labels := func() map[string]string {
+		s.settle()
+		return s.tracker.Firing[s.snap.Problems[0].ID].Labels
+	}
+
+	s.cut("h00", "h04", "h05", "h01")
+	for i := range 3 {
+		before := labels()
+		s.cut("h02")
+		if after := labels(); maps.Equal(before, after) {
+			t.Errorf("failure %d of h02: the labels stay %v, want new ones", i+1, after)
+		}
+		delete(s.off, "h02")
+	}
+}
+
 func TestRealAlertmanagerNotifiesOfWhatNobodyKnows(t *testing.T) {
 	t.Parallel()
 	am := amtest.Start(t)

@@ -77,8 +77,8 @@ func ackAdd(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "add SUBJECT...", Short: "Acknowledge the current problems of a host, container or other subject", Args: cobra.MinimumNArgs(1),
 		Long: `Acknowledge the current problems of each SUBJECT, as ringside status names it. To pick
 one of several problems, give its id from ringside status --output json. --reason is kept
-as a note. SUBJECT may be one host of a group. A problem is reported again after --for,
-if it spreads, or if a warning turns critical.`,
+as a note. SUBJECT may be some hosts of a group: sw003, sw[001-002]. A problem is reported
+again after --for, if it spreads, or if a warning turns critical.`,
 		ValidArgsFunction: a.CompleteHoldable}
 	length := c.Flags().Duration("for", 8*time.Hour, "how long the acknowledgement lasts")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
@@ -159,6 +159,9 @@ func acksNamed(all []actions.Ack, names []string) (found []actions.Ack, unknown 
 			exact = append(exact, short...)
 		}
 		if exact == nil {
+			exact = keysInRange(all, name)
+		}
+		if exact == nil {
 			unknown = append(unknown, name)
 		}
 		for _, id := range exact {
@@ -166,6 +169,22 @@ func acksNamed(all []actions.Ack, names []string) (found []actions.Ack, unknown 
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(k actions.Ack) bool { return !picked[k.Key()] }), unknown
+}
+
+// keysInRange returns the keys of the acknowledgements whose subject is one host of a range.
+func keysInRange(all []actions.Ack, pattern string) (keys []string) {
+	hosts, err := fleet.Expand(pattern)
+	if err != nil {
+		return nil
+	}
+
+	slices.Sort(hosts)
+	for _, k := range all {
+		if _, found := slices.BinarySearch(hosts, k.Subject.String()); found {
+			keys = append(keys, k.Key())
+		}
+	}
+	return keys
 }
 
 // changeAcks writes or releases acknowledgements and prints them.
