@@ -1,6 +1,9 @@
 package actions
 
-import "errors"
+import (
+	"errors"
+	"strings"
+)
 
 // NoteVerdict is the key of the Notes that a successful step adds to the verdict.
 const NoteVerdict = "verdict"
@@ -19,4 +22,9 @@ func (r *RunRecord) notedVerdict() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// endedByTakeover reports whether the run's error is that of TakenOverBy.
+func (r *RunRecord) endedByTakeover() bool {
+	return strings.HasPrefix(r.Error, "stopped: run ") && strings.Contains(r.Error, " took over")
 }

@@ -194,6 +194,8 @@ func (r *RunRecord) describeUsers() (lines []string) {
 	for _, service := range slices.Sorted(maps.Keys(moves)) {
 		switch m := moves[service]; {
 		case m.to == "": // it has no users
+		case r.endedByTakeover():
+			lines = append(lines, fmt.Sprintf("The run that took over decides where the users of %s are.", service))
 		case !m.incomplete:
 			lines = append(lines, fmt.Sprintf("Users of %s are on %s.", service, m.to))
 		case !m.mayHaveMoved && m.undone:

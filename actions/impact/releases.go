@@ -18,6 +18,22 @@ func (p *EngineColour) findRecord(c fleet.Colour, h record.History) {
 	}
 }
 
+// findUnadopted finds the web container that the first deploy would adopt.
+func (p *EngineColour) findUnadopted(s fleet.Service, colour fleet.Colour, has record.Holdings) {
+	isColours := func(port docker.Port) bool { return int(port.Public) == s.Ports.On(p.Engine).Port(colour) }
+	for _, c := range has.Composed {
+		mayHavePort := slices.ContainsFunc(c.Ports, isColours) || slices.Contains(c.Networks, "host")
+		if !p.Headless && c.Service == s.Compose.Service && mayHavePort {
+			p.Unadopted = c
+		}
+	}
+}
+
+// servedByCompose reports whether a project that is yet to be adopted serves the colour on every engine.
+func (c *ColourState) servedByCompose() bool {
+	return !slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Unadopted == nil || p.Unadopted.Health == docker.Unhealthy })
+}
+
 // Missing returns the recorded parts of the colour's release that have no container. A job needs none.
 func (p EngineColour) Missing() (missing []record.Part) {
 	if p.Record == nil || p.Behind || p.Err != nil {

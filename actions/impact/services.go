@@ -124,10 +124,11 @@ type EngineColour struct {
 	Roles     []Role              // of all releases, newest first
 	Headless  bool                // the service has no web role
 
-	History  record.History    // as this engine has it
-	Record   *record.Release   // of the colour's release; nil if there is none
-	Behind   bool              // the colour's release was deployed without this engine
-	recalled *docker.Container // see Recall
+	History   record.History    // as this engine has it
+	Record    *record.Release   // of the colour's release; nil if there is none
+	Behind    bool              // the colour's release was deployed without this engine
+	Unadopted *docker.Container // before the first deploy, what Compose runs on the colour's port
+	recalled  *docker.Container // see Recall
 }
 
 // Rivals returns the replaced containers that would race for the port at the engine's next
@@ -245,6 +246,7 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 			p := EngineColour{Engine: e, Known: !r.At.IsZero(), At: r.At, Err: r.Err, Headless: s.Headless()}
 			p.choose(s.Name, c.Colour, r.Facts.Containers)
 			p.findRecord(c.Colour, r.Facts.History)
+			p.findUnadopted(s, c.Colour, r.Facts)
 			if slices.Contains(s.EnginesOf(c.Colour), e) {
 				c.Engines = append(c.Engines, p)
 			} else if p.Container != nil && p.Container.State == docker.Running {
@@ -288,6 +290,9 @@ func (p *EngineColour) choose(service string, c fleet.Colour, all []*docker.Cont
 				return -1
 			}
 			return 1
+		}
+		if record.Adopted(a) != record.Adopted(b) { // a stray "docker compose up" makes no release the newest
+			return cmp.Compare(b.Labels[fleet.LabelRun], a.Labels[fleet.LabelRun])
 		}
 		if a.Labels[fleet.LabelRun] == b.Labels[fleet.LabelRun] && a.Labels[fleet.LabelReplica] != b.Labels[fleet.LabelReplica] {
 			return cmp.Compare(Replica(a), Replica(b))
@@ -462,7 +467,7 @@ func ServiceProblems(list []Service) (out []Problem) {
 		if slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Err != nil || !p.Known }) {
 			continue // already reported as an engine problem
 		}
-		if ok, why := c.Up(); !ok {
+		if ok, why := c.Up(); !ok && !c.servedByCompose() {
 			about("up", Critical, fmt.Sprintf("%s is live but unhealthy: %s", svc.Live, why), "reported by its containers", "swap to the idle colour, if it is healthy")
 			continue
 		}

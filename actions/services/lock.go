@@ -234,7 +234,7 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 	if l.Rival != "" {
 		learned.Takeover = record.Takeover{From: l.Rival, By: run.ID}
 	}
-	hasNews := len(learned.Outcomes)+len(learned.Releases) > 0 || l.Rival != ""
+	hasNews := len(learned.Outcomes)+len(learned.Releases) > 0 || l.Rival != "" || l.Back // a rollback restores a pruned record too
 
 	var wg safe.Group
 	for _, m := range locks {

@@ -44,6 +44,10 @@ func Holdings(ctx context.Context, w World, engine, service string) (record.Hold
 	}
 
 	has := record.Gather(service, own, records)
+	if len(own) == 0 && has.History.Releases == nil {
+		composed, _ := e.Brief(ctx, "com.docker.compose.project") // no plan relies on them
+		has.Composed = record.Gather(service, composed, nil).Composed
+	}
 	if adopting, ok := w.(Adopting); ok {
 		has.History.Adoption = cmp.Or(adopting.Planned[engine], has.History.Adoption)
 	}
@@ -88,6 +92,14 @@ func Amend(ctx context.Context, e *docker.Engine, service string, change func(*r
 		return r.Service != service || unreadable != nil
 	})
 	h := record.Gather(service, containers, earlier).History
+	if len(earlier) == 0 { // the copies on containers do not say which releases are kept
+		for i, r := range h.Releases {
+			serves := func(c *docker.Container) bool {
+				return c.Labels[fleet.LabelRun] == r.Run && c.Labels[fleet.LabelColour] != "" && runs(c)
+			}
+			h.Releases[i].Kept = r.Kept || slices.ContainsFunc(containers, serves)
+		}
+	}
 	change(&h)
 
 	count := map[fleet.Colour]int{}
@@ -98,7 +110,8 @@ func Amend(ctx context.Context, e *docker.Engine, service string, change func(*r
 		return r.Kept && count[r.Colour] <= wholeReleases
 	})
 	next := docker.Record{Volume: "ringside-record-" + service + "-" + actions.NewID(time.Now()), Service: service, Text: h.Label()}
-	if len(earlier) == 1 && earlier[0].Text == next.Text {
+	unchanged := len(earlier) == 1 && earlier[0].Text == next.Text
+	if unchanged || len(earlier) == 0 && next.Text == (record.History{}).Label() {
 		return nil
 	}
 
@@ -129,12 +142,12 @@ func Forget(ctx context.Context, e *docker.Engine, service string, removed func(
 func Capture(ctx context.Context, e *docker.Engine, s fleet.Service, has record.Holdings) (captured record.History, err error) {
 	for _, c := range has.Containers {
 		release, role := impact.ReleaseOf(c), impact.Role{Container: c}
-		if c.Labels[docker.LabelRecord] != "" || has.History.Release(release.Run).Has(c.Name) {
+		if c.Labels[docker.LabelRecord] != "" || has.History.Release(release.Run).Describes(c) {
 			continue
 		}
 
 		if recorded := has.History.Release(release.Run); recorded != nil && role.Kind() == fleet.Singleton {
-			if slices.ContainsFunc(recorded.Parts, func(p record.Part) bool { return p.Role == role.Called() }) {
+			if slices.ContainsFunc(recorded.Parts, func(p record.Part) bool { return p.Role == role.Called() && p.Name != c.Name }) {
 				continue // a rollback must not bring back two
 			}
 		}
@@ -170,6 +183,10 @@ func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 	if part.Kind == fleet.Job {
 		part.Done = c.Known && c.State == docker.Exited && c.ExitCode == 0
 		return part, nil
+	}
+
+	if record.Adopted(c.Container) {
+		part.Created = c.Created
 	}
 
 	original, err := e.Original(ctx, c.ID)

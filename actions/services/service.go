@@ -269,6 +269,8 @@ func Named(r impact.Release) string {
 	switch {
 	case r == (impact.Release{}):
 		return "nothing"
+	case r.Version == "" && r.Digest == "":
+		return r.Image
 	case r.Version == "":
 		return "sha256 " + Short(r.Digest)
 	case r.Digest == "":

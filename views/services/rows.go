@@ -4,6 +4,7 @@
 package services
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -181,7 +182,7 @@ func Health(c *impact.ColourState) string {
 }
 
 func health(p impact.EngineColour) string {
-	c := p.Lead()
+	c := cmp.Or(p.Lead(), p.Unadopted)
 	if i := slices.IndexFunc(p.More, func(x *docker.Container) bool { return x.State != docker.Running || x.Health == docker.Unhealthy }); i >= 0 {
 		c = p.More[i]
 	}
@@ -216,7 +217,8 @@ type Part struct {
 	Run       string     `json:"run"` // the run that created it
 	By        string     `json:"by"`
 	Created   *time.Time `json:"created"`
-	Replaced  bool       `json:"replaced"` // left over from an earlier deploy
+	Replaced  bool       `json:"replaced"`         // left over from an earlier deploy
+	Failed    string     `json:"failed,omitempty"` // the trial that a web container's release has failed
 	HeldUntil *time.Time `json:"held_until"`
 
 	Role     string `json:"role,omitempty"`      // roles only: the name in the Compose file
@@ -242,6 +244,9 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 				replaced := i > len(p.More)
 				r := Part{Type: "container", Service: s.Name, Colour: string(c.Colour), Live: s.Live == c.Colour && !replaced, Engine: p.Engine, Name: x.Name, ID: x.ID,
 					Address: s.Ports.On(p.Engine).Nth(impact.Replica(x)).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: replaced}
+				if !replaced {
+					r.Failed = string(c.Failed)
+				}
 				rel := impact.ReleaseOf(x)
 				r.Image, r.Version, r.Digest, r.Run, r.By = rel.Image, rel.Version, rel.Digest, rel.Run, rel.By
 				one := impact.ColourState{Engines: []impact.EngineColour{{Container: x}}}

@@ -88,11 +88,11 @@ func (l *look) adoptOn(engine string, a *record.Adoption) (names []string) {
 		role, _ := l.s.Role(c.Service)
 		isWeb := c.Service == l.s.Compose.Service && !l.s.Headless()
 		switch {
-		case stopped(c) && !c.StartsAtBoot(), slices.Contains(a.Web, c.ID):
+		case stopped(c) && !c.StartsAtBoot(), slices.Contains(a.Web, c.Name):
 		case role.Kind.Lasts() && known[role.Name].Kind == "":
 			a.Roles[role.Name], names = record.Duty{Kind: role.Kind, Restart: c.Policy}, append(names, c.Name)
 		case isWeb && assigned && lead == nil && l.getsUsers(engine, c):
-			a.Web, names = append(a.Web, c.ID), append(names, c.Name)
+			a.Web, names = append(a.Web, c.Name), append(names, c.Name)
 		case isWeb:
 			l.Add("compose/not-adopted", actions.Note, engine+"/"+c.Name, "keeps running, and a rollback cannot return to it: it does not have the port of live %s", l.st.Live)
 		}

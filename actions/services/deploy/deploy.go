@@ -45,6 +45,7 @@ type params struct {
 	Was      impact.Release `json:"was,omitzero"` // the live release
 
 	Adoptions map[string]*record.Adoption `json:"adoptions,omitempty"` // by engine
+	Local     map[string]string           `json:"local,omitempty"`     // image IDs by engine, for a release without a digest
 	Without   []string                    `json:"without,omitempty"`   // engines that the deploy leaves alone
 	TakeOut   []record.Server             `json:"take_out,omitempty"`  // their servers
 	PutBack   []record.Server             `json:"put_back,omitempty"`  // servers that an earlier deploy took out

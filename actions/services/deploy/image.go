@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -20,6 +21,10 @@ type wanted struct {
 	tag, digest string   // at least one is set
 	live        bool     // it is the live release's, so the engines need no registry
 	unbuilt     *Unbuilt // set if the image does not exist yet
+
+	// A live image that Compose started has no digest, and may be in no registry.
+	local map[string]string // its ID, by engine
+	name  string
 }
 
 // parseImage parses @live, TAG, :TAG, @DIGEST, REPOSITORY:TAG, REPOSITORY@DIGEST or
@@ -91,11 +96,35 @@ func (w wanted) asked(repository string) string {
 // liveImage returns the image of the live release.
 func liveImage(st impact.Service) (wanted, error) {
 	live, _ := st.Colour(st.Live).Release()
-	if recorded := st.Colour(st.Live).Record(); live.Digest == "" {
+	if recorded := st.Colour(st.Live).Record(); live.Run == "" && live.Digest == "" {
 		live.Version, live.Digest = recorded.Version, recorded.Digest
 	}
-	if live.Digest == "" {
-		return wanted{}, fmt.Errorf("deploy: nothing was changed: live %s has no image that came from a registry; name the image to deploy", st.Live)
+
+	w := wanted{tag: live.Version, digest: live.Digest, live: true}
+	if w.digest == "" {
+		w.local, w.name = map[string]string{}, live.Image
+		for _, at := range st.Colour(st.Live).Engines {
+			if lead := at.Lead(); lead != nil && lead.ImageID != "" {
+				w.local[at.Engine] = lead.ImageID
+			}
+		}
+		if len(w.local) == 0 {
+			return wanted{}, fmt.Errorf("deploy: nothing was changed: live %s has no container; name the image to deploy", st.Live)
+		}
 	}
-	return wanted{tag: live.Version, digest: live.Digest, live: true}, nil
+	return w, nil
+}
+
+// judgeLocalImage checks that every engine has a live image for which no digest is known.
+func (l *look) judgeLocalImage() error {
+	for i, f := range l.found {
+		if f.err == nil && !f.has {
+			return fmt.Errorf("deploy: nothing was changed: %s lacks the live image %s, which has no digest to pull it by; name the image to deploy", l.engines[i], l.want.name)
+		}
+		l.judgeStamp(f.labels)
+	}
+
+	l.p.Local, l.p.Release.Image = l.want.local, l.want.name
+	l.Add("digest/release", actions.Note, l.s.Name, "%s gets the image that %s runs on each engine: %s", l.colour, l.st.Live, l.want.name)
+	return nil
 }

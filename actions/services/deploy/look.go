@@ -132,7 +132,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p.Was, _ = now.Colour(now.Live).Release()
 
 	l.ask(ctx)
-	if want.unbuilt == nil {
+	if want.unbuilt == nil && want.local == nil {
 		l.askSyncs(ctx)
 		l.askLabels(ctx)
 	}
@@ -147,7 +147,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.judgeWithout(whole)
 	SharedNames(ctx, &l.Tell, s)
 
-	sameImage := l.p.Was.Digest != "" && l.p.Was.Digest == l.p.Release.Digest
+	sameImage := want.live || l.p.Was.Digest != "" && l.p.Was.Digest == l.p.Release.Digest
 	if !sameImage {
 		l.FailedBefore(l.st, runs, l.p.Release)
 	}
@@ -232,12 +232,15 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 			return f
 		}
 	}
-	if l.want.live {
+	if id := l.want.local[name]; id != "" {
+		img, err := e.ImageOf(ctx, id)
+		f.has, f.labels = err == nil, img.Labels
+	} else if l.want.live && l.want.local == nil {
 		if _, err := e.ImageOf(ctx, l.want.ref(repository)); err == nil {
 			f.digest = l.want.digest
 		}
 	}
-	if l.want.unbuilt == nil && f.digest == "" {
+	if l.want.unbuilt == nil && l.want.local == nil && f.digest == "" {
 		f.digest, f.resolve = e.Resolve(ctx, l.want.ref(repository))
 	}
 	digest := f.digest

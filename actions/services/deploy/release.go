@@ -126,6 +126,10 @@ func (l *look) judgeStamp(labels map[string]string) {
 // allowed in this environment. If sync is set, the image is first copied to registries that
 // lack it.
 func (l *look) judgeImage(sync bool) error {
+	if l.want.local != nil {
+		return l.judgeLocalImage()
+	}
+
 	digest, from := l.theDigest()
 	if digest == "" && !slices.ContainsFunc(l.found, func(f found) bool { return f.err != nil || f.asked != nil || !docker.IsUnknownImage(f.resolve) }) {
 		return fmt.Errorf("deploy: no engine can pull %s; nothing was changed: the registry does not have it; push it or check the tag", l.p.Release.Image)

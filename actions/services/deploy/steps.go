@@ -57,7 +57,9 @@ func (o on) target() fleet.Target {
 }
 
 // pinned returns the image reference by digest.
-func (o on) pinned() string { return o.place.Repository + "@" + o.p.Release.Digest }
+func (o on) pinned() string {
+	return cmp.Or(o.p.Local[o.place.Engine], o.place.Repository+"@"+o.p.Release.Digest)
+}
 
 func (o on) steps() []actions.Step {
 	steps := []actions.Step{o.pull()}
@@ -122,6 +124,9 @@ func (o on) pull() actions.Step {
 			return true, o.stamped(img)
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
+			if o.p.Local != nil {
+				return fmt.Errorf("%s no longer has the image, which has no digest to pull it by", o.place.Engine)
+			}
 			if _, err := o.PullFor(ctx, o.pinned(), o.place.Platform, docker.Summed(pr.Amount)); err != nil {
 				return fmt.Errorf("%w%s", err, fullDisk(err))
 			}
@@ -154,6 +159,9 @@ func fullDisk(err error) string {
 
 // ref returns the image name for display.
 func (o on) ref() string {
+	if o.p.Local != nil {
+		return o.p.Release.Image
+	}
 	if o.p.Release.Version != "" {
 		return o.place.Repository + ":" + o.p.Release.Version
 	}
@@ -287,8 +295,8 @@ func (o on) define(ctx context.Context) (compose.Container, error) {
 	}
 	spec := in.Clone()
 	spec.Config.Hostname = cmp.Or(o.place.Hostname, spec.Config.Hostname)
-	spec.Config.Image = o.place.Repository + "@" + o.p.Release.Digest
-	if v := o.p.Release.Version; v != "" {
+	spec.Config.Image = o.pinned()
+	if v := o.p.Release.Version; v != "" && o.p.Local == nil {
 		spec.Config.Image = o.place.Repository + ":" + v + "@" + o.p.Release.Digest
 	}
 	for k, v := range map[string]string{fleet.LabelService: o.s.Name, fleet.LabelColour: string(o.p.Colour), fleet.LabelRun: o.p.Run,

@@ -16,7 +16,7 @@ type Adoption struct {
 	Project string          `json:"project"`
 	Run     string          `json:"run"`
 	Colour  fleet.Colour    `json:"colour"`
-	Web     []string        `json:"web,omitempty"`   // container IDs
+	Web     []string        `json:"web,omitempty"`   // container names, which outlast an update by Compose
 	Roles   map[string]Duty `json:"roles,omitempty"` // by name, so that a later "docker compose up" is noticed too
 }
 
@@ -45,7 +45,7 @@ func (a *Adoption) Relabel(service string, c *docker.Container) *docker.Containe
 	}
 
 	labels := map[string]string{fleet.LabelService: service, fleet.LabelRun: a.Run, fleet.LabelBy: adopter}
-	if i := slices.Index(a.Web, c.ID); i >= 0 {
+	if i := slices.Index(a.Web, c.Name); i >= 0 {
 		labels[fleet.LabelColour], labels[fleet.LabelReplica] = string(a.Colour), strconv.Itoa(i+1)
 	} else if duty, ok := a.Roles[c.Service]; ok {
 		labels[fleet.LabelRole], labels[fleet.LabelRoleKind] = c.Service, string(duty.Kind)

@@ -108,7 +108,8 @@ const Unready = "-unready"
 type Holdings struct {
 	Containers []*docker.Container // with the adopted ones
 	History    History
-	Moving     bool // its lock is held by a recent run that moves users
+	Moving     bool                // its lock is held by a recent run that moves users
+	Composed   []*docker.Container // all that Compose runs, until the service is first deployed
 }
 
 // Gather picks a service's containers and records from those of an engine. A record that cannot be
@@ -143,6 +144,13 @@ func Gather(service string, containers []*docker.Container, records []docker.Rec
 	}
 	out.History = Merge(histories...)
 	out.Adopt(service, containers)
+	if out.Containers == nil && out.History.Releases == nil {
+		for _, c := range containers {
+			if OfProject(c, c.Project) && c.State == docker.Running {
+				out.Composed = append(out.Composed, c)
+			}
+		}
+	}
 	return out
 }
 

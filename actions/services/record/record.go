@@ -72,6 +72,7 @@ type Part struct {
 	Sum  string         `json:"sum,omitempty"`  // of its definition in the Compose file
 	Done bool           `json:"done,omitempty"` // a job that has succeeded
 
+	Created  time.Time         `json:"created,omitzero"`   // of an adopted container, which Compose may replace
 	Volumes  map[string]string `json:"volumes,omitempty"`  // its unnamed volumes, by path
 	Settings json.RawMessage   `json:"settings,omitempty"` // see Seal
 }
@@ -101,7 +102,8 @@ func (h History) find(matches func(Release) bool) *Release {
 	return nil
 }
 
-// Merge returns all that the histories know. Where they differ, the first is right.
+// Merge returns all that the histories know. Where they differ, the first is right, unless
+// a part was replaced.
 func Merge(histories ...History) (all History) {
 	for _, h := range histories {
 		all.Adoption = cmp.Or(all.Adoption, h.Adoption)
@@ -136,6 +138,14 @@ func (r *Release) Has(name string) bool {
 	return r != nil && slices.ContainsFunc(r.Parts, func(p Part) bool { return p.Name == name })
 }
 
+// Describes is like Has, but false for a container that Compose has put in place of the recorded one.
+func (r *Release) Describes(c *docker.Container) bool {
+	return r != nil && slices.ContainsFunc(r.Parts, func(p Part) bool {
+		replaced := Adopted(c) && c.Created.After(p.Created)
+		return p.Name == c.Name && !replaced
+	})
+}
+
 // Finished reports whether one of the release's jobs has succeeded.
 func (r *Release) Finished(job string) bool {
 	return r != nil && slices.ContainsFunc(r.Parts, func(p Part) bool { return p.Role == job && p.Done })
@@ -166,8 +176,12 @@ func (r *Release) Lacking(containers []*docker.Container) (lacking []Part) {
 
 func (r *Release) addParts(parts []Part) {
 	for _, p := range parts {
-		if !r.Has(p.Name) {
+		switch i := slices.IndexFunc(r.Parts, func(known Part) bool { return known.Name == p.Name }); {
+		case i < 0:
 			r.Parts = append(slices.Clip(r.Parts), p)
+		case p.Created.After(r.Parts[i].Created):
+			r.Parts = slices.Clone(r.Parts)
+			r.Parts[i] = p
 		}
 	}
 }

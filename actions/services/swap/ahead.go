@@ -105,5 +105,9 @@ func forward(t *services.Tell, st services.Present, next impact.Release) {
 			break
 		}
 	}
+	if st.History.Failure(next.Run, next.Digest) != nil {
+		t.Add("back/newer", actions.Block, st.Name, "%s", text)
+		return
+	}
 	t.Add("back/newer", actions.Block, st.Name, "%s. To move users to %s, run: %s", text, version(next), advice.Action("service.swap", st.Target()))
 }

@@ -157,6 +157,13 @@ func TestLostWebComesBackUnlessRetired(t *testing.T) {
 	r.done(t, "service.rollback", nil)
 	r.wantLive(t, "2")
 
+	r.done(t, "service.swap", nil)
+	r.pruneVolumes(t)
+	r.done(t, "service.rollback", nil)
+	r.remove(t, func(c *docker.Container) bool { return c.Labels[fleet.LabelColour] == "blue" })
+	r.done(t, "service.swap", nil)
+	r.wantLive(t, "3")
+
 	r.done(t, "service.retire", nil)
 	if _, err := r.reg.Build(t.Context(), r.env, "service.swap", []fleet.Target{r.s.Target()}, nil); !errors.Is(err, actions.ErrNoWay) {
 		t.Errorf("swap to a retired release: %v", err)
@@ -196,7 +203,11 @@ func TestFactsOutliveContainers(t *testing.T) {
 		t.Errorf("blue has failed %q, want its watch", got)
 	}
 	finds(t, other.build(t, "service.swap", nil), "watch/failed-before", actions.Warn)
-	finds(t, other.build(t, "service.rollback", nil), "watch/failed-before", actions.Warn)
+	back := other.build(t, "service.rollback", nil)
+	finds(t, back, "watch/failed-before", actions.Warn)
+	if text := said(back.Findings); strings.Contains(text, "ringside swap") {
+		t.Errorf("a swap to the failed release is recommended:\n%s", text)
+	}
 
 	r.done(t, "service.deploy", release("3", "contract-migration"))
 	r.done(t, "service.deploy", release("@live"))
@@ -259,7 +270,7 @@ func TestRollbackTakesOver(t *testing.T) {
 				if rec := second.ended(t, id, err); rec.Status != actions.Succeeded {
 					t.Errorf("the rollback: %s\n%s", rec.Status, steps(rec))
 				}
-				if rec := r.ended(t, first, nil); !strings.Contains(rec.Error+steps(rec), "took over") {
+				if rec := r.ended(t, first, nil); !slices.Contains(rec.Verdict(), "The run that took over decides where the users of web are.") {
 					t.Errorf("the deploy: %s %s\n%s", rec.Status, rec.Error, steps(rec))
 				}
 				r.wantLive(t, want)
@@ -300,6 +311,7 @@ func TestComposeProjectIsAdopted(t *testing.T) {
 	}
 
 	e, _ := r.world.Engine("tokyo-1")
+	tag := "4"
 	up := func(service string, n int) {
 		var spec docker.Spec
 		if service == "web" {
@@ -307,7 +319,7 @@ func TestComposeProjectIsAdopted(t *testing.T) {
 			spec.Inherit(map[string]string{"/uploads": uploads}, nil)
 			_ = spec.Publish("127.0.0.1", r.s.Ports.On("tokyo-1").Blue, 8080)
 		}
-		spec.Config.Image = "team/web:4"
+		spec.Config.Image = "team/web:" + tag
 		spec.Config.Labels = map[string]string{"com.docker.compose.project": in.Project, "com.docker.compose.service": service}
 		_, unpulled := e.Pull(t.Context(), spec.Config.Image, func(docker.PullProgress) {})
 		id, _, err := e.Create(t.Context(), fmt.Sprintf("shop-%s-%d", service, n), spec)
@@ -334,7 +346,18 @@ func TestComposeProjectIsAdopted(t *testing.T) {
 
 	fails(t, r.act(t, "service.deploy", release("badworker")), "the worker")
 	wantRunning("cron db web worker")
-	r.done(t, "service.deploy", release("2"))
+	r.done(t, "service.deploy", actions.Args{"image": "@live"})
+	if st := r.look(t); st.Green.Engines[0].Container.ImageID != st.Blue.Engines[0].Container.ImageID {
+		t.Error("@live did not deploy the project's image")
+	}
+
+	r.done(t, "service.deploy", actions.Args{"image": "2"})
+	tag = "3" // someone updates the project with Compose once more
+	for _, service := range []string{"web", "worker"} {
+		r.remove(t, func(c *docker.Container) bool { return c.Name == "shop-"+service+"-1" })
+		up(service, 1)
+	}
+	r.done(t, "service.swap", nil)
 	wantRunning("db web")
 	green := r.look(t).Green.Engines[0].Container
 	if got, err := services.UnnamedVolumes(t.Context(), e, green.ID); got["/uploads"] != uploads {
@@ -345,7 +368,10 @@ func TestComposeProjectIsAdopted(t *testing.T) {
 	r.cure(t, "not live is working: cron")
 	r.prune(t)
 	r.elsewhere(t).done(t, "service.rollback", nil)
-	r.wantLive(t, "4")
+	r.wantLive(t, "3")
+	if worker, err := e.Get(t.Context(), "shop-worker-1"); err != nil || worker.ImageID != r.look(t).Blue.Engines[0].Container.ImageID {
+		t.Errorf("the worker came back as %+v (%v), want the image of the last update", worker, err)
+	}
 	wantRunning("cron db web worker")
 
 	if err := e.Put(t.Context(), "shop-web-1", []docker.File{{Target: "/uploads/PG_VERSION", Content: "16"}}); err != nil {

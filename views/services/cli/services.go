@@ -323,6 +323,8 @@ func partColumns(a *cli.App, now time.Time) []cli.Column[view.Part] {
 			switch {
 			case p.Live:
 				return cli.Cell{Text: g.Good + " " + p.Colour + " live", Style: cli.BoldStyle}
+			case p.Failed != "":
+				return cli.Cell{Text: g.Off + " " + p.Colour + " " + p.Failed + " failed"}
 			case p.Replaced:
 				return cli.Cell{Text: g.Off + " " + p.Colour + " replaced", Style: cli.DimStyle}
 			}

@@ -1,0 +1,34 @@
+package impact
+
+import (
+	"testing"
+	"time"
+
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/traffic"
+)
+
+func TestProjectBeforeItsAdoption(t *testing.T) {
+	s := fleet.Service{Name: "web", Engines: []string{"a"}, Traffic: []fleet.Traffic{{Name: "proxy"}}}
+	s.Compose.Service, s.Ports.Blue, s.Ports.Green = "web", 8080, 8081
+	proxies := map[string]Reading[*traffic.Facts]{"proxy": {At: time.Now(), Facts: &traffic.Facts{View: &traffic.View{Live: fleet.Blue}}}}
+
+	for name, c := range map[string]struct {
+		change   func(*docker.Container)
+		problems int
+	}{
+		"it serves":       {func(*docker.Container) {}, 0},
+		"it has exited":   {func(c *docker.Container) { c.State = docker.Exited }, 1},
+		"it is unhealthy": {func(c *docker.Container) { c.Health = docker.Unhealthy }, 1},
+		"on another port": {func(c *docker.Container) { c.Ports[0].Public = 9000 }, 1},
+	} {
+		web := &docker.Container{Project: "shop", Service: "web", State: docker.Running, Ports: []docker.Port{{Public: 8080}}}
+		c.change(web)
+		engines := map[string]Reading[record.Holdings]{"a": {At: time.Now(), Facts: record.Gather("web", []*docker.Container{web}, nil)}}
+		if got := ServiceProblems([]Service{ServiceOf(s, engines, proxies)}); len(got) != c.problems {
+			t.Errorf("%s: %+v, want %d problems", name, got, c.problems)
+		}
+	}
+}
