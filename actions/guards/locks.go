@@ -91,10 +91,10 @@ func describeLock(ctx context.Context, env *actions.Env, p *actions.Plan, l acti
 	switch {
 	case l.Expired:
 		return expiredLease(env, p, l, t.String())
-	case takesOver(ctx, env, p, l):
-		guard, hint = actions.TakeoverGuard, "this plan takes over, and that run stops"
 	case goesBack && locksService && l.Yields(ctx, env):
 		guard, hint = actions.YieldGuard, actions.GivesWay
+	case takesOver(ctx, env, p, l):
+		guard, hint = actions.TakeoverGuard, "this plan takes over, and that run stops"
 	case l.Account != "": // we can neither stop another account's run nor verify its details
 		level, hint = actions.Block, "wait, ask its owner, or override"
 	}

@@ -24,8 +24,8 @@ const (
 	YieldTime = 3 * yieldPace
 )
 
-// GivesWay lists the actions that a rollback takes over from.
-var GivesWay = []string{"service.deploy", "service.swap"}
+// GivesWay lists the actions that a rollback takes over from. Builds count once they deploy.
+var GivesWay = []string{"service.deploy", "service.swap", "build.run", "build.rebuild"}
 
 // Rival is a deploy or swap that is running when a rollback is planned.
 type Rival struct {
@@ -39,8 +39,8 @@ type Rival struct {
 func (t *Tell) TakeOver(ctx context.Context, env *actions.Env, w World, s fleet.Service, runs []actions.RunRecord) Rival {
 	for _, r := range runs {
 		var p struct{ Colour, To fleet.Colour }
-		yields := r.Alive && !r.Status.Final() && r.Consent.Given() && slices.Contains(GivesWay, r.Kind)
-		if yields && json.Unmarshal(r.Params, &p) == nil {
+		yields := r.Alive && !r.Status.Final() && r.Consent.Given() && slices.Contains(GivesWay, r.Kind) && !r.Building()
+		if yields && json.Unmarshal(paramsFor(r, s), &p) == nil {
 			t.rival = r.ID
 			return Rival{r.ID, cmp.Or(p.Colour, p.To), p.Colour != "" && !r.Back}
 		}
@@ -63,6 +63,24 @@ func (t *Tell) TakeOver(ctx context.Context, env *actions.Env, w World, s fleet.
 		return Rival{lock.Run, to, m.is.Labels[lockDeploys] == "true"}
 	}
 	return Rival{}
+}
+
+// paramsFor returns a run's parameters, or for a build, those of its deploy of one service.
+func paramsFor(r actions.RunRecord, s fleet.Service) json.RawMessage {
+	var build struct {
+		Deploys []struct {
+			Service string
+			Params  json.RawMessage
+		}
+	}
+	if Builds(&r) && json.Unmarshal(r.Params, &build) == nil {
+		for _, d := range build.Deploys {
+			if d.Service == s.Name {
+				return d.Params
+			}
+		}
+	}
+	return r.Params
 }
 
 // guardTakesOver reports whether the lock guard sees that another account's run gives way.

@@ -201,22 +201,32 @@ func TestBuildDoesNotDeployWithoutCheckingItsLock(t *testing.T) {
 	b.live(t, "web blue 1, api blue 1")
 }
 
-func TestBuildThatDeploysNoLongerGivesWay(t *testing.T) {
+func TestRollbackTakesOverFromABuildThatDeploys(t *testing.T) {
 	t.Parallel()
-	b := twoServices(t)
-	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
-	_, wait := b.building(t, map[string]string{"HOME": b.env["HOME"], "XDG_STATE_HOME": t.TempDir()})
-	arrived, release := b.lab.Engine("e").Hold("POST /containers/*/start")
-	defer release()
-	ended := make(chan result, 1)
-	go func() { ended <- wait() }()
-	select {
-	case <-arrived:
-	case r := <-ended:
-		t.Fatalf("%+v", r)
-	}
-	if plan := b.says(t, cli.ExitBlocked, "rollback web --dry-run -o json", "override to take over the lock"); strings.Contains(plan, "goes first") {
-		t.Error(plan)
+	for _, machine := range []string{"same", "other"} {
+		t.Run(machine, func(t *testing.T) {
+			b := twoServices(t)
+			b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
+			env := b.env
+			if machine == "other" {
+				env = map[string]string{"HOME": b.env["HOME"], "XDG_STATE_HOME": t.TempDir()}
+			}
+
+			_, wait := b.building(t, env)
+			arrived, release := b.lab.Engine("e").Hold("POST /containers/*/start")
+			defer release()
+			ended := make(chan result, 1)
+			go func() { ended <- wait() }()
+			select {
+			case <-arrived:
+			case r := <-ended:
+				t.Fatalf("%+v", r)
+			}
+
+			b.says(t, 0, "rollback web -y --reason test", "takes over")
+			wantResult(t, <-ended, cli.ExitFailed, "took over")
+			b.live(t, "web green 2, api blue 1")
+		})
 	}
 }
 

@@ -47,10 +47,11 @@ func (l *look) judgeSilent(engine string, why error) {
 		return
 	}
 
-	past := advice.Action("service.deploy", l.s.Target())
+	past := advice.Action("service.deploy", l.s.Target()).With("image", l.args["image"])
 	for _, name := range slices.Sorted(maps.Keys(l.args)) {
 		switch value := l.args[name]; {
-		case value == "true" && name != "image":
+		case name == "image":
+		case value == "true":
 			past = past.WithFlag(name)
 		case value != "" && value != "false":
 			past = past.With(name, value)
