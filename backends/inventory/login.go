@@ -69,6 +69,7 @@ func (s *source) readDefaults() map[string]string {
 		}
 		defaults[name] = cmp.Or(os.Getenv(setting.environment), value)
 	}
+	defaults["key"] = os.ExpandEnv(defaults["key"])
 	return defaults
 }
 

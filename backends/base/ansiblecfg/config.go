@@ -18,25 +18,43 @@ type Config struct {
 
 var inlineComment = regexp.MustCompile(`\s;.*`)
 
-// Read reads the first of the files that exists.
+// Read reads the first of the files that exists. A directory stands for the ansible.cfg in it.
 func Read(files ...string) Config {
 	for _, file := range files {
+		if info, err := os.Stat(file); err == nil && info.IsDir() {
+			file = filepath.Join(file, "ansible.cfg")
+		}
 		text, err := bound.File(file, bound.Small)
 		if file == "" || err != nil {
 			continue
 		}
-		c, section := Config{filepath.Dir(file), map[string]string{}}, ""
-		for line := range strings.Lines(string(text)) {
-			line = strings.TrimSpace(inlineComment.ReplaceAllString(line, ""))
-			if at := strings.IndexAny(line, "=:"); strings.HasPrefix(line, "[") {
-				section = strings.Trim(line, "[]")
-			} else if at > 0 {
-				c.Values[section+"."+strings.ToLower(strings.TrimSpace(line[:at]))] = strings.TrimSpace(line[at+1:])
-			}
-		}
-		return c
+		return Config{filepath.Dir(file), parse(string(text))}
 	}
 	return Config{}
+}
+
+// parse reads a file as Python's configparser does. A line that is indented further than a key
+// continues its value.
+func parse(text string) map[string]string {
+	values := map[string]string{}
+	section, key, keyIndent := "", "", 0
+	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
+		indent := len(line) - len(strings.TrimLeft(line, " \t"))
+		line = strings.TrimSpace(inlineComment.ReplaceAllString(line, ""))
+
+		switch at := strings.IndexAny(line, "=:"); {
+		case line == "", line[0] == '#', line[0] == ';':
+		case key != "" && indent > keyIndent:
+			values[key] = strings.TrimSpace(values[key] + " " + line)
+		case line[0] == '[':
+			section, _, _ = strings.Cut(line[1:], "]")
+			key = ""
+		case at > 0:
+			key, keyIndent = section+"."+strings.ToLower(strings.TrimSpace(line[:at])), indent
+			values[key] = strings.TrimSpace(line[at+1:])
+		}
+	}
+	return values
 }
 
 // Active returns the file that Ansible reads when it runs in dir on this machine.
