@@ -45,26 +45,35 @@ changes: [{name: c, hosts: "h[001-020]", environment: production, directory: fil
 `, edits, os.Getpid()))
 	}
 	env := map[string]string{"XDG_STATE_HOME": dir, "RINGSIDE_SHARED": filepath.Join(dir, "shared"), "RINGSIDE_CONFIG": filepath.Join(dir, "ringside.yaml")}
-	var ours, theirs time.Duration
+	byHand := func(args ...string) time.Duration {
+		began := time.Now()
+		cmd := exec.Command("ansible-playbook", append(args, "site.yml")...)
+		cmd.Dir = filepath.Join(dir, "files")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			b.Fatalf("%v\n%s", err, out)
+		}
+		return time.Since(began)
+	}
+
+	var ours, theirs, atOnce time.Duration
 	for b.Loop() {
 		edit()
-		began := time.Now()
-		for _, args := range [][]string{{"--check", "--diff"}, {"-l", names[0]}, {"-l", strings.Join(names[1:11], ",")}, {"-l", strings.Join(names[11:], ",")}} {
-			cmd := exec.Command("ansible-playbook", append(args, "site.yml")...)
-			cmd.Dir = filepath.Join(dir, "files")
-			if out, err := cmd.CombinedOutput(); err != nil {
-				b.Fatalf("%v\n%s", err, out)
-			}
-		}
-		theirs += time.Since(began)
+		check := byHand("--check", "--diff")
+		theirs += check + byHand("-l", names[0]) + byHand("-l", strings.Join(names[1:11], ",")) + byHand("-l", strings.Join(names[11:], ","))
+
 		edit()
-		began = time.Now()
+		began := time.Now()
 		var said strings.Builder
 		if code := Main(b.Context(), cli.Options{Args: strings.Fields("apply c" + anyway), Out: io.Discard, Err: &said, Getenv: func(name string) string { return env[name] }}); code != 0 {
 			b.Fatalf("exit code %d\n%s", code, &said)
 		}
 		ours += time.Since(began)
+
+		edit()
+		atOnce += byHand("--check", "--diff") + byHand()
 	}
+
+	b.ReportMetric(atOnce.Seconds()/float64(b.N), "s/ansible-without-waves")
 	b.ReportMetric(theirs.Seconds()/float64(b.N), "s/ansible")
 	b.ReportMetric(ours.Seconds()/float64(b.N), "s/ringside")
 	b.ReportMetric(float64(ours)/float64(theirs), "ratio")

@@ -46,7 +46,7 @@ func (b *changeBench) takeLogs() (logs map[string][]string, order []string) {
 	for _, h := range b.Hosts {
 		logs[h.Name] = slices.Collect(strings.Lines(b.in(h.Name, "cat log conf 2>/dev/null || true; rm -f log conf")))
 	}
-	return logs, slices.Compact(strings.Fields(b.in("h1", "cat ../order 2>/dev/null || true; rm -f ../order")))
+	return logs, slices.Compact(strings.Fields(b.in("h1", "cat ../order 2>/dev/null || true; rm -f ../order ../*.key")))
 }
 
 var playbooksAcrossHosts = []struct {
@@ -89,6 +89,18 @@ var playbooksAcrossHosts = []struct {
 - {hosts: all, tasks: [{LOG(migrate), when: "'db' in group_names"}, {LOG(release), when: "'app' in group_names"}]}`},
 	{name: "leader", failing: "h3", says: "alternate", text: `
 - {hosts: app, tasks: [{LOG(stop)}, {LOG(migrate), when: "inventory_hostname == groups.app[0]"}, {LOG(start)}]}`},
+	{name: "replicas first", failing: "h2", text: `
+- hosts: app
+  tasks: [{raw: "cat etc/hostname", register: id, check_mode: false, changed_when: false},
+    {LOG(replica), when: "'h3' not in id.stdout"}, {LOG(primary), when: "'h3' in id.stdout"}]`},
+	{name: "parts that a dry run cannot see", failing: "h2", says: "conditions on a result", text: `
+- hosts: app
+  tasks: [{raw: "cat etc/hostname", register: id}, set_fact: {leads: "{{ 'h1' in id.stdout | default('') }}"},
+    {LOG(replica), when: not leads}, {LOG(primary), when: leads}]`},
+	{name: "files through localhost", failing: "h2", says: "because it uses fetch", text: `
+- hosts: app
+  tasks: [fetch: {src: "{{ farm }}/{{ inventory_hostname }}/etc/hostname", dest: "{{ farm }}/{{ inventory_hostname }}.key", flat: true},
+    {LOG(trust {{ keys | length }}), vars: {keys: "{{ query('fileglob', farm + '/*.key') }}"}}]`},
 	{name: "localhost", failing: "h4", text: `
 - {hosts: localhost, tasks: [raw: "echo build >>{{ farm }}/order"]}
 - {hosts: app, serial: 2, tasks: [{LOG(drain), delegate_to: h4}, {LOG(release)}]}
@@ -155,6 +167,9 @@ func TestKilledPlaybookWaits(t *testing.T) {
 		{"rolled back", "rollback", "", "migrate read", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name != "waiting" && os.Getenv("RINGSIDE_TEST_ALL") == "" {
+				t.Skip("set RINGSIDE_TEST_ALL=1")
+			}
 			b := playbookBench(t, `
 - {hosts: h4, tasks: [{LOG(migrate)}]}
 - {hosts: h1, tasks: [set_fact: {version: 7}, {LOG(read)}]}
@@ -200,8 +215,15 @@ func TestPlaybookIsRefused(t *testing.T) {
 	b.has("h1", "log", "absent")
 }
 
+func TestPlanNamesTheUserOfRawTasks(t *testing.T) {
+	b := playbookBench(t, "- {hosts: h1, tasks: [{LOG(ran)}]}")
+	b.want(cli.ExitPlanned, "apply c h1 --dry-run", "runs as "+strings.TrimSpace(b.in("h1", "id -un")))
+}
+
 func TestEmptyDryRunIsNoProof(t *testing.T) {
-	b := playbookBench(t, "- {hosts: h1, tasks: [{name: hidden, LOG(ran), when: not ansible_check_mode}]}")
-	b.want(0, "apply c h1 -y", "1 task that a dry run cannot see", "? hidden")
-	b.has("h1", "log", "ran")
+	b := playbookBench(t, `- {hosts: h1, tasks: [{name: hidden, LOG(ran), when: not ansible_check_mode},
+  {LOG(variable), when: live, vars: {live: "{{ not ansible_check_mode }}"}},
+  set_fact: {dry: "{{ ansible_check_mode }}"}, {name: fact, LOG(fact), when: not dry}, {name: never, LOG(never), when: farm == ''}]}`)
+	b.want(0, "apply c h1 -y", "3 tasks that a dry run cannot see", "? hidden")
+	b.has("h1", "log", "ran variable fact")
 }

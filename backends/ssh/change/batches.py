@@ -13,6 +13,9 @@ THIS_MACHINE = "(localhost)"
 ADDRESSES = ("ansible_host", "ansible_ssh_host", "ansible_port", "ansible_user", "ansible_connection")
 # A condition with one of these words is about a host's state, and not about which host it is.
 OF_STATE = re.compile(r"ringside_holds|check_mode|os_family|distribution|pkg_mgr|service_mgr|architecture|virtualization")
+# So is one that asks this of a result. What a command printed may well say which host it is.
+OF_PROGRESS = re.compile(r"\b(changed|skipped|stat)\b")
+WRITERS = ("copy", "template", "lineinfile", "blockinfile", "assemble")
 
 
 def stop(why):
@@ -39,13 +42,27 @@ def tasks_in(items):
             yield item
 
 
+def words_in(value):
+    return set(re.findall(r"\w+", str(value)))
+
+
+def conditions_of(task):
+    """Returns a task's conditions, with those of the blocks and includes around it."""
+    if task is None:
+        return set()
+    own = task.when if isinstance(task.when, list) else [task.when]
+    return conditions_of(task._parent).union(map(str, own))
+
+
 def tie_of(task):
     """Returns what makes a task depend on which hosts share its batch, or None."""
     module = module_of(task)
     if module == "meta":
         return next((word for word in ("end_play", "end_batch", "refresh_inventory") if word in str(task.args)), None)
-    if module in ("add_host", "group_by", "pause"):
+    if module in ("add_host", "group_by", "pause", "fetch"):
         return module
+    if module in WRITERS and task.delegate_to in HERE and not task.run_once:
+        return "files on localhost"
     return next((word for word in ("run_once", "any_errors_fatal", "throttle") if getattr(task, word)), None)
 
 
@@ -57,6 +74,9 @@ class Pace:
         self.play = 0  # counted from 1
         self.peers = set()  # the play's hosts
         self.produced = set()  # the variables that its tasks set
+        self.unseen = set()  # the variables whose real values a dry run lacks
+        self.branches = {}  # for each of those, the play's conditions on it
+        self.of_check_mode = {"ansible_check_mode"}  # with the facts that were set from it
         self.ahead = []  # its batches that have not begun
         self.split = False  # they are smaller than its own
         self.admitted = None if RULES.get("batches") is None else set()
@@ -64,6 +84,7 @@ class Pace:
     def batches_of(self, executor, play):
         check_strategy(play)
         self.executor, self.play, self.produced, self.split = executor, self.play + 1, set(), False
+        self.branches = {}
         own = own_batches(executor, play)
         self.peers = {host.name for batch in own for host in batch}
         if self.admitted is not None:
@@ -180,8 +201,33 @@ class Pace:
         text = str(task.get_ds())
         if not self.split and re.search(r"hostvars(?!\[\s*inventory_hostname\s*\])", text):
             own = set(task.args).union([str(task.register)])
-            if self.produced.difference(own).intersection(re.findall(r"\w+", text)):
+            if self.produced.difference(own).intersection(words_in(text)):
                 self.tie("hostvars")
+
+    def note_branches(self, task):
+        """Ties a play whose hosts may take different ways, if a dry run cannot tell who takes which."""
+        if module_of(task) == "set_fact":
+            for variables in (self.unseen, self.of_check_mode):
+                if variables & words_in([task.args, task.when]):
+                    variables.update(task.args)
+        if module_of(task) in REPORTERS + ("set_fact",):
+            return
+
+        picking = list(filter(self.is_picking, conditions_of(task)))
+        for variable in self.unseen & words_in(picking):
+            ways = self.branches.setdefault(variable, set())
+            ways.add(frozenset(text for text in picking if variable in words_in(text)))
+            if len(ways) > 1:
+                self.tie("conditions on a result that a dry run cannot see")
+
+    def hangs_on_check_mode(self, task, variables):
+        """Reports whether a task's conditions reach ansible_check_mode through other variables."""
+        ahead, seen = words_in(task.when) - {"ansible_check_mode"}, set()
+        while ahead and not ahead & self.of_check_mode:
+            seen |= ahead
+            templates = [text for text in map(variables.get, ahead) if isinstance(text, str) and "{" in text]
+            ahead = words_in(" ".join(templates)) - seen
+        return bool(ahead)
 
     def note_read(self, host, owner, variable):
         if owner == host or owner not in self.peers:
@@ -190,16 +236,15 @@ class Pace:
         if variable in self.produced or is_fact and not self.split:  # the preview has cached the facts
             self.tie("hostvars", host)
 
+    def is_picking(self, condition):
+        if re.search(r"inventory_hostname|group", condition):
+            return True
+        of_progress = OF_PROGRESS.search(condition) and self.produced & words_in(condition)
+        return not (of_progress or OF_STATE.search(condition))
+
     def picks_hosts(self, task):
         """Reports whether a condition may keep a task to some of the play's hosts."""
-        while task is not None:
-            conditions = task.when if isinstance(task.when, list) else [task.when]
-            for text in map(str, conditions):
-                names_hosts = re.search(r"inventory_hostname|group", text)
-                if names_hosts or not (OF_STATE.search(text) or self.produced.intersection(re.findall(r"\w+", text))):
-                    return True
-            task = task._parent
-        return False
+        return any(map(self.is_picking, conditions_of(task)))
 
 
 def label_variables(self, host):

@@ -10,6 +10,7 @@ OUT = os.environ["RINGSIDE_OUT"]
 # A playbook may start another Ansible, which inherits this plugin and is none of its business.
 OURS = os.environ.setdefault("RINGSIDE_OWNER", str(os.getpid())) == str(os.getpid())
 TREES = ("unarchive", "synchronize", "git", "subversion")
+REPORTERS = ("debug", "assert", "fail")
 PACKAGES = ("apt", "package", "apk", "pacman", "zypper", "apt_rpm", "opkg", "xbps")
 
 
@@ -28,6 +29,11 @@ def flag(key):
 def begun(host, task):
     """no_log hides why a task was skipped. This flag says that it was not for its condition."""
     return flag("begun %s %s" % (host, task._uuid))
+
+
+def hidden(host, task):
+    """This flag says that a variable in a task's conditions depends on ansible_check_mode."""
+    return flag("hidden %s %s" % (host, task._uuid))
 
 
 def module_of(task):
@@ -81,7 +87,8 @@ class CallbackModule(CallbackBase):
         if not task.check_mode:
             return False
         if passed_over:
-            return "ansible_check_mode" in str(r.get("false_condition", task.when)) and module_of(task) not in ("debug", "assert", "fail")
+            directly = "ansible_check_mode" in str(r.get("false_condition", task.when))
+            return (directly or os.path.exists(hidden(host, task))) and module_of(task) not in REPORTERS
         if module_of(task) in PACKAGES:
             refreshes = is_set(args.get("update_cache")) or is_set(args.get("cache_valid_time"))
             if refreshes:
@@ -117,6 +124,8 @@ class CallbackModule(CallbackBase):
             delegated = r.get("_ansible_delegated_vars") or {}
             unchecked = bool(r.get("skipped", skipped) and "skip_reason" not in r and "skipped_reason" not in r and ("censored" not in r or os.path.exists(begun(host, whole))))
             passed_over = bool(r.get("skipped", skipped)) and not unchecked
+            if unchecked and whole.register:
+                pace.unseen.add(str(whole.register))
             step, picks, excused = self.steps.get(whole._uuid, (0, False, False))
             write(
                 host=host,
@@ -162,6 +171,8 @@ class CallbackModule(CallbackBase):
         self.steps.setdefault(task._uuid, (len(self.steps) + 1, pace.picks_hosts(task), "ansible_check_mode" in str(task.ignore_errors)))
         if pace.executor:
             pace.note_task(task)
+            if pace.admitted is None:
+                pace.note_branches(task)
 
     def v2_playbook_on_handler_task_start(self, task):
         self.v2_playbook_on_task_start(task)

@@ -104,8 +104,8 @@ def guarded_run(self, tmp=None, task_vars=None):
     admit_task(self._task, self._ringside_vars.get("inventory_hostname"))
     if self._task.no_log:
         open(begun(self._ringside_vars.get("inventory_hostname"), self._task), "w").close()
-    if module_of(self._task) == "synchronize" and not RULES.get("on_host"):
-        admit_machine(self, self._ringside_vars)  # it is about to trade this connection for rsync's own
+    # synchronize is about to trade this connection for rsync's own, and raw does not use it in a dry run.
+    if module_of(self._task) in ("synchronize", "raw") and not RULES.get("on_host") and admit_machine(self, self._ringside_vars):
         note_rights(self, self._ringside_vars)
     return run(self, tmp, task_vars)
 
@@ -123,6 +123,8 @@ def remember(self, *args, **more):
     # ActionBase.run first.
     global current
     current = self._job_vars
+    if pace.admitted is None and pace.hangs_on_check_mode(self._task, current):
+        open(hidden(current.get("inventory_hostname"), self._task), "w").close()
     if os.getpgrp() != os.getpid():
         return start(self, *args, **more)
     # Since Ansible 2.19 it has left the job's process group, so it says where to find it.
