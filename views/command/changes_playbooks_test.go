@@ -30,9 +30,11 @@ func playbookBench(t *testing.T, playbook string) *changeBench {
 			"[ssh_connection]\npipelining = true\nusetty = false\ntransfer_method = piped\n" +
 			fmt.Sprintf("ssh_args = -F none -p %d -i %s -o UserKnownHostsFile=%s -o KexAlgorithms=curve25519-sha256 -o HostName=127.0.0.1\n", to.Port, to.Identity, to.KnownHosts),
 		"inventory": "[db]\nh4 ansible_user=h4\n[app]\nh3 ansible_user=h3\nh2 ansible_user=h2\nh1 ansible_user=h1\n[all:vars]\nfarm=" + b.Path("", "") + "\n",
-		"peers.j2":  "{% for h in groups.app %}{{ hostvars[h].token }} {% endfor %}\n",
 		"site.yml":  logTask.ReplaceAllString(playbook, `raw: "echo $1 $2 >>log; echo $1 >>../order; test ! -e fail"`),
 	})
+	if strings.Contains(playbook, "peers.j2") { // with hostvars, a preview gathers the facts of other hosts, which is slow
+		b.write("files/peers.j2", "{% for h in groups.app %}{{ hostvars[h].token }} {% endfor %}\n")
+	}
 	return b
 }
 
@@ -175,7 +177,6 @@ func TestKilledPlaybookWaits(t *testing.T) {
 - {hosts: h1, tasks: [set_fact: {version: 7}, {LOG(read)}]}
 - {hosts: h2, tasks: [raw: "echo x >began; until [ -e go ]; do sleep 0.05; done"]}
 - {hosts: h1, tasks: [{LOG(release {{ version }})}]}`)
-			b.writeAll(map[string]string{"peers.j2": ""}) // its hostvars would make a resume repeat everything
 			cmd := b.child("apply c h[1-2,4]"+anyway, "")
 			cmd.Env = append(cmd.Env, "PATH="+os.Getenv("PATH"))
 			if err := cmd.Start(); err != nil {
@@ -213,6 +214,14 @@ func TestPlaybookIsRefused(t *testing.T) {
 	b.writeAll(map[string]string{"site.yml": "- {hosts: app, strategy: mitogen_linear, tasks: [raw: touch log]}"})
 	b.want(cli.ExitFailed, "apply c h1"+anyway, "under the strategy mitogen_linear")
 	b.has("h1", "log", "absent")
+}
+
+func TestPreviewSeesStartAfterStop(t *testing.T) {
+	b := playbookBench(t, `- hosts: h1
+  environment: {PATH: "{{ farm }}/h1:/usr/bin:/bin"}
+  tasks: [systemd: {name: queue, state: stopped}, systemd: {name: queue, state: started}]`)
+	b.in("h1", `printf '#!/bin/sh\necho LoadState=loaded; echo ActiveState=active\n' >systemctl; chmod +x systemctl`)
+	b.want(cli.ExitPlanned, "apply c h1 --dry-run", "stop queue", "start queue")
 }
 
 func TestPlanNamesTheUserOfRawTasks(t *testing.T) {

@@ -2,7 +2,6 @@
 
 # The rest describes each play in a preview. In a run, it gives each play the batches that were
 # planned, and waits before each of them until Ringside writes its gate.
-import re
 import sys
 import time
 

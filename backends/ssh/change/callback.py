@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import re
 
 from ansible.plugins.callback import CallbackBase
 
@@ -81,6 +82,20 @@ class CallbackModule(CallbackBase):
     turns = {}
     steps = {}  # by task: its number, whether its conditions pick hosts, and whether it may fail in a dry run
     unrefreshed = set()  # hosts whose package lists a real run would have refreshed
+    stopped = set()  # the services that a real run would have stopped by now, with their machines
+
+    def starts_again(self, machine, task, args):
+        """Reports whether a task would start a service that still runs only because this is a dry run."""
+        if not task.check_mode or module_of(task) not in SERVICES or not args.get("state"):
+            return False
+
+        service = (machine, re.sub(r"\.service$", "", str(service_of(args))))
+        if args["state"] == "stopped":
+            self.stopped.add(service)
+            return False
+        was_stopped = service in self.stopped
+        self.stopped.discard(service)
+        return was_stopped
 
     def is_blind(self, host, task, args, r, passed_over):
         """Reports whether a real run may change something where the dry run saw nothing."""
@@ -127,13 +142,15 @@ class CallbackModule(CallbackBase):
             if unchecked and whole.register:
                 pace.unseen.add(str(whole.register))
             step, picks, excused = self.steps.get(whole._uuid, (0, False, False))
+            on = str(delegated.get("ansible_delegated_host") or task.delegate_to or ("localhost" if task.connection == "local" else ""))
+            starts_again = not passed_over and self.starts_again(on or host, task, args)
             write(
                 host=host,
-                on=str(delegated.get("ansible_delegated_host") or task.delegate_to or ("localhost" if task.connection == "local" else "")),
+                on=on,
                 play=len(self.started),
                 task=task.get_name(),
                 module=module_of(task),
-                changed=bool(r.get("changed")),
+                changed=bool(r.get("changed") or starts_again),
                 unchecked=unchecked,
                 blind=bool(ignored and excused or self.is_blind(host, task, args, r, passed_over)),
                 step=step,
