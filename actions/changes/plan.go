@@ -40,7 +40,8 @@ type params struct {
 	Strict bool          `json:"strict,omitempty"` // see hostStep
 	Facts  bool          `json:"facts,omitempty"`  // see change.Order
 
-	Canaries int `json:"canaries,omitempty"` // how many of the waves are; at least the first
+	Canaries int      `json:"canaries,omitempty"` // how many of the waves are; at least the first
+	LeftOut  []string `json:"left_out,omitempty"` // hosts that were asked for, and are held or unfit
 
 	// A playbook has these in place of Waves.
 	Batches []change.Batch `json:"batches,omitempty"`
@@ -238,12 +239,16 @@ func (p *params) addPreviews(b *change.Store, groups []change.Group) (ready []st
 				}
 			}
 			ready, p.Groups = append(ready, g.Hosts...), append(p.Groups, foreseen{g.Hosts, effects})
-		case change.Current, change.Held:
+		case change.Current:
 			say("unchanged", actions.Note, g, g.Says)
+		case change.Held:
+			say("unchanged", actions.Note, g, g.Says)
+			p.LeftOut = append(p.LeftOut, g.Hosts...)
 		case change.Owing:
 			say("left-out", actions.Warn, g, "nothing to change; "+g.Says)
 		default:
 			say("left-out", actions.Warn, g, "left out: "+g.Says)
+			p.LeftOut = append(p.LeftOut, g.Hosts...)
 		}
 	}
 	return ready, findings
@@ -311,6 +316,10 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 		return nil, err
 	}
 
+	if p.LeftOut != nil {
+		addToVerdict(&plan.Steps[0], "Not in the plan: "+fleet.Fold(p.LeftOut)+".")
+	}
+
 	effects := plan.EffectsAhead()
 	changesHost := func(e actions.Effect) bool { return e.Is(actions.Changes, fleet.KindHost) }
 	withSteps := actions.TargetsOf(effects, func(e actions.Effect) bool { return changesHost(e) && e.Identity != "" })
@@ -321,6 +330,17 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 	plan.Title = fmt.Sprintf("apply %s %s to %s", p.Change.Name, change.Short(p.Revision), where(withSteps))
 	plan.Params, err = json.Marshal(p)
 	return plan, err
+}
+
+func addToVerdict(step *actions.Step, line string) {
+	do := step.Do
+	step.Do = func(ctx context.Context, progress actions.Progress) error {
+		err := do(ctx, progress)
+		if err == nil { // a step that failed has notes of its own, which this would replace
+			progress.Note(actions.Notes{actions.NoteVerdict: {line}})
+		}
+		return err
+	}
 }
 
 // hostSteps returns a plan with one step for each host of p.Waves.

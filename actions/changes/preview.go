@@ -245,6 +245,11 @@ func (s *Set) admit(ctx context.Context, b *change.Store, run change.Run, bundle
 	}
 
 	p.Units = map[string]survey.UnitState{}
+	for _, name := range was.Down {
+		if service, _ := facts.Service(name); facts.Services.Known && !service.Runs() {
+			p.Units[name] = survey.Stopped // unless it is listed
+		}
+	}
 	for _, u := range facts.Units {
 		if p.Units[u.Name] = u.State; (was.Open || was.Failed != "" || was.Down != nil) && died(u, was.Running) {
 			p.Units[u.Name] = survey.Stopped

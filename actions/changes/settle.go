@@ -23,6 +23,7 @@ type outcome struct {
 	disturbed      string   // a unit that was restarted or stopped despite a hold
 	broken         error
 	lives          map[string]int // of the change's units that are up and not on hold
+	facts          *survey.Facts
 }
 
 // compare reads the state of the units. A daemon may need a moment to start, so a unit that
@@ -38,7 +39,7 @@ func (x *hostStep) compare(ctx context.Context, before map[string]int) (o outcom
 		if err != nil {
 			return o, err
 		}
-		o = outcome{lives: map[string]int{}}
+		o = outcome{lives: map[string]int{}, facts: facts}
 		for i, u := range facts.Units {
 			spec := x.store.Units[x.name()][i]
 			pid, known := before[u.Name]

@@ -221,7 +221,7 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	}
 
 	before := map[string]int{}
-	x.running = nil
+	x.running = unlistedDaemons(facts)
 	for _, u := range facts.Units {
 		if u.Sub == "running" {
 			x.running = append(x.running, u.Name)
@@ -275,6 +275,7 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 	if r.Run != x.run.ID {
 		return errors.New("a later run has applied the change here")
 	}
+	taskFailed := x.play != 0 && errors.As(failed, new(change.Stopped))
 	if failed == nil && x.run.Change.Script == "" { // a script does not report what it did
 		failed = x.agrees(progress, made)
 	}
@@ -320,6 +321,8 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 		return actions.Halt(errors.New(change.Record{Started: o.started}.Trouble(change.Situation{})))
 	case o.disturbed != "":
 		return actions.Halt(failed)
+	case taskFailed: // a resume would only read the same report
+		return actions.Stale(errors.New(why(failed) + "; mend that and apply the change again, or roll the run back"))
 	case failed != nil:
 		return errors.New(why(failed))
 	case o.stale != nil:

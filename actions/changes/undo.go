@@ -133,7 +133,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	for _, name := range slices.Concat(files, others) {
 		progress.Log("not undone: %s", name)
 	}
-	if err := x.checkRestored(ctx, progress, files == nil); err != nil {
+	if err := x.checkRestored(ctx, progress, paths, files == nil); err != nil {
 		return actions.Alone(fmt.Errorf("its files are restored, but its units could not be checked: %s; retry the rollback", why(err)))
 	}
 	if left == nil && files != nil {
@@ -164,7 +164,7 @@ func (x *hostStep) stopTool(ctx context.Context) (began bool, _ error) {
 // checkRestored inspects the host after a rollback and resets its record. If the run was
 // killed while working on this host, the units on hold have not been checked yet. whole says
 // that no file was left as the run wrote it.
-func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress, whole bool) error {
+func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress, restored []string, whole bool) error {
 	r, err := x.store.Record(x.name())
 	if err != nil {
 		return err
@@ -189,6 +189,7 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 	if err != nil {
 		return err
 	}
+	o.addUnlisted(holds.Free(x.name(), x.running), lasting(x.store, x.name(), x.run.ID, x.effects), restored)
 	if o.disturbed != "" {
 		progress.Log("the change restarted or stopped %s despite a hold", o.disturbed)
 	}

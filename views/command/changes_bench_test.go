@@ -40,6 +40,7 @@ changes: [{name: c, hosts: "h[001-020]", environment: production, directory: fil
 		edits++
 		write("files/ansible.cfg", ansibleConfig(b, rig, ""))
 		write("files/site.yml", fmt.Sprintf(`- hosts: all
+  gather_subset: ["!facter"] # it would take most of the time on both sides
   handlers: [{name: restart, command: /etc/init.d/swiftd restart}]
   tasks: [{copy: {dest: /etc/swiftd.conf, content: "workers = %d %d"}, notify: restart}]
 `, edits, os.Getpid()))

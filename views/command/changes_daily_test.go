@@ -21,6 +21,13 @@ func TestRollbackKeepsLaterEdits(t *testing.T) {
 	b.has("h2", ".ringside/kept/*/proc/self/cwd/etc/swiftd.conf", "workers = 8")
 }
 
+func TestVerdictNamesHeldHost(t *testing.T) {
+	b := scriptBench(t, 2, "")
+	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
+	b.want(0, "hold add h2 --reason test --for 1h")
+	b.want(0, "apply c -y", "Not in the plan: h2.")
+}
+
 func TestEachKindOfRestartHasACanary(t *testing.T) {
 	b := scriptBench(t, 4, "")
 	b.write("files/run", "#!/bin/sh\ncd\nif [ \"$1\" = -n ]; then echo \"edit $HOME/app\"; cat balancer 2>/dev/null; exit 0; fi\necho x >ran; [ ! -e balancer ]\n")

@@ -138,7 +138,7 @@ func TestPlaybookMeansWhatAnsibleMeans(t *testing.T) {
 			b.Write(c.failing, "fail", "")
 			b.tool("sh", "-c", "! ansible-playbook site.yml")
 			allowed, _ := b.takeLogs()
-			b.want(cli.ExitFailed, "apply c -y --reason test")
+			b.want(cli.ExitFailed, "apply c -y --reason test", "(exit code 1); mend that and apply the change again")
 			logs, _ := b.takeLogs()
 			if logs[c.failing] == nil {
 				t.Errorf("the run did not reach %s", c.failing)
@@ -224,9 +224,10 @@ func TestPreviewSeesStartAfterStop(t *testing.T) {
 	b.want(cli.ExitPlanned, "apply c h1 --dry-run", "stop queue", "start queue")
 }
 
-func TestPlanNamesTheUserOfRawTasks(t *testing.T) {
-	b := playbookBench(t, "- {hosts: h1, tasks: [{LOG(ran)}]}")
-	b.want(cli.ExitPlanned, "apply c h1 --dry-run", "runs as "+strings.TrimSpace(b.in("h1", "id -un")))
+func TestPlanLooksBehindSkippedTasks(t *testing.T) {
+	b := playbookBench(t, `- {hosts: app, tasks: [{raw: echo pending, register: m}, {include_tasks: migrate.yml, when: "'pending' in m.stdout | default('')"}]}`)
+	b.write("files/migrate.yml", "- {raw: touch log, run_once: true}")
+	b.want(cli.ExitPlanned, "apply c h[1-2] --dry-run", "because it uses run_once", "runs as "+strings.TrimSpace(b.in("h1", "id -un")))
 }
 
 func TestEmptyDryRunIsNoProof(t *testing.T) {

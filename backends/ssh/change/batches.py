@@ -65,6 +65,16 @@ def tie_of(task):
     return next((word for word in ("run_once", "any_errors_fatal", "throttle") if getattr(task, word)), None)
 
 
+def ties_in_file(include):
+    """Returns the ties in the file of an include_tasks, as far as its text shows them."""
+    try:
+        name, loader = str(include.args.get("_raw_params") or include.args.get("file")), include.get_loader()
+        with open(loader.path_dwim_relative_stack(include.get_search_path(), "tasks", name)) as f:
+            return re.findall(r"(?m)^[^#\n]*\b(run_once|any_errors_fatal|throttle|pause|fetch|group_by|add_host):", f.read())
+    except Exception:  # its name may be a template; the run still stops at such a task
+        return []
+
+
 class Pace:
     """Where the playbook stands. Each worker inherits a copy."""
 
@@ -211,6 +221,10 @@ class Pace:
                     variables.update(task.args)
         if module_of(task) in REPORTERS + ("set_fact",):
             return
+
+        if module_of(task) == "include_tasks" and (self.unseen | self.of_check_mode) & words_in(conditions_of(task)):
+            for what in ties_in_file(task):
+                self.tie(what)
 
         picking = list(filter(self.is_picking, conditions_of(task)))
         for variable in self.unseen & words_in(picking):

@@ -69,6 +69,10 @@ def is_set(value):
     return str(value).lower() not in ("", "none", "false", "no", "0")
 
 
+def complaint_in(r):
+    return str(r.get("msg", "")) + (" (exit code %s)" % r["rc"] if r.get("rc") else "")
+
+
 def failed_hosts(stats):
     return sorted(h for h in stats.processed if stats.summarize(h)["failures"] or stats.summarize(h)["unreachable"])
 
@@ -156,7 +160,7 @@ class CallbackModule(CallbackBase):
                 step=step,
                 picked=picks and not passed_over,
                 failed=bool(failed and r.get("failed", not items)),
-                message=str(r.get("msg", "")) if failed else "",
+                message=complaint_in(r) if failed else "",
                 path=path,
                 tree=bool(tree or "censored" in r and not path and module_of(task) not in SERVICES + COMMANDS),
                 name=str(service_of(args)),
