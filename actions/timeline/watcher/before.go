@@ -68,18 +68,25 @@ func (m *Memory) SetBefore(now alerts.Moment) {
 		return
 	}
 	for i, p := range now.Problems {
-		now.Problems[i].Before = cmp.Or(describeBefore(now, p, p.Since, m.changes), m.open[problemKey(p.Singles()[0])].Before)
+		now.Problems[i].Before = cmp.Or(m.describeBefore(now, p, p.Since, m.changes), m.open[problemKey(p.Singles()[0])].Before)
 	}
 }
 
 // describeBefore names the last change before a problem began, on its target or on what that depends on.
-func describeBefore(m alerts.Moment, p impact.Problem, began time.Time, indexes ...map[string][]*timeline.Event) string {
-	if m.Now.Sub(began) > changesFor || !slices.ContainsFunc(indexes, func(index map[string][]*timeline.Event) bool { return len(index) > 0 }) {
+// If it began at an unknown time since the previous look, the time of this look stands in.
+func (m *Memory) describeBefore(now alerts.Moment, p impact.Problem, began time.Time, indexes ...map[string][]*timeline.Event) string {
+	relation := " earlier: "
+	if began.IsZero() && !m.looked.IsZero() && m.open[problemKey(p.Singles()[0])].Value == "" {
+		began, relation = m.firstLook, " before it was noticed: "
+	}
+
+	hasChanges := slices.ContainsFunc(indexes, func(index map[string][]*timeline.Event) bool { return len(index) > 0 })
+	if now.Now.Sub(began) > changesFor || !hasChanges {
 		return ""
 	}
 
 	last := &timeline.Event{At: began.Add(-justBefore)}
-	for _, subject := range listDependencies(m, p) {
+	for _, subject := range listDependencies(now, p) {
 		for _, index := range indexes {
 			for _, e := range index[subject] {
 				isTheProblem := e.Verb == powerVerb && p.System == "bmc"
@@ -97,7 +104,7 @@ func describeBefore(m alerts.Moment, p impact.Problem, began time.Time, indexes 
 	if names := timeline.Names(last.Targets); last.Kind == timeline.Change && names != p.Subject.String() {
 		what += " on " + names
 	}
-	return sanitize.Line(timeline.Length(began.Sub(last.At)) + " earlier: " + what)
+	return sanitize.Line(timeline.Length(began.Sub(last.At)) + relation + what)
 }
 
 // listDependencies returns the subjects of a problem's targets, and of what they run on or consist of.

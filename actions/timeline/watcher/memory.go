@@ -28,6 +28,7 @@ type Memory struct {
 	changes     map[string][]*timeline.Event // by the subject that they changed
 	changesRead time.Time
 
+	firstLook time.Time           // of this process
 	looked    time.Time           // when the fleet was last read, before this process
 	unwatched []actions.RunRecord // the runs since then
 	asked     []impact.Asked      // by those runs

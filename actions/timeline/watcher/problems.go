@@ -115,7 +115,7 @@ func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (ev
 			if e.Verb == timeline.Opened && wasOpen {
 				e.Verb = timeline.Grew
 			}
-			e.Before = describeBefore(m, p, e.Since, w.memory.changes, justSeen)
+			e.Before = w.memory.describeBefore(m, p, e.Since, w.memory.changes, justSeen)
 			events = append(events, e)
 		}
 	}

@@ -75,6 +75,7 @@ func (w *Watcher) Recall(ctx context.Context, now time.Time) (*Memory, error) {
 		changed = changed || strings.HasPrefix(e.Key, problemPrefix) || strings.HasPrefix(e.Key, powerPrefix)
 	}
 	if w.memory == nil {
+		m.firstLook = now
 		w.began, w.alone = now, !timeline.IsWatched(w.stored[timeline.WatchingKey], now)
 		if err := m.readUnwatchedRuns(ctx, w.ledger, w.stored[lookedKey].At); err != nil {
 			return nil, err

@@ -180,6 +180,21 @@ func TestProblemShowsWhatChangedBefore(t *testing.T) {
 	}
 }
 
+func TestProblemOfUnknownStartShowsWhatChangedBeforeItWasNoticed(t *testing.T) {
+	w := newWorld(t, 1)
+	w.expectStatus(0)
+	w.boot = "second"
+	w.expectStatus(time.Minute)
+
+	w.app.Health = docker.Unhealthy
+	const want = "4 min before it was noticed: booted on h0"
+	for _, w.boot = range []string{"second", "third", "third"} { // a later boot is not before it
+		if got := w.start(watcher.Command)(4 * time.Minute)[0].Before; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestDeadContainerStaysAProblem(t *testing.T) {
 	w := newWorld(t, 1)
 	w.app.State, w.app.OOM, w.app.Finished = docker.Exited, true, w.now
