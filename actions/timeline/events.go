@@ -61,6 +61,9 @@ func HoldPlaced(h actions.Hold) Event {
 	if !h.Until.IsZero() {
 		text = "on hold for " + human.Span(h.Until.Sub(h.Since).Round(time.Second))
 	}
+	if h.Loud {
+		text += ", silencing no alerts"
+	}
 	return Event{ID: Identify(h.Key(), h.Since.UnixNano()), At: h.Since, Kind: Hold, Verb: "placed", Targets: []fleet.Target{h.Target}, Text: text, By: h.By, Reason: h.Why}
 }
 

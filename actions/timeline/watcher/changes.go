@@ -34,7 +34,7 @@ func (w *Watcher) findChanges(m alerts.Moment) []timeline.Event {
 	c := &comparison{Watcher: w, Moment: m, waiting: map[string]bool{}}
 	c.comparePower()
 	c.compareBoots()
-	c.compareImages()
+	c.compareContainers()
 	c.compareRings()
 	c.compareProxies()
 	c.compareConfiguration()
@@ -120,9 +120,14 @@ func (c *comparison) compareBoots() {
 	}
 }
 
-const imagePrefix = "image/"
+const (
+	imagePrefix = "image/"
+	exitVerb    = "exit"
+	// skew is how far an engine's clock may be from ours.
+	skew = 5 * time.Second
+)
 
-func (c *comparison) compareImages() {
+func (c *comparison) compareContainers() {
 	present, readAt := map[string]bool{}, map[string]time.Time{}
 	for entry, facts := range watch.Latest[*docker.Facts](c.State) {
 		engine, _ := c.Fleet.Engine(facts.Engine)
@@ -140,6 +145,10 @@ func (c *comparison) compareImages() {
 			if c.stored[key].Value != container.ImageID {
 				c.compareImage(key, container, entry.At)
 			}
+			if container.State == docker.Exited {
+				present[key+"|"+exitVerb] = true
+				c.compareExit(key+"|"+exitVerb, container, entry.At)
+			}
 		}
 	}
 
@@ -156,7 +165,6 @@ func (c *comparison) compareImage(key string, container *docker.Container, at ti
 	name := strings.TrimSuffix(container.Image+":"+container.Tag, ":")
 	e := timeline.Event{Key: key, Value: container.ImageID, Detail: container.ImageID + " " + name, At: at}
 	c.compare(e, func(was timeline.Event) timeline.Event {
-		const skew = 5 * time.Second
 		target := impact.ContainerTarget(container)
 		oldID, oldName, _ := strings.Cut(was.Detail, " ")
 		e.At = timeBetween(container.Created, was.At, at)
@@ -169,6 +177,22 @@ func (c *comparison) compareImage(key string, container *docker.Container, at ti
 		}
 		return asChange(e, "image", target, "new image "+name+", was "+oldName)
 	})
+}
+
+// compareExit records a failure that is no problem: the container was killed, or has no restart policy.
+func (c *comparison) compareExit(key string, container *docker.Container, at time.Time) {
+	failed := container.Known && container.ExitCode != 0
+	isNews := c.stored[key].Value == "" && container.Finished.After(cmp.Or(c.memory.looked, c.began))
+	if !failed || !isNews {
+		return
+	}
+
+	target := impact.ContainerTarget(container)
+	e := timeline.Event{Key: key, Value: exitVerb, At: timeBetween(container.Finished, c.stored[key].At, at)}
+	if _, isProblem := impact.StillDead(c.State, target); !isProblem && !c.wasWorkedOn(target, e.At.Add(-skew), e.At.Add(skew)) {
+		e = asChange(e, exitVerb, target, fmt.Sprint("exited with code ", container.ExitCode))
+	}
+	c.events = append(c.events, e)
 }
 
 func (c *comparison) compareRings() {

@@ -12,7 +12,9 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/power"
 	"ringside/actions/timeline"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
 
@@ -112,10 +114,18 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 	case impact.ServeSystem:
 		return p, m.watched
 	case "docker":
+		if awaitsInspection(state, p.Subject) {
+			return p, true
+		}
 		p, lasts = impact.StillDead(state, p.Subject)
 		return p, lasts && p.ID == e.Problem
 	case "bmc", "hosts":
 		_, held := quiet[p.Subject.Name]
+		if !held && isUnitStillFailed(state, p) {
+			p.Why = "systemd still reports the failure"
+			return p, true
+		}
+
 		aboutSilence := strings.HasPrefix(p.ID, "bmc/unreachable/") || strings.HasPrefix(p.ID, "bmc/gone/") || strings.HasPrefix(p.ID, "bmc/off/")
 		if held || aboutSilence || p.Severity != impact.Critical {
 			return p, false
@@ -123,6 +133,25 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 		return p, slices.ContainsFunc(e.Sources, func(source string) bool { entry, _ := state.Entry(source); return entry.Err != nil })
 	}
 	return p, false
+}
+
+// awaitsInspection reports whether a container is only listed so far. The list lacks its exit code and
+// restarts, so it does not show that a problem has ended.
+func awaitsInspection(state *watch.State, t fleet.Target) bool {
+	entry, _ := state.Entry("docker/" + t.Scope)
+	facts, read := entry.Facts.(*docker.Facts)
+	return read && slices.ContainsFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID && !c.Known })
+}
+
+// isUnitStillFailed reports whether a problem is that of a unit which another bastion saw fail. This
+// one first read the host afterwards, and so takes the failure for an old one.
+func isUnitStillFailed(state *watch.State, p impact.Problem) bool {
+	entry, _ := state.Entry("ssh/" + p.Subject.Name)
+	facts, read := entry.Facts.(*survey.Facts)
+	return read && slices.ContainsFunc(facts.Services.Items, func(s survey.Service) bool {
+		unreported := s.Failed() && s.FailedBefore && s.Listed == ""
+		return unreported && strings.Contains(p.ID, "/"+survey.KindUnit+"/"+s.Name+"/")
+	})
 }
 
 // RecentRuns is how many of the newest runs a process reads.

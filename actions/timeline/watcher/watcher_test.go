@@ -38,12 +38,13 @@ type world struct {
 	silent error     // of every BMC
 	boot   string
 	app    docker.Container
+	units  []survey.Service
 }
 
 func newWorld(t testing.TB, hosts int) *world {
 	w := &world{t: t, file: filepath.Join(t.TempDir(), "ledger.db"), now: time.Now().AddDate(0, 0, -5), power: bmc.On, boot: "first",
 		fleet: &fleet.Fleet{Engines: []fleet.Engine{{Name: "e", Host: "h0"}}},
-		app:   docker.Container{Engine: "e", ID: "a1", Name: "app", Image: "app", Tag: "1", ImageID: "sha256:1", State: docker.Running}}
+		app:   docker.Container{Engine: "e", ID: "a1", Name: "app", Image: "app", Tag: "1", ImageID: "sha256:1", State: docker.Running, Known: true}}
 	for i := range hosts {
 		w.fleet.Hosts = append(w.fleet.Hosts, fleet.Host{Name: fmt.Sprint("h", i), BMC: &fleet.BMC{}})
 	}
@@ -66,7 +67,9 @@ func (w *world) read() *watch.State {
 	store := watch.NewStore()
 	for _, h := range w.fleet.Hosts {
 		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: w.now, Facts: &bmc.Facts{Power: w.power}, Err: w.silent})
-		store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: w.now, Facts: &survey.Facts{BootID: w.boot}})
+		facts := &survey.Facts{BootID: w.boot}
+		facts.Services.Items = w.units
+		store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: w.now, Facts: facts})
 	}
 	store.Put(fleet.Reading{Source: "docker/e", At: w.now, Facts: &docker.Facts{Engine: "e", Containers: []*docker.Container{new(w.app)}}})
 	return store.State()
@@ -201,6 +204,49 @@ func TestDeadContainerStaysAProblem(t *testing.T) {
 	w.expectStatus(time.Minute, "docker/oom/a1")
 	w.expectStatus(72*time.Hour, "docker/oom/a1")
 	w.app.State, w.app.OOM = docker.Running, false
+	w.expectStatus(time.Minute)
+}
+
+func TestRestartClearsNothingBeforeContainersAreInspected(t *testing.T) {
+	w := newWorld(t, 1)
+	w.app.State = docker.Exited
+	listed := w.app
+	listed.Known = false
+	w.app.ExitCode, w.app.Policy, w.app.Finished = 1, "on-failure", w.now
+	w.expectStatus(time.Minute, "docker/exited/a1")
+
+	serve := w.start(watcher.Serve)
+	for _, w.app = range []docker.Container{listed, w.app} {
+		serve(time.Second)
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "warning e/app exited with code 1")
+}
+
+func TestKilledContainerLeavesATrace(t *testing.T) {
+	w := newWorld(t, 1)
+	serve := w.start(watcher.Serve)
+	for _, code := range []int{137, 0, 1} {
+		w.app.State = docker.Running
+		serve(time.Minute)
+		w.app.State, w.app.ExitCode, w.app.Finished = docker.Exited, code, w.now.Add(time.Second)
+		serve(time.Minute)
+		w.expectStatus(time.Second)
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change e/app exited with code 137", "change e/app exited with code 1")
+}
+
+func TestNewBastionSeesAUnitThatAnotherSawFail(t *testing.T) {
+	w := newWorld(t, 1)
+	finding := survey.Finding{Kind: survey.KindUnit, Key: "queue/failed", Level: survey.Critical}
+	problems := impact.HostProblems([]*impact.HostReport{{Host: w.fleet.Hosts[0], Findings: []survey.Finding{finding}}}, nil)
+	other := watcher.New(w.ledger, w.ledger, watcher.Serve)
+	_, err := other.Recall(t.Context(), w.now)
+	w.must(err)
+	w.must(other.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, State: w.read(), Problems: problems, Now: w.now}))
+
+	w.units = []survey.Service{{Name: "queue", Active: "failed", FailedBefore: true}}
+	w.expectStatus(time.Minute, problems[0].Singles()[0].ID)
+	w.units = []survey.Service{{Name: "queue", FailedBefore: true}, {Name: "legacy", Active: "failed", FailedBefore: true}}
 	w.expectStatus(time.Minute)
 }
 
