@@ -138,6 +138,9 @@ func (s *Service) LiveContainers(role string) (out []*docker.Container) {
 		for _, p := range c.Engines {
 			if hasUsers && !p.Behind && (role == "" || role == s.Compose.Service) {
 				out = append(out, p.Web()...)
+				if p.Unadopted != nil {
+					out = append(out, p.Unadopted)
+				}
 			}
 			for _, r := range p.Current() {
 				wanted := role == r.Called() || role == "" && r.Kind().Lasts()

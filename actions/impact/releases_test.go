@@ -27,7 +27,11 @@ func TestProjectBeforeItsAdoption(t *testing.T) {
 		web := &docker.Container{Project: "shop", Service: "web", State: docker.Running, Ports: []docker.Port{{Public: 8080}}}
 		c.change(web)
 		engines := map[string]Reading[record.Holdings]{"a": {At: time.Now(), Facts: record.Gather("web", []*docker.Container{web}, nil)}}
-		if got := ServiceProblems([]Service{ServiceOf(s, engines, proxies)}); len(got) != c.problems {
+		st := ServiceOf(s, engines, proxies)
+		if got := st.LiveContainers(""); c.problems == 0 && len(got) != 1 {
+			t.Errorf("%s: %d live containers, want the project's", name, len(got))
+		}
+		if got := ServiceProblems([]Service{st}); len(got) != c.problems {
 			t.Errorf("%s: %+v, want %d problems", name, got, c.problems)
 		}
 	}

@@ -442,3 +442,16 @@ func TestWorkerMayRecycleItself(t *testing.T) {
 		return slices.ContainsFunc(r.look(t).Green.Engines[0].Roles, func(x impact.Role) bool { return x.Restarts > 0 })
 	})
 }
+
+func TestRetireRemovesReplacedWorkers(t *testing.T) {
+	t.Parallel()
+	l, _, r := roleLab(t, roleOptions(shape{}), func(s *fleet.Service) { s.Roles = appRoles[1:2] })
+	r.done(t, "service.deploy", actions.Args{"image": "2"})
+	r.done(t, "service.deploy", release("3"))
+	r.done(t, "service.retire", nil)
+
+	work(t, l, "", "worker 3, worker 3")
+	if left := r.look(t).Green.Engines[0].Roles; len(left) != 1 {
+		t.Errorf("green has %d workers on one engine, want only the live one", len(left))
+	}
+}

@@ -75,7 +75,16 @@ func retire(w services.World) actions.Action {
 
 // leftovers reports whether a colour has containers left by earlier deploys.
 func leftovers(c *impact.ColourState) bool {
-	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool { return len(p.Others) > 0 })
+	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool { return len(p.Others)+len(replacedRoles(p)) > 0 })
+}
+
+// replacedRoles returns the stopped workers and singletons of a colour's earlier releases.
+func replacedRoles(place impact.EngineColour) []impact.Role {
+	lead := place.Lead()
+	return slices.DeleteFunc(slices.Clone(place.Roles), func(r impact.Role) bool {
+		replaced := lead != nil && r.Run() != lead.Labels[fleet.LabelRun]
+		return !replaced || r.Active() || !r.Kind().Lasts()
+	})
 }
 
 func buildRetire(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
@@ -113,6 +122,10 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 			if c.State != docker.Running {
 				p.add(s, place, c)
 			}
+		}
+		for _, r := range replacedRoles(place) {
+			p.add(s, place, r.Container)
+			p.Containers[len(p.Containers)-1].Role = true
 		}
 	}
 	if keep, err := strconv.Atoi(args[keepImagesArg.Name]); err == nil {
