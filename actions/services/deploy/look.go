@@ -166,7 +166,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	} else {
 		l.BeforeContract(l.st, l.p.Release, actions.Warn)
 	}
-	l.p.Ways = l.Gate(ctx, d.World, l.st, actions.Warn)
+	l.p.Ways = l.Gate(ctx, services.Without{World: d.World, Silent: now.Silent}, l.st, actions.Warn)
 	l.p.Takeover = l.Locks(ctx, env, d.World, s)
 	if err := l.replaced(ctx); err != nil {
 		return nil, err
