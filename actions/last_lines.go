@@ -2,7 +2,7 @@ package actions
 
 import (
 	"errors"
-	"strings"
+	"slices"
 )
 
 // NoteVerdict is the key of the Notes that a successful step adds to the verdict.
@@ -24,7 +24,9 @@ func (r *RunRecord) notedVerdict() (lines []string) {
 	return lines
 }
 
-// endedByTakeover reports whether the run's error is that of TakenOverBy.
+// NoteGaveWay marks the step that a takeover has cut short.
+const NoteGaveWay = "gave-way"
+
 func (r *RunRecord) endedByTakeover() bool {
-	return strings.HasPrefix(r.Error, "stopped: run ") && strings.Contains(r.Error, " took over")
+	return slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Status == Failed && s.Notes[NoteGaveWay] != nil })
 }

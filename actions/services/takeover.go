@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -155,8 +156,9 @@ func (y *yielding) explainLoss(ctx context.Context, e *docker.Engine) {
 
 func (y *yielding) untilTaken(act func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, pr actions.Progress) error {
+		gaveWay := actions.Notes{noteInconclusive: {"true"}, actions.NoteGaveWay: {"true"}}
 		if why := y.taken.Load(); why != nil {
-			pr.Note(actions.Notes{noteInconclusive: {"true"}})
+			pr.Note(gaveWay)
 			return actions.NothingDone(*why)
 		}
 
@@ -174,8 +176,11 @@ func (y *yielding) untilTaken(act func(context.Context, actions.Progress) error)
 		watching.Wait()
 
 		if err != nil && y.look(ctx, yieldPace) { // the rollback may be what made it fail
-			pr.Note(actions.Notes{noteInconclusive: {"true"}})
+			pr.Note(gaveWay)
 			return *y.taken.Load()
+		}
+		if err != nil && errors.As(context.Cause(ctx), new(actions.TakenOver)) { // the ledger showed it first
+			pr.Note(gaveWay)
 		}
 		return err
 	}

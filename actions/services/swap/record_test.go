@@ -270,8 +270,10 @@ func TestRollbackTakesOver(t *testing.T) {
 				if rec := second.ended(t, id, err); rec.Status != actions.Succeeded {
 					t.Errorf("the rollback: %s\n%s", rec.Status, steps(rec))
 				}
-				if rec := r.ended(t, first, nil); !slices.Contains(rec.Verdict(), "The run that took over decides where the users of web are.") {
+				if rec := r.ended(t, first, nil); !strings.Contains(rec.Error+steps(rec), "took over") {
 					t.Errorf("the deploy: %s %s\n%s", rec.Status, rec.Error, steps(rec))
+				} else if verdict := strings.Join(rec.Verdict(), " "); machine == "other" && strings.Contains(verdict, "Users of web are on") {
+					t.Errorf("the deploy says where users are: %s", verdict)
 				}
 				r.wantLive(t, want)
 				work(t, l, "2 3 4", all(want))
