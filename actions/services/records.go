@@ -19,7 +19,8 @@ import (
 // How much of its past a service's record keeps.
 const (
 	recordedReleases = 100
-	wholeReleases    = 3 // of each colour, with their settings
+	carriedReleases  = 10 // in the label of a container
+	wholeReleases    = 3  // of each colour, with their settings
 )
 
 // Adopting is a World in which adoptions that are only planned, by engine, already hold.
@@ -226,4 +227,15 @@ func UnnamedVolumes(ctx context.Context, e *docker.Engine, id string) (map[strin
 		}
 	}
 	return volumes, err
+}
+
+// Carried returns the copy of a record for a container's label. Only the releases of the given runs
+// keep their parts.
+func Carried(h record.History, s fleet.Service, runs ...string) string {
+	h = h.Trimmed(carriedReleases, func(r record.Release) bool { return slices.Contains(runs, r.Run) })
+	for i, r := range h.Releases { // a label cannot learn of a retirement
+		h.Releases[i].Kept = r.Kept && s.Headless()
+	}
+	h.Stopping = nil
+	return h.Label()
 }

@@ -78,6 +78,7 @@ type lostPart struct {
 	release record.Release
 	engine  *docker.Engine
 	beside  []*docker.Container // the service's other containers there
+	history record.History
 }
 
 func (l lostPart) String() string { return l.Called() + " on " + l.engine.Spec().Name }
@@ -153,8 +154,15 @@ func (l lostPart) spec(ctx context.Context, pr actions.Progress, s fleet.Service
 	if spec.Own == nil {
 		spec.Own = today.Own
 	}
-	spec.SetLabel(docker.LabelRecord, record.History{Releases: []record.Release{l.release}}.Label())
+	spec.SetLabel(docker.LabelRecord, l.carriedRecord(s))
 	return spec, nil
+}
+
+// carriedRecord returns the copy of the record for the part's label. It may become the only one.
+func (l lostPart) carriedRecord(s fleet.Service) string {
+	other := cmp.Or(l.history.KeptIn(l.release.Colour.Other()), &l.release)
+	h := record.Merge(record.History{Releases: []record.Release{l.release}}, l.history)
+	return Carried(h, s, l.release.Run, other.Run)
 }
 
 // specWithoutRecord is for a part that was gone before its release got a record.

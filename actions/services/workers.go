@@ -87,7 +87,7 @@ func (t Workers) read(ctx context.Context, limit time.Duration) (all []member, l
 
 		release := t.recordOn(own, run)
 		for _, part := range release.Lacking(containers) {
-			lost = append(lost, lostPart{part, release, e, containers})
+			lost = append(lost, lostPart{part, release, e, containers, own.History})
 		}
 	}
 

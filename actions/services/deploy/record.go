@@ -13,9 +13,6 @@ import (
 	"ringside/backends/fleet"
 )
 
-// carriedReleases is how many earlier releases the label of a container remembers.
-const carriedReleases = 10
-
 // parts returns all containers that the deploy creates on the engine.
 func (o on) parts() (all []on) {
 	for _, pl := range slices.Concat(o.p.Places, o.p.Roles) {
@@ -93,12 +90,7 @@ func (o on) finish(ctx context.Context, spec *docker.Spec) error {
 	}
 
 	h, err := o.draft(ctx)
-	h = h.Trimmed(carriedReleases, func(r record.Release) bool { return r.Run == o.p.Run || r.Run == o.p.Was.Run })
-	for i, r := range h.Releases { // a label cannot learn of a retirement
-		h.Releases[i].Kept = r.Kept && o.p.Headless
-	}
-	h.Stopping = nil
-	spec.SetLabel(docker.LabelRecord, h.Label())
+	spec.SetLabel(docker.LabelRecord, services.Carried(h, o.s, o.p.Run, o.p.Was.Run))
 	return err
 }
 
