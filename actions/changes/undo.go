@@ -25,6 +25,7 @@ func Guards() []actions.Guard {
 		{Name: "restore", Check: checkRestore, Asked: actions.AtPlanning},
 		{Name: "playbook", Check: checkRepeats, Asked: actions.BeforeLocks},
 		{Name: "configuration", Check: testConfigurations, NextWaveOnly: true},
+		{Name: "stop", Check: checkStops, NextWaveOnly: true},
 	}
 }
 

@@ -89,18 +89,27 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 	var settle time.Duration
 	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, _ actions.StepRecord) actions.Step {
 		name := h.Spec().Name
+		var unchecked string
 		var units []fleet.Unit
 		var effects []actions.Effect
 		for _, unitName := range p.Units[name] {
 			unit, effect := fleet.UnitNamed(all[name], unitName), v.effectOn(UnitTarget(h.Spec(), unitName))
-			if v == restart || v == reload {
+			switch v {
+			case restart, reload:
 				effect.Detail = &rereading{set: s, host: s.hosts[name], unit: unit, verb: v}
+			case stop:
+				effect.Detail = &stopping{host: s.hosts[name], unit: unit}
+			}
+			unit.Workers = unit.Workers || (unit.Is("nginx") && unit.Files == nil)
+			if v == reload && canary && !unit.Workers && unit.Files == nil {
+				unchecked = "whether " + unitName + " accepted its new configuration"
 			}
 			units, effects, names = append(units, unit), append(effects, effect), append(names, unitName)
 		}
 		settle = max(settle, settlingOf(units))
 
 		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10*time.Minute + settlingOf(units), Final: v.final, Effects: effects,
+			Unchecked: unchecked,
 			Do: func(ctx context.Context, progress actions.Progress) error {
 				err := v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress)
 				if err != nil && canary && v != stop {
@@ -152,7 +161,8 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 		return err
 	}
 	command := v.command(units, facts, s.usesSudo(spec))
-	if now.Phase == ssh.Absent {
+	firstAttempt := now.Phase == ssh.Absent
+	if firstAttempt {
 		if err := v.possible(statesOf(facts, units)); err != nil {
 			return actions.NothingDone(err)
 		}
@@ -166,6 +176,9 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 	after, err := v.await(ctx, s, spec.Name, units)
 	if err == nil && v != stop {
 		err = s.staysUp(ctx, spec.Name, units, after)
+	}
+	if err == nil && v == reload && firstAttempt {
+		err = s.checkWorkersReplaced(ctx, spec.Name, units, facts.Units)
 	}
 	if err != nil {
 		return s.withJournal(ctx, spec.Name, units, progress, err)

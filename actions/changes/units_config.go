@@ -61,6 +61,9 @@ func (d *rereading) test(ctx context.Context) (_ actions.Answer, canReload bool)
 	switch t, err := d.host.TestConfig(ctx, d.unit, d.set.usesSudo(host)); {
 	case err != nil:
 		return untested(why(err)), false
+	case t.LacksReload && d.verb == reload:
+		block := actions.NewFinding("configuration/no-reload", actions.Block, host.Name, d.unit.Name+" cannot be reloaded")
+		return actions.Found(block.Advise("; to restart it: ", advice.Action(RestartID, UnitTarget(host, d.unit.Name)))), false
 	case t.Command == "":
 		return untested(`it has no "test:" under "units:"`), t.CanReload
 	case t.Untested != "":

@@ -182,3 +182,22 @@ func (s *Set) staysUp(ctx context.Context, host string, units []fleet.Unit, firs
 	}
 	return nil
 }
+
+// checkWorkersReplaced finds a rejected reload of a daemon that has no files to go by.
+func (s *Set) checkWorkersReplaced(ctx context.Context, host string, units []fleet.Unit, before []survey.Unit) error {
+	for i, u := range units {
+		if !u.Workers || u.Files != nil || u.Systemd == "" || before[i].Started.IsZero() {
+			continue
+		}
+		facts, err := s.readUnits(ctx, host, units)
+		if err != nil {
+			return err
+		}
+
+		// Both times come from the kernel's ticks, so their distance is the same in every reading.
+		if was, is := before[i], facts.Units[i]; was.PID == is.PID && was.Loaded.Sub(was.Started) == is.Loaded.Sub(is.Started) {
+			return fmt.Errorf("the command succeeded, but %s has kept its old workers, and so its old configuration", u.Name)
+		}
+	}
+	return nil
+}

@@ -155,6 +155,8 @@ func (w *placeWatch) rule(was thing, is *thing) ruling {
 		return excused
 	case is.State == starting:
 		return w.ruleOnStart(*is)
+	case !rebooted && w.endedWithEngine(*is):
+		return w.wait()
 	case was.Stays == perhaps && (is.State == stopped || is.GaveUp || is.Kind == kindAddress):
 		return remarked
 	case rebooted && (was.Stays == perhaps || was.Stays == untilBoot):
@@ -167,6 +169,13 @@ func (w *placeWatch) rule(was thing, is *thing) ruling {
 		return w.wait()
 	}
 	return lost
+}
+
+// endedWithEngine reports whether a container is down after a restart of Docker, and so has not just
+// finished its job.
+func (w *placeWatch) endedWithEngine(is thing) bool {
+	was, now := w.before.Things[kindUnit+" docker"], w.now.Things[kindUnit+" docker"]
+	return is.Kind == kindContainer && is.ID != "" && was.Life != now.Life
 }
 
 // ruleOnLife has whatever was started or reloaded stay up for the time to settle.

@@ -18,6 +18,8 @@ type host struct {
 	second int
 }
 
+var started = time.Now()
+
 func healthyHost(second int) *host {
 	running := func(name string, nature survey.Nature) survey.Service {
 		return survey.Service{Name: name, Nature: nature, Active: "active", Sub: "running", Age: time.Hour}
@@ -26,9 +28,10 @@ func healthyHost(second int) *host {
 	h := &host{second: second}
 	h.BootID, h.Uptime, h.Engine = "first", time.Hour+time.Duration(second)*time.Second, true
 	h.Services.Known, h.Ports.Known, h.Containers.Known = true, true, true
-	h.Services.Items = []survey.Service{running("app", survey.Daemon), running("backup", survey.Job), running("cups", survey.OnDemand), {Name: "old", Active: "failed"}}
+	h.Services.Items = []survey.Service{running("app", survey.Daemon), running("backup", survey.Job), running("cups", survey.OnDemand), running("docker", survey.OnDemand), {Name: "old", Active: "failed"}}
 	h.Ports.Items = []survey.Port{{Protocol: "tcp", Number: 80, Unit: "app"}, {Protocol: "tcp", Number: 873, Unit: "backup"}}
-	h.Containers.Items = []survey.Container{{Name: "cache", State: "running", Policy: "always"}, {Name: "report", State: "running", Fleeting: true}}
+	h.Containers.Items = []survey.Container{{Name: "cache", State: "running", Policy: "always"}, {Name: "report", State: "running", Fleeting: true},
+		{ID: "3", Name: "by-hand", State: "running", Started: started}}
 	h.Mounts = []survey.Mount{{At: "/"}, {At: "/srv"}}
 	return h
 }
@@ -90,7 +93,7 @@ func TestWhatCountsAsLost(t *testing.T) {
 		want   string
 	}{
 		"noise ends": {change: func(h *host) {
-			h.Services.Items, h.Ports.Items, h.Containers.Items = h.Services.Items[:1], h.Ports.Items[:1], h.Containers.Items[:1]
+			h.Services.Items, h.Ports.Items, h.Containers.Items = h.Services.Items[:1], h.Ports.Items[:1], slices.Delete(h.Containers.Items, 1, 2)
 		}},
 		"a job fails":    {change: func(h *host) { h.Services.Items[1].Active = "failed" }},
 		"a good restart": {change: func(h *host) { h.restartAppAt(0) }},
@@ -113,8 +116,13 @@ func TestWhatCountsAsLost(t *testing.T) {
 		"a local port":     {want: "LOST port 80 is now bound only to localhost", change: func(h *host) { h.Ports.Items[0].Local = true }},
 		"no mount":         {want: "LOST mount /srv is no longer mounted", change: func(h *host) { h.Mounts = h.Mounts[:1] }},
 		"read-only":        {want: "LOST mount /srv has become read-only", change: func(h *host) { h.Mounts[1].ReadOnly = true }},
-		"no container":     {want: "LOST container cache is gone", change: func(h *host) { h.Containers.Items = nil }},
+		"no container":     {want: "LOST container cache is gone", change: func(h *host) { h.Containers.Items = h.Containers.Items[1:] }},
 		"unreadable ports": {want: "ports, since ss is missing or failed", change: func(h *host) { h.Ports.Known = false }},
+
+		"a container finishes": {want: "container by-hand has exited with code 0", change: func(h *host) { h.Containers.Items[2].State = "exited" }},
+		"Docker's restart ends it": {want: "LOST container by-hand has exited with code 0", change: func(h *host) {
+			h.Containers.Items[2].State, h.Services.Items[3].Changed = "exited", time.Hour
+		}},
 
 		"an undeclared stop": {want: "LOST unit app is stopped", change: (*host).stopApp},
 		"a declared stop":    {watch: placeWatch{effects: actions.TakesDown.On(app)}, change: (*host).stopApp},

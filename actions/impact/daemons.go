@@ -12,6 +12,16 @@ func DescribeDaemons(host string, f *survey.Facts) (notes []actions.Finding) {
 		notes = append(notes, actions.NewFinding("daemons/running", actions.Note, host, "runs "+human.Few(daemons, 8)))
 	}
 
+	var containers []string
+	for _, c := range f.Containers.Items {
+		if c.Lasts() {
+			containers = append(containers, c.Name)
+		}
+	}
+	if containers != nil {
+		notes = append(notes, actions.NewFinding("daemons/containers", actions.Note, host, "runs in Docker: "+human.Few(containers, 8)))
+	}
+
 	var byHand []string
 	for _, s := range f.Services.Items {
 		if s.Runs() && s.Nature == survey.Daemon && !s.AtBoot {

@@ -329,19 +329,31 @@ func (b *builder) checkBoot(ctx context.Context, now *present) {
 				b.held = append(b.held, actions.NewFinding("hold/boot", actions.Warn, unit, "is on hold and stopped, but a boot starts it unless it is disabled"))
 			}
 		}
-		for _, e := range enginesOn(b.env.Fleet, m.Name) {
-			list, _ := now.containers(e)
-			var lost []string
-			for _, c := range list {
-				if c.State == docker.Running && !returns(c) {
-					lost = append(lost, c.Name)
-				}
-			}
-			if slices.Sort(lost); lost != nil {
-				b.say("containers", actions.Warn, m.Name, "%s may stay stopped after the boot, having no restart policy for it: %s", human.Count(len(lost), "container"), human.Few(lost, 3))
+		if lost := b.containersLeftDown(now, m.Name); lost != nil {
+			b.say("containers", actions.Warn, m.Name, "%s may stay stopped after the boot, having no restart policy for it: %s", human.Count(len(lost), "container"), human.Few(lost, 3))
+		}
+	}
+}
+
+// containersLeftDown names those that a boot does not start, whether or not their engine is configured.
+func (b *builder) containersLeftDown(now *present, host string) (names []string) {
+	for _, e := range enginesOn(b.env.Fleet, host) {
+		list, _ := now.containers(e)
+		for _, c := range list {
+			isJob := (c.Fleeting && len(c.Ports) == 0) || c.Labels["com.docker.compose.oneoff"] == "True"
+			if c.State == docker.Running && !returns(c.Policy) && !isJob {
+				names = append(names, c.Name)
 			}
 		}
 	}
+	for _, c := range b.facts[host].Containers.Items {
+		if c.Lasts() && !returns(c.Policy) {
+			names = append(names, c.Name)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func findingOf(l impact.Loss, level actions.Level) actions.Finding {

@@ -186,7 +186,7 @@ func (r *round) facts(ctx context.Context, host string) (f *survey.Facts, err er
 	if h == nil {
 		return nil, problem("it has no SSH address")
 	}
-	survey.ReadAll(ctx, []*survey.Host{h}, func(x fleet.Reading) { f, _ = x.Facts.(*survey.Facts); err = x.Err })
+	f, err = h.Facts(ctx, survey.Detail{Containers: true})
 	var trouble *fleet.Error
 	switch {
 	case errors.As(err, &trouble): // its hint is for a host that should be up

@@ -39,7 +39,7 @@ const anyKernel = "any"
 var passing = regexp.MustCompile(`^(tmpfs|devtmpfs|udev|overlay|shm|none|/dev/loop\d+) | /(run|tmp|snap)(/|$)`)
 
 // returns reports whether the engine starts a running container again after a boot.
-func returns(c *docker.Container) bool { return c.Policy == "always" || c.Policy == "unless-stopped" }
+func returns(policy string) bool { return policy == "always" || policy == "unless-stopped" }
 
 // note records what the host has now.
 func (h *host) note(ctx context.Context, pr actions.Progress) error {
@@ -70,7 +70,7 @@ func (h *host) note(ctx context.Context, pr actions.Progress) error {
 		list, _ := now.containers(e)
 		was.Containers[e] = []string{}
 		for _, c := range list {
-			if c.State == docker.Running && returns(c) {
+			if c.State == docker.Running && returns(c.Policy) {
 				if was.Containers[e] = append(was.Containers[e], c.Name); c.Health == docker.Unhealthy {
 					was.Unhealthy = append(was.Unhealthy, c.Name)
 				}

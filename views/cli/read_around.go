@@ -100,7 +100,7 @@ func (a *App) readHosts(ctx context.Context, known *watch.State, store *watch.St
 	const first, each = 2 * time.Second, 50 * time.Millisecond
 	ctx, cancel := a.WithReadLimit(ctx, min(first+each*time.Duration(len(hosts)), survey.ReadLimit))
 	defer cancel()
-	survey.ReadAll(ctx, hosts, store.Put)
+	survey.ReadInDetail(ctx, hosts, survey.Detail{Containers: true}, store.Put)
 }
 
 func hasUnmatchedNodes(f *fleet.Fleet, state *watch.State) bool {

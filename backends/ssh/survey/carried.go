@@ -57,6 +57,11 @@ type Container struct {
 	Labels        map[string]string `json:"-"` // raw, and maybe secret
 }
 
+// Lasts reports whether the container runs, and was not made for a single command.
+func (c Container) Lasts() bool {
+	return c.State == "running" && !c.Fleeting && c.Labels["com.docker.compose.oneoff"] != "True"
+}
+
 // Process is a line of top. It has no arguments, since those may be secret.
 type Process struct {
 	PID    int     `json:"pid"`

@@ -17,7 +17,8 @@ type ConfigTest struct {
 	Command   string // the program that tested it; "" if there is none
 	Complaint string // why the test failed; "" if it passed
 	Untested  string // why the test could not be run
-	CanReload bool
+
+	CanReload, LacksReload bool // both are false if systemd was not asked
 }
 
 // TestConfig runs the test that "units:" or the unit file names.
@@ -25,14 +26,16 @@ func (h *Host) TestConfig(ctx context.Context, u fleet.Unit, sudo bool) (t Confi
 	var file unitFile
 	if u.Systemd != "" {
 		// A stopped daemon has nothing to lose, and its test may need what its start creates.
-		const script = `[ -d "${RINGSIDE_ROOT-}/run/systemd/system" ] && systemctl -q is-active -- "$1" && systemctl cat -- "$1"`
+		const script = `[ -d "${RINGSIDE_ROOT-}/run/systemd/system" ] && systemctl -q is-active -- "$1" && systemctl cat -- "$1" &&
+printf '\n[Service]\n' && systemctl show -p CanReload -- "$1"`
 		r, err := h.Run(ctx, ssh.Script{Name: "unit-file", Text: script, Args: []string{u.Systemd}, Sudo: sudo})
 		if err != nil {
 			return t, err
 		}
 		file = parseUnitFile(string(r.Out), u.Systemd)
 	}
-	t.CanReload = file["ExecReload"] != nil
+	t.CanReload = slices.Contains(file["CanReload"], "yes")
+	t.LacksReload = slices.Contains(file["CanReload"], "no")
 
 	s := ssh.Script{Name: "config-test", Text: `echo ringside:; cd / && sh -c "$1" 2>&1`, Args: []string{u.Test}, Sudo: sudo}
 	if t.Command = "its test"; u.Test == "" {

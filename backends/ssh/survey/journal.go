@@ -51,6 +51,10 @@ func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cur
 			Hint: `add the user to the group systemd-journal, or set "sudo: true" in the host's ssh settings`}
 	}
 
+	if isEmpty := r.Code == 1 && r.Stderr == ""; isEmpty {
+		return nil, q.After, nil
+	}
+
 	cursor = q.After
 	for _, line := range safeLines(r.Out) {
 		if at, isCursor := strings.CutPrefix(line, "-- cursor: "); isCursor {

@@ -173,3 +173,22 @@ func (f *Facts) AllUnits() []Unit {
 	}
 	return units
 }
+
+// Dependants names the running services that systemd stops with a unit, because they require it.
+func (h *Host) Dependants(ctx context.Context, unit string) (names []string, err error) {
+	const script = `[ -d "${RINGSIDE_ROOT-}/run/systemd/system" ] || exit 0
+set -f
+for level in 1 2 3 4; do
+	set -- $(systemctl show -p RequiredBy,BoundBy -- "$@" | cut -d= -f2-)
+	[ $# -gt 0 ] || break
+	for unit; do ! systemctl -q is-active -- "$unit" || printf '%s\n' "$unit"; done
+done`
+	out, err := h.Output(ctx, ssh.Script{Name: "dependants", Text: script, Args: []string{unit}, Sudo: h.Spec().SSH.Sudo})
+	for word := range strings.FieldsSeq(string(out)) {
+		if name, isService := strings.CutSuffix(word, ".service"); isService {
+			names = append(names, short(name))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
