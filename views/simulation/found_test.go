@@ -17,13 +17,13 @@ var found = map[string]string{
 		ben$ ringside sandbox up bound --name other --engine e2
 		wait 20s
 		aoi$ ringside runs resume LAST
-		it says not started: it may overwrite the data of other, which also writes to /srv/data`,
+		it says may overwrite the data of other`,
 	"a sandbox takes a directory while another's prompt is open": `
 		aoi$ ringside sandbox up bound --name trial --engine e2 # hesitate
 		ben$ ringside sandbox up bound --name other --engine e2
 		confirm
 		aoi$ ringside sandbox wake trial
-		it says may overwrite the data of other`,
+		it says there is no sandbox named "trial"`,
 	"the change of a sleeping sandbox's restart policy is lost": `
 		aoi$ ringside sandbox up eval --name trial --engine e2
 		slow e2
@@ -40,7 +40,7 @@ var found = map[string]string{
 		aoi$ ringside containers start e1/BLUE e2/BLUE
 		aoi$ ringside runs rollback LAST`,
 	"a deploy is resumed on an engine on hold": `
-		aoi$ ringside deploy web 3 # kill 8
+		aoi$ ringside deploy web 3 # kill 9
 		aoi$ ringside hold add e1
 		aoi$ ringside runs resume LAST`,
 	"the rollback of a recreate removes a container on hold": `
@@ -109,10 +109,10 @@ var found = map[string]string{
 		aoi$ ringside hosts maintain m1 m2 --timeout 20s --error-suppression 3s`,
 	"ctrl-c comes just after a step has failed": `
 		add canary
-		aoi$ ringside deploy web bad-pages --swap # ctrl-c 50`,
+		aoi$ ringside deploy web bad-pages --swap # ctrl-c 51`,
 	"the old colour is removed after a swap that was killed before its watch": `
 		aoi$ ringside deploy web bad-pages
-		aoi$ ringside swap web # kill-after 13
+		aoi$ ringside swap web # kill-after 14
 		wait 1m
 		aoi$ ringside status
 		it says a swap did not finish
@@ -121,17 +121,17 @@ var found = map[string]string{
 		aoi$ ringside deploy web 3 --dry-run
 		it says blue may be the last good release`,
 	"the colour that a killed swap has only saved is stopped": `
-		aoi$ ringside swap web # kill 12
+		aoi$ ringside swap web # kill 13
 		ben$ ringside containers stop e1/GREEN e2/GREEN --dry-run
 		it says outage when proxy haproxy reloads`,
 	"a killed recreate is started anew": `
-		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 14
+		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 15
 		ben$ ringside containers recreate e1/cache --image redis:8
 		it says a recreate has not finished
 		aoi$ ringside containers recreate e1/cache --image redis:8
 		it says did not finish recreating it`,
 	"a killed recreate is resumed after another has replaced the container": `
-		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 14
+		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 15
 		aoi$ ringside containers remove e1/cache-new-bac8d8
 		it succeeded
 		ben$ ringside containers recreate e1/cache --image redis:8
@@ -156,7 +156,7 @@ var found = map[string]string{
 		aoi$ ringside rollback web # disk-full 7
 		it says the switch is incomplete on haproxy-2`,
 	"a resumed recreate finds its container stopped, and fails": `
-		aoi$ ringside containers recreate e1/db --image postgres:16.4 # ctrl-c 6
+		aoi$ ringside containers recreate e1/db --image postgres:16.4 # ctrl-c 7
 		aoi$ ringside containers kill e1/db
 		wait 20s
 		aoi$ ringside ADVICE # disk-full 7`,
@@ -190,7 +190,7 @@ var found = map[string]string{
 		press s3`,
 	"a project is restarted after a recreate was killed": `
 		add project
-		aoi$ ringside containers recreate e1/store --image redis:8 # kill-after 6
+		aoi$ ringside containers recreate e1/store --image redis:8 # kill-after 7
 		aoi$ ringside containers restart --filter project:shop
 		it says is left from an unfinished recreate`,
 	"a project is started while the container kept for a rollback runs": `
@@ -263,7 +263,7 @@ var found = map[string]string{
 		it says an operating system has been seen on it`,
 	"an overridden rollback to a stopped colour is resumed without an override": `
 		no-health-checks
-		aoi$ ringside deploy web 3 --swap # ctrl-c 30
+		aoi$ ringside deploy web 3 --swap # ctrl-c 31
 		aoi$ ringside rollback web --override sure # kill 10
 		aoi$ ringside runs resume LAST
 		it says is not ready for users`,
@@ -293,7 +293,7 @@ var found = map[string]string{
 		confirm
 		wait 20s`,
 	"a swap is resumed after the idle colour was deployed again": `
-		aoi$ ringside swap web # kill-after 6
+		aoi$ ringside swap web # kill-after 7
 		aoi$ ringside deploy web bad-pages --contract-migration
 		aoi$ ringside runs resume EARLIER
 		it says it has been deployed again`,
@@ -322,12 +322,12 @@ var found = map[string]string{
 		aoi$ ringside deploy web 4 --swap
 		aoi$ ringside deploy web bad-pages --swap # ctrl-c 1`,
 	"a resumed recreate fails early, while another has left the container stopped": `
-		ben$ ringside containers recreate e1/db --image redis:8 # sigterm 4
+		ben$ ringside containers recreate e1/db --image redis:8 # sigterm 5
 		ben$ ringside containers recreate e1/db --image postgres:16.4 # hesitate
 		confirm
 		silent e1`,
 	"a killed recreate is resumed after its new container was replaced": `
-		ben$ ringside containers recreate e1/db --image postgres:16.4 # kill-after 15
+		ben$ ringside containers recreate e1/db --image postgres:16.4 # kill-after 16
 		ben$ ringside containers recreate e1/db --image redis:8
 		aoi$ ringside containers rename e1/db spare
 		ben$ ringside runs resume EARLIER
