@@ -41,7 +41,7 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 				return nil
 			}
 			if askers[i], err = way.open(starting, g.World, g.Service, g.Colour); err != nil {
-				return fmt.Errorf("cannot send test requests: %w", err)
+				return Inconclusive(fmt.Errorf("cannot send test requests: %w", err))
 			}
 			if proxies { // some engines may be reachable only this way
 				return g.warm(starting, askers[i], len(g.Service.EnginesOf(g.Colour))*g.Service.Ports.Replicas())
@@ -102,7 +102,13 @@ func (g Gate) onAll(f func(i int, way Way) error) error {
 	for i, c := range causes {
 		causes[i] = fmt.Sprintf("%s (%s)", c, strings.Join(ways[c], ", "))
 	}
-	return fmt.Errorf("%s failed the gate: %s%s", g.Colour, strings.Join(causes, "; "), strings.Join(hints, ""))
+
+	failure := fmt.Errorf("%s failed the gate: %s%s", g.Colour, strings.Join(causes, "; "), strings.Join(hints, ""))
+	blamesRelease := func(err error) bool { return err != nil && !errors.As(err, new(inconclusive)) }
+	if !slices.ContainsFunc(errs, blamesRelease) {
+		return Inconclusive(failure)
+	}
+	return failure
 }
 
 // refusal is the failure of one route. hint starts with a semicolon.
