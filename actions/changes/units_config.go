@@ -2,12 +2,14 @@ package changes
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 )
 
@@ -59,6 +61,8 @@ func (d *rereading) test(ctx context.Context) (_ actions.Answer, canReload bool)
 	}
 
 	switch t, err := d.host.TestConfig(ctx, d.unit, d.set.usesSudo(host)); {
+	case failedAfterLogin(err):
+		return actions.Found(actions.NotChecked("configuration/unanswered", host.Name, "the configuration of "+d.unit.Name+" could not be tested: "+why(err))), false
 	case err != nil:
 		return untested(why(err)), false
 	case t.LacksReload && d.verb == reload:
@@ -74,4 +78,9 @@ func (d *rereading) test(ctx context.Context) (_ actions.Answer, canReload bool)
 	default:
 		return actions.Found().Or("configuration/passed", "the configuration passes the daemon's own test", time.Now()), t.CanReload
 	}
+}
+
+// failedAfterLogin reports whether a check failed on a host that a step could still act on.
+func failedAfterLogin(err error) bool {
+	return err != nil && slices.Contains([]fleet.Trouble{ssh.Slow, ssh.Lost, ssh.Failed}, fleet.TroubleOf(err))
 }

@@ -45,7 +45,11 @@ func (d *stopping) warnings(ctx context.Context, all []*stopping) (found []actio
 		return found
 	}
 
-	others, _ := d.host.Dependants(ctx, d.unit.Systemd) // the step cannot reach a silent host either
+	others, err := d.host.Dependants(ctx, d.unit.Systemd)
+	if failedAfterLogin(err) {
+		return append(found, actions.NotChecked("stop/unanswered", host, "cannot tell what stops with "+d.unit.Name+": "+why(err)))
+	}
+
 	others = slices.DeleteFunc(others, func(name string) bool {
 		return slices.ContainsFunc(all, func(o *stopping) bool { return o.host == d.host && o.unit.Is(name) })
 	})

@@ -89,6 +89,8 @@ func TestRealUnitsAndSudo(t *testing.T) {
 	sudo.want(0, "units start"+unit)
 	sudo.want(0, "hosts check", "HOSTS OK")
 
+	checkUnlistedUnits(t, sudo, in)
+
 	plain.want(0, "hosts run s003 -- whoami", "ops")
 	plain.want(0, "hosts run s003 --sudo -- whoami", "root")
 	sudo.want(0, "hosts run s003 -- whoami", "root")
@@ -112,4 +114,35 @@ func TestRealUnitsAndSudo(t *testing.T) {
 	if got := in(look); got != "guest 666\nold" {
 		t.Errorf("after the rollback: %q", got)
 	}
+}
+
+// checkUnlistedUnits works on two services of s003 that "units:" does not name.
+func checkUnlistedUnits(t *testing.T, b *sshBench, in func(script string) string) {
+	in(`cd /etc/systemd/system
+printf '#!/bin/sh\n[ "$1" = -t ] || exec sleep 600\n! grep typo /etc/queue.conf\n' >/etc/queued; chmod +x /etc/queued; touch /etc/queue.conf
+printf '[Unit]\nDefaultDependencies=no\n[Service]\nExecStartPre=/etc/queued -t\nExecStart=/etc/queued\n' >queue.service
+printf '[Unit]\nDefaultDependencies=no\nRequires=queue.service\n[Service]\nExecStart=/bin/sleep 600\n' >mailer.service
+systemctl daemon-reload; systemctl start queue mailer`)
+	defer in("systemctl stop queue")
+
+	if out := b.want(0, "units list", "s003/swiftd"); strings.Contains(out, "queue") {
+		t.Errorf("want only the listed unit:\n%s", out)
+	}
+	b.want(0, "units list --all", "s003/swiftd", "s003/queue", "s003/mailer")
+	b.want(cli.ExitPlanned, "units stop s003/queue --dry-run", "requires queue: mailer")
+	b.want(cli.ExitBlocked, "units reload s003/queue --dry-run", "cannot be reloaded")
+
+	b.want(cli.ExitPlanned, "units restart s003/queue --dry-run")
+	in("echo 'a typo' >/etc/queue.conf")
+	b.want(cli.ExitBlocked, "units restart s003/queue -y --reason test", "configuration of queue is broken", "a typo")
+}
+
+func TestUnitChecksThatGetNoAnswerSaySo(t *testing.T) {
+	b := newSSHBench(t, 1, "units: [{name: d, hosts: h1, systemd: d, test: 'echo line 3; false'}]")
+	b.Write("h1", "run/systemd/system/booted", "")
+	b.Script("h1", "systemctl", "echo 'Failed to connect to bus' >&2; exit 1")
+
+	b.want(cli.ExitPlanned, "units stop h1/d --dry-run", "cannot tell what stops with d")
+	b.want(cli.ExitFailed, "units list --all", "h1/*")
+	b.want(cli.ExitBlocked, "units restart h1/d --dry-run", "line 3")
 }

@@ -179,7 +179,8 @@ func (h *Host) Dependants(ctx context.Context, unit string) (names []string, err
 	const script = `[ -d "${RINGSIDE_ROOT-}/run/systemd/system" ] || exit 0
 set -f
 for level in 1 2 3 4; do
-	set -- $(systemctl show -p RequiredBy,BoundBy -- "$@" | cut -d= -f2-)
+	shown=$(systemctl show -p RequiredBy,BoundBy -- "$@") || exit
+	set -- $(printf '%s\n' "$shown" | cut -d= -f2-)
 	[ $# -gt 0 ] || break
 	for unit; do ! systemctl -q is-active -- "$unit" || printf '%s\n' "$unit"; done
 done`

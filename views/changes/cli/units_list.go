@@ -63,17 +63,18 @@ var unitColumns = []cli.Column[unitRow]{
 
 func unitsList(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "list [HOST...] [UNIT...]", Aliases: []string{"ls"}, Short: "Show whether daemons run, and with their current configuration",
-		Long: `List the daemons under "units:", and the systemd services that run, have failed or are on hold.
-Without arguments, it reads the hosts that "units:" names, or all hosts if there is no such list.`,
+		Long: `List the daemons under "units:". For a host that has none there, list the systemd services that run,
+have failed or are on hold. Without arguments, it reads the hosts that "units:" names, or all hosts if
+there is no such list.`,
 		GroupID: "look", ValidArgsFunction: cobra.NoFileCompletions}
-	all := c.Flags().Bool("all", false, "also the stopped services, and all hosts unless some are named")
+	all := c.Flags().Bool("all", false, "every systemd service, also the stopped ones, and all hosts unless some are named")
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		a.InventoryWait = cli.WaitIfOld
 		if _, err := a.Load(); err != nil {
 			return err
 		}
-		l := unitListing{App: a, all: *all, named: map[string][]string{}, whole: map[string]bool{}}
+		l := unitListing{App: a, all: *all, named: map[string][]string{}, whole: map[string]bool{}, partial: map[string]bool{}}
 		if err := l.choose(ctx, args); err != nil {
 			return err
 		}
@@ -90,9 +91,10 @@ Without arguments, it reads the hosts that "units:" names, or all hosts if there
 // unitListing is what "units list" was asked for.
 type unitListing struct {
 	*cli.App
-	all   bool
-	named map[string][]string // units, by host
-	whole map[string]bool     // hosts whose other services are wanted too
+	all     bool
+	named   map[string][]string // units, by host
+	whole   map[string]bool     // hosts whose other services are wanted too
+	partial map[string]bool     // those of them whose stopped services could not be listed
 }
 
 func (l unitListing) choose(ctx context.Context, args []string) error {
@@ -134,7 +136,9 @@ func (l unitListing) chooseWhole(ctx context.Context, args []string) error {
 		installed = readInstalled(ctx, l.App, hosts)
 	}
 	for _, h := range hosts {
-		l.whole[h.Name] = true
+		_, answered := installed[h.Name]
+		l.whole[h.Name] = l.all || listed[h.Name] == nil // scripts rely on getting just the listed units
+		l.partial[h.Name] = l.all && !answered
 		for _, u := range listed[h.Name] {
 			l.named[h.Name] = append(l.named[h.Name], u.Name)
 		}
@@ -180,7 +184,7 @@ func (l unitListing) namesOn(r *impact.HostReport, held map[string]time.Time) []
 				names = append(names, name)
 			}
 		}
-		if names == nil || (r.Facts != nil && r.Facts.Services.Failed) {
+		if names == nil || l.partial[r.Name] || (r.Facts != nil && r.Facts.Services.Failed) {
 			names = append(names, "*")
 		}
 	}
@@ -214,6 +218,8 @@ func unitRowOf(r *impact.HostReport, name string) unitRow {
 		if u.Life() != 0 && !u.Started.IsZero() {
 			row.Started = &u.Started
 		}
+	case r.Facts.Services.Known && name == "*":
+		row.Error = "its services could not all be listed"
 	case r.Facts.Services.Known:
 		row.State = survey.Stopped
 	case r.Facts.Services.Failed:
