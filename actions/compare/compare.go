@@ -17,12 +17,16 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
 )
 
 // Comparer implements actions.Comparer.
 type Comparer struct {
 	Hosts   *survey.Source
 	Engines *docker.Set
+
+	// ReadCarried, if set, reads the services and the parts of Swift on hosts and containers.
+	ReadCarried func(context.Context, []fleet.Target) *watch.State
 
 	LongestSettle time.Duration // overrides a plan's longer one, if set
 }
@@ -117,7 +121,7 @@ func (c Comparer) readAll(ctx context.Context, env *actions.Env, p *actions.Plan
 			}
 		})
 	}
-	dependents := readDependents(ctx, env, p, watches)
+	dependents := c.readDependents(ctx, env, p, watches)
 	wg.Wait()
 
 	for i, w := range watches {

@@ -30,7 +30,7 @@ const probeLimit = 15 * time.Second
 
 // readDependents leaves out what the plan's own steps prove: a swap probes its service and endpoints,
 // and maintenance waits for Swift and services, while the host is out of their pools.
-func readDependents(ctx context.Context, env *actions.Env, p *actions.Plan, watches []*placeWatch) *dependents {
+func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actions.Plan, watches []*placeWatch) *dependents {
 	d := &dependents{fleet: env.Fleet, hostAt: env.Fleet.Addresses()}
 	var targets []fleet.Target
 	for _, w := range watches {
@@ -57,11 +57,12 @@ func readDependents(ctx context.Context, env *actions.Env, p *actions.Plan, watc
 		})
 	}
 
-	if configured := len(env.Fleet.Clusters)+len(env.Fleet.Services) > 0; configured && targets != nil && env.Read != nil && !p.TakesTurns() {
-		state := env.Read(ctx, targets, nil)
+	configured := len(env.Fleet.Clusters)+len(env.Fleet.Services) > 0 && c.ReadCarried != nil
+	if configured && targets != nil && !p.TakesTurns() {
+		state := c.ReadCarried(ctx, targets)
 		d.services = impact.Services(env.Fleet, state)
-		for _, c := range env.Fleet.Clusters {
-			d.clusters = append(d.clusters, impact.Cluster(env.Fleet, c, state, time.Now(), nil))
+		for _, cluster := range env.Fleet.Clusters {
+			d.clusters = append(d.clusters, impact.Cluster(env.Fleet, cluster, state, time.Now(), nil))
 		}
 	}
 	return d

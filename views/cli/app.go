@@ -283,6 +283,7 @@ func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actio
 	}
 
 	comparer := compare.Comparer{Hosts: a.Survey, Engines: a.Docker}
+	comparer.ReadCarried = func(ctx context.Context, targets []fleet.Target) *watch.State { return a.readCarried(ctx, f, targets) }
 	if a.Embedded != nil {
 		comparer.LongestSettle = 200 * time.Millisecond // its machines are simulated, and as much quicker
 	}

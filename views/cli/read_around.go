@@ -73,7 +73,38 @@ func (a *App) readAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Ta
 		})
 	}
 
-	// Hosts carry all the services of their engines. A container says whether it belongs to one.
+	a.readServicesAround(ctx, f, targets, known, store)
+	wg.Wait()
+	return store.State()
+}
+
+// readCarried reads the services around hosts and containers, and the hosts' own parts of Swift.
+func (a *App) readCarried(ctx context.Context, f *fleet.Fleet, targets []fleet.Target) *watch.State {
+	var hosts []string
+	for _, t := range targets {
+		if t.Kind == fleet.KindHost {
+			hosts = append(hosts, t.Name)
+		}
+	}
+
+	store := watch.NewStore()
+	var wg safe.Group
+	if hosts != nil {
+		ctx, cancel := a.WithReadLimit(ctx, SweepLimit)
+		defer cancel()
+		for _, c := range a.Swift.All() {
+			wg.Go("sweep "+c.Name(), func() { c.SweepHosts(ctx, hosts, store.Put) })
+		}
+	}
+
+	a.readServicesAround(ctx, f.WithEnginesPlaced(), targets, nil, store)
+	wg.Wait()
+	return store.State()
+}
+
+// readServicesAround reads the targets' engines and services. Hosts carry all the services of their
+// engines; a container says whether it belongs to one.
+func (a *App) readServicesAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, known *watch.State, store *watch.Store) {
 	engines := enginesOf(f, targets)
 	var services []fleet.Service
 	if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost }) {
@@ -84,9 +115,6 @@ func (a *App) readAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Ta
 	if sofar := known.With(store.State()); services == nil && includesServiceContainer(sofar, targets) {
 		a.readServices(ctx, nil, servicesOn(f, engines), sofar, store)
 	}
-
-	wg.Wait()
-	return store.State()
 }
 
 // readHosts reads what hosts carry, and so learns their addresses. Its limit is short, because the

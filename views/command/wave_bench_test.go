@@ -2,6 +2,7 @@ package command
 
 import (
 	"testing"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/changes"
@@ -32,14 +33,19 @@ func BenchmarkWave(b *testing.B) {
 	p.Compare.Settle = 0
 	places := p.Places(steps, make([]actions.StepRecord, len(steps)))
 
+	var admitting time.Duration
 	for b.Loop() {
+		began := time.Now()
 		once := actions.OneReading(ctx)
 		a.Actions.Ask(once, env.ReadFor(once, p, nil), p, actions.BeforeWave)
+		admitting += time.Since(began)
+
 		env.Comparer.Note(ctx, env, p, places)
 		if c := env.Comparer.Compare(ctx, env, p, places, actions.Consent{})[0]; c.Compared == nil || c.Lost != nil {
 			b.Fatalf("got %+v, want a comparison without losses", c)
 		}
 	}
+	b.ReportMetric(admitting.Seconds()/float64(b.N), "s/admit")
 	b.ReportMetric(float64(len(places)), "hosts")
 }
 

@@ -1,0 +1,38 @@
+package swift
+
+import (
+	"context"
+	"net/url"
+	"slices"
+
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+)
+
+// SweepHosts reads the rings, and the nodes and proxies on some hosts. Unlike Sweep, it does not
+// wait for a node that hangs elsewhere, and leaves the nodes' history alone.
+func (c *Cluster) SweepHosts(ctx context.Context, hosts []string, report func(fleet.Reading)) {
+	c = New(c.fleet, c.spec)
+	defer c.close()
+	var wg safe.Group
+	defer wg.Wait()
+
+	hostAt := c.fleet.Addresses()
+	isWanted := func(address string) bool { return slices.Contains(hosts, hostAt[address]) }
+	for i, p := range c.proxies {
+		if at, err := url.Parse(c.spec.Proxies[i]); err != nil || isWanted(at.Hostname()) {
+			wg.Go(c.Name()+" proxy", func() { p.read(ctx, report) })
+		}
+	}
+
+	rings, err := c.rings.read(ctx, report)
+	if err != nil {
+		return // it is in the reading
+	}
+	for _, p := range rings.places(c.spec) {
+		if isWanted(p.node) || isWanted(p.address) {
+			n := c.newNode(p)
+			wg.Go(c.Name()+" node", func() { n.read(ctx, report) })
+		}
+	}
+}
