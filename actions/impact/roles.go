@@ -169,13 +169,33 @@ func roleProblems(s *Service) (out []Problem) {
 		out = append(out, Problem{ID: "service/" + id + "/" + s.Name, Severity: severity, System: "services", Subject: s.Target(), Text: text, Why: why,
 			Do: "if a swap or rollback did not finish, resume it; otherwise run: " + cure.String(), Advice: cure})
 	}
-	if down != nil {
+	if down != nil && stray != nil {
+		add("role-down", Critical, "the live release is not doing all its work: "+some(down), "it belongs to live "+string(s.Live))
+	} else if down != nil {
 		add("role-down", Critical, "work is not being done: "+some(down), "it belongs to live "+string(s.Live))
 	}
-	if stray != nil {
+	if twice := doubledSingletons(s); stray != nil && twice != nil {
+		add("role-idle", Critical, "a singleton runs more than once: "+some(twice), "a release that is not live is working: "+some(stray))
+	} else if stray != nil {
 		add("role-idle", Warning, "a release that is not live is working: "+some(stray), "a swap did not finish, or someone started it")
 	}
 	return out
+}
+
+// doubledSingletons names the singletons that have several containers at work.
+func doubledSingletons(s *Service) (names []string) {
+	working := map[string]int{}
+	for _, p := range slices.Concat(s.Blue.Engines, s.Green.Engines) {
+		for _, r := range p.Roles {
+			if p.Err != nil || r.Kind() != fleet.Singleton || !r.Active() {
+				continue
+			}
+			if working[r.Called()]++; working[r.Called()] == 2 {
+				names = append(names, r.Called())
+			}
+		}
+	}
+	return names
 }
 
 // RolesInOrder reports whether all parts of the live release work, and no others.

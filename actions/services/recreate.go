@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/containers/remains"
 	"ringside/actions/impact"
 	"ringside/actions/services/record"
 	"ringside/backends/docker"
@@ -111,7 +112,7 @@ func (l lostPart) recreate(ctx context.Context, pr actions.Progress, s fleet.Ser
 	if _, err := e.MakeNetworks(ctx, spec); err != nil {
 		return err
 	}
-	if err := e.Remove(ctx, l.Name+record.Unready, false, false); err != nil && !docker.IsNotFound(err) {
+	if err := remains.Remove(ctx, pr, e, l.Name+record.Unready, false, false); err != nil && !docker.IsNotFound(err) {
 		return err
 	}
 	id, _, err := e.Create(ctx, l.Name+record.Unready, spec)

@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"regexp"
@@ -77,12 +78,39 @@ func (l *look) predecessor(engine, role string, nth int) (*docker.Container, map
 	return nil, nil
 }
 
+// volumesInLedger returns the unnamed volumes that the last deploy passed on, if the engine has lost
+// its record and all containers of the service.
+func (l *look) volumesInLedger(ctx context.Context, pl place, nth int) map[string]string {
+	if at, _ := l.st.Colour(l.colour).On(pl.Engine); at.History.Releases != nil {
+		return nil
+	}
+
+	var last params
+	runs := services.Runs(ctx, l.env, l.s)
+	i := slices.IndexFunc(runs, func(r actions.RunRecord) bool { return r.Kind == "service.deploy" && r.Status == actions.Succeeded })
+	if i < 0 || json.Unmarshal(runs[i].Params, &last) != nil {
+		return nil
+	}
+
+	for _, was := range slices.Concat(last.Places, last.Roles) {
+		if volumes := was.Volumes[nth]; was.Engine == pl.Engine && was.Role.Name == pl.Role.Name && len(volumes) > 0 {
+			paths := strings.Join(slices.Sorted(maps.Keys(volumes)), ", ")
+			l.Add("volume/carried", actions.Note, pl.Engine, "%s gets the unnamed volume that run %s used; it starts empty if that was pruned", paths, runs[i].ID)
+			return volumes
+		}
+	}
+	return nil
+}
+
 // carry finds the volumes for one new container.
 func (l *look) carry(ctx context.Context, e *docker.Engine, pl *place, nth int, spec docker.Spec) {
 	if pl.Volumes == nil {
 		pl.Volumes = map[int]map[string]string{}
 	}
 	old, recorded := l.predecessor(pl.Engine, pl.Role.Name, nth)
+	if old == nil && recorded == nil {
+		recorded = l.volumesInLedger(ctx, *pl, nth)
+	}
 	if len(recorded) > 0 {
 		pl.Volumes[nth] = recorded
 	}

@@ -367,7 +367,7 @@ func TestComposeProjectIsAdopted(t *testing.T) {
 	}
 
 	up("cron", 2)
-	r.cure(t, "not live is working: cron")
+	r.cure(t, "a singleton runs more than once: cron")
 	r.prune(t)
 	r.elsewhere(t).done(t, "service.rollback", nil)
 	r.wantLive(t, "3")
@@ -380,6 +380,13 @@ func TestComposeProjectIsAdopted(t *testing.T) {
 		t.Fatal(err)
 	}
 	finds(t, r.build(t, "service.deploy", release("3")), "volume/database", actions.Block)
+
+	r.pruneVolumes(t)
+	r.remove(t, func(c *docker.Container) bool { return c.Service != "db" })
+	fresh := r.build(t, "service.deploy", release("3"))
+	if finds(t, fresh, "volume/carried", actions.Note); !strings.Contains(string(fresh.Params), uploads) {
+		t.Errorf("with record and containers gone, the plan lacks the uploads: %s", fresh.Params)
+	}
 }
 
 func TestDeployPastADeadEngine(t *testing.T) {
