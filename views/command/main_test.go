@@ -25,10 +25,11 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	os.Setenv("DOCKER_CONFIG", home)               // don't use the config of the user running the tests
-	if os.Getenv("RINGSIDE_REQUIRE_HOSTS") != "" { // real tools keep both cores busy; more parallelism would only cause timeouts
-		_ = flag.Set("test.parallel", "6")
-	}
+	os.Setenv("DOCKER_CONFIG", home) // don't use the config of the user running the tests
+
+	// Jobs on hosts start sessions of their own, and Linux gives each session as much time as this
+	// whole process. With more of them at once, its simulated servers miss their deadlines.
+	_ = flag.Set("test.parallel", "6")
 	code := labtest.Run(m)
 	os.RemoveAll(home)
 	os.Exit(code)

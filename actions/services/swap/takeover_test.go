@@ -35,7 +35,7 @@ func TestAdviceAfterARollbackThatCameTooLate(t *testing.T) {
 			sent <- struct{}{}
 			<-locked
 			e, _ := r.world.Engine(step.Target.Engine())
-			return errors.Join(services.SetPolicy(t.Context(), e, step.Target, docker.NoRestart), e.Stop(t.Context(), step.Target.ID, nil))
+			return errors.Join(services.SetPolicy(t.Context(), e, step.Effects[0].Target, docker.NoRestart), e.Stop(t.Context(), "web-blue-1", nil))
 		}
 	}
 	first, err := r.Start(t.Context(), deploy, confirmed)
