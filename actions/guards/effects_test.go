@@ -2,6 +2,7 @@ package guards_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
 )
 
 // absentTeam is a team whose database does not answer.
@@ -48,4 +51,46 @@ func TestFindingsFromEffects(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
+}
+
+// wantFinding asks the common guards.
+func wantFinding(t *testing.T, env *actions.Env, p *actions.Plan, now actions.Moments, text string) {
+	t.Helper()
+	findings, _ := actions.NewRegistry(guards.Common()...).Ask(t.Context(), env, p, now)
+	if !slices.ContainsFunc(findings, func(f actions.Finding) bool { return strings.Contains(f.Text, text) }) {
+		t.Errorf("got %+v, want %q", findings, text)
+	}
+}
+
+func TestManyTargetsAreCounted(t *testing.T) {
+	plan := &actions.Plan{Targets: make([]fleet.Target, 40)}
+	wantFinding(t, &actions.Env{Fleet: &fleet.Fleet{}, Now: time.Now}, plan, actions.AtPlanning, "40 targets")
+}
+
+func TestTakingAHostDownNamesItsContainers(t *testing.T) {
+	host, facts, store := fleet.Host{Name: "h1"}, &survey.Facts{}, watch.NewStore()
+	facts.Containers.Items = []survey.Container{{Name: "db", State: "running", Policy: "always"}}
+	store.Put(fleet.Reading{Source: survey.Name + "/h1", At: time.Now(), Facts: facts})
+
+	env := &actions.Env{Fleet: &fleet.Fleet{Hosts: []fleet.Host{host}}, State: store.State, Now: time.Now}
+	plan := &actions.Plan{Steps: []actions.Step{{Effects: actions.TakesDown.On(impact.HostTarget(host))}}}
+	wantFinding(t, env, plan, actions.AtPlanning, "runs in Docker: db")
+}
+
+// lockedLedger has only locks.
+type lockedLedger struct {
+	actions.Ledger
+	locks []actions.Lock
+}
+
+func (l lockedLedger) Locks(context.Context) ([]actions.Lock, error) { return l.locks, nil }
+func (l lockedLedger) Holds(context.Context) ([]actions.Hold, error) { return nil, nil }
+
+func TestARunSeesThatItsLockWasOverridden(t *testing.T) {
+	host := impact.HostTarget(fleet.Host{Name: "h1"})
+	locks := []actions.Lock{{Run: "1", Target: host.Key()}, {Run: "2", Target: host.Key(), Title: "the later run", Since: time.Now()}}
+
+	env := &actions.Env{Fleet: &fleet.Fleet{}, Ledger: lockedLedger{locks: locks}, Now: time.Now}
+	plan := &actions.Plan{ID: "1", Targets: []fleet.Target{host}, Steps: []actions.Step{{Target: host}}}
+	wantFinding(t, env, plan.AtPhases([]actions.Phase{actions.Ahead}, make([]actions.StepRecord, 1)), actions.BeforeWave, `locked by "the later run"`)
 }

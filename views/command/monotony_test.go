@@ -234,7 +234,8 @@ func safer(all, less *actions.Plan) (out []string) {
 	}
 	for _, f := range all.Findings {
 		if !slices.ContainsFunc(less.Findings, func(g actions.Finding) bool {
-			return g.Guard == f.Guard && (g.Unchecked || g.Level > f.Level || g.Level == f.Level && g.Key == f.Key)
+			saysUnknown := g.Unchecked || g.Key == "unread" && g.Level == f.Level // a note stays a note
+			return g.Guard == f.Guard && (saysUnknown || g.Level > f.Level || g.Level == f.Level && g.Key == f.Key)
 		}) {
 			out = append(out, fmt.Sprintf("it lost %s %s (%s); it has %v", f.Level, f.ID(), f.Text, ids(less)))
 		}
