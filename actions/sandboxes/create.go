@@ -93,6 +93,7 @@ func (c creation) template(ctx context.Context) (sandbox.Recipe, error) {
 		return *c.recipe, nil
 	}
 	r, err := c.Set.Recipe(ctx, &c.lease)
+	r.StartEmpty(c.Empty)
 	r.Reroute(routes.Renaming{Owner: c.lease.Name, Taken: c.Taken})
 	return r, err
 }

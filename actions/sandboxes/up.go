@@ -15,6 +15,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/routes"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 )
 
@@ -42,6 +43,7 @@ func upAction(set func() *sandbox.Set) actions.Action {
 			{Name: "name", Help: "its name; default: derived from the template, the owner or job, and the variables", Check: sandbox.CheckName},
 			{Name: "engine", Help: "where to create it; default: the engine with the most free memory"},
 			{Name: "job", Help: "the CI job it is for; if set, the sandbox is deleted as soon as it ends", Check: checkText},
+			{Name: "start-empty", Flag: true, Help: "leave mounted directories empty if you cannot read them"},
 			{Name: "wait", Flag: true, Help: "wait until every service is healthy"},
 		},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
@@ -68,6 +70,7 @@ type order struct {
 	Makes  string            `json:"creates,omitempty"` // used in the step's name
 	Shared []string          `json:"shared,omitempty"`  // paths that the plan showed another sandbox to write to
 	Taken  []routes.Route    `json:"taken,omitempty"`   // routes that it gets its own names for
+	Empty  []string          `json:"empty,omitempty"`   // directories that are not copied
 
 	recipe *sandbox.Recipe // as shown in the plan; nil in a resumed run
 }
@@ -113,7 +116,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 	if err != nil {
 		return nil, &actions.ArgumentError{Err: err}
 	}
-	s.Memory = recipe.Limit
+	s.Memory, s.Version = recipe.Limit, recipe.Version
 	b.survey(b.set.Used())
 	o := order{recipe: &recipe, Wait: b.args["wait"] == "true", Makes: strings.Join(recipe.Makes, ", ")}
 	if earlier := namesake(b.Sandboxes, s); earlier != nil {
@@ -137,6 +140,9 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 	}
 	if !s.Built {
 		o.Taken = b.reroute(s, recipe)
+		if o.Empty, err = b.skipUnreadable(s, recipe); err != nil {
+			return nil, err
+		}
 	}
 	for _, name := range b.set.Unused(recipe, &s.Lease) {
 		b.say("unused-variable", actions.Note, s, "template %s does not use the variable %s; check its spelling", t.Name, name)
@@ -154,6 +160,23 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		err = b.locate(plan, o.Items)
 	}
 	return plan, err
+}
+
+// skipUnreadable returns the directories that start empty, or an error if the user has not allowed that.
+func (b *planner) skipUnreadable(s *sandbox.Sandbox, recipe sandbox.Recipe) (empty []string, err error) {
+	for _, u := range recipe.FindUnreadable() {
+		why := sanitize.Line(fmt.Sprintf("cannot copy the files for %s: %v", u.Target, u.Err))
+		switch {
+		case u.File:
+			return nil, fmt.Errorf("%w: %s; make it readable", actions.ErrNoWay, why)
+		case b.args["start-empty"] != "true":
+			return nil, fmt.Errorf("%w: %s; make them readable, or add --start-empty", actions.ErrNoWay, why)
+		}
+		b.say("starts-empty", actions.Note, s, "%s", sanitize.Line(u.Target+" starts empty instead, since you cannot read all of "+u.Source))
+		empty = append(empty, u.Source)
+	}
+	recipe.StartEmpty(empty)
+	return empty, nil
 }
 
 // shares reports what a new sandbox would use outside itself, and returns the paths that it warned of.
@@ -216,6 +239,10 @@ func (b *planner) join(earlier, asked *sandbox.Sandbox) error {
 		b.crowded(earlier)
 	}
 	b.say("exists", actions.Note, earlier, "it already exists, and still ends at %s", stamp(earlier.Ends))
+	if earlier.Version != "" && earlier.Version != asked.Version {
+		changed := actions.NewFinding("template/changed", actions.Note, earlier.Target().String(), "keeps its old settings, although the template has changed")
+		b.findings = append(b.findings, changed.Advise("; choose another --name, or first delete it with its data: ", advice.Action(DropID, earlier.Target())))
+	}
 	return nil
 }
 

@@ -65,6 +65,7 @@ type Container struct {
 	Tag     string // "1.9.1"; "" if the image was specified by digest or ID
 	ImageID string // "sha256:…"
 	Digest  string // the image's repository digest; "" if never pulled or pushed
+	Pinned  bool   // the name of its image has a digest, perhaps besides the tag
 	Command string
 
 	Project, Service string // Compose labels
@@ -98,6 +99,9 @@ type Container struct {
 
 // LabelSerial has a value only on the container that holds a sandbox's lease.
 const LabelSerial = LabelSandbox + ".serial"
+
+// LeaseImage is the empty image of the containers that hold leases.
+const LeaseImage = "ringside-lease:1"
 
 // IsLease reports whether a container only holds a sandbox's lease, and never runs.
 func (c *Container) IsLease() bool { return c.State == Created && c.Labels[LabelSerial] != "" }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,8 @@ import (
 // describe.
 type File struct {
 	Target string
-	Source string // a file or directory on this machine
+	Source string   // a file or directory on this machine
+	Except []string `json:"-"` // directories in Source that are left out
 
 	Directory bool // an empty one
 	Content   string
@@ -79,6 +81,9 @@ func archive(w io.Writer, files []File) error {
 			err = filepath.WalkDir(f.Source, func(name string, d fs.DirEntry, err error) error {
 				if err != nil || d.Type()&fs.ModeSocket != 0 {
 					return err
+				}
+				if d.IsDir() && slices.Contains(f.Except, name) {
+					return fs.SkipDir
 				}
 				rel, err := filepath.Rel(f.Source, name)
 				if err != nil {
@@ -142,4 +147,18 @@ func (e *Engine) Within(volume Resource, name, target string, readOnly bool) mou
 		m.VolumeOptions.Subpath = name
 	}
 	return m
+}
+
+// CopyBetween copies a file or directory to the same place in another container.
+func (e *Engine) CopyBetween(ctx context.Context, from, to, name string) error {
+	return e.act(to, "copy files to", func(cl *client.Client) error {
+		source, err := cl.CopyFromContainer(ctx, from, client.CopyFromContainerOptions{SourcePath: name})
+		if err != nil {
+			return err
+		}
+		defer source.Content.Close()
+
+		_, err = cl.CopyToContainer(ctx, to, client.CopyToContainerOptions{DestinationPath: path.Dir(name), Content: source.Content})
+		return err
+	})
 }

@@ -30,6 +30,13 @@ func (e engine) copyIn(ctx context.Context, members []compose.Member, s *Sandbox
 		all = append(all, m.Copies...)
 	}
 	slices.SortFunc(all, func(a, b compose.Copy) int { return strings.Compare(a.Source, b.Source) }) // parents first
+	var empty []string
+	for _, c := range all {
+		if c.Missing {
+			empty = append(empty, c.Source)
+		}
+	}
+
 	type spot struct {
 		volume docker.Resource
 		name   string // in the volume
@@ -59,8 +66,8 @@ func (e engine) copyIn(ctx context.Context, members []compose.Member, s *Sandbox
 		spots[c.Source] = at
 		if target := path.Join("/", at.volume.Name, at.name); c.Missing {
 			copier.Files = append(copier.Files, docker.File{Target: target, Directory: true})
-		} else if !inner {
-			copier.Files = append(copier.Files, docker.File{Target: target, Source: c.Source})
+		} else if !inner || slices.ContainsFunc(empty, func(dir string) bool { return strings.HasPrefix(c.Source, dir+string(filepath.Separator)) }) {
+			copier.Files = append(copier.Files, docker.File{Target: target, Source: c.Source, Except: empty})
 		}
 	}
 	out := make([][]mount.Mount, len(members))

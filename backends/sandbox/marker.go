@@ -21,7 +21,7 @@ type marker struct {
 
 const (
 	labelSerial = docker.LabelSerial
-	markerImage = "ringside-lease:1" // empty
+	markerImage = docker.LeaseImage
 )
 
 // readMarkers sets the lease from the newest marker.

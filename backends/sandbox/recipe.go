@@ -40,9 +40,10 @@ func (s *Set) Template(name string) (fleet.Template, error) {
 // Recipe is a template as resolved for one sandbox.
 type Recipe struct {
 	fleet.Template
-	Limit int64          // memory limit; 0 if unlimited
-	Makes []string       // what it creates, such as "db (postgres:16)"
-	Notes []compose.Note // how it differs from what "docker compose up" would create
+	Version string         // changes with the settings of a Compose project
+	Limit   int64          // memory limit; 0 if unlimited
+	Makes   []string       // what it creates, such as "db (postgres:16)"
+	Notes   []compose.Note // how it differs from what "docker compose up" would create
 
 	project  *compose.Project
 	userData string
@@ -59,7 +60,7 @@ func (s *Set) Recipe(ctx context.Context, l *Lease) (r Recipe, err error) {
 	if r.project, err = compose.ReadProject(ctx, s.path(r.Compose), l.Name, l.Vars()); err != nil {
 		return r, err
 	}
-	r.Notes = r.project.Notes
+	r.Notes, r.Version = r.project.Notes, r.project.Version
 	for _, m := range r.project.Members {
 		if m.Supply.Build != nil && m.Supply.Image == "" {
 			if _, err := exec.LookPath("docker"); err != nil {

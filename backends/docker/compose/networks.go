@@ -209,6 +209,7 @@ func (c *conversion) ports() {
 	}
 	if c.sandbox {
 		c.publish(listed)
+		c.notePortReferences()
 	} else if !c.out.HostNetwork() {
 		c.choose(listed, exposed)
 	}

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -24,6 +25,7 @@ const maxScale = 100
 type Project struct {
 	Members []Member // each comes after its dependencies
 	Notes   []Note   // of the project and all its services
+	Version string   // changes with the settings
 
 	variables map[string]bool
 }
@@ -75,7 +77,7 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
 		r.notes = append(r.notes, Note{"unset", unset(name).Error(), Harmful})
 	}
-	out.Notes = r.notes
+	out.Notes, out.Version = r.notes, r.versionOf(p)
 	for _, name := range ordered(p, p.ServiceNames(), func(string, types.ServiceDependency) bool { return true }) {
 		one, s := *r, p.Services[name]
 		one.Service = name
@@ -101,6 +103,15 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 	}
 	out.shareImages()
 	return out, errors.Join(errs...)
+}
+
+// versionOf returns a fingerprint that is too short to give a secret away, and the same in every checkout.
+func (r *reader) versionOf(p *types.Project) string {
+	text, err := p.MarshalJSON()
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%.2x", sha256.Sum256([]byte(strings.ReplaceAll(string(text), r.dir, "."))))
 }
 
 var variable = regexp.MustCompile(`\w+`)

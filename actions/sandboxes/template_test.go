@@ -1,0 +1,60 @@
+package sandboxes_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	plans "ringside/actions/sandboxes"
+)
+
+func (w *world) writeTemplate(settings string) {
+	w.must(os.WriteFile(filepath.Join(w.dir, "eval.yaml"), []byte("{services: {db: {image: 'team/app:1', "+settings+"}}}"), 0o600))
+}
+
+func TestUpNamesVariablesWithAMovedPort(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	b := w.bastion()
+	for value, want := range map[string]bool{"A://db:1,B://localhost:9092": true, "http://127.0.0.1/wiki": true, "localhost:90920": false, "db:9092": false, "localhost": false} {
+		w.writeTemplate("ports: ['9092:9092', '80:8000'], environment: {URL: '" + value + "'}")
+		if got := said(b.planned(plans.UpID).Findings); strings.Contains(got, "URL still names host port") != want {
+			t.Errorf("%s: want a note: %t, got:\n%s", value, want, got)
+		}
+	}
+}
+
+func TestASecondUpSaysThatTheTemplateHasChanged(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.writeTemplate("environment: {A: 1, B: 2}")
+	b := w.bastion()
+	b.do(plans.UpID)
+
+	for settings, want := range map[string]bool{"environment: [B=2, A=1]": false, "environment: {A: 1, B: 3}": true} {
+		w.writeTemplate(settings)
+		if got := b.planned(plans.UpID).Findings; actions.HasFinding(got, "template/changed") != want {
+			t.Errorf("%s: want a note: %t, got:\n%s", settings, want, said(got))
+		}
+	}
+}
+
+func TestUpFindsAnUnreadableMountInThePlan(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	data := filepath.Join(w.dir, "app", "data")
+	w.must(os.Mkdir(filepath.Dir(data), 0o700))
+	w.must(os.Mkdir(data, 0))
+	if _, err := os.ReadDir(data); err == nil {
+		t.Skip("this account can read every directory")
+	}
+	w.writeTemplate("volumes: ['./app:/app', './app/data:/data']")
+
+	b := w.bastion()
+	_, err := b.plan(plans.UpID)
+	contains(t, fmt.Sprint(err), "permission denied", "--start-empty")
+	contains(t, b.do(plans.UpID, "start-empty", "true"), "/data starts empty")
+}
