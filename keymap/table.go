@@ -136,6 +136,11 @@ const (
 	ShowLogs ID = "containers.logs"
 	Shell    ID = "containers.shell"
 
+	CheckImages ID = "containers.check_images"
+	ProjectActs ID = "containers.project"
+	SideLog     ID = "containers.side_log"
+	RawLog      ID = "logs.raw"
+
 	Attach        ID = "containers.attach"
 	RebuildTraced ID = "images.rebuild"
 	ShowTrace     ID = "images.trace"
@@ -286,6 +291,10 @@ var Table = []Binding{
 	{Fold, Containers, []string{"-"}, "", "collapse or expand the group", 0},
 	{Acts, Containers, []string{"a"}, "actions", "show actions for the selection", 50},
 	{ShowLogs, Containers, []string{"l"}, "logs", "follow the log, or merge marked logs", 40},
+	{SideLog, Containers, []string{"L"}, "", "show or hide the log beside the list", 0},
+	{RawLog, Containers, []string{"v"}, "", "show JSON log lines raw, or as text", 0},
+	{ProjectActs, Containers, []string{"p"}, "", "show actions for its Compose project", 0},
+	{CheckImages, Containers, []string{"N"}, "", "check registries for newer images", 0},
 	{Shell, Containers, []string{"e"}, "shell", "open a shell in the container", 45},
 	{Attach, Containers, []string{"C"}, "", "attach to the main process", 0},
 	{ShowTrace, Containers, []string{"i"}, "", "trace its image", 0},
@@ -472,6 +481,7 @@ var Table = []Binding{
 	{Filter, Logs, []string{"&"}, "only", "show only matching lines", 30},
 	{Wrap, Logs, []string{"w"}, "wrap", "wrap long lines", 40},
 	{Times, Logs, []string{"t"}, "times", "cycle timestamps: none, time, full, age", 50},
+	{RawLog, Logs, []string{"v"}, "", "show JSON log lines raw, or as text", 0},
 	{Streams, Logs, []string{"m"}, "streams", "show stdout, stderr or both", 0},
 	{Earlier, Logs, []string{"["}, "earlier", "load older lines", 0},
 	{Since, Logs, []string{"@"}, "since", "jump to a time: 10m, 2h, 14:05 or a date", 60},

@@ -20,9 +20,11 @@ var acts = []act{
 		verb: "start", title: "Start containers", help: "Start stopped containers.",
 		there:  inState("is already running", docker.Running),
 		cannot: not(map[docker.State]string{docker.Paused: "is paused: unpause it", docker.Restarting: "is already restarting", docker.Removing: "is being removed", docker.Dead: "is dead: remove it"}),
-		done:   func(c *docker.Container, _ seen, _ params) bool { return c != nil && c.State == docker.Running },
-		do:     func(ctx context.Context, c call) error { return c.told(ctx, c.Engine.Start(ctx, c.ID)) },
-		undo:   func(ctx context.Context, c call) error { return c.Stop(ctx, c.ID, nil) },
+		done: func(c *docker.Container, s seen, _ params) bool {
+			return (c != nil && c.State == docker.Running) || (s.Job && completed(c) && c.Started.After(s.Started))
+		},
+		do:   func(ctx context.Context, c call) error { return c.Engine.Start(ctx, c.ID) },
+		undo: func(ctx context.Context, c call) error { return c.Stop(ctx, c.ID, nil) },
 	},
 	{
 		verb: "stop", title: "Stop containers", help: "Stop containers: send their stop signal, then SIGKILL after the timeout.",
@@ -37,9 +39,12 @@ var acts = []act{
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: stopLimit,
 		there: never, cannot: not(removing),
 		done: func(c *docker.Container, s seen, _ params) bool {
-			return c != nil && c.State == docker.Running && c.Started.After(s.Started)
+			if c == nil || !c.Started.After(s.Started) {
+				return false
+			}
+			return c.State == docker.Running || (s.Job && completed(c))
 		},
-		do:    func(ctx context.Context, c call) error { return c.told(ctx, c.Restart(ctx, c.ID, c.Timeout)) },
+		do:    func(ctx context.Context, c call) error { return c.Restart(ctx, c.ID, c.Timeout) },
 		final: "what runs there is interrupted",
 	},
 	{
@@ -113,18 +118,6 @@ var acts = []act{
 		undo: func(ctx context.Context, c call) error { return c.Rename(ctx, c.ID, c.seen.Name) },
 	},
 	limits,
-}
-
-// told logs the container's state after a successful request. It does not wait for the
-// container to become healthy.
-func (c call) told(ctx context.Context, err error) error {
-	if err != nil {
-		return err
-	}
-	if now, err := c.Get(ctx, c.ID); err == nil {
-		c.Log("%s", describe(now))
-	}
-	return nil
 }
 
 // stopLimit returns the step timeout for a stop: the grace period plus time for the engine

@@ -11,6 +11,7 @@ import (
 	"github.com/distribution/reference"
 
 	"ringside/actions"
+	"ringside/actions/containers/updates"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -109,10 +110,16 @@ func (x recreating) asShown(ctx context.Context, pr actions.Progress, old *docke
 }
 
 // sides compares the images, and returns the same as a finding for the command line.
-func (r recreation) sides(c *docker.Container, digest string) (*actions.Sides, actions.Finding) {
+func (d *draft) sides() (*actions.Sides, actions.Finding) {
 	short := func(digest string) string { return fmt.Sprintf("%.19s", digest) }
-	names := [2]string{docker.ShortImage(strings.TrimSuffix(c.Image+":"+c.Tag, ":")), docker.ShortImage(r.Ref)}
-	digests := [2]string{short(cmp.Or(c.Digest, c.ImageID)), short(cmp.Or(digest, r.ImageID))}
-	return &actions.Sides{Titles: [2]string{"now", "after"}, Rows: []actions.SideRow{{Name: "image", Values: names}, {Name: "digest", Values: digests}}},
-		actions.NewFinding("digest/image", actions.Note, r.Old.String(), fmt.Sprintf("image %s (%s) becomes %s (%s)", names[0], digests[0], names[1], digests[1]))
+	names := [2]string{docker.ShortImage(strings.TrimSuffix(d.c.Image+":"+d.c.Tag, ":")), docker.ShortImage(d.Ref)}
+	digests := [2]string{short(cmp.Or(d.c.Digest, d.c.ImageID)), short(cmp.Or(d.image.Digest, d.ImageID))}
+	dates := [2]string{updates.Date(d.image.Built), updates.Date(d.image.Available)}
+
+	rows := []actions.SideRow{{Name: "image", Values: names}, {Name: "digest", Values: digests}, {Name: "built", Values: dates}}
+	text := fmt.Sprintf("image %s (%s, built %s) becomes %s (%s, built %s)", names[0], digests[0], dates[0], names[1], digests[1], dates[1])
+	if d.ImageID == d.c.ImageID {
+		rows, text = rows[:2], "keeps its image "+names[0]
+	}
+	return &actions.Sides{Titles: [2]string{"now", "after"}, Rows: rows}, actions.NewFinding("digest/image", actions.Note, d.Old.String(), text)
 }

@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
@@ -66,6 +67,7 @@ type call struct {
 // params holds a plan's parameters as stored in the ledger.
 type params struct {
 	Targets  []seen         `json:"targets"`
+	Project  string         `json:"project,omitempty"` // that all of several targets belong to
 	Timeout  *time.Duration `json:"timeout,omitempty"` // nanoseconds
 	Signal   string         `json:"signal,omitempty"`
 	Force    bool           `json:"force,omitempty"`
@@ -79,6 +81,7 @@ type params struct {
 // restores.
 type seen struct {
 	fleet.Target
+	position
 	State     docker.State  `json:"state"`
 	Started   time.Time     `json:"started,omitzero"`
 	Finished  time.Time     `json:"finished,omitzero"`
@@ -143,13 +146,21 @@ func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 			return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", s.Scope, s.Name)
 		}
 		plan.Targets = append(plan.Targets, s.Target)
-		plan.Steps = append(plan.Steps, a.step(plan, e, s, p))
+		plan.Steps = append(plan.Steps, a.stagedSteps(plan, e, s, p)...)
 	}
-	if a.verb == "start" || a.verb == "restart" {
+	sortStages(plan.Steps)
+
+	if a.verb == "restart" && slices.ContainsFunc(p.Targets, seen.stopsFirst) { // a failure must not leave them stopped
+		plan.Restored = "The containers that were stopped for their dependencies run again."
+		for i := range plan.Steps {
+			plan.Steps[i].Together = "restart"
+		}
+	}
+	if a.starts() {
 		plan.Compare = &actions.Comparing{Settle: settling}
 	}
 
-	plan.Title = a.verb + " " + subject(plan.Targets, "container")
+	plan.Title = a.verb + " " + subject(plan.Targets, "container") + inProject(p.Project)
 	if a.text != nil {
 		plan.Title += a.text(p)
 	}
@@ -169,17 +180,7 @@ func (a act) step(plan *actions.Plan, e *docker.Engine, s seen, p params) action
 			if a.blind != nil && a.blind(p) {
 				return sent, nil
 			}
-			c, err := e.Get(ctx, s.ID)
-			if err != nil && !docker.IsNotFound(err) {
-				return false, err
-			}
-			if err != nil {
-				c = nil
-			}
-			if a.done(c, s, p) {
-				return true, nil
-			}
-			return false, actions.Observed(describe(c))
+			return holdsFor(e, s.ID, func(c *docker.Container) bool { return a.done(c, s, p) })(ctx)
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			if goes {
@@ -199,7 +200,7 @@ func (a act) step(plan *actions.Plan, e *docker.Engine, s seen, p params) action
 			return err
 		}}}
 	}
-	if a.verb == "start" || a.verb == "restart" {
+	if a.starts() {
 		step.Requires = []actions.Precondition{noTwinRuns(e, s.ID)}
 	}
 	if a.undo != nil {
@@ -209,6 +210,9 @@ func (a act) step(plan *actions.Plan, e *docker.Engine, s seen, p params) action
 		x := &stopper{e: e, id: s.ID, started: s.Started, timeout: p.Timeout, grace: s.Grace, plan: plan}
 		step.Do, step.Undo, step.Undone = x.stop, x.undo, x.undone
 		step.UndoRequires = []actions.Precondition{noTwinRuns(e, s.ID)}
+	}
+	if a.starts() {
+		decideAtOnce(&step, e, s)
 	}
 	step.Effects, step.UndoEffects = a.effects(s, p)
 	if goes {

@@ -38,7 +38,9 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		entry, _ := env.State().Entry("docker/" + t.Scope)
 		if facts, ok := entry.Facts.(*docker.Facts); ok { // the other guards report an unread engine
 			for _, c := range facts.Containers {
-				if c.ID != t.ID && (c.Name == t.Name || c.Name == stagedName(t.Name, t.ID) || strings.HasPrefix(c.Labels[labelReplaces], fmt.Sprintf("%.12s", t.ID))) {
+				byName := c.Name == t.Name || c.Name == stagedName(t.Name, t.ID)
+				byLabel := standsFor(c, t.ID) || strings.HasPrefix(c.Labels[labelReplaces], fmt.Sprintf("%.12s", t.ID))
+				if c.ID != t.ID && (byName || byLabel) {
 					made = append(made, impact.ContainerTarget(c))
 				}
 			}
@@ -94,8 +96,6 @@ type interruption struct {
 	undo   bool
 }
 
-func (i interruption) undoesRecreate() bool { return i.undo && i.manner == actions.ByReplacement }
-
 // dependents reports running services in the same Compose project that depend on a target
 // and are not part of the plan, and the containers that link to a target or share its namespaces.
 func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
@@ -103,22 +103,26 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 	if len(ahead) == 0 {
 		return actions.DoesNotApply
 	}
-	how := interruption{manner: ahead[0].Manner, undo: p.Undo}
-	effect := impact.MannerText(how.manner)
-
-	planned := map[string]bool{}
-	for _, e := range slices.Concat(ahead, interruptions(p.EffectsBehind())) {
+	planned, manners := map[string]bool{}, map[string]actions.Manner{}
+	for _, e := range slices.Concat(interruptions(p.EffectsBehind()), ahead) {
 		planned[e.Target.ID] = true
+		manners[e.Target.ID] = e.Manner
 	}
 
 	targets := actions.TargetsOf(ahead, actions.Effect.Interrupts)
+	replaced := actions.TargetsOf(slices.Concat(p.EffectsBehind(), ahead), replacesContainer)
 	out, at := impact.EnginesUnseen(env, "dependents", impact.EnginesOf(targets))
 	for _, facts := range watch.Latest[*docker.Facts](env.State()) {
+		for _, c := range facts.Containers { // what a recreate has made is part of its plan
+			if slices.ContainsFunc(replaced, func(t fleet.Target) bool { return t.Scope == c.Engine && t.Name == c.Name }) {
+				planned[c.ID], manners[c.ID] = true, actions.ByReplacement
+			}
+		}
+
 		told := map[string]bool{}
 		for _, c := range facts.Containers {
-			// The rollback of a recreate also takes away the container that has the name now.
-			hasItsName := targets[0].Scope == facts.Engine && targets[0].Name == c.Name
-			if planned[c.ID] || (how.undoesRecreate() && hasItsName) {
+			how := interruption{manner: manners[c.ID], undo: p.Undo}
+			if planned[c.ID] {
 				out = slices.Concat(out, guests(how, facts, c, planned), linkers(how, facts, c, planned))
 			}
 			if !planned[c.ID] || c.Project == "" || c.Service == "" || told[c.Project+"/"+c.Service] {
@@ -132,7 +136,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 			f := actions.Finding{Guard: "dependents", Level: actions.Warn, Subject: facts.Engine + "/" + c.Name}
 			f.About, f.Affects = []string{facts.Engine + "/" + c.Project + "/" + c.Service}, users
 			who := fmt.Sprintf("%s is needed by %s in project %s", c.Service, strings.Join(users, ", "), c.Project)
-			if f.Text = fmt.Sprintf("%s, which stays up while this container %s: include it, or expect errors", who, effect); others > 0 {
+			if f.Text = fmt.Sprintf("%s, which stays up while this container %s: include it, or expect errors", who, impact.MannerText(how.manner)); others > 0 {
 				f.Level, f.Text = actions.Note, fmt.Sprintf("%s; still running after this: %d", who, others)
 			}
 			out = append(out, f)
@@ -146,25 +150,17 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 // of the plan.
 func around(facts *docker.Facts, c *docker.Container, planned map[string]bool) (users []string, others int) {
 	for _, o := range facts.Containers {
+		if planned[o.ID] || o.Project != c.Project || o.State != docker.Running {
+			continue
+		}
+		when, depends := o.DependsOn()[c.Service]
 		switch {
-		case planned[o.ID] || o.Project != c.Project || o.State != docker.Running:
 		case o.Service == c.Service:
 			others++
-		case slices.Contains(needs(o.Labels["com.docker.compose.depends_on"]), c.Service) && !slices.Contains(users, o.Service):
+		case depends && when != docker.WhenCompleted && !slices.Contains(users, o.Service):
 			users = append(users, o.Service)
 		}
 	}
 	slices.Sort(users)
 	return users, others
-}
-
-// needs parses Compose's depends_on label:
-// "db:service_started:false,cache:service_healthy:true".
-func needs(label string) (services []string) {
-	for part := range strings.SplitSeq(label, ",") {
-		if name, _, _ := strings.Cut(strings.TrimSpace(part), ":"); name != "" {
-			services = append(services, name)
-		}
-	}
-	return services
 }

@@ -32,7 +32,7 @@ func guests(how interruption, facts *docker.Facts, c *docker.Container, planned 
 	}
 	var names, kinds []string
 	for _, g := range facts.Containers {
-		if _, kept := g.Replaced(); planned[g.ID] && how.manner != actions.ByRestart || !lives(g) && (kept || !replaced) {
+		if _, kept := g.Replaced(); planned[g.ID] || !lives(g) && (kept || !replaced) {
 			continue
 		}
 		for kind, ref := range g.Joins.All() {
@@ -125,12 +125,15 @@ func (x recreating) canReturn(ctx context.Context) error {
 		return err
 	}
 	for kind, ref := range old.Joins.All() {
+		if x.returnsWith(ref) {
+			continue
+		}
 		if c, err := x.e.Get(ctx, ref); docker.IsNotFound(err) || err == nil && !lives(c) {
 			return fmt.Errorf("the old container could not start: it shares the %s of container %.12s, which is not running; roll back or start that one first", kind, ref)
 		}
 	}
 	for _, name := range old.Links {
-		if c, err := x.e.Get(ctx, name); err == nil && !lives(c) {
+		if c, err := x.e.Get(ctx, name); err == nil && !lives(c) && !x.returnsWith(c.ID) {
 			return fmt.Errorf("the old container could not start: it links to %s, which is not running; roll back or start that one first", name)
 		}
 	}

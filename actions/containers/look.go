@@ -25,6 +25,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 	shown := watched(env, targets)
 	readings := readAll(ctx, engines, targets)
 	twins := newTwins(engines, readings)
+	var planned, chosen []*docker.Container
 	for i, r := range readings {
 		t, c := targets[i], r.c
 		tell := func(id string, level actions.Level, text string) {
@@ -34,6 +35,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			findings = append(findings, r.trouble(t))
 			continue
 		}
+		chosen = append(chosen, c)
 		if was := shown[c.ID]; was != nil && was.State != c.State {
 			tell("stale/changed", actions.Note, fmt.Sprintf("was shown as %s but is now %s", was.State, c.State))
 		}
@@ -59,7 +61,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			tell("state/skipped", actions.Warn, why+"; skipped")
 			continue
 		}
-		if (a.verb == "start" || a.verb == "restart") && !lives(c) {
+		if a.starts() && !lives(c) {
 			if f, skip := twins.keepStopped(ctx, t, c); skip {
 				findings = append(findings, f)
 				continue
@@ -70,6 +72,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 				tell(f.ID(), f.Level, f.Text)
 			}
 		}
+		planned = append(planned, c)
 		cpus, memory := host(env, c.Engine)
 		p.Targets = append(p.Targets, seen{Target: t, State: c.State, Started: c.Started, Finished: c.Finished, Fleeting: c.Fleeting, Grace: c.Grace,
 			NanoCPUs: c.NanoCPUs, MemLimit: c.MemLimit, AllCPUs: cpus, AllMemory: memory})
@@ -77,14 +80,14 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 	if len(p.Targets) == 0 {
 		return nil, nothing(a.verb, findings)
 	}
-	return findings, nil
+	return findings, p.placeTargets(ctx, engines, planned, chosen)
 }
 
 // nothing returns the error for a plan with no steps, giving the reason for each target.
 func nothing(verb string, findings []actions.Finding) error {
 	var why []string
 	for _, f := range findings {
-		why = append(why, f.Subject+" "+f.Text)
+		why = append(why, strings.TrimSpace(f.Subject+" "+f.Text))
 	}
 	err := actions.ErrNothingToDo
 	for _, f := range findings {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/containers/updates"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -33,17 +34,30 @@ func pullOfContainers(engines Engines) actions.Action {
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var out images
 			var findings []actions.Finding
+			checker := updates.NewChecker(engines, env.Fleet)
+			defer checker.Close()
+
 			for i, r := range readAll(ctx, engines, targets) {
 				t, ref := targets[i], args["ref"]
 				switch {
 				case r.err != nil:
 					findings = append(findings, r.trouble(t))
 					continue
+				case len(targets) > 1 && isHidden(r.c):
+					continue
 				case ref == "" && r.c.Tag == "":
 					findings = append(findings, actions.NewFinding("image", actions.Warn, t.String(), "its image has no tag: set ref; skipped"))
 					continue
 				case ref == "":
 					ref = r.c.Image + ":" + r.c.Tag
+					found := checkIfLocal(ctx, engines, checker, r.c, ref)
+					if onlyHere := found.ImageID != "" && found.Digest == ""; onlyHere && len(targets) > 1 {
+						findings = append(findings, actions.NewFinding("image/local", actions.Note, t.String(), "has a local image; skipped"))
+						continue
+					}
+					if found.Unpushed {
+						findings = append(findings, actions.NewFinding("image/unpushed", actions.Warn, t.String(), losesTag(ref)))
+					}
 				}
 				out.add(t, ref)
 			}
@@ -58,6 +72,18 @@ func pullOfContainers(engines Engines) actions.Action {
 		},
 		Rebuild: rebuildPull("container.pull", engines),
 	}
+}
+
+// checkIfLocal asks the registry only about an image that may never have been there.
+func checkIfLocal(ctx context.Context, engines Engines, checker *updates.Checker, c *docker.Container, ref string) updates.Result {
+	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
+	defer cancel()
+
+	e, _ := engines.Engine(c.Engine)
+	if image, err := e.LineageOf(ctx, ref); err != nil || (len(image.Digests) > 0 && !image.Unproven) {
+		return updates.Result{}
+	}
+	return checker.CheckAgainst(ctx, c, ref)
 }
 
 // pullOnEngines pulls one image on the given engines, before containers are created from
@@ -133,7 +159,7 @@ func pullStep(e *docker.Engine, img fleet.Target) actions.Step {
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			var err error
-			digest, err = e.Pull(ctx, img.Name, docker.Summed(pr.Amount))
+			digest, err = pullAndKeep(ctx, pr, e, img.Name)
 			if err != nil {
 				return err
 			}
@@ -148,4 +174,14 @@ func pullStep(e *docker.Engine, img fleet.Target) actions.Step {
 			return nil
 		},
 	}
+}
+
+// pullAndKeep pulls an image, and keeps the previous one for the containers that use it.
+func pullAndKeep(ctx context.Context, pr actions.Progress, e *docker.Engine, ref string) (digest string, err error) {
+	release, err := e.KeepImage(ctx, ref)
+	if err != nil {
+		return "", actions.NothingDone(err)
+	}
+	defer release()
+	return e.Pull(ctx, ref, docker.Summed(pr.Amount))
 }

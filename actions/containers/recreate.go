@@ -3,7 +3,6 @@ package containers
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,13 +10,14 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/containers/updates"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
 // recreation holds the parameters of a recreate. They omit the container's configuration,
-// which may contain secrets. The configuration is read from the old container, which is
-// never removed.
+// which may contain secrets. The configuration is read from the old container, or from
+// the copy that stands in for it.
 type recreation struct {
 	Old      fleet.Target  `json:"old"`
 	Running  bool          `json:"running"`
@@ -37,6 +37,14 @@ type recreation struct {
 	Shown    []string  `json:"shown,omitempty"`    // the changes that may move data
 
 	Relinks map[string]string `json:"relinks,omitempty"` // the containers that it links to, and those that replaced them
+
+	NotBefore time.Time `json:"not_before,omitzero"` // the run refuses an older image, whose date the plan could not show
+	Compose   bool      `json:"compose,omitempty"`   // Compose made the container, and its file names the new image too
+	Hides     bool      `json:"hides,omitempty"`     // the old container gives way to a copy that Compose does not see
+
+	// These are set only in an update.
+	position
+	Reruns bool `json:"reruns,omitempty"` // a finished job runs again with the new image
 }
 
 // teller adds a finding about the container.
@@ -52,8 +60,8 @@ const (
 // recreate replaces an ordinary container with one created from a newer image.
 func recreate(engines Engines) actions.Action {
 	return actions.Action{
-		ID: "container.recreate", Verb: "recreate", Title: "Recreate a container", Takes: fleet.KindContainer,
-		Help: "Replace a container with one from a newer image, with the same settings and volumes.",
+		ID: "container.recreate", Verb: "recreate", Title: "Recreate containers", Takes: fleet.KindContainer, Many: true,
+		Help: "Update containers to a newer image, with the same settings and volumes.",
 		Args: []actions.Arg{
 			{Name: "image", Help: "the new image (default: the image that the container's tag now points to)"},
 			{Name: "watch", Default: "5s", Check: checkTimeout, Help: "how long the new container must stay up"},
@@ -61,21 +69,32 @@ func recreate(engines Engines) actions.Action {
 		},
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			for _, c := range watched(env, targets) {
-				if why := managed(c); why != "" {
+				if why := managed(c); why != "" && len(targets) == 1 {
 					return c.Name + " " + why
 				}
 			}
 			return ""
 		},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
-			return buildRecreate(ctx, env, engines, targets[0], args)
+			b := recreateBuilder{env: env, engines: engines, args: args, checker: updates.NewChecker(engines, env.Fleet)}
+			defer b.checker.Close()
+			if len(targets) > 1 {
+				return b.buildUpdate(ctx, targets)
+			}
+			return b.buildOne(ctx, targets[0])
 		},
 		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var r recreation
+			var r struct {
+				recreation
+				update
+			}
 			if err := json.Unmarshal(raw, &r); err != nil {
 				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
-			return r.plan(engines)
+			if r.Groups != nil {
+				return r.update.plan(engines)
+			}
+			return r.recreation.plan(engines)
 		},
 	}
 }
@@ -100,103 +119,122 @@ func managed(c *docker.Container) string {
 	return ""
 }
 
-func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fleet.Target, args actions.Args) (*actions.Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+// recreateBuilder reads what a recreate of one or several containers needs.
+type recreateBuilder struct {
+	env      *actions.Env
+	engines  Engines
+	args     actions.Args
+	checker  *updates.Checker
+	findings []actions.Finding
+}
+
+// prepareLimit is the timeout for reading one container and its images.
+const prepareLimit = time.Minute
+
+func (b *recreateBuilder) tellerFor(t fleet.Target) teller {
+	return func(id string, level actions.Level, text string) {
+		b.findings = append(b.findings, actions.NewFinding(id, level, t.String(), text))
+	}
+}
+
+func (b *recreateBuilder) keptVariables() []string {
+	return strings.Fields(strings.ReplaceAll(b.args["keep-env"], ",", " "))
+}
+
+// checkKeptVariables requires that each name in --keep-env is among those that were found.
+func (b *recreateBuilder) checkKeptVariables(found []string) error {
+	for _, word := range b.keptVariables() {
+		if !slices.Contains(found, word) {
+			name, _, _ := strings.Cut(word, "=") // a value may be a secret
+			return &actions.ArgumentError{Err: fmt.Errorf("recreate: --keep-env takes names of the container's variables; check %q", name)}
+		}
+	}
+	return nil
+}
+
+func (b *recreateBuilder) buildOne(ctx context.Context, t fleet.Target) (*actions.Plan, error) {
+	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
 	defer cancel()
-	found := read(ctx, engines, t)
+
+	found := read(ctx, b.engines, t)
 	if found.err != nil {
 		return nil, found.err
 	}
 	c := found.c
 	t.ID, t.Name = c.ID, c.Name
-	r := recreation{Old: t, Running: lives(c), Policy: c.Policy, Grace: c.Grace, Started: c.Started, Networks: c.Networks, Ref: args["image"],
-		Keep: strings.Fields(strings.ReplaceAll(args["keep-env"], ",", " ")), Token: fmt.Sprintf("%.12s-%d", c.ID, env.Now().UnixNano())}
-	r.Watch, _ = timeout(args["watch"])
 	if why := managed(c); why != "" {
 		return nil, fmt.Errorf("cannot recreate %s: it %s", t, why)
 	}
-	e, _ := engines.Engine(t.Scope)
-	findings := r.halfRecreated(ctx, env, e)
-	tell := func(id string, level actions.Level, text string) {
-		findings = append(findings, actions.NewFinding(id, level, t.String(), text))
-	}
-	old, err := e.Original(ctx, c.ID)
+
+	d, err := b.beginDraft(ctx, t, c)
 	if err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(r.Keep, func(name string) bool { return !old.Has(name) }); i >= 0 {
-		name, _, _ := strings.Cut(r.Keep[i], "=") // a value may be a secret
-		return nil, &actions.ArgumentError{Err: fmt.Errorf("recreate: --keep-env takes names of the container's variables; check %q", name)}
+	if err := b.checkKeptVariables(d.Keep); err != nil {
+		return nil, err
 	}
-	cutOff, err := r.rejoin(ctx, e, c, tell)
+	if err := d.chooseImage(ctx, b.checker, b.args["image"]); err != nil {
+		return nil, err
+	}
+	if err := b.finishDraft(ctx, d); err != nil {
+		return nil, err
+	}
+	d.tell("rollback/kept", actions.Note, "the old container is kept as "+d.aside()+" for a rollback; remove it when you no longer need it")
+
+	p, err := d.plan(b.engines)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.relink(ctx, e, c, tell); err != nil {
-		return nil, err
-	}
-	digest, err := r.choose(ctx, e, c, old.Pin(), cutOff || len(r.Relinks) > 0, tell)
-	if err != nil {
-		return nil, err
-	}
-	if old.ImageGone() {
-		findings = append(findings, actions.NotChecked("change/inherited", t.String(),
-			"its image is gone, so the inherited settings are unknown; the new container keeps all variables and the command, even where the new image has others"))
-	}
-	if err := r.compare(ctx, env.Fleet, e, old, tell); err != nil {
-		return nil, err
-	}
-	findings = append(findings, remains.Behind(ctx, e, c)...)
-	if c.Project != "" {
-		tell("compose/outdated", actions.Note, "change the Compose file of "+c.Project+" too; remove the old container before `docker compose up`, `start` or `restart`, which would run both on the same volumes")
-	}
-	tell("rollback/kept", actions.Note, "the old container is kept as "+r.aside()+" for a rollback; remove it when you no longer need it")
-	p, err := r.plan(engines)
-	if err != nil {
-		return nil, err
-	}
-	sides, image := r.sides(c, digest)
-	p.Findings, p.Sides = append([]actions.Finding{image}, findings...), sides
+	sides, image := d.sides()
+	p.Findings, p.Sides = append([]actions.Finding{image}, b.findings...), sides
 	return p, nil
 }
 
-// choose sets the new image, and returns its digest if a registry has it. A container that
-// is cut off from a namespace or a link is recreated even if there is no newer image.
-func (r *recreation) choose(ctx context.Context, e *docker.Engine, c *docker.Container, pin string, cutOff bool, tell teller) (string, error) {
-	switch {
-	case r.Ref != "":
-	case cutOff && pin != "":
-		r.Ref, r.ImageID = strings.TrimSuffix(c.Image+":"+c.Tag, ":")+"@"+pin, c.ImageID
-		return pin, nil
-	case cutOff && c.Tag == "":
-		r.Ref, r.ImageID = c.ImageID, c.ImageID
-		return c.Digest, nil
-	case c.Tag == "":
-		return "", &actions.ArgumentError{Err: errors.New("recreate: the container was not created from a tag; name the new image with --image")}
-	default:
-		if r.Ref = c.Image + ":" + c.Tag; pin != "" {
-			tell("image/unpinned", actions.Warn, fmt.Sprintf("is pinned to %.19s, but the new container follows the tag %s; to pin it, name a digest with --image", pin, c.Tag))
-		}
+// draft is a recreation while it is being planned.
+type draft struct {
+	recreation
+	e      *docker.Engine
+	c      *docker.Container
+	old    *docker.Original
+	tell   teller
+	cutOff bool           // from a namespace or a link, so it is recreated even without a newer image
+	image  updates.Result // how the new image compares with the old one
+}
+
+// beginDraft reads what does not depend on the new image.
+func (b *recreateBuilder) beginDraft(ctx context.Context, t fleet.Target, c *docker.Container) (d *draft, err error) {
+	d = &draft{c: c, tell: b.tellerFor(t), recreation: recreation{Old: t, Running: lives(c), Policy: c.Policy, Grace: c.Grace, Started: c.Started,
+		Networks: c.Networks, Token: fmt.Sprintf("%.12s-%d", c.ID, b.env.Now().UnixNano())}}
+	d.Watch, _ = timeout(b.args["watch"])
+	d.e, _ = b.engines.Engine(t.Scope)
+	b.findings = append(b.findings, d.halfRecreated(ctx, b.env, d.e)...)
+
+	if d.old, err = d.e.Original(ctx, c.ID); err != nil {
+		return nil, err
 	}
-	local, digests, localErr := e.Image(ctx, r.Ref)
-	digest, err := e.Resolve(ctx, r.Ref)
-	switch {
-	case err != nil && localErr != nil:
-		return "", err
-	case err != nil && local == c.ImageID && !cutOff && !docker.IsUnknownImage(err) && !docker.IsDenied(err):
-		return "", fmt.Errorf("recreate: cannot tell whether there is a newer %s: %w", r.Ref, err)
-	case err != nil:
-		r.ImageID = local
-		tell("image/local", actions.Note, "uses the engine's local copy of "+r.Ref+", because the registry did not confirm it: "+fleet.Reason(err))
-	case hasDigest(digests, digest):
-		r.ImageID = local
-	default:
-		r.Digest = digest
+	d.Keep = slices.DeleteFunc(b.keptVariables(), func(name string) bool { return !d.old.Has(name) })
+
+	if d.cutOff, err = d.rejoin(ctx, d.e, c, d.tell); err != nil {
+		return nil, err
 	}
-	if !cutOff && (r.ImageID == c.ImageID || r.Digest != "" && r.Digest == c.Digest) {
-		return "", fmt.Errorf("recreate: %w: %s already has the newest %s", actions.ErrNothingToDo, r.Old, r.Ref)
+	err = d.relink(ctx, d.e, c, d.tell)
+	d.cutOff = d.cutOff || len(d.Relinks) > 0
+	return d, err
+}
+
+// finishDraft reports what changes with the new image, and what stays behind.
+func (b *recreateBuilder) finishDraft(ctx context.Context, d *draft) error {
+	if d.old.ImageGone() {
+		b.findings = append(b.findings, actions.NotChecked("change/inherited", d.Old.String(),
+			"its image is gone, so the inherited settings are unknown; the new container keeps all variables and the command, even where the new image has others"))
 	}
-	return digest, nil
+	if err := d.compare(ctx, b.env.Fleet, d.e, d.old, d.tell); err != nil {
+		return err
+	}
+
+	behind := remains.Behind(ctx, d.e, d.c)
+	b.findings = append(b.findings, behind...)
+	return d.planForCompose(ctx, behind)
 }
 
 func hasDigest(repoDigests []string, digest string) bool {

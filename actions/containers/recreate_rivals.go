@@ -21,7 +21,10 @@ func (r recreation) halfRecreated(ctx context.Context, env *actions.Env, e *dock
 	if env.Ledger != nil {
 		runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Kind: "container.recreate", Target: r.Old.Key()}) // the guards report ledger errors
 		for _, run := range runs {
-			if slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Acted && s.Key != "pull" && s.Status != actions.RolledBack }) {
+			if slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
+				inEffect := s.Acted && s.Status != actions.RolledBack
+				return inEffect && s.Key != "pull" && s.Target.ID == r.Old.ID
+			}) {
 				return block("run " + run.ID + " did not finish recreating it")
 			}
 		}
@@ -39,7 +42,7 @@ func (x recreating) unclaimed() actions.Precondition {
 		switch {
 		case docker.IsNotFound(err):
 			return nil
-		case err == nil && c.Name == x.Old.Name && c.ID != x.Old.ID && c.Labels[labelRecreated] != x.Token:
+		case err == nil && c.Name == x.Old.Name && !standsFor(c, x.Old.ID) && c.Labels[labelRecreated] != x.Token:
 			return fmt.Errorf("%s is now container %.12s", c.Name, c.ID)
 		}
 		return err

@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"ringside/actions/containers/remains"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
+	"ringside/backends/fleet/advice"
 )
 
 // aside returns the old container's name after the recreate, and staged returns the new
@@ -41,33 +43,59 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	if !r.Running {
 		p.Restored = r.leftStopped()
 	}
-	x := recreating{r, e, p}
 	p.Targets = append(p.Targets, r.Old)
-	add := func(wanted bool, s actions.Step) {
-		if s.Target, s.Together = r.Old, "recreate"; wanted {
-			s.AddEffectsBothWays(actions.Effect{Verb: actions.TakesDown, Target: r.Old, Manner: actions.ByReplacement})
-			p.Steps = append(p.Steps, s)
-		}
-	}
-	if add(r.Digest != "", x.pull()); r.Digest != "" {
-		p.Steps[0].Together = ""
-	}
-	create := x.create()
-	if r.Running { // otherwise the old container would be stopped, and neither could start
-		create.Requires = append(create.Requires, x.unrivalled(x.old, "recreate again"))
-	}
-	add(true, create)
-	add(r.Running, x.stop())
-	// With these policies, restarting the engine could start the old container again.
-	disarm := x.change("policy", "turn off the restart policy of the old container", x.old, "no", r.Policy,
-		func(c *docker.Container) string { return c.Policy }, e.SetPolicy)
-	disarm.UndoRequires = []actions.Precondition{x.unrivalled(x.old, "roll back again")}
-	add(r.Policy != "no" && r.Policy != "unless-stopped", disarm)
-	name := func(c *docker.Container) string { return c.Name }
-	add(true, x.change("rename-old", "rename the old container to "+r.aside(), x.old, r.aside(), r.Old.Name, name, e.Rename))
-	add(true, x.change("rename-new", "rename the new container to "+r.Old.Name, x.fresh, r.Old.Name, r.staged(), name, e.Rename))
-	add(r.Running, x.start())
+
+	s := recreating{recreation: r, e: e, p: p}.phases("recreate")
+	p.Steps = slices.Concat(s.pull, s.create, s.stop, s.start, s.tidy)
 	return p, nil
+}
+
+// phases holds the steps for one container. An update interleaves those of several.
+type phases struct{ pull, create, stop, start, tidy []actions.Step }
+
+func (x recreating) phases(group string) (s phases) {
+	add := func(phase *[]actions.Step, step actions.Step) {
+		step.Target = x.Old
+		if phase != &s.pull && phase != &s.tidy {
+			step.Together = group
+		}
+		step.AddEffectsBothWays(actions.Effect{Verb: actions.TakesDown, Target: x.Old, Manner: actions.ByReplacement})
+		*phase = append(*phase, step)
+	}
+
+	if x.Digest != "" {
+		add(&s.pull, x.pull())
+	}
+
+	create := x.create()
+	if x.Running { // otherwise the old container would be stopped, and neither could start
+		create.Requires = append(create.Requires, x.unrivalled(x.old, "recreate again"))
+		add(&s.stop, x.stop())
+	}
+	add(&s.create, create)
+
+	// With other policies, restarting the engine could start the old container again.
+	if x.Policy != "no" && x.Policy != "unless-stopped" {
+		disarm := x.change("policy", "turn off the restart policy of the old container", x.old, "no", x.Policy,
+			func(c *docker.Container) string { return c.Policy }, x.e.SetPolicy)
+		disarm.UndoRequires = []actions.Precondition{x.unrivalled(x.old, "roll back again")}
+		add(&s.stop, disarm)
+	}
+
+	name := func(c *docker.Container) string { return c.Name }
+	add(&s.stop, x.change("rename-old", "rename the old container to "+x.aside(), x.old, x.aside(), x.Old.Name, name, x.e.Rename))
+	add(&s.stop, x.change("rename-new", "rename the new container to "+x.Old.Name, x.fresh, x.Old.Name, x.staged(), name, x.e.Rename))
+
+	switch {
+	case x.Reruns:
+		add(&s.start, x.runJob())
+	case x.Running:
+		add(&s.start, x.start())
+	}
+	if x.Hides {
+		add(&s.tidy, x.hide())
+	}
+	return s
 }
 
 func (r recreation) leftStopped() string {
@@ -79,16 +107,23 @@ type recreating struct {
 	recreation
 	e *docker.Engine
 	p *actions.Plan
+
+	peers []member // of its group, in an update
 }
 
 // old returns the old container. A rollback is impossible without it, so its absence must
 // be detected before the new one is touched.
 func (x recreating) old(ctx context.Context) (*docker.Container, error) {
 	c, err := x.e.Get(ctx, x.Old.ID)
-	if docker.IsNotFound(err) {
-		return nil, errors.New("the old container has been removed")
+	if !docker.IsNotFound(err) {
+		return c, err
 	}
-	return c, err
+
+	copies, err := x.copies(ctx)
+	if len(copies) == 0 {
+		return nil, cmp.Or(err, errors.New("the old container has been removed"))
+	}
+	return copies[0], nil
 }
 
 // fresh returns the new container, or nil if it does not exist.
@@ -96,6 +131,9 @@ func (x recreating) fresh(ctx context.Context) (*docker.Container, error) {
 	list, err := x.e.Labelled(ctx, labelRecreated+"="+x.Token)
 	if len(list) == 0 {
 		return nil, err
+	}
+	if isHidden(list[0]) {
+		return nil, errors.New("a later run has recreated the container again; roll that back first")
 	}
 	return list[0], nil
 }
@@ -149,7 +187,7 @@ var errMoved = errors.New("the tag has moved since the plan was made; make a new
 func (x recreating) pull() actions.Step {
 	return actions.Step{Key: "pull", Name: "pull " + x.Ref, Timeout: pullLimit, Done: x.hasImage,
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			digest, err := x.e.Pull(ctx, x.Ref, docker.Summed(pr.Amount))
+			digest, err := pullAndKeep(ctx, pr, x.e, x.Ref)
 			if err == nil && digest != x.Digest {
 				return errMoved
 			}
@@ -165,7 +203,11 @@ func (x recreating) create() actions.Step {
 			return c != nil && !slices.ContainsFunc(x.Networks, func(n string) bool { return !slices.Contains(c.Networks, n) })
 		}),
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			old, err := x.e.Original(ctx, x.Old.ID)
+			was, err := x.old(ctx)
+			if err != nil {
+				return actions.NothingDone(err)
+			}
+			old, err := x.e.Original(ctx, was.ID)
 			if err != nil {
 				return actions.NothingDone(err)
 			}
@@ -224,6 +266,12 @@ func (x recreating) make(ctx context.Context, pr actions.Progress, old *docker.O
 	if err := x.asShown(ctx, pr, old); err != nil {
 		return nil, actions.NothingDone(err)
 	}
+	if err := x.adaptToImage(ctx, &spec); err != nil {
+		return nil, actions.NothingDone(err)
+	}
+
+	delete(spec.Config.Labels, docker.LabelCopyOf)
+	delete(spec.Config.Labels, labelCopies)
 	before := strings.Fields(fmt.Sprintf("%.12s %s", x.Old.ID, spec.Config.Labels[labelReplaces]))
 	spec.SetLabel(labelReplaces, strings.Join(before[:min(len(before), 20)], " "))
 	spec.SetLabel(labelRecreated, x.Token)
@@ -234,6 +282,10 @@ func (x recreating) make(ctx context.Context, pr actions.Progress, old *docker.O
 	for from, to := range x.Relinks {
 		spec.Relink(from, to)
 	}
+	if err := x.followPeers(ctx, &spec); err != nil {
+		return nil, actions.NothingDone(err)
+	}
+
 	id, warnings, err := x.e.Create(ctx, x.staged(), spec)
 	if err != nil {
 		return nil, err
@@ -249,10 +301,14 @@ const restoreWatch = 5 * time.Second
 
 func (x recreating) stop() actions.Step {
 	s := &stopper{e: x.e, id: x.Old.ID, started: x.Started, grace: x.Grace, watch: min(x.Watch, restoreWatch), plan: x.p, key: "stop"}
-	return actions.Step{Key: s.key, Name: "stop the old container", Timeout: stopLimit(params{}, x.Grace),
+	s.find = x.old
+
+	step := actions.Step{Key: s.key, Name: "stop the old container", Timeout: stopLimit(params{}, x.Grace),
 		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }), Do: s.stop, Undo: s.undo, Undone: s.undone,
 		UndoRequires: []actions.Precondition{x.unrivalled(x.old, "roll back again")}, RestoredIfSkipped: x.leftStopped(),
 		RestoredIfUnreached: "This run did not touch the old container."}
+	awaitBeforeUndo(&step, x.e, x.Awaits)
+	return step
 }
 
 // change returns a step that changes one property of a container.
@@ -300,4 +356,20 @@ func (x recreating) start() actions.Step {
 			return x.e.Stop(ctx, c.ID, nil)
 		}),
 		Undone: is(x.fresh, func(c *docker.Container) bool { return !lives(c) })}
+}
+
+// runJob is the start of a container that others wait for until it exits.
+func (x recreating) runJob() actions.Step {
+	step := x.start()
+	step.Name, step.Timeout, step.Done = "run the new container until it has completed", jobLimit, is(x.fresh, completed)
+	step.Do = x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
+		if err := x.e.Start(ctx, c.ID); err != nil {
+			return err
+		}
+		if err := await(ctx, x.e, condition{c.Name, docker.WhenCompleted}); advice.Of(err) == nil {
+			return err
+		}
+		return errors.New("the job failed; its log is saved with this run") // that name is about to be the old container's
+	})
+	return step
 }

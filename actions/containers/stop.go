@@ -30,14 +30,35 @@ type stopper struct {
 	watch   time.Duration  // how long it must stay up to count as restored
 	plan    *actions.Plan  // holds the record of an earlier execution
 	key     string         // of the step
+	find    finder         // set if a copy may stand in for the container
 
-	unanswered bool // this process sent a stop that may be in progress
-	settled    bool // no stop of an earlier execution is in progress
-	stayed     bool // it was seen to stay up
+	found      string // the ID that find last returned
+	unanswered bool   // this process sent a stop that may be in progress
+	settled    bool   // no stop of an earlier execution is in progress
+	stayed     bool   // it was seen to stay up
+}
+
+func (s *stopper) read(ctx context.Context) (*docker.Container, error) {
+	c, err := s.e.Get(ctx, s.id)
+	if s.find == nil || !docker.IsNotFound(err) {
+		return c, err
+	}
+	standIn, _ := s.find(ctx) // without one, the container is gone
+	if standIn == nil {
+		return nil, err
+	}
+	s.found = standIn.ID
+	return standIn, nil
 }
 
 func (s *stopper) stop(ctx context.Context, _ actions.Progress) error {
-	err := s.e.Stop(ctx, s.id, s.timeout)
+	if s.find != nil && s.plan.Continues() {
+		if _, err := s.read(ctx); err != nil {
+			return actions.NothingDone(err)
+		}
+	}
+
+	err := s.e.Stop(ctx, cmp.Or(s.found, s.id), s.timeout)
 	s.unanswered = err != nil && (s.unanswered || !docker.Refused(err))
 	s.settled, s.stayed = s.settled || err == nil, false
 	return err
@@ -59,7 +80,7 @@ func (s *stopper) pending(c *docker.Container) bool {
 }
 
 func (s *stopper) undo(ctx context.Context, pr actions.Progress) error {
-	c, err := s.e.Get(ctx, s.id)
+	c, err := s.read(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,7 +91,7 @@ func (s *stopper) undo(ctx context.Context, pr actions.Progress) error {
 		}
 	}
 	if s.unanswered, s.settled = false, true; !lives(c) {
-		if err := s.e.Start(ctx, s.id); err != nil {
+		if err := s.e.Start(ctx, c.ID); err != nil {
 			return err
 		}
 	}
@@ -89,9 +110,9 @@ func (s *stopper) seeThrough(ctx context.Context) (*docker.Container, error) {
 		grace = *s.timeout
 	}
 	until := time.Now().Add(grace + 5*time.Second)
-	failed := s.e.Stop(ctx, s.id, s.timeout)
+	failed := s.e.Stop(ctx, cmp.Or(s.found, s.id), s.timeout)
 	for {
-		c, err := s.e.Get(ctx, s.id)
+		c, err := s.read(ctx)
 		if failed == nil || docker.IsNotFound(err) || err == nil && (!lives(c) || grace >= 0 && time.Now().After(until)) {
 			return c, err
 		}
@@ -104,7 +125,7 @@ func (s *stopper) seeThrough(ctx context.Context) (*docker.Container, error) {
 func (s *stopper) staysUp(ctx context.Context) error {
 	var since time.Time
 	for until := time.Now().Add(s.watch); ; {
-		c, err := s.e.Get(ctx, s.id)
+		c, err := s.read(ctx)
 		if err != nil {
 			return err
 		}
@@ -120,7 +141,7 @@ func (s *stopper) staysUp(ctx context.Context) error {
 }
 
 func (s *stopper) undone(ctx context.Context) (bool, error) {
-	c, err := s.e.Get(ctx, s.id)
+	c, err := s.read(ctx)
 	switch {
 	case docker.IsNotFound(err):
 		return false, actions.Observed(describe(nil))

@@ -137,6 +137,9 @@ func predecessors(c *docker.Container) []string { return strings.Fields(c.Labels
 
 // succeeds reports whether c was made to replace o. Earlier releases left only the names to tell.
 func succeeds(c, o *docker.Container) bool {
+	if original := o.Labels[docker.LabelCopyOf]; original != "" && slices.Contains(predecessors(c), fmt.Sprintf("%.12s", original)) {
+		return true
+	}
 	return slices.Contains(predecessors(c), fmt.Sprintf("%.12s", o.ID)) || o.Name == docker.KeptName(c.Name, o.ID) || c.Name == stagedName(o.Name, o.ID)
 }
 
@@ -148,5 +151,5 @@ func related(a, b *docker.Container) bool {
 func isSpare(c *docker.Container) bool {
 	_, kept := c.Replaced()
 	before := predecessors(c)
-	return kept || len(before) > 0 && strings.HasSuffix(c.Name, stagedName("", before[0]))
+	return kept || isHidden(c) || len(before) > 0 && strings.HasSuffix(c.Name, stagedName("", before[0]))
 }

@@ -3,6 +3,7 @@ package images
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,13 +28,13 @@ func copies(ctx context.Context, engines Engines, items []*stock.Item) map[*stoc
 	var wg safe.Group
 	for i, it := range items {
 		e, ok := engines.Engine(it.Target.Scope)
-		if !ok || it.Image == nil || it.Nameless {
+		if !ok || it.Image == nil || !mayBeMissed(it) {
 			continue
 		}
 		turn <- struct{}{}
 		wg.Go("ask a registry for "+it.Target.String(), func() {
 			defer func() { <-turn }()
-			for _, name := range it.Image.Digests {
+			for _, name := range namesToAsk(it.Image) {
 				if served(ctx, e, name) == nil {
 					found[i] = name
 					return
@@ -56,4 +57,37 @@ func served(ctx context.Context, e *docker.Engine, name string) error {
 		return errors.New("the registry answers with another image")
 	}
 	return err
+}
+
+// mayBeMissed reports whether an image has a tag that Ringside did not give it.
+func mayBeMissed(it *stock.Item) bool {
+	ours := func(tag string) bool {
+		return tag == docker.LeaseImage || strings.HasPrefix(tag, docker.KeptImages+":")
+	}
+	onlyOurs := len(it.Image.Tags) == 1 && ours(it.Image.Tags[0])
+	return !it.Nameless && !onlyOurs
+}
+
+// namesToAsk returns each digest of an image in each of its repositories, since the containerd image
+// store may list only one of them. Names without a registry come last: they are often only local, and
+// Docker Hub may use up the time.
+func namesToAsk(img *docker.Image) []string {
+	names := slices.Clone(img.Digests)
+	for _, tag := range img.Tags {
+		name := tag[:max(0, strings.LastIndexByte(tag, ':'))] + "@" + img.ID
+		idIsDigest := slices.ContainsFunc(img.Digests, func(d string) bool { return strings.HasSuffix(d, "@"+img.ID) })
+		if idIsDigest && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+
+	var private, onHub []string
+	for _, name := range names {
+		if docker.ShortImage(name) == name {
+			onHub = append(onHub, name)
+		} else {
+			private = append(private, name)
+		}
+	}
+	return append(private, onHub...)
 }

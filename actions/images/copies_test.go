@@ -55,3 +55,20 @@ func TestOnlyARegistryProvesACopy(t *testing.T) {
 		end()
 	}
 }
+
+func TestEveryNameOfAnImageIsAsked(t *testing.T) {
+	got := namesToAsk(&docker.Image{ID: "sha256:1", Tags: []string{"app:dev", "r.example:5000/app:1"}, Digests: []string{"app@sha256:1"}})
+	if want := []string{"r.example:5000/app@sha256:1", "app@sha256:1"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestTheLeaseImageIsNoOnlyCopy(t *testing.T) {
+	t.Parallel()
+	l, set := engineWith(t, docker.LeaseImage)
+	l.Lack(docker.LeaseImage)
+	p, err := Images(set)[1].Build(t.Context(), &actions.Env{Now: time.Now}, []fleet.Target{{Kind: fleet.KindImage, Scope: "a", Name: docker.LeaseImage}}, nil)
+	if err != nil || actions.HasFinding(p.Findings, "data/volumes") {
+		t.Errorf("got %v, %v; want no warning", p, err)
+	}
+}

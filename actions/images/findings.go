@@ -92,7 +92,7 @@ func lost(r stock.Removal, copies map[*stock.Item]string) []actions.Finding {
 	var only []*stock.Item
 	var names []string
 	for _, it := range r.Items {
-		if it.Image != nil && copies[it] == "" && !it.Nameless || it.Volume != nil && it.Size != 0 {
+		if it.Image != nil && copies[it] == "" && mayBeMissed(it) || it.Volume != nil && it.Size != 0 {
 			only, names = append(only, it), append(names, it.Target.Scope+"/"+it.Short())
 		}
 	}

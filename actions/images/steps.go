@@ -39,7 +39,7 @@ func paramsOf(verb string, r stock.Removal, copies map[*stock.Item]string) (p pa
 	for i, it := range r.Items {
 		x := item{Target: it.Target, Short: it.Target.Scope + "/" + it.Short(), Frees: r.Frees[i], Created: it.Created}
 		if it.Image != nil {
-			x.Image, x.Tags, x.Digests, x.Copy = it.Image.ID, it.Image.Tags, it.Image.Digests, copies[it]
+			x.Image, x.Tags, x.Digests, x.Copy = it.Image.ID, it.Image.Tags, namesToAsk(it.Image), copies[it]
 		}
 		p.Items, engines[x.Scope] = append(p.Items, x), true
 	}

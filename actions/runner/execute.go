@@ -106,6 +106,7 @@ func (x *run) execute() {
 			x.compareWave(slices.Concat(stage...))
 		} else {
 			x.stage(stage)
+			x.compareFinishedEngine(stage)
 		}
 		acts = x.begun() - before
 	}

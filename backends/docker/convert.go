@@ -39,6 +39,7 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 		Joins:   Joins{Network: joined(s.HostConfig.NetworkMode)},
 	}
 	c.Image, c.Tag = nameImage(sanitize.Line(s.Image), s.ImageID)
+	c.Pinned = strings.Contains(s.Image, "@")
 	c.Digest = digestOf(c.Image, digests[c.ImageID])
 	c.Project, c.Service = c.Labels[composeProject], c.Labels[composeService]
 	c.Health = healthFromStatus(c.Status)
@@ -186,6 +187,7 @@ type known struct {
 	restarts          int
 	policy            string
 	fleeting, tty     bool
+	pinned            bool
 	nanoCPUs, memory  int64
 	grace             time.Duration
 	pid, ipc          string
@@ -213,6 +215,7 @@ func knownOf(in *container.InspectResponse) known {
 	}
 	if c := in.Config; c != nil {
 		k.tty = c.Tty
+		k.pinned = strings.Contains(c.Image, "@")
 		if c.StopTimeout != nil {
 			k.grace = time.Duration(*c.StopTimeout) * time.Second
 		}
@@ -223,7 +226,7 @@ func knownOf(in *container.InspectResponse) known {
 
 // put copies the fields into c.
 func (k *known) put(c *Container) {
-	c.Known, c.Links = true, k.links
+	c.Known, c.Links, c.Pinned = true, k.links, k.pinned
 	c.Started, c.Finished, c.ExitCode, c.OOM = k.started, k.finished, k.exitCode, k.oom
 	c.Fleeting, c.Grace, c.Joins.PID, c.Joins.IPC = k.fleeting, k.grace, k.pid, k.ipc
 	c.Restarts, c.Policy, c.TTY, c.NanoCPUs, c.MemLimit = k.restarts, k.policy, k.tty, k.nanoCPUs, k.memory

@@ -12,7 +12,6 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/image"
 	"github.com/moby/moby/client"
-	"github.com/moby/moby/client/pkg/versions"
 
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -252,19 +251,10 @@ func readLayers(ctx context.Context, cl *client.Client, img *Image, sized bool) 
 // or else "". The containerd image store gives every image its ID as a digest. An image that
 // lacks some of its platforms was pulled.
 func (e *Engine) MayBeLocal(ctx context.Context, ref string) (id string) {
-	cl, err := e.open()
-	if _, bad := imageName(ref); err != nil || bad != nil {
-		return ""
+	if l, err := e.LineageOf(ctx, ref); err == nil && l.Unproven {
+		return l.ID
 	}
-	var options []client.ImageInspectOption
-	if !versions.LessThan(cl.ClientVersion(), "1.48") {
-		options = append(options, client.ImageInspectWithManifests(true))
-	}
-	in, err := cl.ImageInspect(ctx, ref, options...)
-	if err != nil || digestOf("", in.RepoDigests) != in.ID || slices.ContainsFunc(in.Manifests, func(m image.ManifestSummary) bool { return !m.Available }) {
-		return ""
-	}
-	return in.ID
+	return ""
 }
 
 // Names returns the tags of the image with the given ID.

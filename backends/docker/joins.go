@@ -74,5 +74,10 @@ func (c *Container) Replaced() (name string, kept bool) {
 	if c == nil {
 		return "", false
 	}
+	if original := c.Labels[LabelCopyOf]; original != "" {
+		if name, kept = strings.CutSuffix(c.Name, KeptName("", original)); kept {
+			return name, true
+		}
+	}
 	return strings.CutSuffix(c.Name, KeptName("", c.ID))
 }

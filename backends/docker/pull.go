@@ -2,6 +2,8 @@ package docker
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/distribution/reference"
@@ -96,4 +98,33 @@ func Summed(report func(done, total int64, unit string)) func(PullProgress) {
 		}
 		report(done, total, "bytes")
 	}
+}
+
+// KeptImages is the repository in which KeepImage tags images.
+const KeptImages = "ringside-kept"
+
+// KeepImage makes the image that ref names outlive a pull, if a container uses it. The containerd image
+// store may drop an image with its last tag, and with it what that container has inherited. The
+// function that it returns takes the extra tag away again, if ref has not moved.
+func (e *Engine) KeepImage(ctx context.Context, ref string) (release func(), err error) {
+	release = func() {}
+	id, digests, err := e.Image(ctx, ref)
+	if IsNotFound(err) {
+		return release, nil
+	}
+	if err != nil || digestOf("", digests) != id {
+		return release, err
+	}
+
+	all, err := e.Brief(ctx)
+	if !slices.ContainsFunc(all, func(c *Container) bool { return c.ImageID == id }) {
+		return release, err
+	}
+
+	kept := fmt.Sprintf("%s:%.12s", KeptImages, strings.TrimPrefix(id, "sha256:"))
+	return func() {
+		if now, _, _ := e.Image(ctx, ref); now == id {
+			_ = e.Untag(ctx, kept) // it does no harm
+		}
+	}, e.TagAs(ctx, id, kept)
 }

@@ -165,7 +165,10 @@ func (o *Original) fixedMAC(name string, first bool) network.HardwareAddr {
 // image.
 func disinherit(c *container.Config, img *dockerspec.DockerOCIImageConfig) {
 	c.Env = slices.DeleteFunc(c.Env, func(v string) bool { return slices.Contains(img.Env, v) })
-	maps.DeleteFunc(c.Labels, func(k, v string) bool { was, ok := img.Labels[k]; return ok && was == v })
+	maps.DeleteFunc(c.Labels, func(k, v string) bool {
+		was, ok := img.Labels[k]
+		return ok && was == v && !strings.HasPrefix(k, composePrefix) // Compose sets those on both
+	})
 	maps.DeleteFunc(c.Volumes, func(path string, _ struct{}) bool { _, ok := img.Volumes[path]; return ok })
 	maps.DeleteFunc(c.ExposedPorts, func(p network.Port, _ struct{}) bool { _, ok := img.ExposedPorts[p.String()]; return ok })
 	// A container with its own entrypoint does not inherit the image's command.

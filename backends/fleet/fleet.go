@@ -102,14 +102,15 @@ type Engine struct {
 	Name        string
 	Site        string
 	Environment string
-	Host        string // name of the Host it runs on; "" if unknown
-	Context     string // name of a Docker context
-	Address     string // unix:///path, tcp://host:port, ssh://user@host, npipe:////./pipe/x
-	Socket      string // ssh only: remote socket path, default /var/run/docker.sock
-	Sudo        bool   `json:"-"` // ssh only: its host allows sudo, in case the user may not open the socket
-	TLS         *TLS   // tcp only
-	Plain       bool   // tcp without TLS; must be set explicitly
-	Origin      string // where it came from: "ringside.yaml:12", "context", "DOCKER_HOST", "local socket"
+	Host        string        // name of the Host it runs on; "" if unknown
+	Context     string        // name of a Docker context
+	Address     string        // unix:///path, tcp://host:port, ssh://user@host, npipe:////./pipe/x
+	Socket      string        // ssh only: remote socket path, default /var/run/docker.sock
+	Sudo        bool          `json:"-"` // ssh only: its host allows sudo, in case the user may not open the socket
+	TLS         *TLS          // tcp only
+	Plain       bool          // tcp without TLS; must be set explicitly
+	CheckImages time.Duration `json:"-"` // how often the console looks for newer images; 0 for never
+	Origin      string        // where it came from: "ringside.yaml:12", "context", "DOCKER_HOST", "local socket"
 	Where       Position
 }
 

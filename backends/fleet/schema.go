@@ -174,6 +174,7 @@ var engine = &shape{kind: kindObject, doc: "One Docker Engine: a Docker context,
 		{name: "socket", shape: fileAt("ssh only: path of the engine's socket on the remote host.")},
 		{name: "tls", shape: tls},
 		{name: "plain", shape: yes("tcp only: disable TLS. Anyone on the network can control the host.")},
+		{name: "check_images", shape: span("How often the container list asks registries for newer images. Default: only on demand.")},
 	}}
 
 var tls = &shape{kind: kindObject, doc: "tcp only: mutual TLS.", empty: true, fields: []field{

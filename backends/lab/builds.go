@@ -140,6 +140,11 @@ func (e *Engine) commit(a *answer, r *http.Request) {
 
 // push pushes an image, so that every engine can pull it.
 func (e *Engine) push(a *answer, r *http.Request) {
+	if ref, ok := strings.CutSuffix(r.PathValue("ref"), "/tag"); ok {
+		e.tagImage(a, r, ref)
+		return
+	}
+
 	repo, ok := strings.CutSuffix(strings.TrimPrefix(r.PathValue("ref"), "docker.io/"), "/push")
 	tag := r.URL.Query().Get("tag")
 	e.mu.Lock()

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moby/moby/api/types/build"
+
 	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 )
@@ -43,6 +45,7 @@ type Engine struct {
 	names      map[string]*instance
 	order      []*instance // oldest first
 	images     imageStore
+	cache      []build.CacheRecord
 	volumes    map[string]*storedVolume
 	networks   []madeNetwork
 	execs      map[string]*execution

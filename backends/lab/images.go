@@ -252,3 +252,18 @@ func (e *Engine) inspectDistribution(a *answer, r *http.Request) {
 		Platforms:  []ocispec.Platform{{Architecture: "amd64", OS: "linux"}},
 	})
 }
+
+func (e *Engine) tagImage(a *answer, r *http.Request, ref string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	img := e.images.find(ref)
+	if img == nil {
+		a.fail(http.StatusNotFound, "No such image: "+ref)
+		return
+	}
+	name := strings.TrimPrefix(strings.TrimPrefix(r.FormValue("repo"), "docker.io/"), "library/") + ":" + r.FormValue("tag")
+	e.images.tags[name] = img
+	e.imageEvent("tag", img.id, name)
+	a.WriteHeader(http.StatusCreated)
+}

@@ -67,6 +67,7 @@ var routes = []route{
 	{"POST /images/create", (*Engine).pull},
 	{"GET /images/{ref...}", (*Engine).inspectImage}, // references contain slashes, so the handler strips /json
 	{"POST /images/{ref...}", (*Engine).push},
+	{"POST /build/prune", (*Engine).pruneBuildCache},
 	{"POST /commit", (*Engine).commit},
 	{"DELETE /images/{ref...}", (*Engine).removeImage},
 	{"GET /distribution/{ref...}", (*Engine).inspectDistribution},

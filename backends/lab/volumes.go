@@ -163,8 +163,8 @@ func (e *Engine) oneVolume(a *answer, r *http.Request) {
 func (e *Engine) diskUsage(a *answer, _ *http.Request) {
 	items := e.volumeList(nil, true)
 	if a.api < 52 {
-		a.json(http.StatusOK, map[string]any{"LayersSize": 0, "Images": []any{}, "Containers": []any{}, "Volumes": items, "BuildCache": []any{}})
+		a.json(http.StatusOK, map[string]any{"LayersSize": 0, "Images": []any{}, "Containers": []any{}, "Volumes": items, "BuildCache": e.buildCache()})
 		return
 	}
-	a.json(http.StatusOK, map[string]any{"VolumeUsage": map[string]any{"TotalCount": len(items), "Items": items}})
+	a.json(http.StatusOK, map[string]any{"VolumeUsage": map[string]any{"TotalCount": len(items), "Items": items}, "BuildCacheUsage": map[string]any{"Items": e.buildCache()}})
 }

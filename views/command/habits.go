@@ -22,6 +22,7 @@ var habits = map[string]string{
 	"images pull": "engines pull --image", "images build": "build run", "images trace": "trace",
 	"install start": "install run", "instances terminate": "instances remove", "instances cost": "cost instances",
 	"power bootdev": "power boot", "power shutdown": "power off", "power events": "power sel", "power logs": "power sel", "power log": "power sel", "power sol": "power console", "power sensor": "power sensors",
+	"projects update": "projects recreate", "images outdated": "containers outdated",
 	"registry sync": "sync run", "runs logs": "runs show --logs", "runs log": "runs show --logs", "runs retry": "runs resume", "runs undo": "runs rollback",
 	"services deploy": "deploy", "services diff": "diff", "services retire": "retire", "services rollback": "rollback", "services swap": "swap",
 	"swift disks": "swift devices", "swift health": "swift status", "swift recon": "swift status", "swift replication": "swift status", "swift whatif": "swift what-if",

@@ -33,6 +33,7 @@ func jsonSection(t *testing.T, command string) string {
 var readers = map[string][]string{
 	"ack": {"sw017 --dry-run"}, "ack add": {"sw017"}, "ack list": {""}, "ack release": {"sw017"},
 	"build images": {""}, "build list": {""}, "build show": {"storage-node"}, "changes list": {""}, "changes show": {"timeouts-test"}, "check": {""},
+	"containers outdated": {"tokyo-1/shop-db-1"}, "projects list": {""}, "projects logs": {"tokyo-1/shop --tail 1"},
 	"containers list": {""}, "containers show": {"tokyo-1/shop-api-1"}, "containers logs": {"tokyo-1/shop-api-1 --tail 3"},
 	"cost": {""}, "cost instances": {"--by instance"}, "cost sandboxes": {"", "--each"}, "diff": {"web verification production"},
 	"endpoints check": {"search.example"}, "endpoints list": {""}, "engines list": {""}, "handover": {""}, "history": {""},

@@ -19,7 +19,7 @@ import (
 var nouns = [][]string{
 	{"ack", "acks"}, {"build", "builds"}, {"change", "changes"}, {"container", "containers"}, {"cost", "costs"}, {"device", "devices"},
 	{"endpoint", "endpoints"}, {"engine", "engines"}, {"hold", "holds"}, {"host", "hosts"}, {"image", "images"}, {"install", "installs"},
-	{"instance", "instances"}, {"limit", "limits"}, {"node", "nodes"}, {"plugin", "plugins"}, {"registry", "registries"}, {"ring", "rings"}, {"run", "runs"},
+	{"instance", "instances"}, {"limit", "limits"}, {"node", "nodes"}, {"plugin", "plugins"}, {"project", "projects"}, {"registry", "registries"}, {"ring", "rings"}, {"run", "runs"},
 	{"sandbox", "sandboxes"}, {"sensor", "sensors"}, {"service", "services"}, {"sync", "syncs"}, {"tag", "tags"}, {"team", "teams"}, {"test", "tests"},
 	{"unit", "units"}, {"volume", "volumes"}, {"action", "actions"}, {"wave", "waves"},
 }
@@ -49,6 +49,8 @@ var respelled = map[string]map[string]string{
 	"diff":                {"all": "identical"},
 	"engines pull":        {"ref": "image"},
 	"power":               {"stop-after": "max-failures", "max": "limit"},
+	"projects pull":       {"ref": "image"},
+	"projects recreate":   {"watch": "verify"},
 	"registry digest":     {"long": "details"},
 	"sandbox extend":      {"by": "for"},
 	"sandbox up":          {"wait": "wait-healthy"},

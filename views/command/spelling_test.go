@@ -59,32 +59,34 @@ var sharedFlags = map[string][2]string{
 	"canary":       {"the shares of users", "deploy swap"},
 	"details":      {"show more about each row", "endpoints registry"},
 	"each":         {"one row for each item instead of totals", "cost power sync"},
-	"engine":       {"only on this engine", "containers images sandbox services volumes"},
+	"engine":       {"only on this engine", "containers images projects sandbox services volumes"},
 	"every":        {"how often", "swift sync"},
 	"except":       {"hosts to leave out", "hosts install power"},
 	"filter":       {"a query, as in the console", "containers runs"},
-	"follow":       {"keep printing new lines", "containers services units"},
+	"follow":       {"keep printing new lines", "containers projects services units"},
 	"for":          {"for how long from now, or from the present end", "ack hold instances power sandbox"},
-	"image":        {"the image to use", "containers deploy engines"},
+	"image":        {"the image to use", "containers deploy engines projects"},
 	"image-tag":    {"the tag of an image", "build sync"},
+	"keep-env":     {"variables that keep their value", "containers projects"},
 	"limit":        {"the most rows to list", "history power runs services swift sync"},
 	"max-failures": {"failures after which no more hosts start", "apply hosts install power units"},
 	"name":         {"the name to give", "containers sandbox"},
-	"older-than":   {"only what is older", "images volumes"},
+	"older-than":   {"only what is older", "engines images volumes"},
 	"owner":        {"the owner", "instances sandbox"},
 	"rack":         {"only hosts in this rack", "hosts install power"},
 	"set":          {"NAME=VALUE pairs", "instances sandbox"},
-	"since":        {"how far back", "containers handover history runs services units"},
+	"since":        {"how far back", "containers handover history projects runs services units"},
 	"site":         {"only hosts at this site", "hosts install power"},
 	"swap":         {"then swap", "build deploy"},
 	"tag":          {"only hosts with this tag", "hosts install power"},
-	"tail":         {"only the last lines", "containers services units"},
-	"timeout":      {"how long one target may take", "containers hosts instances power"},
-	"timestamps":   {"print the time of each line", "containers services"},
+	"tail":         {"only the last lines", "containers projects services units"},
+	"timeout":      {"how long one target may take", "containers hosts instances power projects"},
+	"timestamps":   {"print the time of each line", "containers projects services"},
 	"to":           {"where the copy goes", "hosts registry"},
 	"tty":          {"lend the terminal", "containers services"},
-	"until":        {"the time at which it ends", "containers history instances sandbox services"},
+	"until":        {"the time at which it ends", "containers history instances projects sandbox services"},
 	"unused":       {"only what nothing needs", "images volumes"},
+	"verify":       {"how long a new container must stay up", "containers projects"},
 	"wait":         {"how long to wait for another run's lock", "build deploy retire rollback services swap"},
 	"wave":         {"hosts per wave", "apply hosts install power units"},
 }
@@ -122,7 +124,7 @@ func TestHelpFlagsHaveOneMeaning(t *testing.T) {
 
 // readingVerbs are the commands that change nothing.
 var readingVerbs = strings.Fields(`list show status history logs check info sel sensors watts images script digest tags import
-	containers devices md5 nodes settled rings actions sandboxes schema version`)
+	outdated containers devices md5 nodes settled rings actions sandboxes schema version`)
 
 // Every command that changes something has an example, and every example parses.
 func TestHelpExamples(t *testing.T) {

@@ -30,6 +30,27 @@ func (s *Screen) acts(items []*item) tea.Cmd {
 	return screen.Send(screen.Menu{Targets: targets(items)})
 }
 
+// projectActs opens the action menu for the whole projects of the containers, each on its own engine.
+func (s *Screen) projectActs(items []*item) tea.Cmd {
+	wanted := map[[2]string]bool{}
+	for _, it := range items {
+		wanted[[2]string{it.src.spec.Name, it.c.Project}] = true
+	}
+
+	var members []*item
+	for _, p := range s.list().parts {
+		for _, it := range p.items {
+			if it.c.IsProjectMember() && wanted[[2]string{p.spec.Name, it.c.Project}] {
+				members = append(members, it)
+			}
+		}
+	}
+	if members == nil {
+		return screen.Error("select a container of a Compose project")
+	}
+	return s.acts(members)
+}
+
 // act requests a plan. The pause key resumes containers that are already paused.
 func (s *Screen) act(id keymap.ID, items []*item) tea.Cmd {
 	if len(items) == 0 {

@@ -23,7 +23,7 @@ var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "engine", Title: "ENGINE", Min: engineWidth, Want: engineWidth, Priority: 1}, Cell: func(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: kit.Middle(it.src.spec.Name, engineWidth, s.look.Theme.Glyph.Ellipsis)} // shanghai-1, shanghai-2
 	}},
-	{Column: kit.Column{Key: "image", Title: "TAG", Min: 7, Want: 9, Priority: 1}, Cell: tagCell},
+	{Column: kit.Column{Key: "image", Title: "TAG", Min: 7, Want: 9, Priority: 1}, Cell: markedTagCell},
 	{Column: kit.Column{Title: "DIGEST", Min: 12, Want: 12, Priority: 5}, Cell: func(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: shortID(it.c.Digest), Style: s.look.Theme.Dim}
 	}},
@@ -142,7 +142,7 @@ func (s *Screen) unknown() kit.Cell {
 
 func tagCell(s *Screen, it *item) kit.Cell {
 	switch {
-	case s.w >= wide:
+	case s.list().width() >= wide:
 		return kit.Cell{Text: imageName(it.c)}
 	case it.c.Tag != "":
 		return kit.Cell{Text: it.c.Tag}

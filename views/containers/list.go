@@ -24,11 +24,14 @@ var kind = lists.Kind[*Screen, *item]{
 	Counts: func(s *Screen, all []*item) string {
 		text := human.Count(len(all), "container")
 		bullet := s.look.Theme.Glyph.Bullet
+		if n := s.images.countOutdated(all); n > 0 {
+			text += fmt.Sprintf(" %s %d outdated", bullet, n)
+		}
 		return strings.TrimSuffix(text+" "+bullet+" "+count(all).text(bullet), " "+bullet+" ")
 	},
 	GroupCounts: func(s *Screen, of []*item) []string {
 		g := s.look.Theme.Glyph
-		return []string{kit.Cut(count(of).text(g.Bullet), max(10, s.w-headingRoom), g.Ellipsis)}
+		return []string{kit.Cut(count(of).text(g.Bullet), max(10, s.list().width()-headingRoom), g.Ellipsis)}
 	},
 	Warnings: func(s *Screen) []string {
 		silent := s.list().silent(s.snap.Now)
@@ -47,6 +50,9 @@ type list struct {
 	*lists.List[*Screen, *item]
 	s     *Screen
 	parts []*part
+
+	side     sideLog
+	followed identity // the container under the cursor
 }
 
 func newList(s *Screen) *list {
@@ -65,8 +71,13 @@ func (l *list) key(msg tea.Msg) tea.Cmd { return l.Type(msg) }
 func (l *list) back() bool              { return l.Back() }
 func (l *list) cursor() *tea.Cursor     { return l.Cursor() }
 func (l *list) items() []*item          { return l.Items() }
-func (l *list) restyle()                { l.Restyle(l.s.look.Theme, l.s.look.GlyphCursor) }
-func (l *list) close()                  {}
+
+func (l *list) restyle() {
+	l.Restyle(l.s.look.Theme, l.s.look.GlyphCursor)
+	if l.side.logs != nil {
+		l.side.logs.restyle()
+	}
+}
 
 func (l *list) do(id keymap.ID) tea.Cmd {
 	at, ok := l.Current()
@@ -77,12 +88,18 @@ func (l *list) do(id keymap.ID) tea.Cmd {
 		return l.AskOrder()
 	case id == keymap.Copy:
 		return l.s.copyMenu(l.Items())
+	case id == keymap.SideLog:
+		return l.toggleSide()
+	case id == keymap.CheckImages:
+		return l.checkImagesNow()
+	case id == keymap.ProjectActs:
+		return l.s.projectActs(l.Items())
 	}
-	l.Do(id)
-	return nil
-}
 
-func (l *list) update(tea.Msg) tea.Cmd { return nil }
+	l.Do(id)
+	l.noteCursor()
+	return l.followCursor()
+}
 
 // lookMost is the maximum number of containers sampled at a time.
 const lookMost = 300
@@ -121,12 +138,19 @@ func (l *list) show(subject string) bool {
 
 func (l *list) refresh() tea.Cmd {
 	l.read(l.s.snap.Fleet, l.s.snap.State, l.s.snap.Problems)
-	return nil
+	l.followReplacement()
+	if l.side.logs != nil {
+		l.side.logs.refresh()
+	}
+	return tea.Batch(l.followCursor(), l.refreshImageCheck())
 }
 
-func (l *list) resize(w, h int) {
-	l.SetColumns(columnsFor(w))
-	l.Resize(w, h)
+func (l *list) resize(_, h int) {
+	l.SetColumns(columnsFor(l.width()))
+	l.Resize(l.width(), h)
+	if l.side.logs != nil && l.sideWidth() > 0 {
+		l.side.logs.resize(l.sideWidth()-1, h)
+	}
 }
 
 func (l *list) view() string {
@@ -134,7 +158,7 @@ func (l *list) view() string {
 		return ""
 	}
 	l.SetEmpty(l.empty())
-	return l.View()
+	return l.withSide(l.View())
 }
 
 func (l *list) empty() string {

@@ -47,6 +47,7 @@ type logs struct {
 // stream is one container in the log view. item is its last known state.
 type stream struct {
 	item     *item
+	chosen   identity
 	follower *follower // nil when not following
 	started  time.Time // the container's last known start time
 	name     string    // label that distinguishes its lines
@@ -68,19 +69,25 @@ func (s *Screen) openLogs(items []*item) tea.Cmd {
 	if _, already := s.top().(*logs); already {
 		return nil
 	}
-	l := &logs{s: s, pane: kit.NewLogPane(logLines, logBytes)}
-	l.pane.SetTimes(kit.TimesClock)
 	for _, it := range items {
 		if _, ok := s.engines(it.src.spec.Name); !ok {
 			return screen.Error("engine " + it.src.spec.Name + " is not in the fleet any more")
 		}
-		l.streams = append(l.streams, &stream{item: it, silent: it.src.entry.Err != nil})
+	}
+	return s.open(s.newLogs(items))
+}
+
+func (s *Screen) newLogs(items []*item) *logs {
+	l := &logs{s: s, pane: kit.NewLogPane(logLines, logBytes)}
+	l.pane.SetTimes(kit.TimesClock)
+	for _, it := range items {
+		l.streams = append(l.streams, &stream{item: it, chosen: identityOf(it), silent: it.src.entry.Err != nil})
 	}
 	for i, name := range tellApart(items) {
 		l.streams[i].name = name
 	}
 	l.follow()
-	return s.open(l)
+	return l
 }
 
 // tellApart returns the shortest names that distinguish the containers.
@@ -138,6 +145,7 @@ func (l *logs) refresh() tea.Cmd {
 			st.begin(lines)
 		}
 		l.append(st, append(lines, l.look(st)...))
+		l.followReplacement(st)
 	}
 	if l.service != "" {
 		l.followService()
@@ -325,6 +333,7 @@ func (l *logs) looking() map[string][]string { return nil }
 func (l *logs) restyle() {
 	theme := l.s.look.Theme
 	l.pane.Restyle(theme)
+	l.pane.SetFormat(l.s.logFormat())
 	l.prompt.Restyle(theme)
 	styles := []kit.Style{theme.Link, theme.Good, theme.Warn, theme.Unknown, theme.Focus, theme.Off}
 	for i, st := range l.streams {

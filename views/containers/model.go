@@ -145,13 +145,19 @@ var tallyWords = [...]string{"up", "unhealthy", "restarting", "failed", "paused"
 // tallyOf maps an attention rank to its index in a tally.
 var tallyOf = [...]int{2, 3, 1, 3, 4, 0, 0, 5}
 
-const tallyStale = 6
+const (
+	tallyExited = 5
+	tallyStale  = 6
+)
 
 func count(items []*item) (t tally) {
 	for _, it := range items {
-		if it.src.entry.Err != nil {
+		switch {
+		case it.src.entry.Err != nil:
 			t[tallyStale]++
-		} else {
+		case it.c.State == docker.Exited && !it.trouble.known: // the header counts only problems too
+			t[tallyExited]++
+		default:
 			t[tallyOf[it.rank]]++
 		}
 	}

@@ -43,6 +43,9 @@ type Screen struct {
 	snap   screen.Snapshot
 	w, h   int
 
+	images  imageCheck
+	rawLogs bool // JSON lines are shown as they are
+
 	wanted string    // subject to jump to once it appears
 	then   keymap.ID // key to replay after the jump
 }
@@ -70,14 +73,17 @@ var _ screen.Screen = (*Screen)(nil)
 // New returns the screen. touch is called from other goroutines to request a redraw that no
 // source would trigger; it must not block.
 func New(engines Engines, touch func()) *Screen {
-	return newScreen(func(name string) (engine, bool) {
+	s := newScreen(func(name string) (engine, bool) {
 		e, ok := engines.Engine(name)
 		return e, ok
 	}, touch)
+	s.images.engines = engines
+	return s
 }
 
 func newScreen(engines func(string) (engine, bool), touch func()) *Screen {
-	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, engines: engines, touch: touch, later: later, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}}
+	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, engines: engines, touch: touch, later: later, images: imageCheck{engines: docker.NewSet(nil)},
+		snap: screen.Snapshot{Fleet: &fleet.Fleet{}}}
 	s.places = []place{newList(s)}
 	return s
 }
@@ -136,6 +142,9 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 			return screen.Error("select one container to trace")
 		}
 		return screen.Send(screen.Trace(items[0].c.ImageID))
+	case keymap.RawLog:
+		s.toggleRaw()
+		return nil
 	case keymap.ShowLogs:
 		return s.openLogs(items)
 	}
@@ -232,6 +241,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 
 // Close stops following logs.
 func (s *Screen) Close() {
+	s.images.stop()
 	for _, p := range s.places {
 		p.close()
 	}

@@ -73,8 +73,21 @@ const noHit = math.MinInt
 func NewLogPane(lines, bytes int) *LogPane {
 	p := &LogPane{theme: NewTheme(true, false), follow: true, wrap: true, hit: noHit}
 	p.buf.maxLines, p.buf.maxBytes = max(1, lines), bytes
-	p.laid.parse = func(text string) (string, []span) { return text, levels(p.theme, text) }
+	p.SetFormat(nil)
 	return p
+}
+
+// SetFormat sets how a line's text is drawn; nil draws it as it is. Filters and searches still read
+// the original.
+func (p *LogPane) SetFormat(format func(string) string) {
+	p.laid.parse = func(text string) (string, []span) {
+		if format != nil {
+			text = format(text)
+		}
+		return text, levels(p.theme, text)
+	}
+	p.row = 0
+	p.laid.reset()
 }
 
 // Append inserts lines in time order, preserving arrival order within each source.

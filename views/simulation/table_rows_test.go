@@ -242,6 +242,9 @@ var rows = map[string]row{
 	"container.pull":     onPull("containers pull e1/db"),
 	"image.pull":         onPull("engines pull e1 --ref postgres:16.3"),
 
+	"engines.prune-cache": row{line: "engines prune-cache e1", hold: "e1"}.final().gentle().inOneWave().
+		without("the ID of a cache entry is never used again", replacedTarget),
+
 	"image.remove":  onStock("images remove e1/debian:12", "image", "e1/debian:12"),
 	"image.prune":   onStock("images prune --all", "image", "e1/debian:12").with(row{hold: "e1", leftOut: `^e1 `}).unblocked(leavesOut, newHold),
 	"volume.remove": onStock("volumes remove e1/backup", "volume", "e1/backup"),

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"strings"
@@ -22,6 +23,7 @@ type Image struct {
 	Layers    func(string) []Layer // by platform
 	Signed    bool                 // add a signature, and a signature of that signature
 	Labels    map[string]string    // extra labels
+	Created   string               // in RFC 3339; optional
 }
 
 // Built holds the manifests of a built image.
@@ -94,7 +96,7 @@ func (l *Library) Build(img Image) Built {
 		labels := map[string]string{"org.opencontainers.image.ref.name": img.Name}
 		maps.Copy(labels, img.Labels)
 		config := marshal(map[string]any{
-			"architecture": arch, "os": system, "created": "2026-01-01T00:00:00Z",
+			"architecture": arch, "os": system, "created": cmp.Or(img.Created, "2026-01-01T00:00:00Z"),
 			"config": map[string]any{"Labels": labels},
 			"rootfs": map[string]any{"type": "layers", "diff_ids": diffs},
 		})

@@ -22,7 +22,7 @@ import (
 func containersCommand(a *cli.App) *cobra.Command {
 	c := cli.Group("containers", "Containers on all engines: list, inspect, manage", "container", "c")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
-	c.AddCommand(cli.Grouped("look", listCommand(a), show(a), logsCommand(a))...)
+	c.AddCommand(cli.Grouped("look", listCommand(a), show(a), logsCommand(a), outdatedCommand(a))...)
 	c.AddCommand(slices.DeleteFunc(a.ActionCommands(fleet.KindContainer), func(c *cobra.Command) bool { return c.Name() == "exec" })...)
 	c.AddCommand(attach(a), execCommand(a))
 	return c

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/containers"
+	"ringside/actions/images"
 	"ringside/actions/impact"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
@@ -22,12 +23,15 @@ import (
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
 	s := containers.System(a.Docker, a.Flags.ReadOnly)
-	s.Actions, s.Guards, s.Checks = append(plans.Actions(a), oneoff.InContainer(a)), plans.Guards(a), engineChecks(a)
+	s.Actions, s.Guards, s.Checks = append(plans.Actions(a), oneoff.InContainer(a), images.PruneBuildCache(a)), plans.Guards(a), engineChecks(a)
 	return cli.System{
-		System:   s,
-		Commands: func() []*cobra.Command { return []*cobra.Command{containersCommand(a), enginesCommand(a)} },
+		System: s,
+		Commands: func() []*cobra.Command {
+			return []*cobra.Command{containersCommand(a), projectsCommand(a), enginesCommand(a)}
+		},
 		Choosers: cli.Choosers{
 			fleet.KindContainer: func(x actions.Action) cli.Chooser { return &containerChoice{many: x.Many} },
+			kindProject:         func(actions.Action) cli.Chooser { return &projectChoice{} },
 			fleet.KindEngine:    func(actions.Action) cli.Chooser { return &engineChoice{} },
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
@@ -40,7 +44,7 @@ func System(a *cli.App) cli.System {
 
 // enginesCommand returns the `engines` command.
 func enginesCommand(a *cli.App) *cobra.Command {
-	c := cli.Group("engines", "Docker Engines: list, pull images", "engine")
+	c := cli.Group("engines", "Docker Engines: list, pull images, prune the build cache", "engine")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(&cobra.Command{Use: "list", Aliases: []string{"ls"}, GroupID: "look", Short: "List engines", Args: cobra.NoArgs,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {

@@ -1,0 +1,171 @@
+package containers
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/base/retry"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+// jobLimit is how long a plan waits for a dependency, which may be a migration.
+const jobLimit = time.Hour
+
+func (c condition) String() string {
+	if c.When == docker.WhenCompleted {
+		return c.Name + " has completed"
+	}
+	return c.Name + " is healthy"
+}
+
+// metBy returns an error if the container can no longer meet the condition.
+func (c condition) metBy(now *docker.Container) (bool, error) {
+	fail := func(what string) (bool, error) {
+		return false, advice.Errorf("%s %s; see %s", c.Name, what, advice.Command("containers logs", now.Engine+"/"+now.Name))
+	}
+
+	isJob := c.When == docker.WhenCompleted
+	switch {
+	case isJob && completed(now):
+		return true, nil
+	case isJob && now.State == docker.Restarting && strings.HasPrefix(now.Policy, "on-failure"):
+		return false, nil // its policy asks for another try
+	case now.State == docker.Exited, now.State == docker.Restarting:
+		return fail(fmt.Sprint("exited with code ", now.ExitCode))
+	case now.State != docker.Running:
+		return fail("is " + string(now.State))
+	case isJob:
+		return false, nil
+	case now.Health == docker.Unhealthy:
+		return fail("is unhealthy")
+	}
+	return now.Health != docker.Starting, nil
+}
+
+func completed(c *docker.Container) bool {
+	return c != nil && c.State == docker.Exited && c.ExitCode == 0
+}
+
+// await returns once all conditions are met, or one cannot be.
+func await(ctx context.Context, e *docker.Engine, conditions ...condition) error {
+	for len(conditions) > 0 {
+		var open []condition
+		for _, c := range conditions {
+			now, err := e.Get(ctx, c.Name)
+			if err != nil {
+				return err
+			}
+			met, err := c.metBy(now)
+			if err != nil {
+				return err
+			}
+			if !met {
+				open = append(open, c)
+			}
+		}
+
+		if conditions = open; open != nil && !retry.Rest(ctx, watchPace, nil) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func awaitStep(e *docker.Engine, key string, t fleet.Target, conditions ...condition) actions.Step {
+	var texts []string
+	for _, c := range conditions {
+		texts = append(texts, c.String())
+	}
+
+	met := false
+	return actions.Step{Key: key, Target: t, Name: "wait until " + strings.Join(texts, " and "), Looks: true, Timeout: jobLimit,
+		Done: func(context.Context) (bool, error) { return met, nil },
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			err := await(ctx, e, conditions...)
+			met = err == nil
+			return actions.NothingDone(err)
+		},
+		Undo:   func(context.Context, actions.Progress) error { return nil },
+		Undone: func(context.Context) (bool, error) { return true, nil },
+	}
+}
+
+// awaitBeforeUndo makes the undo of a stop wait for the container's dependencies. The container
+// ran before, so it is started even if they fail.
+func awaitBeforeUndo(step *actions.Step, e *docker.Engine, conditions []condition) {
+	start := step.Undo
+	if start == nil || len(conditions) == 0 {
+		return
+	}
+
+	step.Timeout += healthLimit
+	step.Undo = func(ctx context.Context, pr actions.Progress) error {
+		limited, cancel := context.WithTimeout(ctx, healthLimit)
+		defer cancel()
+		for _, c := range conditions {
+			if c.When != docker.WhenHealthy { // a rollback repeats no job
+				continue
+			}
+			if err := await(limited, e, c); err != nil {
+				pr.Log("starting it anyway: %v", err)
+			}
+		}
+		return start(ctx, pr)
+	}
+}
+
+// decideAtOnce lets the first reading after a start decide the step, so that nothing waits for a
+// container that has exited. A later exit is for the comparison to find.
+func decideAtOnce(step *actions.Step, e *docker.Engine, s seen) {
+	start, done := step.Do, step.Done
+	var came, crashed bool
+
+	step.Do = func(ctx context.Context, pr actions.Progress) error {
+		if err := start(ctx, pr); err != nil {
+			return err
+		}
+		now, err := e.Get(ctx, s.ID)
+		if err != nil || !now.Started.After(s.Started) {
+			return nil // Done keeps looking
+		}
+
+		pr.Log("%s", describe(now))
+		retries := s.Job && now.State == docker.Restarting
+		crashed = now.State != docker.Running && now.ExitCode != 0 && !retries
+		if came = !crashed; came {
+			return nil
+		}
+		return advice.Errorf("it exited with code %d; see %s", now.ExitCode, advice.Command("containers logs", s.Target.String()))
+	}
+	step.Done = func(ctx context.Context) (bool, error) {
+		if came || crashed {
+			return came, nil
+		}
+		return done(ctx)
+	}
+	if step.Undo != nil {
+		step.Undone = holdsFor(e, s.ID, func(c *docker.Container) bool { return !lives(c) })
+	}
+}
+
+// holdsFor returns a check of a container. test gets nil if that is gone.
+func holdsFor(e *docker.Engine, id string, test func(*docker.Container) bool) func(context.Context) (bool, error) {
+	return func(ctx context.Context) (bool, error) {
+		c, err := e.Get(ctx, id)
+		switch {
+		case docker.IsNotFound(err):
+			c = nil
+		case err != nil:
+			return false, err
+		}
+		if test(c) {
+			return true, nil
+		}
+		return false, actions.Observed(describe(c))
+	}
+}

@@ -1,0 +1,177 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"ringside/actions"
+	"ringside/actions/containers/remains"
+	"ringside/backends/docker"
+)
+
+// Compose takes a kept container for one of the project's: "start" runs it beside its successor, and
+// "up" removes it. Labels cannot be changed, so the container gives way to a copy without Compose's
+// labels. A rollback copies that again, with them.
+
+// labelCopies counts how often the container has been copied. The lowest number is the complete one.
+const labelCopies = "ringside.copies"
+
+func isHidden(c *docker.Container) bool { return c.Labels[docker.LabelCopyOf] != "" && c.Project == "" }
+
+func standsFor(c *docker.Container, id string) bool {
+	return c.ID == id || c.Labels[docker.LabelCopyOf] == id
+}
+
+func timesCopied(c *docker.Container) int {
+	n, _ := strconv.Atoi(c.Labels[labelCopies]) // 0 for an original
+	return n
+}
+
+// planForCompose decides whether the old container is hidden from Compose. behind says what it holds.
+func (d *draft) planForCompose(ctx context.Context, behind []actions.Finding) error {
+	if d.c.Project == "" {
+		return nil
+	}
+
+	const removeFirst = "remove the old container before `docker compose up`, `start` or `restart`, which would run both on the same volumes"
+	if d.Ref != d.c.Image+":"+d.c.Tag || d.c.Pinned {
+		d.tell("compose/outdated", actions.Note, "change the Compose file of "+d.c.Project+" too; "+removeFirst)
+		return nil
+	}
+
+	if d.Compose = d.c.Labels[docker.LabelComposeImage] != ""; d.Compose {
+		project, err := d.e.Labelled(ctx, "com.docker.compose.project="+d.c.Project)
+		if err != nil {
+			return err
+		}
+		all, err := d.e.Brief(ctx)
+		if err != nil {
+			return err
+		}
+
+		hasGuests := slices.ContainsFunc(slices.Concat(project, all), func(o *docker.Container) bool { return isTiedTo(o, d.c) })
+		tied := hasGuests || d.Owners != nil || d.c.Links != nil
+		holdsData := slices.ContainsFunc(behind, func(f actions.Finding) bool { return f.Level > actions.Note })
+		d.Hides = !tied && !holdsData && !d.old.ImageGone()
+	}
+	if !d.Hides {
+		d.tell("compose/outdated", actions.Note, removeFirst)
+	}
+	return nil
+}
+
+// copies returns the copies of the old container. There are two while one is being made from the other.
+func (x recreating) copies(ctx context.Context) ([]*docker.Container, error) {
+	list, err := x.e.Labelled(ctx, docker.LabelCopyOf+"="+x.Old.ID)
+	slices.SortFunc(list, func(a, b *docker.Container) int { return timesCopied(a) - timesCopied(b) })
+	return list, err
+}
+
+// copyName is the name of a copy until the container that it was made from is gone.
+func (x recreating) copyName() string { return docker.KeptName(x.Old.Name+"-copy", x.Old.ID) }
+
+func (x recreating) hide() actions.Step {
+	return actions.Step{Key: "hide", Name: "keep the old container as a copy that Compose does not see", Timeout: healthLimit,
+		Done: is(x.old, func(c *docker.Container) bool { return isHidden(c) && c.Name != x.copyName() }),
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			err := x.exchangeOld(ctx, pr, isHidden)
+			if errors.Is(err, actions.ErrNothingDone) { // the update itself has succeeded
+				return actions.LeftOut(fmt.Errorf("%w; remove %s before `docker compose up` or `start`", err, x.aside()))
+			}
+			return err
+		},
+		Undo: func(ctx context.Context, pr actions.Progress) error {
+			if _, err := x.fresh(ctx); err != nil {
+				return actions.NothingDone(err)
+			}
+			return x.exchangeOld(ctx, pr, func(c *docker.Container) bool { return !isHidden(c) })
+		},
+		Undone: func(ctx context.Context) (bool, error) {
+			if _, err := x.e.Get(ctx, x.copyName()); !docker.IsNotFound(err) {
+				return false, err
+			}
+			return is(x.old, func(c *docker.Container) bool { return !isHidden(c) })(ctx)
+		},
+	}
+}
+
+// exchangeOld replaces the old container with its opposite, unless it is as wanted. It can be killed
+// and called again at any point.
+func (x recreating) exchangeOld(ctx context.Context, pr actions.Progress, wanted func(*docker.Container) bool) error {
+	old, err := x.settleCopy(ctx, pr)
+	if err != nil || wanted(old) {
+		return err
+	}
+	if lives(old) {
+		return actions.NothingDone(errors.New(old.Name + " is running"))
+	}
+
+	if err := x.copyOld(ctx, old); err != nil {
+		_, left := x.settleCopy(ctx, pr)
+		return cmp.Or(left, actions.NothingDone(err))
+	}
+	if err := remains.Remove(ctx, pr, x.e, old.ID, false, false); err != nil {
+		return err
+	}
+	_, err = x.settleCopy(ctx, pr)
+	return err
+}
+
+// settleCopy names a finished copy, or removes an unfinished one. It returns the old container.
+func (x recreating) settleCopy(ctx context.Context, pr actions.Progress) (*docker.Container, error) {
+	old, err := x.old(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	switch made, err := x.e.Get(ctx, x.copyName()); {
+	case docker.IsNotFound(err):
+		return old, nil
+	case err != nil:
+		return nil, err
+	case !standsFor(made, x.Old.ID):
+		return nil, fmt.Errorf("another container has the name %s", made.Name)
+	case made.ID == old.ID:
+		return old, x.e.Rename(ctx, old.ID, x.aside())
+	default:
+		return old, remains.Remove(ctx, pr, x.e, made.ID, false, false)
+	}
+}
+
+func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
+	original, err := x.e.Original(ctx, old.ID)
+	if err != nil {
+		return err
+	}
+
+	spec := original.Successor(old.ImageID, nil)
+	spec.SetLabel(docker.LabelCopyOf, x.Old.ID)
+	spec.SetLabel(labelCopies, strconv.Itoa(timesCopied(old)+1))
+	if isHidden(old) {
+		// The container must have its image by name again, and Compose must not update it once more.
+		if err := x.e.TagAs(ctx, old.ImageID, x.Ref); err != nil {
+			return err
+		}
+		spec.Config.Image = x.Ref
+		spec.ShowToCompose()
+	} else {
+		spec.HideFromCompose()
+	}
+
+	id, _, err := x.e.Create(ctx, x.copyName(), spec)
+	if err != nil {
+		return err
+	}
+	made, err := x.e.Get(ctx, id)
+	if err != nil {
+		return err
+	}
+	if err := x.e.Attach(ctx, made, spec); err != nil {
+		return err
+	}
+	return remains.CarryOver(ctx, x.e, old.ID, id)
+}

@@ -1,0 +1,181 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// update holds the parameters of a recreate of several containers.
+type update struct {
+	// Groups are changed one after another, and each is all-or-nothing. The members of a group depend
+	// on each other, and are in the order in which they start.
+	Groups  [][]member `json:"groups"`
+	Project string     `json:"project,omitempty"`
+}
+
+// member is a container that is either recreated, or only stopped while its dependencies are.
+type member struct {
+	Recreates *recreation `json:"recreates,omitempty"`
+	Restarts  *seen       `json:"restarts,omitempty"`
+	Healthy   bool        `json:"healthy,omitempty"` // it must be so again after the restart
+}
+
+func (m member) target() fleet.Target {
+	if m.Recreates != nil {
+		return m.Recreates.Old
+	}
+	return m.Restarts.Target
+}
+
+// plan stops each group from its dependents down, and starts it from its dependencies up. A rollback
+// runs backwards, and so has the same order.
+func (u update) plan(engines Engines) (*actions.Plan, error) {
+	raw, err := json.Marshal(u)
+	if err != nil {
+		return nil, err
+	}
+	p := &actions.Plan{Kind: "container.recreate", Params: raw, Parallel: 1, Compare: &actions.Comparing{Settle: settling},
+		Restored: "That container and those stopped with it are as before."}
+	if len(u.Groups) > 1 {
+		p.Restored += " Any that were updated earlier stay so until you roll back the run."
+	}
+
+	var replaced []fleet.Target
+	for i, group := range u.Groups {
+		var all phases
+		var recreates []recreating
+		for _, m := range group {
+			t := m.target()
+			e, ok := engines.Engine(t.Scope)
+			if !ok {
+				return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", t.Scope, t.Name)
+			}
+			p.Targets = append(p.Targets, t)
+
+			name := fmt.Sprint("recreate ", i+1)
+			if m.Recreates == nil {
+				all.add(m.restartPhases(p, e, name))
+				continue
+			}
+			replaced = append(replaced, t)
+			x := recreating{recreation: *m.Recreates, e: e, p: p, peers: group}
+			recreates = append(recreates, x)
+			all.add(x.phases(name).naming(t))
+		}
+
+		for i := range all.start {
+			all.start[i].UndoRequires = append(all.start[i].UndoRequires, allCanReturn(p, recreates))
+		}
+		p.Steps = append(p.Steps, slices.Concat(all.pull, all.create, all.stop, all.start, all.tidy)...)
+	}
+
+	for i := 1; i < len(p.Steps); i++ { // a stage would gather each target's steps
+		p.Steps[i].Stage = p.Steps[i-1].Stage
+		if p.Steps[i].Target != p.Steps[i-1].Target {
+			p.Steps[i].Stage++
+		}
+	}
+	p.Title = "recreate " + subject(replaced, "container") + inProject(u.Project)
+	return p, nil
+}
+
+// allCanReturn keeps a requested rollback from stopping any container of a group that it could not finish.
+func allCanReturn(p *actions.Plan, group []recreating) actions.Precondition {
+	return actions.Precondition{Text: "the old containers can start", Holds: func(ctx context.Context) error {
+		if !p.Undo {
+			return nil
+		}
+		for _, x := range group {
+			_, superseded := x.fresh(ctx)
+			if err := cmp.Or(superseded, x.canReturn(ctx)); err != nil {
+				return fmt.Errorf("%s: %w", x.Old.Name, err)
+			}
+		}
+		return nil
+	}}
+}
+
+// add takes the steps of a container that starts after the earlier ones.
+func (s *phases) add(next phases) {
+	s.pull = append(s.pull, next.pull...)
+	s.create = append(s.create, next.create...)
+	s.stop = append(next.stop, s.stop...)
+	s.start = append(s.start, next.start...)
+	s.tidy = append(s.tidy, next.tidy...)
+}
+
+// naming adapts the texts of a single recreate to a plan of several.
+func (s phases) naming(t fleet.Target) phases {
+	for _, steps := range [][]actions.Step{s.pull, s.create, s.stop, s.start, s.tidy} {
+		for i := range steps {
+			steps[i].Name = t.String() + ": " + steps[i].Name
+			steps[i].RestoredIfSkipped, steps[i].RestoredIfUnreached = "", ""
+		}
+	}
+	return s
+}
+
+func (m member) restartPhases(p *actions.Plan, e *docker.Engine, group string) phases {
+	s := *m.Restarts
+	stop := stopForRestart(p, e, s, params{})
+	stop.Name, stop.Together = s.Target.String()+": stop it while its dependencies change", group
+
+	ready := condition{s.Name, docker.WhenHealthy}
+	if s.Job {
+		ready.When = docker.WhenCompleted
+	}
+
+	start := actions.Step{Key: "start", Target: s.Target, Name: s.Target.String() + ": start it again", Together: group, Timeout: stopLimit(params{}, s.Grace),
+		Requires: []actions.Precondition{noTwinRuns(e, s.ID)}, Effects: actions.Starts.On(s.Target), UndoEffects: stop.Effects,
+		Done: holdsFor(e, s.ID, func(c *docker.Container) bool { return c != nil && c.State == docker.Running }),
+		Do:   func(ctx context.Context, _ actions.Progress) error { return e.Start(ctx, s.ID) },
+		Undo: func(ctx context.Context, _ actions.Progress) error { return e.Stop(ctx, s.ID, nil) },
+	}
+	decideAtOnce(&start, e, s)
+
+	steps := phases{stop: []actions.Step{stop}, start: []actions.Step{start}}
+	if m.Healthy || s.Job {
+		wait := awaitStep(e, "await", s.Target, ready)
+		wait.Together = group
+		steps.start = append(steps.start, wait)
+	}
+	return steps
+}
+
+// followPeers ties a new container to the successors of those that the old one is tied to.
+func (x recreating) followPeers(ctx context.Context, spec *docker.Spec) error {
+	for _, m := range x.peers {
+		if m.Recreates == nil {
+			continue
+		}
+		peer := recreating{recreation: *m.Recreates, e: x.e}
+		if peer.Old == x.Old || (x.Owners == nil && spec.Host.Links == nil) {
+			break
+		}
+
+		successor, err := peer.fresh(ctx)
+		if successor == nil {
+			return cmp.Or(err, errors.New("the new "+peer.Old.Name+" has been removed"))
+		}
+		spec.Relink(peer.Old.Name, successor.Name)
+		for _, o := range x.Owners {
+			if o.ID == peer.Old.ID {
+				spec.Join(o.Kind, successor.ID)
+			}
+		}
+	}
+	return nil
+}
+
+// returnsWith reports whether the same rollback starts the container with the given ID or name.
+func (x recreating) returnsWith(ref string) bool {
+	return slices.ContainsFunc(x.peers, func(m member) bool { return (&docker.Container{ID: m.target().ID, Name: m.target().Name}).Is(ref) })
+}

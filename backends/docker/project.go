@@ -1,0 +1,61 @@
+package docker
+
+import (
+	"maps"
+	"strings"
+)
+
+// Conditions of a dependency that take more than a start.
+const (
+	WhenHealthy   = "service_healthy"
+	WhenCompleted = "service_completed_successfully"
+)
+
+const (
+	composePrefix = "com.docker.compose."
+	hiddenPrefix  = "ringside.compose."
+
+	// LabelComposeImage identifies the image that Compose expects. It recreates a container with another value.
+	LabelComposeImage = composePrefix + "image"
+	// LabelCopyOf holds the ID of the container that this one was copied from, and stands in for.
+	LabelCopyOf = "ringside.copy-of"
+)
+
+// DependsOn returns the condition for each service that the container depends on. Compose's label
+// reads "db:service_started:false,cache:service_healthy:true".
+func (c *Container) DependsOn() map[string]string {
+	conditions := map[string]string{}
+	for entry := range strings.SplitSeq(c.Labels[composePrefix+"depends_on"], ",") {
+		if service, rest, _ := strings.Cut(strings.TrimSpace(entry), ":"); service != "" {
+			conditions[service], _, _ = strings.Cut(rest, ":")
+		}
+	}
+	return conditions
+}
+
+// IsOneOff reports whether "docker compose run" made the container.
+func (c *Container) IsOneOff() bool { return c.Labels[composePrefix+"oneoff"] == "True" }
+
+// IsProjectMember reports whether a command on the container's project includes it.
+func (c *Container) IsProjectMember() bool {
+	_, kept := c.Replaced()
+	return c.Project != "" && !kept && !c.IsOneOff()
+}
+
+// HideFromCompose renames Compose's labels, so that it neither starts nor removes the container.
+func (s *Spec) HideFromCompose() {
+	s.renameLabels(composePrefix, hiddenPrefix)
+	s.SetLabel(composeProject, "") // an image that Compose has built would pass its own on
+}
+
+// ShowToCompose reverses HideFromCompose.
+func (s *Spec) ShowToCompose() { s.renameLabels(hiddenPrefix, composePrefix) }
+
+func (s *Spec) renameLabels(from, to string) {
+	for key, value := range maps.Clone(s.Config.Labels) {
+		if rest, ok := strings.CutPrefix(key, from); ok {
+			delete(s.Config.Labels, key)
+			s.Config.Labels[to+rest] = value
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions/containers/updates"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/views/cli"
+)
+
+// outdatedRow is one container in the output of `containers outdated`.
+type outdatedRow struct {
+	Engine    string         `json:"engine"`
+	Project   string         `json:"project"`
+	Name      string         `json:"name"`
+	Image     string         `json:"image"`
+	Tag       string         `json:"tag"`
+	Status    updates.Status `json:"status"`
+	Built     *time.Time     `json:"built"`
+	Available *time.Time     `json:"available_built"`
+	Digest    string         `json:"available_digest"`
+	Error     string         `json:"error"`
+}
+
+func outdatedCommand(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "outdated [CONTAINER...]", Short: "Check which containers have a newer image", ValidArgsFunction: a.CompleteContainers(true)}
+	p := &Picking{}
+	p.flags(a, c, true)
+
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		if err := p.check(args, false); err != nil {
+			return err
+		}
+		w, picked, err := lookAndPick(ctx, a, p, args)
+		if err != nil {
+			return err
+		}
+
+		checker := updates.NewChecker(a, w.Fleet)
+		defer checker.Close()
+		results := checker.Check(ctx, slices.DeleteFunc(picked, func(c *docker.Container) bool { return !updates.Concerns(c) }))
+
+		listsCurrent := p.all || len(args) > 0 || a.Flags.Output != "table"
+		var rows []outdatedRow
+		for _, r := range results {
+			if listsCurrent || r.Status != updates.Current {
+				rows = append(rows, outdatedRowOf(r))
+			}
+		}
+		if rows != nil || listsCurrent {
+			if err := cli.Emit(a, rows, outdatedColumns); err != nil {
+				return err
+			}
+		}
+		return cmp.Or(summarizeOutdated(a, results), w.Partial())
+	})
+	return c
+}
+
+// summarizeOutdated prints the counts, and each error once. It fails if a status is unknown.
+func summarizeOutdated(a *cli.App, results []updates.Result) (failed error) {
+	counts, told := map[updates.Status]int{}, map[string]bool{}
+	for _, r := range results {
+		counts[r.Status]++
+		if r.Err != nil && !told[r.Err.Error()] {
+			told[r.Err.Error()] = true
+			a.Complain("%v", r.Err)
+			failed = cli.ExitQuietly(cli.ExitFailed)
+		}
+	}
+
+	if a.Flags.Output == "table" {
+		parts := []string{human.Count(len(results), "container")}
+		for _, status := range slices.Sorted(maps.Keys(counts)) {
+			parts = append(parts, fmt.Sprint(counts[status], " ", status))
+		}
+		a.Printf("%s\n", strings.Join(parts, ", "))
+	}
+	return failed
+}
+
+func outdatedRowOf(r updates.Result) outdatedRow {
+	c := r.Container
+	row := outdatedRow{Engine: c.Engine, Project: c.Project, Name: c.Name, Image: c.Image, Tag: c.Tag, Status: r.Status, Digest: r.Digest}
+	if !r.Built.IsZero() {
+		row.Built = &r.Built
+	}
+	if !r.Available.IsZero() {
+		row.Available = &r.Available
+	}
+	if r.Err != nil {
+		row.Error = r.Err.Error()
+	}
+	return row
+}
+
+var outdatedColumns = []cli.Column[outdatedRow]{
+	{Title: "ENGINE", Cell: cli.TextCell(func(r outdatedRow) string { return r.Engine })},
+	{Title: "NAME", Cell: cli.TextCell(func(r outdatedRow) string { return r.Name })},
+	{Title: "IMAGE", Flex: true, Cell: cli.TextCell(func(r outdatedRow) string { return docker.ShortImage(strings.TrimSuffix(r.Image+":"+r.Tag, ":")) })},
+	{Title: "STATUS", Cell: cli.TextCell(func(r outdatedRow) string { return string(r.Status) })},
+	{Title: "BUILT", Cell: cli.TextCell(func(r outdatedRow) string { return formatDate(r.Built) })},
+	{Title: "AVAILABLE", Cell: cli.TextCell(func(r outdatedRow) string { return formatDate(r.Available) })},
+}
+
+func formatDate(t *time.Time) string {
+	if t == nil {
+		return ""
+	}
+	return updates.Date(*t)
+}
