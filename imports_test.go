@@ -34,6 +34,7 @@ var layers = []layer{
 	{"backends/lab", []string{".", "backends/base", "backends/fleet"}},
 	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/docker", "backends/cloud"}},
 	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
+	{"backends/swift", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends", []string{".", "backends/base", "backends/fleet"}},
 	{"", []string{"backends/lab", "views/cli", "views/command", "views/console", "views/demo"}}, // main.go
 }

@@ -12,7 +12,7 @@ import (
 
 type holdsKey struct{}
 
-// readHolds returns the holds that have not expired.
+// readHolds returns the holds that have not expired, except on hosts that are handed over.
 func readHolds(ctx context.Context, env *actions.Env) ([]actions.Hold, error) {
 	type reading struct {
 		holds []actions.Hold
@@ -26,7 +26,7 @@ func readHolds(ctx context.Context, env *actions.Env) ([]actions.Hold, error) {
 		holds, err := env.Ledger.Holds(ctx)
 		return reading{holds, err}
 	})
-	return slices.DeleteFunc(slices.Clone(r.holds), func(h actions.Hold) bool { return !h.Stands(env.Now()) }), r.err
+	return slices.DeleteFunc(slices.Clone(r.holds), func(h actions.Hold) bool { return !h.Stands(env.Now()) || isHandedOver(ctx, env, h) }), r.err
 }
 
 func unreadHolds(err error) actions.Finding {

@@ -53,7 +53,7 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 			continue
 		}
 
-		p := Problem{ID: "runs/abandoned/" + run.ID, System: "runs", Severity: Warning, Subject: runTarget(run), Since: run.Ended,
+		p := Problem{ID: "runs/abandoned/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
 			Text: "abandoned run: " + run.Title, Why: "the process of " + run.Actor.User + " on " + run.Actor.Host + " ended before the run did"}
 		if changes := run.Paused(); len(changes) > 0 {
 			p.Text, p.Why = "paused run: "+run.Title, changes[0]
@@ -69,8 +69,8 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 	return out
 }
 
-// runTarget returns a run as a subject. It is in production if any of its targets is.
-func runTarget(run actions.RunRecord) fleet.Target {
+// RunTarget returns a run as a subject. It is in production if any of its targets is.
+func RunTarget(run actions.RunRecord) fleet.Target {
 	t := fleet.Target{Kind: fleet.KindRun, ID: run.ID, Name: run.ID}
 	for _, target := range run.Targets {
 		if t.Environment == "" || fleet.IsProduction(target.Environment) {

@@ -27,21 +27,22 @@ type Push struct {
 	Safe    Answer
 	Because []string // reasons for No or Uncertain, most important first
 	Left    string   // what was not checked, or ""
-	Done    int      // nodes whose last pass used this ring, and left nothing to move
-	Nodes   int      // nodes with devices in the ring
+	Notes   []string // what the answer rests on, and the dead disks
+
+	swift.Settling
 }
 
 // Pushes evaluates every ring in a cluster. A ring is safe to push if all nodes and proxies
-// have the same file as we do, every node has made a clean pass with it, the relinker has
-// finished any partition power change, and min_part_hours has elapsed (if the builder file is
-// available). If a node or proxy does not report, the answer is Uncertain, never Yes.
+// have the same file as we do, its data is in place, the relinker has finished any partition
+// power change, and min_part_hours has elapsed (if the builder file is available). If a node
+// or proxy does not report, the answer is Uncertain, never Yes.
 func Pushes(o *swift.Overview) (out []Push) {
 	for _, v := range o.Policies {
-		p := Push{Policy: v, Pushed: v.Changed, Safe: Yes}
+		p := Push{Policy: v, Pushed: v.Changed, Safe: Yes, Settling: o.Settling(v)}
 		if o.RingsErr != nil {
 			p.say(Uncertain, "cannot reload our ring files")
 		}
-		for _, look := range []func(*swift.Overview, *Push){sameEverywhere, replicatedSince, reachable, justWritten, relinked, hoursOver} {
+		for _, look := range []func(*swift.Overview, *Push){sameEverywhere, checkData, checkPasses, reachable, nameDeadDisks, relinked, hoursOver} {
 			look(o, &p)
 		}
 		out = append(out, p)
@@ -103,131 +104,109 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 		}
 		silent = append(silent, names(a.Unknown)...)
 	}
+	remedy := ""
 	for _, x := range o.Proxies { // o.Files covers only proxies that reported
 		if x.Facts == nil || !x.Facts.RingMD5.Known() || x.State == swift.Down {
 			silent = append(silent, "proxy "+x.Address)
+			if x.State == swift.Up {
+				remedy = "; add recon to the proxy's pipeline, or give its host ssh: and this address as ip:"
+			}
 		}
 	}
 	if len(silent) > 0 {
-		p.say(Uncertain, "%s: %s", many(len(silent), "does not report its ring", "do not report their rings"), some(silent))
+		p.say(Uncertain, "%s: %s%s", many(len(silent), "does not report its ring", "do not report their rings"), some(silent), remedy)
 	}
 }
 
-const (
-	ringReload = 15 * time.Second // how long Swift may go on using the previous ring
-	delivery   = time.Hour        // how long a ring may take to reach the nodes unobserved
-)
+const letRead = "give each node ssh: with a login that can read its disks"
 
-// arrival returns when n was first seen with our copy of the ring, if it has reported one.
-func (p *Push) arrival(n *swift.NodeView) (a swift.Arrival, ours bool) {
-	if n.Facts != nil {
-		a = n.Facts.Arrived[p.Policy.Ring.Name]
+// checkData reports what was seen on the disks, or that they were not read.
+func checkData(_ *swift.Overview, p *Push) {
+	if p.Waiting > 0 {
+		p.say(No, "%s", p.Progress())
 	}
-	return a, a.At.IsZero() || a.MD5 == p.Policy.Ring.File().MD5
+
+	if !p.Seen {
+		p.Notes = append(p.Notes, "judged by replication passes, not by the data")
+	}
+	if p.Unread != "" {
+		p.Notes = append(p.Notes, "disks not read over SSH on "+p.Unread)
+	}
+	if p.ByDate {
+		p.Notes = append(p.Notes, "the ring's date is trusted as its arrival, being over "+about(swift.Delivery)+" ago")
+	}
 }
 
-// replicatedSince checks that every node in the ring completed a pass that began after the
-// ring reached it, and that the pass left nothing to move. A pass already in progress used
-// the old ring, and a pass ends whether or not its transfers succeed.
-func replicatedSince(o *swift.Overview, p *Push) {
-	r := p.Policy.Ring
-	what := "replicated"
-	if r.Quorum().Erasure() {
-		what = "reconstructed"
+// checkPasses reports the nodes without a clean pass since the ring reached them.
+func checkPasses(_ *swift.Overview, p *Push) {
+	if p.Seen {
+		return
 	}
 	if p.Pushed.IsZero() {
 		p.say(Uncertain, "the ring's write time is unknown")
 		return
 	}
-	var not, failed, busy, skipping, silent []string
-	for _, n := range o.Nodes {
-		if !n.InRing(r.Name) {
-			continue
-		}
-		p.Nodes++
-		began, known := n.PassBegan(r)
-		since := p.Pushed
-		a, ours := p.arrival(n)
-		if a.Changed && a.At.After(since) {
-			since = a.At
-		}
-		var pass swift.Replication // the reconstructor reports only times
-		if known && !r.Quorum().Erasure() {
-			pass = n.Facts.Replication.Of(r.Kind).Value
-		}
-		switch {
-		case n.Skips(r):
-			skipping = append(skipping, n.Label())
-		case !known:
-			silent = append(silent, n.Label())
-		case !ours || !began.After(since.Add(ringReload)):
-			not = append(not, n.Label())
-		case pass.Failure > 0 || r.Kind == swift.Object && pass.Stuck():
-			failed = append(failed, n.Label())
-		case pass.Moving():
-			busy = append(busy, n.Label())
-		default:
-			p.Done++
+
+	what := "replicated"
+	if p.Policy.Ring.Quorum().Erasure() {
+		what = "reconstructed"
+	}
+	report := func(pass swift.Pass, a Answer, one, several, rest string) {
+		if nodes := p.Passes[pass]; nodes != nil {
+			p.say(a, "%s %s: %s", many(len(nodes), one, several), rest, some(nodes))
 		}
 	}
-	if len(not) > 0 {
-		p.say(No, "%s not %s since: %s", have(len(not)), what, some(not))
+	report(swift.PassDue, No, "has", "have", "not "+what+" since")
+	report(swift.PassFailed, No, "has", "have", "failed transfers in the last pass")
+	report(swift.PassMoving, No, "is", "are", "still moving data")
+	report(swift.PassSkipped, Uncertain, "has", "have", "looked at no data in the last pass")
+	report(swift.PassUnreported, Uncertain, "does not report its", "do not report their", "last pass")
+	report(swift.PassUndated, Uncertain, "has", "have", "made no pass since first seen with this ring")
+
+	if nodes := p.Passes[swift.PassMasked]; nodes != nil {
+		p.say(Uncertain, "a dead disk's handoffs may hide failed transfers on %s: %s", some(nodes), letRead)
 	}
-	if len(failed) > 0 {
-		p.say(No, "%s failed transfers in the last pass: %s", have(len(failed)), some(failed))
-	}
-	if len(busy) > 0 {
-		p.say(No, "%s still moving data: %s", many(len(busy), "is", "are"), some(busy))
-	}
-	if len(skipping) > 0 {
-		p.say(Uncertain, "%s looked at no data in the last pass: %s", have(len(skipping)), some(skipping))
-	}
-	if down := p.Policy.Devices.Down; down > 0 && r.Quorum().Erasure() && p.Safe == Yes {
-		p.say(Uncertain, "%s down, and the reconstructor does not report failures", many(down, "disk is", "disks are"))
-	}
-	if len(silent) > 0 {
-		p.say(Uncertain, "%s: %s", many(len(silent), "does not report its last pass", "do not report their last pass"), some(silent))
+	if p.Unprovable {
+		p.say(Uncertain, "fragments may not have arrived, and the reconstructor reports no failures: %s", letRead)
+	} else if p.Backfilling != nil && p.Safe == Yes {
+		p.say(No, "%s still backfilling: %s", many(len(p.Backfilling), "disk is", "disks are"), some(diskNames(p.Backfilling)))
 	}
 }
 
-// reachable looks for other signs that transfers fail. They matter most for an erasure-coded
-// ring, since the reconstructor reports none itself.
+// reachable looks for other signs that transfers fail, if the data was not seen. They matter most
+// for an erasure-coded ring, since the reconstructor reports none itself.
 func reachable(o *swift.Overview, p *Push) {
+	if p.Seen || p.Safe != Yes {
+		return
+	}
+
 	var unserved, failing []string
 	for _, n := range o.Nodes {
-		if n.Facts == nil || !n.InRing(p.Policy.Ring.Name) {
-			continue
-		}
-		if len(n.Facts.Unserved) > 0 {
+		if n.Facts != nil && n.InRing(p.Policy.Ring.Name) && len(n.Facts.Unserved) > 0 {
 			unserved = append(unserved, n.Label())
 		}
-		if pass := n.Facts.Replication.Object.Value; pass.Failure > 0 || pass.Stuck() {
-			failing = append(failing, n.Label())
+	}
+	for _, v := range o.Policies {
+		if p.Policy.Ring.Quorum().Erasure() && v.Ring.Kind == swift.Object && failing == nil {
+			failing = o.Settling(v).Passes[swift.PassFailed]
 		}
 	}
-	if p.Safe == Yes && unserved != nil {
+
+	switch {
+	case unserved != nil:
 		p.say(Uncertain, "%s no server on the replication address: %s", have(len(unserved)), some(unserved))
-	}
-	if p.Safe == Yes && failing != nil && p.Policy.Ring.Quorum().Erasure() {
+	case failing != nil:
 		p.say(Uncertain, "%s failed transfers of replicas, and the reconstructor does not report failures: %s", have(len(failing)), some(failing))
 	}
 }
 
-// justWritten covers nodes that already had the ring when Ringside first saw them. If the
-// ring was new then, it may have arrived after their last pass began.
-func justWritten(o *swift.Overview, p *Push) {
-	var unseen []string
-	for _, n := range o.Nodes {
-		a, _ := p.arrival(n)
-		if a.At.IsZero() || a.Changed || a.At.Sub(p.Pushed) >= delivery || !n.InRing(p.Policy.Ring.Name) {
-			continue
-		}
-		if began, known := n.PassBegan(p.Policy.Ring); known && !began.After(a.At.Add(ringReload)) {
-			unseen = append(unseen, n.Label())
-		}
-	}
-	if len(unseen) > 0 && p.Safe != No {
-		p.say(Uncertain, "%s made no pass since first seen with this ring: %s", have(len(unseen)), some(unseen))
+// nameDeadDisks does not bar the push that removes a dead disk. Several new disks that do not work are
+// another matter: each push would give them one more replica of the same partitions.
+func nameDeadDisks(_ *swift.Overview, p *Push) {
+	if len(p.DeadOnArrival) > 1 {
+		p.say(No, "%d new disks cannot take their data: %s; mount them, or push only a ring that removes them", len(p.DeadOnArrival), some(diskNames(p.DeadOnArrival)))
+	} else if p.Dead != nil {
+		p.Notes = append(p.Notes, "dead: "+some(diskNames(p.Dead))+"; the partitions there lack a replica until you replace or remove it")
 	}
 }
 

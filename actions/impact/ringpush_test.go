@@ -35,6 +35,7 @@ func pushed(t *testing.T) *swift.Overview {
 			Builder: &ring.Builder{MinPartHours: 1, LastMoves: noon.Add(-2 * time.Hour)}})
 		o.Files = append(o.Files, swift.Agreement{Name: n.Name, Ours: "a", Groups: []swift.Group{{MD5: "a", Members: []string{"n1", "n2", "n3", "n4", "proxy p"}}}})
 	}
+	o.Policies[1].Changed = noon.Add(-24 * time.Hour)
 	seen := func(f *swift.Node, last time.Time) {
 		f.Replication.Object = swift.Timed[swift.Replication]{Value: swift.Replication{Last: last, Took: 30 * time.Minute}, At: noon}
 		f.Reconstruction = swift.Timed[swift.Reconstruction]{Value: swift.Reconstruction{Last: last, Took: 30 * time.Minute}, At: noon}
@@ -65,6 +66,21 @@ func TestPushes(t *testing.T) {
 			o.Nodes[1].Facts.Arrived = map[string]swift.Arrival{"object": {MD5: o.Policies[0].Ring.File().MD5, At: noon.Add(-seen), Changed: changed}}
 		}
 	}
+	seen := func(r swift.Rebalance) func(overview) {
+		return func(o overview) {
+			o.Policies[1].Changed = noon
+			o.Placement = &swift.Placement{Rings: map[string]*swift.RingPlacement{"object-1": {Read: map[string]bool{"n1/d1": true}, Rebalance: r}}}
+		}
+	}
+	dead := func(added ...string) func(overview) {
+		return func(o overview) {
+			o.Placement = &swift.Placement{Rings: map[string]*swift.RingPlacement{"object": {Added: added}}}
+			for _, n := range o.Nodes[:2] {
+				n.Devices[0].State = swift.Unmounted
+				o.Policies[0].At = append(o.Policies[0].At, n.Devices[0])
+			}
+		}
+	}
 	power := func(next int, finished ...swift.Relinked) func(overview) {
 		return func(o overview) {
 			o.Policies[0].Ring.Ring = tiny(t, next)
@@ -78,22 +94,27 @@ func TestPushes(t *testing.T) {
 		safe   string // for the replicated ring, then the erasure-coded one
 		says   string // for the first ring
 	}{
-		"all has come through":       {func(overview) {}, "yes yes", ""},
-		"transfers failed":           {pass(1, 0, 0), "no unknown", "1 has failed transfers in the last pass: n2"},
-		"transfers failed uncounted": {pass(0, 157, 0), "no unknown", "1 has failed transfers in the last pass: n2"},
-		"no replication server":      {func(o overview) { o.Nodes[1].Facts.Unserved = []string{"n2:6300"} }, "unknown unknown", "1 has no server on the replication address: n2"},
-		"data is moving":             {pass(0, 52, 15), "no yes", "1 is still moving data: n2"},
-		"a write to a handoff":       {pass(0, 2, 1), "yes yes", ""},
-		"a fragment cannot arrive":   {func(o overview) { o.Policies[1].Devices.Down = 1 }, "yes unknown", ""},
-		"pushed late":                {arrived(2*time.Hour, time.Minute, true), "no yes", "1 has not replicated since: n2"},
-		"not yet reloaded":           {arrived(2*time.Hour, 90*time.Minute+10*time.Second, true), "no yes", "1 has not replicated since: n2"},
-		"pushed late, then a pass":   {arrived(2*time.Hour, 91*time.Minute, true), "yes yes", ""},
-		"an old ring at first sight": {arrived(2*time.Hour, 0, false), "yes yes", ""},
-		"a new ring at first sight":  {arrived(2*time.Hour, 80*time.Minute, false), "unknown yes", "first seen with this ring: n2"},
-		"not relinked":               {power(2), "no yes", "4 have not finished swift-object-relinker relink"},
-		"relinked":                   {power(2, swift.Relinked{Device: "d1", Power: 1, NextPower: 2}), "yes yes", ""},
-		"another policy is relinked": {power(2, swift.Relinked{Device: "d1", Policy: 1, Power: 1, NextPower: 2}), "no yes", "relink"},
-		"not cleaned up":             {power(1, swift.Relinked{Device: "d1", Power: 0, NextPower: 1}), "no yes", "cleanup"},
+		"all has come through":          {func(overview) {}, "yes yes", ""},
+		"transfers failed":              {pass(1, 0, 0), "no unknown", "1 has failed transfers in the last pass: n2"},
+		"transfers failed uncounted":    {pass(0, 157, 0), "no unknown", "1 has failed transfers in the last pass: n2"},
+		"no replication server":         {func(o overview) { o.Nodes[1].Facts.Unserved = []string{"n2:6300"} }, "unknown unknown", "1 has no server on the replication address: n2"},
+		"data is moving":                {pass(0, 52, 15), "no yes", "1 is still moving data: n2"},
+		"a write to a handoff":          {pass(0, 2, 1), "yes yes", ""},
+		"fragments may have moved":      {func(o overview) { o.Policies[1].Changed = noon.Add(-2 * time.Hour) }, "yes unknown", ""},
+		"fragments were seen in place":  {seen(swift.Rebalance{Moved: 9}), "yes yes", ""},
+		"fragments are on their way":    {seen(swift.Rebalance{Moved: 9, Waiting: 1}), "yes no", ""},
+		"a dead disk":                   {dead(), "yes yes", ""},
+		"new disks are not mounted":     {dead("n1/d1", "n2/d1"), "no yes", "2 new disks cannot take their data: n1/d1, n2/d1"},
+		"a ring that was built earlier": {arrived(11*time.Hour, 0, false), "unknown yes", "first seen with this ring: n2"},
+		"pushed late":                   {arrived(2*time.Hour, time.Minute, true), "no yes", "1 has not replicated since: n2"},
+		"not yet reloaded":              {arrived(2*time.Hour, 90*time.Minute+10*time.Second, true), "no yes", "1 has not replicated since: n2"},
+		"pushed late, then a pass":      {arrived(2*time.Hour, 91*time.Minute, true), "yes yes", ""},
+		"an old ring at first sight":    {arrived(13*time.Hour, 0, false), "yes yes", ""},
+		"a new ring at first sight":     {arrived(2*time.Hour, 80*time.Minute, false), "unknown yes", "first seen with this ring: n2"},
+		"not relinked":                  {power(2), "no yes", "4 have not finished swift-object-relinker relink"},
+		"relinked":                      {power(2, swift.Relinked{Device: "d1", Power: 1, NextPower: 2}), "yes yes", ""},
+		"another policy is relinked":    {power(2, swift.Relinked{Device: "d1", Policy: 1, Power: 1, NextPower: 2}), "no yes", "relink"},
+		"not cleaned up":                {power(1, swift.Relinked{Device: "d1", Power: 0, NextPower: 1}), "no yes", "cleanup"},
 		"a node has another ring": {func(o overview) {
 			o.Files[0].Groups = []swift.Group{{MD5: "a", Members: []string{"n1", "n2", "n3", "proxy p"}}, {MD5: "old", Members: []string{"n4"}}}
 		}, "no yes", "1 has a different ring: n4"},
@@ -107,7 +128,7 @@ func TestPushes(t *testing.T) {
 		"replicated before": {func(o overview) {
 			o.Nodes[1].Facts.Replication.Object.Value.Last = noon.Add(-3 * time.Hour)
 		}, "no yes", "1 has not replicated since: n2"},
-		"reconstructed before": {func(o overview) { o.Nodes[1].Facts.Reconstruction.Value.Last = noon.Add(-3 * time.Hour) }, "yes no", ""},
+		"reconstructed before": {func(o overview) { o.Nodes[1].Facts.Reconstruction.Value.Last = noon.Add(-30 * time.Hour) }, "yes no", ""},
 		"the pass was under way": {func(o overview) {
 			o.Nodes[1].Facts.Replication.Object.Value.Took = time.Hour + time.Second
 		}, "no yes", "1 has not replicated since: n2"},
@@ -154,6 +175,16 @@ func TestSettled(t *testing.T) {
 		}
 		if got := Settled(pushes); got != want {
 			t.Errorf("%q: %s, want %s", list, got, want)
+		}
+	}
+}
+
+func TestADrainedNodeIsEmptyOnlyIfSeenSo(t *testing.T) {
+	for want, d := range map[Answer]swift.DeviceView{Uncertain: {}, Yes: {RemainsKnown: true}, No: {RemainsKnown: true, Remains: []string{"async_pending"}}} {
+		d.Draining = true
+		o := &swift.Overview{Nodes: []*swift.NodeView{{Devices: []*swift.DeviceView{&d, {Draining: true, RemainsKnown: true}}}}}
+		if got := Drains(o); len(got) != 1 || got[0].Empty != want {
+			t.Errorf("got %v, want %s", got, want)
 		}
 	}
 }

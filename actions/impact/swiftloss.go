@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -81,14 +82,23 @@ func unheard(o *swift.Overview, s *watch.State, hosts []string, now time.Time) (
 	return out
 }
 
-// undrained returns the hosts' disks that still hold data for an unsettled ring which assigns them
-// nothing. The what-if analysis goes by the ring, so it takes them for empty.
+// undrained returns the hosts' disks that still hold data which the rings assign elsewhere. The
+// what-if analysis goes by the primaries, so it does not count those copies.
 func undrained(o *swift.Overview, hosts []string) (out []*swift.DeviceView) {
-	pushes := moving(o)
+	pushes := Pushes(o)
 	for _, d := range o.Devices {
-		if slices.Contains(hosts, d.Node.Host) && d.Leftover() && slices.ContainsFunc(d.In, func(m swift.Member) bool {
-			return m.Parts == 0 && slices.ContainsFunc(pushes, func(p Push) bool { return p.Policy.Ring.Name == m.Ring })
-		}) {
+		if !slices.Contains(hosts, d.Node.Host) {
+			continue
+		}
+
+		isSource := func(p Push) bool {
+			drained := slices.ContainsFunc(d.In, func(m swift.Member) bool { return m.Parts == 0 && m.Ring == p.Policy.Ring.Name })
+			if p.Backlogs[d.ID()].Misplaced > 0 {
+				return drained || p.Policy.Figures.AtMost.Unreadable > 0
+			}
+			return drained && d.Leftover() && (p.Unlocated || p.Unprovable)
+		}
+		if len(d.Remains) > 0 || slices.ContainsFunc(pushes, isSource) {
 			out = append(out, d)
 		}
 	}
@@ -100,21 +110,38 @@ func (l Loss) HarmsPartitions() bool {
 	return slices.Contains([]string{"partitions/unreadable", "partitions/doubtful", "partitions/unarrived", "partitions/undrained", "partitions/quorum"}, l.ID)
 }
 
-// moving returns the rings whose replicas may not have arrived since their last push.
+// moving returns the rings whose replicas may not have arrived, without its being known which.
 func moving(o *swift.Overview) (out []Push) {
-	return slices.DeleteFunc(Pushes(o), func(p Push) bool { return p.Done == p.Nodes })
+	return slices.DeleteFunc(Pushes(o), func(p Push) bool { return !p.Unlocated && !p.Unprovable })
 }
 
 // unsettled reports rings that have not finished replicating since their last push. The
 // what-if analysis assumes that replicas are at their new locations, which may not be true
 // yet.
 func unsettled(o *swift.Overview) (out []Loss) {
-	var rings []string
-	for _, p := range moving(o) {
-		rings = append(rings, fmt.Sprintf("%s on %d of %d nodes", p.Policy.Ring.Title(), p.Nodes-p.Done, p.Nodes))
+	var rings, unknown []string
+	for _, p := range Pushes(o) {
+		switch title := p.Policy.Ring.Title(); {
+		case p.Waiting > 0:
+			rings = append(rings, human.Count(p.Waiting, "partition")+" of "+title)
+		case p.Unlocated && len(p.Passes[swift.PassUnreported])+len(p.Passes[swift.PassUndated]) == p.Nodes-p.Done:
+			unknown = append(unknown, fmt.Sprintf("%s on %d of %d nodes", title, p.Nodes-p.Done, p.Nodes))
+		case p.Unlocated:
+			rings = append(rings, fmt.Sprintf("%s on %d of %d nodes", title, p.Nodes-p.Done, p.Nodes))
+		case p.Unprovable:
+			unknown = append(unknown, title+", whose disks were not read")
+		}
 	}
+
+	text := ""
 	if rings != nil {
-		out = append(out, loss("partitions/unsettled", "note", o.Cluster.Name, "not replicated since the last ring push: "+strings.Join(rings, ", ")+"; replicas may still be in their old locations"))
+		text = "not replicated since the last ring push: " + strings.Join(rings, ", ") + "; "
+	}
+	if unknown != nil {
+		text += "replication since the last ring push is unknown: " + strings.Join(unknown, ", ") + "; "
+	}
+	if text != "" {
+		out = append(out, loss("partitions/unsettled", "note", o.Cluster.Name, text+"replicas may still be in their old locations"))
 	}
 	return out
 }
@@ -151,6 +178,9 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	empty := slices.DeleteFunc(lacking(o), func(d *swift.DeviceView) bool { return slices.Contains(nodes, d.Node.Host) })
 	if len(empty) > 0 {
 		unknown += fmt.Sprintf("; %s still backfilling and %s as down: %s", many(len(empty), "disk is", "disks are"), map[bool]string{true: "counts", false: "count"}[len(empty) == 1], some(diskNames(empty)))
+	}
+	if slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return d.Awaited > 0 }) {
+		unknown += "; replicas that have not arrived count as down"
 	}
 	add := func(key, level, one, several string, f figures, then string) {
 		if f.total > 0 {

@@ -44,7 +44,8 @@ func TestReplicasOnTheirWay(t *testing.T) {
 	if got := r.level("partitions/unarrived", "sw001", "sw002"); got != "" {
 		t.Errorf("settled: %q", got)
 	}
-	r.told(o.Nodes[7], func(f *swift.Node) { f.Replication.Object.Value.Last = time.Now().Add(-5 * time.Hour) })
+	r.lab.Delay(o.Nodes[7].Host, 20*time.Hour)
+	r.look()
 	if got := r.level("partitions/unarrived", "sw001", "sw002"); got != "warn" {
 		t.Errorf("one replica is left, and may not have arrived: %q", got)
 	}

@@ -76,6 +76,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 
 	b.classify(now)
 	b.findPeers(ctx)
+	b.acceptFlaws(now)
 
 	s := r.schedule(now, o, r.names(), nil, nil, r.SingleFirst)
 	offer := b.offer(s)
@@ -88,10 +89,11 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 		b.say("rule", actions.Warn, "", "%s", offer)
 	}
 	if len(s.later) > 0 {
-		b.say("waits", actions.Warn, "", "the run will pause for %s%s", s.later, now.down())
+		b.say("waits", actions.Warn, "", "the run will pause for %s%s%s", s.later, now.down(), b.offerDeadDisks(now, s))
 	}
 	r.Waves = s.Waves
 	b.describe(now, s)
+	b.describeHooks()
 	b.checkSwift(now)
 	b.checkServices(ctx, now)
 	b.checkBoot(ctx, now)
@@ -240,7 +242,13 @@ func (b *builder) describe(now *present, s schedule) {
 func (b *builder) checkSwift(now *present) {
 	for _, l := range impact.HostLoss(b.env.Fleet, now.state, b.names(), now.ended) {
 		switch l.ID {
-		case "partitions/unmatched", "partitions/undrained": // the rings do not say what these hosts hold
+		case "partitions/undrained":
+			level := actions.Block
+			if now.describeRebalances() == "" { // what is left there is no replica that a primary waits for
+				level = actions.Note
+			}
+			b.findings = append(b.findings, findingOf(l, level))
+		case "partitions/unmatched": // the rings do not say what these hosts hold
 			b.findings = append(b.findings, findingOf(l, actions.Block))
 		case "partitions/quarantined", "containers/unmatched":
 			b.findings = append(b.findings, findingOf(l, actions.Warn))
@@ -261,7 +269,7 @@ func (b *builder) checkSwift(now *present) {
 			b.say("unlisted-proxy", actions.Note, m.Name, `its Swift proxy is not asked whether --disable-path works: "proxy:" lacks its address`)
 			b.findings[len(b.findings)-1].NoMeans = true
 		}
-		if b.DisablePath == "" && isProxy(m) {
+		if b.DisablePath == "" && b.Depool == "" && isProxy(m) {
 			b.say("swift-proxy", actions.Warn, m.Name, "requests may fail: it is a Swift proxy, and stays in its load balancer without --disable-path")
 		}
 		if b.NoPass && m.Storage {
@@ -274,7 +282,7 @@ func (b *builder) checkServices(ctx context.Context, now *present) {
 	for i := range now.services {
 		s := &now.services[i]
 		for k, t := range s.Traffic {
-			if b.has(t.SSH) {
+			if b.has(t.SSH) && b.Depool == "" {
 				b.say("balancer", actions.Warn, t.SSH, "requests may fail: it runs proxy %s of service %s, and Ringside cannot move users to the other proxies", t.Name, s.Name)
 			}
 			if s.Live == "" || s.Proxies[k].View == nil {
@@ -283,7 +291,7 @@ func (b *builder) checkServices(ctx context.Context, now *present) {
 			var addresses []string
 			for _, e := range s.Colour(s.Live).Serving() {
 				switch host := b.placeOf(e); {
-				case !b.has(host):
+				case !b.has(host), t.HAProxy == nil && b.Depool != "":
 				case t.HAProxy == nil:
 					b.say("undrained", actions.Warn, host, "requests to service %s may fail: Ringside can take a server out of HAProxy only, not out of %s", s.Name, t.Name)
 				case b.serversAt(s, s.Proxies[k].View, s.Live, e) == nil:
@@ -347,7 +355,7 @@ func (b *builder) containersLeftDown(now *present, host string) (names []string)
 		}
 	}
 	for _, c := range b.facts[host].Containers.Items {
-		if c.Lasts() && !returns(c.Policy) {
+		if c.Lasts() && !returns(c.Policy) && !isSupervised(c, b.facts[host], b.env.Now()) {
 			names = append(names, c.Name)
 		}
 	}

@@ -40,6 +40,14 @@ type params struct {
 	SingleFirst bool       `json:"single_first,omitempty"`
 	Hours       hours      `json:"hours,omitzero"`
 
+	AcceptDead bool     `json:"accept_dead,omitempty"`
+	DeadDisks  []string `json:"dead_disks,omitempty"` // those that the plan showed, by label
+	Unproven   []string `json:"unproven,omitempty"`   // MD5s of the erasure-coded rings that the plan warned of
+
+	Depool string `json:"depool,omitempty"`
+	Check  string `json:"check,omitempty"`
+	Repool string `json:"repool,omitempty"`
+
 	Change  string `json:"change,omitempty"`
 	Command string `json:"command,omitempty"`
 	ByHand  bool   `json:"by_hand,omitempty"`
@@ -72,6 +80,7 @@ var arguments = []actions.Arg{
 			}
 			return out
 		}},
+	{Name: "accept-dead-disks", Flag: true, Help: "continue despite the Swift disks that are dead now; their partitions only stay readable"},
 	{Name: "wave", Help: "maximum number of hosts per wave (default: what Swift and services can spare, and one other host)", Check: positive},
 	{Name: "per-rack", Help: "maximum number of hosts of one rack per wave (default: no limit)", Check: positive},
 	{Name: "single-first", Flag: true, Default: "true", Help: "start with a single host"},
@@ -86,6 +95,9 @@ var arguments = []actions.Arg{
 	{Name: "error-suppression", Default: "60s", Help: "the error_suppression_interval of the Swift proxies", Check: duration(0)},
 	{Name: "disable-path", Help: "the disable_path of the Swift proxies' healthcheck", Check: absolute},
 	{Name: "disable-wait", Default: "30s", Help: "how long a disabled Swift proxy gets to lose its users", Check: duration(0)},
+	{Name: "depool", Help: "a command, run on each host, that takes it out of service; needs --repool"},
+	{Name: "check", Help: "a command that must succeed on each host before it is put back"},
+	{Name: "repool", Help: "a command, run on each host, that puts it back into service"},
 }
 
 // Action returns the action. It looks its clients up when it needs them.
@@ -140,8 +152,17 @@ func parse(args actions.Args) (params, error) {
 			return p, fmt.Errorf("%s needs a duration", name)
 		}
 	}
-	if _, secrets := redact.Shell(p.Command); len(secrets) > 0 {
-		return p, errors.New("the command contains a password, and would be recorded; have it read the password from a file on the hosts")
+
+	p.AcceptDead = args["accept-dead-disks"] == "true"
+	p.Depool, p.Check, p.Repool = strings.TrimSpace(args["depool"]), strings.TrimSpace(args["check"]), strings.TrimSpace(args["repool"])
+	if p.Depool != "" && p.Repool == "" {
+		return p, errors.New("--depool needs --repool, or every host would stay out of service")
+	}
+
+	for _, command := range []string{p.Command, p.Depool, p.Check, p.Repool} {
+		if _, secrets := redact.Shell(command); len(secrets) > 0 {
+			return p, errors.New("the command contains a password, and would be recorded; have it read the password from a file on the hosts")
+		}
 	}
 	return p, checkRule(args["rule"])
 }

@@ -92,7 +92,7 @@ func (l lane) wave() int {
 var states = []struct {
 	key   string
 	state State
-}{{keyHold, Draining}, {keyDrain, Draining}, {keyChange, Changing}, {keyCommand, Changing}, {keyHandOver, Draining}, {keyByHand, ByHand},
+}{{keyHold, Draining}, {keyDrain, Draining}, {keyDepool, Draining}, {keyChange, Changing}, {keyCommand, Changing}, {keyHandOver, Draining}, {keyByHand, ByHand},
 	{keyReboot, Rebooting}, {keyProve, Checking}, {keyReplicate, Replicating}, {keyReturn, Returning}}
 
 // ProgressOf returns the progress of a run. ok is false for any other kind of run.

@@ -131,6 +131,10 @@ func (h *host) prove(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 	h.backAt = time.Now()
+
+	if err := h.awaitProof(ctx, pr, h.runCheck); err != nil {
+		return err
+	}
 	return actions.Compare(ctx)
 }
 

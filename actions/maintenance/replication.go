@@ -9,7 +9,6 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
-	"ringside/backends/swift/ring"
 )
 
 // replicate waits until the proxies use the host's disks again, and then for a clean pass. Until then
@@ -35,7 +34,8 @@ func (h *host) replicate(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 	clean := map[[3]string]bool{} // by cluster, node and ring
-	return await(ctx, pr, 0, func(after time.Time) (string, error) {
+	lastWell := time.Now()
+	return await(ctx, h.alerting(pr), 0, func(after time.Time) (string, error) {
 		now, err := h.read(ctx, after)
 		if err != nil {
 			return "", err
@@ -43,8 +43,13 @@ func (h *host) replicate(ctx context.Context, pr actions.Progress) error {
 		if why := h.missingSwift(now, was); why != "" { // passes do not reach it, so they prove nothing
 			clear(clean)
 			used = time.Now().Add(h.Suppression)
+			if time.Since(lastWell) >= h.Timeout {
+				return "", fmt.Errorf("failed after its check: %w after %s for %s", errLate, human.Span(h.Timeout), why)
+			}
 			return why, nil
 		}
+		lastWell = time.Now()
+
 		var behind, failing []string
 		for _, c := range now.clusters {
 			for _, p := range c.Policies {
@@ -57,7 +62,7 @@ func (h *host) replicate(ctx context.Context, pr actions.Progress) error {
 					case clean[key], !n.InRing(p.Ring.Name), n.State == swift.Down, slices.Contains(h.aside, n.Host):
 					case !known || !began.After(used):
 						behind = append(behind, n.Label())
-					case h.spoilt(c, n, p.Ring):
+					case c.FailedTransfers(n, p.Ring, h.isAway):
 						failing = append(failing, n.Label())
 					default:
 						clean[key] = true
@@ -79,28 +84,73 @@ func few(nodes []string) string {
 	return human.Few(slices.Compact(slices.Sorted(slices.Values(nodes))), 3)
 }
 
-// spoilt reports whether a node's last pass had failures, other than towards what is down or set aside.
-func (h *host) spoilt(c *swift.Overview, n *swift.NodeView, r ring.Named) bool {
-	if r.Quorum().Erasure() { // the reconstructor reports only times
-		return false
+// isAway reports whether failed transfers to a node are to be expected.
+func (r *round) isAway(n *swift.NodeView) bool {
+	return n.State != swift.Up || len(n.Dead()) > 0 || slices.Contains(r.aside, n.Host)
+}
+
+// followData keeps a waiting run informed of a rebalance in a large cluster.
+func (r *round) followData(ctx context.Context) {
+	for _, c := range r.Swift.All() {
+		c.FollowData(ctx)
 	}
-	broken := func(d *swift.DeviceView) bool { return d.State != swift.DeviceOK }
-	if slices.ContainsFunc(n.Devices, broken) { // it reports its own bad disk as failures towards all others
-		return false
-	}
-	pass := n.Facts.Replication.Of(r.Kind).Value
-	unexplained := pass.Failure
-	for address, devices := range pass.Failing {
-		to := c.NodeAt(address)
-		if to == nil {
+}
+
+// findRecentBoot returns what to wait for if a storage node has booted outside this run, and may
+// still lack the writes that it missed.
+func (r *round) findRecentBoot(ctx context.Context, now *present, todo []string) string {
+	for _, c := range now.clusters {
+		if r.NoPass || !slices.ContainsFunc(todo, func(h string) bool { return len(c.NodesOf(h)) > 0 }) {
 			continue
 		}
-		away := to.State != swift.Up || len(to.Dead()) > 0 || slices.Contains(h.aside, to.Host)
-		for name, count := range devices {
-			if away || slices.ContainsFunc(to.Devices, func(d *swift.DeviceView) bool { return d.Name == name && broken(d) }) {
-				unexplained -= count
+		if r.booted == nil {
+			r.readBootTimes(ctx, now)
+		}
+
+		for _, n := range c.Nodes {
+			booted, known := r.booted[n.Host]
+			if !known || slices.Equal(todo, []string{n.Host}) {
+				continue
+			}
+			if behind := r.listWithoutPass(c, n, booted.Add(r.Suppression)); behind != nil {
+				return fmt.Sprintf("a replication pass on %s, since %s has booted", few(behind), n.Label())
 			}
 		}
 	}
-	return unexplained > 0
+	return ""
+}
+
+// recentBoot is how long after a boot a node may still be catching up.
+const recentBoot = 24 * time.Hour
+
+func (r *round) readBootTimes(ctx context.Context, now *present) {
+	var hosts []string
+	for _, c := range now.clusters {
+		for _, n := range c.Nodes {
+			if r.shells[n.Host] != nil && !r.isAway(n) && !r.records[n.Host].begun() {
+				hosts = append(hosts, n.Host)
+			}
+		}
+	}
+
+	r.booted = map[string]time.Time{}
+	facts, errs := r.factsOf(ctx, hosts)
+	for i, h := range hosts {
+		if errs[i] == nil && facts[i].Uptime > 0 && facts[i].Uptime < recentBoot {
+			r.booted[h] = time.Now().Add(-facts[i].Uptime)
+		}
+	}
+}
+
+// listWithoutPass names the nodes that share a ring with one, and whose last pass began too early.
+func (r *round) listWithoutPass(c *swift.Overview, with *swift.NodeView, since time.Time) (behind []string) {
+	for _, p := range c.Policies {
+		for _, n := range c.Nodes {
+			sends := n != with && n.InRing(p.Ring.Name) && with.InRing(p.Ring.Name)
+			if began, known := n.PassBegan(p.Ring); sends && known && !r.isAway(n) && !began.After(since) {
+				behind = append(behind, n.Label())
+			}
+		}
+	}
+	return behind
 }

@@ -40,8 +40,9 @@ type round struct {
 	records map[string]lane // as of the last turn
 	wave    []string
 	number  int
-	aside   []string            // hosts that began, and have not finished
-	absent  map[string][]string // by peers.Name: the hosts that turned out not to stand in
+	booted  map[string]time.Time // of the storage hosts; read once for each wave
+	aside   []string             // hosts that began, and have not finished
+	absent  map[string][]string  // by peers.Name: the hosts that turned out not to stand in
 
 	mu      sync.Mutex
 	going   []string // hosts of the wave that were allowed to go down
@@ -100,7 +101,14 @@ func (r *round) conduct(ctx context.Context, pr actions.Progress) error {
 	for {
 		var left reasons
 		var ahead [][]string
-		err := await(ctx, notingAside{pr, &left}, 0, func(after time.Time) (why string, err error) {
+		began := r.env.Now()
+		overdue := func() time.Time {
+			if now := r.env.Now(); !r.Hours.allow(now.Local()) { // that wait is as planned
+				began = now.Truncate(time.Minute).Add(2 * time.Minute)
+			}
+			return began.Add(r.patience())
+		}
+		err := await(ctx, notingOverdue{notingAside{pr, &left}, overdue}, 0, func(after time.Time) (why string, err error) {
 			ahead, left, why, err = r.pick(ctx, after)
 			return why, err
 		})
@@ -132,12 +140,13 @@ type notingAside struct {
 }
 
 func (n notingAside) Note(notes actions.Notes) {
-	n.Progress.Note(actions.Notes{noteWaiting: notes[noteWaiting], noteAside: slices.Collect(maps.Keys(*n.left))})
+	n.Progress.Note(actions.Notes{noteWaiting: notes[noteWaiting], noteOverdue: notes[noteOverdue], noteAside: slices.Collect(maps.Keys(*n.left))})
 }
 
 // turn runs one wave.
 func (r *round) turn(ctx context.Context, pr actions.Progress, wave []string) error {
 	r.wave, r.going, r.number, r.verdict.of = wave, nil, 1, nil
+	r.booted = nil
 	for h, l := range r.records {
 		if !slices.Contains(wave, h) {
 			r.number = max(r.number, l.wave()+1)
@@ -178,8 +187,8 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 		switch l := r.records[h]; {
 		case l.done():
 			first = false
-		case o.held[h] != "":
-			if left[h] = o.held[h]; l.begun() {
+		case o.held[h] != "", r.shells[h] == nil:
+			if left[h] = cmp.Or(o.held[h], "it is not in the fleet any more, or has no SSH address"); l.begun() {
 				r.aside = append(r.aside, h)
 			}
 		case l.begun():
@@ -200,6 +209,9 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 	if err != nil {
 		return nil, nil, "", err
 	}
+	if why := r.findRecentBoot(ctx, now, todo); why != "" {
+		return nil, left, why, nil
+	}
 	for silent := (reasons{}); ; {
 		s := r.schedule(now, o, todo, r.aside, nil, first)
 		maps.Copy(left, s.never)
@@ -207,6 +219,7 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 		case len(s.Waves) == 0 && len(s.later) == 0:
 			return nil, left, "", nil
 		case len(s.Waves) == 0:
+			r.followData(ctx)
 			return nil, left, s.later.String() + now.down() + r.describeAbsent(), nil
 		}
 		before := len(silent)
@@ -226,7 +239,11 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 // was planned: after a slow command, or when the run is resumed. If going is set, the host counts as
 // down from then on.
 func (r *round) mayGo(ctx context.Context, pr actions.Progress, host string, going bool) error {
-	return await(ctx, pr, 0, func(time.Time) (string, error) {
+	refused := false
+	return await(ctx, r.alerting(pr), 0, func(time.Time) (string, error) {
+		if refused {
+			r.followData(ctx)
+		}
 		now, err := r.recent(ctx)
 		if err != nil {
 			return "", err
@@ -247,6 +264,7 @@ func (r *round) mayGo(ctx context.Context, pr actions.Progress, host string, goi
 			v.schedule = r.schedule(now, o, v.among, slices.Concat(r.going, r.aside), r.wave, false)
 		}
 		if len(v.Waves) == 0 || !slices.Contains(v.Waves[0], host) {
+			refused = true
 			return "a safe moment: " + cmp.Or(v.never[host], v.later[host], "other hosts of its wave go first") + now.down(), nil
 		}
 		if going {

@@ -14,7 +14,6 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
-	"ringside/backends/swift/ring"
 )
 
 // reasons says of some hosts why they cannot go down.
@@ -121,7 +120,7 @@ func (r *round) schedule(now *present, o others, hosts, down, out []string, sing
 		}
 	}
 	for _, c := range now.clusters {
-		in.Rings = append(in.Rings, ringsOf(c)...)
+		in.Rings = append(in.Rings, r.ringsOf(c, r.DeadDisks)...)
 		in.Groups = append(in.Groups, r.swiftProxies(c, out))
 	}
 	for i := range now.services {
@@ -259,16 +258,6 @@ func (r *round) unreadRings(c *swift.Overview) string {
 	return ""
 }
 
-func ringsOf(c *swift.Overview) (out []waves.Ring) {
-	for _, p := range c.Policies {
-		off := slices.Clone(p.Off)
-		off.Merge(p.Maybe)
-		out = append(out, waves.Ring{Name: c.Cluster.Name + "/" + p.Ring.Name, Layer: ring.Layer{Ring: p.Ring.Ring, Quorum: p.Ring.Quorum(), Off: off},
-			HostOf: func(d *ring.Device) string { return p.At[d.ID].Node.Label() }})
-	}
-	return out
-}
-
 // proxyHosts returns the host of each of a cluster's proxies that has one.
 func (r *round) proxyHosts(c *swift.Overview) (hosts []string) {
 	for _, p := range c.Proxies {
@@ -341,7 +330,7 @@ func (now *present) down() string {
 		}
 	}
 	if out == nil {
-		return ""
+		return now.describeRebalances()
 	}
-	return "; down: " + human.Few(out, 4)
+	return "; down: " + human.Few(out, 4) + now.describeRebalances()
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -21,6 +22,7 @@ const (
 	keyWaves     = "waves"
 	keyHold      = "hold"
 	keyDrain     = "drain"
+	keyDepool    = "depool"
 	keyChange    = "change"
 	keyCommand   = "command"
 	keyHandOver  = "hand-over"
@@ -38,6 +40,7 @@ const (
 	noteAhead   = "ahead"   // of keyWaves: the hosts of each wave to come
 	noteAside   = "aside"   // of keyWaves
 	noteWaiting = "waiting" // of any step
+	noteOverdue = "overdue" // of a step that waits: when that becomes a problem
 	noteBoot    = "boot"    // of keyChange and keyCommand: the boot ID afterwards
 	noteFailed  = "failed"  // of keyCommand: the attempt that failed
 	notePower   = "power"   // of keyReboot, if the host did not come back
@@ -62,7 +65,11 @@ func (r *round) steps() (*actions.Plan, error) {
 		s.Undone = func(context.Context) (bool, error) { return undone, nil }
 		if s.Final == "" {
 			s.Undo = func(ctx context.Context, pr actions.Progress) error {
-				ctx, cancel := context.WithTimeout(ctx, readLimit)
+				limit := readLimit
+				if s.Key == keyDepool {
+					limit += r.Timeout
+				}
+				ctx, cancel := context.WithTimeout(ctx, limit)
 				defer cancel()
 				err := undo(ctx, pr)
 				undone = err == nil
@@ -144,6 +151,7 @@ func (h *host) steps() (out []actions.Step) {
 
 	add(true, actions.Step{Key: keyHold, Name: "hold %s and note what runs", Do: h.note, Undo: h.release})
 	add(h.member.Balanced, actions.Step{Key: keyDrain, Name: "drain %s", Do: h.drain, Undo: h.undrain})
+	add(h.Depool != "", actions.Step{Key: keyDepool, Name: "depool %s", Do: h.depool, Undo: h.repool, Effects: actions.RunsCommand.On(h.member.Target)})
 	add(h.Change != "", actions.Step{Key: keyChange, Name: "apply the change on %s", Do: h.apply, Final: "the change stays"})
 	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Effects: actions.RunsCommand.On(h.member.Target), Final: "its effects are unknown"})
 	add(h.ByHand, actions.Step{Key: keyHandOver, Name: "check that %s may go down", Do: h.lastCheck})
@@ -204,8 +212,21 @@ func (h *host) release(ctx context.Context, _ actions.Progress) error {
 	return h.env.Ledger.Release(ctx, *there, h.env.Actor.User)
 }
 
+// notingHandOver tells the hold guard to let other plans work on the host.
+type notingHandOver struct{ actions.Progress }
+
+func (n notingHandOver) Note(notes actions.Notes) {
+	if notes != nil {
+		notes[guards.NoteHandedOver] = []string{"yes"}
+	}
+	n.Progress.Note(notes)
+}
+
 // byHand waits until the operator has released the host's hold.
 func (h *host) byHand(ctx context.Context, pr actions.Progress) error {
+	overdue := h.env.Now().Add(max(byHandPatience, h.Timeout))
+	pr = notingOverdue{notingHandOver{pr}, func() time.Time { return overdue }}
+
 	return await(ctx, pr, 0, func(time.Time) (string, error) {
 		if there, err := h.holdOn(ctx); there == nil && err == nil {
 			return "", nil
@@ -224,6 +245,9 @@ func (h *host) lastCheck(ctx context.Context, pr actions.Progress) error {
 
 // putBack ends the host's turn.
 func (h *host) putBack(ctx context.Context, pr actions.Progress) error {
+	if err := h.repool(ctx, pr); err != nil {
+		return err
+	}
 	if err := h.undrain(ctx, pr); err != nil {
 		return err
 	}

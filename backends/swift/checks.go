@@ -127,6 +127,7 @@ func (r *reader) ringMD5(b []byte) (map[string]string, bool, error) {
 		r.cluster.compareSums(r.node.RingMD5.Value, sums)
 	}
 	if ok {
+		r.node.RingDir = parseRingDir(b)
 		r.node.Arrived = r.past.rings(sums, r.at)
 	}
 	return sums, ok, err

@@ -39,6 +39,7 @@ type Cluster struct {
 	api     *api // nil without a proxy or a login
 	rings   *ringWatch
 	memory  *memory
+	shell   shell // nil without SSH
 	probes  chan struct{}
 	sweeps  chan struct{}
 	pushed  atomic.Pointer[time.Time] // when a ring file last changed
@@ -115,6 +116,10 @@ func (c *Cluster) Watch(ctx context.Context, report func(fleet.Reading)) {
 	defer c.close()
 	defer wg.Wait()
 	c.memory.load()
+
+	inspector := c.newInspector(report)
+	report = inspector.put
+	start("placement", func() { inspector.watch(ctx) })
 	start("memory", func() {
 		for retry.Rest(ctx, saveEvery, nil) {
 			c.remember()
@@ -207,17 +212,32 @@ func (c *Cluster) Read(ctx context.Context, report func(fleet.Reading)) {
 
 // Sweep reads everything once, concurrently, and reports it as Watch does. It returns when
 // all nodes, all proxies and the API have answered or failed. If some hang, it takes
-// slightly longer than the node timeout, which also applies to the API. It returns an error
-// only if the rings, which list the nodes, cannot be read. It shares nothing with Watch
+// slightly longer than the node timeout, which also applies to the API. It then glances at
+// the disks. It returns an error only if the rings, which list the nodes, cannot be read. It shares nothing with Watch
 // except the saved history used to detect changes.
 func (c *Cluster) Sweep(ctx context.Context, report func(fleet.Reading)) error {
-	path := c.memory.path
+	return c.Inspect(ctx, Glance, report)
+}
+
+// Inspect is like Sweep, but says how much to read of the disks. That can take up to InspectLimit.
+func (c *Cluster) Inspect(ctx context.Context, depth Depth, report func(fleet.Reading)) error {
+	path, shell := c.memory.path, c.shell
 	c = New(c.fleet, c.spec)
+	c.shell = shell
 	defer c.close()
 	c.memory.path = path
 	c.memory.load()
-	err := c.sweep(ctx, report)
+
+	inspector := c.newInspector(report)
+	err := c.sweep(ctx, inspector.put)
 	c.remember()
+
+	swept := time.Now()
+	inspector.update(ctx, depth)
+	if time.Since(swept) > StaleAfter/3 && ctx.Err() == nil { // the nodes' reports have grown old
+		err = c.sweep(ctx, report)
+	}
+
 	if err == nil && c.spec.Rings.SSH == "" && c.rings.heardMore() { // identify the ring versions that nodes reported
 		_, err = c.rings.read(ctx, report)
 	}

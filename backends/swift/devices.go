@@ -48,7 +48,12 @@ type DeviceView struct {
 	Expected int64
 	// Data is Up if the disk has the data the rings assign to it, Down if it is still
 	// waiting for that data, and Unknown otherwise.
-	Data State
+	Data    State
+	Awaited int // replicas that were seen to be on their way to it
+
+	// Remains names the directories in which a disk without partitions still has something.
+	Remains      []string
+	RemainsKnown bool
 }
 
 // Member is a device's entry in one ring.
@@ -86,6 +91,9 @@ func (d *DeviceView) Full() (in time.Duration, ok bool) {
 
 // Leftover reports whether a zero-weight disk still has replicas or data.
 func (d *DeviceView) Leftover() bool {
+	if d.RemainsKnown {
+		return d.Draining && len(d.Remains) > 0
+	}
 	part, ok := d.Fullness()
 	return d.Draining && (d.Parts > 0 || ok && part > 0.02) // an empty XFS file system still uses some space
 }

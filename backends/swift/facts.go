@@ -7,6 +7,7 @@
 //	swift/CLUSTER/rings        *Rings   the ring files and swift.conf
 //	swift/CLUSTER/node/NODE    *Node    one storage node; NODE is its address in the rings
 //	swift/CLUSTER/proxy/ADDR   *Proxy   one proxy
+//	swift/CLUSTER/placement    *Placement  where the data was seen
 //	swift/CLUSTER/api          *API     the login's account, policies, capabilities
 //
 // Recon knows nothing about what the rings expect. Join combines the two into an Overview,
@@ -90,6 +91,7 @@ type Node struct {
 	Async       Timed[Async]
 	RingMD5     Timed[map[string]string] // by ring name, such as "object-1"; "" if the node cannot read the file
 	Arrived     map[string]Arrival       // by ring name
+	RingDir     string                   // where it keeps the rings
 	SwiftConf   Timed[string]            // MD5 of swift.conf
 	Load        Timed[Load]
 	Memory      Timed[Memory]

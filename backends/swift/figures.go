@@ -25,10 +25,12 @@ type PolicyView struct {
 	Composite bool          // its builder only names other builders
 
 	Figures Figures
+
+	held *ring.Ring // see Held
 }
 
 // Figures counts a ring's affected partitions. AtLeast treats unknown devices as up and
-// AtMost treats them as down, so they are equal if nothing is unknown.
+// AtMost treats them as down, along with the replicas that are on their way.
 type Figures struct{ AtLeast, AtMost ring.Counts }
 
 // Exact reports whether the two bounds are equal.
@@ -95,6 +97,9 @@ func (o *Overview) policies(memo *Memo) {
 	for _, r := range o.Rings.Rings {
 		p := &PolicyView{Ring: r, Changed: o.Rings.Changed[r.Name], Off: r.NewOff(), Maybe: r.NewOff(), Doubt: r.NewOff(), Builder: o.Rings.Builders[r.Name],
 			Composite: slices.Contains(o.Rings.Composite, r.Name)}
+		if seen := o.Placement.of(r); len(seen.Absent) > 0 {
+			p.held = seen.held
+		}
 		views[r.Name] = p
 		o.Policies = append(o.Policies, p)
 	}
@@ -113,6 +118,9 @@ func (o *Overview) policies(memo *Memo) {
 			case Unknown:
 				p.Maybe.Add(m.ID)
 			case Up:
+				if r := o.Placement.of(p.Ring); r.Baseline && r.covers(d) { // it is known which replicas it lacks
+					continue
+				}
 				if d.Data == Down {
 					p.Maybe.Add(m.ID)
 				}
@@ -130,10 +138,10 @@ func (o *Overview) policies(memo *Memo) {
 
 func (p *PolicyView) figures(off, maybe ring.Off, memo *Memo) Figures {
 	f := Figures{AtLeast: memo.whatIf(p.Ring, off, false)}
-	if f.AtMost = f.AtLeast; maybe.Len() > 0 {
+	if f.AtMost = f.AtLeast; maybe.Len() > 0 || p.held != nil {
 		all := slices.Clone(off)
 		all.Merge(maybe)
-		f.AtMost = memo.whatIf(p.Ring, all, true)
+		f.AtMost = memo.whatIf(p.Held(), all, true)
 	}
 	return f
 }
@@ -192,9 +200,10 @@ func (w WhatIf) Harm() (h Harm) {
 	worst.Merge(w.maybe)
 	empty := slices.Clone(worst)
 	empty.Merge(p.Doubt)
+	held := p.Held()
 	doubts := p.Doubt.Len() > 0
 	for part := range p.Ring.Partitions() {
-		then := p.Ring.Part(part, worst, q)
+		then := held.Part(part, worst, q)
 		if !then.Degraded() && then.Fragments > q.Read() {
 			continue
 		}
@@ -210,7 +219,7 @@ func (w WhatIf) Harm() (h Harm) {
 		case now.Unreadable():
 		case loses && then.Unreadable():
 			h.Unreadable++
-		case loses && doubts && p.Ring.Part(part, empty, q).Unreadable():
+		case loses && doubts && held.Part(part, empty, q).Unreadable():
 			h.Doubtful++
 		case then.Fragments <= q.Read():
 			h.Marginal++

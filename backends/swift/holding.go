@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/backends/base/human"
 	"ringside/backends/swift/ring"
 )
 
@@ -26,7 +27,9 @@ func (d *DeviceView) below(part float64) bool {
 }
 
 // hold infers whether each disk has the data the rings assign to it, which recon does not
-// report. A disk has its data once every other node has completed a replication pass that
+// report. What was seen on the disk decides.
+//
+// Otherwise a disk has its data once every other node has completed a replication pass that
 // started after the disk appeared. Until then, a disk counts as missing data if we saw that
 // it was replaced or if it holds much less than the others. If all disks are nearly empty,
 // the answer is unknown.
@@ -50,6 +53,7 @@ func (o *Overview) hold() {
 	}
 	for _, d := range o.Devices {
 		d.Data = Up
+		seen := o.joinPlacement(d)
 		if _, known := d.Fullness(); !known || d.State != DeviceOK || d.Parts == 0 || d.Weight == 0 {
 			continue
 		}
@@ -61,6 +65,14 @@ func (o *Overview) hold() {
 		passed := !d.Usage.Since.IsZero() && !accused[d.Node.place.address+"/"+d.Name] && !accused[d.Node.place.replication+"/"+d.Name]
 		for _, m := range d.In {
 			passed = passed && (m.Parts == 0 || passes[m.Ring].except(d.Node).After(d.Usage.Since))
+
+			// The reconstructor cannot report failure, so its pass does not outweigh an empty disk.
+			if r, _ := o.Rings.Ring(m.Ring); r.Quorum().Erasure() && d.Filling() && d.below(0.5) {
+				passed = false
+			}
+		}
+		if seen || d.Awaited > 0 {
+			passed = d.Awaited == 0
 		}
 		switch {
 		case passed:
@@ -77,6 +89,10 @@ func (d *DeviceView) Lacks() string {
 	if d.Data != Down && d.Data != Unknown {
 		return ""
 	}
+	if d.Awaited > 0 {
+		return "waiting for " + human.Count(d.Awaited, "partition")
+	}
+
 	text := "not every node has replicated since it was first seen"
 	if d.Usage.Anew {
 		text = "not every node has replicated since it was replaced or emptied"

@@ -52,6 +52,8 @@ type Overview struct {
 	RingsErr error
 	RingsAt  time.Time // when the rings were last checked
 
+	Placement *Placement // nil if never read
+
 	API   *API // nil if never read
 	APIAt time.Time
 	// APIErr is the API's current error, and APISince is when it started failing.
@@ -210,6 +212,9 @@ func Join(in JoinInput) *Overview {
 	if e, ok := in.Read(APISource(in.Cluster.Name)); ok {
 		o.API, _ = e.Facts.(*API)
 		o.APIAt, o.APIErr, o.APISince = e.At, e.Err, e.Since
+	}
+	if e, ok := in.Read(PlacementSource(in.Cluster.Name)); ok {
+		o.Placement, _ = e.Facts.(*Placement)
 	}
 	o.proxies(in)
 	if o.Rings == nil {

@@ -133,6 +133,7 @@ func (p *proxy) recon(ctx context.Context) {
 	if err != nil { // without recon, the proxy treats the path as an account
 		err = p.fail("GET recon/time", &reason{Rejected, "no recon: " + explain(err).why, "add the recon filter to the proxy's pipeline to see its rings"})
 		p.facts.Clock.Err, p.facts.RingMD5.Err, p.facts.SwiftConf.Err = err, err, err
+		p.readRingsOverSSH(ctx)
 		return
 	}
 	if a, err = get(ctx, p.client, p.url+"/recon/ringmd5", p.cluster.limit()); err == nil {

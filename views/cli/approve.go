@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -137,28 +138,36 @@ func foldWaves(p *actions.Plan, rows []planRow) []planRow {
 		return rows
 	}
 	var out []planRow
-	at, names := map[string]int{}, map[int][]string{}
+	names := map[string][]string{}
+	kindOf := func(r planRow) string { return fmt.Sprint(r.Type, r.Stage, r.Key, r.earlier) }
+	previous := map[string]string{} // by target: the kind of its last step
 	waves := p.Steps[len(p.Steps)-1].Stage + 1
 	for _, r := range rows {
 		if r.Type != "step" || p.TakesTurns() && r.Key == p.Steps[0].Key {
 			out = append(out, r)
 			continue
 		}
-		same := fmt.Sprint(r.Stage, r.Key, r.earlier)
-		i, known := at[same]
-		if !known {
-			i = len(out)
-			at[same] = i
+		same := kindOf(r)
+		if names[same] == nil {
 			r.Text = strings.Join(strings.Fields(strings.Replace(r.Text, r.Target, map[bool]string{true: "each"}[p.TakesTurns()], 1)), " ")
 			if waves > 1 {
 				r.Text += fmt.Sprintf(" (wave %d of %d)", r.Stage+1, waves)
 			}
-			out = append(out, r)
+
+			// A step that the wave's first target lacks goes after this target's previous one.
+			at := len(out)
+			if i := slices.IndexFunc(out, func(x planRow) bool { return x.Stage == r.Stage && kindOf(x) == previous[r.Target] }); i >= 0 {
+				at = i + 1
+			}
+			out = slices.Insert(out, at, r)
 		}
-		names[i] = append(names[i], r.Target)
+		names[same], previous[r.Target] = append(names[same], r.Target), same
 	}
-	for i, list := range names {
-		out[i].Target = fleet.Fold(list)
+
+	for i, r := range out {
+		if list := names[kindOf(r)]; list != nil {
+			out[i].Target = fleet.Fold(list)
+		}
 	}
 	return out
 }

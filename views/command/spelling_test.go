@@ -87,7 +87,7 @@ var sharedFlags = map[string][2]string{
 	"until":        {"the time at which it ends", "containers history instances projects sandbox services"},
 	"unused":       {"only what nothing needs", "images volumes"},
 	"verify":       {"how long a new container must stay up", "containers projects"},
-	"wait":         {"how long to wait for another run's lock", "build deploy retire rollback services swap"},
+	"wait":         {"how long to wait instead of exiting as blocked", "build deploy retire rollback services swap swift"},
 	"wave":         {"hosts per wave", "apply hosts install power units"},
 }
 

@@ -88,6 +88,15 @@ func TestSwiftClusterCommands(t *testing.T) {
 	if rows[0]["safe_to_continue"] != "unknown" || rows[2]["safe_to_continue"] != "no" || !strings.Contains(fmt.Sprint(rows[2]["because"]), "1 has a different ring: sw004") {
 		t.Errorf("settled with a stale ring: %v", rows)
 	}
+	if rows = b.objects(t, "swift settled --ring account --wait 1ms", cli.ExitFailed); len(rows) != 1 || rows[0]["evidence"] != "passes" {
+		t.Errorf("settled for one ring: %v", rows)
+	}
+	if r := b.line(t, "swift settled --ring nothing"); r.code != cli.ExitUsage {
+		t.Errorf("settled for an unknown ring: %+v", r)
+	}
+	if rows = b.objects(t, "swift safe sw001", cli.ExitDone); len(rows) != 1 || rows[0]["host"] != "sw001" {
+		t.Errorf("safe for one host: %v", rows)
+	}
 	b.lab.Swift().Stale("sw004", false)
 	b.lab.Swift().Remove("sw003", "d1")
 	rows = b.objects(t, "swift nodes", cli.ExitFailed)

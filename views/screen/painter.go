@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/alerts"
 	"ringside/actions/impact"
+	"ringside/actions/maintenance"
 	"ringside/actions/power"
 	"ringside/actions/services"
 	"ringside/actions/timeline/watcher"
@@ -85,7 +86,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		s.Problems = append(s.Problems, y.Problems(&s)...)
 		y.Read(&s, func(scope string) { read[scope] = true })
 	}
-	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), l.Memory.AbandonedRuns(l.Runs), l.Own)
+	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), l.Memory.AbandonedRuns(l.Runs), maintenance.Overdue(l.Runs, now), l.Own)
 	p.onset.Fill(s.Problems, read, now)
 	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
 

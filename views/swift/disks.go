@@ -68,6 +68,8 @@ func diskSuspicion(d *disk) string {
 		return d.Why
 	case d.Leftover() && d.Parts > 0:
 		return fmt.Sprintf("weight 0, but still holds %d replicas", d.Parts)
+	case len(d.Remains) > 0:
+		return "drained, but still holds " + few(d.Remains, 3)
 	case d.Leftover():
 		return fmt.Sprintf("weight 0, but still %.0f%% full", 100*part)
 	case known && filling && in < impact.FullWithin && part > 0.5:
@@ -136,6 +138,8 @@ func diskWord(d *disk) string {
 		return "draining"
 	case d.State == swift.DeviceOK && (d.Filling() || d.Data == swift.Down):
 		return "filling"
+	case d.State == swift.DeviceOK && full(d):
+		return "full"
 	}
 	return string(d.State)
 }

@@ -204,13 +204,18 @@ func (p *page) fileFacts(o *swift.Overview) {
 	if unread > 0 {
 		note = fmt.Sprintf(", %d not reporting", unread)
 	}
+
+	same, sameLook := "same everywhere", good
+	if unread > 0 && unread == len(o.Nodes) {
+		same, sameLook = "unknown", unsure
+	}
 	switch {
 	case len(o.Files) == 0:
 		return
 	case len(wrong) > 0:
 		p.Fact(look, "rings", strings.Join(wrong, "; ")+note)
 	default:
-		p.Fact(good, "rings", "same everywhere"+note)
+		p.Fact(sameLook, "rings", same+note)
 	}
 	i := slices.IndexFunc(o.Files, func(a swift.Agreement) bool { return a.Name == confName })
 	if i < 0 {
@@ -219,7 +224,7 @@ func (p *page) fileFacts(o *swift.Overview) {
 	if text := disagreement(o, &o.Files[i]); text != "" {
 		p.Fact(warn, confName, text+note)
 	} else {
-		p.Fact(good, confName, "same everywhere"+note)
+		p.Fact(sameLook, confName, same+note)
 	}
 }
 

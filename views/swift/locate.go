@@ -203,7 +203,7 @@ func verdictOf(v *swift.PolicyView, part int) (string, sign) {
 	least := v.Ring.Part(part, v.Off, q)
 	off := slices.Clone(v.Off)
 	off.Merge(v.Maybe)
-	most := v.Ring.Part(part, off, q)
+	most := v.Held().Part(part, off, q)
 	what := "primaries up"
 	text := fmt.Sprintf("%s of %d %s", span(most.On, least.On), least.Primaries, what)
 	switch {

@@ -2,6 +2,7 @@ package swift
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"ringside/actions/impact"
@@ -79,6 +80,28 @@ func (p *page) policyLines(o *swift.Overview) {
 	for _, text := range meanings(o) {
 		p.Dim(text)
 	}
+	p.rebalanceLines(o)
+}
+
+// rebalanceLines adds the progress of each ring whose data is on its way, and the drained nodes.
+func (p *page) rebalanceLines(o *swift.Overview) {
+	moving := slices.DeleteFunc(impact.Pushes(o), func(x impact.Push) bool { return x.Waiting == 0 })
+	drains := impact.Drains(o)
+	if len(moving)+len(drains) == 0 {
+		return
+	}
+
+	p.Head("Rebalance")
+	for _, x := range moving {
+		look := busy
+		if x.StuckDisks() != nil {
+			look = warn
+		}
+		p.Fact(look, x.Policy.Ring.Title(), x.Progress())
+	}
+	for _, d := range drains {
+		p.Fact(map[impact.Answer]sign{impact.Yes: good, impact.No: busy, impact.Uncertain: unsure}[d.Empty], "drained", d.String())
+	}
 }
 
 // scheme describes a ring's redundancy: "3 replicas", "ec 4+2".
@@ -114,7 +137,9 @@ func meanings(o *swift.Overview) (out []string) {
 	if lost {
 		out = append(out, "unreadable: too few copies are up until the disks are back")
 	}
-	if unsure {
+	if slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return d.Awaited > 0 }) {
+		out = append(out, "ranges: what is unknown or on its way counted as up, then as down")
+	} else if unsure {
 		out = append(out, "ranges: unknown disks counted as up, then as down")
 	}
 	return out

@@ -63,7 +63,7 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 	if !v.Changed.IsZero() {
 		parts = append(parts, "written "+screen.Since(v.Changed, o.Now)+" ago")
 	}
-	if push.Nodes > 0 {
+	if push.Nodes > 0 && !push.Seen {
 		parts = append(parts, fmt.Sprintf("%d of %d nodes have replicated since", push.Done, push.Nodes))
 	}
 	if n := r.NextPartPower(); n > 0 {
@@ -78,7 +78,10 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 func mayFollow(push impact.Push) (text string, look sign) {
 	switch push.Safe {
 	case impact.Yes:
-		text, look = "safe: same ring everywhere, and every node has replicated", good
+		text, look = "safe: same ring everywhere, and every node has replicated (disks not read)", good
+		if push.Seen {
+			text = "safe: same ring everywhere, and the data was seen in place"
+		}
 		if push.Left != "" {
 			text += "; " + push.Left
 		}

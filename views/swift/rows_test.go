@@ -87,7 +87,7 @@ func TestDisks(t *testing.T) {
 		"sw005/d2":         {warn, "unmounted", "nothing is mounted there"},
 		"sw006/d1":         {warn, "absent", "missing directory /srv/node/d1"},
 		"sw006/backup":     {warn, "stray", "not in any ring, and nothing is mounted there"},
-		"sw009/d3":         {bad, "ok", "96% full, 100% in 2d at this rate"},
+		"sw009/d3":         {bad, "full", "96% full, 100% in 2d at this rate"},
 		"sw009/d4":         {busy, "filling", "holds 16 % of the data expected for its weight; not every node has replicated since it was first seen"},
 		"sw013/d1":         {busy, "draining", "weight 0, but still holds 6 replicas"},
 		"sw006/lost+found": {},

@@ -96,7 +96,7 @@ func (s *Screen) safeSet() tea.Cmd {
 		for i, p := range o.Policies {
 			off := slices.Clone(p.Off)
 			off.Merge(p.Maybe)
-			layers[i] = ring.Layer{Ring: p.Ring.Ring, Quorum: p.Ring.Quorum(), Off: off}
+			layers[i] = ring.Layer{Ring: p.Held().Ring, Quorum: p.Ring.Quorum(), Off: off}
 		}
 		return safest{o, ring.SafeHosts(layers, hostKey(o))}
 	}

@@ -146,9 +146,9 @@ func losses(q question) map[string]loss {
 		off := slices.Clone(down)
 		off.Merge(p.Maybe)
 		list := p.Ring.HostsBy(by)
-		for i, c := range p.Ring.Next(list, off, p.Ring.Quorum()) {
+		for i, c := range p.Held().Next(list, off, p.Ring.Quorum()) {
 			if own, ok := exceptOwn(p, list[i].Name, off, down); ok {
-				c = p.Ring.Next(list, own, p.Ring.Quorum())[i]
+				c = p.Held().Next(list, own, p.Ring.Quorum())[i]
 			}
 			l := out[list[i].Name]
 			l.replicas += c.ReplicasOff

@@ -26,22 +26,34 @@ func (p *problem) addRing(r Ring, rule Rule) {
 		}
 	}
 
+	counted := slices.Clone(off)
+	for id := range hostOf {
+		if r.Excused.Has(id) {
+			counted.Remove(id)
+		}
+	}
+	hasExcused := r.Excused.Len() > 0
+	healthy := Ring{Layer: ring.Layer{Ring: r.Ring.Whole(), Quorum: r.Quorum}, HostOf: r.HostOf}
+
 	broken, always := make([]int, len(p.hosts)), make([]bool, len(p.hosts))
 	var ids []uint16
 	var members, fitting []int32
 	for part := range r.Ring.Partitions() {
 		members, fitting = members[:0], fitting[:0]
-		ids = r.Ring.PrimaryIDs(part, ids)
+		ids = r.Ring.Holders(part, ids)
 		for _, id := range ids {
-			if h := hostOf[id]; h != elsewhere {
-				members = append(members, h)
+			if id != ring.Nowhere && hostOf[id] != elsewhere {
+				members = append(members, hostOf[id])
 			}
 		}
 		if len(members) == 0 {
 			continue
 		}
 		slices.Sort(members)
-		room, onHandoffs := r.spare(rule, part, off), false
+		room, onHandoffs := r.spare(rule, part, counted), false
+		if hasExcused {
+			room = min(room, r.spare(Readable, part, off))
+		}
 		for from, to := 0, 0; from < len(members); from = to {
 			h := members[from]
 			for to < len(members) && members[to] == h {
@@ -60,7 +72,7 @@ func (p *problem) addRing(r Ring, rule Rule) {
 				}
 			} else {
 				broken[h]++
-				always[h] = always[h] || held > r.spare(rule, part, nil) && r.standIns(rule, part, nil, p.hosts[h], held) == nil
+				always[h] = always[h] || held > healthy.spare(rule, part, nil) && healthy.standIns(rule, part, nil, p.hosts[h], held) == nil
 			}
 		}
 		if onHandoffs {
@@ -85,6 +97,11 @@ func (p *problem) separate(a, b int32) {
 // erasure code stores fragments twice, it assumes that each loss is that of a last copy.
 func (r Ring) spare(rule Rule, part int, off ring.Off) int {
 	s := r.Ring.Part(part, off, r.Quorum)
+	if r.Unsettled {
+		s.On--
+		s.Fragments--
+	}
+
 	readable := s.Fragments - r.Quorum.Read()
 	if rule == Readable {
 		return readable
@@ -101,7 +118,8 @@ func (r Ring) spare(rule Rule, part int, off ring.Off) int {
 // with some of its primaries is down, or nil if that is not possible or not allowed. By default
 // (request_node_count), a proxy tries as many handoffs as there are replicas.
 func (r Ring) standIns(rule Rule, part int, off ring.Off, host string, held int) (ids []int) {
-	if rule != WriteQuorum || r.Ring.Part(part, off, r.Quorum).Degraded() || held > r.spare(Readable, part, off) {
+	degraded := r.Unsettled || r.Ring.Part(part, off, r.Quorum).Degraded()
+	if rule != WriteQuorum || degraded || held > r.spare(Readable, part, off) {
 		return nil
 	}
 	need, tries := held-r.spare(rule, part, off), r.Ring.ReplicaCount(part)

@@ -30,6 +30,11 @@ type Ring struct {
 	Name string // for people, such as "objects/object-1"
 	ring.Layer
 	HostOf ring.HostKey // a device's host, named as in Input.Hosts
+
+	// Excused is the part of Off that the rule does not count. The partitions there must stay readable.
+	Excused ring.Off
+	// Unsettled means that any partition may lack one replica more.
+	Unsettled bool
 }
 
 // Group is a set of hosts of which some must stay up, such as a service's live copies.
@@ -138,7 +143,7 @@ func (b Blocked) String() string {
 	case b.Always:
 		return fmt.Sprintf("it holds too much of %d partitions of %s", b.Partitions, b.Name)
 	}
-	return fmt.Sprintf("%d of its partitions of %s already have a device down", b.Partitions, b.Name)
+	return fmt.Sprintf("%d of its partitions of %s already lack a replica", b.Partitions, b.Name)
 }
 
 // String says what limits the schedule.

@@ -46,7 +46,11 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 				if mounted(d) {
 					progress.Amount(min(d.Usage.Used, d.Expected), d.Expected, "bytes")
 				}
-				return mounted(d) && d.Data == swift.Up
+				filled := mounted(d) && d.Data == swift.Up && d.Awaited == 0
+				if c, ok := w.Cluster(p.Target.Scope); ok && !filled {
+					c.FollowData(ctx)
+				}
+				return filled
 			})
 		}}}, after)
 

@@ -223,7 +223,7 @@ func (c *Cluster) makeRings() error {
 		age      time.Duration // time since it was pushed
 	}{
 		{"account", 3, small, 1214, 1, 50 * time.Hour}, {"container", 3, small, 1216, 2, 50 * time.Hour},
-		{gold, 3, c.opts.PartPower, 1231, 3, 4 * time.Hour}, {archive, 6, c.opts.PartPower - 3, 608, 4, 75 * time.Hour},
+		{gold, 3, c.opts.PartPower, 1231, 3, 14 * time.Hour}, {archive, 6, c.opts.PartPower - 3, 608, 4, 75 * time.Hour},
 	}
 	errs := make([]error, len(specs))
 	c.rings = make([]*ringFile, len(specs))

@@ -7,14 +7,14 @@ func (r *Ring) Next(hosts []Host, off Off, q Quorum) []Counts {
 	for i := range n.out {
 		n.out[i].Partitions = r.Partitions()
 	}
-	doubled := r.doubled
+	irregular := r.irregular
 	for p := range r.Partitions() {
 		if p%maxRun == 0 {
 			n.flush()
 		}
-		if len(doubled) > 0 && doubled[0] == p {
-			doubled = doubled[1:]
-			n.look(r.primaries(p, n.ids[:0]))
+		if len(irregular) > 0 && irregular[0] == p {
+			irregular = irregular[1:]
+			n.look(r.Holders(p, n.ids[:0]))
 			continue
 		}
 		rows := r.spec.Rows[:r.ReplicaCount(p)]
@@ -49,10 +49,11 @@ func (n *next) flush() {
 func (n *next) look(ids []uint16) {
 	gone := 0
 	for i, id := range ids {
-		n.at[i] = n.of[id]
 		if n.off.Has(int(id)) {
 			n.at[i] = noHost
 			gone++
+		} else {
+			n.at[i] = n.of[id]
 		}
 	}
 	now := n.verdict(ids, gone, noHost)

@@ -25,6 +25,9 @@ func (o Off) Remove(id int) {
 
 // Has reports whether a device is in the set.
 func (o Off) Has(id int) bool {
+	if id == Nowhere {
+		return true
+	}
 	return id >= 0 && id>>6 < len(o) && o[id>>6]&(1<<(id&63)) != 0
 }
 

@@ -57,6 +57,10 @@ type Ring struct {
 	hosts   []Host
 	tiers   [4]tier // region, zone, server, device
 	doubled []int   // partitions assigned to the same device twice
+
+	absent    Bits  // see Without
+	whole     *Ring // nil if no replica is absent
+	irregular []int // partitions that are doubled or have an absent replica
 }
 
 // File describes the file a ring was read from.
@@ -78,6 +82,7 @@ func New(s Spec) (*Ring, error) {
 		return nil, err
 	}
 	r.findDoubled()
+	r.irregular = r.doubled
 	r.hosts = r.HostsBy(ByIP)
 	r.findTiers()
 	return r, nil
@@ -259,9 +264,6 @@ func (r *Ring) Primaries(part int) []*Device {
 	}
 	return out
 }
-
-// PrimaryIDs is like Primaries, but reuses the memory of ids.
-func (r *Ring) PrimaryIDs(part int, ids []uint16) []uint16 { return r.primaries(part, ids[:0]) }
 
 // primaries appends the IDs of a partition's distinct devices.
 func (r *Ring) primaries(part int, to []uint16) []uint16 {

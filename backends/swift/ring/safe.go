@@ -127,7 +127,7 @@ func (p *safeProblem) addLayer(l Layer, at map[string]int, by HostKey) {
 	var buffer [maxRows]uint16
 	var hosts, counts [maxRows]int // the partition's hosts that have replicas up
 	for part := range room {
-		ids := r.primaries(part, buffer[:0])
+		ids := r.Holders(part, buffer[:0])
 		room[part] = roomOf(ids, l)
 		n := 0
 		for _, id := range ids {

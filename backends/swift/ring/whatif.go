@@ -71,7 +71,7 @@ func (r *Ring) WhatIf(off Off, q Quorum) Counts {
 		c.add(judge(rows[:n], lo, hi, &table, q), 1)
 		lo = hi
 	}
-	for _, p := range r.doubled {
+	for _, p := range r.irregular {
 		c.add(r.judgeRows(p, &table, q), -1)
 		c.add(r.Part(p, off, q).word, 1)
 	}
@@ -176,7 +176,7 @@ func (s PartState) Unreadable() bool { return s.word&unreadable != 0 }
 // Part returns the state of one partition.
 func (r *Ring) Part(part int, off Off, q Quorum) PartState {
 	var buffer [maxRows]uint16
-	ids := r.primaries(part, buffer[:0])
+	ids := r.Holders(part, buffer[:0])
 	s := PartState{Part: part, Primaries: len(ids)}
 	var seen [maxRows + 1]bool
 	for i, id := range ids {
@@ -211,14 +211,18 @@ func (r *Ring) Worst(off Off, q Quorum, limit int) []PartState {
 		}
 		return 0
 	}
-	doubled := r.doubled
+	irregular := r.irregular
 	for p := range r.Partitions() {
-		twice := len(doubled) > 0 && doubled[0] == p
-		if twice {
-			doubled = doubled[1:]
+		special := len(irregular) > 0 && irregular[0] == p
+		if special {
+			irregular = irregular[1:]
 		}
 		n, gone := r.ReplicaCount(p), r.gone(p, off)
-		if gone == 0 || !twice && q.copies <= 1 && len(found[kind(q.verdict(n, gone, n-gone))][gone]) >= limit {
+		if special {
+			s := r.Part(p, off, q)
+			gone = s.Primaries - s.On
+		}
+		if gone == 0 || !special && q.copies <= 1 && len(found[kind(q.verdict(n, gone, n-gone))][gone]) >= limit {
 			continue
 		}
 		s := r.Part(p, off, q)

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,7 +12,9 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 )
@@ -34,6 +37,7 @@ progress. The exit code is 3 unless every host was done.`}
 			c.Flags().String(arg.Name, arg.Default, arg.Help)
 		}
 	}
+	due := c.Flags().Bool("reboot-due", false, "only those of the hosts that have a newer kernel or /run/reboot-required")
 	choice := &cli.HostChoice{Ssh: true}
 	choice.Flags(a, c)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
@@ -49,6 +53,13 @@ progress. The exit code is 3 unless every host was done.`}
 		if err != nil {
 			return err
 		}
+		if *due {
+			if picked = selectRebootDue(ctx, a, picked); len(picked) == 0 {
+				a.Complain("no reboot is due")
+				return ctx.Err()
+			}
+		}
+
 		var targets []fleet.Target
 		for _, h := range picked {
 			targets = append(targets, impact.HostTarget(h))
@@ -56,6 +67,28 @@ progress. The exit code is 3 unless every host was done.`}
 		return a.Act(ctx, x, targets, &watch.State{}, values)
 	})
 	return c
+}
+
+// selectRebootDue keeps the hosts that do not answer too, so that the plan names them.
+func selectRebootDue(ctx context.Context, a *cli.App, hosts []fleet.Host) (due []fleet.Host) {
+	upToDate := make([]bool, len(hosts))
+	var wg safe.Group
+	for i, spec := range hosts {
+		if h := a.Survey.Host(spec.Name); h != nil {
+			wg.Go("read "+spec.Name, func() {
+				f, err := h.Facts(ctx, survey.Detail{})
+				upToDate[i] = err == nil && !slices.ContainsFunc(f.Findings, func(x survey.Finding) bool { return x.Kind == survey.KindKernel })
+			})
+		}
+	}
+	wg.Wait()
+
+	for i, spec := range hosts {
+		if !upToDate[i] {
+			due = append(due, spec)
+		}
+	}
+	return due
 }
 
 var waveColumns = []cli.Column[hostsInState]{

@@ -43,7 +43,14 @@ func (r *ringFiles) read(ctx context.Context, a *cli.App, args []string) (d *rin
 	}
 	d = &ring.Dir{Conf: r.live.Rings.Conf}
 	for _, p := range r.live.Policies {
-		d.Rings = append(d.Rings, p.Ring)
+		d.Rings = append(d.Rings, p.Held())
+		switch s := r.live.Settling(p); {
+		case s.Waiting > 0:
+			a.Complain("%s: %s on the move; replicas that have not arrived count as down", p.Ring.Name, human.Count(s.Waiting, "partition"))
+		case s.Unlocated || s.Unprovable:
+			r.unsettled = append(r.unsettled, p.Ring.Name)
+			a.Complain("%s has not been seen to settle: any partition may lack a replica", p.Ring.Name)
+		}
 	}
 	for _, n := range r.live.Rings.Notices {
 		a.Complain("%s", n)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
 	"ringside/backends/swift/ring"
 	"ringside/views/cli"
 )
@@ -31,12 +33,13 @@ type SafeRow struct {
 
 func swiftSafe(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "safe [CLUSTER]", Short: "Show which hosts are safe to take down, alone or together", Args: cobra.MaximumNArgs(1),
+		Use: "safe [CLUSTER] [HOST...]", Short: "Show which hosts are safe to take down, alone or together",
 		ValidArgsFunction: a.Completion(completeClusters),
 		Long: `Show which hosts are safe to take down, on top of those already down. A host is safe if
 losing it puts no additional partition below its primary quorum. The last line gives
 the largest set found that can go down together. That set is verified against every
-partition of every ring; the line also says whether a larger one might exist.`,
+partition of every ring; the line also says whether a larger one might exist.
+Name hosts to see only their rows.`,
 		Example: "  ringside swift safe --down 10.0.0.17",
 	}
 	files := &ringFiles{}
@@ -45,11 +48,9 @@ partition of every ring; the line also says whether a larger one might exist.`,
 	files.unknownFlag(c, "treated as down")
 	byPort := c.Flags().Bool("by-port", false, "identify hosts by address and port, for hosts that share an address")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		if len(args) > 0 {
-			if files.offline() || files.cluster != "" {
-				return cli.Usagef("name either a cluster or ring files, once")
-			}
-			files.cluster = args[0]
+		hosts, err := files.chooseCluster(a, args)
+		if err != nil {
+			return err
 		}
 		d, damaged, err := files.read(ctx, a, nil)
 		if err != nil {
@@ -71,6 +72,13 @@ partition of every ring; the line also says whether a larger one might exist.`,
 		for i, h := range set.Hosts {
 			set.Hosts[i] = files.label(h)
 		}
+		for _, h := range hosts {
+			if !slices.ContainsFunc(rows, func(r SafeRow) bool { return r.Host == h }) {
+				return cli.Usagef("%s is not in the rings of %s", h, files.cluster)
+			}
+		}
+		rows = slices.DeleteFunc(rows, func(r SafeRow) bool { return len(hosts) > 0 && !slices.Contains(hosts, r.Host) })
+
 		if err := cli.Emit(a, rows, safeColumns()); err != nil {
 			return err
 		}
@@ -151,4 +159,37 @@ func safeColumns() []cli.Column[SafeRow] {
 		counted("BELOW QUORUM", func(r SafeRow) int { return r.BelowQuorum }, func(r SafeRow) bool { return r.BelowQuorum > 0 }),
 		counted("UNREADABLE", func(r SafeRow) int { return r.Unreadable }, func(r SafeRow) bool { return r.Unreadable > 0 }),
 	}
+}
+
+// chooseCluster takes [CLUSTER] [HOST...], and returns the hosts.
+func (r *ringFiles) chooseCluster(a *cli.App, args []string) (hosts []string, err error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
+	f, err := a.Load()
+	if err != nil {
+		return nil, err
+	}
+
+	for _, pattern := range args {
+		names, err := fleet.Expand(pattern)
+		if err != nil || len(names) == 0 {
+			return nil, cli.Usagef("%q is neither a cluster nor a host", pattern)
+		}
+		hosts = append(hosts, names...)
+	}
+
+	_, isHost := f.Host(hosts[0])
+	namesCluster := !isHost || slices.ContainsFunc(f.Clusters, func(c fleet.Cluster) bool { return c.Name == hosts[0] })
+	switch {
+	case r.offline(), namesCluster && r.cluster != "":
+		return nil, cli.Usagef("name either a cluster or ring files, once")
+	case namesCluster:
+		r.cluster, hosts = hosts[0], hosts[1:]
+	case r.cluster == "" && len(f.Clusters) != 1:
+		return nil, cli.Usagef("the fleet has %s: choose one with --cluster", human.Count(len(f.Clusters), "cluster"))
+	case r.cluster == "":
+		r.cluster = f.Clusters[0].Name
+	}
+	return hosts, nil
 }

@@ -1,14 +1,19 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringside/actions/impact"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
 	"ringside/backends/swift"
+	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
 )
@@ -24,18 +29,51 @@ type settledRow struct {
 	Nodes     int        `json:"nodes"`     // nodes with devices in the ring
 	Done      int        `json:"nodes_done"`
 	Version   int        `json:"version"`
+
+	Evidence string         `json:"evidence"` // data, passes
+	Notes    []string       `json:"notes"`
+	Moved    *int           `json:"partitions_moved"` // null if the disks were not read
+	Arrived  *int           `json:"partitions_arrived"`
+	PerHour  *float64       `json:"partitions_per_hour"`
+	Left     *int           `json:"seconds_left"`
+	Awaited  []string       `json:"awaited_disks"`
+	Stuck    []string       `json:"stuck_disks"`
+	Dead     []string       `json:"dead_disks"`
+	Drained  []impact.Drain `json:"drained"` // of the whole cluster
 }
 
-func settledRows(o *swift.Overview) (out []settledRow) {
-	for _, p := range impact.Pushes(o) {
+func settledRows(o *swift.Overview, pushes []impact.Push) (out []settledRow) {
+	for _, p := range pushes {
 		r := settledRow{Cluster: o.Cluster.Name, ringName: nameOf(p.Policy.Ring), Safe: string(p.Safe), Because: p.Because, Unchecked: p.Left,
 			Nodes: p.Nodes, Done: p.Done, Version: p.Policy.Ring.Version()}
 		if !p.Pushed.IsZero() {
 			r.Pushed = &p.Pushed
 		}
+		r.addEvidence(p)
+		r.Drained = impact.Drains(o)
 		out = append(out, r)
 	}
 	return out
+}
+
+func (r *settledRow) addEvidence(p impact.Push) {
+	r.Evidence, r.Notes = "passes", p.Notes
+	r.Awaited, r.Stuck = p.AwaitedDisks(), p.StuckDisks()
+	for _, d := range p.Dead {
+		r.Dead = append(r.Dead, d.Label())
+	}
+
+	if p.Seen {
+		arrived := p.Moved - p.Waiting
+		r.Evidence, r.Moved, r.Arrived = "data", &p.Moved, &arrived
+	}
+	if p.Waiting > 0 && p.PerHour > 0 {
+		r.PerHour = &p.PerHour
+	}
+	if left, known := p.Rebalance.Left(); known {
+		seconds := int(left.Seconds())
+		r.Left = &seconds
+	}
 }
 
 func settledColumns(*cli.App) []cli.Column[settledRow] {
@@ -51,6 +89,9 @@ func settledColumns(*cli.App) []cli.Column[settledRow] {
 			return orUnknown(r.Pushed, func(at time.Time) string { return kit.Age(time.Since(at)) })
 		})},
 		{Title: "WHY", Flex: true, Cell: cli.TextCell(func(r settledRow) string {
+			if r.Because == nil && r.Evidence == "data" {
+				return strings.TrimSuffix("data seen in place; "+r.Unchecked, "; ")
+			}
 			if r.Because == nil {
 				return r.Unchecked
 			}
@@ -65,30 +106,137 @@ var settledCodes = map[impact.Answer]int{impact.Yes: cli.ExitDone, impact.No: cl
 func swiftSettled(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "settled [CLUSTER]", Short: "Check whether it is safe to push rings again",
 		Long: `For each ring, check that the cluster has settled since the last push: every node and
-proxy has the same ring as this machine, every node has since finished a replication pass
-with no failures and little left to move, the relinker has finished (during a partition
-power change), and min_part_hours has elapsed (if the builder file is next to the rings).
-If a node or proxy does not report, the answer is unknown.
+proxy has the same ring as this machine, the data is where the ring wants it, the relinker
+has finished (during a partition power change), and min_part_hours has elapsed (if the
+builder file is next to the rings). If a node or proxy does not report, the answer is unknown.
+
+Ringside reads the disks over SSH. Without SSH, it goes by clean replication passes, and
+an erasure-coded ring is unknown after a move.
+
 The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
-		Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.Completion(completeClusters)}
+		Example: "  ringside swift settled --ring object-1 --wait 12h",
+		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: a.Completion(completeClusters)}
+	wait := c.Flags().Duration("wait", 0, "wait up to `DURATION` until it is safe, and report the progress")
+	only := c.Flags().String("ring", "", "judge only the ring or storage policy with this `NAME`")
+	_ = c.RegisterFlagCompletionFunc("wait", cobra.NoFileCompletions)
+	_ = c.RegisterFlagCompletionFunc("ring", cobra.NoFileCompletions)
+
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		list, err := overviews(ctx, a, args)
+		if *wait < 0 {
+			return cli.Usagef("--wait %v must not be negative", *wait)
+		}
+		clusters, err := pickClusters(a, strings.Join(args, ""))
 		if err != nil {
 			return err
 		}
-		var rows []settledRow
-		worst := cli.ExitDone
-		for _, o := range list {
-			rows = append(rows, settledRows(o)...)
-			worst = max(worst, settledCodes[impact.Settled(impact.Pushes(o))])
+
+		rows, code, err := awaitSettled(ctx, a, clusters, *only, *wait)
+		if err != nil {
+			return err
 		}
 		if err := cli.Emit(a, rows, settledColumns(a)); err != nil {
 			return err
 		}
-		if worst != cli.ExitDone {
-			return cli.ExitQuietly(worst)
+		if a.Flags.Output == "table" {
+			printSettledNotes(a, rows)
+		}
+
+		if code != cli.ExitDone {
+			return cli.ExitQuietly(code)
 		}
 		return nil
 	})
 	return c
+}
+
+// awaitSettled reads the clusters until they are safe or the time is up, more slowly as time passes.
+func awaitSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only string, wait time.Duration) ([]settledRow, int, error) {
+	began, said := time.Now(), map[string]string{}
+	for depth := swift.Everything; ; depth = swift.Pending {
+		rows, code, err := readSettled(ctx, a, clusters, only, depth)
+		left := wait - time.Since(began)
+		if err != nil || code == cli.ExitDone || left <= 0 {
+			return rows, code, err
+		}
+
+		for _, r := range rows {
+			name, text := r.Cluster+"/"+r.Ring, strings.Join(r.Because, "; ")
+			if text != said[name] {
+				said[name] = text
+				a.Complain("%s: %s", name, cmp.Or(text, "safe"))
+			}
+		}
+		if !retry.Rest(ctx, min(max(time.Since(began)/10, 2*time.Second), time.Minute, left), nil) {
+			return nil, 0, ctx.Err()
+		}
+	}
+}
+
+// readSettled returns the rows for all rings or only one, and the exit code for the worst.
+func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only string, depth swift.Depth) (rows []settledRow, code int, err error) {
+	limited, cancel := a.WithReadLimit(ctx, swift.InspectLimit+cli.SweepLimit)
+	defer cancel()
+
+	list := make([]*swift.Overview, len(clusters))
+	var wg safe.Group
+	for i, c := range clusters {
+		wg.Go("inspect "+c.Name(), func() {
+			store := watch.NewStore()
+			_ = c.Inspect(limited, depth, store.Put) // the readings have the error
+			list[i] = impact.Cluster(a.Fleet, c.Spec(), store.State(), time.Now(), nil)
+		})
+	}
+	wg.Wait()
+
+	var names []string
+	for _, o := range list {
+		if o.RingsErr != nil {
+			a.Complain("%v", o.RingsErr)
+		}
+		for _, v := range o.Policies {
+			names = append(names, v.Ring.Name)
+		}
+
+		chosen, _ := o.Policy(only)
+		pushes := slices.DeleteFunc(impact.Pushes(o), func(p impact.Push) bool { return only != "" && p.Policy != chosen })
+		rows = append(rows, settledRows(o, pushes)...)
+		if len(pushes) > 0 || len(o.Policies) == 0 {
+			code = max(code, settledCodes[impact.Settled(pushes)])
+		}
+	}
+
+	if only != "" && rows == nil && code == cli.ExitDone {
+		return nil, 0, cli.Usagef("--ring %q: must be one of %s", only, cli.SomeNames(names))
+	}
+	return rows, code, ctx.Err()
+}
+
+// printSettledNotes prints each note once, with the rings that it is about.
+func printSettledNotes(a *cli.App, rows []settledRow) {
+	type note struct{ cluster, text string }
+	var notes []note
+	rings, total := map[note][]string{}, map[string]int{}
+	for _, r := range rows {
+		total[r.Cluster]++
+		texts := slices.Clone(r.Notes)
+		for _, d := range r.Drained {
+			texts = append(texts, d.String())
+		}
+
+		for _, text := range texts {
+			n := note{r.Cluster, text}
+			if rings[n] == nil {
+				notes = append(notes, n)
+			}
+			rings[n] = append(rings[n], r.Ring)
+		}
+	}
+
+	for _, n := range notes {
+		subject := n.cluster
+		if len(rings[n]) < total[n.cluster] {
+			subject += " (" + strings.Join(rings[n], ", ") + ")"
+		}
+		a.Complain("%s: %s", subject, n.text)
+	}
 }

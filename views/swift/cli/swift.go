@@ -32,6 +32,7 @@ type ringFiles struct {
 	cluster       string
 	offline       func() bool     // a flag names files
 	live          *swift.Overview // nil if the rings are from files
+	unsettled     []string        // its rings in which any partition may lack a replica
 }
 
 func (r *ringFiles) flags(c *cobra.Command) {

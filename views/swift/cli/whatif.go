@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -68,7 +69,7 @@ With arguments, what is down now in the configured cluster counts too.
 		if err != nil {
 			return err
 		}
-		rows := whatIfRows(d, least, most)
+		rows := whatIfRows(d, least, most, files.unsettled)
 		if *worst > 0 {
 			err = cli.Emit(a, worstRows(d, most, *worst), worstColumns())
 		} else {
@@ -95,10 +96,13 @@ func oneOf(flag, word string, list []string) error {
 	return cli.Usagef("%s %q: must be one of %s", flag, word, cli.SomeNames(list))
 }
 
-func whatIfRows(d *ring.Dir, least, most []ring.Layer) []WhatIfRow {
+func whatIfRows(d *ring.Dir, least, most []ring.Layer, unsettled []string) []WhatIfRow {
 	var rows []WhatIfRow
 	for i, n := range d.Rings {
 		c, m := n.WhatIf(least[i].Off, n.Quorum()), n.WhatIf(most[i].Off, n.Quorum())
+		if slices.Contains(unsettled, n.Name) {
+			m = n.WhatIfOneLess(most[i].Off, n.Quorum())
+		}
 		rows = append(rows, WhatIfRow{
 			ringName: nameOf(n), Partitions: c.Partitions, DevicesOff: least[i].Off.Len(), ReplicasOff: c.ReplicasOff,
 			Degraded: c.Degraded, BelowQuorum: c.BelowQuorum, Unreadable: c.Unreadable,
@@ -165,8 +169,9 @@ func worstRows(d *ring.Dir, layers []ring.Layer, limit int) []WorstRow {
 			case s.BelowQuorum():
 				row.State = "below quorum"
 			}
-			for _, dev := range n.Primaries(s.Part) {
-				if layers[i].Off.Has(dev.ID) {
+			holders := n.Holders(s.Part, nil)
+			for k, dev := range n.Primaries(s.Part) {
+				if layers[i].Off.Has(int(holders[k])) {
 					row.Off = append(row.Off, dev.String())
 				}
 			}

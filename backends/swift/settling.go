@@ -1,0 +1,303 @@
+package swift
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/backends/swift/ring"
+)
+
+const (
+	ringReload = 15 * time.Second // how long Swift may go on using the previous ring
+	// Delivery is how long a ring may take from its builder to the nodes, if nobody saw it arrive.
+	Delivery = 12 * time.Hour
+)
+
+// Settling is the one judgement of whether a ring's data is where the ring wants it. The replicas
+// that are known to be on their way are absent from PolicyView.Held.
+type Settling struct {
+	Rebalance
+	Seen   bool   // every disk that is up was read, so passes do not matter
+	Unread string // why the last reading missed some
+
+	// Unlocated means that any partition may have a replica on its way, and which ones is unknown.
+	Unlocated bool
+	// Unprovable means that fragments may have moved, which only the disks can confirm.
+	Unprovable bool
+	ByDate     bool // the ring's date stands in for its arrival
+
+	Nodes, Done int
+	Passes      map[Pass][]string // the labels of the nodes; nil if Seen
+
+	Dead, DeadOnArrival []*DeviceView // the latter are those that this version added
+	Backfilling         []*DeviceView // by their used space; nil if Seen
+}
+
+// Pass is what a node's replication says about the current ring.
+type Pass int
+
+const (
+	PassClean   Pass = iota
+	PassDue          // none has begun and ended since the ring arrived
+	PassUndated      // the last one may have begun before the ring arrived
+	PassFailed       // other than because of a dead disk
+	PassMoving       // it still moved data
+	PassMasked       // the handoffs of a dead disk look like failed transfers
+	PassSkipped      // it looked at no data
+	PassUnreported
+)
+
+// Settling judges a ring by its data, or else by its nodes' passes.
+func (o *Overview) Settling(v *PolicyView) Settling {
+	r := o.Placement.of(v.Ring)
+	s := Settling{Rebalance: r.Rebalance, Seen: r.coversAll(v), Unread: r.Unread}
+	for id, d := range v.At {
+		switch {
+		case d == nil:
+		case d.Dead():
+			s.Dead = append(s.Dead, d)
+			if slices.Contains(r.Added, d.ID()) {
+				s.DeadOnArrival = append(s.DeadOnArrival, d)
+			}
+		case d.Data == Down && !s.Seen && v.Ring.Parts(id) > 0:
+			s.Backfilling = append(s.Backfilling, d)
+		}
+	}
+
+	nodes := slices.DeleteFunc(slices.Clone(o.Nodes), func(n *NodeView) bool { return !n.InRing(v.Ring.Name) })
+	s.Nodes = len(nodes)
+	if !s.Seen {
+		s.judgePasses(o, v, nodes)
+		return s
+	}
+
+	for _, n := range nodes {
+		if !slices.ContainsFunc(n.Devices, func(d *DeviceView) bool { return r.Backlogs[d.ID()] != Backlog{} }) {
+			s.Done++
+		}
+	}
+	return s
+}
+
+func (s *Settling) judgePasses(o *Overview, v *PolicyView, nodes []*NodeView) {
+	r := o.Placement.of(v.Ring)
+	pushed := slices.ContainsFunc(nodes, func(n *NodeView) bool { return n.arrival(v).Changed })
+	recent := pushed || o.Now.Sub(v.Changed) < Delivery
+
+	s.Passes = map[Pass][]string{}
+	for _, n := range nodes {
+		pass := o.judgePass(v, n)
+		s.Passes[pass] = append(s.Passes[pass], n.Label())
+
+		arrived, evidence := o.findArrival(v, n)
+		s.ByDate = s.ByDate || evidence == byDate
+		recent = recent || evidence == observed && o.Now.Sub(arrived) < Delivery
+
+		strayFailure := pass == PassFailed && n.Facts.Replication.Of(v.Ring.Kind).Value.rarelyFails()
+		isNoise := !recent && (n.State == Down || strayFailure)
+		s.Unlocated = s.Unlocated || pass != PassClean && !isNoise
+	}
+	s.Done = len(s.Passes[PassClean])
+
+	// The builder counts a version for each device that it adds, and one for each rebalance.
+	neverMoved := !pushed && v.Builder != nil && v.Ring.Version() == len(v.At)+1
+	if neverMoved || r.Proven {
+		s.Unlocated = false
+		return
+	}
+
+	looksEmpty := func(d *DeviceView) bool { return d != nil && d.Filling() && d.below(0.5) }
+	movesFragments := v.Ring.Quorum().Erasure() && v.Ring.NextPartPower() == 0
+	s.Unprovable = movesFragments && (recent || slices.ContainsFunc(v.At, looksEmpty))
+}
+
+func (r Replication) rarelyFails() bool { return r.Failure > 0 && r.Failure <= r.Success/1000 }
+
+// arrivalEvidence says how the time of a ring's arrival is known.
+type arrivalEvidence int
+
+const (
+	observed     arrivalEvidence = iota // the node said so, or was seen without the ring
+	byDate                              // the ring was old when it was first seen there
+	byFirstSight                        // it was there by then
+)
+
+func (n *NodeView) arrival(v *PolicyView) Arrival {
+	if n.Facts == nil {
+		return Arrival{}
+	}
+	return n.Facts.Arrived[v.Ring.Name]
+}
+
+func (o *Overview) findArrival(v *PolicyView, n *NodeView) (time.Time, arrivalEvidence) {
+	seen := n.arrival(v)
+	read, wasRead := o.Placement.of(v.Ring).Arrived[n.Name]
+	switch {
+	case wasRead && read.Before(seen.At):
+		return read, observed
+	case wasRead && !seen.At.IsZero(), seen.Changed:
+		return seen.At, observed
+	case seen.At.IsZero(), !v.Changed.IsZero() && seen.At.Sub(v.Changed) >= Delivery:
+		return v.Changed, byDate
+	}
+	return seen.At, byFirstSight
+}
+
+// judgePass remembers a clean pass: a later failure does not take back the data that has arrived.
+func (o *Overview) judgePass(v *PolicyView, n *NodeView) Pass {
+	seen := n.arrival(v)
+	hasOurs := seen.At.IsZero() || seen.MD5 == v.Ring.File().MD5
+	began, known := n.PassBegan(v.Ring)
+	arrived, evidence := o.findArrival(v, n)
+	tooEarly := !began.After(arrived.Add(ringReload))
+	undated := tooEarly && evidence == byFirstSight && began.After(v.Changed.Add(ringReload))
+
+	switch {
+	case n.Skips(v.Ring):
+		return PassSkipped
+	case hasOurs && o.Placement.of(v.Ring).Clean[n.Name]:
+		return PassClean
+	case !known:
+		return PassUnreported
+	case !hasOurs, tooEarly && !undated:
+		return PassDue
+	}
+
+	outcome := o.judgeTransfers(v, n, evidence)
+	if outcome == PassClean && undated {
+		return PassUndated
+	}
+	return outcome
+}
+
+func (o *Overview) judgeTransfers(v *PolicyView, n *NodeView, evidence arrivalEvidence) Pass {
+	if v.Ring.Quorum().Erasure() { // the reconstructor reports only times
+		return PassClean
+	}
+	if o.FailedTransfers(n, v.Ring, func(*NodeView) bool { return false }) {
+		return PassFailed
+	}
+
+	// The handoffs of a dead disk are sent again in every pass, and never removed.
+	pass := n.Facts.Replication.Of(v.Ring.Kind).Value
+	if (pass.Stuck() || pass.Moving()) && pass.Handoffs > 2 && pass.Handoffs <= o.countDeadTransfers(v.Ring.Kind) {
+		if evidence != byDate && !countsFailedHandoffs(n.Facts.Version.Value) {
+			return PassMasked
+		}
+		pass.Handoffs = 0
+	}
+
+	switch {
+	case v.Ring.Kind == Object && pass.Stuck():
+		return PassFailed
+	case pass.Moving():
+		return PassMoving
+	}
+	return PassClean
+}
+
+// countDeadTransfers returns the most transfers that the handoffs of dead disks cause in a node's pass.
+func (o *Overview) countDeadTransfers(k Kind) (count int64) {
+	for _, v := range o.Policies {
+		if v.Ring.Kind != k || v.Ring.Quorum().Erasure() {
+			continue
+		}
+		for id, d := range v.At {
+			if d != nil && d.Dead() {
+				count += int64(v.Ring.Parts(id) * v.Ring.Rows())
+			}
+		}
+	}
+	return count
+}
+
+func countsFailedHandoffs(version string) bool {
+	v := make([]int, 3)
+	_, _ = fmt.Sscanf(version, "%d.%d.%d", &v[0], &v[1], &v[2]) // an unknown version counts as old
+	return slices.Compare(v, []int{2, 31, 1}) >= 0
+}
+
+// FailedTransfers reports whether a node's last pass had failures that neither dead disks nor the
+// excused nodes explain.
+func (o *Overview) FailedTransfers(n *NodeView, r ring.Named, excused func(*NodeView) bool) bool {
+	pass := n.Facts.Replication.Of(r.Kind).Value
+	if pass.Failure == 0 || r.Quorum().Erasure() {
+		return false
+	}
+
+	// For each dead disk of its own, a node counts one failure towards every device of the ring.
+	var own, allowance int64
+	for _, v := range o.Policies {
+		if v.Ring.Kind != r.Kind || v.Ring.Quorum().Erasure() {
+			continue
+		}
+		for _, d := range n.Devices {
+			if d.Dead() && slices.Contains(v.At, d) {
+				own++
+				allowance += int64(v.Devices.Total)
+			}
+		}
+	}
+
+	for address, devices := range pass.Failing {
+		to := o.NodeAt(address)
+		if to == nil {
+			continue
+		}
+		for name, count := range devices {
+			if excused(to) || slices.ContainsFunc(to.Devices, func(d *DeviceView) bool { return d.Name == name && d.Dead() }) {
+				allowance += max(0, count-own)
+			}
+		}
+	}
+	return pass.Failure > allowance
+}
+
+// findCleanNodes returns the nodes whose clean pass is worth remembering. While some have another
+// ring, they hand partitions back.
+func (o *Overview) findCleanNodes(v *PolicyView) map[string]bool {
+	clean, before := map[string]bool{}, o.Placement.of(v.Ring).Clean
+	agreed := !o.hasOtherVersion(v)
+	for _, n := range o.Nodes {
+		hasRing := agreed && !n.arrival(v).At.IsZero()
+		if (hasRing || before[n.Name]) && n.InRing(v.Ring.Name) && o.judgePass(v, n) == PassClean {
+			clean[n.Name] = true
+		}
+	}
+	return clean
+}
+
+// Dead reports whether the node answers, and says that the disk does not work.
+func (d *DeviceView) Dead() bool {
+	return d.State == Unmounted || d.State == Faulty || d.State == Absent
+}
+
+// Held returns the ring without the replicas that are on their way.
+func (p *PolicyView) Held() ring.Named {
+	r := p.Ring
+	r.Ring = cmp.Or(p.held, r.Ring)
+	return r
+}
+
+// joinPlacement sets what was seen on a disk, and reports whether that covers all its rings.
+func (o *Overview) joinPlacement(d *DeviceView) (covered bool) {
+	if o.Placement == nil {
+		return false
+	}
+	if d.Parts == 0 && d.State == DeviceOK {
+		d.Remains, d.RemainsKnown = o.Placement.Drained[d.ID()]
+	}
+
+	covered = true
+	for _, m := range d.In {
+		named, _ := o.Rings.Ring(m.Ring)
+		r := o.Placement.of(named)
+		covered = covered && r.Baseline && r.covers(d)
+		if r.Waiting > 0 {
+			d.Awaited += r.Backlogs[d.ID()].Missing
+		}
+	}
+	return covered
+}
