@@ -58,3 +58,19 @@ func TestUpFindsAnUnreadableMountInThePlan(t *testing.T) {
 	contains(t, fmt.Sprint(err), "permission denied", "--start-empty")
 	contains(t, b.do(plans.UpID, "start-empty", "true"), "/data starts empty")
 }
+
+func TestACrashLoopEndsTheWaitForHealth(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.writeTemplate("restart: always")
+	b := w.bastion()
+	b.do(plans.UpID, "name", "one", "engine", "a")
+	steps := b.planned(plans.UpID, "name", "one", "wait", "true").Steps
+
+	w.Engine("a").CrashLoop("one-db-1", true)
+	var err error
+	for err == nil { // between two crashes, it counts as running
+		err = steps[len(steps)-1].Do(t.Context(), nil)
+	}
+	contains(t, err.Error(), "db exited with code 1")
+}

@@ -253,7 +253,7 @@ func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error
 		return "", err
 	case c.State == docker.Exited && c.ExitCode == 0:
 		return "", nil
-	case c.State == docker.Exited, c.State == docker.Dead, c.State == docker.Restarting && !toExit:
+	case c.State == docker.Exited, c.State == docker.Dead, c.State == docker.Restarting && c.ExitCode != 0 && !toExit:
 		return "", advice.Errorf("%s exited with code %d; see %s", p.service, c.ExitCode, advice.Command("containers logs", c.Engine+"/"+c.Name))
 	case c.Health == docker.Unhealthy:
 		return "", advice.Errorf("%s is unhealthy; see %s", p.service, advice.Command("containers logs", c.Engine+"/"+c.Name))
