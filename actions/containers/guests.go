@@ -128,7 +128,9 @@ func (x recreating) canReturn(ctx context.Context) error {
 		if x.returnsWith(ref) {
 			continue
 		}
-		if c, err := x.e.Get(ctx, ref); docker.IsNotFound(err) || err == nil && !lives(c) {
+		if c, err := x.e.Get(ctx, ref); err == nil && c.Labels[docker.LabelCopyOf] != "" && x.returnsWith(c.Labels[docker.LabelCopyOf]) {
+			continue
+		} else if docker.IsNotFound(err) || err == nil && !lives(c) {
 			return fmt.Errorf("the old container could not start: it shares the %s of container %.12s, which is not running; roll back or start that one first", kind, ref)
 		}
 	}

@@ -273,3 +273,22 @@ func TestARollbackWithoutTheOldContainerStopsNothing(t *testing.T) {
 		t.Errorf("got %s and worker %s, want a failure and worker running", run.Status, r.get(t, shop[0]).State)
 	}
 }
+
+func TestUpdateHidesAndRestoresASharedNetwork(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	vpn := r.addService("tokyo-1", "", lab.ContainerSpec{Name: "vpn", Image: image})
+	app := r.addService("tokyo-1", "", lab.ContainerSpec{Name: "app", Networks: []string{"container:" + vpn.ID}})
+	l.Push(image)
+	e, _ := r.set.Engine("tokyo-1")
+
+	wantOnePair := func(run actions.RunRecord, status actions.Status) {
+		seen, _ := e.Brief(t.Context(), "com.docker.compose.project=shop")
+		if joined, owner := r.named(t, app).Joins.Network, r.named(t, vpn).ID; run.Status != status || len(seen) != 2 || joined != owner {
+			t.Fatalf("got %s (%s), %d containers and app in %s; want %s, 2 and %s", run.Status, run.Error, len(seen), joined, status, owner)
+		}
+	}
+	run := r.carryOut(t, r.build(t, "container.recreate", atOnce, app, vpn), actions.Succeeded)
+	wantOnePair(run, actions.Succeeded)
+	wantOnePair(r.rollBack(t, run), actions.RolledBack)
+}

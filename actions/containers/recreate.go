@@ -126,6 +126,7 @@ type recreateBuilder struct {
 	args     actions.Args
 	checker  *updates.Checker
 	findings []actions.Finding
+	replaced []*docker.Container // by an update
 }
 
 // prepareLimit is the timeout for reading one container and its images.
@@ -234,7 +235,7 @@ func (b *recreateBuilder) finishDraft(ctx context.Context, d *draft) error {
 
 	behind := remains.Behind(ctx, d.e, d.c)
 	b.findings = append(b.findings, behind...)
-	return d.planForCompose(ctx, behind)
+	return d.planForCompose(ctx, behind, b.replaced)
 }
 
 func hasDigest(repoDigests []string, digest string) bool {

@@ -11,6 +11,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Compose takes a kept container for one of the project's: "start" runs it beside its successor, and
@@ -32,7 +34,7 @@ func timesCopied(c *docker.Container) int {
 }
 
 // planForCompose decides whether the old container is hidden from Compose. behind says what it holds.
-func (d *draft) planForCompose(ctx context.Context, behind []actions.Finding) error {
+func (d *draft) planForCompose(ctx context.Context, behind []actions.Finding, replaced []*docker.Container) error {
 	if d.c.Project == "" {
 		return nil
 	}
@@ -53,8 +55,7 @@ func (d *draft) planForCompose(ctx context.Context, behind []actions.Finding) er
 			return err
 		}
 
-		hasGuests := slices.ContainsFunc(slices.Concat(project, all), func(o *docker.Container) bool { return isTiedTo(o, d.c) })
-		tied := hasGuests || d.Owners != nil || d.c.Links != nil
+		tied := hasLastingTie(d.c, slices.Concat(project, all), replaced)
 		holdsData := slices.ContainsFunc(behind, func(f actions.Finding) bool { return f.Level > actions.Note })
 		d.Hides = !tied && !holdsData && !d.old.ImageGone()
 	}
@@ -62,6 +63,55 @@ func (d *draft) planForCompose(ctx context.Context, behind []actions.Finding) er
 		d.tell("compose/outdated", actions.Note, removeFirst)
 	}
 	return nil
+}
+
+// hasLastingTie reports whether a copy of c, with its new ID, would break a link or a shared namespace.
+// A rollback mends only a shared network between containers that are replaced together.
+func hasLastingTie(c *docker.Container, all, replaced []*docker.Container) bool {
+	isReplaced := func(ref string) bool {
+		return slices.ContainsFunc(replaced, func(o *docker.Container) bool { return o.Is(ref) })
+	}
+	canBeMended := func(guest *docker.Container) bool {
+		onlyNetwork := guest.Links == nil && guest.Joins.PID == "" && guest.Joins.IPC == ""
+		return onlyNetwork && isReplaced(guest.ID) && isReplaced(guest.Joins.Network)
+	}
+
+	if isGuest := c.Links != nil || c.Joins != (docker.Joins{}); isGuest && !canBeMended(c) {
+		return true
+	}
+	return slices.ContainsFunc(all, func(o *docker.Container) bool { return isTiedTo(o, c) && !isHidden(o) && !canBeMended(o) })
+}
+
+// checkNoGuestIsLeft returns an error if a container that was not hidden still needs the ID of old.
+func (x recreating) checkNoGuestIsLeft(ctx context.Context, old *docker.Container) error {
+	all, err := x.e.Brief(ctx)
+	if i := slices.IndexFunc(all, func(o *docker.Container) bool { return isTiedTo(o, old) && !isHidden(o) }); i >= 0 {
+		return errors.New(all[i].Name + " shares its network")
+	}
+	return err
+}
+
+// rejoinRestored ties a restored container to its owner, which has been restored before it.
+func (x recreating) rejoinRestored(ctx context.Context, spec *docker.Spec) error {
+	for _, o := range x.Owners {
+		owner, err := recreating{recreation: recreation{Old: fleet.Target{ID: o.ID}}, e: x.e}.old(ctx)
+		if err != nil {
+			return err
+		}
+		spec.Join(o.Kind, owner.ID)
+	}
+	return nil
+}
+
+// warnOfCompose makes a step log that Compose still sees the old container, since --yes prints no notes.
+func (x recreating) warnOfCompose(step actions.Step) actions.Step {
+	if do := step.Do; x.Compose && !x.Hides {
+		step.Do = func(ctx context.Context, pr actions.Progress) error {
+			pr.Log("Compose may start it beside the new one; before you use Compose, run: %s", advice.Command("containers remove", x.Old.Scope+"/"+x.aside()))
+			return do(ctx, pr)
+		}
+	}
+	return step
 }
 
 // copies returns the copies of the old container. There are two while one is being made from the other.
@@ -84,6 +134,7 @@ func (x recreating) hide() actions.Step {
 			}
 			return err
 		},
+		UndoRequires: []actions.Precondition{x.unclaimed()},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			if _, err := x.fresh(ctx); err != nil {
 				return actions.NothingDone(err)
@@ -152,6 +203,10 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	spec.SetLabel(docker.LabelCopyOf, x.Old.ID)
 	spec.SetLabel(labelCopies, strconv.Itoa(timesCopied(old)+1))
 	if isHidden(old) {
+		if err := x.rejoinRestored(ctx, &spec); err != nil {
+			return err
+		}
+
 		// The container must have its image by name again, and Compose must not update it once more.
 		if err := x.e.TagAs(ctx, old.ImageID, x.Ref); err != nil {
 			return err
@@ -159,6 +214,9 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 		spec.Config.Image = x.Ref
 		spec.ShowToCompose()
 	} else {
+		if err := x.checkNoGuestIsLeft(ctx, old); err != nil {
+			return err
+		}
 		spec.HideFromCompose()
 	}
 

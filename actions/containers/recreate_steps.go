@@ -83,7 +83,7 @@ func (x recreating) phases(group string) (s phases) {
 	}
 
 	name := func(c *docker.Container) string { return c.Name }
-	add(&s.stop, x.change("rename-old", "rename the old container to "+x.aside(), x.old, x.aside(), x.Old.Name, name, x.e.Rename))
+	add(&s.stop, x.warnOfCompose(x.change("rename-old", "rename the old container to "+x.aside(), x.old, x.aside(), x.Old.Name, name, x.e.Rename)))
 	add(&s.stop, x.change("rename-new", "rename the new container to "+x.Old.Name, x.fresh, x.Old.Name, x.staged(), name, x.e.Rename))
 
 	switch {

@@ -34,6 +34,7 @@ func (b *recreateBuilder) buildUpdate(ctx context.Context, targets []fleet.Targe
 		return nil, err
 	}
 	planned := withDependents(g, chosen, outdated)
+	b.replaced = slices.Collect(maps.Keys(outdated))
 	positions := g.positions(planned, chosen)
 
 	u := update{Project: projectOf(chosen)}

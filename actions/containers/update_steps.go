@@ -43,7 +43,7 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 		return nil, err
 	}
 	p := &actions.Plan{Kind: "container.recreate", Params: raw, Parallel: 1, Compare: &actions.Comparing{Settle: settling},
-		Restored: "That container and those stopped with it are as before."}
+		Restored: "That container and those stopped with it are as before. The tag still names the new image, so `docker compose up` would install it."}
 	if len(u.Groups) > 1 {
 		p.Restored += " Any that were updated earlier stay so until you roll back the run."
 	}
@@ -71,8 +71,10 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 			all.add(x.phases(name).naming(t))
 		}
 
-		for i := range all.start {
-			all.start[i].UndoRequires = append(all.start[i].UndoRequires, allCanReturn(p, recreates))
+		for _, steps := range [][]actions.Step{all.start, all.tidy} {
+			for i := range steps {
+				steps[i].UndoRequires = append(steps[i].UndoRequires, allCanReturn(p, recreates))
+			}
 		}
 		p.Steps = append(p.Steps, slices.Concat(all.pull, all.create, all.stop, all.start, all.tidy)...)
 	}
@@ -95,7 +97,7 @@ func allCanReturn(p *actions.Plan, group []recreating) actions.Precondition {
 		}
 		for _, x := range group {
 			_, superseded := x.fresh(ctx)
-			if err := cmp.Or(superseded, x.canReturn(ctx)); err != nil {
+			if err := cmp.Or(superseded, x.unclaimed().Holds(ctx), x.canReturn(ctx)); err != nil {
 				return fmt.Errorf("%s: %w", x.Old.Name, err)
 			}
 		}
@@ -109,7 +111,7 @@ func (s *phases) add(next phases) {
 	s.create = append(s.create, next.create...)
 	s.stop = append(next.stop, s.stop...)
 	s.start = append(s.start, next.start...)
-	s.tidy = append(s.tidy, next.tidy...)
+	s.tidy = append(next.tidy, s.tidy...)
 }
 
 // naming adapts the texts of a single recreate to a plan of several.
