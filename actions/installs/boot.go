@@ -18,6 +18,7 @@ import (
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
+	"ringside/backends/ssh"
 )
 
 // boot takes the host from power-on to a login that returns the expected marker.
@@ -384,6 +385,8 @@ func (l *login) trouble() string {
 		return "SSH does not answer"
 	case a.err == nil:
 		return "it has no marker: the answer file must write " + fleet.MarkerFile
+	case fleet.TroubleOf(a.err) == ssh.ChangedKey:
+		return "SSH fails: changed key; remove the old one with ssh-keygen -R, then retry"
 	default:
 		return "SSH fails: " + string(fleet.TroubleOf(a.err))
 	}

@@ -241,6 +241,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 		}
 	}
 	wg.Wait()
+	findings = append(findings, s.noteOldKeys(ctx, erased)...)
 	return actions.Fold(slices.DeleteFunc(findings, func(f actions.Finding) bool { return f.Text == "" })), ctx.Err()
 }
 
@@ -273,4 +274,25 @@ func Check(f *fleet.Fleet, p *install.Profile, hosts []string) error {
 		return fmt.Errorf("there is no cluster %q to probe", p.Probes)
 	}
 	return p.CheckLogs()
+}
+
+// noteOldKeys names the hosts whose key is on record. It is no warning, since the answer file may
+// install that same key.
+func (s *Set) noteOldKeys(ctx context.Context, erased []string) []actions.Finding {
+	var hosts, commands []string
+	for _, host := range erased {
+		_, shell := s.Reach(host)
+		if command := shell.ForgetKeyCommand(ctx); command != "" {
+			hosts, commands = append(hosts, host), append(commands, command)
+		}
+	}
+	if hosts == nil {
+		return nil
+	}
+
+	text := "SSH will refuse a new host key, since the old one is on record; unless the install keeps the key, run: " + commands[0]
+	if len(hosts) > 1 {
+		text += ", and likewise for the others"
+	}
+	return []actions.Finding{actions.NewFinding("host key/recorded", actions.Note, fleet.Fold(hosts), text)}
 }

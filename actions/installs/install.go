@@ -45,6 +45,7 @@ type BMC interface {
 // Shell is the part of an ssh.Host that an install needs.
 type Shell interface {
 	Marker(context.Context) (fleet.Marker, error)
+	ForgetKeyCommand(context.Context) string
 	Run(context.Context, ssh.Script) (ssh.Result, error)
 }
 

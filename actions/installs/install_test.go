@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -217,6 +218,23 @@ func TestAnUnverifiedChangeIsNamedBeforeTheErase(t *testing.T) {
 		r.set.Unverified = func(context.Context, string) string { return "it is unverified" }
 		if plan, err := r.build(RunID, "h1", actions.Args{}); err != nil || !strings.Contains(fmt.Sprint(plan.Findings), "stuck at this change: it is unverified") {
 			t.Errorf("%+v, %v", plan, err)
+		}
+	})
+}
+
+func TestAnOldHostKeyIsNamed(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "", "")
+		r.machines["h2"].forgetKey = "ssh-keygen -R h2"
+		run := r.start(RunID, "h[1-2]", actions.Args{})
+		r.wait(run)
+
+		rec, err := r.env.Ledger.Run(t.Context(), run)
+		r.must(err)
+		if !slices.ContainsFunc(rec.Findings, func(f actions.Finding) bool {
+			return f.Subject == "h2" && strings.HasSuffix(f.Text, "ssh-keygen -R h2")
+		}) {
+			t.Errorf("got %+v, want the command for h2", rec.Findings)
 		}
 	})
 }

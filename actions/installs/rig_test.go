@@ -42,6 +42,8 @@ type rig struct {
 
 // machine boots in 40 s, unless its fault prevents that.
 type machine struct {
+	forgetKey string // set if its key is on record
+
 	*rig
 	name, fault string
 	n           int
@@ -282,3 +284,5 @@ func (m *machine) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
 	}
 	return ssh.Result{Code: m.exit}, ctx.Err()
 }
+
+func (m *machine) ForgetKeyCommand(context.Context) string { return m.forgetKey }
