@@ -117,7 +117,7 @@ func (c *Client) Do(ctx context.Context, v Verb, id string) error {
 	defer c.refresh()
 	err := c.call(ctx, string(v), func(ctx context.Context) error {
 		err := c.despiteLag(ctx, id, func() error { return c.driver.do(ctx, v, id) })
-		if is(err, Conflict) && v != Reboot {
+		if is(err, Conflict) && v.Graceful() != Reboot {
 			if in, e := c.driver.get(ctx, id); e == nil && cmp.Or(in.Requested, in.State) == v.Goal() {
 				return nil
 			}
@@ -127,7 +127,7 @@ func (c *Client) Do(ctx context.Context, v Verb, id string) error {
 		}
 		return err
 	})
-	if err == nil && v != Reboot {
+	if err == nil && v.Graceful() != Reboot {
 		c.mu.Lock()
 		c.requested[id] = request{state: v.Goal(), at: time.Now()}
 		c.mu.Unlock()

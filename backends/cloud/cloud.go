@@ -6,6 +6,7 @@
 package cloud
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -35,11 +36,19 @@ const (
 	Stop   Verb = "stop"
 	Reboot Verb = "reboot"
 	Delete Verb = "delete"
+
+	ForceStop  Verb = "force" // without a shutdown
+	HardReboot Verb = "reset" // likewise
 )
+
+// Graceful returns the verb that reaches the same state with the guest's help.
+func (v Verb) Graceful() Verb {
+	return cmp.Or(map[Verb]Verb{ForceStop: Stop, HardReboot: Reboot}[v], v)
+}
 
 // Goal returns the state that the verb requests.
 func (v Verb) Goal() State {
-	return map[Verb]State{Start: Running, Stop: Stopped, Reboot: Rebooted, Delete: Deleted}[v]
+	return map[Verb]State{Start: Running, Stop: Stopped, Reboot: Rebooted, Delete: Deleted}[v.Graceful()]
 }
 
 // Tags that Ringside understands.

@@ -143,13 +143,17 @@ func instanceIDs(ids ...string) url.Values {
 var ec2Actions = map[Verb]string{Start: "StartInstances", Stop: "StopInstances", Reboot: "RebootInstances", Delete: "TerminateInstances"}
 
 func (e *ec2) do(ctx context.Context, v Verb, id string) error {
-	return e.send(ctx, ec2Actions[v], instanceIDs(id), nil)
+	form := instanceIDs(id)
+	if v == ForceStop {
+		form.Set("Force", "true")
+	}
+	return e.send(ctx, ec2Actions[v.Graceful()], form, nil)
 }
 
 func (e *ec2) dryRun(ctx context.Context, v Verb, ids []string) error {
 	form := instanceIDs(ids...)
 	form.Set("DryRun", "true")
-	return e.send(ctx, ec2Actions[v], form, nil)
+	return e.send(ctx, ec2Actions[v.Graceful()], form, nil)
 }
 
 // addTags adds either the non-empty tags or the names of the empty tags to a request. It

@@ -28,7 +28,8 @@ type ec2 struct {
 	gate    gate // held while logging in
 	current atomic.Pointer[awsLogin]
 
-	accounts sync.Map // account IDs by access key ID
+	localDisks sync.Map // by instance type
+	accounts   sync.Map // account IDs by access key ID
 }
 
 func (e *ec2) close() {

@@ -354,6 +354,10 @@ func (l *libvirt) do(ctx context.Context, v Verb, id string) error {
 		err = remove(ctx, c, d)
 	case v == Reboot:
 		_, err = c.call(ctx, procReboot, d.arg(), 0)
+	case v == HardReboot:
+		_, err = c.call(ctx, procReset, d.arg(), 0)
+	case v == ForceStop:
+		_, err = c.call(ctx, procDestroy, d.arg())
 	case v == Stop:
 		_, err = c.call(ctx, procShutdown, d.arg())
 	case d.number >= 0: // paused, or already running

@@ -41,6 +41,7 @@ const (
 	procVolUpload       = 208
 	procGetState        = 212
 	procUndefineFlags   = 231
+	procReset           = 245
 	procSetMetadata     = 264
 	procListAllDomains  = 273
 	procAddresses       = 353

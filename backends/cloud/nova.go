@@ -150,7 +150,8 @@ func (n *nova) get(ctx context.Context, id string) (Instance, error) {
 
 type object = map[string]any
 
-var novaActions = map[Verb]object{Stop: {"os-stop": nil}, Reboot: {"reboot": object{"type": "SOFT"}}}
+var novaActions = map[Verb]object{Stop: {"os-stop": nil}, Reboot: {"reboot": object{"type": "SOFT"}},
+	ForceStop: {"os-stop": nil}, HardReboot: {"reboot": object{"type": "HARD"}}}
 
 func (n *nova) do(ctx context.Context, v Verb, id string) (err error) {
 	action := novaActions[v]

@@ -3,6 +3,7 @@ package cloud
 import (
 	"context"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -22,7 +23,7 @@ func (c *Client) Obstacles(ctx context.Context, v Verb, list ...Instance) ([]Obs
 			out[i] = novaObstacle(v, list[i])
 		case *ec2:
 			err := c.call(ctx, "read the protection", func(ctx context.Context) (err error) {
-				out[i], err = d.obstacle(ctx, v, list[i].ID)
+				out[i], err = d.obstacle(ctx, v.Graceful(), list[i].ID)
 				return err
 			})
 			out[i].Unread = err
@@ -33,13 +34,15 @@ func (c *Client) Obstacles(ctx context.Context, v Verb, list ...Instance) ([]Obs
 
 func novaObstacle(v Verb, in Instance) Obstacle {
 	accepted := map[Verb]bool{Start: novaStarts[in.Native] != "", Stop: in.Native == "ACTIVE" || in.Native == "ERROR", Reboot: in.Native == "ACTIVE", Delete: true}
+	accepted[ForceStop] = accepted[Stop]
+	accepted[HardReboot] = slices.Contains([]string{"ACTIVE", "REBOOT", "HARD_REBOOT", "ERROR"}, in.Native)
 	switch {
 	case in.Locked:
 		return Obstacle{Why: "it is locked; to unlock it, run: openstack server unlock " + in.ID, Protected: true}
 	case accepted[v], in.Requested == v.Goal():
 		return Obstacle{}
 	}
-	return Obstacle{Why: "OpenStack cannot " + string(v) + " a server in state " + in.Native}
+	return Obstacle{Why: "OpenStack cannot " + string(v.Graceful()) + " a server in state " + in.Native}
 }
 
 func (e *ec2) obstacle(ctx context.Context, v Verb, id string) (Obstacle, error) {

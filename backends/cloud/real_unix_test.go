@@ -245,3 +245,16 @@ func TestRealNova(t *testing.T) {
 		t.Errorf("the other project has %+v, %v", other, err)
 	}
 }
+
+func TestRealLibvirtHardVerbs(t *testing.T) {
+	t.Parallel()
+	_, socket := cloudtest.Libvirtd(t)
+	c := open(t, "", fleet.Cloud{Name: "kvm", Libvirt: "test:///default", Socket: socket}).All()[0]
+	id := list(t, c)[0].ID
+
+	must(t, c.Do(t.Context(), HardReboot, id))
+	must(t, c.Do(t.Context(), ForceStop, id))
+	if in, err := c.Get(t.Context(), id); err != nil || in.State != Stopped {
+		t.Errorf("it is %s, %v; want it stopped", in.Status(), err)
+	}
+}

@@ -2,7 +2,7 @@ package cloud
 
 import (
 	"context"
-	"regexp"
+	"net/url"
 	"slices"
 )
 
@@ -12,9 +12,30 @@ type StopLoss struct {
 	Deletes bool   `json:"deletes,omitempty"` // the instance itself goes
 }
 
-// localDisks matches the EC2 instance types that have instance store volumes: the storage
-// families, those with a d among their options, and some accelerated and older ones.
-var localDisks = regexp.MustCompile(`^(i\d\w*|im4gn|is4gen|d\d\w*|h1|f\d|x1e?|[a-z]+\d[a-z]*d[a-z]*|g[56]e?|gr6|p[5-9]\w*|trn\d\w*|dl1|[cmr]3|[cm]1|m2)[.-]`)
+// hasLocalDisks asks whether an instance type has instance store volumes.
+func (e *ec2) hasLocalDisks(ctx context.Context, size string) (bool, error) {
+	if has, known := e.localDisks.Load(size); known {
+		return has.(bool), nil
+	}
+
+	var answer struct {
+		Types []struct {
+			Name string `xml:"instanceType"`
+			Has  *bool  `xml:"instanceStorageSupported"`
+		} `xml:"instanceTypeSet>item"`
+	}
+	if err := e.send(ctx, "DescribeInstanceTypes", url.Values{"InstanceType.1": {size}}, &answer); err != nil {
+		return false, err
+	}
+
+	for _, t := range answer.Types {
+		if t.Name == size && t.Has != nil {
+			e.localDisks.Store(size, *t.Has)
+			return *t.Has, nil
+		}
+	}
+	return false, &reason{Garbled, "EC2 does not say whether " + size + " has local disks", ""}
+}
 
 // Stopping returns what stopping an instance would destroy.
 func (c *Client) Stopping(ctx context.Context, in Instance) (loss StopLoss, err error) {
@@ -23,9 +44,13 @@ func (c *Client) Stopping(ctx context.Context, in Instance) (loss StopLoss, err 
 		if group := in.Tags["aws:autoscaling:groupName"]; group != "" {
 			return StopLoss{"its Auto Scaling group " + group + " terminates a member that is stopped", true}, nil
 		}
-		if localDisks.MatchString(in.Size) {
-			return StopLoss{Why: "a stop wipes the local disks of " + in.Size + " instances"}, nil
-		}
+		err = c.call(ctx, "read the instance type", func(ctx context.Context) error {
+			has, err := d.hasLocalDisks(ctx, in.Size)
+			if has {
+				loss.Why = "a stop wipes the local disks of " + in.Size + " instances"
+			}
+			return err
+		})
 	case *libvirt:
 		err = c.call(ctx, "list transient domains", func(ctx context.Context) error {
 			conn, err := d.connect(ctx)

@@ -101,6 +101,8 @@ func (c *Cloud) ec2(action string, form url.Values) (string, *ec2Fault) {
 	switch {
 	case action == "DescribeSecurityGroups":
 		return "<securityGroupInfo><item>" + c.owner() + "<groupName>default</groupName></item></securityGroupInfo>", nil
+	case action == "DescribeInstanceTypes":
+		return describeType(form.Get("InstanceType.1"))
 	case action == "RunInstances":
 		return c.runInstances(form)
 	case m == nil && (id != "" || action != "DescribeInstances"):
@@ -199,4 +201,15 @@ func (m *machine) ec2() string {
 <networkInterfaceSet><item><privateIpAddress>%s</privateIpAddress>%s
 <attachment><attachTime>%s</attachTime><deleteOnTermination>true</deleteOnTermination></attachment></item></networkInterfaceSet></item>`,
 		m.id, state, reason, html.EscapeString(cause), html.EscapeString(m.Size), m.started.UTC().Format(stamp), region, tags, volumes, m.Address, public, m.created.UTC().Format(stamp))
+}
+
+// describeType knows every family but "unknown", and a few that have local disks.
+func describeType(name string) (string, *ec2Fault) {
+	family, _, _ := strings.Cut(name, ".")
+	if family == "unknown" {
+		return "", &ec2Fault{400, "InvalidInstanceType", "There is no such instance type."}
+	}
+
+	hasDisks := slices.Contains([]string{"i3", "i4i", "m5d", "m6gd", "g7e", "mac-m4"}, family)
+	return fmt.Sprintf("<instanceTypeSet><item><instanceType>%s</instanceType><instanceStorageSupported>%t</instanceStorageSupported></item></instanceTypeSet>", html.EscapeString(name), hasDisks), nil
 }

@@ -126,7 +126,7 @@ func (c *Cloud) libvirt(proc int, a *args) ([]byte, *virError) {
 	case 231: // undefine
 		m.state, m.task = deleted, ""
 	default:
-		if task := map[int]string{9: "start", 27: "reboot", 33: "stop"}[proc]; m.task != task && !c.begin(m, task) || task == "" {
+		if task := map[int]string{9: "start", 27: "reboot", 245: "reboot", 33: "stop"}[proc]; m.task != task && !c.begin(m, task) || task == "" {
 			return nil, &virError{55, "Requested operation is not valid: domain is " + m.state}
 		}
 	}
