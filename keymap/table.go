@@ -330,6 +330,7 @@ var Table = []Binding{
 	{ActCycle, Power, []string{"T"}, "cycle", "power-cycle: off, wait, on", 0},
 	{ActReset, Power, []string{"R"}, "reset", "reset without cutting the power", 0},
 	{ActBoot, Power, []string{"B"}, "boot", "set the boot device", 0},
+	{SerialConsole, Power, []string{"C"}, "console", "open the serial console", 0},
 	{ActIdentify, Power, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
 	{NextTab, Host, []string{"tab", "right"}, "next", "go to the next tab", 10},
@@ -344,6 +345,7 @@ var Table = []Binding{
 	{ActCycle, Host, []string{"T"}, "cycle", "power-cycle: off, wait, on", 0},
 	{ActReset, Host, []string{"R"}, "reset", "reset without cutting the power", 0},
 	{ActBoot, Host, []string{"B"}, "boot", "set the boot device", 0},
+	{SerialConsole, Host, []string{"C"}, "console", "open the serial console", 0},
 	{ActIdentify, Host, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
 	{Login, HostSSH, []string{"e"}, "ssh", "open an SSH session on this host", 52},

@@ -41,8 +41,9 @@ type Set struct {
 	Swift      *swift.Set
 	Registries *registry.Set
 
-	fleet *fleet.Fleet
-	sweep func(context.Context, []*swift.Cluster, *watch.Store)
+	fleet   *fleet.Fleet
+	records string
+	sweep   func(context.Context, []*swift.Cluster, *watch.Store)
 }
 
 // Options says where the clients keep their state, and what they get from their owner.
@@ -73,6 +74,7 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 	}
 	f = f.WithSightings(s.Survey)
 	s.fleet, s.sweep = f, o.Sweep
+	s.records = o.Records
 
 	s.Changes = changes.NewSet(f, s.Survey, o.Records)
 	s.Builds = build.NewStore(f, o.Records, o.Builder)
@@ -100,6 +102,15 @@ func (s *Set) Engine(name string) (*docker.Engine, bool) { return s.Docker.Engin
 
 // Controller looks up a host's BMC.
 func (s *Set) Controller(host string) (power.Controller, bool) { return s.BMCs.Controller(host) }
+
+// Shell looks up a host's operating system.
+func (s *Set) Shell(host string) (power.Shell, bool) {
+	h := s.Survey.Host(host)
+	return h, h != nil
+}
+
+// StateDir returns the directory for records, or "" if there is none.
+func (s *Set) StateDir() string { return s.records }
 
 // Cluster looks up a Swift cluster.
 func (s *Set) Cluster(name string) (probes.Cluster, bool) { return s.Swift.Cluster(name) }

@@ -2,6 +2,7 @@ package guards
 
 import (
 	"context"
+	"slices"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -15,8 +16,13 @@ func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 		return actions.DoesNotApply
 	}
 
+	silent := actions.DetailsOf[impact.FoundSilent](p)
 	var found []actions.Finding
 	for _, host := range impact.OutageOf(p.EffectsAhead()).Hosts {
+		if slices.Contains(silent, impact.FoundSilent(host)) {
+			continue
+		}
+
 		entry, _ := env.State().Entry(survey.Name + "/" + host)
 		if facts, read := entry.Facts.(*survey.Facts); read {
 			found = append(found, impact.DescribeDaemons(host, facts)...)

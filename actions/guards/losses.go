@@ -89,6 +89,7 @@ func keepWorst(found []actions.Finding, f actions.Finding) []actions.Finding {
 func checkMachines(env *actions.Env, p *actions.Plan) actions.Answer {
 	outage := impact.OutageOf(p.EffectsAhead())
 	losses, spared := outage.MachineLoss(env.Fleet, env.State(), env.Now())
+	losses = impact.WithoutSilence(env.Fleet, losses, actions.DetailsOf[impact.FoundSilent](p))
 	answer := impact.GuardAnswer(losses, spared)
 
 	for i, f := range answer.Findings {
@@ -115,7 +116,8 @@ func offerMaintenance(p *actions.Plan, losses []impact.Loss) []actions.Finding {
 	}
 
 	offer := actions.NewFinding("maintenance/offered", actions.Note, "", "")
-	if i := slices.IndexFunc(losses, impact.Loss.HarmsPartitions); i >= 0 && len(p.EffectsByWave()) > 1 {
+	awaited := slices.ContainsFunc(p.EffectsAhead(), func(e actions.Effect) bool { return e.Awaited })
+	if i := slices.IndexFunc(losses, impact.Loss.HarmsPartitions); i >= 0 && !awaited && len(p.EffectsByWave()) > 1 {
 		offer = actions.NewFinding("partitions/waves", actions.Note, losses[i].Subject,
 			"waves do not help: the next wave waits for the BMCs, not for Swift, so all hosts may be down at once; ")
 	}

@@ -18,3 +18,7 @@ type Asked struct {
 	Until  time.Time // end time; zero while in progress
 	Failed bool
 }
+
+func (a Asked) restarts() bool {
+	return a.Verb == bmc.Cycle || a.Verb == bmc.Reset || a.Verb == bmc.Restart
+}

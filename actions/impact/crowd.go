@@ -120,7 +120,7 @@ func (k same) atSite() same { k.rack = ""; return k }
 
 func (o one) problem() Problem {
 	return Problem{ID: "bmc/" + o.rule.name + "/" + o.Name, Severity: o.rule.severity, System: "bmc", Subject: HostTarget(o.Host),
-		Text: o.rule.text(o.host) + held(o.quiet), Why: o.rule.why(o.host), Do: o.rule.do, Advice: o.rule.advice, Since: o.rule.since(o.host), dark: o.rule.dark([]string{o.Name})}
+		Text: o.rule.text(o.host) + held(o.quiet), Why: o.rule.why(o.host), Do: o.rule.do, Advice: o.rule.adviceFor(o), Since: o.rule.since(o.host), dark: o.rule.dark([]string{o.Name})}
 }
 
 // fold merges the problems of many hosts into one. If every BMC in a rack or site is
@@ -134,7 +134,7 @@ func (c *crowd) fold(k same, list []one) Problem {
 		since = earlier(since, o.rule.since(o.host))
 	}
 	text := fmt.Sprintf("%d %s", len(list), first.rule.many(first.host))
-	p := Problem{ID: fmt.Sprintf("bmc/%s/%s/%s/%s", k.rule, k.kind, k.site, k.rack), Severity: k.severity, System: "bmc", Since: since, Do: first.rule.do, Advice: first.rule.advice}
+	p := Problem{ID: fmt.Sprintf("bmc/%s/%s/%s/%s", k.rule, k.kind, k.site, k.rack), Severity: k.severity, System: "bmc", Since: since, Do: first.rule.do, Advice: first.rule.adviceFor(list...)}
 	if k.rule == "unreachable" && c.isAllSilent(k) {
 		if len(list) == c.hosts[k.spot] {
 			text = "all " + text

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -71,6 +72,7 @@ type hostRule struct {
 	why      func(*host) string
 	do       string
 	advice   *advice.Advice // the command in do
+	action   string         // recommended for the hosts, instead of advice
 	since    func(*host) time.Time
 	kind     func(*host) string // hosts of the same kind are grouped; nil groups all
 	by       grouping
@@ -112,6 +114,10 @@ var hostRules = [][]hostRule{
 			since: func(l *host) time.Time { return l.entry.At }},
 	},
 	{
+		{name: "left-off", severity: Critical, off: true, holds: leftOff, action: "power.on",
+			text: func(*host) string { return "left off by a restart" }, many: func(*host) string { return "hosts left off by a restart" },
+			why: func(l *host) string { return "run " + l.last().Run + " did not turn it on again" }, do: "power it on",
+			since: func(l *host) time.Time { return l.last().Until }},
 		{name: "unasked", severity: Critical, off: true, holds: func(l *host) bool { return l.went(bmc.Off) && !l.explained() },
 			text: func(*host) string { return "powered off unexpectedly" }, many: func(*host) string { return "hosts powered off unexpectedly" },
 			why: whyChanged, do: "check its event log, then power it on", since: changed},
@@ -177,7 +183,7 @@ func (l *host) explained() bool {
 // Behind returns the newest request that explains the host's last power change.
 func Behind(f *bmc.Facts, asked []Asked) (last Asked, ok bool) {
 	for _, a := range asked {
-		towards := a.Want == end(f.Power) || a.Verb == bmc.Cycle || a.Verb == bmc.Reset
+		towards := a.Want == end(f.Power) || a.restarts()
 		slack := askedSlack
 		if a.Failed {
 			slack = failedSlack
@@ -209,6 +215,13 @@ func lost(l *host) bool {
 	a := l.last()
 	return l.fresh() && l.facts.Power == bmc.Off && a.Want == bmc.On && !a.Failed && !a.Until.IsZero() &&
 		l.entry.At.After(a.Until) && l.now.Sub(a.Until) < askedWindow
+}
+
+// leftOff reports whether a restart has ended after its first half.
+func leftOff(l *host) bool {
+	a := l.last()
+	gaveUp := a.restarts() && a.Failed && l.now.Sub(a.Until) < askedWindow
+	return gaveUp && l.fresh() && l.facts.Power == bmc.Off && l.entry.At.After(a.Until)
 }
 
 // overdue reports whether the last request timed out or has been pending too long.
@@ -273,7 +286,7 @@ func faults(l *host) string {
 	if len(l.facts.Faults) == 0 {
 		return "health is " + string(l.facts.Health)
 	}
-	return strings.Join(l.facts.Faults, ", ")
+	return human.Few(l.facts.Faults, 4)
 }
 
 func whyHealth(l *host) string { return "the BMC reports its health as " + string(l.facts.Health) }
@@ -283,3 +296,24 @@ func never(*host) (t time.Time) { return t }
 
 // words formats a power state for display.
 func words(p bmc.Power) string { return strings.ReplaceAll(string(p), "_", " ") }
+
+// adviceFor returns the command that the rule recommends for some hosts.
+func (r *hostRule) adviceFor(hosts ...one) *advice.Advice {
+	if r.action == "" {
+		return r.advice
+	}
+
+	var targets []fleet.Target
+	for _, o := range hosts {
+		targets = append(targets, HostTarget(o.Host))
+	}
+	return advice.Action(r.action, targets...)
+}
+
+// AwaitsParts reports whether a host's faulty hardware may be missing from the problems only because
+// its parts have not been read.
+func AwaitsParts(s *watch.State, p Problem) bool {
+	entry, _ := s.Entry("bmc/" + p.Subject.Name)
+	facts, _ := entry.Facts.(*bmc.Facts)
+	return strings.HasPrefix(p.ID, "bmc/health/") && facts != nil && facts.Health == "" && !facts.Examined()
+}

@@ -24,7 +24,7 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 	for i, t := range all {
 		in := now[i]
 		note := func(key string, level actions.Level, text string) {
-			findings = append(findings, actions.Finding{Guard: "instances", Key: key, Level: level, Subject: t.String(), Text: text})
+			findings = append(findings, actions.Finding{Guard: "instances", Key: key, Level: level, Subject: p.label(t), Text: text})
 		}
 		if !needs(v, in) {
 			note("skipped", actions.Note, "skipped: it is "+string(in.State))
@@ -32,7 +32,14 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 		}
 		p.Targets, chosen[t.Scope] = append(p.Targets, t), append(chosen[t.Scope], in)
 		c, _ := r.client(t)
-		switch v {
+		if v != v.Graceful() {
+			note("unsaved", actions.Warn, "may lose data not yet written to disk")
+		}
+		if delay := delays[v][c.Kind]; delay != "" {
+			note("delayed", actions.Note, delay)
+		}
+
+		switch v.Graceful() {
 		case cloud.Start:
 			if in.Native != "" && in.Native != "SHUTOFF" && (in.State == cloud.Stopped || in.State == cloud.Paused) {
 				note("woken", actions.Note, "it is "+in.Native+"; a rollback stops it, and does not restore that state")
@@ -46,7 +53,7 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 		case cloud.Stop:
 			loss, err := c.Stopping(ctx, in)
 			if err != nil {
-				findings = append(findings, actions.NotChecked("instances/stop-unread", t.String(), "a stop may delete it: "+fleet.Reason(err)))
+				findings = append(findings, actions.NotChecked("instances/stop-unread", p.label(t), "a stop may delete it or its local disks: "+fleet.Reason(err)))
 				break
 			}
 			if p.Shown[t.Key()] = (shown{Name: in.Name, Owner: in.Owner}); loss.Why != "" {
@@ -153,4 +160,13 @@ func deleting(in cloud.Instance, kind string) string {
 		text += "; kept: " + strings.Join(parts[true], ", ")
 	}
 	return text
+}
+
+// delays explains, by kind of cloud, why a hard verb is not immediate.
+var delays = map[cloud.Verb]map[string]string{
+	cloud.ForceStop: {
+		cloud.OpenStack: "OpenStack has only one kind of stop: it cuts the power after its own shutdown timeout",
+		cloud.EC2:       "EC2 tries a shutdown first, and cuts the power if that times out",
+	},
+	cloud.HardReboot: {cloud.EC2: "EC2 has only one kind of reboot: it resets an instance that does not shut down within a few minutes"},
 }

@@ -39,6 +39,8 @@ type params struct {
 	Shown map[string]shown          `json:"shown,omitempty"` // by target key
 	Where map[string]cloud.Where    `json:"where,omitempty"` // by cloud
 
+	Namesakes map[string]bool `json:"namesakes,omitempty"` // IDs of the targets whose name another instance has too
+
 	// When setting tags, there is one entry per target: the new tags and their old values.
 	Set []map[string]string `json:"set,omitempty"`
 	Was []map[string]string `json:"was,omitempty"`
@@ -58,9 +60,14 @@ func Actions(clouds func() *cloud.Set) (out []actions.Action) {
 		{cloud.Start, "Start instances and wait until they are running."},
 		{cloud.Stop, "Shut instances down and wait until they are off."},
 		{cloud.Reboot, "Reboot running instances."},
+		{cloud.ForceStop, "Force instances off, without waiting for a shutdown."},
+		{cloud.HardReboot, "Hard-reboot instances, like the reset button."},
 		{cloud.Delete, "Delete instances permanently, with the volumes and addresses listed in the plan."},
 	} {
 		a := r.action(string(x.verb), x.help)
+		if x.verb != x.verb.Graceful() {
+			a.TakesOver = []string{StopID, RebootID}
+		}
 		a.Args = []actions.Arg{{Name: "timeout", Help: "how long each instance may take", Default: "10m", Check: func(text string) error {
 			if d, err := human.ParseSpan(text); err != nil || d <= 0 {
 				return fmt.Errorf("must be a duration such as 10m")
@@ -70,7 +77,7 @@ func Actions(clouds func() *cloud.Set) (out []actions.Action) {
 		a.Why = func(env *actions.Env, targets []fleet.Target) string { return why(env, x.verb, targets) }
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			timeout, _ := human.ParseSpan(args["timeout"])
-			return r.build(ctx, x.verb, params{Targets: targets, Asked: env.Now(), Timeout: cmp.Or(timeout, 10*time.Minute)})
+			return r.build(ctx, x.verb, params{Targets: targets, Namesakes: findNamesakes(env, targets), Asked: env.Now(), Timeout: cmp.Or(timeout, 10*time.Minute)})
 		}
 		out = append(out, a)
 	}
@@ -90,6 +97,9 @@ func (r planner) action(verb, help string) actions.Action {
 
 // needs reports whether a verb would change an instance.
 func needs(v cloud.Verb, in cloud.Instance) bool {
+	if v == cloud.HardReboot {
+		return in.State == cloud.Running || in.State == cloud.Failed
+	}
 	if v == cloud.Reboot {
 		return in.State == cloud.Running
 	}
@@ -142,7 +152,7 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 	}
 	plan := &actions.Plan{Kind: prefix + verb, Title: verb + " " + human.Count(len(p.Targets), "instance"), Params: raw, Targets: p.Targets, Parallel: 16}
 	if len(p.Targets) == 1 {
-		plan.Title = verb + " " + p.Targets[0].String()
+		plan.Title = verb + " " + p.label(p.Targets[0])
 	}
 	if plan.Kind == StartID { // one failure must not prevent the others from starting
 		plan.StopAt = len(p.Targets)
@@ -160,19 +170,39 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 		switch {
 		case p.Set != nil:
 			s, plan.Harmless = m.tagStep(p.Set[i], p.Was[i]), true
-		case plan.Kind == RebootID:
-			s = m.rebootStep(p.Asked)
+		case cloud.Verb(verb).Graceful() == cloud.Reboot:
+			s = m.rebootStep(cloud.Verb(verb), p.Asked)
 		case p.Loses[t.Key()].Why != "":
-			s = m.destructiveStop(p.Loses[t.Key()])
+			s = m.destructiveStop(cloud.Verb(verb), p.Loses[t.Key()])
 		default:
 			s = m.stateStep(cloud.Verb(verb))
 		}
-		s.Target, s.Name, s.Timeout, s.Pace = t, verb+" "+t.String()+s.Name, p.Timeout, pace
-		s.Effects, s.UndoEffects = effectsOf(cloud.Verb(verb), t, p.Loses[t.Key()])
+		s.Target, s.Name, s.Timeout, s.Pace = t, verb+" "+p.label(t)+s.Name, p.Timeout, pace
+		s.Effects, s.UndoEffects = effectsOf(cloud.Verb(verb).Graceful(), t, p.Loses[t.Key()])
 		plan.Steps = append(plan.Steps, s)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Where)) {
 		plan.Findings = append(plan.Findings, Located(name, p.Where[name], plan))
 	}
 	return plan, nil
+}
+
+// findNamesakes returns the IDs of the targets whose name is not unique in their cloud.
+func findNamesakes(env *actions.Env, targets []fleet.Target) map[string]bool {
+	ids := map[string]bool{}
+	for _, t := range targets {
+		list, _ := impact.Instances(env.State(), t.Scope)
+		if slices.ContainsFunc(list.Items, func(in cloud.Instance) bool { return in.Name == t.Name && in.ID != t.ID && in.State != cloud.Deleted }) {
+			ids[t.ID] = true
+		}
+	}
+	return ids
+}
+
+// label names a target, with its ID if the name is not enough.
+func (p params) label(t fleet.Target) string {
+	if p.Namesakes[t.ID] {
+		return t.String() + " (" + t.ID + ")"
+	}
+	return t.String()
 }

@@ -69,10 +69,10 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 		}}
 	if v == cloud.Delete {
 		s.Requires = m.deletable()
-	} else if v == cloud.Stop && m.shown != nil {
+	} else if v.Graceful() == cloud.Stop && m.shown != nil {
 		s.Requires = []actions.Precondition{m.losesOnly(cloud.StopLoss{})}
 	}
-	if back, ok := opposite[v]; ok {
+	if back, ok := opposite[v.Graceful()]; ok {
 		s.Final = ""
 		s.Undo = func(ctx context.Context, _ actions.Progress) error { return m.ask(ctx, back) }
 		s.Undone = func(ctx context.Context) (bool, error) { return m.is(ctx, back.Goal()) }
@@ -82,8 +82,8 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 
 // destructiveStop stops an instance that loses data by it. One that only loses its local disks
 // can be started again.
-func (m machine) destructiveStop(loss cloud.StopLoss) actions.Step {
-	s := m.stateStep(cloud.Stop)
+func (m machine) destructiveStop(v cloud.Verb, loss cloud.StopLoss) actions.Step {
+	s := m.stateStep(v)
 	s.Requires = []actions.Precondition{m.same(), m.losesOnly(loss)}
 	if !loss.Deletes {
 		return s
@@ -131,11 +131,11 @@ func (m machine) await(ctx context.Context, v cloud.Verb, p actions.Progress) er
 
 // rebootStep reboots an instance. Only OpenStack reports a reboot, so on other clouds the
 // step ends as Sent.
-func (m machine) rebootStep(asked time.Time) actions.Step {
+func (m machine) rebootStep(v cloud.Verb, asked time.Time) actions.Step {
 	var sent atomic.Bool
 	s := actions.Step{Once: true, Final: "what runs there is interrupted",
 		Do: func(ctx context.Context, _ actions.Progress) error {
-			err := m.ask(ctx, cloud.Reboot)
+			err := m.ask(ctx, v)
 			sent.Store(err == nil)
 			return err
 		},

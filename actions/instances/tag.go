@@ -117,7 +117,7 @@ func (r planner) buildTags(ctx context.Context, env *actions.Env, verb string, t
 	if err != nil {
 		return nil, err
 	}
-	p, gone := params{}, 0
+	p, gone := params{Namesakes: findNamesakes(env, targets)}, 0
 	var findings []actions.Finding
 	for i, t := range targets {
 		c, _ := r.client(t) // already looked up by read

@@ -10,58 +10,67 @@ import (
 
 // acts lists the host actions in menu order.
 var acts = []act{
-	{
-		verb: "on", title: "Turn hosts on", does: "turn on", surge: true, effect: actions.Starts,
-		help: "Turn hosts on, in waves. Waits until the BMC reports them on.",
-		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		there: inState("is already on", bmc.On), read: readBoot, notes: netboots,
-		done: is(bmc.On), do: turnOn, undo: softOff, undone: is(bmc.Off),
-		next: onNext,
-	},
+	powerOn,
 	{
 		verb: "off", title: "Shut hosts down", does: "shut down", effect: actions.TakesDown,
 		help: "Shut hosts down through their operating system. Hosts that do not shut down in time are left on; you can then force them off.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		there: inState("is already off", bmc.Off),
-		done:  is(bmc.Off), do: softOff, undo: turnOn, undone: is(bmc.On),
+		there: inState("is already off", bmc.Off), notes: mayIgnoreShutdown,
+		done: is(bmc.Off), do: softOff, undo: turnOn, undone: is(bmc.On),
 		next: offNext,
 	},
 	{
-		verb: "force", title: "Force hosts off", does: "force off", effect: actions.TakesDown, takesOver: graceful,
+		verb: "force", title: "Force hosts off", does: "force off", effect: actions.TakesDown, takesOver: softerThanForce,
 		help: "Cut the power to hosts without a shutdown.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		there: inState("is already off", bmc.Off), notes: loses,
 		done: is(bmc.Off), do: send(bmc.ForceOff), undo: turnOn, undone: is(bmc.On),
 	},
-	{
-		verb: "cycle", title: "Power-cycle hosts", does: "power-cycle", surge: true, effect: actions.TakesDown, takesOver: graceful,
-		help: "Turn the power off and on again, in waves.",
-		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(loses, otherWay, netboots),
-		read: readWays(bmc.Cycle), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
-		next: cycleNext("cycle", "power-cycled"),
-	},
+	cycle,
 	{
 		verb: "reset", title: "Reset hosts", does: "reset", effect: actions.TakesDown, takesOver: graceful,
 		help: "Reset hosts without a shutdown, like the reset button. The power stays on.",
-		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(loses, otherWay, netboots),
+		args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
+		cannot: inState("is off: turn it on instead", bmc.Off), notes: each(loses, otherWay, netboots),
 		read: readWays(bmc.Reset), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
 		next: cycleNext("reset", "reset"),
 	},
-	{
-		verb: "restart", title: "Restart hosts", does: "restart", surge: true, effect: actions.TakesDown,
-		help: "Restart hosts through their operating system, in waves. Hosts that do not restart in time are not forced.",
-		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(otherWay, netboots),
-		read: readWays(bmc.Restart), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
-		next: cycleNext("reset", "restarted"),
-	},
+	gracefulRestart,
 	boot,
 	identify,
 	clearEvents,
 	policy,
 	resetBMC,
+	media,
+	recovery,
+	reboot,
+}
+
+var powerOn = act{
+	verb: "on", title: "Turn hosts on", does: "turn on", surge: true, effect: actions.Starts,
+	help: "Turn hosts on, in waves. Waits until the BMC reports them on.",
+	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
+	there: inState("is already on", bmc.On), read: readBoot, notes: netboots,
+	done: is(bmc.On), do: turnOn, undo: softOff, undone: is(bmc.Off),
+	next: onNext,
+}
+
+var cycle = act{
+	verb: "cycle", title: "Power-cycle hosts", does: "power-cycle", surge: true, effect: actions.TakesDown, takesOver: softerThanCycle,
+	help: "Turn the power off and on again, in waves.",
+	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
+	cannot: inState("is off: turn it on instead", bmc.Off), notes: each(loses, otherWay, netboots),
+	read: readWays(bmc.Cycle), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
+	next: cycleNext("cycle", "power-cycled"),
+}
+
+var gracefulRestart = act{
+	verb: "restart", title: "Restart hosts", does: "restart", surge: true, effect: actions.TakesDown,
+	help: "Restart hosts through their operating system, in waves. Hosts that do not restart in time are not forced.",
+	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
+	cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(mayIgnoreShutdown, otherWay, netboots),
+	read: readWays(bmc.Restart), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
+	next: cycleNext("reset", "restarted"),
 }
 
 // each combines the findings of several functions.
@@ -137,13 +146,24 @@ func cycleNext(verb, past string) func(actions.RunRecord) (actions.Next, bool) {
 		if len(n.Targets) > 0 {
 			return n, true
 		}
+
 		for _, s := range run.Steps {
-			if s.Status == actions.Failed && s.Acted {
+			if s.Status == actions.Failed && s.Notes[noteOwesPower] != nil && s.Saw == string(words[bmc.On]) {
+				n.Targets = append(n.Targets, s.Target)
+			}
+		}
+		if len(n.Targets) > 0 {
+			n.Action, n.Why = "power.cycle", hosts(n)+" still on, and would stay off after a late shutdown: power-cycle?"
+			return n, true
+		}
+
+		for _, s := range run.Steps {
+			if s.Status == actions.Failed && s.Acted && s.Key == run.Kind {
 				n.Targets = append(n.Targets, s.Target)
 			}
 		}
 		if deaf := still(run, false, notRestarted); len(deaf.Targets) == len(n.Targets) {
-			n.Action, n.Why = "power."+verb, fmt.Sprintf("%s on but did not restart: %s?", hosts(n), map[bool]string{true: "retry", false: "reset"}[past != "restarted"])
+			n.Action, n.Why = "power."+verb, fmt.Sprintf("%s on, but no restart was reported: check, then %s?", hosts(n), map[bool]string{true: "retry", false: "reset"}[past != "restarted"])
 			return n, true
 		}
 		n.Action, n.Why = "power."+verb, fmt.Sprintf("cannot confirm that %s: check, then retry?", were(n, past))

@@ -24,6 +24,9 @@ var wants = map[string]struct {
 	"power.cycle":    {bmc.Cycle, bmc.On, ""},
 	"power.reset":    {bmc.Reset, bmc.On, ""},
 	"power.restart":  {bmc.Restart, bmc.On, ""},
+	RebootID:         {bmc.Restart, bmc.On, ""},
+	RecoverID:        {bmc.Cycle, bmc.On, ""},
+	"power.media":    {bmc.Cycle, bmc.On, ""},
 	"hosts.maintain": {bmc.Restart, bmc.On, ""},
 	"install.run":    {bmc.TurnOn, bmc.On, ""},
 	"install.retry":  {bmc.TurnOn, bmc.On, ""},
@@ -51,6 +54,10 @@ func asksOf(r *actions.RunRecord) []impact.Asked {
 		if !s.Acted || r.Kind == "hosts.maintain" && (s.Key != "reboot" || s.Undoing) {
 			continue
 		}
+		if slices.Contains([]string{keyNMI, keyMount, keyBootOnce, keyEject}, s.Key) {
+			continue
+		}
+
 		a := impact.Asked{Host: s.Target.Name, Want: w.want, Verb: w.verb, By: r.Actor.User, Run: r.ID, At: s.Started, Until: s.Ended,
 			Failed: s.Status == actions.Failed}
 		if s.Undoing {

@@ -2,6 +2,7 @@ package power
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -45,7 +46,7 @@ var boot = act{
 		return err
 	},
 	same: func(s seen, p params) string {
-		if sameBoot(s.Boot, p.Boot) {
+		if sameBoot(s.Boot, p.Boot) && !s.Boot.Lingers {
 			return "already has this boot setting"
 		}
 		return ""
@@ -57,6 +58,8 @@ var boot = act{
 			return false, err
 		}
 		switch want := j.params.Boot; {
+		case want.Device == bmc.NoDevice && b.Lingers && j.sent.IsZero():
+			return false, actions.Observed("still names a boot device")
 		case sameBoot(b, want) && (want.Persistent && !b.PersistentKnown || want.EFIKnown && !b.EFIKnown):
 			return !j.sent.IsZero(), actions.Unconfirmed("the BMC reports only " + Words(b) + ": check the next boot")
 		case sameBoot(b, want):
@@ -93,18 +96,47 @@ func readBoot(ctx context.Context, j *job) error {
 	if j.seen.Power == bmc.On && j.seen.Asked == "" { // it is not going to start
 		return nil
 	}
-	if b, err := j.Controller.Boot(ctx); err == nil && b.Device == bmc.PXE {
+	if b, err := j.Controller.Boot(ctx); err == nil && b.Device != bmc.NoDevice && b.Device != bmc.Disk {
 		j.seen.Boot = b
 	}
 	return nil
 }
 
-// netboots notes a host that is about to boot from the network.
+// netboots warns of a host that is about to boot from something other than its disk. If a recent run
+// has asked for that, it is the purpose of this one, and only noted.
 func netboots(s seen, _ params) []actions.Finding {
-	if s.Boot.Device != bmc.PXE {
+	if s.Boot.Device == "" {
 		return nil
 	}
-	return []actions.Finding{actions.NewFinding("boot/network", actions.Note, "", "may start an installer: its BMC is set to boot from "+Words(s.Boot)+"; power boot --device none clears that")}
+
+	level, consequence := actions.Warn, "may start an installer"
+	if s.bootChosen {
+		level = actions.Note
+	}
+	if s.Boot.Device == bmc.BIOS {
+		consequence = "will not start its system"
+	}
+	return []actions.Finding{actions.NewFinding("boot/network", level, "", consequence+": its BMC is set to boot from "+Words(s.Boot)+"; power boot --device none clears that")}
+}
+
+// findChosenBoots returns the boot device that a run of the last hour has set, by host.
+func findChosenBoots(ctx context.Context, env *actions.Env) map[string]bmc.Device {
+	if env.Ledger == nil {
+		return nil
+	}
+
+	chosen := map[string]bmc.Device{}
+	runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Kind: "power.boot", Since: env.Now().Add(-time.Hour)}) // without them, the plan warns
+	for _, run := range slices.Backward(runs) {
+		var p params
+		if json.Unmarshal(run.Params, &p) != nil || run.Back {
+			continue
+		}
+		for _, t := range run.Changed() {
+			chosen[t.Name] = p.Boot.Device
+		}
+	}
+	return chosen
 }
 
 // setBoot sets the boot device and logs what the BMC reports back.

@@ -2,6 +2,7 @@ package power
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -46,7 +47,9 @@ var clearEvents = act{
 		saved := -1
 		err := j.ClearEvents(ctx, func(list []bmc.Event) error {
 			// After a resume, saving a cleared log would replace the entries that were saved.
-			j.cleared = saved < 0 && j.seen.Newest != "" && !slices.ContainsFunc(list, func(e bmc.Event) bool { return fingerprint(e) == j.seen.Newest })
+			j.cleared = saved < 0 && j.seen.Newest != "" && !slices.ContainsFunc(list, func(e bmc.Event) bool {
+				return fingerprint(e) == j.seen.Newest || fingerprintOfText(e) == j.seen.Newest
+			})
 			if j.cleared {
 				return errors.New("already cleared")
 			}
@@ -78,8 +81,17 @@ var clearEvents = act{
 	final: "the entries are deleted from the BMC",
 }
 
-// fingerprint tells an entry from a later one that reuses its ID.
-func fingerprint(e bmc.Event) string { return fmt.Sprint(e.ID, " ", e.At.Unix(), " ", e.Text) }
+// fingerprint tells an entry from a later one that reuses its ID. The text of a panic, which has no
+// time, depends on how many of its pieces were read.
+func fingerprint(e bmc.Event) string {
+	if e.At.IsZero() && e.Raw != "" {
+		return fmt.Sprintf("%x", sha256.Sum256([]byte(e.Raw)))
+	}
+	return fingerprintOfText(e)
+}
+
+// fingerprintOfText is what earlier releases stored for every entry.
+func fingerprintOfText(e bmc.Event) string { return fmt.Sprint(e.ID, " ", e.At.Unix(), " ", e.Text) }
 
 func eventLines(list []bmc.Event) []string {
 	lines := make([]string, len(list))
@@ -89,6 +101,9 @@ func eventLines(list []bmc.Event) []string {
 			at = e.At.Format(time.RFC3339)
 		}
 		lines[i] = strings.Join([]string{at, string(e.Severity), e.Sensor, e.Text}, "  ")
+		if e.Raw != "" {
+			lines[i] += "  raw: " + e.Raw
+		}
 	}
 	return lines
 }

@@ -2,6 +2,7 @@ package power
 
 import (
 	"cmp"
+	"slices"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
@@ -36,5 +37,9 @@ func (a act) effects(host seen) (do, undo []actions.Effect) {
 	return do, []actions.Effect{back}
 }
 
-// graceful lists the actions that wait for the operating system, and so give way to a power cut.
-var graceful = []string{"power.off", "power.restart"}
+// The actions that give way to a harder one. The graceful ones wait for the operating system.
+var (
+	graceful        = []string{"power.off", "power.restart", RebootID}
+	softerThanCycle = slices.Concat(graceful, []string{"power.reset"})
+	softerThanForce = slices.Concat(softerThanCycle, []string{"power.on", "power.cycle", "power.media", RecoverID})
+)

@@ -1,6 +1,7 @@
 package power
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -14,9 +15,13 @@ import (
 // job is the state of one host's running step, passed to an action's functions. A step
 // runs in a single lane, so no locking is needed.
 type job struct {
-	Controller
-	seen   seen
-	params params
+	Controller       // nil if the host has no BMC
+	shell      Shell // nil if it has no SSH address
+	clients    Controllers
+	env        *actions.Env
+	plan       *actions.Plan // nil while the plan is being made
+	seen       seen
+	params     params
 
 	pr   actions.Progress // nil until the step starts
 	sent time.Time        // when the request was accepted; zero until then
@@ -25,7 +30,33 @@ type job struct {
 	dark bool             // the host was seen off, or its BMC was unreachable, after the request
 	lit  bool             // requested state of the light
 
+	owesPower bool     // the first half of a restart was sent, and the second was not
+	foundOff  bool     // when the plan was rebuilt
+	diagnosed *present // set if the action has read the host itself
+	bootID    string   // just before the request; "" if unknown
+
 	cleared bool // the event log was cleared after the plan was made
+}
+
+func newJob(env *actions.Env, c Controllers, s seen, p params) *job {
+	j := &job{clients: c, env: env, seen: s, params: p}
+	if controller, ok := c.Controller(s.Name); ok {
+		j.Controller = controller
+	}
+	if shell, ok := c.Shell(s.Name); ok {
+		j.shell = shell
+	}
+	return j
+}
+
+// earlier returns what an earlier execution recorded of the host's step with the given key.
+func (j *job) earlier(key string) actions.StepRecord {
+	for i, record := range j.plan.Recorded {
+		if s := j.plan.Steps[i]; s.Target == j.seen.Target && cmp.Or(s.Key, j.plan.Kind) == key {
+			return record
+		}
+	}
+	return actions.StepRecord{}
 }
 
 // begin runs Do or Undo, and wraps errors that changed nothing in NothingDone.
@@ -152,7 +183,7 @@ func restarted(ctx context.Context, j *job) (bool, error) {
 	switch {
 	case err != nil:
 		return false, err
-	case j.sent.IsZero():
+	case j.sent.IsZero(), j.owesPower && !j.dark:
 		return false, saw(p)
 	case p != bmc.On:
 		j.dark = true
@@ -167,10 +198,15 @@ func restarted(ctx context.Context, j *job) (bool, error) {
 	case now.Since(j.was):
 		j.pr.Log("observed: restarted")
 		return true, saw(p)
+	case j.hasNewBootID(ctx):
+		return true, saw(p)
 	case j.was.Shows():
 		return false, notRestarted
 	case time.Since(j.sent) < settle:
 		return false, saw(p)
+	case j.seen.Carried != nil && (j.bootID != "" || j.seen.Silent):
+		j.pr.Log("the BMC does not report restarts: the next step looks for proof")
+		return true, saw(p)
 	}
 	return true, actions.Unconfirmed("the BMC accepted it but does not report restarts: check the host")
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/actions"
@@ -24,7 +25,16 @@ const readLimit = 45 * time.Second
 func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets []fleet.Target, p *params) ([]actions.Finding, error) {
 	var findings []actions.Finding
 	var blind troubles
-	for i, r := range a.readAll(ctx, c, targets) {
+	readings := a.readAll(ctx, env, c, targets, *p)
+	chosenBoots := sync.OnceValue(func() map[string]bmc.Device { return findChosenBoots(ctx, env) })
+	around := sync.OnceValue(func() present {
+		if p.Wait > 0 {
+			return readPresent(ctx, env, targets, env.State())
+		}
+		return newPresent(env, env.State())
+	})
+
+	for i, r := range readings {
 		t := targets[i]
 		tell := func(id string, level actions.Level, text string) {
 			findings = append(findings, actions.NewFinding(id, level, t.Name, text))
@@ -33,11 +43,11 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 			blind.add(t, r.err)
 			continue
 		}
-		h := r.Host()
+		h := r.spec()
 		t.Site, t.Environment = h.Site, h.Environment
 		r.seen.Target, r.seen.At = t, actions.BMCAddress(h)
 		now := r.seen.Power
-		if was := shown(env, t.Name); was != "" && was != bmc.Unknown && was != now && !a.blind {
+		if was := shown(env, t.Name); was != "" && was != bmc.Unknown && was != now && now != "" && !a.blind {
 			tell("stale/changed", actions.Note, fmt.Sprintf("was shown as %s but is now %s", saw(was), saw(now)))
 		}
 		if why := a.needless(r.seen, *p); why != "" {
@@ -48,10 +58,17 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 			tell("state/skipped", actions.Warn, a.cannot(now)+"; skipped")
 			continue
 		}
+
+		if a.effect == actions.TakesDown || p.Wait > 0 {
+			r.noteCarried(around)
+		}
+		r.seen.bootChosen = r.seen.Boot.Device != "" && chosenBoots()[t.Name] == r.seen.Boot.Device
 		if a.notes != nil {
-			for _, f := range a.notes(r.seen, *p) {
-				tell(f.ID(), f.Level, f.Text)
-			}
+			r.seen.findings = append(r.seen.findings, a.notes(r.seen, *p)...)
+		}
+		for _, f := range r.seen.findings {
+			f.Subject = t.Name
+			findings = append(findings, f)
 		}
 		p.Targets = append(p.Targets, r.seen)
 	}
@@ -93,7 +110,7 @@ type reading struct {
 }
 
 // readAll reads the targets concurrently.
-func (a act) readAll(ctx context.Context, c Controllers, targets []fleet.Target) []reading {
+func (a act) readAll(ctx context.Context, env *actions.Env, c Controllers, targets []fleet.Target, p params) []reading {
 	out := make([]reading, len(targets))
 	turn := make(chan struct{}, most)
 	var wg safe.Group
@@ -101,33 +118,47 @@ func (a act) readAll(ctx context.Context, c Controllers, targets []fleet.Target)
 		turn <- struct{}{}
 		wg.Go("read "+t.Name, func() {
 			defer func() { <-turn }()
-			out[i] = a.readOne(ctx, c, t)
+			ctx, cancel := context.WithTimeout(ctx, readLimit)
+			defer cancel()
+
+			j := newJob(env, c, seen{Target: t}, p)
+			out[i] = reading{j, a.readOne(ctx, j)}
 		})
 	}
 	wg.Wait()
 	return out
 }
 
-func (a act) readOne(ctx context.Context, c Controllers, t fleet.Target) reading {
-	controller, ok := c.Controller(t.Name)
-	if !ok {
-		return reading{err: errNoBMC}
+func (a act) readOne(ctx context.Context, j *job) error {
+	if a.overSSH {
+		return a.read(ctx, j)
 	}
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
-	defer cancel()
-	j := &job{Controller: controller}
-	f, err := controller.Status(ctx)
+	if j.Controller == nil {
+		return errNoBMC
+	}
+
+	f, err := j.Status(ctx)
 	if err != nil {
-		return reading{err: err}
+		return err
 	}
 	j.seen.Power, j.seen.Light = f.Power, f.Identify
-	if !a.blind && (f.Power == bmc.Unknown || f.Power == "") {
-		return reading{err: errUnknown}
+
+	switch {
+	case !a.blind && (f.Power == bmc.Unknown || f.Power == ""):
+		return errUnknown
+	case a.read != nil:
+		return a.read(ctx, j)
 	}
-	if a.read != nil {
-		err = a.read(ctx, j)
+	return nil
+}
+
+// spec returns the host's configuration.
+func (j *job) spec() fleet.Host {
+	if j.Controller != nil {
+		return j.Host()
 	}
-	return reading{j, err}
+	h, _ := j.env.Fleet.Host(j.seen.Name)
+	return h
 }
 
 var errNoBMC = errors.New("no BMC configured")
@@ -182,7 +213,7 @@ func shown(env *actions.Env, host string) bmc.Power {
 // if the action applies to at least one target, or if any target is unknown.
 func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 	for _, t := range targets {
-		if h, ok := env.Fleet.Host(t.Name); ok && h.BMC == nil {
+		if h, ok := env.Fleet.Host(t.Name); ok && h.BMC == nil && (!a.overSSH || h.SSH == nil) {
 			first = cmp.Or(first, t.Name+" has no BMC configured")
 			continue
 		}

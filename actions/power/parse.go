@@ -42,6 +42,9 @@ func (a act) parseAll(args actions.Args, p *params) error {
 	if p.Pause, err = pause(args["pause"]); err != nil {
 		return err
 	}
+	if p.Wait, err = parseWait(args["wait"]); err != nil {
+		return err
+	}
 	if a.parse != nil {
 		return a.parse(args, p)
 	}

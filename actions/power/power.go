@@ -1,5 +1,5 @@
-// Package power implements the host actions (on, off, force, cycle, reset, restart, boot and
-// identify) and BMC maintenance.
+// Package power implements the host actions (switching, rebooting, recovery, boot devices and
+// virtual media) and BMC maintenance.
 //
 // Each action is an entry in the table in acts.go. A plan is built in two phases: look reads
 // the current state of every target into Params, and plan derives the steps from Params
@@ -8,14 +8,18 @@
 package power
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
+	"slices"
 	"time"
 
 	"ringside/actions"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 )
 
 // Controller is the BMC interface that plans use. It is implemented by *bmc.Controller.
@@ -33,11 +37,27 @@ type Controller interface {
 	ClearEvents(ctx context.Context, save func([]bmc.Event) error) error
 	Policy(ctx context.Context) (bmc.Policy, error)
 	SetPolicy(ctx context.Context, p bmc.Policy) error
+	Sensors(ctx context.Context) ([]bmc.Sensor, error)
+	Console(ctx context.Context, s bmc.Serial) error
+	Screenshot(ctx context.Context) (bmc.Picture, error)
+	SendNMI(ctx context.Context) error
+	Media(ctx context.Context) (string, error)
+	SetMedia(ctx context.Context, image string) error
 }
 
-// Controllers looks up a BMC by host name.
+// Shell is a host's operating system. It is implemented by *survey.Host.
+type Shell interface {
+	Facts(ctx context.Context, d survey.Detail) (*survey.Facts, error)
+	Reboot(ctx context.Context, bootID string, sudo bool) (refused bool, err error)
+	Endpoint(ctx context.Context) string
+	Dial(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Controllers looks up the ways to reach a host.
 type Controllers interface {
 	Controller(host string) (Controller, bool)
+	Shell(host string) (Shell, bool)
+	StateDir() string
 }
 
 // Actions returns the power actions in menu order.
@@ -52,14 +72,19 @@ func Actions(c Controllers) []actions.Action {
 // act defines one power action.
 type act struct {
 	verb, title, help string
-	does              string                            // text before the hosts in titles: "turn on"
-	args              []actions.Arg                     // in addition to the wave arguments
-	parse             func(actions.Args, *params) error // nil if args is empty
-	text              func(params) string               // text after the hosts in titles; may be nil
-	effect            actions.Verb                      // set if it would harm the wrong machine
-	takesOver         []string
-	surge             bool // starts hosts, which draws inrush current
-	blind             bool // ignores the power state
+	noun              string                    // the first part of its ID; "" means power
+	single            bool                      // takes one host, and so no waves
+	overSSH           bool                      // needs a BMC only for a host that SSH does not reach
+	lane              func(*job) []actions.Step // a host's steps, if there are several
+
+	does      string                            // text before the hosts in titles: "turn on"
+	args      []actions.Arg                     // in addition to the wave arguments
+	parse     func(actions.Args, *params) error // nil if args is empty
+	text      func(params) string               // text after the hosts in titles; may be nil
+	effect    actions.Verb                      // set if it would harm the wrong machine
+	takesOver []string
+	surge     bool // starts hosts, which draws inrush current
+	blind     bool // ignores the power state
 
 	there  func(bmc.Power) string                       // why there is nothing to do, or ""; may be nil
 	same   func(seen, params) string                    // like there, but depends on the arguments; may be nil
@@ -85,9 +110,14 @@ type params struct {
 	Pause     time.Duration `json:"pause,omitempty"`   // nanoseconds, between waves
 	StopAfter int           `json:"stop_after"`        // failures
 	Timeout   time.Duration `json:"timeout,omitempty"` // nanoseconds to wait for the new state
-	Boot      bmc.Boot      `json:"boot,omitzero"`     // requested boot override
-	Dark      bool          `json:"dark,omitempty"`    // turn the identify light off
-	Policy    bmc.Policy    `json:"policy,omitempty"`  // requested restore policy
+	Wait      time.Duration `json:"wait,omitempty"`    // for what the hosts carry; 0 if that is not awaited
+	Dump      time.Duration `json:"dump,omitempty"`    // for a crash dump after an NMI; 0 if none is sent
+	Sudo      bool          `json:"sudo,omitempty"`
+	Image     string        `json:"image,omitempty"` // to mount
+	Eject     bool          `json:"eject,omitempty"`
+	Boot      bmc.Boot      `json:"boot,omitzero"`    // requested boot override
+	Dark      bool          `json:"dark,omitempty"`   // turn the identify light off
+	Policy    bmc.Policy    `json:"policy,omitempty"` // requested restore policy
 }
 
 // seen is a target and its state at planning time.
@@ -103,6 +133,14 @@ type seen struct {
 	Start  bmc.Start  `json:"start,omitzero"`
 	Asked  bmc.Verb   `json:"asked,omitempty"` // the requested kind of restart
 	Ways   []bmc.Way  `json:"ways,omitempty"`  // restart methods, tried in order
+
+	BootID  string   `json:"boot_id,omitempty"` // set if it is rebooted over SSH
+	Silent  bool     `json:"silent,omitempty"`  // nothing on it answered
+	Image   string   `json:"image,omitempty"`   // what was mounted
+	Carried *carried `json:"carried,omitempty"` // nil if its return is not awaited
+
+	findings   []actions.Finding // of the reading
+	bootChosen bool              // a recent run has set Boot
 }
 
 // most is the number of hosts handled concurrently. Steps mostly wait, and each BMC gets one
@@ -113,10 +151,17 @@ const most = 64
 // crash under too many requests. Tests shorten it.
 var pace = 3 * time.Second
 
+func (a act) id() string { return cmp.Or(a.noun, "power") + "." + a.verb }
+
 func (a act) action(c Controllers) actions.Action {
+	args := a.args
+	if !a.single {
+		args = slices.Concat(args, waveArgs(a.surge))
+	}
+
 	return actions.Action{
-		ID: "power." + a.verb, Verb: a.verb, Title: a.title, Help: a.help,
-		Takes: fleet.KindHost, Many: true, Args: append(a.args[:len(a.args):len(a.args)], waveArgs(a.surge)...),
+		ID: a.id(), Verb: a.verb, Title: a.title, Help: a.help,
+		Takes: fleet.KindHost, Many: !a.single, Args: args,
 		Why: a.why, Next: a.next, TakesOver: a.takesOver,
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var p params
@@ -127,25 +172,25 @@ func (a act) action(c Controllers) actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			plan, err := a.plan(c, p)
+			plan, err := a.plan(env, c, p, nil)
 			if err != nil {
 				return nil, err
 			}
 			plan.Findings = findings
 			return plan, nil
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p params
 			if err := json.Unmarshal(raw, &p); err != nil {
 				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
-			return a.plan(c, p)
+			return a.plan(env, c, p, findOff(ctx, c, p))
 		},
 	}
 }
 
-// plan builds the plan from its parameters alone.
-func (a act) plan(c Controllers, p params) (*actions.Plan, error) {
+// plan builds the plan from its parameters. off has the hosts that a restart may have left off.
+func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
 		return nil, err
@@ -154,17 +199,29 @@ func (a act) plan(c Controllers, p params) (*actions.Plan, error) {
 	if p.Wave > 0 {
 		size = min(size, p.Wave)
 	}
-	plan := &actions.Plan{Kind: "power." + a.verb, Params: raw, Waves: true, Pause: p.Pause, Parallel: min(size, most), StopAt: p.StopAfter}
+	plan := &actions.Plan{Kind: a.id(), Params: raw, Waves: true, Pause: p.Pause, Parallel: min(size, most), StopAt: p.StopAfter}
 	for i, s := range p.Targets {
-		bmc, ok := c.Controller(s.Name)
-		if !ok {
+		j := newJob(env, c, s, p)
+		if j.Controller == nil && (s.BootID == "" || s.Ways != nil) {
 			return nil, fmt.Errorf("host %s is not in the fleet any more, or has no BMC configured", s.Name)
 		}
-		step := a.step(&job{Controller: bmc, seen: s, params: p})
-		step.Stage = i / size
+		if j.shell == nil && s.BootID != "" {
+			return nil, fmt.Errorf("host %s is not in the fleet any more, or has no SSH address", s.Name)
+		}
+
+		j.plan, j.foundOff = plan, off[s.Name]
+		for _, step := range a.steps(j) {
+			step.Stage = i / size
+			plan.Steps = append(plan.Steps, step)
+		}
 		plan.Targets = append(plan.Targets, s.Target)
-		plan.Steps = append(plan.Steps, step)
 	}
+
+	// Noting what works on a silent host would only delay its restart.
+	if !slices.ContainsFunc(p.Targets, func(s seen) bool { return s.Carried == nil || !s.Carried.Answered }) {
+		plan.Compare = &actions.Comparing{Settle: settle, Patience: p.Wait}
+	}
+
 	plan.Title = a.does + " " + subject(plan.Targets)
 	if a.text != nil {
 		plan.Title += a.text(p)
@@ -173,6 +230,13 @@ func (a act) plan(c Controllers, p params) (*actions.Plan, error) {
 		plan.Title += fmt.Sprintf(" in %d waves", n)
 	}
 	return plan, nil
+}
+
+func (a act) steps(j *job) []actions.Step {
+	if a.lane != nil {
+		return a.lane(j)
+	}
+	return j.thenWait(a.step(j))
 }
 
 func (a act) step(j *job) actions.Step {
@@ -185,13 +249,13 @@ func (a act) step(j *job) actions.Step {
 	if a.text != nil {
 		step.Name += a.text(j.params)
 	}
-	if by := j.seen.by(); by != "" {
+	if by := j.seen.by(); by != "" && a.once {
 		step.Name += " by " + by
 	}
 	if a.undo != nil && (a.keep == nil || !a.keep(j.params)) {
 		step.Undo = func(ctx context.Context, pr actions.Progress) error { return j.begin(ctx, pr, a.undo) }
 	}
-	if j.seen.Asked != "" {
+	if j.seen.Asked != "" && a.once {
 		step.Begun = func(ctx context.Context) (bool, error) {
 			now, err := j.Start(ctx)
 			return err == nil && now.Since(j.seen.Start), err
@@ -205,6 +269,9 @@ func (a act) step(j *job) actions.Step {
 	}
 	if a.limit != nil {
 		step.Timeout = a.limit(j.params)
+	}
+	if j.foundOff && a.once {
+		j.finishRestart(&step)
 	}
 	return step
 }

@@ -612,13 +612,26 @@ func TestAClearedLogIsNotSavedOrClearedAgain(t *testing.T) {
 	}
 }
 
-func TestANetworkBootIsNoted(t *testing.T) {
+func TestANetworkBootWarns(t *testing.T) {
 	t.Parallel()
 	for act, now := range map[string]bmc.Power{"on": bmc.Off, "cycle": bmc.On, "reset": bmc.On, "restart": bmc.On} {
 		r := newRig(t, t.TempDir(), 2, now)
 		r.bmcs["sw002"].write(state{Power: now, Boot: bmc.Boot{Device: bmc.PXE, Persistent: true, PersistentKnown: true}})
-		if got := said(r.build(t, act, nil, r.hosts()...).Findings); !strings.Contains(got, "note boot sw002: may start an installer: its BMC is set to boot from pxe always") {
+		if got := said(r.build(t, act, nil, r.hosts()...).Findings); !strings.Contains(got, "warn boot sw002: may start an installer: its BMC is set to boot from pxe always") {
 			t.Errorf("%s: %s", act, got)
 		}
+	}
+}
+
+func TestALogThatEndsInAPanicIsSavedRaw(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, t.TempDir(), 1, bmc.On)
+	r.bmcs["sw001"].write(state{Power: bmc.On, Events: []bmc.Event{{ID: "2", Text: "ry", Raw: "72 79"}}})
+	plan := r.build(t, "clear-sel", nil, r.hosts()...)
+
+	r.bmcs["sw001"].write(state{Power: bmc.On, Events: []bmc.Event{{ID: "2", Text: "Out of memory", Raw: "72 79"}, {ID: "1"}}})
+	rec, err := r.env.Ledger.Run(t.Context(), r.run(t, plan).ID)
+	if err != nil || r.sent("sw001") != "clear log" || !strings.Contains(fmt.Sprint(rec.Steps[0].Log), "Out of memory  raw: 72 79") {
+		t.Errorf("got %+v, %v after %q; want the entry saved and cleared", rec.Steps, err, r.sent("sw001"))
 	}
 }

@@ -50,6 +50,8 @@ type board struct {
 	mute    bool  // does not report restarts
 	deaf    bool  // accepts every command but does nothing
 
+	system *system // nil without SSH
+
 	ways []bmc.Way // restart methods; nil for the requested one
 	lack []string  // verbs that it refuses
 }
@@ -61,6 +63,7 @@ type state struct {
 	Boot   bmc.Boot
 	Light  bool
 	Starts int
+	Image  string
 	Policy bmc.Policy
 	Events []bmc.Event
 	Away   int // number of polls for which the BMC is unreachable
@@ -282,7 +285,10 @@ func (r *rack) sent(host string) string {
 	return strings.Join(out, ", ")
 }
 
-func (r *rack) Controller(host string) (power.Controller, bool) { b, ok := r.bmcs[host]; return b, ok }
+func (r *rack) Controller(host string) (power.Controller, bool) {
+	b, ok := r.bmcs[host]
+	return b, ok && b.host.BMC != nil
+}
 
 // powers counts hosts by power state: "38 off, 2 on".
 func (r *rack) powers() string {
@@ -350,7 +356,10 @@ func (r *rig) hosts(names ...string) (out []fleet.Target) {
 
 func (r *rig) build(t testing.TB, act string, args actions.Args, targets ...fleet.Target) *actions.Plan {
 	t.Helper()
-	p, err := r.reg.Build(t.Context(), r.env, "power."+act, targets, args)
+	if !strings.Contains(act, ".") {
+		act = "power." + act
+	}
+	p, err := r.reg.Build(t.Context(), r.env, act, targets, args)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,13 +2,16 @@ package power
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // nouns maps each kind of restart to its name in findings: "supports no power cycle".
@@ -40,6 +43,9 @@ func readWays(v bmc.Verb) func(context.Context, *job) error {
 		if err != nil {
 			return err
 		}
+		if j.seen.Power == bmc.TurningOff && v != bmc.Restart { // a BMC that waits for a shutdown takes only a power cut
+			j.seen.Ways = []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
+		}
 		return readBoot(ctx, j)
 	}
 }
@@ -47,7 +53,7 @@ func readWays(v bmc.Verb) func(context.Context, *job) error {
 // otherWay notes the fallback used when a BMC does not support the requested restart.
 func otherWay(s seen, _ params) []actions.Finding {
 	by := s.by()
-	if by == "" {
+	if by == "" || s.Power == bmc.TurningOff || s.BootID != "" {
 		return nil
 	}
 	return []actions.Finding{{Guard: "way", Level: actions.Note, Text: fmt.Sprintf("its BMC does not support %s: using %s", nouns[s.Asked], by)}}
@@ -56,6 +62,9 @@ func otherWay(s seen, _ params) []actions.Finding {
 // restart reads the BMC's record of the last boot, then restarts the host with the first
 // method that the BMC accepts.
 func restart(ctx context.Context, j *job) (err error) {
+	if c := j.seen.Carried; c != nil && (c.Answered || j.seen.Asked == bmc.Restart) {
+		j.bootID = j.readBootID(ctx)
+	}
 	if j.was, err = j.Start(ctx); err != nil {
 		return actions.NothingDone(err)
 	}
@@ -73,6 +82,9 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 	if err := j.send(ctx, w[0]); err != nil || len(w) == 1 {
 		return err
 	}
+	j.owesPower = true
+	j.pr.Note(actions.Notes{noteOwesPower: {j.seen.Name}})
+
 	// From here on, a cancellation must not leave the host powered off.
 	end, _ := ctx.Deadline()
 	ctx = actions.WhileOwned(ctx)
@@ -98,5 +110,78 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 	j.dark = true
 	last, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
-	return j.send(last, w[1])
+	if err := j.powerOn(last); err != nil {
+		return fmt.Errorf("the host is left off: %w", err)
+	}
+
+	j.owesPower = false
+	j.pr.Note(nil)
+	return nil
+}
+
+// noteOwesPower marks a step that has sent only the first half of a restart.
+const noteOwesPower = "owes-power"
+
+// powerOn is the second half of a restart. Many BMCs refuse it just after the first, and repeating
+// it cannot harm a running host.
+func (j *job) powerOn(ctx context.Context) error {
+	const attempts = 4
+
+	for attempt := 1; ; attempt++ {
+		err := j.send(ctx, bmc.TurnOn)
+		if err == nil || attempt == attempts || retry.Sleep(ctx, pace) != nil {
+			return err
+		}
+		if p, _ := j.power(ctx); p == bmc.On || p == bmc.TurningOn {
+			return nil
+		}
+	}
+}
+
+// findOff returns the hosts that are off now, among those that may restart in two halves.
+func findOff(ctx context.Context, c Controllers, p params) map[string]bool {
+	var targets []fleet.Target
+	for _, s := range p.Targets {
+		if slices.ContainsFunc(s.Ways, func(w bmc.Way) bool { return len(w) > 1 }) {
+			targets = append(targets, s.Target)
+		}
+	}
+
+	off := map[string]bool{}
+	for i, r := range (act{}).readAll(ctx, nil, c, targets, p) {
+		off[targets[i].Name] = r.err == nil && r.seen.Power == bmc.Off
+	}
+	return off
+}
+
+// finishRestart changes the step of a host that is off, so that a resume sends the half that is owed.
+func (j *job) finishRestart(step *actions.Step) {
+	step.Once, step.Begun = false, nil
+
+	step.Done = func(ctx context.Context) (bool, error) {
+		switch earlier := j.earlier(j.plan.Kind); {
+		case earlier.Status == actions.Succeeded, earlier.Status == actions.Sent: // somebody has turned it off since
+			return true, nil
+		case !earlier.Ran():
+			return false, nil
+		}
+		return is(bmc.On)(ctx, j)
+	}
+
+	step.Do = func(ctx context.Context, pr actions.Progress) error {
+		if !j.earlier(j.plan.Kind).Ran() {
+			return actions.NothingDone(errors.New("the host is off: turn it on instead"))
+		}
+		return j.begin(ctx, pr, turnOn)
+	}
+}
+
+// mayIgnoreShutdown notes a host whose operating system may not hear a graceful request.
+func mayIgnoreShutdown(s seen, _ params) []actions.Finding {
+	if !s.Silent {
+		return nil
+	}
+
+	f := actions.NewFinding("hung/graceful", actions.Note, "", "nothing on it answers, and a hung system ignores this request")
+	return []actions.Finding{f.Advise("; if it is hung: ", advice.Action(RecoverID, s.Target))}
 }

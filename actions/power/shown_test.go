@@ -25,12 +25,12 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 			next       string // the offered follow-up
 		}{
 			{act: "reset", status: actions.Succeeded},
-			{act: "reset", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on but did not restart: retry?"},
+			{act: "reset", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on, but no restart was reported: check, then retry?"},
 			{act: "reset", mute: true, status: actions.Sent, want: "does not report restarts"},
 			{act: "reset", deaf: true, mute: true, status: actions.Sent, want: "does not report restarts"},
 			{act: "cycle", status: actions.Succeeded},
 			{act: "cycle", mute: true, status: actions.Succeeded}, // a poll sees the host while it is off
-			{act: "cycle", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on but did not restart: retry?"},
+			{act: "cycle", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on, but no restart was reported: check, then retry?"},
 			{act: "cycle", deaf: true, mute: true, status: actions.Sent, want: "does not report restarts"},
 			{act: "identify", status: actions.Succeeded},
 			{act: "identify", mute: true, status: actions.Sent, want: "does not report the light's state"},

@@ -225,8 +225,7 @@ func BenchmarkSilent(b *testing.B) {
 	}
 }
 
-// A thousand watched BMCs use little memory and one goroutine each, plus the library's
-// per-session goroutine.
+// A thousand watched BMCs use little memory and one goroutine each.
 func TestThousand(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts 1000 BMCs")
@@ -244,6 +243,9 @@ func TestThousand(t *testing.T) {
 	}
 	heap, goroutines := memory(), runtime.NumGoroutine()
 	s := NewSet(f)
+	for _, c := range s.All()[50:] { // or a slow machine would never be between readings
+		c.partsDelay = time.Hour
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var mu sync.Mutex
 	seen := map[string]bool{}
@@ -258,7 +260,7 @@ func TestThousand(t *testing.T) {
 		})
 	}
 	until(t, "every BMC has been read", func() bool { mu.Lock(); defer mu.Unlock(); return len(seen) == n })
-	until(t, "no read is under way", func() bool { return runtime.NumGoroutine() <= goroutines+2*n+20 })
+	until(t, "no read is under way", func() bool { return runtime.NumGoroutine() <= goroutines+n+20 })
 	used := memory() - heap
 	t.Logf("%d watched BMCs: %d goroutines, %.1f MiB of heap and stacks", n, runtime.NumGoroutine()-goroutines, used)
 	if used > 40 {

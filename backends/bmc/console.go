@@ -33,13 +33,14 @@ var activations = map[types.CompletionCode]reason{
 // done or the input ends. It uses its own session, so power commands do not wait for it.
 func (c *Controller) Console(ctx context.Context, s Serial) error {
 	const op = "open the serial console"
-	if c.host.BMC.Driver == "redfish" {
-		return c.fail(op, &reason{trouble: Unsupported, why: "it needs IPMI, but the driver is redfish"})
+	d, err := c.consoleDriver(ctx, op)
+	if err != nil {
+		return err
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.closing, cancel)()
-	d := newIPMI(c)
 	// Closing the session frees the console. Deactivating the console could disconnect a
 	// colleague who has taken it over in the meantime.
 	defer func() {
@@ -51,7 +52,7 @@ func (c *Controller) Console(ctx context.Context, s Serial) error {
 	limited, stop := context.WithTimeout(ctx, actLimit)
 	defer stop()
 	// Only the login may be interrupted: once activated, the console must be freed.
-	err := d.read(limited, func(context.Context, *client.Client) error { return nil })
+	err = d.read(limited, func(context.Context, *client.Client) error { return nil })
 	if err == nil {
 		err = d.activate(context.WithoutCancel(ctx), s.Take)
 	}
@@ -69,7 +70,7 @@ func (c *Controller) Console(ctx context.Context, s Serial) error {
 			_, _ = conn.Write(packet.Pack()) // treat a write error as packet loss
 		}
 	}}
-	if err := transfer.run(ctx, messages, keysOf(ctx, s.In), d.wait); err != nil {
+	if err := transfer.run(ctx, messages, keysOf(ctx, s.In), min(d.wait, ipmiIdle/askEvery)); err != nil {
 		d.stale = err == errCutOff
 		return c.fail("read the serial console", err)
 	}

@@ -36,6 +36,8 @@ type Controller struct {
 
 	lanes chan struct{} // semaphore shared by the set, limiting concurrent reads
 
+	partLanes chan struct{} // likewise for the parts, which must not crowd out the power
+
 	closing context.Context // cancelled when the controller is closed
 	shut    context.CancelFunc
 	linger  time.Duration // how long Close waits for the BMC
@@ -52,6 +54,14 @@ type Controller struct {
 	spared   time.Time // Watch does not poll by itself until this time; see Relay
 	watts    float64   // power draw; 0 if unknown
 	drawn    time.Time // time of the last attempt to read the power draw
+
+	summary     Condition  // what the last poll said about health
+	condition   *Condition // of the parts; nil until read
+	partsDue    time.Time
+	partsDelay  time.Duration // from the first poll to the first reading of the parts
+	examining   atomic.Bool
+	noRedfish   error // why a BMC that speaks IPMI could not be used over Redfish
+	noRedfishAt time.Time
 
 	listening sync.Mutex
 	report    func(fleet.Reading) // callback of the running Watch, or nil
@@ -97,13 +107,13 @@ func (c *Controller) Status(ctx context.Context) (*Facts, error) {
 	return f, nil
 }
 
-// Read polls once and reports the result as Watch does.
+// Read polls once, with the parts, and reports the result as Watch does.
 func (c *Controller) Read(ctx context.Context, report func(fleet.Reading)) {
 	began := time.Now()
 	r := fleet.Reading{Source: c.Name()}
 	if leave, err := bound.Turn(ctx, c.lanes, grace); err != nil {
 		r.Err = c.fail("read power", err)
-	} else if f, err := c.Status(ctx); err != nil {
+	} else if f, err := c.examine(ctx); err != nil {
 		leave()
 		r.Err = err
 	} else {
@@ -122,7 +132,7 @@ func (c *Controller) Switch(ctx context.Context, v Verb) error {
 		return c.fail("switch power", &reason{trouble: Unsupported, why: "unknown power command " + sanitize.Line(string(v))})
 	}
 	err := c.call(ctx, "switch power: "+string(v), actLimit, func(ctx context.Context, d driver) error {
-		return switchPower(ctx, d, v)
+		return d.power(ctx, v)
 	})
 	c.expectChange()
 	return err
@@ -140,12 +150,12 @@ func (c *Controller) Boot(ctx context.Context) (Boot, error) {
 
 // SetBoot sets the boot override and returns what the BMC actually stored.
 func (c *Controller) SetBoot(ctx context.Context, b Boot) (Boot, error) {
-	if _, known := ipmiDevices[b.Device]; !known {
+	if _, known := ipmiDevices[b.Device]; !known && b.Native == "" {
 		return Boot{}, c.fail("set boot device", &reason{trouble: Unsupported, why: "unknown boot device " + sanitize.Line(string(b.Device))})
 	}
 	var kept Boot
 	err := c.call(ctx, "set boot device", actLimit, func(ctx context.Context, d driver) (err error) {
-		if err := overrideBoot(ctx, d, b); err != nil {
+		if err := d.setBoot(ctx, b); err != nil {
 			return err
 		}
 		kept, err = d.boot(ctx)
@@ -261,6 +271,8 @@ func (c *Controller) remember(f *Facts, at time.Time) {
 		c.known = f.Power
 	}
 	f.Was, f.Changed = c.was, c.changed
+	c.noteSummary(f, at)
+	c.addCondition(f)
 	if f.Power != Off {
 		f.Watts = c.watts
 	}

@@ -38,21 +38,11 @@ func (r driveResource) lit() bool {
 	return r.Indicator == "Lit" || r.Indicator == "Blinking"
 }
 
-// drives runs a drive operation. Only Redfish supports these.
-func (c *Controller) drives(ctx context.Context, op string, do func(context.Context, *redfish) error) error {
-	return c.call(ctx, op, driveLimit, func(ctx context.Context, d driver) error {
-		if r, ok := d.(*redfish); ok {
-			return do(ctx, r)
-		}
-		return &reason{trouble: Unsupported, why: "IPMI does not report drives", hint: "set driver: redfish if the BMC supports it"}
-	})
-}
-
 // FindDrive finds the drive with the given serial number. Exactly one drive must match, and
 // it must have a light. FindDrive never guesses, because lighting the wrong slot would
 // cause a healthy disk to be pulled.
 func (c *Controller) FindDrive(ctx context.Context, serial string) (found Drive, err error) {
-	err = c.drives(ctx, "find drive", func(ctx context.Context, d *redfish) error {
+	err = c.withRedfish(ctx, "find drive", driveLimit, func(ctx context.Context, d *redfish) error {
 		s, err := d.system(ctx)
 		if err != nil {
 			return err
@@ -96,7 +86,7 @@ func (c *Controller) FindDrive(ctx context.Context, serial string) (found Drive,
 
 // DriveLit reports whether a drive's light is on. A missing drive counts as unlit.
 func (c *Controller) DriveLit(ctx context.Context, drive Drive) (lit bool, err error) {
-	err = c.drives(ctx, "read drive light", func(ctx context.Context, d *redfish) error {
+	err = c.withRedfish(ctx, "read drive light", driveLimit, func(ctx context.Context, d *redfish) error {
 		var r driveResource
 		_, err := d.part(ctx, drive.Path, &r)
 		lit = r.lit()
@@ -108,7 +98,7 @@ func (c *Controller) DriveLit(ctx context.Context, drive Drive) (lit bool, err e
 // LightDrive turns a drive's light on or off. It turns the light on only if the slot still
 // holds the drive with that serial number.
 func (c *Controller) LightDrive(ctx context.Context, drive Drive, serial string, on bool) error {
-	return c.drives(ctx, "set drive light", func(ctx context.Context, d *redfish) error {
+	return c.withRedfish(ctx, "set drive light", driveLimit, func(ctx context.Context, d *redfish) error {
 		var r driveResource
 		switch _, err := d.part(ctx, drive.Path, &r); {
 		case err != nil:

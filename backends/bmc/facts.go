@@ -33,11 +33,12 @@ type Facts struct {
 	Suite    int    // IPMI cipher suite, 0 for Redfish
 	Power    Power
 	Health   Health
-	Faults   []string // "cooling fault", "main power fault", "chassis intrusion"
-	Identify bool     // the identify light is on
-	Lights   bool     // the BMC reports the identify light's state
-	Insecure string   // why the connection is not verified, or ""
-	Watts    float64  // recent power draw; 0 if unknown
+	Faults   []string   // "cooling fault", "main power fault", "chassis intrusion"
+	Parts    *Condition `json:",omitempty"` // nil until read; Health and Faults include it
+	Identify bool       // the identify light is on
+	Lights   bool       // the BMC reports the identify light's state
+	Insecure string     // why the connection is not verified, or ""
+	Watts    float64    // recent power draw; 0 if unknown
 
 	// Changed is when this process last saw the power state change, and Was is the previous
 	// state. Both are zero until the first change, so Changed is zero for a host that was
@@ -83,6 +84,9 @@ type Boot struct {
 	// These fields record whether the BMC reported each flag; some BMCs store only the
 	// device.
 	EFIKnown, PersistentKnown bool
+
+	Native  string `json:",omitempty"` // the BMC's name for the device, if Ringside would choose another
+	Lingers bool   `json:",omitempty"` // the override is marked invalid, but still names a device that some BMCs obey
 }
 
 // Sensor is one reading of a sensor.
@@ -92,6 +96,7 @@ type Sensor struct {
 	Value  float64 // in Unit
 	Unit   string  // "C", "RPM", "W", "V", "A", "%", "" for a state
 	State  string  // "ok", "warning", "critical" or a discrete state; "" if not reported
+	Health Health  // what State means; "" if it says nothing about health
 	Absent bool    // no reading is available; ignore Value
 }
 
@@ -101,6 +106,7 @@ type Event struct {
 	At       time.Time // zero if the BMC's clock was not set
 	Sensor   string
 	Text     string
+	Raw      string // the record as the BMC sent it: hexadecimal for IPMI, JSON for Redfish
 	Severity Health // "" if not reported
 }
 

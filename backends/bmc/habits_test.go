@@ -125,13 +125,13 @@ func TestHabits(t *testing.T) {
 			}
 		}, power, true, ""},
 
-		{"no power cycle", offered("On", "ForceOff", "ForceRestart"), cycle, []Way{{Reset}}, ""},
+		{"no power cycle", offered("On", "ForceOff", "ForceRestart"), cycle, []Way{{ForceOff, TurnOn}}, ""},
 		{"neither cycle nor reset", offered("On", "ForceOff", "GracefulShutdown"), cycle, []Way{{ForceOff, TurnOn}}, ""},
 		{"a maker's own power cycle", offered("On", "ForcePowerCycle"), cycle, []Way{{Cycle}}, ""},
 		{"nothing to restart with", offered("On", "Nmi"), cycle, "cannot cycle its host", ""},
 		{"the list of resets is not there", func(f *fake) {
 			f.system(object{"Actions": object{"#ComputerSystem.Reset": object{"target": fakeSystem + "/Reset", "@Redfish.ActionInfo": "/nowhere"}}})
-		}, cycle, []Way{{Cycle}, {Reset}, {ForceOff, TurnOn}}, ""},
+		}, cycle, []Way{{Cycle}, {ForceOff, TurnOn}, {Reset}}, ""},
 
 		{"boot flag under another name", func(f *fake) {
 			f.system(object{"Boot": object{"BootSourceOverrideTarget": "None", "BootSourceOverrideEnabled": "Disabled", "BootSourceOverrideTarget@Redfish.AllowableValues": []string{"None", "CD/DVD"}}})

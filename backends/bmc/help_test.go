@@ -50,7 +50,9 @@ func must(t testing.TB, err error) {
 
 // New returns a standalone controller for a host.
 func New(h fleet.Host, cred fleet.Credential) *Controller {
-	return newController(h, cred, newSecrets())
+	c := newController(h, cred, newSecrets())
+	c.lanes, c.partLanes = make(chan struct{}, 1), make(chan struct{}, 1)
+	return c
 }
 
 // until waits for a condition.

@@ -27,6 +27,9 @@ const (
 	maxPassword = 20 // bytes, IPMI v2.0 section 22.30
 )
 
+// ipmiIdle is how long an unused session is trusted. A BMC ends it after about a minute (section 6.12.15).
+const ipmiIdle = 55 * time.Second
+
 // ipmi speaks IPMI 2.0 to one BMC. Its single session is opened on the first command,
 // reused, and reopened if the BMC drops it.
 type ipmi struct {
@@ -55,6 +58,8 @@ type ipmi struct {
 type ipmiSession struct {
 	conn   *rmcp.Conn
 	client *client.Client
+	raised bool // it has the configured privilege; a session begins with that of a user
+	used   time.Time
 }
 
 var privileges = map[string]types.PrivilegeLevel{"": types.PrivilegeLevelAdministrator, "administrator": types.PrivilegeLevelAdministrator,
@@ -74,13 +79,13 @@ func (d *ipmi) name() string { return "ipmi" }
 
 // read runs commands that are safe to retry.
 func (d *ipmi) read(ctx context.Context, f func(context.Context, *client.Client) error) error {
-	return d.do(ctx, true, f)
+	return d.do(ctx, true, d.privileged(f))
 }
 
 // change runs one command that must not be sent twice. Callers should verify the session
 // just beforehand, because a BMC does not respond on a session that it has dropped.
 func (d *ipmi) change(ctx context.Context, f func(context.Context, *client.Client) error) error {
-	return d.do(ctx, false, f)
+	return d.do(ctx, false, d.privileged(f))
 }
 
 // do runs f with exclusive use of the session. An unresponsive session is dropped and, if
@@ -90,7 +95,7 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 		return err
 	}
 	defer d.turn.give()
-	if d.stale {
+	if expired := d.session != nil && time.Since(d.session.used) > ipmiIdle; d.stale || expired {
 		d.drop()
 	}
 	fresh := d.session == nil
@@ -102,10 +107,11 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 		}
 		answers := d.session.conn.Answers()
 		err := d.run(ctx, again, f)
+		d.session.used = time.Now()
 		var answer *types.ResponseError
 		switch {
-		case err == nil:
-			return nil
+		case err == nil, errors.Is(err, errPrivilege):
+			return err
 		case errors.As(err, &answer): // the session is alive
 			return completion(answer, again)
 		case ctx.Err() != nil:
@@ -224,12 +230,12 @@ func (d *ipmi) loginWith(ctx context.Context, suite int, who rmcp.Account, again
 		_ = conn.Close()
 		return false, err
 	}
-	cl.WithUDPProxy(conn).WithTimeout(d.wait).WithRetry(ipmiTries - 1).
+	cl.WithUDPProxy(conn).WithBufferSize(rmcp.MaxDatagram).WithTimeout(d.wait).WithRetry(ipmiTries - 1).
 		WithCipherSuiteID(types.CipherSuiteID(suite)).WithMaxPrivilegeLevel(d.privilege)
 	if who.Key != nil {
 		setKey(cl, who.Key)
 	}
-	s := &ipmiSession{conn, cl}
+	s := &ipmiSession{conn: conn, client: cl}
 	err = d.connect(ctx, s)
 	if err == nil {
 		d.session, d.stale = s, false
@@ -257,11 +263,47 @@ func (d *ipmi) connect(ctx context.Context, s *ipmiSession) (err error) {
 			err = errNonsense
 		}
 	}()
-	err = s.client.Connect(ctx)
-	if s.conn.Told().Stage == rmcp.Established && answered(err, 0) {
-		return nil // the BMC accepted the privilege level without echoing it
+
+	// The library's Connect would add a round trip, and a goroutine that keeps the session alive.
+	if err := s.conn.AskCapabilities(ctx, d.privilege, d.wait, ipmiTries); err != nil {
+		return err
 	}
+	if _, err := s.client.OpenSession(ctx); err != nil {
+		return err
+	}
+	if _, err := s.client.RAKPMessage1(ctx); err != nil {
+		return err
+	}
+	_, err = s.client.RAKPMessage3(ctx)
 	return err
+}
+
+// raise gives the session the configured privilege. The caller must hold d.turn.
+func (d *ipmi) raise(ctx context.Context) error {
+	s := d.session
+	if s.raised {
+		return nil
+	}
+
+	_, err := s.client.SetSessionPrivilegeLevel(ctx, d.privilege)
+	switch {
+	case answered(err, types.CodeSetSessionPrivilegeLevelExceedsLimit, types.CodeSetSessionPrivilegeLevelLevelNotAvailable):
+		return errPrivilege
+	case err != nil && !answered(err, 0): // some BMCs accept the level without echoing it
+		return err
+	}
+	s.raised = true
+	return nil
+}
+
+// privileged returns commands that first raise the session.
+func (d *ipmi) privileged(f func(context.Context, *client.Client) error) func(context.Context, *client.Client) error {
+	return func(ctx context.Context, c *client.Client) error {
+		if err := d.raise(ctx); err != nil {
+			return err
+		}
+		return f(ctx, c)
+	}
 }
 
 // end closes the session. If politely is set, it waits for the BMC to confirm.

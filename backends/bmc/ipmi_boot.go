@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/command/chassis"
@@ -41,11 +42,15 @@ func (d *ipmi) boot(ctx context.Context) (Boot, error) {
 	d.known.Unlock()
 	switch {
 	case f.BootFlagsValid:
-		return Boot{Device: deviceOf(f.BootDeviceSelector), Persistent: f.Persist, EFI: bool(f.BIOSBootType), EFIKnown: true, PersistentKnown: true}, nil
+		b := Boot{Device: deviceOf(f.BootDeviceSelector), Persistent: f.Persist, EFI: bool(f.BIOSBootType), EFIKnown: true, PersistentKnown: true}
+		if _, known := ipmiDevices[b.Device]; !known {
+			b.Native = strconv.Itoa(int(f.BootDeviceSelector))
+		}
+		return b, nil
 	case onlyDevice:
 		return Boot{Device: deviceOf(f.BootDeviceSelector)}, nil
 	}
-	return Boot{Device: NoDevice}, nil // the override has been consumed
+	return Boot{Device: NoDevice, Lingers: f.BootDeviceSelector != types.BootDeviceSelectorNoOverride}, nil // the override has been consumed
 }
 
 func deviceOf(s types.BootDeviceSelector) Device {
@@ -69,6 +74,9 @@ func (d *ipmi) setBoot(ctx context.Context, b Boot) error {
 	}
 	want := &types.BootOptionParam_BootFlags{BootFlagsValid: true, Persist: b.Persistent, BIOSBootType: types.BIOSBootType(efi),
 		BootDeviceSelector: ipmiDevices[b.Device]}
+	if selector, err := strconv.ParseUint(b.Native, 10, 4); err == nil {
+		want.BootDeviceSelector = types.BootDeviceSelector(selector)
+	}
 	if b.Device == NoDevice {
 		want = &types.BootOptionParam_BootFlags{}
 	}

@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"context"
+	"regexp"
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/command/chassis"
@@ -39,8 +40,46 @@ func (d *ipmi) setPolicy(ctx context.Context, p Policy) error {
 	})
 }
 
-// draw reads the power draw using DCMI (section 6.6.1).
+// The names of sensors for a whole host's power draw, and for what one supply takes in. Others
+// measure a processor or a limit.
+var (
+	totalDraw  = regexp.MustCompile(`(?i)^((sys(tem)?|total|node|avg|input)[ _]*)*(pwr|power|level)[ _]*(consum\w*|meter|draw|usage|total|in(put)?)?$`)
+	supplyDraw = regexp.MustCompile(`(?i)^(psu?|power supply)[ _]*\d.*(\b|_)p?in(put)?(\b|_)`)
+)
+
+// draw falls back to the sensors if the BMC has no DCMI.
 func (d *ipmi) draw(ctx context.Context) (float64, error) {
+	if watts, err := d.drawByDCMI(ctx); err == nil || troubleOf(err) != Unsupported {
+		return watts, err
+	}
+
+	cache, err := d.records(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	var supplies float64
+	for _, r := range cache.sensors {
+		if r.full == nil || unitOf(r.unit) != "W" {
+			continue
+		}
+		switch s, err := d.sensor(ctx, r); {
+		case err != nil:
+			return 0, err
+		case s.Value > 0 && totalDraw.MatchString(s.Name):
+			return s.Value, nil
+		case supplyDraw.MatchString(s.Name):
+			supplies += s.Value
+		}
+	}
+	if supplies == 0 {
+		return 0, errNoDraw
+	}
+	return supplies, nil
+}
+
+// drawByDCMI follows DCMI section 6.6.1.
+func (d *ipmi) drawByDCMI(ctx context.Context) (float64, error) {
 	var got *dcmi.GetDCMIPowerReadingResponse
 	err := d.read(ctx, func(ctx context.Context, c *client.Client) (err error) {
 		got, err = c.GetDCMIPowerReading(ctx)

@@ -60,7 +60,10 @@ func slots(ctx context.Context, c *client.Client, out *Info) error {
 // product reads the machine's identity from the first FRU device, preferring the product
 // area to the board area (FRU specification sections 11, 12).
 func product(ctx context.Context, c *client.Client, out *Info) error {
-	const device = 0
+	return readFRU(ctx, c, 0, out)
+}
+
+func readFRU(ctx context.Context, c *client.Client, device uint8, out *Info) error {
 	r, err := c.ReadFRUData(ctx, device, 0, types.FRUCommonHeaderSize)
 	if err != nil {
 		return err

@@ -9,11 +9,16 @@ import (
 )
 
 func (d *ipmi) status(ctx context.Context) (*Facts, error) {
-	s, err := d.chassis(ctx)
+	// A user may read this (appendix G), so a sweep need not raise its sessions.
+	s := &chassis.GetChassisStatusResponse{}
+	err := d.do(ctx, true, readChassis(s))
+	if answered(err, types.CodeInsufficientPrivilege) {
+		s, err = d.chassis(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
-	f := &Facts{Driver: d.name(), Suite: d.usedSuite(), Power: Off, Health: OK}
+	f := &Facts{Driver: d.name(), Suite: d.usedSuite(), Power: Off}
 	if s.PowerIsOn {
 		f.Power = On
 	}
@@ -45,12 +50,15 @@ var chassisFaults = []struct {
 	{func(s *chassis.GetChassisStatusResponse) bool { return s.ChassisIntrusionActive }, "chassis intrusion", Warning},
 }
 
-func (d *ipmi) chassis(ctx context.Context) (s *chassis.GetChassisStatusResponse, err error) {
-	err = d.read(ctx, func(ctx context.Context, c *client.Client) error {
-		s = &chassis.GetChassisStatusResponse{}
-		return c.Exchange(ctx, &chassis.GetChassisStatusRequest{}, padded{s, 1, 3})
-	})
-	return s, err
+func (d *ipmi) chassis(ctx context.Context) (*chassis.GetChassisStatusResponse, error) {
+	s := &chassis.GetChassisStatusResponse{}
+	return s, d.read(ctx, readChassis(s))
+}
+
+func readChassis(into *chassis.GetChassisStatusResponse) func(context.Context, *client.Client) error {
+	return func(ctx context.Context, c *client.Client) error {
+		return c.Exchange(ctx, &chassis.GetChassisStatusRequest{}, padded{into, 1, 3})
+	}
 }
 
 func (d *ipmi) usedSuite() int {
@@ -61,11 +69,12 @@ func (d *ipmi) usedSuite() int {
 
 // ipmiVerbs maps verbs to Chassis Control commands (section 28.3).
 var ipmiVerbs = map[Verb]chassis.ChassisControl{
-	TurnOn:   chassis.ChassisControlPowerUp,
-	SoftOff:  chassis.ChassisControlSoftShutdown,
-	ForceOff: chassis.ChassisControlPowerDown,
-	Cycle:    chassis.ChassisControlPowerCycle,
-	Reset:    chassis.ChassisControlHardReset,
+	TurnOn:    chassis.ChassisControlPowerUp,
+	SoftOff:   chassis.ChassisControlSoftShutdown,
+	ForceOff:  chassis.ChassisControlPowerDown,
+	Cycle:     chassis.ChassisControlPowerCycle,
+	Reset:     chassis.ChassisControlHardReset,
+	interrupt: chassis.ChassisControlDiagnosticInterrupt,
 }
 
 // offers can only guess: cycle and soft off are optional (section 28.3), and support for

@@ -1,7 +1,6 @@
 package bmc
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/bougou/go-ipmi/pkg/types"
@@ -24,7 +23,6 @@ func (d *ipmi) refusal(told rmcp.Told, suite int, err error) (other bool, _ erro
 		}
 		return false, &reason{trouble: Rejected, why: "the BMC refused the login: " + sanitize.Line(told.Status.String()), err: err}
 	}
-	var answer *types.ResponseError
 	switch {
 	case told.Weakened:
 		return true, &reason{trouble: Unsupported, why: fmt.Sprintf("the BMC was asked for cipher suite %d but chose a different one", suite), hint: "set bmc.cipher_suite to one that it supports", err: err}
@@ -32,11 +30,6 @@ func (d *ipmi) refusal(told rmcp.Told, suite int, err error) (other bool, _ erro
 		return false, d.silence(err)
 	case told.Stage == rmcp.Capable && !told.V20:
 		return false, errOldIPMI
-	case errors.As(err, &answer):
-		if answer.CompletionCode() == types.CodeSetSessionPrivilegeLevelExceedsLimit || answer.CompletionCode() == types.CodeSetSessionPrivilegeLevelLevelNotAvailable {
-			return false, errPrivilege
-		}
-		return false, completion(answer, true)
 	case told.Stage == rmcp.Capable && unheard(err): // the BMC ignores this suite
 		return true, d.silence(err)
 	case told.Stage == rmcp.Challenged: // the BMC's proof does not match our password

@@ -2,7 +2,10 @@ package bmc
 
 import (
 	"context"
+	"maps"
+	"reflect"
 	"strings"
+	"sync"
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/types"
@@ -22,6 +25,13 @@ type sdrCache struct {
 	stamp   repository
 	sensors []sensorRecord
 	names   map[sensorKey]string
+	units   []replaceable
+}
+
+// replaceable is a FRU device other than the machine itself (section 43.8).
+type replaceable struct {
+	device uint8
+	name   string
 }
 
 // repository identifies one version of the SDR repository (section 33.9).
@@ -75,6 +85,9 @@ func (d *ipmi) records(ctx context.Context) (*sdrCache, error) {
 			sdr, next, err = d.record(ctx, id)
 			return err
 		})
+		if id == 0 && answered(err, types.CodeRequestedDataNotPresent) { // it has no records
+			break
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -84,6 +97,7 @@ func (d *ipmi) records(ctx context.Context) (*sdrCache, error) {
 		}
 		id = next
 	}
+	cache.share()
 	d.known.Lock()
 	d.sdrs = cache
 	d.known.Unlock()
@@ -125,6 +139,10 @@ func (c *sdrCache) add(sdr *types.SDR) {
 		f := sdr.Compact
 		c.put(sensorRecord{key: sensorKey{f.GeneratorID, uint8(f.SensorNumber)}, name: sensorName(f.IDStringBytes), typ: f.SensorType,
 			class: f.SensorEventReadingType, unit: f.SensorUnit})
+	case sdr.FRUDeviceLocator != nil:
+		if f := sdr.FRUDeviceLocator; f.IsLogicalFRUDevice && f.FRUDeviceID_SlaveAddress != 0 {
+			c.units = append(c.units, replaceable{f.FRUDeviceID_SlaveAddress, sensorName(f.DeviceIDBytes)})
+		}
 	case sdr.EventOnly != nil:
 		c.names[sensorKey{sdr.EventOnly.GeneratorID, uint8(sdr.EventOnly.SensorNumber)}] = sensorName(sdr.EventOnly.IDStringBytes)
 	}
@@ -138,4 +156,27 @@ func (c *sdrCache) put(r sensorRecord) {
 
 func sensorName(b []byte) string {
 	return strings.TrimSpace(sanitize.Line(strings.TrimRight(string(b), "\x00")))
+}
+
+// models holds the first few different sets of sensor records. A fleet has many hosts, but few models.
+var models struct {
+	sync.Mutex
+	seen []*sdrCache
+}
+
+// share makes c use the records of another BMC, if they are the same.
+func (c *sdrCache) share() {
+	const most = 64
+
+	models.Lock()
+	defer models.Unlock()
+	for _, other := range models.seen {
+		if maps.Equal(other.names, c.names) && reflect.DeepEqual(other.sensors, c.sensors) {
+			c.sensors, c.names = other.sensors, other.names
+			return
+		}
+	}
+	if len(models.seen) < most {
+		models.seen = append(models.seen, c)
+	}
 }

@@ -54,9 +54,11 @@ func (d *ipmi) events(ctx context.Context, most int) ([]Event, error) {
 	}
 	chain = chain[len(chain)-min(len(chain), most):]
 	out := make([]Event, 0, len(chain))
-	for _, e := range slices.Backward(chain) {
+	for _, e := range chain {
 		out = append(out, cache.event(e))
 	}
+	joinPanics(chain, out)
+	slices.Reverse(out)
 	return out, nil
 }
 
@@ -111,8 +113,10 @@ func (d *ipmi) entry(ctx context.Context, id uint16) (e selEntry, next uint16, e
 }
 
 func (c *sdrCache) event(e selEntry) Event {
-	out := Event{ID: fmt.Sprintf("%04x", e.RecordID)}
+	out := Event{ID: fmt.Sprintf("%04x", e.RecordID), Raw: fmt.Sprintf("% x", e.raw)}
 	switch {
+	case e.panicText() != "":
+		out.Sensor, out.Text, out.Severity = "kernel panic", e.panicText(), Critical
 	case e.Standard != nil:
 		s := e.Standard
 		out.At = eventTime(s.Timestamp)
@@ -120,7 +124,7 @@ func (c *sdrCache) event(e selEntry) Event {
 		if out.Sensor == "" {
 			out.Sensor = fmt.Sprintf("%s #%d", s.SensorType, uint8(s.SensorNumber))
 		}
-		out.Text = eventText(s.EventReadingType, s.SensorType, s.EventData) + c.crossed(s)
+		out.Text = eventText(s.EventReadingType, s.SensorType, s.EventData) + c.crossed(s) + nameModule(s)
 		if s.EventDir {
 			out.Text += ", cleared"
 		}
@@ -129,7 +133,7 @@ func (c *sdrCache) event(e selEntry) Event {
 		out.At = eventTime(e.OEMTimestamped.Timestamp)
 		out.Text = fmt.Sprintf("vendor event %02x: % x", uint8(e.RecordType), e.OEMTimestamped.OEMDefined)
 	case e.OEMNonTimestamped != nil:
-		out.Text = fmt.Sprintf("vendor event %02x: % x", uint8(e.RecordType), e.OEMNonTimestamped.OEM)
+		out.Text = fmt.Sprintf("vendor event %02x: % x", uint8(e.RecordType), e.raw[3:]) // the library keeps only six bytes
 	default:
 		out.Text = fmt.Sprintf("unreadable entry: % x", e.raw)
 	}
@@ -183,4 +187,47 @@ func (c *sdrCache) crossed(s *types.SELStandard) string {
 		text += fmt.Sprintf(", limit %.4g %s", r.full.ConvertReading(s.EventData.EventData3), unit)
 	}
 	return text + ")"
+}
+
+// Linux writes a panic's message to the log in numbered pieces of eleven bytes.
+const (
+	panicRecord = 0xf0
+	panicNumber = 4 // the offset of a piece's number; its text follows
+)
+
+// panicText returns a piece of a panic's message, or "" for any other entry.
+func (e selEntry) panicText() string {
+	if len(e.raw) <= panicNumber || e.raw[2] != panicRecord {
+		return ""
+	}
+
+	text := strings.ReplaceAll(strings.TrimRight(string(e.raw[panicNumber+1:]), "\x00"), "\n", " ")
+	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return "" // a vendor's own use of this type
+	}
+	return text
+}
+
+// joinPanics gives the last piece of each message the whole text. Both lists are oldest first.
+func joinPanics(chain []selEntry, events []Event) {
+	for i := 1; i < len(chain); i++ {
+		previous, e := chain[i-1], chain[i]
+		if previous.panicText() != "" && e.panicText() != "" && e.raw[panicNumber] == previous.raw[panicNumber]+1 {
+			events[i].Text, events[i-1].Text = events[i-1].Text+e.panicText(), previous.panicText()
+		}
+	}
+}
+
+// nameModule returns the bytes by which a memory event identifies its module (table 42-3).
+func nameModule(s *types.SELStandard) string {
+	const usedBytes, thirdByte = 0xf0, 0x30
+
+	switch data := s.EventData; {
+	case s.SensorType != types.SensorTypeMemory, s.EventReadingType.IsThreshold(), data.EventData1&usedBytes == 0:
+		return ""
+	case data.EventData1&thirdByte == thirdByte:
+		return fmt.Sprintf(" (module %d)", data.EventData3)
+	default:
+		return fmt.Sprintf(" (vendor data %02x %02x)", data.EventData2, data.EventData3)
+	}
 }

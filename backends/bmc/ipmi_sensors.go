@@ -27,7 +27,7 @@ func (d *ipmi) sensors(ctx context.Context) ([]Sensor, error) {
 		out = append(out, s)
 	}
 	if !power {
-		if watts, err := d.draw(ctx); err == nil {
+		if watts, err := d.drawByDCMI(ctx); err == nil {
 			out = append(out, Sensor{Name: "power draw", Kind: "power", Value: watts, Unit: "W"})
 		}
 	}
@@ -46,7 +46,7 @@ func (d *ipmi) sensor(ctx context.Context, r sensorRecord) (Sensor, error) {
 		return err
 	})
 	if answered(err, types.CodeRequestedDataNotPresent, types.CodeParameterOutOfRange, types.CodeIllegalCommand, types.CodeInvalidCommand,
-		types.CodeDestinationUnavailable) { // the part is not installed
+		types.CodeDestinationUnavailable, types.CodeNotSupported) { // the part is not installed
 		got, err = &sensor.GetSensorReadingResponse{ReadingUnavailable: true}, nil
 	}
 	if err != nil {
@@ -74,8 +74,11 @@ func (r sensorRecord) reading(got *sensor.GetSensorReadingResponse) Sensor {
 	}
 	if r.class.IsThreshold() {
 		s.State = thresholdStates[got.ThresholdStatus()]
+		s.Health = Health(s.State)
 		return s
 	}
+
+	s.Health = r.judge(uint16(got.OptionalData2)<<8 | uint16(got.OptionalData1))
 	for offset := range uint8(15) {
 		if !active(got, offset) {
 			continue

@@ -41,7 +41,7 @@ func TestLivePower(t *testing.T) {
 			t.Errorf("%s: ipmitool says %s", row.verb, got)
 		}
 	}
-	if f := status(t, c); f.Driver != "ipmi" || f.Suite != 3 || f.Host != "sim001" || f.Health != OK {
+	if f := status(t, c); f.Driver != "ipmi" || f.Suite != 3 || f.Host != "sim001" || f.Health != "" {
 		t.Errorf("%+v", f)
 	}
 }
@@ -80,7 +80,7 @@ func TestLiveReads(t *testing.T) {
 	for range 2 {
 		got, err := c.Sensors(soon(t))
 		must(t, err)
-		want := []Sensor{{Name: "CPU Temp", Kind: "temperature", Value: 42, Unit: "C", State: "ok"}, {Name: "Fan 1 speed", Kind: "fan", Value: 6000, Unit: "RPM", State: "ok"}}
+		want := []Sensor{{Name: "CPU Temp", Kind: "temperature", Value: 42, Unit: "C", State: "ok", Health: OK}, {Name: "Fan 1 speed", Kind: "fan", Value: 6000, Unit: "RPM", State: "ok", Health: OK}}
 		if fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("%+v", got)
 		}
@@ -90,6 +90,14 @@ func TestLiveReads(t *testing.T) {
 	want := []Event{
 		{ID: "0002", Sensor: "Power Supply #3", Text: "Power Supply Failure detected", Severity: Critical},
 		{ID: "0001", Sensor: "CPU Temp", Text: "Upper Non-critical - going high (161 C, limit 160 C)", Severity: Warning},
+	}
+	for i, ending := range []string{"04 08 03 6f 01 ff ff", "04 01 01 01 57 a1 a0"} { // the BMC sets the time
+		if i < len(events) && strings.HasSuffix(events[i].Raw, ending) {
+			want[i].Raw = events[i].Raw
+		}
+	}
+	if f, err := c.examine(soon(t)); err != nil || f.Health != OK {
+		t.Errorf("got %+v, %v; want a healthy host", f, err)
 	}
 	if fmt.Sprint(events) != fmt.Sprint(want) {
 		t.Errorf("%+v", events)
@@ -182,6 +190,18 @@ func TestLiveSweep(t *testing.T) {
 		})
 		if answers != len(s.All()) {
 			t.Errorf("%d of %d answered", answers, len(s.All()))
+		}
+	}
+}
+
+// ipmi_sim stores the device without marking it valid, which another process must still be able to clear.
+func TestLiveLingeringBootDevice(t *testing.T) {
+	s := sim(t, 2)
+	for _, device := range []Device{PXE, NoDevice} {
+		_, err := s.controller(nil).SetBoot(soon(t), Boot{Device: device})
+		must(t, err)
+		if b, err := s.controller(nil).Boot(soon(t)); err != nil || b.Lingers != (device == PXE) {
+			t.Errorf("after %s: got %+v, %v", device, b, err)
 		}
 	}
 }

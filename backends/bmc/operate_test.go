@@ -187,7 +187,7 @@ func TestFacts(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		f := status(t, c)
 		suite := map[string]int{"ipmi17": 17, "ipmi3": 3}[b.Name()]
-		if f.Host != b.Name() || f.Driver != c.host.BMC.Driver || f.Suite != suite || f.Power != On || f.Health != OK || f.Insecure != "" || !f.Changed.IsZero() || f.Was != "" {
+		if f.Host != b.Name() || f.Driver != c.host.BMC.Driver || f.Suite != suite || f.Power != On || f.Health != "" || f.Insecure != "" || !f.Changed.IsZero() || f.Was != "" {
 			t.Errorf("%+v", f)
 		}
 		b.Set(lab.FanFault, true)

@@ -55,6 +55,7 @@ type redfish struct {
 	last  *computerSystem
 	read  time.Time // when the "last" field was fetched
 
+	stagesMove  atomic.Bool // its boot progress has been seen in an early stage
 	onlyPending atomic.Bool // the BMC takes a boot override only in its pending settings
 }
 

@@ -58,6 +58,9 @@ func (d *redfish) boot(ctx context.Context) (Boot, error) {
 		Persistent: o.Enabled == "Continuous", PersistentKnown: o.Enabled != ""}
 	if o.set() {
 		b.Device = targetOf(o.Target)
+		if o.nameOf(Boot{Device: b.Device}) != o.Target {
+			b.Native = sanitize.Line(o.Target)
+		}
 	}
 	return b, nil
 }
@@ -120,16 +123,10 @@ func (d *redfish) patchBoot(ctx context.Context, now bootPlace, b Boot) error {
 	case b.Persistent:
 		boot["BootSourceOverrideEnabled"] = "Continuous"
 	}
-	target := redfishDevices[b.Device][0]
-	if now.Allowed != nil {
-		target = ""
-		for _, name := range redfishDevices[b.Device] {
-			target = cmp.Or(target, spelt(name, now.Allowed))
-		}
-		if target == "" && b.Device != NoDevice {
-			return &reason{trouble: Unsupported, why: "this BMC cannot boot its host from " + string(b.Device),
-				hint: "it supports " + sanitize.Line(strings.Join(now.Allowed, ", "))}
-		}
+	target := now.nameOf(b)
+	if target == "" && b.Device != NoDevice {
+		return &reason{trouble: Unsupported, why: "this BMC cannot boot its host from " + string(b.Device),
+			hint: "it supports " + sanitize.Line(strings.Join(now.Allowed, ", "))}
 	}
 	if target != "" {
 		boot["BootSourceOverrideTarget"] = target
@@ -154,4 +151,16 @@ func (d *redfish) patchBoot(ctx context.Context, now bootPlace, b Boot) error {
 		}
 	}
 	return err
+}
+
+// nameOf returns the BMC's name for a boot device, or "" if it has none.
+func (o bootOverride) nameOf(b Boot) string {
+	target := b.Native
+	for _, name := range redfishDevices[b.Device] {
+		if o.Allowed != nil {
+			name = spelt(name, o.Allowed)
+		}
+		target = cmp.Or(target, name)
+	}
+	return target
 }

@@ -36,6 +36,11 @@ func (e *httpError) text() string {
 			return strings.TrimSuffix(t, ".")
 		}
 	}
+	for _, m := range e.messages { // iLO sends only an ID
+		if key := sanitize.Line(m.ID[strings.LastIndexByte(m.ID, '.')+1:]); key != "" {
+			return key
+		}
+	}
 	return fmt.Sprintf("HTTP %d %s", e.status, http.StatusText(e.status))
 }
 

@@ -1,8 +1,10 @@
 package bmc
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"path"
 	"regexp"
 	"slices"
@@ -27,18 +29,35 @@ type logEntry struct {
 	MessageID string `json:"MessageId"` // "Registry.1.3.Key"
 	Name      string `json:"Name"`      // the only text in some events
 	Sensor    string `json:"SensorType"`
+
+	raw string
+}
+
+// UnmarshalJSON keeps the whole entry, including a vendor's own fields.
+func (e *logEntry) UnmarshalJSON(text []byte) error {
+	var compact bytes.Buffer
+	if err := json.Compact(&compact, text); err != nil {
+		return err
+	}
+
+	type fields logEntry
+	e.raw = sanitize.Line(compact.String())
+	return decode(text, (*fields)(e))
+}
+
+// parseTime returns zero for the time of a clock that was never set.
+func parseTime(text string) time.Time {
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05-0700", "2006-01-02T15:04:05", time.DateTime} {
+		if t, err := time.Parse(layout, text); err == nil && t.Year() >= 2000 {
+			return t
+		}
+	}
+	return time.Time{}
 }
 
 func (e logEntry) event() Event {
-	var at time.Time
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05-0700", "2006-01-02T15:04:05", time.DateTime} {
-		if t, err := time.Parse(layout, e.Created); err == nil && t.Year() >= 2000 { // an earlier date means the clock was never set
-			at = t
-			break
-		}
-	}
 	key := e.MessageID[strings.LastIndexByte(e.MessageID, '.')+1:]
-	return Event{ID: sanitize.Line(e.ID), At: at, Sensor: sanitize.Line(e.Sensor), Text: sanitize.Line(cmp.Or(e.Message, key, e.Name)), Severity: healthOf(e.Severity)}
+	return Event{ID: sanitize.Line(e.ID), At: parseTime(e.Created), Raw: e.raw, Sensor: sanitize.Line(e.Sensor), Text: sanitize.Line(cmp.Or(e.Message, key, e.Name)), Severity: healthOf(e.Severity)}
 }
 
 func (d *redfish) events(ctx context.Context, most int) (out []Event, err error) {

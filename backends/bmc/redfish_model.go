@@ -68,21 +68,23 @@ type bootOverride struct {
 }
 
 type computerSystem struct {
-	Storage      link     `json:"Storage"`
-	Ports        link     `json:"EthernetInterfaces"`
-	ETag         string   `json:"@odata.etag"`
-	ID           string   `json:"Id"`
-	SystemType   string   `json:"SystemType"`
-	Manufacturer string   `json:"Manufacturer"`
-	Model        string   `json:"Model"`
-	SerialNumber string   `json:"SerialNumber"`
-	AssetTag     string   `json:"AssetTag"`
-	BIOS         string   `json:"BiosVersion"`
-	UUID         string   `json:"UUID"`
-	PowerState   string   `json:"PowerState"`
-	Status       statusOf `json:"Status"`
-	LastReset    string   `json:"LastResetTime"`
-	Progress     struct {
+	Storage       link `json:"Storage"`
+	Media         link `json:"VirtualMedia"`
+	SerialConsole struct{ IPMI ipmiService }
+	Ports         link     `json:"EthernetInterfaces"`
+	ETag          string   `json:"@odata.etag"`
+	ID            string   `json:"Id"`
+	SystemType    string   `json:"SystemType"`
+	Manufacturer  string   `json:"Manufacturer"`
+	Model         string   `json:"Model"`
+	SerialNumber  string   `json:"SerialNumber"`
+	AssetTag      string   `json:"AssetTag"`
+	BIOS          string   `json:"BiosVersion"`
+	UUID          string   `json:"UUID"`
+	PowerState    string   `json:"PowerState"`
+	Status        statusOf `json:"Status"`
+	LastReset     string   `json:"LastResetTime"`
+	Progress      struct {
 		Last string `json:"LastState"`
 	} `json:"BootProgress"`
 	Indicator  string `json:"IndicatorLED"`

@@ -16,6 +16,8 @@ import (
 const maxSensors = 1000
 
 type redfishChassis struct {
+	path string
+
 	Thermal     link `json:"Thermal"`
 	Power       link `json:"Power"`
 	Sensors     link `json:"Sensors"`
@@ -90,7 +92,7 @@ func (d *redfish) eachChassis(ctx context.Context, do func(*redfishChassis) erro
 			continue
 		}
 		seen[path] = true
-		var c redfishChassis
+		c := redfishChassis{path: path}
 		if _, err := d.part(ctx, path, &c); err != nil {
 			return err
 		}
@@ -152,7 +154,7 @@ func (r redfishReading) sensor(kind, unit string, value *float64) Sensor {
 		s.Absent = true
 		return s
 	}
-	s.Value = *value
+	s.Value, s.Health = *value, Health(s.State)
 	return s
 }
 

@@ -398,7 +398,7 @@ func TestRedfishSensorsThatAreAbsent(t *testing.T) {
 	got, err := f.controller(t).Sensors(soon(t))
 	must(t, err)
 	want := []Sensor{
-		{Name: "CPU 2", Kind: "temperature", Unit: "C", Absent: true}, {Name: "CPU 1", Kind: "temperature", Value: 41.5, Unit: "C", State: "warning"},
+		{Name: "CPU 2", Kind: "temperature", Unit: "C", Absent: true}, {Name: "CPU 1", Kind: "temperature", Value: 41.5, Unit: "C", State: "warning", Health: Warning},
 		{Name: "Fan 1", Kind: "fan", Value: 45, Unit: "%"}, {Name: "Fan 2", Kind: "fan", Unit: "RPM", Absent: true}, {Name: "draw", Kind: "power", Value: 312, Unit: "W"},
 	}
 	if !slices.Equal(got, want) {

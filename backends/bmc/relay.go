@@ -1,6 +1,7 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,7 +63,15 @@ func (c *Controller) Relay(text string, at time.Time) error {
 	for i, fault := range f.Faults {
 		f.Faults[i] = sanitize.Line(fault)
 	}
+	if p := f.Parts; p != nil {
+		p.Health, p.Unread = Health(sanitize.Line(string(p.Health))), sanitize.Line(p.Unread)
+		for i, fault := range p.Faults {
+			p.Faults[i] = sanitize.Line(fault)
+		}
+	}
+
 	c.mu.Lock()
+	c.condition = cmp.Or(f.Parts, c.condition)
 	if f.Power != Unknown && !at.Before(c.changed) { // so that our own polls continue its history
 		c.known, c.was, c.changed, c.watts = f.Power, f.Was, f.Changed, f.Watts
 	}
@@ -99,8 +108,7 @@ func (c *Controller) sparedFor() time.Duration {
 	return time.Until(c.spared)
 }
 
-// freeSession ends the session that a plan, a detail or an earlier poll has left. IPMI's keepalive
-// would hold it for ever.
+// freeSession ends the session that a plan, a detail or an earlier poll has left.
 func (c *Controller) freeSession(ctx context.Context) {
 	c.mu.Lock()
 	i, r := c.ipmi, c.redfish

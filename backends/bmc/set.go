@@ -23,13 +23,15 @@ type Set struct {
 // first use.
 func NewSet(f *fleet.Fleet) *Set {
 	s := &Set{byHost: map[string]*Controller{}, secrets: newSecrets()}
-	lanes := make(chan struct{}, Parallel)
+	lanes, partLanes := make(chan struct{}, Parallel), make(chan struct{}, Parallel/2)
 	for _, h := range f.Hosts {
 		if h.BMC == nil {
 			continue
 		}
 		c := newController(h, f.Credentials[h.BMC.Credential], s.secrets)
-		c.lanes, c.second = lanes, f.Credentials[h.BMC.KG]
+		c.lanes, c.partLanes = lanes, partLanes
+		c.second = f.Credentials[h.BMC.KG]
+		c.partsDelay = (time.Duration(len(s.controllers)) * partsSpacing % partsEvery).Truncate(time.Second)
 		s.controllers = append(s.controllers, c)
 		s.byHost[h.Name] = c
 	}
@@ -43,6 +45,7 @@ func (s *Set) Inherit(earlier *Set) {
 		if c, ok := s.byHost[old.host.Name]; ok {
 			old.mu.Lock()
 			c.known, c.was, c.changed = old.known, old.was, old.changed
+			c.condition = old.condition
 			old.mu.Unlock()
 		}
 	}
@@ -56,7 +59,7 @@ func (s *Set) All() []*Controller { return s.controllers }
 
 // Parallel is the default number of concurrent reads in a sweep. Each is only a datagram or
 // two, so they mostly wait on the network.
-const Parallel = 256
+const Parallel = 512
 
 // grace is how long a read counts against a sweep's concurrency limit. A longer read is just
 // waiting on a slow or dead BMC, which costs nothing and must not block the others.

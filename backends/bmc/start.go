@@ -25,7 +25,7 @@ func (s Start) Since(was Start) bool {
 
 // Shows reports whether a later boot would be detectable. If not, a false result from Since
 // means nothing.
-func (s Start) Shows() bool { return s.Sure || s.Stage > slices.Index(stages, "SetupEntered") }
+func (s Start) Shows() bool { return s.Sure }
 
 // stages lists the values of BootProgress.LastState (DSP2046) in order.
 var stages = []string{"", "None", "PrimaryProcessorInitializationStarted", "BusInitializationStarted", "MemoryInitializationStarted",
@@ -46,7 +46,19 @@ func (d *redfish) start(ctx context.Context) (Start, error) {
 	if err != nil {
 		return Start{}, err
 	}
-	return Start{Mark: sanitize.Line(s.LastReset), Sure: s.LastReset != "", Stage: max(0, slices.Index(stages, s.Progress.Last))}, nil
+
+	out := Start{Stage: max(0, slices.Index(stages, s.Progress.Last))}
+	if !parseTime(s.LastReset).IsZero() { // a placeholder has never changed
+		out.Mark, out.Sure = sanitize.Line(s.LastReset), true
+	}
+
+	// Some BMCs say OSRunning whenever the host is on.
+	if booted := out.Stage > slices.Index(stages, "SetupEntered"); booted {
+		out.Sure = out.Sure || d.stagesMove.Load()
+	} else if out.Stage > slices.Index(stages, "None") {
+		d.stagesMove.Store(true)
+	}
+	return out, nil
 }
 
 // start searches recent events for the newest "System Boot / Restart Initiated" (table

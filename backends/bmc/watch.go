@@ -5,7 +5,9 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -18,6 +20,7 @@ const (
 	busyFor     = time.Minute
 	refreshRest = time.Second            // minimum gap, however often Refresh is called
 	beat        = time.Second            // polls due within the same interval are sent together
+	watchGrace  = 250 * time.Millisecond // like grace, but long enough for a login on a busy machine
 	startSpread = 500 * time.Millisecond // window over which a fleet's first polls are spread
 )
 
@@ -40,6 +43,9 @@ var backoffs = map[Trouble]retry.Backoff{
 func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 	c.listen(report)
 	defer c.listen(nil)
+	var work safe.Group
+	defer work.Wait()
+
 	var p pace
 	var last time.Time // when the latest read ended
 	timer := time.NewTimer(rand.N(startSpread))
@@ -60,17 +66,18 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 				return
 			}
 		}
-		began := time.Now()
-		_, err := c.Status(ctx)
+
+		// A poll needs a deep stack, which each of thousands of idle watches would otherwise keep.
+		polled := make(chan error, 1)
+		work.Go("poll a BMC", func() {
+			defer close(polled)
+			polled <- c.poll(ctx, &work)
+		})
+		err := <-polled
 		if ctx.Err() != nil {
 			return
 		}
-		if err == nil && c.drawDue() {
-			_, _ = c.Draw(ctx) // reported with the next reading
-		}
-		if err != nil {
-			c.tell(fleet.Reading{Source: c.Name(), At: time.Now(), Took: time.Since(began), Err: err})
-		}
+
 		rest := p.rest(err)
 		if c.changing() && err == nil {
 			rest = busyRest
@@ -78,6 +85,38 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 		last = time.Now()
 		timer.Reset(retry.OnBeat(rest-beat/2, beat))
 	}
+}
+
+// poll reads the power, and whatever else is due. The parts are read in the background, between
+// later polls and in the same session.
+func (c *Controller) poll(ctx context.Context, background *safe.Group) error {
+	leave, err := bound.Turn(ctx, c.lanes, watchGrace)
+	if err != nil {
+		return err
+	}
+	defer leave()
+
+	began := time.Now()
+	f, err := c.Status(ctx)
+	if err != nil {
+		if ctx.Err() == nil {
+			c.tell(fleet.Reading{Source: c.Name(), At: time.Now(), Took: time.Since(began), Err: err})
+		}
+		return err
+	}
+
+	if c.drawDue() {
+		_, _ = c.Draw(ctx) // reported with the next reading
+	}
+	if c.takePartsTurn() {
+		background.Go("read a host's parts", func() {
+			defer c.examining.Store(false)
+			if c.updateCondition(ctx, f.Power) {
+				c.Refresh()
+			}
+		})
+	}
+	return nil
 }
 
 func (c *Controller) listen(report func(fleet.Reading)) {

@@ -9,7 +9,7 @@ type Way []Verb
 // ways lists the ways to restart a host, best first. Most vendors do not support a power
 // cycle.
 var ways = map[Verb][]Way{
-	Cycle:   {{Cycle}, {Reset}, {ForceOff, TurnOn}},
+	Cycle:   {{Cycle}, {ForceOff, TurnOn}, {Reset}},
 	Reset:   {{Reset}, {Cycle}, {ForceOff, TurnOn}},
 	Restart: {{Restart}, {SoftOff, TurnOn}},
 }

@@ -18,6 +18,7 @@ type HostChoice struct {
 	sites, racks, tags, except []string
 	All                        bool
 	Ssh                        bool // hosts need an SSH address, not a BMC
+	OrBMC                      bool // with Ssh: either will do
 }
 
 func (c *HostChoice) Flags(a *App, cmd *cobra.Command) {
@@ -44,13 +45,19 @@ var HostSelectors = fleet.Traits
 // needs returns what a host must have in order to be selected, and the corresponding
 // configuration key.
 func (c *HostChoice) needs() (what, key string) {
+	if c.OrBMC {
+		return "SSH address or BMC", "ssh"
+	}
 	if c.Ssh {
 		return "SSH address", "ssh"
 	}
 	return "BMC", "bmc"
 }
 
-func (c *HostChoice) can(h fleet.Host) bool { return c.Ssh && h.SSH != nil || !c.Ssh && h.BMC != nil }
+func (c *HostChoice) can(h fleet.Host) bool {
+	takesBMC := !c.Ssh || c.OrBMC
+	return (c.Ssh && h.SSH != nil) || (takesBMC && h.BMC != nil)
+}
 
 // Restricts reports whether --site, --rack or --tag was given.
 func (c *HostChoice) Restricts() bool { return len(c.sites)+len(c.racks)+len(c.tags) > 0 }

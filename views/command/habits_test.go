@@ -18,7 +18,7 @@ func TestHabits(t *testing.T) {
 		"describe service web":                "service show web",
 		"rollout undo web":                    "rollback web",
 		"hold sw017 --reason disk":            "hold add sw017 --reason disk",
-		"host reboot sw021":                   "power restart sw021",
+		"host restart sw021":                  "power restart sw021",
 		"ps -a --reason -a":                   "containers list --reason -a",
 		"images prune -a --engine e":          "images prune --engine e",
 		"images pull redis --engine e":        "engines pull --image redis e",

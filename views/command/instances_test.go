@@ -308,3 +308,25 @@ func TestThousandInstances(t *testing.T) {
 		mu.Unlock()
 	}
 }
+
+func TestLocalDisksAreAskedFor(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	cloudBench(t, b, cloud.Options{Name: "aws", Kind: cloud.EC2, Machines: []cloud.Machine{{Name: "gpu", Size: "g7e.2xlarge"}, {Name: "odd", Size: "unknown.large"},
+		{Name: "twin", Size: "m6i.large"}, {Name: "twin", Size: "m6i.large"}}})
+	b.prints(t, "instances force gpu --dry-run", cli.ExitPlanned, "local disks of g7e.2xlarge")
+	b.prints(t, "instances stop odd --dry-run", cli.ExitPlanned, "not checked: a stop may delete")
+	b.prints(t, "instances restart owner:none --dry-run", cli.ExitPlanned, "aws/twin (i-")
+}
+
+func TestHardVerbs(t *testing.T) {
+	t.Parallel()
+	for _, o := range []cloud.Options{{Name: "aws", Kind: cloud.EC2}, {Name: "os", Kind: cloud.OpenStack}} {
+		b := newBench(t)
+		o.Machines = []cloud.Machine{{Name: "a"}, {Name: "b"}}
+		cloudBench(t, b, o)
+		b.prints(t, "instances reset a --yes --reason hung", cli.ExitDone)
+		b.prints(t, "instances force b --yes --reason hung", cli.ExitDone)
+		b.prints(t, "instances stop b --yes", cli.ExitDone, "nothing to do")
+	}
+}

@@ -76,8 +76,11 @@ func TestPowerStatus(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)
 	b.lab.BMC("sw007").Set(bmc.FanFault, true)
-	if r := b.line(t, "power status"); r.code != cli.ExitDone || !strings.Contains(r.out, "sw[001-006,008-040]     39  ■ on   ok") ||
-		!strings.Contains(r.out, "sw007                    1  ■ on   warning  cooling fault") {
+	if r := b.line(t, "power status"); !strings.Contains(r.out, "39  ■ on   unknown") {
+		t.Errorf("got %+v, want no health for so many hosts", r)
+	}
+	if r := b.line(t, "power status --health"); r.code != cli.ExitDone || !strings.Contains(r.out, "sw[001-006,008-040]     39  ■ on   ok") ||
+		!strings.Contains(r.out, "sw007                    1  ■ on   critical  FAN3: critical") {
 		t.Errorf("%+v", r)
 	}
 	if r := b.line(t, "power status --each --ascii sw001-sw003"); r.code != cli.ExitDone || strings.Count(r.out, "\n") != 4 || strings.ContainsFunc(r.out, func(c rune) bool { return c > 127 }) {
@@ -99,7 +102,7 @@ func TestPowerStatus(t *testing.T) {
 		t.Errorf("status: %+v", r)
 	}
 	documented(t, "status", rows)
-	if r = b.line(t, "status --read-timeout 20s"); r.code != cli.ExitFailed || !strings.Contains(r.out, "! warning  sw012    BMC silent") || !strings.Contains(r.out, "shanghai  OK") {
+	if r = b.line(t, "status --read-timeout 20s"); r.code != cli.ExitFailed || !strings.Contains(r.out, "! warning   sw012    BMC silent") || !strings.Contains(r.out, "shanghai  OK") {
 		t.Errorf("status: %+v", r)
 	}
 	if r = b.line(t, "check --read-timeout 20s"); r.code != cli.ExitFailed || !strings.Contains(r.out, "sw[001-011,013-036]") || !strings.Contains(r.out, "✗ failed  bmc         sw012") {

@@ -48,6 +48,7 @@ var respelled = map[string]map[string]string{
 	"containers recreate": {"watch": "verify"},
 	"diff":                {"all": "identical"},
 	"engines pull":        {"ref": "image"},
+	"hosts reboot":        {"stop-after": "max-failures"},
 	"power":               {"stop-after": "max-failures", "max": "limit"},
 	"projects pull":       {"ref": "image"},
 	"projects recreate":   {"watch": "verify"},
@@ -107,6 +108,10 @@ func pathOf(c *cobra.Command) string {
 }
 
 func respellVerb(c *cobra.Command) {
+	if pathOf(c) == "hosts reboot" { // what operators call it; "restart" is for what runs on a host
+		return
+	}
+
 	for verb, others := range verbs {
 		if slices.Contains(others, c.Name()) {
 			parent := c.Parent()

@@ -12,15 +12,16 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/power"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
 
-// toggles maps an action to its opposite. When the action does not apply, its key triggers
-// the opposite instead.
-var toggles = map[string]string{"container.pause": "container.unpause"}
+// toggles maps an action to its opposite or substitute. When the action does not apply, its key
+// triggers that instead.
+var toggles = map[string]string{"container.pause": "container.unpause", "power.restart": power.RebootID}
 
 // act plans an action, first prompting for any arguments it needs.
 func (m *model) act(a screen.Act) tea.Cmd {
@@ -194,6 +195,7 @@ func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args
 
 // plan opens the plan dialog for an action.
 func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args) tea.Cmd {
+	args = withWait(a, args)
 	hidden := m.room().HiddenMarks()
 	op := operation{
 		title: title(a, targets),
@@ -243,7 +245,7 @@ func (m *model) followUp(result any) tea.Cmd {
 }
 
 // spoken holds titles for actions whose verb is unclear without its parent command.
-var spoken = map[string]string{"power.on": "power on", "power.off": "power off", "power.force": "force off", "power.cycle": "power cycle", "power.restart": "reboot", "sync.run": "sync"}
+var spoken = map[string]string{"power.on": "power on", "power.off": "power off", "power.force": "force off", "power.cycle": "power cycle", "power.restart": "reboot", power.RebootID: "reboot over SSH", "power.media": "virtual media", "sync.run": "sync"}
 
 func title(a actions.Action, targets []fleet.Target) string {
 	verb := cmp.Or(spoken[a.ID], a.Verb)

@@ -10,6 +10,7 @@ import (
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/serial"
 )
 
 // menu opens the action menu for the targets.
@@ -21,11 +22,15 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 	if len(items) == 0 {
 		return m.toast(screen.Toast{Bad: true, Text: "no actions for this " + targets[0].Kind})
 	}
+	items = append(items, m.serialItem(targets)...)
 	items = append(items, kit.Item{ID: string(keymap.ShowHistory), Key: m.menuKey(string(keymap.ShowHistory)), Title: "history"})
 	return m.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
 		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
 			return notes[i].start(m, targets)
+		}
+		if item.ID == string(keymap.SerialConsole) {
+			return screen.Send(serial.Wanted{Host: targets[0].Name})
 		}
 		if item.ID == string(keymap.ShowHistory) {
 			return m.showHistory(targets)

@@ -1,7 +1,6 @@
 package installs
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -23,9 +22,8 @@ import (
 
 // Screen is the Installs page: the table, and the evidence for the selected row.
 type Screen struct {
-	store    *install.Store
-	bmcs     *bmc.Set
-	readOnly bool
+	store  *install.Store
+	serial *serial.Opener
 
 	theme *kit.Theme
 	snap  screen.Snapshot
@@ -42,7 +40,7 @@ var _ screen.Screen = (*Screen)(nil)
 
 // New returns the page.
 func New(store *install.Store, bmcs *bmc.Set, readOnly bool) *Screen {
-	s := &Screen{store: store, bmcs: bmcs, readOnly: readOnly}
+	s := &Screen{store: store, serial: serial.NewOpener(bmcs, readOnly)}
 	s.list = lists.New(s, kind())
 	s.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
 	return s
@@ -100,7 +98,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		}
 		return screen.Send(act)
 	case id == keymap.SerialConsole && len(g.Hosts) == 1:
-		return s.console(g.Spec.Name, false)
+		return s.serial.Open(g.Spec.Name)
 	case id == keymap.Copy:
 		return screen.Send(screen.Copy{What: "the evidence", Text: ansi.Strip(strings.Join(slices.Concat([]string{g.Names + ": " + g.Says()}, s.evidence(g, 100), g.Console), "\n"))})
 	case id == keymap.Open || id == keymap.SerialConsole: // a serial console needs a single host
@@ -123,45 +121,7 @@ func (s *Screen) open(g *plans.Group) {
 	s.list.Do(keymap.First)
 }
 
-// Messages about a serial console.
-type (
-	consoleEnded struct {
-		host string
-		err  error
-	}
-	consoleWanted struct{ host string }
-)
-
-func (s *Screen) console(host string, take bool) tea.Cmd {
-	c, ok := s.bmcs.Controller(host)
-	switch {
-	case s.readOnly:
-		return screen.Error("cannot open a console: Ringside is read-only")
-	case !ok:
-		return screen.Error(host + " has no BMC")
-	}
-	return screen.Send(screen.Borrow{Run: &serial.Session{Context: context.Background(), BMC: c, Take: take}, Done: func(err error) tea.Msg { return consoleEnded{host, err} }})
-}
-
-func (s *Screen) Update(msg tea.Msg) tea.Cmd {
-	switch m := msg.(type) {
-	case consoleWanted:
-		return s.console(m.host, true)
-	case consoleEnded:
-		if fleet.TroubleOf(m.err) == bmc.Taken {
-			ask := kit.NewAsk("Console in use", "A colleague or a running install is using the console of "+m.host+". Taking over disconnects them.", "take it", "cancel")
-			return screen.Send(screen.Overlay{Dialog: ask, Answer: func(result any) tea.Msg {
-				if result == true {
-					return consoleWanted{m.host}
-				}
-				return nil
-			}})
-		} else if m.err != nil {
-			return screen.Error(m.host + ": " + fleet.Short(m.err))
-		}
-	}
-	return nil
-}
+func (s *Screen) Update(msg tea.Msg) tea.Cmd { return s.serial.Update(msg) }
 
 func (s *Screen) Back() bool {
 	if s.list.Back() {

@@ -32,11 +32,12 @@ type detail struct {
 	reads  [parts]reading
 	insist bool // the user forced a read even though the BMC is refusing requests
 
-	info    bmc.Info
-	boot    bmc.Boot
-	sensors []bmc.Sensor
-	events  []bmc.Event
-	history map[string][]float64 // samples per sensor since the view was opened
+	info      bmc.Info
+	boot      bmc.Boot
+	sensors   []bmc.Sensor
+	inventory []bmc.Part
+	events    []bmc.Event
+	history   map[string][]float64 // samples per sensor since the view was opened
 }
 
 func newDetail(s *Screen, it *item) *detail {

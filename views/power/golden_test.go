@@ -17,6 +17,7 @@ var places = map[string]func(*robot){
 	"overview":  func(r *robot) { open(r, "sw003") },
 	"sensors":   func(r *robot) { open(r, "sw003"); toTab(r, "Sensors"); beatTwice(r) },
 	"events":    func(r *robot) { open(r, "sw003"); toTab(r, "Events") },
+	"parts":     func(r *robot) { open(r, "sw003"); toTab(r, "Parts") },
 	"around":    func(r *robot) { open(r, "sw003"); toTab(r, "Workloads") },
 }
 

@@ -68,7 +68,7 @@ func attention(it *item) int {
 }
 
 var groupings = []lists.Grouping[*Screen, *item]{
-	{ID: byFinding, None: "nothing to report", Of: (*item).findingName, Rank: func(it *item) int { return int(it.level()) }},
+	{ID: byFinding, None: "nothing to report", Of: (*item).findingName, Rank: (*item).findingRank},
 	{ID: "site", None: "no site", AsLoaded: true, Of: func(it *item) string { return it.Spec.Site }},
 	{ID: "rack", None: "no rack", AsLoaded: true, Of: func(it *item) string {
 		if it.Spec.Rack == "" {

@@ -33,7 +33,11 @@ func pagesOf(it *item) (pages []page) {
 	if it.report != nil {
 		pages = append(pages, page{systemTab, nil, (*detail).system})
 	}
-	return append(pages, page{"Workloads", nil, (*detail).around})
+	pages = append(pages, page{"Workloads", nil, (*detail).around})
+	if it.Spec.BMC != nil {
+		pages = append(pages, page{"Parts", []part{inventoryPart}, (*detail).partList})
+	}
+	return pages
 }
 
 // waiting returns the reason a part is unavailable, or "" once it has loaded.
@@ -78,6 +82,9 @@ func (d *detail) overview(w int) []string {
 		s.Paint("health", health, healthStyle(t, it.Status.Health))
 		for _, fault := range f.Faults {
 			s.Paint("", fault, t.Warn)
+		}
+		if f.Parts != nil && f.Parts.Unread != "" {
+			s.Paint("", "not all parts were read: "+f.Parts.Unread, t.Dim)
 		}
 		if f.Watts > 0 {
 			s.Add("power draw", fmt.Sprintf("%.0f W", f.Watts))
@@ -243,6 +250,9 @@ func (d *detail) sensor(x bmc.Sensor, w int) string {
 	t := d.s.look.Theme
 	name := kit.Fit(x.Name, sensorName, false, t.Glyph.Ellipsis) + " "
 	if x.Unit == "" && !x.Absent { // a discrete sensor
+		if x.Health.Faulty() {
+			return name + healthStyle(t, x.Health).Paint(string(x.Health)+": "+x.State)
+		}
 		return name + x.State
 	}
 	value := t.Dim.Paint(kit.Fit("no reading", sensorValue, true, ""))

@@ -21,6 +21,7 @@ const (
 	bootPart
 	sensorsPart
 	eventsPart
+	inventoryPart
 	parts
 )
 
@@ -34,10 +35,11 @@ var plan = [parts]struct {
 	limit, again time.Duration
 	read         func(context.Context, controller) (any, error)
 }{
-	infoPart:    {15 * time.Second, 10 * time.Minute, func(ctx context.Context, c controller) (any, error) { return c.Info(ctx) }},
-	bootPart:    {15 * time.Second, 30 * time.Second, func(ctx context.Context, c controller) (any, error) { return c.Boot(ctx) }},
-	sensorsPart: {30 * time.Second, 5 * time.Second, func(ctx context.Context, c controller) (any, error) { return c.Sensors(ctx) }},
-	eventsPart:  {30 * time.Second, 30 * time.Second, func(ctx context.Context, c controller) (any, error) { return c.Events(ctx, eventsMost) }},
+	infoPart:      {15 * time.Second, 10 * time.Minute, func(ctx context.Context, c controller) (any, error) { return c.Info(ctx) }},
+	bootPart:      {15 * time.Second, 30 * time.Second, func(ctx context.Context, c controller) (any, error) { return c.Boot(ctx) }},
+	sensorsPart:   {30 * time.Second, 5 * time.Second, func(ctx context.Context, c controller) (any, error) { return c.Sensors(ctx) }},
+	inventoryPart: {3 * time.Minute, 5 * time.Minute, func(ctx context.Context, c controller) (any, error) { return c.Inventory(ctx) }},
+	eventsPart:    {30 * time.Second, 30 * time.Second, func(ctx context.Context, c controller) (any, error) { return c.Events(ctx, eventsMost) }},
 }
 
 // afterError is the retry delay after a failure.
@@ -111,7 +113,7 @@ func (d *detail) take(m answer) tea.Cmd {
 		return nil
 	}
 	r.busy, r.err = false, m.err
-	if m.err == nil {
+	if some, _ := m.value.([]bmc.Part); m.err == nil || len(some) > 0 { // an incomplete list may still name the fault
 		r.at = m.at
 		d.store(m)
 	}
@@ -132,6 +134,8 @@ func (d *detail) store(m answer) {
 		d.info = v
 	case bmc.Boot:
 		d.boot = v
+	case []bmc.Part:
+		d.inventory = v
 	case []bmc.Event:
 		d.events = v
 	case []bmc.Sensor:

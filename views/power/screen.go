@@ -13,6 +13,7 @@ import (
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/serial"
 )
 
 // Controllers looks up a BMC by host name. It is implemented by bmc.Set.
@@ -24,6 +25,7 @@ type Controllers interface {
 type controller interface {
 	Info(context.Context) (bmc.Info, error)
 	Boot(context.Context) (bmc.Boot, error)
+	Inventory(context.Context) ([]bmc.Part, error)
 	Sensors(context.Context) ([]bmc.Sensor, error)
 	Events(ctx context.Context, most int) ([]bmc.Event, error) // newest first
 }
@@ -32,6 +34,8 @@ type controller interface {
 type Screen struct {
 	bmc   func(host string) (controller, bool)
 	later func(time.Duration, tea.Msg) tea.Cmd
+
+	serial *serial.Opener // nil if the page opens no consoles
 
 	list   *list
 	detail *detail // nil while the list is shown
@@ -51,6 +55,12 @@ func New(c Controllers) *Screen {
 		x, ok := c.Controller(host)
 		return x, ok
 	})
+}
+
+// WithSerial lets the page open serial consoles.
+func (s *Screen) WithSerial(o *serial.Opener) *Screen {
+	s.serial = o
+	return s
 }
 
 func newScreen(find func(host string) (controller, bool)) *Screen {
@@ -115,6 +125,11 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 			return screen.Send(screen.Menu{Targets: targets(items)})
 		}
 		return screen.Send(screen.Act{Action: string(id), Targets: targets(items)})
+	case id == keymap.SerialConsole:
+		if items := s.selected(); len(items) == 1 {
+			return screen.Send(serial.Wanted{Host: items[0].Spec.Name})
+		}
+		return screen.Error("select one host to open its serial console")
 	case s.detail != nil:
 		return s.detail.do(id)
 	}
@@ -160,8 +175,12 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 		if s.detail != nil && m.to == s.detail {
 			return s.detail.beat(m)
 		}
+	case serial.Wanted:
+		if s.serial != nil {
+			return s.serial.Open(m.Host)
+		}
 	}
-	return nil
+	return s.serial.Update(msg)
 }
 
 func (s *Screen) Resize(w, h int) {

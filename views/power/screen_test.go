@@ -196,3 +196,11 @@ func TestTroubleComesFirst(t *testing.T) {
 		t.Errorf("the list opens with %s and ends with %s", first.name, last.name)
 	}
 }
+
+func (f *fakeBMCs) Inventory(ctx context.Context) ([]bmc.Part, error) {
+	return []bmc.Part{
+		{Kind: "drive", Name: "Bay 3", Model: "HD-18T", Serial: "ZR51K2QX", Firmware: "SN04", Health: bmc.Warning, Detail: "failure predicted"},
+		{Kind: "bios", Name: "BIOS", Firmware: "2.19.1"},
+		{Kind: "memory", Name: "DIMM A1", Serial: "35F0A1C2", Health: bmc.OK},
+	}, f.read(ctx, inventoryPart)
+}

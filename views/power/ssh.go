@@ -82,16 +82,26 @@ func (it *item) brief() hosts.Brief {
 // findingName is the heading of the host's group.
 func (it *item) findingName() string {
 	switch g := it.finding; {
+	case it.Status.Health.Faulty() && it.level() < survey.Critical:
+		return "faulty hardware"
 	case g != nil && g.Rack != "":
 		return g.Do + " (" + g.Text + ")"
 	case g != nil:
 		return g.Text
+	case it.Status.Kind == hosts.Off:
+		return "power is off"
 	case it.report != nil && it.report.Facts == nil:
 		return "not read yet"
 	case it.report == nil:
 		return "no SSH address"
 	}
 	return ""
+}
+
+// findingRank puts the worst groups first, by what the host or its BMC reports.
+func (it *item) findingRank() int {
+	ofBMC := map[bmc.Health]survey.Level{bmc.Warning: survey.Warning, bmc.Critical: survey.Critical}[it.Status.Health]
+	return int(max(it.level(), ofBMC))
 }
 
 // advice describes the host's worst finding and what to do about it.

@@ -145,7 +145,7 @@ func step(t *kit.Theme, s Step, rec actions.StepRecord) []string {
 		under(t.Dim, "cannot be undone: "+s.Final)
 	}
 	if s.Log != "" {
-		title := "  Log before removal"
+		title := "  Saved log"
 		if rec.Target.Kind == fleet.KindBuild {
 			title = "  Build log"
 		}

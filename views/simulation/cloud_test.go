@@ -18,6 +18,8 @@ func init() {
 		"instance.start":  "instances start " + anyInstance,
 		"instance.stop":   "instances stop " + anyInstance,
 		"instance.reboot": "instances reboot " + anyInstance,
+		"instance.force":  "instances force " + anyInstance,
+		"instance.reset":  "instances reset " + anyInstance,
 		"instance.delete": "instances delete " + anyInstance,
 		"instance.assign": "instances assign private/vm1 --owner aoi",
 		"instance.extend": "instances extend private/vm1 --until 2041-01-01",

@@ -45,6 +45,7 @@ var commands = map[string]string{
 	"power.cycle":          "power cycle " + anyHost,
 	"power.reset":          "power reset " + anyHost,
 	"power.restart":        "power restart " + anyHost,
+	"power.media":          "power media h1 {--image http://192.0.2.1/a.iso|--eject}",
 	"power.boot":           "power boot {n2|old} --device {pxe|pxe --always|disk|none}",
 	"power.identify":       "power identify " + anyHost,
 	"power.clear-sel":      "power clear-sel " + anyHost,

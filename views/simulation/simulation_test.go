@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -158,14 +159,17 @@ func TestEveryActionIsDrawn(t *testing.T) {
 			t.Errorf("%s must be both registered and in commands or outside", id)
 		}
 	}
-	drawn := ""
-	for seed := range 600 {
-		drawn += fmt.Sprintln(sequences.Example(seed))
+
+	undrawn := maps.Clone(commands)
+	for seed := 0; seed < 5000 && len(undrawn) > 0; seed++ {
+		drawn := fmt.Sprint(sequences.Example(seed))
+		maps.DeleteFunc(undrawn, func(_, line string) bool {
+			start, _, _ := strings.Cut(line, "{")
+			return strings.Contains(drawn, "ringside "+start)
+		})
 	}
-	for id, line := range commands {
-		if start, _, _ := strings.Cut(line, "{"); !strings.Contains(drawn, "ringside "+start) {
-			t.Errorf("no theme draws %s", id)
-		}
+	for id := range undrawn {
+		t.Errorf("no theme draws %s", id)
 	}
 }
 

@@ -27,6 +27,8 @@ func init() {
 		"hosts.run":             "hosts run " + anyNode + " --command true",
 		"hosts.copy":            "hosts copy " + anyNode + " --from found_test.go --to /etc/motd",
 		"hosts.stamp":           "hosts stamp " + anyNode,
+		"hosts.reboot":          "hosts reboot " + anyNode + " --timeout 1m",
+		"hosts.recover":         "hosts recover " + anyNode + " --wait 1m",
 		"changes.preview":       "apply timeouts s1 s2 --dry-run",
 		"changes.apply":         "apply timeouts s1 s2",
 		"units.start":           "units start " + anyNode + "/swiftd",
@@ -77,7 +79,7 @@ func startStorage(w *world) annex {
 		recon := s.cluster.Address(name) + ":6200"
 		w.servers[recon] = [2]string{"node:" + name, recon}
 		w.inRack(func() {
-			w.rack.machines[name] = &machine{system: true, served: func() { s.followDaemon(name) }, ssh: &sshd.Host{Name: name, UUID: b.UUID(), Asked: s.watchScripts(name), Now: w.theirTime, Booted: booted, Started: booted, Changed: booted.Add(-time.Hour),
+			w.rack.machines[name] = &machine{system: true, served: func() { s.followDaemon(name) }, ssh: &sshd.Host{Name: name, UUID: b.UUID(), Machine: b, Asked: s.watchScripts(name), Now: w.theirTime, Booted: booted, Started: booted, Changed: booted.Add(-time.Hour),
 				Files: map[string]string{fleet.MarkerFile: "environment=verification host=" + name + "\n", "/etc/swiftd.conf": "[swiftd]\nworkers = 4\n"}}}
 		})
 	}

@@ -126,7 +126,11 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 			return p, true
 		}
 
-		aboutSilence := strings.HasPrefix(p.ID, "bmc/unreachable/") || strings.HasPrefix(p.ID, "bmc/gone/") || strings.HasPrefix(p.ID, "bmc/off/")
+		if !held && impact.AwaitsParts(state, p) {
+			return p, true
+		}
+
+		aboutSilence := slices.ContainsFunc([]string{"bmc/unreachable/", "bmc/gone/", "bmc/off/", impact.HungProblem}, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
 		if held || aboutSilence || p.Severity != impact.Critical {
 			return p, false
 		}

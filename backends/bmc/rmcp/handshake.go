@@ -155,10 +155,6 @@ func (h *handshake) capabilities(p []byte) bool {
 	}
 	h.told.Stage = Capable
 	if data := b[7 : length-1]; b[6] == 0 && len(data) >= 4 {
-		if h.User == "" { // the library checks the wrong bit; null user names use a separate one
-			data[2] |= 0x01
-			b[length-1] = -sum(b[3 : length-1])
-		}
 		h.told.V20 = data[1]&0x80 != 0 && data[3]&0x02 != 0
 		h.told.TwoKey = data[2]&0x20 != 0
 	}

@@ -1,9 +1,12 @@
 package rmcp
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"time"
+
+	"github.com/bougou/go-ipmi/pkg/types"
 )
 
 // question is a sessionless Get Channel Authentication Capabilities request in IPMI 1.5
@@ -15,6 +18,9 @@ var question = []byte{
 	9, 0x20, 0x18, 0xc8, 0x81, 0x00, 0x38, 0x8e, 0x04, 0xb5,
 }
 
+// MaxDatagram has room for the longest response, 255 bytes of data, with its headers and signature.
+const MaxDatagram = 512
+
 // Present probes address for IPMI. tries is the maximum number of attempts, and wait is the
 // timeout for each. It returns an error if there is no response.
 func Present(ctx context.Context, address string, wait time.Duration, tries int) (Told, error) {
@@ -24,9 +30,20 @@ func Present(ctx context.Context, address string, wait time.Duration, tries int)
 	}
 	defer c.Close()
 	defer c.Follow(ctx)()
-	buf := make([]byte, 1500)
+
+	err = c.AskCapabilities(ctx, types.PrivilegeLevelAdministrator, wait, tries)
+	return c.Told(), err
+}
+
+// AskCapabilities is the first exchange of a login. Told has the answer.
+func (c *Conn) AskCapabilities(ctx context.Context, level types.PrivilegeLevel, wait time.Duration, tries int) (err error) {
+	request, last := bytes.Clone(question), len(question)-1
+	request[last-1] = byte(level)
+	request[last] = -sum(request[header15+3 : last])
+
+	buf := make([]byte, MaxDatagram)
 	for range tries {
-		if _, err = c.Write(question); err != nil {
+		if _, err = c.Write(request); err != nil {
 			break
 		}
 		if err = c.SetReadDeadline(time.Now().Add(wait)); err != nil {
@@ -39,5 +56,5 @@ func Present(ctx context.Context, address string, wait time.Duration, tries int)
 			break
 		}
 	}
-	return c.Told(), err
+	return err
 }

@@ -22,8 +22,9 @@ type BMC struct {
 	logins  logins
 	tty     serial
 
-	lights sync.Map    // drive lights, as a map from bay to bool
-	dying  atomic.Bool // a restart was requested but not yet acknowledged
+	image  atomic.Value // the URL in the virtual CD drive
+	lights sync.Map     // drive lights, as a map from bay to bool
+	dying  atomic.Bool  // a restart was requested but not yet acknowledged
 
 	mu   sync.Mutex // guards everything below
 	port int        // the same for UDP and TCP

@@ -67,6 +67,10 @@ var redfishRoutes = []redfishRoute{
 	{"GET /redfish/v1/Systems/{system}/Storage/RAID/Drives/{bay}", false, (*request).drive},
 	{"PATCH /redfish/v1/Systems/{system}/Storage/RAID/Drives/{bay}", false, (*request).changeDrive},
 
+	{"GET /redfish/v1/Systems/{system}/VirtualMedia", false, (*request).mediaList},
+	{"GET /redfish/v1/Systems/{system}/VirtualMedia/CD", false, (*request).media},
+	{"POST /redfish/v1/Systems/{system}/VirtualMedia/CD/Actions/VirtualMedia.InsertMedia", false, (*request).insertMedia},
+	{"POST /redfish/v1/Systems/{system}/VirtualMedia/CD/Actions/VirtualMedia.EjectMedia", false, (*request).ejectMedia},
 	{"GET /redfish/v1/Chassis", false, (*request).chassisList},
 	{"GET /redfish/v1/Chassis/{chassis}", false, (*request).chassis},
 	{"GET /redfish/v1/Chassis/{chassis}/Thermal", false, (*request).thermal},

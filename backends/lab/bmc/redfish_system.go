@@ -62,9 +62,10 @@ func (q *request) system() {
 		"PowerState": state, "Status": object{"State": "Enabled", "Health": health, "HealthRollup": health},
 		"Boot": bootObject(&boot, valid), "PowerRestorePolicy": restorePolicies[restores],
 		"ProcessorSummary": object{"Count": 2, "Model": "Lab 9000"}, "MemorySummary": object{"TotalSystemMemoryGiB": 256},
-		"Links":   object{"Chassis": []object{link(below("Chassis", m.chassis))}, "ManagedBy": []object{link(below("Managers", m.manager))}},
-		"Storage": link(below("Systems", m.system, "Storage")),
-		"Actions": object{"#ComputerSystem.Reset": reset},
+		"Links":        object{"Chassis": []object{link(below("Chassis", m.chassis))}, "ManagedBy": []object{link(below("Managers", m.manager))}},
+		"VirtualMedia": link(below("Systems", m.system, "VirtualMedia")),
+		"Storage":      link(below("Systems", m.system, "Storage")),
+		"Actions":      object{"#ComputerSystem.Reset": reset},
 	}
 	if m.oldLight {
 		v["IndicatorLED"] = light(lit, always)

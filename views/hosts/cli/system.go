@@ -14,6 +14,7 @@ import (
 	plans "ringside/actions/hosts"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance"
+	"ringside/actions/power"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -45,6 +46,10 @@ func System(a *cli.App) cli.System {
 			c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 			c.AddCommand(cli.Grouped("look", hostsList(a), hostsShow(a), hostsCheck(a), hostsFetch(a), hostsInventory(a), hostsWaves(a))...)
 			c.AddCommand(cli.Grouped("act", hostsRun(a), hostsCopy(a), hostsStamp(a), hostsMaintain(a))...)
+			for _, id := range []string{power.RebootID, power.RecoverID} {
+				x, _ := a.Actions.Get(id)
+				c.AddCommand(a.ActionCommand(x))
+			}
 			return []*cobra.Command{c}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {

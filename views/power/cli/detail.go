@@ -12,17 +12,17 @@ import (
 	"ringside/actions/power"
 	"ringside/backends/bmc"
 	"ringside/views/cli"
-	"ringside/views/kit"
 )
 
 // sensorRow is one sensor of one host.
 type sensorRow struct {
 	Host   string   `json:"host"`
 	Sensor string   `json:"sensor"`
-	Kind   string   `json:"kind"`  // temperature, fan, power, voltage, current, other
-	Value  *float64 `json:"value"` // in Unit; null if the BMC has no reading
-	Unit   string   `json:"unit"`  // C, RPM, W, V, A or %; "" for a discrete sensor
-	State  string   `json:"state"` // ok, warning, critical or free text; "" if not reported
+	Kind   string   `json:"kind"`   // temperature, fan, power, voltage, current, other
+	Value  *float64 `json:"value"`  // in Unit; null if the BMC has no reading
+	Unit   string   `json:"unit"`   // C, RPM, W, V, A or %; "" for a discrete sensor
+	State  string   `json:"state"`  // ok, warning, critical or free text; "" if not reported
+	Health string   `json:"health"` // what State means: ok, warning, critical or ""
 }
 
 func sensors(a *cli.App) *cobra.Command {
@@ -43,7 +43,7 @@ func sensors(a *cli.App) *cobra.Command {
 				if *kind != "" && s.Kind != *kind {
 					continue
 				}
-				r := sensorRow{Host: c.Host().Name, Sensor: s.Name, Kind: s.Kind, Unit: s.Unit, State: s.State}
+				r := sensorRow{Host: c.Host().Name, Sensor: s.Name, Kind: s.Kind, Unit: s.Unit, State: s.State, Health: string(s.Health)}
 				if !s.Absent {
 					r.Value = &s.Value
 				}
@@ -69,7 +69,10 @@ var sensorColumns = []cli.Column[sensorRow]{
 		return fmt.Sprintf("%.4g %s", *r.Value, r.Unit)
 	})},
 	{Title: "STATE", Cell: func(r sensorRow) cli.Cell {
-		return cli.Cell{Text: r.State, Style: map[string]kit.Style{"ok": cli.GoodStyle, "warning": cli.WarnStyle, "critical": cli.BadStyle}[r.State]}
+		if bmc.Health(r.Health).Faulty() && r.State != r.Health {
+			r.State = r.Health + ": " + r.State
+		}
+		return cli.Cell{Text: r.State, Style: healthStyles[r.Health]}
 	}},
 }
 
@@ -80,6 +83,7 @@ type eventRow struct {
 	At       *time.Time `json:"at"` // null when the BMC's clock was not set
 	Sensor   string     `json:"sensor"`
 	Text     string     `json:"text"`
+	Raw      string     `json:"raw"`
 	Severity string     `json:"severity"` // ok, warning or critical; "" if not reported
 }
 
@@ -96,7 +100,7 @@ func events(a *cli.App) *cobra.Command {
 			list, err := c.Events(ctx, *most)
 			var out []eventRow
 			for _, e := range list {
-				r := eventRow{Host: c.Host().Name, ID: e.ID, Sensor: e.Sensor, Text: e.Text, Severity: string(e.Severity)}
+				r := eventRow{Host: c.Host().Name, ID: e.ID, Sensor: e.Sensor, Text: e.Text, Raw: e.Raw, Severity: string(e.Severity)}
 				if !e.At.IsZero() {
 					r.At = &e.At
 				}
@@ -118,7 +122,7 @@ func eventColumns(a *cli.App) []cli.Column[eventRow] {
 			return cli.Stamp(r.At)
 		})},
 		{Title: "SEVERITY", Drop: 1, Cell: func(r eventRow) cli.Cell {
-			return cli.Cell{Text: r.Severity, Style: map[string]kit.Style{"ok": cli.GoodStyle, "warning": cli.WarnStyle, "critical": cli.BadStyle}[r.Severity]}
+			return cli.Cell{Text: r.Severity, Style: healthStyles[r.Severity]}
 		}},
 		{Title: "SENSOR", Drop: 2, Cell: cli.TextCell(func(r eventRow) string { return r.Sensor })},
 		{Title: "WHAT", Flex: true, Cell: cli.TextCell(func(r eventRow) string { return r.Text })},

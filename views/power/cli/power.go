@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	plans "ringside/actions/power"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
 	view "ringside/views/power"
@@ -20,7 +22,7 @@ import (
 func powerCommand(a *cli.App) *cobra.Command {
 	c := cli.Group("power", "Host power through BMCs: status and control", "p")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
-	c.AddCommand(cli.Grouped("look", powerStatus(a), watts(a), sensors(a), events(a), info(a), serialConsole(a))...)
+	c.AddCommand(cli.Grouped("look", powerStatus(a), watts(a), sensors(a), events(a), info(a), parts(a), firmware(a), serialConsole(a))...)
 	for _, x := range a.Actions.All(fleet.KindHost) {
 		if strings.HasPrefix(x.ID, "power.") {
 			c.AddCommand(a.ActionCommand(x))
@@ -33,17 +35,32 @@ func powerStatus(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "status [HOST...]", Short: "Show the power state of hosts",
 		Long: `Show the power state of hosts (default: all). Hosts in the same state share a line,
 such as sw[001-238]; --each prints one line per host. The exit code is 3 if a BMC
-does not answer.`}
+does not answer.
+
+Health is "ok" only after a host's sensors and parts have been read, which takes
+seconds. For more than 32 hosts, ask for that with --health.`}
 	choice := &cli.HostChoice{}
 	choice.Flags(a, c)
 	each := c.Flags().Bool("each", false, "one line per host")
+	health := c.Flags().Bool("health", false, "read sensors and parts too (default: for up to 32 hosts)")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		choice.All = choice.All || len(args) == 0 && !choice.Restricts()
 		picked, err := choice.Choose(a, args)
 		if err != nil {
 			return err
 		}
-		rows, failed, err := powerRows(ctx, a, picked)
+
+		var state *watch.State
+		switch {
+		case *health:
+			state = examine(ctx, a, picked, cmp.Or(a.Flags.ReadTimeout, walkLimit))
+		case !c.Flags().Changed("health") && len(picked) <= fewHosts:
+			state = examine(ctx, a, picked, a.Flags.ReadTimeout)
+		default:
+			state = sweep(ctx, a, picked)
+		}
+
+		rows, failed, err := powerRows(ctx, a, picked, state)
 		if err != nil {
 			return err
 		}
@@ -61,9 +78,8 @@ does not answer.`}
 	return c
 }
 
-// powerRows reads the hosts and returns the same rows as the power screen.
-func powerRows(ctx context.Context, a *cli.App, picked []fleet.Host) (rows []view.Row, failed int, err error) {
-	state := sweep(ctx, a, picked)
+// powerRows returns the same rows as the power screen.
+func powerRows(ctx context.Context, a *cli.App, picked []fleet.Host, state *watch.State) (rows []view.Row, failed int, err error) {
 	rows = view.Rows(state, &fleet.Fleet{Hosts: picked}, plans.Asks(a.RecentRuns(ctx)), time.Now())
 	for _, r := range rows {
 		if r.Error != "" {
@@ -153,7 +169,10 @@ func powerCell(a *cli.App, r view.Row) cli.Cell {
 }
 
 func healthCell(r view.Row) cli.Cell {
-	return cli.Cell{Text: r.Health, Style: map[string]kit.Style{"ok": cli.GoodStyle, "warning": cli.WarnStyle, "critical": cli.BadStyle}[r.Health]}
+	if r.Health == "" && r.Power != "" && r.Error == "" {
+		return cli.Cell{Text: "unknown", Style: cli.DimStyle}
+	}
+	return cli.Cell{Text: r.Health, Style: healthStyles[r.Health]}
 }
 
 // remark returns the text of a host's REMARK column.

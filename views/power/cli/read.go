@@ -11,7 +11,7 @@ import (
 	"ringside/views/cli"
 )
 
-// SweepParallel is the number of BMCs read at a time. Silent BMCs do not count toward it.
+// SweepParallel is the number of BMCs whose details are read at a time.
 const SweepParallel = 64
 
 // These timeouts allow for BMCs that take seconds per reply; a BMC that never replies times
@@ -33,7 +33,7 @@ func sweep(ctx context.Context, a *cli.App, picked []fleet.Host) *watch.State {
 	defer cancel()
 	store := watch.NewStore()
 	began := time.Now()
-	a.BMCs.Sweep(ctx, names, SweepParallel, func(host string, f *bmc.Facts, err error) {
+	a.BMCs.Sweep(ctx, names, bmc.Parallel, func(host string, f *bmc.Facts, err error) {
 		r := fleet.Reading{Source: "bmc/" + host, At: time.Now(), Err: err}
 		if err == nil {
 			r.Facts = f
@@ -43,6 +43,25 @@ func sweep(ctx context.Context, a *cli.App, picked []fleet.Host) *watch.State {
 	})
 	a.Log.Info("sweep", "hosts", len(names), "took", time.Since(began))
 	return store.State()
+}
+
+// fewHosts is the number of hosts up to which "power status" reads their parts unasked.
+const fewHosts = 32
+
+// examine is like sweep, but reads the parts too. Without a limit, each BMC gets a short one.
+func examine(ctx context.Context, a *cli.App, picked []fleet.Host, limit time.Duration) *watch.State {
+	var sources []watch.Source
+	for _, h := range picked {
+		c, _ := a.BMCs.Controller(h.Name)
+		sources = append(sources, c)
+	}
+
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	return watch.Once(ctx, sources...)
 }
 
 // readHosts calls read for the selected hosts in parallel and prints the rows in fleet

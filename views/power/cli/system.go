@@ -18,16 +18,23 @@ import (
 	"ringside/views/power"
 	"ringside/views/screen"
 	"ringside/views/screen/hosts"
+	"ringside/views/screen/serial"
 )
 
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
 	s := power.System(a.BMCs)
+	s.Screen = func(func()) screen.Screen {
+		return power.New(a.BMCs).WithSerial(serial.NewOpener(a.BMCs, a.Flags.ReadOnly))
+	}
 	s.Actions, s.Checks = plans.Actions(a), bmcChecks(a)
 	return cli.System{
 		System:   s,
 		Commands: func() []*cobra.Command { return []*cobra.Command{powerCommand(a)} },
-		Choosers: cli.Choosers{fleet.KindHost: func(actions.Action) cli.Chooser { return &cli.HostChoice{} }},
+		Choosers: cli.Choosers{fleet.KindHost: func(x actions.Action) cli.Chooser {
+			either := x.ID == plans.RebootID
+			return &cli.HostChoice{Ssh: either, OrBMC: either}
+		}},
 		Status: func(snap *screen.Snapshot) cli.Section {
 			rows := siteRows(hosts.Read(snap.Fleet, snap.State, snap.Now), s.Problems(snap))
 			return cli.SectionOf(a, rows, siteColumns, func(r siteRow) bool { return r.Silent+r.Unreadable > 0 })

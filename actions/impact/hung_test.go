@@ -1,0 +1,48 @@
+package impact
+
+import (
+	"cmp"
+	"context"
+	"testing"
+	"time"
+
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+func TestAHungHostIsOneProblem(t *testing.T) {
+	now := time.Now()
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "h1"}, {Name: "h2"}}, Engines: []fleet.Engine{{Name: "e1", Host: "h1"}}}
+
+	for name, c := range map[string]struct {
+		own, neighbour fleet.Trouble
+		asked          []Asked
+		hold           string
+		hung           bool
+	}{
+		"its neighbour answers": {own: ssh.Unreachable, hung: true},
+		"it takes connections":  {own: ssh.Mute, neighbour: ssh.Unreachable, hung: true},
+		"the path is broken":    {own: ssh.Unreachable, neighbour: ssh.Unreachable},
+		"only the login fails":  {own: ssh.Denied},
+		"it is booting":         {own: ssh.Unreachable, asked: []Asked{{Host: "h1", Until: now.Add(-time.Minute)}}},
+		"it is on hold":         {own: ssh.Mute, hold: "repair"},
+	} {
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "bmc/h1", At: now, Facts: &bmc.Facts{Host: "h1", Power: bmc.On}})
+		store.Put(fleet.Reading{Source: "docker/e1", At: now, Err: context.DeadlineExceeded})
+		store.Put(fleet.Reading{Source: "ssh/h1", At: now, Err: &fleet.Error{Trouble: c.own}})
+		store.Put(fleet.Reading{Source: "ssh/h2", At: now, Err: &fleet.Error{Trouble: cmp.Or(c.neighbour, ssh.Denied)}})
+		problems := []Problem{
+			{ID: "docker/unreachable/e1", Subject: EngineTarget(f.Engines[0])},
+			findingProblem(&HostReport{Host: f.Hosts[0]}, survey.Finding{Kind: survey.KindSSH}),
+		}
+
+		got := Causes(Hung(f, store.State(), nil, problems, c.asked, map[string]string{"h1": c.hold}, now))
+		if isOne := len(got) == 1 && got[0].Advice.String() == "ringside hosts recover h1"; isOne != c.hung {
+			t.Errorf("%s: got %+v; want it hung: %v", name, got, c.hung)
+		}
+	}
+}

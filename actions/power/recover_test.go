@@ -1,0 +1,167 @@
+package power_test
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/power"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/watch"
+)
+
+func TestRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSystems(t, 2)
+		r.bmcs["sw001"].system.trouble = ssh.Mute
+		rec := r.run(t, r.build(t, power.RecoverID, actions.Args{"nmi": "true", "dump-time": "5s"}, r.hosts("sw001")...))
+		if took := rec.Ended.Sub(rec.Created); rec.Status != actions.Succeeded || r.sent("sw001") != "NMI, cycle" || took < 2*bootTime {
+			t.Fatalf("%s (%s) after %q and %v; want it done once the daemon runs", rec.Status, rec.Error, r.sent("sw001"), took)
+		}
+
+		stored, err := r.env.Ledger.Run(t.Context(), rec.ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		log := stored.Steps[0].Log
+		screen, err := os.ReadFile(log[len(log)-1])
+		if !slices.Contains(log, "soft lockup") || !strings.Contains(fmt.Sprint(log), "55 C") || string(screen) != "\x89PNG" {
+			t.Errorf("the evidence is %q with the screen %q, %v; want console, sensors and screen", log, screen, err)
+		}
+	})
+}
+
+// Promise (consent): A recovery is blocked for a host that answers or is only cut off, and spares one that answers again.
+func TestRecoverySparesALivingHost(t *testing.T) {
+	for _, c := range []struct {
+		own, neighbour fleet.Trouble
+		reached        bool
+		want           string
+	}{
+		{"", "", false, "hung/alive"},
+		{ssh.Denied, "", false, "hung/alive"},
+		{ssh.Unreachable, "", true, "hung/path"},
+		{ssh.Unreachable, ssh.Unreachable, false, "hung/path"},
+		{ssh.Unreachable, "", false, "hung/down"},
+		{ssh.Mute, ssh.Unreachable, false, "hung/down"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newSystems(t, 2)
+			own, neighbour := r.bmcs["sw001"].system, r.bmcs["sw002"].system
+			own.trouble, own.heals = c.own, time.Now().Add(time.Second)
+			neighbour.trouble, neighbour.reachesOthers = c.neighbour, c.reached
+
+			p := r.build(t, power.RecoverID, nil, r.hosts("sw001")...)
+			if p.Findings[0].ID() != c.want || p.Blocked() == (c.want == "hung/down") {
+				t.Fatalf("%+v: got %s", c, said(p.Findings))
+			}
+			if p.Blocked() {
+				return
+			}
+			if rec := r.run(t, p); r.sent("sw001") != "" {
+				t.Errorf("%+v: %s after %q; want nothing sent", c, rec.Status, r.sent("sw001"))
+			}
+		})
+	}
+}
+
+func TestWaitingForWhatAHostCarried(t *testing.T) {
+	for _, c := range []struct {
+		act       string
+		setUp     func(*system)
+		status    actions.Status
+		sent, saw string
+	}{
+		{"cycle", func(*system) {}, actions.Succeeded, "cycle", ""},
+		{"cycle", func(s *system) { s.daemonFails = true }, actions.Failed, "cycle", "unit nginx is failed"},
+		{"cycle", func(s *system) { s.daemonFails, s.trouble = true, ssh.Mute }, actions.Sent, "cycle", ""},
+		{"reset", func(s *system) { s.mute = true }, actions.Succeeded, "reset", ""},
+		{"reset", func(s *system) { s.mute, s.deaf = true, true }, actions.Failed, "reset", "it has not restarted"},
+		{power.RebootID, func(s *system) { s.host.BMC = nil }, actions.Succeeded, "reboot", ""},
+		{power.RebootID, func(s *system) { s.notRoot = true }, actions.Succeeded, "restart", ""},
+		{power.RebootID, func(s *system) { s.notRoot, s.host.BMC = true, nil }, actions.Failed, "", ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newSystems(t, 1)
+			c.setUp(r.bmcs["sw001"].system)
+			rec := r.run(t, r.build(t, c.act, actions.Args{"wait": "2m"}, r.hosts()...))
+			if rec.Status != c.status || r.sent("sw001") != c.sent || rec.Steps[1].Saw != c.saw {
+				t.Errorf("got %s (%s) after %q, seeing %q; want %+v", rec.Status, rec.Error, r.sent("sw001"), rec.Steps[1].Saw, c)
+			}
+		})
+	}
+}
+
+// Promise (way back): A host that a restart has left off is a critical problem, and a resume turns it on.
+func TestARestartOwesARunningHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSlowRack(t, 1)
+		rec := r.run(t, r.build(t, "restart", actions.Args{"timeout": "15s"}, r.hosts()...))
+		if next, _ := r.reg.Next(rec); next.Action != "power.cycle" {
+			t.Errorf("offered %+v, want a power cycle", next)
+		}
+
+		time.Sleep(time.Minute)
+		r.bmcs["sw001"].write(state{Power: bmc.Off})
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmc.Facts{Power: bmc.Off}})
+		problems := impact.Power(r.fleet, store.State(), power.Asks([]actions.RunRecord{rec}), nil, time.Now())
+		if len(problems) != 1 || problems[0].Severity != impact.Critical || problems[0].Advice.String() != "ringside power on sw001" {
+			t.Errorf("got %+v, want one critical problem that offers to turn it on", problems)
+		}
+
+		id, err := r.Resume(t.Context(), rec.ID, confirmed)
+		if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw001") != "soft, on" {
+			t.Errorf("the resume is %s (%s) after %q; want only the power-on", rec.Status, rec.Error, r.sent("sw001"))
+		}
+	})
+}
+
+func TestACycleEndsAStuckShutdown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 1, bmc.TurningOff)
+		if rec := r.run(t, r.build(t, "cycle", nil, r.hosts()...)); rec.Status != actions.Succeeded || r.sent("sw001") != "off, on" {
+			t.Errorf("%s (%s) after %q, want off and on", rec.Status, rec.Error, r.sent("sw001"))
+		}
+	})
+}
+
+func TestOnlyAForgottenBootOverrideWarns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 2, bmc.Off)
+		r.bmcs["sw001"].write(state{Power: bmc.Off, Boot: bmc.Boot{Device: "uefihttp", Persistent: true}})
+		r.run(t, r.build(t, "boot", actions.Args{"device": "pxe"}, r.hosts("sw002")...))
+
+		got := said(r.build(t, "on", nil, r.hosts()...).Findings)
+		if !strings.Contains(got, "warn boot sw001") || !strings.Contains(got, "note boot sw002") {
+			t.Errorf("got %s; want a warning for sw001 and a note for sw002", got)
+		}
+	})
+}
+
+func TestBootingAnImage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSystems(t, 1)
+		args := actions.Args{"image": "http://192.0.2.1/a.iso", "boot": "true", "eject": "true", "wait": "2m"}
+		rec := r.run(t, r.build(t, "media", args, r.hosts()...))
+		if want := "media http://192.0.2.1/a.iso, boot cdrom, cycle, media none"; rec.Status != actions.Succeeded || r.sent("sw001") != want {
+			t.Errorf("%s (%s) after %q, want %q", rec.Status, rec.Error, r.sent("sw001"), want)
+		}
+
+		r.bmcs["sw001"].write(state{Power: bmc.On, Image: "other.iso"})
+		for image, want := range map[string]string{"http://192.0.2.1/a.iso": "eject it first", "http://me:hunter2@192.0.2.1/a.iso": "no login"} {
+			_, err := r.reg.Build(t.Context(), r.env, "power.media", r.hosts(), actions.Args{"image": image})
+			if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+				t.Errorf("%s: got %s, want %q", image, got, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,133 @@
+package power_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"ringside/actions/power"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+// bootTime is how long a system stays silent after a start. Its daemon takes as long again.
+const bootTime = 30 * time.Second
+
+// system is the operating system behind a board.
+type system struct {
+	*board
+	trouble       fleet.Trouble // of SSH, until the next boot
+	heals         time.Time     // when that ends by itself, if ever
+	daemonFails   bool          // after the next boot
+	notRoot       bool
+	reachesOthers bool
+	booted        time.Time
+}
+
+// newSystems returns hosts that are on and have SSH.
+func newSystems(t *testing.T, n int) *rig {
+	r := newRig(t, t.TempDir(), n, bmc.On)
+	for i := range r.fleet.Hosts {
+		h := &r.fleet.Hosts[i]
+		h.SSH, h.BMC.System = &fleet.SSH{Address: h.Name}, h.Name
+		b := r.bmcs[h.Name]
+		b.host, b.system = *h, &system{board: b}
+	}
+
+	r.env.Read = func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State {
+		store := watch.NewStore()
+		for _, host := range targets {
+			if source := "ssh/" + host.Name; known != nil && !known.Heard(source) {
+				facts, err := r.bmcs[host.Name].system.Facts(ctx, survey.Detail{})
+				store.Put(fleet.Reading{Source: source, At: time.Now(), Facts: facts, Err: err})
+			}
+		}
+		return store.State()
+	}
+	return r
+}
+
+func (r *rack) StateDir() string { return r.dir }
+
+func (r *rack) Shell(host string) (power.Shell, bool) {
+	if b := r.bmcs[host]; b != nil && b.system != nil {
+		return b.system, true
+	}
+	return nil, false
+}
+
+func (s *system) Facts(context.Context, survey.Detail) (*survey.Facts, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	now := s.read()
+	if now.Starts > 0 && s.booted.IsZero() {
+		s.booted, s.trouble = time.Now(), ""
+	}
+	switch {
+	case s.trouble != "" && (s.heals.IsZero() || time.Now().Before(s.heals)):
+		return nil, &fleet.Error{Trouble: s.trouble, Why: string(s.trouble)}
+	case now.Power != bmc.On, time.Since(s.booted) < bootTime:
+		return nil, &fleet.Error{Trouble: ssh.Unreachable}
+	}
+
+	daemon := survey.Service{Name: "nginx", Nature: survey.Daemon, AtBoot: true, Active: "active", Sub: "running"}
+	if time.Since(s.booted) < 2*bootTime {
+		daemon.Active, daemon.Sub = "activating", "start"
+	} else if s.daemonFails && now.Starts > 0 {
+		daemon.Active, daemon.Sub = "failed", "failed"
+	}
+
+	facts := &survey.Facts{BootID: fmt.Sprint(now.Starts)}
+	facts.Services.Items = []survey.Service{daemon}
+	return facts, nil
+}
+
+func (s *system) Reboot(context.Context, string, bool) (bool, error) {
+	if s.notRoot {
+		return true, errors.New("permission denied")
+	}
+	return false, s.asked("reboot", func(now *state) { now.Starts++ })
+}
+
+func (s *system) Endpoint(context.Context) string { return s.host.Name + ":22" }
+
+func (s *system) Dial(context.Context, string, string) (net.Conn, error) {
+	if !s.reachesOthers {
+		return nil, errLost
+	}
+	near, far := net.Pipe()
+	go io.WriteString(far, "SSH-2.0")
+	return near, nil
+}
+
+func (b *board) Sensors(context.Context) ([]bmc.Sensor, error) {
+	return []bmc.Sensor{{Name: "Inlet", Value: 55, Unit: "C"}}, nil
+}
+
+func (b *board) Console(ctx context.Context, s bmc.Serial) error {
+	s.Opened()
+	_, err := io.WriteString(s.Out, "soft lockup\n")
+	<-ctx.Done()
+	return err
+}
+
+func (b *board) Screenshot(context.Context) (bmc.Picture, error) {
+	return bmc.Picture{Data: []byte("\x89PNG"), Format: "png"}, nil
+}
+
+func (b *board) SendNMI(context.Context) error { return b.asked("NMI", func(*state) {}) }
+
+func (b *board) Media(context.Context) (string, error) { return b.read().Image, nil }
+
+func (b *board) SetMedia(_ context.Context, image string) error {
+	return b.asked("media "+cmp.Or(image, "none"), func(s *state) { s.Image = image })
+}

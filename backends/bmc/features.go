@@ -1,0 +1,115 @@
+package bmc
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// redfishRest is how long a BMC that is read over IPMI is left alone after Redfish has refused the
+// login, so that the account is not locked.
+const redfishRest = 30 * time.Minute
+
+// withRedfish runs an operation that only Redfish has, even if the power is read over IPMI.
+func (c *Controller) withRedfish(ctx context.Context, op string, limit time.Duration, do func(context.Context, *redfish) error) error {
+	return c.call(ctx, op, limit, func(ctx context.Context, d driver) error {
+		return c.useRedfish(ctx, d, func(r *redfish) error { return do(ctx, r) })
+	})
+}
+
+// useRedfish calls use with the Redfish driver. Beside IPMI, its session lasts only that long.
+func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redfish) error) error {
+	if r, ok := main.(*redfish); ok {
+		return use(r)
+	}
+	if !c.auto() {
+		return &reason{trouble: Unsupported, why: "it needs Redfish, but the driver is ipmi", hint: "remove driver: ipmi if the BMC has both"}
+	}
+
+	c.mu.Lock()
+	err, since := c.noRedfish, time.Since(c.noRedfishAt)
+	c.mu.Unlock()
+	if err != nil && since < redfishRest {
+		return err
+	}
+
+	_, r := c.drivers()
+	defer func() { _ = c.logOut(context.WithoutCancel(ctx), nil, r) }() // otherwise the session expires
+	if _, err = r.lately(ctx); err == nil {
+		return use(r)
+	}
+
+	unusable := &reason{trouble: Unsupported, why: "it needs Redfish: " + fleet.Reason(c.fail("", err))}
+	if troubleOf(err) == WrongPassword {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.noRedfish, c.noRedfishAt = unusable, time.Now()
+	}
+	return unusable
+}
+
+// ipmiService is how Redfish describes a BMC's IPMI.
+type ipmiService struct {
+	ServiceEnabled, ProtocolEnabled bool
+	Port                            int
+}
+
+// manager is the Redfish resource of the BMC itself.
+type manager struct {
+	path string
+
+	VirtualMedia, NetworkProtocol link
+	SerialConsole                 struct{ ConnectTypesSupported []string }
+}
+
+// manager returns the system, and its BMC if that is listed.
+func (d *redfish) manager(ctx context.Context) (s *computerSystem, m manager, err error) {
+	if s, err = d.lately(ctx); err != nil {
+		return nil, m, err
+	}
+	root, err := d.rootOf(ctx)
+	if err != nil {
+		return nil, m, err
+	}
+
+	paths, err := d.members(ctx, s.Links.ManagedBy, root.Managers)
+	if len(paths) > 0 {
+		m.path = paths[0]
+		_, err = d.part(ctx, m.path, &m)
+	}
+	return s, m, err
+}
+
+// consoleDriver returns a new IPMI driver for the serial console. A BMC that is read over Redfish is
+// asked whether, and where, it has IPMI too.
+func (c *Controller) consoleDriver(ctx context.Context, op string) (*ipmi, error) {
+	console := newIPMI(c)
+	return console, c.call(ctx, op, actLimit, func(ctx context.Context, d driver) error {
+		r, overRedfish := d.(*redfish)
+		if !overRedfish {
+			return nil
+		}
+		if r.wanted != "" {
+			return &reason{trouble: Unsupported, why: "it needs IPMI, which cannot choose among the systems of one BMC"}
+		}
+
+		s, m, err := r.manager(ctx)
+		if err != nil {
+			return err
+		}
+		var protocols struct{ IPMI ipmiService }
+		if _, err := r.part(ctx, m.NetworkProtocol.ID, &protocols); err != nil {
+			return err
+		}
+
+		offered := protocols.IPMI.ProtocolEnabled || s.SerialConsole.IPMI.ServiceEnabled || slices.Contains(m.SerialConsole.ConnectTypesSupported, "IPMI")
+		if !offered {
+			return &reason{trouble: Unsupported, why: "it needs IPMI, which this BMC does not offer"}
+		}
+		console.address = c.address(cmp.Or(protocols.IPMI.Port, s.SerialConsole.IPMI.Port, ipmiPort))
+		return nil
+	})
+}

@@ -1,0 +1,126 @@
+package bmc
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	generic "github.com/bmc-toolbox/bmclib/v2/providers/redfish"
+	"github.com/bmc-toolbox/common"
+)
+
+// Inventory lists the host's parts, faulty ones first. A sensor is listed only if it reports a fault.
+// With an error, the list is incomplete.
+func (c *Controller) Inventory(ctx context.Context) ([]Part, error) {
+	f, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	parts, err := c.readParts(ctx, (*redfish).inventory, (*ipmi).inventory)
+	return slices.DeleteFunc(excuseUnpowered(parts, f.Power), func(p Part) bool {
+		isAbstract := p.Kind == kindSensor || p.Kind == "redundancy" || p.Kind == "storage"
+		return isAbstract && !isFaulty(p)
+	}), err
+}
+
+// parts returns the machine itself, and the firmware that goes by its model.
+func (i Info) parts() []Part {
+	model := strings.TrimSpace(i.Vendor + " " + i.Model)
+	parts := []Part{{Kind: KindSystem, Name: "system", Model: model, Serial: i.Serial}, {Kind: "bmc", Name: "BMC", Model: model, Firmware: i.Firmware}}
+	if i.BIOS != "" {
+		parts = append(parts, Part{Kind: "bios", Name: "BIOS", Model: model, Firmware: i.BIOS})
+	}
+	return parts
+}
+
+// inventory joins bmclib's inventory with our own walk. bmclib knows where vendors keep firmware
+// versions, but skips every system and chassis whose path is not on its list.
+func (d *redfish) inventory(ctx context.Context) ([]Part, error) {
+	info, err := d.info(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w := d.walkParts(ctx)
+	parts := append(info.parts(), w.parts...)
+	if w.failed != nil {
+		return parts, w.failed
+	}
+
+	b, err := d.newBridge(ctx)
+	if err != nil {
+		return parts, err
+	}
+	maps.Copy(b.answers, w.read)
+
+	// Whatever bmclib cannot parse, the walk has listed already.
+	_ = b.useProvider(func(p *generic.Conn) error {
+		device, err := p.Inventory(ctx)
+		if err == nil {
+			parts = joinParts(parts, partsOf(device))
+		}
+		return err
+	})
+	return parts, cmp.Or(b.lost, w.unread)
+}
+
+func partsOf(device *common.Device) (parts []Part) {
+	add := func(kind, id string, c common.Common) {
+		p := Part{Kind: kind, id: tidy(id), Name: tidy(id), Model: tidy(c.Model), Serial: tidy(c.Serial)}
+		if c.Firmware != nil {
+			p.Firmware = tidy(c.Firmware.Installed)
+		}
+		if absent := c.Status != nil && c.Status.State == "Absent"; !absent && p.Serial+p.Firmware != "" {
+			parts = append(parts, p)
+		}
+	}
+
+	for _, x := range device.CPUs {
+		add("processor", x.ID, x.Common)
+	}
+	for _, x := range device.Memory {
+		add("memory", x.Slot, x.Common)
+	}
+	for _, x := range device.Drives {
+		add("drive", x.ID, x.Common)
+	}
+	for _, x := range device.StorageControllers {
+		add("controller", x.ID, x.Common)
+	}
+	for _, x := range device.NICs {
+		add("network", x.ID, x.Common)
+	}
+	for _, x := range device.PSUs {
+		add("supply", x.ID, x.Common)
+	}
+	for _, x := range device.TPMs {
+		add("tpm", "TPM", x.Common)
+	}
+	for _, x := range device.CPLDs {
+		add("cpld", "CPLD", x.Common)
+	}
+	return parts
+}
+
+// joinParts fills the gaps in ours from theirs, and adds the kinds that ours lacks.
+func joinParts(ours, theirs []Part) []Part {
+	joined := slices.Clone(ours)
+	for _, t := range theirs {
+		if !slices.ContainsFunc(ours, func(p Part) bool { return p.Kind == t.Kind }) {
+			joined = append(joined, t)
+		}
+
+		for i, p := range ours {
+			same := p.id == t.id
+			if p.Serial != "" && t.Serial != "" {
+				same = p.Serial == t.Serial
+			}
+			if same && p.Kind == t.Kind {
+				joined[i].Model, joined[i].Firmware = cmp.Or(p.Model, t.Model), cmp.Or(p.Firmware, t.Firmware)
+			}
+		}
+	}
+	return joined
+}

@@ -1,0 +1,47 @@
+package power
+
+import (
+	"cmp"
+
+	"ringside/backends/bmc"
+	"ringside/views/kit"
+)
+
+// partList is the tab with a host's parts. Serial numbers are never cut short, since people copy them.
+func (d *detail) partList(w int) []string {
+	t := d.s.look.Theme
+	if text, style := d.waiting(inventoryPart, "an inventory"); text != "" {
+		return []string{style.Paint(text)}
+	}
+
+	heading := bmc.Part{Kind: "KIND", Name: "PART", Serial: "SERIAL", Firmware: "FIRMWARE", Model: "MODEL"}
+	var kind, name, serial, firmware int
+	for _, p := range append([]bmc.Part{heading}, d.inventory...) {
+		kind, name = max(kind, kit.Width(p.Kind)), max(name, kit.Width(p.Name))
+		serial, firmware = max(serial, kit.Width(p.Serial)), max(firmware, kit.Width(p.Firmware))
+	}
+
+	const longestName = 24
+	cell := func(text string, w int) string {
+		return " " + kit.Fit(kit.Middle(text, w, t.Glyph.Ellipsis), w, false, "")
+	}
+	row := func(p bmc.Part) string {
+		text := cell(p.Kind, kind) + cell(p.Name, min(name, longestName)) + cell(p.Serial, serial) + cell(p.Firmware, firmware)
+		if room := w - kit.Width(text) - 2; room >= len(heading.Model) {
+			text += " " + kit.Fit(p.Model, room, false, t.Glyph.Ellipsis)
+		}
+		return text
+	}
+
+	signs := map[bmc.Health]string{bmc.OK: t.Glyph.Good, bmc.Warning: t.Glyph.Warn, bmc.Critical: t.Glyph.Bad}
+	lines := []string{t.Dim.Paint(" " + row(heading))}
+	for _, p := range d.inventory {
+		line := cmp.Or(signs[p.Health], " ") + row(p)
+		if style := healthStyle(t, p.Health); p.Health.Faulty() {
+			lines = append(lines, style.Paint(line), style.Paint("  "+p.Name+": "+cmp.Or(p.Detail, string(p.Health))))
+		} else {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
