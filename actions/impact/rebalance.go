@@ -15,7 +15,7 @@ func (p Push) Progress() string {
 		return ""
 	}
 
-	text := fmt.Sprintf("%d of %s arrived", p.Moved-p.Waiting, human.Count(p.Moved, "moved partition"))
+	text := fmt.Sprintf("%d of %s arrived", p.Moved-p.Waiting, human.Count(p.Moved, "partition"))
 	if p.PerHour >= 1 {
 		text += fmt.Sprintf(", %.0f an hour", p.PerHour)
 	}

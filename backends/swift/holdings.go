@@ -88,9 +88,9 @@ type diskHoldings struct {
 
 // partitionCopy is what one disk has of one partition.
 type partitionCopy struct {
-	part      int
+	part      int32
 	all, old  amount
-	fragments uint64
+	fragments uint32 // a bit for each index; the libraries allow 32
 }
 
 // amount measures a copy by its suffix directories, and by the objects in a sample of them.
@@ -127,9 +127,18 @@ var errHoldings = errors.New("the list of its partitions is incomplete")
 func parseHoldings(out []byte, now time.Time) (*holdings, error) {
 	h := &holdings{sums: map[string]string{}, arrived: map[string]time.Time{}, disks: map[string]*diskHoldings{}}
 	disk, dir := &diskHoldings{}, ""
+	copies := make([]partitionCopy, 0, bytes.Count(out, []byte("\n"))) // since the last line of another kind
 
 	for line := range bytes.Lines(out) {
 		line = bytes.TrimSpace(line)
+		if found, ok := parseCopy(line); ok && disk.copies != nil {
+			copies = append(copies, found)
+			continue
+		}
+		if len(copies) > 0 {
+			disk.copies[dir], copies = copies, copies[len(copies):]
+		}
+
 		word, rest, _ := bytes.Cut(line, []byte(" "))
 		switch string(word) {
 		case "":
@@ -153,11 +162,7 @@ func parseHoldings(out []byte, now time.Time) (*holdings, error) {
 		case "failed":
 			disk.failed = strings.ToLower(sanitize.Line(string(rest)))
 		default:
-			found, ok := parseCopy(line)
-			if !ok || disk.copies == nil {
-				return nil, errHoldings
-			}
-			disk.copies[dir] = append(disk.copies[dir], found)
+			return nil, errHoldings
 		}
 	}
 	return nil, errHoldings
@@ -179,7 +184,7 @@ func parseCopy(line []byte) (c partitionCopy, ok bool) {
 	}
 
 	count := func(i int) uint16 { return uint16(min(fields[i], math.MaxUint16)) }
-	c = partitionCopy{part: int(min(fields[0], math.MaxInt32)), all: amount{count(1), count(2)}, old: amount{count(3), count(4)}, fragments: fields[5]}
+	c = partitionCopy{part: int32(min(fields[0], math.MaxInt32)), all: amount{count(1), count(2)}, old: amount{count(3), count(4)}, fragments: uint32(fields[5])}
 	return c, at == len(fields)-1
 }
 

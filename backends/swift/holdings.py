@@ -59,7 +59,7 @@ def read_object(path, cutoff):
         if index and not (durable or marked_durable):
             continue
         old = old or float(written) < cutoff
-        if index and int(index) < 64:
+        if index and int(index) < 32:
             fragments |= 1 << int(index)
     return bool(names), old, fragments
 

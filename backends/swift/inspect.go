@@ -201,7 +201,7 @@ func (c *Cluster) inspectDisks(ctx context.Context, o *Overview, into *Placement
 }
 
 const (
-	maxInspected = 24 // nodes whose answers are in memory at once
+	maxInspected = 20 // nodes whose answers are in memory at once
 	firstTried   = 4
 )
 

@@ -307,6 +307,7 @@ func BenchmarkPlacement(b *testing.B) {
 
 	c := &Cluster{shell: func(_ context.Context, host string, _ ssh.Script) (out []byte, _ error) {
 		first, _ := strconv.Atoi(host)
+		out = make([]byte, 0, 1<<20)
 		for disk := range disks {
 			out = fmt.Appendf(out, "disk d%d\ndata objects\n", disk)
 			for _, part := range held[first+disk] {

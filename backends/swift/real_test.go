@@ -21,6 +21,7 @@ import (
 
 	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 // rig is the real cluster from .ci/swift: Debian's Swift on four nodes with two disks each,
@@ -341,6 +342,40 @@ func realTools(t *testing.T, r *rig, w *world) {
 			row := regexp.MustCompile(fmt.Sprintf(`(?m)^\s+%d\s+1\s+%d\s+%s:%d\s+\S+\s+%s\s+%.2f\s+%d\s`, d.ID, d.Zone, regexp.QuoteMeta(d.IP), d.Port, d.Name, d.Weight, p.Ring.Parts(d.ID)))
 			if !row.MatchString(out) {
 				t.Errorf("%s: device %d with %d partitions is not in\n%s", p.Ring.Name, d.ID, p.Ring.Parts(d.ID), out)
+			}
+		}
+	}
+}
+
+// The real daemons refill a replaced disk, with replicas and with the right fragments. It leaves
+// objects behind, so it comes after TestReal.
+func TestRealDataIsSeenToArrive(t *testing.T) {
+	r := realRig(t)
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("several replication passes: set RINGSIDE_TEST_ALL=1")
+	}
+	w := r.world(t)
+	w.shell = func(ctx context.Context, host string, s ssh.Script) ([]byte, error) {
+		return runLocally(ctx, s, s.Input, r.script, "in", r.dir, host)
+	}
+	w.putObjects(t, "placed-gold", "gold", 40, 100)
+	w.putObjects(t, "placed-ec42", "ec42", 40, 100)
+
+	r.rig("replace", "n2", "d1")
+	for _, mode := range []string{"ro", "rw"} {
+		r.in("n2", "mount", "-o", "remount,"+mode, "/srv/node/d1")
+		r.rig("once", "all", "object-replicator", "object-reconstructor", "container-replicator", "account-replicator")
+		if err := w.Inspect(t.Context(), Everything, w.put); err != nil {
+			t.Error(err)
+			continue
+		}
+
+		o := w.overview()
+		for _, name := range []string{"gold", "ec42"} {
+			v, _ := o.Policy(name)
+			s := o.Settling(v)
+			if lacks := s.Backlogs[r.ip("n2")+"/d1"].Missing > 0; !s.Seen || lacks != (mode == "ro") {
+				t.Errorf("%s, mounted %s: backlogs %v, unread %q; want a backlog only while it is read-only", name, mode, s.Backlogs, s.Unread)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ type tally struct {
 	ring       ring.Named
 	read, dead ring.Off
 
-	held      []amount        // by slot
+	replicas  []replica       // by slot
 	fullest   []amount        // by partition, without recent writes
 	elsewhere ring.Bits       // slots whose fragment is on another disk
 	misplaced ring.Bits       // partitions with a copy that has yet to leave its disk
@@ -20,9 +20,25 @@ type tally struct {
 	orphaned  ring.Bits       // partitions with a copy on a disk that the ring lacks
 }
 
+// replica repeats its device from the ring. A disk's partitions are scattered over the ring's rows, and
+// looking there would cost a cache miss for each row.
+type replica struct {
+	device uint16
+	held   amount
+}
+
 func newTally(r ring.Named, dead ring.Off) *tally {
-	return &tally{ring: r, read: r.NewOff(), dead: dead, sources: map[int][]int32{},
-		held: make([]amount, r.Partitions()*r.Rows()), fullest: make([]amount, r.Partitions())}
+	t := &tally{ring: r, read: r.NewOff(), dead: dead, sources: map[int][]int32{}, fullest: make([]amount, r.Partitions()),
+		replicas: slices.Repeat([]replica{{device: ring.Nowhere}}, r.Partitions()*r.Rows())}
+
+	var primaries []uint16
+	for part := range t.fullest {
+		primaries = r.Holders(part, primaries)
+		for i, id := range primaries {
+			t.replicas[r.Slot(part, i)].device = id
+		}
+	}
+	return t
 }
 
 // shortOf allows for what whole replicas differ by: a failed write, or tombstones that one has reclaimed.
@@ -37,25 +53,28 @@ func (t *tally) addDisk(id int, copies []partitionCopy) {
 
 	var primaries []uint16
 	for _, c := range copies {
-		if c.part >= len(t.fullest) {
+		part := int(c.part)
+		if part >= len(t.fullest) {
 			continue
 		}
-		fullest := &t.fullest[c.part]
+		fullest := &t.fullest[part]
 		*fullest = amount{max(fullest.suffixes, c.old.suffixes), max(fullest.objects, c.old.objects)}
 
-		primaries = t.ring.Holders(c.part, primaries)
-		foreign := c.fragments
-		if index := slices.Index(primaries, uint16(id)); index >= 0 {
+		replicas := t.replicas[t.ring.Slot(part, 0):][:t.ring.Rows()]
+		foreign := uint64(c.fragments)
+		if index := slices.IndexFunc(replicas, func(r replica) bool { return int(r.device) == id }); index >= 0 {
 			foreign &^= quorum.FragmentBit(index)
-			onlyForeign := quorum.Erasure() && foreign != 0 && foreign == c.fragments
+			onlyForeign := quorum.Erasure() && foreign != 0 && foreign == uint64(c.fragments)
 			if !onlyForeign {
-				t.held[t.ring.Slot(c.part, index)] = c.all
+				replicas[index].held = c.all
 			}
 			if foreign == 0 || !quorum.Erasure() {
 				continue
 			}
 		}
-		t.addMisplaced(id, c.part, foreign, primaries)
+
+		primaries = t.ring.Holders(part, primaries)
+		t.addMisplaced(id, part, foreign, primaries)
 	}
 }
 
@@ -86,8 +105,9 @@ func (t *tally) addMisplaced(id, part int, fragments uint64, primaries []uint16)
 // ever. They only show that a partition is not empty.
 func (t *tally) addOutsider(copies []partitionCopy) {
 	for _, c := range copies {
-		if c.part < len(t.fullest) && c.old.objects > 0 {
-			t.orphaned.Add(c.part)
+		part := int(c.part)
+		if part < len(t.fullest) && c.old.objects > 0 {
+			t.orphaned.Add(part)
 		}
 	}
 }
@@ -95,8 +115,8 @@ func (t *tally) addOutsider(copies []partitionCopy) {
 // lacks reports whether a primary that was read does not have its replica.
 func (t *tally) lacks(part, slot int) bool {
 	onlyOutside := t.orphaned.Has(part) && t.fullest[part] == amount{}
-	hasNothing := t.held[slot] == amount{} && (t.misplaced.Has(part) || onlyOutside)
-	return hasNothing || t.elsewhere.Has(slot) || t.held[slot].shortOf(t.fullest[part])
+	hasNothing := t.replicas[slot].held == amount{} && (t.misplaced.Has(part) || onlyOutside)
+	return hasNothing || t.elsewhere.Has(slot) || t.replicas[slot].held.shortOf(t.fullest[part])
 }
 
 // findDepleted returns the disks that lack more than failed writes explain: a tenth of their replicas.
@@ -110,7 +130,7 @@ func (t *tally) findDepleted(among func(part int) bool) ring.Off {
 		primaries = t.ring.Holders(part, primaries)
 		for i, id := range primaries {
 			assigned[id]++
-			if t.held[t.ring.Slot(part, i)].shortOf(fullest) {
+			if t.replicas[t.ring.Slot(part, i)].held.shortOf(fullest) {
 				lacking[id]++
 			}
 		}

@@ -194,7 +194,7 @@ func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, onl
 			a.Complain("%v", o.RingsErr)
 		}
 		for _, v := range o.Policies {
-			names = append(names, v.Ring.Name)
+			names = append(names, v.Ring.Title())
 		}
 
 		chosen, _ := o.Policy(only)
