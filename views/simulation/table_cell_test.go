@@ -302,11 +302,14 @@ func (c *cell) dryRun(line string) (found []finding) {
 	return found
 }
 
-// isBookkeeping reports whether a request only takes or frees a service's lock, or previews a change.
+// isBookkeeping reports whether a request only takes or frees a service's lock, previews a change,
+// or writes the result of the gate that has just run into the release's record.
 func (c *cell) isBookkeeping(text string) bool {
 	freesLock := slices.ContainsFunc(c.locks, func(id string) bool { return id != "" && strings.Contains(text, id) })
 	previews := strings.Contains(text, "# preview ")
-	return freesLock || previews || strings.Contains(text, "ringside-lock")
+	writesRecord := strings.HasSuffix(text, "/volumes/create") || strings.Contains(text, "/volumes/ringside-record-")
+	recordsGate := writesRecord && c.firstWave == "gate" && c.gap == betweenWaves
+	return freesLock || previews || recordsGate || strings.Contains(text, "ringside-lock")
 }
 
 // recordDuring returns the changes that reach the lab from aoi while f runs.
