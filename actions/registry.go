@@ -136,6 +136,9 @@ type Order struct {
 	Args    Args           `json:"args"`
 }
 
+// Order returns what a new plan was made from, or nil for the plan of a recorded run.
+func (p *Plan) Order() *Order { return p.order }
+
 type blocksOnlyKey struct{}
 
 // WantsOnlyBlocks reports whether a plan is built for BlocksOfNewPlan. An action can then leave out

@@ -23,18 +23,18 @@ var meanings = []struct {
 	effect      effect
 	ids         []ID
 }{
-	{"stop", "X", destroys, []ID{ActStop, ActOff, StopInstance, StopStarted}},
+	{"stop", "X", destroys, []ID{ActStop, StopUnit, ActOff, StopInstance, StopStarted}},
 	{"delete", "X", destroys, []ID{Remove, DropSandbox, ActDeleteTag}},
 	{"prune", "ctrl+x", destroys, []ID{Prune}},
 	{"erase", "E", destroys, []ID{Install, ActRetire, SandboxDone}},
-	{"restart", "T", destroys, []ID{ActRestart, ActCycle, RebootInstance, RestartOwed}},
+	{"restart", "T", destroys, []ID{ActRestart, RestartUnit, ActCycle, RebootInstance, RestartOwed}},
 	{"reboot in waves", "W", destroys, []ID{ActMaintain}},
 	{"force off", "F", destroys, []ID{ActForce}},
 	{"reset", "R", destroys, []ID{ActReset}},
 	{"pause", "Z", destroys, []ID{ActPause, SleepSandbox}},
 	{"follow advice", "J", destroys, []ID{FollowAdvice}},
 
-	{"start", "U", changes, []ID{ActStart, ActOn, StartInstance}},
+	{"start", "U", changes, []ID{ActStart, StartUnit, ActOn, StartInstance}},
 	{"create", "ctrl+n", changes, []ID{NewSandbox, NewEndpoint}},
 	{"deploy", "d", changes, []ID{ActDeploy, DeployBuilt}},
 	{"deploy and swap", "D", changes, []ID{DeploySwap, BuildSwap, RebuildTraced}},
@@ -62,7 +62,7 @@ var meanings = []struct {
 
 	{"open a shell", "e", looks, []ID{Shell, Login}},
 	{"open the console", "C", looks, []ID{Attach, SerialConsole}},
-	{"show the log", "l", looks, []ID{ShowLogs, ConsoleLog}},
+	{"show the log", "l", looks, []ID{ShowLogs, HostLogs, ConsoleLog}},
 	{"next tab", "tab", looks, []ID{NextPage, NextPane, NextTab}},
 	{"previous tab", "shift+tab", looks, []ID{PrevPage, PrevPane, PrevTab}},
 	{"next", "n", looks, []ID{Next, NextSafe}},

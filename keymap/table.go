@@ -48,9 +48,10 @@ const (
 	HomeContainer Scope = "home: containers"
 	HomeHost      Scope = "home: hosts"
 	HomeService   Scope = "home: services"
+	HomeUnit      Scope = "home: daemons"
 	HomeSync      Scope = "home: syncs"
 	HomeProblem   Scope = "home: problems"
-	HomeAdvice    Scope = "home: problems with advice"
+	HomeAdvice    Scope = "home: the next step"
 )
 
 // ScopeSets lists the sets of scopes that are active together, innermost first. Global is
@@ -64,6 +65,7 @@ var ScopeSets = [][]Scope{
 	{HomeHost, HomeActs, Home, Movement},
 	{HomeService, HomeActs, Home, Movement},
 	{HomeSync, HomeActs, Home, Movement},
+	{HomeAdvice, HomeProblem, HomeUnit, HomeActs, Home, Movement},
 	{HostSSH, Host, Movement},
 	{HostOutput, Movement},
 	{Changes, Movement, Pages},
@@ -150,6 +152,10 @@ const (
 	ShowMap ID = "power.map"
 
 	Login       ID = "hosts.ssh"
+	HostLogs    ID = "hosts.logs"
+	StartUnit   ID = "units.start"
+	StopUnit    ID = "units.stop"
+	RestartUnit ID = "units.restart"
 	RunCommand  ID = "hosts.command"
 	RetryFailed ID = "hosts.retry"
 
@@ -255,7 +261,7 @@ var Table = []Binding{
 	{GoTo("registries"), Global, []string{"5"}, "registries", "go to registries", 0},
 	{GoTo("services"), Global, []string{"6"}, "services", "go to services", 0},
 	{GoTo("runs"), Global, []string{"7"}, "runs", "go to the run history", 0},
-	{Palette, Global, []string{":", "ctrl+p"}, "go to", "find any screen, host or action by name", 80},
+	{Palette, Global, []string{":", "ctrl+p"}, "go to", "run a command, or find anything by name", 80},
 	{Help, Global, []string{"?"}, "help", "show the keys for this screen", 0},
 	{Hold, Global, []string{"="}, "hold", "put the selection on hold", 0},
 	{ShowHistory, Global, []string{"<"}, "history", "show what happened to the selection", 0},
@@ -289,7 +295,7 @@ var Table = []Binding{
 
 	{Group, Containers, []string{"z"}, "group", "group by project, engine, site or none", 65},
 	{Fold, Containers, []string{"-"}, "", "collapse or expand the group", 0},
-	{Acts, Containers, []string{"a"}, "actions", "show actions for the selection", 50},
+	{Acts, Containers, []string{"a"}, "actions", "show actions for the selection", 25},
 	{ShowLogs, Containers, []string{"l"}, "logs", "follow the log, or merge marked logs", 40},
 	{SideLog, Containers, []string{"L"}, "", "show or hide the log beside the list", 0},
 	{RawLog, Containers, []string{"v"}, "", "show JSON log lines raw, or as text", 0},
@@ -348,6 +354,7 @@ var Table = []Binding{
 	{SerialConsole, Host, []string{"C"}, "console", "open the serial console", 0},
 	{ActIdentify, Host, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
+	{HostLogs, HostSSH, []string{"l"}, "logs", "follow the host's journal", 58},
 	{Login, HostSSH, []string{"e"}, "ssh", "open an SSH session on this host", 52},
 	{ActMaintain, HostSSH, []string{"W"}, "maintain", "reboot in waves that no user notices", 56},
 	{RunCommand, HostSSH, []string{"$"}, "run", "run a command on the selected hosts", 54},
@@ -439,7 +446,7 @@ var Table = []Binding{
 	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 
 	{Acknowledge, HomeProblem, []string{"!"}, "ack", "acknowledge this problem", 32},
-	{FollowAdvice, HomeAdvice, []string{"J"}, "fix", "plan the recommended action", 15},
+	{FollowAdvice, HomeAdvice, []string{"J"}, "next", "plan its cure, or look closer", 15},
 
 	{Acts, HomeActs, []string{"a"}, "actions", "show actions for the selected item", 30},
 
@@ -448,11 +455,18 @@ var Table = []Binding{
 	{ActStop, HomeContainer, []string{"X"}, "stop", "stop the container", 60},
 	{ActStart, HomeContainer, []string{"U"}, "start", "start the container", 70},
 
+	{HostLogs, HomeUnit, []string{"l"}, "logs", "follow the daemon's journal", 40},
+	{StartUnit, HomeUnit, []string{"U"}, "start", "start the daemon", 50},
+	{RestartUnit, HomeUnit, []string{"T"}, "restart", "restart the daemon", 60},
+	{StopUnit, HomeUnit, []string{"X"}, "", "stop the daemon", 0},
+
+	{HostLogs, HomeHost, []string{"l"}, "", "follow the host's journal", 0},
 	{ActOn, HomeHost, []string{"U"}, "on", "power on", 50},
 	{ActOff, HomeHost, []string{"X"}, "off", "shut down gracefully", 60},
 	{ActCycle, HomeHost, []string{"T"}, "cycle", "power-cycle: off, wait, on", 70},
 	{ActMaintain, HomeHost, []string{"W"}, "", "reboot in waves that no user notices", 0},
 
+	{ShowLogs, HomeService, []string{"l"}, "", "follow the log of the live release", 0},
 	{ActDeploy, HomeService, []string{"d"}, "deploy", "deploy a release", 40},
 	{DeploySwap, HomeService, []string{"D"}, "", "deploy and swap in one plan", 0},
 	{ActSwap, HomeService, []string{"s"}, "swap", "swap: send users to the idle colour", 50},
@@ -517,7 +531,7 @@ var Table = []Binding{
 	{ActRollback, Services, []string{"b"}, "roll back", "roll back to the previous colour", 45},
 	{ActRetire, Services, []string{"E"}, "retire", "remove the idle colour", 55},
 	{ActSettle, Services, []string{"K"}, "", "save the live colour in proxy configs", 0},
-	{Acts, Services, []string{"a"}, "actions", "show actions for this service", 50},
+	{Acts, Services, []string{"a"}, "actions", "show actions for this service", 25},
 	{ShowLogs, Services, []string{"l"}, "logs", "follow the log of the live release", 0},
 	{CancelRun, Services, []string{"x"}, "", "cancel the current run", 0},
 	{ResumeRun, Services, []string{"u"}, "", "resume an unfinished run", 0},

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // limits changes the CPU and memory limits of running containers.
@@ -14,7 +15,8 @@ var limits = act{
 	verb: "limits", title: "Change limits", help: "Change CPU and memory limits without a restart.",
 	args: []actions.Arg{
 		{Name: "cpus", Check: checked(ParseCPUs), Help: "cores, such as 1.5; 0: no limit; empty: unchanged"},
-		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: unchanged"},
+		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: unchanged",
+			Suggest: func(*actions.Env, []fleet.Target) string { return "" }}, // makes the console ask
 	},
 	parse: func(a actions.Args, p *params) (err error) {
 		if p.NanoCPUs, err = given(a["cpus"], ParseCPUs); err != nil {

@@ -2,6 +2,7 @@ package impact
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -156,7 +157,7 @@ var rules = []rule{
 		"it ran out of memory before its last restart", "raise its memory limit", started},
 	{"exited", Warning, ended,
 		func(c *docker.Container) string { return "exited with code " + exit(c) },
-		"its restart policy says it should be running", "check its log, then start it", finished},
+		"nothing has started it again", "check its log, then start it", finished},
 }
 
 func container(c *docker.Container, now time.Time) (Problem, bool) {
@@ -177,7 +178,13 @@ func container(c *docker.Container, now time.Time) (Problem, bool) {
 // restart policy.
 func ended(c *docker.Container, now time.Time) bool {
 	stopped := c.ExitCode == 130 || c.ExitCode == 137 || c.ExitCode == 143
-	return c.State == docker.Exited && c.Known && c.ExitCode != 0 && !stopped && c.Policy != "no" && c.Policy != "" && recent(c.Finished, now)
+	failed := c.State == docker.Exited && c.Known && c.ExitCode != 0 && !stopped
+	restarts := c.Policy != "no" && c.Policy != ""
+
+	// Whoever ran a one-off container has seen it fail, and a service reports its own parts.
+	seenElsewhere := strings.EqualFold(c.Labels["com.docker.compose.oneoff"], "true") || c.TTY || c.Labels[fleet.LabelService] != ""
+	matters := restarts || (fleet.IsProduction(c.Environment) && !seenElsewhere)
+	return failed && matters && recent(c.Finished, now)
 }
 
 // upFor reports whether c is running and started less than limit ago.

@@ -62,6 +62,7 @@ func (d *decoder) decode(v *value) {
 	d.environments(v.get("environments"))
 	f.Environment = d.environment(v)
 	f.Theme = v.str("theme")
+	d.consoleColours(v.get("colours"))
 	d.sites = map[string]bool{}
 	if s := v.get("sites"); s != nil {
 		for i, k := range s.keys {
@@ -87,6 +88,7 @@ func (d *decoder) decode(v *value) {
 			return
 		}
 	}
+	f.noteSpellings()
 	d.hostsFrom(v.get("hosts_from"))
 	d.units(v.get("units"))
 	f.ReadOnlyCommands = v.get("read_only_commands").texts()

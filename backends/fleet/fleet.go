@@ -25,6 +25,7 @@ type Fleet struct {
 	Credentials map[string]Credential
 	Keys        map[string][]string // user key overrides, by binding ID
 	Theme       string              // "", "auto", "dark", "light"
+	Colours     map[string]string   // by one of ColourNames
 	Notices     []string            // non-fatal warnings
 
 	// ReadOnlyCommands lists commands that may run on hosts without a plan, in addition to

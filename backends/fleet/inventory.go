@@ -91,6 +91,8 @@ func (f *Fleet) With(hosts []Host) *Fleet {
 		}
 	}
 
+	out.noteSpellings()
+
 	out.Engines = slices.Clone(f.Engines)
 	for i, e := range out.Engines {
 		out.Engines[i].Sudo = out.allowsSudo(e)

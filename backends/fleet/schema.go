@@ -77,6 +77,7 @@ var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []fie
 		doc: "Custom key bindings, by binding ID."}},
 	{name: "theme", shape: &shape{kind: kindText, enum: []string{"auto", "dark", "light"},
 		doc: "Colour theme; auto follows the terminal's background."}},
+	{name: "colours", shape: coloursShape()},
 }}
 
 var site = &shape{kind: kindObject, doc: "A location, such as a data centre.", empty: true, fields: []field{

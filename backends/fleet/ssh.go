@@ -73,3 +73,14 @@ func (d *decoder) remotePath(v *value) string {
 	}
 	return v.text
 }
+
+// Unwatched names the hosts that could be read over SSH, but of which nothing is polled.
+func (f *Fleet) Unwatched() (names []string) {
+	units := f.UnitsByHost()
+	for _, h := range f.Hosts {
+		if h.SSH != nil && h.BMC == nil && !h.SSH.Watch && units[h.Name] == nil {
+			names = append(names, h.Name)
+		}
+	}
+	return names
+}

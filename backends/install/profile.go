@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/base/ownfile"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
@@ -86,30 +84,6 @@ func (m Machines) MACs() map[string][]string {
 		}
 	}
 	return out
-}
-
-// ReadMachines reads the profile's list of machines.
-func (p *Profile) ReadMachines() (Machines, error) {
-	text, err := ownfile.Read(p.Machines)
-	if err != nil {
-		return nil, err
-	}
-	out := Machines{}
-	for i, line := range strings.Split(string(text), "\n") {
-		line, _, _ = strings.Cut(line, "#")
-		words := strings.Fields(strings.ReplaceAll(sanitize.Line(line), ",", " "))
-		for _, word := range words[min(1, len(words)):] {
-			switch id := ID(word); {
-			case id == "":
-				return nil, fmt.Errorf("%s:%d: %q is neither a MAC address nor a UUID", p.Machines, i+1, word)
-			case out[id] != "" && out[id] != words[0]:
-				return nil, fmt.Errorf("%s:%d: %s already belongs to %s", p.Machines, i+1, id, out[id])
-			default:
-				out[id] = words[0]
-			}
-		}
-	}
-	return out, nil
 }
 
 // CheckLogs returns an error unless the site's logs can be read.

@@ -9,8 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/custom"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
+	"ringside/views/screen"
 )
 
 // ActionCommands builds a command for each action on a kind of target. The action's arguments become
@@ -18,7 +20,9 @@ import (
 func (a *App) ActionCommands(takes string) []*cobra.Command {
 	var out []*cobra.Command
 	for _, x := range a.Actions.All(takes) {
-		out = append(out, a.ActionCommand(x))
+		if x.ID != custom.IDs[takes] { // "ringside do" serves all kinds
+			out = append(out, a.ActionCommand(x))
+		}
 	}
 	return out
 }
@@ -46,7 +50,7 @@ func (a *App) ActionCommand(x actions.Action) *cobra.Command {
 		}
 		_ = c.RegisterFlagCompletionFunc(arg.Name, cobra.NoFileCompletions)
 	}
-	choice := a.choosers[x.Takes](x)
+	choice := a.ChooserFor(x)
 	choice.Flags(a, c)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		a.BeginPlanning(x)
@@ -77,6 +81,9 @@ func (a *App) ActionCommand(x actions.Action) *cobra.Command {
 	})
 	return c
 }
+
+// ChooserFor returns what selects the targets of an action.
+func (a *App) ChooserFor(x actions.Action) Chooser { return a.choosers[x.Takes](x) }
 
 // lastWord returns the name of a single-target action's only required argument, as in
 // `rename CONTAINER NAME`.
@@ -121,6 +128,9 @@ func (a *App) Act(ctx context.Context, x actions.Action, targets []fleet.Target,
 	env := a.Env(f, func() *watch.State { return state }, "command")
 	if a.Flags.ReadOnly {
 		return actions.ErrReadOnly
+	}
+	if a.HandsOver() {
+		return a.handOver(screen.Act{Action: x.ID, Targets: targets, Args: values})
 	}
 	if err := a.NeedLedger(ctx); err != nil && !x.Urgent {
 		return err

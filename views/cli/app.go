@@ -56,6 +56,9 @@ type App struct {
 	// IsTerminal reports whether a stream is an interactive terminal.
 	IsTerminal func(stream any) bool
 
+	outer *App  // the console in which the command was typed, or nil
+	pane  *Pane // set unless that console has lent its terminal
+
 	Embedded      *Embedded // nil for a configured or discovered fleet
 	Subject       string    // the argument of "ringside open"
 	Fleet         *fleet.Fleet
@@ -327,6 +330,9 @@ func (a *App) WriteNew(path string, data []byte) error {
 // StartLog sends all logging, including that of libraries, to the --log file. Without --log
 // it is discarded, so it never reaches the terminal.
 func (a *App) StartLog() error {
+	if a.outer != nil { // the console has started it
+		return a.inheritFlags()
+	}
 	if a.Flags.LogFile != "" {
 		f, err := ownfile.Append(a.Flags.LogFile)
 		if err != nil {

@@ -294,6 +294,10 @@ func (a *App) line(ctx context.Context) (string, error) {
 		return x.text, x.err
 	case <-ctx.Done():
 		fmt.Fprintln(a.Err)
+		if a.outer != nil { // the abandoned read would take the console's next key
+			fmt.Fprintln(a.Err, "cancelled; press enter to return")
+			<-got
+		}
 		return "", context.Cause(ctx)
 	}
 }

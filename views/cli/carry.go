@@ -43,6 +43,9 @@ func (j Job) title() string {
 
 // CarryOut shows a plan, confirms it, runs it and reports progress and results.
 func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
+	if a.HandsOver() {
+		return a.handOver(j.forConsole())
+	}
 	if a.Flags.DryRun {
 		rows := planRows(j)
 		if a.Flags.Output == "table" {

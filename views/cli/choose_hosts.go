@@ -97,7 +97,7 @@ func (c *HostChoice) Pick(a *App, args []string) ([]fleet.Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	but, _, err := FindHosts(f, c.except)
+	but, _, err := FindHosts(f, f.InAnyCase(c.except))
 	if err != nil {
 		return nil, err
 	}

@@ -191,6 +191,9 @@ func Fit(heads []Head, rows [][]Cell, room int) []int {
 
 // Width returns the terminal's width, or 0 if stdout is not a terminal.
 func (a *App) Width() int {
+	if a.pane != nil {
+		return a.pane.Width
+	}
 	f, ok := FileOf(a.Out)
 	if !ok || !a.IsTerminal(a.Out) {
 		return 0

@@ -24,6 +24,10 @@ func (a *App) ReadAround(ctx context.Context, targets []fleet.Target) (*watch.St
 		return nil, err
 	}
 
+	if a.HandsOver() { // the console has its own readings
+		return &watch.State{}, nil
+	}
+
 	listed := watch.NewStore() // choosing the targets may have listed their clouds already
 	for i, c := range a.Clouds.All() {
 		if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindInstance && t.Scope == c.Spec.Name }) {

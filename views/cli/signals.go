@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions/runner"
 	"ringside/backends/base/safe"
+	"ringside/views/console"
 )
 
 // Causes for a context that was cancelled by a signal.
@@ -91,7 +92,11 @@ func (a *App) InsistOnSignals() {
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	safe.Go("forced exit", func() {
-		a.hungUp.Store(<-signals == syscall.SIGHUP)
+		s := <-signals
+		for console.IsForGuest(s) {
+			s = <-signals
+		}
+		a.hungUp.Store(s == syscall.SIGHUP)
 		a.lastWayOut()
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"ringside/actions/team"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/views/screen"
 )
 
 // joinTeam puts the team's ledger over the machine's, if the configuration has a team.
@@ -92,6 +93,8 @@ func (a *App) fetchRecords() {
 func (a *App) Review(ctx context.Context, q actions.Request) error {
 	j := Job{Plan: q.Plan()}
 	switch {
+	case a.HandsOver():
+		return a.handOver(screen.RunAct{Run: q.ID, What: "review"})
 	case a.Flags.DryRun:
 		if err := Emit(a, planRows(j), planColumns); err != nil {
 			return err

@@ -21,8 +21,8 @@ import (
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
-	"ringside/keymap"
 	"ringside/views/cli"
+	"ringside/views/console"
 	powercli "ringside/views/power/cli"
 	"ringside/views/screen"
 	servecli "ringside/views/serve/cli"
@@ -87,7 +87,7 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) []checkRow {
 			return counts(f), some(a, f)
 		}},
 		{Kind: "keys", Do: func(context.Context) (string, error) {
-			keys, faults := keymap.New(keymap.Table, f.Keys)
+			keys, faults := console.ReadKeys(f)
 			if faults != nil {
 				return "", errors.Join(faults...)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/watch"
-	"ringside/keymap"
 	"ringside/views/cli"
 	"ringside/views/console"
 	"ringside/views/history"
@@ -69,7 +69,7 @@ func runConsole(ctx context.Context, a *cli.App) error {
 // latest.
 func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.Runner], reloaded *console.Reload) error {
 	f := a.Fleet
-	keys, faults := keymap.New(keymap.Table, f.Keys)
+	keys, faults := console.ReadKeys(f)
 	if len(faults) > 0 {
 		return cli.Usagef("%s: %w", source(f), errors.Join(faults...))
 	}
@@ -96,6 +96,7 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.
 		Rooms: rooms(systems, a.Timeline(), store.Touch), Systems: systems, Watcher: watcher.New(a.Timeline(), env.Ledger, watcher.Console),
 		ASCII: a.Flags.Ascii, ReadOnly: a.Flags.ReadOnly, Dark: dark(f.Theme),
 		Version: a.Release(), StateDir: a.StateDir(), Getenv: a.Getenv, Open: a.Subject, Mouse: a.Flags.Mouse,
+		Shell: newShell(a), PromptsFile: promptsFile(a),
 		NewHosts: a.HostChanges, Reloaded: reloaded,
 		Handover: func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
 	}
@@ -110,6 +111,14 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.
 		a.Log.Error(late.Error())
 	}
 	return err
+}
+
+// promptsFile returns where the console keeps what was typed, or "" without a state directory.
+func promptsFile(a *cli.App) string {
+	if a.LedgerPath() == "" {
+		return ""
+	}
+	return filepath.Join(filepath.Dir(a.LedgerPath()), "prompts.json")
 }
 
 func rooms(systems screen.Systems, events timeline.Store, touch func()) []*screen.Room {

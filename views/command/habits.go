@@ -17,7 +17,7 @@ var habits = map[string]string{
 
 	"changes apply": "apply", "changes run": "apply", "changes diff": "apply --dry-run", "changes plan": "apply --dry-run", "changes preview": "apply --dry-run",
 	"containers stats": "containers list --stats", "containers top": "containers list --stats", "containers shell": "containers exec", "containers update": "containers limits",
-	"hosts exec": "hosts run", "hosts cp": "hosts copy", "hosts facts": "hosts show", "hosts info": "hosts show",
+	"hosts logs": "units logs", "hosts exec": "hosts run", "hosts cp": "hosts copy", "hosts facts": "hosts show", "hosts info": "hosts show",
 	"hosts parts": "power parts", "hosts firmware": "power firmware", "power recover": "hosts recover", "hosts restart": "power restart", "hosts shutdown": "power off",
 	"images pull": "engines pull --image", "images build": "build run", "images trace": "trace",
 	"install start": "install run", "instances terminate": "instances remove", "instances cost": "cost instances",

@@ -205,6 +205,10 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 	}
 	p := &containerscli.Picking{}
 	w, err := containerscli.LookForAct(ctx, a, p.Reach(rest))
+	if len(f.Engines) == 0 && len(f.Hosts) > 0 {
+		_, _, noHost := cli.FindHosts(f, rest)
+		err = cmp.Or(noHost, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -213,6 +217,9 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 		if units, _ := changescli.FindUnits(ctx, a, rest[0]+".service"); units != nil {
 			return append(out, units...), nil
 		}
+	}
+	if _, _, noHost := cli.FindHosts(f, rest); cli.CodeOf(err) == cli.ExitUsage && noHost != nil && len(f.Hosts) > 0 && !strings.Contains(rest[0], "/") {
+		return nil, cli.Usagef("%w\n%w", noHost, err)
 	}
 	return append(out, containerscli.ContainerTargets(picked)...), err
 }

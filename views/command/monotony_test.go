@@ -54,6 +54,7 @@ var wishes = []string{
 	"sync.run tyo-sha", "tag.copy tokyo/team/web:1.9.1 to=tokyo/team/web:stable", "tag.delete tokyo/team/web:1.9.1",
 	"service.deploy web image=1.9.3", "service.swap web", "service.rollback web", "service.retire web", "service.settle search", "service.exec web command=true",
 	"service.promote search", "service.abort search",
+	"hosts.custom sw021 name=ticket", "container.custom tokyo-1/shop-api-1 name=dump", "service.custom web name=purge",
 }
 
 // demoWorld is the demo's fleet, read once. Its clock stands still, so that facts age only when a
@@ -158,7 +159,7 @@ func (w *demoWorld) read(t *testing.T) {
 // builder builds the plan of a wish from a state.
 type builder func(state func() *watch.State) (*actions.Plan, error)
 
-func (w *demoWorld) planner(t *testing.T, wish string) (builder, error) {
+func (w *demoWorld) orderOf(wish string) (actions.Order, error) {
 	words := strings.Fields(wish)
 	x, _ := w.Actions.Get(words[0])
 	args := actions.Args{}
@@ -172,7 +173,7 @@ func (w *demoWorld) planner(t *testing.T, wish string) (builder, error) {
 			return t.Kind != x.Takes || t.String() != word && t.Name != word && !(strings.HasSuffix(word, "*") && strings.HasPrefix(t.String(), word[:len(word)-1]))
 		})
 		if len(found) == 0 {
-			return nil, fmt.Errorf("the demo has no %s %s", x.Takes, word)
+			return actions.Order{}, fmt.Errorf("the demo has no %s %s", x.Takes, word)
 		}
 		for _, t := range found {
 			if !slices.Contains(targets, t) {
@@ -180,11 +181,16 @@ func (w *demoWorld) planner(t *testing.T, wish string) (builder, error) {
 			}
 		}
 	}
+	return actions.Order{Action: x.ID, Targets: targets, Args: args}, nil
+}
+
+func (w *demoWorld) planner(t *testing.T, wish string) (builder, error) {
+	order, err := w.orderOf(wish)
 	return func(state func() *watch.State) (*actions.Plan, error) {
 		env := w.Env(w.Fleet, state, "console")
 		env.Now = func() time.Time { return w.now }
-		return w.Actions.Build(t.Context(), env, x.ID, slices.Clone(targets), args)
-	}, nil
+		return w.Actions.Build(t.Context(), env, order.Action, slices.Clone(order.Targets), order.Args)
+	}, err
 }
 
 // A loss is a way to know less about one source.

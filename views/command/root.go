@@ -38,7 +38,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	for _, s := range a.Entries() {
 		root.AddCommand(cli.Grouped("act", s.Commands()...)...)
 	}
-	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), ackCommand(a), servecli.Command(a), installscli.TestCommand(a))...)
+	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), ackCommand(a), doCommand(a), servecli.Command(a), installscli.TestCommand(a))...)
 	if cost, _, err := root.Find([]string{"cost"}); err == nil { // one noun for two systems
 		cost.AddCommand(sandboxescli.Cost(a))
 	}

@@ -61,6 +61,7 @@ var sharedFlags = map[string][2]string{
 	"each":         {"one row for each item instead of totals", "cost power sync"},
 	"engine":       {"only on this engine", "containers images projects sandbox services volumes"},
 	"every":        {"how often", "swift sync"},
+	"only":         {"just these of its items", "images sync volumes"},
 	"except":       {"hosts to leave out", "hosts install power"},
 	"filter":       {"a query, as in the console", "containers runs"},
 	"follow":       {"keep printing new lines", "containers projects services units"},

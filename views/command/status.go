@@ -41,6 +41,9 @@ do not affect it.`,
 			if err := printSections(a, append(sections, a.ProblemSection(snap.Problems))); err != nil {
 				return err
 			}
+			if unwatched := f.Unwatched(); unwatched != nil && a.Flags.Output == "table" && a.IsTerminal(a.Err) { // cron would mail it
+				a.Complain("not read, since their ssh: lacks watch: true: %s", fleet.Fold(unwatched))
+			}
 			if slices.ContainsFunc(sections, func(s cli.Section) bool { return s.Partial }) {
 				return cli.ExitQuietly(cli.ExitFailed)
 			}

@@ -36,7 +36,7 @@ func allSystems(a *cli.App) []cli.System {
 		sandboxescli.System(a),
 		swiftcli.System(a),
 		registriescli.System(a),
-		servicescli.System(a),
+		withOwnCommands(a, servicescli.System(a)),
 		endpointscli.System(a),
 		a.PlainEntry(plugins.System(a.Fleet)),
 	}

@@ -12,6 +12,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/custom"
 	"ringside/actions/power"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -196,6 +197,10 @@ func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args
 // plan opens the plan dialog for an action.
 func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args) tea.Cmd {
 	args = withWait(a, args)
+	if a.ID == custom.IDs[a.Takes] {
+		a.Verb, a.Args = args["name"]+" for", nil
+	}
+
 	hidden := m.room().HiddenMarks()
 	op := operation{
 		title: title(a, targets),
@@ -222,7 +227,12 @@ func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args
 		}
 		op.narrow = func(safe []fleet.Target) tea.Cmd { return m.plan(a, safe, args) }
 	}
-	op.stage = m.o.Systems.Stage(targets)
+	if m.o.Shell != nil {
+		op.command = m.commandLine(m.o.Shell.Spell(actions.Order{Action: a.ID, Targets: targets, Args: args})...)
+	}
+	if a.ID != custom.IDs[a.Takes] {
+		op.stage = m.o.Systems.Stage(targets)
+	}
 	if len(a.Args) > 0 {
 		op.edit = func() tea.Cmd { return m.form(a, targets, args) }
 	}

@@ -57,6 +57,9 @@ type Options struct {
 	Tour     *tour.Script // if set, the console opens with the "Try this" card
 	Mouse    bool
 
+	Shell       Shell  // may be nil
+	PromptsFile string // keeps the history of the prompts; may be ""
+
 	Watcher  *watcher.Watcher                                                    // may be nil
 	Handover func(context.Context, screen.Snapshot) (markdown string, err error) // may be nil
 
@@ -125,6 +128,7 @@ func Run(ctx context.Context, o Options) error {
 	p := tea.NewProgram(guarded{m, crash}, m.program(ctx)...)
 	m.life, m.post = ctx, p.Send
 	safe.Go("ledger reader", func() { m.history.watch(ctx, o.Store.Touch) })
+	safe.Go("read the prompts", m.prompts.merge)
 	safe.Go("pump", func() { m.pump.run(ctx, p.Send) })
 	if o.Watcher != nil {
 		stopped := make(chan struct{})

@@ -42,7 +42,7 @@ func (m *model) problemEntries() (out []entry) {
 	const word = "certificate"
 	tls := false
 	for _, p := range impact.Causes(m.snap.Problems) {
-		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func(m *model) tea.Cmd { return m.goTo(m.o.Systems.Locate(p.Subject)) })
+		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func(m *model) tea.Cmd { return m.handle(m.o.Systems.Inspect(p)) })
 		if text := p.Text + p.Why; strings.Contains(text, word) || strings.Contains(text, "TLS") {
 			e.lower, tls = e.lower+" certificates tls", true
 		}
@@ -67,7 +67,10 @@ type verb struct {
 
 // verbs returns all actions and notes, with the words that operators use for them.
 func (m *model) verbs() (out []verb) {
-	for _, a := range m.o.Registry.All("") {
+	for _, a := range m.builtIn("") {
+		if a.ID == changes.ApplyID && m.o.Shell != nil { // its command previews the change first
+			continue
+		}
 		v := actionVerb(a)
 		for _, y := range m.o.Systems {
 			for _, w := range y.Words {
@@ -82,6 +85,9 @@ func (m *model) verbs() (out []verb) {
 		fits := func(m *model, targets []fleet.Target) bool { return n.why(m, targets) == "" }
 		out = append(out, verb{append([]string{n.verb}, n.words...), n.hint, fits, n.start, true})
 	}
+
+	out = append(out, verb{[]string{"logs"}, "type a container, service, host or unit", (*model).hasLogs, (*model).showLogs, true},
+		verb{[]string{"ssh"}, "type a host", (*model).hasLogin, (*model).logIn, false})
 
 	always := func(*model, []fleet.Target) bool { return true }
 	return append(out, verb{[]string{"history", "timeline"}, "type a host, service or container", always, (*model).showHistory, true})
@@ -146,13 +152,17 @@ func (m *model) targetsNamed(entries []entry, text string) (choices [][]fleet.Ta
 
 	for _, i := range found {
 		if !entries[i].secondary || len(found) == 1 {
-			choices = append(choices, []fleet.Target{entries[i].target})
+			t := entries[i].target
+			if t.Kind == impact.KindHosts { // a host without a BMC
+				t.Kind = fleet.KindHost
+			}
+			choices = append(choices, []fleet.Target{t})
 		}
 	}
 	return choices, exact
 }
 
-// unitNamed returns the configured daemon that text names as HOST/UNIT.
+// unitNamed returns the daemon that text names as HOST/UNIT.
 func (m *model) unitNamed(text string) (fleet.Target, bool) {
 	host, unit, ok := strings.Cut(text, "/")
 	if !ok {
@@ -163,9 +173,9 @@ func (m *model) unitNamed(text string) (fleet.Target, bool) {
 		if !strings.EqualFold(h.Name, host) {
 			continue
 		}
-		for _, u := range m.o.Fleet.UnitsByHost()[h.Name] {
-			if strings.EqualFold(u.Name, unit) {
-				return changes.UnitTarget(h, u.Name), true
+		for _, u := range m.unitsOn(h.Name) {
+			if strings.EqualFold(u.target.Name, unit) {
+				return u.target, true
 			}
 		}
 	}

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	tea "charm.land/bubbletea/v2"
@@ -14,6 +16,12 @@ import (
 func (m *model) help() tea.Cmd {
 	scopes := m.room().Scopes()
 	rows := helpRows(m.o.Keys, scopes, m.disabled)
+	for i, c := range m.ownCommands(m.selection()) {
+		if i == 0 {
+			rows = slices.Insert(rows, 0, helpRow{text: "your commands"})
+		}
+		rows = slices.Insert(rows, i+1, helpRow{keys: cmp.Or(c.Key, m.o.Keys.Key(keymap.Acts)), text: c.Title})
+	}
 	return m.open(&helpDialog{title: "Keys: " + m.room().Title, rows: rows}, nil)
 }
 

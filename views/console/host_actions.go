@@ -30,5 +30,5 @@ func (m *model) serialItem(targets []fleet.Target) []kit.Item {
 	}
 
 	id := string(keymap.SerialConsole)
-	return []kit.Item{{ID: id, Key: m.menuKey(id), Title: "serial console"}}
+	return []kit.Item{{ID: id, Key: m.menuKey(id), Title: "Open the serial console"}}
 }

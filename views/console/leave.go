@@ -37,6 +37,9 @@ func attend(ctx context.Context, p *tea.Program, done <-chan error, crash *crash
 			err = fmt.Errorf("%w: the terminal is gone: %w", ErrInterrupted, err)
 		}
 	case s := <-signals:
+		if IsForGuest(s) {
+			return attend(ctx, p, done, crash, signals, tty, r)
+		}
 		err = fmt.Errorf("%w by %s", ErrInterrupted, s)
 		settled := interrupt(r)
 		end(p, done, tty)

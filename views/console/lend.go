@@ -1,6 +1,8 @@
 package console
 
 import (
+	"os"
+	"sync/atomic"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -34,6 +36,20 @@ func (m *model) lendNow() tea.Cmd {
 	m.lending.run = nil
 	return run
 }
+
+// guests counts the programs that have the process's terminal, or had it a moment ago.
+var guests atomic.Int32
+
+// Run runs the program as a guest.
+func (b bare) Run() error {
+	guests.Add(1)
+	defer time.AfterFunc(time.Second, func() { guests.Add(-1) }) // it may end before we get its signal
+	return b.ExecCommand.Run()
+}
+
+// IsForGuest reports whether a signal is a ctrl-c that was meant for a program that the console has
+// lent its terminal to.
+func IsForGuest(s os.Signal) bool { return s == os.Interrupt && guests.Load() > 0 }
 
 // measure makes the console measure text the same way as the terminal. Bubble Tea lays out
 // cells by grapheme cluster once the terminal reports support for mode 2027.

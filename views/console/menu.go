@@ -3,9 +3,12 @@ package console
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -22,27 +25,74 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 	if len(items) == 0 {
 		return m.toast(screen.Toast{Bad: true, Text: "no actions for this " + targets[0].Kind})
 	}
-	items = append(items, m.serialItem(targets)...)
-	items = append(items, kit.Item{ID: string(keymap.ShowHistory), Key: m.menuKey(string(keymap.ShowHistory)), Title: "history"})
+
+	extras := m.menuExtras(targets)
+	for _, x := range extras {
+		for i := range items {
+			if items[i].Key == x.Key { // the user's key wins, as it does outside the menu
+				items[i].Key = ""
+			}
+		}
+		items = append(items, x.Item)
+	}
+
 	return m.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
 		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
 			return notes[i].start(m, targets)
 		}
-		if item.ID == string(keymap.SerialConsole) {
-			return screen.Send(serial.Wanted{Host: targets[0].Name})
-		}
-		if item.ID == string(keymap.ShowHistory) {
-			return m.showHistory(targets)
+		if i := slices.IndexFunc(extras, func(x menuExtra) bool { return x.ID == item.ID }); i >= 0 {
+			return extras[i].start(targets)
 		}
 		return m.act(screen.Act{Action: item.ID, Targets: targets})
 	})
 }
 
+// menuExtra is an item that is none of Ringside's actions.
+type menuExtra struct {
+	kit.Item
+	start func([]fleet.Target) tea.Cmd
+}
+
+func (m *model) menuExtras(targets []fleet.Target) (extras []menuExtra) {
+	add := func(id keymap.ID, title string, start func([]fleet.Target) tea.Cmd) {
+		extras = append(extras, menuExtra{kit.Item{ID: string(id), Key: m.menuKey(string(id)), Title: title}, start})
+	}
+	if m.hasLogin(targets) {
+		add("units", "Start, stop or restart a daemon", m.chooseUnit)
+	}
+	if m.hasLogin(targets) || targets[0].Kind == fleet.KindUnit {
+		add(keymap.HostLogs, "Follow the journal", m.showLogs)
+	} else if m.hasLogs(targets) && len(targets) == 1 {
+		add(keymap.ShowLogs, "Follow the log", m.showLogs)
+	}
+	for _, item := range m.serialItem(targets) {
+		extras = append(extras, menuExtra{item, func([]fleet.Target) tea.Cmd { return screen.Send(serial.Wanted{Host: targets[0].Name}) }})
+	}
+	add(keymap.ShowHistory, "Show history", m.showHistory)
+
+	for _, c := range m.ownCommands(targets) {
+		item := kit.Item{ID: "own/" + c.Name, Key: c.Key, Title: c.Title, Group: "Your commands"}
+		extras = append(extras, menuExtra{item, func(targets []fleet.Target) tea.Cmd { return m.startOwn(c, targets) }})
+	}
+	return extras
+}
+
+// menuTitle says what an action does to so many targets: "Reboot host".
+func menuTitle(a actions.Action, targets int) string {
+	title := cmp.Or(menuTitles[a.ID], a.Title, a.Verb)
+	if targets == 1 {
+		return strings.Replace(title, strings.TrimPrefix(human.Count(2, a.Takes), "2 "), a.Takes, 1)
+	}
+	return title
+}
+
+var menuTitles = map[string]string{"power.restart": "Reboot hosts", "power.on": "Power hosts on"}
+
 // menuItems lists all actions for the targets. Those that do not apply show the reason.
 func (m *model) menuItems(targets []fleet.Target) (items []kit.Item) {
-	for _, a := range m.o.Registry.All(targets[0].Kind) {
-		items = append(items, kit.Item{ID: a.ID, Key: m.menuKey(a.ID), Title: cmp.Or(spoken[a.ID], a.Verb), Why: m.why(a, targets)})
+	for _, a := range m.builtIn(targets[0].Kind) {
+		items = append(items, kit.Item{ID: a.ID, Key: m.menuKey(a.ID), Title: menuTitle(a, len(targets)), Why: m.why(a, targets)})
 	}
 	for i, it := range items { // as in act, the key triggers the opposite action if only that one applies
 		if j := slices.IndexFunc(items, func(x kit.Item) bool { return x.ID == toggles[it.ID] && x.Why == "" }); j >= 0 && it.Why != "" {
@@ -51,7 +101,7 @@ func (m *model) menuItems(targets []fleet.Target) (items []kit.Item) {
 	}
 	for _, n := range notes {
 		if n.why(m, targets) == "" {
-			items = append(items, kit.Item{ID: string(n.key), Key: m.menuKey(string(n.key)), Title: n.verb})
+			items = append(items, kit.Item{ID: string(n.key), Key: m.menuKey(string(n.key)), Title: strings.ToUpper(n.verb[:1]) + n.verb[1:]})
 		}
 	}
 	return items
@@ -73,7 +123,7 @@ func (m *model) menuKey(action string) string {
 
 // gentle lists the non-destructive actions, in order of preference for the initial
 // selection.
-var gentle = []string{"power.on", "container.start", "container.unpause", "power.identify"}
+var gentle = []string{"power.on", "container.start", "container.unpause", "units.start", "power.identify"}
 
 // harmless returns the menu's initial selection, so that pressing enter too soon does not
 // plan a shutdown.

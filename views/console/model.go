@@ -23,10 +23,13 @@ type model struct {
 	trail   *trail
 	pump    *pump
 	history *history
+	prompts *prompts
+	outputs []*outputDialog // of the commands that may still run
 
 	rooms                       []*screen.Room
 	at                          int   // index of the current room
 	back                        []int // previous rooms, for esc
+	visiting                    bool  // another room has opened the current view, so closing it leads back there
 	dialogs                     []dialog
 	reading                     reading
 	leaveAsk                    *kit.Ask // the quit confirmation
@@ -37,6 +40,7 @@ type model struct {
 	sources                     []string
 	heard                       int  // number of sources that have reported
 	looked                      bool // whether any of them has read something; a source may have nothing to watch
+	unwatched                   int  // hosts that no source reads
 	insecure                    bool // snap has an unverified connection
 	hinted                      hintLine
 	palette                     paletteCache
@@ -73,6 +77,8 @@ func newModel(o Options, t *trail) *model {
 		m.dark = *o.Dark
 	}
 	m.history = &history{ledger: o.Env.Ledger, team: o.Env.Team, fleet: o.Fleet, now: o.Env.Now}
+	m.unwatched = len(o.Fleet.Unwatched())
+	m.prompts = &prompts{file: o.PromptsFile, lines: map[string][]string{}}
 	m.pump = newPump(o, m.history)
 	for _, s := range o.Systems.Sources() {
 		m.sources = append(m.sources, s.Name())
@@ -117,6 +123,8 @@ func (m *model) room() *screen.Room { return m.rooms[m.at] }
 // restyle applies the theme that suits the terminal to all rooms and dialogs.
 func (m *model) restyle() {
 	t := kit.NewTheme(m.dark, m.o.ASCII)
+	t.Recall = m.prompts
+	t.SetColours(m.o.Fleet.Colours)
 	if !m.colours { // without colour most styles become bold; these must stand out
 		t.Selected, t.TabActive, t.Chrome = "7", "1;4", "7"
 	}
@@ -163,7 +171,7 @@ func (m *model) show(i int) tea.Cmd {
 }
 
 func (m *model) enter(i int) tea.Cmd {
-	m.at = i
+	m.at, m.visiting = i, false
 	return m.room().Refresh(m.snap)
 }
 
@@ -174,10 +182,12 @@ func (m *model) goTo(g screen.Go) tea.Cmd {
 		if !here {
 			continue
 		}
+		elsewhere := i != m.at
 		cmds := []tea.Cmd{enter, m.show(i), r.Show(g.Subject)}
 		if id, ok := opens[g.Open]; ok {
 			cmds = append(cmds, r.Do(id))
 		}
+		m.visiting = (m.visiting || elsewhere) && r.Strip().Over
 		return tea.Batch(cmds...)
 	}
 	return nil

@@ -18,9 +18,11 @@ import (
 // entry is one line of the palette.
 type entry struct {
 	title, note string
-	lower       string // lower-case search text
-	run         func(*model) tea.Cmd
-	verb        string // set for an action on the selection
+	lower       string               // lower-case search text
+	run         func(*model) tea.Cmd // nil for a line that only informs
+	help        string               // shown above the list while the entry is selected
+	completes   string               // if set, picking the entry makes this the query
+	verb        string               // set for an action on the selection
 
 	// Set for items that a subject can refer to; see screen.Found.
 	target    fleet.Target
@@ -51,6 +53,9 @@ type paletteCache struct {
 	entries []entry
 }
 
+// paletteMsg opens the palette.
+type paletteMsg struct{}
+
 func (m *model) openPalette() tea.Cmd { return m.searchFor("") }
 
 func (m *model) entries() []entry {
@@ -59,7 +64,12 @@ func (m *model) entries() []entry {
 
 // searchFor opens the palette with a query typed in.
 func (m *model) searchFor(query string) tea.Cmd {
-	return m.open(newPalette(m.entries(), query, m.direct), func(result any) tea.Cmd {
+	p := newPalette(m.entries(), query, m.direct)
+	if m.o.Shell != nil {
+		p.command, p.complete = m.commandEntry, m.complete
+		p.look()
+	}
+	return m.open(p, func(result any) tea.Cmd {
 		e, _ := result.(entry)
 		return e.run(m)
 	})
@@ -79,7 +89,7 @@ func (m *model) fixedEntries() []entry {
 		}
 	}
 	if targets := m.selection(); len(targets) > 0 {
-		for _, a := range m.o.Registry.All(targets[0].Kind) {
+		for _, a := range m.builtIn(targets[0].Kind) {
 			if m.why(a, targets) == "" {
 				e := newEntry(title(a, targets), "action", func(m *model) tea.Cmd {
 					return m.act(screen.Act{Action: a.ID, Targets: targets})
@@ -155,12 +165,17 @@ type palette struct {
 	input   *kit.Input
 	theme   *kit.Theme
 
+	// Both are nil without a command line.
+	command  func(line string, altered error) (entry, Usage, bool)
+	complete func(query string) tea.Cmd
+
 	seeking bool // opened by "ringside open" and no key pressed yet; see seek
 	waiting bool // while seeking: some sources have not reported yet
 }
 
 func newPalette(entries []entry, query string, direct func([]entry, string) []entry) *palette {
-	p := &palette{entries: entries, direct: direct, query: query, input: kit.NewInput("", "a name, address, ID or action")}
+	p := &palette{entries: entries, direct: direct, query: query, input: kit.NewInput("", "a command, name, address or ID")}
+	p.input.History = ":"
 	p.input.SetValue(query)
 	p.input.Focus()
 	p.look()
@@ -181,6 +196,44 @@ func (p *palette) look() {
 			p.found = append(p.found, e)
 		}
 	}
+	if p.command != nil && p.query != "" {
+		p.offerCommand(len(direct))
+	}
+}
+
+// offerCommand lists the query as a command, after the first n entries and those that it spells out.
+func (p *palette) offerCommand(n int) {
+	e, usage, ok := p.command(p.query, p.input.Altered())
+	switch {
+	case !ok:
+	case e.run == nil:
+		p.found = []entry{e}
+	case usage.Incomplete:
+		p.found = append(p.found, e)
+	default:
+		typed := strings.ToLower(strings.TrimSpace(p.query)) + " "
+		for n < len(p.found) && strings.HasPrefix(p.found[n].lower, typed) {
+			n++
+		}
+		p.found = slices.Insert(p.found, n, e)
+	}
+}
+
+// pick ends the dialog with the selected entry, if that does anything.
+func (p *palette) pick() (result any, done bool) {
+	if p.at >= len(p.found) {
+		return nil, false
+	}
+
+	e := p.found[p.at]
+	if e.completes != "" {
+		p.setQuery(e.completes)
+	}
+	if e.run == nil {
+		return nil, false
+	}
+	p.input.Remember()
+	return e, true
 }
 
 func (p *palette) Restyle(t *kit.Theme)    { p.theme = t; p.input.Restyle(t) }
@@ -197,20 +250,28 @@ func (p *palette) Cursor() *tea.Cursor {
 
 func (p *palette) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	move := 0
-	if key, ok := msg.(tea.KeyPressMsg); ok {
+	if c, ok := msg.(completedMsg); ok && c.query == p.query {
+		if move = 1; c.choices != nil {
+			p.applyCompletion(c.choices)
+			return nil, nil, false
+		}
+	}
+	if key, ok := msg.(tea.KeyPressMsg); ok && (p.at > 0 || !p.input.Browse(key.String())) {
 		p.seeking, p.waiting = false, false
 		switch key.String() {
 		case "esc":
 			return nil, nil, true
 		case "enter":
-			if p.at < len(p.found) {
-				return nil, p.found[p.at], true
-			}
-			return nil, nil, false
+			result, done = p.pick()
+			return nil, result, done
 		case "up", "ctrl+p":
 			move = -1
-		case "down", "ctrl+n", "tab":
+		case "down", "ctrl+n":
 			move = 1
+		case "tab":
+			if move = 1; p.mayComplete() {
+				return p.complete(p.query), nil, false
+			}
 		case "pgup":
 			move = -paletteRows
 		case "pgdown":
@@ -218,8 +279,9 @@ func (p *palette) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 		}
 	}
 	if move == 0 {
+		altered := p.input.Altered()
 		cmd = p.input.Update(msg)
-		if q := p.input.Value(); q != p.query {
+		if q := p.input.Value(); q != p.query || p.input.Altered() != altered {
 			p.query = q
 			p.look()
 		}
@@ -258,7 +320,10 @@ func (p *palette) View(w, h int) string {
 			lines = append(lines, strings.Repeat(" ", inner))
 		}
 	}
-	return t.Dialog("Go to", "", lines, w, h, "enter", "go", "↑↓", "choose", "esc", "close")
+	if p.at < len(p.found) && p.found[p.at].help != "" {
+		lines[1] = t.Dim.Paint(kit.Fit(p.found[p.at].help, inner, false, t.Glyph.Ellipsis))
+	}
+	return t.Dialog("Go to", "", lines, w, h, "enter", "go", "tab", "complete", "↑↓", "choose, recall", "esc", "close")
 }
 
 // Fuzzy matches are added if there are fewer than fuzzyBelow exact ones. fuzzyTime limits

@@ -17,7 +17,8 @@ import (
 
 // operation is the subject of a plan dialog: an action, or a run to resume or roll back.
 type operation struct {
-	title string
+	title   string
+	command string // makes the same plan in a shell; may be ""
 	// retitle returns the title for a built plan, which may omit some targets. The field may
 	// be nil.
 	retitle func(*actions.Plan) string
@@ -66,6 +67,7 @@ type planDialog struct {
 	safe   []fleet.Target       // targets that can proceed even though the plan is blocked
 	err    error
 	form   confirmForm
+	given  map[string]string // values for the form, by field
 
 	run    string // ID of the run
 	record actions.RunRecord
@@ -212,6 +214,9 @@ func (d *planDialog) built(msg builtMsg) {
 	}
 	d.phase, d.plan, d.was = review, msg.plan, msg.was
 	d.form = newConfirmForm(d.plan, d.was != nil && !d.op.undo, d.theme)
+	for _, field := range d.form.fields {
+		field.input.SetValue(d.given[field.name])
+	}
 	if !d.readOnly {
 		d.question = &kit.Question{Letters: "yY"}
 	}
@@ -233,6 +238,9 @@ func (d *planDialog) key(key tea.KeyPressMsg) (cmd tea.Cmd, result any, done boo
 	k := key.String()
 	if k == "esc" && !d.asking() { // a running plan continues in the background
 		return nil, nil, true
+	}
+	if k == "ctrl+y" && d.op.command != "" {
+		return screen.Send(screen.Copy{What: "the command", Text: d.op.command}), nil, false
 	}
 	switch d.phase {
 	case refused:
@@ -283,6 +291,9 @@ func (d *planDialog) reviewKey(key tea.KeyPressMsg) (cmd tea.Cmd, result any, do
 }
 
 func (d *planDialog) startCmd(ok actions.Approval) tea.Cmd {
+	if !d.form.has("reason") {
+		ok.Reason = d.given["reason"]
+	}
 	return func() tea.Msg {
 		ctx, cancel := context.WithTimeout(context.Background(), 3*planTime) // it plans again, reads again, and locks
 		defer cancel()

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
 	"ringside/views/kit"
 )
 
@@ -47,6 +48,8 @@ func (d *planDialog) verdict() string {
 // planLines describes the plan: its impact first, then the steps. The step list shrinks so
 // that no finding is pushed off screen.
 func (d *planDialog) planLines(w, room int) []string {
+	command := d.commandLines(w)
+	room -= len(command)
 	names, final := d.stepNames()
 	head := d.meaning(w, final, actions.Note)
 	steps := min(len(names), foldLeast) + 3
@@ -57,7 +60,20 @@ func (d *planDialog) planLines(w, room int) []string {
 	if len(head)+len(sides)+steps > room {
 		sides = sidesLines(d.theme, d.plan.Sides, w, true)
 	}
-	return slices.Concat(head, sides, d.stepList(names, min(foldAfter, max(foldLeast, room-len(head)-len(sides)-3))))
+	return slices.Concat(head, sides, d.stepList(names, min(foldAfter, max(foldLeast, room-len(head)-len(sides)-3))), command)
+}
+
+// commandLines shows the command that makes this plan: its beginning, or unfolded all of it.
+func (d *planDialog) commandLines(w int) []string {
+	const longest = 4000 // it may name thousands of targets
+	t, line := d.theme, sanitize.Line(kit.Cut(d.op.command, longest, d.theme.Glyph.Ellipsis))
+	switch {
+	case line == "":
+		return nil
+	case d.all:
+		return hanging(t.Dim.Paint("$"), line, w)
+	}
+	return []string{kit.Join(t.Dim.Paint("$ ")+line, "  "+t.Key.Paint("ctrl+y")+t.Dim.Paint(" copy"), w, t.Glyph.Ellipsis)}
 }
 
 // stepList lists the steps in at most fold lines, collapsing the rest into a count.
@@ -94,7 +110,7 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 		}
 		out = append(out, t.Dim.Paint(at+"; "+stop))
 	}
-	if a := d.op.argsText(); a != "" {
+	if a := d.op.argsText(); a != "" && (d.op.command == "" || len(d.op.command) > minWidth) { // a short command shows them
 		out = append(out, t.Dim.Paint("     with "+a))
 	}
 	return out

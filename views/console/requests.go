@@ -17,7 +17,7 @@ import (
 func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 	i := slices.IndexFunc(m.snap.Team.Requests, func(q actions.Request) bool { return q.ID == a.Run })
 	if i < 0 {
-		return nil
+		return m.toast(screen.Toast{Bad: true, Text: "request " + a.Run + " is not among the open ones"})
 	}
 	q, env, reg := m.snap.Team.Requests[i], m.o.Env, m.o.Registry
 	history, touch := m.history, m.o.Store.Touch
@@ -42,6 +42,7 @@ func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 			}
 		})
 	case q.Mine:
+		op.command = m.commandLine("runs", "start", q.ID)
 		op.title = "start: " + q.Record().Title
 		op.build = func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
 			p, err := reg.Reopen(ctx, env, q)
@@ -58,6 +59,7 @@ func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 			return m.o.Runner.Start(ctx, p, ok)
 		}
 	default:
+		op.command = m.commandLine("runs", "approve", q.ID)
 		op.title, op.approved = "approve: "+q.Record().Title, fmt.Sprintf("approved; %s can now start it", q.Requester)
 		op.build = func(context.Context) (*actions.Plan, []actions.StepRecord, error) { return q.Plan(), nil, nil }
 		op.start = func(ctx context.Context, _ *actions.Plan, _ actions.Approval) (string, error) {

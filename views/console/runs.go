@@ -26,9 +26,9 @@ func (m *model) runAct(a screen.RunAct) tea.Cmd {
 			return func() tea.Msg { runner.Cancel(a.Run); return nil }
 		})
 	case "resume":
-		return m.openRun(a.Run, operation{title: "resume run " + a.Run, start: runner.Start})
+		return m.openRun(a.Run, operation{title: "resume run " + a.Run, command: m.commandLine("runs", "resume", a.Run), start: runner.Start})
 	case "rollback":
-		return m.openRun(a.Run, operation{title: "roll back run " + a.Run, undo: true, start: runner.Start})
+		return m.openRun(a.Run, operation{title: "roll back run " + a.Run, command: m.commandLine("runs", "rollback", a.Run), undo: true, start: runner.Start})
 	case "review", "decline":
 		return m.requestAct(a)
 	case "logs":

@@ -16,12 +16,13 @@ import (
 func watchTour(tb testing.TB) (s *ptytest.Session, took time.Duration) {
 	s = ptytest.Open(tb, ptytest.Options{Env: state(tb)}, binary(tb), "demo", "--tour")
 	moments := [][]string{
-		{"tour 1/6", "Users are on GREEN 1.9.2.", "0 failed requests"},
-		{"tour 2/6", "Rolled back automatically. Users are on GREEN 1.9.2."},
-		{"tour 3/6", "sw054", "U power on", "└ "},
-		{"tour 4/6", "tyo-sha"},
-		{"tour 5/6", "40 of 40 hosts done", "0 failed requests · 0 partitions below quorum"},
-		{"tour 6/6", "BLOCKED", "Safe instead: sw[005,011]"},
+		{"tour 1/7", "Users are on GREEN 1.9.2.", "0 failed requests"},
+		{"tour 2/7", "Rolled back automatically. Users are on GREEN 1.9.2."},
+		{"tour 3/7", "sw054", "U power on", "└ "},
+		{"tour 4/7", "tyo-sha"},
+		{"tour 5/7", "start sw107/swiftd"},
+		{"tour 6/7", "40 of 40 hosts done", "0 failed requests · 0 partitions below quorum"},
+		{"tour 7/7", "BLOCKED", "Safe instead: sw[005,011]"},
 		{"That was the tour", "Try this"},
 	}
 	for _, texts := range moments {
@@ -44,8 +45,8 @@ func TestTheTourShowsItsMoments(t *testing.T) {
 	}
 	t.Parallel()
 	s, _ := watchTour(t)
-	moment(s, "tour 1/6", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // the tour has reset the fleet and restarted
-	moment(s, "tour 1/6", "Users are on GREEN 1.9.2.")
+	moment(s, "tour 1/7", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // the tour has reset the fleet and restarted
+	moment(s, "tour 1/7", "Users are on GREEN 1.9.2.")
 	s.Press("z")
 	s.See("Over to you")
 }

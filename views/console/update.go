@@ -21,6 +21,7 @@ func (m *model) Update(msg tea.Msg) tea.Cmd {
 		cmd = tea.Batch(cmd, q)
 	}
 	m.tellSources()
+	m.stopClosedCommands()
 	return cmd
 }
 
@@ -74,6 +75,14 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 		return m.offer(msg.runs)
 	case screen.Act:
 		return m.act(msg)
+	case screen.Command:
+		return m.runCommand(msg)
+	case screen.Request:
+		return m.openRequest(msg)
+	case screen.Logs:
+		return m.showLogs(msg)
+	case paletteMsg:
+		return m.openPalette()
 	case screen.Menu:
 		return m.menu(msg.Targets)
 	case screen.Go:
@@ -178,6 +187,10 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 		return nil
 	}
 	p := place{Dialog: len(m.dialogs) > 0, Typing: s.Typing(), Scopes: s.Scopes()}
+	if own, ok := m.ownCommandOn(key.String()); ok && !p.Dialog && !p.Typing {
+		return m.startOwn(own, m.selection())
+	}
+
 	to, id := route(m.o.Keys, p, key.String(), m.own)
 	switch to {
 	case toDialog:
@@ -250,6 +263,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.Help:        (*model).help,
 		keymap.Palette:     (*model).openPalette,
 		keymap.ShowHistory: func(m *model) tea.Cmd { return m.showHistory(m.selection()) },
+		keymap.HostLogs:    func(m *model) tea.Cmd { return m.showLogs(m.selection()) },
 		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m, m.selection()) },
 		keymap.Refresh:     (*model).refresh,
 		keymap.Redraw:      func(*model) tea.Cmd { return tea.ClearScreen },
@@ -284,7 +298,9 @@ func (m *model) jump(name string) tea.Cmd {
 }
 
 func (m *model) goBack() tea.Cmd {
-	if m.room().Back() || len(m.back) == 0 {
+	closed := m.room().Back()
+	visitIsOver := m.visiting && !m.room().Strip().Over
+	if (closed && !visitIsOver) || len(m.back) == 0 {
 		return nil
 	}
 	last := m.back[len(m.back)-1]

@@ -98,6 +98,8 @@ func (m *model) header() string {
 	case critical+warnings+m.acked > 0 || n == 0:
 	case m.heard < n:
 		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.heard, n)))
+	case m.looked && m.unwatched > 0:
+		right = append(right, t.Unknown.Paint(t.Glyph.Unknown+" "+human.Count(m.unwatched, "host")+" not watched"))
 	case m.looked:
 		right = append(right, t.Good.Paint(t.Glyph.Good+" all OK"))
 	}

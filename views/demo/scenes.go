@@ -16,13 +16,14 @@ import (
 	"ringside/views/screen"
 )
 
-// script lists the tour's scenes in order. Each scene's key, except p, triggers the same
+// script lists the tour's scenes in order. Each scene's key, except p and i, triggers the same
 // action in the normal console.
 var script = []scene{
 	{"s", "Swap web under load", "8 requests a second, none fail", swap, web},
 	{"d", "Ship a bad release", "it rolls back automatically", badRelease, web},
 	{"p", "Pull the plug on a server", "one cause, not a flood of alarms", powerLoss, server},
 	{"y", "Copy a release to Shanghai", "only the missing layers are sent", copyRelease, shanghai},
+	{"i", "Trace an alert to its cause", "what changed, and the cure", incident, racks},
 	{"W", "Reboot forty hosts", "in waves that no user notices", maintain, racks},
 	{"X", "Shut down the wrong host", "the plan shows what would break", shutdown, web},
 }
@@ -47,14 +48,14 @@ const ms = time.Millisecond
 func swap(p *player) {
 	p.send(screen.Go{Screen: "services", Subject: p.service().Key(), Open: "detail"})
 	p.say("", "Users are on BLUE. GREEN has the new release and no traffic yet.")
-	p.rest(1200 * ms)
+	p.rest(900 * ms)
 	p.say("s", "plans the swap. In production you confirm by typing the name.")
 	p.press("s")
 	run := p.confirm(800 * ms)
 	p.say("", "Watch the failed request count as the graph changes colour.")
 	p.follow(run, actions.Succeeded)
 	p.say("", "Every user moved to GREEN. BLUE stays up in case you want it back.")
-	p.rest(1500 * ms)
+	p.rest(1100 * ms)
 }
 
 func badRelease(p *player) {
@@ -65,7 +66,7 @@ func badRelease(p *player) {
 	p.say("", "Watch the failures row as users arrive. No one presses a key.")
 	p.follow(run, actions.Failed)
 	p.say("", "Ringside saw the errors and moved users back within seconds.")
-	p.rest(2400 * ms)
+	p.rest(1800 * ms)
 }
 
 func powerLoss(p *player) {
@@ -85,7 +86,7 @@ func powerLoss(p *player) {
 	})
 	p.Console.Point(cause)
 	p.say("", "One line names the cause. Its effects are listed underneath.")
-	p.rest(2000 * ms)
+	p.rest(1600 * ms)
 	p.say("U", "powers it on from here. Ringside waits for the BMC to confirm.")
 	p.press("U")
 	p.follow(p.confirm(500*ms), actions.Succeeded)
@@ -110,6 +111,7 @@ func maintain(p *player) {
 	for _, name := range p.Faults.Patched {
 		hosts = append(hosts, p.host(name))
 	}
+	p.Console.Clear()
 	p.send(screen.Go{Screen: "power"})
 	p.say("W", "reboots forty hosts. Ringside picks the waves from Swift's rings.")
 	if resetServer(p); p.err == nil { // a node of another zone that is down would pause the run
@@ -135,11 +137,11 @@ func shutdown(p *player) {
 		p.err = errors.New("the shutdown was not blocked")
 	}
 	p.until("the safe hosts", func(s tour.Sight) bool { return s.Safe })
-	p.rest(2800 * ms)
+	p.rest(2200 * ms)
 	p.say("enter", "keeps only the safe hosts. We stop here: nothing was run.")
 	p.enter()
 	p.until("the smaller plan", func(s tour.Sight) bool { return s.Plan != nil && !s.Plan.Blocked() })
-	p.rest(1400 * ms)
+	p.rest(1100 * ms)
 }
 
 // resetWeb restores the original release of each colour, with users on BLUE. Deploys can
@@ -196,6 +198,7 @@ func resetServer(p *player) {
 
 // resetRacks waits until the reboots are over, and makes them due again.
 func resetRacks(p *player) {
+	resetDaemon(p)
 	if p.idle(p.host(p.Faults.Patched[0])); p.err == nil {
 		p.err = p.Faults.Hurry(false)
 	}

@@ -32,9 +32,10 @@ func TestAKeyPlansTheAdviceOfAProblem(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 
-	for _, a := range []*advice.Advice{nil, advice.Command("check")} {
-		if slices.Contains(show(a).Scopes(), keymap.HomeAdvice) {
-			t.Errorf("the key is offered for %v, which makes no plan", a)
-		}
+	if got := show(advice.Command("runs resume", "1")).Do(keymap.FollowAdvice)(); !reflect.DeepEqual(got, screen.Command{"runs", "resume", "1"}) {
+		t.Errorf("got %+v, want the recommended command", got)
+	}
+	if got := s.Selection(); !slices.Equal(got, []fleet.Target{unit}) {
+		t.Errorf("the other keys act on %v, want the daemon", got)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
-	"ringside/backends/ssh/survey"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -50,19 +49,11 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if p.Acked != "" {
 			r.Why = p.Acked + "; " + r.Why
 		}
-		hosts := p.Dark()
-		if strings.HasPrefix(p.ID, rebootDue) {
-			hosts, _ = fleet.Expand(p.Subject.Name) // Fold wrote it
+		if r.Targets = screen.HostsNamed(s.Fleet, p.Dark()); r.Targets == nil {
+			r.Targets = screen.Concerned(s.Fleet, p)
 		}
-		for _, name := range hosts {
-			if h, ok := s.Fleet.Host(name); ok {
-				r.Targets = append(r.Targets, impact.HostTarget(h))
-			}
-		}
-		if p.Advice != nil && p.Advice.Action != "" {
-			words := strings.Fields(p.Advice.Command)
-			r.Advice = p.Advice
-			r.Remedy = summary.Remedy{Key: keymap.FollowAdvice, Does: words[len(words)-1]}
+		if next := (screen.Systems{}).NextStep(s.Fleet, p); next.Does != screen.Looks && r.Run == "" {
+			r.Remedy = summary.Remedy{Key: keymap.FollowAdvice, Does: next.Does}
 		}
 		for _, x := range remedies {
 			if strings.HasPrefix(p.ID, x.problem) {
@@ -76,7 +67,7 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 	return out
 }
 
-// remedies maps problem ID prefixes to the suggested key.
+// remedies maps problem ID prefixes to a key that is worth learning for them.
 var remedies = []struct {
 	problem string
 	summary.Remedy
@@ -84,19 +75,13 @@ var remedies = []struct {
 	{"bmc/unasked/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{"bmc/lost/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{"bmc/off/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
-	{rebootDue, summary.Remedy{Key: keymap.ActMaintain, Does: "reboot in waves"}},
+	{screen.RebootDue, summary.Remedy{Key: keymap.ActMaintain, Does: "reboot in waves"}},
 	{"docker/loop/", readLogs},
-	{"docker/unhealthy/", readLogs},
-	{"docker/oom/", readLogs},
 	{"docker/restart", readLogs},
-	{"docker/exited/", readLogs},
 	{"images/base/", summary.Remedy{Key: keymap.Open, Does: "trace"}},
 	{"registry/lag/", summary.Remedy{Key: keymap.ActSync, Does: "sync"}},
 	{"service/up/", summary.Remedy{Key: keymap.ActSwap, Does: "swap"}},
 }
-
-// rebootDue starts the ID of a problem whose hosts need a reboot.
-const rebootDue = "ssh///" + survey.KindKernel + "/"
 
 var readLogs = summary.Remedy{Key: keymap.ShowLogs, Does: "logs"}
 

@@ -57,9 +57,10 @@ func (s *Screen) Typing() bool { return s.input.Focused() }
 // Type edits the filter. The arrow keys still move the cursor, and tab moves to the next
 // pane.
 func (s *Screen) Type(msg tea.Msg) tea.Cmd {
-	if k, ok := msg.(tea.KeyPressMsg); ok {
+	if k, ok := msg.(tea.KeyPressMsg); ok && !s.input.Browse(k.String()) {
 		switch k.String() {
 		case "enter":
+			s.input.Remember()
 			s.input.Blur()
 			s.arrange()
 			return nil

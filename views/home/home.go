@@ -10,6 +10,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -30,6 +31,8 @@ type Screen struct {
 	looking map[string][]string // subjects that the panes need in more detail
 	systems screen.Systems
 	w, h    int
+
+	unwatched []string // hosts that no source reads
 
 	drawn [][]cell // the graphs; nil after a change
 
@@ -105,6 +108,7 @@ var rowScopes = map[string][]keymap.Scope{
 	fleet.KindContainer: {keymap.HomeContainer, keymap.HomeActs},
 	fleet.KindHost:      {keymap.HomeHost, keymap.HomeActs},
 	fleet.KindService:   {keymap.HomeService, keymap.HomeActs},
+	fleet.KindUnit:      {keymap.HomeUnit, keymap.HomeActs},
 	fleet.KindSync:      {keymap.HomeSync, keymap.HomeActs},
 	fleet.KindEngine:    {keymap.HomeActs},
 	fleet.KindCluster:   {keymap.HomeActs},
@@ -129,10 +133,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 			out = []keymap.Scope{keymap.HomeActs}
 		}
 		if r.Problem != "" {
-			out = append([]keymap.Scope{keymap.HomeProblem}, out...)
-		}
-		if r.Advice != nil {
-			out = append([]keymap.Scope{keymap.HomeAdvice}, out...)
+			out = append([]keymap.Scope{keymap.HomeAdvice, keymap.HomeProblem}, out...)
 		}
 	}
 	return append(out[:len(out):len(out)], keymap.Home, keymap.Movement)
@@ -141,7 +142,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 // Refresh applies a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	if s.snap.Fleet != snap.Fleet {
-		s.looking = map[string][]string{}
+		s.looking, s.unwatched = map[string][]string{}, snap.Fleet.Unwatched()
 		for _, p := range s.all {
 			if p.Looking != nil {
 				maps.Copy(s.looking, p.Looking(snap.Fleet))
@@ -167,6 +168,8 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.contents[0].Empty = calm(all)
 	if f := snap.Fleet; s.contents[0].Empty == nothingKnown && f != nil && len(f.Hosts)+len(f.Registries) > 0 {
 		s.contents[0].Empty = nothingWatched
+	} else if s.unwatched != nil {
+		s.contents[0].Empty = "no problems seen, but ssh: lacks watch: true on " + fleet.Fold(s.unwatched)
 	}
 	s.fill()
 	return nil
@@ -288,15 +291,15 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case keymap.Acknowledge:
 		return screen.Send(screen.Acknowledge{Problem: r.Problem})
 	case keymap.FollowAdvice:
-		if r.Advice != nil {
-			return screen.Send(screen.ActOn(r.Advice))
+		if i := slices.IndexFunc(s.snap.Problems, func(p impact.Problem) bool { return p.ID == r.Problem }); i >= 0 {
+			return screen.Send(s.systems.NextStep(s.snap.Fleet, s.snap.Problems[i]).Msg)
 		}
 	case keymap.DeploySwap:
 		return screen.Send(screen.Act{Action: "service.deploy", Targets: s.Selection(), Args: actions.Args{"swap": "true"}})
 	case keymap.ActMaintain:
 		return screen.Send(screen.Act{Action: string(id), Targets: s.Selection(), Args: actions.Args{}})
 	case keymap.ShowLogs:
-		return screen.Send(screen.Go{Screen: "containers", Subject: r.Target.Key(), Open: "logs"})
+		return screen.Send(screen.Logs(s.Selection()))
 	case keymap.ActSync:
 		return screen.Send(screen.Act{Action: "sync.run", Targets: []fleet.Target{r.Target}})
 	case keymap.Copy:

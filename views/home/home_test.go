@@ -360,7 +360,7 @@ func TestKeysLeadSomewhere(t *testing.T) {
 	if !hints("logs") || !hints("restart") || hints("deploy") {
 		t.Errorf("hints for a container: %v", keys.Hints(s.Scopes()...))
 	}
-	if got := answer(keymap.ShowLogs); got != (screen.Go{Screen: "containers", Subject: sel[0].Key(), Open: "logs"}) {
+	if got, _ := answer(keymap.ShowLogs).(screen.Logs); !slices.Equal(got, sel) {
 		t.Errorf("logs: %+v", got)
 	}
 	s.Do(keymap.NextPane)

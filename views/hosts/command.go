@@ -80,7 +80,7 @@ func (s *Screen) askCommand() tea.Cmd {
 	if len(targets) == 1 {
 		where = targets[0].Name
 	}
-	s.prompt.Open(s.theme, kit.PromptOptions{Title: "run on " + where + ":", Hint: "read-only commands run immediately; others ask first", Exact: true,
+	s.prompt.Open(s.theme, kit.PromptOptions{Title: "run on " + where + ":", Hint: "read-only commands run immediately; others ask first", History: "$", Exact: true,
 		Enter: func(line string) (tea.Cmd, error) {
 			if line = strings.TrimSpace(line); line == "" {
 				return nil, errors.New("type a command")

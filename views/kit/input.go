@@ -18,11 +18,14 @@ import (
 type Input struct {
 	Prompt      string
 	Placeholder string
+	History     string // inputs with the same one recall each other's lines; default: Prompt
 
 	edit  textinput.Model
 	theme *Theme
 	left  int // horizontal scroll offset, in columns
 	x     int // cursor column in the last View
+
+	back int // how many lines ago the recalled one was entered
 
 	altered   error // see Altered
 	lineEnded bool  // the last input was a paste that ended with a line break
@@ -41,7 +44,7 @@ func NewInput(prompt, placeholder string) *Input {
 	// ctrl+v would run a clipboard program with no timeout, and terminals handle pasting
 	// anyway.
 	m.KeyMap.Paste = key.NewBinding(key.WithDisabled())
-	return &Input{Prompt: prompt, Placeholder: placeholder, edit: m, theme: NewTheme(true, false)}
+	return &Input{Prompt: prompt, History: strings.TrimSpace(prompt), Placeholder: placeholder, edit: m, theme: NewTheme(true, false)}
 }
 
 // Focus gives the input focus. It always returns nil, for the convenience of callers that

@@ -1,6 +1,10 @@
 package kit
 
-import tea "charm.land/bubbletea/v2"
+import (
+	"cmp"
+
+	tea "charm.land/bubbletea/v2"
+)
 
 // Prompt reads one line at the bottom of a view, such as a search, filter or time. The zero
 // Prompt is closed.
@@ -13,6 +17,7 @@ type Prompt struct {
 // PromptOptions configures a prompt's text and callbacks.
 type PromptOptions struct {
 	Title, Hint, Value string
+	History            string                             // see Input; default: Title
 	Exact              bool                               // the line will be executed: refuse it if it is not as given
 	Live               func(line string)                  // called on every change; may be nil
 	Enter              func(line string) (tea.Cmd, error) // accepts or rejects the line
@@ -22,6 +27,7 @@ type PromptOptions struct {
 // Open shows the prompt.
 func (p *Prompt) Open(t *Theme, o PromptOptions) {
 	p.input, p.o, p.err = NewInput(o.Title+" ", o.Hint), o, nil
+	p.input.History = cmp.Or(o.History, o.Title)
 	p.input.Restyle(t)
 	p.input.SetValue(o.Value)
 	p.input.Focus()
@@ -39,12 +45,14 @@ func (p *Prompt) Restyle(t *Theme) {
 
 // Key handles a key press or paste while the prompt is open.
 func (p *Prompt) Key(msg tea.Msg) tea.Cmd {
-	if k, ok := msg.(tea.KeyPressMsg); ok {
+	before := p.input.Value()
+	if k, ok := msg.(tea.KeyPressMsg); ok && !p.input.Browse(k.String()) {
 		switch k.String() {
 		case "enter":
 			if p.err = p.refusal(); p.err != nil {
 				return nil
 			}
+			p.input.Remember()
 			cmd, err := p.o.Enter(p.input.Value())
 			if p.err = err; err == nil {
 				p.input = nil
@@ -58,7 +66,6 @@ func (p *Prompt) Key(msg tea.Msg) tea.Cmd {
 			return nil
 		}
 	}
-	before := p.input.Value()
 	cmd := p.input.Update(msg)
 	p.err = p.refusal()
 	if v := p.input.Value(); v != before && p.o.Live != nil {

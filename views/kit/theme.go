@@ -21,6 +21,8 @@ type Theme struct {
 	blues, greens [2]Style // fainter shades for the bottom of a graph, faintest first
 
 	Glyph Glyphs
+
+	Recall Recall // the history that all inputs of a console share; may be nil
 }
 
 // NewTheme returns the theme for a dark or light background.
@@ -77,6 +79,23 @@ func buildTheme(dark bool) Theme {
 			Background(pick(palette(lightBack), palette(darkBack))))
 	}
 	return t
+}
+
+// SetColours applies the user's colours, each as "foreground" or "foreground/background".
+func (t *Theme) SetColours(colours map[string]string) {
+	styles := map[string][]*Style{
+		"good": {&t.Good}, "warning": {&t.Warn, &t.Marked}, "critical": {&t.Bad}, "unknown": {&t.Unknown}, "busy": {&t.Busy},
+		"dim": {&t.Dim, &t.Off, &t.Tab}, "title": {&t.Title, &t.Focus, &t.TabActive}, "key": {&t.Key, &t.Link},
+		"border": {&t.Border}, "selected": {&t.Selected}, "header": {&t.Chrome},
+		"blue": {&t.Blue, &t.blues[0], &t.blues[1]}, "green": {&t.Green, &t.greens[0], &t.greens[1]},
+	}
+	for name, colour := range colours {
+		text, background, _ := strings.Cut(colour, "/")
+		for _, style := range styles[name] {
+			bold := strings.HasPrefix(string(*style), "1;")
+			*style = sgr(lipgloss.NewStyle().Bold(bold).Foreground(palette(text)).Background(palette(background)))
+		}
+	}
 }
 
 func palette(index string) color.Color {

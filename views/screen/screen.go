@@ -108,6 +108,18 @@ func ActOn(a *actions.Advice) Act {
 	return Act{Action: a.Action, Targets: a.Targets, Args: args}
 }
 
+// Command asks the console to run a command line, as if it had been typed after ":".
+type Command []string
+
+// Request is the plan that a typed command has led to.
+type Request struct {
+	Plan             any    // Act or RunAct; nil if there is none
+	Reason, Override string // from its flags
+}
+
+// Logs asks the console to show the logs of targets of one kind.
+type Logs []fleet.Target
+
 // Menu asks the console to show the action menu for the targets.
 type Menu struct{ Targets []fleet.Target }
 

@@ -109,6 +109,9 @@ func onNodes(command string) row {
 		hold: "s2", replace: "system s2", neighbour: "lose-disks s5 s6", rival: "power identify s2", lateRival: "power off s5"}
 }
 
+// onThisMachine is for the user's own commands, which the lab does not see.
+var onThisMachine = row{recordsOnly: true}.inOneWave().final()
+
 func onPower(command string) row {
 	return onNodes("power " + command + " --wave 1").with(row{setup: []string{"list-machine s2"}, replace: "machine s2"})
 }
@@ -201,6 +204,10 @@ var rows = map[string]row{
 	"hosts.maintain": row{setup: []string{"add maintenance"}, line: maintain, firstWave: "m1", remaining: "hosts maintain m2",
 		hold: "m2", replace: "system m2", neighbour: "cut m4", rival: "power identify m2", leftOut: `^m2 ssh reboot`}.
 		unblocked(leavesOut, newHold, failedNeighbour, anotherRun).without(onlyRecords, atRollback),
+
+	"hosts.custom":     onNodes("do ticket").with(onThisMachine).gentle().without("the command gets only the host's name and addresses", replacedTarget),
+	"container.custom": onDatabase("do dump e1/db").with(onThisMachine),
+	"service.custom":   row{line: "do purge web", hold: "e2", rival: "deploy web 4"}.with(onThisMachine).gentle().without("a service is only its name", replacedTarget),
 
 	"changes.preview": row{}.without("it changes nothing: it is the dry run of changes.apply, and that row plays it", gaps...),
 	"changes.apply":   onNodes("apply timeouts").with(row{leftOut: `^s2 `}).unblocked(leavesOut, newHold).without("its rollback restores files, and restarts nothing", "rollback/neighbour"),

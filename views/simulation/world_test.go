@@ -189,6 +189,10 @@ func (w *world) configure() {
 	one, two := s.Ports.Engines["e1"], s.Ports.Engines["e2"]
 	fmt.Fprintf(&b, `installs:
   - {name: base, machines: machines.txt, logs: [boot.log], report: /report, dhcp_within: 40s, kernel_within: 40s, answers_within: 70s, install_within: 40s, ssh_within: 40s}
+commands:
+  - {name: ticket, for: host, command: ["true"]}
+  - {name: dump, for: container, command: ["true"]}
+  - {name: purge, for: service, command: ["true"]}
 sandboxes:
   - {name: eval, compose: eval.yaml, keep: 3h, warn: 1h, grace: 1h}
   - {name: bound, compose: bound.yaml, keep: 3h, warn: 1h, grace: 1h}

@@ -82,9 +82,12 @@ var plainWord = regexp.MustCompile(`^[\w./:,@+-][\w./=:,@+-]*$`)
 
 // Line returns the command line for a shell. program is its beginning, already quoted, such as
 // "ringside --config tokyo.yaml".
-func (a Advice) Line(program string) string {
-	words := []string{program}
-	for _, word := range a.Argv() {
+func (a Advice) Line(program string) string { return program + " " + Quote(a.Argv()) }
+
+// Quote returns arguments as they are typed into a shell.
+func Quote(argv []string) string {
+	var words []string
+	for _, word := range argv {
 		if !plainWord.MatchString(word) {
 			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 		}

@@ -28,7 +28,8 @@ func (h *Host) carried() string {
 // journal has one line, about the daemon's last start or stop.
 func (h *Host) journal(args []string) string {
 	cursor := fmt.Sprint(h.Started.Unix())
-	if !strings.HasPrefix(args[0], "--unit="+daemon) || slices.Contains(args, "--after-cursor="+cursor) {
+	hasDaemon := args[0] == "--system" || strings.HasPrefix(args[0], "--unit="+daemon)
+	if !hasDaemon || slices.Contains(args, "--after-cursor="+cursor) {
 		return "ringside:\n-- No entries --\n"
 	}
 

@@ -30,6 +30,9 @@ const journalScript = `echo ringside:; LC_ALL=C exec journalctl --no-pager --sho
 // Journal returns lines that are safe to show, and the cursor after them.
 func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cursor string, err error) {
 	s := ssh.Script{Name: "journal", Text: journalScript, Limit: 16 << 20, Sudo: h.Spec().SSH.Sudo, Args: []string{"--unit=" + q.Unit, "--output=short-iso"}}
+	if q.Unit == "" {
+		s.Args[0] = "--system"
+	}
 	if q.Bare {
 		s.Args[1] = "--output=cat"
 	}
@@ -59,6 +62,8 @@ func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cur
 	for _, line := range safeLines(r.Out) {
 		if at, isCursor := strings.CutPrefix(line, "-- cursor: "); isCursor {
 			cursor = at
+		} else if strings.Contains(line, " sudo[") && strings.HasSuffix(line, " ringside-"+s.Name) {
+			continue // following a journal would fill it with these
 		} else if line != "-- No entries --" && !strings.HasPrefix(line, "-- Logs begin") && !strings.HasPrefix(line, "-- Journal begins") {
 			lines = append(lines, line)
 		}

@@ -25,7 +25,7 @@ type journalLine struct {
 const mostJournalLines = 10000
 
 func unitsLogs(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "logs HOSTS/UNIT...", Short: "Print the journal of systemd services", GroupID: "look", ValidArgsFunction: cobra.NoFileCompletions,
+	c := &cobra.Command{Use: "logs HOSTS[/UNIT]...", Short: "Print the journal of systemd services, or of whole hosts", GroupID: "look", ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  ringside units logs web1/nginx --since 1h\n  ringside units logs 'web[1-3]/app' --follow"}
 	tail := c.Flags().Int("tail", 100, "how many of the last lines, for each unit")
 	since := c.Flags().String("since", "", "only lines of this last span, such as 10m or 2h")
@@ -77,6 +77,13 @@ func openJournals(ctx context.Context, a *cli.App, args []string, query survey.J
 	f, err := a.Load()
 	if err != nil {
 		return nil, err
+	}
+	if queries, _ := parseUnits(f, args); len(queries) == 1 && queries[0].units == nil {
+		hosts, err := (&cli.HostChoice{Ssh: true}).Pick(a, args)
+		for _, h := range hosts {
+			journals = append(journals, &journal{unit: fleet.Target{Scope: h.Name, Name: "*"}, host: a.Survey.Host(h.Name), query: query})
+		}
+		return journals, err
 	}
 	units, err := pickUnits(ctx, a, args)
 

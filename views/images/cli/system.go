@@ -213,11 +213,11 @@ func stockColumns(kind string) []cli.Column[stockRow] {
 
 // StockChoice selects images or volumes by name or, for a prune, by engine.
 type StockChoice struct {
-	Kind       string
-	prune, all bool
-	engines    []string
-	args       []actions.Arg
-	cmd        *cobra.Command
+	Kind          string
+	prune, all    bool
+	engines, only []string
+	args          []actions.Arg
+	cmd           *cobra.Command
 }
 
 func (c *StockChoice) Flags(a *cli.App, cmd *cobra.Command) {
@@ -226,6 +226,7 @@ func (c *StockChoice) Flags(a *cli.App, cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("engine", a.CompleteEngines)
 	if cmd.ValidArgsFunction = cobra.NoFileCompletions; c.prune {
 		cmd.Flags().BoolVar(&c.all, "all", false, "on all engines")
+		cmd.Flags().Var((*cli.NarrowingFlag)(&c.only), "only", "consider only this `ENGINE/NAME` (repeatable)")
 	}
 }
 
@@ -251,6 +252,7 @@ func (c *StockChoice) Targets(ctx context.Context, a *cli.App, args []string) (o
 	}
 	items := StockItems(ctx, a, state)
 	if c.prune {
+		items = slices.DeleteFunc(items, func(it *stock.Item) bool { return c.only != nil && !slices.Contains(c.only, it.Target.String()) })
 		out, err = c.candidates(items)
 		return out, state, err
 	}

@@ -31,7 +31,9 @@ func System(a *cli.App) cli.System {
 			if err := plans.Check(a.Fleet, p, nil); err != nil {
 				return "", err
 			}
-			return p.DescribeLogs()
+			machines, _ := p.ReadMachines() // Check has read them
+			logs, err := p.DescribeLogs()
+			return human.Count(len(machines.MACs()), "machine") + "; " + logs, err
 		}})
 	}
 	return cli.System{

@@ -329,7 +329,7 @@ a step failed.`,
 					partial = cli.ExitQuietly(cli.ExitFailed)
 				}
 			}
-			a.Flags.DryRun, a.Flags.Reason = a.Flags.DryRun || !a.Flags.Yes, cmp.Or(a.Flags.Reason, "required by their leases")
+			a.Flags.DryRun, a.Flags.Reason = a.Flags.DryRun || !(a.Flags.Yes || a.HandsOver()), cmp.Or(a.Flags.Reason, "required by their leases")
 			plan, err := (*actions.Plan)(nil), actions.ErrNothingToDo
 			env := a.Env(a.Fleet, func() *watch.State { return &watch.State{} }, "command")
 			if len(survey.Sandboxes) > 0 {

@@ -146,9 +146,10 @@ func (l *List[S, T]) Typing() bool { return l.input.Focused() }
 
 // Type edits the filter. The arrow keys still move the cursor in the list.
 func (l *List[S, T]) Type(msg tea.Msg) tea.Cmd {
-	if k, ok := msg.(tea.KeyPressMsg); ok {
+	if k, ok := msg.(tea.KeyPressMsg); ok && !l.input.Browse(k.String()) {
 		switch k.String() {
 		case "enter":
+			l.input.Remember()
 			l.input.Blur()
 			return nil
 		case "esc":

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -65,7 +64,6 @@ type Row struct {
 
 	Effects []string       // its consequences, shown on the line below
 	Remedy  Remedy         // the suggested key, if any
-	Advice  *advice.Advice // the action that its problem recommends, or nil
 	Targets []fleet.Target // the targets for actions, if the row covers several
 }
 

@@ -1,0 +1,46 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// noteSpellings adds a notice for sites and racks that differ only in their letter case. They stay
+// apart, since holds and alerts already go by them.
+func (f *Fleet) noteSpellings() {
+	for _, trait := range []string{"site", "rack"} {
+		first := map[string]string{}
+		for _, h := range f.Hosts {
+			name := Traits[trait](h)[0]
+			other, seen := first[strings.ToLower(name)]
+			if !seen {
+				first[strings.ToLower(name)] = name
+			} else if other != name {
+				notice := fmt.Sprintf("%q and %q count as two %ss; if they are one, spell them alike", other, name, trait)
+				if !slices.Contains(f.Notices, notice) {
+					f.Notices = append(slices.Clip(f.Notices), notice)
+				}
+			}
+		}
+	}
+}
+
+// InAnyCase returns selections, and for each site or rack among them its other spellings in the fleet.
+func (f *Fleet) InAnyCase(selections []string) []string {
+	all := slices.Clone(selections)
+	for _, selection := range selections {
+		trait, word, _ := strings.Cut(selection, ":")
+		if trait != "site" && trait != "rack" {
+			continue
+		}
+		for _, h := range f.Hosts {
+			for _, name := range Traits[trait](h) {
+				if strings.EqualFold(name, word) && !slices.Contains(all, trait+":"+name) {
+					all = append(all, trait+":"+name)
+				}
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,138 @@
+package screen
+
+import (
+	"regexp"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/timeline"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+)
+
+// NextStep is a problem's cure or, where Ringside has none, the next thing to look at.
+type NextStep struct {
+	Does string  // a word or two
+	Msg  tea.Msg // what the console is asked for
+}
+
+// Looks is what a NextStep does that only shows the subject.
+const Looks = "look"
+
+// RebootDue starts the ID of a problem whose hosts need a reboot.
+const RebootDue = "ssh///" + survey.KindKernel + "/"
+
+// failedDisk finds the cluster and the disk in the ID of a problem.
+var failedDisk = regexp.MustCompile(`^swift/([^/]+)/disk/([^/]+)/`)
+
+// cures are the actions on a problem's own subject, by the start of its ID.
+var cures = []struct{ problem, does, action string }{
+	{"docker/dead/", "remove", "container.remove"},
+	{"docker/loop/", "stop", "container.stop"},
+	{"docker/unhealthy/", "restart", "container.restart"},
+	{"docker/oom/", "raise limit", "container.limits"},
+	{"docker/exited/", "start", "container.start"},
+	{"registry/lag/", "sync", "sync.run"},
+	{"service/up/", "swap", "service.swap"},
+}
+
+// NextStep returns what one key does about a problem.
+func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
+	if unit := unitToLookAt(p); unit != "" && strings.Contains(p.ID, unit+"/failed/") {
+		return NextStep{"start", Act{Action: "units.start", Targets: Concerned(f, p)}}
+	}
+	if a := p.Advice; a != nil && (a.Action != "" || a.Needs == nil) {
+		does := a.Command[strings.LastIndex(a.Command, " ")+1:]
+		if a.Action == "" {
+			return NextStep{does, Command(a.Argv())}
+		}
+		return NextStep{does, ActOn(a)}
+	}
+
+	for _, cure := range cures {
+		if strings.HasPrefix(p.ID, cure.problem) {
+			return NextStep{cure.does, Act{Action: cure.action, Targets: []fleet.Target{p.Subject}}}
+		}
+	}
+
+	lacksChange := p.System == "changes" && (strings.HasSuffix(p.ID, "/failed") || strings.HasSuffix(p.ID, "/behind"))
+	disk := failedDisk.FindStringSubmatch(p.ID)
+	switch dark := HostsNamed(f, p.Dark()); {
+	case dark != nil:
+		return NextStep{"power on", Act{Action: "power.on", Targets: dark}}
+	case strings.HasPrefix(p.ID, RebootDue):
+		return NextStep{"reboot in waves", Act{Action: "hosts.maintain", Targets: Concerned(f, p), Args: actions.Args{}}}
+	case lacksChange && p.Affects != nil:
+		return NextStep{"apply", Command{"apply", p.Subject.Name, fleet.Fold(p.Affects)}}
+	case disk != nil:
+		device := p.Subject
+		device.Kind, device.Scope, device.Name, device.ID = fleet.KindDevice, disk[1], p.Subject.Name+"/"+disk[2], ""
+		return NextStep{"replace", Act{Action: "swift.replace", Targets: []fleet.Target{device}}}
+	case p.Subject.Kind == fleet.KindContainer:
+		return NextStep{"logs", Logs{p.Subject}}
+	}
+	return NextStep{Looks, all.Inspect(p)}
+}
+
+// Inspect returns the request that shows more about a problem.
+func (all Systems) Inspect(p impact.Problem) tea.Msg {
+	if p.Subject.Kind == fleet.KindRun {
+		return Go{Screen: "runs", Subject: p.Subject.ID, Open: "detail"}
+	}
+	if page := all.Locate(p.Subject); page.Screen != "" {
+		return page
+	}
+	return Command{"check"}
+}
+
+// Concerned returns the daemons or hosts of a problem that hosts report over SSH, and nil for any other.
+func Concerned(f *fleet.Fleet, p impact.Problem) []fleet.Target {
+	if p.Subject.Kind != impact.KindHosts {
+		return nil
+	}
+	if a := p.Advice; a != nil && len(a.Targets) > 0 && a.Targets[0].Kind == fleet.KindUnit {
+		return a.Targets
+	}
+
+	var names []string
+	for _, host := range timeline.Unfold(p.Subject) {
+		names = append(names, host.Name)
+	}
+
+	targets := HostsNamed(f, names)
+	if unit := unitToLookAt(p); unit != "" {
+		for i, host := range targets {
+			targets[i].Kind, targets[i].Scope, targets[i].Name = fleet.KindUnit, host.Name, unit
+		}
+	}
+	return targets
+}
+
+// unitToLookAt returns the daemon whose journal a problem recommends, or "".
+func unitToLookAt(p impact.Problem) (unit string) {
+	if a := p.Advice; a != nil && a.Command == "units logs" && len(a.Words) > 0 {
+		_, unit, _ = strings.Cut(a.Words[0], "/")
+	}
+	return unit
+}
+
+// HostsNamed returns those of the hosts that are in the fleet.
+func HostsNamed(f *fleet.Fleet, names []string) (hosts []fleet.Target) {
+	if len(names) == 0 {
+		return nil
+	}
+
+	wanted := map[string]bool{}
+	for _, name := range names {
+		wanted[name] = true
+	}
+	for i := range f.Hosts {
+		if wanted[f.Hosts[i].Name] {
+			hosts = append(hosts, impact.HostTarget(f.Hosts[i]))
+		}
+	}
+	return hosts
+}
