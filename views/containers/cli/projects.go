@@ -53,7 +53,8 @@ type project struct {
 	Running    int      `json:"running"`
 	Unhealthy  int      `json:"unhealthy"`
 
-	members []*docker.Container
+	exitedWell int // finished jobs, among others
+	members    []*docker.Container
 }
 
 func (p project) String() string { return p.Engine + "/" + p.Name }
@@ -68,6 +69,9 @@ func projectsOf(containers []*docker.Container) (all []project) {
 		p := byName[c.Engine+"/"+c.Project]
 		p.Engine, p.Name, p.members = c.Engine, c.Project, append(p.members, c)
 		p.Containers++
+		if c.Known && c.State == docker.Exited && c.ExitCode == 0 {
+			p.exitedWell++
+		}
 		if c.State == docker.Running {
 			p.Running++
 		}
@@ -90,6 +94,7 @@ var projectColumns = []cli.Column[project]{
 	{Title: "ENGINE", Cell: cli.TextCell(func(p project) string { return p.Engine })},
 	{Title: "PROJECT", Cell: cli.TextCell(func(p project) string { return p.Name })},
 	{Title: "UP", Right: true, Cell: cli.TextCell(func(p project) string { return fmt.Sprintf("%d/%d", p.Running, p.Containers) })},
+	{Title: "EXITED 0", Right: true, Cell: cli.NumberCell(func(p project) int { return p.exitedWell })},
 	{Title: "UNHEALTHY", Right: true, Cell: cli.NumberCell(func(p project) int { return p.Unhealthy })},
 	{Title: "SERVICES", Flex: true, Cell: cli.TextCell(func(p project) string { return strings.Join(p.Services, ", ") })},
 }
