@@ -14,9 +14,9 @@ import (
 var limits = act{
 	verb: "limits", title: "Change limits", help: "Change CPU and memory limits without a restart.",
 	args: []actions.Arg{
-		{Name: "cpus", Check: checked(ParseCPUs), Help: "cores, such as 1.5; 0: no limit; empty: unchanged"},
 		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: unchanged",
 			Suggest: func(*actions.Env, []fleet.Target) string { return "" }}, // makes the console ask
+		{Name: "cpus", Check: checked(ParseCPUs), Help: "cores, such as 1.5; 0: no limit; empty: unchanged"},
 	},
 	parse: func(a actions.Args, p *params) (err error) {
 		if p.NanoCPUs, err = given(a["cpus"], ParseCPUs); err != nil {

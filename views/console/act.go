@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/custom"
 	"ringside/actions/power"
+	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -230,7 +231,7 @@ func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args
 	if m.o.Shell != nil {
 		op.command = m.commandLine(m.o.Shell.Spell(actions.Order{Action: a.ID, Targets: targets, Args: args})...)
 	}
-	if a.ID != custom.IDs[a.Takes] {
+	if a.ID != custom.IDs[a.Takes] && !oneoff.Is(a.ID) { // only the dialog shows their output
 		op.stage = m.o.Systems.Stage(targets)
 	}
 	if len(a.Args) > 0 {

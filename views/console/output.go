@@ -220,5 +220,5 @@ func (d *outputDialog) status() string {
 	case d.out.code != 0:
 		return d.theme.Warn.Paint(fmt.Sprint("exit code ", d.out.code))
 	}
-	return "ended"
+	return d.theme.Glyph.Done + " done"
 }

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/custom"
+	"ringside/actions/hosts"
+	"ringside/actions/services/oneoff"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -43,13 +46,24 @@ func (d *planDialog) stepLines(w int) []string {
 				out = append(out, "    "+t.Bad.Paint(l))
 			}
 		}
-		if s.Status == actions.Running || s.Status == actions.Failed {
+		if d.phase == ended && d.isForItsOutput() {
+			for _, line := range s.Output {
+				out = append(out, hanging(" ", line, w)...)
+			}
+		} else if s.Status == actions.Running || s.Status == actions.Failed {
 			for _, l := range s.Output[max(0, len(s.Output)-lastLines):] {
 				out = append(out, "    "+t.Dim.Paint(kit.Cut(l, w-4, t.Glyph.Ellipsis)))
 			}
 		}
 	}
 	return out
+}
+
+// isForItsOutput reports whether the run is a command of the user's, on few enough targets to read.
+func (d *planDialog) isForItsOutput() bool {
+	kind := d.record.Kind
+	isCommand := oneoff.Is(kind) || kind == hosts.RunID || kind == custom.IDs[d.record.Steps[0].Target.Kind]
+	return isCommand && len(d.record.Steps) <= foldAfter
 }
 
 func (d *planDialog) showsWaves() bool { return d.waves.Run != "" && !d.record.Back }

@@ -11,6 +11,9 @@ import (
 	"ringside/actions"
 	"ringside/actions/timeline/watcher"
 	"ringside/backends/base/human"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -82,9 +85,9 @@ func (m *model) tellEnds() tea.Cmd {
 		case r.Actor.Session != m.o.Env.Actor.Session || m.told[r.ID]:
 		case r.Alive && !r.Status.Final() && r.Status != actions.Interrupted:
 		case m.snap.Now.Sub(r.Ended) > time.Minute, m.shown(r.ID), m.staged(r), m.o.Tour != nil && m.o.Tour.Owns(r.ID):
-			m.told[r.ID] = true
+			m.noteEnd(r)
 		default:
-			m.told[r.ID] = true
+			m.noteEnd(r)
 			bad := r.Status != actions.Succeeded && r.Status != actions.RolledBack
 			text := fmt.Sprintf("%s: %s", r.Title, r.Status)
 			if bad && r.Error != "" {
@@ -97,6 +100,16 @@ func (m *model) tellEnds() tea.Cmd {
 		}
 	}
 	return tea.Batch(cmds...)
+}
+
+// noteEnd reads the hosts again after a run on some of them. Otherwise a cured problem would stay
+// until their next reading.
+func (m *model) noteEnd(r actions.RunRecord) {
+	m.told[r.ID] = true
+	onHosts := slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost })
+	if set := m.o.Set; set != nil && onHosts {
+		safe.Go("refresh the hosts", func() { set.Refresh(survey.Name) })
+	}
 }
 
 // suggest offers the follow-up to a background run, such as forcing off hosts that did not

@@ -1,11 +1,14 @@
 package console
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"os/signal"
 	"slices"
 	"strings"
@@ -54,7 +57,12 @@ func (m *model) runCommand(words []string) tea.Cmd {
 		run := func(in io.Reader, out io.Writer) error {
 			ctx, stop := signal.NotifyContext(life, os.Interrupt)
 			defer stop()
-			return shell.RunOnTerminal(ctx, words, in, out)
+			err := shell.RunOnTerminal(ctx, words, in, out)
+			if errors.As(err, new(*exec.ExitError)) { // the console is about to cover its message
+				fmt.Fprint(out, "press enter to return ")
+				_, _ = bufio.NewReader(in).ReadString('\n')
+			}
+			return err
 		}
 		return m.lend(tea.Exec(bare{&onTerminal{run: run}}, func(err error) tea.Msg {
 			if err == nil || errors.Is(err, context.Canceled) {

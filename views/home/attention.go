@@ -76,7 +76,6 @@ var remedies = []struct {
 	{"bmc/lost/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{"bmc/off/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{screen.RebootDue, summary.Remedy{Key: keymap.ActMaintain, Does: "reboot in waves"}},
-	{"docker/loop/", readLogs},
 	{"docker/restart", readLogs},
 	{"images/base/", summary.Remedy{Key: keymap.Open, Does: "trace"}},
 	{"registry/lag/", summary.Remedy{Key: keymap.ActSync, Does: "sync"}},

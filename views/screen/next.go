@@ -41,8 +41,8 @@ var cures = []struct{ problem, does, action string }{
 
 // NextStep returns what one key does about a problem.
 func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
-	if unit := unitToLookAt(p); unit != "" && strings.Contains(p.ID, unit+"/failed/") {
-		return NextStep{"start", Act{Action: "units.start", Targets: Concerned(f, p)}}
+	if _, state := brokenUnit(p); unitCures[state] != "" {
+		return NextStep{unitCures[state], Act{Action: "units." + unitCures[state], Targets: Concerned(f, p)}}
 	}
 	if a := p.Advice; a != nil && (a.Action != "" || a.Needs == nil) {
 		does := a.Command[strings.LastIndex(a.Command, " ")+1:]
@@ -60,7 +60,7 @@ func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
 
 	lacksChange := p.System == "changes" && (strings.HasSuffix(p.ID, "/failed") || strings.HasSuffix(p.ID, "/behind"))
 	disk := failedDisk.FindStringSubmatch(p.ID)
-	switch dark := HostsNamed(f, p.Dark()); {
+	switch dark := HostsNamed(f, poweredOff(p)); {
 	case dark != nil:
 		return NextStep{"power on", Act{Action: "power.on", Targets: dark}}
 	case strings.HasPrefix(p.ID, RebootDue):
@@ -103,7 +103,7 @@ func Concerned(f *fleet.Fleet, p impact.Problem) []fleet.Target {
 	}
 
 	targets := HostsNamed(f, names)
-	if unit := unitToLookAt(p); unit != "" {
+	if unit, _ := brokenUnit(p); unit != "" {
 		for i, host := range targets {
 			targets[i].Kind, targets[i].Scope, targets[i].Name = fleet.KindUnit, host.Name, unit
 		}
@@ -111,12 +111,35 @@ func Concerned(f *fleet.Fleet, p impact.Problem) []fleet.Target {
 	return targets
 }
 
-// unitToLookAt returns the daemon whose journal a problem recommends, or "".
-func unitToLookAt(p impact.Problem) (unit string) {
-	if a := p.Advice; a != nil && a.Command == "units logs" && len(a.Words) > 0 {
-		_, unit, _ = strings.Cut(a.Words[0], "/")
+var (
+	unitProblem = regexp.MustCompile(`^ssh///` + survey.KindUnit + `/([^/]+)/(failed|frozen|job-failed)/`)
+	unitCures   = map[string]string{"failed": "start", "frozen": "restart"}
+)
+
+// brokenUnit returns the daemon that a problem is about, and its state, or "".
+func brokenUnit(p impact.Problem) (unit, state string) {
+	if found := unitProblem.FindStringSubmatch(membersOf(p)[0].ID); found != nil {
+		return found[1], found[2]
 	}
-	return unit
+	return "", ""
+}
+
+func membersOf(p impact.Problem) []impact.Problem {
+	if len(p.Members) == 0 {
+		return []impact.Problem{p}
+	}
+	return p.Members
+}
+
+// poweredOff names the hosts that a problem reports as off.
+func poweredOff(p impact.Problem) (names []string) {
+	if !strings.HasPrefix(p.ID, "bmc/off/") {
+		return p.Dark()
+	}
+	for _, member := range membersOf(p) {
+		names = append(names, member.Subject.Name)
+	}
+	return names
 }
 
 // HostsNamed returns those of the hosts that are in the fleet.

@@ -1,0 +1,27 @@
+package screen
+
+import (
+	"fmt"
+	"testing"
+
+	"ringside/actions/impact"
+	"ringside/backends/fleet"
+)
+
+func TestCuresOfHostsAndDaemons(t *testing.T) {
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "web1"}, {Name: "web2"}}}
+	onBoth := func(memberID string) impact.Problem {
+		return impact.Problem{ID: "a group", Subject: fleet.Target{Kind: impact.KindHosts, Name: "web[1-2]"}, Members: []impact.Problem{{ID: memberID}}}
+	}
+
+	for want, p := range map[string]impact.Problem{
+		"units.start [web1/app web2/app]":   onBoth("ssh///unit/app/failed/web1"),
+		"units.restart [web1/app web2/app]": onBoth("ssh///unit/app/frozen/web1"),
+		"power.on [web2]":                   {ID: "bmc/off/web2", Subject: impact.HostTarget(f.Hosts[1])},
+	} {
+		cure, _ := Systems{}.NextStep(f, p).Msg.(Act)
+		if got := fmt.Sprint(cure.Action, " ", cure.Targets); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
