@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"regexp"
@@ -54,6 +55,7 @@ func TestConsoleSpeaksTheCommandLine(t *testing.T) {
 	t.Run("every problem", w.checkEveryProblemHasANextStep)
 	t.Run("completion", w.checkCompletion)
 	t.Run("examples", w.checkExamplesGiveTheSamePlan)
+	t.Run("reboots that are due", w.checkRebootDue)
 	t.Run("refusals", w.checkRefusals)
 }
 
@@ -167,6 +169,13 @@ func (w *demoWorld) compareWithShell(t *testing.T, typed []string) int {
 		t.Errorf("%q: got %q (%v %s), want %q", typed, got, err, said, want)
 	}
 	return 1
+}
+
+func (w *demoWorld) checkRebootDue(t *testing.T) {
+	plan, out, _ := w.typeIn(t, strings.Fields("hosts maintain sw[199-202] --reboot-due --read-timeout 1m"))
+	if got, _ := plan.(screen.Act); fmt.Sprint(got.Targets) != "[sw201 sw202]" {
+		t.Errorf("got %v, want the two hosts with a newer kernel: %s", got.Targets, out)
+	}
 }
 
 func (w *demoWorld) checkRefusals(t *testing.T) {
