@@ -110,9 +110,15 @@ func (e *Engine) inspect(a *answer, r *http.Request, c *instance) {
 	endpoints := c.endpoints(a.api)
 	e.mu.Unlock()
 
-	t := tree(v)
-	t["NetworkSettings"].(map[string]any)["Networks"] = endpoints
-	a.json(http.StatusOK, t)
+	// The outer fields hide those of the module's types, which lack what older engines send.
+	type settings struct {
+		*container.NetworkSettings
+		Networks any
+	}
+	a.json(http.StatusOK, struct {
+		container.InspectResponse
+		NetworkSettings settings
+	}{v, settings{v.NetworkSettings, endpoints}})
 }
 
 func (e *Engine) inspection(c *instance) container.InspectResponse {

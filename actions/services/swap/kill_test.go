@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -33,6 +34,12 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 		return
+	}
+
+	// Runs poll their engines and ledgers. Under the race detector, more of them at once would spend
+	// most of both cores on that, and slow each other down.
+	if labtest.DetectsRaces {
+		_ = flag.Set("test.parallel", "4")
 	}
 	os.Exit(labtest.Run(m))
 }

@@ -2,4 +2,5 @@
 
 package labtest
 
-const detectsRaces = true
+// DetectsRaces reports whether the race detector is on.
+const DetectsRaces = true

@@ -6,7 +6,7 @@ import "testing"
 // too, and still runs the test.
 func Slow(t testing.TB) {
 	t.Helper()
-	if testing.Short() && !detectsRaces {
+	if testing.Short() && !DetectsRaces {
 		t.Skip("slow: run it without -short")
 	}
 }
