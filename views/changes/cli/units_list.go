@@ -67,7 +67,7 @@ func unitsList(a *cli.App) *cobra.Command {
 have failed or are on hold. Without arguments, it reads the hosts that "units:" names, or all hosts if
 there is no such list.`,
 		GroupID: "look", ValidArgsFunction: cobra.NoFileCompletions}
-	all := c.Flags().Bool("all", false, "every systemd service, also the stopped ones, and all hosts unless some are named")
+	all := c.Flags().Bool("all", false, "list every systemd service, including stopped ones; without HOST, on every host")
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		a.InventoryWait = cli.WaitIfOld
@@ -184,7 +184,9 @@ func (l unitListing) namesOn(r *impact.HostReport, held map[string]time.Time) []
 				names = append(names, name)
 			}
 		}
-		if names == nil || l.partial[r.Name] || (r.Facts != nil && r.Facts.Services.Failed) {
+
+		systemctlFailed := r.Facts != nil && r.Facts.Services.Failed
+		if names == nil || l.partial[r.Name] || systemctlFailed {
 			names = append(names, "*")
 		}
 	}
@@ -219,7 +221,7 @@ func unitRowOf(r *impact.HostReport, name string) unitRow {
 			row.Started = &u.Started
 		}
 	case r.Facts.Services.Known && name == "*":
-		row.Error = "its services could not all be listed"
+		row.Error = "some services may be missing from this list"
 	case r.Facts.Services.Known:
 		row.State = survey.Stopped
 	case r.Facts.Services.Failed:
