@@ -57,8 +57,9 @@ func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actio
 		})
 	}
 
-	configured := len(env.Fleet.Clusters)+len(env.Fleet.Services) > 0 && c.ReadCarried != nil
-	if configured && targets != nil && !p.TakesTurns() {
+	configured := len(env.Fleet.Clusters)+len(env.Fleet.Services) > 0
+	readable := c.ReadCarried != nil && targets != nil
+	if configured && readable && !p.TakesTurns() {
 		state := c.ReadCarried(ctx, targets)
 		d.services = impact.Services(env.Fleet, state)
 		for _, cluster := range env.Fleet.Clusters {

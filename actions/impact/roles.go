@@ -190,7 +190,9 @@ func doubledSingletons(s *Service) (names []string) {
 			if p.Err != nil || r.Kind() != fleet.Singleton || !r.Active() {
 				continue
 			}
-			if working[r.Called()]++; working[r.Called()] == 2 {
+
+			working[r.Called()]++
+			if working[r.Called()] == 2 {
 				names = append(names, r.Called())
 			}
 		}

@@ -78,9 +78,9 @@ func (l *look) predecessor(engine, role string, nth int) (*docker.Container, map
 	return nil, nil
 }
 
-// volumesInLedger returns the unnamed volumes that the last deploy passed on, if the engine has lost
+// recallVolumes returns the unnamed volumes that the last deploy passed on, if the engine has lost
 // its record and all containers of the service.
-func (l *look) volumesInLedger(ctx context.Context, pl place, nth int) map[string]string {
+func (l *look) recallVolumes(ctx context.Context, pl place, nth int) map[string]string {
 	if at, _ := l.st.Colour(l.colour).On(pl.Engine); at.History.Releases != nil {
 		return nil
 	}
@@ -93,7 +93,8 @@ func (l *look) volumesInLedger(ctx context.Context, pl place, nth int) map[strin
 	}
 
 	for _, was := range slices.Concat(last.Places, last.Roles) {
-		if volumes := was.Volumes[nth]; was.Engine == pl.Engine && was.Role.Name == pl.Role.Name && len(volumes) > 0 {
+		samePlace := was.Engine == pl.Engine && was.Role.Name == pl.Role.Name
+		if volumes := was.Volumes[nth]; samePlace && len(volumes) > 0 {
 			paths := strings.Join(slices.Sorted(maps.Keys(volumes)), ", ")
 			l.Add("volume/carried", actions.Note, pl.Engine, "%s gets the unnamed volume that run %s used; it starts empty if that was pruned", paths, runs[i].ID)
 			return volumes
@@ -109,7 +110,7 @@ func (l *look) carry(ctx context.Context, e *docker.Engine, pl *place, nth int, 
 	}
 	old, recorded := l.predecessor(pl.Engine, pl.Role.Name, nth)
 	if old == nil && recorded == nil {
-		recorded = l.volumesInLedger(ctx, *pl, nth)
+		recorded = l.recallVolumes(ctx, *pl, nth)
 	}
 	if len(recorded) > 0 {
 		pl.Volumes[nth] = recorded
