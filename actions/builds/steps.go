@@ -111,7 +111,17 @@ func (j *job) sweep(ctx context.Context, pr actions.Progress, run string) {
 // errOtherBase means that an image is labelled with a base whose layers it does not have.
 var errOtherBase = errors.New("the image does not have the layers of its base")
 
-func (j *job) build(ctx context.Context, pr actions.Progress) error { return j.attempt(ctx, pr, true) }
+func (j *job) build(ctx context.Context, pr actions.Progress) error {
+	if err := j.attempt(ctx, pr, true); err != nil || j.engine == nil {
+		return err
+	}
+
+	// The runner would otherwise wait for the tag for as long as a build may take.
+	if ours, err := j.tagged(ctx); err == nil && !ours {
+		return fmt.Errorf("%s lacks the labels of this build: the tag may have been moved; resume the run to build again", j.ref())
+	}
+	return nil
+}
 
 // attempt runs the build, cleans up and records the outcome.
 func (j *job) attempt(ctx context.Context, pr actions.Progress, withBase bool) error {

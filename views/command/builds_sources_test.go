@@ -63,7 +63,10 @@ echo made:1 >$4`)
 		text, _ := json.Marshal(labFleet{Engines: f.Engines, Builds: []fleet.Build{{Name: "x", Dockerfile: w.dir + "/src/Dockerfile", Engine: "e", Repository: "team/web", Base: base}}})
 		w.env = append(env, "RINGSIDE_TEST_LAB="+string(text))
 		cmd, out := w.child("build x --tag 2 -y --reason test", "")
-		cmd.Run() // it fails at the end, because the lab's engine cannot tag
+		cmd.Run() // it fails at the end, because this docker sets no labels
+		if base == "" && !strings.Contains(out.String(), "lacks the labels of this build") {
+			t.Errorf("got %s, want an error about the labels", out)
+		}
 		r, calls := w.latest(), w.sh("touch calls; cat calls")
 		labels := map[bool]string{true: "base.name=debian:12.9\nbase.name=", false: "base.name=debian:12.9"}[base == ""]
 		if !strings.Contains(out.String(), want) || calls != labels || r["base"] != base {
