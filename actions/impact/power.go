@@ -27,7 +27,9 @@ func Power(f *fleet.Fleet, s *watch.State, asked []Asked, quiet map[string]strin
 	for _, a := range asked {
 		by[a.Host] = append(by[a.Host], a)
 	}
+
 	var c crowd
+	l := new(host) // reused, since most of thousands of hosts have no problem
 	for _, h := range f.Hosts {
 		if h.BMC == nil {
 			continue
@@ -38,11 +40,12 @@ func Power(f *fleet.Fleet, s *watch.State, asked []Asked, quiet map[string]strin
 			continue // not polled yet
 		}
 		facts, _ := entry.Facts.(*bmc.Facts)
-		l := &host{Host: h, entry: entry, facts: facts, asked: by[h.Name], now: now}
+		*l = host{Host: h, entry: entry, facts: facts, asked: by[h.Name], now: now}
 		for _, rules := range hostRules {
 			for _, r := range rules {
 				if r.holds(l) {
-					c.add(l, r, quiet[h.Name])
+					troubled := *l
+					c.add(&troubled, r, quiet[h.Name])
 					break
 				}
 			}

@@ -244,7 +244,7 @@ func TestThousand(t *testing.T) {
 	heap, goroutines := memory(), runtime.NumGoroutine()
 	s := NewSet(f)
 	for _, c := range s.All()[50:] { // or a slow machine would never be between readings
-		c.partsDelay = time.Hour
+		c.schedule.partsDelay = time.Hour
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var mu sync.Mutex

@@ -37,6 +37,7 @@ type Controller struct {
 	lanes chan struct{} // semaphore shared by the set, limiting concurrent reads
 
 	partLanes chan struct{} // likewise for the parts, which must not crowd out the power
+	schedule  schedule
 
 	closing context.Context // cancelled when the controller is closed
 	shut    context.CancelFunc
@@ -58,7 +59,6 @@ type Controller struct {
 	summary     Condition  // what the last poll said about health
 	condition   *Condition // of the parts; nil until read
 	partsDue    time.Time
-	partsDelay  time.Duration // from the first poll to the first reading of the parts
 	examining   atomic.Bool
 	noRedfish   error // why a BMC that speaks IPMI could not be used over Redfish
 	noRedfishAt time.Time
@@ -71,7 +71,7 @@ type Controller struct {
 // newController returns the controller for h, which must have a BMC. It does not connect
 // until first use. s is the set's secret cache.
 func newController(h fleet.Host, cred fleet.Credential, s *secrets) *Controller {
-	c := &Controller{host: h, cred: cred, secrets: s, refresh: make(chan struct{}, 1), choosing: newTurn(), linger: closeLimit}
+	c := &Controller{host: h, cred: cred, secrets: s, refresh: make(chan struct{}, 1), choosing: newTurn(), linger: closeLimit, schedule: scheduleFor(0, 1)}
 	c.closing, c.shut = context.WithCancel(context.Background())
 	return c
 }

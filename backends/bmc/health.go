@@ -63,10 +63,9 @@ type Condition struct {
 
 // The parts take tens to hundreds of requests, so they are read far less often than the power.
 const (
-	partsEvery   = 5 * time.Minute
-	partsAfter   = 20 * time.Second      // a change of power: fans need time to spin up
-	partsKept    = 30 * time.Minute      // while they cannot be read again
-	partsSpacing = 20 * time.Millisecond // between the first readings of a fleet's hosts
+	partsEvery = 5 * time.Minute
+	partsAfter = 20 * time.Second // a change of power: fans need time to spin up
+	partsKept  = 30 * time.Minute // while they cannot be read again
 
 	// partsLimit is how long a command waits for the parts of one host, unless it has a deadline.
 	partsLimit = 15 * time.Second
@@ -190,7 +189,7 @@ func (c *Controller) noteSummary(f *Facts, at time.Time) {
 	case changed && (c.condition != nil || f.Health.Faulty()):
 		c.partsDue = at
 	case c.partsDue.IsZero():
-		c.partsDue = at.Add(c.partsDelay)
+		c.partsDue = at.Add(c.schedule.partsDelay)
 	}
 	c.summary = Condition{Health: f.Health, Faults: f.Faults}
 }
@@ -204,6 +203,6 @@ func (c *Controller) takePartsTurn() bool {
 	if now.Before(c.partsDue) || now.Before(c.spared) || c.examining.Swap(true) {
 		return false
 	}
-	c.partsDue = now.Add(partsEvery - rand.N(partsEvery/10))
+	c.partsDue = now.Add(c.schedule.partsEvery - rand.N(partsEvery/10))
 	return true
 }

@@ -31,9 +31,12 @@ func NewSet(f *fleet.Fleet) *Set {
 		c := newController(h, f.Credentials[h.BMC.Credential], s.secrets)
 		c.lanes, c.partLanes = lanes, partLanes
 		c.second = f.Credentials[h.BMC.KG]
-		c.partsDelay = (time.Duration(len(s.controllers)) * partsSpacing % partsEvery).Truncate(time.Second)
 		s.controllers = append(s.controllers, c)
 		s.byHost[h.Name] = c
+	}
+
+	for i, c := range s.controllers {
+		c.schedule = scheduleFor(i, len(s.controllers))
 	}
 	return s
 }

@@ -48,7 +48,7 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 
 	var p pace
 	var last time.Time // when the latest read ended
-	timer := time.NewTimer(rand.N(startSpread))
+	timer := time.NewTimer(rand.N(c.schedule.firstPollWithin))
 	defer timer.Stop()
 	for {
 		select {

@@ -20,6 +20,8 @@ const (
 	paceFocused   = 250 * time.Millisecond
 	paceUnfocused = time.Second
 	paceAging     = time.Second // while an age on the screen is ticking
+
+	pacePerHost = 100 * time.Microsecond // a snapshot looks at every host
 )
 
 // tickMsg delivers a new snapshot to the root model.
@@ -84,7 +86,7 @@ func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(time.Duration(p.pace.Load())):
+		case <-time.After(max(time.Duration(p.pace.Load()), time.Duration(len(snap.Fleet.Hosts))*pacePerHost)):
 		}
 	}
 }
