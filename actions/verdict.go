@@ -70,14 +70,23 @@ const (
 
 var standingLabels = [...]string{"Failed", "Not confirmed", "Unfinished", "Not rolled back", "Not started", "Deleted", "Down", "Frozen", "Restarted", "Started", "Rolled back", "Done", "Left out", "Unchanged"}
 
+// combine returns the standing of a target that two steps have left differently.
+func (s standing) combine(other standing) standing {
+	first, second := min(s, other), max(s, other)
+	switch {
+	case first != notStarted || first == second:
+		return first
+	case second == rolledBack: // what was begun has been undone
+		return rolledBack
+	}
+	return unfinished
+}
+
 func (r *RunRecord) describeTargets() (lines []string) {
 	standings := map[string]standing{}
 	note := func(name string, now standing) {
 		if before, known := standings[name]; known {
-			partlyDone := min(before, now) == notStarted && before != now
-			if now = min(before, now); partlyDone {
-				now = unfinished
-			}
+			now = before.combine(now)
 		}
 		standings[name] = now
 	}

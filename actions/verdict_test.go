@@ -29,6 +29,9 @@ func TestVerdict(t *testing.T) {
 		"Not rolled back: h1. Started: h2. Not checked: whether the software on h2 works again.": {
 			Back: true, Steps: steps{step("h1", actions.Succeeded, actions.Starts), step("h2", actions.RolledBack, actions.Starts)},
 		},
+		"Unfinished: h1. Rolled back: h2.": {
+			Steps: steps{step("h1", actions.Succeeded, actions.TakesDown), step("h1", actions.Pending, actions.Starts), step("h2", actions.RolledBack, actions.TakesDown), step("h2", actions.Pending, actions.Starts)},
+		},
 		"Not confirmed: h1.": {Steps: steps{step("h1", actions.Sent, actions.TakesDown)}},
 		"Done: h1. Not checked: what the command did to h1.": {Steps: steps{step("h1", actions.Succeeded, actions.RunsCommand)}},
 		"Done: web. Users of web are on green 2.": {

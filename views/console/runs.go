@@ -233,6 +233,9 @@ func (d *unfinishedDialog) View(w, h int) string {
 		lines = append(lines, t.Dim.Paint(fmt.Sprintf("  %s %d more", t.Glyph.Ellipsis, n)))
 	}
 	keys := []string{"u", "resume", "b", "roll back", "esc", "later"}
+	if len(d.runs) > 0 && d.runs[d.at].Paused() != nil && !d.runs[d.at].CanUndo() {
+		keys[3] = "end the run" // a rollback has nothing to undo
+	}
 	if d.question.Early {
 		keys = nil
 	}
