@@ -11,15 +11,21 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Runs returns a service's most recent runs. An unreadable ledger counts as empty.
+// Runs is like ReadRuns, but an unreadable ledger counts as empty.
 func Runs(ctx context.Context, env *actions.Env, s fleet.Service) []actions.RunRecord {
+	runs, _ := ReadRuns(ctx, env, s)
+	return runs
+}
+
+// ReadRuns returns a service's most recent runs.
+func ReadRuns(ctx context.Context, env *actions.Env, s fleet.Service) ([]actions.RunRecord, error) {
 	if env.Ledger == nil {
-		return nil
+		return nil, nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
 	defer cancel()
-	runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Target: s.Target().Key(), Limit: 50})
-	return runs
+	return env.Ledger.Runs(ctx, actions.RunQuery{Target: s.Target().Key(), Limit: 50})
 }
 
 // Part returns the part of a run that concerns one service, with the builds that all share.

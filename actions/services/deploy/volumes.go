@@ -85,8 +85,12 @@ func (l *look) recallVolumes(ctx context.Context, pl place, nth int) map[string]
 		return nil
 	}
 
+	runs, err := services.ReadRuns(ctx, l.env, l.s)
+	if err != nil {
+		l.Unseen("volume/unrecalled", actions.Warn, pl.Engine, "unnamed volumes of an earlier release would not be carried over: the ledger cannot be read: %v", err)
+	}
+
 	var last params
-	runs := services.Runs(ctx, l.env, l.s)
 	i := slices.IndexFunc(runs, func(r actions.RunRecord) bool { return r.Kind == "service.deploy" && r.Status == actions.Succeeded })
 	if i < 0 || json.Unmarshal(runs[i].Params, &last) != nil {
 		return nil
