@@ -13,6 +13,11 @@ func (l *Lab) AddAll(f *fleet.Fleet) (held map[fleet.Target]string, packer *Pack
 		fleet.Command{Name: "ticket", Title: "Open a ticket", For: fleet.KindHost, Key: "f2", Command: []string{"echo", "ticket opened for {name}"}},
 		fleet.Command{Name: "dump", Title: "Take a heap dump", For: fleet.KindContainer, Key: "f2", Command: []string{"echo", "dumped {name} on {engine}"}},
 		fleet.Command{Name: "purge", Title: "Purge its cache", For: fleet.KindService, Key: "f2", Command: []string{"echo", "purged {name}"}})
+
+	// Maintenance would wait for these nodes for ever. A presenter can bring the fault back.
+	l.cluster.Stale("sw042", false)
+	l.cluster.Stale("sw103", false)
+
 	l.AddStock(f)
 	if held, err = l.AddChanges(f); err == nil {
 		err = errors.Join(l.AddInstalls(f), l.AddSandboxes(f))
