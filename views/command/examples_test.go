@@ -223,6 +223,9 @@ func TestDocsRun(t *testing.T) {
 			if c.Flags().Lookup("rings") != nil && !slices.Contains(args, "--rings") {
 				args = append(args, "--rings", ringDir)
 			}
+			if i := slices.Index(args, "--wait"); i >= 0 && c.Name() == "settled" { // the demo's rings never settle
+				args[i+1] = "1s"
+			}
 			if c.Name() == "init" {
 				args = append(args, filepath.Join(dir, "ringside.yaml"))
 			} else if !strings.HasPrefix(line, "hold ") { // a later example releases the hold

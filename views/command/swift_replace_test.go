@@ -67,7 +67,7 @@ func TestReplaceDiskChecks(t *testing.T) {
 		}
 	}
 	plan("objects/sw001/d1", cli.ExitPlanned, "it is in Bay 1, serial number LAB-SW001-D1")
-	plan("sw002/d1", cli.ExitPlanned, "no slot will be lit; find the disk by its serial number LAB-SW002-D1: IPMI")
+	plan("sw002/d1", cli.ExitPlanned, "no slot will be lit; find the disk by its serial number LAB-SW002-D1: it needs Redfish")
 	plan("sw003/d1", cli.ExitPlanned, "no slot will be lit, because its serial number is unknown")
 	plan("sw001/d9", cli.ExitUsage, "no device sw001/d9")
 	os.Remove(farm.Path("sw002", "proc")) // a link to the real one

@@ -15,7 +15,16 @@ import (
 // BenchmarkWave admits and compares the restart of one rack's daemons on the demo's fleet, without
 // the time to settle.
 func BenchmarkWave(b *testing.B) {
-	a, ctx := loadDemo(b), b.Context()
+	a, l := loadDemo(b)
+	b.Run("two nodes hang", func(b *testing.B) { measureWave(b, a) })
+
+	l.Swift().Stop("sw017")
+	l.Swift().Stop("sw089")
+	b.Run("they refuse connections", func(b *testing.B) { measureWave(b, a) })
+}
+
+func measureWave(b *testing.B, a *cli.App) {
+	ctx := b.Context()
 	var units []fleet.Target
 	var steps []int
 	for _, h := range a.Fleet.Hosts {
@@ -49,7 +58,7 @@ func BenchmarkWave(b *testing.B) {
 	b.ReportMetric(float64(len(places)), "hosts")
 }
 
-func loadDemo(b *testing.B) *cli.App {
+func loadDemo(b *testing.B) (*cli.App, *lab.Lab) {
 	l, err := lab.Start(lab.Options{Seed: 1})
 	if err != nil {
 		b.Fatal(err)
@@ -66,5 +75,5 @@ func loadDemo(b *testing.B) *cli.App {
 	if err != nil {
 		b.Fatal(err)
 	}
-	return a
+	return a, l
 }

@@ -106,8 +106,12 @@ func TestPowerRunIsKilled(t *testing.T) {
 					times, power := switched(l, host), l.BMC(host).Power()
 					// If a shutdown had not yet visibly taken effect when the process died, it is
 					// requested again.
-					if act == "off" && (power != "Off" || times > 2) || act == "cycle" && times > 1 {
+					if act == "off" && (power != "Off" || times > 2) {
 						t.Errorf("%s is %s and was asked %d times\n%s", host, power, times, out)
+					}
+					// A cycle is a cut and a power-on. Only the cut does harm if it is repeated.
+					if cuts := l.BMC(host).Counters().Cuts; act == "cycle" && (cuts > 1 || power == "Off") {
+						t.Errorf("%s is %s after %d cuts, want it on after at most one\n%s", host, power, cuts, out)
 					}
 				}
 			})

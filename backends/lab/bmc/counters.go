@@ -11,6 +11,7 @@ type Counters struct {
 	Datagrams   int            // UDP datagrams received, including dropped ones
 	Connections int            // TCP connections
 	Commands    map[string]int // keyed by IPMI command name, or Redfish method and path
+	Cuts        int            // IPMI requests to power down or to cycle
 	Opened      int            // sessions opened, in both protocols
 	Closed      int            // sessions closed by the client
 	Lost        int            // sessions lost to an idle timeout or restart
@@ -28,6 +29,7 @@ func (c Counters) Total() (n int) {
 type counters struct {
 	datagrams   atomic.Int64
 	connections atomic.Int64
+	cuts        atomic.Int64
 
 	mu                   sync.Mutex
 	commands             map[string]int
@@ -61,7 +63,7 @@ func (b *BMC) Counters() Counters {
 	defer c.mu.Unlock()
 	return Counters{
 		Datagrams: int(c.datagrams.Load()), Connections: int(c.connections.Load()), Commands: maps.Clone(c.commands),
-		Opened: c.opened, Closed: c.closed, Lost: c.lost, Open: c.opened - c.closed - c.lost,
+		Cuts: int(c.cuts.Load()), Opened: c.opened, Closed: c.closed, Lost: c.lost, Open: c.opened - c.closed - c.lost,
 	}
 }
 
@@ -72,6 +74,7 @@ func (s *BMCs) Counters() Counters {
 		c := b.Counters()
 		sum.Datagrams += c.Datagrams
 		sum.Connections += c.Connections
+		sum.Cuts += c.Cuts
 		sum.Opened += c.Opened
 		sum.Closed += c.Closed
 		sum.Lost += c.Lost

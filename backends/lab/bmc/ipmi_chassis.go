@@ -39,7 +39,14 @@ func chassisControl(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	if len(data) < 1 {
 		return nil, types.CodeRequestDataLengthInvalid
 	}
-	a, ok := controls[data[0]&0x0f]
+
+	const powerDown, powerCycle = 0, 2
+	control := data[0] & 0x0f
+	if control == powerDown || control == powerCycle {
+		b.count.cuts.Add(1)
+	}
+
+	a, ok := controls[control]
 	switch {
 	case !ok:
 		return nil, types.CodeParameterOutOfRange
