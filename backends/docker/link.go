@@ -41,6 +41,8 @@ func newLink(spec fleet.Engine) (*link, error) {
 	address, conf, plain := spec.Address, (*tls.Config)(nil), spec.Plain
 	var err error
 	switch {
+	case spec.LacksLogin():
+		err = &reason{why: "the inventory has no SSH login for " + spec.Host, hint: `if the host is gone, remove it from "engines:"`}
 	case spec.Context != "":
 		address, conf, err = contextEndpoint(os.Getenv, spec.Context)
 		plain = plain || conf == nil // the context was configured without TLS; the console shows a warning
@@ -65,6 +67,9 @@ func newLink(spec fleet.Engine) (*link, error) {
 	case "ssh":
 		if l.tunnel, err = newTunnel(u, spec.Socket); err != nil {
 			return nil, err
+		}
+		if spec.Login != nil {
+			l.tunnel.args = append(spec.Login.SSH.Options(), l.tunnel.args...)
 		}
 		l.connect = l.tunnel.dial
 		if spec.Sudo {

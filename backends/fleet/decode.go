@@ -94,7 +94,7 @@ func (d *decoder) decode(v *value) {
 	f.ReadOnlyCommands = v.get("read_only_commands").texts()
 	engines := map[string]Position{}
 	for _, e := range v.get("engines").list() {
-		if e != nil {
+		if e != nil && !d.tooLarge && len(d.list) <= maxProblems {
 			d.engine(e, engines)
 		}
 	}

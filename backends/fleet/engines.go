@@ -13,6 +13,14 @@ import (
 
 // engine decodes one entry of the engines list.
 func (d *decoder) engine(v *value, seen map[string]Position) {
+	if v.get("hosts") != nil {
+		d.hostEngines(v, seen)
+		return
+	}
+	if !slices.ContainsFunc(v.keys, func(k key) bool { return k.name == "name" || k.name == "hosts" }) {
+		d.add(v.at, "", `engine needs a value for "name"`)
+	}
+
 	e := Engine{
 		Name: v.str("name"), Site: d.site(v), Environment: d.environment(v), Host: v.str("host"),
 		Context: v.str("context"), Address: v.str("address"), Socket: v.str("socket"), Plain: v.true("plain"),
@@ -44,7 +52,7 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 		}
 	}
 	d.belongs(v, scheme)
-	e.Sudo = d.fleet.allowsSudo(e)
+	e.Sudo = v.true("sudo") || d.fleet.allowsSudo(e)
 	d.fleet.Engines = append(d.fleet.Engines, e)
 }
 
@@ -84,7 +92,7 @@ func (d *decoder) tls(v *value) *TLS {
 }
 
 // ownScheme maps keys to the only address scheme they apply to.
-var ownScheme = map[string]string{"socket": "ssh", "tls": "tcp", "plain": "tcp"}
+var ownScheme = map[string]string{"socket": "ssh", "sudo": "ssh", "tls": "tcp", "plain": "tcp"}
 
 // belongs checks that the keys apply to the address's scheme, which is "" if unknown.
 func (d *decoder) belongs(v *value, scheme string) {

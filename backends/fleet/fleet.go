@@ -108,6 +108,7 @@ type Engine struct {
 	Address     string        // unix:///path, tcp://host:port, ssh://user@host, npipe:////./pipe/x
 	Socket      string        // ssh only: remote socket path, default /var/run/docker.sock
 	Sudo        bool          `json:"-"` // ssh only: its host allows sudo, in case the user may not open the socket
+	Login       *HostLogin    `json:"-"` // set if Address comes from its host
 	TLS         *TLS          // tcp only
 	Plain       bool          // tcp without TLS; must be set explicitly
 	CheckImages time.Duration `json:"-"` // how often the console looks for newer images; 0 for never

@@ -92,10 +92,6 @@ func (f *Fleet) With(hosts []Host) *Fleet {
 	}
 
 	out.noteSpellings()
-
-	out.Engines = slices.Clone(f.Engines)
-	for i, e := range out.Engines {
-		out.Engines[i].Sudo = out.allowsSudo(e)
-	}
+	out.placeEngines()
 	return &out
 }

@@ -126,7 +126,7 @@ func TestProblems(t *testing.T) {
 		"theme":              {with("theme: drak"), `f:2:8: theme must be one of auto, dark, light (did you mean "dark"?)`},
 		"driver":             {"hosts: [{name: a, bmc: {address: b, driver: idrac}}]", `driver must be one of auto, ipmi, redfish`},
 		"binding":            {with("keys: {Help!: x}"), `f:2:8: a name in keys must be a key binding ID, as listed in the help`},
-		"no way to engine":   {eng("site: x"), `f:2:5: engine needs one of: context, address`},
+		"no way to engine":   {eng("site: x"), `f:2:5: engine needs one of: context, address, hosts`},
 		"two ways":           {eng("context: x, address: 'unix:///x'"), `f:2:27: engine has both "context" and "address"; use only one`},
 		"no scheme":          {eng("address: /var/run/docker.sock"), `f:2:24: bad engine address: the scheme is missing`},
 		"bad scheme":         {eng("address: 'ftp://x'"), `bad engine address: the scheme is not supported`},
@@ -200,7 +200,7 @@ dir/ringside.yaml:4:5: host needs a value for "name"
 dir/ringside.yaml:4:16: unknown key "naem" (did you mean "name"?)
     4 |   - {site: 東京, naem: web}
       |                  ^
-dir/ringside.yaml:6:5: engine needs one of: context, address
+dir/ringside.yaml:6:5: engine needs one of: context, address, hosts
     6 |   - {name: a, host: sw1, adress: "unix:///x"}
       |     ^
 dir/ringside.yaml:6:26: unknown key "adress" (did you mean "address"?)

@@ -53,6 +53,8 @@ type Service struct {
 	Roles       []Role
 	Hooks       map[Hook][]string
 	Where       Position
+
+	inheritsEnvironment bool // from engines whose hosts an inventory may describe
 }
 
 // EnginesOf returns the engines on which a colour runs.

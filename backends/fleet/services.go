@@ -89,6 +89,7 @@ func (d *decoder) serviceEngines(v *value, s *Service) (found []Engine) {
 		names[item.text] = true
 	}
 	s.Environment = d.environment(v)
+	s.inheritsEnvironment = s.Environment == "" && slices.ContainsFunc(found, func(e Engine) bool { return e.Login != nil })
 	switch {
 	case s.Environment != "":
 	case len(environments) > 1:

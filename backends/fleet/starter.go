@@ -140,6 +140,10 @@ func (w *writer) engine(e Engine, f *Fleet) {
 	if env == cmp.Or(of.Environment, f.Environment) {
 		env = ""
 	}
+	if e.Login != nil {
+		w.fields(kv{"hosts", e.Host}, kv{"sudo", e.Sudo})
+		e.Host, e.Address = "", ""
+	}
 	w.fields(kv{"site", site}, kv{"environment", env}, kv{"host", e.Host}, kv{"context", e.Context},
 		kv{"address", e.Address}, kv{"socket", e.Socket})
 	if t := e.TLS; t != nil {

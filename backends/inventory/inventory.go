@@ -47,6 +47,8 @@ type List struct {
 	Skipped []string  // hosts whose name or SSH settings cannot be used, some with the reason
 	At      time.Time // zero if no list was ever fetched
 	Warning string    `json:"-"` // why the list could not be refreshed or saved
+
+	BMCs map[string]BMC `json:"-"` // by host; only in a list that was just fetched
 }
 
 // New returns a fleet's inventory, or nil if it has none. The lists are cached in stateDir.
@@ -91,7 +93,7 @@ func (i *Inventory) readAll(read func(*source) *List) *List {
 		wg.Go("read "+s.name, func() { lists[n] = read(s) })
 	}
 	wg.Wait()
-	return merge(lists)
+	return Merge(lists)
 }
 
 // Kept returns the last good list without running the program.
@@ -171,6 +173,7 @@ func (s *source) run(ctx context.Context) (*List, error) {
 		return nil, errors.New("it did not finish in time")
 	}
 	l.Hosts, l.Skipped = s.describeAll(members)
+	l.BMCs = describeBMCs(members)
 	return l, nil
 }
 

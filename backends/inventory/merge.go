@@ -2,15 +2,16 @@ package inventory
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
 	"ringside/backends/fleet"
 )
 
-// merge returns the lists of several inventories as one, which is as old as the oldest.
-func merge(lists []*List) *List {
-	all, position := &List{}, map[string]int{}
+// Merge returns the lists of several inventories as one, which is as old as the oldest.
+func Merge(lists []*List) *List {
+	all, position := &List{BMCs: map[string]BMC{}}, map[string]int{}
 	var warnings []string
 	for _, l := range lists {
 		if all.At.IsZero() || (!l.At.IsZero() && l.At.Before(all.At)) {
@@ -20,6 +21,7 @@ func merge(lists []*List) *List {
 			warnings = append(warnings, l.Warning)
 		}
 		all.Skipped = append(all.Skipped, l.Skipped...)
+		maps.Copy(all.BMCs, l.BMCs)
 
 		for _, h := range l.Hosts {
 			if i, listed := position[h.Name]; !listed {

@@ -206,7 +206,7 @@ func (a *App) approve(ctx context.Context, j Job) (actions.Approval, error) {
 		}
 		return ok, nil
 	}
-	if !a.IsTerminal(a.In) || !a.IsTerminal(a.Err) {
+	if !a.CanAsk() {
 		flags := "--yes"
 		if p.Confirm.Kind == actions.TypeOut {
 			flags = "--yes --reason WHY"

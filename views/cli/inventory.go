@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -41,7 +42,12 @@ func (a *App) withInventory(f *fleet.Fleet) *fleet.Fleet {
 	if a.Inventory = inventory.New(f, a.StateDir()); a.Inventory == nil {
 		return f
 	}
-	switch a.InventoryWait {
+
+	wait := a.InventoryWait
+	if needsListedLogins(f) {
+		wait = max(wait, WaitIfMissing)
+	}
+	switch wait {
 	case waitNever:
 		a.ListedHosts = a.Inventory.Kept()
 	case WaitIfMissing:
@@ -55,6 +61,15 @@ func (a *App) withInventory(f *fleet.Fleet) *fleet.Fleet {
 		a.Complain("%s (%s)", a.ListedHosts.Warning, impact.ListInUse(a.ListedHosts))
 	}
 	return f.With(a.ListedHosts.Hosts)
+}
+
+// needsListedLogins reports whether only the inventory can say how an engine or rings are reached.
+func needsListedLogins(f *fleet.Fleet) bool {
+	onListedHost := func(c fleet.Cluster) bool {
+		h, _ := f.Host(c.Rings.SSH)
+		return c.Rings.SSH != "" && h.SSH == nil && !strings.ContainsAny(c.Rings.SSH, "@:")
+	}
+	return slices.ContainsFunc(f.Engines, fleet.Engine.LacksLogin) || slices.ContainsFunc(f.Clusters, onListedHost)
 }
 
 // WatchInventory makes a system refresh the inventory and report its problems.

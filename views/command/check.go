@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -42,9 +40,15 @@ func checkCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "check", Short: "Test the configuration and every target in it", Args: cobra.NoArgs,
 		Long: `Test the configuration and every target in it, in parallel, each with its own timeout
 (--read-timeout, default 5s). Nothing is changed. The exit code is 3 if a target fails,
-and 2 if the file is invalid.`,
+and 2 if the file is invalid.
+
+It also names what has appeared on the monitored hosts or gone: engines, Swift rings,
+BMCs, units and the inventory's hosts. That alone never changes the exit code.`,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
 			a.InventoryWait = cli.WaitIfOld
+			if writtenByInit(a) {
+				a.InventoryWait = cli.WaitAlways
+			}
 			f, err := a.Load()
 			if err != nil {
 				return err
@@ -56,11 +60,7 @@ and 2 if the file is invalid.`,
 				a.Complain("no login is tried on %s without watch: true or a unit; %s tries all", human.Count(n, "host"), advice.Command("hosts list"))
 			}
 			rows := checkAll(ctx, a, f)
-			shown := rows
-			if a.Flags.Output == "table" {
-				shown = foldChecks(rows)
-			}
-			if err := cli.Emit(a, shown, checkColumns(a)); err != nil {
+			if err := printChecks(a, rows, findDrift(ctx, a, rows)); err != nil {
 				return err
 			}
 			failed := 0
@@ -217,45 +217,4 @@ func checkColumns(a *cli.App) []cli.Column[checkRow] {
 		{Title: "TOOK", Right: true, Cell: cli.TextCell(func(r checkRow) string { return fmt.Sprintf("%.0fms", r.Took*1000) })},
 		{Title: "DETAIL", Flex: true, Cell: cli.TextCell(func(r checkRow) string { return r.Detail })},
 	}
-}
-
-func initFile(a *cli.App) *cobra.Command {
-	return &cobra.Command{Use: "init [FILE]", Short: "Write a starter ringside.yaml for this machine; never overwrites", Args: cobra.MaximumNArgs(1),
-		RunE: a.Handle(func(_ context.Context, args []string) error {
-			path := fleet.FileName
-			if len(args) == 1 {
-				path = args[0]
-			}
-			f := a.Discover()
-			if a.Embedded != nil {
-				f = a.Embedded.Fleet
-			}
-			text := fleet.Starter(f)
-			if a.Flags.DryRun {
-				if _, err := a.Out.Write(text); err != nil {
-					return err
-				}
-				return cli.ExitQuietly(cli.ExitPlanned)
-			}
-			if _, err := os.Lstat(fleet.OtherName(path)); err == nil && filepath.Base(path) == fleet.FileName {
-				return cli.Usagef("%s exists, and %s would take its place", fleet.OtherName(path), path)
-			}
-			if err := a.WriteNew(path, text); err != nil {
-				return err
-			}
-			test := "ringside check"
-			if path != fleet.FileName {
-				test += " --config " + path
-			}
-			if len(f.Engines)+len(f.Clusters)+len(f.Hosts) == 0 {
-				a.Printf("wrote %s with examples only: there is no Docker engine or Swift ring on this machine\n"+
-					"Add your hosts or engines to it, then run: %s\nTo look around first: ringside demo\n", path, test)
-			} else {
-				a.Printf("wrote %s with %s; to test it: %s\n", path, human.Count(len(f.Engines), "engine"), test)
-			}
-			for _, n := range f.Notices {
-				a.Complain("%s", n)
-			}
-			return nil
-		})}
 }

@@ -53,6 +53,7 @@ func words(line string) (out []string) {
 
 // runElsewhere lists the pages whose commands are tested separately, on real systems.
 var runElsewhere = []string{
+	"your-fleet.md",   // init_test.go and .ci/week
 	"install.md",      // .ci/downloads
 	"first-deploy.md", // first_unix_test.go
 }

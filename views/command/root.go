@@ -42,7 +42,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	if cost, _, err := root.Find([]string{"cost"}); err == nil { // one noun for two systems
 		cost.AddCommand(sandboxescli.Cost(a))
 	}
-	root.AddCommand(cli.Grouped("set", initFile(a), checkCommand(a), teamcli.Command(a), schemaCommand(a))...)
+	root.AddCommand(cli.Grouped("set", initCommand(a), checkCommand(a), teamcli.Command(a), schemaCommand(a))...)
 	if a.Extra != nil {
 		root.AddCommand(cli.Grouped("set", a.Extra(a, tree))...)
 	}

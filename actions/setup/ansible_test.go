@@ -1,0 +1,43 @@
+package setup
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestInventoriesOfAProject(t *testing.T) {
+	t.Setenv("ANSIBLE_CONFIG", "")
+	for _, c := range []struct{ setting, files, path, want string }{
+		{"hosts", "hosts production.yml", "ansible.cfg", "hosts="},
+		{"inventories/stg/hosts", "inventories/stg/hosts inventories/prod/hosts inventories/sample/hosts", ".", "inventories/stg/hosts=staging inventories/prod=production"},
+		{"inventories/stg", "inventories/stg/hosts inventories/prod/hosts", "inventories/prod", "inventories/prod=production"},
+		{"", "production staging.ini dev/notes", ".", "production=production staging.ini=staging"},
+		{"inventory", "inventory/pre-prod.yml inventory/prod.yml inventory/group_vars/all", ".", "inventory/pre-prod.yml=preprod inventory/prod.yml=production"},
+		{"inventory/", "inventory/prod.yml inventory/groups.yml", ".", "inventory="},
+		{"inventory", "inventory/a/hosts inventory/group_vars/all", ".", "inventory="},
+		{"a,b", "a b", ".", "ansible-inventory="},
+	} {
+		here := filepath.Join(t.TempDir(), "dev")
+		for _, file := range append(strings.Fields(c.files), configName) {
+			file = filepath.Join(here, "ansible", file)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte("[defaults]\ninventory = "+c.setting), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		var got []string
+		entries, err := Inventories(here, filepath.Join("ansible", c.path))
+		for _, e := range entries {
+			got = append(got, e.Command[len(e.Command)-2]+"="+e.Environment)
+			if e.Directory != filepath.Join(here, "ansible") {
+				t.Errorf("%s: runs in %s, want the directory of ansible.cfg", c.files, e.Directory)
+			}
+		}
+		if err != nil || strings.Join(got, " ") != c.want {
+			t.Errorf("%s: got %q, %v; want %q", c.files, got, err, c.want)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"ringside/actions/setup"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+	"ringside/views/cli"
+)
+
+// findDrift returns what has appeared on the monitored hosts or gone, as rows that never fail.
+// checked holds the results of the checks.
+func findDrift(ctx context.Context, a *cli.App, checked []checkRow) (rows []checkRow) {
+	f := a.Fleet
+	if a.Embedded != nil || (a.Inventory == nil && len(a.Survey.Watched()) == 0) {
+		return nil
+	}
+	baseline := setup.LoadBaseline(a.StateDir(), f.File)
+	if a.Inventory != nil && a.ListedHosts.At.IsZero() { // its hosts are unknown, not gone
+		return nil
+	}
+
+	// A second refused login could lock the account.
+	failed := map[string]bool{}
+	for _, r := range checked {
+		if r.Kind == "ssh" && !r.OK {
+			failed[r.Name] = true
+		}
+	}
+	var hosts []fleet.Host
+	for _, h := range a.Survey.Watched() {
+		if !failed[h.Spec().Name] {
+			hosts = append(hosts, h.Spec())
+		}
+	}
+
+	pool := ssh.NewPool(hosts, a.StateDir())
+	defer pool.Close()
+	readings := setup.Read(ctx, pool, survey.Quick, cmp.Or(a.Flags.ReadTimeout, survey.ReadLimit))
+	if ctx.Err() != nil {
+		return nil
+	}
+
+	for _, d := range baseline.Advance(f, readings) {
+		rows = append(rows, checkRow{Kind: d.Kind, Name: d.Hosts, OK: true, Detail: d.What})
+	}
+	saveBaseline(a, baseline, f.File)
+	return rows
+}
+
+// writtenByInit reports whether init made the configuration from hosts. Only then does check run the
+// inventory each time: others rely on "every" to spare a slow one.
+func writtenByInit(a *cli.App) bool {
+	path, found, err := fleet.Find(a.Flags.Config, a.Getenv)
+	return err == nil && found && setup.LoadBaseline(a.StateDir(), path).FromInit
+}
+
+func saveBaseline(a *cli.App, b *setup.Baseline, config string) {
+	if a.Flags.DryRun || a.Flags.ReadOnly {
+		return
+	}
+	if err := b.Save(a.StateDir(), config); err != nil {
+		a.Complain("the next check cannot compare the hosts with today: %s", err)
+	}
+}
+
+// printChecks puts the differences below a table, where no column cuts off the lines to add.
+func printChecks(a *cli.App, rows, drift []checkRow) error {
+	if a.Flags.Output != "table" {
+		return cli.Emit(a, slices.Concat(rows, drift), checkColumns(a))
+	}
+
+	if err := cli.Emit(a, foldChecks(rows), checkColumns(a)); err != nil {
+		return err
+	}
+	if drift != nil {
+		a.Printf("\n")
+	}
+	for _, d := range drift {
+		a.Printf("%s: %s: %s\n", d.Kind, d.Name, d.Detail)
+	}
+	return nil
+}
