@@ -38,6 +38,7 @@ type Cluster struct {
 	proxies []*proxy
 	api     *api // nil without a proxy or a login
 	rings   *ringWatch
+	parsed  *ringCache
 	memory  *memory
 	shell   shell // nil without SSH
 	probes  chan struct{}
@@ -72,8 +73,15 @@ func New(f *fleet.Fleet, spec fleet.Cluster) *Cluster {
 	if len(spec.Proxies) > 0 || spec.Auth != nil {
 		c.api = newAPI(c)
 	}
-	c.rings = newRingWatch(c)
+	c.rings, c.parsed = newRingWatch(c), newRingCache()
 	return c
+}
+
+// forOneReading returns a client for the same cluster that has no connections or readings of c's.
+func (c *Cluster) forOneReading() *Cluster {
+	other := New(c.fleet, c.spec)
+	other.parsed = c.parsed
+	return other
 }
 
 // Spec returns the cluster's configuration.
@@ -222,7 +230,7 @@ func (c *Cluster) Sweep(ctx context.Context, report func(fleet.Reading)) error {
 // Inspect is like Sweep, but says how much to read of the disks. That can take up to InspectLimit.
 func (c *Cluster) Inspect(ctx context.Context, depth Depth, report func(fleet.Reading)) error {
 	path, shell := c.memory.path, c.shell
-	c = New(c.fleet, c.spec)
+	c = c.forOneReading()
 	c.shell = shell
 	defer c.close()
 	c.memory.path = path
@@ -267,7 +275,7 @@ func (c *Cluster) sweep(ctx context.Context, report func(fleet.Reading)) error {
 // Recheck probes every node once, and reports those that do not answer. It is for after a slow
 // Sweep, which read most nodes at its start.
 func (c *Cluster) Recheck(ctx context.Context, report func(fleet.Reading)) {
-	c = New(c.fleet, c.spec)
+	c = c.forOneReading()
 	defer c.close()
 	r, err := c.rings.read(ctx, func(x fleet.Reading) {
 		if x.Err != nil {

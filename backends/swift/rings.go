@@ -254,7 +254,7 @@ func (w *ringWatch) build(stamps map[string]string, contents map[string]content)
 		if m[2] == "builder" {
 			r.addBuilder(old, file, m[1], c, fresh)
 		} else {
-			r.addRing(old, file, m[1], c, fresh)
+			r.addRing(old, w.cluster.parsed, file, m[1], c, fresh)
 		}
 	}
 	if r.Conf != nil {
@@ -272,11 +272,11 @@ func (w *ringWatch) build(stamps map[string]string, contents map[string]content)
 
 // addRing adds a ring, parsing it if it has changed. If it is unchanged or has become
 // unreadable, the previous version is kept.
-func (r *Rings) addRing(old *Rings, file, name string, c content, fresh bool) {
+func (r *Rings) addRing(old *Rings, cache *ringCache, file, name string, c content, fresh bool) {
 	before, known := old.Ring(name)
 	parsed, written := before.Ring, old.Changed[name]
 	if fresh {
-		if now, err := parse(file, c, ring.Parse); err != nil {
+		if now, err := parse(file, c, cache.parse); err != nil {
 			r.Broken = append(r.Broken, Broken{file, sanitize.Line(err.Error())})
 		} else {
 			parsed, written, known = now, c.changed, true

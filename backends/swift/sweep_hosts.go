@@ -12,7 +12,7 @@ import (
 // SweepHosts reads the rings, and the nodes and proxies on some hosts. Unlike Sweep, it does not
 // wait for a node that hangs elsewhere, and leaves the nodes' history alone.
 func (c *Cluster) SweepHosts(ctx context.Context, hosts []string, report func(fleet.Reading)) {
-	c = New(c.fleet, c.spec)
+	c = c.forOneReading()
 	defer c.close()
 	var wg safe.Group
 	defer wg.Wait()
