@@ -38,12 +38,13 @@ func (w *demoWorld) typeIn(t *testing.T, words []string) (plan any, out string, 
 func (w *demoWorld) stepsOf(t *testing.T, act screen.Act) (steps []string, err error) {
 	p, err := w.Actions.Build(t.Context(), w.Env(w.Fleet, func() *watch.State { return w.whole }, "console"), act.Action, act.Targets, act.Args)
 	for i := 0; err == nil && i < len(p.Steps); i++ {
-		steps = append(steps, withoutRunID.ReplaceAllString(p.Steps[i].Name, ""))
+		steps = append(steps, unrepeatable.ReplaceAllString(p.Steps[i].Name, ""))
 	}
 	return steps, err
 }
 
-var withoutRunID = regexp.MustCompile(`\b1[0-9a-z]{12}\b|\d{8}-\d+|\d\d:\d\d`)
+// unrepeatable matches what differs between any two plans: run IDs, times and random names.
+var unrepeatable = regexp.MustCompile(`\b1[0-9a-z]{12}\b|\d{8}-\d+|\d\d:\d\d(:\d\d)?|\b[A-Z2-7]{26}\b`)
 
 func TestConsoleSpeaksTheCommandLine(t *testing.T) {
 	if testing.Short() {
@@ -156,7 +157,7 @@ func (w *demoWorld) compareWithShell(t *testing.T, typed []string) int {
 	_ = json.Unmarshal(out.Bytes(), &rows) // an example may name what the demo lacks
 	for _, row := range rows {
 		if row.Type == "step" {
-			want = append(want, withoutRunID.ReplaceAllString(row.Text, ""))
+			want = append(want, unrepeatable.ReplaceAllString(row.Text, ""))
 		}
 	}
 	if want == nil {

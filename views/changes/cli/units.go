@@ -21,7 +21,10 @@ import (
 // unitQuery is some units on some hosts, as they were typed.
 type unitQuery struct{ hosts, units []string }
 
-var unitName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9:_.@\\-]{0,254}$`)
+var unitName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9:_.@\\-]*$`)
+
+// isUnitName checks the length itself: a counted pattern would add milliseconds to every start.
+func isUnitName(text string) bool { return len(text) <= 255 && unitName.MatchString(text) }
 
 func isListed(units []fleet.Unit, name string) bool {
 	return slices.ContainsFunc(units, func(u fleet.Unit) bool { return u.Is(name) })
@@ -33,7 +36,7 @@ func parseJoined(arg string) (queries []unitQuery) {
 		var hosts, unit string
 		hosts, rest, _ = strings.Cut(rest, "/")
 		unit, rest, _ = strings.Cut(rest, ",")
-		if !unitName.MatchString(unit) {
+		if !isUnitName(unit) {
 			return nil
 		}
 		queries = append(queries, unitQuery{[]string{hosts}, []string{unit}})
@@ -51,7 +54,7 @@ func parseUnits(f *fleet.Fleet, args []string) (queries []unitQuery, err error) 
 			queries = append(queries, joined...)
 		case strings.Contains(arg, "/"):
 			return nil, noMatch(arg)
-		case isListed(f.Units, arg), notHosts != nil && unitName.MatchString(arg) && !strings.Contains(arg, ":"):
+		case isListed(f.Units, arg), notHosts != nil && isUnitName(arg) && !strings.Contains(arg, ":"):
 			apart.units = append(apart.units, arg)
 		default:
 			apart.hosts = append(apart.hosts, arg)
