@@ -575,7 +575,7 @@ var Table = []Binding{
 	{Since, History, []string{"@"}, "around", "jump to a time: 03:12, 2h or a date", 12},
 
 	{Open, Holds, []string{"enter"}, "open", "go to the target", 10},
-	{Release, Holds, []string{"x"}, "release", "release the hold or acknowledgement", 12},
+	{Release, Holds, []string{"x"}, "remove", "remove the hold or acknowledgement", 12},
 
 	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run, or decline a request", 10},
 	{ResumeRun, Run, []string{"u"}, "resume", "resume an unfinished run", 20},

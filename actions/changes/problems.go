@@ -42,7 +42,7 @@ func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunR
 			}
 		}
 		if started != nil {
-			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or release the hold, then preview", started...)
+			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or remove the hold, then preview", started...)
 		}
 		if failed != nil {
 			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed), "preview it again to see what is missing", failed...)

@@ -91,7 +91,7 @@ func (o outcome) log(progress actions.Progress, down []string) {
 	}
 	owed := slices.DeleteFunc(slices.Clone(o.stale), func(unit string) bool { return slices.Contains(o.held, unit) })
 	for _, unit := range owed {
-		progress.Log("restart owed: %s", unit)
+		progress.Log("needs a restart: %s", unit)
 	}
 	for _, unit := range down {
 		progress.Log("still stopped: %s", unit)
@@ -147,7 +147,7 @@ func (x *hostStep) healthy(ctx context.Context) (failed error) {
 	for try := 0; try == 0 || failed != nil && try < 3 && retry.Rest(ctx, x.set.patience/60, nil); try++ {
 		limited, cancel := context.WithTimeout(ctx, callLimit)
 		if failed = x.run.Host.Verify(limited, 0); failed != nil {
-			failed = fmt.Errorf("a new login fails since the change: %s; mend that on the host's console, since a rollback must log in too", why(failed))
+			failed = fmt.Errorf("a new login fails since the change: %s; fix that on the host's console, since a rollback must log in too", why(failed))
 		} else if !x.midway {
 			if failed = x.run.Healthy(limited); failed != nil {
 				failed = fmt.Errorf("the health check failed: %s", why(failed))

@@ -322,7 +322,7 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 	case o.disturbed != "":
 		return actions.Halt(failed)
 	case taskFailed: // a resume would only read the same report
-		return actions.Stale(errors.New(why(failed) + "; mend that and apply the change again, or roll the run back"))
+		return actions.Stale(errors.New(why(failed) + "; fix that and apply the change again, or roll the run back"))
 	case failed != nil:
 		return errors.New(why(failed))
 	case o.stale != nil:

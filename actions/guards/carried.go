@@ -31,11 +31,11 @@ func checkCarriedHolds(ctx context.Context, env *actions.Env, p *actions.Plan) a
 		}
 		for _, host := range hosts {
 			if runsOn(env, h, fleet.Target{Kind: fleet.KindHost, Name: host}) {
-				block(host, fmt.Sprintf("runs %s, put on hold by %s: %s; skip the host or release the hold", h.Target, h.By, h.Why))
+				block(host, fmt.Sprintf("runs %s, put on hold by %s: %s; skip the host or remove the hold", h.Target, h.By, h.Why))
 			}
 		}
 		if slices.ContainsFunc(guests(), func(t fleet.Target) bool { return h.Concerns(env, t) || runsOn(env, h, t) }) {
-			block(h.Target.String(), fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip the instance or release the hold", h.By, h.Why))
+			block(h.Target.String(), fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip the instance or remove the hold", h.By, h.Why))
 		}
 	}
 	return actions.Found(found...).Or("hold/carried", "nothing that runs there is on hold", env.Now())

@@ -48,7 +48,7 @@ func TestGuards(t *testing.T) {
 		{"no ledger yet", nil, []fleet.Target{web}, nil},
 		{"two environments", noted{}, []fleet.Target{web, dev}, []string{"warn environment : 1 in development (tokyo-1/dev), 1 in production (tokyo-1/web)"}},
 		{"many", noted{}, many, []string{"note count : 11 targets"}},
-		{"held", noted{holds: []actions.Hold{hold(web, time.Time{})}}, []fleet.Target{web, web}, []string{"block hold tokyo-1/web: put on hold by aoi until released: debugging"}},
+		{"held", noted{holds: []actions.Hold{hold(web, time.Time{})}}, []fleet.Target{web, web}, []string{"block hold tokyo-1/web: put on hold by aoi until removed: debugging"}},
 		{"held for a time", noted{holds: []actions.Hold{hold(web, now.Add(time.Hour))}}, []fleet.Target{web}, []string{"block hold tokyo-1/web: until " + now.Add(time.Hour).Format(time.TimeOnly)}},
 		{"hold is over", noted{holds: []actions.Hold{hold(web, now.Add(-time.Second))}}, []fleet.Target{web}, nil},
 		{"hold on another", noted{holds: []actions.Hold{hold(dev, time.Time{})}}, []fleet.Target{web}, nil},

@@ -92,7 +92,7 @@ func Held(ctx context.Context, env *actions.Env, targets []fleet.Target) (found 
 
 // describeHold returns the blocks that a hold puts on the targets.
 func describeHold(env *actions.Env, h actions.Hold, targets []fleet.Target) (found []actions.Finding) {
-	text := fmt.Sprintf("put on hold by %s %s: %s; skip it or release the hold", h.By, describeEnd(h, env.Now()), h.Why)
+	text := fmt.Sprintf("put on hold by %s %s: %s; skip it or remove the hold", h.By, describeEnd(h, env.Now()), h.Why)
 	block := actions.NewFinding("hold/held", actions.Block, h.Target.String(), text).Affecting(h.Identity())
 
 	for _, t := range targets {
@@ -128,7 +128,7 @@ func warnOfHeldUnits(env *actions.Env, holds []actions.Hold, targets []fleet.Tar
 
 func describeEnd(h actions.Hold, now time.Time) string {
 	if h.Until.IsZero() {
-		return "until released"
+		return "until removed"
 	}
 	layout := time.TimeOnly
 	if h.Until.Sub(now) > 12*time.Hour {

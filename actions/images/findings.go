@@ -80,7 +80,7 @@ func aliases(r stock.Removal, held stock.Held, chosen bool) (out []actions.Findi
 			out = append(out, f)
 		}
 		if name := held.Alias(it); name != "" {
-			f.Guard, f.Key, f.Level, f.Text = "hold", "held", actions.Block, "is on hold as "+name+"; skip it or release the hold"
+			f.Guard, f.Key, f.Level, f.Text = "hold", "held", actions.Block, "is on hold as "+name+"; skip it or remove the hold"
 			out = append(out, f)
 		}
 	}

@@ -44,7 +44,7 @@ func Causes(problems []Problem) (out []Problem) {
 			continue
 		}
 		if f := follow[p.ID]; f != nil {
-			p.Text, p.Why = fmt.Sprintf("%s; %d more as a result", p.Text, len(f)), strings.Join(f, ", ")
+			p.Text, p.Why = fmt.Sprintf("%s; causes %s", p.Text, many(len(f), "other problem", "other problems")), strings.Join(f, ", ")
 		}
 		out = append(out, p)
 	}

@@ -29,9 +29,9 @@ func TestExplain(t *testing.T) {
 		got = append(got, fmt.Sprint(p.Subject, ": ", p.Text, " / ", p.Why))
 	}
 	want := []string{
-		"sw001: powered off unexpectedly; 2 more as a result / dark ill, dark/web ill",
-		"sw002: powered off unexpectedly; 1 more as a result / objects/sw002 ill",
-		"hung: ill; 1 more as a result / hung/api ill",
+		"sw001: powered off unexpectedly; causes 2 other problems / dark ill, dark/web ill",
+		"sw002: powered off unexpectedly; causes 1 other problem / objects/sw002 ill",
+		"hung: ill; causes 1 other problem / hung/api ill",
 		"objects/sw003/d1: ill / ",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {

@@ -94,7 +94,7 @@ func StartedOnHold(reports []*HostReport, heldSince map[string]time.Time) []*Hos
 			since, held := heldSince[r.Name+"/"+u.Name]
 			if started := r.Entry.At.Add(-u.Age); held && u.Life() != 0 && (!u.Started.IsZero() || u.Age > 0) && started.After(since) {
 				r.Findings = append(slices.Clone(r.Findings), survey.Finding{Kind: survey.KindUnit, Key: u.Name + "/started-on-hold", Level: survey.Warning,
-					Text: u.Name + " was started while on hold", Do: "release the hold, or stop it", Advice: advice.Action("units.stop", u.Target(r.Host)), Since: started})
+					Text: u.Name + " was started while on hold", Do: "remove the hold, or stop it", Advice: advice.Action("units.stop", u.Target(r.Host)), Since: started})
 				slices.SortStableFunc(r.Findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
 			}
 		}
@@ -123,7 +123,7 @@ func noAnswer(r *HostReport, state *watch.State, now time.Time) survey.Finding {
 type HostGroup struct {
 	survey.Finding
 	ID    string
-	Rack  string // set if hosts in one rack lost the same leg, which suggests a switch fault
+	Rack  string // set if hosts in one rack lost the same link, which suggests a switch fault
 	Hosts []*HostReport
 
 	former   string           // see Problem.former
@@ -171,7 +171,7 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 				taken[g.ID] = true
 				g.former = "ssh/" + k.site + "/" + k.rack + "/" + f.Text
 				if g.Rack != "" {
-					g.Do = fmt.Sprintf("%d hosts in rack %s lost the same leg: check its switch", inRack[k], g.Rack)
+					g.Do = fmt.Sprintf("%d hosts in rack %s lost the same link: check its switch", inRack[k], g.Rack)
 				}
 				if f.Advice != nil && f.Advice.Action != "" {
 					g.Advice = advice.Action(f.Advice.Action) // the group's own, for the targets of all its hosts

@@ -166,7 +166,7 @@ func harmOf(o *swift.Overview, effect []swift.WhatIf) (sum harm) {
 	return sum
 }
 
-const notArrived = "; a replica that they need may not have arrived since the last ring push"
+const notArrived = "; replication may not have finished since the last ring push"
 
 // clusterLoss describes the effect, with one finding per level of damage.
 func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out []Loss) {

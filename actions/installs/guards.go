@@ -57,7 +57,7 @@ func checkEmpty(ctx context.Context, env *actions.Env, plan *actions.Plan) actio
 			found = append(found, actions.NotChecked("empty/notes-unread", j.Name, "may contain data: "+fleet.Reason(err)))
 		}
 
-		remedy := "check, then list it in --release"
+		remedy := "check, then list it in --erase"
 		if r.Run == j.params.ID {
 			remedy = "set it aside to resume the run without it"
 		}

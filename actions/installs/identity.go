@@ -201,7 +201,10 @@ func unlike(host string, id identity) actions.Finding {
 const correct = ": correct its bmc: address or the list of machines"
 
 func reportedBy(n int) string {
-	return "the host's own UUID or MAC address is reported by " + human.Count(n, "BMC")
+	if n == 1 {
+		return "the BMC belongs to its host (UUID or MAC address matches)"
+	}
+	return human.Count(n, "BMC") + " belong to their hosts (UUID or MAC address matches)"
 }
 
 // sameMachine returns nil if the BMC controls the machine that the plan was made for. That needs

@@ -115,7 +115,7 @@ func positive(text string) error {
 }
 
 var erasing = []actions.Arg{
-	{Name: "release", Help: "hosts that may be erased even though they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
+	{Name: "release", Label: "erase", Help: "hosts that may be erased even though they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
 	{Name: "wave", Default: "20", Help: "maximum number of hosts that are powered on but have not fetched their answer file yet", Check: positive},
 	{Name: "max-failures", Default: "10", Help: "stop powering on hosts once this many are stuck", Check: positive},
 }
@@ -199,7 +199,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 	alive := Alive(runs)
 	released, _ := fleet.Expand(args["release"]) // already validated
 	if i := slices.IndexFunc(released, func(name string) bool { _, ok := env.Fleet.Host(name); return !ok }); i >= 0 {
-		return nil, &actions.ArgumentError{Err: fmt.Errorf("cannot release %q: there is no such host; give names or ranges, not tags", released[i])}
+		return nil, &actions.ArgumentError{Err: fmt.Errorf("cannot erase %q: there is no such host; give names or ranges, not tags", released[i])}
 	}
 	p := &params{ID: actions.NewID(env.Now()), Kind: kind, Made: env.Now()}
 	p.Wave, _ = strconv.Atoi(args["wave"])

@@ -313,7 +313,7 @@ func TestHoldOfAnotherAccount(t *testing.T) {
 	place := place(t)
 	l, env := here(t, place, "db")
 	as(t, mika, place, "hold", "sw", "sw001").Process.Kill()
-	want := "block hold db: put on hold by uid 61001 (mika) until released: new disks; skip it or release the hold"
+	want := "block hold db: put on hold by uid 61001 (mika) until removed: new disks; skip it or remove the hold"
 	if got := findings(t, env, host("db")); len(got) != 1 || got[0] != want {
 		t.Errorf("%q", got)
 	}

@@ -155,7 +155,7 @@ func (h *host) steps() (out []actions.Step) {
 	add(h.Change != "", actions.Step{Key: keyChange, Name: "apply the change on %s", Do: h.apply, Final: "the change stays"})
 	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Effects: actions.RunsCommand.On(h.member.Target), Final: "its effects are unknown"})
 	add(h.ByHand, actions.Step{Key: keyHandOver, Name: "check that %s may go down", Do: h.lastCheck})
-	add(h.ByHand, actions.Step{Key: keyByHand, Name: "wait until %s is released", Do: h.byHand, Effects: goesDown})
+	add(h.ByHand, actions.Step{Key: keyByHand, Name: "wait until the hold on %s is removed", Do: h.byHand, Effects: goesDown})
 	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Effects: goesDown, Final: "the host restarts"})
 	add(true, actions.Step{Key: keyProve, Name: "check %s", Do: h.prove})
 	add(h.member.Storage, actions.Step{Key: keyReplicate, Name: "wait for Swift to catch up on %s", Do: h.replicate})
@@ -199,7 +199,7 @@ func (h *host) hold(ctx context.Context) error {
 	}
 	why := "maintenance run " + h.ID
 	if h.ByHand {
-		why += "; release it when the work is done"
+		why += "; remove the hold when the work is done"
 	}
 	return h.env.Ledger.Hold(ctx, actions.Hold{Target: h.member.Target, By: h.env.Actor.User, Why: why, Since: h.env.Now(), Purpose: actions.InWave(h.ID)})
 }
@@ -231,7 +231,7 @@ func (h *host) byHand(ctx context.Context, pr actions.Progress) error {
 		if there, err := h.holdOn(ctx); there == nil && err == nil {
 			return "", nil
 		}
-		return "your work; when it is done: " + advice.Command("hold release", h.name()).String(), nil
+		return "your work; when it is done: " + advice.Command("hold remove", h.name()).String(), nil
 	})
 }
 

@@ -57,7 +57,7 @@ func ofRun(run actions.RunRecord, at time.Time, verb string) Event {
 
 // HoldPlaced returns the event for a new or renewed hold.
 func HoldPlaced(h actions.Hold) Event {
-	text := "on hold until released"
+	text := "on hold until removed"
 	if !h.Until.IsZero() {
 		text = "on hold for " + human.Span(h.Until.Sub(h.Since).Round(time.Second))
 	}
@@ -77,7 +77,7 @@ func HoldExpired(h actions.Hold) Event {
 func HoldReleased(h actions.Hold, by string, at time.Time) Event {
 	e := HoldExpired(h)
 	e.At, e.By = at, by
-	e.Verb, e.Text = "released", "released the hold by "+h.By
+	e.Verb, e.Text = "released", "removed the hold by "+h.By
 	return e
 }
 

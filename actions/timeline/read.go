@@ -25,9 +25,9 @@ func IsWatched(beat Event, now time.Time) bool {
 
 // Unwatched returns the event for a time without a watcher. since is zero before the first.
 func Unwatched(since, until time.Time) Event {
-	e := Event{ID: Identify(Gap, since.UnixNano()), At: until, Since: since, Kind: Gap, Verb: Ended, Text: "nobody was watching before this"}
+	e := Event{ID: Identify(Gap, since.UnixNano()), At: until, Since: since, Kind: Gap, Verb: Ended, Text: "nobody was monitoring before this"}
 	if !since.IsZero() {
-		e.Text = "nobody was watching for the " + Length(until.Sub(since)) + " before this"
+		e.Text = "nobody was monitoring for the " + Length(until.Sub(since)) + " before this"
 	}
 	return e
 }
@@ -92,9 +92,9 @@ func Read(ctx context.Context, store Store, q Query, now time.Time) (a Answer, e
 func findGapAtEnd(ctx context.Context, store Store, end time.Time, beat Event, now time.Time) []Event {
 	if !IsWatched(beat, now) && beat.At.Before(end) {
 		gap := Unwatched(beat.At, now)
-		gap.Verb, gap.Text = Opened, "nobody has been watching: no serve and no console"
+		gap.Verb, gap.Text = Opened, "nobody has been monitoring: no serve and no console"
 		if !beat.At.IsZero() {
-			gap.Text = "nobody has been watching for " + Length(now.Sub(beat.At))
+			gap.Text = "nobody has been monitoring for " + Length(now.Sub(beat.At))
 		}
 		return []Event{gap}
 	}

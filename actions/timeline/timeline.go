@@ -24,7 +24,7 @@ const (
 	Ack      Kind = "ack"
 	Approval Kind = "approval"
 	Change   Kind = "change" // Ringside saw it, and did not make it
-	Gap      Kind = "gap"    // nobody was watching
+	Gap      Kind = "gap"    // nobody was monitoring
 )
 
 // Verbs that the program reads back. Verbs are stored, so they never change.

@@ -53,7 +53,7 @@ func usual(name string) (usualEnvironment, bool) {
 	return usualEnvironment{}, false
 }
 
-// CareOf returns the level of care of an environment, however its name is written.
+// CareOf returns the risk level of an environment, however its name is written.
 func CareOf(name string) Care {
 	if care, ok := knownCare(name); ok {
 		return care

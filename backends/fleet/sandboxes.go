@@ -29,7 +29,7 @@ type Template struct {
 	Keep  string `key:"keep" use:"duration" doc:"How long a sandbox is kept if --keep is not given, such as 8h or 3d. Default: 1d."`
 	Warn  string `key:"warn" use:"duration" doc:"How far in advance to warn the owner that a sandbox will end. Default: 1d."`
 	Grace string `key:"grace" use:"duration" doc:"How long it stays stopped before it is deleted. Default: 1d."`
-	Price int    `key:"price" doc:"Cost in units per hour while it is awake."`
+	Price int    `key:"price" doc:"Cost per hour while it is awake."`
 }
 
 // Owner holds a sandbox owner's limits and contact details.

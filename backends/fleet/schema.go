@@ -46,12 +46,12 @@ var (
 )
 
 // root is the shape of the whole configuration file.
-var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []field{
+var root = &shape{kind: kindObject, doc: "What Ringside manages.", fields: []field{
 	{name: "include", shape: includeShape},
 	{name: "environment", shape: environmentShape},
 	{name: "environments", shape: &shape{kind: kindDict, names: nameSyntax, empty: true,
 		of:  &shape{kind: kindText, enum: []string{"production", "verification", "development"}, doc: "How careful to be there."},
-		doc: "Custom environments, by name, each with its level of care."}},
+		doc: "Custom environments, by name, each with its risk level."}},
 	{name: "sites", shape: &shape{kind: kindDict, names: nameSyntax, of: site, empty: true,
 		doc: "Sites, by name."}},
 	{name: "credentials", shape: &shape{kind: kindDict, names: nameSyntax, of: credential, empty: true, hidden: true,
@@ -156,7 +156,7 @@ var ssh = &shape{kind: kindObject, doc: "SSH settings for the host, on top of ~/
 	{name: "config", shape: fileAt("ssh_config file to use instead of your own, as with ssh -F; set to none for no file.")},
 	{name: "identity", shape: fileAt("Private key file; no other key is offered.")},
 	{name: "known_hosts", shape: fileAt("known_hosts file to use instead of your own.")},
-	{name: "watch", shape: yes("Log in once a minute and report the host's problems. Hosts that have a unit are always watched.")},
+	{name: "watch", shape: yes("Log in once a minute and report the host's problems. Hosts that have a unit are always monitored.")},
 	{name: "sudo", shape: yes("Read facts, control units, run commands and copy files as root, with sudo -n. Fetches and engines use it when access is denied.")},
 }}
 

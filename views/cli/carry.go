@@ -273,7 +273,7 @@ func RunVerdict(rec actions.RunRecord) error {
 func pausedError(rec actions.RunRecord) error {
 	why, ways := "new since the plan was made", "to review that and continue: "
 	if rec.PausedForLosses() {
-		why, ways = "this no longer works", "to continue once it is mended, or to accept it: "
+		why, ways = "this no longer works", "to continue once it is fixed, or to accept it: "
 	}
 
 	ways += advice.Command("runs resume", rec.ID).String()

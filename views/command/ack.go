@@ -56,7 +56,7 @@ func ackCommand(a *cli.App) *cobra.Command {
 				}
 				return printAcks(a, list)
 			})},
-		&cobra.Command{Use: "release SUBJECT...", Short: "Report acknowledged problems again", Args: cobra.MinimumNArgs(1),
+		&cobra.Command{Use: "remove SUBJECT...", Short: "Report acknowledged problems again", Args: cobra.MinimumNArgs(1),
 			RunE: a.Handle(func(ctx context.Context, args []string) error {
 				all, err := currentAcks(ctx, a)
 				if err != nil {
@@ -66,7 +66,7 @@ func ackCommand(a *cli.App) *cobra.Command {
 				if unknown != nil {
 					return cli.Usagef("no problem of %q is acknowledged; see %s", unknown[0], advice.Command("ack list"))
 				}
-				return changeAcks(ctx, a, list, "released", func(ctx context.Context, k actions.Ack) error {
+				return changeAcks(ctx, a, list, "removed the acknowledgement of", func(ctx context.Context, k actions.Ack) error {
 					return a.Ledger().Unacknowledge(ctx, k, ledger.SelfAs("command", a.Flags.As).User)
 				})
 			})})

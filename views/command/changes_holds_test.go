@@ -40,6 +40,6 @@ func TestNoRestartIsSuggestedForHeldUnit(t *testing.T) {
 	b.write("files/run", shellChange(8, "", ""))
 	b.want(cli.ExitFailed, "apply c -y --reason test", "ringside units restart h1/swiftd")
 	b.want(cli.ExitFailed, "apply c", "ringside units restart h1/swiftd", "is still in use; on hold (swap)")
-	b.want(0, "hold release h2/swiftd")
+	b.want(0, "hold remove h2/swiftd")
 	b.want(cli.ExitFailed, "apply c", "ringside units restart 'h[1-2]/swiftd'")
 }

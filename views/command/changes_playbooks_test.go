@@ -138,7 +138,7 @@ func TestPlaybookMeansWhatAnsibleMeans(t *testing.T) {
 			b.Write(c.failing, "fail", "")
 			b.tool("sh", "-c", "! ansible-playbook site.yml")
 			allowed, _ := b.takeLogs()
-			b.want(cli.ExitFailed, "apply c -y --reason test", "(exit code 1); mend that and apply the change again")
+			b.want(cli.ExitFailed, "apply c -y --reason test", "(exit code 1); fix that and apply the change again")
 			logs, _ := b.takeLogs()
 			if logs[c.failing] == nil {
 				t.Errorf("the run did not reach %s", c.failing)

@@ -25,7 +25,7 @@ func TestHealthCheck(t *testing.T) {
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
 	b.want(0, "apply c -y --reason test")
 	b.write("files/run", shellChange(16, "kick", ""))
-	if out := b.want(cli.ExitFailed, "apply c -y --reason test", "the health check failed: workers = 16", "runs rollback"); strings.Contains(out, "restart owed") {
+	if out := b.want(cli.ExitFailed, "apply c -y --reason test", "the health check failed: workers = 16", "runs rollback"); strings.Contains(out, "needs a restart") {
 		t.Errorf("a restart is owed after a failure:\n%s", out)
 	}
 	b.is("h2", "workers = 8 running")

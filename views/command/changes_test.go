@@ -123,10 +123,10 @@ func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string
 	b.want(0, "changes show c "+normal, normal+"  up to date")
 
 	b.write("files/"+entry, sloppy)
-	b.want(cli.ExitFailed, "apply c"+yes, "swiftd is not restarted, so it keeps the old configuration", "applied, restart owed",
+	b.want(cli.ExitFailed, "apply c"+yes, "swiftd is not restarted, so it keeps the old configuration", "applied, needs a restart",
 		"the change started swiftd despite a hold", "ringside units stop "+held+"/swiftd")
 	run := b.lastRun()
-	b.want(0, "changes show c", normal+"  restart owed")
+	b.want(0, "changes show c", normal+"  needs a restart")
 	b.want(0, "status", "started a held unit on "+held)
 	b.want(cli.ExitBlocked, "units restart "+held+"/swiftd -y --reason test")
 	b.want(0, "units stop "+held+"/swiftd -y --reason test")

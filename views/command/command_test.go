@@ -174,7 +174,7 @@ func TestExitCodes(t *testing.T) {
 		{"containers stop db --yes --read-only", cli.ExitBlocked, "read-only"},
 		{"hold add db --reason x --read-only", cli.ExitBlocked, "read-only"},
 		{"hold add db", cli.ExitUsage, "--reason"},
-		{"hold release db", cli.ExitUsage, "no hold"},
+		{"hold remove db", cli.ExitUsage, "no hold"},
 		{"runs show nothing", cli.ExitUsage, "nothing"},
 		{"logs", cli.ExitUsage, "which containers?"},
 		{"containers logs db --since noon", cli.ExitUsage, "is not a time"},

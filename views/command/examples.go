@@ -4,9 +4,9 @@ import "strings"
 
 // usualExamples has the arguments of the examples for commands that bring none of their own.
 var usualExamples = map[string][]string{
-	"ack":         {`sw017 --reason "disk ordered" --for 2d`, "release sw017"},
-	"ack add":     {`sw017 --reason "disk ordered" --for 2d`},
-	"ack release": {"sw017"},
+	"ack":        {`sw017 --reason "disk ordered" --for 2d`, "remove sw017"},
+	"ack add":    {`sw017 --reason "disk ordered" --for 2d`},
+	"ack remove": {"sw017"},
 
 	"containers attach":   {"tokyo-1/shop-api-1"},
 	"containers exec":     {"tokyo-1/shop-api-1", "tokyo-1/shop-api-1 -- ls -l /tmp"},
@@ -44,7 +44,7 @@ var usualExamples = map[string][]string{
 	"services settle":  {"web"},
 
 	"hold add":      {`sw017 --reason "disk swap" --for 2d`, `rack:t02 --reason "power work"`},
-	"hold release":  {"sw017"},
+	"hold remove":   {"sw017"},
 	"runs approve":  {"REQUEST"},
 	"runs cancel":   {"RUN"},
 	"runs decline":  {`REQUEST --reason "not during the sale"`},

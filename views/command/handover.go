@@ -40,7 +40,7 @@ var handoverSections = []struct{ name, title, empty string }{
 	{"partial", "These notes are partial", ""},
 	{"problems", "Open problems", "No problems."},
 	{"unfinished", "Running or unfinished", ""},
-	{"changes", "Changes", "No runs."},
+	{"changes", "Runs", "No runs."},
 	{"events", "What else happened", ""},
 	{"ending", "Ending soon", "Nothing."},
 	{"holds", "Still on hold", ""},
@@ -276,7 +276,7 @@ func (r handoverRow) markdown(now time.Time) string {
 	case r.Kind == "run":
 		line = fmt.Sprintf("%s %s: %s, **%s** (run %s)", clock(cmp.Or(r.Since, &now)), by, text, plain(r.Status), subject)
 	case r.Until == nil:
-		line = fmt.Sprintf("**until released** %s, %s: %s (%s)", r.Kind, subject, text, by)
+		line = fmt.Sprintf("**until removed** %s, %s: %s (%s)", r.Kind, subject, text, by)
 	default:
 		line = fmt.Sprintf("**%s** %s, %s: %s (%s)", clock(r.Until), r.Kind, subject, text, by)
 	}

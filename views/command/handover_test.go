@@ -50,7 +50,7 @@ func TestHandoverMarkdown(t *testing.T) {
 
 - 17:00 ken: turn on sw017, **unfinished** (run r2)
 
-## Changes
+## Runs
 
 - 16:00 aoi: swap web, **done** (run r1); reason: release
 
@@ -63,7 +63,7 @@ func TestHandoverMarkdown(t *testing.T) {
 ## Still on hold
 
 - **25 Nov 18:00** hold, sw018: burn-in (ken)
-- **until released** hold, sw017: mainboard (ken)
+- **until removed** hold, sw017: mainboard (ken)
 `
 	if got != want {
 		t.Errorf("got:%s\nwant:%s", got, want)

@@ -40,7 +40,7 @@ type eventRow struct {
 func historyCommand(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "history [TARGET...]", Short: "Show what happened: problems, runs, holds and outside changes", ValidArgsFunction: a.CompleteHoldable,
 		Long: `Show the timeline, oldest first: problems, runs, holds, acknowledgements, approvals,
-changes that Ringside did not make, and the times when nobody was watching.
+changes that Ringside did not make, and the times when nobody was monitoring.
 
 TARGET is a name, a range of hosts, or KIND:NAME such as rack:r3 or service:web. A host's
 history includes its units, engines and containers. Times are local: 12h (ago), 03:12

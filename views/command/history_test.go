@@ -31,10 +31,10 @@ func TestHoldsBelongToPeople(t *testing.T) {
 	b.expectLine(t, cli.ExitDone, "hold add h1 --as aoi --reason RAID --for 2d", "renews your hold")
 	b.expectLine(t, cli.ExitDone, "hold add h1 --as ren --reason look --loud", "already on hold by", "aoi", "RAID", "silences no alerts")
 
-	b.expectLine(t, cli.ExitUsage, "hold release h1 --as mika", "RAID", "look", "--everyone")
-	b.expectLine(t, cli.ExitDone, "hold release h1 --as ren", "released 1 hold", "still on hold", "RAID")
-	b.expectLine(t, cli.ExitDone, "hold release h1 --as mika", "released 1 hold", "RAID")
-	b.expectLine(t, cli.ExitDone, "history rack:r3", "until released", "on hold for", "look", "released", "released", "RAID", "mika")
+	b.expectLine(t, cli.ExitUsage, "hold remove h1 --as mika", "RAID", "look", "--everyone")
+	b.expectLine(t, cli.ExitDone, "hold remove h1 --as ren", "removed 1 hold", "still on hold", "RAID")
+	b.expectLine(t, cli.ExitDone, "hold remove h1 --as mika", "removed 1 hold", "RAID")
+	b.expectLine(t, cli.ExitDone, "history rack:r3", "until removed", "on hold for", "look", "removed the hold", "removed the hold", "RAID", "mika")
 }
 
 func TestHistoryKeepsEachPersonAndReason(t *testing.T) {
@@ -47,7 +47,7 @@ func TestHistoryKeepsEachPersonAndReason(t *testing.T) {
 		b.expectLine(t, cli.ExitDone, "containers pause --yes many/"+name)
 	}
 
-	b.expectLine(t, cli.ExitDone, "history db --around 1s", "noisy", "aoi", "roll back", "needed", "ren", "nobody has been watching")
+	b.expectLine(t, cli.ExitDone, "history db --around 1s", "noisy", "aoi", "roll back", "needed", "ren", "nobody has been monitoring")
 	b.expectLine(t, cli.ExitDone, "history engine:dev --limit 1 -o json", "rolled back", "partial", "3 earlier events")
 	b.expectLine(t, cli.ExitDone, "history nothing", "no event in this period names nothing")
 	b.expectLine(t, cli.ExitUsage, "history --around noon", "not a time")

@@ -33,7 +33,7 @@ type holdRow struct {
 	By     string     `json:"by"`
 	Why    string     `json:"why"`
 	Since  time.Time  `json:"since"`
-	Until  *time.Time `json:"until"` // null means until released
+	Until  *time.Time `json:"until"` // null means until removed
 	Key    string     `json:"key"`   // of the target
 	ID     string     `json:"id"`
 	Loud   bool       `json:"loud"` // it silences no alerts
@@ -77,7 +77,7 @@ func holdRows(list []actions.Hold) []holdRow {
 // holdCommand returns the `hold` command, which protects targets from plans.
 func holdCommand(a *cli.App) *cobra.Command {
 	c := cli.Group("hold", "Holds: targets that plans must leave alone", "holds")
-	c.AddCommand(holdAdd(a), holdList(a), holdRelease(a))
+	c.AddCommand(holdAdd(a), holdList(a), holdRemove(a))
 	return c
 }
 
@@ -114,7 +114,7 @@ renew yours, add it again with the same reason.
 
 A hold also silences the target's alerts. For a change freeze, add --loud.`,
 		ValidArgsFunction: a.CompleteHoldable}
-	for_ := c.Flags().Duration("for", 0, "how long to hold, such as 2h (default: until released)")
+	for_ := c.Flags().Duration("for", 0, "how long to hold, such as 2h (default: until removed)")
 	loud := c.Flags().Bool("loud", false, "only block plans: silence no alerts, and hide no problems")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if a.Flags.Reason == "" {

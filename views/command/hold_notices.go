@@ -30,7 +30,7 @@ func describeNewHolds(a *cli.App, env *actions.Env, added, standing []actions.Ho
 	var lines []string
 	targets := map[string][]fleet.Target{}
 	for _, old := range standing {
-		end := "until released"
+		end := "until removed"
 		if !old.Until.IsZero() {
 			end = "until " + cli.Stamp(&old.Until)
 		}

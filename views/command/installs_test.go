@@ -44,10 +44,10 @@ func TestInstall(t *testing.T) {
 		code int
 		says []string
 	}{
-		{"run storage sw001,sw151 --release sw001,sw151 --override x --yes --reason x --read-timeout 1m", cli.ExitBlocked, []string{"sw001: has disks in the rings", "sw151: serves web", "containers on tokyo-1"}},
+		{"run storage sw001,sw151 --erase sw001,sw151 --override x --yes --reason x --read-timeout 1m", cli.ExitBlocked, []string{"sw001: has disks in the rings", "sw151: serves web", "containers on tokyo-1"}},
 		{"run probed sw123 --override x --yes --reason x --read-timeout 1m", cli.ExitBlocked, []string{"it is not tagged new", "--override does not apply"}}, // the host may have an undeclared database
 		{"run probed sw123 --override x --dry-run --read-timeout 1m", cli.ExitBlocked, nil},
-		{"run probed sw123 --release tag:new", cli.ExitUsage, []string{"not tags"}},
+		{"run probed sw123 --erase tag:new", cli.ExitUsage, []string{"not tags"}},
 		{"show sw001", cli.ExitUsage, []string{"no install is recorded for sw001"}},
 		{"run other sw121", cli.ExitUsage, []string{"no profile"}},
 		{"run storage sw121,sw125 --yes --reason x --read-timeout 1m", cli.ExitDone, nil},

@@ -31,13 +31,13 @@ func jsonSection(t *testing.T, command string) string {
 
 // readers has the arguments with which each command that runs no plan prints rows on the demo fleet.
 var readers = map[string][]string{
-	"ack": {"sw017 --dry-run"}, "ack add": {"sw017"}, "ack list": {""}, "ack release": {"sw017"},
+	"ack": {"sw017 --dry-run"}, "ack add": {"sw017"}, "ack list": {""}, "ack remove": {"sw017"},
 	"build images": {""}, "build list": {""}, "build show": {"storage-node"}, "changes list": {""}, "changes show": {"timeouts-test"}, "check": {""},
 	"containers outdated": {"tokyo-1/shop-db-1"}, "projects list": {""}, "projects logs": {"tokyo-1/shop --tail 1"},
 	"containers list": {""}, "containers show": {"tokyo-1/shop-api-1"}, "containers logs": {"tokyo-1/shop-api-1 --tail 3"},
 	"cost": {""}, "cost instances": {"--by instance"}, "cost sandboxes": {"", "--each"}, "diff": {"web verification production"},
 	"endpoints check": {"search.example"}, "endpoints list": {""}, "engines list": {""}, "handover": {""}, "history": {""},
-	"hold add": {"sw240 --reason why"}, "hold list": {""}, "hold release": {"sw240"},
+	"hold add": {"sw240 --reason why"}, "hold list": {""}, "hold remove": {"sw240"},
 	"hosts check": {"sw021"}, "hosts list": {"sw001 sw017 sw021 sw089"}, "hosts show": {"sw021"}, "hosts run": {"sw001 sw017 -- uptime"}, "hosts inventory": nil,
 	"images list": {""}, "volumes list": {""}, "install list": {""}, "install show": {"sw121"},
 	"instances history": {"edge-1"}, "instances list": {"", "--metal"}, "instances logs": {"edge-1"}, "instances show": {"edge-1"}, "plugins list": {""},

@@ -24,7 +24,7 @@ func TestAck(t *testing.T) {
 	t.Cleanup(func() { l.Close() })
 	b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": t.TempDir()}}
 	acked := func() bool { return strings.Contains(b.run(t, "status", "-o", "json").out, `: ticket 7"`) }
-	for line, code := range map[string]int{"ack web": cli.ExitUsage, "ack db --dry-run": cli.ExitPlanned, "ack db --read-only": cli.ExitBlocked, "ack release db": cli.ExitUsage} {
+	for line, code := range map[string]int{"ack web": cli.ExitUsage, "ack db --dry-run": cli.ExitPlanned, "ack db --read-only": cli.ExitBlocked, "ack remove db": cli.ExitUsage} {
 		if r := b.run(t, append(strings.Fields(line), "--reason", "ticket 7")...); r.code != code || acked() {
 			t.Errorf("%s: %+v", line, r)
 		}
@@ -39,7 +39,7 @@ func TestAck(t *testing.T) {
 	if until.Sub(since) != 36*time.Hour {
 		t.Errorf("%v", rows)
 	}
-	if r := b.run(t, "ack", "release", "dev/db"); !strings.HasPrefix(r.out, "released 1 problem") || acked() {
+	if r := b.run(t, "ack", "release", "dev/db"); !strings.HasPrefix(r.out, "removed the acknowledgement of 1 problem") || acked() {
 		t.Errorf("%+v", r)
 	}
 }

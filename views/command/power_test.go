@@ -334,7 +334,7 @@ func TestHostGuards(t *testing.T) {
 		if r = run("power off " + tt.target + " --yes --reason x"); r.code != cli.ExitBlocked || !strings.Contains(r.err, "repair") {
 			t.Errorf("%s with a hold on %s: %+v", tt.target, tt.hold, r)
 		}
-		if r = run("hold release " + tt.key); r.code != cli.ExitDone {
+		if r = run("hold remove " + tt.key); r.code != cli.ExitDone {
 			t.Errorf("release: %+v", r)
 		}
 	}

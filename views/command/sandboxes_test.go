@@ -57,7 +57,7 @@ func TestSandboxesOfTheDemo(t *testing.T) {
 		{"sandbox done eval-wang -y", cli.ExitDone, ""},
 		{"hold add sandbox:eval-wang --reason audit", cli.ExitDone, ""},
 		{"sandbox reap --yes", cli.ExitDone, "left alone"},
-		{"hold release shanghai-dev/eval-wang", cli.ExitDone, ""},
+		{"hold remove shanghai-dev/eval-wang", cli.ExitDone, ""},
 		{"sandbox reap", cli.ExitPlanned, "deletes 3 containers"},
 		{"sandbox show eval-wang", cli.ExitDone, "by the next reap"},
 		{"sandbox reap --yes", cli.ExitDone, "deleted volume eval-wang_db"},

@@ -36,9 +36,12 @@ var verbs = map[string][]string{
 // guesses maps commands to the words that people try for them. Those are hidden aliases, unless
 // another command has the name.
 var guesses = map[string][]string{
-	"list": {"status", "ps"}, "status": {"list", "ls"}, "info": {"show"}, "release": {"remove", "delete", "rm"},
+	"list": {"status", "ps"}, "status": {"list", "ls"}, "info": {"show"},
 	"up": {"create"}, "sleep": {"stop"}, "wake": {"start"}, "bill": {"cost"},
 }
+
+// formerNames maps commands to the names that they had. Those are hidden aliases.
+var formerNames = map[string][]string{"ack remove": {"release"}, "hold remove": {"release"}}
 
 // respelled maps a command, or a noun for all its commands, to its flags' old and current names.
 var respelled = map[string]map[string]string{
@@ -49,6 +52,7 @@ var respelled = map[string]map[string]string{
 	"diff":                {"all": "identical"},
 	"engines pull":        {"ref": "image"},
 	"hosts reboot":        {"stop-after": "max-failures"},
+	"install":             {"release": "erase"},
 	"power":               {"stop-after": "max-failures", "max": "limit"},
 	"projects pull":       {"ref": "image"},
 	"projects recreate":   {"watch": "verify"},
@@ -140,6 +144,7 @@ func addAliases(c *cobra.Command) (shown []string) {
 	if c.Parent().HasParent() {
 		add(verbs[c.Name()])
 		add(guesses[c.Name()])
+		add(formerNames[pathOf(c)])
 	}
 	return shown
 }

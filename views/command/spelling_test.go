@@ -94,7 +94,7 @@ var sharedFlags = map[string][2]string{
 }
 
 // otherWords are the spellings that lost to one in sharedFlags.
-var otherWords = strings.Fields("stop-after ref max long tags")
+var otherWords = strings.Fields("stop-after ref max long tags release")
 
 func TestHelpFlagsHaveOneMeaning(t *testing.T) {
 	users, takesValue := map[string]map[string]bool{}, map[string]bool{}
@@ -175,5 +175,25 @@ func TestOldSpellings(t *testing.T) {
 	}
 	if r := b.run(t, "sandboxes", "drop", "--help"); !strings.Contains(r.out, "sandbox remove SANDBOX") || strings.Contains(r.out, "drop") {
 		t.Errorf("%+v", r)
+	}
+}
+
+// "release" still ends a hold and allows an erase, but never removes anything else.
+func TestReleaseIsAHiddenAlias(t *testing.T) {
+	root := newRoot()
+	for noun, want := range map[string]string{"hold": "hold remove", "ack": "ack remove", "containers": "containers"} {
+		if c, _, _ := root.Find([]string{noun, "release"}); pathOf(c) != want {
+			t.Errorf("%s release leads to %q, want %q", noun, pathOf(c), want)
+		}
+	}
+
+	for _, verb := range []string{"run", "retry"} {
+		c, _, _ := root.Find([]string{"install", verb})
+		if err := c.ParseFlags([]string{"--release", "sw017"}); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Flag("erase").Value.String(); got != "sw017" || strings.Contains(c.UsageString(), "--release") {
+			t.Errorf("install %s: --erase is %q, want sw017 and a help without --release:\n%s", verb, got, c.UsageString())
+		}
 	}
 }

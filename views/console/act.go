@@ -108,7 +108,7 @@ func (m *model) ask(a actions.Action, targets []fleet.Target, have actions.Args)
 	var others []string
 	for _, x := range a.Args {
 		if x.Name != name {
-			others = append(others, x.Name)
+			others = append(others, cmp.Or(x.Label, x.Name))
 		}
 	}
 	items = append(items, kit.Item{ID: moreOptions, Title: moreOptions, Note: strings.Join(others, ", ")})
@@ -171,7 +171,7 @@ func offers(choices []actions.Choice, failed map[string]string) (items []kit.Ite
 func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
 	fields := make([]kit.Field, len(a.Args))
 	for i, x := range a.Args {
-		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(x.Name, "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, Exact: true}
+		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(cmp.Or(x.Label, x.Name), "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, Exact: true}
 		if x.Suggest != nil {
 			f.Value = x.Suggest(m.o.Env, targets)
 		}

@@ -230,7 +230,7 @@ func TestReadOnlyRefusesNotes(t *testing.T) {
 	r := onCall(t, true)
 	r.press(r.o.Keys.Key(keymap.Hold), r.o.Keys.Key(keymap.Acknowledge))
 	r.send(screen.Releases{{Ack: &actions.Ack{Problem: "any"}}})
-	r.sees("cannot hold", "cannot acknowledge", "cannot release")
+	r.sees("cannot hold", "cannot acknowledge", "cannot remove")
 	if len(r.dialogs) > 0 {
 		t.Error("a form is open")
 	}

@@ -116,7 +116,7 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 		about += "\nThe hold by " + human.Few(others, 3) + " stays."
 	}
 
-	span := kit.Field{Name: "for", Title: "for", Value: "2h", Help: "such as 30m or 48h; empty: until released", Check: func(text string) error {
+	span := kit.Field{Name: "for", Title: "for", Value: "2h", Help: "such as 30m or 48h; empty: until removed", Check: func(text string) error {
 		if text == "" {
 			return nil
 		}
@@ -219,10 +219,10 @@ func checkSpan(text string) error {
 // release ends holds and acknowledgements.
 func (m *model) release(all screen.Releases) tea.Cmd {
 	if m.o.ReadOnly {
-		return m.toast(screen.Toast{Bad: true, Text: "cannot release: this console is read-only"})
+		return m.toast(screen.Toast{Bad: true, Text: "cannot remove: this console is read-only"})
 	}
 	by := m.o.Env.Actor.User
-	return record(m, "released", all, func(ctx context.Context, l actions.Ledger, r screen.Release) error {
+	return record(m, "removed", all, func(ctx context.Context, l actions.Ledger, r screen.Release) error {
 		if r.Ack != nil {
 			return l.Unacknowledge(ctx, *r.Ack, by)
 		}

@@ -154,5 +154,5 @@ func TestUnwatchedHostsAreNotAllOK(t *testing.T) {
 	})
 	fill(r.o.Store, 1)
 	r.tick()
-	r.sees("1 host not watched")
+	r.sees("1 host not monitored")
 }

@@ -99,7 +99,7 @@ func (m *model) header() string {
 	case m.heard < n:
 		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.heard, n)))
 	case m.looked && m.unwatched > 0:
-		right = append(right, t.Unknown.Paint(t.Glyph.Unknown+" "+human.Count(m.unwatched, "host")+" not watched"))
+		right = append(right, t.Unknown.Paint(t.Glyph.Unknown+" "+human.Count(m.unwatched, "host")+" not monitored"))
 	case m.looked:
 		right = append(right, t.Good.Paint(t.Glyph.Good+" all OK"))
 	}

@@ -35,7 +35,7 @@ func TestPageShowsOneTargetOrTheFleet(t *testing.T) {
 	}
 
 	s.Update(s.Show("")())
-	if view := s.View(); !strings.Contains(view, "new disks") || !strings.Contains(view, "nobody has been watching") {
+	if view := s.View(); !strings.Contains(view, "new disks") || !strings.Contains(view, "nobody has been monitoring") {
 		t.Errorf("want all events, and the gap:\n%s", view)
 	}
 }

@@ -173,7 +173,7 @@ func (s *Screen) release(items []*item) tea.Cmd {
 	}
 	for i, it := range items {
 		if it.account != "" {
-			return screen.Error("only " + it.by + " can release the hold on " + it.Target.String())
+			return screen.Error("only " + it.by + " can remove the hold on " + it.Target.String())
 		}
 		all = append(all, it.Release)
 		if i < listed {
@@ -183,7 +183,7 @@ func (s *Screen) release(items []*item) tea.Cmd {
 	if len(items) > listed {
 		lines = append(lines, "and "+human.Count(len(items)-listed, "other"))
 	}
-	ask := kit.NewAsk("Release?", strings.Join(lines, "\n"), "release", "keep")
+	ask := kit.NewAsk("Remove?", strings.Join(lines, "\n"), "remove", "keep")
 	return screen.Send(screen.Overlay{Dialog: ask, Answer: func(any) tea.Msg { return all }})
 }
 

@@ -14,7 +14,7 @@ import (
 const nothingKnown = "nothing configured yet: try ringside demo, or ringside init"
 
 // nothingWatched replaces nothingKnown if the configuration has entries that nothing reads.
-const nothingWatched = "nothing is watched: hosts need a BMC or watch: true, registries a sync"
+const nothingWatched = "nothing is monitored: hosts need a BMC or watch: true, registries a sync"
 
 // calm returns the message shown when there are no problems. It mentions any sources that
 // have not been read yet.

@@ -73,7 +73,7 @@ func TestDemo(t *testing.T) {
 		}
 		if want := `sw[021-024]: swiftd is using an old configuration: restart due
 sw033: marker says verification, should be production
-sw[101-114]: 14 hosts in rack t06 lost the same leg: check its switch`; strings.Join(got, "\n") != want {
+sw[101-114]: 14 hosts in rack t06 lost the same link: check its switch`; strings.Join(got, "\n") != want {
 			t.Error(strings.Join(got, "\n"))
 		}
 	})

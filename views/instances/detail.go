@@ -119,7 +119,7 @@ func Describe(sheet *kit.Sheet, m *Machine, now time.Time) {
 	sheet.Add("size", size)
 	sheet.Add("where", join(m.Kind, "project "+m.Project, m.Zone, m.Target.Site, m.Target.Environment))
 	sheet.Add("ID", m.ID)
-	sheet.Add("runs", strings.Join(m.Runs, ", "))
+	sheet.Add("carries", strings.Join(m.Runs, ", "))
 	for _, p := range m.Parts {
 		sheet.Add(p.Kind, p.Name+map[bool]string{true: " (kept if the instance is deleted)"}[p.Kept])
 	}

@@ -114,7 +114,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 				return warnIf(m.Ends(s.snap.Now), impact.Overdue(m.Instance, s.snap.Now))
 			}},
 			plain(kit.Column{Key: "cost", Title: "A DAY", Min: 9, Want: 10, Right: true, Priority: 1}, (*Machine).Cost),
-			plain(kit.Column{Key: "runs", Title: "RUNS", Min: 16, Want: 30, Priority: 5}, func(m *Machine) string { return strings.Join(m.Runs, ", ") }),
+			plain(kit.Column{Key: "runs", Title: "CARRIES", Min: 16, Want: 30, Priority: 5}, func(m *Machine) string { return strings.Join(m.Runs, ", ") }),
 			dim(kit.Column{Key: "age", Title: "AGE", Min: 4, Want: 4, Right: true, Priority: 3}, func(m *Machine) string { return screen.Since(m.Created, s.snap.Now) }),
 		},
 		Orders: []lists.Order[*Machine]{

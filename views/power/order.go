@@ -16,7 +16,7 @@ var orders = []lists.Order[*item]{
 	{ID: "host", Letter: "n", Title: "name", Text: func(it *item) string { return it.name }},
 	{ID: "power", Letter: "p", Title: "power", Text: func(it *item) string { return it.Status.Word }},
 	{ID: "health", Letter: "l", Title: "health, worst first", Number: func(it *item) float64 { return min(healthRank[it.Status.Health], levelRank[it.level()]) }},
-	{ID: "change", Letter: "c", Title: "last change, newest first", Number: func(it *item) float64 {
+	{ID: "change", Letter: "c", Title: "power event, newest first", Number: func(it *item) float64 {
 		if !it.changed {
 			return math.NaN()
 		}

@@ -121,7 +121,7 @@ func (d *detail) lastChange(s *kit.Sheet) {
 	default:
 		text += "requested by " + c.by
 	}
-	s.Paint("last change", text, style)
+	s.Paint("power event", text, style)
 	if c.run != "" {
 		s.Dim(strings.Repeat(" ", 14) + "run " + c.run)
 	}

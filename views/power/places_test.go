@@ -303,11 +303,11 @@ func TestTracesKeepToTheirRange(t *testing.T) {
 func TestWideKeepsTheOverview(t *testing.T) {
 	r := newRobot(t, newWorld(), 140, 37)
 	open(r, "sw003")
-	r.See("last change", "[Sensors]", "CPU1 Temp", "│")
+	r.See("power event", "[Sensors]", "CPU1 Temp", "│")
 	toTab(r, "Events")
-	r.See("last change", "[Events]", "Lower Critical")
+	r.See("power event", "[Events]", "Lower Critical")
 	r.Resize(80, 21)
-	r.See("[Events]").Miss("last change")
+	r.See("[Events]").Miss("power event")
 	kittest.Check(t, r.screen.View(), 80, 21)
 }
 

@@ -43,7 +43,7 @@ func tagColumns(at []string) []lists.Column[*Screen, *tag] {
 			Cell: func(s *Screen, t *tag) kit.Cell { return digestCell(s, t, i) }})
 	}
 	return append(out,
-		column{Column: kit.Column{Key: "runs", Title: "  RUNS", Min: 17, Want: 18}, Cell: runsCell},
+		column{Column: kit.Column{Key: "runs", Title: "  USED BY", Min: 17, Want: 18}, Cell: runsCell},
 		column{Column: kit.Column{Key: "since", Title: "SINCE", Min: 5, Want: 5, Right: true, Priority: 1}, Cell: func(s *Screen, t *tag) kit.Cell {
 			if t.state == registry.Equal && t.older { // never seen in any other state
 				return kit.Cell{}
@@ -71,7 +71,7 @@ var tagOrders = []lists.Order[*tag]{
 		}
 		return -float64(len(t.Running))
 	}},
-	{ID: "since", Letter: "c", Title: "last change, newest first", Number: func(t *tag) float64 {
+	{ID: "since", Letter: "c", Title: "last update, newest first", Number: func(t *tag) float64 {
 		if t.since.IsZero() {
 			return math.NaN()
 		}

@@ -141,7 +141,7 @@ func (s *Screen) owners(selected string, room int) []string {
 	p := lists.Page{Theme: s.theme, Width: s.w}
 	p.Line(lists.Rule(s.theme, "By owner", s.snap.Now.UTC().Month().String(), s.w))
 	const layout = " %s %10s %9s %9s %7s"
-	p.Line(s.theme.Dim.Paint(fmt.Sprintf(layout, "OWNER       ", "SANDBOXES", "MEMORY", "DISK", "UNITS")))
+	p.Line(s.theme.Dim.Paint(fmt.Sprintf(layout, "OWNER       ", "SANDBOXES", "MEMORY", "DISK", "COST")))
 	first := max(0, slices.IndexFunc(s.accounts, func(a sandbox.Account) bool { return a.Owner == selected })-room+1)
 	for _, a := range s.accounts[first:min(len(s.accounts), first+room)] {
 		own := slices.DeleteFunc(slices.Clone(s.list.All()), func(r *plans.Row) bool { return r.Owner != a.Owner })

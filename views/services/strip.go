@@ -22,7 +22,7 @@ var phases = map[string]string{
 	services.StepSwitch: "switch", services.StepSwitchAgain: "switch", services.StepFollow: "switch",
 	services.StepLegsAfter: "watch", services.StepWatch: "watch", services.StepDrain: "drain", services.StepKeep: "keep",
 	services.StepJob: "job", services.StepNeed: "start", services.StepStopSingletons: "workers", services.StepStartSingletons: "workers", services.StepStartWorkers: "workers", services.StepStopWorkers: "drain",
-	services.StepStop: "tidy", services.StepRemove: "tidy", services.StepRelease: "tidy",
+	services.StepStop: "remove", services.StepRemove: "remove", services.StepRelease: "remove",
 }
 
 // strip shows the run in one line, merging steps of the same kind.

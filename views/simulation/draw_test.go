@@ -52,8 +52,8 @@ var commands = map[string]string{
 	"power.restore-policy": "power restore-policy h1 --policy {on|off}",
 	"power.reset-bmc":      "power reset-bmc " + anyHost,
 
-	"install.run":   "install run base {n1|n1|n1 n2 --wave 1|n1 n2 --wave 1|old|old --release old|n1 --release n1}",
-	"install.retry": "install retry {n1|n1|n2|n1 --release n1}",
+	"install.run":   "install run base {n1|n1|n1 n2 --wave 1|n1 n2 --wave 1|old|old --erase old|n1 --erase n1}",
+	"install.retry": "install retry {n1|n1|n2|n1 --erase n1}",
 	"install.skip":  "install skip {n1|n2}",
 	"install.aside": "install aside {n1|n2}",
 

@@ -180,7 +180,7 @@ var found = map[string]string{
 	"an install is resumed from a log whose clock is ahead": `
 		clocks-jump
 		aoi$ ringside install run base n1
-		aoi$ ringside install run base n1 --release n1 # ctrl-c 8
+		aoi$ ringside install run base n1 --erase n1 # ctrl-c 8
 		cut n1
 		aoi$ ringside runs resume LAST`,
 	"maintenance waits for a node that stays off": `
@@ -246,8 +246,8 @@ var found = map[string]string{
 		aoi$ ringside hold add e1/db
 		wait 1s
 		ben$ ringside hold add e1/db
-		ben$ ringside hold release e1/db
-		it says released 1 hold
+		ben$ ringside hold remove e1/db
+		it says removed 1 hold
 		it says e1/db is still on hold by
 		ben$ ringside containers stop e1/db
 		it says put on hold by`,

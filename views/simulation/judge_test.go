@@ -201,7 +201,7 @@ func (w *world) requested(p *process, server, request string) {
 }
 
 func (r *run) released(host string) bool {
-	i := slices.Index(r.first.args, "--release")
+	i := slices.Index(r.first.args, "--erase")
 	return i >= 0 && slices.Contains(r.first.args[i+1:], host)
 }
 

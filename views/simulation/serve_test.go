@@ -219,7 +219,7 @@ func TestHoldsAreSilences(t *testing.T) {
 		if n := s.silenceCount(); n != 1 {
 			t.Errorf("two copies keep %d silences for one hold", n)
 		}
-		s.expect("aoi$ ringside hold release h2; wait 1m", "bmc/unasked/h2", "bmc/unasked/h2")
+		s.expect("aoi$ ringside hold remove h2; wait 1m", "bmc/unasked/h2", "bmc/unasked/h2")
 	})
 }
 

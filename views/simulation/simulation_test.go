@@ -1,6 +1,6 @@
 // Package simulation draws sequences of commands and accidents from a seed, runs them through the
 // real command line against the lab on a simulated clock, and lets the lab judge the result. It
-// consists of tests only. docs/safety.md states the invariants.
+// consists of tests only. README.md states the invariants.
 package simulation
 
 import (

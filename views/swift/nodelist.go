@@ -187,7 +187,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 		}
 		return c
 	}},
-	{Column: kit.Column{Key: safeOrder, Title: "IF DOWN", Min: 14, Want: 16}, Cell: ifOffCell},
+	{Column: kit.Column{Key: safeOrder, Title: "IF DOWN", Min: 17, Want: 18}, Cell: ifOffCell},
 	{Column: kit.Column{Key: "repl", Title: "REPL", Min: 4, Want: 4, Right: true, Priority: 1}, Cell: func(s *Screen, n *node) kit.Cell {
 		if !n.passed {
 			return s.unknown()
@@ -218,7 +218,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 		}
 		return kit.Cell{Text: fmt.Sprint(q.Total())}
 	}},
-	{Column: kit.Column{Key: "async", Title: "ASYNC", Min: 5, Want: 9, Right: true, Priority: 3}, Cell: asyncCell},
+	{Column: kit.Column{Key: "async", Title: "PENDING", Min: 7, Want: 9, Right: true, Priority: 3}, Cell: asyncCell},
 	{Column: kit.Column{Key: "read", Title: "READ", Min: 4, Want: 4, Right: true, Priority: 1}, Cell: func(s *Screen, n *node) kit.Cell {
 		if n.Facts == nil {
 			return none

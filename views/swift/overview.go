@@ -245,7 +245,7 @@ func (p *page) api(o *swift.Overview) {
 	}
 	p.Plain("account", login)
 	if t := a.Totals; t.Known() {
-		p.Plain("holds", p.Dot(human.Count(t.Value.Containers, "container"), human.Count(t.Value.Objects, "object"), size(t.Value.Bytes), "read "+screen.Since(t.At, o.Now)+" ago"))
+		p.Plain("contains", p.Dot(human.Count(t.Value.Containers, "container"), human.Count(t.Value.Objects, "object"), size(t.Value.Bytes), "read "+screen.Since(t.At, o.Now)+" ago"))
 	}
 	if a.Insecure != "" {
 		p.Fact(warn, "not secure", a.Insecure)

@@ -35,7 +35,7 @@ func ifOffCell(s *Screen, n *node) kit.Cell {
 	case l.unreadable > 0:
 		c = kit.Cell{Text: fmt.Sprintf("%s %d unreadable", t.Glyph.Bad, l.unreadable), Style: t.Bad}
 	case l.belowQuorum > 0:
-		c = kit.Cell{Text: fmt.Sprintf("%s %d below", t.Glyph.Warn, l.belowQuorum), Style: t.Warn}
+		c = kit.Cell{Text: fmt.Sprintf("%s %d lose quorum", t.Glyph.Warn, l.belowQuorum), Style: t.Warn}
 	default:
 		c = kit.Cell{Text: "safe"}
 	}

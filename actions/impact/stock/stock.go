@@ -119,7 +119,7 @@ func Images(f *docker.Images, held Held) []*Item {
 			it.keep("on hold", false)
 		}
 		if img.Size == 0 && strings.HasPrefix(img.Name(), "ringside-") {
-			it.keep("Ringside's markers", false)
+			it.keep("Ringside's own containers", false)
 		}
 		if out[i] = it; it.Use != Unused {
 			for _, l := range img.Layers {

@@ -78,8 +78,8 @@ func (m *moving) legSteps() (before, after []actions.Step) {
 	for _, t := range l.targets {
 		l.was = append(l.was, m.p.Legs[t.Name])
 	}
-	gate := l.step(services.StepLegsBefore, fmt.Sprintf("check that %s supports all the legs of %s", m.p.To, m.p.From), l.before)
-	watch := l.step(services.StepLegsAfter, "check what users get on each leg", l.after)
+	gate := l.step(services.StepLegsBefore, fmt.Sprintf("check that %s serves the same protocols and addresses as %s", m.p.To, m.p.From), l.before)
+	watch := l.step(services.StepLegsAfter, "check what users get on each protocol and address", l.after)
 	watch.Together = together
 	return []actions.Step{gate}, []actions.Step{watch}
 }

@@ -84,7 +84,7 @@ func TestARollbackComparesNoLegs(t *testing.T) {
 		if err := json.Unmarshal(plan.Params, &p); err != nil { // a resumed run must be able to read them
 			t.Fatal(err)
 		}
-		compares := slices.ContainsFunc(plan.Steps, func(s actions.Step) bool { return strings.Contains(s.Name, " leg") })
+		compares := slices.ContainsFunc(plan.Steps, func(s actions.Step) bool { return strings.Contains(s.Name, " protocol") })
 		if len(p.Legs) != want || compares != (want > 0) {
 			t.Errorf("%s: %d endpoints, compares: %v", id, len(p.Legs), compares)
 		}

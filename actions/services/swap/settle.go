@@ -75,7 +75,7 @@ func settle(w services.World) actions.Action {
 
 			idle := len(p.Proxies)+len(p.Behind)+len(p.Unknown) == 0 && p.Roles == nil
 			if idle && !st.RolesInOrder() {
-				return nil, advice.Errorf("settle: %w for the proxies; to mend the workers of %s, run: %s", actions.ErrNothingToDo, s.Name, impact.SettleRoles(s))
+				return nil, advice.Errorf("settle: %w for the proxies; to fix the workers of %s, run: %s", actions.ErrNothingToDo, s.Name, impact.SettleRoles(s))
 			}
 			if idle && len(t.Findings) > 0 {
 				return nil, fmt.Errorf("settle: nothing was changed: %s %s", t.Findings[0].Subject, t.Findings[0].Text)

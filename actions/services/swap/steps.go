@@ -196,7 +196,7 @@ func Release(env *actions.Env, s fleet.Service, holds []actions.Hold) actions.St
 	}
 	lasts := func(h actions.Hold) bool { return h.Until.IsZero() || h.Until.After(env.Now()) }
 	return actions.Step{
-		Target: s.Target(), Key: services.StepRelease, Name: "release the colour kept for rollback",
+		Target: s.Target(), Key: services.StepRelease, Name: "end the hold on the colour kept for rollback",
 		Done: func(ctx context.Context) (bool, error) {
 			n, err := left(ctx, func(actions.Hold) bool { return true })
 			return err == nil && n == 0, err

@@ -201,7 +201,7 @@ func TestFindings(t *testing.T) {
 		"replaced key":        {shape: shape{compose: "    container_name: web\n"}, want: "note compose: web container_name web is replaced"},
 		"unset variable":      {shape: shape{environment: "production", compose: "    user: $RINGSIDE_UNSET\n"}, want: "block compose: web the variable RINGSIDE_UNSET is not set"},
 		"engine silent":       {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Engine("tokyo-2").Stop() }, want: "block engine: tokyo-2 does not answer: "},
-		"service held":        {before: held(fleet.Target{Kind: fleet.KindService, Name: "web"}), want: "block hold: web put on hold by aoi until released: new disks"},
+		"service held":        {before: held(fleet.Target{Kind: fleet.KindService, Name: "web"}), want: "block hold: web put on hold by aoi until removed: new disks"},
 		"engine held":         {before: held(fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-2"}), want: "block hold: tokyo-2 put on hold by aoi"},
 		"site held":           {before: held(fleet.Target{Kind: fleet.KindSite, Name: "tokyo"}), want: "block hold: tokyo put on hold by aoi"},
 		"disk full": {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Engine("tokyo-2").SetSpace(100 << 20) },

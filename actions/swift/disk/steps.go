@@ -26,7 +26,7 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	if h, ok := env.Fleet.Host(p.Host); ok {
 		hold := hold{env, impact.HostTarget(h), p.Target.String()}
 		before = append(before, actions.Step{Key: "hold", Name: "hold " + p.Host, Do: hold.set, Undo: hold.release, Undone: hold.gone})
-		after = append(after, actions.Step{Key: "release", Name: "release " + p.Host, Do: hold.release})
+		after = append(after, actions.Step{Key: "release", Name: "remove the hold on " + p.Host, Do: hold.release})
 	}
 	var light *lamp
 	if p.Drive != nil {
@@ -168,7 +168,7 @@ func (w World) await(ctx context.Context, env *actions.Env, p params, progress a
 			progress.Log("%s", state)
 		}
 		if said = state; !retry.Rest(ctx, p.Every, nil) {
-			return fmt.Errorf("stopped waiting; resume the run, or roll it back to release the hold: %w", ctx.Err())
+			return fmt.Errorf("stopped waiting; resume the run, or roll it back to remove the hold: %w", ctx.Err())
 		}
 	}
 }

@@ -52,7 +52,7 @@ func readPower(state *watch.State, h fleet.Host) (watch.Entry, *bmc.Facts) {
 }
 
 // WithPowerChanges returns the state with the unasked power changes that this process did not see
-// itself: those that another has recorded, and those that came while nobody was watching.
+// itself: those that another has recorded, and those that came while nobody was monitoring.
 func (m *Memory) WithPowerChanges(f *fleet.Fleet, state *watch.State, asked []impact.Asked, now time.Time) *watch.State {
 	if m == nil || len(m.power) == 0 {
 		return state

@@ -156,9 +156,9 @@ func TestOutageLeavesOneTraceAndGapsAreSaid(t *testing.T) {
 
 	w.now = w.now.Add(2 * time.Hour)
 	within := timeline.Query{Since: w.now.Add(-time.Hour), Until: w.now.Add(-time.Minute)}
-	w.expectHistory(within, "gap nobody has been watching for 2 h")
+	w.expectHistory(within, "gap nobody has been monitoring for 2 h")
 	w.start(watcher.Console)(0)
-	w.expectHistory(within, "gap nobody was watching for the 2 h before this")
+	w.expectHistory(within, "gap nobody was monitoring for the 2 h before this")
 }
 
 func TestProblemShowsWhatChangedBefore(t *testing.T) {

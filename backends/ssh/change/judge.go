@@ -220,7 +220,7 @@ func (b *Store) judge(f *Facts, host string, s Situation) Group {
 
 // Owes describes pending restarts.
 func Owes(units []string) string {
-	return "restart owed: the old configuration of " + strings.Join(units, " and ") + " is still in use"
+	return "needs a restart: the old configuration of " + strings.Join(units, " and ") + " is still in use"
 }
 
 // Trouble describes what went wrong in the last run on the host, or returns "".

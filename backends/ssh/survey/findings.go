@@ -213,7 +213,7 @@ func (b Bond) findings() []Finding {
 		f.Kind = KindLostLeg
 		f.Text = fmt.Sprintf("%s lost %s; traffic now uses %s", b.Name, strings.Join(down, " and "), strings.Join(up, " and "))
 	case len(up) == 1:
-		f.Text, f.Do = b.Name+" has only one leg, "+up[0], "add the missing interface to the bond"
+		f.Text, f.Do = b.Name+" has only one member, "+up[0], "add the missing interface to the bond"
 	default:
 		return nil
 	}

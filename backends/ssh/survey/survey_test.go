@@ -196,7 +196,7 @@ func TestParse(t *testing.T) {
 		t.Fatal("not parsed")
 	}
 	f.Findings = judge(fleet.Host{}, f, 2*time.Second)
-	want := []string{"swiftd is stopped", "disk /var is out of inodes", "bond1 has only one leg, eth2", "disk /srv/my disk is nearly full", "no marker"}
+	want := []string{"swiftd is stopped", "disk /var is out of inodes", "bond1 has only one member, eth2", "disk /srv/my disk is nearly full", "no marker"}
 	if got := texts(f); !slices.Equal(got, want) || f.Findings[5].Kind != KindSlow {
 		t.Errorf("%q", got)
 	}

@@ -18,10 +18,10 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Kinds lists the proxies that docs/services.md has examples for.
+// Kinds lists the proxies that docs/proxies.md has examples for.
 var Kinds = []string{"haproxy", "nginx", "caddy", "traefik"}
 
-// Setup says how to run an example from docs/services.md.
+// Setup says how to run an example from docs/proxies.md.
 type Setup struct {
 	Kind        string
 	Blue, Green [2]string
@@ -31,7 +31,7 @@ type Setup struct {
 	Args        []string // replace the program's arguments; DIR stands for its directory
 }
 
-// Example is a real proxy that runs an example from docs/services.md, with only addresses
+// Example is a real proxy that runs an example from docs/proxies.md, with only addresses
 // and paths changed.
 type Example struct {
 	Setup
@@ -44,9 +44,9 @@ type Example struct {
 	cmd     *exec.Cmd
 }
 
-// printed returns the files shown in a section of docs/services.md, by path.
+// printed returns the files shown in a section of docs/proxies.md, by path.
 func printed(t testing.TB, section string) map[string]string {
-	text := manual(t, "docs/services.md", section)
+	text := manual(t, "docs/proxies.md", section)
 	files := map[string]string{}
 	for _, m := range regexp.MustCompile("(?s)`([^`\n]+)`[^`\n]*:\n\n```[a-z]*\n(.*?)```\n").FindAllStringSubmatch(text, -1) {
 		files[m[1]] = m[2]

@@ -61,10 +61,10 @@ func System(a *cli.App) cli.System {
 // takeProfile makes the profile the first argument of a command.
 func takeProfile(a *cli.App, c *cobra.Command) {
 	run, hosts := c.RunE, c.ValidArgsFunction
-	c.Use, c.Example = "run PROFILE HOST...", "  ringside install run storage tag:new --dry-run\n  ringside install run storage sw017 --release sw017"
+	c.Use, c.Example = "run PROFILE HOST...", "  ringside install run storage tag:new --dry-run\n  ringside install run storage sw017 --erase sw017"
 	c.Long = `Boot hosts from the network once, track them in the logs of the DHCP and web servers,
 check their markers, apply the profile's change and run its tests. Only hosts that are
-tagged "new" and powered off, or named in --release, are erased, even with --override.
+tagged "new" and powered off, or named in --erase, are erased, even with --override.
 Hosts with disks in a ring, containers or a live service are always refused.`
 	c.Flag("profile").Hidden = true
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -52,7 +52,7 @@ watching. Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 			}
 		}
 		if observed != nil {
-			a.Complain("no complete records for %s: observed hours may omit periods when Ringside was not watching", cli.SomeNames(observed))
+			a.Complain("no complete records for %s: observed hours may omit periods when Ringside was not running", cli.SomeNames(observed))
 		}
 		return failed
 	})

@@ -232,7 +232,7 @@ func printMachines(a *cli.App, list []*instances.Machine) error {
 		{Title: "ENDS", Cell: cli.TextCell(func(r instanceRow) string { return r.m.Ends(now) })},
 		{Title: "A DAY", Right: true, Cell: cli.TextCell(func(r instanceRow) string { return r.m.Cost() })},
 		{Title: "AGE", Right: true, Drop: 2, Cell: cli.TextCell(func(r instanceRow) string { return screen.Since(r.Created, now) })},
-		{Title: "RUNS", Flex: true, Drop: 5, Cell: cli.TextCell(func(r instanceRow) string { return strings.Join(r.Runs, ", ") })},
+		{Title: "CARRIES", Flex: true, Drop: 5, Cell: cli.TextCell(func(r instanceRow) string { return strings.Join(r.Runs, ", ") })},
 	})
 }
 

@@ -203,7 +203,7 @@ func printSandboxes(a *cli.App, rows []*plans.Row) error {
 
 // Cost returns the command `cost sandboxes`.
 func Cost(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "sandboxes", Short: "Show monthly sandbox hours and units by owner", Args: cobra.NoArgs,
+	c := &cobra.Command{Use: "sandboxes", Short: "Show monthly sandbox hours and cost by owner", Args: cobra.NoArgs,
 		Long: `Show how many hours sandboxes were awake in a month (UTC), and what they cost. The bill
 includes every sandbox that exists, and those that this account deleted on this machine.`}
 	month := c.Flags().String("month", "", "the `MONTH`, such as 2026-11 (default: this one)")
@@ -239,7 +239,7 @@ var accountColumns = []cli.Column[sandbox.Account]{
 	{Title: "OWNER", Cell: cli.TextCell(func(r sandbox.Account) string { return r.Owner })},
 	{Title: "SANDBOXES NOW", Right: true, Cell: cli.TextCell(sandboxes.Quota)},
 	decimal("HOURS", func(r sandbox.Account) float64 { return r.Hours }),
-	decimal("UNITS", func(r sandbox.Account) float64 { return r.Units }),
+	decimal("COST", func(r sandbox.Account) float64 { return r.Units }),
 }
 
 var chargeColumns = []cli.Column[sandbox.Charge]{
@@ -248,7 +248,7 @@ var chargeColumns = []cli.Column[sandbox.Charge]{
 	{Title: "TEMPLATE", Drop: 1, Cell: cli.TextCell(func(r sandbox.Charge) string { return r.Template })},
 	decimal("HOURS", func(r sandbox.Charge) float64 { return r.Hours }),
 	decimal("PRICE", func(r sandbox.Charge) float64 { return r.Price }),
-	decimal("UNITS", func(r sandbox.Charge) float64 { return r.Units }),
+	decimal("COST", func(r sandbox.Charge) float64 { return r.Units }),
 }
 
 func completeSandboxes(a *cli.App, c *cobra.Command, _ []string, _ string) (out []cobra.Completion, _ cobra.ShellCompDirective) {

@@ -107,7 +107,7 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 	s.Add("up", human.Span(cmp.Or(f.Uptime.Truncate(time.Minute), f.Uptime.Truncate(time.Second))))
 	addLoad(&s, f)
 	s.Add("marker", string(f.Marker))
-	s.Add("runs", cmp.Or(strings.Join(runs, ", "), strings.Join(f.Systems(), ", ")))
+	s.Add("carries", cmp.Or(strings.Join(runs, ", "), strings.Join(f.Systems(), ", ")))
 	s.Add("read", fmt.Sprintf("%s from %s via the %s", ago(r.Entry.At, now), r.SSH.Address, f.Via))
 	if len(f.Units) > 0 {
 		s.Head("Units")

@@ -127,7 +127,7 @@ func nodeColumns(*cli.App) []cli.Column[nodeRow] {
 			return orUnknown(r.Used, func(p float64) string { return fmt.Sprintf("%.0f%%", p) })
 		})},
 		{Title: "REPLICATED", Right: true, Cell: cli.TextCell(func(r nodeRow) string { return orUnknown(r.Replicated, agoText) })},
-		{Title: "ASYNC", Right: true, Drop: 2, Cell: cli.TextCell(func(r nodeRow) string { return orUnknown(r.AsyncPending, number64) })},
+		{Title: "PENDING", Right: true, Drop: 2, Cell: cli.TextCell(func(r nodeRow) string { return orUnknown(r.AsyncPending, number64) })},
 		{Title: "QUARANTINED", Right: true, Drop: 1, Cell: cli.TextCell(func(r nodeRow) string { return orUnknown(r.Quarantined, number64) })},
 		{Title: "VERSION", Drop: 3, Cell: cli.TextCell(func(r nodeRow) string { return orUnknown(r.Version, func(s string) string { return s }) })},
 		{Title: "REMARK", Flex: true, Cell: func(r nodeRow) cli.Cell {

@@ -15,12 +15,12 @@ import (
 	"ringside/views/cli"
 )
 
-func holdRelease(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "release TARGET...", Short: "Release holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.CompleteHolds,
-		Long: `Release your own holds on each TARGET, and name those that remain. A target's only
-hold is released whoever placed it. To release one of several, give its id from
+func holdRemove(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "remove TARGET...", Short: "Remove holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.CompleteHolds,
+		Long: `Remove your own holds on each TARGET, and name those that remain. A target's only
+hold is removed whoever placed it. To remove one of several, give its id from
 ringside hold list --output json.`}
-	everyones := c.Flags().Bool("everyone", false, "also release other people's holds on the targets")
+	everyones := c.Flags().Bool("everyone", false, "also remove other people's holds on the targets")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		all, role, err := readHoldsAndRole(ctx, a)
 		if err != nil {
@@ -40,7 +40,7 @@ ringside hold list --output json.`}
 			list = append(list, found...)
 		}
 
-		err = changeHolds(ctx, a, list, "released", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h, user) })
+		err = changeHolds(ctx, a, list, "removed", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h, user) })
 		if err == nil && len(all) > len(list) {
 			warnIfStillHeld(ctx, a, list)
 		}
@@ -49,7 +49,7 @@ ringside hold list --output json.`}
 	return c
 }
 
-// findHolds returns the holds that this account can release on the one target that arg names.
+// findHolds returns the holds that this account can remove on the one target that arg names.
 func findHolds(ctx context.Context, a *cli.App, all []actions.Hold, arg string) ([]actions.Hold, error) {
 	found, others := named(all, arg)
 	if len(found) == 0 && others == "" {
@@ -91,7 +91,7 @@ func keepOwnHolds(holds []actions.Hold, arg, user, role string) ([]actions.Hold,
 		own = ofRuns
 	}
 	if own == nil {
-		return nil, cli.Usagef("nothing was released: none of the holds on %q is yours (%s); to release them all, add --everyone", arg, strings.Join(rest, "; "))
+		return nil, cli.Usagef("nothing was removed: none of the holds on %q is yours (%s); to remove them all, add --everyone", arg, strings.Join(rest, "; "))
 	}
 	return own, nil
 }
