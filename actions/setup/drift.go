@@ -96,6 +96,7 @@ func (b *Baseline) Advance(f *fleet.Fleet, readings []*Reading) []Difference {
 	}
 
 	engines := enginesByPlace(f)
+	shareAmongAliases(engines, readings)
 	for _, r := range readings {
 		if r.Err != nil {
 			found = append(found, Difference{Kind: NotCompared, Hosts: r.Host.Name, What: fleet.Reason(r.Err)})
@@ -150,6 +151,20 @@ func enginesByPlace(f *fleet.Fleet) map[string][]fleet.Engine {
 		engines[place] = append(engines[place], e)
 	}
 	return engines
+}
+
+// shareAmongAliases lists an engine under every name of its machine.
+func shareAmongAliases(engines map[string][]fleet.Engine, readings []*Reading) {
+	withEngine := slices.DeleteFunc(slices.Clone(readings), func(r *Reading) bool { return r.Sockets == nil })
+	for _, aliases := range fleet.GroupBy(withEngine, func(r *Reading) string { return r.identify(r.Sockets[0]) }) {
+		var all []fleet.Engine
+		for _, r := range aliases {
+			all = append(all, engines[r.Host.Name]...)
+		}
+		for _, r := range aliases {
+			engines[r.Host.Name] = all
+		}
+	}
 }
 
 // configuredOn returns the kinds of a host's equipment that the configuration knows. Clusters do not

@@ -58,7 +58,7 @@ func (p *Proposal) proposeLogins(s *Sources) {
 	for _, r := range p.readings {
 		_, ownEntry := named[r.Host.Name]
 		r.Host.SSH = new(*r.Host.SSH)
-		r.Host.SSH.Watch, r.Host.SSH.Sudo = true, ownEntry && r.Sudo
+		r.Host.SSH.Watch, r.Host.SSH.Sudo = true, ownEntry && r.Sudo && !r.Root
 	}
 
 	for i, from := range s.Inventories {
@@ -66,7 +66,7 @@ func (p *Proposal) proposeLogins(s *Sources) {
 		listed := byName(s.lists[i].Hosts)
 		for _, r := range p.readings {
 			switch _, isListed := listed[r.Host.Name]; {
-			case !isListed, r.Err != nil:
+			case !isListed, r.Err != nil, r.Root && r.Sudo:
 			case r.Sudo:
 				with = append(with, r)
 			default:
@@ -86,16 +86,16 @@ func (p *Proposal) proposeLogins(s *Sources) {
 }
 
 func (p *Proposal) proposeEngines() {
-	firstName := map[string]string{} // by boot and socket
+	firstName := map[string]string{}
 	for _, r := range p.readings {
 		if r.DockerInstalled && r.Sockets == nil {
 			p.leave(r, "Docker is installed, but has no socket. Once it runs, add the host to engines:")
 		}
 
 		for _, socket := range r.Sockets {
-			identity := r.Facts.BootID + " " + socket.Inode
+			identity := r.identify(socket)
 			switch first := firstName[identity]; {
-			case first != "" && r.Facts.BootID != "" && socket.Inode != "":
+			case first != "":
 				p.leave(r, "the same machine as "+first+", so its engine is listed only once")
 				continue
 			case !socket.Open && !r.Sudo:
@@ -105,6 +105,14 @@ func (p *Proposal) proposeEngines() {
 			p.Fleet.Engines = append(p.Fleet.Engines, r.engineAt(socket))
 		}
 	}
+}
+
+// identify returns a key that is the same under all names of a socket's host.
+func (r *Reading) identify(socket survey.Socket) string {
+	if r.Facts.BootID == "" || socket.Inode == "" {
+		return r.Host.Name + " " + socket.Path
+	}
+	return r.Facts.BootID + " " + socket.Inode
 }
 
 const usualSocket = "/var/run/docker.sock"
@@ -165,7 +173,8 @@ func (p *Proposal) Found() (rows [][2]string) {
 		rows = append(rows, [2]string{"hosts", foldNames(alike) + " (" + cmp.Or(alike[0].Host.Environment, "environment unknown") + ")"})
 	}
 	addHosts("with sudo", func(r *Reading) bool { return r.Host.SSH.Sudo })
-	addHosts("engines", func(r *Reading) bool { return r.Sockets != nil })
+	engines := enginesByPlace(&p.Fleet)
+	addHosts("engines", func(r *Reading) bool { return engines[r.Host.Name] != nil })
 	addHosts("BMCs", func(r *Reading) bool { return r.Host.BMC != nil })
 	for _, c := range p.Fleet.Clusters {
 		rows = append(rows, [2]string{"cluster", c.Name + ", with the rings of " + c.Rings.SSH})

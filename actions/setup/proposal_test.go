@@ -76,8 +76,18 @@ func TestEnginesWithAndWithoutSudo(t *testing.T) {
 		alias.Facts.BootID, alias.Sockets = "boot", []survey.Socket{{Path: usualSocket, Open: true, Inode: "1-2"}}
 	}
 
-	propose(t, r, nil, "qa", "ssh: {watch: true}", "h2: the login may not open", "h4: the same machine as h3",
+	f := propose(t, r, nil, "qa", "ssh: {watch: true}", "h2: the login may not open", "h4: the same machine as h3",
 		"- {hosts: h1, sudo: true}", `- {hosts: "h[2-3]"}`, "- {hosts: h2, name: h2-rootless, socket: /run/user/7/docker.sock}")
+	if got := new(Baseline).Advance(f, r); got != nil {
+		t.Errorf("a first check on another machine got %+v, want no difference", got)
+	}
+}
+
+func TestRootDoesNotKeepSudoFromOthers(t *testing.T) {
+	r := emptyHosts("root@a,ops@b")
+	r[0].Root, r[0].Sudo, r[1].Sudo = true, true, true
+	propose(t, r[:1], nil, "qa", "ssh: {watch: true}")
+	propose(t, r, nil, "qa", "ssh: {watch: true, sudo: true}")
 }
 
 func TestDoubtfulBMCsAreLeftOut(t *testing.T) {

@@ -8,9 +8,8 @@ exec 2>/dev/null
 uid=$(id -u) sudo= briefly=
 ! command -v timeout >/dev/null || briefly='timeout 5'
 
-if [ "$uid" = 0 ]; then
-	echo root:yes
-elif [ "${1-}" = thorough ] && sudo -n -H sh -c :; then
+[ "$uid" != 0 ] || echo root:yes
+if [ "${1-}" = thorough ] && sudo -n -H sh -c :; then
 	sudo='sudo -n'
 	echo sudo:yes
 fi
