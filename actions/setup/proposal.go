@@ -3,12 +3,14 @@ package setup
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
 )
 
@@ -193,7 +195,7 @@ func (p *Proposal) Text(dir string) []byte {
 		}
 	}
 
-	head := "# \"ringside check\" tests this file, and names what has appeared or gone.\n"
+	head := fmt.Sprintf("# %q tests this file, and names what has appeared or gone.\n", advice.Command("check"))
 	if left := p.Left(); left != nil {
 		head += "#\n# Left to fill in:\n# - " + strings.Join(left, "\n# - ") + "\n"
 	}
