@@ -32,6 +32,7 @@ var layers = []layer{
 	{"backends/fleet", []string{".", "backends/base"}},
 	{"backends/watch", []string{".", "backends"}},
 	{"backends/lab", []string{".", "backends/base", "backends/fleet"}},
+	{"backends/build", []string{".", "backends/base", "backends/fleet", "backends/docker/compose"}},
 	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/docker", "backends/cloud"}},
 	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends/swift", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},

@@ -144,7 +144,7 @@ func (x Set) renew(ctx context.Context, env *actions.Env, targets []fleet.Target
 // prepare checks the builds and their deploys.
 func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders []order, tag string, swap bool) (*actions.Plan, error) {
 	p := params{Kind: kind, Run: actions.NewID(env.Now()), Swap: swap}
-	stamp := env.Now().UTC().Format("20060102-150405")
+	stamp := timeTag(env)
 	var t services.Tell
 	var sides *actions.Sides
 	for _, o := range orders {
@@ -169,7 +169,7 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 		} else if i >= 0 {
 			return nil, fmt.Errorf("both %s and %s would be deployed to %s; name one of them", p.Deploys[i].Build, b.Name, o.service.Name)
 		}
-		plan, err := x.Prepare(ctx, env, *o.service, deploy.Unbuilt{Run: p.Run, Repository: b.Repository, Tag: one.Tag, Environment: b.Environment}, swap)
+		plan, err := x.Prepare(ctx, env, *o.service, unbuilt(b, p.Run, one.Tag), actions.Args{"swap": strconv.FormatBool(swap)})
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.service.Name, err)
 		}
@@ -183,6 +183,13 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 		plan.Sides = sides
 	}
 	return plan, nil
+}
+
+// timeTag returns the default tag of an image.
+func timeTag(env *actions.Env) string { return env.Now().UTC().Format("20060102-150405") }
+
+func unbuilt(b fleet.Build, run, tag string) deploy.Unbuilt {
+	return deploy.Unbuilt{Run: run, Build: b.Name, Engine: b.Engine, Repository: b.Repository, Tag: tag, Environment: b.Environment}
 }
 
 // judge adds the findings for one build.
@@ -225,6 +232,10 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *services.Tell, kind
 	defer cancel()
 	if _, _, err := e.Ping(ctx); err != nil {
 		t.Unseen("engine/unread", actions.Block, b.Engine, "does not answer: %v", err)
+	} else if fleet.IsEngineOnly(b.Repository) {
+		if _, err := e.ImageOf(ctx, b.Repository+":"+tag); err == nil {
+			return fmt.Errorf("%s already has %s:%s, which a rollback may need; choose another tag", b.Engine, b.Repository, tag)
+		}
 	} else if was, err := e.Resolve(ctx, b.Repository+":"+tag); err == nil {
 		level := actions.Warn
 		if tag == b.Tag {

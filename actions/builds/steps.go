@@ -42,6 +42,7 @@ func (x Set) job(env *actions.Env, run string, b built) (*job, error) {
 	if spec.Engine != "" && !ok {
 		return nil, fmt.Errorf("engine %s is not in the fleet any more", spec.Engine)
 	}
+	spec.Tag = b.Tag // a Compose file may pass it to the build
 	return &job{x.Store(), env, spec, e, run, b.Tag}, nil
 }
 
@@ -72,8 +73,12 @@ func (j *job) steps() []actions.Step {
 	if j.engine == nil {
 		return steps
 	}
+	name := "push " + j.ref()
+	if fleet.IsEngineOnly(j.spec.Repository) {
+		name = "record the ID of " + j.ref()
+	}
 	return append(steps, actions.Step{
-		Key: services.StepPush, Name: "push " + j.ref(), Timeout: pushLimit, Do: j.push,
+		Key: services.StepPush, Name: name, Timeout: pushLimit, Do: j.push,
 		Done:   func(context.Context) (bool, error) { r, err := j.record(); return r.Digest != "", err },
 		Undo:   func(context.Context, actions.Progress) error { return nil },
 		Undone: func(context.Context) (bool, error) { return true, nil },
@@ -284,6 +289,12 @@ func (j *job) push(ctx context.Context, pr actions.Progress) error {
 	}
 	if ours, err := j.tagged(ctx); !ours {
 		return actions.NothingDone(cmp.Or(err, errors.New("the tag now points to a different image on the engine; resume the run to build again")))
+	}
+	if fleet.IsEngineOnly(j.spec.Repository) {
+		if r.Digest, _, err = j.engine.Image(ctx, j.ref()); err != nil {
+			return actions.NothingDone(err)
+		}
+		return j.store.Put(r)
 	}
 	if r.Digest, err = j.engine.Push(ctx, j.ref(), docker.Summed(pr.Amount)); err != nil {
 		return actions.NothingDone(err)

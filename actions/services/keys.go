@@ -38,6 +38,9 @@ const (
 	StepHook            = "hook"      // followed by "-" and the hook's name
 	StepUndoHook        = "undo-hook" // its undo calls after_rollback
 	StepNeed            = "need"      // start a long-lived part
+	StepRoutes          = "routes"    // write a proxy's first file
+	StepProxyUp         = "proxy-up"
+	StepCertificate     = "certificate"
 	StepCreateJob       = "create-job"
 	StepJob             = "job"
 	StepRoles           = "roles" // before users move; its undo gives the work back to the old colour

@@ -211,7 +211,7 @@ func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 
 // pinnedImage returns a name for a container's image that no later pull or build can move.
 func pinnedImage(c *docker.Container) string {
-	if c.Digest == "" || strings.HasPrefix(c.Image, "sha256:") {
+	if c.Digest == "" || c.Labels[fleet.LabelDigest] != "" || strings.HasPrefix(c.Image, "sha256:") {
 		return c.ImageID
 	}
 	return strings.TrimSuffix(c.Image+":"+c.Tag, ":") + "@" + c.Digest

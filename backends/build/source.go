@@ -37,6 +37,11 @@ func Program(spec fleet.Build) string {
 
 // Check reads the sources of a build and checks that it can start.
 func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error) {
+	spec, _, err := resolveCompose(ctx, b.fleet, spec)
+	if err != nil {
+		return s, err
+	}
+
 	file, dir := spec.Paths(b.fleet)
 	if spec.Packer == "" {
 		text, err := ownfile.Read(file) // the file can run commands as this user

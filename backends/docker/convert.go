@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
 )
 
 // Labels that Docker Compose sets.
@@ -40,7 +41,7 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 	}
 	c.Image, c.Tag = nameImage(sanitize.Line(s.Image), s.ImageID)
 	c.Pinned = strings.Contains(s.Image, "@")
-	c.Digest = digestOf(c.Image, digests[c.ImageID])
+	c.Digest = c.findDigest(digests)
 	c.Project, c.Service = c.Labels[composeProject], c.Labels[composeService]
 	c.Health = healthFromStatus(c.Status)
 	if s.Health != nil { // API 1.52 and later
@@ -95,6 +96,11 @@ func nameImage(ref, id string) (repository, tag string) {
 func isImageID(image, id string) bool {
 	return strings.HasPrefix(image, "sha256:") ||
 		len(image) >= 12 && strings.HasPrefix(strings.TrimPrefix(id, "sha256:"), image)
+}
+
+// findDigest returns the digest of the container's image, given the repository digests by image ID.
+func (c *Container) findDigest(digests map[string][]string) string {
+	return cmp.Or(c.Labels[fleet.LabelDigest], digestOf(c.Image, digests[c.ImageID]))
 }
 
 // digestOf returns the digest for repository from a list of "repository@sha256:…" entries,

@@ -64,7 +64,7 @@ type Container struct {
 	Image   string // repository without a tag: "registry.tyo.example:5000/team/web"
 	Tag     string // "1.9.1"; "" if the image was specified by digest or ID
 	ImageID string // "sha256:…"
-	Digest  string // the image's repository digest; "" if never pulled or pushed
+	Digest  string // the image's repository digest, or fleet.LabelDigest; "" if it has neither
 	Pinned  bool   // the name of its image has a digest, perhaps besides the tag
 	Command string
 

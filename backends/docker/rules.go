@@ -27,6 +27,8 @@ var rules = []struct {
 	{regexp.MustCompile(`/events$`), bound.Rule{What: "one event", Kind: bound.JSONStream}},
 	{regexp.MustCompile(`/images/create$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
 	{regexp.MustCompile(`/images/.+/push$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
+	{regexp.MustCompile(`/images/get$`), bound.Rule{Kind: bound.Free}},               // passed on to another engine
+	{regexp.MustCompile(`/images/load$`), bound.Rule{Kind: bound.Free}},              // CopyImageFrom limits it
 	{regexp.MustCompile(`/containers/[^/]+/logs$`), bound.Rule{Kind: bound.Free}},    // the splitter limits line length
 	{regexp.MustCompile(`/containers/[^/]+/archive$`), bound.Rule{Kind: bound.Free}}, // DatabaseIn has its own limits
 	{regexp.MustCompile(`/containers/[^/]+/json$`), bound.Rule{What: "one container"}},

@@ -120,7 +120,7 @@ func (t *table) learn(ids []string, knowns map[string]known) (stale []string) {
 func (t *table) setDigests(digests map[string][]string) {
 	t.digests = digests
 	for _, old := range t.byID {
-		if d := digestOf(old.Image, digests[old.ImageID]); d != old.Digest {
+		if d := old.findDigest(digests); d != old.Digest {
 			c := *old
 			c.Digest = d
 			t.set(&c)

@@ -23,19 +23,28 @@ const (
 	LabelBaseDigest = "org.opencontainers.image.base.digest"
 )
 
-// Build describes how to build an image. Exactly one of Packer and Dockerfile is set.
+// EngineOnly begins the name of a repository that is in no registry. Its images are copied from
+// engine to engine, and their tags never move.
+const EngineOnly = "localhost/ringside/"
+
+// IsEngineOnly reports whether an image or a repository is under EngineOnly.
+func IsEngineOnly(image string) bool { return strings.HasPrefix(image, EngineOnly) }
+
+// Build describes how to build an image. Exactly one of Packer, Dockerfile and Compose is set.
 type Build struct {
 	Name        string        `key:"name" doc:"Name of the build."`
 	Environment string        `key:"environment"`
 	Packer      string        `key:"packer" doc:"Packer template, relative to the main file: a file, or a directory of .pkr.hcl files. It needs the manifest post-processor."`
 	Dockerfile  string        `key:"dockerfile" doc:"Dockerfile, relative to the main file."`
+	Compose     string        `key:"compose" doc:"Compose file whose build section is run, relative to the main file."`
+	Service     string        `key:"service" doc:"Service in that Compose file (default: the name of the build)."`
 	Directory   string        `key:"directory" doc:"The files that the build uses (default: the directory of the template or Dockerfile). Packer runs in a copy of it."`
 	Manifest    string        `key:"manifest" doc:"The file that the manifest post-processor writes. Default: packer-manifest.json."`
 	Variables   []string      `key:"variables" use:"free" doc:"NAME=VALUE, passed with -var or --build-arg. Do not include secrets."`
 	Secrets     []string      `key:"secrets" doc:"Environment variables that the build needs. Their values are masked in its log."`
 	Args        []string      `key:"args" use:"free" doc:"Extra arguments for packer build or docker build."`
 	Engine      string        `key:"engine" doc:"The engine on which a container image is built."`
-	Repository  string        `key:"repository" doc:"Where the container image is pushed, such as registry.example/team/web."`
+	Repository  string        `key:"repository" doc:"Where the container image is pushed, such as registry.example/team/web. Under localhost/ringside/, it stays on the engine, and a deploy copies it to the others."`
 	Tag         string        `key:"tag" doc:"Its tag (default: the date and time in UTC)."`
 	Base        string        `key:"base" doc:"The image that it is built on, or scratch (default: read from the template or Dockerfile)."`
 	Timeout     time.Duration `key:"timeout" doc:"How long the build may take. Default: 1h."`
@@ -58,7 +67,7 @@ func (b Build) Paths(f *Fleet) (file, dir string) {
 		}
 		return filepath.Clean(path)
 	}
-	file = abs(cmp.Or(b.Packer, b.Dockerfile))
+	file = abs(cmp.Or(b.Packer, b.Dockerfile, b.Compose))
 	if info, err := os.Stat(file); err == nil && info.IsDir() && b.Packer != "" {
 		return file, abs(cmp.Or(b.Directory, file))
 	}
@@ -74,9 +83,13 @@ var (
 func (b Build) check(d *decoder, v *value) {
 	_, engine := d.fleet.Engine(b.Engine)
 	switch {
-	case (b.Packer == "") == (b.Dockerfile == ""):
+	case b.Compose != "" && b.Packer+b.Dockerfile+b.Directory != "":
+		d.add(v.at, "the Compose file says what is built", `"compose" excludes "packer", "dockerfile" and "directory"`)
+	case b.Compose == "" && b.Service != "":
+		d.add(v.at, "", `"service" needs "compose"`)
+	case b.Compose == "" && (b.Packer == "") == (b.Dockerfile == ""):
 		d.add(v.at, "", `a build needs exactly one of "packer" and "dockerfile"`)
-	case b.Dockerfile != "" && b.Repository == "":
+	case b.Packer == "" && b.Repository == "":
 		d.add(v.at, "", `a Dockerfile needs a "repository" and an "engine"`)
 	case (b.Engine == "") != (b.Repository == ""):
 		d.add(v.at, "", `"engine" and "repository" must be set together: the image is built on one and pushed to the other`)

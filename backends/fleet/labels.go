@@ -12,6 +12,10 @@ const (
 	LabelMigration = "ringside.migration" // "contract" if the release cannot be rolled back instantly
 	LabelLock      = "ringside.lock"      // on a lock marker: name of the locked service
 
+	// LabelDigest identifies a release that is in no registry, by its image ID on the engine that
+	// built it. An engine with another image store gives the same image another ID.
+	LabelDigest = "ringside.digest"
+
 	LabelReplica = "ringside.replica" // number of a web container on its engine, from 2 on
 
 	// Jobs, workers and singletons have these instead of LabelColour, which marks what a proxy

@@ -42,6 +42,7 @@ type Service struct {
 	Image       string              // repository without a tag: "registry.tyo.example:5000/team/web"
 	Images      map[string]string   // overrides of Image, by site or engine
 	Compose     Compose
+	FromCompose bool // a deploy that names no image takes the Compose file's
 	Ports       Ports
 	Gate        Gate
 	Canary      Canary
@@ -196,6 +197,8 @@ type Traefik struct {
 	Service     string    // the Traefik service whose servers are replaced, or
 	Router      string    // the router whose service is replaced
 	Canary      *Weighted // optional
+	Create      bool      // the first deploy writes File
+	Compose     string    // optional Compose file on this machine, from which a deploy starts Traefik
 	Blue, Green []string
 }
 

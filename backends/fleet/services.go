@@ -47,6 +47,7 @@ func (d *decoder) service(v *value, t *taken) {
 	} else {
 		t.names[s.Name] = v.at
 	}
+	s.FromCompose = v.str("release") == "compose"
 	engines := d.serviceEngines(v, &s)
 	d.colours(v.get("colours"), &s)
 	d.images(v.get("images"), &s, engines)
@@ -249,6 +250,9 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 	case v.get("traefik") != nil:
 		kind = v.get("traefik")
 		p.Traefik, key = d.traefik(kind, path)
+		if p.Traefik.Create && slices.Contains([]string{p.SSH, p.URL, p.Traefik.API, p.Traefik.Service}, "") {
+			d.add(kind.get("create").at, "", `"create" needs "api" and "service", and the proxy's "ssh" and "url"`)
+		}
 	default:
 		return // already reported
 	}
@@ -319,6 +323,10 @@ func (d *decoder) traefik(v *value, path func(*value) string) (*Traefik, string)
 	if file := v.str("file"); file != "" {
 		t.File = path(v.get("file"))
 	}
+	if file := v.str("compose"); file != "" {
+		t.Compose = d.path(file)
+	}
+	t.Create = v.true("create")
 	d.httpURL(v.get("api"))
 	d.httpURL(v.get("metrics"))
 	d.weighted(v.get("canary"), t, path)

@@ -36,6 +36,9 @@ func (w *writer) service(s Service) {
 		w.fields(kv{"images", raw(flow(images...))})
 	}
 	w.fields(kv{"compose", raw(flow(kv{"file", s.Compose.File}, kv{"service", s.Compose.Service}))})
+	if s.FromCompose {
+		w.fields(kv{"release", "compose"})
+	}
 	w.roles(s)
 	if !s.Headless() {
 		w.fields(kv{"ports", raw(flow(portFields(s.Ports)...))})
@@ -85,7 +88,8 @@ func trafficFields(t Traffic) []kv {
 			kv{"reload", n.Reload}, kv{"tells", n.Tells}, kv{"log", n.Log}, kv{"canary", n.Canary}, kv{"blue", n.Blue}, kv{"green", n.Green}))})
 	}
 	f := t.Traefik
-	return append(out, kv{"traefik", raw(flow(kv{"file", f.File}, kv{"api", f.API}, kv{"metrics", f.Metrics}, kv{"service", f.Service}, kv{"router", f.Router}, kv{"canary", weightedFields(f.Canary)}, kv{"blue", f.Blue}, kv{"green", f.Green}))})
+	return append(out, kv{"traefik", raw(flow(kv{"file", f.File}, kv{"api", f.API}, kv{"metrics", f.Metrics}, kv{"service", f.Service}, kv{"router", f.Router},
+		kv{"create", f.Create}, kv{"compose", f.Compose}, kv{"canary", weightedFields(f.Canary)}, kv{"blue", f.Blue}, kv{"green", f.Green}))})
 }
 
 // span0 formats a duration and omits it if zero; span1 never omits it.

@@ -50,7 +50,7 @@ func (s *Screen) View() string {
 		return strings.Join(kit.Lines("\n "+s.theme.Dim.Paint("No builds. Add one under builds: in ringside.yaml."), s.w, s.h), "\n")
 	}
 	p := lists.Page{Theme: s.theme, Width: s.w, Names: 9, Lines: kit.Lines(s.list.ViewBelow(), s.w, s.rows())}
-	p.Head(it.Build + ": " + cmp.Or(it.Spec.Packer, it.Spec.Dockerfile))
+	p.Head(it.Build + ": " + cmp.Or(it.Spec.Packer, it.Spec.Dockerfile, it.Spec.Compose))
 	if e, _ := s.snap.State.Entry(build.Source); e.Err != nil {
 		p.Dim("Cannot read its records: " + fleet.Short(e.Err))
 	}

@@ -51,7 +51,7 @@ var usualExamples = map[string][]string{
 	"runs resume":   {"RUN"},
 	"runs rollback": {"RUN --dry-run"},
 	"runs start":    {"REQUEST"},
-	"init":          {"", "--inventory ansible.cfg", "--host 'ops@web[1-3]' --environment production", "fleet.yaml"},
+	"init":          {"", "--inventory ansible.cfg", "--host 'ops@web[1-3]' --environment production", "--host ops@server --domain shop.example", "fleet.yaml"},
 	"team init":     {"", "ops"},
 	"team join":     {""},
 

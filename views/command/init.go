@@ -14,6 +14,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
+	servicescli "ringside/views/services/cli"
 )
 
 // initRequest is the command line of init.
@@ -31,6 +32,9 @@ With --inventory or --host, init lists the hosts and asks before it logs in. It 
 what each carries, changes nothing there, and proposes environments, engines, Swift
 clusters and BMC addresses. --yes skips the question, and --dry-run prints the file.
 
+With --host and --domain, init sets up the Compose file here for a first deploy. If the
+server has no proxy, it also writes a Compose file for Traefik, with certificates.
+
 Without flags, init writes a starter file for this machine. At a terminal it first
 offers the hosts of an ansible.cfg that is here or in ./ansible.`}
 
@@ -39,10 +43,12 @@ offers the hosts of an ansible.cfg that is here or in ./ansible.`}
 	c.Flags().StringArrayVarP(&q.inventories, "inventory", "i", nil, "read the hosts of the Ansible inventory or ansible.cfg at `PATH` (repeatable)")
 	c.Flags().StringVar(&q.environment, "environment", "", "`NAME` of the environment for hosts that have none, such as production")
 	c.Flags().StringVar(&q.sshConfig, "ssh-config", "", "use this ssh_config `FILE` instead of your own")
+	var site servicescli.InitFlags
+	site.Register(c)
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		q.path = strings.Join(args, "")
-		if q.hosts == nil && q.inventories == nil {
+		if q.hosts == nil && q.inventories == nil && !site.Given() {
 			q.path = cmp.Or(q.path, fleet.FileName)
 			return initFromHere(ctx, a, q)
 		}
@@ -54,7 +60,13 @@ offers the hosts of an ansible.cfg that is here or in ./ansible.`}
 		if err := checkWritable(a, q.path); err != nil {
 			return err
 		}
-		return initFromHosts(ctx, a, q)
+		if !site.Given() {
+			return initFromHosts(ctx, a, q)
+		}
+		if q.inventories != nil || q.sshConfig != "" { // docker build reads only the user's own ssh_config
+			return cli.Usagef("--domain excludes --inventory and --ssh-config: name the servers with --host, and put their settings in ~/.ssh/config")
+		}
+		return servicescli.Init(ctx, a, q.path, q.hosts, q.environment, site)
 	})
 	return c
 }

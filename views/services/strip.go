@@ -21,6 +21,7 @@ var phases = map[string]string{
 	services.StepClaim: "gate", services.StepGate: "gate", services.StepUp: "gate", services.StepLegsBefore: "gate", services.StepStillLive: "gate",
 	services.StepSwitch: "switch", services.StepSwitchAgain: "switch", services.StepFollow: "switch",
 	services.StepLegsAfter: "watch", services.StepWatch: "watch", services.StepDrain: "drain", services.StepKeep: "keep",
+	services.StepRoutes: "proxy", services.StepProxyUp: "proxy", services.StepCertificate: "proxy",
 	services.StepJob: "job", services.StepNeed: "start", services.StepStopSingletons: "workers", services.StepStartSingletons: "workers", services.StepStartWorkers: "workers", services.StepStopWorkers: "drain",
 	services.StepStop: "remove", services.StepRemove: "remove", services.StepRelease: "remove",
 }

@@ -50,6 +50,10 @@ type params struct {
 	TakeOut   []record.Server             `json:"take_out,omitempty"`  // their servers
 	PutBack   []record.Server             `json:"put_back,omitempty"`  // servers that an earlier deploy took out
 
+	Build  string       `json:"build,omitempty"`  // the build that makes the image, earlier in the run
+	Source string       `json:"source,omitempty"` // the engine that has an image which is in no registry
+	Setups []proxySetup `json:"setups,omitempty"`
+
 	Unsearched []string `json:"unsearched,omitempty"` // paths of shared volumes that may hold a database
 
 	drafts map[string]*record.History // by engine; see on.draft
@@ -84,7 +88,7 @@ func Actions(w services.World, r syncs.Registries) []actions.Action {
 		ID: "service.deploy", Verb: "deploy", Title: "Deploy a release", Takes: fleet.KindService,
 		Help: "Deploy a release to a service's idle colour and test it. With --swap, also switch users to it.",
 		Args: []actions.Arg{
-			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG, REPOSITORY@DIGEST, or @live"},
+			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG, REPOSITORY@DIGEST, @live or @compose"},
 			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "first copy it to registries that lack it, using the configured syncs"},
 			{Name: "swap", Flag: true, Default: "false", Check: checkBool, Help: "swap if the gate passes"},
 			swap.CanaryArg,
@@ -187,6 +191,16 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	if err != nil {
 		return nil, err
 	}
+	setups, err := d.setupSteps(s, p)
+	if err != nil {
+		return nil, err
+	}
+	afterHook := stageSync
+	if slices.Contains(p.Hooks, fleet.BeforeDeploy) {
+		afterHook++
+	}
+	next += insert(plan, afterHook, setups)
+
 	if p.Swap != nil {
 		more, err := swap.Steps(env, d.World, s, p.Swap.AfterDeploy(), next)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/services"
@@ -47,6 +48,7 @@ type wish struct {
 // read returns the container, and how it differs from that of "docker compose up".
 func (w wish) read(ctx context.Context) (compose.Container, error) {
 	src := compose.Source{File: w.s.Compose.File, Service: cmp.Or(w.role.Name, w.s.Compose.Service), Role: w.role.Kind, Port: w.s.Ports.Container, Remote: w.remote}
+	src.Builds = w.s.FromCompose && w.role.Kind == fleet.LongLived
 	at := w.s.Ports.On(w.engine)
 	if src.Role == "" {
 		at = at.Nth(w.nth)
@@ -55,6 +57,9 @@ func (w wish) read(ctx context.Context) (compose.Container, error) {
 	in, err := compose.Read(ctx, src)
 	if err != nil {
 		return compose.Container{}, err
+	}
+	if w.s.FromCompose && fleet.IsEngineOnly(w.s.Image) { // its build is run, and nothing is pulled
+		in.Notes = slices.DeleteFunc(in.Notes, func(n compose.Note) bool { return n.Key == "image" })
 	}
 	if src.Role != "" {
 		return *in, nil
@@ -99,4 +104,29 @@ func (l *look) judgeNotes(notes []compose.Note) {
 			l.Add("compose/"+n.Key, level, l.s.Name, "%s", n.Text)
 		}
 	}
+}
+
+// Surprises returns what a deploy to another host would reject in a service's Compose file, or warn of.
+func Surprises(ctx context.Context, s fleet.Service) (list []string) {
+	for _, role := range append([]fleet.Role{{}}, s.Roles...) {
+		in, err := wish{s: s, engine: s.Engines[0], remote: true, colour: fleet.Blue, role: role, tag: anyTag}.read(ctx)
+		if err != nil {
+			list = append(list, strings.Split(err.Error(), "\n")...)
+		}
+
+		name := cmp.Or(role.Name, s.Compose.Service)
+		for _, n := range in.Notes {
+			if n.Risk != compose.Harmless {
+				list = append(list, name+": "+n.Text)
+			}
+		}
+		for _, host := range in.Addresses {
+			other, _ := s.Role(host)
+			everywhere := role.Kind == "" || role.Kind == fleet.Worker
+			if other.Kind == fleet.LongLived && everywhere && len(s.Engines) > 1 {
+				list = append(list, fmt.Sprintf("%s: the host name %s works only on %s; publish its port, and use that server's address", name, host, s.Engines[0]))
+			}
+		}
+	}
+	return list
 }

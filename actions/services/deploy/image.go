@@ -1,11 +1,14 @@
 package deploy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/distribution/reference"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -14,6 +17,9 @@ import (
 )
 
 var digestSyntax = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+
+// ComposeImage stands for the image that the Compose file builds or names.
+const ComposeImage = "@compose"
 
 // wanted is the requested image.
 type wanted struct {
@@ -58,7 +64,34 @@ func parseImage(text string) (w wanted, err error) {
 	return w, nil
 }
 
-func checkImage(text string) error { _, err := parseImage(text); return err }
+func checkImage(text string) error {
+	if text == ComposeImage {
+		return nil
+	}
+	_, err := parseImage(text)
+	return err
+}
+
+// imageInFile returns the tag and digest of the image that the Compose file names.
+func imageInFile(ctx context.Context, s fleet.Service) (string, error) {
+	w := wish{s: s, engine: s.Engines[0], colour: fleet.Blue}
+	if s.Headless() {
+		w.role = s.Roles[slices.IndexFunc(s.Roles, func(r fleet.Role) bool { return r.Kind.Lasts() })]
+	}
+	in, err := w.read(ctx)
+	if err != nil {
+		return "", err
+	}
+
+	named, err := reference.ParseNormalizedNamed(in.Image)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("%s names no complete image, and no build makes %s: name the tag to deploy", s.Compose.File, s.Image)
+	case named.Name() != repositoryOf(s.Image):
+		return "", fmt.Errorf("%s has the image %s, but the service is deployed from %s: correct image: in ringside.yaml", s.Compose.File, reference.FamiliarName(named), s.Image)
+	}
+	return strings.TrimPrefix(reference.TagNameOnly(named).String(), named.Name()), nil
+}
 
 // fits checks that the image belongs to s. The repository of any of the service's engines is
 // accepted.

@@ -52,6 +52,7 @@ type found struct {
 	bring            *syncs.Bring // the sync that would update the tag in its registry
 	asked            error        // error querying a sync
 	has              bool         // the engine already has the image
+	imageID          string       // only if the image is in no registry
 	labels           map[string]string
 	size             int64 // size of the live image on this engine; 0 if unknown
 	free             int64
@@ -72,10 +73,13 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 	if err != nil {
 		return nil, err
 	}
-	if shares, _ := fleet.ParseShares(args[swap.CanaryArg.Name]); shares != nil && args["swap"] != "true" {
-		return nil, &actions.ArgumentError{Err: errors.New("deploy: a canary moves users; add --swap")}
+	image := args["image"]
+	if image == ComposeImage {
+		if image, err = imageInFile(ctx, s); err != nil {
+			return nil, &actions.ArgumentError{Err: fmt.Errorf("deploy: %w", err)}
+		}
 	}
-	want, err := parseImage(args["image"])
+	want, err := parseImage(image)
 	if err == nil {
 		err = want.fits(s)
 	}
@@ -87,6 +91,9 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 
 // prepare checks the service, its engines and the image, and returns the plan.
 func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Service, want wanted, run string, args actions.Args) (*actions.Plan, error) {
+	if shares, _ := fleet.ParseShares(args[swap.CanaryArg.Name]); shares != nil && args["swap"] != "true" {
+		return nil, &actions.ArgumentError{Err: errors.New("deploy: a canary moves users; add --swap")}
+	}
 	without, err := parseWithout(s, args["without"])
 	if err != nil {
 		return nil, err
@@ -95,6 +102,10 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	s = services.Narrowed(whole, without)
 
 	now := services.NowWithin(ctx, env, d.World, s, askLimit)
+	setups, err := presumeProxies(ctx, d.World, &now)
+	if err != nil {
+		return nil, fmt.Errorf("deploy: %w", err)
+	}
 	l := &look{deployment: d, env: env, s: s, st: now.Service, args: args}
 	l.Proxies(now)
 	if now.Live == "" {
@@ -132,7 +143,12 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p.Was, _ = now.Colour(now.Live).Release()
 
 	l.ask(ctx)
-	if want.unbuilt == nil && want.local == nil {
+	if l.copiesImage() && want.unbuilt == nil {
+		if err := l.findSource(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if l.usesRegistry() {
 		l.askSyncs(ctx)
 		l.askLabels(ctx)
 	}
@@ -142,6 +158,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if err := cmp.Or(l.judgeRoles(ctx, args), l.judgeNeeds(ctx, args["start-missing"] == "true")); err != nil {
 		return nil, err
 	}
+	l.judgeSetups(ctx, setups)
 	l.judgeSiblings()
 	l.judgeVolumes(ctx)
 	l.judgeWithout(whole)
@@ -235,19 +252,25 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 	if id := l.want.local[name]; id != "" {
 		img, err := e.ImageOf(ctx, id)
 		f.has, f.labels = err == nil, img.Labels
+	} else if l.copiesImage() {
+		img, err := e.ImageOf(ctx, l.want.asked(repository))
+		if f.has, f.labels, f.imageID = err == nil, img.Labels, img.ID; err != nil && !docker.IsNotFound(err) {
+			f.err = err
+			return f
+		}
 	} else if l.want.live && l.want.local == nil {
 		if _, err := e.ImageOf(ctx, l.want.ref(repository)); err == nil {
 			f.digest = l.want.digest
 		}
 	}
-	if l.want.unbuilt == nil && l.want.local == nil && f.digest == "" {
+	if l.usesRegistry() && f.digest == "" {
 		f.digest, f.resolve = e.Resolve(ctx, l.want.ref(repository))
 	}
 	digest := f.digest
 	if digest == "" {
 		digest = l.want.digest
 	}
-	if digest != "" {
+	if digest != "" && !l.copiesImage() {
 		switch img, err := e.ImageOf(ctx, repository+"@"+digest); {
 		case err == nil:
 			f.has, f.labels = true, img.Labels

@@ -1,15 +1,18 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Conditions of depends_on.
@@ -25,7 +28,8 @@ type need struct {
 	Project   string `json:"project"`
 	Service   string `json:"service"`
 	Condition string `json:"condition"`
-	Sum       string `json:"sum,omitempty"` // checksum of its spec, if its container has to be created
+	File      string `json:"file,omitempty"` // its Compose file, if that is not the service's
+	Sum       string `json:"sum,omitempty"`  // checksum of its spec, if its container has to be created
 }
 
 func (n need) String() string { return n.Project + "/" + n.Service }
@@ -49,6 +53,7 @@ func (n need) met(c *docker.Container) bool {
 }
 
 func (n need) wish(s fleet.Service, e *docker.Engine, c fleet.Colour, tag string) wish {
+	s.Compose.File = cmp.Or(n.File, s.Compose.File)
 	return wish{s: s, engine: n.Engine, remote: services.Remote(e), colour: c, tag: tag, role: fleet.Role{Name: n.Service, Kind: fleet.LongLived}}
 }
 
@@ -112,23 +117,28 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 		l.Unseen("depends_on/unread", actions.Block, engine, "cannot tell whether %s runs: %v", n, err)
 		return nil
 	}
-	if n.Condition == isCompleted && (d.Built || l.ours(d.Image, f)) {
+	ownBuild := d.Built && (!l.s.FromCompose || slices.Contains(f.twins, d.Service))
+	if n.Condition == isCompleted && (ownBuild || l.ours(d.Image, f)) {
 		if !slices.ContainsFunc(list, func(c *docker.Container) bool { return n.met(c) && c.Digest != "" && c.Digest == l.p.Release.Digest }) {
 			l.Add("depends_on/earlier", actions.Block, engine, "%s has not run with this release; to run it in each deploy, add roles: {%s: job} to the service in ringside.yaml", n, n.Service)
 		}
 		return nil
 	}
 	if slices.ContainsFunc(list, n.met) {
+		if n.Condition == isCompleted && d.Built { // it may be a migration, from another stage of the Dockerfile
+			l.Add("depends_on/not-again", actions.Warn, engine, "%s does not run for this release: it has an image of its own; to build and run it again, remove the container %s, and deploy with --start-missing", n, list[0].Name)
+		}
 		return nil
 	}
 	unmet := func(advice string) {
 		l.Add("depends_on/unmet", actions.Block, engine, "%s does not meet the Compose file's condition (%s)%s", n, n.Condition, advice)
 	}
+	homeless := !declared && len(l.s.Engines) > 1 && n.Condition != isCompleted
 	switch {
-	case n.Condition == isCompleted || slices.ContainsFunc(list, func(c *docker.Container) bool { return !stopped(c) }):
+	case n.Condition == isCompleted && !l.s.FromCompose, slices.ContainsFunc(list, func(c *docker.Container) bool { return !stopped(c) }):
 		unmet("")
 		return nil
-	case len(list) == 0 && !declared && len(l.s.Engines) > 1: // a database on each engine is rarely what is meant
+	case len(list) == 0 && homeless: // a database on each engine is rarely what is meant
 		unmet(fmt.Sprintf("; start it, or say where it lives: roles: {%s: {kind: long-lived, engine: NAME}}", n.Service))
 		return nil
 	case !l.start:
@@ -191,6 +201,9 @@ func (d *deployment) needStep(s fleet.Service, p params, n need) (actions.Step, 
 			if err := e.Start(ctx, list[0].ID); err != nil {
 				return err
 			}
+			if n.Condition == isCompleted {
+				return n.awaitExit(ctx, e, list[0].ID)
+			}
 			if err := services.Healthy(ctx, e, list[0].Name, s.Gate.Within); err != nil {
 				return err
 			}
@@ -201,6 +214,22 @@ func (d *deployment) needStep(s fleet.Service, p params, n need) (actions.Step, 
 		}}), nil
 }
 
+// awaitExit waits for a part that prepares something and ends.
+func (n need) awaitExit(ctx context.Context, e *docker.Engine, id string) error {
+	for {
+		c, err := e.Get(ctx, id)
+		switch {
+		case err != nil || n.met(c):
+			return err
+		case c.State == docker.Exited:
+			return advice.Errorf("%s exited with code %d; see %s", n, c.ExitCode, advice.Command("containers logs", n.Engine+"/"+c.Name))
+		}
+		if err := retry.Sleep(ctx, jobPace); err != nil {
+			return err
+		}
+	}
+}
+
 // create makes the part's container ready to start. exists is set if an earlier attempt created it.
 func (n need) create(ctx context.Context, pr actions.Progress, e *docker.Engine, w wish, run string, exists bool) error {
 	in, err := w.unchanged(ctx, run, n.Sum)
@@ -208,7 +237,10 @@ func (n need) create(ctx context.Context, pr actions.Progress, e *docker.Engine,
 		return actions.NothingDone(err)
 	}
 	if !exists {
-		if _, err = e.ImageOf(ctx, in.Image); docker.IsNotFound(err) {
+		if in.Build != nil {
+			pr.Log("building %s", in.Image)
+			err = e.BuildImage(ctx, *in.Build, in.Image)
+		} else if _, err = e.ImageOf(ctx, in.Image); docker.IsNotFound(err) {
 			_, err = e.PullFor(ctx, in.Image, in.Platform, docker.Summed(pr.Amount))
 		}
 		if err == nil {

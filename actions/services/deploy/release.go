@@ -130,6 +130,11 @@ func (l *look) judgeImage(sync bool) error {
 		return l.judgeLocalImage()
 	}
 
+	if l.copiesImage() {
+		l.noteRelease()
+		return nil
+	}
+
 	digest, from := l.theDigest()
 	if digest == "" && !slices.ContainsFunc(l.found, func(f found) bool { return f.err != nil || f.asked != nil || !docker.IsUnknownImage(f.resolve) }) {
 		return fmt.Errorf("deploy: no engine can pull %s; nothing was changed: the registry does not have it; push it or check the tag", l.p.Release.Image)
@@ -151,12 +156,17 @@ func (l *look) judgeImage(sync bool) error {
 		l.judgeStamp(f.labels)
 	}
 	l.judgeStamp(l.labels)
+	l.noteRelease()
+	return nil
+}
+
+// noteRelease says which release follows which.
+func (l *look) noteRelease() {
 	was, _ := l.st.Colour(l.st.Live).Release()
 	l.Add("digest/release", actions.Note, l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
-	if was.Digest == digest {
+	if was.Digest == l.p.Release.Digest {
 		l.Add("digest/same", actions.Note, l.s.Name, "%s already on this release", l.liveIs())
 	}
-	return nil
 }
 
 // judgeRegistry checks that an engine's registry will serve the release.

@@ -188,6 +188,9 @@ func (l *look) recordedJob(role fleet.Role) (job impact.Role, ok bool) {
 
 // deploys calls f with each recorded deploy of the requested image, newest first.
 func (l *look) deploys(ctx context.Context, f func(actions.RunRecord)) {
+	if l.want.unbuilt != nil {
+		return
+	}
 	for _, r := range services.Runs(ctx, l.env, l.s) {
 		var p struct{ Release impact.Release }
 		if r.Kind == "service.deploy" && json.Unmarshal(r.Params, &p) == nil && p.Release.Digest == l.p.Release.Digest {

@@ -56,8 +56,11 @@ func (o on) target() fleet.Target {
 	return services.ContainerTarget(o.s, o.place.Engine, "", o.name())
 }
 
-// pinned returns the image reference by digest.
+// pinned returns a name for the image that does not move.
 func (o on) pinned() string {
+	if o.p.Source != "" {
+		return o.p.Release.Image
+	}
 	return cmp.Or(o.p.Local[o.place.Engine], o.place.Repository+"@"+o.p.Release.Digest)
 }
 
@@ -110,6 +113,10 @@ func (o on) stop(t fleet.Target) actions.Step {
 // pull pulls the image by digest. A rollback leaves the image in place: it is harmless and
 // speeds up the next attempt.
 func (o on) pull() actions.Step {
+	if o.p.Source != "" {
+		return o.copyImage()
+	}
+
 	pulled := false // an engine that keeps several platforms of an image describes only its own
 	return services.Stays(actions.Step{
 		Key: services.StepPull, Name: fmt.Sprintf("pull %s on %s", o.ref(), o.place.Engine), Timeout: pullLimit,
@@ -296,7 +303,9 @@ func (o on) define(ctx context.Context) (compose.Container, error) {
 	spec := in.Clone()
 	spec.Config.Hostname = cmp.Or(o.place.Hostname, spec.Config.Hostname)
 	spec.Config.Image = o.pinned()
-	if v := o.p.Release.Version; v != "" && o.p.Local == nil {
+	if o.p.Source != "" {
+		spec.SetLabel(fleet.LabelDigest, o.p.Release.Digest)
+	} else if v := o.p.Release.Version; v != "" && o.p.Local == nil {
 		spec.Config.Image = o.place.Repository + ":" + v + "@" + o.p.Release.Digest
 	}
 	for k, v := range map[string]string{fleet.LabelService: o.s.Name, fleet.LabelColour: string(o.p.Colour), fleet.LabelRun: o.p.Run,

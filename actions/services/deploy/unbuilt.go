@@ -15,6 +15,7 @@ import (
 // Unbuilt is an image that earlier steps of the same run will build and push.
 type Unbuilt struct {
 	Run, Repository, Tag string
+	Build, Engine        string
 	Environment          string // its stamp
 }
 
@@ -26,11 +27,7 @@ type Ahead struct {
 
 // Prepare runs the same checks as for any other deploy. Only the Params, Findings and Sides
 // of the returned plan may be used.
-func (a Ahead) Prepare(ctx context.Context, env *actions.Env, s fleet.Service, image Unbuilt, swap bool) (*actions.Plan, error) {
-	args := actions.Args{}
-	if swap {
-		args["swap"] = "true"
-	}
+func (a Ahead) Prepare(ctx context.Context, env *actions.Env, s fleet.Service, image Unbuilt, args actions.Args) (*actions.Plan, error) {
 	return (&deployment{a.World, a.Registries}).prepare(ctx, env, s, wanted{tag: image.Tag, unbuilt: &image}, image.Run, args)
 }
 
@@ -124,6 +121,15 @@ func late(s *actions.Step, find func() (actions.Step, error)) {
 // to every engine's registry.
 func (l *look) judgeUnbuilt(image Unbuilt) {
 	l.judgeStamp(map[string]string{fleet.LabelEnvironment: image.Environment})
+	if l.p.Build = image.Build; l.copiesImage() {
+		l.p.Source = image.Engine
+		for i, f := range l.found {
+			if f.has && l.engines[i] != image.Engine { // the build checks its own engine
+				l.Add("tag/exists", actions.Block, l.engines[i], "already has an image %s; choose another tag", l.p.Release.Image)
+			}
+		}
+	}
+
 	seen := map[string]bool{image.Repository: true}
 	for _, engine := range l.engines {
 		to := l.repository(engine)

@@ -35,7 +35,7 @@ type oldImage struct {
 }
 
 // findOldImages adds the images of all but the newest releases. It leaves those that a remaining
-// container uses, and those that no registry has supplied.
+// container uses, and those that neither a registry nor a build has supplied.
 func (p *retired) findOldImages(ctx context.Context, w services.World, t *services.Tell, st impact.Service, keep int) {
 	live, _ := st.Colour(st.Live).Release()
 	seen, old := map[string]bool{live.Digest: true}, map[string]string{} // versions, by digest
@@ -66,6 +66,11 @@ func (p *retired) findOldImages(ctx context.Context, w services.World, t *servic
 			version := ""
 			for _, ref := range image.Digests {
 				version = cmp.Or(version, old[ref[strings.IndexByte(ref, '@')+1:]])
+			}
+			for _, r := range st.History.Releases {
+				if fleet.IsEngineOnly(r.Image) && slices.Contains(image.Tags, r.Image) {
+					version = cmp.Or(version, old[r.Digest])
+				}
 			}
 			if version != "" && !slices.ContainsFunc(image.Users, remains) {
 				target := fleet.Target{Kind: fleet.KindImage, Scope: name, Name: image.Name(), Environment: st.Environment}
@@ -99,7 +104,7 @@ func (p retired) cleanUp(w services.World, s fleet.Service) (steps []actions.Ste
 
 func (image oldImage) removal(e *docker.Engine) actions.Step {
 	return actions.Step{Target: image.Target, Key: services.StepRemoveImage, Name: fmt.Sprintf("remove the image of %s from %s", image.Version, image.Scope),
-		Final: "a removed image must be pulled again", Effects: actions.Destroys.On(image.Target),
+		Final: "a removed image must be pulled or built again", Effects: actions.Destroys.On(image.Target),
 		Requires: []actions.Precondition{{Text: "the image has no new tag", Holds: func(ctx context.Context) error {
 			tags, err := e.Names(ctx, image.Image)
 			if slices.ContainsFunc(tags, func(tag string) bool { return !slices.Contains(image.Tags, tag) }) {

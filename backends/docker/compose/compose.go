@@ -42,7 +42,8 @@ type Source struct {
 	Port          int  // the container port behind the proxy; 0 takes it from the file
 	Remote        bool // the engine cannot see this machine's files
 
-	Role fleet.RoleKind // "" for the web role
+	Role   fleet.RoleKind // "" for the web role
+	Builds bool           // the caller runs the service's build section
 }
 
 // Container is one service's definition from a Compose file.
@@ -51,6 +52,7 @@ type Container struct {
 	Image string // as written in the file, or ""
 	Port  int    // the port behind the proxy, or 0
 	Notes []Note
+	Build *docker.Build // only with Source.Builds
 
 	Project string // its name, as Compose determines it
 	Written string // the text of the project's files, before variables are filled in

@@ -35,7 +35,9 @@ func (c *conversion) image() {
 	s := c.s
 	c.out.Platform = s.Platform
 	if !c.sandbox {
-		if s.Build != nil {
+		if s.Build != nil && c.Builds {
+			c.out.Build = c.build(s.Build)
+		} else if s.Build != nil {
 			c.note("image", Harmless, "build is not run: a colour runs the image that you deploy")
 		} else if s.PullPolicy == types.PullPolicyNever || s.PullPolicy == types.PullPolicyBuild {
 			c.note("image", Harmless, "pull_policy %s is replaced: a deploy pulls its image by digest", s.PullPolicy)

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -23,7 +24,9 @@ func (c *conversion) adapt() {
 	switch {
 	case c.Role == fleet.LongLived:
 		drop("name", "image", "restart", "mount")
-		if c.s.Build != nil && c.s.Image != "" {
+		if c.out.Build != nil {
+			c.out.Image = cmp.Or(c.s.Image, strings.ToLower(c.project.Name+"-"+c.Service))
+		} else if c.s.Build != nil && c.s.Image != "" {
 			c.note("image", Noticeable, "build is not run: unless the engine has %s, it is pulled; to build it, use docker compose up", c.s.Image)
 		}
 		c.standing()
@@ -46,7 +49,7 @@ func (c *conversion) adapt() {
 // "docker compose up".
 func (c *conversion) standing() {
 	out := c.out
-	out.Called, out.Config.Image = out.Name, c.s.Image
+	out.Called, out.Config.Image = out.Name, out.Image
 	for key := range c.s.Networks {
 		if ep := out.Networks[c.project.Networks[key].Name]; ep != nil {
 			ep.Aliases = slices.Concat(ep.Aliases, names(c.s, key))

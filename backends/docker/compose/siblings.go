@@ -17,14 +17,18 @@ func (c *conversion) siblings() {
 		if name == c.Service {
 			continue
 		}
-		a, b := c.s.Build, other.Build
-		if c.s.Image != "" && c.s.Image == other.Image || a != nil && b != nil && recipe(a) == recipe(b) {
+		if shareImage(c.s, other) {
 			c.out.Twins = append(c.out.Twins, name)
 		}
 		if hosts[name] || other.ContainerName != "" && hosts[other.ContainerName] {
 			c.out.Addresses = append(c.out.Addresses, name)
 		}
 	}
+}
+
+func shareImage(a, b types.ServiceConfig) bool {
+	sameName := a.Image != "" && a.Image == b.Image
+	return sameName || a.Build != nil && b.Build != nil && recipe(a.Build) == recipe(b.Build)
 }
 
 func recipe(b *types.BuildConfig) [4]string {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/services"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -20,8 +21,18 @@ import (
 
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
+	system := endpoints.System(a.Fleet)
+	for i, check := range system.Checks {
+		system.Checks[i].Do = func(ctx context.Context) (string, error) {
+			if awaitsFirstDeploy(ctx, a, check.Name) {
+				return "not tested: its service is not deployed yet", nil
+			}
+			return check.Do(ctx)
+		}
+	}
+
 	return cli.System{
-		System: endpoints.System(a.Fleet),
+		System: system,
 		Commands: func() []*cobra.Command {
 			c := cli.Group("endpoints", "Endpoints: HTTP/2, HTTP/3, TLS 1.3 and IPv6 on every address")
 			c.AddCommand(endpointsCheck(a), endpointsList(a))
@@ -32,6 +43,22 @@ func System(a *cli.App) cli.System {
 			return cli.SectionOf(a, rows, endpointColumns(a), func(r endpointRow) bool { return r.Error != "" })
 		},
 	}
+}
+
+// awaitsFirstDeploy reports whether an endpoint is that of a service from init, of which no engine
+// has a container or a record.
+func awaitsFirstDeploy(ctx context.Context, a *cli.App, name string) bool {
+	targets := endpoint.Of(a.Fleet)
+	i := slices.IndexFunc(targets, func(t endpoint.Target) bool { return t.Name == name })
+	if i < 0 {
+		return false
+	}
+
+	s, _ := a.Fleet.Service(targets[i].Service)
+	return s.FromCompose && !slices.ContainsFunc(s.Engines, func(engine string) bool {
+		has, err := services.Holdings(ctx, a, engine, s.Name)
+		return err != nil || len(has.Containers)+len(has.History.Releases) > 0
+	})
 }
 
 // endpointRow is one address of an endpoint.

@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/deploy"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -36,7 +37,35 @@ func servicesCommand(a *cli.App) *cobra.Command {
 
 // releases returns the top-level release commands: deploy, swap, rollback and retire.
 func releases(a *cli.App) []*cobra.Command {
-	return a.CommandsOf("service.deploy", "service.swap", "service.rollback", "service.retire")
+	commands := a.CommandsOf("service.deploy", "service.swap", "service.rollback", "service.retire")
+	defaultToCompose(a, commands[0])
+	return commands
+}
+
+// defaultToCompose lets deploy go without an image for a service with "release: compose". For any
+// other, that stays an error: it may come from a script's empty variable.
+func defaultToCompose(a *cli.App, c *cobra.Command) {
+	c.Use = "deploy SERVICE [IMAGE]"
+	image := c.Flags().Lookup("image")
+	image.Usage = strings.TrimSuffix(image.Usage, ")") + " without release: compose)"
+
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) != 1 || image.Changed {
+			return run(c, args)
+		}
+
+		action, _ := a.Actions.Get("service.deploy")
+		a.BeginPlanning(action)
+		named, err := namedServices(a, args)
+		if err != nil {
+			return cli.WithCode(err)
+		}
+		if named[0].FromCompose {
+			args = append(args, deploy.ComposeImage)
+		}
+		return run(c, args)
+	}
 }
 
 // serviceChoice selects services and can wait for other runs on them to finish.

@@ -13,11 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/builds"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/oneoff"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
+	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 	"ringside/views/cli"
@@ -28,7 +30,10 @@ import (
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
 	s := view.System(a.Traffic)
-	s.Actions = slices.Concat(deploy.Actions(a, a), swap.Actions(a), []actions.Action{oneoff.Action(a)})
+	builder := builds.Set{Ahead: deploy.Ahead{World: a, Registries: a}, Store: func() *build.Store { return a.Builds }}
+	deploys := deploy.Actions(a, a)
+	deploys[0] = builder.BuildingFirst(deploys[0])
+	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)})
 	s.Guards, s.Checks = append(deploy.Guards(a), swap.Guards(a)...), serviceChecks(a)
 	return cli.System{
 		System:   s,
@@ -90,6 +95,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	}
 	st := services.Now(ctx, a.LatestEnv, a, s)
 	var t services.Tell
+	if err := deploy.CheckProxies(ctx, &t, a, &st); err != nil {
+		errs = append(errs, err)
+	}
 	t.Silent(st, actions.Block, "a swap would not move its users")
 	t.Proxies(st)
 	deploy.SharedNames(ctx, &t, s)
@@ -128,6 +136,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		return detail + mend, joined(errs)
 	}
 	if st.Colour(st.Live).Empty() && st.Colour(st.Live.Other()).Empty() {
+		if s.FromCompose {
+			return "not deployed yet; run " + firstDeploy(s.Name) + mend, joined(errs)
+		}
 		return fmt.Sprintf("not deployed yet; for the first release, run ringside deploy %s TAG --swap", s.Name) + mend, joined(errs)
 	}
 	ways, blind := services.Ways(ctx, a, st.Service)

@@ -1,0 +1,87 @@
+package builds
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/actions/services/deploy"
+	"ringside/backends/fleet"
+)
+
+// BuildingFirst returns the deploy action, extended to build the image first if the user asks for that
+// of the Compose file and a build makes it. Such a run is recorded like any other deploy.
+func (x Set) BuildingFirst(plain actions.Action) actions.Action {
+	extended := plain
+	extended.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+		s, _ := env.Fleet.Service(targets[0].Name)
+		isBuilt := slices.ContainsFunc(fleet.Builds.Of(env.Fleet), func(b fleet.Build) bool { return runsImage(s, b) })
+		if args["image"] != deploy.ComposeImage || !isBuilt {
+			return plain.Build(ctx, env, targets, args)
+		}
+		return x.prepareDeploy(ctx, env, plain.ID, s.Name, args)
+	}
+
+	extended.Rebuild = func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+		var p deployParams
+		if json.Unmarshal(raw, &p) != nil || p.Build == "" {
+			return plain.Rebuild(ctx, env, raw)
+		}
+		if run, err := env.Ledger.Run(ctx, p.Run); err == nil && run.Elsewhere != "" {
+			return nil, fmt.Errorf("%w: its build depends on the files of %s; continue it there", actions.ErrNoWay, run.Elsewhere)
+		}
+		return x.planDeploy(env, plain.ID, raw)
+	}
+	return extended
+}
+
+// deployParams is what a build needs of a deploy's parameters.
+type deployParams struct {
+	Run, Service, Build string
+	Release             impact.Release
+	Swap                *struct{}
+}
+
+func (x Set) prepareDeploy(ctx context.Context, env *actions.Env, kind, service string, args actions.Args) (*actions.Plan, error) {
+	s, b, err := Of(env.Fleet, service)
+	if err != nil {
+		return nil, &actions.ArgumentError{Err: err}
+	}
+
+	var t services.Tell
+	tag := cmp.Or(b.Tag, timeTag(env))
+	if err := x.judge(ctx, env, &t, kind, b, tag); err != nil {
+		return nil, fmt.Errorf("cannot build %s: %w", b.Name, err)
+	}
+	checked, err := x.Prepare(ctx, env, s, unbuilt(b, actions.NewID(env.Now()), tag), args)
+	if err != nil {
+		return nil, err
+	}
+
+	plan, err := x.planDeploy(env, kind, checked.Params)
+	if err == nil {
+		plan.Findings, plan.Sides = append(t.Findings, checked.Findings...), checked.Sides
+	}
+	return plan, err
+}
+
+func (x Set) planDeploy(env *actions.Env, kind string, raw json.RawMessage) (*actions.Plan, error) {
+	var p deployParams
+	if err := json.Unmarshal(raw, &p); err != nil {
+		return nil, err
+	}
+
+	plan, err := x.plan(env, params{Kind: kind, Run: p.Run, Swap: p.Swap != nil,
+		Builds: []built{{p.Build, p.Release.Version}}, Deploys: []deployed{{p.Build, p.Service, raw}}})
+	if err != nil {
+		return nil, err
+	}
+	plan.Params, plan.Compare = raw, &actions.Comparing{}
+	slices.Reverse(plan.Targets) // the first target of a deploy is its service
+	return plan, nil
+}

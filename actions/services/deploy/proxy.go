@@ -1,0 +1,243 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/backends/base/human"
+	"ringside/backends/base/retry"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+	"ringside/backends/traffic"
+)
+
+// How long a new Traefik may take to load its file, and to get a certificate.
+const (
+	proxyLimit       = time.Minute
+	certificateLimit = 2 * time.Minute
+)
+
+// proxySetup is what a Traefik lacks before it can take a service's users.
+type proxySetup struct {
+	Proxy       string `json:"proxy"`
+	Routes      bool   `json:"routes,omitempty"` // its file is to be written
+	Start       *need  `json:"start,omitempty"`
+	Certificate bool   `json:"certificate,omitempty"` // the site is new, so it may have none yet
+
+	client  *traffic.Proxy
+	defined compose.Container // set with Start
+	exists  bool              // it has a stopped container
+}
+
+// pending reports whether the proxy cannot answer for the service yet.
+func (x proxySetup) pending() bool { return x.Routes || x.Start != nil }
+
+// CheckProxies is for a service that was never deployed. It changes now as the first deploy will change
+// the proxies, and adds findings for what is in the way.
+func CheckProxies(ctx context.Context, t *services.Tell, w services.World, now *services.Present) error {
+	if !now.Blue.Empty() || !now.Green.Empty() {
+		return nil
+	}
+	setups, err := presumeProxies(ctx, w, now)
+	for _, x := range setups {
+		x.findObstacles(ctx, t)
+	}
+	return err
+}
+
+// presumeProxies finds the proxies that a deploy has to set up, and gives them in now the state that
+// they will have then. That takes proof that they serve nobody: no file, or no running container.
+func presumeProxies(ctx context.Context, w services.World, now *services.Present) (setups []proxySetup, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+
+	neverDeployed := now.Blue.Empty() && now.Green.Empty()
+	for i, client := range w.Proxies(now.Name) {
+		spec, state := client.Spec(), &now.Proxies[i]
+		if spec.Traefik == nil || !spec.Traefik.Create && spec.Traefik.Compose == "" {
+			continue
+		}
+
+		x := proxySetup{Proxy: spec.Name, client: client}
+		if state.View == nil {
+			view, lacksFile, err := client.Presume(ctx)
+			if err != nil || lacksFile && !neverDeployed { // only the lost file knew which colour was live
+				continue
+			}
+			if err := x.findContainer(ctx, w, now.Service.Service); err != nil {
+				return nil, err
+			}
+			if x.Routes = lacksFile; !x.pending() {
+				continue
+			}
+			state.View, state.Err = view, nil
+			now.Silent = slices.DeleteFunc(now.Silent, func(name string) bool { return name == spec.Name })
+			now.Live, now.Why = impact.Live(slices.DeleteFunc(slices.Clone(now.Proxies), func(p impact.ProxyState) bool { return p.View == nil }))
+			now.Meant = cmp.Or(now.Meant, now.Live)
+		}
+
+		mayBeNew := x.pending() || state.View.Live != "" && now.Colour(state.View.Live).Empty()
+		if x.Certificate = mayBeNew && strings.HasPrefix(spec.URL, "https:"); mayBeNew {
+			setups = append(setups, x)
+		}
+	}
+	return setups, nil
+}
+
+// findContainer sets Start if the proxy has a Compose file, and no container that runs.
+func (x *proxySetup) findContainer(ctx context.Context, w services.World, s fleet.Service) (err error) {
+	spec := x.client.Spec()
+	n := need{Engine: s.Engines[0], File: spec.Traefik.Compose, Service: "traefik", Condition: isStarted}
+	if _, ok := w.Engine(spec.SSH); ok {
+		n.Engine = spec.SSH
+	}
+	e, ok := w.Engine(n.Engine)
+	if !ok || n.File == "" {
+		return nil
+	}
+
+	if n.File, err = filepath.Abs(n.File); err != nil { // a resume may run in another directory
+		return err
+	}
+	if x.defined, err = n.wish(s, e, fleet.Blue, "").read(ctx); err != nil {
+		return err
+	}
+	n.Project = x.defined.Project
+
+	list, err := n.containers(ctx, e)
+	if err == nil && !slices.ContainsFunc(list, func(c *docker.Container) bool { return !stopped(c) }) {
+		x.Start, x.exists = &n, len(list) > 0
+	}
+	return err
+}
+
+var entryPoint = regexp.MustCompile(`(?i)^--entrypoints\.[^.]+\.address=([\d.]*):(\d+)(/tcp)?$`)
+
+// findObstacles adds a finding for each port that is taken, and for a domain that does not exist.
+func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
+	ctx, cancel := context.WithTimeout(ctx, services.AnswerLimit)
+	defer cancel()
+
+	if x.Start != nil && x.defined.HostNetwork() { // the engine itself refuses a published port that is taken
+		for _, arg := range x.defined.Config.Cmd {
+			if m := entryPoint.FindStringSubmatch(arg); m != nil && x.client.Listens(ctx, net.JoinHostPort(cmp.Or(m[1], "127.0.0.1"), m[2])) {
+				t.Add("proxy/port-taken", actions.Block, x.Start.Engine, "cannot start Traefik: port %s is in use; stop the program that listens there", m[2])
+			}
+		}
+	}
+	if x.Certificate && x.client.LacksDNS(ctx) {
+		t.Add("proxy/no-dns", actions.Block, x.client.Domain(), "is not in DNS, so it can get no certificate; add a record with the server's address")
+	}
+}
+
+// judgeSetups adds the set-up of proxies to the plan.
+func (l *look) judgeSetups(ctx context.Context, setups []proxySetup) {
+	l.p.Setups = setups
+	for _, x := range setups {
+		x.findObstacles(ctx, &l.Tell)
+		if x.Start == nil {
+			continue
+		}
+
+		subject := l.s.Name + "/" + x.Proxy
+		if l.args["start-missing"] == "true" {
+			l.Add("proxy/started", actions.Note, subject, "is started first, from %s; a rollback leaves it running", filepath.Base(x.Start.File))
+		} else {
+			l.Add("proxy/stopped", actions.Block, subject, "is not running; to start it, deploy with --start-missing")
+		}
+		if !x.exists {
+			x.Start.Sum = x.defined.Sum(l.p.Run)
+			l.judgeNotes(x.defined.Notes)
+		}
+	}
+}
+
+// setupSteps returns the steps that make the proxies ready, in order. A rollback undoes none of them.
+func (d *deployment) setupSteps(s fleet.Service, p params) (steps []actions.Step, _ error) {
+	proxies := d.Proxies(s.Name)
+	for _, x := range p.Setups {
+		i := slices.IndexFunc(proxies, func(y *traffic.Proxy) bool { return y.Spec().Name == x.Proxy && y.Spec().Traefik != nil })
+		if i < 0 {
+			return nil, fmt.Errorf("proxy %s is no longer in the configuration", x.Proxy)
+		}
+		x.client = proxies[i]
+
+		if x.Routes { // first, or the engine would create the directory as root
+			steps = append(steps, x.writeRoutes(s))
+		}
+		if x.Start != nil {
+			start, err := d.needStep(s, params{Run: p.Run, Colour: fleet.Blue}, *x.Start) // it belongs to no release
+			if err != nil {
+				return nil, err
+			}
+			steps = append(steps, start)
+		}
+		if x.pending() {
+			steps = append(steps, x.awaitRoutes(s))
+		}
+		if x.Certificate {
+			steps = append(steps, x.awaitCertificate(s))
+		}
+	}
+	return steps, nil
+}
+
+func (x proxySetup) writeRoutes(s fleet.Service) actions.Step {
+	spec := x.client.Spec()
+	return services.Stays(actions.Step{Target: x.client.Target(s.Environment), Key: services.StepRoutes, Name: fmt.Sprintf("write %s on %s", spec.Traefik.File, spec.SSH),
+		Done: func(ctx context.Context) (bool, error) {
+			_, lacksFile, err := x.client.Presume(ctx)
+			return err == nil && !lacksFile, err
+		},
+		Do: func(ctx context.Context, _ actions.Progress) error { return x.client.CreateFile(ctx) }})
+}
+
+func (x proxySetup) awaitRoutes(s fleet.Service) actions.Step {
+	step := actions.Step{Target: x.client.Target(s.Environment), Key: services.StepProxyUp, Name: x.Proxy + " has loaded its file", Timeout: 2 * proxyLimit}
+	return services.Check(step, func(ctx context.Context, _ actions.Progress) error {
+		return tryFor(ctx, proxyLimit, func() error {
+			_, err := x.client.Look(ctx)
+			return err
+		})
+	})
+}
+
+// awaitCertificate waits for any response over verified TLS. Without it, the watch would blame the release.
+func (x proxySetup) awaitCertificate(s fleet.Service) actions.Step {
+	step := actions.Step{Target: x.client.Target(s.Environment), Key: services.StepCertificate, Name: x.client.Domain() + " has a certificate", Timeout: 2 * certificateLimit}
+	return services.Check(step, func(ctx context.Context, _ actions.Progress) error {
+		err := tryFor(ctx, certificateLimit, func() error {
+			_, err := x.client.Probe(ctx, s.Gate.Path)
+			return err
+		})
+		if err != nil && ctx.Err() == nil {
+			return fmt.Errorf("no valid certificate after %s: check that the domain points to the server, and that ports 80 and 443 are open; "+
+				"then restart Traefik's container, whose log has the cause, and resume the run (%w)", human.Span(certificateLimit), err)
+		}
+		return err
+	})
+}
+
+// tryFor repeats try until it succeeds or the time is up, and returns its last error.
+func tryFor(ctx context.Context, limit time.Duration, try func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+
+	pause := retry.Backoff{Min: 100 * time.Millisecond, Max: time.Second}
+	for {
+		if err := try(); err == nil || !pause.Wait(ctx) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,300 @@
+// Package propose works out the configuration of a service from its Compose file and from what its
+// servers already run. It changes nothing.
+package propose
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distribution/reference"
+
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+)
+
+// NoRole leaves a part out of the configuration.
+const NoRole fleet.RoleKind = "none"
+
+// Kinds lists the answers to the question of how a part runs.
+var Kinds = []string{string(fleet.Job), string(fleet.Worker), string(fleet.Singleton), string(fleet.LongLived), string(NoRole)}
+
+// Answers holds what the user has said in advance.
+type Answers struct {
+	Web    string
+	Port   int
+	Health string
+	Roles  map[string]string
+}
+
+// Question is something that the Compose file does not say.
+type Question struct {
+	Text, Help string
+	Flag       string   // answers it, with the answer appended
+	Choices    []string // nil asks for a port
+	Proposal   string   // "" if there is none
+}
+
+// Accepts reports whether an answer is valid.
+func (q Question) Accepts(answer string) bool {
+	if q.Choices != nil {
+		return slices.Contains(q.Choices, answer)
+	}
+	port, err := strconv.ParseUint(answer, 10, 16)
+	return err == nil && port > 0
+}
+
+// Asker returns a valid answer to a question.
+type Asker func(Question) (string, error)
+
+// App says how the parts of a Compose file are deployed.
+type App struct {
+	Project    string
+	Web        compose.Part
+	Port       int
+	BuiltFrom  string // the part whose build section makes the image, or ""
+	Repository string // of an image that is not built
+	Health     string
+	Within     time.Duration // how long the slowest part may take to turn healthy
+	Roles      []Role
+}
+
+// Role is a part besides the one that gets the users.
+type Role struct {
+	compose.Part
+	Kind fleet.RoleKind
+}
+
+// ChooseApp decides what each part of a Compose file is, and asks where the file leaves that open.
+func ChooseApp(file compose.Outline, given Answers, ask Asker) (app App, err error) {
+	if err := given.check(file.Parts); err != nil {
+		return app, err
+	}
+	if app.Web, err = chooseWeb(file.Parts, given, ask); err != nil {
+		return app, err
+	}
+	if app.Port, err = choosePort(app.Web, given.Port, ask); err != nil {
+		return app, err
+	}
+
+	app.Project, app.Health = file.Project, "/"
+	if port, target := findHealthURL(app.Web.HealthTest); port == app.Port {
+		app.Health = target
+	}
+	app.Health = cmp.Or(given.Health, app.Health)
+
+	for _, part := range file.Parts {
+		app.Within = max(app.Within, part.HealthTime)
+		if part.Name == app.Web.Name {
+			continue
+		}
+		kind, err := chooseKind(part, app.Web, given, ask)
+		if err != nil {
+			return app, err
+		}
+		app.Roles = append(app.Roles, Role{part, kind})
+	}
+	err = app.findImage(file.Parts)
+	return app, err
+}
+
+func (a Answers) check(parts []compose.Part) error {
+	for _, name := range append(slices.Sorted(maps.Keys(a.Roles)), a.Web) {
+		if name != "" && !slices.Contains(namesOf(parts), name) {
+			return fmt.Errorf("the Compose file starts no part named %q; it has %s", name, strings.Join(namesOf(parts), ", "))
+		}
+	}
+	for name, kind := range a.Roles {
+		if !slices.Contains(Kinds, kind) {
+			return fmt.Errorf("--role %s=%s: the kind must be one of %s", name, kind, strings.Join(Kinds, ", "))
+		}
+		if name == a.Web {
+			return fmt.Errorf("--role %s=%s: name a part other than that of --web", name, kind)
+		}
+	}
+	return nil
+}
+
+func namesOf(parts []compose.Part) (names []string) {
+	for _, p := range parts {
+		names = append(names, p.Name)
+	}
+	return names
+}
+
+// Well-known images that are not the site, and the usual words for each kind of part.
+var (
+	backingImage = regexp.MustCompile(`(^|/)(postgres(ql)?|postgis|pgvector|mysql|mariadb|mongo(db)?|redis(mod)?|valkey|memcached|rabbitmq|elasticsearch|opensearch|azure-sql-edge|adminer|phpmyadmin|pgadmin4|mailhog|mailpit)([:@]|$)`)
+	edgeImage    = regexp.MustCompile(`(^|/)(traefik|nginx-proxy|caddy-docker-proxy|acme-companion|certbot)([:@]|$)`)
+
+	webWords    = regexp.MustCompile(`(?i)^(web|www|app|front|site|server)`)
+	timerWords  = regexp.MustCompile(`(?i)schedul|cron|beat|clock`)
+	workerWords = regexp.MustCompile(`(?i)work|sidekiq|queue|consum|horizon`)
+	jobWords    = regexp.MustCompile(`(?i)migrat|db:prepare|collectstatic`)
+)
+
+func chooseWeb(parts []compose.Part, given Answers, ask Asker) (_ compose.Part, err error) {
+	candidates := slices.DeleteFunc(slices.Clone(parts), func(p compose.Part) bool { return given.Roles[p.Name] != "" })
+	if len(candidates) == 0 {
+		return compose.Part{}, errors.New("the Compose file starts no part that could get the users")
+	}
+	choices := namesOf(candidates)
+	prefer := func(wanted func(compose.Part) bool) {
+		if slices.ContainsFunc(candidates, wanted) {
+			candidates = slices.DeleteFunc(candidates, func(p compose.Part) bool { return !wanted(p) })
+		}
+	}
+
+	prefer(func(p compose.Part) bool {
+		return !backingImage.MatchString(p.Image) && !edgeImage.MatchString(p.Image) && !p.Awaited
+	})
+	prefer(func(p compose.Part) bool { return p.Ports != nil })
+	prefer(func(p compose.Part) bool { return p.Published != nil })
+	inDoubt := len(candidates) > 1
+
+	prefer(func(p compose.Part) bool {
+		return !slices.ContainsFunc(parts, func(o compose.Part) bool { return o.Published != nil && slices.Contains(o.Needs, p.Name) })
+	})
+	prefer(func(p compose.Part) bool { return webWords.MatchString(p.Name) })
+	prefer(func(p compose.Part) bool { return p.Built })
+	name := cmp.Or(given.Web, candidates[0].Name)
+	if inDoubt && given.Web == "" {
+		if name, err = ask(Question{Text: "Which part gets the users?", Flag: "--web ", Choices: choices, Proposal: name}); err != nil {
+			return compose.Part{}, err
+		}
+	}
+	return parts[slices.Index(namesOf(parts), name)], nil
+}
+
+func choosePort(web compose.Part, given int, ask Asker) (int, error) {
+	tested, _ := findHealthURL(web.HealthTest)
+	usual := slices.DeleteFunc(slices.Clone(web.Ports), func(port int) bool { return !compose.IsWebPort(port) })
+	switch {
+	case given != 0:
+		return given, nil
+	case len(web.Ports) == 1, len(usual) == 1:
+		return web.Ports[0], nil
+	case web.Ports == nil && tested != 0:
+		return tested, nil
+	}
+
+	q := Question{Text: "On which port does " + web.Name + " speak HTTP?", Flag: "--port "}
+	if web.Ports != nil {
+		q.Proposal = strconv.Itoa(web.Ports[0])
+	}
+	answer, err := ask(q)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(answer)
+}
+
+var localURL = regexp.MustCompile(`(?:http://|\s)((?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\])[^\s'"|;),]*)`)
+
+// findHealthURL returns what a container's own health check requests, or the port 0. A query or a
+// login may hold a secret, so such a check is not copied.
+func findHealthURL(test string) (port int, target string) {
+	m := localURL.FindStringSubmatch(test)
+	if m == nil || strings.ContainsAny(m[1], "?$") || !strings.ContainsAny(m[0], ":/") {
+		return 0, ""
+	}
+	u, err := url.Parse("http://" + m[1])
+	if err != nil {
+		return 0, ""
+	}
+	port, _ = strconv.Atoi(cmp.Or(u.Port(), "80"))
+	return port, cmp.Or(u.EscapedPath(), "/")
+}
+
+const kindsHelp = `  job         runs to its end once for each release, as a migration does
+  worker      keeps running; old and new overlap during a swap
+  singleton   keeps running, but never twice, as a scheduler must
+  long-lived  is started once, and no deploy replaces it
+  none        is left out`
+
+func chooseKind(part, web compose.Part, given Answers, ask Asker) (fleet.RoleKind, error) {
+	kind, ofRelease := fleet.RoleKind(given.Roles[part.Name]), slices.Contains(web.Twins, part.Name)
+	switch {
+	case !ofRelease && (kind == fleet.Job || kind.Lasts()):
+		return "", fmt.Errorf("%s cannot be a %s: it would run the image of %s instead of its own; make it long-lived", part.Name, kind, web.Name)
+	case kind != "":
+		return kind, nil
+	case part.Scale == 0, edgeImage.MatchString(part.Image), part.Awaited && !ofRelease:
+		return NoRole, nil
+	case !ofRelease:
+		return fleet.LongLived, nil
+	case part.Awaited:
+		return fleet.Job, nil
+	case part.Scale > 1:
+		return fleet.Worker, nil
+	}
+
+	answer, err := ask(Question{Text: fmt.Sprintf("%s has the image of %s. How does it run?", part.Name, web.Name), Help: kindsHelp,
+		Flag: "--role " + part.Name + "=", Choices: Kinds, Proposal: string(guessKind(part))})
+	return fleet.RoleKind(answer), err
+}
+
+// guessKind goes by a part's name and command. In doubt, it must not run twice.
+func guessKind(part compose.Part) fleet.RoleKind {
+	switch words := part.Name + " " + part.Command; {
+	case timerWords.MatchString(words):
+	case workerWords.MatchString(words):
+		return fleet.Worker
+	case jobWords.MatchString(words) && !part.Restarts:
+		return fleet.Job
+	}
+	return fleet.Singleton
+}
+
+func (app *App) findImage(parts []compose.Part) error {
+	for _, part := range append([]compose.Part{app.Web}, parts...) {
+		if part.Built && (part.Name == app.Web.Name || slices.Contains(app.Web.Twins, part.Name)) {
+			app.BuiltFrom = part.Name
+			return nil
+		}
+	}
+
+	named, err := reference.ParseNormalizedNamed(app.Web.Image)
+	if err != nil {
+		return fmt.Errorf("the image of %s, %q, is not a valid name; set the variables in it", app.Web.Name, app.Web.Image)
+	}
+	app.Repository = reference.FamiliarName(named)
+	return nil
+}
+
+// Remarks returns what is fine on a developer's machine, but may surprise on a server.
+func (app App) Remarks() (remarks []string) {
+	var stayDown []string
+	if !app.Web.Restarts {
+		stayDown = append(stayDown, app.Web.Name)
+	}
+	for _, r := range app.Roles {
+		if !r.Restarts && r.Kind != fleet.Job && r.Kind != NoRole {
+			stayDown = append(stayDown, r.Name)
+		}
+		if r.Kind != fleet.LongLived {
+			continue
+		}
+
+		if r.Built {
+			remarks = append(remarks, fmt.Sprintf("%s is built once, and later deploys do not update it: a release has one image, that of %s", r.Name, app.Web.Name))
+		}
+		for _, port := range r.Published {
+			if !port.Local {
+				remarks = append(remarks, fmt.Sprintf("%s opens port %d to everyone who can reach the server; remove it, or put 127.0.0.1: before it", r.Name, port.Number))
+			}
+		}
+	}
+
+	if stayDown != nil {
+		remarks = append(remarks, fmt.Sprintf("a reboot leaves %s stopped; add restart: unless-stopped in the Compose file", strings.Join(stayDown, ", ")))
+	}
+	return remarks
+}

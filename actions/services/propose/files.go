@@ -1,0 +1,291 @@
+package propose
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/traffic"
+)
+
+// TraefikFile is the name of the Compose file for a new Traefik, next to the configuration.
+const TraefikFile = "traefik.compose.yaml"
+
+type text struct{ strings.Builder }
+
+func (t *text) line(format string, args ...any) { fmt.Fprintf(t, format+"\n", args...) }
+
+var (
+	plainWord = regexp.MustCompile(`^[A-Za-z/][\w./-]*$`)
+	yamlWord  = regexp.MustCompile(`(?i)^(y|n|yes|no|on|off|true|false|null)$`)
+)
+
+// quote returns a value as YAML.
+func quote(value string) string {
+	if plainWord.MatchString(value) && !yamlWord.MatchString(value) {
+		return value
+	}
+	return strconv.Quote(value)
+}
+
+func quoteAll(values []string) string {
+	var quoted []string
+	for _, v := range values {
+		quoted = append(quoted, quote(v))
+	}
+	return "[" + strings.Join(quoted, ", ") + "]"
+}
+
+// Config returns the text of ringside.yaml.
+func (s *Site) Config() string {
+	var t text
+	if s.Environment == "" {
+		t.line("# environment: production   # every change then asks you to type a name")
+	} else {
+		t.line("environment: %s", quote(s.Environment))
+	}
+	engines := s.writeServers(&t)
+
+	image := cmp.Or(s.Repository, fleet.EngineOnly+s.Name)
+	if s.BuiltFrom != "" {
+		t.line("builds:\n  - name: %s\n    compose: %s\n    service: %s", quote(s.Name), quote(s.File), quote(s.BuiltFrom))
+		t.line("    engine: %s\n    repository: %s   # in no registry", quote(engines[0]), image)
+	}
+
+	t.line("services:\n  - name: %s\n    engines: %s\n    image: %s", quote(s.Name), quoteAll(engines), quote(image))
+	t.line("    compose: {file: %s, service: %s}", quote(s.File), quote(s.Web.Name))
+	t.line("    release: compose   # a deploy builds or pulls what that file says")
+	s.writeRoles(&t)
+	s.writePorts(&t)
+	s.writeGate(&t)
+	s.writeTraffic(&t)
+	return t.String()
+}
+
+func (s *Site) writeServers(t *text) (names []string) {
+	t.line("hosts:")
+	for _, server := range s.Servers {
+		login := "address: " + quote(server.SSH.Address)
+		if server.SSH.User != "" {
+			login += ", user: " + quote(server.SSH.User)
+		}
+		if server.SSH.Port != 0 {
+			login += fmt.Sprint(", port: ", server.SSH.Port)
+		}
+		t.line("  - {name: %s, ssh: {%s, watch: true}}", quote(server.Name), login)
+	}
+
+	t.line("engines:")
+	for _, server := range s.Servers {
+		t.line("  - {name: %s, host: %[1]s, address: %s}", quote(server.Name), quote(server.EngineAddress()))
+		names = append(names, server.Name)
+	}
+	return names
+}
+
+func (s *Site) writeRoles(t *text) {
+	for i, r := range slices.DeleteFunc(slices.Clone(s.Roles), func(r Role) bool { return r.Kind == NoRole }) {
+		if i == 0 {
+			t.line("    roles:")
+		}
+		t.line("      %s: %s", quote(r.Name), r.Kind)
+	}
+}
+
+func (s *Site) writePorts(t *text) {
+	on := func(i int) string { return fmt.Sprintf("ip: %s, blue: %d, green: %d", quote(s.IP(i)), s.Blue, s.Green) }
+	if len(s.Servers) == 1 {
+		t.line("    ports: {container: %d, %s}", s.Port, on(0))
+		return
+	}
+
+	t.line("    ports:\n      container: %d\n      %s\n      engines:", s.Port, strings.ReplaceAll(on(0), ", ", "\n      "))
+	for i, server := range s.Servers[1:] {
+		t.line("        %s: {%s}", quote(server.Name), on(i+1))
+	}
+}
+
+func (s *Site) writeGate(t *text) {
+	gate := "path: " + quote(s.Health) + ", status: 200-399" // what curl -f accepts; many sites redirect to a login
+	if s.Within > time.Minute {
+		gate += fmt.Sprintf(", within: %.0fs", s.Within.Seconds())
+	}
+	if s.Scheme == "https" {
+		gate += ", headers: {X-Forwarded-Proto: https}"
+	}
+	t.line("    gate: {%s}", gate)
+}
+
+func (s *Site) writeTraffic(t *text) {
+	t.line("    traffic:\n      ssh: %s\n      url: %s://%s\n      %s:", quote(s.Servers[0].Name), s.Scheme, s.Domain, s.Proxy)
+	set := func(key, value string) { t.line("        %s: %s", key, quote(value)) }
+
+	switch s.Proxy {
+	case "haproxy":
+		set("socket", haproxySocket)
+		set("map", s.proxyFile())
+		set("key", s.Domain)
+		set("blue", s.Name+"_blue")
+		set("green", s.Name+"_green")
+		return
+	case "nginx":
+		set("include", s.proxyFile())
+		set("upstream", s.Name)
+		set("tells", "X-Upstream")
+		set("log", s.nginxLog())
+	case "caddy":
+		set("admin", "http://127.0.0.1:2019")
+		set("id", s.Name)
+		set("file", s.proxyFile())
+	default:
+		if s.NewProxy {
+			set("compose", TraefikFile)
+		}
+		set("file", s.proxyFile())
+		if s.RoutesDir != "" {
+			t.line("        create: true   # the first deploy writes that file")
+		}
+		set("api", fmt.Sprint("http://127.0.0.1:", s.API))
+		set("service", s.Name)
+	}
+	t.line("        blue: %s\n        green: %s", quoteAll(s.Upstreams(s.Blue)), quoteAll(s.Upstreams(s.Green)))
+}
+
+const haproxySocket = "/run/haproxy/admin.sock"
+
+func (s *Site) nginxLog() string { return "/var/log/nginx/" + s.Name + "-status.log" }
+
+// proxyFile returns the file on the server that a swap changes.
+func (s *Site) proxyFile() string {
+	switch s.Proxy {
+	case "haproxy":
+		return "/etc/haproxy/" + s.Name + ".map"
+	case "nginx":
+		return "/etc/nginx/up-" + s.Name + ".conf"
+	case "caddy":
+		return "/etc/caddy/caddy.json"
+	}
+	return path.Join(cmp.Or(s.RoutesDir, "/etc/traefik/dynamic"), s.Name+".yaml")
+}
+
+const traefikCompose = `# The server's proxy. A deploy with --start-missing starts it, and no deploy
+# replaces it. To apply an edit, remove its container and deploy again.
+name: ringside-proxy
+services:
+  traefik:
+    image: traefik:v3.7
+    restart: unless-stopped
+    network_mode: host   # it reaches the colours on 127.0.0.1
+    command:
+      - --entrypoints.traefik.address=127.0.0.1:%d   # the API and the metrics
+      - --entrypoints.web.address=:80
+      - --entrypoints.web.http.redirections.entrypoint.to=websecure
+      - --entrypoints.websecure.address=:443
+      - --entrypoints.websecure.asdefault=true
+      - --entrypoints.websecure.http.tls.certresolver=acme
+      - --certificatesresolvers.acme.acme.caserver=${ACME_SERVER:-https://acme-v02.api.letsencrypt.org/directory}
+      - --certificatesresolvers.acme.acme.httpchallenge.entrypoint=web
+      - --certificatesresolvers.acme.acme.storage=/certificates/acme.json
+      - --providers.file.directory=/routes
+      - --providers.providersthrottleduration=100ms
+      - --api.insecure=true
+      - --metrics.prometheus=true
+      - --global.checknewversion=false
+    volumes:
+      - certificates:/certificates
+      - %s
+    labels:
+      %s: %s   # lets a second site share this Traefik
+volumes:
+  certificates:
+`
+
+// TraefikCompose returns the text of TraefikFile.
+func (s *Site) TraefikCompose() string {
+	dir := strings.ReplaceAll(s.RoutesDir, "$", "$$")
+	return fmt.Sprintf(traefikCompose, s.API, quote(dir+":/routes:ro"), labelRoutes, quote(dir))
+}
+
+// Addition is something to add to a file of the user's proxy.
+type Addition struct{ File, Place, Lines string }
+
+// Additions returns what a proxy that the user has set up needs for the service.
+func (s *Site) Additions(service fleet.Service) []Addition {
+	switch {
+	case s.RoutesDir != "":
+		return nil
+	case s.Proxy == "haproxy":
+		return s.haproxyAdditions()
+	case s.Proxy == "nginx":
+		return s.nginxAdditions()
+	case s.Proxy == "caddy":
+		return s.caddyAdditions()
+	}
+
+	return []Addition{
+		{s.proxyFile(), "a new file; give the router the tls: of your other sites", traffic.TraefikRoutes(*service.Traffic[0].Traefik, s.Domain, service.Gate)},
+		{"/etc/traefik/traefik.yaml", "where they are missing", `entryPoints:
+  traefik: {address: "127.0.0.1:8080"}
+api: {insecure: true}
+metrics: {prometheus: {}}
+providers:
+  file: {directory: /etc/traefik/dynamic}
+`}}
+}
+
+func (s *Site) haproxyAdditions() []Addition {
+	var backends text
+	for _, c := range fleet.Colours {
+		backends.line("backend %s_%s\n  mode http\n  option httpchk", s.Name, c)
+		backends.line("  http-check send meth GET uri %s ver HTTP/1.1 hdr Host %s", s.Health, s.Domain)
+		for i, address := range s.Upstreams(fleet.Publish{Blue: s.Blue, Green: s.Green}.Port(c)) {
+			backends.line("  server %s %s check inter 1s", s.Servers[i].Name, address)
+		}
+	}
+
+	const config, host = "/etc/haproxy/haproxy.cfg", "req.hdr(host),field(1,:),lower"
+	return []Addition{
+		{s.proxyFile(), "a new file", fmt.Sprintf("%s %s_blue\n", s.Domain, s.Name)},
+		{config, "under global, unless it is there", "  stats socket " + haproxySocket + " mode 660 level admin\n"},
+		{config, "in your frontend", fmt.Sprintf("  use_backend %%[%s,map(%s)] if { %[1]s -m str %[3]s }\n", host, s.proxyFile(), s.Domain)},
+		{config, "at the end", backends.String()},
+	}
+}
+
+const nginxSite = `include %s;
+log_format ringside_%s '$status $upstream_addr "$http_user_agent"';
+server {
+  listen 80;
+  server_name %s;
+  access_log %s ringside_%[2]s;
+  location / {
+    proxy_pass http://%[2]s;
+    proxy_set_header Host $host;
+    proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+    proxy_set_header X-Forwarded-Proto $scheme;
+    add_header X-Upstream $upstream_addr always;
+  }
+}
+`
+
+func (s *Site) nginxAdditions() []Addition {
+	return []Addition{
+		{s.proxyFile(), "a new file", fmt.Sprintf("upstream %s {\n  server %s;\n}\n", s.Name, strings.Join(s.Upstreams(s.Blue), ";\n  server "))},
+		{"/etc/nginx/conf.d/" + s.Name + ".conf", "a new file", fmt.Sprintf(nginxSite, s.proxyFile(), s.Name, s.Domain, s.nginxLog())},
+	}
+}
+
+const caddyRoute = `{"match": [{"host": [%q]}], "terminal": true,
+ "handle": [{"@id": %q, "handler": "reverse_proxy", "upstreams": [{"dial": "%s"}]}]}
+`
+
+func (s *Site) caddyAdditions() []Addition {
+	route := fmt.Sprintf(caddyRoute, s.Domain, s.Name, strings.Join(s.Upstreams(s.Blue), `"}, {"dial": "`))
+	return []Addition{{s.proxyFile(), "first in your server's routes; caddy adapt converts a Caddyfile", route}}
+}

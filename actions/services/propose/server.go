@@ -1,0 +1,131 @@
+package propose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+)
+
+// Server is a host with Docker, and what it runs.
+type Server struct {
+	fleet.Host
+	Home       string
+	Machine    string   // its architecture
+	Reached    string   // the address that the login arrived at
+	Addresses  []string // all of its own
+	Programs   []string // the proxies among its processes
+	Routes     string   // the files that earlier deploys wrote for Traefik
+	Ports      []survey.Port
+	Containers []*docker.Container
+	NoForward  error // why its sockets cannot be reached
+}
+
+// routesDir is the directory of Traefik's files, in the SSH user's home.
+const routesDir = "ringside-traefik"
+
+const serverScript = `printf 'ringside:%s\n' "$HOME"
+uname -m
+echo "$SSH_CONNECTION" | cut -d' ' -f3
+echo $(cat /proc/[0-9]*/comm 2>/dev/null | grep -xE 'haproxy|nginx|caddy|traefik' | sort -u)
+cat "$HOME/$1"/*.yaml 2>/dev/null; true`
+
+// EngineAddress returns the address of the server's engine.
+func (s Server) EngineAddress() string {
+	u := url.URL{Scheme: "ssh", Host: strings.TrimSuffix(net.JoinHostPort(s.SSH.Address, fmt.Sprint(s.SSH.Port)), ":0")}
+	if s.SSH.User != "" {
+		u.User = url.User(s.SSH.User)
+	}
+	return u.String()
+}
+
+// ReadServer logs in to a host and to its engine. It only reads.
+func ReadServer(ctx context.Context, host fleet.Host) (Server, error) {
+	s, f := Server{Host: host}, &fleet.Fleet{Hosts: []fleet.Host{host}}
+	pool := ssh.NewPool(f.Hosts, "")
+	defer pool.Close()
+	shell := survey.NewSource(f, pool).Host(host.Name)
+
+	facts, err := shell.Facts(ctx, survey.Detail{})
+	if err != nil {
+		return s, err
+	}
+	if !facts.Ports.Known {
+		return s, fmt.Errorf("cannot tell which ports are free on %s: install ss there, from the package iproute2", host.Name)
+	}
+	s.Ports, s.Addresses = facts.Ports.Items, facts.Addresses
+
+	out, err := shell.Answer(ctx, ssh.Script{Name: "init", Text: serverScript, Args: []string{routesDir}})
+	lines := strings.SplitN(string(out), "\n", 5)
+	if err != nil || len(lines) < 5 {
+		return s, cmp.Or(err, fmt.Errorf("the answer of %s is incomplete", host.Name))
+	}
+	s.Routes, lines = lines[4], sanitize.All(lines[:4])
+	s.Home, s.Machine, s.Reached, s.Programs = lines[0], lines[1], lines[2], strings.Fields(lines[3])
+
+	if conn, err := shell.Dial(ctx, "tcp", "127.0.0.1:80"); err == nil {
+		conn.Close()
+	} else if fleet.TroubleOf(err) == ssh.Misconfigured {
+		s.NoForward = err
+	}
+
+	engine := docker.New(fleet.Engine{Name: host.Name, Address: s.EngineAddress()})
+	defer engine.Close()
+	s.Containers, err = engine.Brief(ctx)
+	return s, err
+}
+
+// publisher returns the container that publishes a TCP port, or nil.
+func (s Server) publisher(port int) *docker.Container {
+	for _, c := range s.Containers {
+		if slices.ContainsFunc(c.Ports, func(p docker.Port) bool { return int(p.Public) == port && p.Protocol == "tcp" }) {
+			return c
+		}
+	}
+	return nil
+}
+
+// unknownOwner has a port whose process the SSH user may not see.
+const unknownOwner = "another program"
+
+// owner names what has a TCP port, or returns "" if it is free.
+func (s Server) owner(port int) string {
+	if c := s.publisher(port); c != nil {
+		return "the container " + c.Name
+	}
+	for _, p := range s.Ports {
+		if p.Number == port && p.Protocol == "tcp" {
+			return cmp.Or(p.Process, p.Unit, unknownOwner)
+		}
+	}
+	if strings.Contains(s.Routes, fmt.Sprintf(":%d\n", port)) {
+		return "another service"
+	}
+	return ""
+}
+
+// addressFor returns the address at which another server reaches this one: a private one next to the
+// other's if there is one, or else that of the login.
+func (s Server) addressFor(other Server) string {
+	for _, text := range s.Addresses {
+		own, _ := netip.ParseAddr(text)
+		near := func(theirs string) bool {
+			a, _ := netip.ParseAddr(theirs)
+			return a != own && netip.PrefixFrom(own, 24).Contains(a)
+		}
+		if own.Is4() && own.IsPrivate() && slices.ContainsFunc(other.Addresses, near) {
+			return text
+		}
+	}
+	return s.Reached
+}

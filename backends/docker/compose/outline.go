@@ -1,0 +1,196 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// Outline says which parts "docker compose up" would start, and how they relate.
+type Outline struct {
+	Project string
+	Parts   []Part // each comes after its dependencies
+	Notes   []Note
+}
+
+// Part is one service of an Outline.
+type Part struct {
+	Name, Image string
+	Built       bool
+	Command     string
+	Scale       int
+	Restarts    bool // the engine starts it after a reboot
+	Awaited     bool // another part waits for it to complete
+
+	Twins, Needs []string // the parts with the same image; those in depends_on
+
+	Ports     []int // TCP ports in the container, the likeliest for HTTP first
+	Published []HostPort
+
+	HealthTest string
+	HealthTime time.Duration // how long it may take to turn healthy
+}
+
+// HostPort is a fixed TCP port on the engine's host.
+type HostPort struct {
+	Number int
+	Local  bool // only the host itself can reach it
+}
+
+// Find returns the Compose file in a directory, or "" if there is none.
+func Find(dir string) string { return first(dir, usualNames) }
+
+// ReadOutline reads a file as Read does, but rejects nothing that Compose accepts.
+func ReadOutline(ctx context.Context, file string, vars map[string]string) (Outline, error) {
+	r, err := open(Source{File: file, Vars: vars}, false)
+	if err != nil {
+		return Outline{}, err
+	}
+	p, err := r.load(ctx, r.env, true)
+	if err != nil {
+		return Outline{}, r.failed(err)
+	}
+	p = r.enabled(p)
+
+	out := Outline{Project: p.Name, Notes: r.notes}
+	for _, name := range ordered(p, p.ServiceNames(), func(_ string, d types.ServiceDependency) bool { return d.Required }) {
+		out.Parts = append(out.Parts, outlinePart(p, p.Services[name]))
+	}
+	return out, nil
+}
+
+func outlinePart(p *types.Project, s types.ServiceConfig) Part {
+	part := Part{Name: s.Name, Image: s.Image, Built: s.Build != nil, Scale: s.GetScale(),
+		Command: strings.Join(slices.Concat(s.Entrypoint, s.Command), " "), Needs: slices.Sorted(maps.Keys(s.DependsOn))}
+	part.Restarts = s.Restart == types.RestartPolicyAlways || s.Restart == types.RestartPolicyUnlessStopped
+	if s.Deploy != nil && s.Deploy.RestartPolicy != nil {
+		part.Restarts = s.Deploy.RestartPolicy.Condition == "any"
+	}
+
+	for _, name := range p.ServiceNames() {
+		other := p.Services[name]
+		if name != s.Name && shareImage(s, other) && sameBuildArgs(s.Build, other.Build) {
+			part.Twins = append(part.Twins, name)
+		}
+		if other.DependsOn[s.Name].Condition == types.ServiceConditionCompletedSuccessfully {
+			part.Awaited = true
+		}
+	}
+
+	dockerfile := readDockerfile(s.Build)
+	part.readPorts(s, dockerfile)
+	part.readHealth(s.HealthCheck, dockerfile)
+	return part
+}
+
+func sameBuildArgs(a, b *types.BuildConfig) bool {
+	return a == nil || b == nil || maps.Equal(a.Args.ToMapping(), b.Args.ToMapping())
+}
+
+// readDockerfile returns the text of a build's Dockerfile, with continued lines joined.
+func readDockerfile(b *types.BuildConfig) string {
+	if b == nil {
+		return ""
+	}
+	file := b.Dockerfile
+	if !filepath.IsAbs(file) {
+		file = filepath.Join(b.Context, file)
+	}
+	text, _ := readSmall(file) // the build reports a missing file
+	return strings.NewReplacer("\\\r\n", " ", "\\\n", " ").Replace(cmp.Or(b.DockerfileInline, string(text)))
+}
+
+var (
+	exposeLine = regexp.MustCompile(`(?im)^\s*EXPOSE\s(.*)`)
+	healthLine = regexp.MustCompile(`(?im)^\s*HEALTHCHECK\s.*`)
+)
+
+func (part *Part) readPorts(s types.ServiceConfig, dockerfile string) {
+	var listed []string
+	for _, p := range s.Ports {
+		if !strings.EqualFold(p.Protocol, "tcp") {
+			continue
+		}
+		listed = append(listed, fmt.Sprint(p.Target))
+		if n, _ := strconv.Atoi(p.Published); n > 0 {
+			part.Published = append(part.Published, HostPort{n, p.HostIP != "0.0.0.0" && p.HostIP != "" && fleet.IsLocalhost(p.HostIP)})
+		}
+	}
+	if listed == nil {
+		listed = s.Expose
+	}
+	if len(listed) == 0 {
+		for _, m := range exposeLine.FindAllStringSubmatch(dockerfile, -1) {
+			listed = append(listed, strings.Fields(m[1])...)
+		}
+	}
+
+	for _, text := range listed {
+		if n, err := strconv.Atoi(strings.TrimSuffix(text, "/tcp")); err == nil && !slices.Contains(part.Ports, n) {
+			part.Ports = append(part.Ports, n)
+		}
+	}
+	likely := slices.Concat(webPorts, part.Ports)
+	slices.SortFunc(part.Ports, func(a, b int) int { return slices.Index(likely, a) - slices.Index(likely, b) })
+}
+
+// IsWebPort reports whether containers usually speak plain HTTP on a port.
+func IsWebPort(port int) bool { return slices.Contains(webPorts, port) }
+
+func (part *Part) readHealth(h *types.HealthCheckConfig, dockerfile string) {
+	if h == nil {
+		part.HealthTest = healthLine.FindString(dockerfile)
+		return
+	}
+	if h.Disable {
+		return
+	}
+
+	interval := 30 * time.Second // the engine's default
+	if h.Interval != nil {
+		interval = time.Duration(*h.Interval)
+	}
+	part.HealthTest, part.HealthTime = strings.Join(h.Test, " "), 2*interval
+	if h.StartPeriod != nil {
+		part.HealthTime += time.Duration(*h.StartPeriod)
+	}
+}
+
+// ReadBuild returns the build section of one service, as a command line.
+func ReadBuild(ctx context.Context, file, service string, vars map[string]string) (*docker.Build, error) {
+	r, err := open(Source{File: file, Service: service, Vars: vars}, false)
+	if err != nil {
+		return nil, err
+	}
+	p, err := r.load(ctx, r.env, true)
+	if err != nil {
+		return nil, r.failed(err)
+	}
+	s := p.Services[service]
+	if s.Build == nil {
+		return nil, r.at(fmt.Errorf("service %s has no build section", service), "services", service)
+	}
+
+	c := &conversion{reader: r, project: p, s: s, out: &Member{}}
+	c.out.Platform = s.Platform
+	build := c.build(s.Build)
+	return build, errors.Join(c.errs...)
+}
+
+// StandIns returns values for Ringside's variables, for reading a file before there is a release.
+func StandIns(service, tag string) map[string]string {
+	return map[string]string{"RINGSIDE_SERVICE": service, "RINGSIDE_TAG": tag, "RINGSIDE_COLOUR": string(fleet.Blue), "RINGSIDE_IP": "127.0.0.1", "RINGSIDE_PORT": "19001"}
+}

@@ -1,0 +1,121 @@
+package traffic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"strconv"
+	"strings"
+
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+)
+
+// Presume returns how a Traefik will look once it runs and has its file. A file that is still to be
+// written sends users to blue.
+func (p *Proxy) Presume(ctx context.Context) (v *View, lacksFile bool, err error) {
+	t, ok := p.drv.(*traefik)
+	if !ok {
+		return nil, false, p.fail("read", errors.ErrUnsupported)
+	}
+
+	live := fleet.Blue
+	text, err := t.file.read(ctx)
+	lacksFile = t.Create && errors.Is(err, fs.ErrNotExist)
+	if err == nil {
+		live, err = t.inFile(string(text))
+	}
+	if err != nil && !lacksFile {
+		return nil, false, p.fail("read", err)
+	}
+
+	name := joined(t.Values(live))
+	return &View{Live: live, LiveName: name, Keeps: true, Kept: live, KeptName: name,
+		Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)), NoCanary: "it does not serve the site yet"}, lacksFile, nil
+}
+
+// createScript writes a file whole or not at all, and never replaces one. Traefik ignores the ending
+// of the draft.
+const createScript = `mkdir -p "${1%/*}" && printf %s "$2" >"$1.new" && ln "$1.new" "$1" && rm "$1.new"`
+
+// CreateFile writes Traefik's file for the service. It fails if there is one.
+func (p *Proxy) CreateFile(ctx context.Context) error {
+	text := TraefikRoutes(*p.spec.Traefik, p.Domain(), p.gate)
+	out, err := p.on.run(ctx, []string{"sh", "-c", createScript, "sh", p.spec.Traefik.File, text})
+	if err != nil && out != "" {
+		err = &reason{why: sanitize.Line(strings.TrimSpace(out)), hint: "the SSH user must be able to write to its directory", err: err}
+	}
+	return p.fail("write "+p.spec.Traefik.File, err)
+}
+
+// TraefikRoutes returns a file for Traefik's file provider, which sends a domain's users to blue.
+func TraefikRoutes(t fleet.Traefik, domain string, gate fleet.Gate) string {
+	var b strings.Builder
+	name := strings.TrimSuffix(t.Service, "@file")
+	fmt.Fprintf(&b, "http:\n  routers:\n    %q:\n      rule: %q\n      service: %[1]q\n", name, "Host(`"+domain+"`)")
+	fmt.Fprintf(&b, "  services:\n    %q:\n      loadBalancer:\n", name)
+	if len(t.Blue) > 1 && gate.Accepts(200) { // users must not be sent to a server that is down
+		fmt.Fprintf(&b, "        healthCheck: {path: %q, hostname: %q, interval: 5s, timeout: 4s, followRedirects: false}\n", gate.Path, domain)
+	}
+
+	b.WriteString("        servers: # a swap changes only these addresses\n")
+	for _, server := range t.Blue {
+		fmt.Fprintf(&b, "          - url: %s\n", server)
+	}
+	return b.String()
+}
+
+// Domain returns the host name that users request, without a port.
+func (p *Proxy) Domain() string {
+	name, _, _ := strings.Cut(p.userHost(), ":")
+	return name
+}
+
+// LacksDNS reports whether DNS says that the host in the proxy's URL does not exist.
+func (p *Proxy) LacksDNS(ctx context.Context) bool {
+	name, _, _ := strings.Cut(hostOf(p.spec.URL), ":")
+	if name != p.Domain() {
+		return false
+	}
+	_, err := here{}.resolve(ctx, name)
+	dns, ok := errors.AsType[*net.DNSError](err)
+	return ok && dns.IsNotFound
+}
+
+// Listens reports whether something accepts connections at an address, from the proxy's machine.
+func (p *Proxy) Listens(ctx context.Context, address string) bool {
+	conn, err := p.on.dial(ctx, "tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+// connectionsScript counts the established connections to some ports, given in hexadecimal (proc(5)).
+const connectionsScript = `[ -r /proc/net/tcp ] || exit; cat /proc/net/tcp* | grep -cE " [0-9A-F]+:($1) 01 "; true`
+
+// proveIdleUnused sets the idle colour's sessions to 0 if the proxy's host has no connection to its
+// ports. That is proof only for a Traefik in the host's network, which a server on loopback shows.
+// More than none is no count: Traefik keeps unused connections open.
+func (t *traefik) proveIdleUnused(ctx context.Context, v *View) {
+	idle := v.Live.Other()
+	if !t.Create || idle == "" || !strings.HasPrefix(hostOf(t.Values(idle)[0]), "127.0.0.1:") {
+		return
+	}
+
+	var ports []string
+	for _, server := range t.Values(idle) {
+		_, text, _ := net.SplitHostPort(hostOf(server))
+		port, err := strconv.Atoi(text)
+		if err != nil {
+			return
+		}
+		ports = append(ports, fmt.Sprintf("%04X", port))
+	}
+	out, err := t.file.on.run(ctx, []string{"sh", "-c", connectionsScript, "sh", strings.Join(ports, "|")})
+	if err == nil && out == "0\n" {
+		v.side(idle).Sessions = 0
+	}
+}

@@ -1,0 +1,49 @@
+package traffic
+
+import (
+	"net"
+	"path/filepath"
+	"testing"
+
+	"ringside/backends/fleet"
+)
+
+func TestCreatedTraefikFile(t *testing.T) {
+	green, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer green.Close()
+	ctx := t.Context()
+	p := New(fleet.Service{Name: "shop"}, fleet.Traffic{URL: "https://shop.example", Traefik: &fleet.Traefik{Create: true, Service: "shop",
+		File: filepath.Join(t.TempDir(), "new", "shop.yaml"), Blue: []string{"http://127.0.0.1:1"}, Green: []string{"http://" + green.Addr().String()}}})
+
+	if v, lacksFile, err := p.Presume(ctx); err != nil || !lacksFile || v.Live != fleet.Blue {
+		t.Fatalf("without a file: got %+v, %v, %v; want blue", v, lacksFile, err)
+	}
+	if err := p.CreateFile(ctx); err != nil {
+		t.Fatal(err)
+	}
+
+	conn, err := net.Dial("tcp", green.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if v, err := p.Look(ctx); err != nil || v.Green.Sessions != -1 {
+		t.Errorf("with a connection to idle green: got %+v, %v; want unknown sessions", v, err)
+	}
+
+	if err := p.Leave(fleet.Green); err != nil {
+		t.Fatal(err)
+	}
+	if p.CreateFile(ctx) == nil {
+		t.Error("the file was replaced")
+	}
+	if v, lacksFile, err := p.Presume(ctx); err != nil || lacksFile || v.Live != fleet.Green {
+		t.Errorf("after a switch: got %+v, %v, %v; want green", v, lacksFile, err)
+	}
+	if v, err := p.Look(ctx); err != nil || v.Blue.Sessions != 0 {
+		t.Errorf("without a connection to idle blue: got %+v, %v; want no sessions", v, err)
+	}
+}

@@ -1,0 +1,198 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ringside/actions/services/propose"
+	"ringside/backends/base/safe"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+	"ringside/views/cli"
+)
+
+// serverLimit is the timeout for reading one server.
+const serverLimit = time.Minute
+
+// InitFlags holds the flags of init for a Compose file.
+type InitFlags struct {
+	domain, file, name, proxy string
+	answers                   propose.Answers
+	set                       *pflag.FlagSet
+}
+
+// Register adds the flags to the command.
+func (o *InitFlags) Register(c *cobra.Command) {
+	o.set = pflag.NewFlagSet("", pflag.ContinueOnError)
+	o.set.StringVar(&o.domain, "domain", "", "set up the Compose file here as a site with this host name")
+	o.set.StringVar(&o.file, "compose", "", "with --domain: another Compose file, or a directory to merge its override file")
+	o.set.StringVar(&o.name, "name", "", "with --domain: name of the service (default: the domain's first word)")
+	o.set.StringVar(&o.answers.Web, "web", "", "with --domain: the part that gets the users")
+	o.set.IntVar(&o.answers.Port, "port", 0, "with --domain: that part's HTTP port, inside its container")
+	o.set.StringVar(&o.answers.Health, "health-path", "", "with --domain: path for test requests (default: that of its healthcheck, or /)")
+	o.set.StringToStringVar(&o.answers.Roles, "role", nil, "with --domain: how a part runs, as `PART=KIND`: "+strings.Join(propose.Kinds, ", "))
+	o.set.Lookup("role").DefValue = ""
+	o.set.StringVar(&o.proxy, "proxy", "", "with --domain: the proxy that the server already has: "+strings.Join(propose.Proxies, ", "))
+
+	c.Flags().AddFlagSet(o.set)
+	for _, name := range []string{"domain", "name", "web", "port", "health-path", "role"} {
+		_ = c.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
+	}
+	_ = c.RegisterFlagCompletionFunc("proxy", cobra.FixedCompletions(propose.Proxies, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// Given reports whether any of the flags was given.
+func (o *InitFlags) Given() (given bool) {
+	o.set.VisitAll(func(f *pflag.Flag) { given = given || f.Changed })
+	return given
+}
+
+var (
+	domainSyntax = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z0-9-]+$`)
+	nameSyntax   = regexp.MustCompile(`^[a-z0-9]+((-+|_)[a-z0-9]+)*$`)
+	healthSyntax = regexp.MustCompile(`^(/[!-~]*)?$`)
+)
+
+// complete fills in the defaults, and checks the values.
+func (o *InitFlags) complete() error {
+	o.domain = strings.ToLower(strings.TrimSuffix(o.domain, "."))
+	firstWord, _, _ := strings.Cut(strings.TrimPrefix(o.domain, "www."), ".")
+	o.name, o.file = cmp.Or(o.name, firstWord), cmp.Or(o.file, compose.Find("."))
+
+	_, notAddress := netip.ParseAddr(o.domain)
+	switch {
+	case !domainSyntax.MatchString(o.domain) || notAddress == nil:
+		return cli.Usagef("--domain needs the site's host name, such as shop.example, without https:// or a port")
+	case !nameSyntax.MatchString(o.name):
+		return cli.Usagef("--name %q: use lowercase letters, digits and hyphens", o.name)
+	case o.file == "":
+		return cli.Usagef("there is no Compose file here; name one with --compose FILE")
+	case o.proxy != "" && !slices.Contains(propose.Proxies, o.proxy):
+		return cli.Usagef("--proxy %q: must be one of %s", o.proxy, strings.Join(propose.Proxies, ", "))
+	case o.answers.Port < 0 || o.answers.Port > 65535:
+		return cli.Usagef("--port %d: must be from 1 to 65535", o.answers.Port)
+	case !healthSyntax.MatchString(o.answers.Health):
+		return cli.Usagef("--health-path %q: must be a path, such as /healthz", o.answers.Health)
+	}
+	return nil
+}
+
+// Init writes the configuration for a Compose file on the given hosts, and Traefik's Compose file if
+// they have no proxy.
+func Init(ctx context.Context, a *cli.App, config string, logins []string, environment string, o InitFlags) error {
+	if err := o.complete(); err != nil {
+		return err
+	}
+	if len(logins) == 0 {
+		return cli.Usagef("which server? Add --host USER@SERVER")
+	}
+	hosts, err := fleet.NamedHosts(logins)
+	if err != nil {
+		return cli.Usagef("--host: %w", err)
+	}
+	outline, err := compose.ReadOutline(ctx, o.file, compose.StandIns(o.name, "latest"))
+	if err != nil {
+		return cli.Usagef("%w", err)
+	}
+
+	site := &propose.Site{Name: o.name, Domain: o.domain, Environment: environment, Proxy: o.proxy, File: relativeTo(config, o.file)}
+	for _, n := range outline.Notes {
+		site.Notes = append(site.Notes, n.Text)
+	}
+	if site.App, err = chooseApp(ctx, a, outline, o.answers); err != nil {
+		return err
+	}
+	if site.Servers, err = readServers(ctx, a, hosts); err != nil {
+		return fmt.Errorf("nothing was written: %w", err)
+	}
+	if err := site.Place(); err != nil {
+		return cli.Exitf(cli.ExitBlocked, "nothing was written: %w", err)
+	}
+	return writeSite(ctx, a, config, site)
+}
+
+// relativeTo returns a path as a configuration file has to spell it.
+func relativeTo(config, file string) string {
+	dir, _ := filepath.Abs(filepath.Dir(config))
+	file, _ = filepath.Abs(file)
+	if rel, err := filepath.Rel(dir, file); err == nil {
+		file = rel
+	}
+	return filepath.ToSlash(file)
+}
+
+func readServers(ctx context.Context, a *cli.App, hosts []fleet.Host) ([]propose.Server, error) {
+	ctx, cancel := a.WithReadLimit(ctx, serverLimit)
+	defer cancel()
+
+	servers, errs := make([]propose.Server, len(hosts)), make([]error, len(hosts))
+	var wg safe.Group
+	for i, host := range hosts {
+		wg.Go("read "+host.Name, func() { servers[i], errs[i] = propose.ReadServer(ctx, host) })
+	}
+	wg.Wait()
+	return servers, errors.Join(errs...)
+}
+
+// chooseApp asks at a terminal. A script learns of all open questions at once.
+func chooseApp(ctx context.Context, a *cli.App, outline compose.Outline, given propose.Answers) (propose.App, error) {
+	var open []string
+	var cancelled error
+	explained := ""
+	app, err := propose.ChooseApp(outline, given, func(q propose.Question) (answer string, _ error) {
+		switch {
+		case a.Flags.Yes && q.Proposal != "":
+			return q.Proposal, nil
+		case a.CanAsk():
+			if q.Help != "" && q.Help != explained {
+				explained = q.Help
+				fmt.Fprintf(a.Err, "A part has one of these roles:\n%s\n", q.Help)
+			}
+			answer, cancelled = askUntilValid(ctx, a, q)
+			return answer, cancelled
+		case q.Proposal == "":
+			return "", fmt.Errorf("%s Answer with %sNUMBER", q.Text, q.Flag)
+		}
+		open = append(open, fmt.Sprintf("  %s Proposed: %s%s", q.Text, q.Flag, q.Proposal))
+		return q.Proposal, nil
+	})
+
+	switch {
+	case cancelled != nil:
+		return app, cli.Exitf(cli.ExitCancelled, "nothing was written: %w", cancelled)
+	case open != nil:
+		return app, cli.Usagef("nothing was written: there is no terminal for these questions; add the flags, or --yes for all proposals\n%s", strings.Join(open, "\n"))
+	case err != nil:
+		return app, cli.Usagef("nothing was written: %w", err)
+	}
+	return app, nil
+}
+
+func askUntilValid(ctx context.Context, a *cli.App, q propose.Question) (string, error) {
+	prompt := q.Text + " "
+	if q.Help == "" && q.Choices != nil {
+		prompt += "(" + strings.Join(q.Choices, ", ") + ") "
+	}
+	if q.Proposal != "" {
+		prompt += "[" + q.Proposal + "] "
+	}
+
+	for {
+		answer, err := a.Ask(ctx, prompt)
+		if answer = cmp.Or(strings.TrimSpace(answer), q.Proposal); err != nil || q.Accepts(answer) {
+			return answer, err
+		}
+		fmt.Fprintf(a.Err, "Expected: %s\n", cmp.Or(strings.Join(q.Choices, ", "), "a port number"))
+	}
+}

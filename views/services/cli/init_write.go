@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"ringside/actions/services/deploy"
+	"ringside/actions/services/propose"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+	"ringside/views/cli"
+)
+
+// firstDeploy returns the command that brings up a service which init has configured.
+func firstDeploy(service string) string {
+	return "ringside deploy " + service + " --swap --start-missing"
+}
+
+// writeSite writes the files, and says what is in them and what is left to do.
+func writeSite(ctx context.Context, a *cli.App, config string, site *propose.Site) error {
+	text := []byte(site.Config())
+	parsed, err := fleet.Parse(config, text)
+	if err != nil {
+		return cli.Usagef("nothing was written: the configuration would be invalid: %w", err)
+	}
+
+	if a.Flags.DryRun {
+		a.Printf("%s", text)
+		if site.NewProxy {
+			fmt.Fprintf(a.Err, "\n# %s\n%s\n", propose.TraefikFile, site.TraefikCompose())
+		}
+		describeSite(ctx, a.Err, site, parsed.Services[0])
+		return cli.ExitQuietly(cli.ExitPlanned)
+	}
+
+	written := config
+	proxyFile, proxyText := filepath.Join(filepath.Dir(config), propose.TraefikFile), site.TraefikCompose()
+	if earlier, _ := bound.File(proxyFile, bound.Small); site.NewProxy && string(earlier) != proxyText {
+		if err := a.WriteNew(proxyFile, []byte(proxyText)); err != nil {
+			return err
+		}
+		written += " and " + proxyFile
+	}
+	if err := a.WriteNew(config, text); err != nil {
+		return err
+	}
+
+	a.Printf("wrote %s\n\n", written)
+	describeSite(ctx, a.Out, site, parsed.Services[0])
+	flag := ""
+	if config != fleet.FileName {
+		flag = " --config " + config
+	}
+	a.Printf("\nOnce %s points to %s, run:\n  ringside check%s\n  %s%[3]s\n", site.Domain, site.Servers[0].Name, flag, firstDeploy(site.Name))
+	return nil
+}
+
+func describeSite(ctx context.Context, w io.Writer, site *propose.Site, service fleet.Service) {
+	row := func(name, format string, args ...any) {
+		fmt.Fprintf(w, "  %-12s %s\n", name, sanitize.Line(fmt.Sprintf(format, args...)))
+	}
+	first := site.Servers[0].Name
+	row(site.Web.Name, "gets the users on its port %d; tested with GET %s", site.Port, site.Health)
+	for _, r := range site.Roles {
+		switch {
+		case r.Kind == propose.NoRole && r.Awaited:
+			row(r.Name, "runs in the first deploy only")
+		case r.Kind == propose.NoRole:
+			row(r.Name, "left out, unless another part depends on it")
+		default:
+			row(r.Name, "%s", r.Kind)
+		}
+	}
+
+	fmt.Fprintln(w)
+	if site.BuiltFrom != "" {
+		row("Image", "built on %s, with no registry", first)
+	} else {
+		row("Image", "%s", site.Web.Image)
+	}
+	row("Ports", "%d for blue, %d for green", site.Blue, site.Green)
+	if site.NewProxy {
+		row("Proxy", "a new Traefik on ports 80 and 443, with automatic certificates")
+	} else {
+		row("Proxy", "the %s on %s", site.Proxy, first)
+	}
+
+	for i, note := range slices.Concat(deploy.Surprises(ctx, service), site.Remarks(), site.Notes) {
+		if i == 0 {
+			fmt.Fprintln(w, "\nBefore you deploy:")
+		}
+		fmt.Fprintf(w, "  - %s\n", sanitize.Line(note))
+	}
+
+	additions := site.Additions(service)
+	if additions != nil {
+		fmt.Fprintf(w, "\nAdd these lines on %s, and reload %s. The SSH user must be able to\nchange %s and to control %[2]s.\n", first, site.Proxy, additions[0].File)
+	}
+	for _, x := range additions {
+		fmt.Fprintf(w, "\n# %s (%s)\n%s", x.File, x.Place, x.Lines)
+	}
+}
