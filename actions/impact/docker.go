@@ -69,6 +69,8 @@ func engine(out []Problem, e fleet.Engine, entry watch.Entry, facts *docker.Fact
 		p.Advise("Ringside keeps retrying; run %s to test the connection", advice.Command("check"))
 		if bound.Of(entry.Err) != nil {
 			p.Text = "invalid responses"
+		} else if e.LacksLogin() {
+			p.Text = "its host has no SSH login in the inventory"
 		}
 		if facts != nil {
 			p.Text += fmt.Sprintf("; data for its %d containers is stale", len(facts.Containers))

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"ringside/backends/fleet"
 )
 
 func TestInventoriesOfAProject(t *testing.T) {
@@ -38,6 +40,17 @@ func TestInventoriesOfAProject(t *testing.T) {
 		}
 		if err != nil || strings.Join(got, " ") != c.want {
 			t.Errorf("%s: got %q, %v; want %q", c.files, got, err, c.want)
+		}
+	}
+}
+
+func TestUnparsedSourcesAreNamed(t *testing.T) {
+	for _, hosts := range []string{`["web1"]`, `[]`} {
+		script := `printf '[WARNING]: Unable to parse /inv/b as an\ninventory source\n' >&2; echo '{"web": ` + hosts + `}'`
+		var s Sources
+		got := s.List(t.Context(), []fleet.HostsFrom{{Command: []string{"sh", "-c", script}}})
+		if len(got) != 1 || !strings.Contains(got[0], "Ansible cannot parse /inv/b;") || !s.Incomplete() {
+			t.Errorf("with %s: got %q, want a warning that names /inv/b", hosts, got)
 		}
 	}
 }

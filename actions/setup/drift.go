@@ -20,6 +20,8 @@ import (
 type Baseline struct {
 	Hosts    map[string]carried `json:"hosts"`               // nil before the first comparison
 	FromInit bool               `json:"from_init,omitempty"` // init wrote the configuration
+
+	ListHasGaps bool `json:"-"` // a host that is missing today may still exist
 }
 
 type carried struct {
@@ -63,6 +65,7 @@ func (b *Baseline) Save(stateDir, config string) error {
 const (
 	Appeared    = "appeared"
 	Gone        = "gone"
+	Differs     = "differs"
 	NotCompared = "not compared"
 )
 
@@ -90,7 +93,9 @@ func (b *Baseline) Advance(f *fleet.Fleet, readings []*Reading) []Difference {
 		b.Hosts[h.Name] = was
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if _, stays := b.Hosts[name]; !stays && f.HostsFrom != nil {
+		if _, stays := b.Hosts[name]; !stays && b.ListHasGaps {
+			b.Hosts[name] = before[name]
+		} else if !stays && f.HostsFrom != nil {
 			found = append(found, Difference{Kind: Gone, Hosts: name, What: "no longer listed with an SSH login"})
 		}
 	}
@@ -106,12 +111,26 @@ func (b *Baseline) Advance(f *fleet.Fleet, readings []*Reading) []Difference {
 		c := b.Hosts[r.Host.Name]
 		found = append(found, c.advanceEquipment(r, configuredOn(r, f, engines))...)
 		found = append(found, c.advanceDaemons(r)...)
+		found = append(found, r.contradictions()...)
 		if first { // what is left out today may be left out on purpose
 			c.Equipment = slices.Sorted(maps.Keys(r.equipment()))
 		}
 		b.Hosts[r.Host.Name] = c
 	}
 	return foldDifferences(found)
+}
+
+// contradictions returns what the configuration says of a host, but the host denies.
+func (r *Reading) contradictions() (found []Difference) {
+	if conflict := r.Facts.Marker.Conflict(r.Host); conflict != "" {
+		found = append(found, Difference{Kind: Differs, Hosts: r.Host.Name, What: conflict})
+	}
+	for _, u := range r.Facts.Units {
+		if u.Load == "not-found" {
+			found = append(found, Difference{Kind: Gone, Hosts: r.Host.Name, What: "unit " + u.Name + " is not installed; remove it from units:"})
+		}
+	}
+	return found
 }
 
 // equipment returns what to report for each kind that the host has, if the configuration lacks it.
@@ -216,15 +235,15 @@ func (c *carried) advanceDaemons(r *Reading) (found []Difference) {
 	}
 
 	running := r.Facts.LastingDaemons()
-	report := func(kind string, names, except []string) {
+	report := func(kind, state string, names, except []string) {
 		for _, name := range names {
 			if c.DaemonsSeen && !slices.Contains(except, name) {
-				found = append(found, Difference{Kind: kind, Hosts: r.Host.Name, What: "the running unit " + name})
+				found = append(found, Difference{Kind: kind, Hosts: r.Host.Name, What: "unit " + name + " " + state})
 			}
 		}
 	}
-	report(Appeared, running, c.Daemons)
-	report(Gone, c.Daemons, running)
+	report(Appeared, "now runs", running, c.Daemons)
+	report(Gone, "no longer runs", c.Daemons, running)
 
 	c.Daemons, c.DaemonsSeen = running, true
 	return found

@@ -54,6 +54,10 @@ func (p *Proposal) proposeEnvironments(given string) {
 			marked = ""
 		}
 
+		if name := r.Facts.Marker.Get("host"); name != "" && name != h.Name {
+			p.leave(r, "its marker names the host "+name+", which blocks plans. Check its name and address")
+		}
+
 		stated := cmp.Or(h.Environment, given)
 		h.Environment = cmp.Or(h.Environment, marked, given, guessEnvironment(*h))
 		switch {
@@ -65,7 +69,7 @@ func (p *Proposal) proposeEnvironments(given string) {
 				h.Environment = marked
 			}
 		case h.Environment == "":
-			p.leave(r, "the environment is unknown. Add a line such as environment: production")
+			p.leave(r, "the environment is unknown. Start the file with a line such as environment: production")
 		case stated == "" && marked == "":
 			p.leave(r, "the environment "+h.Environment+" is a guess from names. Check it")
 		case marked == "" && fleet.IsProduction(guessEnvironment(*h)) && !fleet.IsProduction(stated):

@@ -26,13 +26,13 @@ type Reading struct {
 	readFile func(ctx context.Context, path string, limit int) ([]byte, error)
 }
 
-// Read reads all hosts of a pool, each within a time limit.
-func Read(ctx context.Context, pool *ssh.Pool, depth survey.Depth, limit time.Duration) []*Reading {
+// Read reads all hosts of a pool, each within a time limit. f gives their listed units.
+func Read(ctx context.Context, f *fleet.Fleet, pool *ssh.Pool, depth survey.Depth, limit time.Duration) []*Reading {
 	const parallel = 64
 	var readings []*Reading
 	var wg safe.Group
 	turn := make(chan struct{}, parallel)
-	for _, h := range survey.NewSource(&fleet.Fleet{}, pool).Hosts {
+	for _, h := range survey.NewSource(f, pool).Hosts {
 		r := &Reading{Host: h.Spec(), readFile: h.ReadFile}
 		readings = append(readings, r)
 

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -27,8 +28,10 @@ func (s *Sources) List(ctx context.Context, inventories []fleet.HostsFrom) (warn
 	var lists []*inventory.List
 	for _, from := range inventories {
 		l := inventory.New(&fleet.Fleet{HostsFrom: []fleet.HostsFrom{from}}, "").Get(ctx, 0, false)
+		if trouble := cmp.Or(l.Warning, l.Gap()); trouble != "" {
+			warnings = append(warnings, fmt.Sprintf("%s; try it in %s: %s", trouble, from.Directory, advice.Quote(from.Command)))
+		}
 		if l.Warning != "" {
-			warnings = append(warnings, fmt.Sprintf("%s; try it in %s: %s", l.Warning, from.Directory, advice.Quote(from.Command)))
 			continue
 		}
 		s.Inventories, lists = append(s.Inventories, from), append(lists, l)

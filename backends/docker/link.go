@@ -42,7 +42,7 @@ func newLink(spec fleet.Engine) (*link, error) {
 	var err error
 	switch {
 	case spec.LacksLogin():
-		err = &reason{why: "the inventory has no SSH login for " + spec.Host, hint: `if the host is gone, remove it from "engines:"`}
+		err = &reason{why: "the inventory has no SSH login for " + spec.Host, hint: `if the host is gone, remove it from "engines:"; groups are not accepted there`}
 	case spec.Context != "":
 		address, conf, err = contextEndpoint(os.Getenv, spec.Context)
 		plain = plain || conf == nil // the context was configured without TLS; the console shows a warning

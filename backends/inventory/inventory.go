@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 
@@ -48,7 +49,8 @@ type List struct {
 	At      time.Time // zero if no list was ever fetched
 	Warning string    `json:"-"` // why the list could not be refreshed or saved
 
-	BMCs map[string]BMC `json:"-"` // by host; only in a list that was just fetched
+	Unparsed []string       `json:",omitempty"` // sources that Ansible skipped with only a warning
+	BMCs     map[string]BMC `json:"-"`          // by host; only in a list that was just fetched
 }
 
 // New returns a fleet's inventory, or nil if it has none. The lists are cached in stateDir.
@@ -124,8 +126,14 @@ func (s *source) get(ctx context.Context, maxAge time.Duration, acceptShrink boo
 	case err != nil:
 		kept.Warning = s.name + " program failed: " + err.Error()
 		return kept
+	case !acceptShrink && l.Unparsed != nil && len(l.Hosts) == 0:
+		kept.Warning = s.name + " program lists no hosts: " + l.Gap()
+		return kept
 	case !acceptShrink && shrank(len(kept.Hosts), len(l.Hosts)):
 		kept.Warning = s.name + fmt.Sprintf(" shrank from %d to %s; if that is correct, run %s", len(kept.Hosts), human.Count(len(l.Hosts), "host"), advice.Command("hosts inventory").WithFlag("accept"))
+		if l.Unparsed != nil {
+			kept.Warning = l.Gap() + "; " + kept.Warning
+		}
 		return kept
 	case len(l.Hosts) == 0 && !acceptShrink: // Ansible exits with code 0 even if it cannot read its sources
 		kept.Warning = s.name + " program lists no hosts"
@@ -174,7 +182,26 @@ func (s *source) run(ctx context.Context) (*List, error) {
 	}
 	l.Hosts, l.Skipped = s.describeAll(members)
 	l.BMCs = describeBMCs(members)
+	l.Unparsed = unparsedSources(stderr.String())
 	return l, nil
+}
+
+var unableToParse = regexp.MustCompile(`Unable to parse (.+?) as an inventory source`)
+
+// unparsedSources reads Ansible's warnings, which it wraps at any space.
+func unparsedSources(stderr string) (sources []string) {
+	for _, m := range unableToParse.FindAllStringSubmatch(strings.Join(strings.Fields(sanitize.Lines(stderr)), " "), -1) {
+		sources = append(sources, m[1])
+	}
+	return sources
+}
+
+// Gap says why hosts may be missing from the list, or returns "".
+func (l *List) Gap() string {
+	if l.Unparsed == nil {
+		return ""
+	}
+	return "Ansible cannot parse " + human.Few(l.Unparsed, 3)
 }
 
 // Same reports whether two lists say the same of a host, wherever they found it.

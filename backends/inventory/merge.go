@@ -21,6 +21,7 @@ func Merge(lists []*List) *List {
 			warnings = append(warnings, l.Warning)
 		}
 		all.Skipped = append(all.Skipped, l.Skipped...)
+		all.Unparsed = append(all.Unparsed, l.Unparsed...)
 		maps.Copy(all.BMCs, l.BMCs)
 
 		for _, h := range l.Hosts {

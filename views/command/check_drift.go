@@ -40,11 +40,15 @@ func findDrift(ctx context.Context, a *cli.App, checked []checkRow) (rows []chec
 
 	pool := ssh.NewPool(hosts, a.StateDir())
 	defer pool.Close()
-	readings := setup.Read(ctx, pool, survey.Quick, cmp.Or(a.Flags.ReadTimeout, survey.ReadLimit))
+	readings := setup.Read(ctx, f, pool, survey.Quick, cmp.Or(a.Flags.ReadTimeout, survey.ReadLimit))
 	if ctx.Err() != nil {
 		return nil
 	}
 
+	if a.Inventory != nil && a.ListedHosts.Unparsed != nil {
+		baseline.ListHasGaps = true
+		rows = append(rows, checkRow{Kind: setup.NotCompared, Name: "inventory", OK: true, Detail: "hosts may be missing, because " + a.ListedHosts.Gap()})
+	}
 	for _, d := range baseline.Advance(f, readings) {
 		rows = append(rows, checkRow{Kind: d.Kind, Name: d.Hosts, OK: true, Detail: d.What})
 	}

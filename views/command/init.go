@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions/setup"
 	"ringside/backends/base/human"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
@@ -124,6 +125,7 @@ func initFromHere(ctx context.Context, a *cli.App, q initRequest) error {
 	if config != "" {
 		a.Printf("To start from your Ansible hosts instead, remove %s and run: %s\n", q.path, advice.Command("init").With("inventory", config))
 	}
+	mentionCompose(a)
 	return nil
 }
 
@@ -169,4 +171,11 @@ func checkAdvice(path string) *advice.Advice {
 		return advice.Command("check")
 	}
 	return advice.Command("check").With("config", path)
+}
+
+// mentionCompose points to the other use of init, which needs flags.
+func mentionCompose(a *cli.App) {
+	if file := compose.Find("."); file != "" && !a.Flags.DryRun {
+		a.Printf("To deploy %s instead, start without a %s and run: %s\n", file, fleet.FileName, advice.Command("init").Needing("host").Needing("domain"))
+	}
 }

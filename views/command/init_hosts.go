@@ -26,6 +26,10 @@ func initFromHosts(ctx context.Context, a *cli.App, q initRequest) error {
 		return err
 	}
 
+	if q.inventories == nil {
+		mentionCompose(a)
+	}
+
 	switch {
 	case a.Flags.Yes:
 	case !a.CanAsk() && a.Flags.DryRun:
@@ -99,7 +103,7 @@ func writeProposal(ctx context.Context, a *cli.App, q initRequest, sources *setu
 
 	pool := ssh.NewPool(sources.Hosts(), "")
 	defer pool.Close()
-	readings := setup.Read(ctx, pool, survey.Thorough, cmp.Or(a.Flags.ReadTimeout, time.Minute))
+	readings := setup.Read(ctx, &fleet.Fleet{}, pool, survey.Thorough, cmp.Or(a.Flags.ReadTimeout, time.Minute))
 	proposal := setup.Propose(ctx, sources, readings, q.environment)
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -49,12 +50,15 @@ suddenly, Ringside keeps the previous list and the exit code is 3.`}
 		if changes := l.Changes(a.ListedHosts); changes != "" {
 			a.Complain("%s", changes)
 		}
+		if l.Unparsed != nil {
+			a.Complain("hosts may be missing, because %s", l.Gap())
+		}
 		if len(l.Skipped) > 0 {
 			a.Complain("skipped because of an unusable name or SSH setting: %s", strings.Join(l.Skipped, ", "))
 		}
 		var rows []listedHost
 		for _, h := range l.Hosts {
-			row := listedHost{h.Name, "", h.Site, h.Rack, h.Role, h.Environment, append([]string{}, h.Tags...)}
+			row := listedHost{h.Name, "", h.Site, h.Rack, h.Role, cmp.Or(h.Environment, a.Fleet.Environment), append([]string{}, h.Tags...)}
 			if h.SSH != nil {
 				row.Address = h.SSH.Address
 			}
