@@ -116,6 +116,8 @@ func TestRealFirstSite(t *testing.T) {
 		t.Errorf("the site said %q, want %q", pages, want)
 	}
 
+	b.shell("ringside deploy shop @live --yes") // no warning of streams on the drained colour
+
 	const fingerprint = "openssl s_client -connect shop.example:443 </dev/null 2>/dev/null | openssl x509 -noout -fingerprint"
 	before := b.shell(fingerprint)
 	b.run("restart", "server")

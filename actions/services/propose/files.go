@@ -194,6 +194,7 @@ services:
       - --certificatesresolvers.acme.acme.storage=/certificates/acme.json
       - --providers.file.directory=/routes
       - --providers.providersthrottleduration=100ms
+      - --serverstransport.forwardingtimeouts.idleconntimeout=4s   # a drain ends with the last connection
       - --api.insecure=true
       - --metrics.prometheus=true
       - --global.checknewversion=false
