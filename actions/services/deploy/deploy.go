@@ -54,6 +54,7 @@ type params struct {
 	Source string       `json:"source,omitempty"` // the engine that has an image which is in no registry
 	Setups []proxySetup `json:"setups,omitempty"`
 
+	Unapplied  []string `json:"unapplied,omitempty"`  // for the verdict, since --yes shows no notes
 	Unsearched []string `json:"unsearched,omitempty"` // paths of shared volumes that may hold a database
 
 	drafts map[string]*record.History // by engine; see on.draft
@@ -245,6 +246,9 @@ func (p params) addVerdict(s fleet.Service, steps []actions.Step) {
 	}
 
 	var lines []string
+	for _, text := range p.Unapplied {
+		lines = append(lines, text+".")
+	}
 	if p.Swap == nil {
 		lines = append(lines, fmt.Sprintf("Ready: %s %s. Still live: %s. To switch, run: %s", p.Colour, named(p.Release),
 			strings.TrimSpace(string(p.Colour.Other())+" "+named(p.Was)), advice.Action("service.swap", s.Target())))

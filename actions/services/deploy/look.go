@@ -160,6 +160,10 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	}
 	l.judgeSetups(ctx, setups)
 	l.judgeSiblings()
+	l.p.Unapplied = Unapplied(ctx, env.Fleet, services.Without{World: d.World, Deaf: slices.Concat(now.Deaf, without)}, whole)
+	for _, text := range l.p.Unapplied {
+		l.Add("compose/unapplied", actions.Note, s.Name, "%s", text)
+	}
 	l.judgeVolumes(ctx)
 	l.judgeWithout(whole)
 	SharedNames(ctx, &l.Tell, s)

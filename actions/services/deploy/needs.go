@@ -236,6 +236,9 @@ func (n need) create(ctx context.Context, pr actions.Progress, e *docker.Engine,
 	if err != nil {
 		return actions.NothingDone(err)
 	}
+	if w.s.FromCompose {
+		in.SetLabel(labelDefinition, n.fingerprint(ctx, w.s, e, run))
+	}
 	if !exists {
 		if in.Build != nil {
 			pr.Log("building %s", in.Image)

@@ -17,7 +17,7 @@ func (l *look) judgeSiblings() {
 		parts := append([]part{{fleet.Role{Name: l.s.Compose.Service}, compose.Container{Twins: f.twins, Addresses: f.addresses}}}, f.roles...)
 		for _, in := range parts {
 			for _, name := range in.Twins {
-				if len(l.s.Roles) > 0 && !l.deployed(name) {
+				if len(l.s.Roles) > 0 && !l.s.FromCompose && !isDeployed(l.env.Fleet, l.s.Compose.File, name) {
 					note("no-role", compose.Harmless, "%s has the same image but no role, so a deploy leaves it as it is; to deploy it, add it to roles: in ringside.yaml", name)
 				}
 			}
@@ -35,11 +35,11 @@ func (l *look) judgeSiblings() {
 	}
 }
 
-// deployed reports whether a service of the Compose file is a role of any service.
-func (l *look) deployed(name string) bool {
-	return slices.ContainsFunc(l.env.Fleet.Services, func(s fleet.Service) bool {
+// isDeployed reports whether a service of the Compose file is a role of any service.
+func isDeployed(f *fleet.Fleet, file, name string) bool {
+	return slices.ContainsFunc(f.Services, func(s fleet.Service) bool {
 		_, isRole := s.Role(name)
-		return s.Compose.File == l.s.Compose.File && (isRole || s.Compose.Service == name && !s.Headless())
+		return s.Compose.File == file && (isRole || s.Compose.Service == name && !s.Headless())
 	})
 }
 

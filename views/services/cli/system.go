@@ -110,6 +110,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		}
 	}
 	mend := ""
+	for _, text := range deploy.Unapplied(ctx, a.Fleet, a, s) {
+		a.Complain("note: %s: %s", s.Name, text)
+	}
 	for _, p := range st.Proxies {
 		if p.View == nil {
 			continue
@@ -142,6 +145,11 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		return fmt.Sprintf("not deployed yet; for the first release, run ringside deploy %s TAG --swap", s.Name) + mend, joined(errs)
 	}
 	ways, blind := services.Ways(ctx, a, st.Service)
+	for _, x := range s.Traffic {
+		if x.Traefik != nil && x.Traefik.Create { // its file has no previews, by design
+			delete(blind, x.Name)
+		}
+	}
 	var how []string
 	for _, w := range ways {
 		how = append(how, w.String())
