@@ -82,7 +82,7 @@ type census struct {
 
 func (t *census) add(c *docker.Container, p trouble) {
 	t.all++
-	if c.State == docker.Running || c.State == docker.Paused {
+	if c.State == docker.Running {
 		t.up++
 	}
 	if c.State == docker.Running && c.Health == docker.Unhealthy {
