@@ -189,6 +189,7 @@ func (r *Registry) Reopen(ctx context.Context, env *Env, q Request) (p *Plan, er
 		r.check(ctx, env, p)
 	}
 	now.Run.Steps, now.Run.Targets, now.Places = p.PendingSteps(), p.Targets, places(env, p.Targets)
+	wordAsRequested(now.Run.Steps, q.Run.Steps)
 	if now.Digest() != q.Digest() {
 		return nil, &ChangedError{q.ID, "its steps or the addresses of its targets have changed"}
 	}
