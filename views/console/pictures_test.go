@@ -77,7 +77,7 @@ func TestPictures(t *testing.T) {
 	time.Sleep(time.Second)
 	c.escape()                   // the welcome card
 	time.Sleep(20 * time.Second) // wait for silent BMCs to time out and graphs to fill
-	c.still("home", "Home: the fleet's problems, and a pane for each system", "sw089", "118 of 120")
+	c.still("home", "Home: the fleet's problems, and a pane for each system", "crash loop", "118 of 120")
 
 	c.Press("2")
 	c.still("machines", "Machines: a map and a list of 240 servers", "shanghai", "silent")
