@@ -76,11 +76,21 @@ var engineColumns = []cli.Column[cli.EngineRow]{
 		}
 		return cli.Cell{Text: "OK", Style: cli.GoodStyle}
 	}},
-	{Title: "UP", Right: true, Cell: cli.NumberCell(func(r cli.EngineRow) int { return r.Running })},
-	{Title: "UNHEALTHY", Right: true, Cell: cli.NumberCell(func(r cli.EngineRow) int { return r.Unhealthy })},
-	{Title: "STOPPED", Right: true, Cell: cli.NumberCell(func(r cli.EngineRow) int { return r.Stopped })},
+	{Title: "UP", Right: true, Cell: countCell(func(r cli.EngineRow) int { return r.Running })},
+	{Title: "UNHEALTHY", Right: true, Cell: countCell(func(r cli.EngineRow) int { return r.Unhealthy })},
+	{Title: "STOPPED", Right: true, Cell: countCell(func(r cli.EngineRow) int { return r.Stopped })},
 	{Title: "VERSION", Drop: 2, Cell: cli.TextCell(func(r cli.EngineRow) string { return string(r.Version) })},
 	{Title: "TOOK", Drop: 3, Right: true, Cell: cli.TextCell(func(r cli.EngineRow) string { return fmt.Sprintf("%.0fms", r.Answer*1000) })},
+}
+
+// countCell shows a number of containers, which is unknown for an engine that did not answer.
+func countCell(count func(cli.EngineRow) int) func(cli.EngineRow) cli.Cell {
+	return func(r cli.EngineRow) cli.Cell {
+		if !r.Reachable {
+			return cli.Cell{Text: "?"}
+		}
+		return cli.NumberCell(count)(r)
+	}
 }
 
 func engineChecks(a *cli.App) (out []screen.Check) {
