@@ -3,6 +3,7 @@ package bmc
 import (
 	"context"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -131,4 +132,26 @@ func openFiles(t *testing.T) int {
 		return 0
 	}
 	return len(names)
+}
+
+func TestDatagramDoesNotHoldUpClosing(t *testing.T) {
+	s, err := Start(Options{Speed: 1, Hosts: []Spec{{Name: "a"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := net.DialUDP("udp4", nil, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: s.Host("a").Port()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+
+	s.cancel() // the first thing that Close does
+	if _, err := conn.Write([]byte("late")); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the datagram is read", func() bool { return s.Counters().Datagrams > 0 })
+
+	closed := make(chan error, 1)
+	go func() { closed <- s.Close() }()
+	until(t, "the lab is closed", func() bool { return len(closed) > 0 })
 }

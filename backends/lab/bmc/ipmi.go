@@ -49,6 +49,8 @@ func (l *line) serve() {
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
+		case l.bmc.bmcs.ctx.Err() != nil: // a new server would end without taking the datagram
+			return
 		case err != nil:
 			continue
 		}
