@@ -81,10 +81,20 @@ func firstWord(root *cobra.Command, args []string) int {
 	return -1
 }
 
-// isTarget reports whether a word is neither a command of c, nor close to one, nor a flag.
+// isTarget reports whether a word is neither a command of c, nor close to one, nor a flag. Closeness
+// goes by a command's first name, so that a new name takes no target away from a script.
 func isTarget(c *cobra.Command, word string) bool {
-	c.SuggestionsMinimumDistance = 2
-	return word != "" && word != "help" && !strings.HasPrefix(word, "-") && child(c, word) == nil && len(c.SuggestionsFor(word)) == 0
+	released := &cobra.Command{SuggestionsMinimumDistance: 2}
+	for _, verb := range c.Commands() {
+		name := verb.Name()
+		if former := formerNames[pathOf(verb)]; former != nil {
+			name = former[0]
+		}
+		released.AddCommand(&cobra.Command{Use: name, RunE: verb.RunE, SuggestFor: verb.SuggestFor})
+	}
+
+	isVerb := word == "help" || child(c, word) != nil || len(released.SuggestionsFor(word)) > 0
+	return word != "" && !strings.HasPrefix(word, "-") && !isVerb
 }
 
 // child returns the command under parent that has a name or alias, or nil. parent may be nil.

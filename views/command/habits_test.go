@@ -34,6 +34,7 @@ func TestHabits(t *testing.T) {
 		"rm -f=false api":                     "containers remove -f=false api",
 		"ps --filter status=exited":           "containers list --filter=state:exited",
 		"hold relese sw017":                   "",
+		"hold remote1":                        "hold add remote1",
 		"hold ls":                             "",
 		"get pods":                            "",
 		"status":                              "",
