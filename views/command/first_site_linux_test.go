@@ -136,7 +136,7 @@ func TestRealSiteOnTwoServers(t *testing.T) {
   db: {build: db, restart: always, depends_on: {prepare: {condition: service_completed_successfully}}}
   prepare: {image: busybox, command: "true"}
 END
-mkdir db; printf 'FROM busybox\nCMD sleep 9999\n' >db/Dockerfile`)
+mkdir db; printf 'FROM busybox\nVOLUME /data\nCMD sleep 9999\n' >db/Dockerfile`)
 	const second = "ssh ops@server2 curl -sS --noproxy 10.59.0.12 10.59.0.12"
 	const shortWatch = " && printf '    %s: 1s\\n' verify drain >>ringside.yaml"
 
@@ -146,6 +146,7 @@ mkdir db; printf 'FROM busybox\nCMD sleep 9999\n' >db/Dockerfile`)
 	b.expect(second+":19002", "first release")
 
 	b.shell("! ringside deploy shop --dry-run | grep -E 'old settings|not deployed'")
+	b.expect("ringside deploy shop --dry-run -o json | cat", "db is not built again: if its source has changed, first move the data in /data")
 	b.shell("sed -i 's/build: db,/& user: nobody,/' compose.yaml; echo '  cache: {image: busybox}' >>compose.yaml")
 	b.expect("ringside check --read-timeout 1m", "db keeps its old settings")
 	b.expect("ringside deploy shop --dry-run | cat", "cache is not deployed")
@@ -159,6 +160,9 @@ mkdir db; printf 'FROM busybox\nCMD sleep 9999\n' >db/Dockerfile`)
 	// A new Traefik must keep the live colour.
 	b.run("in", "server", "docker", "rm", "--force", "ringside-proxy-traefik-1")
 	b.expect("! ringside check", "traefik")
+	b.run("in", "server", "docker", "run", "--detach", "--name", "other", "--network", "host", "busybox", "httpd", "-f", "-p", "80")
+	b.expect("! ringside deploy shop @live --start-missing --yes --reason test", "port 80 is in use")
+	b.run("in", "server", "docker", "rm", "--force", "other")
 	b.expect("ringside deploy shop @live --start-missing --yes --reason test", "cache is not deployed")
 	b.expect("curl -sS https://shop.example", "first release")
 	b.expect(second+":19001", "first release")

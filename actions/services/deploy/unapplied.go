@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -39,28 +40,46 @@ func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Se
 
 		if role, _ := s.Role(part.Name); role.Kind == fleet.LongLived {
 			n := need{Engine: s.Places(role, fleet.Blue)[0], Project: file.Project, Service: part.Name}
-			if c := n.findOutdated(ctx, w, s); c != nil {
-				list = append(list, fmt.Sprintf("%s keeps its old settings: to apply the Compose file's, remove the container %s, and deploy with --start-missing", part.Name, c.Name))
-			}
+			list = append(list, n.describeUnapplied(ctx, w, s, part)...)
 		}
 	}
 	return list
 }
 
-// findOutdated returns the part's container if a deploy created it from another definition.
-func (n need) findOutdated(ctx context.Context, w services.World, s fleet.Service) *docker.Container {
+// describeUnapplied says which of a long-lived part's containers stay behind its definition or source.
+func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.Service, part compose.Part) (lines []string) {
 	e, ok := w.Engine(n.Engine)
 	if !ok {
 		return nil
 	}
+
 	list, _ := n.containers(ctx, e)
 	for _, c := range list {
 		then := c.Labels[labelDefinition]
-		if run, _, labelled := strings.Cut(then, ":"); labelled && cmp.Or(n.fingerprint(ctx, s, e, run), then) != then {
-			return c
+		run, _, labelled := strings.Cut(then, ":")
+		switch {
+		case labelled && cmp.Or(n.fingerprint(ctx, s, e, run), then) != then:
+			lines = append(lines, part.Name+" keeps its old settings: to apply the Compose file's, "+adviseReplacing(ctx, e, c))
+		case part.Built:
+			lines = append(lines, part.Name+" is not built again: if its source has changed, "+adviseReplacing(ctx, e, c))
 		}
 	}
-	return nil
+	return lines
+}
+
+// adviseReplacing says how to replace a long-lived container, whose unnamed volumes would be left behind.
+func adviseReplacing(ctx context.Context, e *docker.Engine, c *docker.Container) string {
+	how := fmt.Sprintf("remove the container %s, and deploy with --start-missing", c.Name)
+
+	volumes, err := services.UnnamedVolumes(ctx, e, c.ID)
+	switch {
+	case err != nil:
+		return "first check that its data is in named volumes; then " + how
+	case len(volumes) > 0:
+		paths := strings.Join(slices.Sorted(maps.Keys(volumes)), ", ")
+		return fmt.Sprintf("first move the data in %s to a named volume, or it starts empty; then %s", paths, how)
+	}
+	return how
 }
 
 // fingerprint is the same for every release and checkout. It is "" if the part cannot be read.
