@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
 )
 
 // TraefikFile is the name of the Compose file for a new Traefik, next to the configuration.
@@ -143,6 +142,7 @@ func (s *Site) writeTraffic(t *text) {
 		set("admin", "http://127.0.0.1:2019")
 		set("id", s.Name)
 		set("file", s.proxyFile())
+		set("log", s.caddyLog())
 	default:
 		if s.NewProxy {
 			set("compose", TraefikFile)
@@ -169,9 +169,9 @@ func (s *Site) proxyFile() string {
 	case "nginx":
 		return "/etc/nginx/up-" + s.Name + ".conf"
 	case "caddy":
-		return "/etc/caddy/caddy.json"
+		return s.Servers[0].Caddy.jsonFile()
 	}
-	return path.Join(cmp.Or(s.RoutesDir, "/etc/traefik/dynamic"), s.Name+".yaml")
+	return cmp.Or(s.traefik.file, path.Join(s.RoutesDir, s.Name+".yaml"))
 }
 
 const traefikCompose = `# The server's proxy. A deploy with --start-missing starts it, and no deploy
@@ -216,6 +216,18 @@ func (s *Site) TraefikCompose() string {
 // Addition is something to add to a file of the user's proxy.
 type Addition struct{ File, Place, Lines string }
 
+// Instructions says what to do with the Additions.
+func (s *Site) Instructions() string {
+	apply, rights := ", and reload "+s.Proxy, " and to control "+s.Proxy
+	switch s.Proxy {
+	case "caddy":
+		rights = " and to read " + s.caddyLog()
+	case "traefik":
+		apply, rights = s.traefik.apply, ""
+	}
+	return fmt.Sprintf("Add these lines on %s%s.\nThe SSH user must be able to change %s%s.", s.Servers[0].Name, apply, s.proxyFile(), rights)
+}
+
 // Additions returns what a proxy that the user has set up needs for the service.
 func (s *Site) Additions(service fleet.Service) []Addition {
 	switch {
@@ -228,16 +240,7 @@ func (s *Site) Additions(service fleet.Service) []Addition {
 	case s.Proxy == "caddy":
 		return s.caddyAdditions()
 	}
-
-	return []Addition{
-		{s.proxyFile(), "a new file; give the router the tls: of your other sites", traffic.TraefikRoutes(*service.Traffic[0].Traefik, s.Domain, service.Gate)},
-		{"/etc/traefik/traefik.yaml", "where they are missing", `entryPoints:
-  traefik: {address: "127.0.0.1:8080"}
-api: {insecure: true}
-metrics: {prometheus: {}}
-providers:
-  file: {directory: /etc/traefik/dynamic}
-`}}
+	return s.traefikAdditions(service)
 }
 
 func (s *Site) haproxyAdditions() []Addition {
@@ -280,13 +283,4 @@ func (s *Site) nginxAdditions() []Addition {
 		{s.proxyFile(), "a new file", fmt.Sprintf("upstream %s {\n  server %s;\n}\n", s.Name, strings.Join(s.Upstreams(s.Blue), ";\n  server "))},
 		{"/etc/nginx/conf.d/" + s.Name + ".conf", "a new file", fmt.Sprintf(nginxSite, s.proxyFile(), s.Name, s.Domain, s.nginxLog())},
 	}
-}
-
-const caddyRoute = `{"match": [{"host": [%q]}], "terminal": true,
- "handle": [{"@id": %q, "handler": "reverse_proxy", "upstreams": [{"dial": "%s"}]}]}
-`
-
-func (s *Site) caddyAdditions() []Addition {
-	route := fmt.Sprintf(caddyRoute, s.Domain, s.Name, strings.Join(s.Upstreams(s.Blue), `"}, {"dial": "`))
-	return []Addition{{s.proxyFile(), "first in your server's routes; caddy adapt converts a Caddyfile", route}}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -28,7 +29,9 @@ type Server struct {
 	Routes     string   // the files that earlier deploys wrote for Traefik
 	Ports      []survey.Port
 	Containers []*docker.Container
-	NoForward  error // why its sockets cannot be reached
+	Caddy      Caddy          // if it is among Programs
+	Proxy      *docker.Detail // the container of the user's own proxy, or nil
+	NoForward  error          // why its sockets cannot be reached
 }
 
 // routesDir is the directory of Traefik's files, in the SSH user's home.
@@ -73,6 +76,13 @@ func ReadServer(ctx context.Context, host fleet.Host) (Server, error) {
 	s.Routes, lines = lines[4], sanitize.All(lines[:4])
 	s.Home, s.Machine, s.Reached, s.Programs = lines[0], lines[1], lines[2], strings.Fields(lines[3])
 
+	if slices.Contains(s.Programs, "caddy") {
+		if out, err = shell.Answer(ctx, ssh.Script{Name: "init", Text: caddyScript}); err != nil {
+			return s, err
+		}
+		s.Caddy = parseCaddy(string(out))
+	}
+
 	if conn, err := shell.Dial(ctx, "tcp", "127.0.0.1:80"); err == nil {
 		conn.Close()
 	} else if fleet.TroubleOf(err) == ssh.Misconfigured {
@@ -82,7 +92,33 @@ func ReadServer(ctx context.Context, host fleet.Host) (Server, error) {
 	engine := docker.New(fleet.Engine{Name: host.Name, Address: s.EngineAddress()})
 	defer engine.Close()
 	s.Containers, err = engine.Brief(ctx)
+	if c := s.findProxyContainer(); c != nil {
+		s.Proxy, err = engine.Inspect(ctx, c.ID)
+	}
 	return s, err
+}
+
+// findProxyContainer returns the container that gets the server's web traffic, or nil.
+func (s Server) findProxyContainer() *docker.Container {
+	if c := cmp.Or(s.publisher(443), s.publisher(80)); c != nil {
+		return c
+	}
+	for _, c := range s.Containers {
+		if c.State == docker.Running && slices.Contains(c.Networks, "host") && path.Base(c.Image) == "traefik" {
+			return c
+		}
+	}
+	return nil
+}
+
+// hostPath returns where the host has a path of the proxy's container, or "" if it is not mounted.
+func (s Server) hostPath(inside string) string {
+	for _, m := range slices.Backward(s.Proxy.MountList) { // the deepest first
+		if rest, ok := strings.CutPrefix(path.Join("/", inside)+"/", path.Clean(m.Target)+"/"); ok {
+			return path.Join(m.Source, rest)
+		}
+	}
+	return ""
 }
 
 // publisher returns the container that publishes a TCP port, or nil.

@@ -43,7 +43,8 @@ type Site struct {
 	Scheme      string
 	Notes       []string
 
-	local string // where the proxy reaches its own host
+	local   string // where the proxy reaches its own host
+	traefik ownTraefik
 }
 
 // Place finds the proxy, and chooses ports that are free on every server.
@@ -137,7 +138,16 @@ func (s *Site) useProxyOn(port int) error {
 	}
 	if container != nil {
 		s.local = "172.17.0.1"
-		s.note("%s runs in %s, so the colours listen on %s, the usual address of Docker's bridge; under traffic:, name its files and ports as the host sees them", s.Proxy, owner, s.local)
+		s.note("%s runs in %s, so the colours listen on %s, the usual address of Docker's bridge", s.Proxy, owner, s.local)
+	}
+	switch {
+	case s.Proxy == "traefik":
+		s.useOwnTraefik()
+	case container != nil:
+		s.note("under traffic:, name the files and ports of %s as the host sees them", s.Proxy)
+	}
+	if s.Proxy == "caddy" {
+		s.noteCaddyLimits()
 	}
 	if s.Proxy == "nginx" { // it has no socket to reach
 		return nil

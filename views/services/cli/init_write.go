@@ -98,7 +98,7 @@ func describeSite(ctx context.Context, w io.Writer, site *propose.Site, service 
 
 	additions := site.Additions(service)
 	if additions != nil {
-		fmt.Fprintf(w, "\nAdd these lines on %s, and reload %s. The SSH user must be able to\nchange %s and to control %[2]s.\n", first, site.Proxy, additions[0].File)
+		fmt.Fprintf(w, "\n%s\n", site.Instructions())
 	}
 	for _, x := range additions {
 		fmt.Fprintf(w, "\n# %s (%s)\n%s", x.File, x.Place, x.Lines)
