@@ -108,7 +108,7 @@ func (c *caddy) look(ctx context.Context) (*View, error) {
 	}
 	delay, err := c.closeDelay(ctx, n)
 	if err == nil && !delay {
-		v.CutsStreams = "the handler has no stream_close_delay: a switch cuts every open stream (websocket)"
+		v.CutsStreams = `a switch cuts every open stream (websocket): give the handler "stream_close_delay": "5m", which needs Caddy 2.7`
 		v.Notes = append(v.Notes, v.CutsStreams)
 	}
 	v.Notes = append(v.Notes, "every switch reloads Caddy and closes idle keep-alive connections on all its sites")

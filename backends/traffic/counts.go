@@ -173,7 +173,6 @@ func (t *tally) add(at time.Time, now responses, v *View) {
 
 func (t *traefik) count(ctx context.Context, v *View) {
 	const mend = `enable metrics.prometheus in its static configuration; set "metrics" unless they are served next to the API`
-	defer t.proveIdleUnused(ctx, v)
 	if t.Metrics == "" && t.API == "" {
 		v.blind("Traefik's metrics are not configured", mend)
 		return

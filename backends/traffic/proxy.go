@@ -63,6 +63,8 @@ type Proxy struct {
 	idle    atomic.Bool // not on screen
 	rates   rates
 
+	fromInit bool // init has described it, so "ssh" names the host that it runs on
+
 	mu sync.Mutex // serialises switches
 }
 
@@ -71,6 +73,7 @@ type Proxy struct {
 func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	on := machineOf(t, hosts)
 	p := &Proxy{service: s.Name, spec: t, gate: s.Gate, on: on, names: &names{Traffic: t, on: on}, refresh: make(chan struct{}, 1)}
+	p.fromInit = s.FromCompose && t.SSH != ""
 	if r, ok := on.(remote); ok {
 		p.host = r.host
 	}
@@ -128,6 +131,7 @@ func (p *Proxy) Look(ctx context.Context) (*View, error) {
 		counting, cancel := context.WithTimeout(ctx, p.Allow(countLimit))
 		defer cancel()
 		c.count(counting, v)
+		p.proveIdleUnused(counting, v)
 	}
 	return v, nil
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"strconv"
 	"strings"
 
 	"ringside/backends/base/sanitize"
@@ -91,31 +90,4 @@ func (p *Proxy) Listens(ctx context.Context, address string) bool {
 		conn.Close()
 	}
 	return err == nil
-}
-
-// connectionsScript counts the established connections to some ports, given in hexadecimal (proc(5)).
-const connectionsScript = `[ -r /proc/net/tcp ] || exit; cat /proc/net/tcp* | grep -cE " [0-9A-F]+:($1) 01 "; true`
-
-// proveIdleUnused sets the idle colour's sessions to 0 if the proxy's host has no connection to its
-// ports. That is proof only for a Traefik in the host's network, which a server on loopback shows.
-// More than none is no count: Traefik keeps unused connections open.
-func (t *traefik) proveIdleUnused(ctx context.Context, v *View) {
-	idle := v.Live.Other()
-	if !t.Create || idle == "" || !strings.HasPrefix(hostOf(t.Values(idle)[0]), "127.0.0.1:") {
-		return
-	}
-
-	var ports []string
-	for _, server := range t.Values(idle) {
-		_, text, _ := net.SplitHostPort(hostOf(server))
-		port, err := strconv.Atoi(text)
-		if err != nil {
-			return
-		}
-		ports = append(ports, fmt.Sprintf("%04X", port))
-	}
-	out, err := t.file.on.run(ctx, []string{"sh", "-c", connectionsScript, "sh", strings.Join(ports, "|")})
-	if err == nil && out == "0\n" {
-		v.side(idle).Sessions = 0
-	}
 }

@@ -1,0 +1,57 @@
+package traffic
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+)
+
+// connectionsScript counts the established connections to the ports $1, given in hexadecimal (proc(5)).
+// It looks in the networks of the processes named $2, or in its own, and fails if it can read none.
+const connectionsScript = `found=/proc/self/comm
+[ -z "$2" ] || found=$(grep -lsx "$2" /proc/[0-9]*/comm)
+[ -n "$found" ] || exit
+tables=$(for f in $found; do cat "${f%/*}"/net/tcp* || exit; done) || exit
+printf '%s\n' "$tables" | grep -cE " [0-9A-F]+:($1) 01 "; true`
+
+// proveIdleUnused sets the idle colour's sessions to 0 if a proxy that cannot count them has no
+// connection to its ports. More than none is no count: proxies keep unused connections open.
+func (p *Proxy) proveIdleUnused(ctx context.Context, v *View) {
+	idle := v.Live.Other()
+	if idle == "" || v.side(idle).Sessions >= 0 {
+		return
+	}
+
+	var addresses []string
+	switch t := p.spec.Traefik; {
+	case t != nil && (t.Create || p.fromInit):
+		for _, server := range t.Values(idle) {
+			addresses = append(addresses, hostOf(server))
+		}
+	case p.spec.Caddy != nil && p.fromInit:
+		addresses = p.spec.Caddy.Upstreams(idle)
+	default:
+		return
+	}
+
+	var ports []string
+	program := p.spec.Kind()
+	for _, address := range addresses {
+		host, text, _ := net.SplitHostPort(address)
+		port, err := strconv.Atoi(text)
+		if err != nil {
+			return
+		}
+		if host == "127.0.0.1" { // the proxy is in the host's network, and its process need not be visible
+			program = ""
+		}
+		ports = append(ports, fmt.Sprintf("%04X", port))
+	}
+
+	out, err := p.on.run(ctx, []string{"sh", "-c", connectionsScript, "sh", strings.Join(ports, "|"), program})
+	if err == nil && out == "0\n" {
+		v.side(idle).Sessions = 0
+	}
+}
