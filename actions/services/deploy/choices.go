@@ -120,7 +120,7 @@ func choices(env *actions.Env, targets []fleet.Target) (out []actions.Choice) {
 	}
 	newestFirst(s, out)
 	if s.FromCompose {
-		out = slices.Insert(out, 0, actions.Choice{Value: ComposeImage, Note: "what the Compose file builds or names"})
+		out = slices.Insert(out, 0, actions.Choice{Value: ComposeImage, Note: "what the Compose file says"})
 	}
 	return out
 }

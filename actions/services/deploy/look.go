@@ -159,11 +159,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, err
 	}
 	l.judgeSetups(ctx, setups)
+	checkDomains(ctx, &l.Tell, d.World, now, setups)
 	l.judgeSiblings()
-	l.p.Unapplied = Unapplied(ctx, env.Fleet, services.Without{World: d.World, Deaf: slices.Concat(now.Deaf, without)}, whole)
-	for _, text := range l.p.Unapplied {
-		l.Add("compose/unapplied", actions.Note, s.Name, "%s", text)
-	}
+	l.judgeUnapplied(ctx, whole)
 	l.judgeVolumes(ctx)
 	l.judgeWithout(whole)
 	SharedNames(ctx, &l.Tell, s)

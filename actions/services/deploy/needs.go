@@ -237,7 +237,8 @@ func (n need) create(ctx context.Context, pr actions.Progress, e *docker.Engine,
 		return actions.NothingDone(err)
 	}
 	if w.s.FromCompose {
-		in.SetLabel(labelDefinition, n.fingerprint(ctx, w.s, e, run))
+		definition, _ := n.fingerprint(ctx, w.s, e, run) // Unapplied reports an empty one
+		in.SetLabel(labelDefinition, definition)
 	}
 	if !exists {
 		if in.Build != nil {

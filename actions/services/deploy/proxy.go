@@ -53,7 +53,25 @@ func CheckProxies(ctx context.Context, t *services.Tell, w services.World, now *
 	for _, x := range setups {
 		x.findObstacles(ctx, t)
 	}
+	checkDomains(ctx, t, w, *now, setups)
 	return err
+}
+
+// checkDomains blocks the first deploy of a site that init has put behind the user's own proxy, if its
+// domain does not exist. The watch would blame the release.
+func checkDomains(ctx context.Context, t *services.Tell, w services.World, now services.Present, setups []proxySetup) {
+	if neverDeployed := now.Blue.Empty() && now.Green.Empty(); !neverDeployed || !now.FromCompose {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, services.AnswerLimit)
+	defer cancel()
+
+	for _, client := range w.Proxies(now.Name) {
+		checkedBySetup := slices.ContainsFunc(setups, func(x proxySetup) bool { return x.Certificate && x.Proxy == client.Spec().Name })
+		if !checkedBySetup && client.Asks() && client.LacksDNS(ctx) {
+			t.Add("proxy/no-dns", actions.Block, client.Domain(), "is not in DNS, so no request can reach it; add a record with the server's address")
+		}
+	}
 }
 
 // presumeProxies finds the proxies that a deploy has to set up, and gives them in now the state that

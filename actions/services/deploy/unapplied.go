@@ -1,14 +1,16 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -17,15 +19,44 @@ import (
 // labelDefinition has the fingerprint of a long-lived part that a deploy created.
 const labelDefinition = "ringside.definition"
 
+// Reported lists the failures that the user is told of anyway.
+type Reported struct {
+	Engines []string // those that do not answer
+	Errors  []error
+}
+
+// describeUnchecked returns a line for a question that err leaves open, unless err is nil or reported.
+func (r Reported) describeUnchecked(question string, err error) []string {
+	if err == nil || slices.ContainsFunc(r.Errors, func(known error) bool { return known.Error() == err.Error() }) {
+		return nil
+	}
+	return []string{fmt.Sprintf("not checked: whether %s: %s", question, sanitize.Line(err.Error()))}
+}
+
+// judgeUnapplied adds notes. Even an unread part is no warning, since the deploy leaves it alone.
+func (l *look) judgeUnapplied(ctx context.Context, whole fleet.Service) {
+	var reported Reported
+	for _, f := range l.Findings {
+		if f.ID() == "engine/unread" || f.ID() == "depends_on/unread" {
+			reported.Engines = append(reported.Engines, f.Subject)
+		}
+	}
+
+	l.p.Unapplied = Unapplied(ctx, l.env.Fleet, services.Without{World: l.World, Deaf: l.p.Without}, whole, reported)
+	for _, text := range l.p.Unapplied {
+		l.Add("compose/unapplied", actions.Note, whole.Name, "%s", text)
+	}
+}
+
 // Unapplied returns what the Compose file says and a deploy does not do, for a service whose releases
-// follow that file. Others report what cannot be read.
-func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Service) (list []string) {
+// follow that file. It also says what it could not check.
+func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Service, reported Reported) (list []string) {
 	if !s.FromCompose {
 		return nil
 	}
 	file, err := compose.ReadOutline(ctx, s.Compose.File, compose.StandIns(s.Name, anyTag))
 	if err != nil {
-		return nil
+		return reported.describeUnchecked("every part of the Compose file is deployed as written", err)
 	}
 
 	needed := map[string]bool{}
@@ -38,33 +69,61 @@ func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Se
 			needed[name] = true
 		}
 
-		if role, _ := s.Role(part.Name); role.Kind == fleet.LongLived {
-			n := need{Engine: s.Places(role, fleet.Blue)[0], Project: file.Project, Service: part.Name}
-			list = append(list, n.describeUnapplied(ctx, w, s, part)...)
+		role, _ := s.Role(part.Name)
+		if role.Kind != fleet.LongLived {
+			continue
+		}
+		n := need{Engine: s.Places(role, fleet.Blue)[0], Project: file.Project, Service: part.Name}
+		if !slices.Contains(reported.Engines, n.Engine) {
+			lines, err := n.describeUnapplied(ctx, w, s, part)
+			list = slices.Concat(list, lines, reported.describeUnchecked(part.Name+" has the Compose file's settings", err))
 		}
 	}
 	return list
 }
 
 // describeUnapplied says which of a long-lived part's containers stay behind its definition or source.
-func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.Service, part compose.Part) (lines []string) {
+func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.Service, part compose.Part) (lines []string, unread error) {
 	e, ok := w.Engine(n.Engine)
 	if !ok {
-		return nil
+		return nil, fmt.Errorf("%s is left out", n.Engine)
+	}
+	list, err := n.containers(ctx, e)
+	if err != nil {
+		return nil, err
 	}
 
-	list, _ := n.containers(ctx, e)
 	for _, c := range list {
-		then := c.Labels[labelDefinition]
-		run, _, labelled := strings.Cut(then, ":")
+		changed, err := n.hasChanged(ctx, s, e, c)
+		if err != nil {
+			unread = err
+		}
 		switch {
-		case labelled && cmp.Or(n.fingerprint(ctx, s, e, run), then) != then:
+		case changed:
 			lines = append(lines, part.Name+" keeps its old settings: to apply the Compose file's, "+adviseReplacing(ctx, e, c))
 		case part.Built:
 			lines = append(lines, part.Name+" is not built again: if its source has changed, "+adviseReplacing(ctx, e, c))
 		}
 	}
-	return lines
+	return lines, unread
+}
+
+// hasChanged reports whether the part's definition has changed since a deploy created its container.
+func (n need) hasChanged(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) (bool, error) {
+	then, labelled := c.Labels[labelDefinition]
+	if !labelled { // Compose created it
+		return false, nil
+	}
+
+	run, _, _ := strings.Cut(then, ":")
+	now, err := n.fingerprint(ctx, s, e, run)
+	switch {
+	case err != nil:
+		return false, err
+	case then == "":
+		return false, errors.New("they could not be recorded when its container was created")
+	}
+	return now != then, nil
 }
 
 // adviseReplacing says how to replace a long-lived container, whose unnamed volumes would be left behind.
@@ -82,12 +141,12 @@ func adviseReplacing(ctx context.Context, e *docker.Engine, c *docker.Container)
 	return how
 }
 
-// fingerprint is the same for every release and checkout. It is "" if the part cannot be read.
-func (n need) fingerprint(ctx context.Context, s fleet.Service, e *docker.Engine, run string) string {
+// fingerprint is the same for every release and checkout.
+func (n need) fingerprint(ctx context.Context, s fleet.Service, e *docker.Engine, run string) (string, error) {
 	in, err := n.wish(s, e, fleet.Blue, anyTag).read(ctx)
 	if err != nil {
-		return ""
+		return "", err
 	}
 	in.Files = nil
-	return run + ":" + in.Sum(run)
+	return run + ":" + in.Sum(run), nil
 }

@@ -110,7 +110,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		}
 	}
 	mend := ""
-	for _, text := range deploy.Unapplied(ctx, a.Fleet, a, s) {
+	for _, text := range deploy.Unapplied(ctx, a.Fleet, a, s, deploy.Reported{Engines: st.Deaf, Errors: errs}) {
 		a.Complain("note: %s: %s", s.Name, text)
 	}
 	for _, p := range st.Proxies {
@@ -146,7 +146,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	}
 	ways, blind := services.Ways(ctx, a, st.Service)
 	for _, x := range s.Traffic {
-		if x.Traefik != nil && x.Traefik.Create { // its file has no previews, by design
+		if x.Traefik != nil && (x.Traefik.Create || s.FromCompose) { // its file has no previews, by design
 			delete(blind, x.Name)
 		}
 	}
