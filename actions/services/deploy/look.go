@@ -159,7 +159,6 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, err
 	}
 	l.judgeSetups(ctx, setups)
-	checkDomains(ctx, &l.Tell, d.World, now, setups)
 	l.judgeSiblings()
 	l.judgeUnapplied(ctx, whole)
 	l.judgeVolumes(ctx)

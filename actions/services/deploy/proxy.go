@@ -28,7 +28,7 @@ const (
 	certificateLimit = 2 * time.Minute
 )
 
-// proxySetup is what a Traefik lacks before it can take a service's users.
+// proxySetup is what a proxy lacks before it can take a service's users.
 type proxySetup struct {
 	Proxy       string `json:"proxy"`
 	Routes      bool   `json:"routes,omitempty"` // its file is to be written
@@ -53,25 +53,7 @@ func CheckProxies(ctx context.Context, t *services.Tell, w services.World, now *
 	for _, x := range setups {
 		x.findObstacles(ctx, t)
 	}
-	checkDomains(ctx, t, w, *now, setups)
 	return err
-}
-
-// checkDomains blocks the first deploy of a site that init has put behind the user's own proxy, if its
-// domain does not exist. The watch would blame the release.
-func checkDomains(ctx context.Context, t *services.Tell, w services.World, now services.Present, setups []proxySetup) {
-	if neverDeployed := now.Blue.Empty() && now.Green.Empty(); !neverDeployed || !now.FromCompose {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, services.AnswerLimit)
-	defer cancel()
-
-	for _, client := range w.Proxies(now.Name) {
-		checkedBySetup := slices.ContainsFunc(setups, func(x proxySetup) bool { return x.Certificate && x.Proxy == client.Spec().Name })
-		if !checkedBySetup && client.Asks() && client.LacksDNS(ctx) {
-			t.Add("proxy/no-dns", actions.Block, client.Domain(), "is not in DNS, so no request can reach it; add a record with the server's address")
-		}
-	}
 }
 
 // presumeProxies finds the proxies that a deploy has to set up, and gives them in now the state that
@@ -83,7 +65,9 @@ func presumeProxies(ctx context.Context, w services.World, now *services.Present
 	neverDeployed := now.Blue.Empty() && now.Green.Empty()
 	for i, client := range w.Proxies(now.Name) {
 		spec, state := client.Spec(), &now.Proxies[i]
-		if spec.Traefik == nil || !spec.Traefik.Create && spec.Traefik.Compose == "" {
+		canSetUp := spec.Traefik != nil && (spec.Traefik.Create || spec.Traefik.Compose != "")
+		mayLackCertificate := now.FromCompose && state.View != nil
+		if !canSetUp && !mayLackCertificate {
 			continue
 		}
 
@@ -154,8 +138,12 @@ func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
 			}
 		}
 	}
-	if x.Certificate && x.client.LacksDNS(ctx) {
-		t.Add("proxy/no-dns", actions.Block, x.client.Domain(), "is not in DNS, so it can get no certificate; add a record with the server's address")
+	if x.client.Asks() && x.client.LacksDNS(ctx) {
+		effect := "no request can reach it"
+		if x.Certificate {
+			effect = "it can get no certificate"
+		}
+		t.Add("proxy/no-dns", actions.Block, x.client.Domain(), "is not in DNS, so %s; add a record with the server's address", effect)
 	}
 }
 
@@ -185,7 +173,9 @@ func (l *look) judgeSetups(ctx context.Context, setups []proxySetup) {
 func (d *deployment) setupSteps(s fleet.Service, p params) (steps []actions.Step, _ error) {
 	proxies := d.Proxies(s.Name)
 	for _, x := range p.Setups {
-		i := slices.IndexFunc(proxies, func(y *traffic.Proxy) bool { return y.Spec().Name == x.Proxy && y.Spec().Traefik != nil })
+		i := slices.IndexFunc(proxies, func(y *traffic.Proxy) bool {
+			return y.Spec().Name == x.Proxy && (y.Spec().Traefik != nil || !x.pending())
+		})
 		if i < 0 {
 			return nil, fmt.Errorf("proxy %s is no longer in the configuration", x.Proxy)
 		}
@@ -241,7 +231,7 @@ func (x proxySetup) awaitCertificate(s fleet.Service) actions.Step {
 		})
 		if err != nil && ctx.Err() == nil {
 			return fmt.Errorf("no valid certificate after %s: check that the domain points to the server, and that ports 80 and 443 are open; "+
-				"then restart Traefik's container, whose log has the cause, and resume the run (%w)", human.Span(certificateLimit), err)
+				"then restart the proxy, whose log has the cause, and resume the run (%w)", human.Span(certificateLimit), err)
 		}
 		return err
 	})

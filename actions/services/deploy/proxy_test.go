@@ -15,18 +15,22 @@ import (
 func TestDomainMustBeInDNS(t *testing.T) {
 	const missing = "shop..example" // the resolver says "no such host" without asking a server
 	for _, c := range []struct {
-		host   string
+		url    string
 		create bool
 		want   string
 	}{
-		{missing, true, "is not in DNS, so it can get no certificate"},
-		{missing, false, "is not in DNS, so no request can reach it"},
-		{"127.0.0.1", true, ""},
-		{"127.0.0.1", false, ""},
+		{"https://" + missing, true, "is not in DNS, so it can get no certificate"},
+		{"https://" + missing, false, "is not in DNS, so it can get no certificate"},
+		{"http://" + missing, false, "is not in DNS, so no request can reach it"},
+		{"https://127.0.0.1", true, ""},
+		{"https://127.0.0.1", false, ""},
 	} {
 		s := fleet.Service{Name: "shop", FromCompose: true, Engines: []string{"a"}}
-		proxy := traffic.New(s, fleet.Traffic{URL: "https://" + c.host, Traefik: &fleet.Traefik{Create: c.create, File: filepath.Join(t.TempDir(), "shop.yaml")}})
+		proxy := traffic.New(s, fleet.Traffic{URL: c.url, Traefik: &fleet.Traefik{Create: c.create, File: filepath.Join(t.TempDir(), "shop.yaml")}})
 		now := services.Present{Service: impact.Service{Service: s, Proxies: []impact.ProxyState{{}}}}
+		if !c.create { // the user's own proxy has the route already
+			now.Proxies[0].View = &traffic.View{Live: fleet.Blue}
+		}
 
 		var tell services.Tell
 		if err := CheckProxies(t.Context(), &tell, smallWorld{proxies: []*traffic.Proxy{proxy}}, &now); err != nil {
@@ -41,5 +45,21 @@ func TestDomainMustBeInDNS(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%+v: got %v", c, tell.Findings)
 		}
+	}
+}
+
+// Otherwise the watch would fail a good release.
+func TestFirstDeployAwaitsTheCertificateOfAnyProxy(t *testing.T) {
+	s := fleet.Service{Name: "shop", FromCompose: true}
+	w := smallWorld{proxies: []*traffic.Proxy{traffic.New(s, fleet.Traffic{URL: "https://shop.example", Caddy: &fleet.Caddy{}})}}
+	now := services.Present{Service: impact.Service{Service: s, Proxies: []impact.ProxyState{{View: &traffic.View{Live: fleet.Blue}}}}}
+	setups, err := presumeProxies(t.Context(), w, &now)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	steps, err := (&deployment{World: w}).setupSteps(s, params{Setups: setups})
+	if err != nil || len(steps) != 1 || steps[0].Key != services.StepCertificate {
+		t.Errorf("got %v, %v; want only the wait for a certificate", steps, err)
 	}
 }

@@ -19,7 +19,7 @@ import (
 // labelDefinition has the fingerprint of a long-lived part that a deploy created.
 const labelDefinition = "ringside.definition"
 
-// Reported lists the failures that the user is told of anyway.
+// Reported lists the failures that the caller reports itself.
 type Reported struct {
 	Engines []string // those that do not answer
 	Errors  []error

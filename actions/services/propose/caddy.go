@@ -64,7 +64,7 @@ func (s *Site) noteCaddyLimits() {
 		s.note("Caddy 2.%d cuts open websockets at a swap, so each deploy warns, and --yes needs --reason; 2.%d can keep them", c.Minor, caddyCloseDelay)
 	}
 	if c.isBefore(caddyLogMode) {
-		s.note("Caddy 2.%d keeps its log to itself; once it has written %s, run chmod g+r on it", c.Minor, s.caddyLog())
+		s.note("Caddy 2.%d creates %s at the first request; if the SSH user cannot read it then, run chmod g+r on it", c.Minor, s.caddyLog())
 	}
 }
 
