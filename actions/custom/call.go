@@ -9,13 +9,13 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/proc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -43,7 +43,7 @@ type Call struct {
 
 // plainValue matches what means the same to a shell, and is no flag. Programs such as ssh make
 // shell text of their arguments.
-var plainValue = regexp.MustCompile(`^[\pL\pN][\pL\pN_.:/@+-]*$`)
+var plainValue = lazyregexp.New(`^[\pL\pN][\pL\pN_.:/@+-]*$`)
 
 // Prepare returns the call for a target.
 func Prepare(f *fleet.Fleet, c fleet.Command, t fleet.Target) (call Call, err error) {

@@ -2,12 +2,12 @@ package hosts
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
 
@@ -19,7 +19,7 @@ type commandEffects struct {
 }
 
 // shellWord matches a comment, an operator that ends a simple command, a redirection, or a word.
-var shellWord = regexp.MustCompile(`#.*|[0-9&]?[<>]+&?\s*[^\s;&|()]+|[;&|()\n]|(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s;&|()<>])+`)
+var shellWord = lazyregexp.New(`#.*|[0-9&]?[<>]+&?\s*[^\s;&|()]+|[;&|()\n]|(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s;&|()<>])+`)
 
 // readCommand recognises the plain ways to take a host or a daemon down, also as one part of a
 // longer command. It is no shell: what a script or a variable hides stays unknown.

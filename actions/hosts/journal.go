@@ -1,9 +1,10 @@
 package hosts
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // The options of journalctl that only read. It also accepts abbreviations, such as --rot for
@@ -12,8 +13,8 @@ var (
 	journalOptions = strings.Fields(`--unit --user-unit --identifier --priority --facility --grep --since --until --boot --dmesg --lines
 		--reverse --output --output-fields --catalog --pager-end --no-pager --no-hostname --no-tail --quiet --utc --all --full --system --user
 		--list-boots --disk-usage`)
-	journalLetters = regexp.MustCompile(`^-([aeklqrx]*([bgnoptuSU].*)?|\d.*)$`)
-	quotedPhrase   = regexp.MustCompile(`'[A-Za-z0-9 :.+-]+'|"[A-Za-z0-9 :.+-]+"`)
+	journalLetters = lazyregexp.New(`^-([aeklqrx]*([bgnoptuSU].*)?|\d.*)$`)
+	quotedPhrase   = lazyregexp.New(`'[A-Za-z0-9 :.+-]+'|"[A-Za-z0-9 :.+-]+"`)
 )
 
 // readsJournal reports whether a command only prints a journal, as with --since '1 hour ago'.

@@ -2,12 +2,12 @@ package hosts
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -25,7 +25,7 @@ var readOnly = []string{
 }
 
 // plainWords matches text without shell metacharacters.
-var plainWords = regexp.MustCompile(`^[A-Za-z0-9 _./:=,@+%-]+$`)
+var plainWords = lazyregexp.New(`^[A-Za-z0-9 _./:=,@+%-]+$`)
 
 // ReadOnly reports whether a command is on the built-in list or the fleet's list.
 func ReadOnly(f *fleet.Fleet, command string) bool {

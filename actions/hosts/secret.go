@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/secrets"
 	"ringside/backends/ssh"
@@ -15,7 +16,7 @@ import (
 // which is enough to find existing jobs but must never be used to start one.
 
 // leftOver matches a mask, but not a longer run of asterisks.
-var leftOver = regexp.MustCompile(`(^|[^*])` + regexp.QuoteMeta(secrets.Masked) + `($|[^*])`)
+var leftOver = lazyregexp.New(`(^|[^*])` + regexp.QuoteMeta(secrets.Masked) + `($|[^*])`)
 
 // masked reports whether a secret was masked in the recorded command.
 func (p *params) masked() bool {

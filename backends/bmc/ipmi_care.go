@@ -2,11 +2,12 @@ package bmc
 
 import (
 	"context"
-	"regexp"
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/command/chassis"
 	"github.com/bougou/go-ipmi/pkg/command/dcmi"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 func (d *ipmi) restartBMC(ctx context.Context) error {
@@ -43,8 +44,8 @@ func (d *ipmi) setPolicy(ctx context.Context, p Policy) error {
 // The names of sensors for a whole host's power draw, and for what one supply takes in. Others
 // measure a processor or a limit.
 var (
-	totalDraw  = regexp.MustCompile(`(?i)^((sys(tem)?|total|node|avg|input)[ _]*)*(pwr|power|level)[ _]*(consum\w*|meter|draw|usage|total|in(put)?)?$`)
-	supplyDraw = regexp.MustCompile(`(?i)^(psu?|power supply)[ _]*\d.*(\b|_)p?in(put)?(\b|_)`)
+	totalDraw  = lazyregexp.New(`(?i)^((sys(tem)?|total|node|avg|input)[ _]*)*(pwr|power|level)[ _]*(consum\w*|meter|draw|usage|total|in(put)?)?$`)
+	supplyDraw = lazyregexp.New(`(?i)^(psu?|power supply)[ _]*\d.*(\b|_)p?in(put)?(\b|_)`)
 )
 
 // draw falls back to the sensors if the BMC has no DCMI.

@@ -6,11 +6,11 @@ import (
 	"context"
 	"encoding/json"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 )
 
@@ -19,7 +19,7 @@ import (
 var hardwareLogs = []string{"sel", "systemeventlog", "iml", "log1", "eventlog", "standardlog", "platformlog", "event", "log"}
 
 // otherLogs matches the names of non-hardware logs.
-var otherLogs = regexp.MustCompile(`audit|security|dump|journal|postcode|hostlog|crash|^(lclog|iel|sl)$`)
+var otherLogs = lazyregexp.New(`audit|security|dump|journal|postcode|hostlog|crash|^(lclog|iel|sl)$`)
 
 type logEntry struct {
 	ID        string `json:"Id"`

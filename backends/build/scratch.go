@@ -10,12 +10,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/records"
 	"ringside/backends/base/retry"
 )
@@ -70,7 +70,7 @@ func (s *scratch) name() string { return "ringside-" + filepath.Base(s.dir) + "-
 // mark is an environment variable that all processes of the build inherit.
 func (s *scratch) mark() string { return "RINGSIDE_SCRATCH=" + s.dir }
 
-var printedImage = regexp.MustCompile(`(?:^ ---> |Image ID: sha256:|writing image sha256:)([0-9a-f]{12,64})\b`)
+var printedImage = lazyregexp.New(`(?:^ ---> |Image ID: sha256:|writing image sha256:)([0-9a-f]{12,64})\b`)
 
 // noteImage records the image IDs that a build prints. The output is only a hint: see
 // sweepImages.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 )
 
@@ -63,8 +63,8 @@ func siblingsHint(path string) string {
 }
 
 var (
-	packerImage   = regexp.MustCompile(`(?m)(?:"image"\s*:|^\s*image\s*=)\s*(?:"([^"]*)")?`)
-	packerPlugins = regexp.MustCompile(`(?m)^\s*required_plugins\s*\{|"required_plugins"\s*:`)
+	packerImage   = lazyregexp.New(`(?m)(?:"image"\s*:|^\s*image\s*=)\s*(?:"([^"]*)")?`)
+	packerPlugins = lazyregexp.New(`(?m)^\s*required_plugins\s*\{|"required_plugins"\s*:`)
 )
 
 // base returns the image used by the docker builder, if the template names exactly one, as a

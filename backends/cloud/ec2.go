@@ -8,10 +8,11 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // ec2Instance is an instance as EC2 describes it.
@@ -45,11 +46,11 @@ type ec2Instance struct {
 var ec2States = map[string][2]State{"pending": {Pending, Running}, "running": {Running}, "stopping": {Running, Stopped},
 	"stopped": {Stopped}, "shutting-down": {Running, Deleted}, "terminated": {Deleted}}
 
-var reasonTime = regexp.MustCompile(`\((\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) (?:GMT|UTC)\)`)
+var reasonTime = lazyregexp.New(`\((\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) (?:GMT|UTC)\)`)
 
 // onPurpose matches the causes that indicate that a user or the guest turned an instance
 // off.
-var onPurpose = regexp.MustCompile(`^Client\.(User|Instance)Initiated`)
+var onPurpose = lazyregexp.New(`^Client\.(User|Instance)Initiated`)
 
 func (x ec2Instance) instance(project string) Instance {
 	states := ec2States[x.State]

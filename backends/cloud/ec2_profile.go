@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/fleet"
 )
@@ -42,7 +42,7 @@ type profile struct {
 	http                        *http.Client
 }
 
-var regionName = regexp.MustCompile(`^[a-z0-9-]+$`)
+var regionName = lazyregexp.New(`^[a-z0-9-]+$`)
 
 // readProfile logs in with a cloud's profile.
 func readProfile(ctx context.Context, c fleet.Cloud, getenv func(string) string) (*awsLogin, error) {

@@ -7,11 +7,12 @@ import (
 	"encoding/xml"
 	"fmt"
 	"html"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // kvmSize returns a name for a domain's size, since libvirt has no flavors: "2c-4g",
@@ -23,7 +24,7 @@ func kvmSize(cpus int, mib int64) string {
 	return fmt.Sprintf("%dc-%dm", cpus, mib)
 }
 
-var kvmSizes = regexp.MustCompile(`^([1-9]\d{0,3})c-([1-9]\d{0,6})([mg])$`)
+var kvmSizes = lazyregexp.New(`^([1-9]\d{0,3})c-([1-9]\d{0,6})([mg])$`)
 
 const (
 	volumeXML  = `<volume><name>%s</name><capacity>%d</capacity><target><format type="%s"/></target>%s</volume>`

@@ -6,12 +6,12 @@ import (
 	"encoding/base64"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 )
 
 // server is an instance as nova describes it.
@@ -192,7 +192,7 @@ func (n *nova) consoleLog(ctx context.Context, id string) (string, error) {
 	return answer.Output, err
 }
 
-var uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+var uuid = lazyregexp.New(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 // lookUp returns the ID of the flavor, image or network with the given name or ID.
 func (n *nova) lookUp(ctx context.Context, in service, what, name string) (string, error) {

@@ -3,12 +3,12 @@ package docker
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker/routes"
 )
 
@@ -106,7 +106,7 @@ func (all *Claimants) ClaimsOf(s Spec) Claims {
 }
 
 // ofTheSystem matches the paths that monitors and many other containers mount without keeping data there.
-var ofTheSystem = regexp.MustCompile(`^/(|etc|tmp|dev|var|var/(log|tmp|lib|lib/docker|lib/docker/(volumes|containers)))$|` +
+var ofTheSystem = lazyregexp.New(`^/(|etc|tmp|dev|var|var/(log|tmp|lib|lib/docker|lib/docker/(volumes|containers)))$|` +
 	`^/(proc|sys|run|var/run|dev/(shm|dri|snd|net|bus|fuse|kvm)|(usr/)?lib/modules|usr/share/zoneinfo|tmp/\.X11-unix|` +
 	`etc/(localtime|timezone|hosts|resolv\.conf|machine-id|passwd|group|ssl|pki))(/|$)`)
 

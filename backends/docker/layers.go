@@ -2,10 +2,11 @@ package docker
 
 import (
 	"crypto/sha256"
-	"regexp"
 	"slices"
 
 	"github.com/moby/moby/api/types/image"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // Layer is one layer of an image.
@@ -41,7 +42,7 @@ func (i *Image) StartsWith(base []Layer) bool {
 const emptyLayer = "sha256:5f70bf18a086007016e948b04aed3b82103a36bea41755b6cddfaf10ace3c6ef"
 
 // setting matches the build instructions that never add a layer.
-var setting = regexp.MustCompile(`^(.*#\(nop\))?\s*(ARG|CMD|ENTRYPOINT|ENV|EXPOSE|HEALTHCHECK|LABEL|MAINTAINER|ONBUILD|SHELL|STOPSIGNAL|USER|VOLUME)\b`)
+var setting = lazyregexp.New(`^(.*#\(nop\))?\s*(ARG|CMD|ENTRYPOINT|ENV|EXPOSE|HEALTHCHECK|LABEL|MAINTAINER|ONBUILD|SHELL|STOPSIGNAL|USER|VOLUME)\b`)
 
 // weigh fills in layer sizes from an image's history, which is sorted newest first. The
 // history does not say which entries are layers. Entries with a size are layers; the

@@ -3,13 +3,13 @@ package docker
 import (
 	"context"
 	"path"
-	"regexp"
 	"time"
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/mount"
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 )
 
@@ -28,7 +28,7 @@ type Change struct {
 }
 
 // hexName matches the generated name of an anonymous volume.
-var hexName = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var hexName = lazyregexp.New(`^[0-9a-f]{64}$`)
 
 // Left returns the data written by the container with the given ID or name. This makes the
 // engine walk all of the container's files.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 )
 
@@ -86,7 +86,7 @@ func (e *Engine) TagAs(ctx context.Context, image, ref string) error {
 	return e.fail("tag "+sanitize.Line(ref), err)
 }
 
-var pushedDigest = regexp.MustCompile(`: digest: (sha256:[0-9a-f]{64}) `)
+var pushedDigest = lazyregexp.New(`: digest: (sha256:[0-9a-f]{64}) `)
 
 // Push tells the engine to push an image, and returns the digest that the engine reports.
 func (e *Engine) Push(ctx context.Context, ref string, progress func(PullProgress)) (digest string, err error) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -216,7 +216,7 @@ func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string
 
 // plainID matches valid container names and IDs. Anything else could redirect the request
 // to a different API path.
-var plainID = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]*$`)
+var plainID = lazyregexp.New(`^[a-zA-Z0-9][a-zA-Z0-9_.-]*$`)
 
 func (e *Engine) checkID(id string) error {
 	if plainID.MatchString(id) {

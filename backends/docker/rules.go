@@ -2,10 +2,10 @@ package docker
 
 import (
 	"net/http"
-	"regexp"
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
 
@@ -18,24 +18,24 @@ const maxStats = 1 << 20
 // rules sets the response limits for each API call. Other responses must be short and
 // finite.
 var rules = []struct {
-	path *regexp.Regexp
+	path *lazyregexp.Regexp
 	rule bound.Rule
 }{
-	{regexp.MustCompile(`/containers/json$`), bound.Rule{What: "its list of containers", Most: 64 << 20}}, // 10,000 take 20 MB
-	{regexp.MustCompile(`/images/json$`), bound.Rule{What: "its list of images", Most: 64 << 20}},
-	{regexp.MustCompile(`/volumes$`), bound.Rule{What: "its list of volumes", Most: 64 << 20}},
-	{regexp.MustCompile(`/events$`), bound.Rule{What: "one event", Kind: bound.JSONStream}},
-	{regexp.MustCompile(`/images/create$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
-	{regexp.MustCompile(`/images/.+/push$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
-	{regexp.MustCompile(`/images/get$`), bound.Rule{Kind: bound.Free}},               // passed on to another engine
-	{regexp.MustCompile(`/images/load$`), bound.Rule{Kind: bound.Free}},              // CopyImageFrom limits it
-	{regexp.MustCompile(`/containers/[^/]+/logs$`), bound.Rule{Kind: bound.Free}},    // the splitter limits line length
-	{regexp.MustCompile(`/containers/[^/]+/archive$`), bound.Rule{Kind: bound.Free}}, // DatabaseIn has its own limits
-	{regexp.MustCompile(`/containers/[^/]+/json$`), bound.Rule{What: "one container"}},
+	{lazyregexp.New(`/containers/json$`), bound.Rule{What: "its list of containers", Most: 64 << 20}}, // 10,000 take 20 MB
+	{lazyregexp.New(`/images/json$`), bound.Rule{What: "its list of images", Most: 64 << 20}},
+	{lazyregexp.New(`/volumes$`), bound.Rule{What: "its list of volumes", Most: 64 << 20}},
+	{lazyregexp.New(`/events$`), bound.Rule{What: "one event", Kind: bound.JSONStream}},
+	{lazyregexp.New(`/images/create$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
+	{lazyregexp.New(`/images/.+/push$`), bound.Rule{What: "one message", Kind: bound.JSONStream, Within: time.Minute}},
+	{lazyregexp.New(`/images/get$`), bound.Rule{Kind: bound.Free}},               // passed on to another engine
+	{lazyregexp.New(`/images/load$`), bound.Rule{Kind: bound.Free}},              // CopyImageFrom limits it
+	{lazyregexp.New(`/containers/[^/]+/logs$`), bound.Rule{Kind: bound.Free}},    // the splitter limits line length
+	{lazyregexp.New(`/containers/[^/]+/archive$`), bound.Rule{Kind: bound.Free}}, // DatabaseIn has its own limits
+	{lazyregexp.New(`/containers/[^/]+/json$`), bound.Rule{What: "one container"}},
 	// A container may have changed millions of files, which is not the engine's fault.
-	{regexp.MustCompile(`/containers/[^/]+/changes$`), bound.Rule{What: "the list of changed files", Told: func(error) {}}},
-	{regexp.MustCompile(`/system/df$`), bound.Rule{What: "its disk usage", Most: 64 << 20}},
-	{regexp.MustCompile(`/containers/[^/]+/stats$`), bound.Rule{What: "container stats", Most: maxStats}},
+	{lazyregexp.New(`/containers/[^/]+/changes$`), bound.Rule{What: "the list of changed files", Told: func(error) {}}},
+	{lazyregexp.New(`/system/df$`), bound.Rule{What: "its disk usage", Most: 64 << 20}},
+	{lazyregexp.New(`/containers/[^/]+/stats$`), bound.Rule{What: "container stats", Most: maxStats}},
 }
 
 // rule returns the response limits for a request.

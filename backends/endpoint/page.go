@@ -8,15 +8,14 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -67,23 +66,23 @@ type page struct {
 }
 
 var (
-	title = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?is)<title[^>]*>(.*?)</title>`) })
+	title = lazyregexp.New(`(?is)<title[^>]*>(.*?)</title>`)
 	// numbers matches text that changes between requests to the same site: times, counters,
 	// versions.
-	numbers = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9][0-9.:]*`) })
+	numbers = lazyregexp.New(`[0-9][0-9.:]*`)
 	// noAge matches the parameters of an Alt-Svc entry that has expired at once.
-	noAge = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)(^|;)\s*ma="?0+"?\s*(;|$)`) })
+	noAge = lazyregexp.New(`(?i)(^|;)\s*ma="?0+"?\s*(;|$)`)
 )
 
 func pageOf(status int, location string, body []byte) page {
 	if location != "" {
 		body = []byte(location)
-	} else if m := title().FindSubmatch(body); m != nil {
+	} else if m := title.FindSubmatch(body); m != nil {
 		body = m[1]
 	}
 	text := strings.TrimSpace(sanitize.Lines(string(body)))
 	line, _, _ := strings.Cut(text, "\n")
-	return page{sum: sha256.Sum256(fmt.Appendf(nil, "%d %s", status, numbers().ReplaceAllString(text, "#"))), says: fmt.Sprintf(`%d "%.40s"`, status, line)}
+	return page{sum: sha256.Sum256(fmt.Appendf(nil, "%d %s", status, numbers.ReplaceAllString(text, "#"))), says: fmt.Sprintf(`%d "%.40s"`, status, line)}
 }
 
 // same reports whether two complete responses are the same page.
@@ -97,7 +96,7 @@ func altPorts(header, host string) (ports []uint16) {
 		entry, params, _ := strings.Cut(entry, ";")
 		if strings.TrimSpace(entry) == "clear" {
 			return nil
-		} else if noAge().MatchString(params) {
+		} else if noAge.MatchString(params) {
 			continue
 		}
 		name, value, _ := strings.Cut(strings.TrimSpace(entry), "=")

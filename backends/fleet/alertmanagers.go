@@ -2,7 +2,8 @@ package fleet
 
 import (
 	"net/url"
-	"regexp"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // Alertmanager is where "ringside serve" sends alerts.
@@ -17,7 +18,7 @@ type Alertmanager struct {
 var Alertmanagers = NewSection[Alertmanager]("alertmanagers", "Where ringside serve sends alerts and silences.", `alertmanagers:
   - {name: prod, url: "http://alertmanager.example:9093", host_label: instance}`)
 
-var labelName = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
+var labelName = lazyregexp.New(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
 
 func (a Alertmanager) check(d *decoder, v *value) {
 	d.credentialOf(v, "credential")

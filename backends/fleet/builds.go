@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // KindBuild is the kind of a declared build.
@@ -75,8 +76,8 @@ func (b Build) Paths(f *Fleet) (file, dir string) {
 }
 
 var (
-	assignment     = regexp.MustCompile(`^[A-Za-z_][\w-]*=`)
-	bareRepository = regexp.MustCompile(`^([\w.-]+(:\d+)?/)?[a-z0-9][a-z0-9._/-]*$`)
+	assignment     = lazyregexp.New(`^[A-Za-z_][\w-]*=`)
+	bareRepository = lazyregexp.New(`^([\w.-]+(:\d+)?/)?[a-z0-9][a-z0-9._/-]*$`)
 )
 
 // check enforces the rules that struct tags cannot express.

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/goccy/go-yaml/ast"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 )
 
@@ -214,7 +214,7 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 		case of == nil:
 			c.unknown(k, s)
 			continue
-		case s.names != nil && !s.names.re().MatchString(k.name):
+		case s.names != nil && !s.names.re.MatchString(k.name):
 			c.add(k.at, "", "a name in %s must be %s", name, s.names.says)
 			continue
 		}
@@ -250,7 +250,7 @@ func (c *checker) unknown(k key, s *shape) {
 }
 
 // plainKey matches ordinary keys. A password usually contains more than just letters.
-var plainKey = regexp.MustCompile(`^[A-Za-z][A-Za-z_-]*$`)
+var plainKey = lazyregexp.New(`^[A-Za-z][A-Za-z_-]*$`)
 
 // checkOne checks that exactly one of s.one is set.
 func (c *checker) checkOne(s *shape, name string, v *value) {
@@ -329,13 +329,13 @@ func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
 	case !sanitize.Harmless(printable):
 		c.add(v.at, "", "%s contains control characters", name)
 	case c.misleading(n, s, name, v):
-	case s.syntax == timeSyntax && !s.syntax.re().MatchString(v.text) && strings.Trim(v.text, "0123456789.") == "":
+	case s.syntax == timeSyntax && !s.syntax.re.MatchString(v.text) && strings.Trim(v.text, "0123456789.") == "":
 		c.add(v.at, "add a unit: s, m, h or d", "%s must be %s", name, s.syntax.says)
-	case s.syntax == timeSyntax && !s.syntax.re().MatchString(v.text) && s.syntax.re().MatchString(strings.ToLower(v.text)):
+	case s.syntax == timeSyntax && !s.syntax.re.MatchString(v.text) && s.syntax.re.MatchString(strings.ToLower(v.text)):
 		c.add(v.at, "write the unit in lower case; m is minutes", "%s must be %s", name, s.syntax.says)
 	case s.enum != nil && !slices.Contains(s.enum, v.text):
 		c.add(v.at, "", "%s must be one of %s%s", name, strings.Join(s.enum, ", "), DidYouMean(v.text, slices.Values(s.enum)))
-	case s.syntax != nil && !s.syntax.re().MatchString(v.text):
+	case s.syntax != nil && !s.syntax.re.MatchString(v.text):
 		c.add(v.at, "", "%s must be %s", name, s.syntax.says)
 	default:
 		ok = true
@@ -351,7 +351,7 @@ func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
 
 func (c *checker) checkNumber(n ast.Node, s *shape, name string, v *value) bool {
 	if text, ok := n.(*ast.StringNode); ok && s.ranges && strings.Contains(text.Value, "-") {
-		if m := rangeSyntax.re().FindStringSubmatch(text.Value); m != nil {
+		if m := rangeSyntax.re.FindStringSubmatch(text.Value); m != nil {
 			v.num, _ = strconv.Atoi(m[1])
 			v.upTo, _ = strconv.Atoi(m[2])
 		}

@@ -1,10 +1,11 @@
 package fleet
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // Command is a program of the user's own, which runs on this machine for a selected target.
@@ -31,7 +32,7 @@ var commandValues = map[string][]string{
 }
 
 // placeholder also matches ${word}, %{word} and {{word}, which belong to shells, curl and templates.
-var placeholder = regexp.MustCompile(`[$%{]?\{[a-z_]+\}`)
+var placeholder = lazyregexp.New(`[$%{]?\{[a-z_]+\}`)
 
 // FillPlaceholders replaces each {word} in a command's argument.
 func FillPlaceholders(argument string, valueOf func(word string) string) string {

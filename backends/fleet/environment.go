@@ -2,12 +2,12 @@ package fleet
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"unicode"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 )
 
@@ -85,8 +85,8 @@ func IsEnvironment(name string) bool {
 func IsProduction(name string) bool { return CareOf(name) == Production }
 
 var (
-	endsInProduction = regexp.MustCompile(`(prod|prd|production)$`)
-	deniesProduction = regexp.MustCompile(`(pre|non|not)(prod|prd|production)$`)
+	endsInProduction = lazyregexp.New(`(prod|prd|production)$`)
+	deniesProduction = lazyregexp.New(`(pre|non|not)(prod|prd|production)$`)
 )
 
 // looksLikeProduction reports whether a name is a slip for production, or has it as one of its

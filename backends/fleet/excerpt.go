@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/clipperhouse/displaywidth"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 )
@@ -59,10 +59,10 @@ type piece struct {
 }
 
 var (
-	anyKey = regexp.MustCompile(`(?:^|[\s{,])(["']?([\pL\pN_.<-]+)["']?:)(?:\s|$)`)
+	anyKey = lazyregexp.New(`(?:^|[\s{,])(["']?([\pL\pN_.<-]+)["']?:)(?:\s|$)`)
 	// ordinary matches names, numbers, paths and addresses. Most passwords have other characters.
-	ordinary = regexp.MustCompile(`^[\s&]*[\pL\pN\s_./:,*<>=+~$"'{}\[\]` + curlyQuotes + `-]*$`)
-	sshUser  = regexp.MustCompile(`ssh://[\w.-]+@`)
+	ordinary = lazyregexp.New(`^[\s&]*[\pL\pN\s_./:,*<>=+~$"'{}\[\]` + curlyQuotes + `-]*$`)
+	sshUser  = lazyregexp.New(`ssh://[\w.-]+@`)
 	// secretKeys are the keys under which people write a secret, by design or by mistake.
 	secretKeys = []string{"credential", "credentials", "password", "username", "auth", "tempauth", "kg", "key", "env", "value", "headers", "database",
 		"command", "args", "variables", "reload", "health", "notify", "tests", "local_tests", "read_only_commands"}
@@ -132,8 +132,8 @@ func parents(line string, above []string) (known, secret bool) {
 }
 
 var (
-	quotes = regexp.MustCompile(`"((?:[^"\\]|\\.)+)"`) // strings as formatted by %q
-	keyAt  = regexp.MustCompile(`^["']?([a-z_]+)["']?:(?:\s|$)`)
+	quotes = lazyregexp.New(`"((?:[^"\\]|\\.)+)"`) // strings as formatted by %q
+	keyAt  = lazyregexp.New(`^["']?([a-z_]+)["']?:(?:\s|$)`)
 )
 
 // structure is the punctuation that an excerpt keeps.
@@ -220,7 +220,7 @@ var knownKeys = sync.OnceValue(func() map[string]bool {
 
 // login matches values that may contain credentials: root:secret@host, root:secret or a
 // query string.
-var login = regexp.MustCompile(`@|:[^/\d]|://.*\?`)
+var login = lazyregexp.New(`@|:[^/\d]|://.*\?`)
 
 // withoutLogins redacts the quoted values in message that match the login pattern.
 func withoutLogins(message string) string {

@@ -55,7 +55,7 @@ func (w *writer) hostsFrom(f *Fleet) {
 // ValidHost reports whether an inventory host would be valid in the configuration file. For
 // example, its name and address must not start with a dash.
 func ValidHost(h Host) bool {
-	return len(h.Name) <= 255 && nameSyntax.re().MatchString(h.Name) &&
+	return len(h.Name) <= 255 && nameSyntax.re.MatchString(h.Name) &&
 		(h.SSH == nil || h.SSH.Address != "" && h.SSH.Address[0] != '-' && checkHostAddress(h.SSH.Address) == nil)
 }
 

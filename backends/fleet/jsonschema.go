@@ -51,7 +51,7 @@ func (s *shape) jsonSchema() map[string]any {
 		s.jsonObject(out)
 	case kindDict:
 		out["additionalProperties"] = s.of.jsonSchema()
-		out["propertyNames"] = map[string]any{"pattern": s.names.re().String()}
+		out["propertyNames"] = map[string]any{"pattern": s.names.re.String()}
 	case kindList:
 		one := s.of.jsonSchema()
 		out["anyOf"] = []any{map[string]any{"type": out["type"], "items": one}, one}
@@ -65,7 +65,7 @@ func (s *shape) jsonSchema() map[string]any {
 		}
 		out["minimum"], out["maximum"] = s.min, s.max
 		if s.ranges {
-			out["type"], out["pattern"] = []string{"integer", "string"}, rangeSyntax.re().String()
+			out["type"], out["pattern"] = []string{"integer", "string"}, rangeSyntax.re.String()
 		}
 	case kindText:
 		s.jsonText(out)
@@ -112,7 +112,7 @@ func (s *shape) jsonText(out map[string]any) {
 	out["type"] = types
 	out["minLength"], out["maxLength"] = 1, s.longest()
 	if s.syntax != nil {
-		out["pattern"] = s.syntax.re().String()
+		out["pattern"] = s.syntax.re.String()
 	}
 	if s.enum != nil {
 		out["enum"] = s.enum

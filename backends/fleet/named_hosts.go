@@ -3,9 +3,10 @@ package fleet
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // NamedHosts returns the hosts of a command line. Each value is [USER@]HOST[:PORT], and may have
@@ -63,7 +64,7 @@ func expandLogins(value string) ([]SSH, error) {
 	return logins, nil
 }
 
-var loginName = regexp.MustCompile(`^\w[\w.-]*$`)
+var loginName = lazyregexp.New(`^\w[\w.-]*$`)
 
 // parseLogin is like parseSSH, but allows dots in the user, and never quotes it: it may hold a password.
 func parseLogin(text string) (SSH, error) {

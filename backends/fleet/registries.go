@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 )
 
@@ -140,7 +140,7 @@ func (d *decoder) origin(at Position) string {
 	return fmt.Sprintf("%s:%d", filepath.Base(d.fileOf(at)), at.Line)
 }
 
-var amountText = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) ?([kMGT]i?)?(B|bit)?(/s)?$`)
+var amountText = lazyregexp.New(`^([0-9]+(?:\.[0-9]+)?) ?([kMGT]i?)?(B|bit)?(/s)?$`)
 
 // ParseBytes parses "20MB/s", "16MiB" or "100Mbit/s" as a number of bytes. A rate must end
 // in /s, and a size must not.

@@ -3,10 +3,11 @@ package fleet
 import (
 	"fmt"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // Colour is one of a service's two deployments, exactly one of which is live. The empty
@@ -246,7 +247,7 @@ func (s Service) Repository(e Engine) string {
 }
 
 // made matches the name of a container that a run created for a colour.
-var made = regexp.MustCompile(`^(.+-(?:blue|green))-[0-9a-z]{13}$`)
+var made = lazyregexp.New(`^(.+-(?:blue|green))-[0-9a-z]{13}$`)
 
 // Spoken returns a container's name without its run ID: "web-green" for
 // web-green-1ma19wa4wxwbr.

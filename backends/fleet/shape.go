@@ -1,8 +1,7 @@
 package fleet
 
 import (
-	"regexp"
-	"sync"
+	"ringside/backends/base/lazyregexp"
 )
 
 // kind is the type of a value in the configuration file.
@@ -93,12 +92,12 @@ func (s *shape) longest() int {
 // syntax is the required format of a string. The pattern must mean the same in RE2 and ECMA
 // 262, because it is also used in the JSON Schema.
 type syntax struct {
-	re   func() *regexp.Regexp // compiles on first use, to keep startup fast
-	says string                // completes "must be …"
+	re   *lazyregexp.Regexp
+	says string // completes "must be …"
 }
 
 var rangeSyntax = written(`^([0-9]{1,9})-([0-9]{1,9})$`, "a range")
 
 func written(pattern, says string) *syntax {
-	return &syntax{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) }), says}
+	return &syntax{lazyregexp.New(pattern), says}
 }

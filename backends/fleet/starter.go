@@ -6,9 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // Starter returns a configuration file for f, with commented-out examples of unused
@@ -242,10 +243,10 @@ func list(items []string) string {
 }
 
 // plainText matches strings that never need quoting in YAML.
-var plainText = regexp.MustCompile(`^[A-Za-z/][A-Za-z0-9_./+-]*$`)
+var plainText = lazyregexp.New(`^[A-Za-z/][A-Za-z0-9_./+-]*$`)
 
 // spoken matches bare words that some YAML parsers do not treat as strings.
-var spoken = regexp.MustCompile(`(?i)^(true|false|yes|no|on|off|null|nan|inf|[yn])$`)
+var spoken = lazyregexp.New(`(?i)^(true|false|yes|no|on|off|null|nan|inf|[yn])$`)
 
 // quote formats s as a YAML scalar. Any JSON string is valid YAML.
 func quote(s string) string {

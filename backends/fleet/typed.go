@@ -3,12 +3,13 @@ package fleet
 import (
 	"bytes"
 	"encoding/binary"
-	"regexp"
 	"strings"
 	"unicode/utf16"
 
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/token"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // This file reads values as people type them, and points out what cannot mean what it seems to.
@@ -66,13 +67,13 @@ const (
 )
 
 // oddSpace matches what looks like a space, or like nothing, but is text to YAML.
-var oddSpace = regexp.MustCompile(`[\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}]`)
+var oddSpace = lazyregexp.New(`[\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}]`)
 
 // shellVariable matches ${NAME} anywhere, and $NAME as a whole value or the start of a path.
-var shellVariable = regexp.MustCompile(`\$\{[A-Za-z_]|^\$[A-Z_][A-Z0-9_]+(/|$)`)
+var shellVariable = lazyregexp.New(`\$\{[A-Za-z_]|^\$[A-Z_][A-Z0-9_]+(/|$)`)
 
 // innerVariable matches $NAME as a part of an address or a path, where it may also be meant literally.
-var innerVariable = regexp.MustCompile(`(^|[/@:.])\$[A-Z_][A-Z0-9_]+([/@:.]|$)`)
+var innerVariable = lazyregexp.New(`(^|[/@:.])\$[A-Z_][A-Z0-9_]+([/@:.]|$)`)
 
 // misleading reports text that would be taken literally although it looks quoted or like a
 // variable. It returns whether the value is refused; free text only gets a notice.

@@ -3,13 +3,14 @@ package fleet
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // readYAML returns the file's single document, or nil if it is empty or invalid. size
@@ -72,7 +73,7 @@ func joinColons(tokens token.Tokens) (out token.Tokens) {
 func unquoted(t *token.Token) bool { return t.Indicator == token.NotIndicator && t.Origin != "" }
 
 // version matches the start of a %YAML directive, which is read as a comment.
-var version = regexp.MustCompile(`\A((?:[ \t]*(?:#.*)?\r?\n)*)%YAML `)
+var version = lazyregexp.New(`\A((?:[ \t]*(?:#.*)?\r?\n)*)%YAML `)
 
 // syntaxError reports an error from the YAML parser.
 func (c *checker) syntaxError(err error) {
@@ -110,13 +111,13 @@ func (c *checker) syntaxError(err error) {
 }
 
 // tightDash matches a line such as "-name: a".
-var tightDash = regexp.MustCompile(`(?m)^ *-\pL[\w-]*:`)
+var tightDash = lazyregexp.New(`(?m)^ *-\pL[\w-]*:`)
 
 // longDash matches a list entry whose hyphen a word processor has replaced.
-var longDash = regexp.MustCompile(`(?m)^ *[\x{2010}-\x{2015}\x{2212}•]\s`)
+var longDash = lazyregexp.New(`(?m)^ *[\x{2010}-\x{2015}\x{2212}•]\s`)
 
 // rangeInFlow matches the most common mistake: {name: sw[001-240]}.
-var rangeInFlow = regexp.MustCompile(`\{[^"']*[\pL\pN-]\[\d`)
+var rangeInFlow = lazyregexp.New(`\{[^"']*[\pL\pN-]\[\d`)
 
 func lineOf(src string, n int) string {
 	for l := range strings.Lines(src) {

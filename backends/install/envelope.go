@@ -3,10 +3,11 @@ package install
 import (
 	"cmp"
 	"encoding/json"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // entry is a server's message, without what syslog, the journal or a container engine has put
@@ -18,11 +19,11 @@ type entry struct {
 }
 
 var (
-	priority = regexp.MustCompile(`^<\d{1,3}>`)
-	rfc5424  = regexp.MustCompile(`^1 (\S+) \S+ (\S+) (\S+) \S+ (?:-|(?:\[(?:[^\]\\]|\\.)*\])+) *\x{feff}?`)
-	prefix   = regexp.MustCompile(`^(?:[\w.-]+ +\| |std(?:out|err) F )`) // of Compose, and of Kubernetes
-	tag      = regexp.MustCompile(`^([\w./-]+)(?:\[(\d+)\])?: +`)
-	hostTag  = regexp.MustCompile(`^(?:[\w.:-]+ ){0,2}?([\w./-]+)(?:\[(\d+)\])?: +`)
+	priority = lazyregexp.New(`^<\d{1,3}>`)
+	rfc5424  = lazyregexp.New(`^1 (\S+) \S+ (\S+) (\S+) \S+ (?:-|(?:\[(?:[^\]\\]|\\.)*\])+) *\x{feff}?`)
+	prefix   = lazyregexp.New(`^(?:[\w.-]+ +\| |std(?:out|err) F )`) // of Compose, and of Kubernetes
+	tag      = lazyregexp.New(`^([\w./-]+)(?:\[(\d+)\])?: +`)
+	hostTag  = lazyregexp.New(`^(?:[\w.:-]+ ){0,2}?([\w./-]+)(?:\[(\d+)\])?: +`)
 )
 
 // unwrap removes the layers around a message. It only ever looks at the start of the text, since
@@ -39,7 +40,7 @@ func unwrap(line string, now time.Time) entry {
 }
 
 func (e *entry) peel(now time.Time) {
-	take := func(pattern *regexp.Regexp) []string {
+	take := func(pattern *lazyregexp.Regexp) []string {
 		m := pattern.FindStringSubmatch(e.text[:min(len(e.text), 512)])
 		if m != nil {
 			e.text = e.text[len(m[0]):]
@@ -73,20 +74,20 @@ func (e *entry) peel(now time.Time) {
 
 // stamps lists the forms of timestamps. Without a zone, they are local time unless utc is set.
 var stamps = []struct {
-	form    *regexp.Regexp
+	form    *lazyregexp.Regexp
 	layouts []string
 	utc     bool
 }{
-	{form: regexp.MustCompile(`^[A-Z][a-z]{2} +\d\d? [\d:.]{8,}`), layouts: []string{time.Stamp}},
-	{form: regexp.MustCompile(`^\d{4}-\d\d-\d\dT[\d:.,]{8,}(Z|[+-][\d:]+)?`), layouts: []string{time.RFC3339, "2006-01-02T15:04:05-0700", "2006-01-02T15:04:05"}},
-	{form: regexp.MustCompile(`^\d{4}-\d\d-\d\d [\d:.,]{8,}`), layouts: []string{time.DateTime}},
-	{form: regexp.MustCompile(`^[A-Z][a-z]{2} [A-Z][a-z]{2} +\d\d? [\d:]{8} \d{4}`), layouts: []string{time.ANSIC}},                                            // OpenWrt
-	{form: regexp.MustCompile(`^[A-Z][a-z]{2} \d{4}-\d\d-\d\d [\d:]{8} \S+`), layouts: []string{"Mon 2006-01-02 15:04:05 MST", "Mon 2006-01-02 15:04:05 -07"}}, // journalctl -o short-full
-	{form: regexp.MustCompile(`^\d{4}/\d\d/\d\d [\d:.]{8,}`), layouts: []string{"2006/01/02 15:04:05"}, utc: true},                                             // Caddy
-	{form: regexp.MustCompile(`^\d\d/[A-Z][a-z]{2}/\d{4}[: ][\d:]{8}( [+-]\d{4})?`), layouts: []string{"02/Jan/2006:15:04:05 -0700", "02/Jan/2006 15:04:05"}},
+	{form: lazyregexp.New(`^[A-Z][a-z]{2} +\d\d? [\d:.]{8,}`), layouts: []string{time.Stamp}},
+	{form: lazyregexp.New(`^\d{4}-\d\d-\d\dT[\d:.,]{8,}(Z|[+-][\d:]+)?`), layouts: []string{time.RFC3339, "2006-01-02T15:04:05-0700", "2006-01-02T15:04:05"}},
+	{form: lazyregexp.New(`^\d{4}-\d\d-\d\d [\d:.,]{8,}`), layouts: []string{time.DateTime}},
+	{form: lazyregexp.New(`^[A-Z][a-z]{2} [A-Z][a-z]{2} +\d\d? [\d:]{8} \d{4}`), layouts: []string{time.ANSIC}},                                            // OpenWrt
+	{form: lazyregexp.New(`^[A-Z][a-z]{2} \d{4}-\d\d-\d\d [\d:]{8} \S+`), layouts: []string{"Mon 2006-01-02 15:04:05 MST", "Mon 2006-01-02 15:04:05 -07"}}, // journalctl -o short-full
+	{form: lazyregexp.New(`^\d{4}/\d\d/\d\d [\d:.]{8,}`), layouts: []string{"2006/01/02 15:04:05"}, utc: true},                                             // Caddy
+	{form: lazyregexp.New(`^\d\d/[A-Z][a-z]{2}/\d{4}[: ][\d:]{8}( [+-]\d{4})?`), layouts: []string{"02/Jan/2006:15:04:05 -0700", "02/Jan/2006 15:04:05"}},
 }
 
-var unixTime = regexp.MustCompile(`^(\d{10})\.?(\d{0,9})\b`) // seconds, or any fraction of them
+var unixTime = lazyregexp.New(`^(\d{10})\.?(\d{0,9})\b`) // seconds, or any fraction of them
 
 // stamp returns the time at the start of a text, and the rest. It returns the zero time if there is none.
 func stamp(text string, now time.Time) (time.Time, string) {

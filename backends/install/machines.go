@@ -2,7 +2,6 @@ package install
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -11,16 +10,17 @@ import (
 	encodings "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
 )
 
 var (
-	lineBreak  = regexp.MustCompile("\r\n?|\n")
-	heading    = regexp.MustCompile(`(?i)^sep=|(\b|_)(mac|uuid)`)
-	nameColumn = regexp.MustCompile(`(?i)host|name|server|machine|node`)
+	lineBreak  = lazyregexp.New("\r\n?|\n")
+	heading    = lazyregexp.New(`(?i)^sep=|(\b|_)(mac|uuid)`)
+	nameColumn = lazyregexp.New(`(?i)host|name|server|machine|node`)
 	// mistyped matches what was meant as a MAC address or UUID, unlike a rack, a date or a time.
-	mistyped = regexp.MustCompile(`^(\w{1,3}([:-]\w{0,3}){3,}|\w{7,9}(-\w+){3,}|\w{4}\.\w{4}\.\w+)$`)
+	mistyped = lazyregexp.New(`^(\w{1,3}([:-]\w{0,3}){3,}|\w{7,9}(-\w+){3,}|\w{4}\.\w{4}\.\w+)$`)
 )
 
 // ReadMachines reads the profile's list of machines. It may come from a spreadsheet, with a heading,

@@ -1,9 +1,10 @@
 package install
 
 import (
-	"regexp"
 	"strings"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // mentions remembers when the unrecognised lines of a log last named each machine, and each
@@ -15,7 +16,7 @@ type mentions struct {
 	lost     time.Time            // when last was full, and was emptied
 }
 
-var likeAddress = regexp.MustCompile(`\d+\.\d+\.\d+\.\d+|[0-9a-f]*::?[0-9a-f]+(:+[0-9a-f]+)+|[0-9a-f]+::[0-9a-f]+`)
+var likeAddress = lazyregexp.New(`\d+\.\d+\.\d+\.\d+|[0-9a-f]*::?[0-9a-f]+(:+[0-9a-f]+)+|[0-9a-f]+::[0-9a-f]+`)
 
 func (m *mentions) scan(line string, at time.Time) {
 	if len(m.machines) == 0 {

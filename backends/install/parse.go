@@ -5,12 +5,12 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 )
 
@@ -87,7 +87,7 @@ func (p *parser) parse(line string) (e Event, known bool) {
 	return e, known
 }
 
-var keaMessage = regexp.MustCompile(`^[A-Z]{4,5} +(\[kea-|(DHCP4|DHCPSRV|ALLOC_ENGINE)_)`)
+var keaMessage = lazyregexp.New(`^[A-Z]{4,5} +(\[kea-|(DHCP4|DHCPSRV|ALLOC_ENGINE)_)`)
 
 var dhcpdForms = map[string]bool{"DHCPDISCOVER from": true, "DHCPOFFER on": true, "DHCPREQUEST for": true, "DHCPACK on": true, "BOOTREPLY on": true}
 

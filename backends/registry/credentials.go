@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
@@ -93,7 +93,7 @@ const (
 )
 
 // helperName matches valid helper names. The config file could contain anything.
-var helperName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
+var helperName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 
 // askHelper runs "docker-credential-HELPER get", which reads a server name and writes JSON
 // (github.com/docker/docker-credential-helpers). Docker's own client library is not used

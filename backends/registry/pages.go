@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/regclient/regclient"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
 
@@ -71,8 +71,8 @@ func (p *pager) broke(last attempt) bool {
 // One link of a Link header, and one of its parameters (RFC 8288, section 3). Some
 // registries omit the angle brackets.
 var (
-	linkValue = regexp.MustCompile(`^[\s,]*(?:<([^>]*)>|([^\s;,<]+))\s*((?:;(?:"[^"]*"|[^;,"])*)*)(?:,|$)`)
-	linkParam = regexp.MustCompile(`;\s*([^\s;=]*)\s*=?\s*(?:"([^"]*)"|([^;]*))`)
+	linkValue = lazyregexp.New(`^[\s,]*(?:<([^>]*)>|([^\s;,<]+))\s*((?:;(?:"[^"]*"|[^;,"])*)*)(?:,|$)`)
+	linkParam = lazyregexp.New(`;\s*([^\s;=]*)\s*=?\s*(?:"([^"]*)"|([^;]*))`)
 )
 
 // nextPage returns the address of the page after the one at base, or nil if there is none.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/cron"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/match"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -134,7 +134,7 @@ func (im *importer) registry(address string) *fleet.Registry {
 }
 
 // fromEnv matches regsync's template for an environment variable.
-var fromEnv = regexp.MustCompile(`^\{\{ *env +"([A-Za-z_][A-Za-z0-9_]*)" *\}\}$`)
+var fromEnv = lazyregexp.New(`^\{\{ *env +"([A-Za-z_][A-Za-z0-9_]*)" *\}\}$`)
 
 func templated(s string) bool { return strings.Contains(s, "{{") }
 
@@ -240,7 +240,7 @@ func (im *importer) tags(where string, e regsyncEntry) []string {
 }
 
 // wholeName matches a regular expression that is just a literal name.
-var wholeName = regexp.MustCompile(`^[A-Za-z0-9_/-]+$`)
+var wholeName = lazyregexp.New(`^[A-Za-z0-9_/-]+$`)
 
 // expressions converts a filter to our patterns: anchored regular expressions and version
 // ranges.

@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 )
 
@@ -111,8 +111,8 @@ func format(field any) string {
 }
 
 var (
-	validName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,47}$`)
-	validID   = regexp.MustCompile(`^[0-9a-f]{12}$`)
+	validName = lazyregexp.New(`^[a-z0-9][a-z0-9-]{0,47}$`)
+	validID   = lazyregexp.New(`^[0-9a-f]{12}$`)
 )
 
 // ParseLease is the inverse of Labels. A lease that cannot be fully parsed is an error,

@@ -9,11 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
@@ -93,7 +93,7 @@ func (s *Set) Unused(r Recipe, l *Lease) (names []string) {
 	return names
 }
 
-var notInVariable = regexp.MustCompile(`\W+`)
+var notInVariable = lazyregexp.New(`\W+`)
 
 // instance completes an instance's recipe. Only the lease's variables are substituted, so a
 // script in the user data keeps its own variables.
@@ -141,7 +141,7 @@ func NewLease(t fleet.Template, now time.Time) Lease {
 	return Lease{Price: float64(t.Price), ID: hex.EncodeToString(id), Template: t.Name, Created: now, Awake: now, Ends: now.Add(span(t.Keep)), Warn: span(t.Warn), Grace: span(t.Grace)}
 }
 
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+var notInName = lazyregexp.New(`[^a-z0-9]+`)
 
 // NameFrom builds a sandbox name from words. If it has to replace anything other than dots,
 // as in a version number, it appends a hash so that different jobs get different names.
@@ -163,7 +163,7 @@ func CheckName(name string) error {
 	return nil
 }
 
-var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
+var assignment = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]*=`)
 
 // CheckSet rejects variables that are malformed or hold secrets, since the lease is public.
 func CheckSet(set string) error {

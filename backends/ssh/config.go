@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/records"
@@ -132,7 +132,7 @@ func complaint(log string) string {
 	return ""
 }
 
-var configFile = regexp.MustCompile(`(?m)^debug1: (?:Reading configuration data (.+?)|.* include (.+) matched no files)\r?$`)
+var configFile = lazyregexp.New(`(?m)^debug1: (?:Reading configuration data (.+?)|.* include (.+) matched no files)\r?$`)
 
 // configFiles finds the files that ssh read, and the directories where new ones would
 // appear. It returns nil if ssh's output depends on more than these files and so must not

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 )
 
@@ -69,7 +69,7 @@ type knownHosts struct {
 	capitals    bool // has host names with capital letters, which only the system's ssh matches
 }
 
-var capitalName = regexp.MustCompile(`(?m)^[ \t]*([^#|@\s]\S*)?[A-Z]`)
+var capitalName = lazyregexp.New(`(?m)^[ \t]*([^#|@\s]\S*)?[A-Z]`)
 
 func readKnownHosts(files []string) (k *knownHosts, err error) {
 	k = &knownHosts{}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 )
@@ -111,11 +111,11 @@ var programSays = []struct {
 
 // offending matches the file and host name in ssh's warning about a changed key. The host
 // may be a jump host.
-var offending = regexp.MustCompile(`(?s)Offending \S+ key in ([^\n]+):\d+\s.*[Hh]ost key for (\S+) has changed`)
+var offending = lazyregexp.New(`(?s)Offending \S+ key in ([^\n]+):\d+\s.*[Hh]ost key for (\S+) has changed`)
 
 // proxyEnded matches what ssh adds when its jump host or proxy command has exited. A jump host
 // that was reached reports the host's own refusal as a channel that failed to open.
-var proxyEnded = regexp.MustCompile(`_exchange_identification|Connection closed by`)
+var proxyEnded = lazyregexp.New(`_exchange_identification|Connection closed by`)
 
 func programFailure(stderr string) error {
 	if m := offending.FindStringSubmatch(stderr); m != nil {

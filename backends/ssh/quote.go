@@ -1,12 +1,13 @@
 package ssh
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"ringside/backends/base/lazyregexp"
 )
 
-var plainWord = regexp.MustCompile(`^[\w./=:,@+-]+$`)
+var plainWord = lazyregexp.New(`^[\w./=:,@+-]+$`)
 
 // Quote quotes words for a shell.
 func Quote(words ...string) string {

@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -70,7 +70,7 @@ const (
 )
 
 // ringFileName matches the names of ring and builder files.
-var ringFileName = regexp.MustCompile(`^((?:account|container|object)(?:-[1-9][0-9]{0,5})?)\.(ring\.gz|builder)$`)
+var ringFileName = lazyregexp.New(`^((?:account|container|object)(?:-[1-9][0-9]{0,5})?)\.(ring\.gz|builder)$`)
 
 func isRing(name string) bool {
 	m := ringFileName.FindStringSubmatch(name)

@@ -10,11 +10,11 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -31,7 +31,7 @@ type remote struct {
 
 const maxTar = 256 << 20
 
-var sumLine = regexp.MustCompile(`^\\?([0-9a-f]{32}) [ *](.+)$`)
+var sumLine = lazyregexp.New(`^\\?([0-9a-f]{32}) [ *](.+)$`)
 
 func (r *remote) confPath() string { return cmp.Or(r.conf, path.Join(r.path, confName)) }
 

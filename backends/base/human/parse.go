@@ -3,10 +3,10 @@ package human
 import (
 	"errors"
 	"math"
-	"regexp"
 	"strings"
-	"sync"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 const (
@@ -20,8 +20,8 @@ const (
 )
 
 var (
-	wholeSpan = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(SpanPattern) })
-	spanPart  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(` + spanNumber + `) ?([a-z]+)`) })
+	wholeSpan = lazyregexp.New(SpanPattern)
+	spanPart  = lazyregexp.New(`(` + spanNumber + `) ?([a-z]+)`)
 )
 
 // ParseSpan parses every duration in flags, forms and files: "90s", "1.5h", "2d", "1h 30m",
@@ -31,11 +31,11 @@ func ParseSpan(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
-	if !wholeSpan().MatchString(text) {
+	if !wholeSpan.MatchString(text) {
 		return 0, errors.New("must be " + SpanExample)
 	}
 	var sum time.Duration
-	for _, m := range spanPart().FindAllStringSubmatch(text, -1) {
+	for _, m := range spanPart.FindAllStringSubmatch(text, -1) {
 		unit, times := m[2][:1], time.Duration(1)
 		switch {
 		case m[2] == "ms":

@@ -2,10 +2,10 @@ package redact
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/secrets"
 )
 
@@ -47,14 +47,14 @@ var places = []struct {
 }
 
 // piped matches text that a shell pipes into a program that reads a secret from stdin.
-var piped = regexp.MustCompile(`\b(?:echo|printf)\s+([^|;&\n]*[^|;&\s])\s*\|[^|;&\n]*(?:-stdin|\bchpasswd|\bsudo\s+-S)\b`)
+var piped = lazyregexp.New(`\b(?:echo|printf)\s+([^|;&\n]*[^|;&\s])\s*\|[^|;&\n]*(?:-stdin|\bchpasswd|\bsudo\s+-S)\b`)
 
 // ids matches user:group, as in docker run -u 1000:1000.
-var ids = regexp.MustCompile(`^\d+:\d+$|:(?:nogroup|nobody|daemon|www-data|users|staff|wheel)$`)
+var ids = lazyregexp.New(`^\d+:\d+$|:(?:nogroup|nobody|daemon|www-data|users|staff|wheel)$`)
 
 // guessed matches flags that usually take a password, port or path. For an unknown program,
 // a value that looks like a password is masked.
-var guessed = regexp.MustCompile(`^-[paPw]`)
+var guessed = lazyregexp.New(`^-[paPw]`)
 
 // strong reports whether word mixes lowercase, uppercase and digits, as good passwords do
 // but names, ports and paths rarely do.
@@ -175,10 +175,10 @@ func maskLogin(word string) string {
 }
 
 // shellWords splits a command string into words, keeping quotes.
-var shellWords = regexp.MustCompile(`(?:[^\s"']|"[^"]*"|'[^']*')+`)
+var shellWords = lazyregexp.New(`(?:[^\s"']|"[^"]*"|'[^']*')+`)
 
 // quoted matches a quoted string of several words, such as the command after sh -c.
-var quoted = regexp.MustCompile(`"[^"]*\s[^"]*"|'[^']*\s[^']*'`)
+var quoted = lazyregexp.New(`"[^"]*\s[^"]*"|'[^']*\s[^']*'`)
 
 // Command masks the secrets in a command string.
 func Command(text string) string {

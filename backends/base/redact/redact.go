@@ -7,11 +7,11 @@ package redact
 
 import (
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/secrets"
 )
 
@@ -62,7 +62,7 @@ func describes(name string, as []string) bool {
 	return slices.ContainsFunc(wordsOf(name), func(w string) bool { return slices.Contains(as, w) })
 }
 
-var camel = regexp.MustCompile(`([a-z0-9])([A-Z])`)
+var camel = lazyregexp.New(`([a-z0-9])([A-Z])`)
 
 // wordsOf splits a name into words, so that DB_PASSWORD_2, db.password and dbPassword give
 // the same result.

@@ -1,9 +1,9 @@
 package redact
 
 import (
-	"regexp"
 	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/secrets"
 )
 
@@ -11,41 +11,41 @@ import (
 // if there are no groups.
 var shapes = []struct {
 	needs string // try the pattern only if the text contains this substring
-	re    *regexp.Regexp
+	re    *lazyregexp.Regexp
 }{
 	// Logins in URLs, matched up to the last @ to catch unescaped passwords:
 	// scheme://user:secret@host, user:secret@tcp(host), //secret@host
-	{"@", regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s/@:"']*:([^\s"']+)@`)},
-	{"@", regexp.MustCompile(`(?:^|[\s=,;"'(])[\w.-]+:([^\s/@:"']+)@(?:[^s]|s[^h])`)}, // not image:tag@sha256:…
-	{"@", regexp.MustCompile(`://([\w-]{16,})@`)},
-	{"jdbc:oracle:", regexp.MustCompile(`jdbc:oracle:\w+:[^\s/@"']+/([^\s@"']+)@`)},
-	{"A", regexp.MustCompile(`\bA[KS]IA[A-Z0-9]{16}[\s:,/]+([A-Za-z0-9/+]{40,})`)}, // an AWS access key and secret key together
-	{"A", regexp.MustCompile(`\bA[KS]IA[A-Z0-9]{16}:([^\s"',]+)`)},                 // other S3 services may use short secrets
+	{"@", lazyregexp.New(`[A-Za-z][A-Za-z0-9+.-]*://[^\s/@:"']*:([^\s"']+)@`)},
+	{"@", lazyregexp.New(`(?:^|[\s=,;"'(])[\w.-]+:([^\s/@:"']+)@(?:[^s]|s[^h])`)}, // not image:tag@sha256:…
+	{"@", lazyregexp.New(`://([\w-]{16,})@`)},
+	{"jdbc:oracle:", lazyregexp.New(`jdbc:oracle:\w+:[^\s/@"']+/([^\s@"']+)@`)},
+	{"A", lazyregexp.New(`\bA[KS]IA[A-Z0-9]{16}[\s:,/]+([A-Za-z0-9/+]{40,})`)}, // an AWS access key and secret key together
+	{"A", lazyregexp.New(`\bA[KS]IA[A-Z0-9]{16}:([^\s"',]+)`)},                 // other S3 services may use short secrets
 	// Chat webhook URLs, which are themselves secrets.
-	{"hooks.", regexp.MustCompile(`hooks\.slack\.com/(?:services|workflows)/([^\s"']+)`)},
-	{"discord", regexp.MustCompile(`discord(?:app)?\.com/api/webhooks/([^\s"']+)`)},
-	{"webhook.", regexp.MustCompile(`webhook\.office\.com/([^\s"']+)`)},
-	{"://", regexp.MustCompile(`\b(?:slack|discord|telegram|tgram|teams|msteams|gotify|pushover|pover)://([^\s"']+)`)}, // shoutrrr and Apprise URLs
-	{"LoginModule", regexp.MustCompile(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
-	{"define(", regexp.MustCompile(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
-	{"telegram", regexp.MustCompile(`api\.telegram\.org/bot([^\s/"']+)`)},
+	{"hooks.", lazyregexp.New(`hooks\.slack\.com/(?:services|workflows)/([^\s"']+)`)},
+	{"discord", lazyregexp.New(`discord(?:app)?\.com/api/webhooks/([^\s"']+)`)},
+	{"webhook.", lazyregexp.New(`webhook\.office\.com/([^\s"']+)`)},
+	{"://", lazyregexp.New(`\b(?:slack|discord|telegram|tgram|teams|msteams|gotify|pushover|pover)://([^\s"']+)`)}, // shoutrrr and Apprise URLs
+	{"LoginModule", lazyregexp.New(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
+	{"define(", lazyregexp.New(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
+	{"telegram", lazyregexp.New(`api\.telegram\.org/bot([^\s/"']+)`)},
 	// HTTP authorization headers.
-	{" ", regexp.MustCompile(`(?i)\b(?:basic|bearer)\s+([A-Za-z0-9+/=._~-]{8,})`)},
+	{" ", lazyregexp.New(`(?i)\b(?:basic|bearer)\s+([A-Za-z0-9+/=._~-]{8,})`)},
 	// API keys with a vendor prefix.
-	{"", regexp.MustCompile(`\b(?:gh[pousr]_|github_pat_|glpat-|gl[a-z]{2,5}-|npm_|pypi-|dckr_[a-z]+_|dop_v1_|hv[sbr]\.|xox[a-z]-|xapp-|sk-|[srp]k_(?:live|test)_|whsec_|SG\.|AIza|ya29\.|AGE-SECRET-KEY-|PMAK-|shp[a-z]{2}_|sq0[a-z]{3}-|lin_api_|sntr[a-z]{1,2}_|hf_|key-)[\w.+/=-]{12,}`)},
-	{"eyJ", regexp.MustCompile(`\beyJ[\w-]{8,}\.[\w-]{8,}(?:\.[\w-]*)*`)}, // JSON Web Token (RFC 7519)
-	{":", regexp.MustCompile(`\b\d{8,10}:[\w-]{35}\b`)},
-	{"-----BEGIN", regexp.MustCompile(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY.*?(?:-----END [A-Z ]*-----|$)`)},
+	{"", lazyregexp.New(`\b(?:gh[pousr]_|github_pat_|glpat-|gl[a-z]{2,5}-|npm_|pypi-|dckr_[a-z]+_|dop_v1_|hv[sbr]\.|xox[a-z]-|xapp-|sk-|[srp]k_(?:live|test)_|whsec_|SG\.|AIza|ya29\.|AGE-SECRET-KEY-|PMAK-|shp[a-z]{2}_|sq0[a-z]{3}-|lin_api_|sntr[a-z]{1,2}_|hf_|key-)[\w.+/=-]{12,}`)},
+	{"eyJ", lazyregexp.New(`\beyJ[\w-]{8,}\.[\w-]{8,}(?:\.[\w-]*)*`)}, // JSON Web Token (RFC 7519)
+	{":", lazyregexp.New(`\b\d{8,10}:[\w-]{35}\b`)},
+	{"-----BEGIN", lazyregexp.New(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY.*?(?:-----END [A-Z ]*-----|$)`)},
 	// Password hashes, as in htpasswd and shadow. Compose escapes $ as $$.
-	{"$", regexp.MustCompile(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
+	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
 
 var (
 	// assignments matches name=value, "name": "value" and ['name'] = 'value'.
-	assignments = regexp.MustCompile(`([\w.-]*[A-Za-z][\w.-]*)[\\"'\]]*\s*(?:=>?|:)\s*(?:\\?"([^"\\]*)|'([^']*)|([^\s;&"'\\]+))`)
+	assignments = lazyregexp.New(`([\w.-]*[A-Za-z][\w.-]*)[\\"'\]]*\s*(?:=>?|:)\s*(?:\\?"([^"\\]*)|'([^']*)|([^\s;&"'\\]+))`)
 	// connections matches connection strings, whose values end only at a semicolon (ADO.NET,
 	// ODBC, Azure).
-	connections = regexp.MustCompile(`([A-Za-z][\w .-]*?)\s*=\s*(?:\{([^}]*)\}|"([^"]*)"|([^;"{][^;]*))(?:;|$)`)
+	connections = lazyregexp.New(`([A-Za-z][\w .-]*?)\s*=\s*(?:\{([^}]*)\}|"([^"]*)"|([^;"{][^;]*))(?:;|$)`)
 )
 
 // Text masks the secrets in arbitrary text.
@@ -71,7 +71,7 @@ func secretAssignment(name, value string) bool {
 // replaceGroups masks the last matched group, or the whole match if re has no groups. If
 // judge is set, the first group is a name, and judge decides whether to mask the value; if
 // it returns false, the search resumes at the value.
-func replaceGroups(re *regexp.Regexp, text string, judge func(name, value string) bool) string {
+func replaceGroups(re *lazyregexp.Regexp, text string, judge func(name, value string) bool) string {
 	var b strings.Builder
 	for {
 		m := re.FindStringSubmatchIndex(text)

@@ -5,13 +5,15 @@ import (
 	"strings"
 
 	masks "ringside/backends/base/secrets"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 var (
 	// expansion matches a value that the shell expands. Such a value is not the secret
 	// itself.
-	expansion = regexp.MustCompile("^\"?(?:\\$\\(|`|\\$\\{?[A-Z_][A-Z0-9_]*\\}?\"?;?$)")
-	firstWord = regexp.MustCompile(`^(?:\\.|[^\s"']|"[^"]*"|'[^']*')+`)
+	expansion = lazyregexp.New("^\"?(?:\\$\\(|`|\\$\\{?[A-Z_][A-Z0-9_]*\\}?\"?;?$)")
+	firstWord = lazyregexp.New(`^(?:\\.|[^\s"']|"[^"]*"|'[^']*')+`)
 )
 
 // Shell masks the secrets in a command that a user typed, and also returns those secrets.

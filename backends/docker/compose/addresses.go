@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moby/moby/api/types/network"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 )
 
@@ -55,13 +55,13 @@ func (m Moves) Add(from, to network.IPAMConfig, fixed []netip.Addr) error {
 }
 
 var (
-	likeIPv4 = regexp.MustCompile(`\b\d+\.\d+\.\d+\.\d+(/\d+)?\b`)
-	likeIPv6 = regexp.MustCompile(`(?i)\b[0-9a-f]{1,4}(:[0-9a-f]{0,4}){2,7}(/\d+)?`)
+	likeIPv4 = lazyregexp.New(`\b\d+\.\d+\.\d+\.\d+(/\d+)?\b`)
+	likeIPv6 = lazyregexp.New(`(?i)\b[0-9a-f]{1,4}(:[0-9a-f]{0,4}){2,7}(/\d+)?`)
 )
 
 // in replaces the addresses in a text.
 func (m Moves) in(text string) string {
-	for _, like := range []*regexp.Regexp{likeIPv4, likeIPv6} {
+	for _, like := range []*lazyregexp.Regexp{likeIPv4, likeIPv6} {
 		text = like.ReplaceAllStringFunc(text, func(found string) string {
 			if to, ok := m[strings.ToLower(found)]; ok {
 				return to

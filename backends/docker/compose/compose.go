@@ -27,6 +27,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -414,7 +415,7 @@ func (r *reader) fail(err error) error {
 
 // unknownKey matches the library's error for a key that is not in the specification. If it
 // lists several, we report the first.
-var unknownKey = regexp.MustCompile(`(\S*) (?:additional propert(?:y|ies) '([^']+)'.* not allowed|false schema)$`)
+var unknownKey = lazyregexp.New(`(\S*) (?:additional propert(?:y|ies) '([^']+)'.* not allowed|false schema)$`)
 
 // keysAt yields the keys that the specification allows under path.
 func keysAt(path []string) iter.Seq[string] {
@@ -431,15 +432,15 @@ func keysAt(path []string) iter.Seq[string] {
 // quoting matches library errors that quote a value from the file, which could be a
 // password, and gives their replacements.
 var quoting = []struct {
-	re  *regexp.Regexp
+	re  *lazyregexp.Regexp
 	say string
 }{
-	{regexp.MustCompile(`(?s)\.?\s*You may need to escape any \$ with another \$.*`), "; write a $$ as $$$$"},
-	{regexp.MustCompile(`(?s)(?:unexpected character|unterminated quoted value) .*`), "expected NAME=VALUE"},
-	{regexp.MustCompile(`(?s)(?:invalid|unsupported) value .*`), "invalid value"},
-	{regexp.MustCompile(`(?s)Invalid template: .*`), "invalid use of $"},
-	{regexp.MustCompile("mutually exclusive `([a-z_]+)` and `([a-z_]+)`"), "both $1 and $2"}, // these are keys, not values
-	{regexp.MustCompile("`[^`]*`|unknown anchor '[^']*'"), "a value"},
+	{lazyregexp.New(`(?s)\.?\s*You may need to escape any \$ with another \$.*`), "; write a $$ as $$$$"},
+	{lazyregexp.New(`(?s)(?:unexpected character|unterminated quoted value) .*`), "expected NAME=VALUE"},
+	{lazyregexp.New(`(?s)(?:invalid|unsupported) value .*`), "invalid value"},
+	{lazyregexp.New(`(?s)Invalid template: .*`), "invalid use of $"},
+	{lazyregexp.New("mutually exclusive `([a-z_]+)` and `([a-z_]+)`"), "both $1 and $2"}, // these are keys, not values
+	{lazyregexp.New("`[^`]*`|unknown anchor '[^']*'"), "a value"},
 }
 
 // unquoted returns a library error's text with file values removed.

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/moby/moby/api/types/blkiodev"
 	"github.com/moby/moby/api/types/container"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 )
@@ -160,8 +160,8 @@ func (c *conversion) security() {
 }
 
 var (
-	seccomp   = regexp.MustCompile(`^seccomp[=:]([^{].*)$`)
-	cdiDevice = regexp.MustCompile(`^[A-Za-z][\w.-]*/[A-Za-z][\w.-]*=[\w.:-]+$`)
+	seccomp   = lazyregexp.New(`^seccomp[=:]([^{].*)$`)
+	cdiDevice = lazyregexp.New(`^[A-Za-z][\w.-]*/[A-Za-z][\w.-]*=[\w.:-]+$`)
 )
 
 // devices converts devices, GPUs and the limits of block devices.

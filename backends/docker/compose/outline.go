@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -114,8 +114,8 @@ func readDockerfile(b *types.BuildConfig) string {
 }
 
 var (
-	exposeLine = regexp.MustCompile(`(?im)^\s*EXPOSE\s(.*)`)
-	healthLine = regexp.MustCompile(`(?im)^\s*HEALTHCHECK\s.*`)
+	exposeLine = lazyregexp.New(`(?im)^\s*EXPOSE\s(.*)`)
+	healthLine = lazyregexp.New(`(?im)^\s*HEALTHCHECK\s.*`)
 )
 
 func (part *Part) readPorts(s types.ServiceConfig, dockerfile string) {

@@ -3,14 +3,15 @@ package compose
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // addressOfHost matches an address by which a client reaches a published port.
-var addressOfHost = regexp.MustCompile(`(?i)(?:\b(https?)://(?:[\w-]+\.)*)?(?:\blocalhost|\b127\.0\.0\.1|\[::1\]|\bhost\.docker\.internal)(?::(\d+)|/|$)`)
+var addressOfHost = lazyregexp.New(`(?i)(?:\b(https?)://(?:[\w-]+\.)*)?(?:\blocalhost|\b127\.0\.0\.1|\[::1\]|\bhost\.docker\.internal)(?::(\d+)|/|$)`)
 
 // notePortReferences names the variables that point at a published port. The engine picks the new
 // port only at the start, too late to put it into them.

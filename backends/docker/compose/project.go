@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 )
 
@@ -114,7 +114,7 @@ func (r *reader) versionOf(p *types.Project) string {
 	return fmt.Sprintf("%.2x", sha256.Sum256([]byte(strings.ReplaceAll(string(text), r.dir, "."))))
 }
 
-var variable = regexp.MustCompile(`\w+`)
+var variable = lazyregexp.New(`\w+`)
 
 // ordered returns the services and the dependencies that follow accepts, each after those.
 func ordered(p *types.Project, services []string, follow func(string, types.ServiceDependency) bool) (out []string) {

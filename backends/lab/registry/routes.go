@@ -8,16 +8,17 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 var silent = log.New(io.Discard, "", 0)
 
 // A route is an endpoint under /v2/NAME/. The last path element is the reference.
 type route struct {
-	pattern *regexp.Regexp
+	pattern *lazyregexp.Regexp
 	kind    string
 	serve   map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string)
 }
@@ -25,17 +26,17 @@ type route struct {
 const nameRE = `^/v2/([a-z0-9]+(?:[._/-]+[a-z0-9]+)*)`
 
 var endpoints = []route{
-	{regexp.MustCompile(nameRE + `/manifests/([^/]+)$`), "manifest", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
+	{lazyregexp.New(nameRE + `/manifests/([^/]+)$`), "manifest", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
 		"HEAD": (*Registry).getManifest, "GET": (*Registry).getManifest, "PUT": (*Registry).putManifest, "DELETE": (*Registry).deleteManifest}},
-	{regexp.MustCompile(nameRE + `/blobs/uploads/$`), "upload", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
+	{lazyregexp.New(nameRE + `/blobs/uploads/$`), "upload", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
 		"POST": (*Registry).begin}},
-	{regexp.MustCompile(nameRE + `/blobs/uploads/([^/]+)$`), "upload", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
+	{lazyregexp.New(nameRE + `/blobs/uploads/([^/]+)$`), "upload", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
 		"GET": (*Registry).progress, "PATCH": (*Registry).patch, "PUT": (*Registry).finish, "DELETE": (*Registry).cancel}},
-	{regexp.MustCompile(nameRE + `/blobs/([^/]+)$`), "blob", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
+	{lazyregexp.New(nameRE + `/blobs/([^/]+)$`), "blob", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
 		"HEAD": (*Registry).getBlob, "GET": (*Registry).getBlob}},
-	{regexp.MustCompile(nameRE + `/tags/list$`), "tags", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
+	{lazyregexp.New(nameRE + `/tags/list$`), "tags", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
 		"GET": (*Registry).listTags}},
-	{regexp.MustCompile(nameRE + `/referrers/([^/]+)$`), "referrers", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
+	{lazyregexp.New(nameRE + `/referrers/([^/]+)$`), "referrers", map[string]func(*Registry, http.ResponseWriter, *http.Request, string, string){
 		"GET": (*Registry).listReferrers}},
 }
 

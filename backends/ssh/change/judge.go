@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 )
@@ -120,7 +120,7 @@ func (b *Store) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
 	return out
 }
 
-var nameOrAddress = regexp.MustCompile(`\w[\w.-]*`)
+var nameOrAddress = lazyregexp.New(`\w[\w.-]*`)
 
 // withoutOwnNames replaces a host's name and addresses in diffs, so that those of several hosts fold.
 func withoutOwnNames(effects []Effect, h fleet.Host) []Effect {

@@ -12,13 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/backends/base/ansiblecfg"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
@@ -125,7 +125,7 @@ func (p Play) List(o Order) error {
 	return p.launch(p.rules(o), false, []string{"--list-hosts", "./" + p.change.Playbook}, map[string]any{})
 }
 
-var listedHosts = regexp.MustCompile(`(?m)^    hosts \(\d+\):\n((?:      \S.*\n)*)`)
+var listedHosts = lazyregexp.New(`(?m)^    hosts \(\d+\):\n((?:      \S.*\n)*)`)
 
 // Others returns the hosts that a finished List found, less those of the order. Ansible alone would
 // know their facts, and no others. If a play's hosts depend on its tasks, the fleet stands in.

@@ -8,17 +8,17 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
 
-var notInName = regexp.MustCompile(`\W`)
+var notInName = lazyregexp.New(`\W`)
 
 // puppetEnvironment makes the staged files the directory environment $env, so that Puppet itself
 // reads environment.conf and hiera.yaml. Bare manifests use the modules and data of the host's own
@@ -117,10 +117,10 @@ type puppetEvent struct {
 }
 
 var (
-	editsFiles   = regexp.MustCompile(`(?i)file|line|ini|setting|augeas|config`) // types of resources
-	rubyTag      = regexp.MustCompile(`(?m)^(---|\s*(?:- |\w+: ))\s?!ruby/\S+`)
-	puppetSource = regexp.MustCompile(`/([A-Z][\w:]*\[[^\]]*\])(/\w+)?$`) // the resource, and its property
-	diffHeader   = regexp.MustCompile(`(?m)^--- (/[^\t\n]+)`)
+	editsFiles   = lazyregexp.New(`(?i)file|line|ini|setting|augeas|config`) // types of resources
+	rubyTag      = lazyregexp.New(`(?m)^(---|\s*(?:- |\w+: ))\s?!ruby/\S+`)
+	puppetSource = lazyregexp.New(`/([A-Z][\w:]*\[[^\]]*\])(/\w+)?$`) // the resource, and its property
+	diffHeader   = lazyregexp.New(`(?m)^--- (/[^\t\n]+)`)
 	puppetEvents = map[string]Kind{"service_started": Start, "service_stopped": Stop, "executed_command": Command}
 	refreshes    = map[string]Kind{"Service": Restart, "Exec": Command}
 

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -82,8 +82,8 @@ func toolOf(c fleet.Change) tool {
 }
 
 var (
-	errorLine = regexp.MustCompile(`(?m)^(?:Error:|ERROR!|\[ERROR\]:) (.*)`)
-	stagedDir = regexp.MustCompile(`[^\s'"(]*/\.ringside/changes/[^/]+/[^/]+/(manifests/|environments/\w+/)?`)
+	errorLine = lazyregexp.New(`(?m)^(?:Error:|ERROR!|\[ERROR\]:) (.*)`)
+	stagedDir = lazyregexp.New(`[^\s'"(]*/\.ringside/changes/[^/]+/[^/]+/(manifests/|environments/\w+/)?`)
 )
 
 // read evaluates a finished job. Its errors omit host-specific details, so that identical
@@ -193,7 +193,7 @@ func (e Effect) On(u fleet.Unit, kinds ...Kind) bool {
 }
 
 var (
-	scriptWords = regexp.MustCompile(`[^\s'"<>;|&()]+`)
+	scriptWords = lazyregexp.New(`[^\s'"<>;|&()]+`)
 	scriptVerbs = map[string]Kind{"start": Start, "restart": Restart, "reload": Restart, "stop": Stop}
 )
 
@@ -225,8 +225,8 @@ func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
 }
 
 var (
-	verbThenService = regexp.MustCompile(`^(?:would )?(?:sudo )?(?:systemctl )?(start|restart|reload|stop) (\w[\w@.-]*)$`)
-	serviceThenVerb = regexp.MustCompile(`^(?:sudo )?(?:service |/etc/init\.d/)(\w[\w@.-]*) (start|restart|reload|stop)$`)
+	verbThenService = lazyregexp.New(`^(?:would )?(?:sudo )?(?:systemctl )?(start|restart|reload|stop) (\w[\w@.-]*)$`)
+	serviceThenVerb = lazyregexp.New(`^(?:sudo )?(?:service |/etc/init\.d/)(\w[\w@.-]*) (start|restart|reload|stop)$`)
 )
 
 // parseOtherLine reads a line that names none of the listed units. It may still control a service.

@@ -7,11 +7,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -97,7 +97,7 @@ func matches(patterns []string, name string) bool {
 	})
 }
 
-var moduleDir = regexp.MustCompile(`(?m)^\s*moduledir\s*\(?['"]([^'"]+)`)
+var moduleDir = lazyregexp.New(`(?m)^\s*moduledir\s*\(?['"]([^'"]+)`)
 
 // installed returns the directories that r10k or ansible-galaxy fill for the repository. Git
 // usually ignores them, but the repository asks for them.
@@ -129,9 +129,9 @@ type uses struct {
 }
 
 var (
-	ownHost      = regexp.MustCompile(`inventory_hostname\s+(not\s+)?in\s+\(?groups|hostvars\[\s*inventory_hostname\s*\]|(?m)^\s*#.*`)
-	otherHosts   = regexp.MustCompile(`(\{\{|\{%|when:|loop:|with_\w+:).*[^\w.](groups(\[|\.\w)|hostvars\b)`)
-	inventoryVar = regexp.MustCompile(`(?m)^[^#;\n]*(=|:vars\]|vars:|plugin:)`)
+	ownHost      = lazyregexp.New(`inventory_hostname\s+(not\s+)?in\s+\(?groups|hostvars\[\s*inventory_hostname\s*\]|(?m)^\s*#.*`)
+	otherHosts   = lazyregexp.New(`(\{\{|\{%|when:|loop:|with_\w+:).*[^\w.](groups(\[|\.\w)|hostvars\b)`)
+	inventoryVar = lazyregexp.New(`(?m)^[^#;\n]*(=|:vars\]|vars:|plugin:)`)
 )
 
 // note looks at one file. inventories are the paths that ansible.cfg names.

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
 
@@ -119,7 +119,7 @@ func parseCarried(out string, host values) (c Carried) {
 	return c
 }
 
-var leadingNumber = regexp.MustCompile(`^\d{1,15}(\.\d+)?`)
+var leadingNumber = lazyregexp.New(`^\d{1,15}(\.\d+)?`)
 
 // decimal returns the number that a text begins with, or 0.
 func decimal(text string) float64 {
@@ -128,7 +128,7 @@ func decimal(text string) float64 {
 }
 
 // passingMounts matches where the kernel, logins, containers and packages mount things for a while.
-var passingMounts = regexp.MustCompile(`^/(proc|sys|dev|run|snap|var/snap|var/lib/snapd)(/|$)|^/(var/)?tmp/|/(docker|containerd|containers|kubelet|lxd|lxcfs|incus)/.+/|/\.zfs/`)
+var passingMounts = lazyregexp.New(`^/(proc|sys|dev|run|snap|var/snap|var/lib/snapd)(/|$)|^/(var/)?tmp/|/(docker|containerd|containers|kubelet|lxd|lxcfs|incus)/.+/|/\.zfs/`)
 
 func parseMounts(lines []string) (mounts []Mount) {
 	var onDemand []string
@@ -153,7 +153,7 @@ func parseMounts(lines []string) (mounts []Mount) {
 
 // innerLinks matches the interfaces that only a host's own containers and guests use. Many hosts
 // have the same addresses there.
-var innerLinks = regexp.MustCompile(`^(docker|br-[0-9a-f]{12}|veth|virbr|lx[cd]br|cni|podman|kube-ipvs)`)
+var innerLinks = lazyregexp.New(`^(docker|br-[0-9a-f]{12}|veth|virbr|lx[cd]br|cni|podman|kube-ipvs)`)
 
 func parseAddresses(text string) (addresses []string) {
 	for line := range strings.Lines(text) {
@@ -216,9 +216,9 @@ func parseTop(text string) (busiest []Process) {
 }
 
 var (
-	swiftProxies = regexp.MustCompile(`swift.proxy`)
-	swiftStorage = regexp.MustCompile(`swift.(account|container|object)`)
-	webProxies   = regexp.MustCompile(`^(haproxy|nginx|caddy|traefik)\b`)
+	swiftProxies = lazyregexp.New(`swift.proxy`)
+	swiftStorage = lazyregexp.New(`swift.(account|container|object)`)
+	webProxies   = lazyregexp.New(`^(haproxy|nginx|caddy|traefik)\b`)
 )
 
 // RunsSwiftProxy reports whether a unit or a listening process has the name of Swift's proxy.
@@ -244,7 +244,7 @@ func (c *Carried) Systems() (names []string) {
 }
 
 // plumbing matches the daemons that nearly every host has, and that serve only that host.
-var plumbing = regexp.MustCompile(`^(systemd-.*|dbus.*|sshd?|dropbear|crond?|atd|rsyslog|auditd|polkit|chronyd?|irqbalance|NetworkManager|containerd|unattended-upgrades|qemu-guest-agent)$`)
+var plumbing = lazyregexp.New(`^(systemd-.*|dbus.*|sshd?|dropbear|crond?|atd|rsyslog|auditd|polkit|chronyd?|irqbalance|NetworkManager|containerd|unattended-upgrades|qemu-guest-agent)$`)
 
 // Daemons names what the host is there for: those that listen on a port first.
 func (c *Carried) Daemons() (names []string) {

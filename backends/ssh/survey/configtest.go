@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -67,9 +67,9 @@ echo ringside:
 run "$@" 2>&1`
 
 // logStamp matches times and process IDs, which would keep equal complaints from being folded.
-var logStamp = regexp.MustCompile(`\d{4}[/-]\d\d[/-]\d\d[ T][\d:.]+Z? |\d+#\d+: `)
+var logStamp = lazyregexp.New(`\d{4}[/-]\d\d[/-]\d\d[ T][\d:.]+Z? |\d+#\d+: `)
 
-var notOfTheTest = regexp.MustCompile(`^\s*$|^Job for run-|^See "`)
+var notOfTheTest = lazyregexp.New(`^\s*$|^Job for run-|^See "`)
 
 // unitFile holds the [Service] settings of a unit, with its drop-ins applied.
 type unitFile map[string][]string
@@ -97,7 +97,7 @@ func parseUnitFile(text, name string) unitFile {
 
 // testCommands matches the commands that are known to do nothing but test. Others may stop the
 // daemon or delete its files, as "docker stop -t 5" does.
-var testCommands = regexp.MustCompile(`^[+!]*(\S*/)?(` + strings.Join([]string{
+var testCommands = lazyregexp.New(`^[+!]*(\S*/)?(` + strings.Join([]string{
 	`(nginx|openresty|sshd|httpd|apache2(ctl)?|apachectl|php-fpm\S*|lighttpd|keepalived)( .*)? -tt?( |$)`,
 	`haproxy( .*)? -c( |$)`,
 	`squid( .*)? -k parse`,
@@ -137,4 +137,4 @@ func (f unitFile) testArguments() (program string, args []string) {
 }
 
 // unitOnly matches the specifiers and variables that have a value only in the unit itself.
-var unitOnly = regexp.MustCompile(`%[a-zA-Z]|\$\{?(MAINPID|\w+_DIRECTORY)`)
+var unitOnly = lazyregexp.New(`%[a-zA-Z]|\$\{?(MAINPID|\w+_DIRECTORY)`)

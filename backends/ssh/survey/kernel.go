@@ -2,9 +2,10 @@ package survey
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // kernel is a release as uname prints it.
@@ -17,9 +18,9 @@ type kernel struct {
 }
 
 var (
-	rpmKernel = regexp.MustCompile(`^(\d[^-]*)-(.+)\.((?:x86_64|aarch64|ppc64(?:le)?|s390x|i686|riscv64|armv7hl|loongarch64)(?:[+.]\w+)*)$`)
-	debKernel = regexp.MustCompile(`^(\d[^-]*)((?:-\d[^-]*)*)(?:-(.*))?$`)
-	letters   = regexp.MustCompile(`[A-Za-z]+`)
+	rpmKernel = lazyregexp.New(`^(\d[^-]*)-(.+)\.((?:x86_64|aarch64|ppc64(?:le)?|s390x|i686|riscv64|armv7hl|loongarch64)(?:[+.]\w+)*)$`)
+	debKernel = lazyregexp.New(`^(\d[^-]*)((?:-\d[^-]*)*)(?:-(.*))?$`)
+	letters   = lazyregexp.New(`[A-Za-z]+`)
 )
 
 func parseKernel(name string) kernel {
@@ -67,14 +68,14 @@ func newestKernel(installed []string, running string) (newest string) {
 }
 
 // leftOver matches files in /boot that are named after a kernel, but are not booted.
-var leftOver = regexp.MustCompile(`\.(old|bak|gz|xz|sig|hmac|efi\.signed|dpkg-\w+)$`)
+var leftOver = lazyregexp.New(`\.(old|bak|gz|xz|sig|hmac|efi\.signed|dpkg-\w+)$`)
 
 func compareNumbers(a, b string) int {
 	a, b = strings.TrimLeft(a, "0"), strings.TrimLeft(b, "0")
 	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
 }
 
-var rpmSegment = regexp.MustCompile(`[0-9]+|[A-Za-z]+|[~^]`)
+var rpmSegment = lazyregexp.New(`[0-9]+|[A-Za-z]+|[~^]`)
 
 // compareRPM orders versions by their runs of digits and of letters.
 func compareRPM(a, b string) int {
@@ -101,7 +102,7 @@ func compareRPM(a, b string) int {
 	})
 }
 
-var debSegment = regexp.MustCompile(`^([^0-9]*)([0-9]*)`)
+var debSegment = lazyregexp.New(`^([^0-9]*)([0-9]*)`)
 
 // compareDeb orders versions by alternating runs of other characters and of digits. A tilde
 // comes before the end of a run, and letters come before punctuation.

@@ -1,12 +1,12 @@
 package survey
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -100,9 +100,9 @@ func bonds(host values) (out []Bond) {
 }
 
 var (
-	dfLine = regexp.MustCompile(`^(.+?) +(\d+) +\d+ +-?\d+ +(\d+)% +(/.*)$`)
+	dfLine = lazyregexp.New(`^(.+?) +(\d+) +\d+ +-?\d+ +(\d+)% +(/.*)$`)
 	// notDisks matches mounts that cannot fill up, or that only mirror another mount.
-	notDisks = regexp.MustCompile(`^/(proc|sys|dev)(/|$)|^/var/lib/(docker|containers|kubelet)/.+/|^/run/(containerd|docker|credentials)/`)
+	notDisks = lazyregexp.New(`^/(proc|sys|dev)(/|$)|^/var/lib/(docker|containers|kubelet)/.+/|^/run/(containerd|docker|credentials)/`)
 )
 
 // disks parses the two df tables. Read-only mounts, such as images, are always full, so
@@ -135,7 +135,7 @@ func disks(df string, mounts []string) (out []Disk) {
 	return out
 }
 
-var networkTypes = regexp.MustCompile(`^(nfs4?|cifs|smb3|ceph|lustre|beegfs|gpfs|glusterfs|fuse\.(glusterfs|sshfs|ceph-fuse|s3fs|rclone))$`)
+var networkTypes = lazyregexp.New(`^(nfs4?|cifs|smb3|ceph|lustre|beegfs|gpfs|glusterfs|fuse\.(glusterfs|sshfs|ceph-fuse|s3fs|rclone))$`)
 
 // shares returns the network mounts, which df leaves out. Those of autofs come and go.
 func shares(mounts []string) (out []string) {

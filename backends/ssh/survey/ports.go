@@ -3,10 +3,10 @@ package survey
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
 
@@ -29,9 +29,9 @@ func (p Port) String() string {
 }
 
 var (
-	socketGroup   = regexp.MustCompile(` cgroup:(/\S*)`)
-	socketProcess = regexp.MustCompile(`\("([^"]*)",pid=(\d+),fd=\d+\)\)`)
-	groupUnit     = regexp.MustCompile(`[^/]+\.(service|socket|scope)\b`)
+	socketGroup   = lazyregexp.New(` cgroup:(/\S*)`)
+	socketProcess = lazyregexp.New(`\("([^"]*)",pid=(\d+),fd=\d+\)\)`)
+	groupUnit     = lazyregexp.New(`[^/]+\.(service|socket|scope)\b`)
 )
 
 // parsePorts reads the output of ss. groups has the lines of /proc/PID/cgroup, by file.
@@ -70,7 +70,7 @@ func parsePorts(text string, groups values, ephemeralRange string) (ports []Port
 }
 
 // launchers matches the daemons whose children are logins and jobs.
-var launchers = regexp.MustCompile(`^(ssh|sshd(-session)?|dropbear|crond?|atd)(\.socket)?$`)
+var launchers = lazyregexp.New(`^(ssh|sshd(-session)?|dropbear|crond?|atd)(\.socket)?$`)
 
 // LastingPorts returns the ports of daemons: not those of SSH, logins and jobs, nor ephemeral ones.
 // If no owner is known, it returns those that other hosts can reach.

@@ -2,11 +2,11 @@ package survey
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh"
@@ -93,7 +93,7 @@ func parseServices(text string, uptime time.Duration) (services []Service) {
 }
 
 // perVisit matches the units of a login, and those of one connection to a socket.
-var perVisit = regexp.MustCompile(`^(user|user-runtime-dir|autovt|(serial-|container-)?getty)@|@\d+-[^-]+-.+`)
+var perVisit = lazyregexp.New(`^(user|user-runtime-dir|autovt|(serial-|container-)?getty)@|@\d+-[^-]+-.+`)
 
 func (sd systemd) transient() bool {
 	return sd.get("Transient") == "yes" || perVisit.MatchString(sd.get("Id"))

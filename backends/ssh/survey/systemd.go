@@ -1,11 +1,12 @@
 package survey
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // systemd holds the output of "systemctl show" for a unit, and under "Unread" the drop-ins that
@@ -64,7 +65,7 @@ func (sd systemd) time(event string, boot time.Time) time.Time {
 	return exact
 }
 
-var reloadCommand = regexp.MustCompile(`; start_time=\[([^]]*)\] ; stop_time=\[[^]]*\] ; pid=\d+ ; code=exited ; status=0(/\S*)? }$`)
+var reloadCommand = lazyregexp.New(`; start_time=\[([^]]*)\] ; stop_time=\[[^]]*\] ; pid=\d+ ; code=exited ; status=0(/\S*)? }$`)
 
 // reloaded returns when the unit was last reloaded, if that reload succeeded.
 //
