@@ -33,11 +33,17 @@ var actionFor = map[effectClass]string{
 	{fleet.KindContainer, TakesDown, ByRemoval}: "container.remove",
 }
 
+// mayAlsoDo names the action that another one can carry out on its way.
+var mayAlsoDo = map[string][]string{
+	"hosts.reboot":  {"power.restart"},
+	"hosts.recover": {"power.cycle"},
+}
+
 // countsAs returns the actions whose approval rules apply to the plan. Undoing "power on" counts as
 // "power off". An action without such an opposite also counts as itself.
 func (p *Plan) countsAs() (kinds []string) {
 	if !p.Undo {
-		return []string{p.Kind}
+		return append([]string{p.Kind}, mayAlsoDo[p.Kind]...)
 	}
 
 	for _, e := range p.EffectsAhead() {

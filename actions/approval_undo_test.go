@@ -27,3 +27,15 @@ func TestUndoCountsAsTheActionWithItsEffects(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesForPowerCoverRebootsAndRecoveries(t *testing.T) {
+	for kind, want := range map[string]string{
+		"hosts.reboot":  "hosts.reboot power.restart",
+		"hosts.recover": "hosts.recover power.cycle",
+		"hosts.run":     "hosts.run",
+	} {
+		if got := strings.Join((&Plan{Kind: kind}).countsAs(), " "); got != want {
+			t.Errorf("%s counts as %q, want %q", kind, got, want)
+		}
+	}
+}

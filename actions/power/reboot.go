@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 // RebootID is the ID of the reboot over SSH.
@@ -78,12 +79,12 @@ func (j *job) rebootStep() actions.Step {
 
 	byBMC := step.Do
 	step.Do = func(ctx context.Context, pr actions.Progress) error {
-		refusal := j.askToReboot(ctx)
+		inhibited, refusal := j.askToReboot(ctx)
 		switch {
 		case refusal == nil:
 			pr.Log("requested: reboot")
 			return nil
-		case j.seen.Ways == nil:
+		case inhibited, j.seen.Ways == nil:
 			return actions.NothingDone(refusal)
 		}
 		pr.Log("%v; using its BMC", refusal)
@@ -106,15 +107,15 @@ func (j *job) rebootStep() actions.Step {
 }
 
 // askToReboot returns an error only if the host is certain not to reboot.
-func (j *job) askToReboot(ctx context.Context) error {
+func (j *job) askToReboot(ctx context.Context) (inhibited bool, refusal error) {
 	if j.readBootID(ctx) == "" {
-		return errors.New("it does not answer over SSH")
+		return false, errors.New("it does not answer over SSH")
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, loginLimit) // a host that goes down may never answer
 	defer cancel()
 	if refused, err := j.shell.Reboot(ctx, j.seen.BootID, j.params.Sudo || j.spec().SSH.Sudo); refused {
-		return fmt.Errorf("it refused to reboot: %s", fleet.Reason(err))
+		return errors.As(err, new(ssh.InhibitedError)), fmt.Errorf("it refused to reboot: %s", fleet.Reason(err))
 	}
-	return nil
+	return false, nil
 }

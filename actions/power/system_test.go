@@ -28,6 +28,7 @@ type system struct {
 	heals         time.Time     // when that ends by itself, if ever
 	daemonFails   bool          // after the next boot
 	notRoot       bool
+	inhibited     bool
 	reachesOthers bool
 	booted        time.Time
 }
@@ -92,6 +93,9 @@ func (s *system) Facts(context.Context, survey.Detail) (*survey.Facts, error) {
 }
 
 func (s *system) Reboot(context.Context, string, bool) (bool, error) {
+	if s.inhibited {
+		return true, ssh.InhibitedError{Err: errors.New("a backup is running")}
+	}
 	if s.notRoot {
 		return true, errors.New("permission denied")
 	}

@@ -17,18 +17,27 @@ PATH=$PATH:/usr/sbin:/sbin
 ` + uninhibited + `
 exec systemctl reboot`
 
-// uninhibited exits with 1 unless nothing inhibits a shutdown. systemctl ignores inhibitors without a
+// uninhibited fails unless nothing inhibits a shutdown. systemctl ignores inhibitors without a
 // terminal, and its --check-inhibitors also minds other logins. Without logind there are none.
 const uninhibited = `if blocked=$(busctl get-property org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager BlockInhibited 2>&1); then
 	case $blocked in
 	*shutdown*)
 		echo "a program inhibits the shutdown; systemd-inhibit --list names it" >&2
-		exit 1
+		exit 75
 	esac
 elif systemctl is-active --quiet systemd-logind.service; then
 	echo "cannot ask logind whether a program inhibits the shutdown: $blocked" >&2
 	exit 1
 fi`
+
+// exitInhibited is the exit code of uninhibited if it finds an inhibitor.
+const exitInhibited = 75
+
+// InhibitedError is a host's refusal to reboot because a program on it must not be interrupted.
+type InhibitedError struct{ Err error }
+
+func (e InhibitedError) Error() string { return e.Err.Error() }
+func (e InhibitedError) Unwrap() error { return e.Err }
 
 // Reboot asks the host to reboot, unless its boot ID is no longer the given one. So it is safe to
 // call again. refused is true if the host answered that it will not; after any other error it may
@@ -38,6 +47,9 @@ func (h *Host) Reboot(ctx context.Context, bootID string, sudo bool) (refused bo
 	r, err := h.Run(ctx, s)
 	if err != nil {
 		return fleet.TroubleOf(err) == Failed, err
+	}
+	if r.Code == exitInhibited {
+		return true, InhibitedError{h.Check(s, r)}
 	}
 	return r.Code > 0 && r.Code < 128, h.Check(s, r) // above that, the shutdown killed it
 }

@@ -16,7 +16,11 @@ func TestARebootNeedsProofThatNothingInhibitsIt(t *testing.T) {
 		{`echo Connection timed out >&2; false`, "true", "cannot ask logind whether a program inhibits the shutdown: Connection timed out"},
 		{`echo No such file >&2; false`, "false", ""},
 	} {
-		out, err := exec.Command("sh", "-c", "busctl() { "+c.busctl+"; }; systemctl() { "+c.logind+"; }\n"+uninhibited).CombinedOutput()
+		script := exec.Command("sh", "-c", "busctl() { "+c.busctl+"; }; systemctl() { "+c.logind+"; }\n"+uninhibited)
+		out, err := script.CombinedOutput()
+		if code := script.ProcessState.ExitCode(); (code == exitInhibited) != strings.Contains(c.busctl, "shutdown") {
+			t.Errorf("%+v: exit code %d, want %d only for an inhibitor", c, code, exitInhibited)
+		}
 		if (err == nil) != (c.want == "") || !strings.HasPrefix(string(out), c.want) {
 			t.Errorf("%+v: %q, %v", c, out, err)
 		}

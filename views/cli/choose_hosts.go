@@ -19,6 +19,7 @@ type HostChoice struct {
 	All                        bool
 	Ssh                        bool // hosts need an SSH address, not a BMC
 	OrBMC                      bool // with Ssh: either will do
+	includeSSHOnly             bool
 }
 
 func (c *HostChoice) Flags(a *App, cmd *cobra.Command) {
@@ -29,6 +30,9 @@ func (c *HostChoice) Flags(a *App, cmd *cobra.Command) {
 	f.StringArrayVar(&c.except, "except", nil, "exclude these `HOSTS` (repeatable)")
 	what, _ := c.needs()
 	f.BoolVar(&c.All, "all", false, "all hosts whose "+what+" is configured")
+	if c.OrBMC {
+		f.BoolVar(&c.includeSSHOnly, "include-ssh-only", false, "where only some hosts of a group have a BMC, also take the others")
+	}
 	for name, of := range HostSelectors {
 		_ = cmd.RegisterFlagCompletionFunc(name, func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			return a.hostWords(func(h fleet.Host) []string { return of(h) }), cobra.ShellCompDirectiveNoFileComp
@@ -122,7 +126,29 @@ func (c *HostChoice) Pick(a *App, args []string) ([]fleet.Host, error) {
 	if len(out) == 0 {
 		return nil, Usagef("no host with %s matches; nothing was started", map[bool]string{false: "a BMC", true: "an SSH address"}[c.Ssh])
 	}
+
+	if c.OrBMC && !c.includeSSHOnly && slices.ContainsFunc(out, func(h fleet.Host) bool { return h.BMC != nil }) {
+		out = leaveOutSSHOnly(a, out, byName)
+	}
 	return out, nil
+}
+
+// leaveOutSSHOnly drops the hosts without a BMC that only a group selected. Scripts rely on a group
+// meaning the same hosts for "hosts reboot" as for "power restart".
+func leaveOutSSHOnly(a *App, hosts []fleet.Host, byName map[string]bool) (kept []fleet.Host) {
+	var leftOut []string
+	for _, h := range hosts {
+		if h.BMC != nil || byName[h.Name] {
+			kept = append(kept, h)
+		} else {
+			leftOut = append(leftOut, h.Name)
+		}
+	}
+
+	if len(leftOut) > 0 {
+		a.Complain("leaving out %s (no BMC); to reboot such hosts too, name them or add --include-ssh-only", fleet.Fold(leftOut))
+	}
+	return kept
 }
 
 // fits reports whether a host matches the flags.

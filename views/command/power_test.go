@@ -428,3 +428,38 @@ func TestFoldWithin(t *testing.T) {
 		t.Errorf("%q", lines)
 	}
 }
+
+func TestRebootOfAGroupTakesTheHostsOfPowerRestart(t *testing.T) {
+	t.Parallel()
+	withBMC := fleet.Host{Name: "metal", Tags: []string{"web"}, SSH: &fleet.SSH{}, BMC: &fleet.BMC{}}
+	without := fleet.Host{Name: "vm", Tags: []string{"web", "virtual"}, SSH: &fleet.SSH{}}
+
+	for line, want := range map[string]string{
+		"tag:web":                    "metal",
+		"--all":                      "metal",
+		"tag:web --include-ssh-only": "metal vm",
+		"tag:web vm":                 "metal vm",
+		"tag:virtual":                "vm",
+	} {
+		var said bytes.Buffer
+		a := newApp(cli.Options{Err: &said})
+		a.Fleet = &fleet.Fleet{Hosts: []fleet.Host{withBMC, without}}
+		choice, c := &cli.HostChoice{Ssh: true, OrBMC: true}, &cobra.Command{}
+		choice.Flags(a, c)
+		if err := c.ParseFlags(strings.Fields(line)); err != nil {
+			t.Fatal(err)
+		}
+
+		picked, err := choice.Choose(a, c.Flags().Args())
+		var names []string
+		for _, h := range picked {
+			names = append(names, h.Name)
+		}
+		if got := strings.Join(names, " "); got != want || err != nil {
+			t.Errorf("%s: got %q, %v; want %q", line, got, err, want)
+		}
+		if strings.Contains(said.String(), "leaving out vm") != (want == "metal") {
+			t.Errorf("%s: said %q; want a notice exactly if vm is left out", line, &said)
+		}
+	}
+}
