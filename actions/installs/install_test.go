@@ -180,7 +180,7 @@ func TestRetrySkipAside(t *testing.T) {
 	})
 }
 
-// Promise (data): An install erases only hosts that are tagged new, powered off and not installed by Ringside before, or that you release by name. No override changes that.
+// Promise (data): An install erases only hosts that are tagged new, powered off and not installed by Ringside before, or that you name with `--erase`. No override changes that.
 func TestUnknownIsNotEmpty(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "", "", "", "disk", "")

@@ -307,7 +307,7 @@ func TestLaterRunsOfAnotherAccount(t *testing.T) {
 	}
 }
 
-// Promise (strangers): A hold stops the plans of every account of the machine, until its own account releases it.
+// Promise (strangers): A hold stops the plans of every account of the machine, until its own account removes it.
 func TestHoldOfAnotherAccount(t *testing.T) {
 	asRoot(t)
 	place := place(t)

@@ -39,7 +39,7 @@ func TestRecovery(t *testing.T) {
 	})
 }
 
-// Promise (consent): A recovery is blocked for a host that answers or is only cut off, and spares one that answers again.
+// Promise (consent): A recovery is blocked for a host that answers over SSH or is only cut off, and spares one that answers again.
 func TestRecoverySparesALivingHost(t *testing.T) {
 	for _, c := range []struct {
 		own, neighbour fleet.Trouble
@@ -87,6 +87,7 @@ func TestWaitingForWhatAHostCarried(t *testing.T) {
 		{"reset", func(s *system) { s.mute, s.deaf = true, true }, actions.Failed, "reset", "it has not restarted"},
 		{power.RebootID, func(s *system) { s.host.BMC = nil }, actions.Succeeded, "reboot", ""},
 		{power.RebootID, func(s *system) { s.notRoot = true }, actions.Succeeded, "restart", ""},
+		{power.RebootID, func(s *system) { s.inhibited = true }, actions.Failed, "", ""},
 		{power.RebootID, func(s *system) { s.notRoot, s.host.BMC = true, nil }, actions.Failed, "", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {

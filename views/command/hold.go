@@ -103,7 +103,7 @@ func holdList(a *cli.App) *cobra.Command {
 func holdAdd(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "add TARGET... --reason WHY", Short: "Block plans for hosts, engines, containers, racks or sites", Args: cobra.MinimumNArgs(1),
 		Long: `Block plans for containers, engines, hosts, rack:RACK or site:SITE until the hold
-is released or expires. A hold on an engine, host, rack or site covers everything
+is removed or expires. A hold on an engine, host, rack or site covers everything
 on it. Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
 If an engine and a host share a name, use engine:NAME or host:NAME.
 Name a daemon from "units:" as HOST/UNIT, such as sw001/swiftd.

@@ -210,6 +210,7 @@ func TestHoldable(t *testing.T) {
 	for target, want := range map[fleet.Target]string{
 		{Kind: fleet.KindEngine, Name: "tokyo-1"}:                    "engine//tokyo-1",
 		{Kind: fleet.KindUnit, Scope: "sw001", Name: "swiftd"}:       "unit/sw001/swiftd",
+		{Kind: fleet.KindVolume, Scope: "tokyo-1", Name: "data"}:     "volume/tokyo-1/data",
 		{Kind: fleet.KindDevice, Scope: "objects", Name: "sw002/d1"}: "host//sw002",
 		{Kind: impact.KindHosts, Name: "sw[001-002]"}:                "host//sw001 host//sw002",
 		{Kind: fleet.KindSite, Name: "sw[001-002]"}:                  "",

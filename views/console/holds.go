@@ -49,6 +49,11 @@ func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
 	return n.ask(m, targets)
 }
 
+var holdableKinds = []string{
+	fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindImage, fleet.KindInstance,
+	fleet.KindRack, fleet.KindSandbox, fleet.KindSite, fleet.KindUnit, fleet.KindVolume,
+}
+
 // holdable returns the targets to hold for t: t itself, or the corresponding hosts if t is
 // a storage node, a disk or a range. It accepts the same kinds as "ringside hold add".
 func (m *model) holdable(t fleet.Target) (out []fleet.Target) {
@@ -56,7 +61,7 @@ func (m *model) holdable(t fleet.Target) (out []fleet.Target) {
 		return nil
 	}
 	plain := func(y screen.System) bool { return y.Items != nil && slices.Contains(y.Kinds, t.Kind) }
-	if slices.Contains([]string{fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindInstance, fleet.KindRack, fleet.KindSite, fleet.KindUnit}, t.Kind) || slices.ContainsFunc(m.o.Systems, plain) {
+	if slices.Contains(holdableKinds, t.Kind) || slices.ContainsFunc(m.o.Systems, plain) {
 		return []fleet.Target{t}
 	}
 	names := []string{impact.HostOf(m.o.Fleet, t)}

@@ -169,7 +169,7 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-// Promise (strangers): Outside development no single key starts a plan: it takes a word and enter.
+// Promise (strangers): Outside development no single key starts a plan that can do harm: it takes a word and enter.
 func TestConfirmForm(t *testing.T) {
 	block := []actions.Finding{{Guard: "hold", Level: actions.Block, Text: "held"}}
 	for name, c := range map[string]struct {
