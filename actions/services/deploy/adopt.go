@@ -93,6 +93,7 @@ func (l *look) adoptOn(engine string, a *record.Adoption) (names []string) {
 			a.Roles[role.Name], names = record.Duty{Kind: role.Kind, Restart: c.Policy}, append(names, c.Name)
 		case isWeb && assigned && lead == nil && l.getsUsers(engine, c):
 			a.Web, names = append(a.Web, c.Name), append(names, c.Name)
+			l.Add("compose/other-routes", actions.Note, engine+"/"+c.Name, "a swap moves only the route under traffic:; any other rule that leads to this container's port stays on %s", l.st.Live)
 		case isWeb:
 			l.Add("compose/not-adopted", actions.Note, engine+"/"+c.Name, "keeps running, and a rollback cannot return to it: it does not have the port of live %s", l.st.Live)
 		}

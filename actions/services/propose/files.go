@@ -127,7 +127,7 @@ func (s *Site) writeTraffic(t *text) {
 
 	switch s.Proxy {
 	case "haproxy":
-		set("socket", haproxySocket)
+		set("socket", s.haproxySocket())
 		set("map", s.proxyFile())
 		set("key", s.Domain)
 		set("blue", s.Name+"_blue")
@@ -156,8 +156,6 @@ func (s *Site) writeTraffic(t *text) {
 	}
 	t.line("        blue: %s\n        green: %s", quoteAll(s.Upstreams(s.Blue)), quoteAll(s.Upstreams(s.Green)))
 }
-
-const haproxySocket = "/run/haproxy/admin.sock"
 
 func (s *Site) nginxLog() string { return "/var/log/nginx/" + s.Name + "-status.log" }
 
@@ -188,6 +186,7 @@ services:
       - --entrypoints.web.http.redirections.entrypoint.to=websecure
       - --entrypoints.websecure.address=:443
       - --entrypoints.websecure.asdefault=true
+      - --entrypoints.websecure.transport.respondingtimeouts.readtimeout=30m   # the longest upload
       - --entrypoints.websecure.http.tls.certresolver=acme
       - --certificatesresolvers.acme.acme.caserver=${ACME_SERVER:-https://acme-v02.api.letsencrypt.org/directory}
       - --certificatesresolvers.acme.acme.httpchallenge.entrypoint=web
@@ -241,25 +240,6 @@ func (s *Site) Additions(service fleet.Service) []Addition {
 		return s.caddyAdditions()
 	}
 	return s.traefikAdditions(service)
-}
-
-func (s *Site) haproxyAdditions() []Addition {
-	var backends text
-	for _, c := range fleet.Colours {
-		backends.line("backend %s_%s\n  mode http\n  option httpchk", s.Name, c)
-		backends.line("  http-check send meth GET uri %s ver HTTP/1.1 hdr Host %s", s.Health, s.Domain)
-		for i, address := range s.Upstreams(fleet.Publish{Blue: s.Blue, Green: s.Green}.Port(c)) {
-			backends.line("  server %s %s check inter 1s", s.Servers[i].Name, address)
-		}
-	}
-
-	const config, host = "/etc/haproxy/haproxy.cfg", "req.hdr(host),field(1,:),lower"
-	return []Addition{
-		{s.proxyFile(), "a new file", fmt.Sprintf("%s %s_blue\n", s.Domain, s.Name)},
-		{config, "under global, unless it is there", "  stats socket " + haproxySocket + " mode 660 level admin\n"},
-		{config, "in your frontend", fmt.Sprintf("  use_backend %%[%s,map(%s)] if { %[1]s -m str %[3]s }\n", host, s.proxyFile(), s.Domain)},
-		{config, "at the end", backends.String()},
-	}
 }
 
 const nginxSite = `include %s;

@@ -75,3 +75,24 @@ func TestOwnTraefikInAContainer(t *testing.T) {
 		expectAdvice(t, Server{Proxy: &c.proxy, Ports: []survey.Port{{Protocol: "tcp", Number: 443, Process: "traefik"}}}, c.wants)
 	}
 }
+
+func TestOwnHAProxy(t *testing.T) {
+	const others = "stats socket :9999 level admin\nstats socket /run/ro.sock group admin # level admin\n"
+	for config, wants := range map[string][]string{
+		others: {"socket: /run/haproxy-admin.sock", "stats socket /run/haproxy-admin.sock", "!default_backend"},
+		others + "\tstats socket unix@/run/h.sock mode 660 level admin\r\n": {"socket: /run/h.sock", "!stats socket"},
+	} {
+		expectAdvice(t, Server{AdminSocket: findAdminSocket(config), Ports: []survey.Port{{Protocol: "tcp", Number: 80, Process: "haproxy"}}}, wants)
+	}
+}
+
+func TestTheDefaultBackendOfAnAdoptedProjectFollowsTheSwap(t *testing.T) {
+	server := Server{Host: fleet.Host{Name: "a", SSH: &fleet.SSH{}}}
+	site := Site{Name: "shop", Domain: "shop.example", Proxy: "haproxy", Blue: 8080, Servers: []Server{server}, adopts: true}
+	site.App, _, _ = choose(t, `web: {build: .}`, Answers{})
+
+	const want = "default_backend leads to port 8080   use_backend %[str(shop.example),map(/etc/haproxy/shop.map)]\n"
+	if got := fmt.Sprint(site.haproxyAdditions()); !strings.Contains(got, want) {
+		t.Errorf("got\n%s\nwant %s", got, want)
+	}
+}

@@ -21,17 +21,18 @@ import (
 // Server is a host with Docker, and what it runs.
 type Server struct {
 	fleet.Host
-	Home       string
-	Machine    string   // its architecture
-	Reached    string   // the address that the login arrived at
-	Addresses  []string // all of its own
-	Programs   []string // the proxies among its processes
-	Routes     string   // the files that earlier deploys wrote for Traefik
-	Ports      []survey.Port
-	Containers []*docker.Container
-	Caddy      Caddy          // if it is among Programs
-	Proxy      *docker.Detail // the container of the user's own proxy, or nil
-	NoForward  error          // why its sockets cannot be reached
+	Home        string
+	Machine     string   // its architecture
+	Reached     string   // the address that the login arrived at
+	Addresses   []string // all of its own
+	Programs    []string // the proxies among its processes
+	Routes      string   // the files that earlier deploys wrote for Traefik
+	Ports       []survey.Port
+	Containers  []*docker.Container
+	Caddy       Caddy          // if it is among Programs
+	AdminSocket string         // of HAProxy, if its configuration names one
+	Proxy       *docker.Detail // the container of the user's own proxy, or nil
+	NoForward   error          // why its sockets cannot be reached
 }
 
 // routesDir is the directory of Traefik's files, in the SSH user's home.
@@ -81,6 +82,13 @@ func ReadServer(ctx context.Context, host fleet.Host) (Server, error) {
 			return s, err
 		}
 		s.Caddy = parseCaddy(string(out))
+	}
+
+	if slices.Contains(s.Programs, "haproxy") {
+		if out, err = shell.Answer(ctx, ssh.Script{Name: "init", Text: haproxyScript}); err != nil {
+			return s, err
+		}
+		s.AdminSocket = findAdminSocket(string(out))
 	}
 
 	if conn, err := shell.Dial(ctx, "tcp", "127.0.0.1:80"); err == nil {

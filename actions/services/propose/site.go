@@ -45,6 +45,7 @@ type Site struct {
 
 	local   string // where the proxy reaches its own host
 	traefik ownTraefik
+	adopts  bool // blue is what Compose already runs
 }
 
 // Place finds the proxy, and chooses ports that are free on every server.
@@ -212,7 +213,7 @@ func (s *Site) adoptPort() {
 			return c == nil || c.Project != s.Project || c.Service != s.Web.Name || !slices.ContainsFunc(c.Ports, isWebPort)
 		}
 		if !slices.ContainsFunc(s.Servers, lacksIt) {
-			s.Blue = p.Number
+			s.Blue, s.adopts = p.Number, true
 			s.note("%s already runs on port %d; the first deploy adopts it as blue", s.Web.Name, s.Blue)
 			return
 		}
