@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/services"
@@ -14,11 +15,40 @@ import (
 )
 
 // copiesImage reports whether the image goes from engine to engine, without a registry.
-func (l *look) copiesImage() bool { return l.want.local == nil && fleet.IsEngineOnly(l.s.Image) }
+func (l *look) copiesImage() bool {
+	return l.want.local == nil && (fleet.IsEngineOnly(l.s.Image) || l.unpushed)
+}
 
 // usesRegistry reports whether a registry should have the image by now.
 func (l *look) usesRegistry() bool {
 	return l.want.unbuilt == nil && l.want.local == nil && !l.copiesImage()
+}
+
+// fallBackOnEngines takes a tag that no registry supplies from an engine that has it, as Compose
+// would. It does so only for a service whose releases follow the Compose file.
+func (l *look) fallBackOnEngines(ctx context.Context) {
+	namedByTag := l.want.tag != "" && (l.want.digest == "" || l.want.live)
+	supplied := slices.ContainsFunc(l.found, func(f found) bool { return f.resolve == nil || f.bring != nil })
+	if !l.s.FromCompose || !namedByTag || supplied {
+		return
+	}
+	image, err := l.findBuiltImage(ctx)
+	if err != nil {
+		return // judgeImage gives the registry's error
+	}
+
+	why := l.found[0].resolve
+	refusedByHub := docker.IsDenied(why) && !strings.Contains(l.s.Image, "/") // its answer for a name such as "shop"
+	registryLacksIt := docker.IsUnknownImage(why) || refusedByHub
+	mayBePulled := len(image.Digests) > 0
+	if !registryLacksIt && mayBePulled && !l.want.live {
+		l.Add("image/unchecked", actions.Warn, l.p.Source, "its own %s is deployed, but the registry may have a newer one: %v", l.p.Release.Image, why)
+	} else {
+		l.Add("image/unpushed", actions.Note, l.p.Source, "its own %s is deployed, since no registry supplies it", l.p.Release.Image)
+	}
+
+	l.unpushed = true
+	l.ask(ctx)
 }
 
 // findSource finds an engine to copy the image from, and checks that its tag means the same on all.

@@ -39,6 +39,7 @@ type look struct {
 	found    []found                        // indexed like engines
 	labels   map[string]string              // the image's labels, if no engine has the image
 	older    bool                           // the release came before the live one
+	unpushed bool                           // no registry supplies the image, but an engine has it
 	projects map[string][]*docker.Container // what "docker compose up" has made, by engine
 	noted    []compose.Note                 // already among the findings
 }
@@ -143,14 +144,15 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p.Was, _ = now.Colour(now.Live).Release()
 
 	l.ask(ctx)
+	if l.usesRegistry() {
+		l.askSyncs(ctx)
+		l.askLabels(ctx)
+		l.fallBackOnEngines(ctx)
+	}
 	if l.copiesImage() && want.unbuilt == nil {
 		if err := l.findSource(ctx); err != nil {
 			return nil, err
 		}
-	}
-	if l.usesRegistry() {
-		l.askSyncs(ctx)
-		l.askLabels(ctx)
 	}
 	if err := l.judge(args["sync"] == "true"); err != nil {
 		return nil, err

@@ -35,7 +35,7 @@ type oldImage struct {
 }
 
 // findOldImages adds the images of all but the newest releases. It leaves those that a remaining
-// container uses, and those that neither a registry nor a build has supplied.
+// container uses, and those that no deploy has recorded with a digest.
 func (p *retired) findOldImages(ctx context.Context, w services.World, t *services.Tell, st impact.Service, keep int) {
 	live, _ := st.Colour(st.Live).Release()
 	seen, old := map[string]bool{live.Digest: true}, map[string]string{} // versions, by digest
@@ -45,9 +45,6 @@ func (p *retired) findOldImages(ctx context.Context, w services.World, t *servic
 				old[r.Digest] = cmp.Or(r.Version, services.Short(r.Digest))
 			}
 		}
-	}
-	remains := func(c *docker.Container) bool {
-		return !slices.ContainsFunc(p.Containers, func(d doomed) bool { return d.ID == c.ID })
 	}
 
 	for _, name := range st.Engines {
@@ -63,7 +60,7 @@ func (p *retired) findOldImages(ctx context.Context, w services.World, t *servic
 		}
 
 		for _, image := range images.List {
-			version := ""
+			version := old[image.ID]
 			for _, ref := range image.Digests {
 				version = cmp.Or(version, old[ref[strings.IndexByte(ref, '@')+1:]])
 			}
@@ -72,12 +69,51 @@ func (p *retired) findOldImages(ctx context.Context, w services.World, t *servic
 					version = cmp.Or(version, old[r.Digest])
 				}
 			}
-			if version != "" && !slices.ContainsFunc(image.Users, remains) {
-				target := fleet.Target{Kind: fleet.KindImage, Scope: name, Name: image.Name(), Environment: st.Environment}
-				p.Images = append(p.Images, oldImage{target, image.ID, image.Tags, version})
+			if version == "" {
+				continue
 			}
+
+			if user := p.freeImage(st, name, image.Users); user != nil {
+				t.Add("image/used", actions.Note, name+"/"+user.Name, "still uses the image of %s, so that stays", version)
+				continue
+			}
+			target := fleet.Target{Kind: fleet.KindImage, Scope: name, Name: image.Name(), Environment: st.Environment}
+			p.Images = append(p.Images, oldImage{target, image.ID, image.Tags, version})
 		}
 	}
+}
+
+// freeImage adds the containers of outdated jobs among an image's users to those that are removed.
+// If another user remains, it adds none and returns that one.
+func (p *retired) freeImage(st impact.Service, engine string, users []*docker.Container) (remaining *docker.Container) {
+	blue, _ := st.Blue.On(engine)
+	green, _ := st.Green.On(engine)
+	roles := slices.Concat(blue.Roles, green.Roles)
+
+	var jobs []impact.Role
+	for _, c := range users {
+		if slices.ContainsFunc(p.Containers, func(d doomed) bool { return d.ID == c.ID }) {
+			continue
+		}
+		i := slices.IndexFunc(roles, func(r impact.Role) bool { return r.ID == c.ID })
+		if i < 0 || !isOutdatedJob(roles[i], roles) {
+			return c
+		}
+		jobs = append(jobs, roles[i])
+	}
+
+	for _, job := range jobs {
+		place, _ := st.Colour(job.Colour()).On(engine)
+		p.add(st.Service, place, job.Container)
+		p.Containers[len(p.Containers)-1].Role = true
+	}
+	return nil
+}
+
+// isOutdatedJob reports whether a job has ended and has run again since. A deploy looks only at the last run.
+func isOutdatedJob(job impact.Role, all []impact.Role) bool {
+	ranLater := func(r impact.Role) bool { return r.Called() == job.Called() && r.Started.After(job.Started) }
+	return job.Kind() == fleet.Job && !job.Active() && slices.ContainsFunc(all, ranLater)
 }
 
 // cleanUp returns the steps that follow the removal of the containers.

@@ -16,8 +16,8 @@ import (
 )
 
 // firstDeploy returns the command that brings up a service which init has configured.
-func firstDeploy(service string) string {
-	return "ringside deploy " + service + " --swap --start-missing"
+func firstDeploy(program, service string) string {
+	return program + " deploy " + service + " --swap --start-missing"
 }
 
 // writeSite writes the files, and says what is in them and what is left to do.
@@ -55,7 +55,7 @@ func writeSite(ctx context.Context, a *cli.App, config string, site *propose.Sit
 	if config != fleet.FileName {
 		flag = " --config " + config
 	}
-	a.Printf("\nOnce %s points to %s, run:\n  ringside check%s\n  %s%[3]s\n", site.Domain, site.Servers[0].Name, flag, firstDeploy(site.Name))
+	a.Printf("\nOnce %s points to %s, run:\n  ringside check%s\n  %s%[3]s\n", site.Domain, site.Servers[0].Name, flag, firstDeploy("ringside", site.Name))
 	return nil
 }
 

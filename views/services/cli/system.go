@@ -140,9 +140,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	}
 	if st.Colour(st.Live).Empty() && st.Colour(st.Live.Other()).Empty() {
 		if s.FromCompose {
-			return "not deployed yet; run " + firstDeploy(s.Name) + mend, joined(errs)
+			return "not deployed yet; run " + firstDeploy(a.SameFleet(), s.Name) + mend, joined(errs)
 		}
-		return fmt.Sprintf("not deployed yet; for the first release, run ringside deploy %s TAG --swap", s.Name) + mend, joined(errs)
+		return fmt.Sprintf("not deployed yet; for the first release, run %s deploy %s TAG --swap", a.SameFleet(), s.Name) + mend, joined(errs)
 	}
 	ways, blind := services.Ways(ctx, a, st.Service)
 	for _, x := range s.Traffic {
