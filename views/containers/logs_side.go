@@ -19,8 +19,8 @@ const (
 	listLeast   = 80
 )
 
-// sideDelay is how long the cursor must rest, so that scrolling opens no logs.
-const sideDelay = 150 * time.Millisecond
+// sideDelay is how long the cursor must rest, so that stepping through the list opens no logs.
+const sideDelay = 300 * time.Millisecond
 
 // sideLog is the log beside the list.
 type sideLog struct {
