@@ -124,6 +124,9 @@ var rules = []rule{
 			if c.State == docker.Running {
 				return fmt.Sprintf("crash loop: %d restarts, up now", c.Restarts)
 			}
+			if c.ExitCode == 0 && c.Started.After(c.Finished) { // inspected while it was up, and a start clears the code
+				return fmt.Sprintf("crash loop: %d restarts", c.Restarts)
+			}
 			return fmt.Sprintf("crash loop: %d restarts, exit %s", c.Restarts, exit(c))
 		},
 		"it exits soon after every start", "check its log; stop it to break the loop", unknown},

@@ -150,3 +150,17 @@ sw[101-114]: 14 hosts in rack t06 lost the same link: check its switch`; strings
 		}
 	})
 }
+
+func TestHomeCountsUnitsThatHadFailedBefore(t *testing.T) {
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "web1", SSH: &fleet.SSH{}}}}
+	pool := ssh.NewPool(f.Hosts, "")
+	defer pool.Close()
+	watched, store, now := survey.NewSource(f, pool).Hosts, watch.NewStore(), time.Now()
+	legacy := survey.Finding{Kind: survey.KindUnit, Key: "legacy/failed-before", Level: survey.Note}
+	store.Put(fleet.Reading{Source: watched[0].Source, At: now, Facts: &survey.Facts{Findings: []survey.Finding{legacy}}})
+
+	row, _, _ := homeLine(watched, &screen.Snapshot{Fleet: f, State: store.State(), Now: now})
+	if want := "ssh  1 unit failed earlier"; row.Line != want {
+		t.Errorf("got %q, want %q", row.Line, want)
+	}
+}

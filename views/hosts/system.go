@@ -4,6 +4,7 @@ package hosts
 
 import (
 	"fmt"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -62,9 +63,14 @@ var BriefOf, Says, Sheet = hosts.BriefOf, hosts.Says, hosts.Sheet
 // homeLine summarises the watched hosts for the room's pane on Home.
 func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
 	c = summary.Census{Counted: human.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
-	troubled, worst := 0, summary.Warn
+	troubled, failedBefore, worst := 0, 0, summary.Warn
 	for _, h := range reportsOf(watched, s) {
 		c.Add(h.Entry, s.Now)
+		for _, f := range h.Findings {
+			if strings.HasSuffix(f.Key, "/failed-before") {
+				failedBefore++
+			}
+		}
 		if h.Level() >= survey.Warning {
 			troubled++
 		}
@@ -78,6 +84,8 @@ func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summ
 		r.Sign, r.Line = worst, fmt.Sprintf("ssh  problems on %d of %d hosts", troubled, c.All)
 	case c.Unread > 0:
 		r.Sign, r.Line = summary.Off, fmt.Sprintf("ssh  %d of %d hosts read", c.All-c.Unread, c.All)
+	case failedBefore > 0:
+		r.Line = "ssh  " + human.Count(failedBefore, "unit") + " failed earlier"
 	}
 	return r, c, c.All > 0
 }
