@@ -7,7 +7,6 @@ import (
 	"os"
 	"time"
 
-	"ringside/backends/base/headroom"
 	"ringside/backends/lab"
 	"ringside/views/cli"
 	"ringside/views/command"
@@ -19,7 +18,6 @@ import (
 var version, commit, date string
 
 func main() {
-	headroom.Release()
 	os.Exit(command.Main(context.Background(), cli.Options{Args: os.Args[1:], Version: version, Commit: commit, Date: date, Extra: demo.Start(startDemo).Command}))
 }
 

@@ -11,10 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/backends/base/headroom"
 	"ringside/backends/base/safe"
 	"ringside/backends/build"
 	"ringside/views/cli"
 )
+
+// This package imports nearly all others, so they have been initialised by now.
+func init() { headroom.Release() }
 
 // Main runs one command line and returns the exit code.
 func Main(ctx context.Context, o cli.Options) (code int) {
