@@ -8,11 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ringside/backends/lab/labtest"
 )
 
 // TestBinary builds the program once and runs it as a user would, on the embedded fleet,
 // with no home directory and no network.
 func TestBinary(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	bin := filepath.Join(t.TempDir(), "ringside")
 	if out, err := exec.Command("go", "build", "-ldflags", "-s -w", "-o", bin, ".").CombinedOutput(); err != nil {

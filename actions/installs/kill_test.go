@@ -15,6 +15,7 @@ import (
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh"
 )
 
@@ -91,6 +92,7 @@ func (r *rig) restart() (resume func(run string)) {
 // call is made by the plan. The timed kill points fall within the stages that make no
 // calls.
 func TestKilledAtEveryPoint(t *testing.T) {
+	labtest.Slow(t)
 	points := []string{"4s", "12s", "20s", "28s", "36s"}
 	for _, call := range []string{"status 2", "switch 1", "status 3", "boot device 1", "switch 2", "status 4", "boot device 2", "marker 1", "boot device 3", "change 1", "tests 1"} {
 		points = append(points, "before "+call, "after "+call)

@@ -51,6 +51,7 @@ var oneByOne = actions.Args{"wave": "1", "pause": "", "timeout": "1m", "stop-aft
 // A run killed at any point can be resumed. A shutdown always completes; a host that may
 // have been power-cycled is not cycled again, and the user is asked instead.
 func TestKilledAtEveryPoint(t *testing.T) {
+	labtest.Slow(t)
 	for _, act := range []string{"off", "cycle"} {
 		for host := range killHosts {
 			for _, at := range []string{"look1", "before", "after", "look3"} {

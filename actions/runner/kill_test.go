@@ -131,6 +131,7 @@ func left(t *testing.T, r *rig) actions.RunRecord {
 // A run killed before or after any step resumes to the normal end state, or rolls back to
 // the initial state. No step runs twice.
 func TestKilledAtEveryPoint(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for i := range killSteps {
 		for _, point := range []string{"look1", "before", "after", "look2"} {
@@ -165,6 +166,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 
 // The same applies to a killed rollback: it can be completed, or the run can be resumed.
 func TestRollbackKilledAtEveryPoint(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for i := range killSteps {
 		for _, point := range []string{"look1", "undo", "undone"} {

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 )
 
 // versions runs plans whose steps differ between two versions of a program. Each letter is a
@@ -49,6 +50,7 @@ func (v *versions) plan() *actions.Plan {
 
 // An older version ran a and b of the steps abcd, and failed at c.
 func TestStepsAreMatchedByKey(t *testing.T) {
+	labtest.Slow(t)
 	for _, c := range []struct {
 		name, steps string
 		undo        bool

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/backends/lab/labtest"
 )
 
 // A long run's tally is correct throughout: skipped steps, a failure, a resume, and a
@@ -13,6 +14,7 @@ import (
 //
 // Promise (way back): Every screen, the command line and JSON count the steps of a run the same way, and never call a step done that did not run.
 func TestTallyOfALongRun(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	w, r := newWorld(t, 170, 1)
 	for i := range 10 {

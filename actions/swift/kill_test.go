@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/lab/labtest"
 )
 
 // TestMain lets the test binary act as a console that crashes. If RINGSIDE_TEST_DIE is set,
@@ -39,6 +40,7 @@ func TestMain(m *testing.M) {
 // A probe killed at any point can be resumed or rolled back. Either way, the object is
 // deleted.
 func TestKilledAtEveryPoint(t *testing.T) {
+	labtest.Slow(t)
 	for _, point := range []string{"look", "before write", "after write", "before read", "after read", "before delete", "after delete"} {
 		for _, back := range []bool{false, true} {
 			if back && point == "look" {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/lab/labtest"
 )
 
 func parse(t testing.TB, src string) *Fleet {
@@ -318,6 +319,7 @@ func TestSecretsStayHidden(t *testing.T) {
 
 // An error never quotes a password, no matter which value it is pasted into.
 func TestSecretInAnyPlace(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	full, err := os.ReadFile("testdata/full.yaml")
 	if err != nil {

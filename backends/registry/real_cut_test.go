@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ringside/backends/lab/labtest"
 )
 
 // brokenTag polls a tag and checks that, whenever it exists, so does everything it
@@ -88,6 +90,7 @@ func TestRealHelper(t *testing.T) {
 // random points. The next run must complete, waste at most one blob in total, and never
 // expose the tag without its blobs.
 func TestRealCuts(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -185,6 +188,7 @@ func killed(t *testing.T, b *proxy, at int64, from, to, repository string) {
 // A registry that can resume uploads (C) gets only the missing bytes, chunked or not. One
 // that cannot (B) gets the whole blob again.
 func TestRealResume(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	img := newRealImage("v1", 6<<20, false, "chunks")
 	for _, c := range []struct {

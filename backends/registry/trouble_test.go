@@ -22,12 +22,14 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 	lab "ringside/backends/lab/registry"
 )
 
 // A copy resumes from the point where the connection broke. Downloads always resume, and so
 // do uploads unless the registry discards them, in which case less than one blob is wasted.
 func TestCuts(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	const size = 600 * kib
 	for _, forgets := range []bool{false, true} {
@@ -62,6 +64,7 @@ func TestCuts(t *testing.T) {
 // With chunked uploads, a registry that forgets the upload gets the whole blob again, and
 // one that resumes gets at most one extra chunk.
 func TestCutsInPieces(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	const size, chunk = 3 << 20, 1 << 20
 	for _, forgets := range []bool{false, true} {

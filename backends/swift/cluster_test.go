@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 	lab "ringside/backends/lab/swift"
 )
 
@@ -245,6 +246,7 @@ func TestCalmCluster(t *testing.T) {
 
 // Each fault shows up where it does in a real cluster, and nowhere else.
 func TestFaults(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name string

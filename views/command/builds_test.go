@@ -19,6 +19,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 )
 
@@ -175,6 +176,7 @@ func TestRollbackWhileBuilding(t *testing.T) {
 
 // The build has its own ledger, as it would on another machine.
 func TestRollbackWhileSomebodyElseIsBuilding(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for _, back := range []string{"rollback web", "runs rollback "} {
 		t.Run(back, func(t *testing.T) {
@@ -202,6 +204,7 @@ func TestBuildDoesNotDeployWithoutCheckingItsLock(t *testing.T) {
 }
 
 func TestRollbackTakesOverFromABuildThatDeploys(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for _, machine := range []string{"same", "other"} {
 		t.Run(machine, func(t *testing.T) {
@@ -232,6 +235,7 @@ func TestRollbackTakesOverFromABuildThatDeploys(t *testing.T) {
 
 // The run that deploys last has the older ID.
 func TestRollbackAfterAnOlderRunWasResumed(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := twoServices(t)
 	add := b.change

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh/sshtest"
 	"ringside/views/cli"
 )
@@ -97,6 +98,7 @@ func (b *changeBench) appliedOnce() {
 // TestApplyKilledAtEveryPoint kills Ringside before and after each step's start and end are
 // recorded, and while the step runs on its host. Each point uses separate hosts.
 func TestApplyKilledAtEveryPoint(t *testing.T) {
+	labtest.Slow(t)
 	if args := os.Getenv("RINGSIDE_TEST_CHILD"); args != "" {
 		a := newApp(cli.Options{Args: strings.Fields(args)})
 		a.SharedLedger = mortal{a.Ledger(), os.Getenv("RINGSIDE_TEST_POINT")}

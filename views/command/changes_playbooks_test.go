@@ -117,6 +117,7 @@ var playbooksAcrossHosts = []struct {
 }
 
 func TestPlaybookMeansWhatAnsibleMeans(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for _, c := range playbooksAcrossHosts {
 		t.Run(c.name, func(t *testing.T) {

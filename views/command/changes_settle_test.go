@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 )
 
@@ -46,6 +47,7 @@ func TestDryRunOnStderr(t *testing.T) {
 
 // The second apply finds nothing to change, which must not open the gate to production.
 func TestFailedHostMustRecover(t *testing.T) {
+	labtest.Slow(t)
 	b := scriptBench(t, 1, `, health: "cd; test -e well"`)
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
 	b.want(cli.ExitFailed, "apply c"+anyway, "the health check failed")
@@ -58,6 +60,7 @@ func TestFailedHostMustRecover(t *testing.T) {
 }
 
 func TestRollbackOffersToStartWhatDied(t *testing.T) {
+	labtest.Slow(t)
 	b := scriptBench(t, 1, "")
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd stop; exit 1"))
 	b.want(cli.ExitFailed, "apply c"+anyway)

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 	powercli "ringside/views/power/cli"
 )
@@ -253,6 +254,7 @@ func TestPowerIsHeld(t *testing.T) {
 
 // A run stops after too many failures.
 func TestPowerStops(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
 	for _, name := range []string{"sw003", "sw005", "sw006"} {

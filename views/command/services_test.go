@@ -8,6 +8,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 )
 
@@ -31,6 +32,7 @@ func newServicesBehind(t *testing.T, proxies int) *bench {
 
 // A pipeline can deploy, swap, roll back and retire using only exit codes.
 func TestReleases(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newServices(t)
 	one := func(args ...string) map[string]any {

@@ -11,6 +11,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/lab/swift"
 	clusters "ringside/backends/swift"
 	"ringside/backends/watch"
@@ -187,6 +188,7 @@ func TestPowerPlanSeesPartitions(t *testing.T) {
 // In the demo, some nodes are safe to take down on top of those already down, and others
 // are not.
 func TestDemoHasSafeNodes(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, err := lab.Start(lab.Options{Speed: 1, Seed: 1})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	labbmc "ringside/backends/lab/bmc"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/lab/swift"
 	"ringside/backends/ssh/sshtest"
 	"ringside/views/cli"
@@ -85,6 +86,7 @@ func TestReplaceDiskChecks(t *testing.T) {
 }
 
 func TestReplaceDisk(t *testing.T) {
+	labtest.Slow(t)
 	b, farm := newDiskBench(t)
 	bmcs := bmc.NewSet(b.lab.Fleet())
 	defer bmcs.Close()

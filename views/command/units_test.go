@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh/sshtest"
 	"ringside/views/cli"
 )
@@ -28,6 +29,7 @@ esac`)
 }
 
 func TestUnitsWithAnInitScript(t *testing.T) {
+	labtest.Slow(t)
 	b := newDaemonBench(t)
 	const yes = " -y --reason test"
 	b.want(cli.ExitFailed, "units reload h1/d"+yes, "cannot reload d: it is stopped")

@@ -76,6 +76,7 @@ func TestMain(m *testing.M) {
 // binary builds ringside once for all tests of this package.
 func binary(tb testing.TB) string {
 	tb.Helper()
+	labtest.Slow(tb)
 	path, err := build()
 	if err != nil {
 		tb.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ringside/actions/maintenance/waves"
+	"ringside/backends/lab/labtest"
 	lab "ringside/backends/lab/swift"
 	"ringside/backends/swift/ring"
 )
@@ -107,6 +108,7 @@ func writesWithHandoffs(r waves.Ring, part int, off ring.Off) bool {
 }
 
 func TestEveryWaveIsSafeAndNoHostIsBlockedInVain(t *testing.T) {
+	labtest.Slow(t)
 	for seed := range uint64(150) {
 		lot := rand.New(rand.NewPCG(seed, 0))
 		n := 4 + lot.IntN(20)

@@ -15,6 +15,7 @@ import (
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/watch"
 )
 
@@ -48,6 +49,7 @@ func (r *rig) listed(t testing.TB) string {
 //
 // Promise (way back): A dead or hung proxy, engine or lock never keeps users from going back.
 func TestRollbackWithDeadParts(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	var all cases
 	defer all.Wait()
@@ -189,6 +191,7 @@ func TestSwapWithDeadHost(t *testing.T) {
 //
 // Promise (way back): No colour is removed while a proxy that does not answer may still send users to it, unless you override that.
 func TestStranded(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := newLab(t, shape{proxies: 2})
 	rec := r.done(t, "service.deploy", argsOf("service.deploy"))
@@ -271,6 +274,7 @@ func TestRollbackWithoutLedger(t *testing.T) {
 //
 // Promise (way back): A proxy that missed a rollback is switched when Ringside next finds it answering.
 func TestLateProxyFollows(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	var all cases
 	defer all.Wait()

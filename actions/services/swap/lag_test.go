@@ -172,6 +172,7 @@ func TestStampInRegistry(t *testing.T) {
 // A deploy killed before or after the sync's copy resumes without resending data. If it is
 // rolled back, only the image remains.
 func TestRegistryLagKilled(t *testing.T) {
+	labtest.Slow(t)
 	if labtest.Apart(t) {
 		return
 	}

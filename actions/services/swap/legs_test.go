@@ -11,6 +11,7 @@ import (
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 )
 
 // legLab returns a service with an https endpoint. Release 2 is healthy, 3 declines HTTP/2,
@@ -38,6 +39,7 @@ func legLab(t *testing.T, passthrough bool, change func(*fleet.Endpoint)) (*lab.
 
 // Promise (gate): A release that loses a leg gets no users, or is rolled back automatically.
 func TestLegsInASwap(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	asIs := func(*fleet.Endpoint) {}
 	for _, c := range []struct {

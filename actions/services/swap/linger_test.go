@@ -9,6 +9,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 )
 
 // problems returns the IDs of the service's problems, as they will be after some time.
@@ -37,6 +38,7 @@ func (r *rig) problems(t *testing.T, after time.Duration, ledger bool) string {
 
 // An idle colour is reported once its hold is over, or as soon as it has failed its gate.
 func TestIdleColourStillRunning(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	_, r := newLab(t, shape{gate: fleet.Gate{Command: []string{"true"}}}) // the hold lasts an hour
 	want := func(when string, after time.Duration, ledger bool, ids string) {

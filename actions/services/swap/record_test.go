@@ -149,6 +149,7 @@ func TestLostPartsComeBack(t *testing.T) {
 }
 
 func TestLostWebComesBackUnlessRetired(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	_, r := newLab(t, shape{})
 	r.done(t, "service.deploy", release("2"))
@@ -419,6 +420,7 @@ func TestDeployPastADeadEngine(t *testing.T) {
 }
 
 func TestLiveImageAgainAndOldImages(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := newLab(t, shape{})
 	r.done(t, "service.deploy", release("2"))

@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 )
 
 // policies lists the release, state and restart policy of the service's containers on tokyo-1.
@@ -30,6 +31,7 @@ func (r *rig) policies(t *testing.T) string {
 
 // A replaced container never starts by itself, and gets its policy back with a rollback.
 func TestReplacedContainersStayStopped(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	_, r := newLab(t, shape{})
 	if err := os.WriteFile(r.s.Compose.File, []byte("services:\n  web: {image: team/web, ports: [\"8080\"], network_mode: bridge, restart: always}\n"), 0o644); err != nil {

@@ -32,6 +32,7 @@ func roleOptions(s shape, roles ...fleet.Role) lab.Options {
 // roleLab returns a lab whose service has a job, a worker and a singleton. Its first release has none.
 func roleLab(t *testing.T, o lab.Options, change func(*fleet.Service)) (*lab.Lab, string, *rig) {
 	t.Helper()
+	labtest.Slow(t)
 	l, err := lab.Start(o)
 	if err != nil {
 		t.Fatal(err)

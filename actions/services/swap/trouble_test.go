@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/traffic"
 )
 
@@ -42,6 +43,7 @@ func stepNamed(r *rig, i int, prefix string) bool {
 // Whatever goes wrong in a deploy or swap, users stay on or return to the old colour, no
 // request fails, and the run reports what happened.
 func TestGoesWrong(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	var all cases
 	defer all.Wait()

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 )
 
 // stopBlue stops the first release on both engines.
@@ -22,6 +23,7 @@ func stopBlue(t *testing.T, r *rig) {
 
 // Promise (way back): Rolling back a run never sends users to a colour that is dead or retired, and never removes the healthy one.
 func TestRunRollbackNeedsTheOldColour(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	retire := func(t *testing.T, r *rig) { r.done(t, "service.retire", nil) }
 	replace := func(t *testing.T, r *rig) { r.done(t, "service.deploy", actions.Args{"image": "3"}) }

@@ -250,6 +250,7 @@ func TestSessionSlots(t *testing.T) {
 
 // TestThousand checks that a thousand BMCs use little memory.
 func TestThousand(t *testing.T) {
+	labtest.Slow(t)
 	if labtest.Apart(t) {
 		return
 	}

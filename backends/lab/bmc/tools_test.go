@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ringside/backends/lab/labtest"
 )
 
 // tool finds an IPMI client program, or skips the test.
@@ -38,6 +40,7 @@ func run(t *testing.T, s *BMCs, argv ...string) (string, error) {
 
 // TestIpmitool uses ipmitool to read and change everything.
 func TestIpmitool(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	path := tool(t, "ipmitool")
 	for _, suite := range []string{"3", "17"} {
@@ -127,6 +130,7 @@ func TestIpmitool(t *testing.T) {
 // TestFreeIPMI uses the FreeIPMI programs, with no workarounds enabled, to check what
 // ipmitool does not cover.
 func TestFreeIPMI(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	ipmipower, sensors, sel := tool(t, "ipmipower"), tool(t, "ipmi-sensors"), tool(t, "ipmi-sel")
 	for _, suite := range []string{"3", "17"} {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"ringside/backends/lab/labtest"
 	"ringside/backends/swift/ring"
 )
 
@@ -137,6 +138,7 @@ func BenchmarkMakeRing(b *testing.B) {
 
 // The demo draws new rings at each start, and its tour reboots a whole zone.
 func TestOverloadKeepsReplicasInDifferentZones(t *testing.T) {
+	labtest.Slow(t)
 	shared := map[bool]int{} // rings with two replicas of a partition in one zone
 	for seed := range uint64(40) {
 		for _, overload := range []bool{false, true} {

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"ringside/backends/lab/labtest"
 )
 
 // python is the interpreter that can import Debian's Swift.
@@ -170,6 +172,7 @@ func (x theirs) quorum(t *testing.T) Quorum {
 // TestAsSwift compares all our ring computations with Swift's, on random rings with regions,
 // zones, zero weights, removed devices, fractional replica counts and erasure codes.
 func TestAsSwift(t *testing.T) {
+	labtest.Slow(t)
 	dir, pairs := randomRings(t)
 	hash := NewHash([]byte("pre\xff"), []byte(`suf"x`))
 	kinds := map[string]int{}
@@ -273,6 +276,7 @@ func idsOf(list []*Device) []int {
 
 // TestBuilderAsSwift reads the builders of the same rings.
 func TestBuilderAsSwift(t *testing.T) {
+	labtest.Slow(t)
 	dir, pairs := randomRings(t)
 	for _, p := range pairs {
 		b, err := LoadBuilder(filepath.Join(dir, p.Builder.File))
