@@ -3,6 +3,7 @@ package impact
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -36,6 +37,43 @@ func EngineTarget(e fleet.Engine) fleet.Target {
 
 // Docker returns the problems of all engines and containers, worst first.
 func Docker(f *fleet.Fleet, s *watch.State, now time.Time) []Problem {
+	return new(DockerMemo).Problems(f, s, now)
+}
+
+// DockerMemo remembers which containers may have a problem, so that an unchanged engine costs next
+// to nothing. The zero value is ready for use.
+type DockerMemo struct {
+	engines sync.Map // of suspects, by the engine's name
+}
+
+type suspects struct {
+	among *docker.Facts
+	list  []*docker.Container
+}
+
+func (m *DockerMemo) findSuspects(facts *docker.Facts) []*docker.Container {
+	if known, ok := m.engines.Load(facts.Engine); ok && known.(suspects).among == facts {
+		return known.(suspects).list
+	}
+
+	found := suspects{among: facts}
+	for _, c := range facts.Containers {
+		if !runsSteadily(c) {
+			found.list = append(found.list, c)
+		}
+	}
+	m.engines.Store(facts.Engine, found)
+	return found.list
+}
+
+// runsSteadily reports whether no rule can apply to c, at any time.
+func runsSteadily(c *docker.Container) bool {
+	neverFailed := c.Restarts == 0 && !c.OOM
+	return c.State == docker.Running && c.Health != docker.Unhealthy && neverFailed
+}
+
+// Problems is like Docker.
+func (m *DockerMemo) Problems(f *fleet.Fleet, s *watch.State, now time.Time) []Problem {
 	var out []Problem
 	for _, e := range f.Engines {
 		entry, ok := s.Entry("docker/" + e.Name)
@@ -47,7 +85,7 @@ func Docker(f *fleet.Fleet, s *watch.State, now time.Time) []Problem {
 		if facts == nil {
 			continue
 		}
-		for _, c := range facts.Containers {
+		for _, c := range m.findSuspects(facts) {
 			if p, bad := container(c, now); bad {
 				out = append(out, p)
 			}
@@ -166,7 +204,7 @@ var rules = []rule{
 }
 
 func container(c *docker.Container, now time.Time) (Problem, bool) {
-	if c.State == docker.Running && c.Health != docker.Unhealthy && c.Restarts == 0 && !c.OOM {
+	if runsSteadily(c) {
 		return Problem{}, false // fast path for the common case
 	}
 	for _, r := range rules {

@@ -6,6 +6,7 @@ import "time"
 type schedule struct {
 	firstPollWithin time.Duration
 	partsDelay      time.Duration // from the first poll to the first reading of the parts
+	partsOffset     time.Duration // after the poll at which they are due, since many polls share a beat
 	partsEvery      time.Duration
 }
 
@@ -22,6 +23,7 @@ func scheduleFor(nth, hosts int) schedule {
 	return schedule{
 		firstPollWithin: max(startSpread, time.Duration(hosts)*loginSpacing),
 		partsDelay:      (time.Duration(nth) * partsSpacing).Truncate(time.Second),
+		partsOffset:     time.Duration(nth) * partsSpacing % time.Second,
 		partsEvery:      max(partsEvery, time.Duration(hosts)*partsSpacing),
 	}
 }

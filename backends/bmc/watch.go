@@ -111,6 +111,9 @@ func (c *Controller) poll(ctx context.Context, background *safe.Group) error {
 	if c.takePartsTurn() {
 		background.Go("read a host's parts", func() {
 			defer c.examining.Store(false)
+			if retry.Sleep(ctx, c.schedule.partsOffset) != nil {
+				return
+			}
 			if c.updateCondition(ctx, f.Power) {
 				c.Refresh()
 			}

@@ -124,7 +124,7 @@ func poweredHosts(b *testing.B, n int, more string) (*lab.Lab, string) {
 // benchStillPower polls 240 BMCs every few seconds while nothing changes.
 func benchStillPower(b *testing.B) {
 	s := showHosts(b, 240)
-	time.Sleep(15 * time.Second) // by then every BMC has been polled
+	time.Sleep(50 * time.Second) // by then every BMC has been polled, and its parts have been read
 	still(b, s)
 }
 

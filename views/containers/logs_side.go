@@ -15,7 +15,7 @@ import (
 // Widths of the terminal for a log beside the list.
 const (
 	sideLeast   = 120
-	sideDefault = 160 // from here on it is shown unasked
+	sideDefault = 160 // from here on it is shown unasked, except on a slow link
 	listLeast   = 80
 )
 
@@ -35,7 +35,8 @@ type cursorRested string
 
 // sideWidth is 0 if there is no log beside the list.
 func (l *list) sideWidth() int {
-	shown := l.s.w >= sideDefault
+	slowLink := l.s.look.GlyphCursor
+	shown := l.s.w >= sideDefault && !slowLink
 	if l.side.chosen != nil {
 		shown = *l.side.chosen && l.s.w >= sideLeast
 	}

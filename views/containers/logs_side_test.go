@@ -42,6 +42,19 @@ func TestTheSideLogFollowsCursorAndReplacement(t *testing.T) {
 	}
 }
 
+func TestASlowLinkGetsTheSideLogOnlyOnRequest(t *testing.T) {
+	r := newRobot(t, newWorld(), &fake{}, 180, 30)
+	slow := r.screen.look
+	slow.GlyphCursor = true
+	r.screen.Restyle(slow)
+
+	unasked := r.screen.list().sideWidth()
+	r.Press("L")
+	if asked := r.screen.list().sideWidth(); unasked != 0 || asked == 0 {
+		t.Errorf("the log has %d columns, and %d after L; want none, then some", unasked, asked)
+	}
+}
+
 func TestTheListAsksOnlyOnDemandOrAtItsInterval(t *testing.T) {
 	for _, every := range []time.Duration{0, time.Hour} {
 		l, err := lab.Start(lab.Options{Engines: []lab.EngineOptions{{Name: "one", Containers: []lab.ContainerSpec{{Name: "web", Image: "web:1"}}}}})

@@ -12,6 +12,7 @@ import (
 
 // System describes a fleet's Docker engines and containers to the console.
 func System(engines *docker.Set, readOnly bool) screen.System {
+	var memo impact.DockerMemo
 	return screen.System{
 		Sources: watch.Sources(engines.All()),
 		Name:    "containers", Room: "containers", Kinds: []string{fleet.KindEngine, fleet.KindContainer},
@@ -22,7 +23,7 @@ func System(engines *docker.Set, readOnly bool) screen.System {
 		},
 		Home:     atHome,
 		Details:  []string{fleet.KindContainer},
-		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.Docker(s.Fleet, s.State, s.Now) },
+		Problems: func(s *screen.Snapshot) []impact.Problem { return memo.Problems(s.Fleet, s.State, s.Now) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, f := range watch.Latest[*docker.Facts](s.State) {
 				scope(f.Engine)

@@ -127,7 +127,25 @@ const (
 	skew = 5 * time.Second
 )
 
+// compareContainers skips the work while neither the facts nor the store have changed since they agreed.
 func (c *comparison) compareContainers() {
+	var all []*docker.Facts
+	for _, facts := range watch.Latest[*docker.Facts](c.State) {
+		all = append(all, facts)
+	}
+	if slices.Equal(all, c.agreedEngines) {
+		return
+	}
+
+	c.agreedEngines = nil
+	if c.compareEachContainer() {
+		c.agreedEngines = all
+	}
+}
+
+// compareEachContainer reports whether the store agrees with the facts.
+func (c *comparison) compareEachContainer() bool {
+	differs, earlierEvents := false, len(c.events)
 	present, readAt := map[string]bool{}, map[string]time.Time{}
 	for entry, facts := range watch.Latest[*docker.Facts](c.State) {
 		engine, _ := c.Fleet.Engine(facts.Engine)
@@ -143,6 +161,7 @@ func (c *comparison) compareContainers() {
 			key := prefix + "|" + container.Name
 			present[key] = true
 			if c.stored[key].Value != container.ImageID {
+				differs = true
 				c.compareImage(key, container, entry.At)
 			}
 			if container.State == docker.Exited {
@@ -155,10 +174,17 @@ func (c *comparison) compareContainers() {
 	// The stores forget an empty value after a week. Until then, Detail serves for a successor.
 	for key, was := range c.stored {
 		prefix, _, _ := strings.Cut(key, "|")
-		if was.Value != "" && !present[key] && readAt[prefix].After(was.At) {
-			c.events = append(c.events, timeline.Event{Key: key, Detail: was.Detail, At: readAt[prefix]})
+		at, isRead := readAt[prefix]
+		if !isRead || was.Value == "" || present[key] {
+			continue
+		}
+
+		differs = true
+		if at.After(was.At) {
+			c.events = append(c.events, timeline.Event{Key: key, Detail: was.Detail, At: at})
 		}
 	}
+	return !differs && len(c.events) == earlierEvents
 }
 
 func (c *comparison) compareImage(key string, container *docker.Container, at time.Time) {

@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/alerts"
 	"ringside/actions/timeline"
+	"ringside/backends/docker"
 )
 
 // Role says how long a process watches.
@@ -53,6 +54,8 @@ type Watcher struct {
 	agreed   map[string]time.Time // by key: the last reading of a proxy that matched the store
 	differed map[string]bool      // the keys whose change waited at the last look
 	stamp    string               // of the configuration's files
+
+	agreedEngines []*docker.Facts // the facts whose containers matched the store at the last look
 }
 
 // New returns a watcher. It reads nothing yet.
@@ -72,6 +75,9 @@ func (w *Watcher) Recall(ctx context.Context, now time.Time) (*Memory, error) {
 	m, changed := *cmp.Or(w.memory, &Memory{}), false
 	for _, e := range news {
 		w.stored[e.Key] = e
+		if strings.HasPrefix(e.Key, imagePrefix) {
+			w.agreedEngines = nil
+		}
 		changed = changed || strings.HasPrefix(e.Key, problemPrefix) || strings.HasPrefix(e.Key, powerPrefix)
 	}
 	if w.memory == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -39,6 +40,8 @@ type world struct {
 	boot   string
 	app    docker.Container
 	units  []survey.Service
+
+	engine *docker.Facts // as with a real one, the same until something changes
 }
 
 func newWorld(t testing.TB, hosts int) *world {
@@ -71,15 +74,19 @@ func (w *world) read() *watch.State {
 		facts.Services.Items = w.units
 		store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: w.now, Facts: facts})
 	}
-	store.Put(fleet.Reading{Source: "docker/e", At: w.now, Facts: &docker.Facts{Engine: "e", Containers: []*docker.Container{new(w.app)}}})
+	if w.engine == nil || !reflect.DeepEqual(w.engine.Containers[0], &w.app) {
+		w.engine = &docker.Facts{Engine: "e", Containers: []*docker.Container{new(w.app)}}
+	}
+	store.Put(fleet.Reading{Source: "docker/e", At: w.now, Facts: w.engine})
 	return store.State()
 }
 
 // start returns a function with which a new process looks at the world, some time later.
 func (w *world) start(role watcher.Role) func(after time.Duration) []impact.Problem {
 	own := watcher.New(w.ledger, w.ledger, role)
+	var memo impact.DockerMemo
 	painter := screen.NewPainter(w.fleet, screen.Systems{{Read: func(_ *screen.Snapshot, read func(string)) { read("e") }, Problems: func(s *screen.Snapshot) []impact.Problem {
-		return append(impact.Power(s.Fleet, s.State, s.Asked, s.Quiet, s.Now), impact.Docker(s.Fleet, s.State, s.Now)...)
+		return append(impact.Power(s.Fleet, s.State, s.Asked, s.Quiet, s.Now), memo.Problems(s.Fleet, s.State, s.Now)...)
 	}}})
 
 	return func(after time.Duration) []impact.Problem {
@@ -312,4 +319,16 @@ func BenchmarkQuietDay(b *testing.B) {
 		}
 	}
 	b.ReportMetric((size()-before)/float64(b.N), "bytes/day")
+}
+
+func TestAConsoleSeesANewImageAfterAQuietSpell(t *testing.T) {
+	w := newWorld(t, 1)
+	console := w.start(watcher.Console)
+	for _, tag := range []string{"1", "2"} {
+		w.app.Tag, w.app.ImageID = tag, "sha256:"+tag
+		for range 4 {
+			console(5 * time.Second)
+		}
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change e/app new image app:2, was app:1")
 }
