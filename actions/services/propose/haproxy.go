@@ -56,9 +56,9 @@ func (s *Site) haproxyAdditions() []Addition {
 
 	liveBackend := fmt.Sprintf("  use_backend %%[str(%s),map(%s)]", s.Domain, s.proxyFile())
 	forDomain := fmt.Sprintf("%s if { req.hdr(host),field(1,:),lower -m str %s }\n", liveBackend, s.Domain)
-	list = append(list, Addition{haproxyConfig, "in your frontend, before its other use_backend rules", forDomain})
+	list = append(list, Addition{haproxyConfig, "in your frontend, in place of any use_backend for this site", forDomain})
 	if s.adopts {
-		where := fmt.Sprintf("after those rules, only if default_backend leads to port %d", s.Blue)
+		where := fmt.Sprintf("after all use_backend rules, only if default_backend leads to port %d", s.Blue)
 		list = append(list, Addition{haproxyConfig, where, liveBackend + "\n"})
 	}
 	return append(list, Addition{haproxyConfig, "at the end", backends.String()})
