@@ -26,6 +26,10 @@ const (
 	mostWitnesses = 3
 )
 
+// busyLimit is how much longer SSH gets on a host where something else answers. The run will not
+// spare such a host, so the plan must not take a slow login for none.
+const busyLimit = 6 * time.Second
+
 // diagnose tells a hung host from one that works, and from a broken path to it.
 func (j *job) diagnose(ctx context.Context) {
 	h := j.spec()
@@ -55,6 +59,13 @@ func (j *job) diagnose(ctx context.Context) {
 	wg.Wait()
 
 	j.diagnosed = new(readPresent(ctx, j.env, []fleet.Target{j.seen.Target}, state))
+	if life := j.diagnosed.lifeOf(h.Name); life.Answers != nil && !slices.Contains(life.Answers, "SSH") {
+		known := j.diagnosed.state
+		patient, cancel := context.WithTimeout(ctx, busyLimit)
+		defer cancel()
+		j.diagnosed.state = known.With(readSystems(patient, j.clients, known, h.Name))
+	}
+
 	j.seen.findings = j.diagnosed.judge(h, cmp.Or(reachedFrom...))
 }
 

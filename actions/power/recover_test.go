@@ -13,6 +13,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/power"
 	"ringside/backends/bmc"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/watch"
@@ -68,6 +69,23 @@ func TestRecoverySparesALivingHost(t *testing.T) {
 			}
 			if rec := r.run(t, p); r.sent("sw001") != "" {
 				t.Errorf("%+v: %s after %q; want nothing sent", c, rec.Status, r.sent("sw001"))
+			}
+		})
+	}
+}
+
+func TestABusyHostIsNotTakenForHung(t *testing.T) {
+	for login, want := range map[time.Duration]string{4 * time.Second: "hung/alive", time.Hour: "hung/partly"} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newSystems(t, 1)
+			r.bmcs["sw001"].system.loginTakes = login
+			r.fleet.Engines = []fleet.Engine{{Name: "e", Host: "sw001"}}
+			store := watch.NewStore()
+			store.Put(fleet.Reading{Source: "docker/e", At: time.Now(), Facts: &docker.Facts{Engine: "e"}})
+			r.env.State = store.State
+
+			if p := r.build(t, power.RecoverID, nil, r.hosts("sw001")...); !actions.HasFinding(p.Findings, want) {
+				t.Errorf("with a login of %v: got %s, want %s", login, said(p.Findings), want)
 			}
 		})
 	}

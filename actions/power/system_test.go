@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions/power"
+	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -28,6 +29,7 @@ type system struct {
 	heals         time.Time     // when that ends by itself, if ever
 	daemonFails   bool          // after the next boot
 	notRoot       bool
+	loginTakes    time.Duration
 	inhibited     bool
 	reachesOthers bool
 	booted        time.Time
@@ -65,7 +67,11 @@ func (r *rack) Shell(host string) (power.Shell, bool) {
 	return nil, false
 }
 
-func (s *system) Facts(context.Context, survey.Detail) (*survey.Facts, error) {
+func (s *system) Facts(ctx context.Context, _ survey.Detail) (*survey.Facts, error) {
+	if s.loginTakes > 0 && retry.Sleep(ctx, s.loginTakes) != nil {
+		return nil, &fleet.Error{Trouble: ssh.Slow}
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
