@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -14,10 +15,12 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/power"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/lab"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/traffic"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -87,6 +90,7 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	if _, err := w.Load(); err != nil {
 		t.Fatal(err)
 	}
+	w.awaitLogins()
 	w.read(t)
 	// Some actions apply only after others, or after trouble.
 	for _, wish := range []string{"changes.preview timeouts-test", "sandbox.extend eval-wang by=3d", "sandbox.done eval-tanaka"} {
@@ -104,6 +108,38 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	}
 	w.read(t)
 	return w
+}
+
+// awaitLogins lets a recovery's plan wait for SSH. It takes a host for hung after 1.5 s, so a busy
+// machine would silence a source that the test has left alone.
+func (w *demoWorld) awaitLogins() {
+	isRecovery := func(a actions.Action) bool { return a.ID == power.RecoverID }
+	patient := power.Actions(patientShells{w.App})
+
+	systems := w.Systems()
+	for _, s := range systems {
+		if i := slices.IndexFunc(s.Actions, isRecovery); i >= 0 {
+			s.Actions[i] = patient[slices.IndexFunc(patient, isRecovery)]
+		}
+	}
+	w.Actions = systems.Registry()
+}
+
+type patientShells struct{ power.Controllers }
+
+func (c patientShells) Shell(host string) (power.Shell, bool) {
+	shell, ok := c.Controllers.Shell(host)
+	if !ok {
+		return nil, false
+	}
+	return patientShell{shell}, true
+}
+
+// A patientShell has only the deadline of any reading.
+type patientShell struct{ power.Shell }
+
+func (s patientShell) Facts(ctx context.Context, d survey.Detail) (*survey.Facts, error) {
+	return s.Shell.Facts(context.WithoutCancel(ctx), d)
 }
 
 func (w *demoWorld) run(t *testing.T, wish string) {
