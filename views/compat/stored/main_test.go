@@ -31,11 +31,13 @@ var (
 	update = flag.Bool("update", false, "with -binary: write what it leaves in the tests that pass to testdata")
 )
 
-// TestMain lets the test binary stand in for ringside and for Packer, under those names.
+// TestMain lets the test binary stand in for ringside, Packer and Docker's client, under those names.
 func TestMain(m *testing.M) {
 	switch {
 	case filepath.Base(os.Args[0]) == "packer":
 		os.Exit(packer(os.Args[1:]))
+	case filepath.Base(os.Args[0]) == "docker":
+		os.Exit(dockerClient(os.Args[1:]))
 	case os.Getenv("RINGSIDE_TEST_MAIN") != "":
 		os.Exit(command.Main(context.Background(), cli.Options{Args: os.Args[1:]}))
 	}
@@ -65,4 +67,13 @@ func packer(args []string) int {
 	defer res.Body.Close()
 	_, _ = io.Copy(os.Stdout, res.Body)
 	return 0
+}
+
+// dockerClient answers the cleanup after a build. The lab's Packer starts no container to list.
+func dockerClient(args []string) int {
+	if len(args) > 0 && args[0] == "ps" {
+		return 0
+	}
+	fmt.Fprintln(os.Stderr, "the test's docker knows only ps, not", args)
+	return 1
 }

@@ -57,6 +57,7 @@ func newWorld(t *testing.T, shape func(*world)) *world {
 	w.must(err)
 	w.must(os.Mkdir(w.path("bin"), 0o700))
 	w.must(os.Symlink(self, w.path("bin/packer")))
+	w.must(os.Symlink(self, w.path("bin/docker")))
 	w.env = []string{"HOME=" + dir, "XDG_STATE_HOME=" + w.path("state"), "RINGSIDE_CONFIG=" + w.path("ringside.yaml"),
 		"RINGSIDE_SHARED=" + w.path("shared"), "RINGSIDE_TEST_MAIN=1", "PATH=" + w.path("bin") + ":/usr/bin:/bin"}
 	shape(w)
