@@ -16,6 +16,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/proc"
 	"ringside/backends/base/records"
 	"ringside/backends/base/retry"
 )
@@ -93,7 +94,7 @@ func (s *scratch) sweep() error {
 	if s.dir == "" {
 		return nil
 	}
-	killMarked(s.mark())
+	proc.KillMarked(s.mark())
 	files := errors.Join(removeAll(s.path(copyDir)), removeAll(s.path(keepDir)))
 	if strings.HasPrefix(filepath.Base(s.Temp), tempPrefix) {
 		files = errors.Join(files, removeAll(s.Temp))

@@ -131,7 +131,7 @@ func (s *scratch) run(ctx context.Context, dir string, command []string) error {
 	err = cmd.Wait()
 	// A daemon that the build started would keep the output open.
 	_ = proc.SignalGroup(cmd.Process.Pid, syscall.SIGKILL)
-	killMarked(s.mark())
+	proc.KillMarked(s.mark())
 	defer time.AfterFunc(10*time.Second, func() { r.Close() }).Stop()
 	<-copied
 	return err

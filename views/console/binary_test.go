@@ -70,7 +70,10 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	os.Exit(labtest.Run(m))
+
+	code := labtest.Run(m)
+	os.RemoveAll(binaryDir)
+	os.Exit(code)
 }
 
 // binary builds ringside once for all tests of this package.
@@ -84,12 +87,14 @@ func binary(tb testing.TB) string {
 	return path
 }
 
-var build = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "ringside-bin-")
-	if err != nil {
+// binaryDir is where build has put the binary, or "".
+var binaryDir string
+
+var build = sync.OnceValues(func() (path string, err error) {
+	if binaryDir, err = os.MkdirTemp("", "ringside-bin-"); err != nil {
 		return "", err
 	}
-	path := filepath.Join(dir, "ringside")
+	path = filepath.Join(binaryDir, "ringside")
 	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", path, "ringside") // use the same settings as the tests, so nothing is compiled twice
 	if testing.Short() {                                                            // only the race detector needs cgo; without cgo the build is cached
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")

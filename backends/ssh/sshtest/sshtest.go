@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/base/proc"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/sshd"
 )
@@ -40,6 +41,7 @@ func Start(t testing.TB, names ...string) *Farm {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) }) // not t.TempDir: a detached job may still be writing
 	f := &Farm{t: t, dir: dir}
+	t.Cleanup(func() { proc.KillMarked(f.mark()) }) // daemons and detached jobs outlive their logins
 	server, err := sshd.Start(f.dir, func(host string) bool { _, down := f.down.Load(host); return !down }, f.serve)
 	if err != nil {
 		t.Fatal(err)
@@ -55,13 +57,16 @@ func Start(t testing.TB, names ...string) *Farm {
 	return f
 }
 
+// mark is an environment variable that all processes on the hosts inherit.
+func (f *Farm) mark() string { return "RINGSIDE_TEST_FARM=" + f.dir }
+
 func (f *Farm) serve(ctx context.Context, s sshd.Session) int {
 	home := f.Path(s.Host, "")
 	if !strings.ContainsAny(s.Command, ";|") { // Ansible sends lists of commands
 		s.Command = "exec " + s.Command
 	}
 	cmd := exec.CommandContext(ctx, "sh", "-c", s.Command)
-	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "RINGSIDE_ROOT=" + home, "PATH=" + home + "/bin:" + os.Getenv("PATH")}
+	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "RINGSIDE_ROOT=" + home, f.mark(), "PATH=" + home + "/bin:" + os.Getenv("PATH")}
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = s, s.Stderr, time.Minute
 	stdin, _ := cmd.StdinPipe()
 	go func() { io.Copy(stdin, s); stdin.Close() }()
