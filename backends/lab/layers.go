@@ -23,6 +23,7 @@ type ImageSpec struct {
 	Size     int64  // bytes added on top of the base; 0 for the default
 	Age      time.Duration
 	Dangling bool // its tag has moved to a newer image
+	Unpushed bool // it was built on the engine, and has no digest
 }
 
 // AddImage adds an image to the engine or, if it already exists, changes its layers.
@@ -30,6 +31,10 @@ func (e *Engine) AddImage(spec ImageSpec) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	img := e.images.add(spec.Ref)
+	if spec.Unpushed {
+		img.digest = ""
+	}
+
 	own := img.stack()[len(img.stack())-1]
 	if spec.Size > 0 {
 		own.size = spec.Size

@@ -40,11 +40,14 @@ func (l *look) fallBackOnEngines(ctx context.Context) {
 	why := l.found[0].resolve
 	refusedByHub := docker.IsDenied(why) && !strings.Contains(l.s.Image, "/") // its answer for a name such as "shop"
 	registryLacksIt := docker.IsUnknownImage(why) || refusedByHub
-	mayBePulled := len(image.Digests) > 0
-	if !registryLacksIt && mayBePulled && !l.want.live {
-		l.Add("image/unchecked", actions.Warn, l.p.Source, "its own %s is deployed, but the registry may have a newer one: %v", l.p.Release.Image, why)
-	} else {
+	expectsNewest := len(image.Digests) > 0 && !l.want.live // it was pulled, and is named by its tag
+	switch {
+	case registryLacksIt:
 		l.Add("image/unpushed", actions.Note, l.p.Source, "its own %s is deployed, since no registry supplies it", l.p.Release.Image)
+	case expectsNewest:
+		l.Add("image/unchecked", actions.Warn, l.p.Source, "its own %s is deployed, but the registry may have a newer one: %v", l.p.Release.Image, why)
+	default:
+		l.Add("image/unchecked", actions.Note, l.p.Source, "its own %s is deployed; not checked: whether a registry has it: %v", l.p.Release.Image, why)
 	}
 
 	l.unpushed = true

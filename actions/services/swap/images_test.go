@@ -3,6 +3,7 @@
 package swap_test
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -34,6 +35,24 @@ func TestAnImageThatOnlyTheEnginesHave(t *testing.T) {
 		st := r.look(t)
 		if live, _ := st.Blue.Release(); live.Version != "2" {
 			t.Errorf("blue runs %+v, want 2", live)
+		}
+	}
+}
+
+func TestASilentRegistryIsNotSaidToLackAnImage(t *testing.T) {
+	t.Parallel()
+	l, r := newLabOf(t, shape{}, func(f *fleet.Fleet) { f.Services[0].FromCompose = true })
+	for _, name := range r.s.Engines {
+		l.Engine(name).AddImage(lab.ImageSpec{Ref: "team/web:2"})
+		l.Engine(name).AddImage(lab.ImageSpec{Ref: "team/web:3", Unpushed: true})
+		l.Engine(name).Refuse("GET /distribution/*", http.StatusInternalServerError, "connection refused", -1)
+	}
+
+	for tag, level := range map[string]actions.Level{"2": actions.Warn, "3": actions.Note} {
+		p := r.build(t, "service.deploy", release(tag))
+		finds(t, p, "image/unchecked", level)
+		if actions.HasFinding(p.Findings, "image/unpushed") {
+			t.Errorf("%s: want no word that the registry lacks it, got:\n%s", tag, said(p.Findings))
 		}
 	}
 }
