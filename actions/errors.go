@@ -38,6 +38,9 @@ type Unconfirmed string
 
 func (u Unconfirmed) Error() string { return string(u) }
 
+// ErrHalfDone is Begun's answer for a step whose harmful part is over, and whose rest is owed.
+var ErrHalfDone = errors.New("half done")
+
 // Marks on the errors of steps, for errors.Is. They do not show in the text.
 var (
 	ErrNothingDone = errors.New("nothing was done")

@@ -31,7 +31,8 @@ type Step struct {
 	// fails, leaving the decision to the operator.
 	Once bool
 	// Begun, if non-nil, reports whether the step has taken effect since the plan was built.
-	// It is called when an earlier execution of the step was killed.
+	// It is called when an earlier execution of the step was killed. After ErrHalfDone, the step
+	// runs again, and Do must do only the rest.
 	Begun func(context.Context) (bool, error)
 	// Looks marks a read-only step. It has nothing to undo and is repeated on resume.
 	Looks bool

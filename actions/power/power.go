@@ -270,8 +270,11 @@ func (a act) step(j *job) actions.Step {
 	if a.limit != nil {
 		step.Timeout = a.limit(j.params)
 	}
-	if j.foundOff && a.once {
+	switch {
+	case a.once && j.foundOff:
 		j.finishRestart(&step)
+	case step.Begun != nil && j.seen.mayRestartInHalves():
+		j.finishRestartIfOffLater(&step)
 	}
 	return step
 }

@@ -144,6 +144,21 @@ func TestARestartOwesARunningHost(t *testing.T) {
 	})
 }
 
+func TestAResumeTurnsOnAHostThatGoesOffMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSlowRack(t, 1)
+		rec := r.run(t, r.build(t, "restart", actions.Args{"timeout": "15s"}, r.hosts()...))
+
+		stillOn := slices.Repeat([]bmc.Power{bmc.On}, 4) // more looks than the plan takes
+		r.bmcs["sw001"].write(state{Power: bmc.On, Next: append(stillOn, bmc.Off)})
+
+		id, err := r.Resume(t.Context(), rec.ID, confirmed)
+		if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw001") != "soft, on" {
+			t.Errorf("the resume is %s (%s) after %q; want only the power-on", rec.Status, rec.Error, r.sent("sw001"))
+		}
+	})
+}
+
 func TestACycleEndsAStuckShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, t.TempDir(), 1, bmc.TurningOff)

@@ -138,11 +138,16 @@ func (j *job) powerOn(ctx context.Context) error {
 	}
 }
 
+// mayRestartInHalves reports whether one of the host's ways takes two requests.
+func (s seen) mayRestartInHalves() bool {
+	return slices.ContainsFunc(s.Ways, func(w bmc.Way) bool { return len(w) > 1 })
+}
+
 // findOff returns the hosts that are off now, among those that may restart in two halves.
 func findOff(ctx context.Context, c Controllers, p params) map[string]bool {
 	var targets []fleet.Target
 	for _, s := range p.Targets {
-		if slices.ContainsFunc(s.Ways, func(w bmc.Way) bool { return len(w) > 1 }) {
+		if s.mayRestartInHalves() {
 			targets = append(targets, s.Target)
 		}
 	}
@@ -173,6 +178,32 @@ func (j *job) finishRestart(step *actions.Step) {
 			return actions.NothingDone(errors.New("the host is off: turn it on instead"))
 		}
 		return j.begin(ctx, pr, turnOn)
+	}
+}
+
+// finishRestartIfOffLater is finishRestart for a host that was still on when the plan was rebuilt.
+// The first half may take effect only while the resume waits for consent, or a moment after that.
+func (j *job) finishRestartIfOffLater(step *actions.Step) {
+	whole, rest := *step, *step
+	j.finishRestart(&rest)
+	current := &whole
+
+	step.Done = func(ctx context.Context) (bool, error) { return current.Done(ctx) }
+	step.Do = func(ctx context.Context, pr actions.Progress) error { return current.Do(ctx, pr) }
+
+	step.Begun = func(ctx context.Context) (bool, error) {
+		pause := retry.Backoff{Min: pace / 10, Max: pace}
+		for end := time.Now().Add(settle); ; {
+			if p, _ := j.power(ctx); p == bmc.Off {
+				current = &rest
+				return false, actions.ErrHalfDone
+			}
+
+			begun, err := whole.Begun(ctx)
+			if begun || time.Now().After(end) || !pause.Wait(ctx) {
+				return begun, err
+			}
+		}
 	}
 }
 

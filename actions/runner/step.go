@@ -37,7 +37,9 @@ func (x *run) step(i int) bool {
 	earlier := x.rec.Steps[i] // only this lane modifies the step
 	ran := earlier.Ran()
 	if (s.Once || s.Detached && earlier.Status == actions.Succeeded) && ran && !x.undo {
-		return x.once(ctx, i, earlier)
+		if goOn, halfDone := x.once(ctx, i, earlier); !halfDone {
+			return goOn
+		}
 	}
 	x.change(i, func(r *actions.StepRecord) {
 		r.Status, r.Error, r.Started, r.Ended, r.Undoing = actions.Running, "", began, time.Time{}, x.undo
@@ -162,18 +164,21 @@ func (x *run) stays(i int, earlier actions.StepRecord) bool {
 }
 
 // once handles a step that must not be repeated but was started by an earlier execution. If
-// that execution saw it finish, there is nothing to do.
-func (x *run) once(ctx context.Context, i int, earlier actions.StepRecord) bool {
+// that execution saw it finish, there is nothing to do. A step that is half done is left to the caller.
+func (x *run) once(ctx context.Context, i int, earlier actions.StepRecord) (goOn, halfDone bool) {
 	if earlier.Status == actions.Succeeded || earlier.Status == actions.Sent {
 		x.mu.Lock()
 		x.handled++
 		x.mu.Unlock()
-		return true
+		return true, false
 	}
 	if begun := x.plan.Steps[i].Begun; begun != nil {
-		if there, err := begun(ctx); err == nil && there {
+		switch there, err := begun(ctx); {
+		case errors.Is(err, actions.ErrHalfDone):
+			return false, true
+		case err == nil && there:
 			x.change(i, func(r *actions.StepRecord) { r.Error = "" })
-			return x.already(i, true)
+			return x.already(i, true), false
 		}
 	}
 	x.mu.Lock()
@@ -187,7 +192,7 @@ func (x *run) once(ctx context.Context, i int, earlier actions.StepRecord) bool 
 		why = fmt.Errorf("%w. Last error: %s", why, earlier.Error)
 	}
 	x.change(i, func(r *actions.StepRecord) { r.Notes = actions.Notes{actions.NoteUnsure: {}}.WithComparisonOf(r.Notes) })
-	return x.result(i, actions.Failed, why)
+	return x.result(i, actions.Failed, why), false
 }
 
 // already completes a step that has nothing to do. If an earlier execution ran the step,
