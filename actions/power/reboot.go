@@ -103,6 +103,10 @@ func (j *job) rebootStep() actions.Step {
 		return true, nil
 	}
 	step.Begun = step.Done
+
+	if j.seen.mayRestartInHalves() { // an earlier attempt may have fallen back on the BMC
+		j.finishRestartIfOffLater(&step)
+	}
 	return step
 }
 

@@ -159,6 +159,24 @@ func TestAResumeTurnsOnAHostThatGoesOffMeanwhile(t *testing.T) {
 	})
 }
 
+func TestAResumedRebootTurnsOnAHostThatItsBMCShutDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSystems(t, 1)
+		b := r.bmcs["sw001"]
+		b.system.notRoot = true
+		b.never, b.mute, b.ways = true, true, []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}
+		rec := r.run(t, r.build(t, power.RebootID, actions.Args{"timeout": "15s"}, r.hosts()...))
+
+		stillOn := slices.Repeat([]bmc.Power{bmc.On}, 4) // more looks than the plan takes
+		b.write(state{Power: bmc.On, Next: append(stillOn, bmc.Off)})
+
+		id, err := r.Resume(t.Context(), rec.ID, confirmed)
+		if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw001") != "soft, on" {
+			t.Errorf("the resume is %s (%s) after %q; want only the power-on", rec.Status, rec.Error, r.sent("sw001"))
+		}
+	})
+}
+
 func TestACycleEndsAStuckShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, t.TempDir(), 1, bmc.TurningOff)

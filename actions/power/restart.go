@@ -182,7 +182,7 @@ func (j *job) finishRestart(step *actions.Step) {
 }
 
 // finishRestartIfOffLater is finishRestart for a host that was still on when the plan was rebuilt.
-// The first half may take effect only while the resume waits for consent, or a moment after that.
+// A shutdown that was requested earlier can still end, for instance while the resume waits for consent.
 func (j *job) finishRestartIfOffLater(step *actions.Step) {
 	whole, rest := *step, *step
 	j.finishRestart(&rest)
@@ -194,13 +194,16 @@ func (j *job) finishRestartIfOffLater(step *actions.Step) {
 	step.Begun = func(ctx context.Context) (bool, error) {
 		pause := retry.Backoff{Min: pace / 10, Max: pace}
 		for end := time.Now().Add(settle); ; {
+			isLastLook := time.Now().After(end)
+
+			// A failed reading proves nothing. If none succeeds, the step ends as unsure.
 			if p, _ := j.power(ctx); p == bmc.Off {
 				current = &rest
 				return false, actions.ErrHalfDone
 			}
 
 			begun, err := whole.Begun(ctx)
-			if begun || time.Now().After(end) || !pause.Wait(ctx) {
+			if begun || isLastLook || !pause.Wait(ctx) {
 				return begun, err
 			}
 		}
