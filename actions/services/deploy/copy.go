@@ -47,7 +47,7 @@ func (l *look) fallBackOnEngines(ctx context.Context) {
 	case expectsNewest:
 		l.Add("image/unchecked", actions.Warn, l.p.Source, "its own %s is deployed, but the registry may have a newer one: %v", l.p.Release.Image, why)
 	default:
-		l.Add("image/unchecked", actions.Note, l.p.Source, "its own %s is deployed; not checked: whether a registry has it: %v", l.p.Release.Image, why)
+		l.Add("image/unchecked", actions.Note, l.p.Source, "its own %s is deployed, without an answer from the registry: %v", l.p.Release.Image, why)
 	}
 
 	l.unpushed = true
