@@ -31,6 +31,11 @@ func (r Role) Active() bool {
 	return r.State == docker.Running || r.State == docker.Paused || r.State == docker.Restarting
 }
 
+// RanAgain reports whether one of the others has the same name, and started later.
+func (r Role) RanAgain(others []Role) bool {
+	return slices.ContainsFunc(others, func(o Role) bool { return o.Called() == r.Called() && o.Started.After(r.Started) })
+}
+
 // ShortestLife is how long a worker must have run for a clean exit to be no crash.
 const ShortestLife = time.Second
 

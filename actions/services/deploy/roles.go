@@ -227,7 +227,7 @@ func (l *look) cameBefore(ctx context.Context) (older bool) {
 func (l *look) spent(at impact.EngineColour) (out []*docker.Container) {
 	other, _ := l.st.Colour(l.colour.Other()).On(at.Engine)
 	for _, r := range at.Roles {
-		superseded := slices.ContainsFunc(slices.Concat(at.Roles, other.Roles), func(o impact.Role) bool { return o.Called() == r.Called() && o.Started.After(r.Started) })
+		superseded := r.RanAgain(slices.Concat(at.Roles, other.Roles))
 		if !r.Active() && !slices.Contains(at.Current(), r) && (r.Kind() != fleet.Job || superseded) {
 			out = append(out, r.Container)
 		}

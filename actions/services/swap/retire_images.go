@@ -112,8 +112,7 @@ func (p *retired) freeImage(st impact.Service, engine string, users []*docker.Co
 
 // isOutdatedJob reports whether a job has ended and has run again since. A deploy looks only at the last run.
 func isOutdatedJob(job impact.Role, all []impact.Role) bool {
-	ranLater := func(r impact.Role) bool { return r.Called() == job.Called() && r.Started.After(job.Started) }
-	return job.Kind() == fleet.Job && !job.Active() && slices.ContainsFunc(all, ranLater)
+	return job.Kind() == fleet.Job && !job.Active() && job.RanAgain(all)
 }
 
 // cleanUp returns the steps that follow the removal of the containers.
