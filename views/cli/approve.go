@@ -63,7 +63,7 @@ var planColumns = []Column[planRow]{
 		return Cell{"step", BoldStyle}
 	}},
 	{Title: "TARGET", Cell: TextCell(func(r planRow) string { return r.Target })},
-	{Title: "WHAT", Flex: true, Cell: TextCell(func(r planRow) string {
+	{Title: "WHAT", Flex: true, Wrap: true, Cell: TextCell(func(r planRow) string {
 		if r.Final != "" {
 			return r.Text + " (cannot be undone: " + r.Final + ")"
 		}

@@ -8,6 +8,30 @@ import (
 	"ringside/actions"
 )
 
+func TestANarrowTerminalHidesNothingOfAPlan(t *testing.T) {
+	const warning = "its own team/web:2 is deployed, but the registry may have a newer one: connection refused"
+	rows := []planRow{
+		{Type: "finding", Level: "warn", Target: "tokyo-1", Text: warning},
+		{Type: "step", Target: "tokyo-1/web-green-1mb4gvk5mcaj5", Text: "remove the volume uploads", Final: "its files are lost"},
+	}
+
+	// A width of 0 is a pipe.
+	for width, wantLines := range map[int]int{0: 3, 140: 3, 80: 6} {
+		var out strings.Builder
+		a := &App{pane: &Pane{Width: width}}
+		a.Out, a.IsTerminal = &out, func(any) bool { return false }
+		if err := Emit(a, rows, planColumns); err != nil {
+			t.Fatal(err)
+		}
+
+		words := strings.Join(strings.Fields(out.String()), " ")
+		isWhole := strings.Contains(words, warning) && strings.Contains(words, "uploads (cannot be undone: its files are lost)")
+		if !isWhole || strings.Count(out.String(), "\n") != wantLines {
+			t.Errorf("width %d: want every word, on %d lines; got:\n%s", width, wantLines, &out)
+		}
+	}
+}
+
 func TestAMixedWaveKeepsTheOrderOfItsSteps(t *testing.T) {
 	var rows []planRow
 	for _, step := range strings.Fields("a/hold a/reboot a/return b/hold b/drain b/reboot b/return") {

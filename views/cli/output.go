@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/charmbracelet/x/term"
@@ -25,6 +24,7 @@ type Column[T any] struct {
 	Title string
 	Right bool
 	Flex  bool // truncated in the middle if the terminal is too narrow
+	Wrap  bool // with Flex: continued on further lines instead
 	Drop  int  // order for hiding columns that still don't fit, highest first; 0 means never
 	Cell  func(T) Cell
 }
@@ -56,7 +56,7 @@ func Emit[T any](a *App, list []T, columns []Column[T]) error {
 	}
 	heads := make([]Head, len(columns))
 	for i, c := range columns {
-		heads[i] = Head{c.Title, c.Right, c.Flex, c.Drop}
+		heads[i] = Head{c.Title, c.Right, c.Flex, c.Wrap, c.Drop}
 	}
 	return a.tabulate(heads, len(list), func(row, column int) Cell { return columns[column].Cell(list[row]) })
 }
@@ -99,94 +99,6 @@ func PlainJSON(x any) ([]byte, error) {
 	e.SetEscapeHTML(false)
 	err := e.Encode(x)
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
-}
-
-type Head struct {
-	Title       string
-	right, Flex bool
-	Drop        int
-}
-
-// gap is the number of spaces between columns.
-const gap = 2
-
-// table lays out rows by display width. It truncates and colours only when writing to a
-// terminal.
-func (a *App) table(heads []Head, rows [][]Cell) string {
-	widths := Fit(heads, rows, a.Width())
-	paint := a.Colours()
-	var b strings.Builder
-	line := func(cells []Cell) {
-		var l strings.Builder
-		for i, c := range cells {
-			if widths[i] < 0 {
-				continue
-			}
-			if l.Len() > 0 {
-				l.WriteString(strings.Repeat(" ", gap))
-			}
-			text := kit.Fit(kit.Middle(c.Text, widths[i], a.Glyphs().Ellipsis), widths[i], heads[i].right, "")
-			if paint {
-				text = c.Style.Paint(text)
-			}
-			l.WriteString(text)
-		}
-		b.WriteString(strings.TrimRight(l.String(), " ") + "\n")
-	}
-	titles := make([]Cell, len(heads))
-	for i, h := range heads {
-		titles[i] = Cell{h.Title, DimStyle}
-	}
-	line(titles)
-	for _, r := range rows {
-		line(r)
-	}
-	return b.String()
-}
-
-// least is the minimum width of a flexible column.
-const least = 16
-
-// Fit returns each column's width, or -1 for a hidden column. If room is 0, the width is
-// unlimited.
-func Fit(heads []Head, rows [][]Cell, room int) []int {
-	widths := make([]int, len(heads))
-	over := -room - gap
-	for i, h := range heads {
-		widths[i] = kit.Width(h.Title)
-		for _, r := range rows {
-			widths[i] = max(widths[i], kit.Width(r[i].Text))
-		}
-		over += widths[i] + gap
-	}
-	if room == 0 {
-		return widths
-	}
-	spare := 0
-	for i, h := range heads {
-		if h.Flex {
-			spare += max(0, widths[i]-least)
-		}
-	}
-	for drop := 9; drop > 0 && over > spare; drop-- {
-		for i, h := range heads {
-			if h.Drop != drop {
-				continue
-			}
-			if h.Flex {
-				spare -= max(0, widths[i]-least)
-			}
-			over -= widths[i] + gap
-			widths[i] = -1
-		}
-	}
-	for i := len(heads) - 1; i >= 0 && over > 0; i-- {
-		if cut := min(over, widths[i]-least); heads[i].Flex && cut > 0 {
-			widths[i] -= cut
-			over -= cut
-		}
-	}
-	return widths
 }
 
 // Width returns the terminal's width, or 0 if stdout is not a terminal.

@@ -31,7 +31,7 @@ func SectionOf[T any](a *App, rows []T, columns []Column[T], silent func(T) bool
 // ColumnsOf adapts the columns of T to a row type that contains a T.
 func ColumnsOf[Row, T any](columns []Column[T], inner func(Row) T) (out []Column[Row]) {
 	for _, c := range columns {
-		out = append(out, Column[Row]{c.Title, c.Right, c.Flex, c.Drop, func(r Row) Cell { return c.Cell(inner(r)) }})
+		out = append(out, Column[Row]{c.Title, c.Right, c.Flex, c.Wrap, c.Drop, func(r Row) Cell { return c.Cell(inner(r)) }})
 	}
 	return out
 }

@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"strings"
+
+	"ringside/views/kit"
+)
+
+// Head is what the layout needs to know of a Column.
+type Head struct {
+	Title             string
+	right, Flex, wrap bool
+	Drop              int
+}
+
+// gap is the number of spaces between columns.
+const gap = 2
+
+// table lays out rows by display width. It truncates, wraps and colours only when writing to a
+// terminal.
+func (a *App) table(heads []Head, rows [][]Cell) string {
+	widths := Fit(heads, rows, a.Width())
+
+	titles := make([]Cell, len(heads))
+	for i, h := range heads {
+		titles[i] = Cell{h.Title, DimStyle}
+	}
+
+	var b strings.Builder
+	paint := a.Colours()
+	for _, row := range append([][]Cell{titles}, rows...) {
+		for _, cells := range wrapRow(heads, widths, row) {
+			b.WriteString(a.formatLine(heads, widths, cells, paint) + "\n")
+		}
+	}
+	return b.String()
+}
+
+// wrapRow splits a row into lines. There is only one, unless a column that wraps is too narrow.
+func wrapRow(heads []Head, widths []int, row []Cell) [][]Cell {
+	lines := [][]Cell{make([]Cell, len(row))}
+
+	for column, cell := range row {
+		parts := []string{cell.Text}
+		if heads[column].wrap && kit.Width(cell.Text) > widths[column] {
+			parts = kit.Wrap(cell.Text, widths[column])
+		}
+
+		for line, part := range parts {
+			if line == len(lines) {
+				lines = append(lines, make([]Cell, len(row)))
+			}
+			lines[line][column] = Cell{part, cell.Style}
+		}
+	}
+	return lines
+}
+
+func (a *App) formatLine(heads []Head, widths []int, cells []Cell, paint bool) string {
+	var line strings.Builder
+	for i, c := range cells {
+		if widths[i] < 0 {
+			continue
+		}
+		if line.Len() > 0 {
+			line.WriteString(strings.Repeat(" ", gap))
+		}
+
+		text := kit.Fit(kit.Middle(c.Text, widths[i], a.Glyphs().Ellipsis), widths[i], heads[i].right, "")
+		if paint {
+			text = c.Style.Paint(text)
+		}
+		line.WriteString(text)
+	}
+	return strings.TrimRight(line.String(), " ")
+}
+
+// least is the minimum width of a flexible column.
+const least = 16
+
+// Fit returns each column's width, or -1 for a hidden column. If room is 0, the width is
+// unlimited.
+func Fit(heads []Head, rows [][]Cell, room int) []int {
+	widths := make([]int, len(heads))
+	over := -room - gap
+	for i, h := range heads {
+		widths[i] = kit.Width(h.Title)
+		for _, r := range rows {
+			widths[i] = max(widths[i], kit.Width(r[i].Text))
+		}
+		over += widths[i] + gap
+	}
+	if room == 0 {
+		return widths
+	}
+	spare := 0
+	for i, h := range heads {
+		if h.Flex {
+			spare += max(0, widths[i]-least)
+		}
+	}
+	for drop := 9; drop > 0 && over > spare; drop-- {
+		for i, h := range heads {
+			if h.Drop != drop {
+				continue
+			}
+			if h.Flex {
+				spare -= max(0, widths[i]-least)
+			}
+			over -= widths[i] + gap
+			widths[i] = -1
+		}
+	}
+	for i := len(heads) - 1; i >= 0 && over > 0; i-- {
+		if cut := min(over, widths[i]-least); heads[i].Flex && cut > 0 {
+			widths[i] -= cut
+			over -= cut
+		}
+	}
+	return widths
+}
