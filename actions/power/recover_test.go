@@ -145,36 +145,47 @@ func TestARestartOwesARunningHost(t *testing.T) {
 }
 
 func TestAResumeTurnsOnAHostThatGoesOffMeanwhile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newSlowRack(t, 1)
-		rec := r.run(t, r.build(t, "restart", actions.Args{"timeout": "15s"}, r.hosts()...))
-
-		stillOn := slices.Repeat([]bmc.Power{bmc.On}, 4) // more looks than the plan takes
-		r.bmcs["sw001"].write(state{Power: bmc.On, Next: append(stillOn, bmc.Off)})
-
-		id, err := r.Resume(t.Context(), rec.ID, confirmed)
-		if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw001") != "soft, on" {
-			t.Errorf("the resume is %s (%s) after %q; want only the power-on", rec.Status, rec.Error, r.sent("sw001"))
+	rebootsThroughItsBMC := func(t *testing.T, hosts int) *rig {
+		r := newSystems(t, hosts)
+		for _, b := range r.bmcs {
+			b.system.notRoot = true
+			b.never, b.mute, b.ways = true, true, []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}
 		}
-	})
+		return r
+	}
+
+	for act, newHosts := range map[string]func(*testing.T, int) *rig{"restart": newSlowRack, power.RebootID: rebootsThroughItsBMC} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newHosts(t, 1)
+			rec := r.run(t, r.build(t, act, actions.Args{"timeout": "15s"}, r.hosts()...))
+
+			stillOn := slices.Repeat([]bmc.Power{bmc.On}, 4) // more looks than the plan takes
+			r.bmcs["sw001"].write(state{Power: bmc.On, Next: append(stillOn, bmc.Off)})
+
+			id, err := r.Resume(t.Context(), rec.ID, confirmed)
+			if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw001") != "soft, on" {
+				t.Errorf("%s: the resume is %s (%s) after %q; want only the power-on", act, rec.Status, rec.Error, r.sent("sw001"))
+			}
+		})
+	}
 }
 
-func TestAResumedRebootTurnsOnAHostThatItsBMCShutDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newSystems(t, 1)
-		b := r.bmcs["sw001"]
-		b.system.notRoot = true
-		b.never, b.mute, b.ways = true, true, []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}
-		rec := r.run(t, r.build(t, power.RebootID, actions.Args{"timeout": "15s"}, r.hosts()...))
+func TestAResumeSaysWhyItCannotReadThePower(t *testing.T) {
+	for _, isUnreadable := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newSlowRack(t, 1)
+			rec := r.run(t, r.build(t, "restart", actions.Args{"timeout": "15s"}, r.hosts()...))
+			r.bmcs["sw001"].unknown = isUnreadable
 
-		stillOn := slices.Repeat([]bmc.Power{bmc.On}, 4) // more looks than the plan takes
-		b.write(state{Power: bmc.On, Next: append(stillOn, bmc.Off)})
+			id, err := r.Resume(t.Context(), rec.ID, confirmed)
+			got := r.ended(t, id, err).Steps[0].Error
 
-		id, err := r.Resume(t.Context(), rec.ID, confirmed)
-		if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw001") != "soft, on" {
-			t.Errorf("the resume is %s (%s) after %q; want only the power-on", rec.Status, rec.Error, r.sent("sw001"))
-		}
-	})
+			givesCause := strings.Contains(got, "Ringside could not check: the BMC does not report the power state")
+			if !strings.Contains(got, "not repeated") || givesCause != isUnreadable || r.sent("sw001") != "soft" {
+				t.Errorf("unreadable %v: got %q after %q", isUnreadable, got, r.sent("sw001"))
+			}
+		})
+	}
 }
 
 func TestACycleEndsAStuckShutdown(t *testing.T) {

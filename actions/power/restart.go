@@ -1,6 +1,7 @@
 package power
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -196,15 +197,18 @@ func (j *job) finishRestartIfOffLater(step *actions.Step) {
 		for end := time.Now().Add(settle); ; {
 			isLastLook := time.Now().After(end)
 
-			// A failed reading proves nothing. If none succeeds, the step ends as unsure.
-			if p, _ := j.power(ctx); p == bmc.Off {
+			p, unread := j.power(ctx)
+			if p == bmc.Off {
 				current = &rest
 				return false, actions.ErrHalfDone
 			}
 
 			begun, err := whole.Begun(ctx)
-			if begun || isLastLook || !pause.Wait(ctx) {
-				return begun, err
+			if begun {
+				return true, err
+			}
+			if isLastLook || !pause.Wait(ctx) {
+				return false, cmp.Or(unread, err)
 			}
 		}
 	}

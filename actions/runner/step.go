@@ -172,6 +172,8 @@ func (x *run) once(ctx context.Context, i int, earlier actions.StepRecord) (goOn
 		x.mu.Unlock()
 		return true, false
 	}
+
+	var unchecked error
 	if begun := x.plan.Steps[i].Begun; begun != nil {
 		switch there, err := begun(ctx); {
 		case errors.Is(err, actions.ErrHalfDone):
@@ -179,12 +181,18 @@ func (x *run) once(ctx context.Context, i int, earlier actions.StepRecord) (goOn
 		case err == nil && there:
 			x.change(i, func(r *actions.StepRecord) { r.Error = "" })
 			return x.already(i, true), false
+		case !errors.As(err, new(actions.Observed)):
+			unchecked = err
 		}
 	}
+
 	x.mu.Lock()
 	x.unsure++
 	x.mu.Unlock()
 	why := fmt.Errorf("%s: not repeated: an earlier attempt may have worked; check %s before retrying", earlier.Name, earlier.Target)
+	if unchecked != nil {
+		why = fmt.Errorf("%w. Ringside could not check: %v", why, unchecked)
+	}
 	switch {
 	case earlier.Notes[actions.NoteUnsure] != nil: // already reported by an earlier resume
 		why = errors.New(earlier.Error)
