@@ -43,11 +43,11 @@ func (l *look) fallBackOnEngines(ctx context.Context) {
 	expectsNewest := len(image.Digests) > 0 && !l.want.live // it was pulled, and is named by its tag
 	switch {
 	case registryLacksIt:
-		l.Add("image/unpushed", actions.Note, l.p.Source, "its own %s is deployed, since no registry supplies it", l.p.Release.Image)
+		l.Add("image/unpushed", actions.Note, l.p.Source, "this engine's copy of %s is deployed, since no registry has it", l.p.Release.Image)
 	case expectsNewest:
-		l.Add("image/unchecked", actions.Warn, l.p.Source, "its own %s is deployed, but the registry may have a newer one: %v", l.p.Release.Image, why)
+		l.Add("image/unchecked", actions.Warn, l.p.Source, "this engine's copy of %s is deployed, but the registry may have a newer one: %v", l.p.Release.Image, why)
 	default:
-		l.Add("image/unchecked", actions.Note, l.p.Source, "its own %s is deployed, without an answer from the registry: %v", l.p.Release.Image, why)
+		l.Add("image/unchecked", actions.Note, l.p.Source, "this engine's copy of %s is deployed; Ringside could not check the registry: %v", l.p.Release.Image, why)
 	}
 
 	l.unpushed = true
