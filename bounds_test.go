@@ -36,12 +36,12 @@ var unbounded = map[string]struct {
 	"ownfile.Create":  {"App.WriteNew, which heeds --read-only", []string{"views/cli/app.go"}},
 	"ownfile.Replace": {"records.Save for state, or App.WriteNew, which heeds --read-only", []string{"backends/base/records/records.go"}},
 	"ownfile.Append": {"records.Save, unless the file only ever grows", []string{
-		"actions/ledger/ledger.go", "actions/ledger/backup.go", // SQLite writes these
+		"actions/store/ledger/ledger.go", "actions/store/ledger/backup.go", // SQLite writes these
 		"backends/build/source.go", "backends/install/serve/serve.go", "backends/sandbox/bill.go", "views/cli/app.go", // copied sources, logs and bills
 	}},
 	"os.CreateTemp": {"records.Save", []string{
 		"backends/base/ownfile/write.go", "backends/traffic/replace.go",
-		"actions/machine/board_linux.go", "actions/machine/notes_linux.go", // other accounts read these, and the kernel locks them
+		"actions/store/accounts/board_linux.go", "actions/store/accounts/notes_linux.go", // other accounts read these, and the kernel locks them
 	}},
 	"os.WriteFile": {"App.WriteNew, which heeds --read-only", nil},
 	"os.Create":    {"App.WriteNew, which heeds --read-only", nil},

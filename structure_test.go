@@ -46,7 +46,7 @@ func TestProblemsAreDefinedInActions(t *testing.T) {
 
 // readsWords lists the files that may look for words in a message, and whose words they are.
 var readsWords = map[string]string{
-	"actions/ledger/released.go":       "those that earlier releases stored",
+	"actions/store/ledger/released.go": "those that earlier releases stored",
 	"actions/changes/units_effect.go":  "systemctl's",
 	"actions/services/deploy/steps.go": "the engine's",
 	"views/command/command.go":         "cobra's",

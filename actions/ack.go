@@ -34,5 +34,5 @@ func (a Ack) Key() string {
 	if _, single := a.Members[a.Problem]; single || a.Members == nil {
 		return a.Problem
 	}
-	return a.Problem + "#" + hash(slices.Sorted(maps.Keys(a.Members))...)[:12]
+	return a.Problem + "#" + Hash(slices.Sorted(maps.Keys(a.Members))...)[:12]
 }

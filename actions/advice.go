@@ -1,10 +1,6 @@
 package actions
 
-import (
-	"slices"
-
-	"ringside/backends/fleet/advice"
-)
+import "ringside/backends/fleet/advice"
 
 // Advice is a command that a finding, a problem or an error recommends.
 type Advice = advice.Advice
@@ -14,16 +10,6 @@ func (f Finding) Advise(lead string, a *Advice) Finding {
 	f.Text += lead + a.String()
 	f.Advice = a
 	return f
-}
-
-// withoutAdvice returns findings as a release that knows no advice reads them. A colleague with
-// such a release must arrive at the same digest of a request.
-func withoutAdvice(findings []Finding) []Finding {
-	findings = slices.Clone(findings)
-	for i := range findings {
-		findings[i].Advice = nil
-	}
-	return findings
 }
 
 // Advice returns the follow-up as a command.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )
 
@@ -22,7 +21,7 @@ type Comparing struct {
 	Undeclared bool
 }
 
-// Comparer reads what works, and later whether it still does. Package compare implements it.
+// Comparer reads what works, and later whether it still does. Package health implements it.
 type Comparer interface {
 	// Note fills in Before.
 	Note(ctx context.Context, env *Env, p *Plan, places []Place)
@@ -114,48 +113,4 @@ func (p *Plan) Places(steps []int, records []StepRecord) (places []Place) {
 func (r *RunRecord) PausedForLosses() bool {
 	return r.Status == Interrupted && !r.Back &&
 		slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Notes[NotePaused] != nil && s.Notes[NoteLost] != nil })
-}
-
-// describeComparison returns the verdict's lines about the comparisons, and what they did not cover.
-func (r *RunRecord) describeComparison() (lines, uncompared []string) {
-	if r.Back {
-		return nil, nil
-	}
-
-	var topics []string
-	lost, remarks, unknown := map[string][]string{}, map[string][]string{}, map[string][]string{}
-	for _, s := range r.Steps {
-		topics = append(topics, s.Notes[NoteCompared]...)
-		where := s.Target.Name
-		if s.Target.Kind != fleet.KindHost {
-			where = cmp.Or(s.Target.Scope, where)
-		}
-		for key, places := range map[string]map[string][]string{NoteLost: lost, NoteRemarks: remarks, NoteUncompared: unknown} {
-			for _, text := range s.Notes[key] {
-				places[text] = append(places[text], where)
-			}
-		}
-		if open := s.Notes[NoteWorked] != nil && s.Notes[NoteLost] == nil; open && s.Ran() {
-			const text = "whether what worked before still does"
-			unknown[text] = append(unknown[text], where)
-		}
-	}
-
-	if len(lost) > 0 {
-		lines = append(lines, "Stopped working: "+human.Few(sayWhere(lost), 4)+".")
-	}
-	if len(remarks) > 0 {
-		lines = append(lines, "Different from before: "+human.Few(sayWhere(remarks), 6)+".")
-	}
-	if slices.Sort(topics); topics != nil {
-		lines = append(lines, "Compared with before: "+strings.Join(slices.Compact(topics), ", ")+".")
-	}
-	return lines, sayWhere(unknown)
-}
-
-func sayWhere(places map[string][]string) (texts []string) {
-	for _, text := range slices.Sorted(maps.Keys(places)) {
-		texts = append(texts, text+" ("+listNames(places[text])+")")
-	}
-	return texts
 }

@@ -77,3 +77,9 @@ func (p *Plan) AddFinding(f Finding) {
 	slices.SortStableFunc(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
 	p.Confirm = confirmation(p)
 }
+
+// Conclude sorts the findings of a plan, and sets the confirmation that they call for.
+func (p *Plan) Conclude() {
+	sortFindings(p.Findings)
+	p.Confirm = confirmation(p)
+}

@@ -31,8 +31,8 @@ type Acceptance struct {
 // Given reports whether the consent was recorded. Earlier releases recorded only findings.
 func (c Consent) Given() bool { return !c.At.IsZero() }
 
-// accept returns the consent that covers the findings as well.
-func (c Consent) accept(findings []Finding) Consent {
+// Accept returns the consent that covers the findings as well.
+func (c Consent) Accept(findings []Finding) Consent {
 	c.Accepted = slices.Clip(c.Accepted)
 	for _, f := range findings {
 		if f.Level >= Warn && !f.Accepted {
@@ -100,12 +100,12 @@ func (r *RunRecord) storedConsent() Consent {
 	if r.Consent.Given() || r.Back { // the findings are those of the way forward
 		return r.Consent
 	}
-	return Consent{}.accept(r.Findings)
+	return Consent{}.Accept(r.Findings)
 }
 
-// earlierConsent returns the warnings that were accepted for a run which the plan takes further in
+// EarlierConsent returns the warnings that were accepted for a run which the plan takes further in
 // the same direction. An override, and leave to take another run's lock, last for one execution.
-func (p *Plan) earlierConsent() (earlier Consent) {
+func (p *Plan) EarlierConsent() (earlier Consent) {
 	if !p.Continues() || p.Origin == nil || p.Origin.Back != p.Undo {
 		return earlier
 	}
@@ -123,7 +123,7 @@ func (p *Plan) markAccepted() {
 	if p.Destroys() {
 		return
 	}
-	earlier := p.earlierConsent()
+	earlier := p.EarlierConsent()
 	for i, f := range p.Findings {
 		p.Findings[i].Accepted = f.Level == Warn && !f.Transient && earlier.Covers(f)
 	}
@@ -131,7 +131,7 @@ func (p *Plan) markAccepted() {
 
 // Consent returns what a person accepts by confirming the plan as it is shown.
 func (p *Plan) Consent(now time.Time) Consent {
-	c := p.earlierConsent().accept(p.Findings)
+	c := p.EarlierConsent().Accept(p.Findings)
 	c.At = now.UTC()
 
 	doubted := map[string]bool{}

@@ -149,19 +149,3 @@ func (s Step) recordedEffects(undo bool) (recorded []Effect) {
 	}
 	return recorded
 }
-
-// keepIdentities makes a rebuilt step name the hosts that its run was planned for.
-func (s *Step) keepIdentities(recorded []Effect) {
-	for _, was := range recorded {
-		if was.Identity == "" || was.Target.Kind != fleet.KindHost {
-			continue
-		}
-		for _, effects := range [][]Effect{s.Effects, s.UndoEffects} {
-			for i, e := range effects {
-				if e.Identity != "" && e.Target.Key() == was.Target.Key() {
-					effects[i].Identity = was.Identity
-				}
-			}
-		}
-	}
-}

@@ -74,3 +74,12 @@ func Alone(err error) error { return &markedError{err, ErrAlone} }
 
 // Halt marks an error from Do so that no further step starts, regardless of StopAt.
 func Halt(err error) error { return &markedError{err, ErrHalt} }
+
+// ErrStale matches the errors that Stale has marked.
+var ErrStale = errors.New("the plan is out of date")
+
+// Stale marks an error that no resume can get past, so that the run does not recommend one.
+func Stale(err error) error { return &markedError{err, ErrStale} }
+
+// ErrNotApproved means that a plan needs an approval that it does not have.
+var ErrNotApproved = errors.New("nothing was started")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/backends/fleet"
@@ -145,8 +146,8 @@ const distrustFor = 5 * time.Minute
 // the last plan did not show, and another plan from the same snapshot would be stopped for it too.
 func (r *Registry) DistrustState() { r.outdatedAt.Store(new(time.Now())) }
 
-// check completes a plan with the answers of all guards, and the confirmation that they call for.
-func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
+// Check completes a plan with the answers of all guards, and the confirmation that they call for.
+func (r *Registry) Check(ctx context.Context, env *Env, p *Plan) {
 	if env.Read != nil {
 		known := env.State()
 		if at := r.outdatedAt.Load(); at != nil && time.Since(*at) < distrustFor {
@@ -170,8 +171,7 @@ func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
 	}
 
 	p.markAccepted()
-	sortFindings(p.Findings)
-	p.Confirm = confirmation(p)
+	p.Conclude()
 }
 
 // ReadFor returns an Env whose state has a new reading of what the plan puts at risk. Sources that
@@ -209,4 +209,21 @@ func FoundIfAny(findings []Finding) Answer {
 		return DoesNotApply
 	}
 	return Found(findings...)
+}
+
+type readingKey struct{}
+
+// OneReading returns a context under which a team's ledger asks its database only once, however
+// many guards ask the ledger.
+func OneReading(ctx context.Context) context.Context {
+	return context.WithValue(ctx, readingKey{}, new(sync.Map))
+}
+
+// ReadOnce calls read, unless ctx is from OneReading and has its result.
+func ReadOnce[T any](ctx context.Context, key any, read func() T) T {
+	if known, ok := ctx.Value(readingKey{}).(*sync.Map); ok {
+		once, _ := known.LoadOrStore(key, sync.OnceValue(read))
+		return once.(func() T)()
+	}
+	return read()
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/alerts"
 	"ringside/backends/fleet"
 )
 
@@ -23,7 +24,7 @@ func TestQuietHosts(t *testing.T) {
 		"over":      {fleet.Target{Kind: fleet.KindSite, Name: "tokyo"}, now, map[string]string{}},
 		"elsewhere": {fleet.Target{Kind: fleet.KindContainer, Name: "a", Scope: "tokyo"}, time.Time{}, map[string]string{}},
 	} {
-		got := actions.Quiet(f, []actions.Hold{{Target: c.target, By: "aoi", Why: "disks", Until: c.until}}, now)
+		got := alerts.SilencedByHolds(f, []actions.Hold{{Target: c.target, By: "aoi", Why: "disks", Until: c.until}}, now)
 		if !maps.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}

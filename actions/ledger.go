@@ -3,6 +3,8 @@ package actions
 import (
 	"context"
 	"time"
+
+	"ringside/backends/fleet"
 )
 
 // Ledger stores runs, holds and locks. It is safe for concurrent use by several consoles on
@@ -60,4 +62,13 @@ type RunQuery struct {
 
 	// Partial, if set, is called with the reason if runs may be missing from the answer.
 	Partial func(why error)
+}
+
+// MissedSwitch is a proxy that missed a switch because it was unreachable. Its users may still be on
+// the previous colour. It is corrected once it responds again.
+type MissedSwitch struct {
+	Proxy fleet.Target `json:"proxy"` // Scope is the proxy's service
+	Want  fleet.Colour `json:"want"`  // the colour its users should be on
+	Why   string       `json:"why"`   // why it was unreachable
+	Since time.Time    `json:"since"`
 }

@@ -64,11 +64,6 @@ func (e *AloneError) Error() string {
 
 func (e *AloneError) Unwrap() error { return e.Why }
 
-// Concerns reports whether the lock applies to t, even if its holder uses another name.
-func (l Lock) Concerns(env *Env, t fleet.Target) bool {
-	return l.Account == "" && l.Target == t.Key() || l.Team && l.Keys.Meet(NamesOf(t)) || l.Keys.Meet(KeysOf(env, t))
-}
-
 // Yields reports whether the lock yields to a rollback because its run is still building.
 func (l Lock) Yields(ctx context.Context, env *Env) bool {
 	if env.Ledger == nil || l.Account != "" || l.Building {

@@ -4,6 +4,7 @@
 package actions
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -60,14 +61,14 @@ type Plan struct {
 	// Origin is the run that the plan continues, or that its request asked for. It is nil in a new plan.
 	Origin *RunRecord
 
-	// Request is set by Reopen: the approval that the plan uses up.
+	// Request is set by runner.Reopen: the approval that the plan uses up.
 	Request *Request
-	digest  string // of the plan as Reopen found it
+	Digest  string // of the plan as Reopen found it
 
 	// HoldPurpose is the Purpose of the holds that the plan places. They never stop its own run.
 	HoldPurpose string
 
-	order  *Order  // what a new plan was built from
+	Order  *Order  // what a new plan was built from; nil for the plan of a recorded run
 	phases []Phase // set by AtPhases, one for each step
 
 	Mutex Mutex // held during the run to exclude consoles on other machines; optional
@@ -122,4 +123,17 @@ func (p *Plan) Continues() bool { return p.Recorded != nil }
 func (p *Plan) TakesUsersBack() bool {
 	sendsUsers := func(e Effect) bool { return e.Verb == SendsUsers }
 	return p.Urgent || (p.Undo && slices.ContainsFunc(p.EffectsAhead(), sendsUsers))
+}
+
+// PendingSteps returns the initial records for a plan's steps.
+func (p *Plan) PendingSteps() []StepRecord {
+	out := make([]StepRecord, len(p.Steps))
+	for i, s := range p.Steps {
+		out[i] = StepRecord{Index: i, Key: cmp.Or(s.Key, p.Kind), Part: s.Part, Stage: s.Stage, Name: s.Name, Target: s.Target, Status: Pending,
+			Effects: s.recordedEffects(p.Undo)}
+		if s.Undo == nil {
+			out[i].Final = cmp.Or(s.Final, "this step cannot be undone")
+		}
+	}
+	return out
 }

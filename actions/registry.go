@@ -67,7 +67,7 @@ func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fle
 	if err != nil {
 		return nil, err
 	}
-	ctx = r.fresh(ctx, env)
+	ctx = env.BeginPlanning(ctx)
 	p, err := a.Build(ctx, env, targets, full)
 	if err != nil {
 		return nil, err
@@ -75,57 +75,8 @@ func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fle
 	if _, ok := r.actions[p.Kind]; !ok {
 		return nil, fmt.Errorf("action %s made a plan of the unknown kind %q, which could not be resumed or rolled back", id, p.Kind)
 	}
-	p.order = &Order{id, targets, full}
-	r.check(ctx, env, p)
-	return p, nil
-}
-
-// Rebuild recreates and rechecks the plan of a recorded run, in order to resume it or roll
-// it back.
-func (r *Registry) Rebuild(ctx context.Context, env *Env, run RunRecord, undo bool) (*Plan, error) {
-	ctx = r.fresh(ctx, env)
-	p, err := r.rebuildSteps(ctx, env, run, undo)
-	if err != nil {
-		return nil, err
-	}
-
-	if !undo {
-		p.showRepeats(ctx)
-	}
-	r.check(ctx, env, p)
-	return p, nil
-}
-
-func (r *Registry) rebuildSteps(ctx context.Context, env *Env, run RunRecord, undo bool) (*Plan, error) {
-	a, ok := r.actions[run.Kind]
-	if !ok {
-		return nil, fmt.Errorf("run %s is a %q run, which this version of ringside does not support", run.ID, run.Kind)
-	}
-	if a.Local && run.Elsewhere != "" {
-		return nil, fmt.Errorf("%w: run %s depends on the files of %s; continue it there", ErrNoWay, run.ID, run.Elsewhere)
-	}
-
-	p, err := a.Rebuild(ctx, env, run.Params)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the plan of run %s: %w", run.ID, err)
-	}
-
-	p.ID, p.Undo, p.Origin = run.ID, undo, &run
-	if err := p.fit(run); err != nil {
-		return nil, err
-	}
-	return p, nil
-}
-
-// Refit returns a confirmed resume or rollback with its steps fitted to the run as it is now, since
-// somebody else may have continued it meanwhile. Its findings stay those that were shown.
-func (r *Registry) Refit(ctx context.Context, env *Env, shown *Plan, run RunRecord) (*Plan, error) {
-	p, err := r.rebuildSteps(r.fresh(ctx, env), env, run, shown.Undo)
-	if err != nil {
-		return nil, err
-	}
-	p.Findings, p.Checks, p.Confirm = shown.Findings, shown.Checks, shown.Confirm
-	p.Request, p.digest = shown.Request, shown.digest
+	p.Order = &Order{id, targets, full}
+	r.Check(ctx, env, p)
 	return p, nil
 }
 
@@ -136,9 +87,6 @@ type Order struct {
 	Args    Args           `json:"args"`
 }
 
-// Order returns what a new plan was made from, or nil for the plan of a recorded run.
-func (p *Plan) Order() *Order { return p.order }
-
 type blocksOnlyKey struct{}
 
 // WantsOnlyBlocks reports whether a plan is built for BlocksOfNewPlan. An action can then leave out
@@ -148,15 +96,15 @@ func WantsOnlyBlocks(ctx context.Context) bool { return ctx.Value(blocksOnlyKey{
 // BlocksOfNewPlan returns the blocks that the action itself would raise if a plan that has not
 // started were made now. If none could be made, the steps will find out why.
 func (r *Registry) BlocksOfNewPlan(ctx context.Context, env *Env, p *Plan) []Finding {
-	if p.order == nil {
+	if p.Order == nil {
 		return nil
 	}
-	a, known := r.actions[p.order.Action]
+	a, known := r.actions[p.Order.Action]
 	if !known {
 		return nil
 	}
 
-	again, err := a.Build(context.WithValue(ctx, blocksOnlyKey{}, true), env, p.order.Targets, p.order.Args)
+	again, err := a.Build(context.WithValue(ctx, blocksOnlyKey{}, true), env, p.Order.Targets, p.Order.Args)
 	if err != nil {
 		return nil
 	}
@@ -174,8 +122,8 @@ func (r *Registry) Next(run RunRecord) (Next, bool) {
 	return n, ok && len(n.Targets) > 0
 }
 
-// fresh prepares for building a plan from the team's latest records.
-func (r *Registry) fresh(ctx context.Context, env *Env) context.Context {
+// BeginPlanning prepares for building a plan from the team's latest records.
+func (env *Env) BeginPlanning(ctx context.Context) context.Context {
 	if env.Team != nil {
 		env.Team.Refresh(ctx)
 	}

@@ -1,7 +1,9 @@
 package actions
 
 import (
+	"crypto/rand"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -136,6 +138,8 @@ const (
 	NoteTakenOver = "taken-over" // why the step's target is no longer the run's
 	NotePaused    = "paused"     // what had changed when the run paused before the step
 	NoteUnsure    = "unsure"     // the step was not repeated, since it may have worked
+	NoteVerdict   = "verdict"    // lines that a successful step adds to the verdict
+	NoteGaveWay   = "gave-way"   // a takeover has cut the step short
 )
 
 // Why returns the step's error without its name.
@@ -175,4 +179,96 @@ func (r RunRecord) Unfinished() bool { return !r.Status.Final() && !r.Alive && r
 // already done or never started, and a step can fail before it acts.
 func (s StepRecord) Ran() bool {
 	return s.Acted && (s.Status == Running || s.Status == Succeeded || s.Status == Sent || s.Status == Failed)
+}
+
+// Paused returns what had changed when the run paused, or nil if it is not paused.
+func (r *RunRecord) Paused() []string {
+	if r.Status != Interrupted {
+		return nil
+	}
+	for _, s := range r.Steps {
+		if changes := s.Notes[NotePaused]; changes != nil {
+			return changes
+		}
+	}
+	return nil
+}
+
+// Order returns step indexes in execution order. For a rollback, it returns only the steps
+// that had an effect, last first.
+func (r *RunRecord) Order() []int {
+	out := make([]int, 0, len(r.Steps))
+	for i, s := range r.Steps {
+		if !r.Back || s.Undoing || s.Ran() {
+			out = append(out, i)
+		}
+	}
+	if r.Back {
+		slices.Reverse(out)
+	}
+	return out
+}
+
+// ToUndo returns the indexes of the steps that a rollback would undo, last first.
+func (r *RunRecord) ToUndo() (out []int) {
+	for i, s := range slices.Backward(r.Steps) {
+		if s.Ran() {
+			out = append(out, i)
+		}
+	}
+	return out
+}
+
+// Again returns an error if the run cannot be resumed or, if back is set, rolled back.
+func (r *RunRecord) Again(back bool) error {
+	switch {
+	case !back && (r.Status == Succeeded || r.Status == Sent):
+		return fmt.Errorf("run %s is complete: %w", r.ID, ErrNothingToDo)
+	case back && r.Status == RolledBack:
+		return fmt.Errorf("run %s is already rolled back: %w", r.ID, ErrNothingToDo)
+	case back && !r.CanUndo() && !r.Unfinished(): // an unfinished run can always be closed by a rollback
+		return fmt.Errorf("nothing to roll back; %w: run %s did nothing that can be undone", ErrNoWay, r.ID)
+	}
+	return nil
+}
+
+// CanUndo reports whether any step that ran can be undone.
+func (r *RunRecord) CanUndo() bool {
+	return slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Ran() && s.Final == "" })
+}
+
+// Renumber sets the Index of each step to its position.
+func Renumber(steps []StepRecord) {
+	for i := range steps {
+		steps[i].Index = i
+	}
+}
+
+// ByTarget returns the steps that have the given key, by the name of their target.
+func ByTarget(steps []StepRecord, key string) map[string]StepRecord {
+	out := make(map[string]StepRecord, len(steps))
+	for _, s := range steps {
+		if s.Key == key {
+			out[s.Target.Name] = s
+		}
+	}
+	return out
+}
+
+// NewID returns a 13-character run ID. The first nine characters encode the time in
+// milliseconds, so IDs sort by time; the last four are random. The alphabet is Crockford's
+// base32, which is easy to read out over the phone.
+func NewID(at time.Time) string {
+	const alphabet = "0123456789abcdefghjkmnpqrstvwxyz"
+	var id [13]byte
+	ms := at.UnixMilli()
+	for i := 8; i >= 0; i-- {
+		id[i] = alphabet[ms&31]
+		ms >>= 5
+	}
+	rand.Read(id[9:]) // never fails
+	for i := 9; i < len(id); i++ {
+		id[i] = alphabet[id[i]&31]
+	}
+	return string(id[:])
 }

@@ -3,7 +3,6 @@ package actions
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"ringside/backends/base/human"
@@ -58,19 +57,42 @@ func (r Restore) Lacks() string {
 	return "it may lack holds and runs of " + human.Few(r.Missing, 4)
 }
 
-type readingKey struct{}
+// States of a request. One that is used has become a run.
+const (
+	Waiting  Status = "waiting"
+	Approved Status = "approved"
+	Declined Status = "declined"
+	Void     Status = "void" // withdrawn, or its plan has changed
+	Expired  Status = "expired"
+)
 
-// OneReading returns a context under which a team's ledger asks its database only once, however
-// many guards ask the ledger.
-func OneReading(ctx context.Context) context.Context {
-	return context.WithValue(ctx, readingKey{}, new(sync.Map))
+// Request is a plan that waits for a second person.
+type Request struct {
+	ID      string    `json:"id"`                // the run's, unless it resumes one
+	Run     RunRecord `json:"run"`               // the plan, as a run that has not started
+	Resumes bool      `json:"resumes,omitempty"` // Run exists, and is to continue
+	Undoes  bool      `json:"undoes,omitempty"`  // it continues as a rollback
+	Places  string    `json:"places"`            // a hash of the targets' addresses
+	Shown   Shown     `json:"shown"`
+	Order   *Order    `json:"order,omitempty"` // to check it again as a new plan
+
+	// The database vouches for these.
+	State     Status    `json:"-"`
+	Requester string    `json:"-"`
+	Approver  string    `json:"-"` // also who declined
+	Note      string    `json:"-"`
+	Expires   time.Time `json:"-"`
+	Mine      bool      `json:"-"`
 }
 
-// ReadOnce calls read, unless ctx is from OneReading and has its result.
-func ReadOnce[T any](ctx context.Context, key any, read func() T) T {
-	if known, ok := ctx.Value(readingKey{}).(*sync.Map); ok {
-		once, _ := known.LoadOrStore(key, sync.OnceValue(read))
-		return once.(func() T)()
-	}
-	return read()
+// Shown is what the confirmation of a plan shows besides its steps and findings.
+type Shown struct {
+	Confirm          Confirm
+	Sides            *Sides
+	Parallel, StopAt int
+	Waves            bool
+	Pause            time.Duration
 }
+
+// Open reports whether the request can still lead to a run.
+func (q Request) Open() bool { return q.State == Waiting || q.State == Approved }

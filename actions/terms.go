@@ -1,6 +1,9 @@
 package actions
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Approval is the user's permission to run a plan.
 type Approval struct {
@@ -12,6 +15,7 @@ type Approval struct {
 	// The runner sets these for the ledger.
 	Plan    *Plan
 	Consent Consent
+	Match   func(RunRecord) ([]StepRecord, error) // see Steps
 }
 
 // Findings that give a run something besides leave to go ahead.
@@ -40,7 +44,7 @@ func (a Approval) Terms() Terms {
 	if p := a.Plan; p != nil {
 		t.Back, t.Findings = p.Urgent || p.Undo, p.Findings
 		if p.Request != nil {
-			t.Request, t.Digest = p.Request.ID, p.digest
+			t.Request, t.Digest = p.Request.ID, p.Digest
 		}
 	}
 	return t
@@ -79,4 +83,13 @@ func (t Terms) Takes() (takes Takings) {
 		}
 	}
 	return takes
+}
+
+// Steps returns the steps that a run has once the approval adopts it. The Index of each is
+// its position so far, or -1 if it is new; see Renumber.
+func (a Approval) Steps(run RunRecord) ([]StepRecord, error) {
+	if a.Match == nil {
+		return slices.Clone(run.Steps), nil
+	}
+	return a.Match(run)
 }

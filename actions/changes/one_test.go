@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/ledger"
+	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/sshtest"

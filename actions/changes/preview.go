@@ -14,6 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -99,7 +100,7 @@ func describe(f *fleet.Fleet, hosts []fleet.Host, holds []actions.Hold, now time
 		}
 		for _, h := range hosts {
 			if hold.Target.Kind != fleet.KindUnit {
-				if hold.Concerns(env, impact.HostTarget(h)) {
+				if identity.HoldApplies(env, hold, impact.HostTarget(h)) {
 					out[h.Name] = text
 				}
 			} else if hold.Target.Scope == h.Name {

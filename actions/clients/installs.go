@@ -8,7 +8,7 @@ import (
 
 	"ringside/actions/impact"
 	plans "ringside/actions/installs"
-	"ringside/actions/machine"
+	"ringside/actions/store/accounts"
 	probes "ringside/actions/swift"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
@@ -20,7 +20,7 @@ import (
 func (s *Set) newInstalls(f *fleet.Fleet, o Options) *plans.Set {
 	book := install.NewStore(f, o.Records)
 	if book.Learnt.Given = o.UUIDs; o.Shared != "" {
-		book.Notes = machine.NewNotes(o.Shared)
+		book.Notes = accounts.NewNotes(o.Shared)
 	}
 	source := s.Survey
 	source.Learn = book.Learnt.Learn

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/ledger"
-	"ringside/actions/timeline"
+	"ringside/actions/store/ledger"
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 )

@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/guards"
+	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -50,7 +51,7 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 	if env.Ledger != nil {
 		locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
 		for _, t := range made {
-			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Run != p.ID && l.Concerns(env, t) }); i >= 0 {
+			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Run != p.ID && identity.LockApplies(env, l, t) }); i >= 0 {
 				found = append(found, actions.NewFinding("lock/successor", actions.Block, t.String(), fmt.Sprintf("locked by %q: %s; wait for that run", locks[i].Title, locks[i].Holder())))
 			}
 		}
@@ -79,7 +80,9 @@ func beingRecreated(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 				continue
 			}
 			locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
-			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Run != p.ID && l.Concerns(env, impact.ContainerTarget(old)) }); i >= 0 {
+			if i := slices.IndexFunc(locks, func(l actions.Lock) bool {
+				return l.Run != p.ID && identity.LockApplies(env, l, impact.ContainerTarget(old))
+			}); i >= 0 {
 				out = append(out, actions.NewFinding("lock/recreating", actions.Block, t.String(), "is still being recreated by "+locks[i].Holder()+"; wait for that run"))
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -119,7 +120,7 @@ func TestRecreateResumesAfterEveryStep(t *testing.T) {
 	l.Push(image)
 	first := r.build(t, "container.recreate", actions.Args{"watch": "0"}, old)
 	for killedAt := range len(first.Steps) + 1 {
-		p, err := r.reg.Rebuild(t.Context(), r.env, actions.RunRecord{Kind: first.Kind, Params: first.Params}, false)
+		p, err := runner.Rebuild(t.Context(), r.env, r.reg, actions.RunRecord{Kind: first.Kind, Params: first.Params}, false)
 		if err != nil {
 			t.Fatal(err)
 		}

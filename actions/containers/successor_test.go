@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/backends/docker"
 	"ringside/backends/lab"
 )
@@ -91,7 +92,7 @@ func TestTheNewContainerStaysUntilTheOldOneIsBack(t *testing.T) {
 	if back := r.rollBack(t, run); back.Status == actions.RolledBack || r.get(t, fresh) == nil {
 		t.Fatalf("the new container was removed while the old one is down: %+v", back)
 	}
-	if again, err := r.reg.Rebuild(t.Context(), r.env, run, false); err != nil {
+	if again, err := runner.Rebuild(t.Context(), r.env, r.reg, run, false); err != nil {
 		t.Fatal(err)
 	} else if i := slices.IndexFunc(again.Steps, func(s actions.Step) bool { return s.Key == "create" }); again.Steps[i].UndoRequires[0].Holds(t.Context()) == nil {
 		t.Error("the precondition holds while the old container is down")
@@ -129,7 +130,7 @@ func TestHoldsAndLocksFollowARecreate(t *testing.T) {
 	if err := r.env.Ledger.Hold(t.Context(), actions.Hold{Target: fresh, Why: "debugging"}); err != nil {
 		t.Fatal(err)
 	}
-	if back, err := r.reg.Rebuild(t.Context(), r.env, run, true); err != nil || !actions.HasFinding(back.Findings, "hold/held") {
+	if back, err := runner.Rebuild(t.Context(), r.env, r.reg, run, true); err != nil || !actions.HasFinding(back.Findings, "hold/held") {
 		t.Errorf("the rollback: %+v, %v; want it blocked by the hold on the new container", back, err)
 	}
 

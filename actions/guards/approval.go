@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"ringside/actions"
+	"ringside/actions/approval"
 	"ringside/backends/base/secrets"
 )
 
@@ -17,15 +18,15 @@ func checkApproval(_ context.Context, env *actions.Env, p *actions.Plan) actions
 		return actions.Found(actions.Finding{Guard: "approval", Key: key, Level: actions.Block, Firm: true, Text: text})
 	}
 
-	switch err := env.Actions.CheckRules(env.Actions.ApprovalRules(env, p)); {
+	switch err := approval.CheckRules(env.Actions, approval.RulesFor(env, env.Actions, p)); {
 	case err != nil:
 		return refuse("rule", err.Error())
-	case !env.Actions.NeedsApproval(env, p):
+	case !approval.IsNeeded(env, env.Actions, p):
 		return actions.DoesNotApply
 	case env.Team == nil || actions.HasFinding(p.Findings, actions.TeamUnread):
 		return refuse("unread", "needs a colleague's approval, which is impossible without the team's database")
 	case actions.HasFinding(p.Findings, "secret") || secrets.Mask(string(p.Params)) != string(p.Params):
 		return refuse("secret", "needs a colleague's approval, but contains a secret that a request cannot store; keep the secret in a file on the hosts")
 	}
-	return actions.Found(actions.NewFinding(actions.ApprovalNeeded, actions.Note, "", "needs a colleague's approval: confirming it sends a request"))
+	return actions.Found(actions.NewFinding(approval.FindingNeeded, actions.Note, "", "needs a colleague's approval: confirming it sends a request"))
 }

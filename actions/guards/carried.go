@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
 )
@@ -34,7 +35,7 @@ func checkCarriedHolds(ctx context.Context, env *actions.Env, p *actions.Plan) a
 				block(host, fmt.Sprintf("runs %s, put on hold by %s: %s; skip the host or remove the hold", h.Target, h.By, h.Why))
 			}
 		}
-		if slices.ContainsFunc(guests(), func(t fleet.Target) bool { return h.Concerns(env, t) || runsOn(env, h, t) }) {
+		if slices.ContainsFunc(guests(), func(t fleet.Target) bool { return identity.HoldApplies(env, h, t) || runsOn(env, h, t) }) {
 			block(h.Target.String(), fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip the instance or remove the hold", h.By, h.Why))
 		}
 	}
@@ -61,7 +62,7 @@ func runsOn(env *actions.Env, h actions.Hold, carrier fleet.Target) bool {
 		spec, _ := env.Fleet.Engine(engine)
 		name = spec.Host
 	}
-	return (h.Account == "" && name == carrier.Name) || h.On.Meet(actions.KeysOf(env, carrier))
+	return (h.Account == "" && name == carrier.Name) || h.On.Meet(identity.KeysOf(env, carrier))
 }
 
 // findGuests returns the hosts, engines and sandboxes that the instances of an outage are known as.

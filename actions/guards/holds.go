@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/backends/fleet"
 )
 
@@ -60,7 +61,7 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 	var blocks []actions.Finding
 	var rest []actions.Hold
 	if len(holds) > 0 {
-		actions.Resolve(ctx, env, touched...)
+		identity.Resolve(ctx, env, touched...)
 	}
 	for _, h := range holds {
 		if found := describeHold(env, h, touched); found != nil {
@@ -82,7 +83,7 @@ func Held(ctx context.Context, env *actions.Env, targets []fleet.Target) (found 
 	}
 
 	if len(holds) > 0 {
-		actions.Resolve(ctx, env, targets...)
+		identity.Resolve(ctx, env, targets...)
 	}
 	for _, h := range holds {
 		found = append(found, describeHold(env, h, targets)...)
@@ -96,7 +97,7 @@ func describeHold(env *actions.Env, h actions.Hold, targets []fleet.Target) (fou
 	block := actions.NewFinding("hold/held", actions.Block, h.Target.String(), text).Affecting(h.Identity())
 
 	for _, t := range targets {
-		if !h.Concerns(env, t) {
+		if !identity.HoldApplies(env, h, t) {
 			continue
 		}
 		if h.Account == "" {
@@ -117,7 +118,7 @@ func warnOfHeldUnits(env *actions.Env, holds []actions.Hold, targets []fleet.Tar
 		}
 		for _, t := range targets {
 			unit := fleet.Target{Kind: fleet.KindUnit, Scope: t.Name, Name: h.Target.Name, Site: t.Site, Environment: t.Environment}
-			if t.Kind == fleet.KindHost && h.Concerns(env, unit) {
+			if t.Kind == fleet.KindHost && identity.HoldApplies(env, h, unit) {
 				text := fmt.Sprintf("its unit %s was put on hold by %s %s: %s", unit.Name, h.By, describeEnd(h, env.Now()), h.Why)
 				found = append(found, actions.NewFinding("hold/unit", actions.Warn, t.Name, text).Affecting(h.Identity()))
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -84,7 +85,7 @@ func takedownsOf(env *actions.Env, run actions.OtherRun) (list []takedown) {
 	}
 
 	for _, t := range candidates {
-		keys := actions.KeysOf(env, t)
+		keys := identity.KeysOf(env, t)
 		declared := slices.ContainsFunc(run.Locks, func(l actions.Lock) bool { return l.Down.Meet(keys) })
 		locked := slices.ContainsFunc(run.Locks, func(l actions.Lock) bool { return l.Target == t.Key() || l.Keys.Meet(keys) })
 		if declared || (locked && t.Kind == fleet.KindHost) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/backends/fleet"
 )
 
@@ -50,14 +51,14 @@ func findLaterChanges(ctx context.Context, env *actions.Env, run actions.RunReco
 			}
 		}
 		if r.Keys != nil && all == nil {
-			actions.Resolve(ctx, env, run.Targets...)
-			all = actions.KeysOf(env, run.Targets...)
+			identity.Resolve(ctx, env, run.Targets...)
+			all = identity.KeysOf(env, run.Targets...)
 		}
 		if !r.Keys.Meet(all) {
 			continue
 		}
 		for _, t := range open {
-			if r.Keys.Meet(actions.KeysOf(env, t)) {
+			if r.Keys.Meet(identity.KeysOf(env, t)) {
 				tell(&r, t)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )
@@ -32,12 +33,12 @@ func checkLocks(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		targets = []fleet.Target{actions.Turns}
 	}
 	if len(locks) > 0 {
-		actions.Resolve(ctx, env, targets...)
+		identity.Resolve(ctx, env, targets...)
 	}
 
 	for _, l := range locks {
 		for _, t := range targets {
-			if l.Concerns(env, t) {
+			if identity.LockApplies(env, l, t) {
 				found = append(found, describeLock(ctx, env, p, l, t))
 			}
 		}
@@ -65,7 +66,7 @@ func checkOverriders(ctx context.Context, env *actions.Env, p *actions.Plan) act
 			continue
 		}
 		for _, t := range targets {
-			if l.Concerns(env, t) {
+			if identity.LockApplies(env, l, t) {
 				found = append(found, describeLock(ctx, env, p, l, t))
 			}
 		}
@@ -85,7 +86,7 @@ func hasBuildAhead(p *actions.Plan) bool {
 
 func describeLock(ctx context.Context, env *actions.Env, p *actions.Plan, l actions.Lock, t fleet.Target) actions.Finding {
 	goesBack := p.Urgent || p.Undo
-	locksService := slices.ContainsFunc(p.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService && l.Concerns(env, t) })
+	locksService := slices.ContainsFunc(p.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService && identity.LockApplies(env, l, t) })
 
 	guard, level, hint := "lock", actions.Warn, "wait, or skip this target"
 	switch {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/approval"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -35,10 +36,10 @@ func TeamProblems(s actions.TeamState, now time.Time) (out []Problem) {
 			Why: "the request expires at " + q.Expires.Local().Format(time.TimeOnly)}
 		switch {
 		case q.State == actions.Waiting && !q.Mine:
-			p.Text = "asks for approval: " + q.Record().Title
+			p.Text = "asks for approval: " + approval.AsRun(q).Title
 			p.Advise("%s", advice.Command("runs approve", q.ID))
 		case q.State == actions.Approved && q.Mine:
-			p.Text = "approved by " + q.Approver + ": " + q.Record().Title
+			p.Text = "approved by " + q.Approver + ": " + approval.AsRun(q).Title
 			p.Advise("%s", advice.Command("runs start", q.ID))
 		default:
 			continue

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -94,7 +95,7 @@ func (j *job) stillUnclaimed(ctx context.Context) error {
 	holds, err := j.env.Ledger.Holds(ctx)
 	for _, h := range holds {
 		isLater := !h.Since.Before(j.params.Made) && h.Stands(j.env.Now())
-		if isLater && h.Concerns(j.env, impact.HostTarget(j.host)) {
+		if isLater && identity.HoldApplies(j.env, h, impact.HostTarget(j.host)) {
 			return stuck{"not started", "put on hold by " + h.By + ": " + h.Why}
 		}
 	}

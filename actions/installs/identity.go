@@ -18,9 +18,9 @@ import (
 	"ringside/backends/install"
 )
 
-// identity is what a plan learnt about the machine behind a host's BMC. It is empty in the runs
+// machineIdentity is what a plan learnt about the machine behind a host's BMC. It is empty in the runs
 // of releases that did not ask.
-type identity struct {
+type machineIdentity struct {
 	Stranger string `json:"stranger,omitempty"` // why it is another machine, going by the list
 	Unlike   string `json:"unlike,omitempty"`   // why it seems to be another, going by what the hosts have reported
 	Unproven bool   `json:"unproven,omitempty"` // the BMC reports nothing that the host is known by
@@ -38,11 +38,11 @@ func bmcOf(h fleet.Host) string {
 
 // identify asks a host's BMC which machine it controls. Before it reports a difference from what
 // the hosts said earlier, it reads the host again, since its board may have been replaced.
-func (s *Set) identify(ctx context.Context, h fleet.Host, machines install.Machines, learnt install.Learnt) (identity, error) {
+func (s *Set) identify(ctx context.Context, h fleet.Host, machines install.Machines, learnt install.Learnt) (machineIdentity, error) {
 	b, _ := s.Reach(h.Name)
 	said, err := b.Identity(ctx)
 	if err != nil {
-		return identity{BMC: bmcOf(h)}, err
+		return machineIdentity{BMC: bmcOf(h)}, err
 	}
 	id := compare(h, said, machines, learnt)
 	if id.Unlike != "" && s.Reread != nil {
@@ -56,8 +56,8 @@ func (s *Set) identify(ctx context.Context, h fleet.Host, machines install.Machi
 	return id, nil
 }
 
-func compare(h fleet.Host, said bmc.Identity, machines install.Machines, learnt install.Learnt) identity {
-	id := identity{BMC: bmcOf(h), UUID: install.UUID(said.UUID)}
+func compare(h fleet.Host, said bmc.Identity, machines install.Machines, learnt install.Learnt) machineIdentity {
+	id := machineIdentity{BMC: bmcOf(h), UUID: install.UUID(said.UUID)}
 	if id.Proven, id.Stranger = machines.Identify(h.Name, said.UUID, said.MACs); id.Stranger != "" {
 		return id
 	}
@@ -194,7 +194,7 @@ func (s *Set) switched(ctx context.Context, env *actions.Env, targets []fleet.Ta
 }
 
 // unlike blocks a plan until it is overridden: a host that is off cannot report its new board.
-func unlike(host string, id identity) actions.Finding {
+func unlike(host string, id machineIdentity) actions.Finding {
 	return actions.NewFinding("identity/unlike", actions.Block, host, id.Unlike+": correct its bmc: address, or override this if its hardware was replaced")
 }
 

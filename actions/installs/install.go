@@ -14,7 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/ledger"
+	"ringside/actions/store/ledger"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -92,7 +92,7 @@ type entry struct {
 	Skips    string `json:"skips,omitempty"`    // the stage to skip
 	Lent     bool   `json:"lent,omitempty"`     // the host is still locked by the run that left it unfinished
 
-	Identity identity `json:"identity,omitzero"`
+	Identity machineIdentity `json:"identity,omitzero"`
 
 	// What the previous install left behind.
 	Tried time.Time `json:"tried,omitzero"`  // when it powered the host on

@@ -164,7 +164,7 @@ func TestResumeKeepsTheWaveAndSaysWhatIsLeft(t *testing.T) {
 		run := r.start(RunID, "h[1-4]", actions.Args{"wave": "1"})
 		time.Sleep(62 * time.Second) // one host is tested, one installed, one booting and one waiting
 		resume := r.restart()
-		plan, err := r.registry.Rebuild(t.Context(), r.env, r.ended(run), false)
+		plan, err := runner.Rebuild(t.Context(), r.env, r.registry, r.ended(run), false)
 		r.must(err)
 		for host := range r.machines {
 			want := map[bool]string{true: "erased", false: "without booting again"}[r.record(host).Began.IsZero()]

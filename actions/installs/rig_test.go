@@ -14,9 +14,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/guards"
-	"ringside/actions/ledger"
 	"ringside/actions/runner"
 	"ringside/actions/runner/runnertest"
+	"ringside/actions/store/ledger"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"

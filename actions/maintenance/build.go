@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/alerts"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance/waves"
 	"ringside/backends/base/bound"
@@ -325,7 +326,7 @@ func (b *builder) checkBackends(ctx context.Context, p *traffic.Proxy, addresses
 // checkBoot warns of what a boot starts, and of what it does not.
 func (b *builder) checkBoot(ctx context.Context, now *present) {
 	holds, _ := b.env.Ledger.Holds(ctx) // others has reported a failure
-	held := actions.UnitsHeldSince(holds, b.env.Now())
+	held := alerts.UnitsHeldSince(holds, b.env.Now())
 	for _, m := range b.Hosts {
 		if f := b.facts[m.Name]; b.Change+b.Command == "" && !b.ByHand && !slices.Contains([]string{"", anyKernel, f.Kernel, f.Installed}, b.Kernel) {
 			b.say("kernel", actions.Warn, m.Name, "may fail its check after the reboot: kernel %s is neither the one that runs nor the newest installed", b.Kernel)

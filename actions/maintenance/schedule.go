@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance/waves"
 	"ringside/backends/base/human"
@@ -53,11 +54,11 @@ func (r *round) others(ctx context.Context) (others, error) {
 			}
 			t := impact.HostTarget(h)
 			switch {
-			case hold.Concerns(r.env, t):
+			case identity.HoldApplies(r.env, hold, t):
 				if o.held[h.Name] = fmt.Sprintf("put on hold by %s: %s", hold.By, hold.Why); wave {
 					o.down = append(o.down, h.Name)
 				}
-			case hold.Account == "" && slices.Contains(enginesOn(f, h.Name), engineOf(hold.Target)), hold.On != nil && hold.On.Meet(actions.KeysOf(r.env, t)):
+			case hold.Account == "" && slices.Contains(enginesOn(f, h.Name), engineOf(hold.Target)), hold.On != nil && hold.On.Meet(identity.KeysOf(r.env, t)):
 				o.held[h.Name] = fmt.Sprintf("it runs %s, put on hold by %s: %s", hold.Target, hold.By, hold.Why)
 			}
 		}
@@ -72,12 +73,12 @@ func (r *round) others(ctx context.Context) (others, error) {
 		}
 		why := fmt.Sprintf("run %s is at work there: %s", l.Run, l.Title)
 		for _, h := range f.Hosts {
-			if l.Concerns(r.env, impact.HostTarget(h)) {
+			if identity.LockApplies(r.env, l, impact.HostTarget(h)) {
 				o.busy[h.Name], o.down = why, append(o.down, h.Name)
 			}
 		}
 		for _, s := range f.Services {
-			if l.Concerns(r.env, s.Target()) {
+			if identity.LockApplies(r.env, l, s.Target()) {
 				for _, h := range hostsOf(f, s) {
 					o.busy[h] = why
 				}

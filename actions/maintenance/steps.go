@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/guards"
+	"ringside/actions/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -185,7 +186,7 @@ func (h *host) attempt(ctx context.Context, pr actions.Progress, key string, do 
 func (h *host) holdOn(ctx context.Context) (found *actions.Hold, err error) {
 	holds, err := h.env.Ledger.Holds(ctx)
 	for _, x := range holds {
-		if x.Target.Kind == fleet.KindHost && x.Concerns(h.env, h.member.Target) && (x.Account == "" && found == nil || h.ours(x)) {
+		if x.Target.Kind == fleet.KindHost && identity.HoldApplies(h.env, x, h.member.Target) && (x.Account == "" && found == nil || h.ours(x)) {
 			found = &x
 		}
 	}

@@ -422,8 +422,8 @@ func TestWhatRunsThere(t *testing.T) {
 	r.bmcs["sw003"].write(state{Power: bmc.Off})
 	rec := r.run(t, r.build(t, "on", nil, r.hosts("sw003")...))
 	r.fleet.Engines[2].Host = "sw003"
-	forward, err := r.reg.Rebuild(t.Context(), r.env, rec, false)
-	back, err2 := r.reg.Rebuild(t.Context(), r.env, rec, true)
+	forward, err := runner.Rebuild(t.Context(), r.env, r.reg, rec, false)
+	back, err2 := runner.Rebuild(t.Context(), r.env, r.reg, rec, true)
 	if err != nil || err2 != nil || strings.Contains(said(forward.Findings), "e3") || !strings.Contains(said(back.Findings), "note containers sw003: runs engine e3") {
 		t.Errorf("%v %v\n%s\n%s", err, err2, said(forward.Findings), said(back.Findings))
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/actions/runner/runnertest"
 	"ringside/backends/bmc"
 )
@@ -82,13 +83,13 @@ func TestAHoldOnAFinishedHost(t *testing.T) {
 		}
 		first := r.run(t, r.build(t, "off", actions.Args{"wave": "1"}, r.hosts()...))
 		runnertest.ReleaseAll(t.Context(), r.env.Ledger, r.hosts("sw002")[0])
-		shown, err := r.reg.Rebuild(t.Context(), r.env, first, false)
+		shown, err := runner.Rebuild(t.Context(), r.env, r.reg, first, false)
 		if err != nil {
 			t.Fatal(err)
 		}
 
 		r.bmcs["sw001"].write(state{Power: now})
-		fresh, err := r.reg.Rebuild(t.Context(), r.env, first, false)
+		fresh, err := runner.Rebuild(t.Context(), r.env, r.reg, first, false)
 		if err != nil || fresh.Blocked() != pauses || actions.HasFinding(fresh.Findings, "resume/repeats") != pauses {
 			t.Fatalf("sw001 is %s: a new resume shows %+v, %v; want the repeat and its block only if it is on", now, fresh, err)
 		}

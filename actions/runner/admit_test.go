@@ -72,7 +72,7 @@ func TestNewsPausesTheNextWave(t *testing.T) {
 	}
 	c.want(t, rec, "01", "b: new")
 
-	if p, err = c.reg.Rebuild(t.Context(), c.env, rec, false); err != nil {
+	if p, err = runner.Rebuild(t.Context(), c.env, c.reg, rec, false); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := p.Confirm.Why+"; "+p.Findings[0].Says()+"; "+p.Findings[1].Says(), "1 warning; new; accepted before: known"; got != want {
@@ -87,7 +87,7 @@ func TestOverrideCoversOnlyWhatWasShown(t *testing.T) {
 		c := newChanging(t, actions.EveryWave)
 		shown, unseen := actions.NewFinding("test", actions.Block, "a", "no"), actions.NewFinding("test", actions.Block, "b", "no")
 		c.findAt("after", 0, shown)
-		p, err := c.reg.Rebuild(t.Context(), c.env, c.run(t, c.plan()), undo)
+		p, err := runner.Rebuild(t.Context(), c.env, c.reg, c.run(t, c.plan()), undo)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -75,7 +75,7 @@ func (c *changing) continueRun(t *testing.T, id string, undo bool) actions.RunRe
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := c.reg.Rebuild(t.Context(), c.env, rec, undo)
+	p, err := runner.Rebuild(t.Context(), c.env, c.reg, rec, undo)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 )
 
 // finish sets the status of steps that never started and records the outcome.
@@ -67,7 +68,7 @@ func (x *run) finish(todo int) {
 // outcome returns the run's outcome and what to do next. The caller must hold mu.
 func (x *run) outcome(todo int) ending {
 	end := ending{run: x.id, status: actions.Succeeded, at: x.r.env.Now()}
-	count := x.rec.Tally()
+	count := verdict.CountSteps(&x.rec)
 	left := todo - x.handled
 	so := count.String() + ". Resume the run or roll it back."
 	if !x.rec.CanUndo() {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
 )
@@ -78,7 +79,7 @@ func TestStepsAreMatchedByKey(t *testing.T) {
 				rec := r.run(t, v.plan())
 				v.steps, v.wording, v.fails, v.did = c.steps, "new", 0, ""
 
-				p, err := r.reg.Rebuild(t.Context(), r.env, rec, c.undo)
+				p, err := runner.Rebuild(t.Context(), r.env, r.reg, rec, c.undo)
 				if c.status == "" {
 					if err == nil || !strings.Contains(err.Error(), c.says) {
 						t.Errorf("got %v, want %q", err, c.says)

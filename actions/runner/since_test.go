@@ -17,7 +17,7 @@ func TestLaterRunsAreTold(t *testing.T) {
 	r := newRig(t, filepath.Join(t.TempDir(), "ledger.db"), w, runner.Options{}, guards.Common()...)
 	first := r.run(t, w.plan())
 	warned := func(undo bool) (out []string) {
-		p, err := r.reg.Rebuild(t.Context(), r.env, first, undo)
+		p, err := runner.Rebuild(t.Context(), r.env, r.reg, first, undo)
 		if err != nil {
 			t.Fatal(err)
 		}

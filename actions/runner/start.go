@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/approval"
 	"ringside/backends/base/safe"
 )
 
-// Start runs a confirmed plan in the background: a new one, or one from Registry.Rebuild that resumes
+// Start runs a confirmed plan in the background: a new one, or one from Rebuild that resumes
 // a run or rolls it back. The consent covers the plan's findings, and nothing more. ctx applies only
 // to checking, recording and locking. If Start returns an error, nothing was started.
 func (r *Runner) Start(ctx context.Context, p *actions.Plan, a actions.Approval) (string, error) {
@@ -55,11 +56,12 @@ func (r *Runner) continueRun(ctx context.Context, a actions.Approval) (string, e
 	if err := rec.Again(a.Plan.Undo); err != nil {
 		return "", err
 	}
-	if a.Plan, err = r.reg.Refit(ctx, r.env, a.Plan, rec); err != nil {
+	if a.Plan, err = refit(ctx, r.env, r.reg, a.Plan, rec); err != nil {
 		return "", err
 	}
+	a.Match = func(run actions.RunRecord) ([]actions.StepRecord, error) { return matchRecords(a.Plan, run) }
 
-	if rec.Alive && r.reg.NeedsApproval(r.env, a.Plan) {
+	if rec.Alive && approval.IsNeeded(r.env, r.reg, a.Plan) {
 		return "", actions.InProgress(rec)
 	}
 	if err := r.checkPermission(ctx, a, rec); err != nil {
@@ -109,26 +111,26 @@ func (r *Runner) requireApproval(ctx context.Context, a actions.Approval, rec ac
 	switch request := a.Plan.Request; {
 	case request != nil && (a.Terms().Digest == "" || a.Override != request.Run.Override):
 		return fmt.Errorf("%w: this is not the plan of request %s, or not its override", actions.ErrNotApproved, request.ID)
-	case request != nil, !r.reg.NeedsApproval(r.env, a.Plan):
+	case request != nil, !approval.IsNeeded(r.env, r.reg, a.Plan):
 		return nil
 	case r.env.Team == nil:
 		return fmt.Errorf("%w: %w", actions.ErrNotApproved, actions.ErrNoTeam)
 	}
 
-	request, err := r.reg.NewRequest(ctx, r.env, a, rec)
+	request, err := approval.NewRequest(ctx, r.env, r.reg, a, rec)
 	if err != nil {
 		return fmt.Errorf("%w: %w", actions.ErrNotApproved, err)
 	}
 	for _, earlier := range r.env.Team.State(ctx).Requests { // a schedule asks again and again
-		if earlier.Mine && earlier.Open() && request.Repeats(earlier) {
-			return &actions.WaitingError{Request: earlier}
+		if earlier.Mine && earlier.Open() && approval.Repeats(request, earlier) {
+			return &approval.WaitingError{Request: earlier}
 		}
 	}
 
 	if err := r.env.Team.Ask(ctx, request); err != nil {
 		return fmt.Errorf("%w: %w", actions.ErrNotApproved, err)
 	}
-	return &actions.WaitingError{Request: request}
+	return &approval.WaitingError{Request: request}
 }
 
 // launch records the run, which takes its locks, admits it and starts it.

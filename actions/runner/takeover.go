@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -120,10 +121,10 @@ func (x *run) noticeTakeovers() {
 
 		taken := taker.Keys
 		if taken == nil {
-			taken = actions.KeysOf(x.r.env, taker.Targets...)
+			taken = identity.KeysOf(x.r.env, taker.Targets...)
 		}
 		for _, t := range x.plan.Targets {
-			if taken.Meet(actions.KeysOf(x.r.env, t)) {
+			if taken.Meet(identity.KeysOf(x.r.env, t)) {
 				x.owns[t].lose(why)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 	"ringside/backends/lab/labtest"
 )
 
@@ -24,7 +25,7 @@ func TestTallyOfALongRun(t *testing.T) {
 	rec := r.run(t, w.plan())
 	said := func(want string) {
 		t.Helper()
-		if got := rec.Tally().String(); got != want || rec.Error != "" && !strings.HasPrefix(rec.Error, want) {
+		if got := verdict.CountSteps(&rec).String(); got != want || rec.Error != "" && !strings.HasPrefix(rec.Error, want) {
 			t.Errorf("%q, %q, want %q", got, rec.Error, want)
 		}
 	}
@@ -61,7 +62,7 @@ func TestTally(t *testing.T) {
 		"1 of 4 steps rolled back, 1 cannot be undone, 1 running, 1 not started": {Back: true, Steps: []actions.StepRecord{step(actions.Succeeded, true, false),
 			step(actions.Running, true, true), step(actions.Succeeded, true, true), step(actions.RolledBack, true, true), step(actions.Skipped, false, false), step(actions.Failed, false, false)}},
 	} {
-		if got := r.Tally().String(); got != want {
+		if got := verdict.CountSteps(&r).String(); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

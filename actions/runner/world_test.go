@@ -12,9 +12,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/ledger"
 	"ringside/actions/runner"
 	"ringside/actions/runner/runnertest"
+	"ringside/actions/store/ledger"
+	"ringside/actions/verdict"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -174,8 +175,8 @@ func (r *rig) ended(t testing.TB, id string, err error) actions.RunRecord {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if kept.Status != rec.Status || statuses(kept) != statuses(rec) || kept.Error != rec.Error || kept.Tally() != rec.Tally() {
-		t.Errorf("the ledger says %s %s %q %s, the runner %s %s %q %s", kept.Status, statuses(kept), kept.Error, kept.Tally(), rec.Status, statuses(rec), rec.Error, rec.Tally())
+	if kept.Status != rec.Status || statuses(kept) != statuses(rec) || kept.Error != rec.Error || verdict.CountSteps(&kept) != verdict.CountSteps(&rec) {
+		t.Errorf("the ledger says %s %s %q %s, the runner %s %s %q %s", kept.Status, statuses(kept), kept.Error, verdict.CountSteps(&kept), rec.Status, statuses(rec), rec.Error, verdict.CountSteps(&rec))
 	}
 	if locks, err := r.led.Locks(t.Context()); err != nil || len(locks) > 0 {
 		t.Errorf("locks after the end: %+v, %v", locks, err)

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/guards"
+	"ringside/actions/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -118,7 +119,7 @@ var reap = verb{
 func Busy(ctx context.Context, env *actions.Env, t fleet.Target) string {
 	locks, _ := env.Ledger.Locks(ctx) // the lock guard reports errors
 	for _, l := range locks {
-		if l.Concerns(env, t) {
+		if identity.LockApplies(env, l, t) {
 			return l.Holder()
 		}
 	}

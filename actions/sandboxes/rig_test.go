@@ -17,10 +17,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/guards"
-	"ringside/actions/ledger"
 	"ringside/actions/runner"
 	"ringside/actions/runner/runnertest"
 	plans "ringside/actions/sandboxes"
+	"ringside/actions/store/ledger"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

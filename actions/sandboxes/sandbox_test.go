@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/actions/runner/runnertest"
 	plans "ringside/actions/sandboxes"
 	"ringside/backends/fleet"
@@ -153,7 +154,7 @@ func TestRollingBackUpDeletesOnlyWhatItCreated(t *testing.T) {
 	second := b.start(b.planned(plans.UpID))()
 	b.is(sandbox.Running)
 	for i, rec := range []actions.RunRecord{second, first} {
-		p, err := b.reg.Rebuild(t.Context(), b.env, rec, true)
+		p, err := runner.Rebuild(t.Context(), b.env, b.reg, rec, true)
 		if deletes := rec.ID == first.ID; err != nil || actions.HasFinding(p.Findings, "sandbox/undo") != deletes {
 			t.Fatalf("rollback %d: %+v, %v; want a warning only if it deletes", i+1, p, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -330,7 +331,7 @@ func Busy(ctx context.Context, env *actions.Env, w World, s fleet.Service) (hold
 			return "", err
 		}
 		for _, l := range held {
-			if !l.Expired && l.Concerns(env, s.Target()) {
+			if !l.Expired && identity.LockApplies(env, l, s.Target()) {
 				return l.Holder(), nil
 			}
 		}

@@ -9,8 +9,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/changes"
-	"ringside/actions/ledger"
 	"ringside/actions/runner"
+	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/ssh"

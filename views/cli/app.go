@@ -23,12 +23,12 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/clients"
-	"ringside/actions/compare"
-	"ringside/actions/ledger"
-	"ringside/actions/machine"
+	"ringside/actions/health"
 	"ringside/actions/runner"
-	"ringside/actions/team"
-	"ringside/actions/timeline"
+	"ringside/actions/store/accounts"
+	"ringside/actions/store/ledger"
+	"ringside/actions/store/team"
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/secrets"
 	"ringside/backends/build"
@@ -260,7 +260,7 @@ func (a *App) Ledger() actions.Ledger {
 		a.Closers = append(a.Closers, a.closeLedger)
 		a.SharedLedger = a.opening
 		if a.Embedded == nil {
-			a.SharedLedger = machine.Share(a.opening, a.sharedPlace(), func() *actions.Env { return a.LatestEnv })
+			a.SharedLedger = accounts.Share(a.opening, a.sharedPlace(), func() *actions.Env { return a.LatestEnv })
 		}
 	}
 	a.joinTeam()
@@ -268,7 +268,7 @@ func (a *App) Ledger() actions.Ledger {
 }
 
 // sharedPlace returns the directory where the machine's accounts post to each other.
-func (a *App) sharedPlace() string { return cmp.Or(a.Getenv("RINGSIDE_SHARED"), machine.SharedDir) }
+func (a *App) sharedPlace() string { return cmp.Or(a.Getenv("RINGSIDE_SHARED"), accounts.SharedDir) }
 
 // closeLedger closes the ledger, and reports a migration now that no screen hides the message.
 func (a *App) closeLedger() error {
@@ -285,7 +285,7 @@ func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actio
 		return a.readAround(ctx, f, targets, known)
 	}
 
-	comparer := compare.Comparer{Hosts: a.Survey, Engines: a.Docker}
+	comparer := health.Comparer{Hosts: a.Survey, Engines: a.Docker}
 	comparer.ReadCarried = func(ctx context.Context, targets []fleet.Target) *watch.State { return a.readCarried(ctx, f, targets) }
 	if a.Embedded != nil {
 		comparer.LongestSettle = 200 * time.Millisecond // its machines are simulated, and as much quicker

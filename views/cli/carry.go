@@ -17,6 +17,7 @@ import (
 	"ringside/actions/runner"
 	"ringside/actions/services"
 	"ringside/actions/services/oneoff"
+	"ringside/actions/verdict"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -83,7 +84,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	a.Log.Info("run ended", "id", id, "status", rec.Status, "error", rec.Error)
 	var out error
 	if rec.Kind == hosts.RunID && !j.Undo {
-		outcomes, verdict := hosts.Outcomes(rec), strings.Join(rec.Verdict(), "\n")
+		outcomes, verdict := hosts.Outcomes(rec), strings.Join(verdict.Lines(&rec), "\n")
 		for i := range outcomes {
 			outcomes[i].Verdict = verdict
 		}
@@ -94,7 +95,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	if rec.Status == actions.Sent {
 		a.Complain("run %s: %s", rec.ID, rec.Error)
 	}
-	for _, line := range rec.Verdict() {
+	for _, line := range verdict.Lines(&rec) {
 		fmt.Fprintln(a.Err, line)
 	}
 	a.suggest(rec)

@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/timeline"
+	"ringside/actions/alerts"
+	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 )
@@ -61,7 +62,7 @@ func (a *App) MissedSwitches(ctx context.Context) []actions.MissedSwitch {
 
 // OnHold maps each host that is on hold to the reason for the hold.
 func (a *App) OnHold(ctx context.Context, f *fleet.Fleet) map[string]string {
-	return actions.Quiet(f, a.Holds(ctx), time.Now())
+	return alerts.SilencedByHolds(f, a.Holds(ctx), time.Now())
 }
 
 // Timeline returns the team's timeline, or else this account's.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 )
@@ -74,7 +75,7 @@ func resultRows(j Job, rec actions.RunRecord) []resultRow {
 		}
 	}
 
-	verdict, paused := strings.Join(rec.Verdict(), "\n"), strings.Join(rec.Paused(), "\n")
+	verdict, paused := strings.Join(verdict.Lines(&rec), "\n"), strings.Join(rec.Paused(), "\n")
 	for i := range out {
 		out[i].Verdict, out[i].Paused = verdict, paused
 	}

@@ -6,7 +6,8 @@ import (
 	"path/filepath"
 
 	"ringside/actions"
-	"ringside/actions/team"
+	"ringside/actions/approval"
+	"ringside/actions/store/team"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/views/screen"
@@ -91,7 +92,7 @@ func (a *App) fetchRecords() {
 
 // Review shows a colleague's request as its plan, and asks for the plan's confirmation.
 func (a *App) Review(ctx context.Context, q actions.Request) error {
-	j := Job{Plan: q.Plan()}
+	j := Job{Plan: approval.AsPlan(q)}
 	switch {
 	case a.HandsOver():
 		return a.handOver(screen.RunAct{Run: q.ID, What: "review"})

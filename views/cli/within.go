@@ -75,5 +75,5 @@ func (j Job) forConsole() any {
 	case j.Run != "":
 		return screen.RunAct{Run: j.Run, What: "resume"}
 	}
-	return screen.Act(*j.Plan.Order())
+	return screen.Act(*j.Plan.Order)
 }

@@ -9,7 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/ledger"
+	"ringside/actions/store/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"

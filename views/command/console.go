@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions/runner"
-	"ringside/actions/team"
-	"ringside/actions/timeline"
-	"ringside/actions/timeline/watcher"
+	"ringside/actions/store/team"
+	"ringside/actions/store/timeline"
+	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/watch"

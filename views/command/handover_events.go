@@ -7,7 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/timeline"
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/timeline"
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/views/cli"

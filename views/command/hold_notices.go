@@ -6,8 +6,9 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/team/database"
-	"ringside/actions/timeline"
+	"ringside/actions/identity"
+	"ringside/actions/store/team/database"
+	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 )
@@ -39,7 +40,9 @@ func describeNewHolds(a *cli.App, env *actions.Env, added, standing []actions.Ho
 		switch {
 		case slices.ContainsFunc(added, func(h actions.Hold) bool { return h.ID == old.Key() }):
 			line = "this renews your hold, which lasted " + end
-		case slices.ContainsFunc(added, func(h actions.Hold) bool { return old.Concerns(env, h.Target) || h.Concerns(env, old.Target) }):
+		case slices.ContainsFunc(added, func(h actions.Hold) bool {
+			return identity.HoldApplies(env, old, h.Target) || identity.HoldApplies(env, h, old.Target)
+		}):
 			line = fmt.Sprintf("already on hold by %s %s: %s; that hold stays", old.By, end, old.Why)
 		default:
 			continue

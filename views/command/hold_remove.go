@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/ledger"
+	"ringside/actions/identity"
+	"ringside/actions/store/ledger"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -139,7 +140,7 @@ func holdsOn(ctx context.Context, a *cli.App, all []actions.Hold, name string) (
 	if err != nil {
 		return nil, "" // the caller reports that there is no such hold
 	}
-	keys := actions.KeysOf(a.Env(a.Fleet, func() *watch.State { return &watch.State{} }, "command"), targets...)
+	keys := identity.KeysOf(a.Env(a.Fleet, func() *watch.State { return &watch.State{} }, "command"), targets...)
 	for _, h := range all {
 		if !h.Keys.Meet(keys) {
 			continue

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/identity"
 	"ringside/views/cli"
 )
 
@@ -24,9 +25,9 @@ func warnOfRunsInProgress(ctx context.Context, a *cli.App, env *actions.Env, hol
 		run, _ := env.Ledger.Run(ctx, lock.Run) // that of another account is known only by its lock
 		for _, h := range holds {
 			hasStepThere := slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
-				return h.Concerns(env, s.Target) || slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return h.Concerns(env, e.Target) })
+				return identity.HoldApplies(env, h, s.Target) || slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return identity.HoldApplies(env, h, e.Target) })
 			})
-			if hasStepThere || lock.Concerns(env, h.Target) {
+			if hasStepThere || identity.LockApplies(env, lock, h.Target) {
 				a.Complain("%s is part of run %s (%s) by %s; that run finishes what it has begun there, and starts nothing new", h.Target, lock.Run, lock.Title, lock.Actor.User)
 				break
 			}

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/approval"
+	"ringside/actions/runner"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
@@ -41,8 +43,8 @@ A run saves the last lines of the log of a build, and of a container that it rem
 		}
 		r, err := a.Ledger().Run(ctx, args[0])
 		if err != nil && a.Team() != nil {
-			if q, none := actions.FindRequest(ctx, a.Team(), args[0]); none == nil {
-				r, err = q.Record(), nil
+			if q, none := approval.FindRequest(ctx, a.Team(), args[0]); none == nil {
+				r, err = approval.AsRun(q), nil
 			}
 		}
 		if err != nil {
@@ -98,7 +100,7 @@ func runsAgain(a *cli.App, use, short string, undo bool) *cobra.Command {
 				return err
 			}
 			env := a.Env(a.Fleet, func() *watch.State { return state }, "command")
-			plan, err := a.Actions.Rebuild(ctx, env, rec, undo)
+			plan, err := runner.Rebuild(ctx, env, a.Actions, rec, undo)
 			if err != nil {
 				return err
 			}

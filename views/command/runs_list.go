@@ -10,7 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/timeline"
+	"ringside/actions/approval"
+	"ringside/actions/store/timeline"
 	"ringside/views/cli"
 	"ringside/views/runs"
 )
@@ -55,7 +56,7 @@ func runsList(a *cli.App) *cobra.Command {
 		a.WarnIfAlone(actions.TeamState{Err: cmp.Or(team.Err, partial)}, "other bastions' runs are missing")
 
 		if !*unfinished {
-			list = actions.WithRequests(list, slices.DeleteFunc(slices.Clone(team.Requests), func(r actions.Request) bool { return r.Run.Created.Before(q.Since) || misses(r.Record()) }))
+			list = approval.WithRequests(list, slices.DeleteFunc(slices.Clone(team.Requests), func(r actions.Request) bool { return r.Run.Created.Before(q.Since) || misses(approval.AsRun(r)) }))
 		}
 		return cli.Emit(a, runs.FullRows(list, time.Now()), a.RunColumns())
 	})

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringside/actions/team/teamtest"
+	"ringside/actions/store/team/teamtest"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 )

@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/custom"
+	"ringside/actions/guards"
 	"ringside/actions/power"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
@@ -224,7 +225,7 @@ func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args
 	}
 	if len(targets) > 1 && !m.o.ReadOnly {
 		op.safe = func(ctx context.Context, p *actions.Plan) []fleet.Target {
-			return m.o.Registry.Safe(ctx, m.o.Env, p, args)
+			return guards.SafeTargets(ctx, m.o.Env, m.o.Registry, p, args)
 		}
 		op.narrow = func(safe []fleet.Target) tea.Cmd { return m.plan(a, safe, args) }
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/charmbracelet/colorprofile"
 
 	"ringside/actions"
-	"ringside/actions/timeline/watcher"
+	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

@@ -9,7 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/guards"
 	"ringside/actions/impact"
-	"ringside/actions/ledger"
+	"ringside/actions/store/ledger"
 	"ringside/backends/bmc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

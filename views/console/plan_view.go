@@ -9,6 +9,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/approval"
+	"ringside/actions/verdict"
 	"ringside/backends/base/sanitize"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -65,7 +67,7 @@ type fixedLine struct {
 
 // verdictLines returns the verdict of a run that has ended, in at most the given number of rows.
 func (d *planDialog) verdictLines(w, rows int) (lines []fixedLine) {
-	for _, line := range d.record.Verdict() {
+	for _, line := range verdict.Lines(&d.record) {
 		for _, part := range kit.Wrap(line, w) {
 			lines = append(lines, fixedLine{text: part})
 		}
@@ -93,7 +95,7 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 		}
 		return d.planLines(w, h-len(fixed)), fixed, d.verdict()
 	}
-	count := d.record.Tally()
+	count := verdict.CountSteps(&d.record)
 	elapsed := ""
 	if !d.record.Created.IsZero() {
 		end := d.record.Ended
@@ -156,7 +158,7 @@ func (d *planDialog) alive(what string) string {
 func (d *planDialog) refusal(w int) []string {
 	t := d.theme
 	var held *actions.HeldError
-	var waiting *actions.WaitingError
+	var waiting *approval.WaitingError
 	switch {
 	case errors.As(d.err, &waiting):
 		q := waiting.Request

@@ -10,7 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/timeline/watcher"
+	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 )

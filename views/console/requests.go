@@ -8,6 +8,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/approval"
+	"ringside/actions/runner"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -26,15 +28,15 @@ func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 	case a.What == "decline" && m.o.ReadOnly:
 		return m.toast(screen.Toast{Bad: true, Text: oneLine(actions.ErrReadOnly)})
 	case a.What == "decline":
-		ask := kit.NewAsk("Decline this request?", q.Requester+" asks to "+q.Record().Title+".", "decline it", "keep it")
+		ask := kit.NewAsk("Decline this request?", q.Requester+" asks to "+approval.AsRun(q).Title+".", "decline it", "keep it")
 		if q.Mine {
-			ask = kit.NewAsk("Withdraw your request?", q.Record().Title, "withdraw it", "keep it")
+			ask = kit.NewAsk("Withdraw your request?", approval.AsRun(q).Title, "withdraw it", "keep it")
 		}
 		return m.open(ask, func(any) tea.Cmd {
 			return func() tea.Msg {
 				ctx, cancel := m.context()
 				defer cancel()
-				done, err := actions.Decline(ctx, env.Team, q, "")
+				done, err := approval.Decline(ctx, env.Team, q, "")
 				if history.read(ctx, touch); err != nil {
 					return screen.Toast{Bad: true, Text: oneLine(err)}
 				}
@@ -43,11 +45,11 @@ func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 		})
 	case q.Mine:
 		op.command = m.commandLine("runs", "start", q.ID)
-		op.title = "start: " + q.Record().Title
+		op.title = "start: " + approval.AsRun(q).Title
 		op.build = func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
-			p, err := reg.Reopen(ctx, env, q)
+			p, err := runner.Reopen(ctx, env, reg, q)
 			if err != nil && !m.o.ReadOnly {
-				err = actions.VoidChanged(ctx, env.Team, err)
+				err = approval.VoidChanged(ctx, env.Team, err)
 			}
 			if err != nil {
 				return nil, nil, err
@@ -60,8 +62,10 @@ func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 		}
 	default:
 		op.command = m.commandLine("runs", "approve", q.ID)
-		op.title, op.approved = "approve: "+q.Record().Title, fmt.Sprintf("approved; %s can now start it", q.Requester)
-		op.build = func(context.Context) (*actions.Plan, []actions.StepRecord, error) { return q.Plan(), nil, nil }
+		op.title, op.approved = "approve: "+approval.AsRun(q).Title, fmt.Sprintf("approved; %s can now start it", q.Requester)
+		op.build = func(context.Context) (*actions.Plan, []actions.StepRecord, error) {
+			return approval.AsPlan(q), nil, nil
+		}
 		op.start = func(ctx context.Context, _ *actions.Plan, _ actions.Approval) (string, error) {
 			defer history.read(ctx, touch)
 			return "", env.Team.Answer(ctx, q, true, "")
@@ -75,7 +79,7 @@ func (d *planDialog) verb() string {
 	switch {
 	case d.op.approved != "":
 		return "approve"
-	case d.plan != nil && d.plan.NeedsApproval():
+	case d.plan != nil && approval.BecomesRequest(d.plan):
 		return "ask a colleague"
 	}
 	return "run"

@@ -9,7 +9,9 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/timeline/watcher"
+	"ringside/actions/runner"
+	"ringside/actions/store/timeline/watcher"
+	"ringside/actions/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -68,7 +70,7 @@ func (m *model) openRun(id string, op operation) tea.Cmd {
 		if err != nil {
 			return nil, nil, err
 		}
-		p, err := m.o.Registry.Rebuild(ctx, m.o.Env, run, op.undo)
+		p, err := runner.Rebuild(ctx, m.o.Env, m.o.Registry, run, op.undo)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -227,7 +229,7 @@ func (d *unfinishedDialog) View(w, h int) string {
 			cursor = t.Focus.Paint(t.Glyph.Cursor)
 		}
 		lines = append(lines, fmt.Sprintf("%s %s  %s", cursor, t.Strong.Paint(r.Title),
-			t.Dim.Paint(fmt.Sprintf("%s, by %s, %s ago", r.Tally().Short(), r.Actor.User, screen.Since(r.Created, now)))))
+			t.Dim.Paint(fmt.Sprintf("%s, by %s, %s ago", verdict.CountSteps(&r).Short(), r.Actor.User, screen.Since(r.Created, now)))))
 	}
 	if n := len(d.runs) - top - unfinishedShown; n > 0 {
 		lines = append(lines, t.Dim.Paint(fmt.Sprintf("  %s %d more", t.Glyph.Ellipsis, n)))

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/team/teamtest"
+	"ringside/actions/store/team/teamtest"
 	"ringside/backends/lab/amtest"
 	"ringside/views/console/ptytest"
 )

@@ -9,8 +9,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions/impact"
-	"ringside/actions/timeline"
-	"ringside/actions/timeline/watcher"
+	"ringside/actions/store/timeline"
+	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/views/screen"

@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/approval"
 	"ringside/actions/impact"
-	"ringside/actions/ledger"
 	"ringside/actions/runner"
+	"ringside/actions/store/ledger"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -113,7 +114,7 @@ func (c *colleague) ask(ctx context.Context) {
 	}
 	p.ID = requestID
 	runner := runner.New(env, c.app.Actions, runner.Options{})
-	if _, err := runner.Start(ctx, p, actions.Approval{Confirmed: true, Reason: "its network card hangs"}); errors.As(err, new(*actions.WaitingError)) {
+	if _, err := runner.Start(ctx, p, actions.Approval{Confirmed: true, Reason: "its network card hangs"}); errors.As(err, new(*approval.WaitingError)) {
 		c.env, c.runner = env, runner
 	}
 }
@@ -122,7 +123,7 @@ func (c *colleague) start(q actions.Request) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	q.Mine = true
-	p, err := c.app.Actions.Reopen(ctx, c.env, q)
+	p, err := runner.Reopen(ctx, c.env, c.app.Actions, q)
 	if err == nil {
 		_, err = c.runner.Start(ctx, p, actions.Approval{Confirmed: true, Reason: q.Run.Reason})
 	}

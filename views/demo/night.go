@@ -6,7 +6,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/timeline"
+	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/timeline"
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/keymap"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/ledger"
+	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"ringside/actions/timeline"
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/views/kit"
 	"ringside/views/screen/lists"

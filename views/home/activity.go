@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/summary"
@@ -29,7 +30,7 @@ func activity(s screen.Snapshot) []summary.Row {
 		case r.Unfinished():
 			status, look = "unfinished", summary.Warn
 		case r.Alive && !r.Status.Final():
-			count := r.Tally()
+			count := verdict.CountSteps(&r)
 			status, look = fmt.Sprintf("%d of %d", count.Good, count.All), summary.Busy
 		}
 		out = append(out, summary.Row{Key: "run/" + r.ID, Run: r.ID, Sign: look,

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"ringside/actions"
+	"ringside/actions/alerts"
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -52,7 +52,7 @@ func System(source *survey.Source, readOnly bool) screen.System {
 }
 
 func reportsOf(of []*survey.Host, s *screen.Snapshot) []*impact.HostReport {
-	return impact.StartedOnHold(impact.HostReports(of, s.State, s.Quiet, s.Now), actions.UnitsHeldSince(s.Holds, s.Now))
+	return impact.StartedOnHold(impact.HostReports(of, s.State, s.Quiet, s.Now), alerts.UnitsHeldSince(s.Holds, s.Now))
 }
 
 // Brief, BriefOf, Says and Sheet let the commands show a host as the page does.

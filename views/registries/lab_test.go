@@ -9,9 +9,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/guards"
-	"ringside/actions/ledger"
 	"ringside/actions/registries"
 	"ringside/actions/runner"
+	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/registry"
 	"ringside/backends/registry"

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -23,7 +24,7 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 	}
 	status := style.Paint(text)
 	if r.Error == "" && r.Request == nil { // the error message already starts with the count
-		status += t.Dim.Paint("  " + r.Tally().String())
+		status += t.Dim.Paint("  " + verdict.CountSteps(&r).String())
 	}
 	say("status", status)
 	say("error", t.Bad.Paint(r.Error))
@@ -48,7 +49,7 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 			out = append(out, "", t.Warn.Paint(t.Glyph.Warn+" "+nextStep(*q, how)))
 		}
 	}
-	if verdict := r.Verdict(); verdict != nil {
+	if verdict := verdict.Lines(&r); verdict != nil {
 		out = append(append(out, "", t.Strong.Paint("Verdict")), verdict...)
 	}
 	if changes := r.Paused(); changes != nil {

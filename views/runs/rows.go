@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 	"ringside/backends/fleet"
 )
 
@@ -59,7 +60,7 @@ func Rows(list []actions.RunRecord, now time.Time) []Row {
 func FullRows(list []actions.RunRecord, now time.Time) []Row {
 	verdicts := map[string]string{}
 	for _, r := range list {
-		verdicts[r.ID] = strings.Join(r.Verdict(), "\n")
+		verdicts[r.ID] = strings.Join(verdict.Lines(&r), "\n")
 	}
 
 	rows := Rows(list, now)
@@ -70,7 +71,7 @@ func FullRows(list []actions.RunRecord, now time.Time) []Row {
 }
 
 func row(r actions.RunRecord, now time.Time) Row {
-	count := r.Tally()
+	count := verdict.CountSteps(&r)
 	out := Row{
 		ID: r.ID, Status: string(r.Status), Kind: r.Kind, Title: r.Title, User: r.Actor.User, Host: r.Actor.Host,
 		Console: r.Actor.Console, Targets: len(r.Targets), Steps: count.All, Ended: count.Good, Failed: count.Failed, NotStarted: count.NotStarted, Sent: count.Sent, Alive: r.Alive, Unfinished: r.Unfinished(),

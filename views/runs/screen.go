@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/approval"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -233,7 +234,7 @@ func (s *Screen) run(id string) (actions.RunRecord, bool) {
 
 // Refresh loads a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
-	snap.Runs = actions.WithRequests(snap.Runs, snap.Team.Requests)
+	snap.Runs = approval.WithRequests(snap.Runs, snap.Team.Requests)
 	s.snap = snap
 	rows := Rows(snap.Runs, snap.Now)
 	items := make([]*item, len(rows))

@@ -8,7 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/timeline"
+	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 )

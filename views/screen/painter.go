@@ -11,7 +11,7 @@ import (
 	"ringside/actions/maintenance"
 	"ringside/actions/power"
 	"ringside/actions/services"
-	"ringside/actions/timeline/watcher"
+	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
@@ -68,7 +68,7 @@ func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error
 // Paint builds a snapshot from the sources' readings and the ledger.
 func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Team: l.Team, Memory: l.Memory, Now: now}
-	s.Quiet, s.Asked = actions.Quiet(p.fleet, l.Holds, now), p.asks.Read(l.Runs)
+	s.Quiet, s.Asked = alerts.SilencedByHolds(p.fleet, l.Holds, now), p.asks.Read(l.Runs)
 	state = l.Memory.WithPowerChanges(p.fleet, state, s.Asked, now)
 	s.State = state
 

@@ -11,7 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/timeline/watcher"
+	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"

@@ -35,7 +35,7 @@ func (r *Runner) continueRun(ctx context.Context, id string, a actions.Approval,
 	if err != nil {
 		return "", err
 	}
-	p, err := r.registry.Rebuild(ctx, r.env, rec, undo)
+	p, err := runner.Rebuild(ctx, r.env, r.registry, rec, undo)
 	if err != nil {
 		return "", err
 	}

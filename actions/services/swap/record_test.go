@@ -16,6 +16,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/verdict"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -273,7 +274,7 @@ func TestRollbackTakesOver(t *testing.T) {
 				}
 				if rec := r.ended(t, first, nil); !strings.Contains(rec.Error+steps(rec), "took over") {
 					t.Errorf("the deploy: %s %s\n%s", rec.Status, rec.Error, steps(rec))
-				} else if verdict := strings.Join(rec.Verdict(), " "); machine == "other" && strings.Contains(verdict, "Users of web are on") {
+				} else if verdict := strings.Join(verdict.Lines(&rec), " "); machine == "other" && strings.Contains(verdict, "Users of web are on") {
 					t.Errorf("the deploy says where users are: %s", verdict)
 				}
 				r.wantLive(t, want)
@@ -428,8 +429,8 @@ func TestLiveImageAgainAndOldImages(t *testing.T) {
 	l.Lack("team/web:3")
 
 	rec := r.done(t, "service.deploy", actions.Args{"image": "@live"})
-	if want := "Ready: green 3. Still live: blue 3. To switch, run: ringside swap web"; !slices.Contains(rec.Verdict(), want) {
-		t.Errorf("verdict: %q, want %q", rec.Verdict(), want)
+	if want := "Ready: green 3. Still live: blue 3. To switch, run: ringside swap web"; !slices.Contains(verdict.Lines(&rec), want) {
+		t.Errorf("verdict: %q, want %q", verdict.Lines(&rec), want)
 	}
 	r.done(t, "service.swap", nil)
 

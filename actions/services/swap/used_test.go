@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -72,7 +73,7 @@ func TestResumeWithASilentProxy(t *testing.T) {
 	l.Engine("tokyo-1").Refuse("POST /containers/*/start", 500, "no", 1)
 	rec := r.act(t, "service.deploy", actions.Args{"image": "2"})
 	l.Proxies("web")[0].Stop()
-	plan, err := r.reg.Rebuild(t.Context(), r.env, rec, false)
+	plan, err := runner.Rebuild(t.Context(), r.env, r.reg, rec, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions"
+	"ringside/actions/alerts"
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -158,8 +158,8 @@ func (l unitListing) read(ctx context.Context) (rows []unitRow) {
 	survey.ReadAll(limited, hosts, store.Put)
 
 	holds, now, listed := l.Holds(ctx), time.Now(), l.Fleet.UnitsByHost()
-	held := actions.UnitsHeldSince(holds, now)
-	for _, r := range impact.HostReports(hosts, store.State(), actions.Quiet(l.Fleet, holds, now), now) {
+	held := alerts.UnitsHeldSince(holds, now)
+	for _, r := range impact.HostReports(hosts, store.State(), alerts.SilencedByHolds(l.Fleet, holds, now), now) {
 		for _, name := range l.namesOn(r, held) {
 			row := unitRowOf(r, name)
 			row.Listed = isListed(listed[r.Name], name)

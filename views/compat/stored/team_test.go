@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringside/actions/team/teamtest"
+	"ringside/actions/store/team/teamtest"
 )
 
 // releasedSchemas has the SHA-256 of each script that teams have already run.
@@ -24,7 +24,7 @@ var releasedSchemas = map[string]string{
 // An edit would reach new databases only. Unlike TestTeamDatabase, this needs no PostgreSQL.
 func TestReleasedTeamSchemasAreUnchanged(t *testing.T) {
 	for name, want := range releasedSchemas {
-		script, err := os.ReadFile("../../../actions/team/database/" + name)
+		script, err := os.ReadFile("../../../actions/store/team/database/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

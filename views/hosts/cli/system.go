@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions"
+	"ringside/actions/alerts"
 	plans "ringside/actions/hosts"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance"
@@ -159,8 +159,8 @@ func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args [
 	store := watch.NewStore()
 	survey.ReadInDetail(limited, list, detail, store.Put)
 	holds, now := a.Holds(ctx), time.Now()
-	reports := impact.HostReports(list, store.State(), actions.Quiet(a.Fleet, holds, now), now)
-	return impact.StartedOnHold(reports, actions.UnitsHeldSince(holds, now)), ctx.Err()
+	reports := impact.HostReports(list, store.State(), alerts.SilencedByHolds(a.Fleet, holds, now), now)
+	return impact.StartedOnHold(reports, alerts.UnitsHeldSince(holds, now)), ctx.Err()
 }
 
 // printFacts prints hosts as structured output, or by calling the table function. It fails

@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/verdict"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 )
@@ -136,7 +137,7 @@ func InShort(r *actions.RunRecord, now time.Time) string {
 	if !r.Alive {
 		return verbOf(r) + " unfinished"
 	}
-	count := r.Tally()
+	count := verdict.CountSteps(r)
 	text := fmt.Sprintf("%s %d/%d", verbOf(r), count.Good, count.All)
 	if s := stepNow(r); s != nil {
 		text += ": " + shortName(s.Name)

@@ -15,8 +15,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/team"
-	"ringside/actions/timeline/watcher"
+	"ringside/actions/store/team"
+	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"

@@ -6,6 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/approval"
+	"ringside/actions/runner"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 )
@@ -24,7 +26,7 @@ func RequestCommands(a *cli.App) []*cobra.Command {
 				if a.Team() == nil {
 					return cli.Usagef("there are no requests without a team: section in the configuration")
 				}
-				q, err := actions.FindRequest(ctx, a.Team(), args[0])
+				q, err := approval.FindRequest(ctx, a.Team(), args[0])
 				if err != nil {
 					return err
 				}
@@ -55,7 +57,7 @@ func decline(ctx context.Context, a *cli.App, q actions.Request) error {
 	if a.Flags.DryRun {
 		return a.Review(ctx, q)
 	}
-	done, err := actions.Decline(ctx, a.Team(), q, a.Flags.Reason)
+	done, err := approval.Decline(ctx, a.Team(), q, a.Flags.Reason)
 	if err == nil {
 		a.Complain("%s", done)
 	}
@@ -78,9 +80,9 @@ func start(ctx context.Context, a *cli.App, q actions.Request) error {
 		a.Flags.Reason = q.Run.Reason
 	}
 	env := a.Env(a.Fleet, func() *watch.State { return state }, "command")
-	plan, err := a.Actions.Reopen(ctx, env, q)
+	plan, err := runner.Reopen(ctx, env, a.Actions, q)
 	if err != nil && !a.Flags.DryRun {
-		err = actions.VoidChanged(ctx, env.Team, err)
+		err = approval.VoidChanged(ctx, env.Team, err)
 	}
 	if err != nil {
 		return err

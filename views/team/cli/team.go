@@ -8,8 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/team"
-	"ringside/actions/team/database"
+	"ringside/actions/approval"
+	"ringside/actions/store/team"
+	"ringside/actions/store/team/database"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
@@ -125,7 +126,7 @@ func Checks(a *cli.App) []screen.Check {
 	}
 	return []screen.Check{{Kind: "team", Do: func(ctx context.Context) (string, error) {
 		rules := a.Fleet.Team.Approvals
-		if err := a.Actions.CheckRules(rules); err != nil {
+		if err := approval.CheckRules(a.Actions, rules); err != nil {
 			return "", err
 		}
 		s := a.TeamState(ctx)

@@ -1,0 +1,153 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// engineLimit is the timeout for reading an engine.
+const engineLimit = 10 * time.Second
+
+func (c Comparer) listEngine(ctx context.Context, name string, s *snapshot) []*docker.Container {
+	e, configured := c.Engines.Engine(name)
+	if !configured {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, engineLimit)
+	defer cancel()
+	facts, err := e.List(ctx)
+	if err != nil {
+		s.addAnswer(kindAccess, "engine "+name, false, "fails: "+fleet.Reason(err))
+		s.Unknown = append(s.Unknown, "the containers of "+name+", since it did not answer")
+		return nil
+	}
+
+	s.addAnswer(kindAccess, "engine "+name, true, "")
+	s.markRead(kindContainer)
+	return facts.Containers
+}
+
+// readEngines reads the containers that a plan on containers or a service may disturb. The others
+// on those engines are other people's business.
+func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, w *placeWatch, s *snapshot) {
+	if w.place.Kind == fleet.KindEngine {
+		all := c.listEngine(ctx, w.place.Name, s)
+		for _, container := range withNeighbours(all, w.isTarget) {
+			s.add(containerThing(container))
+		}
+		for _, container := range all { // those whose tie to a target has gone with it
+			if t := containerThing(container); w.before.Things[t.key()].Name != "" {
+				s.add(t)
+			}
+		}
+		return
+	}
+
+	// A service's gate and watch judge its own containers and engines, and it may replace others.
+	service, _ := f.Service(w.place.Name)
+	isOwn := func(c *docker.Container) bool { return c.Labels[fleet.LabelService] == service.Name }
+	for _, engine := range service.Engines {
+		for _, container := range slices.DeleteFunc(withNeighbours(c.listEngine(ctx, engine, s), isOwn), isOwn) {
+			t := containerThing(container)
+			if t.Name = engine + "/" + t.Name; t.Stays == always || t.Stays == untilBoot {
+				t.Stays = onDemand
+			}
+			s.add(t)
+		}
+		delete(s.Things, kindAccess+" engine "+engine)
+	}
+}
+
+func (w *placeWatch) isTarget(c *docker.Container) bool {
+	return slices.ContainsFunc(w.effects, func(e actions.Effect) bool { return e.Target.Kind == fleet.KindContainer && e.Target.Name == c.Name })
+}
+
+// withNeighbours returns the chosen containers, and those that share a project, a network of their
+// own or a namespace with them.
+func withNeighbours(all []*docker.Container, chosen func(*docker.Container) bool) []*docker.Container {
+	tiesOf := func(c *docker.Container) (ties []string) {
+		if c.Project != "" {
+			ties = append(ties, "project "+c.Project)
+		}
+		for _, network := range c.Networks {
+			if network != "bridge" && network != "host" && network != "none" {
+				ties = append(ties, "network "+network)
+			}
+		}
+		return slices.Concat(ties, c.Links, []string{c.Name, c.ID, cmp.Or(c.Joins.Network, c.ID)})
+	}
+
+	tied := map[string]bool{}
+	for _, c := range all {
+		if chosen(c) {
+			for _, tie := range tiesOf(c) {
+				tied[tie] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(c *docker.Container) bool {
+		return !slices.ContainsFunc(tiesOf(c), func(tie string) bool { return tied[tie] })
+	})
+}
+
+// Exit codes of a process that a signal ended.
+const (
+	bySignal  = 128
+	bySIGTERM = 143
+)
+
+func containerThing(c *docker.Container) thing {
+	t := thing{
+		Kind: kindContainer, Name: c.Name, Engine: c.Engine, ID: c.ID, Stays: stayingOf(c), Restarts: c.Restarts,
+		Life:  strconv.FormatInt(c.Started.UnixMilli(), 36),
+		Alias: sanitize.Line(cmp.Or(c.Labels[fleet.LabelService], c.Labels[docker.LabelSandbox])),
+		Needs: []string{kindUnit + " docker", kindAccess + " engine " + c.Engine},
+	}
+
+	endedCleanly := c.ExitCode == 0 || c.ExitCode == bySIGTERM
+	switch {
+	case c.State == docker.Running && c.Health == docker.Starting:
+		t.State, t.Says = starting, "is not healthy yet"
+	case c.State == docker.Running && c.Health == docker.Unhealthy:
+		t.State, t.Says = missing, "is unhealthy"
+	case c.State == docker.Running:
+	case c.State == docker.Restarting:
+		t.State, t.Says = missing, "keeps restarting"
+	case c.State == docker.Paused:
+		t.State, t.Says = failed, "is paused"
+	case c.OOM:
+		t.State, t.Says = failed, "was killed for lack of memory"
+	case endedCleanly:
+		t.State, t.Says = stopped, fmt.Sprint("has exited with code ", c.ExitCode)
+	default:
+		t.State, t.Says = failed, fmt.Sprint("has exited with code ", c.ExitCode)
+	}
+	t.GaveUp = c.State == docker.Exited && c.ExitCode < bySignal && c.Labels["com.docker.compose.project"] == ""
+	return t
+}
+
+// stayingOf guesses whether a container is meant to keep running, which only a restart policy tells.
+func stayingOf(c *docker.Container) staying {
+	age := time.Since(c.Started)
+	switch {
+	case c.Labels["com.docker.compose.oneoff"] == "True", c.Fleeting && len(c.Ports) == 0:
+		return briefly
+	case keepsRestarting(c.Restarts, age):
+		return unsteady
+	case c.Policy == "always", c.Policy == "unless-stopped":
+		return always
+	case age > 24*time.Hour, len(c.Ports) > 0 && !c.Fleeting:
+		return untilBoot
+	}
+	return perhaps
+}

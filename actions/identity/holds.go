@@ -1,0 +1,75 @@
+package identity
+
+import (
+	"ringside/actions"
+	"ringside/backends/fleet"
+)
+
+// LockApplies reports whether the lock applies to t, even if its holder uses another name.
+func LockApplies(env *actions.Env, l actions.Lock, t fleet.Target) bool {
+	byOwnName := l.Account == "" && l.Target == t.Key()
+	byTeamsName := l.Team && l.Keys.Meet(NamesOf(t))
+	return byOwnName || byTeamsName || l.Keys.Meet(KeysOf(env, t))
+}
+
+// HoldApplies reports whether the hold applies to t, either directly or through its engine,
+// host, rack or site.
+func HoldApplies(env *actions.Env, h actions.Hold, t fleet.Target) bool {
+	byName := h.Account == "" && coversByName(env.Fleet, h, t) && !namesAnother(env, h)
+	return byName || h.Keys.Meet(KeysOf(env, t)) || h.Keys.Meet(CarriersOf(env, t))
+}
+
+// namesAnother reports whether this configuration uses the name of the hold's target for
+// something else. Targets are identified by address, not name, except for sites and racks.
+func namesAnother(env *actions.Env, h actions.Hold) bool {
+	place := h.Target.Kind == fleet.KindSite || h.Target.Kind == fleet.KindRack
+	return h.Keys != nil && !h.Team && !place && Identified(env, h.Target) && !h.Keys.Meet(KeysOf(env, h.Target))
+}
+
+// coversByName reports whether the hold applies to t. It compares names, so both must come from
+// the same configuration.
+func coversByName(f *fleet.Fleet, h actions.Hold, t fleet.Target) bool {
+	if t.Key() == h.Target.Key() {
+		return true
+	}
+	at := placeOf(f, t)
+	switch h.Target.Kind {
+	case fleet.KindEngine:
+		return at.engine == h.Target.Name
+	case fleet.KindHost:
+		return at.host.Name == h.Target.Name
+	case fleet.KindRack:
+		return at.host.Rack == h.Target.Name && at.host.Site == h.Target.Scope
+	case fleet.KindSite:
+		return at.site == h.Target.Name
+	}
+	return false
+}
+
+// place is a target's location according to the fleet. Unknown fields are empty.
+type place struct {
+	engine, site string
+	host         fleet.Host
+}
+
+func placeOf(f *fleet.Fleet, t fleet.Target) place {
+	at := place{engine: t.Engine(), site: t.Site}
+	host := t.Name
+	switch t.Kind {
+	case fleet.KindUnit:
+		host = t.Scope
+	case fleet.KindEngine:
+		at.engine = t.Name
+		fallthrough
+	case fleet.KindContainer, fleet.KindImage, fleet.KindVolume:
+		host = ""
+		if f != nil {
+			e, _ := f.Engine(at.engine)
+			host = e.Host
+		}
+	}
+	if f != nil && host != "" {
+		at.host, _ = f.Host(host)
+	}
+	return at
+}

@@ -1,0 +1,54 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/base/safe"
+)
+
+// Limits on looking at a run's finished steps. A step that is missed is admitted at its turn.
+const (
+	repeatsLimit  = 5 * time.Second
+	repeatsAtOnce = actions.DefaultParallel
+)
+
+// showRepeats finds what a run took down and somebody has brought back. A resume takes it down
+// again, so the plan must say that, and the guards must judge those steps.
+func showRepeats(ctx context.Context, p *actions.Plan) {
+	ctx, cancel := context.WithTimeout(ctx, repeatsLimit)
+	defer cancel()
+
+	var wg safe.Group
+	turns := make(chan struct{}, repeatsAtOnce)
+	repeats := make([]bool, len(p.Steps))
+	for i, s := range p.Steps {
+		neverRepeated := p.Recorded[i].Ran() && (s.Once || s.Detached)
+		ceded := p.Recorded[i].Notes[actions.NoteTakenOver] != nil
+		mayRepeat := p.PhaseOf(i) != actions.Ahead && !neverRepeated && !ceded
+		if !mayRepeat || !slices.ContainsFunc(s.Effects, actions.Effect.Interrupts) {
+			continue
+		}
+
+		turns <- struct{}{}
+		wg.Go("look at "+s.Name, func() {
+			defer func() { <-turns }()
+			done, seen := s.Done(ctx)
+			repeats[i] = !done && (seen == nil || errors.As(seen, new(actions.Observed)))
+		})
+	}
+	wg.Wait()
+
+	var found []actions.Finding
+	for i, s := range p.Steps {
+		if repeats[i] {
+			p.Recorded[i].Status = actions.Pending
+			found = append(found, actions.NewFinding("resume/repeats", actions.Warn, s.Target.String(),
+				"its step is repeated, because it is no longer in effect; to leave it as it is, make a new plan for the other targets"))
+		}
+	}
+	p.Findings = append(p.Findings, actions.Fold(found)...)
+}

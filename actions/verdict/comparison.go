@@ -1,0 +1,56 @@
+package verdict
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+)
+
+// describeComparison returns the verdict's lines about the comparisons, and what they did not cover.
+func describeComparison(r *actions.RunRecord) (lines, uncompared []string) {
+	if r.Back {
+		return nil, nil
+	}
+
+	var topics []string
+	lost, remarks, unknown := map[string][]string{}, map[string][]string{}, map[string][]string{}
+	for _, s := range r.Steps {
+		topics = append(topics, s.Notes[actions.NoteCompared]...)
+		where := s.Target.Name
+		if s.Target.Kind != fleet.KindHost {
+			where = cmp.Or(s.Target.Scope, where)
+		}
+		for key, places := range map[string]map[string][]string{actions.NoteLost: lost, actions.NoteRemarks: remarks, actions.NoteUncompared: unknown} {
+			for _, text := range s.Notes[key] {
+				places[text] = append(places[text], where)
+			}
+		}
+		if open := s.Notes[actions.NoteWorked] != nil && s.Notes[actions.NoteLost] == nil; open && s.Ran() {
+			const text = "whether what worked before still does"
+			unknown[text] = append(unknown[text], where)
+		}
+	}
+
+	if len(lost) > 0 {
+		lines = append(lines, "Stopped working: "+human.Few(sayWhere(lost), 4)+".")
+	}
+	if len(remarks) > 0 {
+		lines = append(lines, "Different from before: "+human.Few(sayWhere(remarks), 6)+".")
+	}
+	if slices.Sort(topics); topics != nil {
+		lines = append(lines, "Compared with before: "+strings.Join(slices.Compact(topics), ", ")+".")
+	}
+	return lines, sayWhere(unknown)
+}
+
+func sayWhere(places map[string][]string) (texts []string) {
+	for _, text := range slices.Sorted(maps.Keys(places)) {
+		texts = append(texts, text+" ("+listNames(places[text])+")")
+	}
+	return texts
+}

@@ -1,0 +1,268 @@
+// Package verdict says how a run has ended. It reads only the record, so every view says the same.
+package verdict
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+)
+
+// Lines returns the last lines about a run: how it left things, what was checked and what was not.
+// It is nil until the run has ended.
+func Lines(r *actions.RunRecord) []string {
+	if r.Ended.IsZero() || r.Request != nil {
+		return nil
+	}
+
+	compared, uncompared := describeComparison(r)
+	lines := slices.Concat(describeTargets(r), linesFromSteps(r), compared)
+	if r.Consent.Checked != nil {
+		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
+	}
+
+	const most = 3
+	unchecked := slices.Concat(describeUnproven(r), r.Consent.Unchecked)
+	if more := len(unchecked) - most; more > 1 {
+		unchecked = append(unchecked[:most], fmt.Sprintf("%d more, as the plan showed", more))
+	}
+	for _, what := range append(uncompared, unchecked...) {
+		lines = append(lines, "Not checked: "+what+".")
+	}
+	return lines
+}
+
+// standing is how a run has left a target.
+type standing int
+
+// In the order of the verdict. A target with several steps has the first that applies.
+const (
+	failed standing = iota
+	unconfirmed
+	unfinished
+	notUndone
+	notStarted
+	deleted
+	down
+	frozen
+	restarted
+	started
+	rolledBack
+	changed
+	leftOut
+	unchanged
+)
+
+var standingLabels = [...]string{"Failed", "Not confirmed", "Unfinished", "Not rolled back", "Not started", "Deleted", "Down", "Frozen", "Restarted", "Started", "Rolled back", "Done", "Left out", "Unchanged"}
+
+// combine returns the standing of a target that two steps have left differently.
+func (s standing) combine(other standing) standing {
+	first, second := min(s, other), max(s, other)
+	switch {
+	case first != notStarted || first == second:
+		return first
+	case second == rolledBack: // what was begun has been undone
+		return rolledBack
+	}
+	return unfinished
+}
+
+func describeTargets(r *actions.RunRecord) (lines []string) {
+	standings := map[string]standing{}
+	note := func(name string, now standing) {
+		if before, known := standings[name]; known {
+			now = before.combine(now)
+		}
+		standings[name] = now
+	}
+
+	isTarget := map[string]bool{}
+	for _, t := range r.Targets {
+		isTarget[t.Key()] = true
+	}
+
+	for _, i := range r.Order() {
+		s := r.Steps[i]
+		switch now := standingAfter(r, s); {
+		case s.Target == actions.Turns:
+		case len(r.Targets) == 1 && !isTarget[s.Target.Key()] && now != leftOut: // a part of it, such as a service's container
+			note(r.Targets[0].String(), now)
+		case now != changed && now != rolledBack, s.Status == actions.RolledBack && !r.Back:
+			note(s.Target.String(), now)
+		default:
+			effects := slices.DeleteFunc(slices.Clone(s.Effects), func(e actions.Effect) bool { return standingAfterEffect(e) == changed })
+			for _, e := range effects {
+				note(e.Target.String(), standingAfterEffect(e))
+			}
+			if len(effects) == 0 {
+				note(s.Target.String(), now)
+			}
+		}
+	}
+
+	var names [len(standingLabels)][]string
+	for name, now := range standings {
+		names[now] = append(names[now], name)
+	}
+	for now, list := range names {
+		if list != nil {
+			lines = append(lines, standingLabels[now]+": "+listNames(list)+".")
+		}
+	}
+	return append(lines, describeUsers(r)...)
+}
+
+func standingAfter(r *actions.RunRecord, s actions.StepRecord) standing {
+	switch {
+	case r.Back && (!s.Undoing || s.Status == actions.Succeeded):
+		return notUndone
+	case s.Status == actions.Failed:
+		return failed
+	case s.Status == actions.Sent:
+		return unconfirmed
+	case s.Status == actions.Running:
+		return unfinished
+	case s.Status == actions.RolledBack:
+		return rolledBack
+	case s.Status == actions.Succeeded:
+		return changed
+	case s.Status == actions.Skipped && s.Error != "":
+		return leftOut
+	case s.Status == actions.Skipped:
+		return unchanged
+	}
+	return notStarted
+}
+
+// standingAfterEffect returns how the effect of a successful step leaves its target.
+func standingAfterEffect(e actions.Effect) standing {
+	switch {
+	case e.Unproven, e.Manner == actions.BySignal, e.Manner == actions.ByReplacement, e.Manner == actions.WhileIdle:
+		return changed
+	case e.Verb == actions.Destroys, e.Manner == actions.ByRemoval:
+		return deleted
+	case e.Manner == actions.ByRestart:
+		return restarted
+	case e.Manner == actions.ByPause:
+		return frozen
+	case e.Verb == actions.TakesDown:
+		return down
+	case e.Verb == actions.Starts:
+		return started
+	}
+	return changed
+}
+
+// describeUsers says where the users of each service are, as far as its switches agree.
+func describeUsers(r *actions.RunRecord) (lines []string) {
+	type move struct {
+		to           string
+		incomplete   bool // a switch has not taken effect
+		mayHaveMoved bool // a switch or a share may be in effect
+		undone       bool // one was rolled back automatically
+	}
+	moves := map[string]move{}
+
+	for _, i := range r.Order() {
+		s := r.Steps[i]
+		now := standingAfter(r, s)
+		arrived := now == changed || now == unchanged
+		if r.Back {
+			arrived = now == rolledBack
+		}
+
+		for _, e := range s.Effects {
+			if e.Verb != actions.SendsUsers {
+				continue
+			}
+			m := moves[e.Target.Name]
+			m.mayHaveMoved = m.mayHaveMoved || r.Back || (now != notStarted && now != rolledBack)
+			m.undone = m.undone || now == rolledBack
+			if e.Identity != "" {
+				m.to, m.incomplete = e.Identity, m.incomplete || !arrived
+			}
+			moves[e.Target.Name] = m
+		}
+	}
+
+	for _, service := range slices.Sorted(maps.Keys(moves)) {
+		switch m := moves[service]; {
+		case m.to == "": // it has no users
+		case endedByTakeover(r):
+			lines = append(lines, fmt.Sprintf("The run that took over decides where the users of %s are.", service))
+		case !m.incomplete:
+			lines = append(lines, fmt.Sprintf("Users of %s are on %s.", service, m.to))
+		case !m.mayHaveMoved && m.undone:
+			lines = append(lines, fmt.Sprintf("Users of %s are back on the old colour.", service))
+		case !m.mayHaveMoved:
+			lines = append(lines, fmt.Sprintf("Users of %s were not moved.", service))
+		}
+	}
+	return lines
+}
+
+// describeUnproven lists what the run's steps did not wait to see.
+func describeUnproven(r *actions.RunRecord) (unproven []string) {
+	var cameUp, wentDown, commanded []string
+	watched := !r.Back && slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Notes[actions.NoteCompared] != nil })
+	for _, s := range r.Steps {
+		tookEffect := s.Status == actions.Succeeded || s.Status == actions.Sent
+		if r.Back {
+			tookEffect = s.Status == actions.RolledBack
+		}
+
+		for _, e := range s.Effects {
+			comesUp := e.Verb == actions.Starts || e.Manner == actions.ByRestart
+			switch name := e.Target.String(); {
+			case e.Verb == actions.RunsCommand && s.Acted:
+				commanded = append(commanded, name)
+			case !tookEffect, e.Awaited, watched:
+			case comesUp:
+				cameUp = append(cameUp, name)
+			case e.Unproven:
+				wentDown = append(wentDown, name)
+			}
+		}
+	}
+
+	if cameUp != nil {
+		unproven = append(unproven, "whether the software on "+listNames(cameUp)+" works again")
+	}
+	if wentDown != nil {
+		unproven = append(unproven, "whether "+listNames(wentDown)+" went down")
+	}
+	if commanded != nil {
+		unproven = append(unproven, "what the command did to "+listNames(commanded))
+	}
+	return unproven
+}
+
+// listNames returns names as a range, or the first few if that would be long.
+func listNames(names []string) string {
+	const room = 60
+	if folded := fleet.Fold(names); len(folded) <= room {
+		return folded
+	}
+	slices.Sort(names)
+	return human.Few(slices.Compact(names), 3)
+}
+
+// linesFromSteps returns what the run's steps have added to its verdict.
+func linesFromSteps(r *actions.RunRecord) (lines []string) {
+	for _, s := range r.Steps {
+		if s.Status == actions.Succeeded && !r.Back {
+			lines = append(lines, s.Notes[actions.NoteVerdict]...)
+		}
+	}
+	return lines
+}
+
+func endedByTakeover(r *actions.RunRecord) bool {
+	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
+		return s.Status == actions.Failed && s.Notes[actions.NoteGaveWay] != nil
+	})
+}
