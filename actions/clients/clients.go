@@ -5,11 +5,16 @@ package clients
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
+	"time"
 
+	"ringside/actions"
 	"ringside/actions/changes"
+	"ringside/actions/health"
 	plans "ringside/actions/installs"
 	"ringside/actions/power"
+	"ringside/actions/present"
 	probes "ringside/actions/swift"
 	"ringside/backends/bmc"
 	"ringside/backends/build"
@@ -43,7 +48,7 @@ type Set struct {
 
 	fleet   *fleet.Fleet
 	records string
-	sweep   func(context.Context, []*swift.Cluster, *watch.Store)
+	reader  present.Reader
 }
 
 // Options says where the clients keep their state, and what they get from their owner.
@@ -55,8 +60,9 @@ type Options struct {
 
 	// Current returns the configuration as it is now. It is nil if that cannot change.
 	Current func(context.Context) (*fleet.Fleet, error)
-	// Sweep reads Swift clusters once, within the owner's time limits.
-	Sweep func(context.Context, []*swift.Cluster, *watch.Store)
+	// WithLimit and Log are for the present.Reader.
+	WithLimit func(context.Context, time.Duration) (context.Context, context.CancelFunc)
+	Log       *slog.Logger
 
 	Builder build.Simulation  // takes the place of Packer, if set
 	UUIDs   map[string]string // of hosts, known without asking them
@@ -73,7 +79,7 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 		s.Survey.Remember(o.Records)
 	}
 	f = f.WithSightings(s.Survey)
-	s.fleet, s.sweep = f, o.Sweep
+	s.fleet = f
 	s.records = o.Records
 
 	s.Changes = changes.NewSet(f, s.Survey, o.Records)
@@ -87,7 +93,28 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 	if o.Records != "" {
 		s.Swift.Remember(o.Records)
 	}
+
+	s.reader = present.Reader{Docker: s.Docker, Survey: s.Survey, Clouds: s.Clouds, Swift: s.Swift, Traffic: s.Traffic, WithLimit: o.WithLimit, Log: o.Log}
 	return nil
+}
+
+// Reader returns what reads the fleet through these clients.
+func (s *Set) Reader() present.Reader { return s.reader }
+
+// ProvideReadings lets the guards and comparisons of env read the fleet. longestSettle shortens a
+// comparison's waits, unless it is 0.
+func (s *Set) ProvideReadings(env *actions.Env, longestSettle time.Duration) {
+	f := env.Fleet
+	env.EngineAddress = docker.Address
+	env.Read = func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State {
+		return s.reader.ReadAround(ctx, f, targets, known)
+	}
+
+	comparer := health.Comparer{Hosts: s.Survey, Engines: s.Docker, LongestSettle: longestSettle}
+	comparer.ReadCarried = func(ctx context.Context, targets []fleet.Target) *watch.State {
+		return s.reader.ReadCarried(ctx, f, targets)
+	}
+	env.Comparer = comparer
 }
 
 // Close closes every connection.

@@ -57,7 +57,7 @@ func (s *Set) probeCluster(ctx context.Context, name string) []plans.Probe {
 		outcome("the expirer removes an expired object", c.CheckExpirer(ctx, "", expiryWait)),
 		outcome("the auditors run", c.CheckAuditors(ctx))}
 	store := watch.NewStore()
-	s.sweep(ctx, []*swift.Cluster{c}, store)
+	s.reader.ReadClusters(ctx, []*swift.Cluster{c}, store)
 	pushes := impact.Pushes(impact.Cluster(s.fleet, c.Spec(), store.State(), time.Now(), nil))
 	if pushes == nil {
 		return append(out, plans.Probe{Name: "the rings have settled", Failed: "cannot read the ring files"})

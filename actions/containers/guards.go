@@ -11,6 +11,7 @@ import (
 	"ringside/actions/guards"
 	"ringside/actions/identity"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -36,8 +37,7 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 
 	var made []fleet.Target
 	for _, t := range replaced {
-		entry, _ := env.State().Entry("docker/" + t.Scope)
-		if facts, ok := entry.Facts.(*docker.Facts); ok { // the other guards report an unread engine
+		if facts := present.Engine(env.Fleet, env.State(), t.Scope).Facts; facts != nil { // the other guards report an unread engine
 			for _, c := range facts.Containers {
 				byName := c.Name == t.Name || c.Name == stagedName(t.Name, t.ID)
 				byLabel := standsFor(c, t.ID) || strings.HasPrefix(c.Labels[labelReplaces], fmt.Sprintf("%.12s", t.ID))
@@ -70,9 +70,8 @@ func beingRecreated(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 		if t.Kind != fleet.KindContainer || env.Ledger == nil {
 			continue
 		}
-		entry, _ := env.State().Entry("docker/" + t.Scope)
-		facts, ok := entry.Facts.(*docker.Facts)
-		if !ok {
+		facts := present.Engine(env.Fleet, env.State(), t.Scope).Facts
+		if facts == nil {
 			continue // the other guards report an unread engine
 		}
 		for _, old := range facts.Containers {

@@ -6,7 +6,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/backends/ssh/survey"
+	"ringside/actions/present"
 )
 
 // nameDaemons says what runs on the hosts that a plan takes down. Every host runs something, so it
@@ -23,11 +23,11 @@ func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 			continue
 		}
 
-		entry, _ := env.State().Entry(survey.Name + "/" + host)
-		if facts, read := entry.Facts.(*survey.Facts); read {
-			found = append(found, impact.DescribeDaemons(host, facts)...)
+		reading := present.Host(env.Fleet, env.State(), host)
+		if reading.Facts != nil {
+			found = append(found, impact.DescribeDaemons(host, reading.Facts)...)
 		}
-		if entry.Err != nil {
+		if reading.Err != nil {
 			found = append(found, actions.NewFinding("daemons/unread", actions.Note, host, "what runs there now is unknown: it gave no answer over SSH"))
 		}
 	}

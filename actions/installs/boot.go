@@ -77,7 +77,7 @@ func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool)
 	if on {
 		server = knock(ctx, j.shell, callLimit)
 	}
-	switch finished := server == present || j.profile.Reported(install.Record{}, events) != nil; {
+	switch finished := server == listening || j.profile.Reported(install.Record{}, events) != nil; {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !finished && server == unknown:
@@ -270,7 +270,7 @@ func (j *job) outsider(logs *install.Evidence) string {
 // booting checks the present before the logs may cut a host's power: the BMC must control this
 // very machine, and no system may answer on it.
 func (j *job) booting(ctx context.Context) bool {
-	return knock(ctx, j.shell, 3*time.Second) != present && !errors.As(j.sameMachine(ctx), new(stuck)) && ctx.Err() == nil
+	return knock(ctx, j.shell, 3*time.Second) != listening && !errors.As(j.sameMachine(ctx), new(stuck)) && ctx.Err() == nil
 }
 
 // stopLoop cuts the power before the installer can erase the disks again.

@@ -10,10 +10,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/ssh"
@@ -152,10 +152,10 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 				out = append(out, refuse("service", e.Host, fmt.Sprintf("serves %s (%s is live); move the service first", s.Name, s.Live)))
 			}
 		}
-		entry, _ := state.Entry("docker/" + e.Name)
-		if facts, _ := entry.Facts.(*docker.Facts); facts != nil && len(facts.Containers) > 0 {
+		reading := present.Engine(env.Fleet, state, e.Name)
+		if facts := reading.Facts; facts != nil && len(facts.Containers) > 0 {
 			out = append(out, refuse("containers", e.Host, "has "+human.Count(len(facts.Containers), "container")+" on "+e.Name+"; remove them first"))
-		} else if facts == nil || entry.Err != nil {
+		} else if reading.Status != present.Read {
 			out = append(out, block("engine-unread", e.Host, "runs engine "+e.Name+", which does not answer: its containers are unknown"))
 		}
 	}
@@ -166,9 +166,9 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 type sshd int
 
 const (
-	unknown sshd = iota // no answer came from the host itself
-	absent              // the host refused the connection
-	present             // the login need not succeed, since a new system has a new key
+	unknown   sshd = iota // no answer came from the host itself
+	absent                // the host refused the connection
+	listening             // the login need not succeed, since a new system has a new key
 )
 
 func knock(ctx context.Context, shell Shell, limit time.Duration) sshd {
@@ -176,7 +176,7 @@ func knock(ctx context.Context, shell Shell, limit time.Duration) sshd {
 	defer cancel()
 	switch _, err := shell.Marker(ctx); {
 	case err == nil, slices.Contains([]fleet.Trouble{ssh.UnknownKey, ssh.ChangedKey, ssh.Denied, ssh.Mute, ssh.Slow}, fleet.TroubleOf(err)):
-		return present
+		return listening
 	case fleet.TroubleOf(err) == ssh.Refused:
 		return absent
 	}
@@ -235,7 +235,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				e.Other = !e.Tried.IsZero() && (last.Unlit || last.Stage == install.Power || !last.Describes(lists[e.Profile].IDs(e.Name)))
 				if e.On && !e.Released && !e.Tried.IsZero() {
 					server := knock(ctx, shell, 5*time.Second) // asked again, with more patience, at its turn
-					e.Up, e.Mute = server == present, server == unknown
+					e.Up, e.Mute = server == listening, server == unknown
 				}
 			})
 		}

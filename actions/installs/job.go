@@ -146,7 +146,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	j.failed.Add(1)
 	r.Missing, r.Cause = s.missing, s.cause
 	if r.Stage == install.Installed && !r.Used { // its report may be missing from the logs only
-		r.Used = knock(ctx, j.shell, 3*time.Second) == present
+		r.Used = knock(ctx, j.shell, 3*time.Second) == listening
 	}
 	err = errors.Join(fmt.Errorf("stuck at %s: %w", r.Stage, s), j.save())
 	for _, line := range r.Console[max(0, len(r.Console)-5):] {

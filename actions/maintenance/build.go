@@ -13,6 +13,7 @@ import (
 	"ringside/actions/alerts"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance/waves"
+	"ringside/actions/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
@@ -69,7 +70,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		if why := r.unreadRings(c); why != "" {
 			return nil, fmt.Errorf("%w: %s", actions.ErrBlocked, why)
 		}
@@ -106,12 +107,12 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 }
 
 // classify sets the members' flags.
-func (b *builder) classify(now *present) {
+func (b *builder) classify(now *picture) {
 	for i, m := range b.Hosts {
-		listedProxy := slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return slices.Contains(b.proxyHosts(c), m.Name) })
-		inService := slices.ContainsFunc(now.services, func(s impact.Service) bool { return slices.Contains(hostsOf(b.env.Fleet, s.Service), m.Name) })
+		listedProxy := slices.ContainsFunc(now.Clusters, func(c *swift.Overview) bool { return slices.Contains(b.proxyHosts(c), m.Name) })
+		inService := slices.ContainsFunc(now.Services, func(s impact.Service) bool { return slices.Contains(present.HostsOf(b.env.Fleet, s.Service), m.Name) })
 
-		m.Storage = slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return len(c.NodesOf(m.Name)) > 0 })
+		m.Storage = slices.ContainsFunc(now.Clusters, func(c *swift.Overview) bool { return len(c.NodesOf(m.Name)) > 0 })
 		m.Unknown = !m.Storage && !listedProxy && !inService
 		m.UnlistedProxy = !listedProxy && b.facts[m.Name].RunsSwiftProxy()
 		m.Balanced = m.UnlistedProxy || len(b.serversOf(now, m.Name))+len(b.proxiesOn(now, m.Name)) > 0
@@ -202,7 +203,7 @@ func (b *builder) offer(s schedule) string {
 const assumedBoot = 5 * time.Minute
 
 // describe says what limits the waves, and how long they take.
-func (b *builder) describe(now *present, s schedule) {
+func (b *builder) describe(now *picture, s schedule) {
 	if len(s.Waves) == 0 {
 		return
 	}
@@ -210,7 +211,7 @@ func (b *builder) describe(now *present, s schedule) {
 	if len(s.later) > 0 {
 		count += " before the pause"
 	}
-	if len(now.clusters) > 0 {
+	if len(now.Clusters) > 0 {
 		count += ", " + b.Rule.String()
 	}
 	b.say("waves", actions.Note, "", "%s: %s; planned again before each wave", count, s.Limit)
@@ -220,7 +221,7 @@ func (b *builder) describe(now *present, s schedule) {
 	var total time.Duration
 	for _, wave := range s.Waves {
 		var settle time.Duration
-		for _, c := range now.clusters {
+		for _, c := range now.Clusters {
 			if !slices.ContainsFunc(wave, func(h string) bool { return len(c.NodesOf(h)) > 0 }) {
 				continue
 			}
@@ -240,8 +241,8 @@ func (b *builder) describe(now *present, s schedule) {
 	b.say("time", actions.Note, "", "%s", text)
 }
 
-func (b *builder) checkSwift(now *present) {
-	for _, l := range impact.HostLoss(b.env.Fleet, now.state, b.names(), now.ended) {
+func (b *builder) checkSwift(now *picture) {
+	for _, l := range impact.HostLoss(b.env.Fleet, now.State, b.names(), now.ended) {
 		switch l.ID {
 		case "partitions/undrained":
 			level := actions.Block
@@ -259,8 +260,8 @@ func (b *builder) checkSwift(now *present) {
 	}
 
 	isProxy := func(m member) bool { return m.UnlistedProxy || len(b.proxiesOn(now, m.Name)) > 0 }
-	allProxiesPlaced := slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return len(c.Proxies) > 0 }) &&
-		!slices.ContainsFunc(now.clusters, func(c *swift.Overview) bool { return len(b.proxyHosts(c)) < len(c.Proxies) })
+	allProxiesPlaced := slices.ContainsFunc(now.Clusters, func(c *swift.Overview) bool { return len(c.Proxies) > 0 }) &&
+		!slices.ContainsFunc(now.Clusters, func(c *swift.Overview) bool { return len(b.proxyHosts(c)) < len(c.Proxies) })
 	if b.DisablePath != "" && !slices.ContainsFunc(b.Hosts, isProxy) && !allProxiesPlaced {
 		b.say("no-proxy", actions.Block, "", `--disable-path applies to none of these hosts; list each proxy's own address under "proxy:", or leave the flag out`)
 	}
@@ -279,9 +280,9 @@ func (b *builder) checkSwift(now *present) {
 	}
 }
 
-func (b *builder) checkServices(ctx context.Context, now *present) {
-	for i := range now.services {
-		s := &now.services[i]
+func (b *builder) checkServices(ctx context.Context, now *picture) {
+	for i := range now.Services {
+		s := &now.Services[i]
 		for k, t := range s.Traffic {
 			if b.has(t.SSH) && b.Depool == "" {
 				b.say("balancer", actions.Warn, t.SSH, "requests may fail: it runs proxy %s of service %s, and Ringside cannot move users to the other proxies", t.Name, s.Name)
@@ -324,7 +325,7 @@ func (b *builder) checkBackends(ctx context.Context, p *traffic.Proxy, addresses
 }
 
 // checkBoot warns of what a boot starts, and of what it does not.
-func (b *builder) checkBoot(ctx context.Context, now *present) {
+func (b *builder) checkBoot(ctx context.Context, now *picture) {
 	holds, _ := b.env.Ledger.Holds(ctx) // others has reported a failure
 	held := alerts.UnitsHeldSince(holds, b.env.Now())
 	for _, m := range b.Hosts {
@@ -345,7 +346,7 @@ func (b *builder) checkBoot(ctx context.Context, now *present) {
 }
 
 // containersLeftDown names those that a boot does not start, whether or not their engine is configured.
-func (b *builder) containersLeftDown(now *present, host string) (names []string) {
+func (b *builder) containersLeftDown(now *picture, host string) (names []string) {
 	for _, e := range enginesOn(b.env.Fleet, host) {
 		list, _ := now.containers(e)
 		for _, c := range list {

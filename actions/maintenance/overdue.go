@@ -35,7 +35,7 @@ func (r *round) alerting(pr actions.Progress) actions.Progress {
 func (r *round) patience() time.Duration {
 	patience := r.Timeout
 	if last := r.last.Load(); last != nil {
-		for _, c := range last.clusters {
+		for _, c := range last.Clusters {
 			for _, v := range c.Replication {
 				patience = max(patience, r.Suppression+3*v.Longest)
 			}

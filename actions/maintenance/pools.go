@@ -72,9 +72,9 @@ func (r *round) inPools(s *impact.Service, engine string) bool {
 
 // serversOf returns a host's servers of both colours. Those that somebody has taken out are left as
 // they are, but may still have sessions to wait for.
-func (r *round) serversOf(now *present, host string) (out []server) {
-	for i := range now.services {
-		s := &now.services[i]
+func (r *round) serversOf(now *picture, host string) (out []server) {
+	for i := range now.Services {
+		s := &now.Services[i]
 		for k, p := range s.Proxies {
 			if p.View == nil || !r.Proxies(s.Name)[k].Pools() {
 				continue
@@ -92,8 +92,8 @@ func (r *round) serversOf(now *present, host string) (out []server) {
 }
 
 // proxiesOn returns the Swift proxies on a host that are in their pool.
-func (r *round) proxiesOn(now *present, host string) (out []string) {
-	for _, c := range now.clusters {
+func (r *round) proxiesOn(now *picture, host string) (out []string) {
+	for _, c := range now.Clusters {
 		for _, p := range c.Proxies {
 			if r.hostAt(p.Address) == host && p.State == swift.Up && !p.Disabled {
 				out = append(out, p.Address)
@@ -103,8 +103,8 @@ func (r *round) proxiesOn(now *present, host string) (out []string) {
 	return out
 }
 
-func (now *present) proxy(address string) swift.ProxyView {
-	for _, c := range now.clusters {
+func (now *picture) proxy(address string) swift.ProxyView {
+	for _, c := range now.Clusters {
 		for _, p := range c.Proxies {
 			if p.Address == address {
 				return *p

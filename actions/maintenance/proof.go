@@ -77,7 +77,7 @@ func (h *host) note(ctx context.Context, pr actions.Progress) error {
 			}
 		}
 	}
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		for _, n := range c.NodesOf(h.name()) {
 			for _, d := range n.Devices {
 				if d.State == swift.DeviceOK {
@@ -93,8 +93,8 @@ func (h *host) note(ctx context.Context, pr actions.Progress) error {
 }
 
 // liveOn returns the services that have a healthy live copy on the host.
-func (h *host) liveOn(now *present) (out []string) {
-	for _, s := range now.services {
+func (h *host) liveOn(now *picture) (out []string) {
+	for _, s := range now.Services {
 		if s.Live != "" && slices.ContainsFunc(s.Colour(s.Live).Serving(), func(e string) bool { return h.placeOf(e) == h.name() }) {
 			out = append(out, s.Name)
 		}
@@ -170,7 +170,7 @@ func (h *host) missing(ctx context.Context, was *before, after time.Time) (strin
 	return cmp.Or(missingContainers(now, was), h.missingServices(now, was), h.missingSwift(now, was)), nil
 }
 
-func missingContainers(now *present, was *before) string {
+func missingContainers(now *picture, was *before) string {
 	for engine, names := range was.Containers {
 		list, ok := now.containers(engine)
 		if !ok {
@@ -203,9 +203,9 @@ func (h *host) balancers() (out []string) {
 	return out
 }
 
-func (h *host) missingServices(now *present, was *before) string {
+func (h *host) missingServices(now *picture, was *before) string {
 	live := h.liveOn(now)
-	for _, s := range now.services {
+	for _, s := range now.Services {
 		silent := slices.ContainsFunc(s.Proxies, func(p impact.ProxyState) bool { return p.View == nil })
 		switch {
 		case slices.Contains(h.balancers(), s.Name) && (s.Live == "" || silent):
@@ -217,13 +217,13 @@ func (h *host) missingServices(now *present, was *before) string {
 	return ""
 }
 
-func (h *host) missingSwift(now *present, was *before) string {
+func (h *host) missingSwift(now *picture, was *before) string {
 	for _, address := range was.Proxies {
 		if p := now.proxy(address); p.State != swift.Up && !p.Disabled {
 			return "Swift proxy " + address + ", which does not answer"
 		}
 	}
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		if why := h.unreadRings(c); why != "" && h.member.Storage {
 			return "Swift: " + why
 		}

@@ -51,7 +51,7 @@ func (h *host) replicate(ctx context.Context, pr actions.Progress) error {
 		lastWell = time.Now()
 
 		var behind, failing []string
-		for _, c := range now.clusters {
+		for _, c := range now.Clusters {
 			for _, p := range c.Policies {
 				if !slices.ContainsFunc(c.NodesOf(h.name()), func(n *swift.NodeView) bool { return n.InRing(p.Ring.Name) }) {
 					continue
@@ -98,8 +98,8 @@ func (r *round) followData(ctx context.Context) {
 
 // findRecentBoot returns what to wait for if a storage node has booted outside this run, and may
 // still lack the writes that it missed.
-func (r *round) findRecentBoot(ctx context.Context, now *present, todo []string) string {
-	for _, c := range now.clusters {
+func (r *round) findRecentBoot(ctx context.Context, now *picture, todo []string) string {
+	for _, c := range now.Clusters {
 		if r.NoPass || !slices.ContainsFunc(todo, func(h string) bool { return len(c.NodesOf(h)) > 0 }) {
 			continue
 		}
@@ -123,9 +123,9 @@ func (r *round) findRecentBoot(ctx context.Context, now *present, todo []string)
 // recentBoot is how long after a boot a node may still be catching up.
 const recentBoot = 24 * time.Hour
 
-func (r *round) readBootTimes(ctx context.Context, now *present) {
+func (r *round) readBootTimes(ctx context.Context, now *picture) {
 	var hosts []string
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		for _, n := range c.Nodes {
 			if r.shells[n.Host] != nil && !r.isAway(n) && !r.records[n.Host].begun() {
 				hosts = append(hosts, n.Host)

@@ -33,8 +33,8 @@ func (r *round) ringsOf(c *swift.Overview, acceptedDead []string) (out []waves.R
 // needsEveryFragment reports whether the rule can leave a partition with no fragment to spare.
 func (r *round) needsEveryFragment() bool { return r.Rule != waves.OneReplica || r.DeadDisks != nil }
 
-func (now *present) listDeadDisks() (labels []string) {
-	for _, c := range now.clusters {
+func (now *picture) listDeadDisks() (labels []string) {
+	for _, c := range now.Clusters {
 		for _, d := range c.Devices {
 			if d.Dead() && d.Parts > 0 {
 				labels = append(labels, d.Label())
@@ -45,9 +45,9 @@ func (now *present) listDeadDisks() (labels []string) {
 }
 
 // describeRebalances names the rings whose data is on its way, for a run that waits.
-func (now *present) describeRebalances() string {
+func (now *picture) describeRebalances() string {
 	var rings []string
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		for _, p := range c.Policies {
 			if s := c.Settling(p); s.Waiting > 0 || s.Unlocated || s.Unprovable {
 				rings = append(rings, p.Ring.Name)
@@ -62,7 +62,7 @@ func (now *present) describeRebalances() string {
 }
 
 // acceptFlaws records what the plan shows, and the run therefore does not wait for.
-func (b *builder) acceptFlaws(now *present) {
+func (b *builder) acceptFlaws(now *picture) {
 	if b.AcceptDead {
 		b.DeadDisks = now.listDeadDisks()
 	}
@@ -70,7 +70,7 @@ func (b *builder) acceptFlaws(now *present) {
 		b.say("dead-disks", actions.Note, "", "the partitions of %s only stay readable, and writes to them may fail; all others keep the rule", human.Few(b.DeadDisks, 4))
 	}
 
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		involved := slices.ContainsFunc(c.Nodes, func(n *swift.NodeView) bool { return b.has(n.Host) })
 		for _, p := range c.Policies {
 			if involved && b.needsEveryFragment() && c.Settling(p).Unprovable {
@@ -82,7 +82,7 @@ func (b *builder) acceptFlaws(now *present) {
 }
 
 // offerDeadDisks returns the flag that would let more hosts go down, or "".
-func (b *builder) offerDeadDisks(now *present, s schedule) string {
+func (b *builder) offerDeadDisks(now *picture, s schedule) string {
 	dead := now.listDeadDisks()
 	if dead == nil || b.AcceptDead {
 		return ""
@@ -90,7 +90,7 @@ func (b *builder) offerDeadDisks(now *present, s schedule) string {
 
 	in := s.input
 	in.Rings = nil
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		in.Rings = append(in.Rings, b.ringsOf(c, dead)...)
 	}
 

@@ -33,7 +33,7 @@ type round struct {
 	addresses map[string]string
 
 	reading chan struct{} // held while the systems are read
-	last    atomic.Pointer[present]
+	last    atomic.Pointer[picture]
 	downAt  sync.Map // by host: when its storage node was last seen down
 
 	// These change only between turns.
@@ -47,7 +47,7 @@ type round struct {
 	mu      sync.Mutex
 	going   []string // hosts of the wave that were allowed to go down
 	verdict struct {
-		of    *present
+		of    *picture
 		among []string
 		schedule
 	}

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance/waves"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -79,7 +80,7 @@ func (r *round) others(ctx context.Context) (others, error) {
 		}
 		for _, s := range f.Services {
 			if identity.LockApplies(r.env, l, s.Target()) {
-				for _, h := range hostsOf(f, s) {
+				for _, h := range present.HostsOf(f, s) {
 					o.busy[h] = why
 				}
 			}
@@ -108,7 +109,7 @@ type schedule struct {
 
 // schedule plans the waves for hosts. Those in down count as down, besides what the reading shows.
 // Those in out have been taken out of their load balancers by this run.
-func (r *round) schedule(now *present, o others, hosts, down, out []string, singleFirst bool) schedule {
+func (r *round) schedule(now *picture, o others, hosts, down, out []string, singleFirst bool) schedule {
 	s := schedule{never: reasons{}, later: reasons{}}
 	in := waves.Input{Down: slices.Concat(down, o.down, r.avoided()), Rule: r.Rule, PerWave: r.PerWave, PerRack: r.PerRack, SingleFirst: singleFirst, Rack: map[string]string{}}
 	for _, h := range hosts {
@@ -120,12 +121,12 @@ func (r *round) schedule(now *present, o others, hosts, down, out []string, sing
 			in.Hosts, in.Rack[h] = append(in.Hosts, h), r.members[h].Rack
 		}
 	}
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		in.Rings = append(in.Rings, r.ringsOf(c, r.DeadDisks)...)
 		in.Groups = append(in.Groups, r.swiftProxies(c, out))
 	}
-	for i := range now.services {
-		in.Groups = append(in.Groups, r.groupsOf(&now.services[i], out)...)
+	for i := range now.Services {
+		in.Groups = append(in.Groups, r.groupsOf(&now.Services[i], out)...)
 	}
 	in.Groups = append(in.Groups, r.peerGroups(in.Hosts)...)
 
@@ -144,13 +145,13 @@ func (r *round) schedule(now *present, o others, hosts, down, out []string, sing
 
 // alone reports whether the group that blocks a host has no other member in the configuration. A
 // group lists only those that work, so the planner cannot tell.
-func (r *round) alone(now *present, b waves.Blocked) bool {
-	for _, c := range now.clusters {
+func (r *round) alone(now *picture, b waves.Blocked) bool {
+	for _, c := range now.Clusters {
 		if b.Name == proxiesOf(c.Cluster.Name) {
 			return !slices.ContainsFunc(r.proxyHosts(c), func(h string) bool { return h != b.Host })
 		}
 	}
-	for _, s := range now.services {
+	for _, s := range now.Services {
 		switch b.Name {
 		case serviceName(s.Name):
 			return !slices.ContainsFunc(s.EnginesOf(s.Live), func(e string) bool { return r.placeOf(e) != b.Host })
@@ -162,8 +163,8 @@ func (r *round) alone(now *present, b waves.Blocked) bool {
 }
 
 // explainUnmatched says why another address in the pool that blocks a host does not count.
-func (r *round) explainUnmatched(now *present, b waves.Blocked) string {
-	for _, c := range now.clusters {
+func (r *round) explainUnmatched(now *picture, b waves.Blocked) string {
+	for _, c := range now.Clusters {
 		for _, p := range c.Proxies {
 			if b.Name == proxiesOf(c.Cluster.Name) && r.hostAt(p.Address) == "" {
 				return "; " + p.Address + " may be a load balancer: if it is a proxy, add it to its host's ip:"
@@ -184,7 +185,7 @@ func (r *round) placeOf(engine string) string {
 }
 
 // onlyCopy returns what runs on the host and nowhere else, apart from services and Swift.
-func (r *round) onlyCopy(now *present, host string) string {
+func (r *round) onlyCopy(now *picture, host string) string {
 	for _, l := range r.lossOf(now, host) {
 		if l.ID == "sandboxes/down" || l.ID == "instances/running" {
 			return l.Text
@@ -194,18 +195,18 @@ func (r *round) onlyCopy(now *present, host string) string {
 }
 
 // lossOf returns what goes down with a host, apart from services and Swift.
-func (r *round) lossOf(now *present, host string) []impact.Loss {
+func (r *round) lossOf(now *picture, host string) []impact.Loss {
 	f := *r.env.Fleet
 	if enginesOn(&f, host) == nil && !slices.ContainsFunc(fleet.Clouds.Of(&f), func(c fleet.Cloud) bool { return c.Host == host }) {
 		return nil
 	}
 	f.Clusters, f.Services = nil, nil
-	return impact.HostLoss(&f, now.state, []string{host}, now.ended)
+	return impact.HostLoss(&f, now.State, []string{host}, now.ended)
 }
 
 // doubt returns what cannot be seen, but must be known before the host goes down.
-func (r *round) doubt(now *present, host string) string {
-	for _, c := range now.clusters {
+func (r *round) doubt(now *picture, host string) string {
+	for _, c := range now.Clusters {
 		if why := r.unreadRings(c); why != "" {
 			return why
 		}
@@ -221,9 +222,9 @@ func (r *round) doubt(now *present, host string) string {
 			return l.Text
 		}
 	}
-	for i := range now.services {
-		s := &now.services[i]
-		if !slices.Contains(hostsOf(r.env.Fleet, s.Service), host) {
+	for i := range now.Services {
+		s := &now.Services[i]
+		if !slices.Contains(present.HostsOf(r.env.Fleet, s.Service), host) {
 			continue
 		}
 		for _, p := range s.Proxies {
@@ -315,9 +316,9 @@ func (r *round) groupsOf(s *impact.Service, out []string) []waves.Group {
 }
 
 // down names what is down in Swift, for a run that waits.
-func (now *present) down() string {
+func (now *picture) down() string {
 	var out []string
-	for _, c := range now.clusters {
+	for _, c := range now.Clusters {
 		for _, n := range c.Nodes {
 			if n.State != swift.Up || len(n.Dead()) > 0 {
 				out = append(out, n.Label())

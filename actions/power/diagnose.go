@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
@@ -55,15 +56,15 @@ func (j *job) diagnose(ctx context.Context) {
 	// What a patient reading has said of a neighbour is better than a hasty one.
 	state := j.env.State()
 	unread := slices.DeleteFunc(slices.Clone(asked), func(name string) bool { return state.Heard(survey.Name + "/" + name) })
-	state = state.With(readSystems(brief, j.clients, state, append(unread, h.Name)...))
+	state = state.With(present.ReadWithNewLogins(brief, j.clients.Shell, state, append(unread, h.Name)...))
 	wg.Wait()
 
-	j.diagnosed = new(readPresent(ctx, j.env, []fleet.Target{j.seen.Target}, state))
+	j.diagnosed = new(picture{present.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, state)})
 	if life := j.diagnosed.lifeOf(h.Name); life.Answers != nil && !slices.Contains(life.Answers, "SSH") {
-		known := j.diagnosed.state
+		known := j.diagnosed.State
 		patient, cancel := context.WithTimeout(ctx, busyLimit)
 		defer cancel()
-		j.diagnosed.state = known.With(readSystems(patient, j.clients, known, h.Name))
+		j.diagnosed.State = known.With(present.ReadWithNewLogins(patient, j.clients.Shell, known, h.Name))
 	}
 
 	j.seen.findings = j.diagnosed.judge(h, cmp.Or(reachedFrom...))
@@ -94,7 +95,7 @@ func (j *job) answersTo(ctx context.Context, neighbour string) bool {
 }
 
 // judge returns the diagnosis. reachedFrom is a neighbour that the host answers, or "".
-func (p present) judge(h fleet.Host, reachedFrom string) []actions.Finding {
+func (p picture) judge(h fleet.Host, reachedFrom string) []actions.Finding {
 	const unsaved = "a power cycle loses data not yet written to disk"
 	only := func(f actions.Finding) []actions.Finding { return []actions.Finding{f} }
 
@@ -110,7 +111,7 @@ func (p present) judge(h fleet.Host, reachedFrom string) []actions.Finding {
 	}
 
 	var path actions.Finding
-	switch witness, silent := impact.Witnesses(p.fleet, p.state, p.clusters, h); {
+	switch witness, silent := impact.Witnesses(p.Fleet, p.State, p.Clusters, h); {
 	case life.IsStuck():
 		path = actions.NewFinding("hung/hung", actions.Note, "", "hung, not cut off: it accepts connections, but does not serve them")
 	case reachedFrom != "":
@@ -128,8 +129,8 @@ func (p present) judge(h fleet.Host, reachedFrom string) []actions.Finding {
 }
 
 // describeServices names the services of a silent host, and who serves their users now.
-func (p present) describeServices(host string) (texts []string) {
-	for _, s := range p.services {
+func (p picture) describeServices(host string) (texts []string) {
+	for _, s := range p.Services {
 		if here, _ := p.splitEngines(s.Engines, host); here == nil {
 			continue
 		}

@@ -32,7 +32,7 @@ type job struct {
 
 	owesPower bool     // the first half of a restart was sent, and the second was not
 	foundOff  bool     // when the plan was rebuilt
-	diagnosed *present // set if the action has read the host itself
+	diagnosed *picture // set if the action has read the host itself
 	bootID    string   // just before the request; "" if unknown
 
 	cleared bool // the event log was cleared after the plan was made

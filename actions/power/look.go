@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -27,11 +28,11 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 	var blind troubles
 	readings := a.readAll(ctx, env, c, targets, *p)
 	chosenBoots := sync.OnceValue(func() map[string]bmc.Device { return findChosenBoots(ctx, env) })
-	around := sync.OnceValue(func() present {
+	around := sync.OnceValue(func() picture {
 		if p.Wait > 0 {
-			return readPresent(ctx, env, targets, env.State())
+			return picture{present.ReadPicture(ctx, env, targets, env.State())}
 		}
-		return newPresent(env, env.State())
+		return picture{present.PictureOf(env, env.State())}
 	})
 
 	for i, r := range readings {

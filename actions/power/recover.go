@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -100,10 +101,10 @@ func (j *job) findAnswers(ctx context.Context) []string {
 	var system *watch.State
 	var wg safe.Group
 	wg.Go("read "+j.seen.Name, func() { system = j.readSystem(ctx, loginLimit) })
-	now := readPresent(ctx, j.env, []fleet.Target{j.seen.Target}, &watch.State{})
+	now := picture{present.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, &watch.State{})}
 	wg.Wait()
 
-	now.state = now.state.With(system)
+	now.State = now.State.With(system)
 	return now.lifeOf(j.seen.Name).Answers
 }
 

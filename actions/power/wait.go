@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
@@ -45,7 +46,7 @@ type carried struct {
 }
 
 // noteCarried fills in what the host must have again.
-func (j *job) noteCarried(around func() present) {
+func (j *job) noteCarried(around func() picture) {
 	now := j.diagnosed
 	if now == nil {
 		now = new(around())
@@ -57,7 +58,7 @@ func (j *job) noteCarried(around func() present) {
 	}
 
 	c := &carried{}
-	if facts, err := systemOf(now.state, j.seen.Name); facts != nil && err == nil && j.seen.Power != bmc.Off {
+	if facts, err := systemOf(now.State, j.seen.Name); facts != nil && err == nil && j.seen.Power != bmc.Off {
 		c.Answered, c.BootID = true, facts.BootID
 	}
 	reported := now.systemLoads(j.seen.Name)
@@ -163,7 +164,7 @@ func (j *job) checkReturn(ctx context.Context) arrival {
 	case facts != nil && oldBoot != "" && facts.BootID == oldBoot:
 		return arrival{missing: "it has not restarted"}
 	}
-	return was.compare(readPresent(ctx, j.env, []fleet.Target{j.seen.Target}, system).loadsOn(j.seen.Name))
+	return was.compare(picture{present.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, system)}.loadsOn(j.seen.Name))
 }
 
 func (was *carried) compare(loads []load) (now arrival) {

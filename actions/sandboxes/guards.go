@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -51,8 +52,8 @@ func members(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answe
 	}
 	at := env.Now()
 	for _, t := range disturbed {
-		e, _ := env.State().Entry("docker/" + t.Scope)
-		facts, _ := e.Facts.(*docker.Facts)
+		e := present.Engine(env.Fleet, env.State(), t.Scope)
+		facts := e.Facts
 		if facts == nil {
 			out = append(out, actions.NotChecked("sandbox/unread", t.Scope, "its current containers are unknown").Advise("; see ", advice.Command("check")))
 			continue

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/proc"
@@ -75,7 +76,7 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	if err == nil {
 		return nil
 	}
-	last, cancel := context.WithTimeout(outer, AnswerLimit)
+	last, cancel := context.WithTimeout(outer, present.AnswerLimit)
 	defer cancel()
 	var over *endedError // a request can notice the exit before the next poll does
 	if errors.As(context.Cause(ctx), &over) || errors.As(g.ended(last, restarts), &over) {

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/fleet"
 )
 
@@ -23,7 +24,7 @@ func ReadRuns(ctx context.Context, env *actions.Env, s fleet.Service) ([]actions
 		return nil, nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
+	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
 	defer cancel()
 	return env.Ledger.Runs(ctx, actions.RunQuery{Target: s.Target().Key(), Limit: 50})
 }

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/identity"
+	"ringside/actions/present"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -71,7 +72,7 @@ func (l Lock) engines() []string { return slices.Sorted(slices.Values(l.Service.
 // Lock implements actions.Mutex.
 func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 	got := 0
-	markers := l.read(ctx, AnswerLimit)
+	markers := l.read(ctx, present.AnswerLimit)
 	var silent []error
 	for _, m := range markers {
 		err := m.err
@@ -128,7 +129,7 @@ func (l Lock) read(ctx context.Context, limit time.Duration) []lockContainer {
 
 // take creates the lock container on an engine that has just responded.
 func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*AnswerLimit)
+	ctx, cancel := context.WithTimeout(ctx, 2*present.AnswerLimit)
 	defer cancel()
 	for range 3 {
 		_, _, err := e.Create(ctx, l.name(), l.spec(run))
@@ -230,7 +231,7 @@ func heldBy(s fleet.Service, c *docker.Container) actions.Lock {
 
 // Unlock implements actions.Mutex. It first records how the release has fared: by now, no user waits.
 func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
-	locks := l.read(ctx, AnswerLimit)
+	locks := l.read(ctx, present.AnswerLimit)
 	learned := HistoryIn([]actions.RunRecord{run}, l.Service)
 	if l.Rival != "" {
 		learned.Takeover = record.Takeover{From: l.Rival, By: run.ID}
@@ -251,7 +252,7 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 	for _, m := range locks {
 		err := m.err
 		if m.is != nil && m.is.Labels[fleet.LabelRun] == run.ID {
-			limited, cancel := context.WithTimeout(ctx, 2*AnswerLimit)
+			limited, cancel := context.WithTimeout(ctx, 2*present.AnswerLimit)
 			err = m.engine.Remove(limited, m.is.ID, true, false)
 			cancel()
 		}
@@ -267,7 +268,7 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 // with an override, all others.
 func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Service) (takeover []string) {
 	seen := map[string]bool{}
-	for _, m := range (Lock{World: w, Service: s}).read(ctx, AnswerLimit) {
+	for _, m := range (Lock{World: w, Service: s}).read(ctx, present.AnswerLimit) {
 		if m.is == nil {
 			continue // no lock container, or an engine error that is reported elsewhere
 		}

@@ -10,14 +10,13 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
-	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -50,36 +49,10 @@ func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
 }
 
 func look(ctx context.Context, w World, s fleet.Service, engineLimit time.Duration) impact.Service {
-	var mu sync.Mutex
-	var wg safe.Group
-	engines := map[string]impact.Reading[record.Holdings]{}
-	proxies := map[string]impact.Reading[*traffic.Facts]{}
-	side := func(what string, limit time.Duration, f func(context.Context)) {
-		wg.Go("read "+what, func() {
-			ctx, cancel := context.WithTimeout(ctx, limit)
-			defer cancel()
-			f(ctx)
-		})
-	}
-	for _, name := range s.Engines {
-		side(name, engineLimit, func(ctx context.Context) {
-			list, err := Holdings(ctx, w, name, s.Name)
-			mu.Lock()
-			defer mu.Unlock()
-			engines[name] = impact.Reading[record.Holdings]{Facts: list, Err: err, At: time.Now()}
-		})
-	}
-	for _, p := range w.Proxies(s.Name) {
-		side(p.Name(), p.Allow(readLimit), func(ctx context.Context) {
-			r := p.Read(ctx)
-			facts, _ := r.Facts.(*traffic.Facts)
-			mu.Lock()
-			defer mu.Unlock()
-			proxies[p.Spec().Name] = impact.Reading[*traffic.Facts]{Facts: facts, Err: r.Err, At: r.At}
-		})
-	}
-	wg.Wait()
-	return impact.ServiceOf(s, engines, proxies)
+	limits := present.ServiceLimits{Engine: engineLimit, Proxy: readLimit}
+	return present.ReadService(ctx, s, w.Proxies(s.Name), limits, func(ctx context.Context, engine string) (record.Holdings, error) {
+		return Holdings(ctx, w, engine, s.Name)
+	})
 }
 
 // Container returns the name of the container that a run creates for a colour.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/actions/services/record"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -47,7 +48,7 @@ func (t *Tell) TakeOver(ctx context.Context, env *actions.Env, w World, s fleet.
 		}
 	}
 
-	for _, m := range (Lock{World: w, Service: s}).read(ctx, AnswerLimit) {
+	for _, m := range (Lock{World: w, Service: s}).read(ctx, present.AnswerLimit) {
 		if m.is == nil {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services/record"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -377,7 +378,7 @@ func StopRole(e *docker.Engine, t fleet.Target) actions.Step {
 // first holds each container as the first call saw it. An engine that does not answer is no failure,
 // and with partial, neither is a singleton that it kept from starting.
 func (t Workers) Failing(ctx context.Context, first map[string]*docker.Container, partial bool) error {
-	all, lost, _ := t.read(ctx, AnswerLimit)
+	all, lost, _ := t.read(ctx, present.AnswerLimit)
 	if i := slices.IndexFunc(lost, func(l lostPart) bool { return l.Kind.Lasts() }); i >= 0 {
 		return fmt.Errorf("%s has no container", lost[i])
 	}

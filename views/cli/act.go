@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -132,7 +131,7 @@ func (a *App) Act(ctx context.Context, x actions.Action, targets []fleet.Target,
 	if a.HandsOver() {
 		return a.handOver(screen.Act{Action: x.ID, Targets: targets, Args: values})
 	}
-	if err := a.NeedLedger(ctx); err != nil && !x.Urgent {
+	if err := a.Stores.NeedLedger(ctx); err != nil && !x.Urgent {
 		return err
 	}
 	plan, err := a.Actions.Build(a.TellWaits(ctx), env, x.ID, targets, values)
@@ -146,11 +145,8 @@ func (a *App) Act(ctx context.Context, x actions.Action, targets []fleet.Target,
 	return a.CarryOut(ctx, env, Job{Plan: plan, Asked: targets})
 }
 
-// NeedLedger fails early if the ledger cannot be opened, since no run could start.
-func (a *App) NeedLedger(ctx context.Context) error {
-	a.Ledger()
-	if _, err := a.opening.Opened(ctx); err != nil {
-		return fmt.Errorf("nothing was started: %w", err)
-	}
-	return nil
+// BeginPlanning notes the action of a new plan, before the fleet is loaded.
+func (a *App) BeginPlanning(x actions.Action) {
+	a.Planning = x.ID
+	a.HostList.PrepareFor(x)
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 
-	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
 
@@ -11,8 +10,3 @@ import (
 type adviceList []*advice.Advice
 
 func (l adviceList) MarshalJSON() ([]byte, error) { return json.Marshal(advice.List(l...)) }
-
-// settleLine returns the command that brings the proxies of a service into line.
-func (a *App) settleLine(service string) string {
-	return advice.Action("service.settle", fleet.Target{Kind: fleet.KindService, Name: service}).Line(a.SameFleet())
-}

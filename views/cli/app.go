@@ -4,90 +4,51 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
 	"maps"
 	"os"
-	"path/filepath"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 
-	"github.com/charmbracelet/x/term"
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
 	"ringside/actions/clients"
-	"ringside/actions/health"
 	"ringside/actions/runner"
-	"ringside/actions/store/accounts"
 	"ringside/actions/store/ledger"
-	"ringside/actions/store/team"
-	"ringside/actions/store/timeline"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/secrets"
-	"ringside/backends/build"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/inventory"
-	"ringside/backends/swift"
 	"ringside/backends/watch"
-	"ringside/views/console"
 )
 
-// App holds the state of one invocation.
+// App is one invocation. It joins the parts, builds commands from actions, and takes a plan from its
+// confirmation to its result. No part refers back to it.
 type App struct {
-	Options
+	// Nearly every command uses these.
+	*Output
+	*Config
+	*Loader
 	clients.Set
-	declare func(*App) []System
-	Flags   globals
-	Log     *slog.Logger
 
-	signalled context.Context // cancelled by a signal, once the command watches for signals
+	Flags    *Flags
+	Stores   *Stores
+	Prompt   *Prompt
+	Complete *Completer
+	Shutdown *Shutdown
 
-	// Reloads, if set before the command runs, receives SIGHUP, which then ends nothing.
-	Reloads chan struct{}
+	Options  Options // as given to New
+	Actions  *actions.Registry
+	Subject  string // the argument of "ringside open"
+	Planning string // ID of the action that the command is planning
 
-	// IsTerminal reports whether a stream is an interactive terminal.
-	IsTerminal func(stream any) bool
-
-	outer *App  // the console in which the command was typed, or nil
-	pane  *Pane // set unless that console has lent its terminal
-
-	Embedded      *Embedded // nil for a configured or discovered fleet
-	Subject       string    // the argument of "ringside open"
-	Fleet         *fleet.Fleet
-	opening       *clients.Ledger
-	SharedLedger  actions.Ledger // the ledger, plus other local accounts' locks and holds
-	TeamLedger    *team.Ledger   // set by Ledger if the fleet has a team; SharedLedger is then the same
-	peeked        bool           // the configuration was read to look for a team
-	handling      bool           // a command is running, and not the console or a completion
-	LatestEnv     *actions.Env   // the command's environment; never nil
-	Closers       []func() error
-	Actions       *actions.Registry
-	choosers      Choosers
-	Inventory     *inventory.Inventory          // nil without hosts_from
-	ListedHosts   *inventory.List               // the inventory's hosts that are in the fleet
-	NewerHosts    atomic.Pointer[NewList]       // a newer host list that differs, or nil
-	configured    *fleet.Fleet                  // the fleet without the inventory's hosts
-	InventoryWait inventoryWait                 // must be set before the fleet is loaded
-	Runner        atomic.Pointer[runner.Runner] // the latest runner; on a signal, we wait for its runs
-	Planning      string                        // ID of the action that the command is planning
-	encoded       bool                          // JSON or YAML has been printed
-	hungUp        atomic.Bool                   // the first signal was SIGHUP
-}
-
-// globals holds the flags shared by all commands.
-type globals struct {
-	Config, Output, Reason, Override, LogFile, As string
-	DryRun, Yes, ReadOnly, Ascii, NoColor         bool
-	Mouse                                         bool
-	ReadTimeout                                   time.Duration
+	declare      func(*App) []System
+	choosers     Choosers
+	consoleFlags *Flags // of the console in which the command was typed, or nil
 }
 
 // New returns an app for the systems that declare returns.
@@ -105,9 +66,10 @@ func New(o Options, declare func(*App) []System) *App {
 		o.Getenv = os.Getenv
 	}
 	secrets.Proxies(o.Getenv)
-	o.Out, o.Err = &secrets.Writer{To: o.Out}, &secrets.Writer{To: o.Err}
-	a := &App{Options: o, declare: declare, Log: slog.New(slog.DiscardHandler), signalled: context.Background(), IsTerminal: isTerminal, LatestEnv: &actions.Env{Now: time.Now}}
-	if err := a.use(&fleet.Fleet{}); err != nil { // commands are built from the actions before a fleet is loaded
+
+	a := &App{Options: o, declare: declare}
+	a.joinParts(o)
+	if err := a.makeClients(&fleet.Fleet{}); err != nil { // commands are built from the actions before a fleet is loaded
 		panic(err)
 	}
 	known := a.Entries()
@@ -121,32 +83,38 @@ func New(o Options, declare func(*App) []System) *App {
 	return a
 }
 
-func isTerminal(stream any) bool {
-	f, ok := FileOf(stream)
-	return ok && term.IsTerminal(f.Fd())
+func (a *App) joinParts(o Options) {
+	flags := &Flags{}
+	out := &Output{Out: &secrets.Writer{To: o.Out}, Err: &secrets.Writer{To: o.Err}, Log: slog.New(slog.DiscardHandler), IsTerminal: isTerminal, flags: flags, getenv: o.Getenv}
+	completing := len(o.Args) > 0 && (o.Args[0] == cobra.ShellCompRequestCmd || o.Args[0] == cobra.ShellCompNoDescRequestCmd)
+
+	a.Flags = flags
+	a.Output = out
+	a.Prompt = &Prompt{In: o.In, flags: flags, out: out}
+	a.Shutdown = &Shutdown{Signals: o.Signals, signalled: context.Background(), out: out}
+	a.Config = &Config{Getenv: o.Getenv, flags: flags, out: out, shutdown: a.Shutdown}
+	a.Stores = &Stores{LatestEnv: &actions.Env{Now: time.Now}, completing: completing, config: a.Config, flags: flags, out: out, shutdown: a.Shutdown}
+	a.Loader = &Loader{clients: &a.Set, config: a.Config, stores: a.Stores, flags: flags, out: out, shutdown: a.Shutdown}
+	a.Complete = &Completer{loader: a.Loader, stores: a.Stores, flags: flags, out: out}
 }
 
-// FileOf returns the file underlying a stream.
-func FileOf(stream any) (*os.File, bool) {
-	if w, ok := stream.(*secrets.Writer); ok {
-		stream = w.To
-	}
-	f, ok := stream.(*os.File)
-	return f, ok
+// currentOptions returns the options with the streams and signals that the app uses now.
+func (a *App) currentOptions() Options {
+	o := a.Options
+	o.In = a.Prompt.In
+	o.Out = a.Out
+	o.Err = a.Err
+	o.Signals = a.Shutdown.Signals
+	return o
 }
 
-// Flush writes buffered text that has no trailing newline, such as a prompt.
-func Flush(stream any) error {
-	if w, ok := stream.(*secrets.Writer); ok {
-		return w.Flush()
-	}
-	return nil
-}
+// StateDir is that of the Config, not of the clients.
+func (a *App) StateDir() string { return a.Config.StateDir() }
 
 // Release returns the version set by the release build or by the go command.
 func (a *App) Release() string {
-	if a.Version != "" {
-		return a.Version
+	if a.Options.Version != "" {
+		return a.Options.Version
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" {
@@ -155,21 +123,31 @@ func (a *App) Release() string {
 	return info.Main.Version
 }
 
-// Load returns the embedded fleet, the configured fleet or a discovered one.
-func (a *App) Load() (*fleet.Fleet, error) {
-	if a.Fleet != nil {
-		return a.Fleet, nil
+// successor returns an app that continues this invocation, and has no fleet yet.
+func (a *App) successor() *App {
+	next := New(a.currentOptions(), a.declare)
+	*next.Flags = *a.Flags
+	next.Out = a.Out
+	next.Err = a.Err
+	next.Log = a.Log
+	next.Shutdown.signalled = a.Shutdown.signalled
+	return next
+}
+
+// WithNewHosts returns a new app whose fleet has the latest host list. The configuration is
+// not reloaded, so that a half-edited file cannot make the console exit.
+func (a *App) WithNewHosts() (*App, error) {
+	next := a.successor()
+	next.shareHostsOf(a.Loader)
+	if newer := a.HostList.Newer.Load(); newer != nil {
+		next.HostList.InUse = newer.List
 	}
-	f, err := a.find()
-	if err != nil {
+
+	if err := next.adopt(a.configured.With(next.HostList.InUse.Hosts)); err != nil {
 		return nil, err
 	}
-	a.configured = f
-	if err := a.adopt(a.withInventory(f)); err != nil {
-		return nil, err
-	}
-	a.fetchRecords()
-	return a.Fleet, nil
+	next.BMCs.Inherit(a.BMCs)
+	return next, nil
 }
 
 // Reloaded returns a new app with the configuration as it is now.
@@ -178,141 +156,42 @@ func (a *App) Reloaded() (*App, error) {
 		return nil, errors.New("the configuration is not in a file that can be read again")
 	}
 
-	next := New(a.Options, a.declare)
-	next.Options, next.Flags, next.Log, next.signalled = a.Options, a.Flags, a.Log, a.signalled
-	next.Flags.Config, next.InventoryWait = a.Fleet.File, a.InventoryWait
+	next := a.successor()
+	next.Flags.Config = a.Fleet.File
+	next.HostList.Wait = a.HostList.Wait
 	if _, err := next.Load(); err != nil {
 		return nil, errors.Join(err, next.Close())
 	}
 	return next, nil
 }
 
-// adopt makes f the fleet of this invocation.
-func (a *App) adopt(f *fleet.Fleet) error {
-	if err := a.use(f); err != nil {
-		return Usagef("%w", err)
-	}
-	a.Fleet = f.WithSightings(a.Survey)
-	a.Closers = append(a.Closers, a.Set.Close)
-	a.Log.Info("fleet", "file", f.File, "engines", len(f.Engines), "hosts", len(f.Hosts), "clusters", len(f.Clusters), "registries", len(f.Registries))
-	return nil
-}
-
-// use creates the clients for a fleet's systems without connecting to them.
-func (a *App) use(f *fleet.Fleet) error {
-	o := clients.Options{Cache: a.StateDir(), Records: a.StateDir(), Shared: a.sharedPlace(), Getenv: a.Getenv, Current: a.Rereader(f), Sweep: a.ReadClusters}
-	if a.Embedded != nil {
-		o.Records, o.Shared, o.Builder, o.UUIDs = a.Embedded.Dir, "", a.Embedded.Builder, a.Embedded.UUIDs
-	}
-	return a.Use(f, o)
-}
-
-func (a *App) find() (*fleet.Fleet, error) {
-	if a.Embedded != nil {
-		return a.Embedded.Fleet, nil
-	}
-	path, found, err := fleet.Find(a.Flags.Config, a.Getenv)
-	if err != nil {
-		return nil, Usagef("%w", err)
-	}
-	if !found {
-		return a.Discover(), nil
-	}
-	f, err := fleet.Load(a.signalled, path)
-	if err != nil {
-		return nil, Usagef("%w", err)
-	}
-	return f, nil
-}
-
-func (a *App) Discover() *fleet.Fleet {
-	engines, notices := docker.Discover(a.Getenv)
-	return &fleet.Fleet{Engines: engines, Clusters: swift.Discover(swift.Usual, a.Getenv), Notices: notices}
-}
-
-// StateDir returns the directory for crash reports, next to the user's ledger. An embedded
-// fleet uses it too, because its own directory is removed on exit.
-func (a *App) StateDir() string {
-	path := ledger.Path(a.Getenv)
-	if path == "" {
-		return ""
-	}
-	return filepath.Dir(path)
-}
-
-func (a *App) LedgerPath() string {
-	if a.Embedded != nil {
-		return filepath.Join(a.Embedded.Dir, "ledger.db")
-	}
-	return ledger.Path(a.Getenv)
-}
-
-// Ledger starts opening the ledger in the background; callers block only when they use it.
-// Unless the fleet is embedded, it includes the locks and holds of every account on the machine.
-func (a *App) Ledger() actions.Ledger {
-	if a.opening == nil {
-		open := ledger.Open
-		if len(a.Args) > 0 && (a.Args[0] == cobra.ShellCompRequestCmd || a.Args[0] == cobra.ShellCompNoDescRequestCmd) {
-			open = ledger.OpenCurrent // the shell would hide the message about a migration
-		}
-		start := cmp.Or(a.Embedded, &Embedded{})
-		a.opening = clients.OpenLedger(open, a.LedgerPath(), start.Holds, start.History)
-		a.Closers = append(a.Closers, a.closeLedger)
-		a.SharedLedger = a.opening
-		if a.Embedded == nil {
-			a.SharedLedger = accounts.Share(a.opening, a.sharedPlace(), func() *actions.Env { return a.LatestEnv })
-		}
-	}
-	a.joinTeam()
-	return a.SharedLedger
-}
-
-// sharedPlace returns the directory where the machine's accounts post to each other.
-func (a *App) sharedPlace() string { return cmp.Or(a.Getenv("RINGSIDE_SHARED"), accounts.SharedDir) }
-
-// closeLedger closes the ledger, and reports a migration now that no screen hides the message.
-func (a *App) closeLedger() error {
-	if l, err := a.opening.Opened(context.Background()); err == nil && l.Upgraded() != "" {
-		a.Complain("%s", l.Upgraded())
-	}
-	return a.opening.Close()
-}
-
 // Env returns the environment for actions and guards; face is "console" or "command".
 func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actions.Env {
-	a.LatestEnv = &actions.Env{Fleet: f, State: state, Ledger: a.Ledger(), Team: a.Team(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now, EngineAddress: docker.Address}
-	a.LatestEnv.Read = func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State {
-		return a.readAround(ctx, f, targets, known)
+	var longestSettle time.Duration
+	if a.Embedded != nil {
+		longestSettle = 200 * time.Millisecond // its machines are simulated, and as much quicker
 	}
 
-	comparer := health.Comparer{Hosts: a.Survey, Engines: a.Docker}
-	comparer.ReadCarried = func(ctx context.Context, targets []fleet.Target) *watch.State { return a.readCarried(ctx, f, targets) }
-	if a.Embedded != nil {
-		comparer.LongestSettle = 200 * time.Millisecond // its machines are simulated, and as much quicker
-	}
-	a.LatestEnv.Comparer = comparer
-	return a.LatestEnv
+	env := &actions.Env{Fleet: f, State: state, Ledger: a.Stores.Ledger(), Team: a.Stores.Team(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now}
+	a.ProvideReadings(env, longestSettle)
+	a.Stores.LatestEnv = env
+	return env
+}
+
+// CancelRequests returns the way to cancel a run of another process.
+func (a *App) CancelRequests() runner.CancelRequests {
+	return runner.CancelRequests{LedgerPath: a.LedgerPath()}
 }
 
 // NewRunner returns the runner for this invocation's plans.
 func (a *App) NewRunner(env *actions.Env, changed func()) *runner.Runner {
-	r := a.cancellable(env, runner.Options{ReadOnly: a.Flags.ReadOnly, Changed: changed})
-	a.Runner.Store(r)
+	r := a.CancelRequests().NewRunner(env, a.Actions, runner.Options{ReadOnly: a.Flags.ReadOnly, Changed: changed})
+	a.Shutdown.Runner.Store(r)
 	return r
 }
 
 // Close closes everything the command opened, in reverse order.
-func (a *App) Close() error { return a.CloseFrom(0) }
-
-// CloseFrom closes all but the first n things that the command opened.
-func (a *App) CloseFrom(n int) error {
-	var errs []error
-	for i := len(a.Closers) - 1; i >= n; i-- {
-		errs = append(errs, a.Closers[i]())
-	}
-	a.Closers = a.Closers[:n]
-	return WithCode(errors.Join(errs...))
-}
+func (a *App) Close() error { return a.Shutdown.CloseFrom(0) }
 
 // WriteNew creates a file and never overwrites an existing one. Commands have no other way
 // to write files (see TestBounds), so none can ignore --read-only.
@@ -330,15 +209,15 @@ func (a *App) WriteNew(path string, data []byte) error {
 // StartLog sends all logging, including that of libraries, to the --log file. Without --log
 // it is discarded, so it never reaches the terminal.
 func (a *App) StartLog() error {
-	if a.outer != nil { // the console has started it
-		return a.inheritFlags()
+	if a.consoleFlags != nil { // the console has started it
+		return a.Flags.inherit(a.consoleFlags)
 	}
 	if a.Flags.LogFile != "" {
 		f, err := ownfile.Append(a.Flags.LogFile)
 		if err != nil {
 			return Usagef("--log: %w", err)
 		}
-		a.Closers = append([]func() error{f.Close}, a.Closers...)
+		a.Shutdown.closeLast(f.Close)
 		a.Log = slog.New(slog.NewJSONHandler(&secrets.Writer{To: f}, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	slog.SetDefault(a.Log)
@@ -346,36 +225,9 @@ func (a *App) StartLog() error {
 	return nil
 }
 
-// Printf writes to stdout. If the reader has gone away, as with `| head`, SIGPIPE ends the
-// command; other errors surface on the next write.
-func (a *App) Printf(format string, args ...any) { fmt.Fprintf(a.Out, format, args...) }
-
-// WithReadLimit applies the read timeout for one engine or BMC to ctx.
-func (a *App) WithReadLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	if a.Flags.ReadTimeout > 0 {
-		limit = a.Flags.ReadTimeout
-	}
-	return context.WithTimeout(ctx, limit)
-}
-
-// Embedded is a fleet that the program supplies in place of a configuration. Its state is its
-// own: no other fleet or account sees its runs and holds.
-type Embedded struct {
-	Fleet   *fleet.Fleet
-	Dir     string            // for its ledger and records
-	Command string            // how a command line selects it
-	Holds   []actions.Hold    // those that it starts with
-	History []timeline.Event  // likewise
-	Team    actions.Team      // takes the place of a team's database, if set
-	Builder build.Simulation  // takes the place of Packer, if set
-	UUIDs   map[string]string // of the hosts, as if each had been read over SSH before
-
-	Console func(*console.Options) error // adjusts its console; may be nil
-}
-
 // Nested returns a separate app that runs args against an embedded fleet.
 func (a *App) Nested(args []string, e *Embedded) *App {
-	o := a.Options
+	o := a.currentOptions()
 	o.Args = args
 	inner := New(o, a.declare)
 	inner.IsTerminal, inner.Log, inner.Embedded = a.IsTerminal, a.Log, e
@@ -398,27 +250,4 @@ type Options struct {
 	// Signals delivers requests to cancel (os.Interrupt) or to stop at a safe point (any
 	// other signal). If nil, the process's signals are used.
 	Signals <-chan os.Signal
-}
-
-// Silence discards stderr so that completion does not write over the user's prompt.
-func (a *App) Silence() { a.Err = io.Discard }
-
-// Rereader returns a function that reads f's files again if one has changed, or nil if f is not
-// from a regular file.
-func (a *App) Rereader(f *fleet.Fleet) func(context.Context) (*fleet.Fleet, error) {
-	was, err := os.Stat(f.File)
-	if a.Embedded != nil || err != nil || !was.Mode().IsRegular() {
-		return nil
-	}
-	stamp := f.Stamp()
-	return func(ctx context.Context) (*fleet.Fleet, error) {
-		if f.Stamp() == stamp {
-			return f, nil
-		}
-		fresh, err := fleet.Load(ctx, f.File)
-		if err != nil || a.Inventory == nil {
-			return fresh, err
-		}
-		return fresh.With(a.Inventory.Kept().Hosts), nil
-	}
 }

@@ -5,22 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
-	"time"
 
 	"ringside/actions"
+	"ringside/actions/approval"
+	"ringside/actions/builds"
 	"ringside/actions/hosts"
-	"ringside/actions/runner"
 	"ringside/actions/services"
-	"ringside/actions/services/oneoff"
 	"ringside/actions/verdict"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/views/screen"
 )
 
 // Job is a plan about to be run.
@@ -52,7 +48,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		if a.Flags.Output == "table" {
 			rows = foldWaves(j.Plan, rows)
 		}
-		if err := Emit(a, rows, planColumns); err != nil {
+		if err := Emit(a.Output, rows, planColumns); err != nil {
 			return err
 		}
 		if j.Plan.Blocked() && a.Flags.Override == "" || j.Plan.Refused() {
@@ -60,7 +56,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		}
 		return ExitQuietly(ExitPlanned)
 	}
-	ok, err := a.approve(ctx, j)
+	ok, err := a.Prompt.confirm(ctx, j)
 	if err != nil {
 		return err
 	}
@@ -80,7 +76,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		return err
 	}
 	a.Log.Info("run", "id", id, "kind", j.Plan.Kind, "title", j.title(), "targets", len(j.Plan.Targets))
-	rec, err := a.follow(ctx, r, id, j, news)
+	rec, err := newFollower(a.Output, r, id, j.Was).follow(ctx, news)
 	a.Log.Info("run ended", "id", id, "status", rec.Status, "error", rec.Error)
 	var out error
 	if rec.Kind == hosts.RunID && !j.Undo {
@@ -122,7 +118,7 @@ func (a *App) leftBehind(ctx context.Context, rec actions.RunRecord) error {
 	if len(skipped) == 0 {
 		return nil
 	}
-	late := slices.DeleteFunc(a.MissedSwitches(ctx), func(l actions.MissedSwitch) bool { return !skipped[l.Proxy.Key()] })
+	late := slices.DeleteFunc(a.Stores.MissedSwitches(ctx), func(l actions.MissedSwitch) bool { return !skipped[l.Proxy.Key()] })
 	if len(late) == 0 {
 		for _, s := range rec.Steps {
 			if leftOut[s.Target] { // the ledger did not take the missed switch
@@ -146,109 +142,6 @@ func (a *App) suggest(rec actions.RunRecord) {
 		return
 	}
 	a.Complain("%s\n  %s", n.Why, n.Advice().Line(a.SameFleet()))
-}
-
-// SameFleet returns the command-line prefix that selects the current fleet. A different
-// fleet may have hosts with the same names.
-func (a *App) SameFleet() string {
-	switch {
-	case a.Embedded != nil:
-		return a.Embedded.Command
-	case a.Flags.Config != "":
-		return "ringside --config " + SingleQuoted(a.Flags.Config)
-	}
-	return "ringside"
-}
-
-func SingleQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
-
-// SafePoint is how long to wait for a safe point after a signal: the default step timeout
-// plus time to record the result.
-const SafePoint = actions.DefaultStepTimeout + 5*time.Second
-
-// follow prints each step as it finishes, until the run ends. A signal cancels the run or
-// stops it at a safe point; either outcome is recorded.
-func (a *App) follow(ctx context.Context, r *runner.Runner, id string, j Job, news <-chan struct{}) (actions.RunRecord, error) {
-	// Without a terminal, a lost SSH session only closes the pipes. The run continues with no
-	// output.
-	pipes := make(chan os.Signal, 1)
-	signal.Notify(pipes, syscall.SIGPIPE)
-	defer signal.Stop(pipes)
-	told := map[int]time.Time{}
-	for _, s := range j.Was {
-		told[s.Index] = s.Ended
-	}
-	var rested time.Time
-	var compared string
-	lines := map[int]string{}
-	tell := func() {
-		for _, rec := range r.Live() {
-			if rec.ID != id {
-				continue
-			}
-			a.progress(rec, told)
-			a.building(rec, lines)
-			if rec.Comparing != "" && rec.Comparing != compared {
-				fmt.Fprintf(a.Err, "%s comparing %s with before\n", a.Glyphs().Busy, rec.Comparing)
-			}
-			compared = rec.Comparing
-			if rec.Resting.After(rested) {
-				rested = rec.Resting
-				fmt.Fprintf(a.Err, "%s the next wave starts at %s\n", a.Glyphs().Paused, rested.Local().Format(time.TimeOnly))
-			}
-		}
-	}
-	ended := make(chan struct{})
-	safe.Go("wait for the run", func() { _, _ = r.Wait(context.Background(), id); close(ended) })
-	stop := ctx.Done()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	var waits WaitLines
-	for {
-		select {
-		case now := <-tick.C:
-			for _, rec := range r.Live() {
-				if rec.ID != id {
-					continue
-				}
-				if line := waits.Next(rec, now); line != "" && !oneoff.Is(rec.Kind) { // its command has the screen
-					fmt.Fprintln(a.Err, a.Glyphs().Busy, line)
-				}
-			}
-			continue
-		case <-news:
-			tell()
-			continue
-		case <-stop:
-			stop = nil
-			a.halt(r, id, context.Cause(ctx))
-			continue
-		case <-ended:
-		}
-		tell()
-		rec, err := r.Wait(context.Background(), id)
-		return rec, errors.Join(err, RunVerdict(rec))
-	}
-}
-
-// halt cancels a run, or interrupts it and lets its running steps finish.
-func (a *App) halt(r *runner.Runner, id string, cause error) {
-	if errors.Is(cause, errCancelled) {
-		r.Cancel(id)
-		a.Complain("cancelling run %s; press ctrl-c again to quit now", id)
-		return
-	}
-	now, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = r.Interrupt(now) // returns immediately; ensures the message below is accurate
-	safe.Go("interrupt the run", func() {
-		ctx, cancel := context.WithTimeout(context.Background(), SafePoint)
-		defer cancel()
-		if err := r.Interrupt(ctx); err != nil {
-			a.Complain("%v", err)
-		}
-	})
-	a.Complain("interrupted: run %s will start no new steps and will stop at a safe point", id)
 }
 
 // RunVerdict converts a run's outcome to an exit code and a hint about what to do next.
@@ -286,34 +179,36 @@ func pausedError(rec actions.RunRecord) error {
 	return Exitf(ExitFailed, "run %s paused; %s:\n  %s\n%s", rec.ID, why, strings.Join(rec.Paused(), "\n  "), ways)
 }
 
-// progress prints the steps that finished since the last call. told holds the end time of
-// each step already printed.
-func (a *App) progress(rec actions.RunRecord, told map[int]time.Time) {
-	g := a.Glyphs()
-	signs := map[actions.Status]string{actions.Succeeded: g.Good, actions.Skipped: g.Off, actions.Failed: g.Bad,
-		actions.Cancelled: g.Off, actions.RolledBack: g.Good, actions.Sent: g.Warn}
-	for _, s := range rec.Steps {
-		sign, over := signs[s.Status]
-		if !over || s.Ended.IsZero() || s.Ended.Equal(told[s.Index]) {
-			continue
+// Review shows a colleague's request as its plan, and asks for the plan's confirmation.
+func (a *App) Review(ctx context.Context, q actions.Request) error {
+	j := Job{Plan: approval.AsPlan(q)}
+	switch {
+	case a.HandsOver():
+		return a.handOver(screen.RunAct{Run: q.ID, What: "review"})
+	case a.Flags.DryRun:
+		if err := Emit(a.Output, planRows(j), planColumns); err != nil {
+			return err
 		}
-		told[s.Index] = s.Ended
-		line := fmt.Sprintf("%s %-9s %s", sign, s.Status, s.Name)
-		if d := s.Ended.Sub(s.Started); !s.Started.IsZero() {
-			line += fmt.Sprintf("  %.1fs", d.Seconds())
-		}
-		if s.Error != "" {
-			line += ": " + s.Why()
-		}
-		fmt.Fprintln(a.Err, line)
-		if rec.Kind == hosts.RunID || oneoff.Is(rec.Kind) || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
-			continue // the output is available from "ringside runs show"
-		}
-		if s.Target.Kind == fleet.KindBuild { // the build's log was shown while it ran
-			s.Output = s.Output[max(0, len(s.Output)-5):]
-		}
-		for _, o := range s.Output {
-			fmt.Fprintln(a.Err, "    "+o)
+		return ExitQuietly(ExitPlanned)
+	case !a.Flags.Yes && !a.Prompt.CanAsk():
+		return Usagef("approving needs confirmation, but there is no terminal: read the plan with --dry-run, then add --yes")
+	}
+	if a.printPlan(j); a.Flags.Yes {
+		return nil
+	}
+	return a.Prompt.askForConfirmation(ctx, j)
+}
+
+// offerBuilt prints how to deploy the images that a run has pushed but not deployed.
+func (a *App) offerBuilt(rec actions.RunRecord) {
+	if rec.Kind != builds.RunID || rec.Status != actions.Succeeded || slices.ContainsFunc(rec.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService }) {
+		return
+	}
+	for _, t := range rec.Targets {
+		b, _ := a.Builds.Find(t.Name)
+		r, _ := a.Builds.Record(t.Name, rec.ID)
+		for _, s := range builds.Services(a.Fleet, b) {
+			a.Complain("to deploy it: %s deploy %s %s --swap", a.SameFleet(), s.Name, r.Pinned())
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -35,11 +36,11 @@ func (c *HostChoice) Flags(a *App, cmd *cobra.Command) {
 	}
 	for name, of := range HostSelectors {
 		_ = cmd.RegisterFlagCompletionFunc(name, func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
-			return a.hostWords(func(h fleet.Host) []string { return of(h) }), cobra.ShellCompDirectiveNoFileComp
+			return a.Complete.hostWords(func(h fleet.Host) []string { return of(h) }), cobra.ShellCompDirectiveNoFileComp
 		})
 	}
 	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		return c.Complete(a, args, begun)
+		return c.Complete(a.Complete, args, begun)
 	}
 }
 
@@ -92,7 +93,7 @@ func (c *HostChoice) Targets(ctx context.Context, a *App, args []string) ([]flee
 // Pick returns the selected hosts in fleet order, without duplicates. An explicitly named
 // host must meet the requirement returned by c.needs.
 func (c *HostChoice) Pick(a *App, args []string) ([]fleet.Host, error) {
-	a.InventoryWait = max(a.InventoryWait, WaitIfOld)
+	a.HostList.Wait = max(a.HostList.Wait, present.WaitIfOld)
 	f, err := a.Load()
 	if err != nil {
 		return nil, err
@@ -278,48 +279,6 @@ func fleetOf(known map[string]bool) string {
 		return ", which has " + text
 	}
 	return "; see " + advice.Command("power status").String()
-}
-
-// Complete completes host names, tags, racks and sites.
-func (c *HostChoice) Complete(a *App, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	if what, _, ok := strings.Cut(begun, ":"); ok && HostSelectors[what] != nil {
-		var out []cobra.Completion
-		for _, w := range a.hostWords(HostSelectors[what]) {
-			out = append(out, what+":"+w)
-		}
-		return out, cobra.ShellCompDirectiveNoFileComp
-	}
-	a.Silence()
-	f, err := a.Load()
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	out := []cobra.Completion{"tag:", "rack:", "site:"}
-	for _, h := range f.Hosts {
-		if c.can(h) && !slices.Contains(args, h.Name) {
-			out = append(out, cobra.CompletionWithDesc(h.Name, strings.TrimSpace(h.Site+" "+h.Rack)))
-		}
-	}
-	return out, cobra.ShellCompDirectiveNoFileComp
-}
-
-// hostWords returns the distinct values of one attribute across all hosts.
-func (a *App) hostWords(of func(fleet.Host) []string) []string {
-	a.Silence()
-	f, err := a.Load()
-	if err != nil {
-		return nil
-	}
-	var out []string
-	for _, h := range f.Hosts {
-		for _, w := range of(h) {
-			if strings.Trim(w, "/") != "" {
-				out = append(out, w)
-			}
-		}
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
 }
 
 // Choose validates the selection and returns the selected hosts.

@@ -3,10 +3,8 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"ringside/actions"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet/advice"
 	"ringside/views/console"
 )
@@ -97,26 +95,19 @@ func ExitQuietly(code int) error {
 
 // Report prints an error and returns its exit code. An error without a code is a
 // command-line parsing error.
-func (a *App) Report(err error) int {
+func (w *Output) Report(err error) int {
 	if err == nil {
 		return ExitDone
 	}
 	var c *CodedError
 	if !errors.As(err, &c) {
-		a.Complain("%v\nSee ringside --help", err)
+		w.Complain("%v\nSee ringside --help", err)
 		return ExitUsage
 	}
 	if c.err != nil {
-		a.Complain("%v", c.err)
+		w.Complain("%v", c.err)
 	}
 	return c.Code
-}
-
-// Complain writes a message to stderr, prefixed with the program name.
-func (a *App) Complain(format string, args ...any) {
-	text := sanitize.Lines(fmt.Sprintf(format, args...))
-	a.Log.Warn(text)
-	fmt.Fprintln(a.Err, "ringside: "+text)
 }
 
 // Exit codes of monitoring plugins (Nagios Plugin Development Guidelines, 2.2).
@@ -128,3 +119,12 @@ const (
 )
 
 var PluginWords = [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
+
+// CodeOf returns the exit code for err.
+func CodeOf(err error) int {
+	var c *CodedError
+	if errors.As(WithCode(err), &c) {
+		return c.Code
+	}
+	return ExitDone
+}

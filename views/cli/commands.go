@@ -31,13 +31,13 @@ func (a *App) CheckFlags() error {
 func (a *App) Handle(h handler) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		a.Log.Info("command", "command", c.CommandPath())
-		a.handling = true
-		ctx := a.watchSignals(c.Context())
+		a.Stores.fetchesOnLoad = true
+		ctx := a.Shutdown.watchSignals(c.Context())
 		err := h(ctx, args)
 		if ctx.Err() != nil && c.Context().Err() == nil && err != nil && CodeOf(err) != ExitCancelled {
 			err = Exitf(ExitCancelled, "%w: %w", context.Cause(ctx), err)
 		}
-		return a.showBlocked(WithCode(err))
+		return a.showBlocked(a.Planning, WithCode(err))
 	}
 }
 
@@ -82,4 +82,11 @@ func (a *App) CommandsOf(ids ...string) (out []*cobra.Command) {
 		out = append(out, a.ActionCommand(x))
 	}
 	return out
+}
+
+// Completion adapts a function that completes arguments with the help of the App.
+func (a *App) Completion(f func(*App, *cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective)) cobra.CompletionFunc {
+	return func(c *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return f(a, c, args, begun)
+	}
 }

@@ -9,24 +9,33 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 )
+
+// Completer offers the names of targets to the shell.
+type Completer struct {
+	loader *Loader
+	stores *Stores
+	flags  *Flags
+	out    *Output
+}
 
 // CompleteLimit is the timeout for a completion: a shell that hangs on tab is worse than one
 // that offers fewer choices. Tests raise it for busy machines.
 var CompleteLimit = 800 * time.Millisecond
 
-// CompleteContainers completes container names. It uses ENGINE/NAME if a name exists on
+// Containers completes container names. It uses ENGINE/NAME if a name exists on
 // several engines or the user has already typed an engine.
-func (a *App) CompleteContainers(many bool) cobra.CompletionFunc {
+func (t *Completer) Containers(many bool) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if !many && len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		a.Silence()
-		if a.Flags.ReadTimeout == 0 || a.Flags.ReadTimeout > CompleteLimit {
-			a.Flags.ReadTimeout = CompleteLimit
+		t.out.Silence()
+		if t.flags.ReadTimeout == 0 || t.flags.ReadTimeout > CompleteLimit {
+			t.flags.ReadTimeout = CompleteLimit
 		}
-		w, err := a.ReadEngines(c.Context(), nil)
+		w, err := t.loader.ReadEngines(c.Context(), nil)
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -50,10 +59,10 @@ func (a *App) CompleteContainers(many bool) cobra.CompletionFunc {
 	}
 }
 
-// CompleteEngines completes engine names without contacting the engines.
-func (a *App) CompleteEngines(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	a.Silence()
-	f, err := a.Load()
+// Engines completes engine names without contacting the engines.
+func (t *Completer) Engines(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	t.out.Silence()
+	f, err := t.loader.Load()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -66,22 +75,22 @@ func (a *App) CompleteEngines(_ *cobra.Command, args []string, _ string) ([]cobr
 	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-// CompleteHoldable completes the possible targets of a hold.
-func (a *App) CompleteHoldable(c *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	hosts, end := new(HostChoice).Complete(a, args, begun)
+// Holdable completes the possible targets of a hold.
+func (t *Completer) Holdable(c *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	hosts, end := new(HostChoice).Complete(t, args, begun)
 	if what, _, ok := strings.Cut(begun, ":"); ok && HostSelectors[what] != nil {
 		return hosts, end
 	}
-	engines, _ := a.CompleteEngines(c, args, begun)
-	containers, _ := a.CompleteContainers(true)(c, args, begun)
+	engines, _ := t.Engines(c, args, begun)
+	containers, _ := t.Containers(true)(c, args, begun)
 	return slices.Concat(hosts, engines, containers), end
 }
 
-func (a *App) CompleteRuns(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	a.Silence()
+func (t *Completer) Runs(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	t.out.Silence()
 	ctx, cancel := context.WithTimeout(context.Background(), CompleteLimit)
 	defer cancel()
-	list, err := a.Ledger().Runs(ctx, actions.RunQuery{Limit: 50})
+	list, err := t.stores.Ledger().Runs(ctx, actions.RunQuery{Limit: 50})
 	if err != nil || len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -92,11 +101,11 @@ func (a *App) CompleteRuns(_ *cobra.Command, args []string, _ string) ([]cobra.C
 	return out, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
 }
 
-func (a *App) CompleteHolds(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	a.Silence()
+func (t *Completer) Holds(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	t.out.Silence()
 	ctx, cancel := context.WithTimeout(context.Background(), CompleteLimit)
 	defer cancel()
-	list, err := a.Ledger().Holds(ctx)
+	list, err := t.stores.Ledger().Holds(ctx)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -107,9 +116,44 @@ func (a *App) CompleteHolds(*cobra.Command, []string, string) ([]cobra.Completio
 	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-// Completion adapts a function that completes arguments with the help of the App.
-func (a *App) Completion(f func(*App, *cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective)) cobra.CompletionFunc {
-	return func(c *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		return f(a, c, args, begun)
+// hostWords returns the distinct values of one attribute across all hosts.
+func (t *Completer) hostWords(of func(fleet.Host) []string) []string {
+	t.out.Silence()
+	f, err := t.loader.Load()
+	if err != nil {
+		return nil
 	}
+	var out []string
+	for _, h := range f.Hosts {
+		for _, w := range of(h) {
+			if strings.Trim(w, "/") != "" {
+				out = append(out, w)
+			}
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// Complete completes host names, tags, racks and sites.
+func (c *HostChoice) Complete(t *Completer, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	if what, _, ok := strings.Cut(begun, ":"); ok && HostSelectors[what] != nil {
+		var out []cobra.Completion
+		for _, w := range t.hostWords(HostSelectors[what]) {
+			out = append(out, what+":"+w)
+		}
+		return out, cobra.ShellCompDirectiveNoFileComp
+	}
+	t.out.Silence()
+	f, err := t.loader.Load()
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	out := []cobra.Completion{"tag:", "rack:", "site:"}
+	for _, h := range f.Hosts {
+		if c.can(h) && !slices.Contains(args, h.Name) {
+			out = append(out, cobra.CompletionWithDesc(h.Name, strings.TrimSpace(h.Site+" "+h.Rack)))
+		}
+	}
+	return out, cobra.ShellCompDirectiveNoFileComp
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io/fs"
 
 	"github.com/spf13/cobra"
 
@@ -42,12 +41,12 @@ func (a *App) ExecCommand(c *cobra.Command, id string, find func(ctx context.Con
 		}
 		out, user := a.Out, oneoff.User{}
 		switch {
-		case (*tty || len(args) == 1) && !a.Flags.DryRun && !(a.IsTerminal(a.In) && a.IsTerminal(out)):
+		case (*tty || len(args) == 1) && !a.Flags.DryRun && !(a.IsTerminal(a.Prompt.In) && a.IsTerminal(out)):
 			return Usagef("a shell and --tty need a terminal; give a command after --, without --tty")
 		case *tty || len(args) == 1:
 			user.Terminal = func(ctx context.Context, use func(docker.ShellOptions) error) error {
 				screen, _ := FileOf(out) // out holds text back until a line is complete
-				return terminal.Lend(ctx, a.In, screen, "", use)
+				return terminal.Lend(ctx, a.Prompt.In, screen, "", use)
 			}
 		case a.Flags.Output == "table" && !a.Flags.DryRun:
 			a.Out = a.Err
@@ -60,7 +59,7 @@ func (a *App) ExecCommand(c *cobra.Command, id string, find func(ctx context.Con
 				fmt.Fprintln(to, sanitize.Lines(l.Text))
 			}
 		}
-		if user.Terminal == nil && redirected(a.In) {
+		if user.Terminal == nil && redirected(a.Prompt.In) {
 			fmt.Fprintln(a.Err, "ringside: note: the command does not get standard input")
 		}
 		if user.Line != nil && redirected(out) {
@@ -74,14 +73,4 @@ func (a *App) ExecCommand(c *cobra.Command, id string, find func(ctx context.Con
 		return a.Act(oneoff.For(ctx, user), x, where.Targets, where.State, where.Args)
 	})
 	return c
-}
-
-// redirected reports whether a stream is a file or a pipe.
-func redirected(stream any) bool {
-	f, ok := FileOf(stream)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&fs.ModeCharDevice == 0
 }

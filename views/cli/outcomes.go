@@ -10,10 +10,10 @@ import (
 
 // PrintOutcomes prints a command's results. It fails unless the command succeeded on every
 // host.
-func (a *App) PrintOutcomes(outcomes []plans.Outcome) error {
-	if a.Flags.Output == "table" {
-		a.Printf("%s\n", strings.Join(hosts.Outputs(a.Theme(), outcomes), "\n"))
-	} else if err := Emit(a, outcomes, nil); err != nil {
+func (w *Output) PrintOutcomes(outcomes []plans.Outcome) error {
+	if w.flags.Output == "table" {
+		w.Printf("%s\n", strings.Join(hosts.Outputs(w.Theme(), outcomes), "\n"))
+	} else if err := Emit(w, outcomes, nil); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(outcomes, func(o plans.Outcome) bool { return o.State != plans.Succeeded }) {

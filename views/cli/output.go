@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
+	"log/slog"
 	"time"
 
 	"github.com/charmbracelet/x/term"
@@ -11,10 +13,39 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
 	"ringside/views/kit"
 	"ringside/views/runs"
 	"ringside/views/screen"
 )
+
+// Output is where a command prints: its streams, its log, and how text looks there.
+type Output struct {
+	Out, Err io.Writer
+	Log      *slog.Logger
+
+	// IsTerminal reports whether a stream is an interactive terminal.
+	IsTerminal func(stream any) bool
+
+	flags   *Flags
+	getenv  func(string) string
+	pane    *Pane // set if the command prints into a console
+	encoded bool  // JSON or YAML has been printed
+}
+
+// Printf writes to stdout. If the reader has gone away, as with `| head`, SIGPIPE ends the
+// command; other errors surface on the next write.
+func (w *Output) Printf(format string, args ...any) { fmt.Fprintf(w.Out, format, args...) }
+
+// Complain writes a message to stderr, prefixed with the program name.
+func (w *Output) Complain(format string, args ...any) {
+	text := sanitize.Lines(fmt.Sprintf(format, args...))
+	w.Log.Warn(text)
+	fmt.Fprintln(w.Err, "ringside: "+text)
+}
+
+// Silence discards stderr so that completion does not write over the user's prompt.
+func (w *Output) Silence() { w.Err = io.Discard }
 
 // Formats lists the valid values of --output.
 var Formats = []string{"table", "json", "yaml"}
@@ -50,32 +81,32 @@ const (
 
 // Emit prints a list in the requested format. It is compiled once per row type, so it
 // leaves the real work to non-generic functions.
-func Emit[T any](a *App, list []T, columns []Column[T]) error {
-	if a.Flags.Output == "json" || a.Flags.Output == "yaml" {
-		return a.encode(len(list), func(i int) any { return list[i] })
+func Emit[T any](w *Output, list []T, columns []Column[T]) error {
+	if w.flags.Output == "json" || w.flags.Output == "yaml" {
+		return w.encode(len(list), func(i int) any { return list[i] })
 	}
 	heads := make([]Head, len(columns))
 	for i, c := range columns {
 		heads[i] = Head{c.Title, c.Right, c.Flex, c.Wrap, c.Drop}
 	}
-	return a.tabulate(heads, len(list), func(row, column int) Cell { return columns[column].Cell(list[row]) })
+	return w.tabulate(heads, len(list), func(row, column int) Cell { return columns[column].Cell(list[row]) })
 }
 
 // tabulate prints a table of n rows.
-func (a *App) tabulate(heads []Head, n int, at func(row, column int) Cell) error {
+func (w *Output) tabulate(heads []Head, n int, at func(row, column int) Cell) error {
 	cells := make([][]Cell, n)
 	for row := range cells {
 		for column := range heads {
 			cells[row] = append(cells[row], at(row, column))
 		}
 	}
-	_, err := a.Out.Write([]byte(a.table(heads, cells)))
+	_, err := w.Out.Write([]byte(w.table(heads, cells)))
 	return err
 }
 
 // encode prints n objects as YAML, or as JSON with one object per line.
-func (a *App) encode(n int, at func(i int) any) (err error) {
-	a.encoded = true
+func (w *Output) encode(n int, at func(i int) any) (err error) {
+	w.encoded = true
 	lines := make([][]byte, n)
 	for i := range lines {
 		if lines[i], err = wholeRow(at(i)); err != nil {
@@ -83,12 +114,12 @@ func (a *App) encode(n int, at func(i int) any) (err error) {
 		}
 	}
 	b := fmt.Appendf(nil, "[%s]\n", bytes.Join(lines, []byte(",\n ")))
-	if a.Flags.Output == "yaml" {
+	if w.flags.Output == "yaml" {
 		if b, err = yaml.JSONToYAML(b); err != nil {
 			return err
 		}
 	}
-	_, err = a.Out.Write(b)
+	_, err = w.Out.Write(b)
 	return err
 }
 
@@ -102,39 +133,39 @@ func PlainJSON(x any) ([]byte, error) {
 }
 
 // Width returns the terminal's width, or 0 if stdout is not a terminal.
-func (a *App) Width() int {
-	if a.pane != nil {
-		return a.pane.Width
+func (w *Output) Width() int {
+	if w.pane != nil {
+		return w.pane.Width
 	}
-	f, ok := FileOf(a.Out)
-	if !ok || !a.IsTerminal(a.Out) {
+	f, ok := FileOf(w.Out)
+	if !ok || !w.IsTerminal(w.Out) {
 		return 0
 	}
-	w, _, err := term.GetSize(f.Fd())
+	width, _, err := term.GetSize(f.Fd())
 	if err != nil {
 		return 0
 	}
-	return w
+	return width
 }
 
-func (a *App) Colours() bool {
-	return a.IsTerminal(a.Out) && !a.Flags.NoColor && a.Getenv("NO_COLOR") == "" && a.Getenv("TERM") != "dumb"
+func (w *Output) Colours() bool {
+	return w.IsTerminal(w.Out) && !w.flags.NoColor && w.getenv("NO_COLOR") == "" && w.getenv("TERM") != "dumb"
 }
 
 // Glyphs returns the status symbols, which are plain ASCII with --ascii.
-func (a *App) Glyphs() kit.Glyphs {
-	if a.Flags.Ascii {
+func (w *Output) Glyphs() kit.Glyphs {
+	if w.flags.Ascii {
 		return kit.ASCII
 	}
 	return kit.Unicode
 }
 
 // Theme returns the theme for output that is shared with the console.
-func (a *App) Theme() *kit.Theme {
-	if !a.Colours() {
-		return &kit.Theme{Glyph: a.Glyphs()}
+func (w *Output) Theme() *kit.Theme {
+	if !w.Colours() {
+		return &kit.Theme{Glyph: w.Glyphs()}
 	}
-	return &kit.Theme{Glyph: a.Glyphs(), Dim: DimStyle, Strong: BoldStyle, Warn: WarnStyle, Unknown: WarnStyle, Bad: BadStyle}
+	return &kit.Theme{Glyph: w.Glyphs(), Dim: DimStyle, Strong: BoldStyle, Warn: WarnStyle, Unknown: WarnStyle, Bad: BadStyle}
 }
 
 var StateStyles = map[string]kit.Style{
@@ -147,19 +178,19 @@ func SomeNames(names []string) string { return human.Few(names, 6) }
 // ByteSize formats a byte count in megabytes.
 func ByteSize(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 
-func (a *App) RunColumns() []Column[runs.Row] {
+func (w *Output) RunColumns() []Column[runs.Row] {
 	now := time.Now()
 	return []Column[runs.Row]{
 		{Title: "RUN", Cell: TextCell(func(r runs.Row) string { return r.ID })},
 		{Title: "STATUS", Cell: func(r runs.Row) Cell {
 			if r.Paused != "" {
-				return Cell{a.Glyphs().Paused + " paused", WarnStyle}
+				return Cell{w.Glyphs().Paused + " paused", WarnStyle}
 			}
 			s := r.Status
 			if r.Unfinished {
 				s = "unfinished"
 			}
-			return Cell{a.StatusGlyph(s) + " " + s, StatusStyle(s)}
+			return Cell{w.StatusGlyph(s) + " " + s, StatusStyle(s)}
 		}},
 		{Title: "WHAT", Flex: true, Cell: TextCell(func(r runs.Row) string { return r.Title })},
 		{Title: "STEPS", Right: true, Cell: TextCell(func(r runs.Row) string { return fmt.Sprintf("%d/%d", r.Ended, r.Steps) })},
@@ -168,8 +199,8 @@ func (a *App) RunColumns() []Column[runs.Row] {
 	}
 }
 
-func (a *App) StatusGlyph(s string) string {
-	g := a.Glyphs()
+func (w *Output) StatusGlyph(s string) string {
+	g := w.Glyphs()
 	switch s {
 	case string(actions.Succeeded):
 		return g.Good

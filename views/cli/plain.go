@@ -9,61 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
-	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/plain"
-	"ringside/views/screen/summary"
 )
-
-// itemRow is one item of a plain system in list output.
-type itemRow struct {
-	Kind        string     `json:"kind"`
-	Name        string     `json:"name"`
-	Scope       string     `json:"scope"`
-	Site        string     `json:"site"`
-	Environment string     `json:"environment"`
-	State       string     `json:"state"` // well, warning, critical, busy, off, unknown
-	Says        string     `json:"says"`
-	More        []string   `json:"more"`
-	Read        *time.Time `json:"read"` // null if never read
-	sign        summary.Sign
-	target      string // its name on the command line
-}
-
-func itemRows(list []screen.Item) (out []itemRow) {
-	for _, t := range list {
-		r := itemRow{Kind: t.Target.Kind, Name: t.Target.Name, Scope: t.Target.Scope, Site: t.Target.Site, Environment: t.Target.Environment,
-			State: t.Sign.String(), Says: t.Says, More: t.More, sign: t.Sign, target: t.Target.String()}
-		if !t.Entry.At.IsZero() {
-			r.Read = &t.Entry.At
-		}
-		out = append(out, r)
-	}
-	return out
-}
-
-func (a *App) itemColumns(name string) []Column[itemRow] {
-	theme, now := kit.NewTheme(true, a.Flags.Ascii), time.Now()
-	styles := map[summary.Sign]kit.Style{summary.Good: GoodStyle, summary.Warn: WarnStyle, summary.Bad: BadStyle, summary.Unknown: WarnStyle, summary.Off: DimStyle}
-	return []Column[itemRow]{
-		{Title: name, Cell: TextCell(func(r itemRow) string { return r.target })},
-		{Title: "SITE", Drop: 1, Cell: TextCell(func(r itemRow) string { return r.Site })},
-		{Title: "STATE", Cell: func(r itemRow) Cell {
-			glyph, _ := r.sign.Look(theme)
-			return Cell{glyph + " " + r.State, styles[r.sign]}
-		}},
-		{Title: "DETAIL", Flex: true, Cell: TextCell(func(r itemRow) string { return r.Says })},
-		{Title: "READ", Right: true, Cell: func(r itemRow) Cell {
-			if r.Read == nil {
-				return Cell{"never", DimStyle}
-			}
-			return Cell{screen.Since(*r.Read, now), DimStyle}
-		}},
-	}
-}
 
 // PlainEntry derives a system's whole entry from its Items: a command named after the system,
 // its table in status, a check for each source, and choosers.
@@ -82,7 +34,7 @@ func (a *App) PlainEntry(y screen.System) System {
 		Commands: func() []*cobra.Command { return []*cobra.Command{a.plainCommand(y)} },
 		Status: func(snap *screen.Snapshot) Section {
 			list := y.Items(snap)
-			out := SectionOf(a, itemRows(list), a.itemColumns(strings.ToUpper(y.Kinds[0])), nil)
+			out := SectionOf(a.Output, itemRows(list), a.itemColumns(strings.ToUpper(y.Kinds[0])), nil)
 			out.Partial = unread(list) != nil
 			return out
 		},
@@ -104,7 +56,7 @@ func (a *App) plainCommand(y screen.System) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := Emit(a, itemRows(list), a.itemColumns("NAME")); err != nil {
+			if err := Emit(a.Output, itemRows(list), a.itemColumns("NAME")); err != nil {
 				return err
 			}
 			return unread(list)
@@ -149,7 +101,7 @@ func (a *App) readItems(ctx context.Context, system string, names []string) ([]s
 	if n := missing(known, names); n != "" && !slices.ContainsFunc(known, plain.Source) {
 		return nil, nil, none(n)
 	}
-	ctx, cancel := a.WithReadLimit(ctx, ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
 	state := watch.Once(ctx, y.Sources...)
 	list := y.Items(&screen.Snapshot{Fleet: f, State: state, Now: time.Now()})

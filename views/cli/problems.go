@@ -30,8 +30,8 @@ type problemRow struct {
 
 // ProblemSection includes every problem in structured output. Its table shows only root
 // causes, like the Attention pane.
-func (a *App) ProblemSection(problems []impact.Problem) Section {
-	s := Section{Print: func() error { return Emit(a, impact.Causes(problems), a.ProblemColumns()) }}
+func (w *Output) ProblemSection(problems []impact.Problem) Section {
+	s := Section{Print: func() error { return Emit(w, impact.Causes(problems), w.ProblemColumns()) }}
 	subjects := map[string]string{}
 	for _, p := range problems {
 		subjects[p.ID] = p.Subject.String()
@@ -50,8 +50,8 @@ func (a *App) ProblemSection(problems []impact.Problem) Section {
 	return s
 }
 
-func (a *App) ProblemColumns() []Column[impact.Problem] {
-	now, g := time.Now(), a.Glyphs()
+func (w *Output) ProblemColumns() []Column[impact.Problem] {
+	now, g := time.Now(), w.Glyphs()
 	return []Column[impact.Problem]{
 		{Title: "PROBLEM", Cell: func(p impact.Problem) Cell {
 			if p.Severity == impact.Critical {

@@ -126,15 +126,15 @@ func rank(s actions.Status) int {
 }
 
 // PrintResults prints the outcome for each target. An excluded target counts as a failure.
-func (a *App) PrintResults(rows []resultRow) error {
-	if len(rows) == 0 && a.Flags.Output == "table" {
+func (w *Output) PrintResults(rows []resultRow) error {
+	if len(rows) == 0 && w.flags.Output == "table" {
 		return nil
 	}
 	shown := rows
-	if a.Flags.Output == "table" {
+	if w.flags.Output == "table" {
 		shown = foldResults(rows)
 	}
-	if err := Emit(a, shown, resultColumns); err != nil {
+	if err := Emit(w, shown, resultColumns); err != nil {
 		return err
 	}
 	for _, r := range rows {

@@ -20,8 +20,8 @@ type Section struct {
 
 // SectionOf returns the section that shows rows. The optional silent function reports
 // whether a row represents an unresponsive source.
-func SectionOf[T any](a *App, rows []T, columns []Column[T], silent func(T) bool) Section {
-	s := Section{Print: func() error { return Emit(a, rows, columns) }, Partial: silent != nil && slices.ContainsFunc(rows, silent)}
+func SectionOf[T any](w *Output, rows []T, columns []Column[T], silent func(T) bool) Section {
+	s := Section{Print: func() error { return Emit(w, rows, columns) }, Partial: silent != nil && slices.ContainsFunc(rows, silent)}
 	for _, r := range rows {
 		s.Rows = append(s.Rows, r)
 	}

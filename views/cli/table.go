@@ -18,8 +18,8 @@ const gap = 2
 
 // table lays out rows by display width. It truncates, wraps and colours only when writing to a
 // terminal.
-func (a *App) table(heads []Head, rows [][]Cell) string {
-	widths := Fit(heads, rows, a.Width())
+func (w *Output) table(heads []Head, rows [][]Cell) string {
+	widths := Fit(heads, rows, w.Width())
 
 	titles := make([]Cell, len(heads))
 	for i, h := range heads {
@@ -27,10 +27,10 @@ func (a *App) table(heads []Head, rows [][]Cell) string {
 	}
 
 	var b strings.Builder
-	paint := a.Colours()
+	paint := w.Colours()
 	for _, row := range append([][]Cell{titles}, rows...) {
 		for _, cells := range wrapRow(heads, widths, row) {
-			b.WriteString(a.formatLine(heads, widths, cells, paint) + "\n")
+			b.WriteString(w.formatLine(heads, widths, cells, paint) + "\n")
 		}
 	}
 	return b.String()
@@ -56,7 +56,7 @@ func wrapRow(heads []Head, widths []int, row []Cell) [][]Cell {
 	return lines
 }
 
-func (a *App) formatLine(heads []Head, widths []int, cells []Cell, paint bool) string {
+func (w *Output) formatLine(heads []Head, widths []int, cells []Cell, paint bool) string {
 	var line strings.Builder
 	for i, c := range cells {
 		if widths[i] < 0 {
@@ -66,7 +66,7 @@ func (a *App) formatLine(heads []Head, widths []int, cells []Cell, paint bool) s
 			line.WriteString(strings.Repeat(" ", gap))
 		}
 
-		text := kit.Fit(kit.Middle(c.Text, widths[i], a.Glyphs().Ellipsis), widths[i], heads[i].right, "")
+		text := kit.Fit(kit.Middle(c.Text, widths[i], w.Glyphs().Ellipsis), widths[i], heads[i].right, "")
 		if paint {
 			text = c.Style.Paint(text)
 		}

@@ -59,6 +59,6 @@ func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
 }
 
 // TellWaits returns a context in which a long wait for a registry is printed.
-func (a *App) TellWaits(ctx context.Context) context.Context {
-	return registry.OnWait(ctx, func(text string) { a.Complain("%s", text) })
+func (w *Output) TellWaits(ctx context.Context) context.Context {
+	return registry.OnWait(ctx, func(text string) { w.Complain("%s", text) })
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"os"
@@ -22,47 +21,26 @@ type Pane struct {
 // Within returns an app for a command that is typed in this app's console. It has the same fleet and
 // ledger, and connections of its own. With a nil pane, in and out are the terminal.
 func (a *App) Within(args []string, in io.Reader, out io.Writer, pane *Pane) (*App, error) {
-	o := a.Options
+	o := a.currentOptions()
 	o.Args, o.In, o.Out, o.Err = args, in, out, out
 	o.Signals = make(chan os.Signal) // the console handles them
 
 	inner := New(o, a.declare)
-	inner.outer, inner.pane, inner.Log, inner.Embedded = a, pane, a.Log, a.Embedded
-	inner.configured, inner.Inventory, inner.ListedHosts = a.configured, a.Inventory, a.ListedHosts
-	inner.opening, inner.SharedLedger, inner.TeamLedger = a.opening, a.SharedLedger, a.TeamLedger
+	inner.consoleFlags = a.Flags
+	inner.pane = pane
+	inner.Log = a.Log
+	inner.Embedded = a.Embedded
+	inner.Prompt.inConsole = true
+	inner.shareHostsOf(a.Loader)
+	inner.Stores.borrowFrom(a.Stores)
 
 	// cobra keeps every flag's completion function for ever, and with it the app.
-	inner.Closers = append(inner.Closers, func() error { inner.Set = clients.Set{}; return nil })
+	inner.Shutdown.closeFirst(func() error { inner.Set = clients.Set{}; return nil })
 	if err := inner.adopt(a.Fleet); err != nil {
 		return nil, err
 	}
 	inner.BMCs.Inherit(a.BMCs)
 	return inner, nil
-}
-
-// inheritFlags makes the console's flags apply, whatever was typed.
-func (a *App) inheritFlags() error {
-	own, console := &a.Flags, a.outer.Flags
-	differs := func(typed, given string) bool { return typed != "" && typed != given }
-	if differs(own.Config, console.Config) || differs(own.As, console.As) || differs(own.LogFile, console.LogFile) {
-		return Usagef("--config, --as and --log can only be given when the console starts")
-	}
-
-	own.Config, own.As = console.Config, console.As
-	own.ReadOnly = own.ReadOnly || console.ReadOnly
-	own.Ascii = own.Ascii || console.Ascii
-	own.ReadTimeout = cmp.Or(own.ReadTimeout, console.ReadTimeout)
-	return nil
-}
-
-// HandsOver reports whether a console confirms and runs the command's plan.
-func (a *App) HandsOver() bool { return a.pane != nil && !a.Flags.DryRun }
-
-// handOver ends the command, and leaves its plan to the console.
-func (a *App) handOver(plan any) error {
-	a.pane.Request = screen.Request{Plan: plan, Reason: a.Flags.Reason, Override: a.Flags.Override}
-	a.pane.Stop()
-	return ExitQuietly(ExitCancelled)
 }
 
 // forConsole returns the message that makes the console build the job's plan.
@@ -76,4 +54,14 @@ func (j Job) forConsole() any {
 		return screen.RunAct{Run: j.Run, What: "resume"}
 	}
 	return screen.Act(*j.Plan.Order)
+}
+
+// HandsOver reports whether a console confirms and runs the command's plan.
+func (w *Output) HandsOver() bool { return w.pane != nil && !w.flags.DryRun }
+
+// handOver ends the command, and leaves its plan to the console.
+func (w *Output) handOver(plan any) error {
+	w.pane.Request = screen.Request{Plan: plan, Reason: w.flags.Reason, Override: w.flags.Override}
+	w.pane.Stop()
+	return ExitQuietly(ExitCancelled)
 }

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -34,7 +35,7 @@ func printAcks(a *cli.App, list []actions.Ack) error {
 	for _, k := range list {
 		rows = append(rows, ackRow{k.Problem, k.Subject.String(), k.Text, k.By, k.Note, k.Since, k.Until})
 	}
-	return cli.Emit(a, rows, []cli.Column[ackRow]{
+	return cli.Emit(a.Output, rows, []cli.Column[ackRow]{
 		{Title: "SUBJECT", Cell: cli.TextCell(func(r ackRow) string { return r.Subject })},
 		{Title: "PROBLEM", Flex: true, Cell: cli.TextCell(func(r ackRow) string { return r.Text })},
 		{Title: "BY", Drop: 1, Cell: cli.TextCell(func(r ackRow) string { return r.By })},
@@ -67,7 +68,7 @@ func ackCommand(a *cli.App) *cobra.Command {
 					return cli.Usagef("no problem of %q is acknowledged; see %s", unknown[0], advice.Command("ack list"))
 				}
 				return changeAcks(ctx, a, list, "removed the acknowledgement of", func(ctx context.Context, k actions.Ack) error {
-					return a.Ledger().Unacknowledge(ctx, k, ledger.SelfAs("command", a.Flags.As).User)
+					return a.Stores.Ledger().Unacknowledge(ctx, k, ledger.SelfAs("command", a.Flags.As).User)
 				})
 			})})
 	return c
@@ -79,7 +80,7 @@ func ackAdd(a *cli.App) *cobra.Command {
 one of several problems, give its id from ringside status --output json. --reason is kept
 as a note. SUBJECT may be some hosts of a group: sw003, sw[001-002]. A problem is reported
 again after --for, if it spreads, or if a warning turns critical.`,
-		ValidArgsFunction: a.CompleteHoldable}
+		ValidArgsFunction: a.Complete.Holdable}
 	length := c.Flags().Duration("for", 8*time.Hour, "how long the acknowledgement lasts")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		switch {
@@ -88,7 +89,7 @@ again after --for, if it spreads, or if a warning turns critical.`,
 		case *length <= 0:
 			return cli.Usagef("--for must be longer than 0")
 		}
-		a.InventoryWait = cli.WaitIfOld
+		a.HostList.Wait = present.WaitIfOld
 		f, err := a.Load()
 		if err != nil {
 			return err
@@ -108,7 +109,7 @@ again after --for, if it spreads, or if a warning turns critical.`,
 			list[i].By, list[i].Note = env.Actor.User, sanitize.Line(a.Flags.Reason)
 			list[i].Since, list[i].Until = now, now.Add(*length)
 		}
-		return changeAcks(ctx, a, list, "acknowledged", a.Ledger().Acknowledge)
+		return changeAcks(ctx, a, list, "acknowledged", a.Stores.Ledger().Acknowledge)
 	})
 	return c
 }
@@ -135,9 +136,9 @@ func chooseProblems(snap *screen.Snapshot, names []string) (found []actions.Ack,
 }
 
 func currentAcks(ctx context.Context, a *cli.App) ([]actions.Ack, error) {
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
-	list, err := a.Ledger().Acks(ctx)
+	list, err := a.Stores.Ledger().Acks(ctx)
 	return slices.DeleteFunc(list, func(k actions.Ack) bool { return !k.Until.After(time.Now()) }), err
 }
 

@@ -285,7 +285,7 @@ func TestBuildAndSwapKilled(t *testing.T) {
 			a.Embedded = &cli.Embedded{Fleet: &fleet.Fleet{Engines: l.Engines, Services: l.Services}, Dir: filepath.Join(os.Getenv("XDG_STATE_HOME"), "ringside")}
 			fleet.Builds.Set(a.Embedded.Fleet, l.Builds...)
 		}
-		a.SharedLedger = mortal{a.Ledger(), os.Getenv("RINGSIDE_TEST_POINT")}
+		a.Stores.SharedLedger = mortal{a.Stores.Ledger(), os.Getenv("RINGSIDE_TEST_POINT")}
 		os.Exit(execute(t, a))
 	}
 	points := []string{"before done: switch haproxy to green"}

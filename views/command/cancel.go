@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
@@ -15,7 +16,7 @@ import (
 )
 
 func runsCancel(a *cli.App) *cobra.Command {
-	return &cobra.Command{Use: "cancel RUN", Short: "Cancel a run that is in progress", Args: cobra.ExactArgs(1), ValidArgsFunction: a.CompleteRuns,
+	return &cobra.Command{Use: "cancel RUN", Short: "Cancel a run that is in progress", Args: cobra.ExactArgs(1), ValidArgsFunction: a.Complete.Runs,
 		Long: `Cancel a run that this account started on this machine, in a console or with a command.
 It is the same as ctrl-c there: running steps are interrupted, and no new step starts.
 The command waits until the run has ended. You can then resume it or roll it back.`,
@@ -23,7 +24,7 @@ The command waits until the run has ended. You can then resume it or roll it bac
 			if a.Flags.ReadOnly {
 				return actions.ErrReadOnly
 			}
-			rec, err := a.Ledger().Run(ctx, args[0])
+			rec, err := a.Stores.Ledger().Run(ctx, args[0])
 			if err != nil {
 				return cli.Usagef("%w", err)
 			}
@@ -38,7 +39,7 @@ The command waits until the run has ended. You can then resume it or roll it bac
 			default:
 				rec, err = cancelRun(ctx, a, rec)
 			}
-			if failed := cli.Emit(a, runs.FullRows([]actions.RunRecord{rec}, time.Now()), a.RunColumns()); failed != nil {
+			if failed := cli.Emit(a.Output, runs.FullRows([]actions.RunRecord{rec}, time.Now()), a.RunColumns()); failed != nil {
 				return failed
 			}
 			return err
@@ -53,11 +54,11 @@ func account(who actions.Actor) string {
 
 // cancelRun asks a run's process to cancel it, and returns the run once it has ended.
 func cancelRun(ctx context.Context, a *cli.App, rec actions.RunRecord) (actions.RunRecord, error) {
-	asking, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	asking, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
-	heard, err := a.AskToCancel(asking, rec)
+	heard, err := a.CancelRequests().Ask(asking, rec)
 	for end := time.Now().Add(cli.SafePoint); err == nil; time.Sleep(100 * time.Millisecond) {
-		now, err := a.Ledger().Run(ctx, rec.ID)
+		now, err := a.Stores.Ledger().Run(ctx, rec.ID)
 		switch {
 		case err != nil:
 			return rec, err

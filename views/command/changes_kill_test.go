@@ -101,7 +101,7 @@ func TestApplyKilledAtEveryPoint(t *testing.T) {
 	labtest.Slow(t)
 	if args := os.Getenv("RINGSIDE_TEST_CHILD"); args != "" {
 		a := newApp(cli.Options{Args: strings.Fields(args)})
-		a.SharedLedger = mortal{a.Ledger(), os.Getenv("RINGSIDE_TEST_POINT")}
+		a.Stores.SharedLedger = mortal{a.Stores.Ledger(), os.Getenv("RINGSIDE_TEST_POINT")}
 		os.Exit(execute(t, a))
 	}
 	t.Parallel()

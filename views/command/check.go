@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -45,9 +46,9 @@ and 2 if the file is invalid.
 It also names what has appeared on the monitored hosts or gone: engines, Swift rings,
 BMCs, units and the inventory's hosts. That alone never changes the exit code.`,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
-			a.InventoryWait = cli.WaitIfOld
+			a.HostList.Wait = present.WaitIfOld
 			if writtenByInit(a) {
-				a.InventoryWait = cli.WaitAlways
+				a.HostList.Wait = present.WaitAlways
 			}
 			f, err := a.Load()
 			if err != nil {
@@ -94,7 +95,7 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) []checkRow {
 			return strings.Join(append([]string{fmt.Sprintf("%d customised", len(f.Keys))}, keys.Yielded()...), "; "), nil
 		}},
 		{Kind: "ledger", Name: a.LedgerPath(), Do: func(ctx context.Context) (string, error) {
-			_, err := a.Ledger().Locks(ctx)
+			_, err := a.Stores.Ledger().Locks(ctx)
 			var alone *actions.AloneError
 			if errors.As(err, &alone) {
 				return "readable and writable; " + alone.Error(), nil
@@ -122,7 +123,7 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) []checkRow {
 				turn <- struct{}{}
 				defer func() { <-turn }()
 			}
-			ctx, cancel := a.WithReadLimit(ctx, cli.CheckLimit)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, cli.CheckLimit)
 			defer cancel()
 			began := time.Now()
 			detail, err := t.Do(ctx)

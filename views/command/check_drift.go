@@ -16,11 +16,11 @@ import (
 // checked holds the results of the checks.
 func findDrift(ctx context.Context, a *cli.App, checked []checkRow) (rows []checkRow) {
 	f := a.Fleet
-	if a.Embedded != nil || (a.Inventory == nil && len(a.Survey.Watched()) == 0) {
+	if a.Embedded != nil || (a.HostList.Inventory == nil && len(a.Survey.Watched()) == 0) {
 		return nil
 	}
 	baseline := setup.LoadBaseline(a.StateDir(), f.File)
-	if a.Inventory != nil && a.ListedHosts.At.IsZero() { // its hosts are unknown, not gone
+	if a.HostList.Inventory != nil && a.HostList.InUse.At.IsZero() { // its hosts are unknown, not gone
 		return nil
 	}
 
@@ -45,9 +45,9 @@ func findDrift(ctx context.Context, a *cli.App, checked []checkRow) (rows []chec
 		return nil
 	}
 
-	if a.Inventory != nil && a.ListedHosts.Unparsed != nil {
+	if a.HostList.Inventory != nil && a.HostList.InUse.Unparsed != nil {
 		baseline.ListHasGaps = true
-		rows = append(rows, checkRow{Kind: setup.NotCompared, Name: "inventory", OK: true, Detail: "hosts may be missing, because " + a.ListedHosts.Gap()})
+		rows = append(rows, checkRow{Kind: setup.NotCompared, Name: "inventory", OK: true, Detail: "hosts may be missing, because " + a.HostList.InUse.Gap()})
 	}
 	for _, d := range baseline.Advance(f, readings) {
 		rows = append(rows, checkRow{Kind: d.Kind, Name: d.Hosts, OK: true, Detail: d.What})
@@ -75,10 +75,10 @@ func saveBaseline(a *cli.App, b *setup.Baseline, config string) {
 // printChecks puts the differences below a table, where no column cuts off the lines to add.
 func printChecks(a *cli.App, rows, drift []checkRow) error {
 	if a.Flags.Output != "table" {
-		return cli.Emit(a, slices.Concat(rows, drift), checkColumns(a))
+		return cli.Emit(a.Output, slices.Concat(rows, drift), checkColumns(a))
 	}
 
-	if err := cli.Emit(a, foldChecks(rows), checkColumns(a)); err != nil {
+	if err := cli.Emit(a.Output, foldChecks(rows), checkColumns(a)); err != nil {
 		return err
 	}
 	if drift != nil {

@@ -431,7 +431,7 @@ func TestSignals(t *testing.T) {
 			stopping, release := b.lab.Engine("many").Hold("POST /containers/*/stop")
 			var out, errOut stream
 			a := b.app(nil, nil, "", "containers", "stop", "--filter", "name:n", "--engine", "many", "--yes", "--reason", "test")
-			a.Out, a.Err, a.Signals = &out, &errOut, signals
+			a.Out, a.Err, a.Shutdown.Signals = &out, &errOut, signals
 			done := make(chan int)
 			go func() { done <- execute(t, a) }()
 			<-stopping

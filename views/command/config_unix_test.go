@@ -22,7 +22,7 @@ func TestConfigThatNeverComes(t *testing.T) {
 	signals <- syscall.SIGTERM
 	var out, errOut bytes.Buffer
 	a := newBench(t).app(&out, &errOut, "", "--config", fifo, "status")
-	a.Embedded, a.Signals = nil, signals
+	a.Embedded, a.Shutdown.Signals = nil, signals
 	if code := execute(t, a); code != cli.ExitCancelled {
 		t.Errorf("exit %d: %s", code, errOut.String())
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringside/actions/present"
 	"ringside/actions/runner"
 	"ringside/actions/store/team"
 	"ringside/actions/store/timeline"
@@ -37,25 +38,25 @@ func runConsole(ctx context.Context, a *cli.App) error {
 	// The first width measurement of a symbol builds a 2 MB table. Build it while the
 	// configuration loads.
 	safe.Go("width table", func() { kit.Width(kit.Unicode.Cursor) })
-	a.InventoryWait = cli.WaitIfMissing
-	lasting := len(a.Closers) // closers that outlive a fleet, such as the log's
+	a.HostList.Wait = present.WaitIfMissing
+	lasting := len(a.Shutdown.Closers) // closers that outlive a fleet, such as the log's
 	if _, err := a.Load(); err != nil {
 		return err
 	}
-	a.InsistOnSignals()
+	a.Shutdown.InsistOnSignals()
 	var reload *console.Reload
 	for now := a; ; lasting = 0 {
-		err := showConsole(ctx, now, &a.Runner, reload)
+		err := showConsole(ctx, now, &a.Shutdown.Runner, reload)
 		if !errors.As(err, &reload) {
-			if r := a.Runner.Load(); r != nil {
-				a.FinishBuilds(r)
+			if r := a.Shutdown.Runner.Load(); r != nil {
+				a.Shutdown.FinishBuilds(r)
 			}
 			if now != a {
 				err = errors.Join(err, now.Close())
 			}
 			return err
 		}
-		if err := now.CloseFrom(lasting); err != nil {
+		if err := now.Shutdown.CloseFrom(lasting); err != nil {
 			a.Log.Error(err.Error())
 		}
 		if now, err = now.WithNewHosts(); err != nil {
@@ -77,8 +78,8 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.
 	env := a.Env(f, store.State, "console")
 	runner := a.NewRunner(env, store.Touch)
 	latest.Store(runner)
-	if a.TeamLedger != nil {
-		a.TeamLedger.KeepInSync()
+	if a.Stores.TeamLedger != nil {
+		a.Stores.TeamLedger.KeepInSync()
 	}
 	systems := a.Systems()
 	ctx, cancel := context.WithCancel(ctx)
@@ -86,18 +87,18 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.
 	if a.Flags.LogFile != "" {
 		safe.Go("source logger", func() { logSources(ctx, a, store) })
 	}
-	if a.TeamLedger != nil {
-		follow := team.FollowPower(a.TeamLedger.DB, a.BMCs)
+	if a.Stores.TeamLedger != nil {
+		follow := team.FollowPower(a.Stores.TeamLedger.DB, a.BMCs)
 		safe.Go("follow power", func() { follow(ctx) })
 	}
 	set := watch.Run(ctx, store, systems.Sources()...)
 	o := console.Options{
 		Fleet: f, Store: store, Set: set, Env: env, Registry: a.Actions, Runner: runner, Keys: keys,
-		Rooms: rooms(systems, a.Timeline(), store.Touch), Systems: systems, Watcher: watcher.New(a.Timeline(), env.Ledger, watcher.Console),
+		Rooms: rooms(systems, a.Stores.Timeline(), store.Touch), Systems: systems, Watcher: watcher.New(a.Stores.Timeline(), env.Ledger, watcher.Console),
 		ASCII: a.Flags.Ascii, ReadOnly: a.Flags.ReadOnly, Dark: dark(f.Theme),
 		Version: a.Release(), StateDir: a.StateDir(), Getenv: a.Getenv, Open: a.Subject, Mouse: a.Flags.Mouse,
 		Shell: newShell(a), PromptsFile: promptsFile(a),
-		NewHosts: a.HostChanges, Reloaded: reloaded,
+		NewHosts: a.HostList.Changes, Reloaded: reloaded,
 		Handover: func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
 	}
 	var err error

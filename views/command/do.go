@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/custom"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
@@ -30,7 +31,7 @@ read-only, it is a plan: confirmed, recorded, and blocked by holds.`,
 		Example: "  ringside do ticket sw021", ValidArgsFunction: a.Completion(completeOwnCommand)}
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		a.InventoryWait = cli.WaitAlways
+		a.HostList.Wait = present.WaitAlways
 		f, err := a.Load()
 		if err != nil {
 			return err
@@ -113,7 +114,7 @@ func runForTarget(ctx context.Context, a *cli.App, own fleet.Command, t fleet.Ta
 
 	if terminal, isFile := cli.FileOf(a.Out); own.Terminal && isFile && a.IsTerminal(a.Out) {
 		cmd := call.Process(context.WithoutCancel(ctx)) // it gets ctrl-c from the terminal, and decides itself
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = a.In, terminal, terminal
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = a.Prompt.In, terminal, terminal
 		return proc.Run(cmd)
 	}
 

@@ -38,7 +38,7 @@ func TestFollowEnds(t *testing.T) {
 	var out, errOut stream
 	a := b.app(nil, nil, "", "containers", "logs", "-f", "--tail", "1", "dev/web", "test/web")
 	signals := make(chan os.Signal)
-	a.Out, a.Err, a.Signals = &out, &errOut, signals
+	a.Out, a.Err, a.Shutdown.Signals = &out, &errOut, signals
 	done := make(chan int, 1)
 	go func() { done <- execute(t, a) }()
 	until := func(what string, ok func() bool) {

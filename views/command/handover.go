@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -79,7 +80,7 @@ colours end soon.`,
 		}
 		rows := handoverRows(snap, past, start, *ahead)
 		if a.Flags.Output != "table" {
-			return cli.Emit(a, rows, nil)
+			return cli.Emit(a.Output, rows, nil)
 		}
 		a.Printf("%s", handoverNotes(rows, start, *back, *ahead))
 		return nil
@@ -106,9 +107,9 @@ func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since tim
 		past.Partial = append(past.Partial, fmt.Sprintf("other bastions' runs are missing: %v", why))
 	}
 
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
-	l := a.Ledger()
+	l := a.Stores.Ledger()
 	if snap.Holds, err = l.Holds(ctx); err != nil {
 		return past, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/present"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -38,7 +39,7 @@ type eventRow struct {
 }
 
 func historyCommand(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "history [TARGET...]", Short: "Show what happened: problems, runs, holds and outside changes", ValidArgsFunction: a.CompleteHoldable,
+	c := &cobra.Command{Use: "history [TARGET...]", Short: "Show what happened: problems, runs, holds and outside changes", ValidArgsFunction: a.Complete.Holdable,
 		Long: `Show the timeline, oldest first: problems, runs, holds, acknowledgements, approvals,
 changes that Ringside did not make, and the times when nobody was monitoring.
 
@@ -82,15 +83,15 @@ or 2026-03-01T03:12. If the answer is partial, stderr says why.`,
 }
 
 func readTimeline(ctx context.Context, a *cli.App, q timeline.Query) (timeline.Answer, error) {
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
 
-	team := a.TeamState(ctx) // it also uploads the journal
+	team := a.Stores.TeamState(ctx) // it also uploads the journal
 	if !a.Flags.ReadOnly {
-		_ = a.Timeline().Record(ctx) // the holds that have expired; a later call can add them
+		_ = a.Stores.Timeline().Record(ctx) // the holds that have expired; a later call can add them
 	}
 
-	answer, err := timeline.Read(ctx, a.Timeline(), q, time.Now())
+	answer, err := timeline.Read(ctx, a.Stores.Timeline(), q, time.Now())
 	if r := team.Restore; r != nil && len(r.Missing) > 0 {
 		answer.Partial = append(answer.Partial, "the team's database went back in time; "+r.Lacks())
 	}
@@ -157,7 +158,7 @@ func printEntries(a *cli.App, entries []timeline.Entry) error {
 	if a.Flags.Output == "table" {
 		now := time.Now()
 		styles := map[string]kit.Style{"critical": cli.BadStyle, "warning": cli.WarnStyle, "cleared": cli.GoodStyle}
-		return cli.Emit(a, entries, []cli.Column[timeline.Entry]{
+		return cli.Emit(a.Output, entries, []cli.Column[timeline.Entry]{
 			{Title: "TIME", Cell: cli.TextCell(func(e timeline.Entry) string { return timeline.Clock(e.At, now) })},
 			{Title: "KIND", Cell: func(e timeline.Entry) cli.Cell { return cli.Cell{Text: e.Label(), Style: styles[e.Label()]} }},
 			{Title: "TARGET", Flex: true, Cell: cli.TextCell(func(e timeline.Entry) string { return timeline.Names(e.Targets) })},
@@ -176,5 +177,5 @@ func printEntries(a *cli.App, entries []timeline.Entry) error {
 		}
 		rows = append(rows, r)
 	}
-	return cli.Emit(a, rows, nil)
+	return cli.Emit(a.Output, rows, nil)
 }

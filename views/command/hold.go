@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -84,19 +85,19 @@ func holdCommand(a *cli.App) *cobra.Command {
 func holdList(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List holds", Args: cobra.NoArgs,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
-			ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 			defer cancel()
 			ctx = actions.OneReading(ctx)
-			if team := a.TeamState(ctx); team.At.IsZero() {
-				a.WarnIfAlone(team, "other bastions' holds are missing")
+			if team := a.Stores.TeamState(ctx); team.At.IsZero() {
+				a.Stores.WarnIfAlone(team, "other bastions' holds are missing")
 			} else {
-				a.WarnIfAlone(team, "other bastions' holds are as of "+team.At.Local().Format(time.DateTime))
+				a.Stores.WarnIfAlone(team, "other bastions' holds are as of "+team.At.Local().Format(time.DateTime))
 			}
-			list, err := a.Ledger().Holds(ctx)
+			list, err := a.Stores.Ledger().Holds(ctx)
 			if err != nil {
 				return err
 			}
-			return cli.Emit(a, holdRows(list), holdColumns)
+			return cli.Emit(a.Output, holdRows(list), holdColumns)
 		})}
 }
 
@@ -113,7 +114,7 @@ Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node
 renew yours, add it again with the same reason.
 
 A hold also silences the target's alerts. For a change freeze, add --loud.`,
-		ValidArgsFunction: a.CompleteHoldable}
+		ValidArgsFunction: a.Complete.Holdable}
 	for_ := c.Flags().Duration("for", 0, "how long to hold, such as 2h (default: until removed)")
 	loud := c.Flags().Bool("loud", false, "only block plans: silence no alerts, and hide no problems")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
@@ -156,7 +157,7 @@ A hold also silences the target's alerts. For a change freeze, add --loud.`,
 			}
 			list = append(list, h)
 		}
-		err = changeHolds(ctx, a, list, "", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Hold(ctx, h) })
+		err = changeHolds(ctx, a, list, "", func(ctx context.Context, h actions.Hold) error { return a.Stores.Ledger().Hold(ctx, h) })
 		if err == nil || cli.CodeOf(err) == cli.ExitPlanned {
 			describeNewHolds(a, env, list, standing)
 			warnOfRunsInProgress(ctx, a, env, list)
@@ -302,7 +303,7 @@ func changeHolds(ctx context.Context, a *cli.App, list []actions.Hold, done stri
 		}
 		return nil
 	}
-	return changeRecords(ctx, a, list, "hold", done, named, func() error { return cli.Emit(a, holdRows(list), holdColumns) })
+	return changeRecords(ctx, a, list, "hold", done, named, func() error { return cli.Emit(a.Output, holdRows(list), holdColumns) })
 }
 
 // changeRecords changes each entry of the ledger in list, prints them, and says what was done.
@@ -310,14 +311,14 @@ func changeRecords[T any](ctx context.Context, a *cli.App, list []T, noun, done 
 	if a.Flags.ReadOnly {
 		return actions.ErrReadOnly
 	}
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
 	for i := 0; i < len(list) && !a.Flags.DryRun; i++ {
 		if err := change(ctx, list[i]); err != nil {
 			return fmt.Errorf("%w; %d of %s were changed", err, i, human.Count(len(list), noun))
 		}
 	}
-	a.WarnIfAlone(a.TeamState(ctx), "other bastions will not see this for now")
+	a.Stores.WarnIfAlone(a.Stores.TeamState(ctx), "other bastions will not see this for now")
 	if a.Flags.DryRun {
 		a.Complain("dry run: nothing was changed")
 		return cmp.Or(print(), cli.ExitQuietly(cli.ExitPlanned))

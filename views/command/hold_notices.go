@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/identity"
+	"ringside/actions/present"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
@@ -15,14 +16,14 @@ import (
 
 // readHoldsAndRole returns the standing holds, and the caller's role in the team, if it has one.
 func readHoldsAndRole(ctx context.Context, a *cli.App) ([]actions.Hold, string, error) {
-	ctx, cancel := a.WithReadLimit(actions.OneReading(ctx), cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(actions.OneReading(ctx), present.ReadLimit)
 	defer cancel()
 
-	team := a.TeamState(ctx)
+	team := a.Stores.TeamState(ctx)
 	if database.IsOtherFleet(team.Err) {
 		return nil, "", team.Err
 	}
-	holds, err := a.Ledger().Holds(ctx)
+	holds, err := a.Stores.Ledger().Holds(ctx)
 	return holds, team.Role, err
 }
 

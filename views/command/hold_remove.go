@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/identity"
+	"ringside/actions/present"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -17,7 +18,7 @@ import (
 )
 
 func holdRemove(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "remove TARGET...", Short: "Remove holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.CompleteHolds,
+	c := &cobra.Command{Use: "remove TARGET...", Short: "Remove holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.Complete.Holds,
 		Long: `Remove your own holds on each TARGET, and name those that remain. A target's only
 hold is removed whoever placed it. To remove one of several, give its id from
 ringside hold list --output json.`}
@@ -41,7 +42,7 @@ ringside hold list --output json.`}
 			list = append(list, found...)
 		}
 
-		err = changeHolds(ctx, a, list, "removed", func(ctx context.Context, h actions.Hold) error { return a.Ledger().Release(ctx, h, user) })
+		err = changeHolds(ctx, a, list, "removed", func(ctx context.Context, h actions.Hold) error { return a.Stores.Ledger().Release(ctx, h, user) })
 		if err == nil && len(all) > len(list) {
 			warnIfStillHeld(ctx, a, list)
 		}
@@ -99,9 +100,9 @@ func keepOwnHolds(holds []actions.Hold, arg, user, role string) ([]actions.Hold,
 
 // warnIfStillHeld names the holds that other people have on the targets of the released ones.
 func warnIfStillHeld(ctx context.Context, a *cli.App, released []actions.Hold) {
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
-	left, err := a.Ledger().Holds(ctx)
+	left, err := a.Stores.Ledger().Holds(ctx)
 	if err != nil {
 		a.Complain("could not check for other holds: %v", err)
 	}

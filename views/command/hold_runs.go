@@ -6,12 +6,13 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/identity"
+	"ringside/actions/present"
 	"ringside/views/cli"
 )
 
 // warnOfRunsInProgress names the runs that are at work on what was just put on hold.
 func warnOfRunsInProgress(ctx context.Context, a *cli.App, env *actions.Env, holds []actions.Hold) {
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
 
 	locks, _ := env.Ledger.Locks(ctx) // the holds stand either way

@@ -102,7 +102,7 @@ func initFromHere(ctx context.Context, a *cli.App, q initRequest) error {
 		config = ""
 	}
 
-	attended := a.CanAsk() && a.IsTerminal(a.Out) && !a.Flags.Yes && !a.Flags.DryRun
+	attended := a.Prompt.CanAsk() && a.IsTerminal(a.Out) && !a.Flags.Yes && !a.Flags.DryRun
 	if config != "" && attended && checkWritable(a, q.path) == nil {
 		q.inventories = []string{config}
 		sources, err := listSources(ctx, a, q)

@@ -32,9 +32,9 @@ func initFromHosts(ctx context.Context, a *cli.App, q initRequest) error {
 
 	switch {
 	case a.Flags.Yes:
-	case !a.CanAsk() && a.Flags.DryRun:
+	case !a.Prompt.CanAsk() && a.Flags.DryRun:
 		return cli.Exitf(cli.ExitPlanned, "no host was contacted; add --yes to log in and print the file")
-	case !a.CanAsk():
+	case !a.Prompt.CanAsk():
 		return cli.Usagef("init asks before it logs in, but there is no terminal: add --yes; no host was contacted")
 	default:
 		if agreed, err := askYes(ctx, a, "Log in?"); !agreed {
@@ -45,7 +45,7 @@ func initFromHosts(ctx context.Context, a *cli.App, q initRequest) error {
 }
 
 func askYes(ctx context.Context, a *cli.App, question string) (bool, error) {
-	answer, err := a.Ask(ctx, question+" [y/N] ")
+	answer, err := a.Prompt.Ask(ctx, question+" [y/N] ")
 	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes"), err
 }
 

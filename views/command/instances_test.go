@@ -181,11 +181,11 @@ func TestInstanceThatNeverStopsFailsAndResumes(t *testing.T) {
 	a := b.app(&out, &errOut, "", "instances", "stop", "os/a", "--yes", "-o", "json", "--read-timeout", "1m")
 	done := make(chan int)
 	go func() { done <- execute(t, a) }()
-	for !strings.Contains(b.prints(t, "instances list os/a", cli.ExitDone).out, "stopping") || a.Runner.Load() == nil || len(a.Runner.Load().Live()) == 0 {
+	for !strings.Contains(b.prints(t, "instances list os/a", cli.ExitDone).out, "stopping") || a.Shutdown.Runner.Load() == nil || len(a.Shutdown.Runner.Load().Live()) == 0 {
 		time.Sleep(5 * time.Millisecond)
 	}
-	run := a.Runner.Load().Live()[0].ID
-	if a.Runner.Load().Cancel(run); <-done == cli.ExitDone {
+	run := a.Shutdown.Runner.Load().Live()[0].ID
+	if a.Shutdown.Runner.Load().Cancel(run); <-done == cli.ExitDone {
 		t.Fatalf("an accepted request counted as done: %s", &out)
 	}
 	clouds[0].Set(cloud.Faults{})

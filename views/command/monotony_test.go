@@ -103,7 +103,7 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	}
 	search, _ := w.Fleet.Service("search")
 	if err := errors.Join(w.Proxies("search")[0].Raise(t.Context(), traffic.Share{To: fleet.Blue, Percent: 5}, true),
-		w.Ledger().Begin(t.Context(), actions.RunRecord{ID: "canary", Kind: "service.swap", Status: actions.Running, Created: w.now, Actor: w.LatestEnv.Actor, Targets: []fleet.Target{search.Target()}})); err != nil {
+		w.Stores.Ledger().Begin(t.Context(), actions.RunRecord{ID: "canary", Kind: "service.swap", Status: actions.Running, Created: w.now, Actor: w.Stores.LatestEnv.Actor, Targets: []fleet.Target{search.Target()}})); err != nil {
 		t.Fatal(err)
 	}
 	w.read(t)
@@ -151,7 +151,7 @@ func (w *demoWorld) run(t *testing.T, wish string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runner := w.NewRunner(w.LatestEnv, nil)
+	runner := w.NewRunner(w.Stores.LatestEnv, nil)
 	id, err := runner.Start(t.Context(), plan, actions.Approval{Confirmed: true, Reason: "test"})
 	if err != nil {
 		t.Fatal(err)

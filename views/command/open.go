@@ -19,7 +19,7 @@ ID are enough. If several things match, the palette lists them.
 A leading verb, as in "reboot sw017", offers that action in the palette. Nothing
 starts until you confirm its plan.`,
 		Example:           "  ringside open sw089.tyo.example:9100\n  ringside open 10.0.0.17\n  ringside open 3f9c2ab81d04\n  ringside open reboot sw017",
-		ValidArgsFunction: a.CompleteHoldable,
+		ValidArgsFunction: a.Complete.Holdable,
 		RunE: func(c *cobra.Command, args []string) error {
 			a.Subject = sanitize.Line(strings.Join(args, " "))
 			return cli.WithCode(runConsole(c.Context(), a))

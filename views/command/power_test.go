@@ -237,7 +237,7 @@ func TestPowerIsHeld(t *testing.T) {
 	var out stream
 	signals := make(chan os.Signal)
 	a := b.app(nil, nil, "", strings.Fields("power off sw003 --yes --reason x --timeout 10m")...)
-	a.Out, a.Err, a.Signals = &out, &out, signals
+	a.Out, a.Err, a.Shutdown.Signals = &out, &out, signals
 	done := make(chan int)
 	go func() { done <- execute(t, a) }()
 	for end := time.Now().Add(60 * time.Second); !strings.Contains(b.line(t, "runs list").out, "running"); time.Sleep(5 * time.Millisecond) {
@@ -364,7 +364,7 @@ func TestPowerInterrupted(t *testing.T) {
 	signals := make(chan os.Signal)
 	var out, errOut stream
 	a := b.app(nil, nil, "", "power", "off", "sw[001-012]", "--yes", "--reason", "test", "--wave", "4", "--pause", "1h")
-	a.Out, a.Err, a.Signals = &out, &errOut, signals
+	a.Out, a.Err, a.Shutdown.Signals = &out, &errOut, signals
 	done := make(chan int)
 	go func() { done <- execute(t, a) }()
 	for end := time.Now().Add(60 * time.Second); !strings.Contains(errOut.String(), "the next wave starts"); time.Sleep(5 * time.Millisecond) {
@@ -378,7 +378,7 @@ func TestPowerInterrupted(t *testing.T) {
 	}
 	id := decode(t, b.line(t, "runs list -o json").out)[0]["id"].(string)
 	a = b.app(nil, nil, "", "runs", "resume", id, "--yes", "--reason", "go on")
-	a.Out, a.Err, a.Signals = &out, &errOut, signals
+	a.Out, a.Err, a.Shutdown.Signals = &out, &errOut, signals
 	go func() { done <- execute(t, a) }()
 	for end := time.Now().Add(60 * time.Second); strings.Count(errOut.String(), "the next wave starts") < 2; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {

@@ -28,7 +28,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 		RunE:              func(c *cobra.Command, _ []string) error { return cli.WithCode(runConsole(c.Context(), a)) },
 	}
 	root.SetFlagErrorFunc(cli.FlagError)
-	root.SetIn(a.In)
+	root.SetIn(a.Prompt.In)
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
 	globalFlags(a, root)
@@ -43,15 +43,15 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 		cost.AddCommand(sandboxescli.Cost(a))
 	}
 	root.AddCommand(cli.Grouped("set", initCommand(a), checkCommand(a), teamcli.Command(a), schemaCommand(a))...)
-	if a.Extra != nil {
-		root.AddCommand(cli.Grouped("set", a.Extra(a, tree))...)
+	if a.Options.Extra != nil {
+		root.AddCommand(cli.Grouped("set", a.Options.Extra(a, tree))...)
 	}
 	root.SetCompletionCommandGroupID("set")
 	root.SetHelpCommandGroupID("look")
 	root.AddCommand(versionCommand(a), man(a, root))
 	root.AddCommand(topics()...)
 	spell(root)
-	root.SetArgs(familiar(root, a.Args))
+	root.SetArgs(familiar(root, a.Options.Args))
 	return root
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/approval"
+	"ringside/actions/present"
 	"ringside/actions/runner"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -28,22 +29,22 @@ func runsCommand(a *cli.App) *cobra.Command {
 }
 
 func runsShow(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "show RUN", Short: "Show a run with its steps and their output", Args: cobra.ExactArgs(1), ValidArgsFunction: a.CompleteRuns,
+	c := &cobra.Command{Use: "show RUN", Short: "Show a run with its steps and their output", Args: cobra.ExactArgs(1), ValidArgsFunction: a.Complete.Runs,
 		Long: `Show a run with its steps and their output. --output json or yaml lists the steps.
 A run saves the last lines of the log of a build, and of a container that it removes.
 --logs shows them below the step; JSON always includes them. RUN may be "last".`}
 	logs := c.Flags().Bool("logs", false, "show the saved logs of builds and removed containers")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 		defer cancel()
 		if args[0] == "last" || args[0] == "latest" {
-			if newest, _ := a.Ledger().Runs(ctx, actions.RunQuery{Limit: 1}); len(newest) > 0 { // Run reports any error
+			if newest, _ := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Limit: 1}); len(newest) > 0 { // Run reports any error
 				args[0] = newest[0].ID
 			}
 		}
-		r, err := a.Ledger().Run(ctx, args[0])
-		if err != nil && a.Team() != nil {
-			if q, none := approval.FindRequest(ctx, a.Team(), args[0]); none == nil {
+		r, err := a.Stores.Ledger().Run(ctx, args[0])
+		if err != nil && a.Stores.Team() != nil {
+			if q, none := approval.FindRequest(ctx, a.Stores.Team(), args[0]); none == nil {
 				r, err = approval.AsRun(q), nil
 			}
 		}
@@ -51,7 +52,7 @@ A run saves the last lines of the log of a build, and of a container that it rem
 			return cli.Usagef("%w", err)
 		}
 		if a.Flags.Output != "table" {
-			return cli.Emit[runs.Step](a, runs.Steps(r, time.Now()), nil)
+			return cli.Emit[runs.Step](a.Output, runs.Steps(r, time.Now()), nil)
 		}
 		if !*logs {
 			for i := range r.Steps {
@@ -73,15 +74,15 @@ A run saves the last lines of the log of a build, and of a container that it rem
 // runsAgain builds the `resume` and `rollback` commands. The plan is rebuilt from the
 // record, checked again and confirmed like any other.
 func runsAgain(a *cli.App, use, short string, undo bool) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), ValidArgsFunction: a.CompleteRuns,
+	return &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), ValidArgsFunction: a.Complete.Runs,
 		RunE: a.Handle(func(ctx context.Context, args []string) error {
 			if a.Flags.ReadOnly {
 				return actions.ErrReadOnly
 			}
-			if err := a.NeedLedger(ctx); err != nil {
+			if err := a.Stores.NeedLedger(ctx); err != nil {
 				return err
 			}
-			rec, err := a.Ledger().Run(ctx, args[0])
+			rec, err := a.Stores.Ledger().Run(ctx, args[0])
 			if err != nil {
 				return cli.Usagef("%w", err)
 			}

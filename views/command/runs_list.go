@@ -27,7 +27,7 @@ func runsList(a *cli.App) *cobra.Command {
 	since := c.Flags().String("since", "", "only runs that started or ended after this `TIME`: 12h, 03:12 or a date")
 	target := c.Flags().String("target", "", "only runs on this `TARGET`, named as for ringside history")
 	_ = c.RegisterFlagCompletionFunc("since", cobra.NoFileCompletions)
-	_ = c.RegisterFlagCompletionFunc("target", a.CompleteHoldable)
+	_ = c.RegisterFlagCompletionFunc("target", a.Complete.Holdable)
 
 	c.RunE = a.Handle(func(ctx context.Context, _ []string) (err error) {
 		var partial error
@@ -42,9 +42,9 @@ func runsList(a *cli.App) *cobra.Command {
 			return err
 		}
 
-		ctx, cancel := a.WithReadLimit(ctx, time.Minute)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, time.Minute)
 		defer cancel()
-		team := a.TeamState(ctx)
+		team := a.Stores.TeamState(ctx)
 		misses := func(r actions.RunRecord) bool {
 			onlyPosted := r.Keys != nil && !r.Alive // another account's, of which little is known
 			return onlyPosted || !isOnSubjects(r, subjects) || !runs.Match(runs.Rows([]actions.RunRecord{r}, time.Now())[0], *filter)
@@ -53,12 +53,12 @@ func runsList(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		a.WarnIfAlone(actions.TeamState{Err: cmp.Or(team.Err, partial)}, "other bastions' runs are missing")
+		a.Stores.WarnIfAlone(actions.TeamState{Err: cmp.Or(team.Err, partial)}, "other bastions' runs are missing")
 
 		if !*unfinished {
 			list = approval.WithRequests(list, slices.DeleteFunc(slices.Clone(team.Requests), func(r actions.Request) bool { return r.Run.Created.Before(q.Since) || misses(approval.AsRun(r)) }))
 		}
-		return cli.Emit(a, runs.FullRows(list, time.Now()), a.RunColumns())
+		return cli.Emit(a.Output, runs.FullRows(list, time.Now()), a.RunColumns())
 	})
 	return c
 }
@@ -78,7 +78,7 @@ func searchRuns(ctx context.Context, a *cli.App, q actions.RunQuery, limit int, 
 	}
 
 	for ; ; q.Limit = min(10*q.Limit, maxSearched) {
-		list, err := a.Ledger().Runs(ctx, q)
+		list, err := a.Stores.Ledger().Runs(ctx, q)
 		sawAll := q.Limit == 0 || len(list) < q.Limit
 		list = slices.DeleteFunc(list, misses)
 

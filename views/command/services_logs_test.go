@@ -22,7 +22,7 @@ func TestServiceLogFollowsASwap(t *testing.T) {
 
 	var out stream
 	a, signals, done := b.app(nil, nil, "", "logs", "web", "-f"), make(chan os.Signal), make(chan int, 1)
-	a.Out, a.Err, a.Signals = &out, &out, signals
+	a.Out, a.Err, a.Shutdown.Signals = &out, &out, signals
 	go func() { done <- execute(t, a) }()
 	parts := decode(t, b.run(t, "services", "show", "web", "-o", "json").out)
 	await := func(want string) {

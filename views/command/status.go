@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -22,7 +23,7 @@ func statusCommand(a *cli.App) *cobra.Command {
 that the console shows. The exit code is 3 if a source did not answer. Other problems
 do not affect it.`,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
-			a.InventoryWait = cli.WaitIfOld
+			a.HostList.Wait = present.WaitIfOld
 			f, err := a.Load()
 			if err != nil {
 				return err
@@ -71,7 +72,7 @@ func printSections(a *cli.App, sections []cli.Section) error {
 	if a.Flags.Output == "table" {
 		return nil
 	}
-	return cli.Emit[any](a, rows, nil)
+	return cli.Emit[any](a.Output, rows, nil)
 }
 
 // snapshot reads everything once and returns the snapshot the console would draw.
@@ -85,11 +86,11 @@ func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot
 	}
 	state := watch.Once(reading, systems.Sources()...)
 	ctx = actions.OneReading(ctx)
-	known := screen.Ledger{Runs: a.RecentRuns(ctx), Holds: a.Holds(ctx), Acks: a.Acks(ctx), Missed: a.MissedSwitches(ctx), Team: a.TeamState(ctx)}
+	known := screen.Ledger{Runs: a.Stores.RecentRuns(ctx), Holds: a.Stores.Holds(ctx), Acks: a.Stores.Acks(ctx), Missed: a.Stores.MissedSwitches(ctx), Team: a.Stores.TeamState(ctx)}
 
-	limited, cancel := context.WithTimeout(ctx, cli.ReadLimit)
+	limited, cancel := context.WithTimeout(ctx, present.ReadLimit)
 	defer cancel()
-	w := watcher.New(a.Timeline(), a.Ledger(), watcher.Command)
+	w := watcher.New(a.Stores.Timeline(), a.Stores.Ledger(), watcher.Command)
 	var err error
 	known.Memory, err = w.Recall(limited, time.Now())
 

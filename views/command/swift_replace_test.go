@@ -116,7 +116,7 @@ func TestReplaceDisk(t *testing.T) {
 	oldDiskWorks := func() { // the old disk's data does not count as progress
 		var wait actions.StepRecord
 		sshtest.Until(t, "a look at the disk", func() bool {
-			wait = a.Runner.Load().Live()[0].Steps[2]
+			wait = a.Shutdown.Runner.Load().Live()[0].Steps[2]
 			return strings.Contains(strings.Join(wait.Output, "\n"), "disk state")
 		})
 		if wait.Total != 0 || !strings.Contains(wait.Output[0], "is lit: pull the disk") {

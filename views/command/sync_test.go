@@ -159,7 +159,7 @@ func TestSyncWatch(t *testing.T) {
 	a := r.app(nil, nil, "", "sync", "run", "--all", "--watch", "--every", "50ms", "--yes")
 	a.Out, a.Err = &out, &errOut
 	signals := make(chan os.Signal, 1)
-	a.Signals = signals
+	a.Shutdown.Signals = signals
 	done := make(chan int, 1)
 	go func() { done <- execute(t, a) }()
 	// The tag appears before the run that copied it has finished.

@@ -33,7 +33,7 @@ func buildInfo(a *cli.App) versionRow {
 	if vcs["vcs.modified"] == "true" {
 		vcs["vcs.revision"] += "-dirty"
 	}
-	return versionRow{a.Release(), cmp.Or(a.Commit, vcs["vcs.revision"]), cmp.Or(a.Date, vcs["vcs.time"]), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+	return versionRow{a.Release(), cmp.Or(a.Options.Commit, vcs["vcs.revision"]), cmp.Or(a.Options.Date, vcs["vcs.time"]), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
 }
 
 func versionCommand(a *cli.App) *cobra.Command {
@@ -41,7 +41,7 @@ func versionCommand(a *cli.App) *cobra.Command {
 		RunE: a.Handle(func(context.Context, []string) error {
 			b := buildInfo(a)
 			if a.Flags.Output != "table" {
-				return cli.Emit(a, []versionRow{b}, nil)
+				return cli.Emit(a.Output, []versionRow{b}, nil)
 			}
 			a.Printf("ringside version %s\ncommit  %s\ndate    %s\ngo      %s %s\n", b.Version, cmp.Or(b.Commit, "unknown"), cmp.Or(b.Date, "unknown"), b.Go, b.Platform)
 			return nil

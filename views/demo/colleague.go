@@ -99,7 +99,7 @@ func (c *colleague) ask(ctx context.Context) {
 	}
 	targets := []fleet.Target{impact.HostTarget(host)}
 	f.Team = &fleet.Team{Approvals: []fleet.ApprovalRule{{Actions: []string{requestAction}}}}
-	env := &actions.Env{Fleet: &f, Ledger: c.app.Ledger(), Team: c, Actor: ledger.SelfAs("console", ""), Now: time.Now}
+	env := &actions.Env{Fleet: &f, Ledger: c.app.Stores.Ledger(), Team: c, Actor: ledger.SelfAs("console", ""), Now: time.Now}
 	env.Actor.User, env.Actor.Person, env.Actor.From = "mika", "", ""
 	if c.console != nil {
 		env.State = c.console.State

@@ -97,7 +97,7 @@ func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer)
 	w.Dir, w.Command, w.Holds = dir, "ringside demo", Holds(w.Held)
 	w.History = lastNight(w.Fleet, time.Now())
 	inner := d.outer.Nested(args, &w.Embedded)
-	inner.Out, inner.Err, inner.Closers = out, errOut, append(inner.Closers, w.Close)
+	inner.Out, inner.Err, inner.Shutdown.Closers = out, errOut, append(inner.Shutdown.Closers, w.Close)
 	mika := &colleague{app: inner}
 	w.Team = mika
 	root := d.root(inner)

@@ -118,7 +118,7 @@ func (p *process) attach(a *cli.App, _ func(*cli.App) *cobra.Command) *cobra.Com
 	safe.OnPanic(func(where string, value any, stack []byte) { p.w.fail("crash", "%s: %v\n%s", where, value, stack) })
 	stdout := a.Out // "exec" replaces it
 	a.IsTerminal = func(stream any) bool { return stream != any(stdout) }
-	a.SharedLedger = frailLedger{a.Ledger(), p}
+	a.Stores.SharedLedger = frailLedger{a.Stores.Ledger(), p}
 	if p.w.prepare != nil {
 		p.w.prepare(p, a)
 	}

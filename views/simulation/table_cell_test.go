@@ -106,7 +106,7 @@ func (c *cell) locked(f func()) {
 // attach lets the cell stop a command. Only an embedded fleet can have the lab's Packer or a team in
 // memory; it keeps the ledger that the command has already opened.
 func (c *cell) attach(p *process, a *cli.App) {
-	a.SharedLedger = gapLedger{a.SharedLedger, c, p}
+	a.Stores.SharedLedger = gapLedger{a.Stores.SharedLedger, c, p}
 	if c.team == nil && !strings.HasPrefix(c.action, "build.") {
 		return
 	}

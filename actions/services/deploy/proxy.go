@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -128,7 +129,7 @@ var entryPoint = regexp.MustCompile(`(?i)^--entrypoints\.[^.]+\.address=([\d.]*)
 
 // findObstacles adds a finding for each port that is taken, and for a domain that does not exist.
 func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
-	ctx, cancel := context.WithTimeout(ctx, services.AnswerLimit)
+	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
 	defer cancel()
 
 	if x.Start != nil && x.defined.HostNetwork() { // the engine itself refuses a published port that is taken

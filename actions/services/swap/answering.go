@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/backends/traffic"
 )
@@ -44,7 +45,7 @@ func answering(ctx context.Context, w services.World, st services.Present, c *im
 			ports = append(ports, port{address, x.Direct(address), true})
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, services.AnswerLimit)
+	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
 	defer cancel()
 	serves, fails := make([]bool, len(ports)), make([]bool, len(ports))
 	each(len(ports), func(i int) {

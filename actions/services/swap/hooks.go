@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )
@@ -39,7 +40,7 @@ func (s *shift) returned(ctx context.Context) error {
 	if s.missed != nil {
 		return errors.New("some of the work has not moved back")
 	}
-	for _, v := range services.Views(ctx, s.there()) {
+	for _, v := range present.ReadProxies(ctx, s.there()) {
 		if v != nil && v.Live == s.p.To {
 			return fmt.Errorf("users are still on %s", s.p.To)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
@@ -108,7 +109,7 @@ func (l *legs) step(key, name string, check func(context.Context, actions.Progre
 func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 	t := l.targets[i]
 	answering := services.Without{World: l.World, Silent: l.p.Silent}.Proxies(l.s.Name)
-	if slices.ContainsFunc(services.Views(ctx, answering), func(v *traffic.View) bool { return v != nil && v.Live == l.p.To }) {
+	if slices.ContainsFunc(present.ReadProxies(ctx, answering), func(v *traffic.View) bool { return v != nil && v.Live == l.p.To }) {
 		pr.Log("%s: users have already moved, so the legs measured during planning are used", t.Name)
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -56,7 +57,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	var silent error // error from the last check; used by a single lane, so no race
 	at := func(want fleet.Colour, free bool) func(context.Context) (bool, error) {
 		return func(ctx context.Context) (bool, error) {
-			ctx, cancel := context.WithTimeout(ctx, x.Allow(services.AnswerLimit))
+			ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
 			defer cancel()
 			v, err := x.Look(ctx)
 			switch silent = err; {
@@ -124,7 +125,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 
 // force switches a running proxy whose saved config is inaccessible.
 func (m *moving) force(ctx context.Context, x *traffic.Proxy, to fleet.Colour) bool {
-	ctx, cancel := context.WithTimeout(ctx, x.Allow(services.AnswerLimit))
+	ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
 	defer cancel()
 	return x.Force(ctx, to) == nil
 }
@@ -179,7 +180,7 @@ func (m *moving) upStep() actions.Step {
 		}
 		for {
 			why := "no proxy answers"
-			for _, v := range services.Views(ctx, sure) {
+			for _, v := range present.ReadProxies(ctx, sure) {
 				if v == nil {
 					continue
 				}

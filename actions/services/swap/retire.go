@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/docker"
@@ -222,7 +223,7 @@ func checkRetiredEngines(ctx context.Context, _ *actions.Env, plan *actions.Plan
 
 	var t services.Tell
 	for _, e := range actions.DetailsOf[retiredOn](plan) {
-		ctx, cancel := context.WithTimeout(ctx, services.AnswerLimit)
+		ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
 		if _, _, err := e.Ping(ctx); err != nil {
 			t.Unseen("engine/unread", actions.Block, e.Spec().Name, "cannot be read, so its containers stay: %v", err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
@@ -125,7 +126,7 @@ func (s *shift) anchor() []actions.Step {
 // giveBack moves the work to the old colour, unless the users could not return there.
 func (s *shift) giveBack(ctx context.Context, pr actions.Progress) error {
 	var stay, back bool
-	for _, v := range services.Views(ctx, s.proxies) {
+	for _, v := range present.ReadProxies(ctx, s.proxies) {
 		stay, back = stay || v != nil && v.Live == s.p.To, back || v != nil && v.Live == s.p.From
 	}
 	if stay && !back {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
@@ -147,7 +148,7 @@ func (m *moving) abortSteps() (steps []actions.Step) {
 		end := st.Do
 		st.Key, st.Name, st.Together = services.StepEndCanary, "end the canary on "+x.Spec().Name, ""
 		st.Do = func(ctx context.Context, pr actions.Progress) error {
-			if v := services.Views(ctx, []*traffic.Proxy{x})[0]; v != nil && v.Live == m.p.From {
+			if v := present.ReadProxies(ctx, []*traffic.Proxy{x})[0]; v != nil && v.Live == m.p.From {
 				return actions.LeftOut(late)
 			}
 			return end(ctx, pr)
@@ -163,7 +164,7 @@ func (m *moving) abortSteps() (steps []actions.Step) {
 				if err := retry.Sleep(ctx, stagePace); err != nil {
 					return err
 				}
-				for i, v := range services.Views(ctx, all) {
+				for i, v := range present.ReadProxies(ctx, all) {
 					if v != nil && v.Live == m.p.From {
 						return late
 					} else if v != nil && v.Splits() {
@@ -184,7 +185,7 @@ func (m *moving) promoteSteps(to fleet.Colour) []actions.Step {
 	}, services.Check(actions.Step{Target: m.s.Target(), Stage: 1, Key: services.StepStillLive, Name: fmt.Sprintf("wait for the swap to switch to %s", to), Timeout: followLimit},
 		func(ctx context.Context, _ actions.Progress) error {
 			for {
-				switch v := services.Views(ctx, m.proxies)[0]; {
+				switch v := present.ReadProxies(ctx, m.proxies)[0]; {
 				case v == nil || v.Unknown():
 				case v.Live == to:
 					return nil

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/traffic"
@@ -41,7 +42,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		return nil // first release: there is no earlier one to check
 	}
 	m.engines.Do(func() {
-		ctx, cancel := context.WithTimeout(ctx, services.AnswerLimit)
+		ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
 		defer cancel()
 		m.seen = services.Look(ctx, services.Without{World: m.World, Silent: m.p.Proxies, Deaf: m.p.Deaf}, m.s)
 	})
@@ -56,7 +57,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		return stay(why)
 	}
 	for looks := 1; ; looks++ { // one failed health check is not enough
-		v := services.Views(ctx, []*traffic.Proxy{x})[0]
+		v := present.ReadProxies(ctx, []*traffic.Proxy{x})[0]
 		if v == nil || !v.Side(m.p.To).Serves() {
 			return nil
 		}

@@ -37,7 +37,7 @@ func System(a *cli.App) cli.System {
 		System:   s,
 		Choosers: cli.Choosers{fleet.KindBuild: func(actions.Action) cli.Chooser { return buildChoice{} }},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			return cli.SectionOf(a, buildRows(builds.Items(snap)), buildColumns, nil)
+			return cli.SectionOf(a.Output, buildRows(builds.Items(snap)), buildColumns, nil)
 		},
 		Commands: func() []*cobra.Command {
 			old := a.CommandsOf(plans.RebuildID)[0]
@@ -68,7 +68,7 @@ func buildCommand(a *cli.App) *cobra.Command {
 	for _, sub := range c.Commands() { // "build images" still starts a build that is named images
 		own := sub.RunE
 		sub.RunE = func(sub *cobra.Command, args []string) error {
-			if !slices.Contains(a.Args, "builds") && a.HasBuild(sub.CalledAs()) {
+			if !slices.Contains(a.Options.Args, "builds") && a.HasBuild(sub.CalledAs()) {
 				return start(sub, append([]string{sub.CalledAs()}, args...))
 			}
 			return own(sub, args)
@@ -145,7 +145,7 @@ func buildsCommand(a *cli.App, c *cobra.Command, show func([]*builds.Item) error
 		if _, _, err := (buildChoice{}).Targets(ctx, a, args); err != nil {
 			return err
 		}
-		ctx, cancel := a.WithReadLimit(ctx, time.Minute)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, time.Minute)
 		defer cancel()
 		snap := &screen.Snapshot{Fleet: a.Fleet, State: watch.Once(ctx, a.Builds)}
 		e, _ := snap.State.Entry(build.Source)
@@ -156,7 +156,7 @@ func buildsCommand(a *cli.App, c *cobra.Command, show func([]*builds.Item) error
 			if it.Run == "" {
 				continue
 			}
-			if run, err := a.Ledger().Run(ctx, it.Run); err == nil { // the run is needed to determine a running build's state
+			if run, err := a.Stores.Ledger().Run(ctx, it.Run); err == nil { // the run is needed to determine a running build's state
 				snap.Runs = append(snap.Runs, run)
 			}
 		}
@@ -167,7 +167,7 @@ func buildsCommand(a *cli.App, c *cobra.Command, show func([]*builds.Item) error
 
 func buildsList(a *cli.App) *cobra.Command {
 	return buildsCommand(a, &cobra.Command{Use: "list [BUILD...]", Aliases: []string{"ls"}, Short: "List the builds and their latest results"},
-		func(items []*builds.Item) error { return cli.Emit(a, buildRows(items), buildColumns) })
+		func(items []*builds.Item) error { return cli.Emit(a.Output, buildRows(items), buildColumns) })
 }
 
 func buildsShow(a *cli.App) *cobra.Command {
@@ -184,7 +184,7 @@ func buildsShow(a *cli.App) *cobra.Command {
 				}
 				a.Printf("\n%s\n", strings.Join(append(slices.Clone(it.Log), ""), "\n"))
 			}
-			return cli.Emit(a, rows, buildColumns)
+			return cli.Emit(a.Output, rows, buildColumns)
 		})
 }
 
@@ -208,7 +208,7 @@ func buildsImages(a *cli.App) *cobra.Command {
 				}
 			}
 		}
-		return cli.Emit(a, rows, []cli.Column[machineRow]{
+		return cli.Emit(a.Output, rows, []cli.Column[machineRow]{
 			{Title: "BUILD", Cell: cli.TextCell(func(r machineRow) string { return r.Build })},
 			{Title: "AGE", Right: true, Cell: cli.TextCell(func(r machineRow) string { return screen.Since(r.Built, time.Now()) })},
 			{Title: "SIZE", Right: true, Drop: 1, Cell: cli.TextCell(func(r machineRow) string { return syncs.Size(r.Size) })},

@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/changes"
+	"ringside/actions/present"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/change"
@@ -51,7 +52,7 @@ func System(a *cli.App) cli.System {
 			fleet.KindUnit:   func(actions.Action) cli.Chooser { return unitChoice{} },
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			return cli.SectionOf(a, changeRows(a, snap), changeColumns, func(r changeRow) bool { return r.Error != "" })
+			return cli.SectionOf(a.Output, changeRows(a, snap), changeColumns, func(r changeRow) bool { return r.Error != "" })
 		},
 	}
 }
@@ -86,19 +87,19 @@ func changeRows(a *cli.App, snap *screen.Snapshot) (out []changeRow) {
 func changesList(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List changes and their progress", Args: cobra.NoArgs,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
-			a.InventoryWait = cli.WaitIfOld
+			a.HostList.Wait = present.WaitIfOld
 			f, err := a.Load()
 			if err != nil {
 				return err
 			}
-			ctx, cancel := a.WithReadLimit(ctx, time.Minute)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, time.Minute)
 			defer cancel()
-			snap := &screen.Snapshot{Fleet: f, State: watch.Once(ctx, changes.System(a.Changes, true).Sources...), Holds: a.Holds(ctx), Now: time.Now()}
-			if snap.Runs, err = a.Ledger().Runs(ctx, actions.RunQuery{Kind: plans.ApplyID, Limit: 20}); err != nil {
+			snap := &screen.Snapshot{Fleet: f, State: watch.Once(ctx, changes.System(a.Changes, true).Sources...), Holds: a.Stores.Holds(ctx), Now: time.Now()}
+			if snap.Runs, err = a.Stores.Ledger().Runs(ctx, actions.RunQuery{Kind: plans.ApplyID, Limit: 20}); err != nil {
 				return err
 			}
 			rows := changeRows(a, snap)
-			if err := cli.Emit(a, rows, changeColumns); err != nil || !slices.ContainsFunc(rows, func(r changeRow) bool { return r.Error != "" }) {
+			if err := cli.Emit(a.Output, rows, changeColumns); err != nil || !slices.ContainsFunc(rows, func(r changeRow) bool { return r.Error != "" }) {
 				return err
 			}
 			return cli.ExitQuietly(cli.ExitFailed)
@@ -116,7 +117,7 @@ type chosenChange struct {
 func changeCommand(a *cli.App, c *cobra.Command, do func(context.Context, chosenChange) error) *cobra.Command {
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) (out []cobra.Completion, _ cobra.ShellCompDirective) {
 		if len(args) > 0 {
-			return (&cli.HostChoice{Ssh: true}).Complete(a, args, begun)
+			return (&cli.HostChoice{Ssh: true}).Complete(a.Complete, args, begun)
 		}
 		a.Silence()
 		f, _ := a.Load()
@@ -129,7 +130,7 @@ func changeCommand(a *cli.App, c *cobra.Command, do func(context.Context, chosen
 		if len(args) == 0 {
 			return cli.Usagef("which change? See %s", advice.Command("changes list"))
 		}
-		a.InventoryWait = max(a.InventoryWait, cli.WaitIfOld)
+		a.HostList.Wait = max(a.HostList.Wait, present.WaitIfOld)
 		f, err := a.Load()
 		if err != nil {
 			return err
@@ -164,7 +165,7 @@ func (x chosenChange) judge(ctx context.Context) ([]change.Group, error) {
 
 func printGroups(a *cli.App, groups []change.Group) error {
 	if a.Flags.Output != "table" {
-		return cli.Emit(a, groups, nil)
+		return cli.Emit(a.Output, groups, nil)
 	}
 	a.Printf("%s\n", strings.Join(changes.Picture(a.Theme(), groups), "\n"))
 	return nil
@@ -226,7 +227,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 			c.Flags().String(arg.Name, arg.Default, arg.Help)
 		}
 	}
-	c.PreRun = func(*cobra.Command, []string) { a.InventoryWait = cli.WaitAlways }
+	c.PreRun = func(*cobra.Command, []string) { a.HostList.Wait = present.WaitAlways }
 	return changeCommand(a, c, func(ctx context.Context, x chosenChange) error {
 		a.Planning = action.ID
 		args := actions.Args{}
@@ -274,7 +275,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		}
 
 		store := watch.NewStore()
-		a.ReadClusters(ctx, a.Swift.All(), store)
+		a.Reader().ReadClusters(ctx, a.Swift.All(), store)
 		if a.Flags.Output == "table" && (a.Flags.DryRun || a.Flags.Yes) {
 			printCourse(ctx, a, x, store, args)
 		}
@@ -298,7 +299,7 @@ func printCourse(ctx context.Context, a *cli.App, x chosenChange, store *watch.S
 // preview runs the preview, if any host needs one, and updates x. Errors on individual
 // hosts are not returned; they are shown with the hosts' results.
 func preview(ctx context.Context, a *cli.App, x *chosenChange, hosts string) error {
-	env := a.LatestEnv
+	env := a.Stores.LatestEnv
 	err := plans.Preview(ctx, env, a.Actions, a.NewRunner(env, nil), x.Target(), hosts, !a.Flags.DryRun, a.Flags.Reason, a.Complain)
 	if errors.Is(err, plans.ErrPreviewCancelled) {
 		return cli.Exitf(cli.ExitCancelled, "%w", err)

@@ -151,7 +151,7 @@ func findUnit(ctx context.Context, a *cli.App, hosts []string, unit string) (tar
 
 // readInstalled returns the services of hosts. Those that do not answer have no entry.
 func readInstalled(ctx context.Context, a *cli.App, hosts []fleet.Host) map[string][]string {
-	ctx, cancel := a.WithReadLimit(ctx, survey.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, survey.ReadLimit)
 	defer cancel()
 
 	lists, errs := make([][]string, len(hosts)), make([]error, len(hosts))
@@ -210,7 +210,7 @@ func (unitChoice) Targets(ctx context.Context, a *cli.App, args []string) (out [
 		return nil, nil, err
 	}
 	store := watch.NewStore()
-	a.ReadClusters(ctx, a.Swift.All(), store)
+	a.Reader().ReadClusters(ctx, a.Swift.All(), store)
 	return out, store.State(), ctx.Err()
 }
 

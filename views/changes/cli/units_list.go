@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions/alerts"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
@@ -70,7 +71,7 @@ there is no such list.`,
 	all := c.Flags().Bool("all", false, "list every systemd service, including stopped ones; without HOST, on every host")
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		a.InventoryWait = cli.WaitIfOld
+		a.HostList.Wait = present.WaitIfOld
 		if _, err := a.Load(); err != nil {
 			return err
 		}
@@ -80,7 +81,7 @@ there is no such list.`,
 		}
 
 		rows := l.read(ctx)
-		if err := cli.Emit(a, rows, unitColumns); err != nil || !slices.ContainsFunc(rows, func(r unitRow) bool { return r.Error != "" }) {
+		if err := cli.Emit(a.Output, rows, unitColumns); err != nil || !slices.ContainsFunc(rows, func(r unitRow) bool { return r.Error != "" }) {
 			return err
 		}
 		return cli.ExitQuietly(cli.ExitFailed)
@@ -152,12 +153,12 @@ func (l unitListing) chooseWhole(ctx context.Context, args []string) error {
 // read logs in to the hosts once.
 func (l unitListing) read(ctx context.Context) (rows []unitRow) {
 	hosts := slices.DeleteFunc(slices.Clone(l.Survey.Hosts), func(h *survey.Host) bool { return l.named[h.Spec().Name] == nil && !l.whole[h.Spec().Name] })
-	limited, cancel := l.WithReadLimit(ctx, survey.ReadLimit)
+	limited, cancel := l.Flags.WithReadLimit(ctx, survey.ReadLimit)
 	defer cancel()
 	store := watch.NewStore()
 	survey.ReadAll(limited, hosts, store.Put)
 
-	holds, now, listed := l.Holds(ctx), time.Now(), l.Fleet.UnitsByHost()
+	holds, now, listed := l.Stores.Holds(ctx), time.Now(), l.Fleet.UnitsByHost()
 	held := alerts.UnitsHeldSince(holds, now)
 	for _, r := range impact.HostReports(hosts, store.State(), alerts.SilencedByHolds(l.Fleet, holds, now), now) {
 		for _, name := range l.namesOn(r, held) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -73,7 +74,7 @@ func openJournals(ctx context.Context, a *cli.App, args []string, query survey.J
 	if err := (unitChoice{}).Check(args); err != nil {
 		return nil, err
 	}
-	a.InventoryWait = cli.WaitIfOld
+	a.HostList.Wait = present.WaitIfOld
 	f, err := a.Load()
 	if err != nil {
 		return nil, err
@@ -100,7 +101,7 @@ func openJournals(ctx context.Context, a *cli.App, args []string, query survey.J
 
 // printJournals prints what is new in the journals. Each line names its host.
 func printJournals(ctx context.Context, a *cli.App, journals []*journal) error {
-	limited, cancel := a.WithReadLimit(ctx, survey.ReadLimit)
+	limited, cancel := a.Flags.WithReadLimit(ctx, survey.ReadLimit)
 	defer cancel()
 
 	texts, errs := make([][]string, len(journals)), make([]error, len(journals))
@@ -134,7 +135,7 @@ func printJournals(ctx context.Context, a *cli.App, journals []*journal) error {
 		for _, line := range lines {
 			a.Printf("%s\n", line.Text)
 		}
-	} else if err := cli.Emit(a, lines, nil); err != nil {
+	} else if err := cli.Emit(a.Output, lines, nil); err != nil {
 		return err
 	}
 	if errors.Join(errs...) != nil {

@@ -18,12 +18,12 @@ open stdin, what you type goes to it; in production, that needs --yes. ctrl+] an
 detach, and the container keeps running.`}
 	p := &Picking{}
 	p.flags(a, c, false)
-	c.ValidArgsFunction = a.CompleteContainers(false)
+	c.ValidArgsFunction = a.Complete.Containers(false)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if a.Flags.ReadOnly {
 			return actions.ErrReadOnly
 		}
-		if !a.IsTerminal(a.In) || a.Flags.DryRun {
+		if !a.IsTerminal(a.Prompt.In) || a.Flags.DryRun {
 			return cli.Usagef("attach needs a terminal and has no dry run; ringside containers logs -f shows the same output")
 		}
 		w, err := LookForAct(ctx, a, p.Reach(args))
@@ -40,7 +40,7 @@ detach, and the container keeps running.`}
 		}
 		e, _ := a.Docker.Engine(one.Engine)
 		s := &serial.Attachment{Context: ctx, Engine: e, ID: one.ID, Name: one.Name + " on " + one.Engine}
-		s.SetStdin(a.In)
+		s.SetStdin(a.Prompt.In)
 		s.SetStdout(a.Out)
 		if f, ok := cli.FileOf(a.Out); ok {
 			s.SetStdout(f) // a prompt has no newline, so it must not wait in a buffer

@@ -20,7 +20,7 @@ type containerChoice struct {
 
 func (c *containerChoice) Flags(a *cli.App, cmd *cobra.Command) {
 	c.Picking.flags(a, cmd, c.many)
-	cmd.ValidArgsFunction = a.CompleteContainers(c.many)
+	cmd.ValidArgsFunction = a.Complete.Containers(c.many)
 }
 
 func (c *containerChoice) Check(args []string) error { return c.Picking.check(args, true) }
@@ -66,7 +66,7 @@ type engineChoice struct{ all bool }
 
 func (c *engineChoice) Flags(a *cli.App, cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&c.all, "all", false, "all engines")
-	cmd.ValidArgsFunction = a.CompleteEngines
+	cmd.ValidArgsFunction = a.Complete.Engines
 }
 
 func (c *engineChoice) Check(args []string) error {

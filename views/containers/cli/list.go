@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -33,7 +34,7 @@ func listCommand(a *cli.App) *cobra.Command {
 	p := &Picking{}
 	p.flags(a, c, true)
 	stats := c.Flags().Bool("stats", false, "also measure CPU and memory (takes one second)")
-	c.ValidArgsFunction = a.CompleteContainers(true)
+	c.ValidArgsFunction = a.Complete.Containers(true)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if err := p.check(args, false); err != nil {
 			return err
@@ -45,7 +46,7 @@ func listCommand(a *cli.App) *cobra.Command {
 		if *stats {
 			sample(ctx, a, w, picked)
 		}
-		if err := cli.Emit(a, containerRows(w, picked), containerColumns(a, *stats)); err != nil {
+		if err := cli.Emit(a.Output, containerRows(w, picked), containerColumns(a, *stats)); err != nil {
 			return err
 		}
 		return w.Partial()
@@ -82,7 +83,7 @@ func sample(ctx context.Context, a *cli.App, w *cli.Engines, picked []*docker.Co
 		e, _ := a.Docker.Engine(name)
 		safe.Go("sample "+name, func() {
 			defer func() { done <- struct{}{} }()
-			ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit+sampleGap)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit+sampleGap)
 			defer cancel()
 			facts, err := e.Sample(ctx, list, sampleGap)
 			if err != nil {

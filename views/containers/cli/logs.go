@@ -13,7 +13,7 @@ func logsCommand(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "logs CONTAINER...", Short: "Print logs, merged in time order",
 		Long: `Print logs, keeping stdout and stderr separate. Lines from several containers are
 merged in time order and prefixed with the container's name. With --output json,
-each log line is a JSON object on its own line.`, ValidArgsFunction: a.CompleteContainers(true)}
+each log line is a JSON object on its own line.`, ValidArgsFunction: a.Complete.Containers(true)}
 	p, o := &Picking{}, &logs.Options{}
 	p.flags(a, c, true)
 	o.Flags(c)

@@ -32,7 +32,7 @@ type outdatedRow struct {
 }
 
 func outdatedCommand(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "outdated [CONTAINER...]", Short: "Check which containers have a newer image", ValidArgsFunction: a.CompleteContainers(true)}
+	c := &cobra.Command{Use: "outdated [CONTAINER...]", Short: "Check which containers have a newer image", ValidArgsFunction: a.Complete.Containers(true)}
 	p := &Picking{}
 	p.flags(a, c, true)
 
@@ -57,7 +57,7 @@ func outdatedCommand(a *cli.App) *cobra.Command {
 			}
 		}
 		if rows != nil || listsCurrent {
-			if err := cli.Emit(a, rows, outdatedColumns); err != nil {
+			if err := cli.Emit(a.Output, rows, outdatedColumns); err != nil {
 				return err
 			}
 		}

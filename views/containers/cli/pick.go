@@ -22,7 +22,7 @@ type Picking struct {
 func (p *Picking) flags(a *cli.App, c *cobra.Command, many bool) {
 	f := c.Flags()
 	f.Var((*cli.NarrowingFlag)(&p.engines), "engine", "only containers on this `ENGINE` (repeatable)")
-	_ = c.RegisterFlagCompletionFunc("engine", a.CompleteEngines)
+	_ = c.RegisterFlagCompletionFunc("engine", a.Complete.Engines)
 	f.Var((*cli.NarrowingFlag)(&p.engines), "host", "") // as in docker
 	_ = f.MarkHidden("host")
 	if !many {

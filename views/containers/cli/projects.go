@@ -109,7 +109,7 @@ func projectListCommand(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return cmp.Or(cli.Emit(a, projectsOf(w.Containers()), projectColumns), w.Partial())
+		return cmp.Or(cli.Emit(a.Output, projectsOf(w.Containers()), projectColumns), w.Partial())
 	})
 	return c
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/present"
 	"ringside/backends/docker"
 	"ringside/views/cli"
 	"ringside/views/containers"
@@ -39,7 +40,7 @@ type detailRow struct {
 }
 
 func show(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "show CONTAINER...", Short: "Show container details", ValidArgsFunction: a.CompleteContainers(true)}
+	c := &cobra.Command{Use: "show CONTAINER...", Short: "Show container details", ValidArgsFunction: a.Complete.Containers(true)}
 	p := &Picking{}
 	p.flags(a, c, true)
 	reveal := c.Flags().Bool("reveal", false, "show the secrets that are otherwise masked")
@@ -63,7 +64,7 @@ func show(a *cli.App) *cobra.Command {
 			out = append(out, detail(r, d, *reveal))
 		}
 		if a.Flags.Output != "table" {
-			err = cli.Emit[detailRow](a, out, nil)
+			err = cli.Emit[detailRow](a.Output, out, nil)
 		} else {
 			for i, r := range out {
 				if i > 0 {
@@ -82,7 +83,7 @@ func show(a *cli.App) *cobra.Command {
 
 func inspect(ctx context.Context, a *cli.App, r containers.Row) (*docker.Detail, error) {
 	e, _ := a.Docker.Engine(r.Engine)
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
 	return e.Inspect(ctx, r.ID)
 }

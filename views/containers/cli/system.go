@@ -36,8 +36,8 @@ func System(a *cli.App) cli.System {
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
 			w := &cli.Engines{Fleet: snap.Fleet, List: snap.Fleet.Engines, State: snap.State}
-			w.TellFailed(a)
-			return cli.SectionOf(a, w.EngineRows(snap.Problems), engineColumns, func(r cli.EngineRow) bool { return r.Error != "" })
+			w.TellFailed(a.Output)
+			return cli.SectionOf(a.Output, w.EngineRows(snap.Problems), engineColumns, func(r cli.EngineRow) bool { return r.Error != "" })
 		},
 	}
 }
@@ -52,7 +52,7 @@ func enginesCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := cli.Emit(a, w.EngineRows(impact.Docker(w.Fleet, w.State, time.Now())), engineColumns); err != nil {
+			if err := cli.Emit(a.Output, w.EngineRows(impact.Docker(w.Fleet, w.State, time.Now())), engineColumns); err != nil {
 				return err
 			}
 			return w.Partial()

@@ -122,7 +122,7 @@ func printVerdicts(a *cli.App, all []endpoints.Endpoint, details bool) error {
 		return slices.Index(pluginUrgency, y.code) - slices.Index(pluginUrgency, x.code)
 	})
 	if a.Flags.Output != "table" {
-		return cmp.Or(cli.Emit(a, list, nil), cli.ExitQuietly(list[0].code))
+		return cmp.Or(cli.Emit(a.Output, list, nil), cli.ExitQuietly(list[0].code))
 	}
 	for i, v := range list {
 		perfdata := ""
@@ -177,7 +177,7 @@ func printComparison(a *cli.App, from, to endpoints.Endpoint) error {
 		code, c.Text = int(c.Differences[0].Level), human.Count(len(c.Differences), "difference")
 	}
 	if c.Status = cli.PluginWords[code]; a.Flags.Output != "table" {
-		return cmp.Or(cli.Emit(a, []endpointComparison{c}, nil), cli.ExitQuietly(code))
+		return cmp.Or(cli.Emit(a.Output, []endpointComparison{c}, nil), cli.ExitQuietly(code))
 	}
 	a.Printf("ENDPOINT %s - %s\n", c.Status, unpiped(fmt.Sprintf("from %s to %s: %s", from.Name, to.Name, c.Text)))
 	p := endpointSheet(a)

@@ -40,7 +40,7 @@ func System(a *cli.App) cli.System {
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
 			rows := endpointRows(endpoints.States(endpoint.Of(snap.Fleet), snap.State))
-			return cli.SectionOf(a, rows, endpointColumns(a), func(r endpointRow) bool { return r.Error != "" })
+			return cli.SectionOf(a.Output, rows, endpointColumns(a), func(r endpointRow) bool { return r.Error != "" })
 		},
 	}
 }
@@ -128,7 +128,7 @@ func endpointsList(a *cli.App) *cobra.Command {
 				return err
 			}
 			rows := endpointRows(probe(ctx, a, targets))
-			if err := cli.Emit(a, rows, endpointColumns(a)); err != nil || !slices.ContainsFunc(rows, func(r endpointRow) bool { return r.Error != "" }) {
+			if err := cli.Emit(a.Output, rows, endpointColumns(a)); err != nil || !slices.ContainsFunc(rows, func(r endpointRow) bool { return r.Error != "" }) {
 				return err
 			}
 			return cli.ExitQuietly(cli.ExitFailed)

@@ -8,7 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/impact"
+	"ringside/backends/base/human"
+	"ringside/backends/base/poll"
+	"ringside/backends/fleet"
+	"ringside/backends/inventory"
 	"ringside/views/cli"
+	"ringside/views/screen"
 )
 
 // listedHost is one inventory host in list output.
@@ -40,14 +45,14 @@ suddenly, Ringside keeps the previous list and the exit code is 3.`}
 		if _, err := a.Load(); err != nil {
 			return err
 		}
-		if a.Inventory == nil {
+		if a.HostList.Inventory == nil {
 			return cli.Usagef("no inventory is configured; add a hosts_from section to ringside.yaml")
 		}
-		l := a.Inventory.Get(ctx, 0, *accept && !a.Flags.DryRun && !a.Flags.ReadOnly)
+		l := a.HostList.Inventory.Get(ctx, 0, *accept && !a.Flags.DryRun && !a.Flags.ReadOnly)
 		if l.Warning != "" {
 			return cli.Exitf(cli.ExitFailed, "%s (%s)", l.Warning, impact.ListInUse(l))
 		}
-		if changes := l.Changes(a.ListedHosts); changes != "" {
+		if changes := l.Changes(a.HostList.InUse); changes != "" {
 			a.Complain("%s", changes)
 		}
 		if l.Unparsed != nil {
@@ -64,7 +69,37 @@ suddenly, Ringside keeps the previous list and the exit code is 3.`}
 			}
 			rows = append(rows, row)
 		}
-		return cli.Emit(a, rows, listedColumns)
+		return cli.Emit(a.Output, rows, listedColumns)
 	})
 	return c
+}
+
+// watchInventory makes a system refresh the inventory and report its problems.
+func watchInventory(a *cli.App, s *screen.System) {
+	// Guards are registered before the fleet is loaded.
+	s.Guards = append(s.Guards, a.HostList.Guards()...)
+	if a.HostList.Inventory == nil {
+		return
+	}
+	type facts struct{ problems []impact.Problem }
+	const name = impact.InventorySource
+	every, inUse := a.HostList.Inventory.Every, a.HostList.InUse
+	look := func(ctx context.Context) (any, error) {
+		return &facts{a.HostList.Refresh(ctx)}, nil
+	}
+	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))
+	s.Checks = append(s.Checks, screen.Check{Kind: "inventory", Name: a.Fleet.HostsFrom[0].Command[0], Do: func(context.Context) (string, error) {
+		if inUse.Warning != "" {
+			return "", &fleet.Error{Why: inUse.Warning}
+		}
+		return human.Count(len(inUse.Hosts), "host"), nil
+	}})
+	others := s.Problems
+	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
+		e, _ := snap.State.Entry(name)
+		if f, ok := e.Facts.(*facts); ok {
+			return append(others(snap), f.problems...)
+		}
+		return others(snap)
+	}
 }

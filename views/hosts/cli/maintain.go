@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance"
+	"ringside/actions/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -106,18 +107,18 @@ type hostsInState struct {
 }
 
 func hostsWaves(a *cli.App) *cobra.Command {
-	return &cobra.Command{Use: "waves [RUN]", Short: "Show the progress of a maintenance run", Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.CompleteRuns,
+	return &cobra.Command{Use: "waves [RUN]", Short: "Show the progress of a maintenance run", Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.Complete.Runs,
 		Long:    `Show the waves of a "hosts maintain" run (default: the latest), and what it waits for.`,
 		Example: "  ringside hosts waves --output json",
 		RunE: a.Handle(func(ctx context.Context, args []string) error {
-			ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 			defer cancel()
-			runs, err := a.Ledger().Runs(ctx, actions.RunQuery{Kind: maintenance.ID, Limit: 1})
+			runs, err := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Kind: maintenance.ID, Limit: 1})
 			if err != nil {
 				return err
 			}
 			if len(args) > 0 {
-				run, err := a.Ledger().Run(ctx, args[0])
+				run, err := a.Stores.Ledger().Run(ctx, args[0])
 				if err != nil {
 					return cli.Usagef("%w", err)
 				}
@@ -133,7 +134,7 @@ func hostsWaves(a *cli.App) *cobra.Command {
 			}
 			switch {
 			case a.Flags.Output != "table":
-				return cli.Emit(a, list, nil)
+				return cli.Emit(a.Output, list, nil)
 			case len(list) == 0:
 				a.Complain("no maintenance runs yet")
 				return nil
@@ -163,5 +164,5 @@ func printWaves(a *cli.App, p maintenance.Progress) error {
 			rows[i].hosts = append(rows[i].hosts, h.Name)
 		}
 	}
-	return cli.Emit(a, rows, waveColumns)
+	return cli.Emit(a.Output, rows, waveColumns)
 }

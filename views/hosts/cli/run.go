@@ -18,6 +18,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/hosts"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
@@ -58,7 +59,7 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 			return err
 		}
 		if !plans.ReadOnly(&fleet.Fleet{}, values["command"]) {
-			a.InventoryWait = cli.WaitAlways
+			a.HostList.Wait = present.WaitAlways
 		}
 		picked, err := choice.Pick(a, args)
 		if err != nil {
@@ -194,7 +195,7 @@ func hostsFetch(a *cli.App) *cobra.Command {
 			a.Complain("%s would be fetched from %s", from, fleet.Fold(names))
 			return nil
 		}
-		ctx, cancel := a.WithReadLimit(ctx, 10*time.Minute)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, 10*time.Minute)
 		defer cancel()
 		return a.PrintOutcomes(plans.Fetch(ctx, list, from, func(host string, content []byte) error {
 			if !a.Flags.ReadOnly {

@@ -38,7 +38,7 @@ func System(a *cli.App) cli.System {
 			return "logged in with the " + h.Via(), err
 		}})
 	}
-	a.WatchInventory(&s)
+	watchInventory(a, &s)
 	return cli.System{
 		System: s,
 		Commands: func() []*cobra.Command {
@@ -57,7 +57,7 @@ func System(a *cli.App) cli.System {
 			if reports := impact.HostReports(a.Survey.Watched(), snap.State, snap.Quiet, snap.Now); len(reports) > 0 {
 				rows = append(rows, tallyHosts(reports, s.Problems(snap)))
 			}
-			return cli.SectionOf(a, rows, sshColumns, func(r sshRow) bool { return r.Silent > 0 })
+			return cli.SectionOf(a.Output, rows, sshColumns, func(r sshRow) bool { return r.Silent > 0 })
 		},
 	}
 }
@@ -154,11 +154,11 @@ func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args [
 		chosen[h.Name] = true
 	}
 	list := slices.DeleteFunc(slices.Clone(a.Survey.Hosts), func(h *survey.Host) bool { return !chosen[h.Spec().Name] })
-	limited, cancel := a.WithReadLimit(ctx, survey.ReadLimit)
+	limited, cancel := a.Flags.WithReadLimit(ctx, survey.ReadLimit)
 	defer cancel()
 	store := watch.NewStore()
 	survey.ReadInDetail(limited, list, detail, store.Put)
-	holds, now := a.Holds(ctx), time.Now()
+	holds, now := a.Stores.Holds(ctx), time.Now()
 	reports := impact.HostReports(list, store.State(), alerts.SilencedByHolds(a.Fleet, holds, now), now)
 	return impact.StartedOnHold(reports, alerts.UnitsHeldSince(holds, now)), ctx.Err()
 }
@@ -167,7 +167,7 @@ func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args [
 // if any host did not answer.
 func printFacts(a *cli.App, rows []hostFacts, table func() error) error {
 	if a.Flags.Output != "table" {
-		table = func() error { return cli.Emit(a, rows, nil) }
+		table = func() error { return cli.Emit(a.Output, rows, nil) }
 	}
 	if err := table(); err != nil || !slices.ContainsFunc(rows, func(r hostFacts) bool { return r.Error != "" }) {
 		return err
@@ -210,7 +210,7 @@ changed or installed there. The exit code is 3 if a host does not answer.`}
 		for _, r := range reports {
 			rows = append(rows, factsOf(r))
 		}
-		return printFacts(a, rows, func() error { return cli.Emit(a, rows, columns) })
+		return printFacts(a, rows, func() error { return cli.Emit(a.Output, rows, columns) })
 	})
 	return c
 }
@@ -228,7 +228,7 @@ func hostsShow(a *cli.App) *cobra.Command {
 			return err
 		}
 		store := watch.NewStore()
-		a.ReadClusters(ctx, a.Swift.All(), store)
+		a.Reader().ReadClusters(ctx, a.Swift.All(), store)
 		snap := screen.NewPainter(a.Fleet, nil).Paint(store.State(), screen.Ledger{}, time.Now())
 		var rows []hostFacts
 		var sheets []string
@@ -258,7 +258,7 @@ Usage and configuration errors also exit with 3.`}
 		if err != nil {
 			return cli.Exitf(cli.PluginUnknown, "%w", err)
 		}
-		problems := impact.HostProblems(reports, a.OnHold(ctx, a.Fleet))
+		problems := impact.HostProblems(reports, a.Stores.OnHold(ctx, a.Fleet))
 		sum, code := tallyHosts(reports, problems), cli.PluginOK
 		switch {
 		case sum.Answer == 0:
@@ -269,7 +269,7 @@ Usage and configuration errors also exit with 3.`}
 			code = cli.PluginWarning
 		}
 		if a.Flags.Output != "table" {
-			if err := cli.Emit[any](a, a.ProblemSection(problems).Rows, nil); err != nil {
+			if err := cli.Emit[any](a.Output, a.ProblemSection(problems).Rows, nil); err != nil {
 				return err
 			}
 			return cli.ExitQuietly(code)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/impact/trace"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -65,7 +66,7 @@ not shown. The exit code is 3 if a source did not answer.`,
 		if a.Flags.Output == "table" {
 			a.Printf("%s in %s compared\n%s: %s\n%s: %s\n\n", human.Count(len(differing), "difference"), human.Count(compared, "property"), args[1], cli.SomeNames(names[0]), args[2], cli.SomeNames(names[1]))
 		}
-		return errors.Join(cli.Emit(a, rows, differenceColumns(args[1:])), partial)
+		return errors.Join(cli.Emit(a.Output, rows, differenceColumns(args[1:])), partial)
 	})
 	return c
 }
@@ -95,7 +96,7 @@ func containersIn(state *watch.State) (all []*docker.Container) {
 
 // instancesOf inspects containers.
 func instancesOf(ctx context.Context, a *cli.App, w *trace.World, state *watch.State, containers []*docker.Container, markers map[string]string) (out []trace.Instance, err error) {
-	ctx, cancel := a.WithReadLimit(ctx, 3*cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, 3*present.ReadLimit)
 	defer cancel()
 	engines, bases := map[string]*docker.Facts{}, map[string]string{}
 	for _, f := range watch.Latest[*docker.Facts](state) {
@@ -119,7 +120,7 @@ func instancesOf(ctx context.Context, a *cli.App, w *trace.World, state *watch.S
 // reports any hosts that do not answer, and returns an error with the corresponding exit
 // code.
 func markersOf(ctx context.Context, a *cli.App, containers []*docker.Container) (_ map[string]string, partial error) {
-	ctx, cancel := a.WithReadLimit(ctx, 3*cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, 3*present.ReadLimit)
 	defer cancel()
 	var hosts []*survey.Host
 	names := map[string]string{} // by source

@@ -96,7 +96,7 @@ func StockSources(a *cli.App, kind string, engines []string, sized bool) (out []
 // readSources reads sources and prints their errors. partial is the error for the command
 // to return if any source failed.
 func readSources(ctx context.Context, a *cli.App, sources []watch.Source) (state *watch.State, partial error) {
-	ctx, cancel := a.WithReadLimit(ctx, docker.StockLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, docker.StockLimit)
 	defer cancel()
 	state = watch.Once(ctx, sources...)
 	for e := range state.All() {
@@ -110,7 +110,7 @@ func readSources(ctx context.Context, a *cli.App, sources []watch.Source) (state
 
 // StockItems returns the images and volumes in the given state.
 func StockItems(ctx context.Context, a *cli.App, state *watch.State) (out []*stock.Item) {
-	held := plans.Held(a.Holds(ctx), time.Now())
+	held := plans.Held(a.Stores.Holds(ctx), time.Now())
 	for _, f := range watch.Latest[*docker.Images](state) {
 		out = append(out, stock.Images(f, held)...)
 	}
@@ -164,7 +164,7 @@ func stockList(a *cli.App, kind string) *cobra.Command {
 				rows = append(rows, stockRowOf(it, w))
 			}
 		}
-		if err := cli.Emit(a, rows, stockColumns(kind)); err != nil {
+		if err := cli.Emit(a.Output, rows, stockColumns(kind)); err != nil {
 			return err
 		}
 		if a.Flags.Output == "table" {
@@ -223,7 +223,7 @@ type StockChoice struct {
 func (c *StockChoice) Flags(a *cli.App, cmd *cobra.Command) {
 	c.cmd = cmd
 	cmd.Flags().Var((*cli.NarrowingFlag)(&c.engines), "engine", "only on this `ENGINE` (repeatable)")
-	_ = cmd.RegisterFlagCompletionFunc("engine", a.CompleteEngines)
+	_ = cmd.RegisterFlagCompletionFunc("engine", a.Complete.Engines)
 	if cmd.ValidArgsFunction = cobra.NoFileCompletions; c.prune {
 		cmd.Flags().BoolVar(&c.all, "all", false, "on all engines")
 		cmd.Flags().Var((*cli.NarrowingFlag)(&c.only), "only", "consider only this `ENGINE/NAME` (repeatable)")

@@ -82,7 +82,7 @@ func traceAll(ctx context.Context, a *cli.App) error {
 	for _, c := range w.Containers() {
 		rows = append(rows, w.Row(c))
 	}
-	return errors.Join(cli.Emit(a, rows, []cli.Column[trace.Row]{
+	return errors.Join(cli.Emit(a.Output, rows, []cli.Column[trace.Row]{
 		{Title: "ENGINE", Cell: cli.TextCell(func(r trace.Row) string { return r.Where })},
 		{Title: "CONTAINER", Flex: true, Cell: cli.TextCell(func(r trace.Row) string { return r.Name })},
 		{Title: "IMAGE", Flex: true, Cell: cli.TextCell(func(r trace.Row) string { return docker.ShortImage(r.Image) })},
@@ -127,7 +127,7 @@ func traceOne(ctx context.Context, a *cli.App, ref string) error {
 		}
 		a.Printf("\n")
 	}
-	return errors.Join(cli.Emit(a, t.Rows(), traceColumns), partial)
+	return errors.Join(cli.Emit(a.Output, t.Rows(), traceColumns), partial)
 }
 
 // traceFile traces the newest image built from a template, or a machine image.

@@ -98,7 +98,7 @@ func expectedTests(file string) (names []string, err error) {
 
 // readResults reads a file or a pipe. A pipe may produce no output until its tests finish.
 func readResults(ctx context.Context, a *cli.App, file string, o results.Options) (*results.Report, error) {
-	in := a.In
+	in := a.Prompt.In
 	if file != "-" {
 		f, err := os.Open(file)
 		if err != nil {
@@ -123,7 +123,7 @@ func readResults(ctx context.Context, a *cli.App, file string, o results.Options
 
 func printResults(a *cli.App, rows []testRow) error {
 	if a.Flags.Output != "table" {
-		return cli.Emit(a, rows, nil)
+		return cli.Emit(a.Output, rows, nil)
 	}
 	for _, r := range rows {
 		verdict := cli.Cell{Text: a.Glyphs().Bad + " red", Style: cli.BadStyle}

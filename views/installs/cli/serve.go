@@ -45,7 +45,7 @@ ends. It starts dnsmasq, which needs root.`,
 				a.Complain("serving %s, sha256 %s", m.File, m.SHA256)
 			}
 			var mu sync.Mutex
-			ledger := a.Ledger()
+			ledger := a.Stores.Ledger()
 			return (&serve.Server{Fleet: f, Store: a.Installs.Store, Profile: p, Image: image,
 				Alive: func(ctx context.Context) (map[string]bool, error) {
 					runs, err := plans.Locking(ctx, ledger)

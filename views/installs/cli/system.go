@@ -53,7 +53,7 @@ func System(a *cli.App) cli.System {
 			return []*cobra.Command{c}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			return cli.SectionOf(a, installRows(plans.Hosts(snap.Fleet, snap.State, snap.Runs)), installColumns, nil)
+			return cli.SectionOf(a.Output, installRows(plans.Hosts(snap.Fleet, snap.State, snap.Runs)), installColumns, nil)
 		},
 	}
 }
@@ -133,7 +133,7 @@ func installRows(hosts []plans.Host) (out []installRow) {
 // hosts.
 func installCommand(a *cli.App, c *cobra.Command, show func([]plans.Host) error) *cobra.Command {
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		return new(cli.HostChoice).Complete(a, args, begun)
+		return new(cli.HostChoice).Complete(a.Complete, args, begun)
 	}
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		f, err := a.Load()
@@ -144,10 +144,10 @@ func installCommand(a *cli.App, c *cobra.Command, show func([]plans.Host) error)
 		if err != nil {
 			return err
 		}
-		ctx, cancel := a.WithReadLimit(ctx, time.Minute)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, time.Minute)
 		defer cancel()
 		snap := &screen.Snapshot{Fleet: f}
-		if snap.Runs, err = plans.Locking(ctx, a.Ledger()); err != nil {
+		if snap.Runs, err = plans.Locking(ctx, a.Stores.Ledger()); err != nil {
 			return err
 		}
 		snap.State = watch.Once(ctx, a.Installs.Store)
@@ -168,14 +168,14 @@ func installCommand(a *cli.App, c *cobra.Command, show func([]plans.Host) error)
 
 func installList(a *cli.App) *cobra.Command {
 	return installCommand(a, &cobra.Command{Use: "list [HOST...]", Aliases: []string{"ls"}, Short: "Show each host's progress; exit 3 if one is stuck"},
-		func(hosts []plans.Host) error { return cli.Emit(a, installRows(hosts), installColumns) })
+		func(hosts []plans.Host) error { return cli.Emit(a.Output, installRows(hosts), installColumns) })
 }
 
 func installShow(a *cli.App) *cobra.Command {
 	return installCommand(a, &cobra.Command{Use: "show HOST...", Short: "Show each host's evidence and recorded console output", Args: cobra.MinimumNArgs(1)},
 		func(hosts []plans.Host) error {
 			if a.Flags.Output != "table" {
-				return cli.Emit(a, hosts, nil)
+				return cli.Emit(a.Output, hosts, nil)
 			}
 			for _, h := range hosts {
 				a.Printf("%s: %s\n", h.Spec.Name, (&plans.Group{Host: h}).Says())

@@ -61,7 +61,7 @@ watching. Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 
 // readUsage queries all clouds concurrently and returns their usage by name.
 func readUsage(ctx context.Context, a *cli.App, period cloud.Span) (uses map[string][]cloud.Use, failed error) {
-	ctx, cancel := a.WithReadLimit(ctx, 10*time.Minute)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, 10*time.Minute)
 	defer cancel()
 	var wg safe.Group
 	var mu sync.Mutex
@@ -114,7 +114,7 @@ func printCost(a *cli.App, rows []*plans.CostRow, by string, asCSV bool) error {
 	if by == "instance" {
 		which = cli.Column[*plans.CostRow]{Title: "ID", Drop: 1, Cell: cli.TextCell(func(r *plans.CostRow) string { return r.Items[0].ID })}
 	}
-	return cli.Emit(a, rows, []cli.Column[*plans.CostRow]{
+	return cli.Emit(a.Output, rows, []cli.Column[*plans.CostRow]{
 		{Title: strings.ToUpper(by), Flex: true, Cell: cli.TextCell(name)},
 		which,
 		{Title: "HOURS", Right: true, Cell: cli.TextCell(func(r *plans.CostRow) string { return hours(r.Hours) })},

@@ -144,7 +144,7 @@ func pickMachines(all []*instances.Machine, args []string) (out []*instances.Mac
 // readOnce reads sources within --read-timeout, and reports the clouds that do not answer
 // and those whose list is partial.
 func readOnce(ctx context.Context, a *cli.App, sources []watch.Source) (state *watch.State, silent, partial bool) {
-	ctx, cancel := a.WithReadLimit(ctx, 45*time.Second)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, 45*time.Second)
 	defer cancel()
 	state = watch.Once(ctx, sources...)
 	for e := range state.All() {
@@ -211,7 +211,7 @@ func printMachines(a *cli.App, list []*instances.Machine) error {
 		rows = append(rows, r)
 	}
 	now := time.Now()
-	return cli.Emit(a, rows, []cli.Column[instanceRow]{
+	return cli.Emit(a.Output, rows, []cli.Column[instanceRow]{
 		{Title: "NAME", Flex: true, Cell: cli.TextCell(func(r instanceRow) string { return r.Name })},
 		{Title: "CLOUD", Cell: cli.TextCell(func(r instanceRow) string { return r.Cloud })},
 		{Title: "PROJECT", Drop: 4, Cell: cli.TextCell(func(r instanceRow) string { return r.Project })},
@@ -302,7 +302,7 @@ func instanceLog(ctx context.Context, a *cli.App, c *cloud.Client, m *instances.
 		return err
 	}
 	if a.Flags.Output != "table" {
-		return cli.Emit(a, strings.Split(text, "\n"), nil)
+		return cli.Emit(a.Output, strings.Split(text, "\n"), nil)
 	}
 	a.Printf("%s\n", text)
 	return nil
@@ -315,18 +315,18 @@ func instanceHistory(ctx context.Context, a *cli.App, c *cloud.Client, m *instan
 	} else if err != nil {
 		return err
 	}
-	runs, err := a.Ledger().Runs(ctx, actions.RunQuery{Target: m.Key(), Limit: 100})
+	runs, err := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Target: m.Key(), Limit: 100})
 	if err != nil {
 		return err
 	}
 	if s := sandbox.OfInstance(m.Instance); s != nil {
-		more, err := a.Ledger().Runs(ctx, actions.RunQuery{Target: s.Target().Key(), Limit: 100})
+		more, err := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Target: s.Target().Key(), Limit: 100})
 		if err != nil {
 			return err
 		}
 		runs = append(runs, more...)
 	}
-	return cli.Emit(a, instances.Timeline(m, events, runs), []cli.Column[instances.Entry]{
+	return cli.Emit(a.Output, instances.Timeline(m, events, runs), []cli.Column[instances.Entry]{
 		{Title: "WHEN", Cell: cli.TextCell(func(e instances.Entry) string { return e.At.Local().Format(time.DateTime) })},
 		{Title: "SOURCE", Cell: cli.TextCell(func(e instances.Entry) string { return e.Source })},
 		{Title: "ACTION", Flex: true, Cell: cli.TextCell(instances.Entry.Text)},

@@ -48,7 +48,7 @@ func System(a *cli.App) cli.System {
 			return []*cobra.Command{c, cost}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			return cli.SectionOf(a, cloudRows(a, snap), cloudColumns, func(r cloudRow) bool { return r.Error != "" })
+			return cli.SectionOf(a.Output, cloudRows(a, snap), cloudColumns, func(r cloudRow) bool { return r.Error != "" })
 		},
 	}
 }

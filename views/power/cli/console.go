@@ -26,7 +26,7 @@ func serialConsole(a *cli.App) *cobra.Command {
 to close it. If someone else is using the console, the exit code is 4.`}
 	choice := &cli.HostChoice{}
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		return choice.Complete(a, args, begun)
+		return choice.Complete(a.Complete, args, begun)
 	}
 	look := c.Flags().Bool("look", false, "print the host's output briefly, then exit; send no input")
 	length := c.Flags().Duration("for", 2*time.Second, "how long --look listens")
@@ -47,11 +47,11 @@ to close it. If someone else is using the console, the exit code is 4.`}
 		controller, _ := a.BMCs.Controller(hosts[0].Name)
 		if out, isFile := cli.FileOf(a.Out); *look {
 			err = lookAtConsole(ctx, a, controller, *length, *take)
-		} else if !isFile || !a.IsTerminal(a.In) {
+		} else if !isFile || !a.IsTerminal(a.Prompt.In) {
 			return cli.Usagef("the serial console needs a terminal; use --look in a script")
 		} else {
 			s := &serial.Session{Context: ctx, BMC: controller, Take: *take}
-			s.SetStdin(a.In)
+			s.SetStdin(a.Prompt.In)
 			s.SetStdout(out)
 			err = s.Run()
 		}
@@ -75,7 +75,7 @@ func lookAtConsole(ctx context.Context, a *cli.App, c *bmc.Controller, length ti
 		rows = append(rows, consoleLine{c.Host().Name, line})
 	}
 	if a.Flags.Output != "table" {
-		return cli.Emit(a, rows, nil)
+		return cli.Emit(a.Output, rows, nil)
 	}
 	if rows == nil {
 		a.Complain("%s printed nothing in %s", c.Host().Name, human.Span(length))

@@ -66,9 +66,9 @@ seconds. For more than 32 hosts, ask for that with --health.`}
 		}
 		switch {
 		case a.Flags.Output != "table" || *each:
-			err = cli.Emit(a, rows, hostColumns(a))
+			err = cli.Emit(a.Output, rows, hostColumns(a))
 		default:
-			err = cli.Emit(a, foldHosts(a, rows), foldedColumns(a))
+			err = cli.Emit(a.Output, foldHosts(a, rows), foldedColumns(a))
 		}
 		if err == nil && failed > 0 {
 			return cli.ExitQuietly(cli.ExitFailed)
@@ -80,7 +80,7 @@ seconds. For more than 32 hosts, ask for that with --health.`}
 
 // powerRows returns the same rows as the power screen.
 func powerRows(ctx context.Context, a *cli.App, picked []fleet.Host, state *watch.State) (rows []view.Row, failed int, err error) {
-	rows = view.Rows(state, &fleet.Fleet{Hosts: picked}, plans.Asks(a.RecentRuns(ctx)), time.Now())
+	rows = view.Rows(state, &fleet.Fleet{Hosts: picked}, plans.Asks(a.Stores.RecentRuns(ctx)), time.Now())
 	for _, r := range rows {
 		if r.Error != "" {
 			failed++

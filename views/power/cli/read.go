@@ -29,7 +29,7 @@ func sweep(ctx context.Context, a *cli.App, picked []fleet.Host) *watch.State {
 	}
 	// The timeout is sized for one BMC, but the last BMCs spend part of it waiting in the
 	// queue.
-	ctx, cancel := a.WithReadLimit(ctx, bmcLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, bmcLimit)
 	defer cancel()
 	store := watch.NewStore()
 	began := time.Now()
@@ -85,7 +85,7 @@ func readFolded[T, R any](ctx context.Context, a *cli.App, choice *cli.HostChoic
 		turn <- struct{}{}
 		wg.Go("read "+h.Name, func() {
 			defer func() { <-turn }()
-			ctx, cancel := a.WithReadLimit(ctx, limit)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, limit)
 			defer cancel()
 			c, _ := a.BMCs.Controller(h.Name)
 			rows[i], errs[i] = read(ctx, c)
@@ -101,7 +101,7 @@ func readFolded[T, R any](ctx context.Context, a *cli.App, choice *cli.HostChoic
 			a.Complain("%v", errs[i])
 		}
 	}
-	if err := cli.Emit(a, fold(all), columns); err != nil {
+	if err := cli.Emit(a.Output, fold(all), columns); err != nil {
 		return err
 	}
 	if err := ctx.Err(); err != nil {

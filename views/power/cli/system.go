@@ -37,7 +37,7 @@ func System(a *cli.App) cli.System {
 		}},
 		Status: func(snap *screen.Snapshot) cli.Section {
 			rows := siteRows(hosts.Read(snap.Fleet, snap.State, snap.Now), s.Problems(snap))
-			return cli.SectionOf(a, rows, siteColumns, func(r siteRow) bool { return r.Silent+r.Unreadable > 0 })
+			return cli.SectionOf(a.Output, rows, siteColumns, func(r siteRow) bool { return r.Silent+r.Unreadable > 0 })
 		},
 	}
 }

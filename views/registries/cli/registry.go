@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	syncs "ringside/actions/registries"
 	"ringside/backends/base/match"
 	"ringside/backends/base/safe"
@@ -53,7 +54,7 @@ func registryList(a *cli.App) *cobra.Command {
 			var wg safe.Group
 			for i, r := range a.Registries.Registries() {
 				wg.Go("ping "+r.Spec().Name, func() {
-					ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+					ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 					defer cancel()
 					began := time.Now()
 					err := r.Ping(ctx)
@@ -66,7 +67,7 @@ func registryList(a *cli.App) *cobra.Command {
 				})
 			}
 			wg.Wait()
-			if err := cli.Emit(a, rows, registryColumns(a)); err != nil {
+			if err := cli.Emit(a.Output, rows, registryColumns(a)); err != nil {
 				return err
 			}
 			for _, r := range rows {
@@ -145,7 +146,7 @@ func registryTags(a *cli.App) *cobra.Command {
 		ValidArgsFunction: a.Completion(completeRegistries)}
 	digests := c.Flags().Bool("digests", false, "show digests too (one HEAD request per tag)")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		ctx, cancel := a.WithReadLimit(ctx, compareLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, compareLimit)
 		defer cancel()
 		r, repository, err := place(a, args[0])
 		if err != nil && a.Fleet != nil {
@@ -157,7 +158,7 @@ func registryTags(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return cli.Emit(a, rows, listedColumns(*digests))
+		return cli.Emit(a.Output, rows, listedColumns(*digests))
 	})
 	return c
 }
@@ -182,7 +183,7 @@ func tagsEverywhere(ctx context.Context, a *cli.App, repository string, digests 
 		return notFound
 	}
 	first := cli.Column[tagRow]{Title: "REGISTRY", Cell: cli.TextCell(func(r tagRow) string { return r.Registry })}
-	return cmp.Or(cli.Emit(a, rows, slices.Insert(listedColumns(digests), 0, first)), cli.ExitQuietly(code))
+	return cmp.Or(cli.Emit(a.Output, rows, slices.Insert(listedColumns(digests), 0, first)), cli.ExitQuietly(code))
 }
 
 // listedColumns returns the columns that a list of tags fills.
@@ -227,7 +228,7 @@ func registryDigest(a *cli.App) *cobra.Command {
 			}
 			rows = append(rows, row)
 		}
-		if err := cli.Emit(a, rows, tagColumns); err != nil {
+		if err := cli.Emit(a.Output, rows, tagColumns); err != nil {
 			return err
 		}
 		if failed {
@@ -247,7 +248,7 @@ func describe(ctx context.Context, a *cli.App, arg string, long bool) (tagRow, e
 	if err != nil {
 		return tagRow{}, cli.Usagef("%w", err)
 	}
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
 	row := tagRow{Registry: r.Spec().Name, Repository: repository, Tag: tag}
 	if !long {

@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -125,15 +126,15 @@ tags cannot be read; being behind does not affect it.`,
 		rows, all, failed := compare(ctx, a, picked)
 		switch {
 		case *tags:
-			err = cli.Emit(a, all, syncTagColumns(a))
+			err = cli.Emit(a.Output, all, syncTagColumns(a))
 		case a.Flags.Output != "table":
-			err = cli.Emit(a, rows, nil)
+			err = cli.Emit(a.Output, rows, nil)
 		default:
-			err = cli.Emit(a, rows, syncColumns(a))
+			err = cli.Emit(a.Output, rows, syncColumns(a))
 			different := slices.DeleteFunc(all, func(r syncTagRow) bool { return r.State == string(registry.Equal) })
 			if err == nil && len(different) > 0 {
 				a.Printf("\n")
-				err = cli.Emit(a, different, syncTagColumns(a))
+				err = cli.Emit(a.Output, different, syncTagColumns(a))
 			}
 		}
 		if err != nil {
@@ -154,7 +155,7 @@ func compare(ctx context.Context, a *cli.App, picked []*registry.Sync) (rows []s
 	var wg safe.Group
 	for i, s := range picked {
 		wg.Go("compare "+s.Name(), func() {
-			ctx, cancel := a.WithReadLimit(ctx, compareLimit)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, compareLimit)
 			defer cancel()
 			began := time.Now()
 			f, err := s.Compare(a.TellWaits(ctx))
@@ -262,13 +263,13 @@ func syncHistory(a *cli.App) *cobra.Command {
 			}
 			q.Target = impact.SyncTarget(a.Fleet, picked[0].Spec()).Key()
 		}
-		ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 		defer cancel()
-		list, err := a.Ledger().Runs(ctx, q)
+		list, err := a.Stores.Ledger().Runs(ctx, q)
 		if err != nil {
 			return err
 		}
-		return cli.Emit(a, runs.Rows(list, time.Now()), a.RunColumns())
+		return cli.Emit(a.Output, runs.Rows(list, time.Now()), a.RunColumns())
 	})
 	return c
 }

@@ -37,7 +37,7 @@ func System(a *cli.App) cli.System {
 				rows = append(rows, statusSync{"sync", r})
 			}
 			columns := cli.ColumnsOf(syncColumns(a), func(r statusSync) syncRow { return r.syncRow })
-			return cli.SectionOf(a, rows, columns, func(r statusSync) bool { return !r.Reachable })
+			return cli.SectionOf(a.Output, rows, columns, func(r statusSync) bool { return !r.Reachable })
 		},
 	}
 }

@@ -55,7 +55,7 @@ func System(a *cli.App) cli.System {
 			return []*cobra.Command{c}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			return cli.SectionOf(a, sandboxRows(plans.Rows(snap.State, snap.Now)), sandboxColumns, nil)
+			return cli.SectionOf(a.Output, sandboxRows(plans.Rows(snap.State, snap.Now)), sandboxColumns, nil)
 		},
 	}
 }
@@ -113,7 +113,7 @@ func surveySandboxes(ctx context.Context, a *cli.App) (survey sandbox.Survey, pa
 	if _, err := a.Load(); err != nil {
 		return survey, nil, err
 	}
-	limited, cancel := a.WithReadLimit(ctx, sandbox.ReadLimit)
+	limited, cancel := a.Flags.WithReadLimit(ctx, sandbox.ReadLimit)
 	defer cancel()
 	survey = a.Sandboxes.Survey(limited, a.Sandboxes.Providers)
 	for _, err := range survey.Silent {
@@ -141,7 +141,7 @@ func findSandboxes(survey sandbox.Survey, names []string) (out []*sandbox.Sandbo
 }
 
 func measured(ctx context.Context, a *cli.App, list []*sandbox.Sandbox) (out []*plans.Row) {
-	ctx, cancel := a.WithReadLimit(ctx, 30*time.Second)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, 30*time.Second)
 	defer cancel()
 	uses := a.Sandboxes.Measure(ctx, list)
 	for _, s := range list {
@@ -159,7 +159,7 @@ func sandboxList(a *cli.App) *cobra.Command {
 			return err
 		}
 		list := slices.DeleteFunc(survey.Sandboxes, func(s *sandbox.Sandbox) bool { return *owner != "" && s.Owner != *owner })
-		return cmp.Or(cli.Emit(a, sandboxRows(measured(ctx, a, list)), sandboxColumns), partial)
+		return cmp.Or(cli.Emit(a.Output, sandboxRows(measured(ctx, a, list)), sandboxColumns), partial)
 	})
 	return c
 }
@@ -184,7 +184,7 @@ func sandboxShow(a *cli.App) *cobra.Command {
 // printSandboxes prints sandboxes in full.
 func printSandboxes(a *cli.App, rows []*plans.Row) error {
 	if a.Flags.Output != "table" && a.Flags.Output != "env" {
-		return cli.Emit(a, sandboxRows(rows), nil)
+		return cli.Emit(a.Output, sandboxRows(rows), nil)
 	}
 	for _, r := range rows {
 		if a.Flags.Output == "env" {
@@ -224,9 +224,9 @@ includes every sandbox that exists, and those that this account deleted on this 
 		}
 		bill := sandbox.Bill(*month, survey.Sandboxes, past, now)
 		if *each {
-			return cmp.Or(cli.Emit(a, bill, chargeColumns), partial)
+			return cmp.Or(cli.Emit(a.Output, bill, chargeColumns), partial)
 		}
-		return cmp.Or(cli.Emit(a, sandbox.Accounts(a.Fleet, survey.Sandboxes, bill), accountColumns), partial)
+		return cmp.Or(cli.Emit(a.Output, sandbox.Accounts(a.Fleet, survey.Sandboxes, bill), accountColumns), partial)
 	})
 	return c
 }
@@ -360,7 +360,7 @@ func sandboxPlan(ctx context.Context, a *cli.App, env *actions.Env, id string, t
 	if a.Flags.ReadOnly {
 		return nil, actions.ErrReadOnly
 	}
-	if err := a.NeedLedger(ctx); err != nil {
+	if err := a.Stores.NeedLedger(ctx); err != nil {
 		return nil, err
 	}
 	return a.Actions.Build(ctx, env, id, targets, args)

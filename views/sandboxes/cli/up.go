@@ -130,7 +130,7 @@ func upSandbox(ctx context.Context, a *cli.App, template string, args actions.Ar
 
 // keepsLock reports whether our own run could not record its end. Another try would wait for it for ever.
 func keepsLock(ctx context.Context, a *cli.App, env *actions.Env) bool {
-	runner := a.Runner.Load()
+	runner := a.Shutdown.Runner.Load()
 	locks, _ := env.Ledger.Locks(ctx) // the next plan reports an error
 	return runner != nil && slices.ContainsFunc(runner.Live(), func(r actions.RunRecord) bool {
 		return slices.ContainsFunc(locks, func(l actions.Lock) bool { return l.Run == r.ID })
@@ -157,7 +157,7 @@ func ordered(ctx context.Context, a *cli.App, plan *actions.Plan) (*sandbox.Sand
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := a.WithReadLimit(ctx, sandbox.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, sandbox.ReadLimit)
 	defer cancel()
 	s, _, err := h.Read(ctx)
 	return s, err

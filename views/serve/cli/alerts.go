@@ -44,7 +44,7 @@ func (s *server) newAlerter(ctx context.Context, a *cli.App, workers *safe.Group
 	for _, c := range clients {
 		// A team's copies see the same holds, and share their silences. Others each keep their own.
 		sender := &alerts.Sender{Client: c, Author: "ringside serve for " + c.Spec.Name}
-		if who := a.LatestEnv.Actor; a.TeamLedger == nil {
+		if who := a.Stores.LatestEnv.Actor; a.Stores.TeamLedger == nil {
 			sender.Author += " by " + who.User + "@" + who.Host
 		}
 		wake, posted, silenced := make(chan struct{}, 1), s.streak("alerts"), s.streak("silences")

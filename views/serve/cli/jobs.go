@@ -25,8 +25,8 @@ func (s *server) startJobs(ctx context.Context, a *cli.App, env *actions.Env, wo
 			do := func(d *schedule.Duty) error {
 				busy.Add(1)
 				defer busy.Add(-1)
-				if a.TeamLedger != nil { // without a team, the run's locks keep two copies apart
-					if lease, err := a.TeamLedger.DB.Claim(ctx, "job/"+j.Name, holder, d.Turn()); !lease.Mine {
+				if a.Stores.TeamLedger != nil { // without a team, the run's locks keep two copies apart
+					if lease, err := a.Stores.TeamLedger.DB.Claim(ctx, "job/"+j.Name, holder, d.Turn()); !lease.Mine {
 						return err
 					}
 				}
@@ -73,5 +73,5 @@ func listJobs(a *cli.App) error {
 			}
 		}
 	}
-	return cli.Emit(a, rows, []cli.Column[row]{{Title: "JOB", Cell: cli.TextCell(func(r row) string { return r.Job })}})
+	return cli.Emit(a.Output, rows, []cli.Column[row]{{Title: "JOB", Cell: cli.TextCell(func(r row) string { return r.Job })}})
 }

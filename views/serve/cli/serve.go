@@ -15,6 +15,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/store/team"
 	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/network"
@@ -44,13 +45,13 @@ Prometheus, and /healthz answers while Ringside works. Nothing can be changed ov
 		Example: "  ringside serve\n  ringside serve --listen 10.0.0.5:9793 --read-only"}
 	listen := c.Flags().String("listen", "127.0.0.1:9793", "serve /metrics and /healthz on this `ADDRESS`")
 	_ = c.RegisterFlagCompletionFunc("listen", cobra.NoFileCompletions)
-	c.PreRun = func(*cobra.Command, []string) { a.Reloads = make(chan struct{}, 1) }
+	c.PreRun = func(*cobra.Command, []string) { a.Shutdown.Reloads = make(chan struct{}, 1) }
 	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
 		if a.Flags.Override != "" {
 			return cli.Usagef("serve overrides no block: nobody would see what it overrides")
 		}
-		a.InventoryWait = cli.WaitIfMissing
-		lasting := len(a.Closers) // closers that outlive a fleet, such as the log's
+		a.HostList.Wait = present.WaitIfMissing
+		lasting := len(a.Shutdown.Closers) // closers that outlive a fleet, such as the log's
 		if _, err := a.Load(); err != nil {
 			return err
 		}
@@ -92,7 +93,7 @@ func serve(ctx context.Context, a *cli.App, ln net.Listener, lasting int) error 
 	s.say("serving /metrics and /healthz on %s", ln.Addr())
 	for now := a; ; lasting = 0 {
 		again := s.watch(ctx, now)
-		err := now.CloseFrom(lasting)
+		err := now.Shutdown.CloseFrom(lasting)
 		if !again {
 			return errors.Join(err, s.dropNext())
 		} else if err != nil {
@@ -119,7 +120,7 @@ func (s *server) reload(a *cli.App) {
 	s.problems = nil
 	if s.next, err = a.Reloaded(); err != nil {
 		s.say("cannot reload, so the old configuration stays: %v", err)
-		s.problems = append(s.problems, impact.BadConfiguration(a.Fleet, a.LatestEnv.Actor.Host, err, time.Now()))
+		s.problems = append(s.problems, impact.BadConfiguration(a.Fleet, a.Stores.LatestEnv.Actor.Host, err, time.Now()))
 	}
 }
 
@@ -150,9 +151,9 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 	set := watch.Run(ctx, store, systems.Sources()...)
 	defer func() { _ = set.Close(closeLimit) }() // a source that hangs ends with the process
 
-	if a.TeamLedger != nil {
-		a.TeamLedger.KeepInSync()
-		workers.Go("publish power", func() { team.PublishPower(ctx, a.TeamLedger.DB, a.BMCs, store.State) })
+	if a.Stores.TeamLedger != nil {
+		a.Stores.TeamLedger.KeepInSync()
+		workers.Go("publish power", func() { team.PublishPower(ctx, a.Stores.TeamLedger.DB, a.BMCs, store.State) })
 	}
 	var busy atomic.Int32
 	if !a.Flags.ReadOnly {
@@ -160,7 +161,7 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 	}
 	alerter := s.newAlerter(ctx, a, &workers)
 	painter, failing := screen.NewPainter(a.Fleet, systems), s.streak("the ledger")
-	w, recording := watcher.New(a.Timeline(), env.Ledger, watcher.Serve), s.streak("the timeline")
+	w, recording := watcher.New(a.Stores.Timeline(), env.Ledger, watcher.Serve), s.streak("the timeline")
 	defer func() { w.Stop(time.Now()) }()
 
 	var known screen.Ledger
@@ -183,12 +184,12 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 		recording(w.Observe(limited, moment))
 		stop()
 
-		if outdated := s.next != nil || a.NewerHosts.Load() != nil; outdated && busy.Load() == 0 {
+		if outdated := s.next != nil || a.HostList.Newer.Load() != nil; outdated && busy.Load() == 0 {
 			return true
 		}
 		select {
 		case <-ctx.Done():
-		case <-s.log.Reloads:
+		case <-s.log.Shutdown.Reloads:
 			s.reload(a)
 		case <-time.After(pause):
 		}
@@ -199,8 +200,8 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 func read(ctx context.Context, a *cli.App, w *watcher.Watcher, known *screen.Ledger) error {
 	ctx, cancel := context.WithTimeout(actions.OneReading(ctx), ledgerLimit)
 	defer cancel()
-	l := a.Ledger()
-	known.Team = a.TeamState(ctx)
+	l := a.Stores.Ledger()
+	known.Team = a.Stores.TeamState(ctx)
 	runs := func(ctx context.Context) ([]actions.RunRecord, error) {
 		return screen.ReadRuns(ctx, l)
 	}

@@ -133,7 +133,7 @@ func relativeTo(config, file string) string {
 }
 
 func readServers(ctx context.Context, a *cli.App, hosts []fleet.Host) ([]propose.Server, error) {
-	ctx, cancel := a.WithReadLimit(ctx, serverLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, serverLimit)
 	defer cancel()
 
 	servers, errs := make([]propose.Server, len(hosts)), make([]error, len(hosts))
@@ -154,7 +154,7 @@ func chooseApp(ctx context.Context, a *cli.App, outline compose.Outline, given p
 		switch {
 		case a.Flags.Yes && q.Proposal != "":
 			return q.Proposal, nil
-		case a.CanAsk():
+		case a.Prompt.CanAsk():
 			if q.Help != "" && q.Help != explained {
 				explained = q.Help
 				fmt.Fprintf(a.Err, "A part has one of these roles:\n%s\n", q.Help)
@@ -189,7 +189,7 @@ func askUntilValid(ctx context.Context, a *cli.App, q propose.Question) (string,
 	}
 
 	for {
-		answer, err := a.Ask(ctx, prompt)
+		answer, err := a.Prompt.Ask(ctx, prompt)
 		if answer = cmp.Or(strings.TrimSpace(answer), q.Proposal); err != nil || q.Accepts(answer) {
 			return answer, err
 		}

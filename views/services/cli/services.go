@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
 	"ringside/backends/base/human"
@@ -181,14 +182,14 @@ func readServices(ctx context.Context, a *cli.App, names []string, rates bool) (
 	if err != nil {
 		return nil, nil, err
 	}
-	ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
 	// Read the ledger first: a hung proxy would use up the whole timeout.
-	holds, err := a.Ledger().Holds(ctx)
-	late, also := a.Ledger().MissedSwitches(ctx)
+	holds, err := a.Stores.Ledger().Holds(ctx)
+	late, also := a.Stores.Ledger().MissedSwitches(ctx)
 	var runs []actions.RunRecord
 	for _, s := range list {
-		runs = append(runs, services.Runs(ctx, a.LatestEnv, s)...)
+		runs = append(runs, services.Runs(ctx, a.Stores.LatestEnv, s)...)
 	}
 	if err = cmp.Or(err, also); err != nil {
 		a.Complain("%v", err) // without the ledger, only the rollback window and missed switches are unknown
@@ -222,7 +223,7 @@ func servicesList(a *cli.App) *cobra.Command {
 				return err
 			}
 			rows := view.Rows(list, holds, time.Now())
-			if err := cli.Emit(a, rows, serviceColumns(a)); err != nil {
+			if err := cli.Emit(a.Output, rows, serviceColumns(a)); err != nil {
 				return err
 			}
 			return incomplete(a, rows)
@@ -318,7 +319,7 @@ func servicesShow(a *cli.App) *cobra.Command {
 			}
 			now := time.Now()
 			if a.Flags.Output != "table" {
-				if err := cli.Emit[view.Part](a, view.Parts(list[0], holds, now), nil); err != nil {
+				if err := cli.Emit[view.Part](a.Output, view.Parts(list[0], holds, now), nil); err != nil {
 					return err
 				}
 			} else {
@@ -338,10 +339,10 @@ func printService(a *cli.App, s impact.Service, holds []actions.Hold, now time.T
 			containers = append(containers, p)
 		}
 	}
-	_ = cli.Emit(a, containers, partColumns(a, now)) // the next write detects a closed pipe
+	_ = cli.Emit(a.Output, containers, partColumns(a, now)) // the next write detects a closed pipe
 	if !s.Headless() {
 		a.Printf("\n")
-		_ = cli.Emit(a, proxies, proxyColumns(a))
+		_ = cli.Emit(a.Output, proxies, proxyColumns(a))
 	}
 }
 
@@ -426,11 +427,11 @@ func servicesHistory(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		ctx, cancel := a.WithReadLimit(ctx, cli.ReadLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 		defer cancel()
 		var runs []actions.RunRecord
 		for _, s := range list {
-			some, err := a.Ledger().Runs(ctx, actions.RunQuery{Limit: *limit, Target: s.Target().Key()})
+			some, err := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Limit: *limit, Target: s.Target().Key()})
 			if err != nil {
 				return err
 			}
@@ -440,7 +441,7 @@ func servicesHistory(a *cli.App) *cobra.Command {
 		if *limit > 0 && len(rows) > *limit {
 			rows = rows[:*limit]
 		}
-		return cli.Emit(a, rows, historyColumns(a))
+		return cli.Emit(a.Output, rows, historyColumns(a))
 	})
 	return c
 }

@@ -46,7 +46,7 @@ func System(a *cli.App) cli.System {
 				rows = append(rows, serviceRow{"service", r})
 			}
 			columns := cli.ColumnsOf(serviceColumns(a), func(r serviceRow) view.Row { return r.Row })
-			return cli.SectionOf(a, rows, columns, func(r serviceRow) bool { return r.Error != "" })
+			return cli.SectionOf(a.Output, rows, columns, func(r serviceRow) bool { return r.Error != "" })
 		},
 	}
 }
@@ -93,7 +93,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 			}
 		}
 	}
-	st := services.Now(ctx, a.LatestEnv, a, s)
+	st := services.Now(ctx, a.Stores.LatestEnv, a, s)
 	var t services.Tell
 	if err := deploy.CheckProxies(ctx, &t, a, &st); err != nil {
 		errs = append(errs, err)

@@ -39,12 +39,12 @@ cannot be read, or nothing answers). Usage and configuration errors also exit wi
 		var rows []checkedRow
 		worst := cli.PluginOK
 		for _, o := range list {
-			r, code := checked(o, impact.Swift(o, a.OnHold(ctx, a.Fleet)))
+			r, code := checked(o, impact.Swift(o, a.Stores.OnHold(ctx, a.Fleet)))
 			rows = append(rows, r)
 			worst = max(worst, code)
 		}
 		if a.Flags.Output != "table" {
-			if err := cli.Emit(a, rows, nil); err != nil {
+			if err := cli.Emit(a.Output, rows, nil); err != nil {
 				return err
 			}
 		} else {

@@ -48,7 +48,7 @@ func overviews(ctx context.Context, a *cli.App, args []string) ([]*swift.Overvie
 		return nil, err
 	}
 	store := watch.NewStore()
-	a.ReadClusters(ctx, picked, store)
+	a.Reader().ReadClusters(ctx, picked, store)
 	state, now := store.State(), time.Now()
 	var out []*swift.Overview
 	for _, c := range picked {
@@ -74,7 +74,7 @@ func ofCluster[T any](a *cli.App, use, short, long string, rows func(*swift.Over
 		for _, o := range list {
 			all = append(all, rows(o)...)
 		}
-		if err := cli.Emit(a, all, columns(a)); err != nil {
+		if err := cli.Emit(a.Output, all, columns(a)); err != nil {
 			return err
 		}
 		return partly(list)
@@ -221,15 +221,15 @@ proxy does not answer.`,
 		var problems []impact.Problem
 		for _, o := range list {
 			rows = append(rows, swiftRows(o)...)
-			problems = append(problems, impact.Swift(o, a.OnHold(ctx, a.Fleet))...)
+			problems = append(problems, impact.Swift(o, a.Stores.OnHold(ctx, a.Fleet))...)
 		}
-		if err := cli.Emit(a, rows, swiftColumns(a)); err != nil {
+		if err := cli.Emit(a.Output, rows, swiftColumns(a)); err != nil {
 			return err
 		}
 		if a.Flags.Output == "table" && len(problems) > 0 {
 			impact.Sort(problems)
 			a.Printf("\n")
-			if err := cli.Emit(a, problems, a.ProblemColumns()); err != nil {
+			if err := cli.Emit(a.Output, problems, a.ProblemColumns()); err != nil {
 				return err
 			}
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/present"
 	"ringside/views/cli"
 )
 
@@ -35,7 +36,7 @@ Swift's order. The numbers come from Swift and can lag behind writes.`,
 		if err != nil {
 			return err
 		}
-		ctx, cancel := a.WithReadLimit(ctx, cli.SweepLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, present.SweepLimit)
 		defer cancel()
 		list, err := picked[0].Containers(ctx, *after, *limit)
 		if err != nil {
@@ -48,7 +49,7 @@ Swift's order. The numbers come from Swift and can lag behind writes.`,
 		if len(rows) == *limit {
 			a.Complain("there may be more; continue with --after %s", rows[len(rows)-1].Name)
 		}
-		return cli.Emit(a, rows, []cli.Column[swiftContainerRow]{
+		return cli.Emit(a.Output, rows, []cli.Column[swiftContainerRow]{
 			{Title: "CONTAINER", Cell: cli.TextCell(func(r swiftContainerRow) string { return r.Name })},
 			counted("OBJECTS", func(r swiftContainerRow) int { return int(r.Objects) }, nil),
 			{Title: "SIZE", Right: true, Cell: cli.TextCell(func(r swiftContainerRow) string { return cli.ByteSize(r.Bytes) })},

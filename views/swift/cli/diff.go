@@ -111,9 +111,9 @@ device holds.`,
 			}
 		}
 		if d.by == "ring" {
-			err = cli.Emit(a, rows, diffColumns(used > 0))
+			err = cli.Emit(a.Output, rows, diffColumns(used > 0))
 		} else {
-			err = cli.Emit(a, places, placeColumns(d.by))
+			err = cli.Emit(a.Output, places, placeColumns(d.by))
 		}
 		if err == nil && d.passed(rows) {
 			err = cli.ExitQuietly(cli.ExitBlocked)

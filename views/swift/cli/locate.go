@@ -96,7 +96,7 @@ use --ring. Hashing a path needs the secrets in swift.conf; they are never shown
 			at := slices.IndexFunc(d.Rings, func(n ring.Named) bool { return n.Name == w.ring.Name })
 			rows = append(rows, l.rows(w, layers[at].Off)...)
 		}
-		return cmp.Or(cli.Emit(a, rows, locateColumns(len(list) > 1)), damaged)
+		return cmp.Or(cli.Emit(a.Output, rows, locateColumns(len(list) > 1)), damaged)
 	})
 	return c
 }

@@ -60,7 +60,7 @@ func swiftRings(a *cli.App) *cobra.Command {
 			}
 			rows = append(rows, r)
 		}
-		if err := cli.Emit(a, rows, ringRowColumns()); err != nil {
+		if err := cli.Emit(a.Output, rows, ringRowColumns()); err != nil {
 			return err
 		}
 		if broken != nil {

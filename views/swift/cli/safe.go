@@ -79,7 +79,7 @@ Name hosts to see only their rows.`,
 		}
 		rows = slices.DeleteFunc(rows, func(r SafeRow) bool { return len(hosts) > 0 && !slices.Contains(hosts, r.Host) })
 
-		if err := cli.Emit(a, rows, safeColumns()); err != nil {
+		if err := cli.Emit(a.Output, rows, safeColumns()); err != nil {
 			return err
 		}
 		if a.Flags.Output == "table" {

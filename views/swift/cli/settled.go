@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/swift"
@@ -134,7 +135,7 @@ The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
 		if err != nil {
 			return err
 		}
-		if err := cli.Emit(a, rows, settledColumns(a)); err != nil {
+		if err := cli.Emit(a.Output, rows, settledColumns(a)); err != nil {
 			return err
 		}
 		if a.Flags.Output == "table" {
@@ -174,7 +175,7 @@ func awaitSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, on
 
 // readSettled returns the rows for all rings or only one, and the exit code for the worst.
 func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only string, depth swift.Depth) (rows []settledRow, code int, err error) {
-	limited, cancel := a.WithReadLimit(ctx, swift.InspectLimit+cli.SweepLimit)
+	limited, cancel := a.Flags.WithReadLimit(ctx, swift.InspectLimit+present.SweepLimit)
 	defer cancel()
 
 	list := make([]*swift.Overview, len(clusters))

@@ -38,7 +38,7 @@ func System(a *cli.App) cli.System {
 			for _, c := range snap.Clusters {
 				rows = append(rows, swiftRows(c)...)
 			}
-			out := cli.SectionOf(a, rows, swiftColumns(a), nil)
+			out := cli.SectionOf(a.Output, rows, swiftColumns(a), nil)
 			out.Partial = partly(snap.Clusters) != nil
 			return out
 		},

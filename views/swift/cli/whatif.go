@@ -71,9 +71,9 @@ With arguments, what is down now in the configured cluster counts too.
 		}
 		rows := whatIfRows(d, least, most, files.unsettled)
 		if *worst > 0 {
-			err = cli.Emit(a, worstRows(d, most, *worst), worstColumns())
+			err = cli.Emit(a.Output, worstRows(d, most, *worst), worstColumns())
 		} else {
-			err = cli.Emit(a, rows, whatIfColumns())
+			err = cli.Emit(a.Output, rows, whatIfColumns())
 		}
 		if err == nil && passed(rows, *limit) {
 			err = cli.ExitQuietly(cli.ExitBlocked)

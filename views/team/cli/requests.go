@@ -23,10 +23,10 @@ func RequestCommands(a *cli.App) []*cobra.Command {
 				if _, err := a.Load(); err != nil {
 					return err
 				}
-				if a.Team() == nil {
+				if a.Stores.Team() == nil {
 					return cli.Usagef("there are no requests without a team: section in the configuration")
 				}
-				q, err := approval.FindRequest(ctx, a.Team(), args[0])
+				q, err := approval.FindRequest(ctx, a.Stores.Team(), args[0])
 				if err != nil {
 					return err
 				}
@@ -46,7 +46,7 @@ func approve(ctx context.Context, a *cli.App, q actions.Request) error {
 			return err
 		}
 	}
-	if err := a.Team().Answer(ctx, q, true, a.Flags.Reason); err != nil {
+	if err := a.Stores.Team().Answer(ctx, q, true, a.Flags.Reason); err != nil {
 		return err
 	}
 	a.Complain("approved request %s; %s can now start it", q.ID, q.Requester)
@@ -57,7 +57,7 @@ func decline(ctx context.Context, a *cli.App, q actions.Request) error {
 	if a.Flags.DryRun {
 		return a.Review(ctx, q)
 	}
-	done, err := approval.Decline(ctx, a.Team(), q, a.Flags.Reason)
+	done, err := approval.Decline(ctx, a.Stores.Team(), q, a.Flags.Reason)
 	if err == nil {
 		a.Complain("%s", done)
 	}
@@ -68,7 +68,7 @@ func start(ctx context.Context, a *cli.App, q actions.Request) error {
 	if a.Flags.Override != "" && a.Flags.Override != q.Run.Override {
 		return cli.Usagef("--override is part of what was approved; make the plan again with it")
 	}
-	if err := a.NeedLedger(ctx); err != nil {
+	if err := a.Stores.NeedLedger(ctx); err != nil {
 		return err
 	}
 	state, err := a.ReadAround(ctx, q.Run.Targets)

@@ -29,15 +29,15 @@ func changing(a *cli.App, would string) (*team.Ledger, error) {
 	if _, err := a.Load(); err != nil {
 		return nil, err
 	}
-	switch a.Ledger(); {
+	switch a.Stores.Ledger(); {
 	case a.Flags.ReadOnly:
 		return nil, actions.ErrReadOnly
 	case a.Flags.DryRun:
 		return nil, cli.Exitf(cli.ExitPlanned, "this would %s", would)
-	case a.TeamLedger == nil:
+	case a.Stores.TeamLedger == nil:
 		return nil, cli.Usagef("the configuration has no team: section; %s describes it", advice.Command("schema"))
 	}
-	return a.TeamLedger, nil
+	return a.Stores.TeamLedger, nil
 }
 
 func initCommand(a *cli.App) *cobra.Command {
@@ -113,7 +113,7 @@ func actionsCommand(a *cli.App) *cobra.Command {
 			for _, x := range a.Actions.All("") {
 				rows = append(rows, actionRow{x.ID, x.Title})
 			}
-			return cli.Emit(a, rows, []cli.Column[actionRow]{
+			return cli.Emit(a.Output, rows, []cli.Column[actionRow]{
 				{Title: "ACTION", Cell: cli.TextCell(func(r actionRow) string { return r.ID })},
 				{Title: "WHAT", Flex: true, Cell: cli.TextCell(func(r actionRow) string { return r.Title })}})
 		})}
@@ -129,7 +129,7 @@ func Checks(a *cli.App) []screen.Check {
 		if err := approval.CheckRules(a.Actions, rules); err != nil {
 			return "", err
 		}
-		s := a.TeamState(ctx)
+		s := a.Stores.TeamState(ctx)
 		return fmt.Sprintf("connected as %s, %s", s.Role, human.Count(len(rules), "approval rule")), s.Err
 	}}}
 }

@@ -18,7 +18,7 @@ func TestANarrowTerminalHidesNothingOfAPlan(t *testing.T) {
 	// A width of 0 is a pipe.
 	for width, wantLines := range map[int]int{0: 3, 140: 3, 80: 6} {
 		var out strings.Builder
-		a := &App{pane: &Pane{Width: width}}
+		a := &Output{flags: &Flags{}, pane: &Pane{Width: width}}
 		a.Out, a.IsTerminal = &out, func(any) bool { return false }
 		if err := Emit(a, rows, planColumns); err != nil {
 			t.Fatal(err)

@@ -5,13 +5,43 @@ import (
 	"errors"
 	"os"
 	"os/signal"
+	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"ringside/actions"
 	"ringside/actions/runner"
 	"ringside/backends/base/safe"
 	"ringside/views/console"
 )
+
+// Shutdown ends an invocation: it heeds signals, lets runs reach a safe point, and closes what was opened.
+type Shutdown struct {
+	Signals <-chan os.Signal // see Options
+	// Reloads, if set before the command runs, receives SIGHUP, which then ends nothing.
+	Reloads chan struct{}
+	Runner  atomic.Pointer[runner.Runner] // the latest runner; on a signal, we wait for its runs
+	Closers []func() error
+
+	out       *Output
+	signalled context.Context // cancelled by a signal, once the command watches for signals
+	hungUp    atomic.Bool     // the first signal was SIGHUP
+}
+
+func (d *Shutdown) closeFirst(close func() error) { d.Closers = append(d.Closers, close) }
+
+func (d *Shutdown) closeLast(close func() error) { d.Closers = slices.Insert(d.Closers, 0, close) }
+
+// CloseFrom closes all but the first n things that the command opened.
+func (d *Shutdown) CloseFrom(n int) error {
+	var errs []error
+	for i := len(d.Closers) - 1; i >= n; i-- {
+		errs = append(errs, d.Closers[i]())
+	}
+	d.Closers = d.Closers[:n]
+	return WithCode(errors.Join(errs...))
+}
 
 // Causes for a context that was cancelled by a signal.
 var (
@@ -35,16 +65,16 @@ const (
 // signal interrupts. A second signal causes an immediate exit; unfinished runs remain in
 // the ledger. SIGHUP never counts as a second signal, because both the kernel and the shell
 // send it.
-func (a *App) watchSignals(ctx context.Context) context.Context {
+func (d *Shutdown) watchSignals(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(ctx)
-	a.signalled = ctx
-	signals, stop := a.Signals, func() {}
+	d.signalled = ctx
+	signals, stop := d.Signals, func() {}
 	if signals == nil {
 		own := make(chan os.Signal, 2)
 		signal.Notify(own, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 		signals, stop = own, func() { signal.Stop(own) }
 	}
-	a.InsistOnSignals()
+	d.InsistOnSignals()
 	done := make(chan struct{})
 	safe.Go("signals", func() {
 		var first time.Time
@@ -52,16 +82,16 @@ func (a *App) watchSignals(ctx context.Context) context.Context {
 			select {
 			case s := <-signals:
 				switch {
-				case s == syscall.SIGHUP && a.Reloads != nil:
+				case s == syscall.SIGHUP && d.Reloads != nil:
 					select {
-					case a.Reloads <- struct{}{}:
+					case d.Reloads <- struct{}{}:
 					default: // one is waiting already
 					}
 					continue
 				case !first.IsZero() && (time.Since(first) < echo || s == syscall.SIGHUP):
 					continue
 				case !first.IsZero():
-					within(wordTime, func() { a.Complain("quitting without waiting; \"ringside runs list\" shows unfinished runs") })
+					within(wordTime, func() { d.out.Complain("quitting without waiting; \"ringside runs list\" shows unfinished runs") })
 					os.Exit(ExitCancelled)
 				case s == os.Interrupt:
 					cancel(errCancelled)
@@ -75,20 +105,20 @@ func (a *App) watchSignals(ctx context.Context) context.Context {
 		}
 	})
 	// Remove the handler last, so that a signal cannot kill the process during cleanup.
-	a.Closers = append([]func() error{func() error { stop(); close(done); cancel(nil); return nil }}, a.Closers...)
+	d.closeLast(func() error { stop(); close(done); cancel(nil); return nil })
 	return ctx
 }
 
 // InsistOnSignals forces an exit some time after a signal, in case normal shutdown hangs. A terminal
 // that accepts no output (ctrl-s, a dead connection) blocks every write and everything
 // waiting on one. This path waits only for runs to reach a safe point and be recorded.
-func (a *App) InsistOnSignals() {
-	if a.Signals != nil {
+func (d *Shutdown) InsistOnSignals() {
+	if d.Signals != nil {
 		return // the caller owns the process
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if a.Reloads == nil {
+	if d.Reloads == nil {
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	safe.Go("forced exit", func() {
@@ -96,38 +126,38 @@ func (a *App) InsistOnSignals() {
 		for console.IsForGuest(s) {
 			s = <-signals
 		}
-		a.hungUp.Store(s == syscall.SIGHUP)
-		a.lastWayOut()
+		d.hungUp.Store(s == syscall.SIGHUP)
+		d.forceExit()
 	})
 }
 
 // FinishBuilds waits for runs that are in the middle of a build if the terminal has hung
 // up, because a build cannot continue without Ringside. The wait also ends if the build
 // times out or another SIGINT or SIGTERM arrives.
-func (a *App) FinishBuilds(r *runner.Runner) {
+func (d *Shutdown) FinishBuilds(r *runner.Runner) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	for _, rec := range r.Live() {
-		if a.hungUp.Load() && rec.Building() {
+		if d.hungUp.Load() && rec.Building() {
 			_, _ = r.Wait(ctx, rec.ID)
 		}
 	}
 }
 
-func (a *App) lastWayOut() {
+func (d *Shutdown) forceExit() {
 	time.Sleep(TidyTime)
 	works := within(wordTime, func() {
-		for _, out := range []any{a.Out, a.Err} { // even the terminal check can hang
-			if f, ok := out.(*os.File); ok && a.IsTerminal(f) {
+		for _, out := range []any{d.out.Out, d.out.Err} { // even the terminal check can hang
+			if f, ok := out.(*os.File); ok && d.out.IsTerminal(f) {
 				_, _ = f.WriteString("\x1b[m") // prints nothing visible
 			}
 		}
 	})
-	if r := a.Runner.Load(); r != nil {
+	if r := d.Runner.Load(); r != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), SafePoint)
 		defer cancel()
 		_ = r.Interrupt(ctx) // the ledger records what did not finish
-		a.FinishBuilds(r)
+		d.FinishBuilds(r)
 	}
 	if works {
 		time.Sleep(SignalPatience)
@@ -147,11 +177,6 @@ func within(limit time.Duration, f func()) bool {
 	}
 }
 
-// CodeOf returns the exit code for err.
-func CodeOf(err error) int {
-	var c *CodedError
-	if errors.As(WithCode(err), &c) {
-		return c.Code
-	}
-	return ExitDone
-}
+// SafePoint is how long to wait for a safe point after a signal: the default step timeout
+// plus time to record the result.
+const SafePoint = actions.DefaultStepTimeout + 5*time.Second

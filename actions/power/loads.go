@@ -6,9 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/backends/base/safe"
+	"ringside/actions/present"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -16,59 +15,14 @@ import (
 	"ringside/backends/watch"
 )
 
-// present is one reading of hosts, and of what runs on them.
-type present struct {
-	fleet    *fleet.Fleet
-	state    *watch.State
-	clusters []*swift.Overview
-	services []impact.Service
-}
-
-func newPresent(env *actions.Env, state *watch.State) present {
-	f := env.Fleet.WithEnginesPlaced()
-	return present{f, state, impact.Clusters(f, state, env.Now()), impact.Services(f, state)}
-}
-
-// readPresent reads whatever is not in known.
-func readPresent(ctx context.Context, env *actions.Env, targets []fleet.Target, known *watch.State) present {
-	if env.Read != nil {
-		known = known.With(env.Read(ctx, targets, known))
-	}
-	return newPresent(env, known)
-}
-
-// readSystems logs in to those of the hosts that have an SSH address. Whatever is in earlier stays as
-// their last known facts.
-func readSystems(ctx context.Context, c Controllers, earlier *watch.State, hosts ...string) *watch.State {
-	store := watch.NewStore()
-	var wg safe.Group
-	for _, host := range hosts {
-		shell, ok := c.Shell(host)
-		if !ok {
-			continue
-		}
-
-		r := fleet.Reading{Source: survey.Name + "/" + host, At: time.Now()}
-		if e, _ := earlier.Entry(r.Source); e.Facts != nil {
-			store.Put(fleet.Reading{Source: r.Source, At: e.At, Facts: e.Facts})
-		}
-		wg.Go("read "+host, func() {
-			facts, err := shell.Facts(ctx, survey.Detail{Containers: true, NewLogin: true})
-			if r.Err = err; err == nil {
-				r.Facts = facts
-			}
-			store.Put(r)
-		})
-	}
-	wg.Wait()
-	return store.State()
-}
+// picture is a reading, with what a power action concludes from it.
+type picture struct{ present.Picture }
 
 // readSystem logs in to the job's host.
 func (j *job) readSystem(ctx context.Context, limit time.Duration) *watch.State {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return readSystems(ctx, j.clients, &watch.State{}, j.seen.Name)
+	return present.ReadWithNewLogins(ctx, j.clients.Shell, &watch.State{}, j.seen.Name)
 }
 
 // systemOf returns a host's last known facts, and why they are not current.
@@ -78,8 +32,8 @@ func systemOf(state *watch.State, host string) (*survey.Facts, error) {
 	return facts, e.Err
 }
 
-func (p present) lifeOf(host string) impact.Life {
-	return impact.LifeOf(p.fleet, p.state, p.clusters, host)
+func (p picture) lifeOf(host string) impact.Life {
+	return impact.LifeOf(p.Fleet, p.State, p.Clusters, host)
 }
 
 // load is one thing that a host carries.
@@ -90,7 +44,7 @@ type load struct {
 }
 
 // loadsOn lists what a host carries, by the last known facts. Causes come before their consequences.
-func (p present) loadsOn(host string) []load {
+func (p picture) loadsOn(host string) []load {
 	return slices.Concat(p.systemLoads(host), p.engineLoads(host), p.serviceLoads(host), p.swiftLoads(host))
 }
 
@@ -101,8 +55,8 @@ func unless(works bool, trouble string) string {
 	return trouble
 }
 
-func (p present) systemLoads(host string) (loads []load) {
-	facts, err := systemOf(p.state, host)
+func (p picture) systemLoads(host string) (loads []load) {
+	facts, err := systemOf(p.State, host)
 	if facts != nil || impact.IsSSHSilent(err) || impact.IsLoginRefused(err) {
 		loads = append(loads, load{"SSH", unless(!impact.IsSSHSilent(err), "does not answer"), true})
 	}
@@ -122,7 +76,7 @@ func (p present) systemLoads(host string) (loads []load) {
 		}
 	}
 
-	if !slices.ContainsFunc(p.fleet.Engines, func(e fleet.Engine) bool { return e.Host == host }) {
+	if !slices.ContainsFunc(p.Fleet.Engines, func(e fleet.Engine) bool { return e.Host == host }) {
 		for _, c := range facts.Containers.Items {
 			loads = addContainer(loads, &docker.Container{Name: c.Name, State: docker.State(c.State), Health: docker.Health(c.Health), Policy: c.Policy})
 		}
@@ -130,17 +84,16 @@ func (p present) systemLoads(host string) (loads []load) {
 	return loads
 }
 
-func (p present) engineLoads(host string) (loads []load) {
-	for _, engine := range p.fleet.Engines {
+func (p picture) engineLoads(host string) (loads []load) {
+	for _, engine := range p.Fleet.Engines {
 		if engine.Host != host {
 			continue
 		}
 
-		e, _ := p.state.Entry("docker/" + engine.Name)
-		facts, _ := e.Facts.(*docker.Facts)
-		loads = append(loads, load{"engine " + engine.Name, unless(facts != nil && e.Err == nil, "does not answer"), true})
-		if facts != nil {
-			for _, c := range facts.Containers {
+		reading := present.Engine(p.Fleet, p.State, engine.Name)
+		loads = append(loads, load{"engine " + engine.Name, unless(reading.Status == present.Read, "does not answer"), true})
+		if reading.Facts != nil {
+			for _, c := range reading.Facts.Containers {
 				loads = addContainer(loads, c)
 			}
 		}
@@ -164,9 +117,9 @@ func addContainer(loads []load, c *docker.Container) []load {
 }
 
 // splitEngines sorts engines into those on a host and the others.
-func (p present) splitEngines(engines []string, host string) (here, elsewhere []string) {
+func (p picture) splitEngines(engines []string, host string) (here, elsewhere []string) {
 	for _, name := range engines {
-		if e, _ := p.fleet.Engine(name); e.Host == host {
+		if e, _ := p.Fleet.Engine(name); e.Host == host {
 			here = append(here, name)
 		} else {
 			elsewhere = append(elsewhere, name)
@@ -175,8 +128,8 @@ func (p present) splitEngines(engines []string, host string) (here, elsewhere []
 	return here, elsewhere
 }
 
-func (p present) serviceLoads(host string) (loads []load) {
-	for _, s := range p.services {
+func (p picture) serviceLoads(host string) (loads []load) {
+	for _, s := range p.Services {
 		for i, proxy := range s.Proxies {
 			if s.Traffic[i].SSH == host {
 				loads = append(loads, load{"proxy " + proxy.Name, unless(proxy.View != nil, "does not answer"), true})
@@ -196,8 +149,8 @@ func (p present) serviceLoads(host string) (loads []load) {
 	return loads
 }
 
-func (p present) swiftLoads(host string) (loads []load) {
-	for _, c := range p.clusters {
+func (p picture) swiftLoads(host string) (loads []load) {
+	for _, c := range p.Clusters {
 		for _, n := range c.NodesOf(host) {
 			loads = append(loads, load{"Swift", unless(n.State == swift.Up, "does not answer"), true})
 			if n.State != swift.Up {

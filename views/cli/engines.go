@@ -6,16 +6,12 @@ import (
 	"time"
 
 	"ringside/actions/impact"
-	"ringside/backends/base/safe"
+	"ringside/actions/present"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/swift"
 	"ringside/backends/watch"
 )
-
-// ReadLimit is the timeout for reading one engine. It allows for an SSH login.
-const ReadLimit = 10 * time.Second
 
 // Engines is a snapshot of the fleet.
 type Engines struct {
@@ -27,8 +23,8 @@ type Engines struct {
 
 // ReadEngines reads the named engines, or all engines, in parallel, each with its own timeout. An
 // engine that does not answer is reported on stderr and does not delay the others.
-func (a *App) ReadEngines(ctx context.Context, names []string) (*Engines, error) {
-	f, err := a.Load()
+func (l *Loader) ReadEngines(ctx context.Context, names []string) (*Engines, error) {
+	f, err := l.Load()
 	if err != nil {
 		return nil, err
 	}
@@ -47,42 +43,25 @@ func (a *App) ReadEngines(ctx context.Context, names []string) (*Engines, error)
 		return nil, Usagef("no engine found: no Docker context, no DOCKER_HOST and no local socket%s\n%s", notices(f),
 			"add engines to ringside.yaml (ringside init writes a starter file), or try ringside demo")
 	}
-	store := watch.NewStore()
-	var wg safe.Group
-	for _, spec := range w.List {
-		e, _ := a.Docker.Engine(spec.Name)
-		wg.Go("read "+e.Name(), func() { a.readEngine(ctx, e, store) })
-	}
-	wg.Wait()
-	w.State = store.State()
-	w.TellFailed(a)
+
+	w.State = l.clients.Reader().ReadEngines(ctx, w.List)
+	w.TellFailed(l.out)
 	return w, ctx.Err()
 }
 
 // TellFailed counts the engines that did not answer and prints their errors.
-func (w *Engines) TellFailed(a *App) {
+func (w *Engines) TellFailed(out *Output) {
 	for _, spec := range w.List {
 		if e, _ := w.State.Entry("docker/" + spec.Name); e.Err != nil {
 			w.Failed++
-			a.Complain("%v", e.Err)
+			out.Complain("%v", e.Err)
 		}
 	}
 }
 
-func (a *App) readEngine(ctx context.Context, e *docker.Engine, store *watch.Store) {
-	ctx, cancel := a.WithReadLimit(ctx, ReadLimit)
-	defer cancel()
-	e.Read(ctx, func(r fleet.Reading) {
-		a.Log.Debug("read", "engine", e.Spec().Name, "took", r.Took, "error", r.Err)
-		store.Put(r)
-	})
-}
-
 // facts returns what an engine reported, or nil if it did not answer.
 func (w *Engines) facts(e fleet.Engine) *docker.Facts {
-	entry, _ := w.State.Entry("docker/" + e.Name)
-	f, _ := entry.Facts.(*docker.Facts)
-	return f
+	return present.Engine(w.Fleet, w.State, e.Name).Facts
 }
 
 // Containers returns all containers that were read, ordered by engine as in the fleet.
@@ -188,23 +167,4 @@ func (w *Engines) engineRow(e fleet.Engine, problems []impact.Problem) EngineRow
 		}
 	}
 	return r
-}
-
-// SweepLimit is the timeout for reading one cluster. It allows for fetching rings over SSH.
-const SweepLimit = 20 * time.Second
-
-// ReadClusters sweeps clusters in parallel and saves the readings in store. Failures are
-// recorded in the readings.
-func (a *App) ReadClusters(ctx context.Context, clusters []*swift.Cluster, store *watch.Store) {
-	var wg safe.Group
-	for _, c := range clusters {
-		wg.Go("sweep "+c.Name(), func() {
-			ctx, cancel := a.WithReadLimit(ctx, SweepLimit)
-			defer cancel()
-			began := time.Now()
-			err := c.Sweep(ctx, store.Put)
-			a.Log.Info("sweep", "cluster", c.Spec().Name, "took", time.Since(began), "error", err)
-		})
-	}
-	wg.Wait()
 }

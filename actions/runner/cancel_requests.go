@@ -1,4 +1,4 @@
-package cli
+package runner
 
 import (
 	"context"
@@ -11,25 +11,25 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/records"
 	"ringside/backends/base/safe"
 )
 
-// Only its own process can cancel a run. Another process of the account asks it to, with a file
-// next to the ledger. The file names the process, so it never cancels a later resume of the run.
+// CancelRequests lets one process ask another of the account to cancel a run, with a file next to the
+// ledger. The file names the process, so it never cancels a later resume of the run.
+type CancelRequests struct{ LedgerPath string }
 
 // cancelEvery is how often a process looks for requests while it has runs in progress.
 const cancelEvery = 500 * time.Millisecond
 
-func (a *App) cancelFile(run string) string {
-	return filepath.Join(filepath.Dir(a.LedgerPath()), "cancel", filepath.Base(run))
+func (c CancelRequests) fileOf(run string) string {
+	return filepath.Join(filepath.Dir(c.LedgerPath), "cancel", filepath.Base(run))
 }
 
-// cancellable returns a runner whose runs other processes can cancel.
-func (a *App) cancellable(env *actions.Env, o runner.Options) *runner.Runner {
-	var r *runner.Runner
+// NewRunner returns a runner whose runs other processes can cancel.
+func (c CancelRequests) NewRunner(env *actions.Env, registry *actions.Registry, o Options) *Runner {
+	var r *Runner
 	var looking atomic.Bool
 	changed := o.Changed
 	o.Changed = func() {
@@ -37,15 +37,15 @@ func (a *App) cancellable(env *actions.Env, o runner.Options) *runner.Runner {
 			changed()
 		}
 		if looking.CompareAndSwap(false, true) {
-			safe.Go("requests to cancel", func() { a.heedRequests(r, env.Actor.Session, &looking) })
+			safe.Go("requests to cancel", func() { c.heedRequests(r, env.Actor.Session, &looking) })
 		}
 	}
-	r = runner.New(env, a.Actions, o)
+	r = New(env, registry, o)
 	return r
 }
 
 // heedRequests cancels the runs that it is asked to, and returns once none is in progress.
-func (a *App) heedRequests(r *runner.Runner, session string, looking *atomic.Bool) {
+func (c CancelRequests) heedRequests(r *Runner, session string, looking *atomic.Bool) {
 	for {
 		looking.Store(false) // before the check, so that a run that starts now is not missed
 		live := r.Live()
@@ -58,7 +58,7 @@ func (a *App) heedRequests(r *runner.Runner, session string, looking *atomic.Boo
 		cancel()
 		for _, run := range live {
 			var asked string
-			if file := a.cancelFile(run.ID); run.Ended.IsZero() && records.Load(file, &asked) == nil && asked == session {
+			if file := c.fileOf(run.ID); run.Ended.IsZero() && records.Load(file, &asked) == nil && asked == session {
 				r.Cancel(run.ID)
 				_ = os.Remove(file) // tells the other process that it was heard
 			}
@@ -66,10 +66,10 @@ func (a *App) heedRequests(r *runner.Runner, session string, looking *atomic.Boo
 	}
 }
 
-// AskToCancel asks a run's process to cancel it, and reports whether it did so before ctx ended.
+// Ask asks a run's process to cancel it, and reports whether it did so before ctx ended.
 // Otherwise the request is withdrawn.
-func (a *App) AskToCancel(ctx context.Context, run actions.RunRecord) (heard bool, err error) {
-	file := a.cancelFile(run.ID)
+func (c CancelRequests) Ask(ctx context.Context, run actions.RunRecord) (heard bool, err error) {
+	file := c.fileOf(run.ID)
 	if err := errors.Join(ownfile.Dir(filepath.Dir(file)), records.Save(file, run.Actor.Session)); err != nil {
 		return false, err
 	}

@@ -1,17 +1,13 @@
 package cli
 
 import (
-	"bufio"
 	"cmp"
-	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -124,12 +120,12 @@ func planRows(j Job) []planRow {
 
 // showBlocked prints the reason as a finding if a dry run was blocked before it had a plan,
 // so that a script always has JSON or YAML to read. It returns err.
-func (a *App) showBlocked(err error) error {
-	if err == nil || CodeOf(err) != ExitBlocked || !a.Flags.DryRun || a.Flags.Output == "table" || a.encoded {
+func (w *Output) showBlocked(action string, err error) error {
+	if err == nil || CodeOf(err) != ExitBlocked || !w.flags.DryRun || w.flags.Output == "table" || w.encoded {
 		return err
 	}
-	row := planRow{Type: "finding", Kind: a.Planning, Level: actions.Block.String(), Answer: "finding", Text: sanitize.Line(err.Error()), Advice: advice.Of(err)}
-	return cmp.Or(WithCode(Emit(a, []planRow{row}, nil)), err)
+	row := planRow{Type: "finding", Kind: action, Level: actions.Block.String(), Answer: "finding", Text: sanitize.Line(err.Error()), Advice: advice.Of(err)}
+	return cmp.Or(WithCode(Emit(w, []planRow{row}, nil)), err)
 }
 
 // foldWaves collapses each wave into one row if the plan has many steps.
@@ -182,46 +178,10 @@ func asks(c actions.Confirm) string {
 	return "enter"
 }
 
-// approve decides whether a plan may run, from the flags or by prompting.
-func (a *App) approve(ctx context.Context, j Job) (actions.Approval, error) {
-	p := j.Plan
-	ok := actions.Approval{Confirmed: true, Reason: a.Flags.Reason, Override: a.Flags.Override}
-	if p.Refused() {
-		a.tell(p, actions.Block)
-		return ok, Exitf(ExitBlocked, "%w; --override does not apply", actions.ErrBlocked)
-	}
-	if p.Blocked() && a.Flags.Override == "" {
-		a.tell(p, actions.Note)
-		return ok, Exitf(ExitBlocked, "%w; to go ahead anyway, add --override WHY (recorded)", actions.ErrBlocked)
-	}
-	if a.Flags.Yes {
-		a.tell(p, actions.Warn)
-		for _, f := range p.Findings {
-			if a.Flags.Override == "" && f.Guard == "lock" && f.Subject != "" && f.Level == actions.Warn { // the ledger would refuse the run, and no user is present to wait
-				return ok, Exitf(ExitBlocked, "%s: locked by another run; nothing was started", j.title())
-			}
-		}
-		if p.Confirm.Kind == actions.TypeOut && a.Flags.Reason == "" {
-			return ok, Usagef("%s needs --reason WHY with --yes (%s); nothing was started", j.title(), p.Confirm.Why)
-		}
-		return ok, nil
-	}
-	if !a.CanAsk() {
-		flags := "--yes"
-		if p.Confirm.Kind == actions.TypeOut {
-			flags = "--yes --reason WHY"
-		}
-		return ok, Usagef("%s needs confirmation (%s), but there is no terminal: add %s, or use --dry-run; nothing was started", j.title(), p.Confirm.Why, flags)
-	}
-	ok.Prompted = true
-	a.present(j)
-	return ok, a.ask(ctx, j)
-}
-
-// present prints a plan to stderr; stdout is reserved for the result.
-func (a *App) present(j Job) {
-	fmt.Fprintf(a.Err, "%s\n", j.title())
-	g := a.Glyphs()
+// printPlan prints a plan to stderr; stdout is reserved for the result.
+func (w *Output) printPlan(j Job) {
+	fmt.Fprintf(w.Err, "%s\n", j.title())
+	g := w.Glyphs()
 	for _, r := range foldWaves(j.Plan, planRows(j)) {
 		sign := map[string]string{"block": g.Bad, "warn": g.Warn, "note": g.Bullet}[r.Level]
 		if sign == "" {
@@ -241,72 +201,15 @@ func (a *App) present(j Job) {
 		} else if r.Final != "" {
 			what += " (cannot be undone: " + r.Final + ")"
 		}
-		fmt.Fprintf(a.Err, "  %s %s\n", sign, what)
+		fmt.Fprintf(w.Err, "  %s %s\n", sign, what)
 	}
 }
 
-// ask prompts for the same confirmation as the console.
-func (a *App) ask(ctx context.Context, j Job) error {
-	c := j.Plan.Confirm
-	switch c.Kind {
-	case actions.TypeOut:
-		fmt.Fprintf(a.Err, "%s: type %s to continue: ", c.Why, c.Word)
-	case actions.Yes:
-		fmt.Fprintf(a.Err, "%s: continue? [y/N] ", c.Why)
-	default:
-		fmt.Fprintf(a.Err, "%s: press enter to continue, ctrl-c to cancel ", c.Why)
-	}
-	answer, err := a.line(ctx)
-	if err != nil {
-		return Exitf(ExitCancelled, "nothing was started: %w", err)
-	}
-	right := map[actions.ConfirmKind]bool{
-		actions.TypeOut: answer == c.Word, actions.Yes: strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes"), actions.Enter: answer == "",
-	}
-	if !right[c.Kind] {
-		return Exitf(ExitCancelled, "not confirmed; nothing was started")
-	}
-	return nil
-}
-
-// line reads one line of input. The read cannot be interrupted, so if ctx is cancelled the
-// goroutine is abandoned; the process exits soon afterwards.
-func (a *App) line(ctx context.Context) (string, error) {
-	type answer struct {
-		text string
-		err  error
-	}
-	if err := Flush(a.Err); err != nil {
-		return "", err
-	}
-	got := make(chan answer, 1)
-	safe.Go("read the answer", func() {
-		text, err := bufio.NewReader(a.In).ReadString('\n')
-		if err == io.EOF && text == "" {
-			err = io.ErrUnexpectedEOF
-		} else if err == io.EOF {
-			err = nil
-		}
-		got <- answer{strings.TrimRight(text, "\r\n"), err}
-	})
-	select {
-	case x := <-got:
-		return x.text, x.err
-	case <-ctx.Done():
-		fmt.Fprintln(a.Err)
-		if a.outer != nil { // the abandoned read would take the console's next key
-			fmt.Fprintln(a.Err, "cancelled; press enter to return")
-			<-got
-		}
-		return "", context.Cause(ctx)
-	}
-}
-
-// tell prints the findings at or above the given level.
-func (a *App) tell(p *actions.Plan, least actions.Level) {
+// printFindings prints the findings at or above the given level.
+func (w *Output) printFindings(p *actions.Plan, least actions.Level) {
 	for _, f := range p.Findings {
 		if f.Level >= least {
-			a.Complain("%s: %s", f.Level, f.Line())
+			w.Complain("%s: %s", f.Level, f.Line())
 		}
 	}
 }

@@ -8,17 +8,14 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/actions/services/record"
-	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
-
-// AnswerLimit is the timeout for one proxy or engine request while users are waiting.
-const AnswerLimit = 3 * time.Second
 
 // Present is the state of a service according to its reachable proxies. Unreachable proxies
 // are listed in Silent, so that later steps do not wait for them.
@@ -86,7 +83,7 @@ func missedBy(ctx context.Context, env *actions.Env, service string) map[string]
 	if env.Ledger == nil {
 		return out
 	}
-	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
+	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
 	defer cancel()
 	all, _ := env.Ledger.MissedSwitches(ctx) // an unreadable ledger must not block a rollback
 	for _, x := range all {
@@ -118,7 +115,7 @@ func Used(ctx context.Context, w World, s fleet.Service, c fleet.Colour) error {
 // Users is like Used, and also names the proxies that do not answer.
 func Users(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (silent []string, err error) {
 	proxies := w.Proxies(s.Name)
-	for i, v := range Views(ctx, proxies) {
+	for i, v := range present.ReadProxies(ctx, proxies) {
 		switch {
 		case v == nil:
 			silent = append(silent, proxies[i].Spec().Name)
@@ -144,7 +141,7 @@ func Switched(env *actions.Env, s fleet.Service, x *traffic.Proxy, want fleet.Co
 	if env.Ledger == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), AnswerLimit) // must work even if the run was cancelled
+	ctx, cancel := context.WithTimeout(context.Background(), present.AnswerLimit) // must work even if the run was cancelled
 	defer cancel()
 	switched.Lock()
 	defer switched.Unlock()
@@ -194,22 +191,6 @@ func (w Without) Proxies(service string) (out []*traffic.Proxy) {
 			out = append(out, x)
 		}
 	}
-	return out
-}
-
-// Views reads proxies concurrently. The result is nil for any that does not respond within
-// AnswerLimit.
-func Views(ctx context.Context, proxies []*traffic.Proxy) []*traffic.View {
-	out := make([]*traffic.View, len(proxies))
-	var wg safe.Group
-	for i, x := range proxies {
-		wg.Go("look at "+x.Name(), func() {
-			ctx, cancel := context.WithTimeout(ctx, x.Allow(AnswerLimit))
-			defer cancel()
-			out[i], _ = x.Look(ctx)
-		})
-	}
-	wg.Wait()
 	return out
 }
 

@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"time"
+)
+
+// Flags holds the flags shared by all commands.
+type Flags struct {
+	Config, Output, Reason, Override, LogFile, As string
+	DryRun, Yes, ReadOnly, Ascii, NoColor         bool
+	Mouse                                         bool
+	ReadTimeout                                   time.Duration
+}
+
+// WithReadLimit applies the read timeout for one engine or BMC to ctx.
+func (f *Flags) WithReadLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	if f.ReadTimeout > 0 {
+		limit = f.ReadTimeout
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+// inherit makes the console's flags apply, whatever was typed.
+func (f *Flags) inherit(console *Flags) error {
+	differs := func(typed, given string) bool { return typed != "" && typed != given }
+	if differs(f.Config, console.Config) || differs(f.As, console.As) || differs(f.LogFile, console.LogFile) {
+		return Usagef("--config, --as and --log can only be given when the console starts")
+	}
+
+	f.Config, f.As = console.Config, console.As
+	f.ReadOnly = f.ReadOnly || console.ReadOnly
+	f.Ascii = f.Ascii || console.Ascii
+	f.ReadTimeout = cmp.Or(f.ReadTimeout, console.ReadTimeout)
+	return nil
+}

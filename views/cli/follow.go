@@ -1,0 +1,165 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/hosts"
+	"ringside/actions/runner"
+	"ringside/actions/services/oneoff"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+	"ringside/views/kit"
+)
+
+// follower prints the progress of one run, and stops it on a signal.
+type follower struct {
+	out    *Output
+	runner *runner.Runner
+	run    string
+
+	// What has been printed.
+	stepEnds   map[int]time.Time
+	buildLines map[int]string
+	comparing  string
+	nextWave   time.Time
+	waits      WaitLines
+}
+
+// newFollower returns a follower that leaves out the steps of an earlier execution.
+func newFollower(out *Output, r *runner.Runner, run string, earlier []actions.StepRecord) *follower {
+	f := &follower{out: out, runner: r, run: run, stepEnds: map[int]time.Time{}, buildLines: map[int]string{}}
+	for _, s := range earlier {
+		f.stepEnds[s.Index] = s.Ended
+	}
+	return f
+}
+
+// follow prints each step as it finishes, until the run ends. A signal cancels the run or
+// stops it at a safe point; either outcome is recorded.
+func (f *follower) follow(ctx context.Context, news <-chan struct{}) (actions.RunRecord, error) {
+	// Without a terminal, a lost SSH session only closes the pipes. The run continues with no
+	// output.
+	pipes := make(chan os.Signal, 1)
+	signal.Notify(pipes, syscall.SIGPIPE)
+	defer signal.Stop(pipes)
+
+	ended := make(chan struct{})
+	safe.Go("wait for the run", func() { _, _ = f.runner.Wait(context.Background(), f.run); close(ended) })
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+
+	for stop := ctx.Done(); ; {
+		select {
+		case now := <-tick.C:
+			f.printWait(f.record(), now)
+		case <-news:
+			f.printNews(f.record())
+		case <-stop:
+			stop = nil
+			f.halt(context.Cause(ctx))
+		case <-ended:
+			f.printNews(f.record())
+			rec, err := f.runner.Wait(context.Background(), f.run)
+			return rec, errors.Join(err, RunVerdict(rec))
+		}
+	}
+}
+
+func (f *follower) record() actions.RunRecord {
+	for _, rec := range f.runner.Live() {
+		if rec.ID == f.run {
+			return rec
+		}
+	}
+	return actions.RunRecord{}
+}
+
+func (f *follower) printWait(rec actions.RunRecord, now time.Time) {
+	if line := f.waits.Next(rec, now); line != "" && !oneoff.Is(rec.Kind) { // its command has the screen
+		fmt.Fprintln(f.out.Err, f.out.Glyphs().Busy, line)
+	}
+}
+
+func (f *follower) printNews(rec actions.RunRecord) {
+	f.printSteps(rec)
+	f.printBuilds(rec)
+
+	if rec.Comparing != "" && rec.Comparing != f.comparing {
+		fmt.Fprintf(f.out.Err, "%s comparing %s with before\n", f.out.Glyphs().Busy, rec.Comparing)
+	}
+	f.comparing = rec.Comparing
+
+	if rec.Resting.After(f.nextWave) {
+		f.nextWave = rec.Resting
+		fmt.Fprintf(f.out.Err, "%s the next wave starts at %s\n", f.out.Glyphs().Paused, f.nextWave.Local().Format(time.TimeOnly))
+	}
+}
+
+// printSteps prints the steps that finished since the last call.
+func (f *follower) printSteps(rec actions.RunRecord) {
+	g := f.out.Glyphs()
+	signs := map[actions.Status]string{actions.Succeeded: g.Good, actions.Skipped: g.Off, actions.Failed: g.Bad,
+		actions.Cancelled: g.Off, actions.RolledBack: g.Good, actions.Sent: g.Warn}
+	for _, s := range rec.Steps {
+		sign, over := signs[s.Status]
+		if !over || s.Ended.IsZero() || s.Ended.Equal(f.stepEnds[s.Index]) {
+			continue
+		}
+		f.stepEnds[s.Index] = s.Ended
+		line := fmt.Sprintf("%s %-9s %s", sign, s.Status, s.Name)
+		if d := s.Ended.Sub(s.Started); !s.Started.IsZero() {
+			line += fmt.Sprintf("  %.1fs", d.Seconds())
+		}
+		if s.Error != "" {
+			line += ": " + s.Why()
+		}
+		fmt.Fprintln(f.out.Err, line)
+		if rec.Kind == hosts.RunID || oneoff.Is(rec.Kind) || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
+			continue // the output is available from "ringside runs show"
+		}
+		if s.Target.Kind == fleet.KindBuild { // the build's log was shown while it ran
+			s.Output = s.Output[max(0, len(s.Output)-5):]
+		}
+		for _, o := range s.Output {
+			fmt.Fprintln(f.out.Err, "    "+o)
+		}
+	}
+}
+
+// printBuilds prints the last output line of each running build, if it is new, with the
+// elapsed time.
+func (f *follower) printBuilds(rec actions.RunRecord) {
+	for _, s := range rec.Steps {
+		if n := len(s.Output); s.Target.Kind == fleet.KindBuild && s.Status == actions.Running && n > 0 && s.Output[n-1] != f.buildLines[s.Index] {
+			f.buildLines[s.Index] = s.Output[n-1]
+			fmt.Fprintf(f.out.Err, "%s %4s  %s\n", f.out.Glyphs().Busy, kit.Age(time.Since(s.Started)), s.Output[n-1])
+		}
+	}
+}
+
+// halt cancels a run, or interrupts it and lets its running steps finish.
+func (f *follower) halt(cause error) {
+	if errors.Is(cause, errCancelled) {
+		f.runner.Cancel(f.run)
+		f.out.Complain("cancelling run %s; press ctrl-c again to quit now", f.run)
+		return
+	}
+	now, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = f.runner.Interrupt(now) // returns immediately; ensures the message below is accurate
+	safe.Go("interrupt the run", func() {
+		ctx, cancel := context.WithTimeout(context.Background(), SafePoint)
+		defer cancel()
+		if err := f.runner.Interrupt(ctx); err != nil {
+			f.out.Complain("%v", err)
+		}
+	})
+	f.out.Complain("interrupted: run %s will start no new steps and will stop at a safe point", f.run)
+}

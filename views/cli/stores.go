@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/alerts"
+	"ringside/actions/clients"
+	"ringside/actions/present"
+	"ringside/actions/store/accounts"
+	"ringside/actions/store/ledger"
+	"ringside/actions/store/team"
+	"ringside/actions/store/timeline"
+	"ringside/backends/fleet"
+	"ringside/views/screen"
+)
+
+// Stores opens the ledger, the posts of the machine's other accounts and the team's database, each when
+// it is first needed.
+type Stores struct {
+	SharedLedger actions.Ledger // the ledger, plus other local accounts' locks and holds
+	TeamLedger   *team.Ledger   // set by Ledger if the fleet has a team; SharedLedger is then the same
+	LatestEnv    *actions.Env   // identifies the targets of locks and holds; never nil
+
+	opening       *clients.Ledger
+	completing    bool // the shell has asked for a completion
+	peeked        bool // the configuration was read to look for a team
+	fetchesOnLoad bool // a command is running, and not the console or a completion
+
+	config   *Config
+	flags    *Flags
+	out      *Output
+	shutdown *Shutdown
+}
+
+// Ledger starts opening the ledger in the background; callers block only when they use it.
+// Unless the fleet is embedded, it includes the locks and holds of every account on the machine.
+func (s *Stores) Ledger() actions.Ledger {
+	if s.opening == nil {
+		open := ledger.Open
+		if s.completing {
+			open = ledger.OpenCurrent // the shell would hide the message about a migration
+		}
+		start := cmp.Or(s.config.Embedded, &Embedded{})
+		s.opening = clients.OpenLedger(open, s.config.LedgerPath(), start.Holds, start.History)
+		s.shutdown.closeFirst(s.closeLedger)
+		s.SharedLedger = s.opening
+		if s.config.Embedded == nil {
+			s.SharedLedger = accounts.Share(s.opening, s.config.sharedPlace(), func() *actions.Env { return s.LatestEnv })
+		}
+	}
+	s.joinTeam()
+	return s.SharedLedger
+}
+
+// NeedLedger fails early if the ledger cannot be opened, since no run could start.
+func (s *Stores) NeedLedger(ctx context.Context) error {
+	s.Ledger()
+	if _, err := s.opening.Opened(ctx); err != nil {
+		return fmt.Errorf("nothing was started: %w", err)
+	}
+	return nil
+}
+
+// closeLedger closes the ledger, and reports a migration now that no screen hides the message.
+func (s *Stores) closeLedger() error {
+	if l, err := s.opening.Opened(context.Background()); err == nil && l.Upgraded() != "" {
+		s.out.Complain("%s", l.Upgraded())
+	}
+	return s.opening.Close()
+}
+
+// Acks returns the ledger's acknowledgements. Read-only commands work without them.
+func (s *Stores) Acks(ctx context.Context) []actions.Ack {
+	ctx, cancel := s.flags.WithReadLimit(ctx, present.ReadLimit)
+	defer cancel()
+	list, err := s.Ledger().Acks(ctx)
+	if err != nil {
+		s.out.Log.Warn("cannot read the ledger", "error", err)
+	}
+	return list
+}
+
+// ledgerLimit is the timeout for a read-only command's ledger queries, including opening
+// the ledger.
+const ledgerLimit = 5 * time.Second
+
+// RecentRuns returns the most recent runs. They are optional for a read-only command, so errors
+// are only logged.
+func (s *Stores) RecentRuns(ctx context.Context) []actions.RunRecord {
+	ctx, cancel := s.flags.WithReadLimit(ctx, ledgerLimit)
+	defer cancel()
+	list, err := screen.ReadRuns(ctx, s.Ledger())
+	if err != nil {
+		s.out.Log.Warn("cannot read the ledger", "error", err)
+	}
+	return list
+}
+
+// Holds returns the holds in the ledger. As in RecentRuns, errors are only logged.
+func (s *Stores) Holds(ctx context.Context) []actions.Hold {
+	ctx, cancel := s.flags.WithReadLimit(ctx, ledgerLimit)
+	defer cancel()
+	list, err := s.Ledger().Holds(ctx)
+	if err != nil {
+		s.out.Log.Warn("cannot read the ledger", "error", err)
+	}
+	return list
+}
+
+// MissedSwitches returns the proxies that the ledger records as having missed a switch.
+func (s *Stores) MissedSwitches(ctx context.Context) []actions.MissedSwitch {
+	ctx, cancel := s.flags.WithReadLimit(ctx, ledgerLimit)
+	defer cancel()
+	list, err := s.Ledger().MissedSwitches(ctx)
+	if err != nil {
+		s.out.Log.Warn("cannot read the ledger", "error", err)
+	}
+	return list
+}
+
+// OnHold maps each host that is on hold to the reason for the hold.
+func (s *Stores) OnHold(ctx context.Context, f *fleet.Fleet) map[string]string {
+	return alerts.SilencedByHolds(f, s.Holds(ctx), time.Now())
+}
+
+// Timeline returns the team's timeline, or else this account's.
+func (s *Stores) Timeline() timeline.Store {
+	if s.Ledger(); s.TeamLedger != nil {
+		return s.TeamLedger
+	}
+	return s.opening
+}
+
+// borrowFrom uses the stores that a console has opened, and will close.
+func (s *Stores) borrowFrom(console *Stores) {
+	s.opening = console.opening
+	s.SharedLedger = console.SharedLedger
+	s.TeamLedger = console.TeamLedger
+}
