@@ -97,11 +97,15 @@ func TestKilledAtEveryPoint(t *testing.T) {
 	for _, call := range []string{"status 2", "switch 1", "status 3", "boot device 1", "switch 2", "status 4", "boot device 2", "marker 1", "boot device 3", "change 1", "tests 1"} {
 		points = append(points, "before "+call, "after "+call)
 	}
+	sample := labtest.OneIn(5)
 	for _, away := range []time.Duration{0, 10 * time.Minute} {
 		t.Run(fmt.Sprint("away for ", away), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				r := newRig(t, make([]string, len(points))...)
 				for i, point := range points {
+					if sample.Skips() {
+						continue
+					}
 					r.killAndResume(r.machines[fmt.Sprint("h", i+1)], point, away)
 				}
 			})

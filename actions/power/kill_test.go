@@ -52,9 +52,13 @@ var oneByOne = actions.Args{"wave": "1", "pause": "", "timeout": "1m", "stop-aft
 // have been power-cycled is not cycled again, and the user is asked instead.
 func TestKilledAtEveryPoint(t *testing.T) {
 	labtest.Slow(t)
+	sample := labtest.OneIn(5)
 	for _, act := range []string{"off", "cycle"} {
 		for host := range killHosts {
 			for _, at := range []string{"look1", "before", "after", "look3"} {
+				if sample.Skips() {
+					continue
+				}
 				point := fmt.Sprintf("%s sw%03d", at, host+1)
 				t.Run(act+" "+point, func(t *testing.T) {
 					t.Parallel()

@@ -133,8 +133,12 @@ func left(t *testing.T, r *rig) actions.RunRecord {
 func TestKilledAtEveryPoint(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
+	sample := labtest.OneIn(5)
 	for i := range killSteps {
 		for _, point := range []string{"look1", "before", "after", "look2"} {
+			if sample.Skips() {
+				continue
+			}
 			point := fmt.Sprint(point, " ", i)
 			t.Run(point, func(t *testing.T) {
 				t.Parallel()
@@ -168,8 +172,12 @@ func TestKilledAtEveryPoint(t *testing.T) {
 func TestRollbackKilledAtEveryPoint(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
+	sample := labtest.OneIn(5)
 	for i := range killSteps {
 		for _, point := range []string{"look1", "undo", "undone"} {
+			if sample.Skips() {
+				continue
+			}
 			point := fmt.Sprint(point, " ", i)
 			t.Run(point, func(t *testing.T) {
 				t.Parallel()

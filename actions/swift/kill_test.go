@@ -41,10 +41,14 @@ func TestMain(m *testing.M) {
 // deleted.
 func TestKilledAtEveryPoint(t *testing.T) {
 	labtest.Slow(t)
+	sample := labtest.OneIn(3)
 	for _, point := range []string{"look", "before write", "after write", "before read", "after read", "before delete", "after delete"} {
 		for _, back := range []bool{false, true} {
 			if back && point == "look" {
 				continue // nothing started, so there is nothing to roll back
+			}
+			if sample.Skips() {
+				continue
 			}
 			t.Run(fmt.Sprint(point, " back=", back), func(t *testing.T) {
 				t.Parallel()

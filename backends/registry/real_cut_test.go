@@ -96,10 +96,14 @@ func TestRealCuts(t *testing.T) {
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	img := newRealImage("v1", 1<<20, false, "cut1", "cut2", "cut3", "cut4")
+	sample := labtest.OneIn(7)
 	for i := range 20 {
 		target := []string{"B", "C"}[i%2]
 		kind := []string{"download", "upload", "kill"}[i%3]
 		at := 1 + random.Int64N(img.total-1)
+		if sample.Skips() {
+			continue
+		}
 		t.Run(fmt.Sprintf("%s %s at %d", target, kind, at), func(t *testing.T) {
 			realA, realB := real(t, "A"), real(t, target)
 			a, b := newProxy(t, realA), newProxy(t, realB)

@@ -32,9 +32,13 @@ func TestCuts(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 	const size = 600 * kib
+	sample := labtest.OneIn(4)
 	for _, forgets := range []bool{false, true} {
 		for _, up := range []bool{false, true} {
 			for at := int64(50 * kib); at < 6*size; at += 777 * kib {
+				if sample.Skips() {
+					continue
+				}
 				t.Run(fmt.Sprintf("up=%v forgets=%v at=%d", up, forgets, at), func(t *testing.T) {
 					t.Parallel()
 					r := newRig(t, lab.Options{}, lab.Options{Forgets: forgets})

@@ -20,6 +20,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/traffic"
 	"ringside/backends/watch"
@@ -350,9 +351,13 @@ func TestMonotony(t *testing.T) {
 			t.Errorf("no wish for the action %s", x.ID)
 		}
 	}
+	sample := labtest.OneIn(7)
 	compare := func(what string, state *watch.State, live ...string) {
 		for _, tr := range trials {
 			if !tr.reads && !slices.ContainsFunc(live, func(prefix string) bool { return strings.HasPrefix(tr.wish, prefix) }) {
+				continue
+			}
+			if sample.Skips() {
 				continue
 			}
 			if less, err := tr.build(func() *watch.State { return state }); err == nil {

@@ -16,6 +16,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/changes"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/screen"
@@ -64,7 +65,11 @@ func TestConsoleSpeaksTheCommandLine(t *testing.T) {
 // has a wish.
 func (w *demoWorld) checkEveryActionIsReachable(t *testing.T) {
 	shell := newShell(w.App)
+	sample := labtest.OneIn(5)
 	for _, wish := range wishes {
+		if sample.Skips() {
+			continue
+		}
 		order, err := w.orderOf(strings.ReplaceAll(wish, "HOST", "sw004"))
 		if err != nil {
 			t.Fatal(err)

@@ -32,7 +32,10 @@ func TestScriptsKeepWorking(t *testing.T) {
 			want.add(f.subject, "%s", f.text)
 		}
 	}
-	p, got := build(t), &surface{}
+	p := build(t)
+	got := &surface{leftOut: sampleDemos(want)}
+	isWanted := func(subject string) bool { return want.has(subject) && !got.leftOut[subject] }
+
 	ok := t.Run("observe", func(t *testing.T) {
 		checkCommands(t, p, want, got)
 		observeSchema(t, p, got)
@@ -40,7 +43,7 @@ func TestScriptsKeepWorking(t *testing.T) {
 		observeDefaultKeys(t, p, got)
 		observeServe(t, p, want, got)
 		observeHooks(t, p, got)
-		observeScenarios(t, p, want.has, got)
+		observeScenarios(t, p, isWanted, got)
 	})
 	if !ok {
 		return
@@ -48,6 +51,18 @@ func TestScriptsKeepWorking(t *testing.T) {
 	for _, problem := range compare(releases, readExceptions(t), got) {
 		t.Error(problem)
 	}
+}
+
+// sampleDemos returns the scenarios that are outside the sample. Each would start a demo fleet.
+func sampleDemos(want *surface) (leftOut map[string]bool) {
+	leftOut = map[string]bool{}
+	sample := labtest.OneIn(8)
+	for _, subject := range want.subjects() {
+		if strings.HasPrefix(subject, "demo: ") {
+			leftOut[subject] = sample.Skips()
+		}
+	}
+	return leftOut
 }
 
 // compare returns the facts that are lost without an exception, and the stale exceptions.
@@ -59,7 +74,7 @@ func compare(releases []release, exceptions []exception, got *surface) (problems
 			if got.holds(f) {
 				continue
 			}
-			excused := false
+			excused := got.leftOut[f.subject]
 			for i, e := range exceptions {
 				if e.covers(r.name, f) {
 					used[i], excused = true, true

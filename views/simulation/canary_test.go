@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringside/backends/lab/labtest"
 )
 
 // firstShare is the first stage of every canary here.
@@ -118,6 +120,7 @@ func (c *canaries) repair() {
 // Chance seldom steers a canary while it runs.
 func TestCanaries(t *testing.T) {
 	const running = "add canary\naoi$ ringside swap web # meanwhile 1\nwait 4s\n"
+	sample := labtest.OneIn(3)
 	for _, text := range []string{
 		"add roles\naoi$ ringside deploy web 3 --swap\nadd canary\naoi$ ringside deploy web bad-pages --swap\naoi$ ringside deploy web 4 --swap\nit succeeded",
 		running + "ben$ ringside services abort web\nit succeeded",
@@ -125,6 +128,9 @@ func TestCanaries(t *testing.T) {
 		running + "silent e1\nsilent e2\naoi$ ringside rollback web\nit succeeded",
 		"add canary\naoi$ ringside deploy web bad-pages --swap\naoi$ ringside deploy web 3 --swap\nit succeeded",
 	} {
+		if sample.Skips() {
+			continue
+		}
 		if o := play(t, lines(text)); len(o.broken) > 0 {
 			t.Errorf("%s\n\n%s\n\n%s", text, o.broken[0], strings.Join(o.log, "\n"))
 		}
@@ -135,6 +141,9 @@ func TestCanaries(t *testing.T) {
 	}
 	for moment := first; moment <= last && !t.Failed(); moment++ {
 		for _, then := range []string{"", "aoi$ ringside runs resume LAST", "aoi$ ringside runs rollback LAST"} {
+			if sample.Skips() {
+				continue
+			}
 			text := fmt.Sprintf("add canary\naoi$ ringside swap web # kill-after %d\n%s", moment, then)
 			if o := play(t, lines(text)); len(o.broken) > 0 {
 				t.Errorf("%s\n\n%s\n\n%s", text, o.broken[0], strings.Join(o.log, "\n"))

@@ -2,6 +2,8 @@ package simulation
 
 import (
 	"testing"
+
+	"ringside/backends/lab/labtest"
 )
 
 // found holds sequences that once broke an invariant.
@@ -355,7 +357,7 @@ var found = map[string]string{
 }
 
 func TestFound(t *testing.T) {
-	for name, events := range found {
+	for name, events := range labtest.SampleOf(8, found) {
 		t.Run(name, func(t *testing.T) {
 			if o := play(t, lines(events)); len(o.broken) > 0 {
 				show(t, o)

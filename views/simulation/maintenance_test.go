@@ -11,6 +11,7 @@ import (
 	"ringside/actions/maintenance"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/lab/sshd"
 	"ringside/backends/lab/swift"
 )
@@ -192,7 +193,11 @@ func TestMaintenanceSurvivesAKillAtAnyMoment(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
 		step = 1
 	}
+	sample := labtest.OneIn(3)
 	for at := 2; at < 42; at += step {
+		if sample.Skips() {
+			continue
+		}
 		o := play(t, []string{"add maintenance", fmt.Sprintf("aoi$ ringside %s # kill-after %d", maintain, at), "aoi$ ringside runs resume LAST", "it succeeded"})
 		if log := strings.Join(o.log, "\n"); len(o.broken) > 0 || strings.Count(log, "m1 reboots") != 1 || strings.Count(log, "m2 reboots") != 1 {
 			t.Fatalf("killed at %d: %v\n%s", at, o.broken, log)

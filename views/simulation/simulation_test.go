@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/backends/base/network"
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 	"ringside/views/command"
 )
@@ -54,10 +55,10 @@ func TestSimulation(t *testing.T) {
 		try(t, *seed, *count)
 	case *seed != 0:
 		show(t, play(t, sequences.Example(*seed)))
-	case testing.Short():
-		try(t, 1, 2)
-	default:
+	case labtest.Exhaustive():
 		try(t, 1, 40)
+	default:
+		try(t, 1, 4)
 	}
 }
 

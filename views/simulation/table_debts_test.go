@@ -1,12 +1,13 @@
 package simulation
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"ringside/backends/lab/labtest"
 )
 
 // debt is work that a run must finish once it has begun, whatever changes: an all-or-nothing group,
@@ -61,12 +62,7 @@ var debts = map[string]debt{
 }
 
 func TestDebts(t *testing.T) {
-	for _, name := range slices.Sorted(maps.Keys(debts)) {
-		if testing.Short() && name != "power.restart" {
-			continue
-		}
-
-		d := debts[name]
+	for name, d := range labtest.SampleOf(4, debts) {
 		if d.hold != "" {
 			t.Run(name+"/"+newHold, func(t *testing.T) { playDebt(t, name, newHold) })
 		}

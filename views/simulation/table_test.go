@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringside/backends/lab/labtest"
 )
 
 // The table plays every action, stops it in each gap between a check and a step, and lets the fleet
@@ -56,19 +58,18 @@ const (
 	broken     = "failed"
 )
 
-var shortTable = []string{"power.off", "container.remove"}
-
 func TestTable(t *testing.T) {
 	whole := os.Getenv("RINGSIDE_TEST_ALL") != ""
+	sample := labtest.OneIn(11)
 	counts := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
-		if testing.Short() && !slices.Contains(shortTable, name) {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			for _, gap := range gaps {
 				for _, change := range changes {
-					if !whole && !inSample(name, gap, change) {
+					if !whole && !isUsualGap(name, gap, change) {
+						continue
+					}
+					if sample.Skips() {
 						continue
 					}
 					t.Run(gap+"/"+change, func(t *testing.T) { counts[playCell(t, name, gap, change)]++ })
@@ -82,9 +83,9 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// inSample picks the cells of an ordinary test run: for each row, every change in one of its gaps.
+// isUsualGap picks the cells of an ordinary sweep: for each row, every change in one of its gaps.
 // The changes take turns, so that they meet different gaps.
-func inSample(name, gap, change string) bool {
+func isUsualGap(name, gap, change string) bool {
 	possible := slices.DeleteFunc(slices.Clone(gaps), func(gap string) bool { return rows[name].lacks.of(gap, change) != "" })
 	turn := int(crc32.ChecksumIEEE([]byte(name))>>16) + slices.Index(changes, change)
 	return len(possible) > 0 && gap == possible[turn%len(possible)]

@@ -109,7 +109,11 @@ func writesWithHandoffs(r waves.Ring, part int, off ring.Off) bool {
 
 func TestEveryWaveIsSafeAndNoHostIsBlockedInVain(t *testing.T) {
 	labtest.Slow(t)
+	sample := labtest.OneIn(5)
 	for seed := range uint64(150) {
+		if sample.Skips() {
+			continue
+		}
 		lot := rand.New(rand.NewPCG(seed, 0))
 		n := 4 + lot.IntN(20)
 		in := waves.Input{

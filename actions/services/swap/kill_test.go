@@ -221,10 +221,10 @@ var fates = []fate{{"before", "resume"}, {"after", "rollback"}, {"before", "roll
 
 // fatesOf returns the fates to test for the nth step. By default it returns one of the
 // four, chosen to differ from the fates of the neighbouring steps and of the same step on
-// the other engine. Under .ci/run, lab tests try all four; with RINGSIDE_TEST_ALL=1, so do
-// tests on real engines.
+// the other engine. In an exhaustive sweep, lab tests try all four; with RINGSIDE_TEST_ALL=1,
+// so do tests on real engines.
 func fatesOf(scene scene, n int) []fate {
-	patient := scene.quick && os.Getenv("RINGSIDE_REQUIRE_ENGINES") != ""
+	patient := scene.quick && labtest.Exhaustive()
 	if patient && !testing.Short() || os.Getenv("RINGSIDE_TEST_ALL") == "1" {
 		return fates
 	}
@@ -235,7 +235,6 @@ func fatesOf(scene scene, n int) []fate {
 // Parallel steps have different fates, and any seven steps cover all four.
 func TestFates(t *testing.T) {
 	t.Setenv("RINGSIDE_TEST_ALL", "")
-	t.Setenv("RINGSIDE_REQUIRE_ENGINES", "")
 	var list []fate
 	for n := range 40 {
 		list = append(list, fatesOf(scene{}, n)...)
@@ -250,7 +249,7 @@ func TestFates(t *testing.T) {
 			}
 		}
 	}
-	t.Setenv("RINGSIDE_REQUIRE_ENGINES", "1")
+	t.Setenv("RINGSIDE_TEST_SWEEPS", "1")
 	if !testing.Short() && len(fatesOf(scene{quick: true}, 3)) != 4 {
 		t.Error("the lab's matrix is not complete")
 	}
@@ -259,6 +258,7 @@ func TestFates(t *testing.T) {
 // killEveryStep kills a run at every step, except those whose names start with the prefix
 // in the "but" argument.
 func killEveryStep(t *testing.T, scene scene, but string) {
+	sample := labtest.OneIn(7)
 	for _, c := range []struct {
 		do     string
 		before []string
@@ -284,6 +284,9 @@ func killEveryStep(t *testing.T, scene scene, but string) {
 		}
 		for n, i := range todo {
 			for _, f := range fatesOf(scene, n) {
+				if sample.Skips() {
+					continue
+				}
 				at := fmt.Sprint(f.point, " ", i)
 				t.Run(c.do+"/"+at+"/"+f.way, func(t *testing.T) {
 					t.Parallel()
@@ -403,8 +406,12 @@ func killEveryUndo(t *testing.T, scene scene) {
 			t.Errorf("%d steps are taken back\n%s", len(todo), steps(back))
 		}
 	})
+	sample := labtest.OneIn(7)
 	for n, i := range todo {
 		for _, f := range fatesOf(scene, n) {
+			if sample.Skips() {
+				continue
+			}
 			at := fmt.Sprint(map[string]string{"before": "undo", "after": "undone"}[f.point], " ", i)
 			t.Run(at+"/"+f.way, func(t *testing.T) {
 				t.Parallel()

@@ -30,9 +30,13 @@ func tested(t *testing.T) []string {
 func TestKilledRuns(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
+	sample := labtest.OneIn(11)
 	for _, release := range tested(t) {
 		for _, k := range kinds {
 			if k.since > slices.Index(releases, release) {
+				continue
+			}
+			if sample.Skips() {
 				continue
 			}
 			t.Run(release+"/"+k.name(), func(t *testing.T) {

@@ -42,6 +42,9 @@ func TestMain(m *testing.M) {
 		os.Exit(command.Main(context.Background(), cli.Options{Args: os.Args[1:]}))
 	}
 	flag.Parse()
+	if *binary != "" {
+		os.Setenv("RINGSIDE_TEST_SWEEPS", "1") // a recording needs every case
+	}
 	_ = flag.Set("test.parallel", "6") // each test starts processes, which the labs must keep up with
 	code := labtest.Run(m)
 	if *update {

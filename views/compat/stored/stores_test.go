@@ -96,9 +96,13 @@ func keepsBaseline(w *world) {
 func TestStores(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
+	sample := labtest.OneIn(4)
 	for _, release := range tested(t) {
 		for _, st := range stores {
 			if st.since > slices.Index(releases, release) {
+				continue
+			}
+			if sample.Skips() {
 				continue
 			}
 			t.Run(release+"/"+st.name, func(t *testing.T) {
