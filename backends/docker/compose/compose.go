@@ -197,7 +197,7 @@ type reader struct {
 	strange []tree.Path     // unsupported keys
 }
 
-func (r *reader) load(ctx context.Context, env types.Mapping, resolve bool) (*types.Project, error) {
+func (r *reader) parse(ctx context.Context, env types.Mapping, resolve bool, others *strangers) (*types.Project, error) {
 	details := types.ConfigDetails{WorkingDir: r.dir, Environment: maps.Clone(env), ConfigFiles: r.files}
 	return loader.LoadWithContext(ctx, details, func(o *loader.Options) {
 		o.SetProjectName(project(env, r.dir, r.Service))
@@ -206,7 +206,7 @@ func (r *reader) load(ctx context.Context, env types.Mapping, resolve bool) (*ty
 		}
 		o.Profiles = []string{"*"}
 		o.ResolvePaths, o.SkipResolveEnvironment, o.SkipResolveLabels = resolve, true, true
-		o.ResourceLoaders = []loader.ResourceLoader{&strangers{dirs: map[string]bool{r.dir: true}}}
+		o.ResourceLoaders = []loader.ResourceLoader{others}
 		o.Interpolate.Substitute = r.substitute
 		loader.WithSupportedAttributes(supported(), r.found)(o)
 	})
@@ -249,12 +249,14 @@ func (r *reader) resolve(p *types.Project) (*types.Project, error) {
 // strangers rejects extended or included files that fail ownfile.Check. It acts as a
 // resource loader that accepts only those files and then fails to load them.
 type strangers struct {
-	dirs map[string]bool // directories of the files seen so far; a path may be relative to any of them
-	err  error
+	dirs  map[string]bool // directories of the files seen so far; a path may be relative to any of them
+	asked bool            // the project names another file
+	err   error
 }
 
 // Accept implements loader.ResourceLoader.
 func (s *strangers) Accept(path string) bool {
+	s.asked = true
 	for _, dir := range slices.Collect(maps.Keys(s.dirs)) {
 		file := path
 		if !filepath.IsAbs(path) {
