@@ -18,41 +18,55 @@ import (
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
+
+// planner turns what the user asks for into plan dialogs, and announces how their runs end.
+type planner struct {
+	announced map[string]bool // this process's runs that have ended
+
+	o        *Options
+	history  *history
+	overview *overview
+	nav      *navigation
+	dialogs  *dialogStack
+	toasts   *toasts
+}
 
 // toggles maps an action to its opposite or substitute. When the action does not apply, its key
 // triggers that instead.
 var toggles = map[string]string{"container.pause": "container.unpause", "power.restart": power.RebootID}
 
 // act plans an action, first prompting for any arguments it needs.
-func (m *model) act(a screen.Act) tea.Cmd {
+func (pl *planner) act(a screen.Act) tea.Cmd {
 	if len(a.Targets) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "nothing selected"})
+		return pl.toasts.show(screen.Toast{Bad: true, Text: "nothing selected"})
 	}
-	action, ok := m.o.Registry.Get(a.Action)
+	action, ok := pl.o.Registry.Get(a.Action)
 	if !ok {
-		return m.toast(screen.Toast{Bad: true, Text: "unknown action " + a.Action})
+		return pl.toasts.show(screen.Toast{Bad: true, Text: "unknown action " + a.Action})
 	}
-	why := m.why(action, a.Targets)
-	if other, ok := m.o.Registry.Get(toggles[a.Action]); ok && why != "" && m.why(other, a.Targets) == "" {
+	why := pl.whyNot(action, a.Targets)
+	if other, ok := pl.o.Registry.Get(toggles[a.Action]); ok && why != "" && pl.whyNot(other, a.Targets) == "" {
 		action, why = other, ""
 	}
 	switch {
 	case why != "":
-		return m.toast(screen.Toast{Bad: true, Text: "cannot " + action.Verb + ": " + why})
+		return pl.toasts.show(screen.Toast{Bad: true, Text: "cannot " + action.Verb + ": " + why})
 	case asks(action, a.Args):
-		return m.ask(action, a.Targets, a.Args)
+		return pl.askForArgument(action, a.Targets, a.Args)
 	case action.Looks:
-		return m.startUnasked(action, a)
+		return pl.startUnasked(action, a)
 	}
-	return m.plan(action, a.Targets, a.Args)
+	return pl.openPlan(action, a.Targets, a.Args)
 }
 
 // startUnasked runs an action that does not affect anything live, without showing a dialog.
-func (m *model) startUnasked(action actions.Action, a screen.Act) tea.Cmd {
-	registry, env, runner := m.o.Registry, m.o.Env, m.o.Runner
+func (pl *planner) startUnasked(action actions.Action, a screen.Act) tea.Cmd {
+	registry, env, runner := pl.o.Registry, pl.o.Env, pl.o.Runner
 	return func() tea.Msg {
 		ctx, cancel := context.WithTimeout(context.Background(), planTime)
 		defer cancel()
@@ -67,15 +81,15 @@ func (m *model) startUnasked(action actions.Action, a screen.Act) tea.Cmd {
 	}
 }
 
-// why returns the reason an action does not apply to targets, or "" if it does.
-func (m *model) why(a actions.Action, targets []fleet.Target) string {
+// whyNot returns the reason an action does not apply to targets, or "" if it does.
+func (pl *planner) whyNot(a actions.Action, targets []fleet.Target) string {
 	switch {
 	case len(targets) > 1 && !a.Many:
 		return "works on one target at a time"
 	case targets[0].Kind != a.Takes:
 		return "applies only to " + strings.TrimPrefix(human.Count(2, a.Takes), "2 ")
 	case a.Why != nil:
-		return a.Why(m.o.Env, targets)
+		return a.Why(pl.o.Env, targets)
 	}
 	return ""
 }
@@ -92,20 +106,20 @@ func asks(a actions.Action, have actions.Args) bool {
 	return false
 }
 
-// ask offers the known values for the first missing argument that has choices, and also
+// askForArgument offers the known values for the first missing argument that has choices, and also
 // accepts a typed value. If there is no such argument, it opens the full form.
-func (m *model) ask(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
+func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
 	i := slices.IndexFunc(a.Args, func(x actions.Arg) bool { return x.Required && have[x.Name] == "" && x.Choices != nil })
 	if i < 0 {
-		return m.form(a, targets, have)
+		return pl.openForm(a, targets, have)
 	}
 	arg := a.Args[i]
 	name := arg.Name
 	var failed map[string]string
 	if arg.Failed != nil {
-		failed = arg.Failed(m.snap.Runs, targets)
+		failed = arg.Failed(pl.overview.snap.Runs, targets)
 	}
-	items := offers(arg.Choices(m.o.Env, targets), failed)
+	items := offers(arg.Choices(pl.o.Env, targets), failed)
 	var others []string
 	for _, x := range a.Args {
 		if x.Name != name {
@@ -136,19 +150,19 @@ func (m *model) ask(a actions.Action, targets []fleet.Target, have actions.Args)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), moreLimit)
 		defer cancel()
-		return kit.MoreItems{Menu: menu, Items: offers(arg.More(ctx, m.o.Env, targets), failed)}
+		return kit.MoreItems{Menu: menu, Items: offers(arg.More(ctx, pl.o.Env, targets), failed)}
 	}
-	return tea.Batch(more, m.open(menu, func(result any) tea.Cmd {
+	return tea.Batch(more, pl.dialogs.open(menu, func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
 		if item.ID == moreOptions {
-			return m.form(a, targets, have)
+			return pl.openForm(a, targets, have)
 		}
 		args := maps.Clone(have)
 		if args == nil {
 			args = actions.Args{}
 		}
 		args[name] = item.ID
-		return m.act(screen.Act{Action: a.ID, Targets: targets, Args: args})
+		return pl.act(screen.Act{Action: a.ID, Targets: targets, Args: args})
 	}))
 }
 
@@ -168,13 +182,13 @@ func offers(choices []actions.Choice, failed map[string]string) (items []kit.Ite
 	return items
 }
 
-// form prompts for an action's arguments, then plans it.
-func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
+// openForm prompts for an action's arguments, then plans it.
+func (pl *planner) openForm(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
 	fields := make([]kit.Field, len(a.Args))
 	for i, x := range a.Args {
 		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(cmp.Or(x.Label, x.Name), "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, Exact: true}
 		if x.Suggest != nil {
-			f.Value = x.Suggest(m.o.Env, targets)
+			f.Value = x.Suggest(pl.o.Env, targets)
 		}
 		if v, ok := have[x.Name]; ok {
 			f.Value = v
@@ -190,20 +204,20 @@ func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args
 		}
 		fields[i] = f
 	}
-	return m.open(kit.NewForm(title(a, targets), a.Help, fields), func(result any) tea.Cmd {
+	return pl.dialogs.open(kit.NewForm(title(a, targets), a.Help, fields), func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
-		return m.plan(a, targets, actions.Args(maps.Clone(values)))
+		return pl.openPlan(a, targets, actions.Args(maps.Clone(values)))
 	})
 }
 
-// plan opens the plan dialog for an action.
-func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args) tea.Cmd {
+// openPlan opens the plan dialog for an action.
+func (pl *planner) openPlan(a actions.Action, targets []fleet.Target, args actions.Args) tea.Cmd {
 	args = withWait(a, args)
 	if a.ID == custom.IDs[a.Takes] {
 		a.Verb, a.Args = args["name"]+" for", nil
 	}
 
-	hidden := m.room().HiddenMarks()
+	hidden := pl.nav.room().HiddenMarks()
 	op := operation{
 		title: title(a, targets),
 		retitle: func(p *actions.Plan) string {
@@ -214,42 +228,42 @@ func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args
 		},
 		args: args,
 		build: func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
-			p, err := m.o.Registry.Build(ctx, m.o.Env, a.ID, targets, args)
+			p, err := pl.o.Registry.Build(ctx, pl.o.Env, a.ID, targets, args)
 			if err == nil {
 				warnOfHidden(p, targets, hidden)
 			}
 			return p, nil, err
 		},
-		start: m.o.Runner.Start,
-		next:  m.o.Registry.Next,
+		start: pl.o.Runner.Start,
+		next:  pl.o.Registry.Next,
 	}
-	if len(targets) > 1 && !m.o.ReadOnly {
+	if len(targets) > 1 && !pl.o.ReadOnly {
 		op.safe = func(ctx context.Context, p *actions.Plan) []fleet.Target {
-			return guards.SafeTargets(ctx, m.o.Env, m.o.Registry, p, args)
+			return guards.SafeTargets(ctx, pl.o.Env, pl.o.Registry, p, args)
 		}
-		op.narrow = func(safe []fleet.Target) tea.Cmd { return m.plan(a, safe, args) }
+		op.narrow = func(safe []fleet.Target) tea.Cmd { return pl.openPlan(a, safe, args) }
 	}
-	if m.o.Shell != nil {
-		op.command = m.commandLine(m.o.Shell.Spell(actions.Order{Action: a.ID, Targets: targets, Args: args})...)
+	if pl.o.Shell != nil {
+		op.command = pl.commandLine(pl.o.Shell.Spell(actions.Order{Action: a.ID, Targets: targets, Args: args})...)
 	}
 	if a.ID != custom.IDs[a.Takes] && !oneoff.Is(a.ID) { // only the dialog shows their output
-		op.stage = m.o.Systems.Stage(targets)
+		op.stage = pl.o.Systems.Stage(targets)
 	}
 	if len(a.Args) > 0 {
-		op.edit = func() tea.Cmd { return m.form(a, targets, args) }
+		op.edit = func() tea.Cmd { return pl.openForm(a, targets, args) }
 	}
-	return m.open(newPlanDialog(op, m.o.Runner, m.o.ReadOnly, m.o.Env.Now), m.followUp)
+	return pl.dialogs.open(newPlanDialog(op, pl.o.Runner, pl.o.ReadOnly, pl.o.Env.Now), pl.followUp)
 }
 
 // followUp handles the request that a plan dialog returned when it closed.
-func (m *model) followUp(result any) tea.Cmd {
+func (pl *planner) followUp(result any) tea.Cmd {
 	switch r := result.(type) {
 	case screen.RunAct:
-		return m.runAct(r)
+		return pl.runAct(r)
 	case screen.Act:
-		return m.act(r)
+		return pl.act(r)
 	case screen.Go:
-		return m.goTo(r)
+		return pl.nav.goTo(r)
 	case func() tea.Cmd:
 		return r()
 	}
@@ -265,4 +279,66 @@ func title(a actions.Action, targets []fleet.Target) string {
 		return verb + " " + targets[0].String()
 	}
 	return verb + " " + human.Count(len(targets), targets[0].Kind)
+}
+
+// withWait makes a restart wait for its hosts, unless the user has chosen otherwise.
+func withWait(a actions.Action, args actions.Args) actions.Args {
+	restarts := slices.Contains([]string{"power.cycle", "power.reset", "power.restart", power.RebootID}, a.ID)
+	if !restarts || !slices.ContainsFunc(a.Args, func(x actions.Arg) bool { return x.Name == "wait" }) {
+		return args
+	}
+
+	all := actions.Args{"wait": power.UsualWait}
+	maps.Copy(all, args)
+	return all
+}
+
+// builtIn returns Ringside's own actions for a kind of target, or for all with "".
+func (pl *planner) builtIn(kind string) []actions.Action {
+	return slices.DeleteFunc(pl.o.Registry.All(kind), func(a actions.Action) bool { return a.ID == custom.IDs[a.Takes] })
+}
+
+// whyDisabled returns the reason a key currently does nothing, or "" if it is enabled.
+func (pl *planner) whyDisabled(id keymap.ID) string {
+	a, ok := pl.o.Registry.Get(string(id))
+	if !ok {
+		return ""
+	}
+	targets := pl.nav.selection()
+	if len(targets) == 0 {
+		return "nothing selected"
+	}
+	why := pl.whyNot(a, targets)
+	if other, ok := pl.o.Registry.Get(toggles[string(id)]); ok && why != "" && pl.whyNot(other, targets) == "" {
+		return ""
+	}
+	return why
+}
+
+// openRequest opens the plan that a typed command has led to. Like a shell, it asks for nothing more.
+func (pl *planner) openRequest(r screen.Request) (cmd tea.Cmd) {
+	if a, isNew := r.Plan.(screen.Act); isNew {
+		action, _ := pl.o.Registry.Get(a.Action)
+		if withWait(action, a.Args)["wait"] != a.Args["wait"] { // a shell would not wait either
+			a.Args["wait"] = ""
+		}
+		cmd = pl.openPlan(action, a.Targets, a.Args)
+	} else {
+		cmd = pl.followUp(r.Plan)
+	}
+
+	if top := pl.dialogs.top(); top != nil {
+		if d, isPlan := top.Overlay.(*planDialog); isPlan {
+			d.given = map[string]string{"reason": r.Reason, "override": r.Override}
+		}
+	}
+	return cmd
+}
+
+// commandLine returns words as they are typed into a shell, without passwords.
+func (pl *planner) commandLine(words ...string) string {
+	if pl.o.Shell == nil {
+		return ""
+	}
+	return pl.o.Shell.Program() + " " + advice.Quote(maskWords(words))
 }

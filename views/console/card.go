@@ -21,8 +21,11 @@ type card struct {
 	theme  *kit.Theme
 }
 
+// cardMsg opens the card.
+type cardMsg struct{}
+
 func (m *model) openCard() tea.Cmd {
-	return m.open(&card{scenes: m.o.Tour.Scenes, at: m.nextScene}, func(result any) tea.Cmd {
+	return m.dialogs.open(&card{scenes: m.o.Tour.Scenes, at: m.nextScene}, func(result any) tea.Cmd {
 		if key, ok := result.(tea.KeyPressMsg); ok {
 			return m.key(key)
 		}

@@ -125,8 +125,10 @@ func Run(ctx context.Context, o Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	m := newModel(o, trail)
-	p := tea.NewProgram(guarded{m, crash}, m.program(ctx)...)
-	m.life, m.post = ctx, p.Send
+	p := tea.NewProgram(guarded{m, crash}, programOptions(ctx, o)...)
+	m.life = ctx
+	m.typed.life = ctx
+	m.post = p.Send
 	safe.Go("ledger reader", func() { m.history.watch(ctx, o.Store.Touch) })
 	safe.Go("read the prompts", m.prompts.merge)
 	safe.Go("pump", func() { m.pump.run(ctx, p.Send) })
@@ -155,7 +157,7 @@ func Run(ctx context.Context, o Options) error {
 		done <- err
 	})
 	err := attend(ctx, p, done, crash, signals, tty, o.Runner)
-	for _, r := range m.rooms {
+	for _, r := range m.nav.rooms {
 		r.Close()
 	}
 	if r := m.reloading.Load(); r != nil && err == nil {
@@ -164,17 +166,17 @@ func Run(ctx context.Context, o Options) error {
 	return err
 }
 
-// program returns the options for the tea.Program.
-func (m *model) program(ctx context.Context) []tea.ProgramOption {
+// programOptions returns the options for the tea.Program.
+func programOptions(ctx context.Context, o Options) []tea.ProgramOption {
 	opts := []tea.ProgramOption{tea.WithContext(ctx), tea.WithoutSignalHandler(), tea.WithFPS(120)} // a key waits for the next frame
-	if in := input(m.o); in != nil {
+	if in := input(o); in != nil {
 		opts = append(opts, tea.WithInput(in))
 	}
-	if lacksColour(m.o.Getenv) {
+	if lacksColour(o.Getenv) {
 		opts = append(opts, tea.WithColorProfile(colorprofile.ASCII))
 	}
-	if m.o.Out != nil {
-		opts = append(opts, tea.WithOutput(m.o.Out), tea.WithWindowSize(m.o.Width, m.o.Height))
+	if o.Out != nil {
+		opts = append(opts, tea.WithOutput(o.Out), tea.WithWindowSize(o.Width, o.Height))
 	}
 	return opts
 }
@@ -206,6 +208,6 @@ func usable(o Options) error {
 // deadline is the timeout for the console's own commands.
 const deadline = 10 * time.Second
 
-func (m *model) context() (context.Context, context.CancelFunc) {
+func withDeadline() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), deadline)
 }

@@ -17,10 +17,10 @@ import (
 func (m *model) copy(c screen.Copy) tea.Cmd {
 	c.Text = secrets.Mask(c.Text)
 	if m.o.Getenv("TMUX") == "" {
-		return tea.Batch(tea.SetClipboard(c.Text), m.toast(screen.Toast{Text: c.What + " copied through the terminal (OSC 52)"}))
+		return tea.Batch(tea.SetClipboard(c.Text), m.toasts.show(screen.Toast{Text: c.What + " copied through the terminal (OSC 52)"}))
 	}
 	return tea.Batch(tea.SetClipboard(c.Text), func() tea.Msg {
-		ctx, cancel := m.context()
+		ctx, cancel := withDeadline()
 		defer cancel()
 		cmd := proc.Command(ctx, "tmux", "load-buffer", "-w", "-")
 		cmd.Stdin = strings.NewReader(c.Text)

@@ -9,6 +9,15 @@ import (
 	"ringside/views/screen"
 )
 
+// dialogStack holds the open dialogs. The last one has the focus.
+type dialogStack struct {
+	list    []dialog
+	reading reading
+
+	o       *Options
+	display *display
+}
+
 // dialog is one layer on top of the screen.
 type dialog struct {
 	kit.Overlay
@@ -25,9 +34,9 @@ type refresher interface {
 type opener interface{ Open() tea.Cmd }
 
 // open shows a dialog. answer is called with its result, unless the result is nil.
-func (m *model) open(o kit.Overlay, answer func(any) tea.Cmd) tea.Cmd {
-	o.Restyle(m.look.Theme)
-	m.dialogs = append(m.dialogs, dialog{Overlay: o, answer: answer})
+func (s *dialogStack) open(o kit.Overlay, answer func(any) tea.Cmd) tea.Cmd {
+	o.Restyle(s.display.look.Theme)
+	s.list = append(s.list, dialog{Overlay: o, answer: answer})
 	if op, ok := o.(opener); ok {
 		return op.Open()
 	}
@@ -35,34 +44,44 @@ func (m *model) open(o kit.Overlay, answer func(any) tea.Cmd) tea.Cmd {
 }
 
 // openAlone is like open, for a dialog that was not triggered by a key.
-func (m *model) openAlone(o kit.Overlay, answer func(any) tea.Cmd) tea.Cmd {
-	cmd := m.open(o, answer)
-	m.dialogs[len(m.dialogs)-1].alone = true
+func (s *dialogStack) openAlone(o kit.Overlay, answer func(any) tea.Cmd) tea.Cmd {
+	cmd := s.open(o, answer)
+	s.list[len(s.list)-1].alone = true
 	return cmd
 }
 
 // top returns the focused dialog, or nil.
-func (m *model) top() *dialog {
-	if len(m.dialogs) == 0 {
+func (s *dialogStack) top() *dialog {
+	if len(s.list) == 0 {
 		return nil
 	}
-	return &m.dialogs[len(m.dialogs)-1]
+	return &s.list[len(s.list)-1]
 }
 
-func (m *model) dialogUpdate(i int, msg tea.Msg) tea.Cmd {
-	if i >= len(m.dialogs) {
+func (s *dialogStack) update(i int, msg tea.Msg) tea.Cmd {
+	if i >= len(s.list) {
 		return nil
 	}
-	d := m.dialogs[i]
+	d := s.list[i]
 	cmd, result, done := d.Update(msg)
 	if !done {
 		return cmd
 	}
-	if j := slices.IndexFunc(m.dialogs, func(x dialog) bool { return x.Overlay == d.Overlay }); j >= 0 {
-		m.dialogs = slices.Delete(m.dialogs, j, j+1)
+	if j := slices.IndexFunc(s.list, func(x dialog) bool { return x.Overlay == d.Overlay }); j >= 0 {
+		s.list = slices.Delete(s.list, j, j+1)
 	}
 	if result == nil || d.answer == nil {
 		return cmd
 	}
 	return tea.Batch(cmd, d.answer(result))
+}
+
+// showsRun reports whether a plan dialog shows a run.
+func (s *dialogStack) showsRun(run string) bool {
+	for _, d := range s.list {
+		if p, ok := d.Overlay.(*planDialog); ok && p.run == run {
+			return true
+		}
+	}
+	return false
 }

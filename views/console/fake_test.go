@@ -204,7 +204,7 @@ func newRig(t testing.TB, change ...func(*Options)) *rig {
 		c(&o)
 	}
 	r.model = newModel(o, &trail{})
-	r.reading.time = 0 // no delay for reading a dialog, unless a test sets one
+	r.dialogs.reading.time = 0 // no delay for reading a dialog, unless a test sets one
 	r.resize(80, 24)
 	return r
 }
@@ -265,12 +265,12 @@ func (r *rig) tick() { r.send(tickMsg{r.pump.picture()}) }
 
 func (r *rig) topPlan() *planDialog {
 	r.t.Helper()
-	if len(r.dialogs) == 0 {
+	if len(r.dialogs.list) == 0 {
 		r.t.Fatal("no dialog is open")
 	}
-	d, ok := r.dialogs[len(r.dialogs)-1].Overlay.(*planDialog)
+	d, ok := r.dialogs.list[len(r.dialogs.list)-1].Overlay.(*planDialog)
 	if !ok {
-		r.t.Fatalf("the top dialog is a %T", r.dialogs[len(r.dialogs)-1].Overlay)
+		r.t.Fatalf("the top dialog is a %T", r.dialogs.list[len(r.dialogs.list)-1].Overlay)
 	}
 	return d
 }

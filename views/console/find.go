@@ -15,8 +15,8 @@ import (
 )
 
 // foundEntry builds the palette entry for one of a system's items.
-func foundEntry(system string, f screen.Found) entry {
-	e := newEntry(f.Name, f.Note, goes(system, f.Target.Key()))
+func (fd *finder) foundEntry(system string, f screen.Found) entry {
+	e := newEntry(f.Name, f.Note, fd.goingTo(system, f.Target.Key()))
 	e.target, e.secondary = f.Target, f.Secondary
 	for _, a := range f.Addresses {
 		if a != "" {
@@ -27,9 +27,9 @@ func foundEntry(system string, f screen.Found) entry {
 }
 
 // runEntries lets the palette find recent runs by ID or title.
-func (m *model) runEntries() (out []entry) {
-	for _, r := range m.snap.Runs {
-		e := newEntry("run "+r.ID, r.Title, goes("runs", r.ID))
+func (fd *finder) runEntries() (out []entry) {
+	for _, r := range fd.overview.snap.Runs {
+		e := newEntry("run "+r.ID, r.Title, fd.goingTo("runs", r.ID))
 		e.target = fleet.Target{Kind: "run", ID: r.ID}
 		out = append(out, e)
 	}
@@ -38,19 +38,19 @@ func (m *model) runEntries() (out []entry) {
 
 // problemEntries lets the palette find problems by their text. Searching for "certificate"
 // finds every TLS problem, and returns a result even if there are none.
-func (m *model) problemEntries() (out []entry) {
+func (fd *finder) problemEntries() (out []entry) {
 	const word = "certificate"
 	tls := false
-	for _, p := range impact.Causes(m.snap.Problems) {
-		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func(m *model) tea.Cmd { return m.handle(m.o.Systems.Inspect(p)) })
+	for _, p := range impact.Causes(fd.overview.snap.Problems) {
+		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func() tea.Cmd { return fd.request(fd.o.Systems.Inspect(p))() })
 		if text := p.Text + p.Why; strings.Contains(text, word) || strings.Contains(text, "TLS") {
 			e.lower, tls = e.lower+" certificates tls", true
 		}
 		out = append(out, e)
 	}
 	if !tls {
-		out = append(out, newEntry("certificates", "no TLS problems", func(m *model) tea.Cmd {
-			return m.toast(screen.Toast{Text: "No TLS problems so far. Only endpoints are checked for expiry."})
+		out = append(out, newEntry("certificates", "no TLS problems", func() tea.Cmd {
+			return fd.toasts.show(screen.Toast{Text: "No TLS problems so far. Only endpoints are checked for expiry."})
 		}))
 	}
 	return out
@@ -60,19 +60,19 @@ func (m *model) problemEntries() (out []entry) {
 type verb struct {
 	words []string // the first is the canonical name
 	hint  string   // what to type after the verb
-	fits  func(*model, []fleet.Target) bool
-	start func(*model, []fleet.Target) tea.Cmd
+	fits  func([]fleet.Target) bool
+	start func([]fleet.Target) tea.Cmd
 	loose bool // changes nothing in the fleet, so it also takes a host as an alert spells it
 }
 
 // verbs returns all actions and notes, with the words that operators use for them.
-func (m *model) verbs() (out []verb) {
-	for _, a := range m.builtIn("") {
-		if a.ID == changes.ApplyID && m.o.Shell != nil { // its command previews the change first
+func (fd *finder) verbs() (out []verb) {
+	for _, a := range fd.plans.builtIn("") {
+		if a.ID == changes.ApplyID && fd.o.Shell != nil { // its command previews the change first
 			continue
 		}
-		v := actionVerb(a)
-		for _, y := range m.o.Systems {
+		v := fd.actionVerb(a)
+		for _, y := range fd.o.Systems {
 			for _, w := range y.Words {
 				if w.Action == a.ID {
 					v.words = append(v.words, w.Say)
@@ -82,52 +82,53 @@ func (m *model) verbs() (out []verb) {
 		out = append(out, v)
 	}
 	for _, n := range notes {
-		fits := func(m *model, targets []fleet.Target) bool { return n.why(m, targets) == "" }
-		out = append(out, verb{append([]string{n.verb}, n.words...), n.hint, fits, n.start, true})
+		fits := func(targets []fleet.Target) bool { return n.why(fd.notes, targets) == "" }
+		start := func(targets []fleet.Target) tea.Cmd { return n.start(fd.notes, targets) }
+		out = append(out, verb{append([]string{n.verb}, n.words...), n.hint, fits, start, true})
 	}
 
-	out = append(out, verb{[]string{"logs"}, "type a container, service, host or unit", (*model).hasLogs, (*model).showLogs, true},
-		verb{[]string{"ssh"}, "type a host", (*model).hasLogin, (*model).logIn, false})
+	out = append(out, verb{[]string{"logs"}, "type a container, service, host or unit", fd.typed.hasLogs, fd.typed.showLogs, true},
+		verb{[]string{"ssh"}, "type a host", fd.typed.hasLogin, fd.nav.logIn, false})
 
-	always := func(*model, []fleet.Target) bool { return true }
-	return append(out, verb{[]string{"history", "timeline"}, "type a host, service or container", always, (*model).showHistory, true})
+	always := func([]fleet.Target) bool { return true }
+	return append(out, verb{[]string{"history", "timeline"}, "type a host, service or container", always, fd.nav.showHistory, true})
 }
 
-func actionVerb(a actions.Action) verb {
+func (fd *finder) actionVerb(a actions.Action) verb {
 	return verb{
 		words: []string{cmp.Or(spoken[a.ID], a.Verb), a.Verb},
 		hint:  a.Verb + ": add the " + a.Takes + "'s name",
-		fits:  func(_ *model, targets []fleet.Target) bool { return targets[0].Kind == a.Takes },
-		start: func(m *model, targets []fleet.Target) tea.Cmd {
-			return m.act(screen.Act{Action: a.ID, Targets: targets})
+		fits:  func(targets []fleet.Target) bool { return targets[0].Kind == a.Takes },
+		start: func(targets []fleet.Target) tea.Cmd {
+			return fd.plans.act(screen.Act{Action: a.ID, Targets: targets})
 		},
 	}
 }
 
-// direct returns the entries that a query names outright, which the palette lists first:
+// directEntries returns the entries that a query names outright, which the palette lists first:
 //
 //   - for a subject, what it refers to;
 //   - for a verb and a subject, that action on that target;
 //   - for a verb alone, that action on the selection, or else a hint to add a name.
-func (m *model) direct(entries []entry, query string) (out []entry) {
+func (fd *finder) directEntries(entries []entry, query string) (out []entry) {
 	found, _ := resolve(entries, query)
 	for _, i := range found {
 		out = append(out, entries[i])
 	}
 	word, rest, _ := strings.Cut(strings.TrimSpace(strings.ToLower(query)), " ")
-	choices, exact := m.targetsNamed(entries, strings.TrimSpace(rest))
+	choices, exact := fd.targetsNamed(entries, strings.TrimSpace(rest))
 	var hints []entry
-	for _, v := range m.verbs() {
+	for _, v := range fd.verbs() {
 		if !slices.Contains(v.words, word) {
 			continue
 		}
 		for _, targets := range choices {
-			if (exact || v.loose) && v.fits(m, targets) {
-				out = append(out, newEntry(v.words[0]+" "+named(targets), "action", func(m *model) tea.Cmd { return v.start(m, targets) }))
+			if (exact || v.loose) && v.fits(targets) {
+				out = append(out, newEntry(v.words[0]+" "+named(targets), "action", func() tea.Cmd { return v.start(targets) }))
 			}
 		}
 		if rest == "" {
-			hints = append(hints, newEntry(word+" NAME", v.hint, func(m *model) tea.Cmd { return m.searchFor(word + " ") }))
+			hints = append(hints, newEntry(word+" NAME", v.hint, func() tea.Cmd { return fd.searchFor(word + " ") }))
 		}
 	}
 	return append(out, hints...)
@@ -135,11 +136,11 @@ func (m *model) direct(entries []entry, query string) (out []entry) {
 
 // targetsNamed returns what the text after a verb may mean, and whether it says so exactly. No
 // text means the selection.
-func (m *model) targetsNamed(entries []entry, text string) (choices [][]fleet.Target, exact bool) {
-	if selected := m.selection(); text == "" && len(selected) > 0 {
+func (fd *finder) targetsNamed(entries []entry, text string) (choices [][]fleet.Target, exact bool) {
+	if selected := fd.nav.selection(); text == "" && len(selected) > 0 {
 		return [][]fleet.Target{selected}, true
 	}
-	if unit, ok := m.unitNamed(text); ok {
+	if unit, ok := fd.overview.unitNamed(text); ok {
 		choices = append(choices, []fleet.Target{unit})
 	}
 
@@ -162,36 +163,16 @@ func (m *model) targetsNamed(entries []entry, text string) (choices [][]fleet.Ta
 	return choices, exact
 }
 
-// unitNamed returns the daemon that text names as HOST/UNIT.
-func (m *model) unitNamed(text string) (fleet.Target, bool) {
-	host, unit, ok := strings.Cut(text, "/")
-	if !ok {
-		return fleet.Target{}, false
-	}
-
-	for _, h := range m.o.Fleet.Hosts {
-		if !strings.EqualFold(h.Name, host) {
-			continue
-		}
-		for _, u := range m.unitsOn(h.Name) {
-			if strings.EqualFold(u.target.Name, unit) {
-				return u.target, true
-			}
-		}
-	}
-	return fleet.Target{}, false
-}
-
 // seek implements "ringside open". The palette starts with the subject typed in, and
 // searches again as the sources report. As soon as exactly one item matches, the console
 // opens it. Any keypress gives the user control of the palette.
-func (m *model) seek() tea.Cmd {
-	at := slices.IndexFunc(m.dialogs, func(d dialog) bool { p, ok := d.Overlay.(*palette); return ok && p.seeking })
+func (fd *finder) seek() tea.Cmd {
+	at := slices.IndexFunc(fd.dialogs.list, func(d dialog) bool { p, ok := d.Overlay.(*palette); return ok && p.seeking })
 	if at < 0 {
 		return nil
 	}
-	p := m.dialogs[at].Overlay.(*palette)
-	p.entries, p.waiting = m.entries(), m.heard < len(m.sources)
+	p := fd.dialogs.list[at].Overlay.(*palette)
+	p.entries, p.waiting = fd.entries(), fd.overview.heard < len(fd.overview.sources)
 	p.look()
 	found, how := resolve(p.entries, p.query)
 	if len(found) > 1 {
@@ -201,25 +182,13 @@ func (m *model) seek() tea.Cmd {
 		return nil
 	}
 	e := p.entries[found[0]]
-	place := m.o.Systems.Locate(e.target)
-	if e.target.ID != "" && how != byID && !m.heardAll(place.Screen) {
+	place := fd.o.Systems.Locate(e.target)
+	if e.target.ID != "" && how != byID && !fd.overview.heardAll(place.Screen) {
 		return nil // another engine may have a container with the same name
 	}
-	m.dialogs = slices.Delete(m.dialogs, at, at+1)
+	fd.dialogs.list = slices.Delete(fd.dialogs.list, at, at+1)
 	if place.Screen == "" {
-		return e.run(m)
+		return e.run()
 	}
-	return m.goTo(place)
-}
-
-// heardAll reports whether every source of a system has answered or failed.
-func (m *model) heardAll(system string) bool {
-	for _, y := range m.o.Systems {
-		for _, s := range y.Sources {
-			if y.Name == system && !m.snap.State.Heard(s.Name()) {
-				return false
-			}
-		}
-	}
-	return true
+	return fd.nav.goTo(place)
 }

@@ -24,7 +24,7 @@ import (
 func TestResolve(t *testing.T) {
 	t.Parallel()
 	found := func(kind, scope, name, id string, addresses ...string) entry {
-		return foundEntry("", screen.Found{Name: name, Target: fleet.Target{Kind: kind, Scope: scope, Name: name, ID: id}, Addresses: addresses})
+		return new(finder).foundEntry("", screen.Found{Name: name, Target: fleet.Target{Kind: kind, Scope: scope, Name: name, ID: id}, Addresses: addresses})
 	}
 	entries := []entry{
 		newEntry("Home", "room", nil),
@@ -110,8 +110,8 @@ func TestOpenWaitsUntilTheSubjectIsUnambiguous(t *testing.T) {
 		}
 		one := report("one", &docker.Container{Engine: "one", Name: "db", ID: "aaaaaaaa"}, &docker.Container{Engine: "one", Name: "api", ID: "bbbbbbbb"})
 		both := report("two", &docker.Container{Engine: "two", Name: "api", ID: "cccccccc"})
-		if one != c.afterOne || both != c.afterBoth || (both == "") != (len(r.dialogs) == 1) {
-			t.Errorf("%+v: opened %q, then %q; %d dialogs", c, one, both, len(r.dialogs))
+		if one != c.afterOne || both != c.afterBoth || (both == "") != (len(r.dialogs.list) == 1) {
+			t.Errorf("%+v: opened %q, then %q; %d dialogs", c, one, both, len(r.dialogs.list))
 		}
 	}
 }
@@ -139,7 +139,7 @@ func TestOperatorWords(t *testing.T) {
 		r.tick()
 		r.press(":")
 		r.write(query)
-		if found := r.top().Overlay.(*palette).found; len(found) == 0 || found[0].title != want {
+		if found := r.dialogs.top().Overlay.(*palette).found; len(found) == 0 || found[0].title != want {
 			t.Errorf("%q: got %+v, want %q first", query, found, want)
 		}
 	}
@@ -174,7 +174,7 @@ func TestAcknowledgeAndRelease(t *testing.T) {
 	r.press("enter", "enter")
 	r.tick()
 	r.sees("1 ack", "[ack]", "acknowledged by mika: PSU ordered")
-	if r.critical != 0 || strings.Contains(r.header(), r.look.Theme.Glyph.Good) {
+	if r.overview.critical != 0 || strings.Contains(r.header(), r.display.look.Theme.Glyph.Good) {
 		t.Errorf("an acknowledged problem is neither critical nor fine: %s", r.header())
 	}
 	r.press("7")
@@ -217,7 +217,7 @@ func TestHoldable(t *testing.T) {
 		{Kind: fleet.KindService, Name: "web"}:                       "", // a hold would block a rollback
 	} {
 		var got []string
-		for _, h := range r.holdable(target) {
+		for _, h := range r.notes.holdable(target) {
 			got = append(got, h.Key())
 		}
 		if s := strings.Join(got, " "); s != want {
@@ -232,7 +232,7 @@ func TestReadOnlyRefusesNotes(t *testing.T) {
 	r.press(r.o.Keys.Key(keymap.Hold), r.o.Keys.Key(keymap.Acknowledge))
 	r.send(screen.Releases{{Ack: &actions.Ack{Problem: "any"}}})
 	r.sees("cannot hold", "cannot acknowledge", "cannot remove")
-	if len(r.dialogs) > 0 {
+	if len(r.dialogs.list) > 0 {
 		t.Error("a form is open")
 	}
 }

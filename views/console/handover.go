@@ -13,14 +13,17 @@ import (
 	"ringside/views/screen/lists"
 )
 
+// handoverMsg opens the handover notes.
+type handoverMsg struct{}
+
 // handover shows the notes for the next shift.
 func (m *model) handover() tea.Cmd {
-	snap, partial := m.snap, ""
-	if m.heard < len(m.sources) {
-		partial = fmt.Sprintf("\n**Incomplete:** only %d of %d sources have been read, so problems may be missing.\n", m.heard, len(m.sources))
+	snap, partial := m.overview.snap, ""
+	if m.overview.heard < len(m.overview.sources) {
+		partial = fmt.Sprintf("\n**Incomplete:** only %d of %d sources have been read, so problems may be missing.\n", m.overview.heard, len(m.overview.sources))
 	}
 	return func() tea.Msg {
-		ctx, cancel := m.context()
+		ctx, cancel := withDeadline()
 		defer cancel()
 		notes, err := m.o.Handover(ctx, snap)
 		if err != nil {

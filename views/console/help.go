@@ -12,34 +12,17 @@ import (
 	"ringside/views/kit"
 )
 
-// help shows the keys for the current view.
-func (m *model) help() tea.Cmd {
-	scopes := m.room().Scopes()
-	rows := helpRows(m.o.Keys, scopes, m.disabled)
-	for i, c := range m.ownCommands(m.selection()) {
+// openHelp shows the keys for the current view.
+func (ms *menus) openHelp() tea.Cmd {
+	scopes := ms.nav.room().Scopes()
+	rows := helpRows(ms.o.Keys, scopes, ms.plans.whyDisabled)
+	for i, c := range ms.typed.ownCommands(ms.nav.selection()) {
 		if i == 0 {
 			rows = slices.Insert(rows, 0, helpRow{text: "your commands"})
 		}
-		rows = slices.Insert(rows, i+1, helpRow{keys: cmp.Or(c.Key, m.o.Keys.Key(keymap.Acts)), text: c.Title})
+		rows = slices.Insert(rows, i+1, helpRow{keys: cmp.Or(c.Key, ms.o.Keys.Key(keymap.Acts)), text: c.Title})
 	}
-	return m.open(&helpDialog{title: "Keys: " + m.room().Title, rows: rows}, nil)
-}
-
-// disabled returns the reason a key currently does nothing, or "" if it is enabled.
-func (m *model) disabled(id keymap.ID) string {
-	a, ok := m.o.Registry.Get(string(id))
-	if !ok {
-		return ""
-	}
-	targets := m.selection()
-	if len(targets) == 0 {
-		return "nothing selected"
-	}
-	why := m.why(a, targets)
-	if other, ok := m.o.Registry.Get(toggles[string(id)]); ok && why != "" && m.why(other, targets) == "" {
-		return ""
-	}
-	return why
+	return ms.dialogs.open(&helpDialog{title: "Keys: " + ms.nav.room().Title, rows: rows}, nil)
 }
 
 // helpRow is a heading (no keys) or a binding.

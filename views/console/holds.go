@@ -18,35 +18,44 @@ import (
 	"ringside/views/screen"
 )
 
+// noteForms asks for holds and acknowledgements, and records them.
+type noteForms struct {
+	o        *Options
+	history  *history
+	overview *overview
+	dialogs  *dialogStack
+	toasts   *toasts
+}
+
 // A note is a hold or an acknowledgement. It goes into the ledger and changes nothing
 // in the fleet, so it needs a form but no plan.
 type note struct {
 	key   keymap.ID
 	verb  string
-	words []string                            // its synonyms in the palette
-	hint  string                              // what to type after the verb
-	why   func(*model, []fleet.Target) string // why it does not apply; "" if it does
-	ask   func(*model, []fleet.Target) tea.Cmd
+	words []string                                // its synonyms in the palette
+	hint  string                                  // what to type after the verb
+	why   func(*noteForms, []fleet.Target) string // why it does not apply; "" if it does
+	ask   func(*noteForms, []fleet.Target) tea.Cmd
 }
 
 var (
-	holdNote = note{keymap.Hold, "hold", []string{"maintenance", "downtime"}, "type a host, engine or container", (*model).whyNoHold, (*model).askHold}
-	ackNote  = note{keymap.Acknowledge, "acknowledge", []string{"silence", "ack", "mute"}, "type the problem's subject", (*model).whyNoAck, (*model).askAck}
+	holdNote = note{keymap.Hold, "hold", []string{"maintenance", "downtime"}, "type a host, engine or container", (*noteForms).whyNoHold, (*noteForms).askHold}
+	ackNote  = note{keymap.Acknowledge, "acknowledge", []string{"silence", "ack", "mute"}, "type the problem's subject", (*noteForms).whyNoAck, (*noteForms).askAck}
 	notes    = []note{holdNote, ackNote}
 )
 
 // start opens the form for a note on targets, or shows why the note does not apply.
-func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
+func (n note) start(f *noteForms, targets []fleet.Target) tea.Cmd {
 	why := "nothing selected"
-	if m.o.ReadOnly {
+	if f.o.ReadOnly {
 		why = "this console is read-only"
 	} else if len(targets) > 0 {
-		why = n.why(m, targets)
+		why = n.why(f, targets)
 	}
 	if why != "" {
-		return m.toast(screen.Toast{Bad: true, Text: "cannot " + n.verb + ": " + why})
+		return f.toasts.show(screen.Toast{Bad: true, Text: "cannot " + n.verb + ": " + why})
 	}
-	return n.ask(m, targets)
+	return n.ask(f, targets)
 }
 
 var holdableKinds = []string{
@@ -56,39 +65,39 @@ var holdableKinds = []string{
 
 // holdable returns the targets to hold for t: t itself, or the corresponding hosts if t is
 // a storage node, a disk or a range. It accepts the same kinds as "ringside hold add".
-func (m *model) holdable(t fleet.Target) (out []fleet.Target) {
+func (f *noteForms) holdable(t fleet.Target) (out []fleet.Target) {
 	if t.Kind == fleet.KindSite && t.Site == "" { // hosts without a site, folded into one problem
 		return nil
 	}
 	plain := func(y screen.System) bool { return y.Items != nil && slices.Contains(y.Kinds, t.Kind) }
-	if slices.Contains(holdableKinds, t.Kind) || slices.ContainsFunc(m.o.Systems, plain) {
+	if slices.Contains(holdableKinds, t.Kind) || slices.ContainsFunc(f.o.Systems, plain) {
 		return []fleet.Target{t}
 	}
-	names := []string{impact.HostOf(m.o.Fleet, t)}
+	names := []string{impact.HostOf(f.o.Fleet, t)}
 	if t.Kind == impact.KindHosts {
 		names, _ = fleet.Expand(t.Name)
 	}
 	for _, name := range names {
-		if h, ok := m.o.Fleet.Host(name); ok {
+		if h, ok := f.o.Fleet.Host(name); ok {
 			out = append(out, impact.HostTarget(h))
 		}
 	}
 	return out
 }
 
-func (m *model) whyNoHold(targets []fleet.Target) string {
+func (f *noteForms) whyNoHold(targets []fleet.Target) string {
 	for _, t := range targets {
-		if len(m.holdable(t)) == 0 {
+		if len(f.holdable(t)) == 0 {
 			return "select a host, engine or container"
 		}
 	}
 	return ""
 }
 
-func (m *model) askHold(selected []fleet.Target) tea.Cmd {
+func (f *noteForms) askHold(selected []fleet.Target) tea.Cmd {
 	var targets []fleet.Target
 	for _, s := range selected {
-		for _, t := range m.holdable(s) {
+		for _, t := range f.holdable(s) {
 			if !slices.Contains(targets, t) {
 				targets = append(targets, t)
 			}
@@ -102,12 +111,12 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 	}}
 	about := "Plans leave it alone until the hold ends."
 	loud := false // a renewal keeps it
-	standing, role := m.snap.Holds, m.snap.Team.Role
+	standing, role := f.overview.snap.Holds, f.overview.snap.Team.Role
 	var others []string
 	for _, h := range standing {
 		switch {
 		case !slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }):
-		case h.BelongsTo(m.o.Env.Actor.User, role):
+		case h.BelongsTo(f.o.Env.Actor.User, role):
 			reason.Value, about = h.Why, "With the same reason, this renews your hold."
 			loud = h.Loud
 		case !slices.Contains(others, h.By):
@@ -128,65 +137,43 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 		return checkSpan(text)
 	}}
 	what := named(targets)
-	return m.open(kit.NewForm("Hold "+what, about, []kit.Field{reason, span}), func(result any) tea.Cmd {
+	return f.dialogs.open(kit.NewForm("Hold "+what, about, []kit.Field{reason, span}), func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
-		h := actions.Hold{By: m.o.Env.Actor.User, Why: sanitize.Line(values["reason"]), Since: m.o.Env.Now(), Role: role, Loud: loud}
+		h := actions.Hold{By: f.o.Env.Actor.User, Why: sanitize.Line(values["reason"]), Since: f.o.Env.Now(), Role: role, Loud: loud}
 		if d, err := human.ParseSpan(values["for"]); err == nil {
 			h.Until = h.Since.Add(d)
 		}
-		return record(m, what+" on hold", targets, func(ctx context.Context, l actions.Ledger, t fleet.Target) error {
+		return record(f, what+" on hold", targets, func(ctx context.Context, l actions.Ledger, t fleet.Target) error {
 			h.Target = t
 			return l.Hold(ctx, h.Renewing(standing))
 		})
 	})
 }
 
-// problemsOf returns the problems of targets. It omits those caused by another problem,
-// since they are shown and acknowledged along with their cause.
-func (m *model) problemsOf(targets []fleet.Target) (out []impact.Problem) {
-	selected := map[string]bool{}
-	for _, t := range targets {
-		selected[t.Key()] = true
-	}
-	isSelected := func(p impact.Problem) bool {
-		asHost := fleet.Target{Kind: fleet.KindHost, Name: p.Subject.Name}
-		return selected[p.Subject.Key()] || p.Subject.Kind == impact.KindHosts && selected[asHost.Key()]
-	}
-
-	for _, p := range m.snap.Problems {
-		switch {
-		case p.Cause != "":
-		case isSelected(p):
-			out = append(out, p)
-		default:
-			out = append(out, slices.DeleteFunc(slices.Clone(p.Members), func(member impact.Problem) bool { return !isSelected(member) })...)
-		}
-	}
-	return out
-}
-
-func (m *model) whyNoAck(targets []fleet.Target) string {
-	if len(m.problemsOf(targets)) == 0 {
+func (f *noteForms) whyNoAck(targets []fleet.Target) string {
+	if len(f.overview.problemsOf(targets)) == 0 {
 		return "it has no problems of its own"
 	}
 	return ""
 }
 
-func (m *model) askAck(targets []fleet.Target) tea.Cmd { return m.acknowledge(m.problemsOf(targets)) }
+func (f *noteForms) askAck(targets []fleet.Target) tea.Cmd {
+	return f.acknowledge(f.overview.problemsOf(targets))
+}
 
 // acknowledgeOne acknowledges only the problem with the given ID, not others with the same
 // subject.
-func (m *model) acknowledgeOne(id string) tea.Cmd {
-	i := slices.IndexFunc(m.snap.Problems, func(p impact.Problem) bool { return p.ID == id })
+func (f *noteForms) acknowledgeOne(id string) tea.Cmd {
+	i := slices.IndexFunc(f.overview.snap.Problems, func(p impact.Problem) bool { return p.ID == id })
 	if i < 0 {
-		return m.toast(screen.Toast{Text: "this problem has cleared"})
+		return f.toasts.show(screen.Toast{Text: "this problem has cleared"})
 	}
-	return m.acknowledge(m.snap.Problems[i : i+1])
+	return f.acknowledge(f.overview.snap.Problems[i : i+1])
 }
 
-func (m *model) acknowledge(problems []impact.Problem) tea.Cmd {
-	if m.o.ReadOnly {
-		return m.toast(screen.Toast{Bad: true, Text: "cannot acknowledge: this console is read-only"})
+func (f *noteForms) acknowledge(problems []impact.Problem) tea.Cmd {
+	if f.o.ReadOnly {
+		return f.toasts.show(screen.Toast{Bad: true, Text: "cannot acknowledge: this console is read-only"})
 	}
 	const listed = 4
 	var lines []string
@@ -196,16 +183,16 @@ func (m *model) acknowledge(problems []impact.Problem) tea.Cmd {
 	if len(problems) > listed {
 		lines = append(lines, "and "+human.Count(len(problems)-listed, "other"))
 	}
-	what, shown := human.Count(len(problems), "problem"), m.snap.Problems
+	what, shown := human.Count(len(problems), "problem"), f.overview.snap.Problems
 	form := kit.NewForm("Acknowledge "+what, strings.Join(lines, "\n"), []kit.Field{
 		{Name: "note", Title: "note", Help: "optional: a ticket, or what you are doing about it"},
 		{Name: "for", Title: "for", Value: "8h", Help: "reported again after this time, or if it spreads or gets worse", Check: checkSpan},
 	})
-	return m.open(form, func(result any) tea.Cmd {
+	return f.dialogs.open(form, func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
 		d, _ := human.ParseSpan(values["for"])
-		by, now := m.o.Env.Actor.User, m.o.Env.Now()
-		return record(m, "acknowledged "+what+" for "+human.Span(d), problems, func(ctx context.Context, l actions.Ledger, p impact.Problem) error {
+		by, now := f.o.Env.Actor.User, f.o.Env.Now()
+		return record(f, "acknowledged "+what+" for "+human.Span(d), problems, func(ctx context.Context, l actions.Ledger, p impact.Problem) error {
 			a := impact.AckOf(p, shown)
 			a.By, a.Note = by, sanitize.Line(values["note"])
 			a.Since, a.Until = now, now.Add(d)
@@ -222,12 +209,12 @@ func checkSpan(text string) error {
 }
 
 // release ends holds and acknowledgements.
-func (m *model) release(all screen.Releases) tea.Cmd {
-	if m.o.ReadOnly {
-		return m.toast(screen.Toast{Bad: true, Text: "cannot remove: this console is read-only"})
+func (f *noteForms) release(all screen.Releases) tea.Cmd {
+	if f.o.ReadOnly {
+		return f.toasts.show(screen.Toast{Bad: true, Text: "cannot remove: this console is read-only"})
 	}
-	by := m.o.Env.Actor.User
-	return record(m, "removed", all, func(ctx context.Context, l actions.Ledger, r screen.Release) error {
+	by := f.o.Env.Actor.User
+	return record(f, "removed", all, func(ctx context.Context, l actions.Ledger, r screen.Release) error {
 		if r.Ack != nil {
 			return l.Unacknowledge(ctx, *r.Ack, by)
 		}
@@ -237,15 +224,15 @@ func (m *model) release(all screen.Releases) tea.Cmd {
 
 // record writes items to the ledger outside the event loop. It then reads the ledger
 // back, so the screen shows the change without waiting for the next poll.
-func record[T any](m *model, done string, items []T, write func(context.Context, actions.Ledger, T) error) tea.Cmd {
-	ledger, history, touch := m.o.Env.Ledger, m.history, m.o.Store.Touch
+func record[T any](f *noteForms, done string, items []T, write func(context.Context, actions.Ledger, T) error) tea.Cmd {
+	ledger, history, touch := f.o.Env.Ledger, f.history, f.o.Store.Touch
 	if ledger == nil {
-		return m.toast(screen.Toast{Bad: true, Text: oneLine(actions.ErrNoLedger)})
+		return f.toasts.show(screen.Toast{Bad: true, Text: oneLine(actions.ErrNoLedger)})
 	}
 	return func() tea.Msg {
 		defer history.read(context.Background(), touch)
 		for _, it := range items {
-			ctx, cancel := m.context()
+			ctx, cancel := withDeadline()
 			err := write(ctx, ledger, it)
 			cancel()
 			if err != nil {

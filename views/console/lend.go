@@ -9,7 +9,17 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"ringside/views/kit"
+	"ringside/views/screen"
+	tty "ringside/views/screen/terminal"
 )
+
+// lender hands the terminal to other programs.
+type lender struct {
+	pending lending
+
+	o       *Options
+	dialogs *dialogStack
+}
 
 // lending is a pending request to hand the terminal to another program.
 type lending struct {
@@ -23,17 +33,17 @@ type lendMsg struct{}
 // lend hands the terminal to another program once typing has stopped. Otherwise, if the
 // first letter of a word opened a shell, the rest would become a shell command. The delay
 // also lets any outstanding terminal reply arrive.
-func (m *model) lend(run tea.Cmd) tea.Cmd {
-	m.lending = lending{run, m.o.Env.Now().Add(m.reading.time)}
-	return m.lendNow()
+func (l *lender) lend(run tea.Cmd) tea.Cmd {
+	l.pending = lending{run, l.o.Env.Now().Add(l.dialogs.reading.time)}
+	return l.lendNow()
 }
 
-func (m *model) lendNow() tea.Cmd {
-	if left := m.lending.at.Sub(m.o.Env.Now()); left > 0 {
+func (l *lender) lendNow() tea.Cmd {
+	if left := l.pending.at.Sub(l.o.Env.Now()); left > 0 {
 		return after(left, lendMsg{})
 	}
-	run := m.lending.run
-	m.lending.run = nil
+	run := l.pending.run
+	l.pending.run = nil
 	return run
 }
 
@@ -57,4 +67,16 @@ func measure(r tea.ModeReportMsg) {
 	if r.Mode == ansi.ModeUnicodeCore && (r.Value == ansi.ModeSet || r.Value == ansi.ModeReset || r.Value == ansi.ModePermanentlySet) {
 		kit.SetGraphemes(true)
 	}
+}
+
+// suspend returns to the user's shell. A suspended process cannot watch a swap or renew its
+// locks, so it refuses while this console has a run.
+func (l *lender) suspend() tea.Cmd {
+	switch {
+	case l.o.Runner.Busy():
+		return screen.Error("cannot suspend: a run is in progress, and would stop in the middle of a step")
+	case l.o.Out != nil || !tty.JobControl():
+		return screen.Error("cannot suspend: there is no shell with job control to return to")
+	}
+	return l.lend(tea.Suspend)
 }

@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/changes"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -16,17 +17,29 @@ import (
 	"ringside/views/screen/serial"
 )
 
-// menu opens the action menu for the targets.
-func (m *model) menu(targets []fleet.Target) tea.Cmd {
+// menus lists what can be done to the selection: in its menu, and in the help.
+type menus struct {
+	o        *Options
+	overview *overview
+	nav      *navigation
+	dialogs  *dialogStack
+	toasts   *toasts
+	plans    *planner
+	notes    *noteForms
+	typed    *typedCommands
+}
+
+// open opens the action menu for the targets.
+func (ms *menus) open(targets []fleet.Target) tea.Cmd {
 	if len(targets) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "nothing selected"})
+		return ms.toasts.show(screen.Toast{Bad: true, Text: "nothing selected"})
 	}
-	items := m.menuItems(targets)
+	items := ms.items(targets)
 	if len(items) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "no actions for this " + targets[0].Kind})
+		return ms.toasts.show(screen.Toast{Bad: true, Text: "no actions for this " + targets[0].Kind})
 	}
 
-	extras := m.menuExtras(targets)
+	extras := ms.extras(targets)
 	for _, x := range extras {
 		for i := range items {
 			if items[i].Key == x.Key { // the user's key wins, as it does outside the menu
@@ -36,15 +49,15 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 		items = append(items, x.Item)
 	}
 
-	return m.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
+	return ms.dialogs.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
 		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
-			return notes[i].start(m, targets)
+			return notes[i].start(ms.notes, targets)
 		}
 		if i := slices.IndexFunc(extras, func(x menuExtra) bool { return x.ID == item.ID }); i >= 0 {
 			return extras[i].start(targets)
 		}
-		return m.act(screen.Act{Action: item.ID, Targets: targets})
+		return ms.plans.act(screen.Act{Action: item.ID, Targets: targets})
 	})
 }
 
@@ -54,26 +67,26 @@ type menuExtra struct {
 	start func([]fleet.Target) tea.Cmd
 }
 
-func (m *model) menuExtras(targets []fleet.Target) (extras []menuExtra) {
+func (ms *menus) extras(targets []fleet.Target) (extras []menuExtra) {
 	add := func(id keymap.ID, title string, start func([]fleet.Target) tea.Cmd) {
-		extras = append(extras, menuExtra{kit.Item{ID: string(id), Key: m.menuKey(string(id)), Title: title}, start})
+		extras = append(extras, menuExtra{kit.Item{ID: string(id), Key: ms.keyOf(string(id)), Title: title}, start})
 	}
-	if m.hasLogin(targets) {
-		add("units", "Start, stop or restart a daemon", m.chooseUnit)
+	if ms.typed.hasLogin(targets) {
+		add("units", "Start, stop or restart a daemon", ms.chooseUnit)
 	}
-	if m.hasLogin(targets) || targets[0].Kind == fleet.KindUnit {
-		add(keymap.HostLogs, "Follow the journal", m.showLogs)
-	} else if m.hasLogs(targets) && len(targets) == 1 {
-		add(keymap.ShowLogs, "Follow the log", m.showLogs)
+	if ms.typed.hasLogin(targets) || targets[0].Kind == fleet.KindUnit {
+		add(keymap.HostLogs, "Follow the journal", ms.typed.showLogs)
+	} else if ms.typed.hasLogs(targets) && len(targets) == 1 {
+		add(keymap.ShowLogs, "Follow the log", ms.typed.showLogs)
 	}
-	for _, item := range m.serialItem(targets) {
+	for _, item := range ms.serialItem(targets) {
 		extras = append(extras, menuExtra{item, func([]fleet.Target) tea.Cmd { return screen.Send(serial.Wanted{Host: targets[0].Name}) }})
 	}
-	add(keymap.ShowHistory, "Show history", m.showHistory)
+	add(keymap.ShowHistory, "Show history", ms.nav.showHistory)
 
-	for _, c := range m.ownCommands(targets) {
+	for _, c := range ms.typed.ownCommands(targets) {
 		item := kit.Item{ID: "own/" + c.Name, Key: c.Key, Title: c.Title, Group: "Your commands"}
-		extras = append(extras, menuExtra{item, func(targets []fleet.Target) tea.Cmd { return m.startOwn(c, targets) }})
+		extras = append(extras, menuExtra{item, func(targets []fleet.Target) tea.Cmd { return ms.typed.startOwn(c, targets) }})
 	}
 	return extras
 }
@@ -89,10 +102,10 @@ func menuTitle(a actions.Action, targets int) string {
 
 var menuTitles = map[string]string{"power.restart": "Reboot hosts", "power.on": "Power hosts on"}
 
-// menuItems lists all actions for the targets. Those that do not apply show the reason.
-func (m *model) menuItems(targets []fleet.Target) (items []kit.Item) {
-	for _, a := range m.builtIn(targets[0].Kind) {
-		items = append(items, kit.Item{ID: a.ID, Key: m.menuKey(a.ID), Title: menuTitle(a, len(targets)), Why: m.why(a, targets)})
+// items lists all actions for the targets. Those that do not apply show the reason.
+func (ms *menus) items(targets []fleet.Target) (items []kit.Item) {
+	for _, a := range ms.plans.builtIn(targets[0].Kind) {
+		items = append(items, kit.Item{ID: a.ID, Key: ms.keyOf(a.ID), Title: menuTitle(a, len(targets)), Why: ms.plans.whyNot(a, targets)})
 	}
 	for i, it := range items { // as in act, the key triggers the opposite action if only that one applies
 		if j := slices.IndexFunc(items, func(x kit.Item) bool { return x.ID == toggles[it.ID] && x.Why == "" }); j >= 0 && it.Why != "" {
@@ -100,8 +113,8 @@ func (m *model) menuItems(targets []fleet.Target) (items []kit.Item) {
 		}
 	}
 	for _, n := range notes {
-		if n.why(m, targets) == "" {
-			items = append(items, kit.Item{ID: string(n.key), Key: m.menuKey(string(n.key)), Title: strings.ToUpper(n.verb[:1]) + n.verb[1:]})
+		if n.why(ms.notes, targets) == "" {
+			items = append(items, kit.Item{ID: string(n.key), Key: ms.keyOf(string(n.key)), Title: strings.ToUpper(n.verb[:1]) + n.verb[1:]})
 		}
 	}
 	return items
@@ -110,12 +123,12 @@ func (m *model) menuItems(targets []fleet.Target) (items []kit.Item) {
 // startedBy maps actions to the bindings that start them, where the two IDs differ.
 var startedBy = map[string]keymap.ID{"sync.run": keymap.ActSync, "tag.copy": keymap.ActCopyTag, "tag.delete": keymap.ActDeleteTag}
 
-// menuKey returns an action's direct key, so that users can learn it from the menu. It
+// keyOf returns an action's direct key, so that users can learn it from the menu. It
 // returns "" if the action has none, or if the key does something else on this screen.
-func (m *model) menuKey(action string) string {
+func (ms *menus) keyOf(action string) string {
 	id := cmp.Or(startedBy[action], keymap.ID(action))
-	key := m.o.Keys.Key(id)
-	if here, bound := m.o.Keys.Lookup(m.room().Scopes(), key); bound && here != id {
+	key := ms.o.Keys.Key(id)
+	if here, bound := ms.o.Keys.Lookup(ms.nav.room().Scopes(), key); bound && here != id {
 		return ""
 	}
 	return key
@@ -134,4 +147,32 @@ func harmless(items []kit.Item) string {
 		}
 	}
 	return ""
+}
+
+// chooseUnit lists the daemons of the first host, and opens the menu of the chosen one on all hosts.
+func (ms *menus) chooseUnit(hosts []fleet.Target) tea.Cmd {
+	var items []kit.Item
+	for _, u := range ms.overview.unitsOn(hosts[0].Name) {
+		items = append(items, kit.Item{ID: u.target.Name, Title: u.target.Name, Note: u.state})
+	}
+
+	options := kit.MenuOptions{Filter: true, Width: 60, Empty: "none known yet; try :units list --all " + hosts[0].Name}
+	return ms.dialogs.open(kit.NewMenu("Daemons on "+hosts[0].Name, items, options), func(result any) tea.Cmd {
+		var units []fleet.Target
+		for _, t := range hosts {
+			h, _ := ms.o.Fleet.Host(t.Name)
+			units = append(units, changes.UnitTarget(h, result.(kit.Item).ID))
+		}
+		return ms.open(units)
+	})
+}
+
+// serialItem returns the menu's entry for the serial console, if the target is one host with a BMC.
+func (ms *menus) serialItem(targets []fleet.Target) []kit.Item {
+	if h, _ := ms.o.Fleet.Host(targets[0].Name); len(targets) > 1 || targets[0].Kind != fleet.KindHost || h.BMC == nil {
+		return nil
+	}
+
+	id := string(keymap.SerialConsole)
+	return []kit.Item{{ID: id, Key: ms.keyOf(id), Title: "Open the serial console"}}
 }

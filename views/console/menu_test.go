@@ -35,9 +35,9 @@ func TestMenuKeysNeverContradictDirectKeys(t *testing.T) {
 		}
 	})
 	for _, here.scopes = range keymap.ScopeSets {
-		for _, it := range r.menuItems([]fleet.Target{{Kind: fleet.KindHost, Name: "sw001"}}) {
+		for _, it := range r.menus.items([]fleet.Target{{Kind: fleet.KindHost, Name: "sw001"}}) {
 			own := r.o.Keys.Key(keymap.ID(it.ID))
-			direct, _ := r.o.Keys.Lookup(r.room().Scopes(), own)
+			direct, _ := r.o.Keys.Lookup(r.nav.room().Scopes(), own)
 			switch {
 			case it.Key != "" && (it.Key != own || direct != "" && string(direct) != it.ID):
 				t.Errorf("%s: the menu has %q for %s", here.scopes[0], it.Key, it.ID)

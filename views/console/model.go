@@ -2,65 +2,49 @@ package console
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/colorprofile"
 
-	"ringside/backends/fleet"
-	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
 
-// model is the root model. Only Bubble Tea's goroutine accesses it, except for pump
-// and history, which have their own synchronisation.
+// model is the root model. It routes messages and keys to its parts, draws the frame around them, plays
+// the tour and quits. Only Bubble Tea's goroutine accesses it, except for pump and history, which have
+// their own synchronisation.
 type model struct {
-	o       Options
+	o       *Options
 	trail   *trail
 	pump    *pump
 	history *history
 	prompts *prompts
-	outputs []*outputDialog // of the commands that may still run
 
-	rooms                       []*screen.Room
-	at                          int   // index of the current room
-	back                        []int // previous rooms, for esc
-	visiting                    bool  // another room has opened the current view, so closing it leads back there
-	dialogs                     []dialog
-	reading                     reading
-	leaveAsk                    *kit.Ask // the quit confirmation
-	toasts                      toasts
-	snap                        screen.Snapshot
-	critical, warnings, running int // counts of problems and runs in snap
-	acked                       int // acknowledged problems, not included above
-	sources                     []string
-	heard                       int  // number of sources that have reported
-	looked                      bool // whether any of them has read something; a source may have nothing to watch
-	unwatched                   int  // hosts that no source reads
-	insecure                    bool // snap has an unverified connection
-	hinted                      hintLine
-	palette                     paletteCache
-	told                        map[string]bool     // this process's runs whose end has been announced
-	looking                     map[string][]string // the subjects last sent to the sources
+	// Each part refers only to those above it.
+	display  *display
+	overview *overview
+	nav      *navigation
+	dialogs  *dialogStack
+	toasts   *toasts
+	lender   *lender
+	plans    *planner
+	notes    *noteForms
+	typed    *typedCommands
+	menus    *menus
+	finder   *finder
 
-	w, h      int
-	dark      bool
-	colours   bool // the terminal supports colour
-	look      screen.Look
+	hinted    hintLine
 	ack       ack
-	slow      bool
 	painted   string // the last frame
 	repainted bool   // the frame changed since the last tick; if not, a slow link is not queried
 
-	leaving bool // waiting for the terminal's last reply before quitting
-	lending lending
 	clicked click
+	touched time.Time // time of the last key or click
 
-	touched   time.Time              // time of the last key or click
+	leaveAsk  *kit.Ask               // the quit confirmation
+	leaving   bool                   // waiting for the terminal's last reply before quitting
 	reloading atomic.Pointer[Reload] // why the program is exiting; read by Run
 
 	life      context.Context // cancelled when the console exits
@@ -71,21 +55,32 @@ type model struct {
 }
 
 func newModel(o Options, t *trail) *model {
-	m := &model{o: o, trail: t, rooms: o.Rooms, dark: true, colours: true, slow: remote(o), told: map[string]bool{}, reading: reading{time: readTime}}
-	m.stopTour, m.touched = func() {}, o.Env.Now()
-	if o.Dark != nil {
-		m.dark = *o.Dark
-	}
+	m := &model{o: &o, trail: t, stopTour: func() {}, touched: o.Env.Now()}
 	m.history = &history{ledger: o.Env.Ledger, team: o.Env.Team, fleet: o.Fleet, now: o.Env.Now}
-	m.unwatched = len(o.Fleet.Unwatched())
 	m.prompts = &prompts{file: o.PromptsFile, lines: map[string][]string{}}
 	m.pump = newPump(o, m.history)
+	m.joinParts(&o)
+
 	for _, s := range o.Systems.Sources() {
-		m.sources = append(m.sources, s.Name())
+		m.overview.sources = append(m.overview.sources, s.Name())
 	}
-	m.take(m.pump.picture())
+	m.overview.take(m.pump.picture())
 	m.restyle()
 	return m
+}
+
+func (m *model) joinParts(o *Options) {
+	m.display = &display{dark: o.Dark == nil || *o.Dark, colours: true, slow: remote(*o)}
+	m.overview = &overview{unwatched: len(o.Fleet.Unwatched()), o: o}
+	m.nav = &navigation{rooms: o.Rooms, o: o, overview: m.overview}
+	m.dialogs = &dialogStack{reading: reading{time: readTime}, o: o, display: m.display}
+	m.toasts = &toasts{}
+	m.lender = &lender{o: o, dialogs: m.dialogs}
+	m.plans = &planner{announced: map[string]bool{}, o: o, history: m.history, overview: m.overview, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts}
+	m.notes = &noteForms{o: o, history: m.history, overview: m.overview, dialogs: m.dialogs, toasts: m.toasts}
+	m.typed = &typedCommands{o: o, display: m.display, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts, lender: m.lender, plans: m.plans}
+	m.menus = &menus{o: o, overview: m.overview, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts, plans: m.plans, notes: m.notes, typed: m.typed}
+	m.finder = &finder{o: o, display: m.display, overview: m.overview, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts, plans: m.plans, notes: m.notes, typed: m.typed}
 }
 
 // Init queries the background colour and looks for unfinished runs.
@@ -94,19 +89,19 @@ func (m *model) Init() tea.Cmd {
 	if m.o.Dark == nil {
 		cmds = append(cmds, tea.RequestBackgroundColor)
 	}
-	for _, r := range m.rooms {
-		cmds = append(cmds, r.Refresh(m.snap))
+	for _, r := range m.nav.rooms {
+		cmds = append(cmds, r.Refresh(m.overview.snap))
 	}
 	if m.o.Reloaded != nil {
 		return tea.Batch(append(cmds, m.reloaded(m.o.Reloaded))...)
 	}
-	cmds = append(cmds, m.unfinished())
+	cmds = append(cmds, m.plans.findUnfinished())
 	if m.o.Open != "" {
-		cmds = append(cmds, m.searchFor(m.o.Open))
-		m.top().Overlay.(*palette).seeking = true
+		cmds = append(cmds, m.finder.searchFor(m.o.Open))
+		m.dialogs.top().Overlay.(*palette).seeking = true
 	}
 	for _, n := range m.o.Fleet.Notices {
-		cmds = append(cmds, m.toast(screen.Toast{Text: n}))
+		cmds = append(cmds, m.toasts.show(screen.Toast{Text: n}))
 	}
 	switch {
 	case m.o.Tour == nil:
@@ -118,95 +113,33 @@ func (m *model) Init() tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-func (m *model) room() *screen.Room { return m.rooms[m.at] }
-
 // restyle applies the theme that suits the terminal to all rooms and dialogs.
 func (m *model) restyle() {
-	t := kit.NewTheme(m.dark, m.o.ASCII)
+	t := kit.NewTheme(m.display.dark, m.o.ASCII)
 	t.Recall = m.prompts
 	t.SetColours(m.o.Fleet.Colours)
-	if !m.colours { // without colour most styles become bold; these must stand out
+	if !m.display.colours { // without colour most styles become bold; these must stand out
 		t.Selected, t.TabActive, t.Chrome = "7", "1;4", "7"
 	}
-	m.look = screen.Look{Theme: t, GlyphCursor: m.slow, Keys: m.o.Keys}
-	for _, r := range m.rooms {
-		r.Restyle(m.look)
+	m.display.look = screen.Look{Theme: t, GlyphCursor: m.display.slow, Keys: m.o.Keys}
+	for _, r := range m.nav.rooms {
+		r.Restyle(m.display.look)
 	}
-	for _, d := range m.dialogs {
+	for _, d := range m.dialogs.list {
 		d.Restyle(t)
 	}
 }
 
 func (m *model) setProfile(p colorprofile.Profile) {
-	if has := p > colorprofile.ASCII; has != m.colours {
-		m.colours = has
+	if has := p > colorprofile.ASCII; has != m.display.colours {
+		m.display.colours = has
 		m.restyle()
 	}
 }
 
-// Rows outside the body: the header and tabs above it, the hints below.
-const (
-	above = 2
-	below = 1
-
-	minWidth, minHeight = 60, 15
-)
-
 func (m *model) resize(w, h int) {
-	m.w, m.h = w, h
-	for _, r := range m.rooms {
+	m.display.w, m.display.h = w, h
+	for _, r := range m.nav.rooms {
 		r.Resize(w, max(0, h-above-below))
 	}
 }
-
-func (m *model) small() bool { return m.w < minWidth || m.h < minHeight }
-
-// show switches to a room and remembers the current one for esc.
-func (m *model) show(i int) tea.Cmd {
-	if i == m.at {
-		return nil
-	}
-	m.back = append(slices.DeleteFunc(m.back, func(b int) bool { return b == i }), m.at)
-	return m.enter(i)
-}
-
-func (m *model) enter(i int) tea.Cmd {
-	m.at, m.visiting = i, false
-	return m.room().Refresh(m.snap)
-}
-
-// goTo handles a navigation request from a screen or the palette.
-func (m *model) goTo(g screen.Go) tea.Cmd {
-	for i, r := range m.rooms {
-		enter, here := r.Enter(g.Screen)
-		if !here {
-			continue
-		}
-		elsewhere := i != m.at
-		cmds := []tea.Cmd{enter, m.show(i), r.Show(g.Subject)}
-		if id, ok := opens[g.Open]; ok {
-			cmds = append(cmds, r.Do(id))
-		}
-		m.visiting = (m.visiting || elsewhere) && r.Strip().Over
-		return tea.Batch(cmds...)
-	}
-	return nil
-}
-
-// opens maps the values of screen.Go.Open to the equivalent bindings.
-var opens = map[string]keymap.ID{"detail": keymap.Open, "logs": keymap.ShowLogs}
-
-// tellSources tells the sources what is on screen, so they can read it in more detail.
-func (m *model) tellSources() {
-	if m.o.Set == nil {
-		return
-	}
-	now := m.room().Looking()
-	if !maps.EqualFunc(now, m.looking, slices.Equal) {
-		m.looking = now
-		m.o.Set.Look(now)
-	}
-}
-
-// selection returns the targets for an action.
-func (m *model) selection() []fleet.Target { return m.room().Selection() }

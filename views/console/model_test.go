@@ -46,10 +46,10 @@ func (r *rig) misses(unwanted ...string) {
 
 func TestFrame(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Banner, o.ReadOnly = "demo", true })
-	snap := r.snap
+	snap := r.overview.snap
 	snap.Problems = make([]impact.Problem, 3)
 	snap.Problems[0].Severity = impact.Critical
-	r.take(snap)
+	r.overview.take(snap)
 	for _, size := range [][2]int{{80, 24}, {140, 40}, {60, 15}} {
 		r.send(tea.WindowSizeMsg{Width: size[0], Height: size[1]})
 		kittest.Check(t, r.frame(), size[0], size[1])
@@ -63,7 +63,7 @@ func TestFrame(t *testing.T) {
 	kittest.Check(t, r.frame(), 44, 10)
 	r.sees("is too small", "It is 44x10; Ringside needs 60x15")
 	r.press("X")
-	if len(r.dialogs) > 0 {
+	if len(r.dialogs.list) > 0 {
 		t.Error("a key acted on what cannot be seen")
 	}
 	if cmd := r.Update(press("q")); cmd == nil || cmd() != (tea.QuitMsg{}) {
@@ -74,11 +74,11 @@ func TestFrame(t *testing.T) {
 func TestNoColourLeavesSigns(t *testing.T) {
 	r := newRig(t)
 	r.send(tea.ColorProfileMsg{Profile: colorprofile.ASCII})
-	if r.look.Theme.Selected != "7" || r.look.Theme.TabActive == r.look.Theme.Tab {
+	if r.display.look.Theme.Selected != "7" || r.display.look.Theme.TabActive == r.display.look.Theme.Tab {
 		t.Error("without colour the selection cannot be seen")
 	}
 	r.send(tea.ColorProfileMsg{Profile: colorprofile.ANSI256})
-	if r.look.Theme.Selected == "7" {
+	if r.display.look.Theme.Selected == "7" {
 		t.Error("colour did not come back")
 	}
 }
@@ -94,8 +94,8 @@ func TestThemeFollowsTheTerminal(t *testing.T) {
 	}{{nil, color.Black, true}, {nil, color.White, false}, {&yes, color.White, true}} {
 		r := newRig(t, func(o *Options) { o.Dark = c.asked })
 		r.send(tea.BackgroundColorMsg{Color: c.back})
-		if r.look.Theme.Dark != c.dark {
-			t.Errorf("on %v: dark is %v", c.back, r.look.Theme.Dark)
+		if r.display.look.Theme.Dark != c.dark {
+			t.Errorf("on %v: dark is %v", c.back, r.display.look.Theme.Dark)
 		}
 	}
 }
@@ -178,8 +178,8 @@ func TestArgumentsAreAskedFor(t *testing.T) {
 	}
 	r.press("esc")
 	r.press("X", "ctrl+o")
-	if len(r.dialogs) != 1 {
-		t.Fatalf("%d dialogs", len(r.dialogs))
+	if len(r.dialogs.list) != 1 {
+		t.Fatalf("%d dialogs", len(r.dialogs.list))
 	}
 	r.press("backspace", "backspace", "3", "0", "enter")
 	if d := r.topPlan(); d.op.args["timeout"] != "30" {
@@ -206,7 +206,7 @@ func TestQuitAsksWhileARunGoesOn(t *testing.T) {
 		t.Error("q leaves a running plan")
 	}
 	r.sees("Quit while a plan is running?", "1 run is in progress")
-	if quits("n") || len(r.dialogs) > 0 {
+	if quits("n") || len(r.dialogs.list) > 0 {
 		t.Error("no does not stay")
 	}
 	if quits("ctrl+c") || !quits("ctrl+c") {
@@ -231,10 +231,10 @@ func TestLeavingWaitsForTheTerminalsAnswer(t *testing.T) {
 func TestHelpOfThePlace(t *testing.T) {
 	r := newRig(t)
 	r.home.selection[0].Name = "paused"
-	r.toasts = toasts{}
+	*r.toasts = toasts{}
 	r.press("?")
-	kittest.Within(t, r.dialogs[0].View(78, 22), 78, 22)
-	kittest.Within(t, r.dialogs[0].View(138, 38), 138, 38)
+	kittest.Within(t, r.dialogs.list[0].View(78, 22), 78, 22)
+	kittest.Within(t, r.dialogs.list[0].View(138, 38), 138, 38)
 	rows := helpRows(r.o.Keys, r.home.Scopes(), func(id keymap.ID) string {
 		if id == keymap.ActStop {
 			return "it is stopped"
@@ -292,14 +292,14 @@ func TestHosts(t *testing.T) {
 	r.tick()
 	r.sees("1 critical", "insecure")
 	r.history.held = []actions.Hold{{Target: fleet.Target{Kind: fleet.KindHost, Name: "sw002"}, Why: "disks are changed"}}
-	if r.tick(); r.critical != 0 || len(r.snap.Problems) != 1 {
-		t.Errorf("on hold: %+v", r.snap.Problems)
+	if r.tick(); r.overview.critical != 0 || len(r.overview.snap.Problems) != 1 {
+		t.Errorf("on hold: %+v", r.overview.snap.Problems)
 	}
 	r.history.held = nil
 	r.runner.runs = []actions.RunRecord{{ID: "run-1", Kind: "power.off", Status: actions.Running, Alive: true, Created: noon, Actor: actions.Actor{User: "aoi"},
 		Steps: []actions.StepRecord{{Target: fleet.Target{Kind: fleet.KindHost, Name: "sw002"}, Status: actions.Running, Started: noon.Add(-2 * time.Minute), Acted: true}}}}
-	if r.tick(); len(r.snap.Asked) != 1 || r.snap.Asked[0].By != "aoi" || r.critical != 0 {
-		t.Errorf("asked for: %+v, problems %+v", r.snap.Asked, r.snap.Problems)
+	if r.tick(); len(r.overview.snap.Asked) != 1 || r.overview.snap.Asked[0].By != "aoi" || r.overview.critical != 0 {
+		t.Errorf("asked for: %+v, problems %+v", r.overview.snap.Asked, r.overview.snap.Problems)
 	}
 }
 
@@ -364,7 +364,7 @@ func TestTabsFit(t *testing.T) {
 		{60, 2, " 1  2 [3 Containers] 4  5  6  7" + strings.Repeat(" ", 13) + "◐ 2 runs active"},
 	} {
 		r.resize(c.width, 24)
-		r.running = c.running
+		r.overview.running = c.running
 		line := strings.TrimRight(kittest.Plain(r.tabs()), " ")
 		kittest.Within(t, r.tabs(), c.width, 1)
 		if line != c.want {

@@ -43,23 +43,23 @@ func (m *model) mouse(msg tea.MouseMsg) tea.Cmd {
 	_, clicked := msg.(tea.MouseClickMsg)
 	clicked = clicked && e.Button == tea.MouseLeft
 	by := map[tea.MouseButton]int{tea.MouseWheelUp: -1, tea.MouseWheelDown: 1}[e.Button]
-	switch top := m.top(); {
+	switch top := m.dialogs.top(); {
 	case m.touring != nil && clicked:
 		return m.takeOver()
-	case m.touring != nil, !clicked && by == 0, m.leaving, m.lending.run != nil, m.small():
+	case m.touring != nil, !clicked && by == 0, m.leaving, m.lender.pending.run != nil, m.display.isTooSmall():
 		return nil
-	case top != nil && clicked && top.Question() != nil, top == nil && m.room().Typing():
+	case top != nil && clicked && top.Question() != nil, top == nil && m.nav.room().Typing():
 		return nil
 	case top == nil && clicked && e.Y < above:
 		names, _ := m.tabNames()
 		if i := tabAt(names, e.X); i >= 0 && e.Y == above-1 {
-			return m.show(i)
+			return m.nav.show(i)
 		}
 		return nil
-	case top == nil && clicked && e.Y == above && m.room().Striped():
-		names, _ := m.room().Pages()
+	case top == nil && clicked && e.Y == above && m.nav.room().Striped():
+		names, _ := m.nav.room().Pages()
 		if i := tabAt(names, e.X); i >= 0 {
-			return m.room().Turn(i)
+			return m.nav.room().Turn(i)
 		}
 		return nil
 	}
@@ -105,13 +105,13 @@ func (a arrows) walk(y int) tea.Cmd {
 
 // arrowsAt returns the top dialog, or else the list under the pointer.
 func (m *model) arrowsAt(x, y int) arrows {
-	glyph := m.look.Theme.Glyph.Cursor
-	if top := m.top(); top != nil {
-		d, i := top.Overlay, len(m.dialogs)-1
-		press := func(code rune) tea.Cmd { return m.dialogUpdate(i, tea.KeyPressMsg{Code: code}) }
+	glyph := m.display.look.Theme.Glyph.Cursor
+	if top := m.dialogs.top(); top != nil {
+		d, i := top.Overlay, len(m.dialogs.list)-1
+		press := func(code rune) tea.Cmd { return m.dialogs.update(i, tea.KeyPressMsg{Code: code}) }
 		return arrows{
 			cursor: func() int {
-				lines, _, y := m.place(d)
+				lines, _, y := m.display.place(d)
 				if c := d.Cursor(); c != nil { // a filter prompt may look like the cursor
 					lines[c.Y] = ""
 				}
@@ -121,7 +121,7 @@ func (m *model) arrowsAt(x, y int) arrows {
 			open: func() tea.Cmd { return press(tea.KeyEnter) },
 		}
 	}
-	r, column := m.room(), 0
+	r, column := m.nav.room(), 0
 	if p, ok := r.Screen.(pointer); ok {
 		column = p.Point(x, y-above)
 	}

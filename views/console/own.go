@@ -43,14 +43,9 @@ func ReadKeys(f *fleet.Fleet) (*keymap.Map, []error) {
 	return keys, faults
 }
 
-// builtIn returns Ringside's own actions for a kind of target, or for all with "".
-func (m *model) builtIn(kind string) []actions.Action {
-	return slices.DeleteFunc(m.o.Registry.All(kind), func(a actions.Action) bool { return a.ID == custom.IDs[a.Takes] })
-}
-
 // ownCommands returns the commands for targets, with their titles and keys as the console uses them.
-func (m *model) ownCommands(targets []fleet.Target) (list []fleet.Command) {
-	for _, c := range fleet.Commands.Of(m.o.Fleet) {
+func (tc *typedCommands) ownCommands(targets []fleet.Target) (list []fleet.Command) {
+	for _, c := range fleet.Commands.Of(tc.o.Fleet) {
 		if len(targets) > 0 && c.For == targets[0].Kind {
 			c.Title = cmp.Or(c.Title, c.Name)
 			if c.Key != "" {
@@ -63,23 +58,23 @@ func (m *model) ownCommands(targets []fleet.Target) (list []fleet.Command) {
 }
 
 // ownCommandOn returns the command that a key starts for the selection.
-func (m *model) ownCommandOn(key string) (fleet.Command, bool) {
+func (tc *typedCommands) ownCommandOn(key string) (fleet.Command, bool) {
 	hasKey := func(c fleet.Command) bool { normal, _ := keymap.Normal(c.Key); return normal == key }
-	if !slices.ContainsFunc(fleet.Commands.Of(m.o.Fleet), hasKey) { // a selection may be long
+	if !slices.ContainsFunc(fleet.Commands.Of(tc.o.Fleet), hasKey) { // a selection may be long
 		return fleet.Command{}, false
 	}
 
-	list := m.ownCommands(m.selection())
+	list := tc.ownCommands(tc.nav.selection())
 	if i := slices.IndexFunc(list, hasKey); i >= 0 {
 		return list[i], true
 	}
 	return fleet.Command{}, false
 }
 
-func (m *model) startOwn(c fleet.Command, targets []fleet.Target) tea.Cmd {
+func (tc *typedCommands) startOwn(c fleet.Command, targets []fleet.Target) tea.Cmd {
 	if c.ReadOnly {
-		return m.runCommand(advice.Advice{Command: "do " + c.Name, Targets: targets}.Argv())
+		return tc.run(advice.Advice{Command: "do " + c.Name, Targets: targets}.Argv())
 	}
-	action, _ := m.o.Registry.Get(custom.IDs[c.For])
-	return m.plan(action, targets, actions.Args{"name": c.Name})
+	action, _ := tc.o.Registry.Get(custom.IDs[c.For])
+	return tc.plans.openPlan(action, targets, actions.Args{"name": c.Name})
 }

@@ -10,19 +10,17 @@ import (
 	"github.com/sahilm/fuzzy"
 
 	"ringside/backends/fleet"
-	"ringside/keymap"
 	"ringside/views/kit"
-	"ringside/views/screen"
 )
 
 // entry is one line of the palette.
 type entry struct {
 	title, note string
-	lower       string               // lower-case search text
-	run         func(*model) tea.Cmd // nil for a line that only informs
-	help        string               // shown above the list while the entry is selected
-	completes   string               // if set, picking the entry makes this the query
-	verb        string               // set for an action on the selection
+	lower       string         // lower-case search text
+	run         func() tea.Cmd // nil for a line that only informs
+	help        string         // shown above the list while the entry is selected
+	completes   string         // if set, picking the entry makes this the query
+	verb        string         // set for an action on the selection
 
 	// Set for items that a subject can refer to; see screen.Found.
 	target    fleet.Target
@@ -30,7 +28,7 @@ type entry struct {
 	secondary bool
 }
 
-func newEntry(title, note string, run func(*model) tea.Cmd) entry {
+func newEntry(title, note string, run func() tea.Cmd) entry {
 	return entry{title: title, note: note, lower: strings.ToLower(title + " " + note), run: run}
 }
 
@@ -44,115 +42,6 @@ func (e entry) actsOnOtherThan(query string) bool {
 	words := strings.Fields(strings.ToLower(query))
 	namesATarget := len(words) > 1 && !strings.HasPrefix(e.verb, strings.Join(words, " "))
 	return namesATarget && !strings.HasSuffix(strings.ToLower(e.title), " "+words[len(words)-1])
-}
-
-// paletteCache caches the entries built from the fleet and its state, so that opening the
-// palette does not list ten thousand containers every time.
-type paletteCache struct {
-	seq     uint64
-	entries []entry
-}
-
-// paletteMsg opens the palette.
-type paletteMsg struct{}
-
-func (m *model) openPalette() tea.Cmd { return m.searchFor("") }
-
-func (m *model) entries() []entry {
-	return slices.Concat(m.fixedEntries(), m.fleetEntries(), m.extraEntries(), m.problemEntries(), m.runEntries())
-}
-
-// searchFor opens the palette with a query typed in.
-func (m *model) searchFor(query string) tea.Cmd {
-	p := newPalette(m.entries(), query, m.direct)
-	if m.o.Shell != nil {
-		p.command, p.complete = m.commandEntry, m.complete
-		p.look()
-	}
-	return m.open(p, func(result any) tea.Cmd {
-		e, _ := result.(entry)
-		return e.run(m)
-	})
-}
-
-// fixedEntries returns the rooms, their pages, actions on the selection and the console's
-// own commands.
-func (m *model) fixedEntries() []entry {
-	var out []entry
-	for i, r := range m.rooms {
-		out = append(out, newEntry(r.Title, "room", func(m *model) tea.Cmd { return m.show(i) }))
-		pages, _ := r.Pages()
-		for n, name := range pages {
-			if len(pages) > 1 {
-				out = append(out, newEntry(name, "page of "+r.Title, func(m *model) tea.Cmd { return tea.Batch(m.show(i), r.Turn(n)) }))
-			}
-		}
-	}
-	if targets := m.selection(); len(targets) > 0 {
-		for _, a := range m.builtIn(targets[0].Kind) {
-			if m.why(a, targets) == "" {
-				e := newEntry(title(a, targets), "action", func(m *model) tea.Cmd {
-					return m.act(screen.Act{Action: a.ID, Targets: targets})
-				})
-				e.verb = cmp.Or(spoken[a.ID], a.Verb)
-				out = append(out, e)
-			}
-		}
-	}
-	if m.o.Handover != nil {
-		out = append(out, newEntry("Handover notes", "hand over to the next shift", (*model).handover))
-	}
-	for _, id := range []keymap.ID{keymap.Refresh, keymap.Help, keymap.Interrupt} {
-		for _, b := range m.o.Keys.All() {
-			if b.ID == id {
-				out = append(out, newEntry(b.Help, "key "+m.o.Keys.Key(id), commands[id]))
-			}
-		}
-	}
-	return out
-}
-
-// extraEntries returns the entries added by the caller.
-func (m *model) extraEntries() []entry {
-	var out []entry
-	if m.o.Tour != nil {
-		out = append(out, newEntry("Try this: the tour", m.o.Banner, (*model).openCard))
-	}
-	for _, c := range m.o.Extra {
-		out = append(out, newEntry(c.Title, m.o.Banner, func(*model) tea.Cmd { return extra(c) }))
-	}
-	return out
-}
-
-func extra(c Command) tea.Cmd {
-	return func() tea.Msg {
-		if err := c.Run(); err != nil {
-			return screen.Toast{Bad: true, Text: c.Title + ": " + oneLine(err)}
-		}
-		return screen.Toast{Text: c.Title}
-	}
-}
-
-// fleetEntries returns the systems' entries for the current state.
-func (m *model) fleetEntries() []entry {
-	if m.palette.entries != nil && m.palette.seq == m.snap.State.Seq {
-		return m.palette.entries
-	}
-	var out []entry
-	for _, y := range m.o.Systems {
-		if y.Find == nil {
-			continue
-		}
-		for _, f := range y.Find(&m.snap) {
-			out = append(out, foundEntry(y.Name, f))
-		}
-	}
-	m.palette.seq, m.palette.entries = m.snap.State.Seq, out
-	return out
-}
-
-func goes(to, subject string) func(*model) tea.Cmd {
-	return func(m *model) tea.Cmd { return m.goTo(screen.Go{Screen: to, Subject: subject}) }
 }
 
 // palette is a dialog that finds an entry as the user types.

@@ -25,17 +25,17 @@ func cutLastWord(query string) (head, begun string) {
 
 // complete asks the command line what may end a query. Where that has no idea, the names that the
 // console knows are offered.
-func (m *model) complete(query string) tea.Cmd {
+func (fd *finder) complete(query string) tea.Cmd {
 	head, begun := cutLastWord(query)
-	shell := m.o.Shell
+	shell := fd.o.Shell
 	words, _ := splitCommand(head, shell.Program())
 	var known []actions.Choice
 	if len(words) > 0 && begun != "" {
-		known = m.namesStarting(begun)
+		known = fd.namesStarting(begun)
 	}
 
 	return func() tea.Msg {
-		ctx, cancel := m.context()
+		ctx, cancel := withDeadline()
 		defer cancel()
 		if choices := shell.Complete(ctx, words, begun); choices != nil {
 			return completedMsg{query, choices}
@@ -44,7 +44,7 @@ func (m *model) complete(query string) tea.Cmd {
 	}
 }
 
-func (m *model) namesStarting(begun string) (choices []actions.Choice) {
+func (fd *finder) namesStarting(begun string) (choices []actions.Choice) {
 	seen := map[string]bool{}
 	offer := func(name, note string) {
 		if strings.HasPrefix(name, begun) && !seen[name] {
@@ -54,11 +54,11 @@ func (m *model) namesStarting(begun string) (choices []actions.Choice) {
 	}
 
 	if host, _, namesAPart := strings.Cut(begun, "/"); namesAPart {
-		for _, u := range m.unitsOn(host) {
+		for _, u := range fd.overview.unitsOn(host) {
 			offer(u.target.String(), u.state)
 		}
 	}
-	for _, e := range m.fleetEntries() {
+	for _, e := range fd.fleetEntries() {
 		offer(e.target.String(), e.note)
 	}
 	return choices

@@ -20,8 +20,8 @@ func TestActionThatOnlyLooksNeedsNoDialog(t *testing.T) {
 		o.Registry.Add(a)
 	})
 	r.send(screen.Act{Action: "container.look", Targets: r.home.selection})
-	if len(r.runner.started) != 1 || len(r.dialogs) > 0 {
-		t.Errorf("%d runs, %d dialogs", len(r.runner.started), len(r.dialogs))
+	if len(r.runner.started) != 1 || len(r.dialogs.list) > 0 {
+		t.Errorf("%d runs, %d dialogs", len(r.runner.started), len(r.dialogs.list))
 	}
 }
 
@@ -91,7 +91,7 @@ func TestPlanDialog(t *testing.T) {
 		t.Error("a toast tells what the dialog shows")
 	}
 	r.press("enter")
-	if len(r.dialogs) > 0 {
+	if len(r.dialogs.list) > 0 {
 		t.Error("the dialog stays")
 	}
 }
@@ -122,7 +122,7 @@ func TestRunInTheBackgroundEndsInAToast(t *testing.T) {
 	r.runner.runs = []actions.RunRecord{{ID: "run-1", Title: "stop web", Status: actions.Running, Alive: true, Created: noon, Actor: actions.Actor{Session: "me"}}}
 	r.tick()
 	r.press("esc")
-	if len(r.dialogs) > 0 || len(r.toasts.list) > 0 {
+	if len(r.dialogs.list) > 0 || len(r.toasts.list) > 0 {
 		t.Fatal("not in the background")
 	}
 	r.sees("1 run active")
@@ -162,19 +162,19 @@ func TestUnfinishedRunsAreOffered(t *testing.T) {
 		{ID: "r1", Kind: "container.stop", Title: "stop 3 containers", Created: noon.Add(-time.Hour), Actor: actions.Actor{User: "aoi"}, Steps: make([]actions.StepRecord, 3)},
 		{ID: "r2", Kind: "container.stop", Title: "stop web", Created: noon.Add(-2 * time.Hour), Actor: actions.Actor{User: "ren"}}}
 	r := newRig(t, func(o *Options) { o.Env.Ledger = fakeLedger{unfinished: left} })
-	r.reading.time = readTime
-	r.run(r.unfinished())
+	r.dialogs.reading.time = readTime
+	r.run(r.plans.findUnfinished())
 	r.sees("2 unfinished runs", "stop 3 containers", "by aoi, 1h ago")
 	r.press("u", "esc")
-	if d, ok := r.dialogs[len(r.dialogs)-1].Overlay.(*unfinishedDialog); !ok || len(d.runs) != 2 {
+	if d, ok := r.dialogs.list[len(r.dialogs.list)-1].Overlay.(*unfinishedDialog); !ok || len(d.runs) != 2 {
 		t.Fatal("a key in flight chose")
 	}
 	r.now = r.now.Add(time.Second)
 	r.press("down", "b")
 	r.sees("roll back run r2")
 	r.press("esc", "esc")
-	if len(r.dialogs) != 0 {
-		t.Errorf("%d dialogs stay", len(r.dialogs))
+	if len(r.dialogs.list) != 0 {
+		t.Errorf("%d dialogs stay", len(r.dialogs.list))
 	}
 }
 
@@ -208,7 +208,7 @@ func TestTheEndOfARunSuggests(t *testing.T) {
 	}
 	r.press("esc")
 
-	r.reading.time = readTime
+	r.dialogs.reading.time = readTime
 	failed.ID = "run-2"
 	r.runner.runs = []actions.RunRecord{failed}
 	r.tick()
@@ -216,7 +216,7 @@ func TestTheEndOfARunSuggests(t *testing.T) {
 		t.Fatalf("nothing is suggested for a run in the background:\n%s", v)
 	}
 	r.press("y") // a key meant for something else
-	if len(r.dialogs) != 1 {
+	if len(r.dialogs.list) != 1 {
 		t.Fatal("a key that came just then answered the question")
 	}
 	r.now = r.now.Add(time.Second)
@@ -228,7 +228,7 @@ func TestTheEndOfARunSuggests(t *testing.T) {
 		t.Error("what was suggested ran by itself")
 	}
 	r.press("esc")
-	if r.tick(); len(r.dialogs) != 0 {
+	if r.tick(); len(r.dialogs.list) != 0 {
 		t.Error("it is suggested twice")
 	}
 }

@@ -55,7 +55,7 @@ func start(t *testing.T, change ...func(*Options)) *program {
 	in, keys := io.Pipe()
 	p := &program{t: t, out: &output{}, in: keys, done: make(chan error, 1), state: t.TempDir()}
 	r := newRig(t)
-	o := r.o
+	o := *r.o
 	o.In, o.Out, o.Width, o.Height, o.StateDir = in, p.out, 80, 24, p.state
 	o.Env.Now = time.Now
 	for _, c := range change {

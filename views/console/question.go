@@ -29,28 +29,28 @@ type readMsg struct{ question *kit.Question }
 
 // newQuestion detects a new question. It runs after every message, so dialogs do not have to
 // call it.
-func (m *model) newQuestion() tea.Cmd {
+func (s *dialogStack) newQuestion() tea.Cmd {
 	var q *kit.Question
-	if top := m.top(); top != nil {
+	if top := s.top(); top != nil {
 		q = top.Question()
 	}
-	r := &m.reading
+	r := &s.reading
 	if q == r.question {
 		return nil
 	}
 	if r.question = q; q == nil || q.Read {
 		return nil
 	}
-	q.Early, r.until, r.gap = true, m.o.Env.Now().Add(r.time), typeGap
-	return m.read(readMsg{q})
+	q.Early, r.until, r.gap = true, s.o.Env.Now().Add(r.time), typeGap
+	return s.endReading(readMsg{q})
 }
 
-// read starts accepting keys once the delay has ended.
-func (m *model) read(msg readMsg) tea.Cmd {
-	if msg.question != m.reading.question || !msg.question.Early {
+// endReading starts accepting keys once the delay has ended.
+func (s *dialogStack) endReading(msg readMsg) tea.Cmd {
+	if msg.question != s.reading.question || !msg.question.Early {
 		return nil
 	}
-	left := m.reading.until.Sub(m.o.Env.Now())
+	left := s.reading.until.Sub(s.o.Env.Now())
 	if left <= 0 {
 		msg.question.Early, msg.question.Read = false, true
 		return nil
@@ -58,9 +58,9 @@ func (m *model) read(msg readMsg) tea.Cmd {
 	return after(left, msg)
 }
 
-// early reports whether a key or a paste comes too soon to be an answer.
-func (m *model) early() bool {
-	r, now := &m.reading, m.o.Env.Now()
+// isTooEarly reports whether a key or a paste comes too soon to be an answer.
+func (s *dialogStack) isTooEarly() bool {
+	r, now := &s.reading, s.o.Env.Now()
 	if r.question == nil || !r.question.Early {
 		return false
 	}
@@ -72,16 +72,16 @@ func (m *model) early() bool {
 	return true
 }
 
-// stray detects a letter that is not an answer to the top question. Such a letter is part
+// dropStray detects a letter that is not an answer to the top question. Such a letter is part
 // of a word meant for something else, so the following letters are dropped too.
-func (m *model) stray(key tea.KeyPressMsg) tea.Cmd {
-	r, top := &m.reading, m.top()
+func (s *dialogStack) dropStray(key tea.KeyPressMsg) tea.Cmd {
+	r, top := &s.reading, s.top()
 	if top == nil || top.Typing() || top.Question() == nil || top.Question() != r.question || key.Text == "" || strings.Contains(r.question.Letters, key.Text) {
 		return nil
 	}
 	r.question.Early, r.question.Read = true, false
-	r.gap, r.until = slowGap, m.o.Env.Now().Add(slowGap)
-	return m.read(readMsg{r.question})
+	r.gap, r.until = slowGap, s.o.Env.Now().Add(slowGap)
+	return s.endReading(readMsg{r.question})
 }
 
 func later(a, b time.Time) time.Time {

@@ -36,7 +36,7 @@ func TestAQuestionIsReadBeforeItIsAnswered(t *testing.T) {
 		"given up slowly": {[]timed{{10, "y"}, {20, "esc"}, {700, "enter"}}, 0},
 	} {
 		r := newRig(t)
-		r.reading.time = readTime
+		r.dialogs.reading.time = readTime
 		r.press("X")
 		for _, k := range c.keys {
 			r.now = noon.Add(time.Duration(k.ms) * time.Millisecond)
@@ -52,16 +52,16 @@ func TestAQuestionIsReadBeforeItIsAnswered(t *testing.T) {
 // run a command in it.
 func TestAShellWaitsForAPause(t *testing.T) {
 	r := newRig(t)
-	r.reading.time = readTime
+	r.dialogs.reading.time = readTime
 	opened := 0
-	r.lend(func() tea.Msg { opened++; return nil })
+	r.lender.lend(func() tea.Msg { opened++; return nil })
 	for _, k := range []string{"b", "o", "o", "t", "enter"} {
 		r.now = r.now.Add(typeGap - 1)
 		r.press(k)
 		r.send(lendMsg{})
 	}
-	if opened != 0 || len(r.dialogs)+len(r.home.did) != 0 {
-		t.Errorf("opened %d times, %d dialogs, did %v", opened, len(r.dialogs), r.home.did)
+	if opened != 0 || len(r.dialogs.list)+len(r.home.did) != 0 {
+		t.Errorf("opened %d times, %d dialogs, did %v", opened, len(r.dialogs.list), r.home.did)
 	}
 	r.now = r.now.Add(typeGap)
 	if r.send(lendMsg{}, lendMsg{}); opened != 1 {
@@ -73,7 +73,7 @@ func TestAShellWaitsForAPause(t *testing.T) {
 // accepted.
 func TestAnAnswerIsOfferedWhenItCounts(t *testing.T) {
 	r := newRig(t)
-	r.reading.time = readTime
+	r.dialogs.reading.time = readTime
 	r.press("X")
 	d := r.topPlan()
 	if !d.early() {
@@ -91,15 +91,15 @@ func TestCancellingTakesAPause(t *testing.T) {
 	r.press("X", "enter")
 	r.runner.runs = []actions.RunRecord{{ID: "run-1", Status: actions.Running, Alive: true, Created: noon, Actor: actions.Actor{Session: "me"}}}
 	r.tick()
-	r.reading.time = readTime
+	r.dialogs.reading.time = readTime
 	r.press("p", "r", "o", "x", "y")
 	r.send(screen.RunAct{Run: "run-1", What: "cancel"})
 	r.press("y")
 	if len(r.runner.cancelled) > 0 {
 		t.Error("a word cancelled a run")
 	}
-	if r.now = r.now.Add(time.Second); len(r.dialogs) != 2 {
-		t.Fatalf("%d dialogs", len(r.dialogs))
+	if r.now = r.now.Add(time.Second); len(r.dialogs.list) != 2 {
+		t.Fatalf("%d dialogs", len(r.dialogs.list))
 	}
 	if r.press("y"); len(r.runner.cancelled) != 1 {
 		t.Error("the run cannot be cancelled at all")
@@ -126,14 +126,14 @@ func TestPastedTextIsNoKey(t *testing.T) {
 			r.send(screen.Act{Action: "container.rename", Targets: []fleet.Target{r.home.selection[0]}})
 		}, true},
 		"a question":      {func(r *rig) { r.send(screen.RunAct{Run: "run-1", What: "cancel"}) }, false},
-		"unfinished runs": {func(r *rig) { r.offer([]actions.RunRecord{{ID: "r1"}}) }, false},
+		"unfinished runs": {func(r *rig) { r.plans.offerUnfinished([]actions.RunRecord{{ID: "r1"}}) }, false},
 	} {
 		r := newRig(t)
 		c.open(r)
-		before := len(r.dialogs)
+		before := len(r.dialogs.list)
 		r.send(paste)
-		if len(r.dialogs) != before || len(r.runner.started)+len(r.runner.cancelled)+len(r.home.did) > 0 {
-			t.Errorf("%s: %d dialogs instead of %d, started %v, cancelled %v, did %v", name, len(r.dialogs), before, r.runner.started, r.runner.cancelled, r.home.did)
+		if len(r.dialogs.list) != before || len(r.runner.started)+len(r.runner.cancelled)+len(r.home.did) > 0 {
+			t.Errorf("%s: %d dialogs instead of %d, started %v, cancelled %v, did %v", name, len(r.dialogs.list), before, r.runner.started, r.runner.cancelled, r.home.did)
 		}
 		if dropped := len(r.toasts.list) == 1; dropped == c.field {
 			t.Errorf("%s: dropped %v, has a text field %v", name, dropped, c.field)

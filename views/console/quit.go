@@ -19,10 +19,10 @@ const ackWait = 300 * time.Millisecond
 
 // closeOrQuit closes a view opened from a list, such as a log. On a list, it quits.
 func (m *model) closeOrQuit() tea.Cmd {
-	if !m.room().Strip().Over {
+	if !m.nav.room().Strip().Over {
 		return m.quit()
 	}
-	for opened := m.room().Scopes()[0]; m.room().Scopes()[0] == opened && m.room().Back(); { // a filter or a search is cleared first
+	for opened := m.nav.room().Scopes()[0]; m.nav.room().Scopes()[0] == opened && m.nav.room().Back(); { // a filter or a search is cleared first
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func (m *model) quit() tea.Cmd {
 		fmt.Sprintf("%s in progress. If you quit, running steps finish and\nno new steps start. To continue later: ringside runs resume", are(running, "run")),
 		"quit", "stay")
 	m.leaveAsk = ask
-	return m.open(ask, func(result any) tea.Cmd {
+	return m.dialogs.open(ask, func(result any) tea.Cmd {
 		if result == true {
 			return m.leave()
 		}
@@ -53,11 +53,11 @@ func (m *model) quit() tea.Cmd {
 // interrupt handles ctrl+c. It closes the top dialog, if any. While a plan is running, a
 // second ctrl+c confirms the quit.
 func (m *model) interrupt() tea.Cmd {
-	if n := len(m.dialogs); n > 0 {
-		if m.dialogs[n-1].Overlay == kit.Overlay(m.leaveAsk) {
+	if n := len(m.dialogs.list); n > 0 {
+		if m.dialogs.list[n-1].Overlay == kit.Overlay(m.leaveAsk) {
 			return m.leave()
 		}
-		m.dialogs = m.dialogs[:n-1]
+		m.dialogs.list = m.dialogs.list[:n-1]
 		return nil
 	}
 	return m.quit()

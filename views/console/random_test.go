@@ -63,7 +63,7 @@ func TestRandomKeys(t *testing.T) {
 			screen.NewRoom("containers", containers.New(docker.NewSet(nil), o.Store.Touch)), screen.NewRoom("swift", swift.New()),
 			screen.NewRoom("registries", registries.New()), screen.NewRoom("services", services.New()), screen.NewRoom("runs", runs.New())}
 	})
-	r.reading.time = readTime
+	r.dialogs.reading.time = readTime
 	r.runner.runs = []actions.RunRecord{{ID: "run-1", Title: "stop web", Status: actions.Running, Alive: true, Created: noon, Actor: actions.Actor{Session: "me"}}}
 	r.tick()
 	rnd := rand.New(rand.NewPCG(9, 1))
@@ -99,7 +99,7 @@ func TestRandomKeys(t *testing.T) {
 			r.press(key)
 		}
 		r.View()
-		if q := r.reading.question; q != nil {
+		if q := r.dialogs.reading.question; q != nil {
 			questions[q] = true
 		}
 		if len(r.runner.started)+len(r.runner.cancelled) > 0 {

@@ -23,20 +23,20 @@ const unattended = time.Minute
 // reload ends the program if there are new hosts and no run, dialog, open log or output
 // would be interrupted. Otherwise it returns nil.
 func (m *model) reload() tea.Cmd {
-	if m.o.NewHosts == nil || m.leaving || m.lending.run != nil || len(m.dialogs) > 0 || m.room().Typing() || m.room().Strip().Over || m.o.Runner.Busy() {
+	if m.o.NewHosts == nil || m.leaving || m.lender.pending.run != nil || len(m.dialogs.list) > 0 || m.nav.room().Typing() || m.nav.room().Strip().Over || m.o.Runner.Busy() {
 		return nil
 	}
 	changes := m.o.NewHosts()
 	if changes == "" {
 		return nil
 	}
-	m.reloading.Store(&Reload{Screen: m.room().Screen.Name(), Changes: changes})
+	m.reloading.Store(&Reload{Screen: m.nav.room().Screen.Name(), Changes: changes})
 	return m.leave()
 }
 
 // reloadUnattended keeps a console on a wall display up to date.
 func (m *model) reloadUnattended() tea.Cmd {
-	if m.at != 0 || m.o.Env.Now().Sub(m.touched) < unattended {
+	if m.nav.at != 0 || m.o.Env.Now().Sub(m.touched) < unattended {
 		return nil
 	}
 	return m.reload()
@@ -44,5 +44,5 @@ func (m *model) reloadUnattended() tea.Cmd {
 
 // reloaded returns to the screen that the user was on, and reports what happened.
 func (m *model) reloaded(r *Reload) tea.Cmd {
-	return tea.Batch(m.goTo(screen.Go{Screen: r.Screen}), m.toast(screen.Toast{Text: "loaded the inventory; " + r.Changes}))
+	return tea.Batch(m.nav.goTo(screen.Go{Screen: r.Screen}), m.toasts.show(screen.Toast{Text: "loaded the inventory; " + r.Changes}))
 }

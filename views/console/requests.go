@@ -16,25 +16,25 @@ import (
 
 // requestAct handles an action on a team's request: "review" shows its plan, to approve a
 // colleague's or to start our own, and "decline" asks before it ends the request.
-func (m *model) requestAct(a screen.RunAct) tea.Cmd {
-	i := slices.IndexFunc(m.snap.Team.Requests, func(q actions.Request) bool { return q.ID == a.Run })
+func (pl *planner) requestAct(a screen.RunAct) tea.Cmd {
+	i := slices.IndexFunc(pl.overview.snap.Team.Requests, func(q actions.Request) bool { return q.ID == a.Run })
 	if i < 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "request " + a.Run + " is not among the open ones"})
+		return pl.toasts.show(screen.Toast{Bad: true, Text: "request " + a.Run + " is not among the open ones"})
 	}
-	q, env, reg := m.snap.Team.Requests[i], m.o.Env, m.o.Registry
-	history, touch := m.history, m.o.Store.Touch
+	q, env, reg := pl.overview.snap.Team.Requests[i], pl.o.Env, pl.o.Registry
+	history, touch := pl.history, pl.o.Store.Touch
 	op := operation{next: reg.Next}
 	switch {
-	case a.What == "decline" && m.o.ReadOnly:
-		return m.toast(screen.Toast{Bad: true, Text: oneLine(actions.ErrReadOnly)})
+	case a.What == "decline" && pl.o.ReadOnly:
+		return pl.toasts.show(screen.Toast{Bad: true, Text: oneLine(actions.ErrReadOnly)})
 	case a.What == "decline":
 		ask := kit.NewAsk("Decline this request?", q.Requester+" asks to "+approval.AsRun(q).Title+".", "decline it", "keep it")
 		if q.Mine {
 			ask = kit.NewAsk("Withdraw your request?", approval.AsRun(q).Title, "withdraw it", "keep it")
 		}
-		return m.open(ask, func(any) tea.Cmd {
+		return pl.dialogs.open(ask, func(any) tea.Cmd {
 			return func() tea.Msg {
-				ctx, cancel := m.context()
+				ctx, cancel := withDeadline()
 				defer cancel()
 				done, err := approval.Decline(ctx, env.Team, q, "")
 				if history.read(ctx, touch); err != nil {
@@ -44,11 +44,11 @@ func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 			}
 		})
 	case q.Mine:
-		op.command = m.commandLine("runs", "start", q.ID)
+		op.command = pl.commandLine("runs", "start", q.ID)
 		op.title = "start: " + approval.AsRun(q).Title
 		op.build = func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
 			p, err := runner.Reopen(ctx, env, reg, q)
-			if err != nil && !m.o.ReadOnly {
+			if err != nil && !pl.o.ReadOnly {
 				err = approval.VoidChanged(ctx, env.Team, err)
 			}
 			if err != nil {
@@ -58,10 +58,10 @@ func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 		}
 		op.start = func(ctx context.Context, p *actions.Plan, ok actions.Approval) (string, error) {
 			ok.Reason, ok.Override = q.Run.Reason, q.Run.Override
-			return m.o.Runner.Start(ctx, p, ok)
+			return pl.o.Runner.Start(ctx, p, ok)
 		}
 	default:
-		op.command = m.commandLine("runs", "approve", q.ID)
+		op.command = pl.commandLine("runs", "approve", q.ID)
 		op.title, op.approved = "approve: "+approval.AsRun(q).Title, fmt.Sprintf("approved; %s can now start it", q.Requester)
 		op.build = func(context.Context) (*actions.Plan, []actions.StepRecord, error) {
 			return approval.AsPlan(q), nil, nil
@@ -71,7 +71,7 @@ func (m *model) requestAct(a screen.RunAct) tea.Cmd {
 			return "", env.Team.Answer(ctx, q, true, "")
 		}
 	}
-	return m.open(newPlanDialog(op, m.o.Runner, m.o.ReadOnly, env.Now), m.followUp)
+	return pl.dialogs.open(newPlanDialog(op, pl.o.Runner, pl.o.ReadOnly, env.Now), pl.followUp)
 }
 
 // verb says what confirming the dialog does.

@@ -22,34 +22,34 @@ import (
 
 // runAct handles an action on a run. Cancelling asks first; resuming and rolling back show
 // the plan again for confirmation.
-func (m *model) runAct(a screen.RunAct) tea.Cmd {
-	runner := m.o.Runner
+func (pl *planner) runAct(a screen.RunAct) tea.Cmd {
+	runner := pl.o.Runner
 	switch a.What {
 	case "cancel":
 		ask := kit.NewAsk("Cancel this run?", "Running steps are stopped and no new steps start.\nFinished steps are kept.", "cancel the run", "keep running")
-		return m.open(ask, func(any) tea.Cmd {
+		return pl.dialogs.open(ask, func(any) tea.Cmd {
 			return func() tea.Msg { runner.Cancel(a.Run); return nil }
 		})
 	case "resume":
-		return m.openRun(a.Run, operation{title: "resume run " + a.Run, command: m.commandLine("runs", "resume", a.Run), start: runner.Start})
+		return pl.openRun(a.Run, operation{title: "resume run " + a.Run, command: pl.commandLine("runs", "resume", a.Run), start: runner.Start})
 	case "rollback":
-		return m.openRun(a.Run, operation{title: "roll back run " + a.Run, command: m.commandLine("runs", "rollback", a.Run), undo: true, start: runner.Start})
+		return pl.openRun(a.Run, operation{title: "roll back run " + a.Run, command: pl.commandLine("runs", "rollback", a.Run), undo: true, start: runner.Start})
 	case "review", "decline":
-		return m.requestAct(a)
+		return pl.requestAct(a)
 	case "logs":
-		return m.runLogs(a.Run)
+		return pl.readRunLogs(a.Run)
 	}
 	return nil
 }
 
-// runLogs reads a run including its logs, which the list of runs omits.
-func (m *model) runLogs(id string) tea.Cmd {
-	ledger := m.o.Env.Ledger
+// readRunLogs reads a run including its logs, which the list of runs omits.
+func (pl *planner) readRunLogs(id string) tea.Cmd {
+	ledger := pl.o.Env.Ledger
 	if ledger == nil {
 		return nil
 	}
 	return func() tea.Msg {
-		ctx, cancel := m.context()
+		ctx, cancel := withDeadline()
 		defer cancel()
 		run, err := ledger.Run(ctx, id)
 		if err != nil {
@@ -60,44 +60,44 @@ func (m *model) runLogs(id string) tea.Cmd {
 }
 
 // openRun opens the plan dialog for a run in the ledger.
-func (m *model) openRun(id string, op operation) tea.Cmd {
-	op.next = m.o.Registry.Next
+func (pl *planner) openRun(id string, op operation) tea.Cmd {
+	op.next = pl.o.Registry.Next
 	op.build = func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
-		if m.o.Env.Ledger == nil {
+		if pl.o.Env.Ledger == nil {
 			return nil, nil, actions.ErrNoLedger
 		}
-		run, err := m.o.Env.Ledger.Run(ctx, id)
+		run, err := pl.o.Env.Ledger.Run(ctx, id)
 		if err != nil {
 			return nil, nil, err
 		}
-		p, err := runner.Rebuild(ctx, m.o.Env, m.o.Registry, run, op.undo)
+		p, err := runner.Rebuild(ctx, pl.o.Env, pl.o.Registry, run, op.undo)
 		if err != nil {
 			return nil, nil, err
 		}
 		return p, p.Recorded, nil
 	}
-	return m.open(newPlanDialog(op, m.o.Runner, m.o.ReadOnly, m.o.Env.Now), m.followUp)
+	return pl.dialogs.open(newPlanDialog(op, pl.o.Runner, pl.o.ReadOnly, pl.o.Env.Now), pl.followUp)
 }
 
-// tellEnds shows a toast for each of this process's runs that ended in the background.
-func (m *model) tellEnds() tea.Cmd {
+// announceEnds shows a toast for each of this process's runs that ended in the background.
+func (pl *planner) announceEnds() tea.Cmd {
 	var cmds []tea.Cmd
-	for _, r := range m.snap.Runs {
+	for _, r := range pl.overview.snap.Runs {
 		switch {
-		case r.Actor.Session != m.o.Env.Actor.Session || m.told[r.ID]:
+		case r.Actor.Session != pl.o.Env.Actor.Session || pl.announced[r.ID]:
 		case r.Alive && !r.Status.Final() && r.Status != actions.Interrupted:
-		case m.snap.Now.Sub(r.Ended) > time.Minute, m.shown(r.ID), m.staged(r), m.o.Tour != nil && m.o.Tour.Owns(r.ID):
-			m.noteEnd(r)
+		case pl.overview.snap.Now.Sub(r.Ended) > time.Minute, pl.dialogs.showsRun(r.ID), pl.nav.showsRun(r), pl.o.Tour != nil && pl.o.Tour.Owns(r.ID):
+			pl.noteEnd(r)
 		default:
-			m.noteEnd(r)
+			pl.noteEnd(r)
 			bad := r.Status != actions.Succeeded && r.Status != actions.RolledBack
 			text := fmt.Sprintf("%s: %s", r.Title, r.Status)
 			if bad && r.Error != "" {
 				text += ", " + r.Error
 			}
-			cmds = append(cmds, m.toast(screen.Toast{Bad: bad, Text: text}))
-			if next, ok := m.o.Registry.Next(r); ok && !m.o.ReadOnly {
-				cmds = append(cmds, m.suggest(r, next))
+			cmds = append(cmds, pl.toasts.show(screen.Toast{Bad: bad, Text: text}))
+			if next, ok := pl.o.Registry.Next(r); ok && !pl.o.ReadOnly {
+				cmds = append(cmds, pl.suggest(r, next))
 			}
 		}
 	}
@@ -106,50 +106,33 @@ func (m *model) tellEnds() tea.Cmd {
 
 // noteEnd reads the hosts again after a run on some of them. Otherwise a cured problem would stay
 // until their next reading.
-func (m *model) noteEnd(r actions.RunRecord) {
-	m.told[r.ID] = true
+func (pl *planner) noteEnd(r actions.RunRecord) {
+	pl.announced[r.ID] = true
 	onHosts := slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost })
-	if set := m.o.Set; set != nil && onHosts {
+	if set := pl.o.Set; set != nil && onHosts {
 		safe.Go("refresh the hosts", func() { set.Refresh(survey.Name) })
 	}
 }
 
 // suggest offers the follow-up to a background run, such as forcing off hosts that did not
 // shut down. Accepting only builds the plan.
-func (m *model) suggest(r actions.RunRecord, next actions.Next) tea.Cmd {
-	return m.openAlone(kit.NewAsk(r.Title, next.Why, "plan it", "not now"), func(any) tea.Cmd {
-		return m.act(screen.Act{Action: next.Action, Targets: next.Targets, Args: next.Args})
+func (pl *planner) suggest(r actions.RunRecord, next actions.Next) tea.Cmd {
+	return pl.dialogs.openAlone(kit.NewAsk(r.Title, next.Why, "plan it", "not now"), func(any) tea.Cmd {
+		return pl.act(screen.Act{Action: next.Action, Targets: next.Targets, Args: next.Args})
 	})
-}
-
-// shown reports whether a plan dialog shows a run.
-func (m *model) shown(run string) bool {
-	for _, d := range m.dialogs {
-		if p, ok := d.Overlay.(*planDialog); ok && p.run == run {
-			return true
-		}
-	}
-	return false
-}
-
-// staged reports whether the open page shows the run, in which case a toast would only
-// cover it.
-func (m *model) staged(r actions.RunRecord) bool {
-	stage, selected := m.o.Systems.Stage(r.Targets), m.selection()
-	return stage.Screen == m.room().Screen.Name() && m.room().Strip().Over && len(selected) == 1 && selected[0].Key() == stage.Subject
 }
 
 // unfinishedMsg delivers the runs that a console left unfinished.
 type unfinishedMsg struct{ runs []actions.RunRecord }
 
-// unfinished looks in the ledger for runs whose process is gone.
-func (m *model) unfinished() tea.Cmd {
-	ledger := m.o.Env.Ledger
+// findUnfinished looks in the ledger for runs whose process is gone.
+func (pl *planner) findUnfinished() tea.Cmd {
+	ledger := pl.o.Env.Ledger
 	if ledger == nil {
 		return nil
 	}
 	return func() tea.Msg {
-		ctx, cancel := m.context()
+		ctx, cancel := withDeadline()
 		defer cancel()
 		runs, err := ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Limit: watcher.RecentRuns})
 		if err != nil {
@@ -159,11 +142,11 @@ func (m *model) unfinished() tea.Cmd {
 	}
 }
 
-func (m *model) offer(runs []actions.RunRecord) tea.Cmd {
-	if len(runs) == 0 || m.o.ReadOnly {
+func (pl *planner) offerUnfinished(runs []actions.RunRecord) tea.Cmd {
+	if len(runs) == 0 || pl.o.ReadOnly {
 		return nil
 	}
-	return m.openAlone(&unfinishedDialog{runs: runs, now: m.o.Env.Now, question: kit.Question{Letters: "kjubl"}}, nil)
+	return pl.dialogs.openAlone(&unfinishedDialog{runs: runs, now: pl.o.Env.Now, question: kit.Question{Letters: "kjubl"}}, nil)
 }
 
 // unfinishedDialog lists unfinished runs, one per line.

@@ -114,7 +114,7 @@ func TestAFailedChoiceIsNotPreselected(t *testing.T) {
 	t.Parallel()
 	var planned actions.Args
 	r := newRig(t, deploying(&planned))
-	r.snap.Runs = []actions.RunRecord{{Title: "1.9.3", Status: actions.Failed}}
+	r.overview.snap.Runs = []actions.RunRecord{{Title: "1.9.3", Status: actions.Failed}}
 	r.send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{{Kind: fleet.KindService, Name: "web"}}})
 	r.sees("failed last time, in tokyo")
 	if r.press("enter"); planned["image"] != "1.9.2" {

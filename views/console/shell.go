@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
-	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -44,15 +43,29 @@ type Usage struct {
 	Terminal   bool // it needs the terminal
 }
 
-// runCommand runs a command line, and shows its output or its plan.
-func (m *model) runCommand(words []string) tea.Cmd {
-	shell := m.o.Shell
+// typedCommands runs command lines, also those behind a key: logs, and the user's own commands.
+type typedCommands struct {
+	life    context.Context // cancelled when the console exits
+	outputs []*outputDialog // of the commands that may still run
+
+	o       *Options
+	display *display
+	nav     *navigation
+	dialogs *dialogStack
+	toasts  *toasts
+	lender  *lender
+	plans   *planner
+}
+
+// run runs a command line, and shows its output or its plan.
+func (tc *typedCommands) run(words []string) tea.Cmd {
+	shell := tc.o.Shell
 	if shell == nil {
 		return nil
 	}
 
 	usage, _ := shell.Recognise(words)
-	life := cmp.Or(m.life, context.Background())
+	life := cmp.Or(tc.life, context.Background())
 	if usage.Terminal {
 		run := func(in io.Reader, out io.Writer) error {
 			ctx, stop := signal.NotifyContext(life, os.Interrupt)
@@ -64,7 +77,7 @@ func (m *model) runCommand(words []string) tea.Cmd {
 			}
 			return err
 		}
-		return m.lend(tea.Exec(bare{&onTerminal{run: run}}, func(err error) tea.Msg {
+		return tc.lender.lend(tea.Exec(bare{&onTerminal{run: run}}, func(err error) tea.Msg {
 			if err == nil || errors.Is(err, context.Canceled) {
 				return nil
 			}
@@ -73,66 +86,22 @@ func (m *model) runCommand(words []string) tea.Cmd {
 	}
 
 	ctx, stop := context.WithCancel(life)
-	width := outputWidth(m.w)
-	d := newOutputDialog(sanitize.Line(advice.Quote(maskWords(words))), m.o.Keys, usage, stop)
+	width := outputWidth(tc.display.w)
+	d := newOutputDialog(sanitize.Line(advice.Quote(maskWords(words))), tc.o.Keys, usage, stop)
 	d.run = func(out io.Writer) (screen.Request, int) { return shell.Run(ctx, words, out, width) }
-	m.outputs = append(m.outputs, d)
-	return m.open(d, nil)
+	tc.outputs = append(tc.outputs, d)
+	return tc.dialogs.open(d, nil)
 }
 
-// stopClosedCommands ends the commands whose output is no longer shown, whichever key closed it.
-func (m *model) stopClosedCommands() {
-	m.outputs = slices.DeleteFunc(m.outputs, func(d *outputDialog) bool {
-		closed := !slices.ContainsFunc(m.dialogs, func(shown dialog) bool { return shown.Overlay == d })
+// stopClosed ends the commands whose output is no longer shown, whichever key closed it.
+func (tc *typedCommands) stopClosed() {
+	tc.outputs = slices.DeleteFunc(tc.outputs, func(d *outputDialog) bool {
+		closed := !slices.ContainsFunc(tc.dialogs.list, func(shown dialog) bool { return shown.Overlay == d })
 		if closed {
 			d.stop()
 		}
 		return closed
 	})
-}
-
-// openRequest opens the plan that a typed command has led to. Like a shell, it asks for nothing more.
-func (m *model) openRequest(r screen.Request) (cmd tea.Cmd) {
-	if a, isNew := r.Plan.(screen.Act); isNew {
-		action, _ := m.o.Registry.Get(a.Action)
-		if withWait(action, a.Args)["wait"] != a.Args["wait"] { // a shell would not wait either
-			a.Args["wait"] = ""
-		}
-		cmd = m.plan(action, a.Targets, a.Args)
-	} else {
-		cmd = m.followUp(r.Plan)
-	}
-
-	if top := m.top(); top != nil {
-		if d, isPlan := top.Overlay.(*planDialog); isPlan {
-			d.given = map[string]string{"reason": r.Reason, "override": r.Override}
-		}
-	}
-	return cmd
-}
-
-// commandLine returns words as they are typed into a shell, without passwords.
-func (m *model) commandLine(words ...string) string {
-	if m.o.Shell == nil {
-		return ""
-	}
-	return m.o.Shell.Program() + " " + advice.Quote(maskWords(words))
-}
-
-// commandEntry returns the palette's entry for a line that is a command. altered is why the field
-// could not keep the line as it was given.
-func (m *model) commandEntry(line string, altered error) (e entry, usage Usage, ok bool) {
-	words, unreadable := splitCommand(line, m.o.Shell.Program())
-	if usage, ok = m.o.Shell.Recognise(words); !ok {
-		return e, usage, false
-	}
-	if err := cmp.Or(altered, unreadable); err != nil {
-		return entry{title: m.look.Theme.Glyph.Bad + " " + err.Error()}, Usage{}, true
-	}
-
-	e = newEntry("$ "+strings.TrimSpace(line), "command", func(m *model) tea.Cmd { return m.runCommand(words) })
-	e.help = usage.Help
-	return e, usage, true
 }
 
 // onTerminal is a function as a tea.ExecCommand.

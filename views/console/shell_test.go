@@ -61,8 +61,8 @@ func TestTypedChangeOpensItsPlan(t *testing.T) {
 	r.write(":ringside halt db")
 	r.press("enter")
 	r.sees("$ ringside halt tokyo-1/db")
-	if len(r.dialogs) != 1 || r.runner.started != nil {
-		t.Fatalf("got %d dialogs and the runs %v, want only a plan", len(r.dialogs), r.runner.started)
+	if len(r.dialogs.list) != 1 || r.runner.started != nil {
+		t.Fatalf("got %d dialogs and the runs %v, want only a plan", len(r.dialogs.list), r.runner.started)
 	}
 
 	if r.press("enter"); len(r.runner.started) != 1 || r.runner.started[0].Reason != "given" {
@@ -77,7 +77,7 @@ func TestTypedQueryIsCompletedShownAndRecalled(t *testing.T) {
 	r.press("tab", "tab", "enter", "enter")
 	r.sees(`["say" "--wave"]`)
 	r.sees("exit code 3")
-	if r.press("esc"); len(r.dialogs)+len(r.outputs) > 0 {
+	if r.press("esc"); len(r.dialogs.list)+len(r.typed.outputs) > 0 {
 		t.Fatal("esc did not end the command")
 	}
 
@@ -92,7 +92,7 @@ func TestAlteredCommandIsRefused(t *testing.T) {
 		r.press(":")
 		r.send(tea.PasteMsg{Content: text})
 		r.press("enter")
-		if _, stillOpen := r.top().Overlay.(*palette); !stillOpen {
+		if _, stillOpen := r.dialogs.top().Overlay.(*palette); !stillOpen {
 			t.Errorf("%.20q was run", text)
 		}
 	}

@@ -45,7 +45,7 @@ func TestEnterKeepsTheSafeTargets(t *testing.T) {
 	r := guardedRig(t, "a", "db", "b", "c")
 	r.sees("BLOCKED", "Safe instead: tokyo-1/a,tokyo-1/c")
 	r.press("enter")
-	if p := r.topPlan().plan; p.Blocked() || fmt.Sprint(p.Targets) != "[tokyo-1/a tokyo-1/c]" || len(r.dialogs) != 1 || len(r.runner.started) > 0 {
+	if p := r.topPlan().plan; p.Blocked() || fmt.Sprint(p.Targets) != "[tokyo-1/a tokyo-1/c]" || len(r.dialogs.list) != 1 || len(r.runner.started) > 0 {
 		t.Errorf("enter planned %v and started %d runs", p.Targets, len(r.runner.started))
 	}
 
@@ -112,7 +112,7 @@ func TestAnyKeyTakesOver(t *testing.T) {
 	t.Parallel()
 	r, stopped := newRig(t), false
 	r.post = func(msg tea.Msg) { r.send(msg) }
-	playing := &touring{m: r.model, stop: func() { stopped = true }}
+	playing := &touring{post: r.post, stop: func() { stopped = true }}
 	r.touring = playing
 	playing.Send(press("X"))
 	r.sees("any key takes over")
@@ -166,7 +166,7 @@ func TestMouse(t *testing.T) {
 	want("a double click", 1, true)
 
 	r.press("X")
-	for y := range r.h {
+	for y := range r.display.h {
 		click(20, y)
 		click(20, y)
 	}

@@ -38,7 +38,7 @@ func TestPaletteNeverWidensATarget(t *testing.T) {
 		"restart http://sw021/a": "",
 	} {
 		var offered []string
-		for _, e := range newPalette(r.entries(), query, r.direct).found {
+		for _, e := range newPalette(r.finder.entries(), query, r.finder.directEntries).found {
 			if e.note == "action" {
 				offered = append(offered, e.title)
 			}
@@ -53,14 +53,14 @@ func TestPlanWarnsOfHiddenMarks(t *testing.T) {
 	t.Parallel()
 	for _, hidden := range []bool{false, true} {
 		r := newRig(t)
-		page := r.room().Screen.(*fakeScreen)
+		page := r.nav.room().Screen.(*fakeScreen)
 		page.hidden = []fleet.Target{{Kind: fleet.KindContainer, Name: "no target of the plan"}}
 		if hidden {
 			page.hidden = page.selection
 		}
 
 		r.press("X")
-		p := r.top().Overlay.(*planDialog).plan
+		p := r.dialogs.top().Overlay.(*planDialog).plan
 		if typed := p.Confirm.Kind == actions.TypeOut; typed != hidden {
 			t.Errorf("hidden %v: the confirmation is %+v, with the findings %+v", hidden, p.Confirm, p.Findings)
 		}

@@ -3,17 +3,10 @@ package console
 import (
 	"context"
 	"log/slog"
-	"strings"
 	"time"
 
-	tea "charm.land/bubbletea/v2"
-
-	"ringside/actions/impact"
-	"ringside/actions/store/timeline"
 	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/retry"
-	"ringside/backends/fleet"
-	"ringside/views/screen"
 )
 
 const (
@@ -63,22 +56,4 @@ func (p *pump) observe(ctx context.Context, w *watcher.Watcher) error {
 	moment := snap.Moment()
 	moment.Now = p.now()
 	return w.Observe(ctx, moment)
-}
-
-// showHistory opens the timeline of the targets, or of the whole fleet if there are none.
-func (m *model) showHistory(targets []fleet.Target) tea.Cmd {
-	var subjects []string
-	for _, selected := range targets {
-		if selected.Kind == fleet.KindSite && selected.Site == "" { // hosts without a site, folded into one problem
-			selected.Kind = impact.KindHosts
-		}
-		for _, t := range timeline.Unfold(selected) {
-			subjects = append(subjects, timeline.Subject(t))
-		}
-	}
-
-	if m.room().Name == "runs" && m.room().Screen.Name() != "history" { // going back stays in this room
-		m.back = append(m.back, m.at)
-	}
-	return m.goTo(screen.Go{Screen: "history", Subject: strings.Join(subjects, "\n")})
 }

@@ -32,37 +32,37 @@ type shownToast struct {
 // toastOver dismisses one toast.
 type toastOver struct{ id int }
 
-func (m *model) toast(t screen.Toast) tea.Cmd {
+func (ts *toasts) show(t screen.Toast) tea.Cmd {
 	t.Text = sanitize.Line(t.Text) // it may contain errors from other programs
-	id := m.toasts.add(t)
+	id := ts.add(t)
 	if t.Bad {
 		return after(toastBadTime, toastOver{id})
 	}
 	return after(toastTime, toastOver{id})
 }
 
-func (t *toasts) add(toast screen.Toast) int {
-	t.next++
-	t.list = append(t.list, shownToast{toast, t.next})
-	if len(t.list) > toastMost {
-		t.list = t.list[1:]
+func (ts *toasts) add(toast screen.Toast) int {
+	ts.next++
+	ts.list = append(ts.list, shownToast{toast, ts.next})
+	if len(ts.list) > toastMost {
+		ts.list = ts.list[1:]
 	}
-	return t.next
+	return ts.next
 }
 
-func (t *toasts) drop(id int) {
-	for i := range t.list {
-		if t.list[i].id == id {
-			t.list = append(t.list[:i:i], t.list[i+1:]...)
+func (ts *toasts) drop(id int) {
+	for i := range ts.list {
+		if ts.list[i].id == id {
+			ts.list = append(ts.list[:i:i], ts.list[i+1:]...)
 			return
 		}
 	}
 }
 
 // lines renders the toasts; each line is only as wide as its text.
-func (t *toasts) lines(theme *kit.Theme, w int) []string {
+func (ts *toasts) lines(theme *kit.Theme, w int) []string {
 	var out []string
-	for _, s := range t.list {
+	for _, s := range ts.list {
 		sign, style := theme.Glyph.Good, theme.Good
 		if s.Bad {
 			sign, style = theme.Glyph.Bad, theme.Bad

@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/base/safe"
+	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/console/tour"
 	"ringside/views/kit"
@@ -17,9 +18,10 @@ import (
 // touring is a tour in progress. It implements tour.Console: the tour's goroutine sends
 // cues, and only Update touches the model.
 type touring struct {
-	m    *model
-	stop context.CancelFunc
-	loop bool // restart after the last scene
+	post    func(tea.Msg)
+	sources *watch.Set
+	stop    context.CancelFunc
+	loop    bool // restart after the last scene
 
 	caption tour.Caption  // accessed only by Update
 	seen    chan struct{} // signals that a key has dismissed the last frame
@@ -35,7 +37,7 @@ type cue struct {
 func (m *model) play(scenes []tour.Scene) {
 	m.stopTour() // the previous tour may still be resetting the fleet
 	ctx, cancel := context.WithCancel(m.life)
-	t := &touring{m: m, stop: cancel, loop: scenes == nil, seen: make(chan struct{}, 1)}
+	t := &touring{post: m.post, sources: m.o.Set, stop: cancel, loop: scenes == nil, seen: make(chan struct{}, 1)}
 	m.touring, m.stopTour = t, cancel
 	if len(scenes) == 1 {
 		m.nextScene = 1 + slices.Index(m.o.Tour.Scenes, scenes[0])
@@ -64,10 +66,10 @@ func (m *model) takeOver() tea.Cmd {
 	}
 	t.stop()
 	m.touring = nil
-	return m.toast(screen.Toast{Text: "Over to you. " + cardKey + " reopens the card."})
+	return m.toasts.show(screen.Toast{Text: "Over to you. " + cardKey + " reopens the card."})
 }
 
-func (t *touring) cue(do func(*model) tea.Cmd) { t.m.post(cue{t, do}) }
+func (t *touring) cue(do func(*model) tea.Cmd) { t.post(cue{t, do}) }
 
 func (t *touring) Say(c tour.Caption) {
 	t.cue(func(*model) tea.Cmd { t.caption = c; return nil })
@@ -86,23 +88,23 @@ func (t *touring) Clear() { t.cue((*model).clear) }
 
 // clear closes the dialogs, goes to Home and clears its filter.
 func (m *model) clear() tea.Cmd {
-	m.dialogs = nil
-	cmd := m.show(0)
-	m.room().Back()
-	return tea.Batch(cmd, m.room().Show(""), m.room().Do(keymap.First))
+	m.dialogs.list = nil
+	cmd := m.nav.show(0)
+	m.nav.room().Back()
+	return tea.Batch(cmd, m.nav.room().Show(""), m.nav.room().Do(keymap.First))
 }
 
 func (t *touring) Point(problem string) {
-	t.cue(func(m *model) tea.Cmd { return m.room().Show(problem) })
+	t.cue(func(m *model) tea.Cmd { return m.nav.room().Show(problem) })
 }
 
-func (t *touring) Refresh(sources ...string) { t.m.o.Set.Refresh(sources...) }
+func (t *touring) Refresh(sources ...string) { t.sources.Refresh(sources...) }
 
 func (t *touring) Look(ctx context.Context) (tour.Sight, error) {
 	answer := make(chan tour.Sight, 1)
 	t.cue(func(m *model) tea.Cmd {
-		s := tour.Sight{Snapshot: m.snap}
-		if top := m.top(); top != nil {
+		s := tour.Sight{Snapshot: m.overview.snap}
+		if top := m.dialogs.top(); top != nil {
 			if d, ok := top.Overlay.(*planDialog); ok {
 				if s.Err = d.err; d.phase == review && !d.early() {
 					s.Plan, s.Safe = d.plan, d.offers()

@@ -17,11 +17,14 @@ import (
 // that users feel.
 func (m *model) Update(msg tea.Msg) tea.Cmd {
 	cmd := m.handle(msg)
-	if q := m.newQuestion(); q != nil {
+	if request := m.finder.takeRequest(); request != nil {
+		cmd = tea.Batch(cmd, m.handle(request))
+	}
+	if q := m.dialogs.newQuestion(); q != nil {
 		cmd = tea.Batch(cmd, q)
 	}
-	m.tellSources()
-	m.stopClosedCommands()
+	m.nav.tellSources()
+	m.typed.stopClosed()
 	return cmd
 }
 
@@ -57,8 +60,8 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 	case tea.BlurMsg:
 		m.pump.pace.Store(int64(paceUnfocused))
 	case tea.BackgroundColorMsg:
-		if m.o.Dark == nil && msg.IsDark() != m.dark {
-			m.dark = msg.IsDark()
+		if m.o.Dark == nil && msg.IsDark() != m.display.dark {
+			m.display.dark = msg.IsDark()
 			m.restyle()
 		}
 	case tea.ColorProfileMsg:
@@ -68,48 +71,54 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 	case ackMsg:
 		return m.link(msg.event, msg.gen)
 	case readMsg:
-		return m.read(msg)
+		return m.dialogs.endReading(msg)
 	case toastOver:
 		m.toasts.drop(msg.id)
 	case unfinishedMsg:
-		return m.offer(msg.runs)
+		return m.plans.offerUnfinished(msg.runs)
 	case screen.Act:
-		return m.act(msg)
+		return m.plans.act(msg)
 	case screen.Command:
-		return m.runCommand(msg)
+		return m.typed.run(msg)
 	case screen.Request:
-		return m.openRequest(msg)
+		return m.plans.openRequest(msg)
 	case screen.Logs:
-		return m.showLogs(msg)
+		return m.typed.showLogs(msg)
+	case keymap.ID:
+		return m.do(msg)
+	case handoverMsg:
+		return m.handover()
+	case cardMsg:
+		return m.openCard()
 	case paletteMsg:
-		return m.openPalette()
+		return m.finder.openPalette()
 	case screen.Menu:
-		return m.menu(msg.Targets)
+		return m.menus.open(msg.Targets)
 	case screen.Go:
-		return m.goTo(msg)
+		return m.nav.goTo(msg)
 	case screen.Acknowledge:
-		return m.acknowledgeOne(msg.Problem)
+		return m.notes.acknowledgeOne(msg.Problem)
 	case screen.Releases:
-		return m.release(msg)
+		return m.notes.release(msg)
 	case screen.Toast:
-		return m.toast(msg)
+		return m.toasts.show(msg)
 	case screen.Copy:
 		return m.copy(msg)
 	case screen.Overlay:
-		return m.open(msg.Dialog, func(result any) tea.Cmd {
+		return m.dialogs.open(msg.Dialog, func(result any) tea.Cmd {
 			if msg.Answer == nil {
 				return nil
 			}
 			return screen.Send(msg.Answer(result))
 		})
 	case screen.Borrow:
-		return m.lend(tea.Exec(bare{msg.Run}, msg.Done))
+		return m.lender.lend(tea.Exec(bare{msg.Run}, msg.Done))
 	case lendMsg:
-		return m.lendNow()
+		return m.lender.lendNow()
 	case tea.ModeReportMsg:
 		measure(msg)
 	case screen.RunAct:
-		return m.runAct(msg)
+		return m.plans.runAct(msg)
 	case leaveMsg:
 		return tea.Quit
 	default:
@@ -120,14 +129,14 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 
 // tick replaces the current snapshot.
 func (m *model) tick(snap screen.Snapshot) tea.Cmd {
-	m.take(snap)
-	cmds := []tea.Cmd{m.room().Refresh(snap), m.tellEnds(), m.seek(), m.reloadUnattended()}
-	for _, d := range m.dialogs {
+	m.overview.take(snap)
+	cmds := []tea.Cmd{m.nav.room().Refresh(snap), m.plans.announceEnds(), m.finder.seek(), m.reloadUnattended()}
+	for _, d := range m.dialogs.list {
 		if r, ok := d.Overlay.(refresher); ok {
 			cmds = append(cmds, r.Refresh(snap))
 		}
 	}
-	if m.slow {
+	if m.display.slow {
 		m.repainted = false
 		return tea.Batch(append(cmds, m.link(ackTick, 0))...)
 	}
@@ -161,44 +170,44 @@ func (m *model) link(e ackEvent, gen int) tea.Cmd {
 // to one package, so the others ignore it.
 func (m *model) spread(msg tea.Msg) tea.Cmd {
 	var cmds []tea.Cmd
-	for i := len(m.dialogs) - 1; i >= 0; i-- {
-		cmds = append(cmds, m.dialogUpdate(i, msg))
+	for i := len(m.dialogs.list) - 1; i >= 0; i-- {
+		cmds = append(cmds, m.dialogs.update(i, msg))
 	}
-	for _, r := range m.rooms {
+	for _, r := range m.nav.rooms {
 		cmds = append(cmds, r.Update(msg))
 	}
 	return tea.Batch(cmds...)
 }
 
 func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
-	early := m.early() // every key counts as typing
+	early := m.dialogs.isTooEarly() // every key counts as typing
 	switch now := m.o.Env.Now(); {
 	case m.leaving:
 		return nil
-	case m.lending.run != nil:
-		m.lending.at = later(m.lending.at, now.Add(typeGap))
+	case m.lender.pending.run != nil:
+		m.lender.pending.at = later(m.lender.pending.at, now.Add(typeGap))
 		return nil
 	}
-	s := m.room()
-	if m.small() { // ignore keys for a screen that is not visible
+	s := m.nav.room()
+	if m.display.isTooSmall() { // ignore keys for a screen that is not visible
 		if id, _ := m.o.Keys.Lookup(nil, key.String()); id == keymap.Quit || id == keymap.Interrupt {
 			return m.leave()
 		}
 		return nil
 	}
-	p := place{Dialog: len(m.dialogs) > 0, Typing: s.Typing(), Scopes: s.Scopes()}
-	if own, ok := m.ownCommandOn(key.String()); ok && !p.Dialog && !p.Typing {
-		return m.startOwn(own, m.selection())
+	p := place{Dialog: len(m.dialogs.list) > 0, Typing: s.Typing(), Scopes: s.Scopes()}
+	if own, ok := m.typed.ownCommandOn(key.String()); ok && !p.Dialog && !p.Typing {
+		return m.typed.startOwn(own, m.nav.selection())
 	}
 
 	to, id := route(m.o.Keys, p, key.String(), m.own)
 	switch to {
 	case toDialog:
 		m.trail.add("key press in a dialog")
-		if early && (key.String() != "esc" || m.top().alone) {
-			return m.stray(key)
+		if early && (key.String() != "esc" || m.dialogs.top().alone) {
+			return m.dialogs.dropStray(key)
 		}
-		return tea.Batch(m.dialogUpdate(len(m.dialogs)-1, key), m.stray(key))
+		return tea.Batch(m.dialogs.update(len(m.dialogs.list)-1, key), m.dialogs.dropStray(key))
 	case toInput:
 		m.trail.add("key press in an input")
 		return s.Type(key)
@@ -225,30 +234,30 @@ var habits = map[string][]keymap.ID{
 func (m *model) habit(key string, scopes []keymap.Scope) tea.Cmd {
 	for _, b := range m.o.Keys.In(scopes...) {
 		if slices.Contains(habits[key], b.ID) {
-			return m.toast(screen.Toast{Text: key + " does nothing here. Press " + keymap.Label(b.Keys[0]) + " to " + b.Help + "."})
+			return m.toasts.show(screen.Toast{Text: key + " does nothing here. Press " + keymap.Label(b.Keys[0]) + " to " + b.Help + "."})
 		}
 	}
 	if habits[key] == nil {
 		return nil
 	}
-	return m.toast(screen.Toast{Text: key + " does nothing here. " + m.o.Keys.Key(keymap.Help) + " lists the keys."})
+	return m.toasts.show(screen.Toast{Text: key + " does nothing here. " + m.o.Keys.Key(keymap.Help) + " lists the keys."})
 }
 
 // paste sends text to the focused field. If no field has focus, the text is dropped so that
 // it is never interpreted as key presses.
 func (m *model) paste(msg tea.PasteMsg) tea.Cmd {
-	top, text := m.top(), strings.TrimSpace(msg.Content) != ""
+	top, text := m.dialogs.top(), strings.TrimSpace(msg.Content) != ""
 	switch {
-	case m.touring != nil || m.leaving || m.small():
+	case m.touring != nil || m.leaving || m.display.isTooSmall():
 		return nil
-	case top != nil && top.Typing() && !m.early():
-		return m.dialogUpdate(len(m.dialogs)-1, msg)
-	case top == nil && m.room().Typing():
-		return m.room().Type(msg)
+	case top != nil && top.Typing() && !m.dialogs.isTooEarly():
+		return m.dialogs.update(len(m.dialogs.list)-1, msg)
+	case top == nil && m.nav.room().Typing():
+		return m.nav.room().Type(msg)
 	case !text:
 		return nil
 	}
-	return m.toast(screen.Toast{Text: "pasted text ignored: no text field is open here"})
+	return m.toasts.show(screen.Toast{Text: "pasted text ignored: no text field is open here"})
 }
 
 // commands holds the bindings that the console handles itself.
@@ -258,19 +267,19 @@ func init() { // set here to avoid an initialisation cycle
 	commands = map[keymap.ID]func(*model) tea.Cmd{
 		keymap.Quit:        (*model).closeOrQuit,
 		keymap.Interrupt:   (*model).interrupt,
-		keymap.Suspend:     (*model).suspend,
-		keymap.Back:        (*model).goBack,
-		keymap.Help:        (*model).help,
-		keymap.Palette:     (*model).openPalette,
-		keymap.ShowHistory: func(m *model) tea.Cmd { return m.showHistory(m.selection()) },
-		keymap.HostLogs:    func(m *model) tea.Cmd { return m.showLogs(m.selection()) },
-		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m, m.selection()) },
+		keymap.Suspend:     func(m *model) tea.Cmd { return m.lender.suspend() },
+		keymap.Back:        func(m *model) tea.Cmd { return m.nav.goBack() },
+		keymap.Help:        func(m *model) tea.Cmd { return m.menus.openHelp() },
+		keymap.Palette:     func(m *model) tea.Cmd { return m.finder.openPalette() },
+		keymap.ShowHistory: func(m *model) tea.Cmd { return m.nav.showHistory(m.nav.selection()) },
+		keymap.HostLogs:    func(m *model) tea.Cmd { return m.typed.showLogs(m.nav.selection()) },
+		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m.notes, m.nav.selection()) },
 		keymap.Refresh:     (*model).refresh,
 		keymap.Redraw:      func(*model) tea.Cmd { return tea.ClearScreen },
-		keymap.Acts:        func(m *model) tea.Cmd { return m.menu(m.selection()) },
+		keymap.Acts:        func(m *model) tea.Cmd { return m.menus.open(m.nav.selection()) },
 	}
 	for _, p := range screen.RoomNames {
-		commands[keymap.GoTo(p.Name)] = func(m *model) tea.Cmd { return m.jump(p.Name) }
+		commands[keymap.GoTo(p.Name)] = func(m *model) tea.Cmd { return m.nav.jump(p.Name) }
 	}
 }
 
@@ -284,28 +293,7 @@ func (m *model) do(id keymap.ID) tea.Cmd {
 	if c, ok := commands[id]; ok {
 		return c(m)
 	}
-	return m.act(screen.Act{Action: string(id), Targets: m.selection()})
-}
-
-// jump switches to a room without changing its state.
-func (m *model) jump(name string) tea.Cmd {
-	for i, r := range m.rooms {
-		if r.Name == name {
-			return m.show(i)
-		}
-	}
-	return nil
-}
-
-func (m *model) goBack() tea.Cmd {
-	closed := m.room().Back()
-	visitIsOver := m.visiting && !m.room().Strip().Over
-	if (closed && !visitIsOver) || len(m.back) == 0 {
-		return nil
-	}
-	last := m.back[len(m.back)-1]
-	m.back = m.back[:len(m.back)-1]
-	return m.enter(last)
+	return m.plans.act(screen.Act{Action: string(id), Targets: m.nav.selection()})
 }
 
 // refresh refreshes every source and the screen's own data, and loads new hosts.
@@ -313,10 +301,10 @@ func (m *model) refresh() tea.Cmd {
 	if cmd := m.reload(); cmd != nil {
 		return cmd
 	}
-	cmd := m.room().Do(keymap.Refresh)
+	cmd := m.nav.room().Do(keymap.Refresh)
 	if m.o.Set == nil {
 		return cmd
 	}
 	safe.Go("refresh", func() { m.o.Set.Refresh() })
-	return tea.Batch(cmd, m.toast(screen.Toast{Text: "refreshing everything"}))
+	return tea.Batch(cmd, m.toasts.show(screen.Toast{Text: "refreshing everything"}))
 }

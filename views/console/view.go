@@ -10,12 +10,10 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
-	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
-	"ringside/views/screen"
 )
 
 // View returns the frame, and asks the renderer to draw it.
@@ -25,10 +23,10 @@ func (m *model) View() tea.View {
 		v.MouseMode = tea.MouseModeCellMotion
 	}
 	switch {
-	case m.w == 0 || m.h == 0:
+	case m.display.w == 0 || m.display.h == 0:
 		return v
-	case m.small():
-		v.Content = m.tooSmall()
+	case m.display.isTooSmall():
+		v.Content = m.display.drawTooSmall()
 	default:
 		v.Content, v.Cursor = m.content()
 	}
@@ -39,12 +37,12 @@ func (m *model) View() tea.View {
 
 // content draws the screen. It composites layers only if there are any.
 func (m *model) content() (content string, cursor *tea.Cursor) {
-	body := m.room().View()
+	body := m.nav.room().View()
 	content = m.header() + "\n" + m.tabs() + "\n" + body + "\n" + m.hints()
-	if c := m.room().Cursor(); c != nil && len(m.dialogs) == 0 {
+	if c := m.nav.room().Cursor(); c != nil && len(m.dialogs.list) == 0 {
 		cursor = moved(c, 0, above)
 	}
-	if len(m.dialogs) > 0 || len(m.toasts.list) > 0 {
+	if len(m.dialogs.list) > 0 || len(m.toasts.list) > 0 {
 		return m.layers(strings.Split(content, "\n"), cursor)
 	}
 	return content, cursor
@@ -58,9 +56,9 @@ func moved(c *tea.Cursor, x, y int) *tea.Cursor {
 
 // header shows the environment, the problem counts and any special modes.
 func (m *model) header() string {
-	t, f := m.look.Theme, m.o.Fleet
+	t, f := m.display.look.Theme, m.o.Fleet
 	if m.touring != nil {
-		return m.touring.title(t, m.w)
+		return m.touring.title(t, m.display.w)
 	}
 	left := " " + t.Title.Paint("RINGSIDE")
 	if e := environments(f); e != "" {
@@ -77,12 +75,12 @@ func (m *model) header() string {
 	if m.o.ReadOnly {
 		right = append(right, t.Warn.Paint("read-only"))
 	}
-	if m.insecure {
+	if m.overview.insecure {
 		right = append(right, t.Warn.Paint("insecure"))
 	}
-	critical, warnings := m.critical, m.warnings
+	critical, warnings := m.overview.critical, m.overview.warnings
 	bad, odd := fmt.Sprint(critical, " critical"), human.Count(warnings, "warning")
-	if m.w < 80 { // only glyphs and numbers fit
+	if m.display.w < 80 { // only glyphs and numbers fit
 		bad, odd = fmt.Sprint(critical), fmt.Sprint(warnings)
 	}
 	if critical > 0 {
@@ -91,24 +89,24 @@ func (m *model) header() string {
 	if warnings > 0 {
 		right = append(right, t.Warn.Paint(t.Glyph.Warn+" "+odd))
 	}
-	if m.acked > 0 {
-		right = append(right, t.Dim.Paint(fmt.Sprint(m.acked, " ack")))
+	if m.overview.acked > 0 {
+		right = append(right, t.Dim.Paint(fmt.Sprint(m.overview.acked, " ack")))
 	}
-	switch n := len(m.sources); {
-	case critical+warnings+m.acked > 0 || n == 0:
-	case m.heard < n:
-		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.heard, n)))
-	case m.looked && m.unwatched > 0:
-		right = append(right, t.Unknown.Paint(t.Glyph.Unknown+" "+human.Count(m.unwatched, "host")+" not monitored"))
-	case m.looked:
+	switch n := len(m.overview.sources); {
+	case critical+warnings+m.overview.acked > 0 || n == 0:
+	case m.overview.heard < n:
+		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.overview.heard, n)))
+	case m.overview.looked && m.overview.unwatched > 0:
+		right = append(right, t.Unknown.Paint(t.Glyph.Unknown+" "+human.Count(m.overview.unwatched, "host")+" not monitored"))
+	case m.overview.looked:
 		right = append(right, t.Good.Paint(t.Glyph.Good+" all OK"))
 	}
-	right = append(right, m.snap.Now.Local().Format("15:04"))
+	right = append(right, m.overview.snap.Now.Local().Format("15:04"))
 	status := " " + strings.Join(right, "  ") + " "
-	if where := " " + t.Glyph.Bullet + " " + strings.Join(sites, " "); len(sites) > 0 && kit.Width(left+where+status) <= m.w {
+	if where := " " + t.Glyph.Bullet + " " + strings.Join(sites, " "); len(sites) > 0 && kit.Width(left+where+status) <= m.display.w {
 		left += t.Dim.Paint(where)
 	}
-	return kit.Join(left, status, m.w, t.Glyph.Ellipsis)
+	return kit.Join(left, status, m.display.w, t.Glyph.Ellipsis)
 }
 
 // environments returns the fleet's environment or, if there are several, the riskiest one
@@ -139,63 +137,29 @@ func risk(environment string) int {
 	return int(fleet.Production - fleet.CareOf(environment))
 }
 
-// take sets the current snapshot and precomputes the header's counts, to keep key presses
-// fast.
-func (m *model) take(snap screen.Snapshot) {
-	m.snap, m.acked = snap, 0
-	m.critical, m.warnings, m.running, m.heard = 0, 0, 0, 0
-	for _, s := range m.sources {
-		if snap.State.Heard(s) {
-			m.heard++
-		}
-	}
-	for _, s := range m.o.Systems {
-		if !m.looked && s.Read != nil {
-			s.Read(&snap, func(string) { m.looked = true })
-		}
-	}
-	for _, p := range snap.Problems {
-		switch {
-		case p.Cause != "": // counted with its cause
-		case p.Acked != "":
-			m.acked++
-		case p.Severity == impact.Critical:
-			m.critical++
-		default:
-			m.warnings++
-		}
-	}
-	for _, r := range snap.Runs {
-		if r.Alive && !r.Status.Final() {
-			m.running++
-		}
-	}
-	m.insecure = m.o.Systems.Insecure(&snap)
-}
-
 // tabs shows the rooms, with the current one in brackets, and the number of active runs. If
 // the names do not all fit, only the current room is named.
 func (m *model) tabs() string {
-	t := m.look.Theme
+	t := m.display.look.Theme
 	names, room := m.tabNames()
 	going := ""
-	if m.running > 0 {
-		sign := fmt.Sprintf("%s %d", t.Glyph.Busy, m.running)
-		going = t.Busy.Paint(kit.Longest([]string{t.Glyph.Busy + " " + human.Count(m.running, "run") + " active ", sign}, m.w-room))
+	if m.overview.running > 0 {
+		sign := fmt.Sprintf("%s %d", t.Glyph.Busy, m.overview.running)
+		going = t.Busy.Paint(kit.Longest([]string{t.Glyph.Busy + " " + human.Count(m.overview.running, "run") + " active ", sign}, m.display.w-room))
 	}
-	return kit.Join(t.Tabs(names, m.at, min(room, m.w)), going, m.w, t.Glyph.Ellipsis)
+	return kit.Join(t.Tabs(names, m.nav.at, min(room, m.display.w)), going, m.display.w, t.Glyph.Ellipsis)
 }
 
 // tabNames returns the rooms' labels and their total width.
 func (m *model) tabNames() (names []string, room int) {
-	names, keys := make([]string, len(m.rooms)), make([]string, len(m.rooms))
-	for i, r := range m.rooms {
+	names, keys := make([]string, len(m.nav.rooms)), make([]string, len(m.nav.rooms))
+	for i, r := range m.nav.rooms {
 		keys[i] = m.o.Keys.Key(keymap.GoTo(r.Name))
 		names[i] = strings.TrimSpace(keys[i] + " " + r.Title)
 		room += kit.Width(names[i]) + 2
 	}
-	if room > m.w {
-		keys[m.at], names, room = names[m.at], keys, 0
+	if room > m.display.w {
+		keys[m.nav.at], names, room = names[m.nav.at], keys, 0
 		for _, k := range names {
 			room += kit.Width(k) + 2
 		}
@@ -214,11 +178,11 @@ type hintLine struct {
 }
 
 func (m *model) hints() string {
-	t, scopes, typing := m.look.Theme, m.room().Scopes(), m.room().Typing()
+	t, scopes, typing := m.display.look.Theme, m.nav.room().Scopes(), m.nav.room().Typing()
 	if m.touring != nil {
-		return m.touring.subtitle(t, m.w)
+		return m.touring.subtitle(t, m.display.w)
 	}
-	if h := &m.hinted; h.w != m.w || h.theme != t || h.typing != typing || !slices.Equal(h.scopes, scopes) {
+	if h := &m.hinted; h.w != m.display.w || h.theme != t || h.typing != typing || !slices.Equal(h.scopes, scopes) {
 		pairs := []string{"enter", "accept", "esc", "cancel"}
 		if !typing {
 			pairs = nil
@@ -228,44 +192,27 @@ func (m *model) hints() string {
 		}
 		help := "" // omitted while typing, when the help key is just a character
 		if !typing {
-			help = t.Keys(m.w, m.o.Keys.Key(keymap.Help), "help") + " "
+			help = t.Keys(m.display.w, m.o.Keys.Key(keymap.Help), "help") + " "
 			if _, taken := m.o.Keys.Lookup(scopes, cardKey); m.o.Tour != nil && !taken {
-				help = " " + t.Keys(m.w, cardKey, "try this") + "  " + help
+				help = " " + t.Keys(m.display.w, cardKey, "try this") + "  " + help
 			}
 		}
-		*h = hintLine{slices.Clone(scopes), typing, m.w, t, kit.Join(" "+t.Keys(m.w-2-kit.Width(help), pairs...), help, m.w, "")}
+		*h = hintLine{slices.Clone(scopes), typing, m.display.w, t, kit.Join(" "+t.Keys(m.display.w-2-kit.Width(help), pairs...), help, m.display.w, "")}
 	}
 	return m.hinted.text
 }
 
-func (m *model) tooSmall() string {
-	lines := []string{
-		"This window is too small.",
-		fmt.Sprintf("It is %dx%d; Ringside needs %dx%d.", m.w, m.h, minWidth, minHeight),
-		"Make it larger, or press q to quit.",
-	}
-	top := max(0, (m.h-len(lines))/2)
-	out := make([]string, 0, m.h)
-	for range top {
-		out = append(out, "")
-	}
-	for _, l := range lines {
-		out = append(out, strings.Repeat(" ", max(0, (m.w-kit.Width(l))/2))+l)
-	}
-	return strings.Join(kit.Lines(strings.Join(out, "\n"), m.w, m.h), "\n")
-}
-
 // layers draws dialogs and toasts over the frame.
 func (m *model) layers(base []string, cursor *tea.Cursor) (string, *tea.Cursor) {
-	for _, d := range m.dialogs {
-		box, x, y := m.place(d.Overlay)
-		m.dim(base, d.Overlay)
+	for _, d := range m.dialogs.list {
+		box, x, y := m.display.place(d.Overlay)
+		m.display.dim(base, d.Overlay)
 		for i, l := range box {
 			if y+i < len(base) {
 				if x <= 1 { // a one-column sliver of the page beside the dialog is just noise
 					base[y+i] = ""
 				}
-				base[y+i] = splice(base[y+i], l, x, m.w)
+				base[y+i] = splice(base[y+i], l, x, m.display.w)
 			}
 		}
 		cursor = nil
@@ -273,38 +220,14 @@ func (m *model) layers(base []string, cursor *tea.Cursor) (string, *tea.Cursor) 
 			cursor = moved(c, x, y)
 		}
 	}
-	lines := m.toasts.lines(m.look.Theme, m.w)
+	lines := m.toasts.lines(m.display.look.Theme, m.display.w)
 	bottom := len(base) - below
 	for i, l := range lines {
 		if y := bottom - len(lines) + i; y >= above {
-			base[y] = splice(base[y], l, m.w-kit.Width(l), m.w)
+			base[y] = splice(base[y], l, m.display.w-kit.Width(l), m.display.w)
 		}
 	}
 	return strings.Join(base, "\n"), cursor
-}
-
-// place renders a dialog and returns its centred position.
-func (m *model) place(d kit.Overlay) (box []string, x, y int) {
-	box = strings.Split(d.View(m.w-2, m.h-2), "\n")
-	w := 0
-	for _, l := range box {
-		w = max(w, kit.Width(l))
-	}
-	return box, max(0, (m.w-w)/2), max(0, (m.h-len(box))/2)
-}
-
-// dim fades the page behind a plan or the card, so that their colours stand out. It is
-// skipped on slow links to avoid the repaint.
-func (m *model) dim(frame []string, d kit.Overlay) {
-	_, plan := d.(*planDialog)
-	_, greeting := d.(*card)
-	greeting = greeting && m.w < 2*cardWidth // on a wide screen, Home keeps its colours
-	if m.slow || !m.colours || !plan && !greeting {
-		return
-	}
-	for y := above; y < len(frame)-below; y++ {
-		frame[y] = m.look.Theme.Border.Paint(ansi.Strip(frame[y]))
-	}
 }
 
 // splice overlays text on line at column x. A double-width character that is cut in half

@@ -1,0 +1,135 @@
+package console
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/store/timeline"
+	"ringside/backends/fleet"
+	"ringside/keymap"
+	"ringside/views/screen"
+)
+
+// navigation is where the user is, and the way back.
+type navigation struct {
+	rooms    []*screen.Room
+	at       int                 // index of the current room
+	back     []int               // previous rooms, for esc
+	visiting bool                // another room has opened the current view, so closing it leads back there
+	looking  map[string][]string // the subjects last sent to the sources
+
+	o        *Options
+	overview *overview
+}
+
+func (n *navigation) room() *screen.Room { return n.rooms[n.at] }
+
+// selection returns the targets for an action.
+func (n *navigation) selection() []fleet.Target { return n.room().Selection() }
+
+// show switches to a room and remembers the current one for esc.
+func (n *navigation) show(i int) tea.Cmd {
+	if i == n.at {
+		return nil
+	}
+	n.back = append(slices.DeleteFunc(n.back, func(b int) bool { return b == i }), n.at)
+	return n.enter(i)
+}
+
+func (n *navigation) enter(i int) tea.Cmd {
+	n.at, n.visiting = i, false
+	return n.room().Refresh(n.overview.snap)
+}
+
+// goTo handles a navigation request from a screen or the palette.
+func (n *navigation) goTo(g screen.Go) tea.Cmd {
+	for i, r := range n.rooms {
+		enter, here := r.Enter(g.Screen)
+		if !here {
+			continue
+		}
+		elsewhere := i != n.at
+		cmds := []tea.Cmd{enter, n.show(i), r.Show(g.Subject)}
+		if id, ok := opens[g.Open]; ok {
+			cmds = append(cmds, r.Do(id))
+		}
+		n.visiting = (n.visiting || elsewhere) && r.Strip().Over
+		return tea.Batch(cmds...)
+	}
+	return nil
+}
+
+// opens maps the values of screen.Go.Open to the equivalent bindings.
+var opens = map[string]keymap.ID{"detail": keymap.Open, "logs": keymap.ShowLogs}
+
+// tellSources tells the sources what is on screen, so they can read it in more detail.
+func (n *navigation) tellSources() {
+	if n.o.Set == nil {
+		return
+	}
+	now := n.room().Looking()
+	if !maps.EqualFunc(now, n.looking, slices.Equal) {
+		n.looking = now
+		n.o.Set.Look(now)
+	}
+}
+
+// jump switches to a room without changing its state.
+func (n *navigation) jump(name string) tea.Cmd {
+	for i, r := range n.rooms {
+		if r.Name == name {
+			return n.show(i)
+		}
+	}
+	return nil
+}
+
+func (n *navigation) goBack() tea.Cmd {
+	closed := n.room().Back()
+	visitIsOver := n.visiting && !n.room().Strip().Over
+	if (closed && !visitIsOver) || len(n.back) == 0 {
+		return nil
+	}
+	last := n.back[len(n.back)-1]
+	n.back = n.back[:len(n.back)-1]
+	return n.enter(last)
+}
+
+// showHistory opens the timeline of the targets, or of the whole fleet if there are none.
+func (n *navigation) showHistory(targets []fleet.Target) tea.Cmd {
+	var subjects []string
+	for _, selected := range targets {
+		if selected.Kind == fleet.KindSite && selected.Site == "" { // hosts without a site, folded into one problem
+			selected.Kind = impact.KindHosts
+		}
+		for _, t := range timeline.Unfold(selected) {
+			subjects = append(subjects, timeline.Subject(t))
+		}
+	}
+
+	if n.room().Name == "runs" && n.room().Screen.Name() != "history" { // going back stays in this room
+		n.back = append(n.back, n.at)
+	}
+	return n.goTo(screen.Go{Screen: "history", Subject: strings.Join(subjects, "\n")})
+}
+
+// logIn opens a host's page, and an SSH session from there.
+func (n *navigation) logIn(targets []fleet.Target) tea.Cmd {
+	open := n.goTo(n.o.Systems.Locate(targets[0]))
+	if at := n.selection(); len(at) != 1 || at[0].Key() != targets[0].Key() {
+		return open
+	}
+	return tea.Batch(open, n.room().Do(keymap.Login))
+}
+
+// showsRun reports whether the open page shows the run, in which case a toast would only
+// cover it.
+func (n *navigation) showsRun(r actions.RunRecord) bool {
+	stage, selected := n.o.Systems.Stage(r.Targets), n.selection()
+	return stage.Screen == n.room().Screen.Name() && n.room().Strip().Over && len(selected) == 1 && selected[0].Key() == stage.Subject
+}
