@@ -122,16 +122,9 @@ func (r reading) trouble(t fleet.Target) actions.Finding {
 // readAll reads the targets, up to eight at a time.
 func readAll(ctx context.Context, engines Engines, targets []fleet.Target) []reading {
 	out := make([]reading, len(targets))
-	turn := make(chan struct{}, parallel)
-	var wg safe.Group
-	for i, t := range targets {
-		turn <- struct{}{}
-		wg.Go("read "+t.String(), func() {
-			defer func() { <-turn }()
-			out[i] = read(ctx, engines, t)
-		})
-	}
-	wg.Wait()
+	safe.Each("read a container", targets, parallel, func(i int, t fleet.Target) {
+		out[i] = read(ctx, engines, t)
+	})
 	return out
 }
 

@@ -117,22 +117,13 @@ func (hosts Hosts) find(names []string) (out []*ssh.Host, err error) {
 	return out, nil
 }
 
-// each calls f for all hosts concurrently.
-func each(hosts []*ssh.Host, f func(i int, h *ssh.Host)) {
-	var wg safe.Group
-	for i, h := range hosts {
-		wg.Go("ask "+h.Spec().Name, func() { f(i, h) })
-	}
-	wg.Wait()
-}
-
 func (k kind) readMarkers(ctx context.Context, hosts []*ssh.Host) ([]fleet.Marker, []error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	giveUp := time.AfterFunc(callLimit, cancel)
 	defer giveUp.Stop()
 	markers, errs := make([]fleet.Marker, len(hosts)), make([]error, len(hosts))
-	each(hosts, func(i int, h *ssh.Host) {
+	safe.Each("ask a host", hosts, safe.AllAtOnce, func(i int, h *ssh.Host) {
 		switch markers[i], errs[i] = h.Marker(ctx); {
 		case errs[i] == nil:
 			giveUp.Reset(k.patience)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -54,13 +55,7 @@ eval "$1"`
 // limit. Ask calls report once per host, from several goroutines. It uses sudo on all hosts if
 // sudo is set, and otherwise on those that are configured for it.
 func Ask(ctx context.Context, hosts []*ssh.Host, command string, sudo bool, limit time.Duration, parallel int, report func(i int, o Outcome)) {
-	if parallel <= 0 {
-		parallel = len(hosts)
-	}
-	turns := make(chan struct{}, parallel)
-	each(hosts, func(i int, h *ssh.Host) {
-		turns <- struct{}{}
-		defer func() { <-turns }()
+	safe.Each("ask a host", hosts, parallel, func(i int, h *ssh.Host) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		r, err := h.Run(ctx, ssh.Script{Name: "command", Text: ask, Sudo: sudo || h.Spec().SSH.Sudo, Args: []string{command, strconv.Itoa(int(limit.Seconds()) + 5)}})
@@ -100,7 +95,7 @@ func Fetch(ctx context.Context, hosts []*ssh.Host, path string, keep func(host s
 		}
 		return keep(h.Spec().Name, content)
 	}
-	each(hosts, func(i int, h *ssh.Host) {
+	safe.Each("ask a host", hosts, safe.AllAtOnce, func(i int, h *ssh.Host) {
 		outcomes[i] = Outcome{Host: h.Spec().Name, State: Succeeded}
 		if err := fetch(h); err != nil {
 			outcomes[i].State, outcomes[i].Error = Failed, fleet.Reason(err)

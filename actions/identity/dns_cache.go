@@ -44,29 +44,22 @@ func (n *dnsCache) addresses(host string) []string {
 func (n *dnsCache) resolve(ctx context.Context, hosts []string) {
 	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
 	defer cancel()
-	turn := make(chan struct{}, lookupMost)
-	var wg safe.Group
-	for _, host := range n.expired(hosts) {
-		turn <- struct{}{}
-		wg.Go("look up "+host, func() {
-			defer func() { <-turn }()
-			if ctx.Err() != nil {
-				return // the next plan will retry
-			}
-			ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-			a := answer{at: time.Now()}
-			for _, ip := range ips {
-				a.ips = append(a.ips, ip.Unmap().String())
-			}
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			if len(a.ips) == 0 {
-				a.ips = n.of[host].ips // a stale answer is better than none
-			}
-			n.of[host] = a
-		})
-	}
-	wg.Wait()
+	safe.Each("look up a host", n.expired(hosts), lookupMost, func(_ int, host string) {
+		if ctx.Err() != nil {
+			return // the next plan will retry
+		}
+		ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		a := answer{at: time.Now()}
+		for _, ip := range ips {
+			a.ips = append(a.ips, ip.Unmap().String())
+		}
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		if len(a.ips) == 0 {
+			a.ips = n.of[host].ips // a stale answer is better than none
+		}
+		n.of[host] = a
+	})
 }
 
 func (n *dnsCache) expired(hosts []string) (out []string) {

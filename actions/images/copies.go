@@ -24,25 +24,18 @@ func copies(ctx context.Context, engines Engines, items []*stock.Item) map[*stoc
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	found := make([]string, len(items))
-	turn := make(chan struct{}, askMost)
-	var wg safe.Group
-	for i, it := range items {
+	safe.Each("ask a registry", items, askMost, func(i int, it *stock.Item) {
 		e, ok := engines.Engine(it.Target.Scope)
 		if !ok || it.Image == nil || !mayBeMissed(it) {
-			continue
+			return
 		}
-		turn <- struct{}{}
-		wg.Go("ask a registry for "+it.Target.String(), func() {
-			defer func() { <-turn }()
-			for _, name := range namesToAsk(it.Image) {
-				if served(ctx, e, name) == nil {
-					found[i] = name
-					return
-				}
+		for _, name := range namesToAsk(it.Image) {
+			if served(ctx, e, name) == nil {
+				found[i] = name
+				return
 			}
-		})
-	}
-	wg.Wait()
+		}
+	})
 	out := map[*stock.Item]string{}
 	for i, it := range items {
 		out[it] = found[i]

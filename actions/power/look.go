@@ -113,20 +113,13 @@ type reading struct {
 // readAll reads the targets concurrently.
 func (a act) readAll(ctx context.Context, env *actions.Env, c Controllers, targets []fleet.Target, p params) []reading {
 	out := make([]reading, len(targets))
-	turn := make(chan struct{}, most)
-	var wg safe.Group
-	for i, t := range targets {
-		turn <- struct{}{}
-		wg.Go("read "+t.Name, func() {
-			defer func() { <-turn }()
-			ctx, cancel := context.WithTimeout(ctx, readLimit)
-			defer cancel()
+	safe.Each("read a host", targets, most, func(i int, t fleet.Target) {
+		ctx, cancel := context.WithTimeout(ctx, readLimit)
+		defer cancel()
 
-			j := newJob(env, c, seen{Target: t}, p)
-			out[i] = reading{j, a.readOne(ctx, j)}
-		})
-	}
-	wg.Wait()
+		j := newJob(env, c, seen{Target: t}, p)
+		out[i] = reading{j, a.readOne(ctx, j)}
+	})
 	return out
 }
 

@@ -22,25 +22,18 @@ func showRepeats(ctx context.Context, p *actions.Plan) {
 	ctx, cancel := context.WithTimeout(ctx, repeatsLimit)
 	defer cancel()
 
-	var wg safe.Group
-	turns := make(chan struct{}, repeatsAtOnce)
 	repeats := make([]bool, len(p.Steps))
-	for i, s := range p.Steps {
+	safe.Each("look at a finished step", p.Steps, repeatsAtOnce, func(i int, s actions.Step) {
 		neverRepeated := p.Recorded[i].Ran() && (s.Once || s.Detached)
 		ceded := p.Recorded[i].Notes[actions.NoteTakenOver] != nil
 		mayRepeat := p.PhaseOf(i) != actions.Ahead && !neverRepeated && !ceded
 		if !mayRepeat || !slices.ContainsFunc(s.Effects, actions.Effect.Interrupts) {
-			continue
+			return
 		}
 
-		turns <- struct{}{}
-		wg.Go("look at "+s.Name, func() {
-			defer func() { <-turns }()
-			done, seen := s.Done(ctx)
-			repeats[i] = !done && (seen == nil || errors.As(seen, new(actions.Observed)))
-		})
-	}
-	wg.Wait()
+		done, seen := s.Done(ctx)
+		repeats[i] = !done && (seen == nil || errors.As(seen, new(actions.Observed)))
+	})
 
 	var found []actions.Finding
 	for i, s := range p.Steps {

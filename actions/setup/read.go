@@ -29,22 +29,16 @@ type Reading struct {
 // Read reads all hosts of a pool, each within a time limit. f gives their listed units.
 func Read(ctx context.Context, f *fleet.Fleet, pool *ssh.Pool, depth survey.Depth, limit time.Duration) []*Reading {
 	const parallel = 64
-	var readings []*Reading
-	var wg safe.Group
-	turn := make(chan struct{}, parallel)
-	for _, h := range survey.NewSource(f, pool).Hosts {
+	hosts := survey.NewSource(f, pool).Hosts
+	readings := make([]*Reading, len(hosts))
+	safe.Each("read a host", hosts, parallel, func(i int, h *survey.Host) {
 		r := &Reading{Host: h.Spec(), readFile: h.ReadFile}
-		readings = append(readings, r)
+		readings[i] = r
 
-		turn <- struct{}{}
-		wg.Go("read "+r.Host.Name, func() {
-			defer func() { <-turn }()
-			ctx, cancel := context.WithTimeout(ctx, limit)
-			defer cancel()
-			r.Err = r.read(ctx, h, depth)
-		})
-	}
-	wg.Wait()
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		r.Err = r.read(ctx, h, depth)
+	})
 	return readings
 }
 

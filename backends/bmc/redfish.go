@@ -117,16 +117,15 @@ func tlsFor(t *fleet.TLS) (conf *tls.Config, insecure string, err error) {
 		conf.InsecureSkipVerify = true
 		insecure = "the BMC's TLS certificate is not verified"
 	}
-	if t.CA != "" {
-		pem, err := ownfile.Read(t.CA)
-		if err != nil {
-			return conf, insecure, &reason{trouble: BadTLS, why: "cannot read the CA file: " + sanitize.Line(err.Error()), hint: "check tls.ca", err: err}
-		}
-		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return conf, insecure, &reason{trouble: BadTLS, why: "no certificate found in " + sanitize.Line(t.CA), hint: "tls.ca must be a PEM file"}
-		}
+
+	roots, err := ownfile.ReadCA(t.CA)
+	switch {
+	case errors.Is(err, ownfile.ErrNoCertificate):
+		return conf, insecure, &reason{trouble: BadTLS, why: "no certificate found in " + sanitize.Line(t.CA), hint: "tls.ca must be a PEM file"}
+	case err != nil:
+		return conf, insecure, &reason{trouble: BadTLS, why: "cannot read the CA file: " + sanitize.Line(err.Error()), hint: "check tls.ca", err: err}
 	}
+	conf.RootCAs = roots
 	return conf, insecure, nil
 }
 

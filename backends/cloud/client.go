@@ -16,7 +16,6 @@ import (
 	"ringside/backends/base/network"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -260,25 +259,6 @@ func patiently(ctx context.Context, send func() error) error {
 
 // atOnce is the maximum number of concurrent requests to one cloud.
 const atOnce = 8
-
-// each calls f for each index from 0 to n-1, a few at a time. It stops at the first error.
-func each(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var wg safe.Group
-	slots := make(chan struct{}, atOnce)
-	for i := 0; i < n && ctx.Err() == nil; i++ {
-		slots <- struct{}{}
-		wg.Go("cloud request", func() {
-			defer func() { <-slots }()
-			if err := f(ctx, i); err != nil {
-				cancel(err)
-			}
-		})
-	}
-	wg.Wait()
-	return context.Cause(ctx)
-}
 
 // gate is a mutex whose waiters give up when their context ends.
 type gate chan struct{}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -181,7 +182,7 @@ func (n *nova) usage(ctx context.Context, c *Client, period Span, pages []page, 
 		out[p.ID] = r
 	}
 	list := slices.Collect(maps.Values(out))
-	err := each(ctx, len(list), func(ctx context.Context, i int) error {
+	err := safe.UntilError(ctx, "cloud request", len(list), atOnce, func(ctx context.Context, i int) error {
 		r := &list[i]
 		life := r.ran[0]
 		if !r.Created.IsZero() && r.Created.Before(life.From) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"net/http"
 	"net/url"
@@ -127,17 +126,15 @@ func (p *profile) chooseRegion() error {
 
 // trust creates the HTTP client, with the profile's certificate authorities.
 func (p *profile) trust() error {
-	t := &tls.Config{}
-	if file := p.path(cmp.Or(p.getenv("AWS_CA_BUNDLE"), p.CustomCABundle)); file != "" {
-		pem, err := ownfile.Read(file)
-		if err != nil {
-			return p.bad("has a ca_bundle that cannot be read: "+err.Error(), "")
-		}
-		if t.RootCAs = x509.NewCertPool(); !t.RootCAs.AppendCertsFromPEM(pem) {
-			return p.bad("has a ca_bundle without a certificate: "+file, "")
-		}
+	file := p.path(cmp.Or(p.getenv("AWS_CA_BUNDLE"), p.CustomCABundle))
+	roots, err := ownfile.ReadCA(file)
+	switch {
+	case errors.Is(err, ownfile.ErrNoCertificate):
+		return p.bad("has a ca_bundle without a certificate: "+file, "")
+	case err != nil:
+		return p.bad("has a ca_bundle that cannot be read: "+err.Error(), "")
 	}
-	p.http = newHTTP(t)
+	p.http = newHTTP(&tls.Config{RootCAs: roots})
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -196,7 +197,7 @@ func (l *libvirt) instances(ctx context.Context, name string) ([]Instance, error
 	maps.DeleteFunc(l.described, func(_ domain, d description) bool { return time.Now().After(d.expires) })
 	l.mu.Unlock()
 	out := make([]Instance, len(all))
-	err = each(ctx, len(all), func(ctx context.Context, i int) (err error) {
+	err = safe.UntilError(ctx, "cloud request", len(all), atOnce, func(ctx context.Context, i int) (err error) {
 		if out[i], err = l.read(ctx, c, all[i], slices.Contains(unusual, all[i])); is(err, NotFound) {
 			return nil // deleted in the meantime
 		}

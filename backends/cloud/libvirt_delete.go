@@ -5,6 +5,8 @@ import (
 	"encoding/xml"
 	"slices"
 	"sync"
+
+	"ringside/backends/base/safe"
 )
 
 // remove turns a domain off and deletes it, along with the volumes that Ringside created
@@ -58,7 +60,7 @@ func doomedVolumes(ctx context.Context, c *rpc, d domain) ([]volume, error) {
 		return nil, err
 	}
 	var needed sync.Map // of source
-	err = each(ctx, len(all), func(ctx context.Context, i int) error {
+	err = safe.UntilError(ctx, "cloud request", len(all), atOnce, func(ctx context.Context, i int) error {
 		if all[i].uuid == d.uuid {
 			return nil
 		}

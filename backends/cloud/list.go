@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -115,7 +116,7 @@ func (c *Client) GetAll(ctx context.Context, ids []string) ([]Instance, error) {
 		}
 	}
 	out := make([]Instance, len(ids))
-	return out, each(ctx, len(ids), func(ctx context.Context, i int) (err error) {
+	return out, safe.UntilError(ctx, "cloud request", len(ids), atOnce, func(ctx context.Context, i int) (err error) {
 		if out[i] = listed[ids[i]]; out[i].ID == "" || out[i].State == Unknown {
 			out[i], err = c.Get(ctx, ids[i])
 		}

@@ -12,6 +12,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/safe"
 )
 
 // server is an instance as nova describes it.
@@ -125,7 +126,7 @@ var errUnaccounted = &reason{Partial, "nova left out servers that may still exis
 // unaccounted asks for servers that have left the list. It returns "" if nova confirms that
 // all are deleted.
 func (n *nova) unaccounted(ctx context.Context, absent []Instance) string {
-	err := each(ctx, len(absent), func(ctx context.Context, i int) error {
+	err := safe.UntilError(ctx, "cloud request", len(absent), atOnce, func(ctx context.Context, i int) error {
 		if in, err := n.get(ctx, absent[i].ID); !is(err, NotFound) && in.State != Deleted {
 			return errUnaccounted
 		}

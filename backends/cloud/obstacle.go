@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"ringside/backends/base/safe"
 )
 
 // Obstacle is a reason for which the cloud would refuse a verb. The zero value is none.
@@ -17,7 +19,7 @@ type Obstacle struct {
 // Obstacles returns an Obstacle for each of the instances, which must just have been read.
 func (c *Client) Obstacles(ctx context.Context, v Verb, list ...Instance) ([]Obstacle, error) {
 	out := make([]Obstacle, len(list))
-	return out, each(ctx, len(list), func(ctx context.Context, i int) error {
+	return out, safe.UntilError(ctx, "cloud request", len(list), atOnce, func(ctx context.Context, i int) error {
 		switch d := c.driver.(type) {
 		case *nova:
 			out[i] = novaObstacle(v, list[i])

@@ -3,7 +3,6 @@ package docker
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"net"
 	"net/url"
@@ -174,10 +173,11 @@ func tlsConfig(t fleet.TLS) (*tls.Config, error) {
 func tlsFromPEM(ca, cert, key []byte, serverName string, skipVerify bool) (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: serverName, InsecureSkipVerify: skipVerify}
 	if len(ca) > 0 {
-		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM(ca) {
+		roots, err := ownfile.ParseCA("the CA file", ca)
+		if err != nil {
 			return nil, &reason{why: "the CA file contains no certificate", hint: "it must be in PEM format"}
 		}
+		conf.RootCAs = roots
 	}
 	if len(cert) == 0 && len(key) == 0 {
 		return conf, nil

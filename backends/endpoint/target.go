@@ -192,12 +192,10 @@ func (t Target) prober() (p *prober, err error) {
 		_, _ = x509.SystemCertPool() // load it now, so that it does not skew the first handshake's timing
 		return p, nil
 	}
-	pem, err := ownfile.Read(t.CA)
+	roots, err := ownfile.ReadCA(t.CA)
 	if err != nil {
 		return nil, err
 	}
-	if p.roots = x509.NewCertPool(); !p.roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s contains no certificate in PEM format", t.CA)
-	}
+	p.roots = roots
 	return p, nil
 }

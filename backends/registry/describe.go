@@ -11,6 +11,7 @@ import (
 	"github.com/regclient/regclient/types/manifest"
 	v1 "github.com/regclient/regclient/types/oci/v1"
 
+	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 )
 
@@ -20,15 +21,15 @@ func (r *Registry) Digests(ctx context.Context, repository string, tags []string
 	out := make(map[string]string, len(tags))
 	var mu sync.Mutex
 	var failed error
-	each(len(tags), max(1, r.spec.Concurrency), func(i int) {
+	safe.Each("registry", tags, max(1, r.spec.Concurrency), func(_ int, tag string) {
 		ctx, cancel := context.WithTimeout(ctx, lookLimit)
 		defer cancel()
-		d, err := r.Digest(ctx, repository, tags[i])
+		d, err := r.Digest(ctx, repository, tag)
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
 		case err == nil:
-			out[tags[i]] = d
+			out[tag] = d
 		case !IsMissing(err):
 			failed = err
 		}

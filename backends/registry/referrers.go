@@ -8,6 +8,8 @@ import (
 
 	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/manifest"
+
+	"ringside/backends/base/safe"
 )
 
 // referrers lists a digest's referrers using the referrers API (distribution specification,
@@ -109,10 +111,10 @@ func (w *sweep) members(ctx context.Context, r *Repository, tags []Tag, source l
 	// A list that is missing from the target is copied with everything it references.
 	lists := slices.DeleteFunc(slices.Clone(tags), func(t Tag) bool { return !isList(t.Name) || t.State != Equal && t.State != Moved })
 	named := make([][]string, len(lists))
-	each(len(lists), max(1, w.Sync.from.spec.Concurrency), func(i int) {
+	safe.Each("registry", lists, max(1, w.Sync.from.spec.Concurrency), func(i int, list Tag) {
 		ctx, cancel := context.WithTimeout(ctx, lookLimit)
 		defer cancel()
-		named[i], _ = w.Sync.from.listed(ctx, r.Name, lists[i].Source, reading(&w.stats)) // the next comparison tries again
+		named[i], _ = w.Sync.from.listed(ctx, r.Name, list.Source, reading(&w.stats)) // the next comparison tries again
 	})
 	out := map[string]string{}
 	for i, digests := range named {

@@ -16,6 +16,7 @@ import (
 	"github.com/regclient/regclient/types/descriptor"
 	"github.com/regclient/regclient/types/errs"
 
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -25,13 +26,13 @@ import (
 func (s *Sync) Refused(ctx context.Context, repositories []string) map[string]error {
 	out := map[string]error{}
 	var mu sync.Mutex
-	each(len(repositories), repositoriesAtOnce, func(i int) {
+	safe.Each("registry", repositories, repositoriesAtOnce, func(_ int, repository string) {
 		ctx, cancel := context.WithTimeout(ctx, lookLimit)
 		defer cancel()
-		if err := s.to.takes(ctx, repositories[i]); err != nil {
+		if err := s.to.takes(ctx, repository); err != nil {
 			mu.Lock()
 			defer mu.Unlock()
-			out[repositories[i]] = err
+			out[repository] = err
 		}
 	})
 	return out

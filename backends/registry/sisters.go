@@ -6,6 +6,8 @@ import (
 
 	"github.com/regclient/regclient/types/manifest"
 	"github.com/regclient/regclient/types/mediatype"
+
+	"ringside/backends/base/safe"
 )
 
 // Sister is another target repository that may share blobs with the image being copied. It
@@ -104,8 +106,7 @@ func (s *sisters) readAll(ctx context.Context, all []Sister, stats *Stats) {
 			}
 		}
 	}
-	each(len(jobs), sistersAtOnce, func(i int) {
-		j := jobs[i]
+	safe.Each("registry", jobs, sistersAtOnce, func(_ int, j job) {
 		m, err := s.from.manifestOf(ctx, j.Source, j.digest, reading(stats))
 		if err != nil {
 			return

@@ -90,11 +90,11 @@ func (w *sweep) run(ctx context.Context, names []string, found func(*Repository)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer func() { requests, _, _ = w.stats.Sum() }()
-	each(len(names), repositoriesAtOnce, func(i int) {
+	safe.Each("registry", names, repositoriesAtOnce, func(_ int, name string) {
 		if ctx.Err() != nil {
 			return
 		}
-		r, err := w.repository(ctx, names[i])
+		r, err := w.repository(ctx, name)
 		if err != nil {
 			cancel(err)
 			return
@@ -106,27 +106,10 @@ func (w *sweep) run(ctx context.Context, names []string, found func(*Repository)
 
 const repositoriesAtOnce = 8
 
-// each calls f for 0 through n-1, with up to atOnce calls running at a time, and waits for
-// all of them to return.
-func each(n, atOnce int, f func(int)) {
-	var wg safe.Group
-	next := make(chan int)
-	for range min(n, atOnce) {
-		wg.Go("registry", func() {
-			for i := range next {
-				f(i)
-			}
-		})
-	}
-	for i := range n {
-		next <- i
-	}
-	close(next)
-	wg.Wait()
-}
-
 // both runs two functions concurrently.
-func both(f, g func()) { each(2, 2, func(i int) { []func(){f, g}[i]() }) }
+func both(f, g func()) {
+	safe.Each("registry", []func(){f, g}, safe.AllAtOnce, func(_ int, call func()) { call() })
+}
 
 // names returns the source names of the sync's repositories, from its patterns or from the
 // catalogs. It includes repositories that exist only on the target.
@@ -304,20 +287,20 @@ func (w *sweep) referrers(ctx context.Context, r *Repository, images []Tag, aske
 		}
 	}
 	var mu sync.Mutex
-	each(len(subjects), max(1, w.Sync.from.spec.Concurrency), func(i int) {
+	safe.Each("registry", subjects, max(1, w.Sync.from.spec.Concurrency), func(_ int, subject string) {
 		ctx, cancel := context.WithTimeout(ctx, lookLimit)
 		defer cancel()
-		list, failed := w.Sync.from.referrers(ctx, r.Name, subjects[i], reading(&w.stats))
+		list, failed := w.Sync.from.referrers(ctx, r.Name, subject, reading(&w.stats))
 		down := w.from.judge(failed)
 		if failed != nil {
 			mu.Lock()
-			late = append(late, Tag{Name: subjects[i], Subject: subjects[i], State: Unknown, Why: failed.Error()})
+			late = append(late, Tag{Name: subject, Subject: subject, State: Unknown, Why: failed.Error()})
 			mu.Unlock()
 		}
 		for _, d := range list {
 			target, gone := w.head(ctx, &w.to, r.Target, d, listing{})
 			t, _ := compare(d, seen{digest: d}, target)
-			t.Subject = subjects[i]
+			t.Subject = subject
 			down = firstOf(down, gone)
 			mu.Lock()
 			if t.State == Equal {

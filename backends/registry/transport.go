@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -54,16 +53,15 @@ type transport struct {
 
 func newTransport(spec fleet.Registry) (*transport, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: spec.SkipVerify}
-	if spec.CA != "" {
-		pem, err := ownfile.Read(spec.CA)
-		if err != nil {
-			return nil, &reason{BadTLS, "its CA file cannot be read: " + sanitize.Line(err.Error()), "check the \"ca\" setting"}
-		}
-		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, &reason{BadTLS, spec.CA + " contains no certificate", "check the \"ca\" setting"}
-		}
+
+	roots, err := ownfile.ReadCA(spec.CA)
+	switch {
+	case errors.Is(err, ownfile.ErrNoCertificate):
+		return nil, &reason{BadTLS, spec.CA + " contains no certificate", "check the \"ca\" setting"}
+	case err != nil:
+		return nil, &reason{BadTLS, "its CA file cannot be read: " + sanitize.Line(err.Error()), "check the \"ca\" setting"}
 	}
+	conf.RootCAs = roots
 	concurrency := max(1, spec.Concurrency)
 	return &transport{
 		spec: spec, slots: make(chan struct{}, concurrency), rate: newPace(int64(spec.Rate)),

@@ -12,6 +12,7 @@ import (
 	"github.com/regclient/regclient/types/mediatype"
 	"github.com/regclient/regclient/types/platform"
 
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -215,8 +216,8 @@ func (w *walk) children(ctx context.Context, n *node, index manifest.Indexer, de
 	}
 	n.children = make([]*node, len(manifests))
 	errs := make([]error, len(manifests))
-	each(len(manifests), manifestsAtOnce, func(i int) {
-		n.children[i], errs[i] = w.node(ctx, string(manifests[i].Digest), depth+1, false)
+	safe.Each("registry", manifests, manifestsAtOnce, func(i int, child descriptor.Descriptor) {
+		n.children[i], errs[i] = w.node(ctx, string(child.Digest), depth+1, false)
 	})
 	for _, err := range errs {
 		if err != nil {

@@ -5,8 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
+	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/routes"
 )
@@ -106,12 +105,10 @@ func (r Recipe) claimsWith(parts []*docker.Claimant, all *docker.Claimants) (own
 }
 
 func (e engine) inspectAll(ctx context.Context, containers []*docker.Claimant) error {
-	var group errgroup.Group
-	group.SetLimit(8)
-	for _, c := range containers {
-		group.Go(func() error { return c.Inspect(ctx, e.Engine) })
-	}
-	return group.Wait()
+	const atOnce = 8
+	return safe.UntilError(ctx, "inspect a container", len(containers), atOnce, func(ctx context.Context, i int) error {
+		return containers[i].Inspect(ctx, e.Engine)
+	})
 }
 
 func rivalsAmong(others []*docker.Claimant, own docker.Claims) (rivals []Rival) {

@@ -152,7 +152,7 @@ type Survey struct {
 // Survey reads places concurrently.
 func (s *Set) Survey(ctx context.Context, places []Provider) Survey {
 	facts, errs := make([]*Facts, len(places)), make([]error, len(places))
-	each(places, func(i int, p Provider) { facts[i], errs[i] = s.Read(ctx, p) })
+	safe.Each("read sandboxes", places, safe.AllAtOnce, func(i int, p Provider) { facts[i], errs[i] = s.Read(ctx, p) })
 	out := Survey{Facts: map[string]*Facts{}}
 	for i, f := range facts {
 		if f == nil {
@@ -169,7 +169,7 @@ func (s *Set) Survey(ctx context.Context, places []Provider) Survey {
 func (s *Set) Measure(ctx context.Context, list []*Sandbox) map[string]Use {
 	var mu sync.Mutex
 	out := map[string]Use{}
-	each(s.Providers, func(_ int, p Provider) {
+	safe.Each("read sandboxes", s.Providers, safe.AllAtOnce, func(_ int, p Provider) {
 		here := slices.DeleteFunc(slices.Clone(list), func(b *Sandbox) bool { return b.RunsOn != p.Target() })
 		if len(here) == 0 {
 			return
@@ -192,7 +192,7 @@ func Roomiest(ctx context.Context, places []Provider) (Provider, error) {
 	ctx, cancel := context.WithTimeout(ctx, ReadLimit)
 	defer cancel()
 	rooms, errs := make([]int64, len(places)), make([]error, len(places))
-	each(places, func(i int, p Provider) { rooms[i], errs[i] = p.Room(ctx) })
+	safe.Each("read sandboxes", places, safe.AllAtOnce, func(i int, p Provider) { rooms[i], errs[i] = p.Room(ctx) })
 	best := -1
 	for i := range places {
 		if errs[i] == nil && (best < 0 || rooms[i] > rooms[best]) {
@@ -203,12 +203,4 @@ func Roomiest(ctx context.Context, places []Provider) (Provider, error) {
 		return nil, errors.Join(errs...)
 	}
 	return places[best], nil
-}
-
-func each(places []Provider, do func(int, Provider)) {
-	var wg safe.Group
-	for i, p := range places {
-		wg.Go("sandboxes on "+p.Target().Name, func() { do(i, p) })
-	}
-	wg.Wait()
 }

@@ -3,7 +3,6 @@ package swift
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -45,16 +44,15 @@ func tlsConfig(t *fleet.TLS) (*tls.Config, error) {
 		return nil, nil
 	}
 	c := &tls.Config{InsecureSkipVerify: t.SkipVerify, MinVersion: tls.VersionTLS12}
-	if t.CA != "" {
-		pem, err := ownfile.Read(t.CA)
-		if err != nil {
-			return nil, &reason{BadTLS, "cannot read tls.ca: " + sanitize.Line(err.Error()), ""}
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, &reason{BadTLS, t.CA + " contains no certificate", "it must be a PEM file"}
-		}
+
+	roots, err := ownfile.ReadCA(t.CA)
+	switch {
+	case errors.Is(err, ownfile.ErrNoCertificate):
+		return nil, &reason{BadTLS, t.CA + " contains no certificate", "it must be a PEM file"}
+	case err != nil:
+		return nil, &reason{BadTLS, "cannot read tls.ca: " + sanitize.Line(err.Error()), ""}
 	}
+	c.RootCAs = roots
 	return c, nil
 }
 

@@ -207,24 +207,16 @@ const (
 
 // readNodes reports whether any of the nodes answered.
 func (c *Cluster) readNodes(ctx context.Context, x *inspection, nodes []*NodeView) bool {
-	var wg safe.Group
 	var answered atomic.Bool
-	slots := make(chan struct{}, maxInspected)
-	for _, n := range nodes {
-		slots <- struct{}{}
-		wg.Go(c.Name()+" disks", func() {
-			defer func() { <-slots }()
-			found, err := c.readHoldings(ctx, n.Host, x.requestFor(n))
-			if err != nil {
-				x.addNode(n, &holdings{blind: why(err)})
-				return
-			}
-			answered.Store(true)
-			x.addNode(n, found)
-		})
-	}
-
-	wg.Wait()
+	safe.Each(c.Name()+" disks", nodes, maxInspected, func(_ int, n *NodeView) {
+		found, err := c.readHoldings(ctx, n.Host, x.requestFor(n))
+		if err != nil {
+			x.addNode(n, &holdings{blind: why(err)})
+			return
+		}
+		answered.Store(true)
+		x.addNode(n, found)
+	})
 	return answered.Load()
 }
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -240,16 +240,13 @@ func (p *Proxy) tlsConfig() (*tls.Config, error) {
 	if p.hostHeader() != "" {
 		conf.ServerName, _, _ = strings.Cut(p.hostHeader(), ":")
 	}
-	if p.spec.CA == "" {
-		return conf, nil
-	}
-	pem, err := ownfile.Read(p.spec.CA)
-	if err != nil {
+	roots, err := ownfile.ReadCA(p.spec.CA)
+	switch {
+	case errors.Is(err, ownfile.ErrNoCertificate):
+		return nil, &reason{why: p.spec.CA + " contains no certificate", hint: "it must be in PEM format"}
+	case err != nil:
 		return nil, err
 	}
-	conf.RootCAs = x509.NewCertPool()
-	if !conf.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, &reason{why: p.spec.CA + " contains no certificate", hint: "it must be in PEM format"}
-	}
+	conf.RootCAs = roots
 	return conf, nil
 }

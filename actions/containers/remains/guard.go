@@ -61,35 +61,28 @@ func lost(ctx context.Context, engines Engines, removed []actions.Effect, undo b
 		}
 	}
 	found := make([][]actions.Finding, len(removed))
-	turn := make(chan struct{}, readMost)
-	var wg safe.Group
-	for i, r := range removed {
+	safe.Each("read what a container wrote", removed, readMost, func(i int, r actions.Effect) {
 		e, ok := engines.Engine(r.Target.Scope)
 		if !ok {
-			continue // the plan cannot reach it either
+			return // the plan cannot reach it either
 		}
-		turn <- struct{}{}
-		wg.Go("read what "+r.Target.String()+" wrote", func() {
-			defer func() { <-turn }()
-			left, err := e.Left(ctx, cmp.Or(r.Target.ID, r.Target.Name))
-			switch {
-			case docker.IsNotFound(err):
-			case err != nil:
-				level := actions.Warn
-				if undo {
-					level = actions.Note // keep rollbacks easy to confirm
-				}
-				found[i] = []actions.Finding{{Key: "layer-unknown", Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
-			default:
-				maps.DeleteFunc(left.Anonymous, func(name, _ string) bool { return shared(ctx, e, name, removed) })
-				found[i] = append(layer(left), volumes(left, r.Manner == actions.WithVolumes, sizes[r.Target.Scope])...)
+		left, err := e.Left(ctx, cmp.Or(r.Target.ID, r.Target.Name))
+		switch {
+		case docker.IsNotFound(err):
+		case err != nil:
+			level := actions.Warn
+			if undo {
+				level = actions.Note // keep rollbacks easy to confirm
 			}
-			for n := range found[i] {
-				found[i][n].Guard, found[i][n].Subject = "data", r.Target.String()
-			}
-		})
-	}
-	wg.Wait()
+			found[i] = []actions.Finding{{Key: "layer-unknown", Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
+		default:
+			maps.DeleteFunc(left.Anonymous, func(name, _ string) bool { return shared(ctx, e, name, removed) })
+			found[i] = append(layer(left), volumes(left, r.Manner == actions.WithVolumes, sizes[r.Target.Scope])...)
+		}
+		for n := range found[i] {
+			found[i][n].Guard, found[i][n].Subject = "data", r.Target.String()
+		}
+	})
 	return slices.Concat(found...)
 }
 

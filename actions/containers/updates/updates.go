@@ -79,16 +79,9 @@ func (k *Checker) Check(ctx context.Context, containers []*docker.Container) []R
 	r := &round{Checker: k}
 	results := make([]Result, len(containers))
 
-	turn := make(chan struct{}, lanes)
-	var wg safe.Group
-	for i, c := range containers {
-		turn <- struct{}{}
-		wg.Go("check the image of "+c.Name, func() {
-			defer func() { <-turn }()
-			results[i] = r.checkOwnTag(ctx, c)
-		})
-	}
-	wg.Wait()
+	safe.Each("check an image", containers, lanes, func(i int, c *docker.Container) {
+		results[i] = r.checkOwnTag(ctx, c)
+	})
 	return results
 }
 

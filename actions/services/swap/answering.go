@@ -10,6 +10,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services"
+	"ringside/backends/base/safe"
 	"ringside/backends/traffic"
 )
 
@@ -48,8 +49,8 @@ func answering(ctx context.Context, w services.World, st services.Present, c *im
 	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
 	defer cancel()
 	serves, fails := make([]bool, len(ports)), make([]bool, len(ports))
-	each(len(ports), func(i int) {
-		a, err := ports[i].ask(ctx, st.Gate.Path)
+	safe.Each("probe a service", ports, safe.AllAtOnce, func(i int, p port) {
+		a, err := p.ask(ctx, st.Gate.Path)
 		serves[i] = err == nil && a.Status < 500
 		fails[i] = err == nil && !serves[i] || errors.Is(err, syscall.ECONNREFUSED)
 	})

@@ -30,16 +30,6 @@ func endpointsOf(env *actions.Env, name string) []endpoint.Target {
 	return slices.DeleteFunc(endpoint.Of(env.Fleet), func(t endpoint.Target) bool { return t.Service != name })
 }
 
-// each calls f concurrently for each index from 0 to n-1, and waits for all calls to
-// return.
-func each(n int, f func(i int)) {
-	var wg safe.Group
-	for i := range n {
-		wg.Go("compare legs", func() { f(i) })
-	}
-	wg.Wait()
-}
-
 // Survey records the legs currently available to users, which adds a leg comparison to the
 // plan. The legs are probed again just before the switch; this record is for a run that is
 // resumed after the switch. A rollback never calls Survey, so no probe can delay or block a
@@ -49,7 +39,7 @@ func (p *Params) Survey(ctx context.Context, env *actions.Env, tell *services.Te
 	defer cancel()
 	targets := endpointsOf(env, p.Service)
 	reports := make([]*endpoint.Report, len(targets))
-	each(len(targets), func(i int) {
+	safe.Each("probe a service", targets, safe.AllAtOnce, func(i int, _ endpoint.Target) {
 		targets[i].Limit = surveyLimit
 		reports[i], _ = endpoint.Probe(ctx, targets[i]) // the step reports the error, if it persists
 	})
@@ -91,8 +81,8 @@ func (l *legs) step(key, name string, check func(context.Context, actions.Progre
 		limited, cancel := context.WithTimeout(ctx, legsLimit)
 		defer cancel()
 		errs := make([]error, len(l.targets))
-		each(len(l.targets), func(i int) {
-			if errs[i] = check(limited, pr, i); errs[i] != nil && l.targets[i].WarnOnly {
+		safe.Each("probe a service", l.targets, safe.AllAtOnce, func(i int, target endpoint.Target) {
+			if errs[i] = check(limited, pr, i); errs[i] != nil && target.WarnOnly {
 				pr.Log("warning: %v", errs[i])
 				errs[i] = nil
 			}
@@ -132,7 +122,7 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 	} else {
 		engines := l.s.EnginesOf(l.p.To)
 		errs := make([]error, len(engines))
-		each(len(errs), func(i int) {
+		safe.Each("probe a service", errs, safe.AllAtOnce, func(i int, _ error) {
 			errs[i] = confirm(ctx, pr, fmt.Sprintf("%s, %s on %s", t.Name, l.p.To, engines[i]), refuses, l.colours(t, engines[i]))
 		})
 		err = cmp.Or(errs...) // all engines run the same release
@@ -221,7 +211,9 @@ func (l *legs) colours(t endpoint.Target, engine string) round {
 		t.Limit = limit
 		var sides [2]*endpoint.Report
 		var errs [2]error
-		each(2, func(i int) { sides[i], errs[i] = l.colour(ctx, t, engine, [2]fleet.Colour{l.p.From, l.p.To}[i]) })
+		safe.Each("probe a colour", []fleet.Colour{l.p.From, l.p.To}, safe.AllAtOnce, func(i int, c fleet.Colour) {
+			sides[i], errs[i] = l.colour(ctx, t, engine, c)
+		})
 		if err := cmp.Or(errs[:]...); err != nil {
 			return outcome{}, err
 		}

@@ -5,7 +5,6 @@ package cloudsyaml
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/url"
@@ -176,7 +175,7 @@ func (l *Login) readTLS(cloud settings, getenv func(string) string) error {
 		if err != nil {
 			return fmt.Errorf("cacert: %w", err)
 		}
-		if l.TLS.RootCAs = x509.NewCertPool(); !l.TLS.RootCAs.AppendCertsFromPEM(pem) {
+		if l.TLS.RootCAs, err = ownfile.ParseCA(ca, pem); err != nil {
 			return fmt.Errorf("cacert: %s has no certificate", ca)
 		}
 	}

@@ -79,19 +79,12 @@ func readFolded[T, R any](ctx context.Context, a *cli.App, choice *cli.HostChoic
 		return err
 	}
 	rows, errs := make([][]T, len(picked)), make([]error, len(picked))
-	turn := make(chan struct{}, SweepParallel)
-	var wg safe.Group
-	for i, h := range picked {
-		turn <- struct{}{}
-		wg.Go("read "+h.Name, func() {
-			defer func() { <-turn }()
-			ctx, cancel := a.Flags.WithReadLimit(ctx, limit)
-			defer cancel()
-			c, _ := a.BMCs.Controller(h.Name)
-			rows[i], errs[i] = read(ctx, c)
-		})
-	}
-	wg.Wait()
+	safe.Each("read a BMC", picked, SweepParallel, func(i int, h fleet.Host) {
+		ctx, cancel := a.Flags.WithReadLimit(ctx, limit)
+		defer cancel()
+		c, _ := a.BMCs.Controller(h.Name)
+		rows[i], errs[i] = read(ctx, c)
+	})
 	var all []T
 	failed := 0
 	for i := range picked {
