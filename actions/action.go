@@ -62,6 +62,8 @@ type Arg struct {
 	Required bool
 	Flag     bool                    // boolean; takes no value
 	Check    func(text string) error // nil accepts any text
+	// Join makes one value of a repeated flag's values. If it is nil, the last one wins.
+	Join func(values []string) string
 	// Suggest prefills the field in the console, for example with the current name for a
 	// rename. If it is nil, Default is used.
 	Suggest func(env *Env, targets []fleet.Target) string

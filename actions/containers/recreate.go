@@ -65,7 +65,7 @@ func recreate(engines Engines) actions.Action {
 		Args: []actions.Arg{
 			{Name: "image", Help: "the new image (default: the image that the container's tag now points to)"},
 			{Name: "watch", Default: "5s", Check: checkTimeout, Help: "how long the new container must stay up"},
-			{Name: "keep-env", Help: "variables that keep their value even if the new image sets them, separated by commas"},
+			{Name: "keep-env", Join: actions.JoinWithCommas, Help: "variables that keep their value even if the new image sets them, separated by commas"},
 		},
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			for _, c := range watched(env, targets) {

@@ -27,7 +27,7 @@ const contactLimit = 2 * time.Minute
 var run = kind{
 	Action: actions.Action{ID: RunID, Verb: "run", Title: "Run a command", Help: "Run a shell command on hosts.", Next: retryFailed,
 		Args: append([]actions.Arg{
-			{Name: "command", Help: "the command to run with sh", Required: true},
+			{Name: "command", Join: actions.JoinCommands, Help: "the command to run with sh", Required: true},
 			{Name: "timeout", Help: "how long to wait for it on each host (default: 1h; 30s for a read-only command)", Check: duration},
 			sudoArg,
 		}, pacing...)},

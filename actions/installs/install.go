@@ -115,7 +115,7 @@ func positive(text string) error {
 }
 
 var erasing = []actions.Arg{
-	{Name: "release", Label: "erase", Help: "hosts that may be erased even though they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
+	{Name: "release", Join: actions.JoinWithCommas, Label: "erase", Help: "hosts that may be erased even though they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
 	{Name: "wave", Default: "20", Help: "maximum number of hosts that are powered on but have not fetched their answer file yet", Check: positive},
 	{Name: "max-failures", Default: "10", Help: "stop powering on hosts once this many are stuck", Check: positive},
 }

@@ -34,7 +34,7 @@ func (r planner) tagActions() (out []actions.Action) {
 			}
 			return nil
 		}}},
-		{"tag", "Set or remove tags on instances.", actions.Arg{Name: "set", Help: "KEY=VALUE,KEY=VALUE; an empty value removes the tag", Check: func(text string) error {
+		{"tag", "Set or remove tags on instances.", actions.Arg{Name: "set", Join: actions.JoinWithCommas, Help: "KEY=VALUE,KEY=VALUE; an empty value removes the tag", Check: func(text string) error {
 			_, err := parseTags(text)
 			return err
 		}}},

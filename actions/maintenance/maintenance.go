@@ -86,7 +86,7 @@ var arguments = []actions.Arg{
 	{Name: "single-first", Flag: true, Default: "true", Help: "start with a single host"},
 	{Name: "hours", Help: "start waves only in these hours, in local time, such as 22:00-06:00", Check: func(text string) error { _, err := parseHours(text); return err }},
 	{Name: "change", Help: "a change to apply before the reboot"},
-	{Name: "command", Help: "a command to run with sh before the reboot"},
+	{Name: "command", Join: actions.JoinCommands, Help: "a command to run with sh before the reboot"},
 	{Name: "by-hand", Flag: true, Help: "do not reboot: keep each wave on hold for your work, until you remove the hold"},
 	{Name: "sudo", Flag: true, Help: `as root, with sudo -n (always on hosts with "sudo: true")`},
 	{Name: "kernel", Help: "the kernel that must run afterwards, as in uname -r, or \"any\" (default: the newest installed)"},
@@ -95,9 +95,9 @@ var arguments = []actions.Arg{
 	{Name: "error-suppression", Default: "60s", Help: "the error_suppression_interval of the Swift proxies", Check: duration(0)},
 	{Name: "disable-path", Help: "the disable_path of the Swift proxies' healthcheck", Check: absolute},
 	{Name: "disable-wait", Default: "30s", Help: "how long to wait for the load balancer to drain a Swift proxy", Check: duration(0)},
-	{Name: "depool", Help: "a command, run on each host, that takes it out of service; needs --repool"},
-	{Name: "check", Help: "a command that must succeed on each host before it is put back"},
-	{Name: "repool", Help: "a command, run on each host, that puts it back into service"},
+	{Name: "depool", Join: actions.JoinCommands, Help: "a command, run on each host, that takes it out of service; needs --repool"},
+	{Name: "check", Join: actions.JoinCommands, Help: "a command that must succeed on each host before it is put back"},
+	{Name: "repool", Join: actions.JoinCommands, Help: "a command, run on each host, that puts it back into service"},
 }
 
 // Action returns the action. It looks its clients up when it needs them.

@@ -44,9 +44,9 @@ func runAction(r Registries) actions.Action {
 		ID: "sync.run", Verb: "run", Title: "Sync now", Takes: fleet.KindSync, Many: true,
 		Help: "Copy missing and moved tags.",
 		Args: []actions.Arg{
-			{Name: "repository", Check: checkRepository, Help: "only these source repositories (name or wildcard); empty: all"},
-			{Name: "tag", Check: checkTag, Help: "only these tags (name, wildcard or version range); empty: all"},
-			{Name: "only", Check: checkOnly, Help: "only these source tags: REPOSITORY:TAG, comma-separated; empty: all"},
+			{Name: "repository", Join: actions.JoinLines, Check: checkRepository, Help: "only these source repositories (name or wildcard); empty: all"},
+			{Name: "tag", Join: actions.JoinLines, Check: checkTag, Help: "only these tags (name, wildcard or version range); empty: all"},
+			{Name: "only", Join: actions.JoinWithCommas, Check: checkOnly, Help: "only these source tags: REPOSITORY:TAG, comma-separated; empty: all"},
 			{Name: "deep", Flag: true, Default: "false", Help: "also copy new signatures and other referrers of images that are already there"},
 			{Name: "delete-extra", Flag: true, Default: "false", Help: "delete tags that the source no longer has, up to the sync's delete_extra limit"},
 		},
@@ -119,12 +119,12 @@ type filter struct {
 
 func newFilter(args actions.Args) (f filter, err error) {
 	if s := args["repository"]; s != "" {
-		if f.repositories, err = match.ParseRepositories([]string{s}); err != nil {
+		if f.repositories, err = match.ParseRepositories(strings.Split(s, "\n")); err != nil {
 			return f, fmt.Errorf("repository: %w", err)
 		}
 	}
 	if s := args["tag"]; s != "" {
-		if f.tags, err = match.ParseTags([]string{s}); err != nil {
+		if f.tags, err = match.ParseTags(strings.Split(s, "\n")); err != nil {
 			return f, fmt.Errorf("tag: %w", err)
 		}
 	}
@@ -178,8 +178,11 @@ func parseOnly(text string) (map[string]map[string]bool, error) {
 
 func checkOnly(s string) error { _, err := parseOnly(s); return err }
 
-func checkRepository(s string) error { _, err := match.ParseRepository(s); return err }
-func checkTag(s string) error        { _, err := match.ParseTag(s); return err }
+func checkRepository(s string) error {
+	_, err := match.ParseRepositories(strings.Split(s, "\n"))
+	return err
+}
+func checkTag(s string) error { _, err := match.ParseTags(strings.Split(s, "\n")); return err }
 
 // look compares the current state of both registries. note explains an empty result.
 func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, deep, extra bool) (p syncParams, findings []actions.Finding, note string, err error) {

@@ -64,13 +64,9 @@ func (c Change) Dir(f *Fleet) string {
 
 // Selects returns the change's hosts that have an SSH address, in fleet order.
 func (c Change) Selects(f *Fleet) (out []Host) {
-	var tests []func(Host) bool
-	for _, text := range c.Hosts {
-		selection, _ := f.Select(text) // checked when the file was read
-		tests = append(tests, selection.Has)
-	}
+	selection, _ := f.Select(c.Hosts...) // checked when the file was read
 	for _, h := range f.Hosts {
-		if h.SSH != nil && slices.ContainsFunc(tests, func(selects func(Host) bool) bool { return selects(h) }) {
+		if h.SSH != nil && selection.Has(h) {
 			out = append(out, h)
 		}
 	}

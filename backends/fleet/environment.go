@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/match"
 	"ringside/backends/base/sanitize"
 )
 
@@ -104,7 +105,7 @@ func looksLikeProduction(name string) bool {
 			continue
 		}
 		r := []rune(w)
-		if e, _ := usual(w); e.care == Production || len(r) < 16 && (edits(r, []rune("production")) <= 2 || len(r) > 3 && edits(r, []rune("prod")) <= 1) ||
+		if e, _ := usual(w); e.care == Production || len(r) < 16 && (match.Edits(r, []rune("production")) <= 2 || len(r) > 3 && match.Edits(r, []rune("prod")) <= 1) ||
 			strings.HasPrefix(w, "prod") || endsInProduction.MatchString(w) && !deniesProduction.MatchString(w) {
 			return true
 		}

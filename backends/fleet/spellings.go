@@ -25,22 +25,3 @@ func (f *Fleet) noteSpellings() {
 		}
 	}
 }
-
-// InAnyCase returns selections, and for each site or rack among them its other spellings in the fleet.
-func (f *Fleet) InAnyCase(selections []string) []string {
-	all := slices.Clone(selections)
-	for _, selection := range selections {
-		trait, word, _ := strings.Cut(selection, ":")
-		if trait != "site" && trait != "rack" {
-			continue
-		}
-		for _, h := range f.Hosts {
-			for _, name := range Traits[trait](h) {
-				if strings.EqualFold(name, word) && !slices.Contains(all, trait+":"+name) {
-					all = append(all, trait+":"+name)
-				}
-			}
-		}
-	}
-	return all
-}

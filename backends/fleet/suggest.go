@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+
+	"ringside/backends/base/match"
 )
 
 // DidYouMean returns ` (did you mean "address"?)`, or "" if no known word is close to word.
@@ -26,34 +28,10 @@ func nearest(word string, known iter.Seq[string]) string {
 		if len(r) > len(w)+limit || len(w) > len(r)+limit {
 			continue
 		}
-		d := edits(w, r)
+		d := match.Edits(w, r)
 		if d < limit || d == limit && (best == "" || k < best) {
 			best, limit = k, d
 		}
 	}
 	return best
-}
-
-// edits returns the number of insertions, deletions, substitutions and adjacent
-// transpositions that turn a into b (optimal string alignment distance).
-func edits(a, b []rune) int {
-	before, prev, cur := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range prev {
-		prev[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		cur[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			cur[j] = min(prev[j]+1, cur[j-1]+1, prev[j-1]+cost)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				cur[j] = min(cur[j], before[j-2]+1)
-			}
-		}
-		before, prev, cur = prev, cur, before
-	}
-	return prev[len(b)]
 }

@@ -42,12 +42,10 @@ func UnitNamed(listed []Unit, name string) Unit {
 func (f *Fleet) UnitsByHost() map[string][]Unit {
 	out := map[string][]Unit{}
 	for _, u := range f.Units {
-		for _, text := range u.Hosts {
-			selection, _ := f.Select(text) // checked when the file was read
-			for _, h := range f.Hosts {
-				if selection.Has(h) && !slices.ContainsFunc(out[h.Name], func(o Unit) bool { return o.Name == u.Name }) {
-					out[h.Name] = append(out[h.Name], u)
-				}
+		selection, _ := f.Select(u.Hosts...) // checked when the file was read
+		for _, h := range f.Hosts {
+			if selection.Has(h) && !slices.ContainsFunc(out[h.Name], func(o Unit) bool { return o.Name == u.Name }) {
+				out[h.Name] = append(out[h.Name], u)
 			}
 		}
 	}

@@ -38,15 +38,10 @@ func (a *App) ActionCommand(x actions.Action) *cobra.Command {
 	}
 	c := &cobra.Command{Use: use, Short: strings.TrimSuffix(x.Help, "."), GroupID: "act"}
 	for _, arg := range x.Args {
-		help := arg.Help
 		if arg.Required {
-			help += " (required)"
+			arg.Help += " (required)"
 		}
-		if arg.Flag {
-			c.Flags().Bool(arg.Name, arg.Default == "true", help)
-		} else {
-			c.Flags().String(arg.Name, arg.Default, help)
-		}
+		AddArgFlag(c, arg)
 		_ = c.RegisterFlagCompletionFunc(arg.Name, cobra.NoFileCompletions)
 	}
 	choice := a.ChooserFor(x)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/actions/present"
+	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -98,26 +100,28 @@ func (c *HostChoice) Pick(a *App, args []string) ([]fleet.Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	named, byName, err := FindHosts(f, args)
+	patterns, excepted := c.addFlags(f, args)
+	selection, byName, err := selectHosts(f, patterns)
 	if err != nil {
 		return nil, err
 	}
-	but, _, err := FindHosts(f, f.InAnyCase(c.except))
-	if err != nil {
-		return nil, err
-	}
-	for what, words := range map[string][]string{"site": c.sites, "rack": c.racks, "tag": c.tags} {
-		for _, w := range words {
-			if !slices.ContainsFunc(f.Hosts, func(h fleet.Host) bool { return slices.Contains(HostSelectors[what](h), w) }) {
-				return nil, Usagef("no host has the %s %q", what, w)
-			}
+	spared := map[string]bool{}
+	for _, pattern := range excepted {
+		found, _, err := FindHosts(f, []string{pattern})
+		if err != nil {
+			return nil, err
 		}
+		maps.Copy(spared, found)
 	}
+	for _, note := range selection.Notes {
+		a.Complain("%s", note)
+	}
+
 	what, key := c.needs()
 	var out []fleet.Host
 	for _, h := range f.Hosts {
 		switch {
-		case len(args) > 0 && !named[h.Name], but[h.Name], !c.fits(h):
+		case len(patterns) > 0 && !selection.Has(h), spared[h.Name]:
 		case c.can(h):
 			out = append(out, h)
 		case byName[h.Name]:
@@ -152,74 +156,85 @@ func leaveOutSSHOnly(a *App, hosts []fleet.Host, byName map[string]bool) (kept [
 	return kept
 }
 
-// fits reports whether a host matches the flags.
-func (c *HostChoice) fits(h fleet.Host) bool {
-	one := func(words, of []string) bool {
-		return len(words) == 0 || slices.ContainsFunc(words, func(w string) bool { return slices.Contains(of, w) })
+// addFlags returns the arguments and the flags as patterns, and the values of --except that cannot
+// be written as one.
+func (c *HostChoice) addFlags(f *fleet.Fleet, args []string) (patterns, excepted []string) {
+	patterns = slices.Clone(args)
+	if c.sites != nil {
+		patterns = append(patterns, f.Restriction("site", c.sites...))
 	}
-	for _, t := range c.tags {
-		if !slices.Contains(h.Tags, t) {
-			return false
+	if c.racks != nil {
+		patterns = append(patterns, f.Restriction("rack", c.racks...))
+	}
+	for _, tag := range c.tags {
+		patterns = append(patterns, f.Restriction("tag", tag))
+	}
+
+	for _, text := range c.except {
+		if exclusion, ok := f.Exclusion(text); ok {
+			patterns = append(patterns, exclusion)
+		} else {
+			excepted = append(excepted, text)
 		}
 	}
-	return one(c.sites, HostSelectors["site"](h)) && one(c.racks, HostSelectors["rack"](h))
+	return patterns, excepted
 }
 
 // FindHosts resolves arguments to hosts. byName holds the hosts that were named explicitly
 // rather than by site, rack or tag.
 func FindHosts(f *fleet.Fleet, args []string) (found, byName map[string]bool, err error) {
-	found, byName = map[string]bool{}, map[string]bool{}
-	known := make(map[string]bool, len(f.Hosts))
-	for _, h := range f.Hosts {
-		known[h.Name] = true
+	selection, byName, err := selectHosts(f, args)
+	if err != nil {
+		return nil, nil, err
 	}
-	for _, arg := range args {
-		what, word, _ := strings.Cut(arg, ":")
-		if of := HostSelectors[what]; of != nil && word != "" {
-			n := len(found)
-			for _, h := range f.Hosts {
-				if slices.Contains(of(h), word) {
-					found[h.Name] = true
-					n = -1
-				}
-			}
-			if n >= 0 {
-				return nil, nil, Usagef("no host has the %s %q", what, word)
-			}
-			continue
-		}
 
-		names, err := hostNames(known, arg)
-		if err != nil && f.IsPattern(arg) {
-			err = addMatches(f, arg, found)
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-		for _, n := range names {
-			found[n], byName[n] = true, true
+	found = map[string]bool{}
+	for _, h := range f.Hosts {
+		if selection.Has(h) {
+			found[h.Name] = true
+		} else {
+			delete(byName, h.Name)
 		}
 	}
 	return found, byName, nil
 }
 
-// addMatches adds the hosts that a pattern selects. A term that matches nothing is an error, since a
-// slip after "!" would select more than was meant.
-func addMatches(f *fleet.Fleet, pattern string, found map[string]bool) error {
-	selection, err := f.Select(pattern)
-	if err != nil {
-		return Usagef("hosts %q: %w", pattern, err)
-	}
-	if selection.Unmatched != nil {
-		return Usagef("no host or group matches %q", selection.Unmatched[0])
+// selectHosts parses arguments. A term that matches nothing is an error, since a slip after "!"
+// would select more than was meant.
+func selectHosts(f *fleet.Fleet, args []string) (selection fleet.Selection, byName map[string]bool, err error) {
+	known := make(map[string]bool, len(f.Hosts))
+	for _, h := range f.Hosts {
+		known[h.Name] = true
 	}
 
-	for _, h := range f.Hosts {
-		if selection.Has(h) {
-			found[h.Name] = true
+	var patterns []string
+	byName = map[string]bool{}
+	for _, arg := range args {
+		names, err := hostNames(known, arg)
+		if err != nil && !f.IsPattern(arg) {
+			return selection, nil, err
+		} else if err != nil {
+			patterns = append(patterns, arg)
+		}
+		for _, name := range names {
+			byName[name] = true
 		}
 	}
-	return nil
+
+	if selection, err = f.Select(patterns...); err != nil {
+		return selection, nil, Usagef("hosts %q: %w", strings.Join(patterns, " "), err)
+	}
+	if selection.Unmatched != nil {
+		return selection, nil, explainMiss(selection.Unmatched[0])
+	}
+	return selection.With(byName), byName, nil
+}
+
+func explainMiss(miss selector.Miss) error {
+	if miss.Field == "" || miss.Field == "host" {
+		return Usagef("no host or group matches %q%s", miss.Value, miss.Suggest())
+	}
+	return Usagef("no host has the %s %q%s", miss.Field, strings.Trim(miss.Value, `"`), miss.Suggest())
 }
 
 // hostNames expands one argument: a name, a range in brackets, a comma-separated list of

@@ -19,10 +19,10 @@ func TestEmptyFilterSelectsNothing(t *testing.T) {
 		f.Hosts = []fleet.Host{{Name: "h1", Site: "tokyo", Tags: []string{"old"}, BMC: &fleet.BMC{}}}
 	}
 	for line, want := range map[string]string{
-		"instances|delete|site:":                  "has no value",
-		"instances|delete|owner:mika|env:":        "has no value",
-		"instances|list|--known|site:":            "has no value",
-		"hold|add|instance:site:":                 "has no value",
+		"instances|delete|site:":                  "without a value",
+		"instances|delete|owner:mika|env:":        "without a value",
+		"instances|list|--known|site:":            "without a value",
+		"hold|add|instance:site:":                 "without a value",
 		"containers|remove|--filter|project:":     "without a value",
 		"containers|remove|--filter|web !":        "without a value",
 		"containers|remove|--filter| ":            "without a value",

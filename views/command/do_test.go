@@ -55,7 +55,8 @@ func TestPlacesInOtherLetterCase(t *testing.T) {
 	if len(f.Notices) != 2 {
 		t.Errorf("got the notices %q, want one for the site and one for the rack", f.Notices)
 	}
-	if left, _, err := cli.FindHosts(f, f.InAnyCase([]string{"rack:r13"})); !left["a"] || !left["b"] {
-		t.Errorf("--except takes out %v (%v), want both", left, err)
+	exclusion, _ := f.Exclusion("rack:r13")
+	if left, _, err := cli.FindHosts(f, []string{exclusion}); err != nil || len(left) > 0 {
+		t.Errorf("--except leaves %v (%v), want neither", left, err)
 	}
 }

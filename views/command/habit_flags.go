@@ -35,9 +35,6 @@ var flagHabits = map[string]map[string]string{
 	"volumes list": {"--dangling": "--unused", "--filter=dangling=true": "--unused", "-f=dangling=true": "--unused"},
 }
 
-// dockerFilters maps the fields of docker's --filter to ours. As plain words, they would match nothing.
-var dockerFilters = map[string]string{"status": "state", "health": "health", "name": "name", "ancestor": "image"}
-
 // familiarFlags rewrites the flags that a command does not have, if they are among its habits.
 func familiarFlags(root *cobra.Command, args []string) []string {
 	c, rest, err := root.Find(args)
@@ -72,11 +69,7 @@ func familiarFlags(root *cobra.Command, args []string) []string {
 			if f.NoOptDefVal != "" {
 				takes = 0
 			}
-			words := rest[:1+takes]
-			if field, is, ok := strings.Cut(value, "="); ok && name == "--filter" && pathOf(c) == "containers list" && dockerFilters[field] != "" {
-				words, changed = []string{"--filter=" + dockerFilters[field] + ":" + is}, true
-			}
-			kept, rest = append(kept, words...), rest[takes:]
+			kept, rest = append(kept, rest[:1+takes]...), rest[takes:]
 			continue
 		}
 		ours, ok := habit(name + "=" + value)

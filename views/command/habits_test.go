@@ -32,7 +32,6 @@ func TestHabits(t *testing.T) {
 		"power sel sw021 --limit 3":           "",
 		"power off --host --all":              "",
 		"rm -f=false api":                     "containers remove -f=false api",
-		"ps --filter status=exited":           "containers list --filter=state:exited",
 		"hold relese sw017":                   "",
 		"hold remote1":                        "hold add remote1",
 		"hold ls":                             "",

@@ -23,9 +23,9 @@ func runsList(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List runs: running, unfinished, then most recent", Args: cobra.NoArgs}
 	limit := c.Flags().Int("limit", 50, "maximum number to list (0 for all)")
 	unfinished := c.Flags().Bool("unfinished", false, "only unfinished runs")
-	filter := c.Flags().String("filter", "", "`QUERY`: words, ~fuzzy, !not, target: user: host: status: kind: id:")
+	filter := c.Flags().StringArray("filter", nil, "`QUERY`: words, ~fuzzy, !not, target: user: host: status: kind: id: (repeatable)")
 	since := c.Flags().String("since", "", "only runs that started or ended after this `TIME`: 12h, 03:12 or a date")
-	target := c.Flags().String("target", "", "only runs on this `TARGET`, named as for ringside history")
+	target := c.Flags().StringArray("target", nil, "only runs on this `TARGET`, named as for ringside history (repeatable)")
 	_ = c.RegisterFlagCompletionFunc("since", cobra.NoFileCompletions)
 	_ = c.RegisterFlagCompletionFunc("target", a.Complete.Holdable)
 
@@ -37,7 +37,7 @@ func runsList(a *cli.App) *cobra.Command {
 				return cli.Usagef("--since: %w", err)
 			}
 		}
-		subjects, err := findSubjects(a, strings.Fields(*target))
+		subjects, err := findSubjects(a, strings.Fields(strings.Join(*target, " ")))
 		if err != nil {
 			return err
 		}
@@ -45,9 +45,10 @@ func runsList(a *cli.App) *cobra.Command {
 		ctx, cancel := a.Flags.WithReadLimit(ctx, time.Minute)
 		defer cancel()
 		team := a.Stores.TeamState(ctx)
+		matches := runs.NewMatcher(*filter...)
 		misses := func(r actions.RunRecord) bool {
 			onlyPosted := r.Keys != nil && !r.Alive // another account's, of which little is known
-			return onlyPosted || !isOnSubjects(r, subjects) || !runs.Match(runs.Rows([]actions.RunRecord{r}, time.Now())[0], *filter)
+			return onlyPosted || !isOnSubjects(r, subjects) || !matches(runs.Rows([]actions.RunRecord{r}, time.Now())[0])
 		}
 		list, err := searchRuns(ctx, a, q, *limit, misses)
 		if err != nil {

@@ -40,10 +40,17 @@ const choosing = `Selecting containers
                  have one, the command fails and lists the candidates
   ENGINE/NAME    the container with that name on that engine
   ID             a container ID or ID prefix
-  --filter QUERY as in the console: words, ~fuzzy, !not, field:value; fields are
-                 name state health engine site env project service image tag digest
-                 id port network label
+  --filter QUERY as in the console; fields are name state health engine site env
+                 project service image tag digest id port network label
   --all          all containers; with --engine, all containers on that engine
+
+Terms of a query (all must match, also those of a repeated --filter)
+
+  web  name:web           a search in the row, or in the name
+  project:shop            exactly that value; project=shop is the same
+  'project:shop*'         a wildcard
+  'project:shop|blog'     either
+  '!db|cache'             neither; an exclusion also spares partial matches
 
 Selecting hosts
 
@@ -53,7 +60,7 @@ Selecting hosts
   tag:swift site:tokyo rack:r12
                           all hosts with that tag, site or rack
   --site --rack --tag     narrow down the named hosts, or all hosts
-  --except HOSTS          exclude these hosts
+  --except HOSTS, '!HOST' exclude these hosts
   --all                   all hosts that have a BMC
 
 Commands that change something ask first, like the console. --yes skips the prompt.

@@ -1,61 +1,85 @@
 package containers
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
+	"ringside/backends/base/selector"
 	"ringside/backends/docker"
-	"ringside/views/kit"
+	"ringside/backends/fleet"
 )
 
-// language defines the list's filter syntax.
-var language = kit.Language[*item]{
-	Text: func(it *item) string { return it.text },
-	Name: func(it *item) string { return it.name },
-	Fields: []kit.FilterField[*item]{
-		{Name: "name", Match: within(func(c *docker.Container) string { return c.Name })},
-		{Name: "state", Match: begins(func(c *docker.Container) string { return string(c.State) })},
-		{Name: "health", Match: begins(func(c *docker.Container) string {
-			if c.Health == "" {
-				return "none"
-			}
-			return string(c.Health)
-		})},
-		{Name: "engine", Match: func(it *item, text string) bool { return contains(it.src.spec.Name, text) }},
-		{Name: "site", Match: within(func(c *docker.Container) string { return c.Site })},
-		{Name: "env", Match: within(func(c *docker.Container) string { return c.Environment })},
-		{Name: "project", Match: within(func(c *docker.Container) string { return c.Project })},
-		{Name: "service", Match: within(func(c *docker.Container) string { return c.Service })},
-		{Name: "image", Match: within(func(c *docker.Container) string { return c.Image + ":" + c.Tag })},
-		{Name: "tag", Match: within(func(c *docker.Container) string { return c.Tag })},
-		{Name: "digest", Match: within(func(c *docker.Container) string { return c.Digest })},
-		{Name: "id", Match: begins(func(c *docker.Container) string { return c.ID })},
-		{Name: "port", Match: within(func(c *docker.Container) string { return portList(c.Ports) })},
-		{Name: "network", Match: func(it *item, text string) bool {
-			return slices.ContainsFunc(it.c.Networks, func(n string) bool { return contains(n, text) })
-		}},
-		{Name: "label", Match: hasLabel, Jumps: true},
-	},
+// Language defines the filter of the commands.
+var Language = selector.Language[*docker.Container]{
+	Text:   searchText,
+	Name:   func(c *docker.Container) string { return strings.ToLower(c.Name) },
+	Fields: fields,
+	Expand: fleet.Expand,
 }
 
-func contains(s, text string) bool { return strings.Contains(strings.ToLower(s), text) }
-
-func within(value func(*docker.Container) string) func(*item, string) bool {
-	return func(it *item, text string) bool { return contains(value(it.c), text) }
+// language is the same for the list, whose items keep their text.
+var language = selector.Language[*item]{
+	Text:   func(it *item) string { return it.text },
+	Name:   func(it *item) string { return it.name },
+	Fields: selector.Through(fields, func(it *item) *docker.Container { return it.c }),
+	Expand: fleet.Expand,
 }
 
-// begins matches by prefix, so that "healthy" does not match "unhealthy".
-func begins(value func(*docker.Container) string) func(*item, string) bool {
-	return func(it *item, text string) bool { return strings.HasPrefix(strings.ToLower(value(it.c)), text) }
+var fields = []selector.Field[*docker.Container]{
+	{Name: "name", Kind: selector.Search, Values: func(c *docker.Container) []string { return []string{c.Name, "/" + c.Name} }}, // Docker takes ^/web$
+	{Name: "state", Alias: "status", Kind: selector.State, Values: func(c *docker.Container) []string { return []string{string(c.State)} }},
+	selector.NewField("health", selector.State, func(c *docker.Container) string { return cmp.Or(string(c.Health), "none") }),
+	selector.NewField("engine", selector.Whole, func(c *docker.Container) string { return c.Engine }),
+	selector.NewField("site", selector.Whole, func(c *docker.Container) string { return c.Site }),
+	fleet.EnvironmentField(func(c *docker.Container) string { return c.Environment }),
+	selector.NewField("project", selector.Whole, func(c *docker.Container) string { return c.Project }),
+	selector.NewField("service", selector.Whole, func(c *docker.Container) string { return c.Service }),
+	{Name: "image", Alias: "ancestor", Values: spellImage},
+	selector.NewField("tag", selector.Whole, func(c *docker.Container) string { return c.Tag }),
+	{Name: "digest", Kind: selector.ID, Values: func(c *docker.Container) []string { return []string{c.Digest, strings.TrimPrefix(c.Digest, "sha256:")} }},
+	selector.NewField("id", selector.State, func(c *docker.Container) string { return c.ID }),
+	{Name: "port", Many: true, Values: spellPorts},
+	{Name: "network", Many: true, Values: func(c *docker.Container) []string { return c.Networks }},
+	{Name: "label", Kind: selector.Pairs, Many: true, Values: spellLabels},
 }
 
-func hasLabel(it *item, text string) bool {
-	key, value, exact := strings.Cut(text, "=")
-	for k, v := range it.c.Labels {
-		k = strings.ToLower(k)
-		if exact && k == key && contains(v, value) || !exact && strings.Contains(k, key) {
-			return true
-		}
+// searchText returns what a bare word is searched in. It begins with the name.
+func searchText(c *docker.Container) string {
+	parts := []string{c.Name, c.Image + ":" + c.Tag, c.Project + "/" + c.Service, c.Engine, c.Site, string(c.State), string(c.Health)}
+	return strings.ToLower(strings.Join(parts, "\x00"))
+}
+
+// spellImage returns "registry/team/web", "team/web" and "web", each with and without the tag.
+func spellImage(c *docker.Container) (names []string) {
+	for name := c.Image; name != ""; _, name, _ = strings.Cut(name, "/") {
+		names = append(names, name, name+":"+c.Tag)
 	}
-	return false
+	return names
+}
+
+// spellPorts returns each port as the list shows it, and its parts: "80", "80/tcp", "127.0.0.1:8080".
+func spellPorts(c *docker.Container) (names []string) {
+	for _, p := range c.Ports {
+		for _, port := range []uint16{p.Private, p.Public} {
+			if number := strconv.Itoa(int(port)); port != 0 {
+				names = append(names, number, number+"/"+p.Protocol)
+			}
+		}
+
+		shown := portList([]docker.Port{p})
+		published, _, _ := strings.Cut(shown, "->")
+		names = append(names, shown, strings.TrimSuffix(shown, "/"+p.Protocol), published)
+	}
+	return names
+}
+
+func spellLabels(c *docker.Container) []string {
+	pairs := make([]string, 0, len(c.Labels))
+	for key, value := range c.Labels {
+		pairs = append(pairs, key+"="+value)
+	}
+	slices.Sort(pairs)
+	return pairs
 }

@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -129,7 +130,7 @@ func (l *list) show(subject string) bool {
 	}
 	for _, p := range l.parts {
 		if "/"+p.spec.Name == rest || p.facts != nil && p.facts.ID == rest {
-			l.SetQuery("engine:" + p.spec.Name)
+			l.SetQuery(selector.Term("engine", p.spec.Name))
 			return true
 		}
 	}

@@ -58,8 +58,7 @@ func troubles(problems []impact.Problem) map[string]map[string]trouble {
 }
 
 func newItem(c *docker.Container, src *source, p trouble) *item {
-	text := strings.ToLower(strings.Join([]string{c.Name, c.Image + ":" + c.Tag, c.Project + "/" + c.Service,
-		src.spec.Name, c.Site, string(c.State), string(c.Health)}, "\x00"))
+	text := searchText(c)
 	return &item{c: c, src: src, text: text, name: text[:strings.IndexByte(text, 0)], rank: uint8(attention(c, p)), trouble: p}
 }
 

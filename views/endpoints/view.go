@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -86,7 +87,7 @@ func kind() *lists.Kind[*Screen, *row] {
 		return strings.ToLower(r.Name + "\x00" + r.address.String())
 	}
 	return &lists.Kind[*Screen, *row]{Columns: columns(nil), Counts: func(*Screen, []*row) string { return "" },
-		Language: kit.Language[*row]{Text: text, Name: func(r *row) string { return strings.ToLower(r.Name) }},
+		Language: selector.Language[*row]{Text: text, Name: func(r *row) string { return strings.ToLower(r.Name) }},
 		Old:      func(_ *Screen, r *row) bool { return r.Err != nil },
 		Orders: []lists.Order[*row]{{ID: "trouble", Down: true, Number: func(r *row) float64 {
 			if r.Err != nil {

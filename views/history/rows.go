@@ -6,6 +6,7 @@ import (
 
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/views/kit"
 	"ringside/views/screen/lists"
 )
@@ -32,16 +33,14 @@ var kind = lists.Kind[*Screen, *row]{
 		{ID: "time", Letter: "n", Title: "newest", Down: true, Number: func(r *row) float64 { return float64(r.At.UnixMicro()) }},
 		{ID: "target", Letter: "t", Title: "target", Text: func(r *row) string { return r.names }},
 	},
-	Language: kit.Language[*row]{
+	Language: selector.Language[*row]{
 		Text: func(r *row) string {
 			return strings.ToLower(strings.Join(append(timeline.SubjectsOf(r.Targets), r.Label(), r.names, r.Says(), r.By), "\x00"))
 		},
 		Name: func(r *row) string { return strings.ToLower(r.names) },
-		Fields: []kit.FilterField[*row]{
-			{Name: "kind", Match: func(r *row, text string) bool {
-				return strings.HasPrefix(string(r.Kind), text) || strings.HasPrefix(r.Label(), text)
-			}},
-			{Name: "user", Match: func(r *row, text string) bool { return strings.Contains(strings.ToLower(r.By), text) }},
+		Fields: []selector.Field[*row]{
+			{Name: "kind", Kind: selector.State, Values: func(r *row) []string { return []string{string(r.Kind), r.Label()} }},
+			{Name: "user", Values: func(r *row) []string { return selector.Person(r.By) }},
 		},
 	},
 	Foot: func(s *Screen, r *row) (string, kit.Style) {

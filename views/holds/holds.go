@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -82,14 +83,14 @@ var kind = lists.Kind[*Screen, *item]{
 		{ID: "target", Letter: "t", Title: "target", Text: func(it *item) string { return it.Target.String() }},
 		{ID: "who", Letter: "w", Title: "who", Text: func(it *item) string { return it.by }},
 	},
-	Language: kit.Language[*item]{
+	Language: selector.Language[*item]{
 		Text: func(it *item) string {
 			return strings.ToLower(strings.Join([]string{it.kind, it.Target.String(), it.why, it.by}, "\x00"))
 		},
 		Name: func(it *item) string { return strings.ToLower(it.Target.String()) },
-		Fields: []kit.FilterField[*item]{
-			{Name: "type", Match: func(it *item, text string) bool { return strings.HasPrefix(it.kind, text) }},
-			{Name: "user", Match: func(it *item, text string) bool { return strings.Contains(strings.ToLower(it.by), text) }},
+		Fields: []selector.Field[*item]{
+			selector.NewField("type", selector.State, func(it *item) string { return it.kind }),
+			{Name: "user", Values: func(it *item) []string { return selector.Person(it.by) }},
 		},
 	},
 	Foot:      func(s *Screen, it *item) (string, kit.Style) { return it.about, s.theme.Dim },

@@ -5,13 +5,14 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/base/selector"
 	"ringside/views/kit"
 	"ringside/views/screen/lists"
 	"ringside/views/screen/summary"
 )
 
 // language defines the home filter, which applies to the rows of all panes.
-var language = kit.Language[*summary.Row]{Text: rowText, Name: rowText}
+var language = selector.Language[*summary.Row]{Text: rowText, Name: rowText}
 
 func rowText(r *summary.Row) string {
 	return strings.ToLower(strings.Join(r.Cells, " ") + " " + r.Line + " " + strings.Join(r.Effects, " ") + " " + r.Target.String())

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions/impact/stock"
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -18,9 +19,6 @@ import (
 
 func listKind(kind string) *lists.Kind[*Screen, *stock.Item] {
 	type column = lists.Column[*Screen, *stock.Item]
-	has := func(of func(*stock.Item) string) func(*stock.Item, string) bool {
-		return func(it *stock.Item, text string) bool { return strings.Contains(strings.ToLower(of(it)), text) }
-	}
 	engine := func(it *stock.Item) string { return it.Target.Scope }
 	return &lists.Kind[*Screen, *stock.Item]{
 		Columns: []column{
@@ -43,16 +41,16 @@ func listKind(kind string) *lists.Kind[*Screen, *stock.Item] {
 			{ID: "use", AsLoaded: true, Of: func(it *stock.Item) string { return it.Use.Title() }},
 			{ID: "engine", Of: engine},
 		},
-		Language: kit.Language[*stock.Item]{
+		Language: selector.Language[*stock.Item]{
 			Text: func(it *stock.Item) string {
 				return strings.ToLower(it.Target.String() + "\x00" + Label(it) + "\x00" + it.Why)
 			},
 			Name: func(it *stock.Item) string { return strings.ToLower(Label(it)) },
-			Fields: []kit.FilterField[*stock.Item]{
-				{Name: "engine", Match: has(engine)},
-				{Name: "site", Match: has(func(it *stock.Item) string { return it.Target.Site })},
-				{Name: "env", Match: has(func(it *stock.Item) string { return it.Target.Environment })},
-				{Name: "use", Match: has(func(it *stock.Item) string { return string(it.Use) })},
+			Fields: []selector.Field[*stock.Item]{
+				selector.NewField("engine", selector.Whole, engine),
+				selector.NewField("site", selector.Whole, func(it *stock.Item) string { return it.Target.Site }),
+				fleet.EnvironmentField(func(it *stock.Item) string { return it.Target.Environment }),
+				{Name: "use", Kind: selector.State, Values: func(it *stock.Item) []string { return append(strings.Fields(string(it.Use)), string(it.Use)) }},
 			},
 		},
 		Old:         func(s *Screen, it *stock.Item) bool { return s.failed[it.Target.Scope] != nil },

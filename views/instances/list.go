@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -54,24 +55,31 @@ func (m *Machine) Ends(now time.Time) string {
 // Address returns the first address, or "".
 func (m *Machine) Address() string { return cmp.Or(m.Addresses...) }
 
-// Fields lists the fields by which machines can be filtered and selected.
-var Fields = []struct {
-	Name string
-	Of   func(*Machine) string
-}{
-	{"owner", func(m *Machine) string {
-		if m.Unowned() {
-			return "none"
-		}
-		return m.Owner
-	}},
-	{"project", func(m *Machine) string { return m.Project }},
-	{"cloud", func(m *Machine) string { return m.Cloud }},
-	{"site", func(m *Machine) string { return m.Target.Site }},
-	{"kind", func(m *Machine) string { return m.Kind }},
-	{"state", (*Machine).Says},
-	{"size", func(m *Machine) string { return m.Size }},
-	{"env", func(m *Machine) string { return m.Target.Environment }},
+func ownerOf(m *Machine) string {
+	if m.Unowned() {
+		return "none"
+	}
+	return m.Owner
+}
+
+// Language defines the filter of the list and of the commands.
+var Language = selector.Language[*Machine]{
+	Name: func(m *Machine) string { return strings.ToLower(m.Name) },
+	Text: func(m *Machine) string {
+		return strings.ToLower(strings.Join(slices.Concat([]string{m.Name, m.ID, m.Cloud, m.Owner, m.Project, m.Size}, m.Addresses, m.Runs), "\x00"))
+	},
+	Expand: fleet.Expand,
+	Fields: []selector.Field[*Machine]{
+		selector.NewField("owner", selector.Whole, ownerOf),
+		selector.NewField("project", selector.Whole, func(m *Machine) string { return m.Project }),
+		selector.NewField("cloud", selector.Whole, func(m *Machine) string { return m.Cloud }),
+		selector.NewField("site", selector.Whole, func(m *Machine) string { return m.Target.Site }),
+		selector.NewField("kind", selector.Whole, func(m *Machine) string { return m.Kind }),
+		selector.NewField("state", selector.State, (*Machine).Says),
+		selector.NewField("size", selector.Whole, func(m *Machine) string { return m.Size }),
+		fleet.EnvironmentField(func(m *Machine) string { return m.Target.Environment }),
+		selector.NewField("name", selector.Search, func(m *Machine) string { return m.Name }),
+	},
 }
 
 func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
@@ -94,7 +102,8 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 		}
 		return n
 	}
-	owner, project, where := Fields[0].Of, Fields[1].Of, Fields[2].Of
+	project := func(m *Machine) string { return m.Project }
+	where := func(m *Machine) string { return m.Cloud }
 	k := &lists.Kind[*Screen, *Machine]{
 		Empty: "No instances.", Hint: "owner:none", PlainText: true,
 		Columns: []column{
@@ -109,7 +118,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 			plain(kit.Column{Key: "state", Title: "STATE", Min: 8, Want: 9}, (*Machine).Says),
 			dim(kit.Column{Key: "size", Title: "SIZE", Min: 11, Want: 11, Priority: 2}, func(m *Machine) string { return m.Size }),
 			dim(kit.Column{Key: "address", Title: "ADDRESS", Min: 13, Want: 15, Priority: 4}, (*Machine).Address),
-			{Column: kit.Column{Key: "owner", Title: "OWNER", Min: 7, Want: 10}, Cell: func(_ *Screen, m *Machine) kit.Cell { return warnIf(owner(m), m.Unowned()) }},
+			{Column: kit.Column{Key: "owner", Title: "OWNER", Min: 7, Want: 10}, Cell: func(_ *Screen, m *Machine) kit.Cell { return warnIf(ownerOf(m), m.Unowned()) }},
 			{Column: kit.Column{Key: "ends", Title: "ENDS", Min: 7, Want: 7, Priority: 1}, Cell: func(_ *Screen, m *Machine) kit.Cell {
 				return warnIf(m.Ends(s.snap.Now), impact.Overdue(m.Instance, s.snap.Now))
 			}},
@@ -135,12 +144,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 			{ID: "ends", Letter: "e", Title: "end date", Number: func(m *Machine) float64 { return known(float64(m.Until.Unix()), !m.Until.IsZero()) }},
 			{ID: "age", Letter: "a", Title: "age", Number: func(m *Machine) float64 { return known(float64(m.Created.Unix()), !m.Created.IsZero()) }},
 		},
-		Language: kit.Language[*Machine]{
-			Name: func(m *Machine) string { return strings.ToLower(m.Name) },
-			Text: func(m *Machine) string {
-				return strings.ToLower(strings.Join(slices.Concat([]string{m.Name, m.ID, m.Cloud, m.Owner, m.Project, m.Size}, m.Addresses, m.Runs), "\x00"))
-			},
-		},
+		Language:    Language,
 		Old:         func(_ *Screen, m *Machine) bool { return m.Stale() },
 		Warnings:    (*Screen).warnings,
 		Counts:      func(_ *Screen, all []*Machine) string { return s.counts(all)[0] },
@@ -154,11 +158,9 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 			return strings.Join(parts, " "+s.theme.Glyph.Bullet+" "), s.theme.Dim
 		},
 	}
-	for i, f := range Fields {
-		k.Language.Fields = append(k.Language.Fields, kit.FilterField[*Machine]{Name: f.Name, Match: func(m *Machine, text string) bool { return strings.HasPrefix(strings.ToLower(f.Of(m)), text) }})
-		if i < 4 {
-			k.Groupings = append(k.Groupings, lists.Grouping[*Screen, *Machine]{ID: f.Name, None: "no " + f.Name, Of: f.Of})
-		}
+	for _, f := range Language.Fields[:4] {
+		of := func(m *Machine) string { return f.Values(m)[0] }
+		k.Groupings = append(k.Groupings, lists.Grouping[*Screen, *Machine]{ID: f.Name, None: "no " + f.Name, Of: of})
 	}
 	k.Groupings[0].Of = func(m *Machine) string {
 		if m.Unowned() {

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -150,7 +151,7 @@ func (s *Screen) Back() bool {
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.Close()
 	if name, ok := strings.CutPrefix(subject, fleet.KindCloud+"//"); ok && name != "" {
-		s.list.SetQuery("cloud:" + name)
+		s.list.SetQuery(selector.Term("cloud", name))
 		s.list.Do(keymap.First)
 	} else {
 		s.list.Show(subject)

@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions/impact"
+	"ringside/backends/base/selector"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -126,11 +127,11 @@ func (l *list) show(subject string) bool {
 	case kind == fleet.KindHost:
 		return l.Show(name)
 	case kind == fleet.KindRack:
-		l.SetQuery(strings.TrimSpace("rack:" + name + " site:" + scope))
+		l.SetQuery(selector.Term("rack", name) + " " + selector.Term("site", scope))
 	case kind == fleet.KindSite && strings.Contains(name, "["): // hosts without a site
 		l.SetQuery(name)
 	case kind == fleet.KindSite:
-		l.SetQuery("site:" + name)
+		l.SetQuery(selector.Term("site", name))
 	default:
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions/impact"
+	"ringside/backends/base/selector"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -178,7 +179,7 @@ func (s *Screen) open() tea.Cmd {
 		if p, ok := s.pairs.Current(); ok {
 			s.tags.SetQuery("")
 			if len(s.pairs.All()) > 1 {
-				s.tags.SetQuery("sync:" + p.Spec.Name)
+				s.tags.SetQuery(selector.Term("sync", p.Spec.Name))
 			}
 			s.Turn(tagsPage)
 		}

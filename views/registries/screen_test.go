@@ -201,7 +201,7 @@ func TestOpenAndBack(t *testing.T) {
 func TestFilter(t *testing.T) {
 	r := newRobot(t, troubled(), 80, 21).page(tagsPage)
 	for query, want := range map[string]int{
-		"": 8, "web": 4, "repo:web": 4, "tag:1.9": 2, "state:behind": 3, "state:missing": 2, "!state:equal": 6, "sync:osa": 2, "on:tokyo-1": 4, "on:web-blue": 1,
+		"": 8, "web": 4, "repo:web": 4, "tag:1.9*": 2, "state:behind": 3, "state:missing": 2, "!state:equal": 6, "sync:*osa": 2, "on:tokyo-1": 4, "on:web-blue": 1,
 		"runs:gone": 2, "runs:production": 5, "digest:ccc": 1, "2222222": 1, "~twb19": 2, "shanghai-1 state:equal": 2,
 	} {
 		r.screen.tags.SetQuery(query)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/base/selector"
 	"ringside/backends/registry"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -28,15 +29,15 @@ func init() { // set here to avoid an initialization cycle
 		Old: func(_ *Screen, p *pair) bool {
 			return p.Facts != nil && !p.Status.Current() && p.Status.Kind != syncs.Unread
 		},
-		Language: kit.Language[*pair]{
+		Language: selector.Language[*pair]{
 			Text: func(p *pair) string {
 				return strings.ToLower(strings.Join([]string{p.Spec.Name, p.Spec.From, p.Spec.To, p.Status.Word, p.Spec.Environment}, "\x00"))
 			},
 			Name: func(p *pair) string { return strings.ToLower(p.Spec.Name) },
-			Fields: []kit.FilterField[*pair]{
-				{Name: "from", Match: func(p *pair, text string) bool { return strings.Contains(strings.ToLower(p.Spec.From), text) }},
-				{Name: "to", Match: func(p *pair, text string) bool { return strings.Contains(strings.ToLower(p.Spec.To), text) }},
-				{Name: "state", Match: func(p *pair, text string) bool { return strings.Contains(p.Status.Word, text) }},
+			Fields: []selector.Field[*pair]{
+				selector.NewField("from", selector.Whole, func(p *pair) string { return p.Spec.From }),
+				selector.NewField("to", selector.Whole, func(p *pair) string { return p.Spec.To }),
+				{Name: "state", Kind: selector.ID, Values: func(p *pair) []string { return append(strings.Fields(p.Status.Word), p.Status.Word) }},
 			},
 		},
 	}

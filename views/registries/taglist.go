@@ -2,11 +2,12 @@ package registries
 
 import (
 	"math"
-	"slices"
+	"path"
 	"strings"
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/backends/registry"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -21,7 +22,7 @@ func init() { // set here to avoid an initialization cycle
 	tagKind = lists.Kind[*Screen, *tag]{
 		Empty: "no tags yet: add a sync to list them", Columns: tagColumns(nil), Orders: tagOrders, Counts: countTags, Foot: tagFoot,
 		Old:      (*Screen).outdated,
-		Language: kit.Language[*tag]{Text: tagText, Name: func(t *tag) string { return strings.ToLower(t.name) }, Fields: tagFields, Special: digestWord},
+		Language: selector.Language[*tag]{Text: tagText, Name: func(t *tag) string { return strings.ToLower(t.name) }, Fields: tagFields, Special: digestWord},
 	}
 }
 
@@ -86,26 +87,34 @@ var tagOrders = []lists.Order[*tag]{
 	{ID: "sync", Letter: "y", Title: "sync", Text: func(t *tag) string { return t.syncs() }},
 }
 
-var tagFields = []kit.FilterField[*tag]{
-	{Name: "repo", Match: func(t *tag, text string) bool { return strings.Contains(strings.ToLower(t.Repository), text) }},
-	{Name: "tag", Match: func(t *tag, text string) bool { return strings.HasPrefix(strings.ToLower(t.Tag), text) }},
-	{Name: "state", Match: func(t *tag, text string) bool {
-		return strings.HasPrefix(string(t.state), text) || strings.HasPrefix("behind", text) && behind(t.state)
+var tagFields = []selector.Field[*tag]{
+	{Name: "repo", Values: func(t *tag) []string { return []string{t.Repository, path.Base(t.Repository)} }},
+	selector.NewField("tag", selector.Whole, func(t *tag) string { return t.Tag }),
+	{Name: "state", Kind: selector.State, Values: func(t *tag) []string {
+		if behind(t.state) {
+			return []string{string(t.state), "behind"}
+		}
+		return []string{string(t.state)}
 	}},
-	{Name: "sync", Match: func(t *tag, text string) bool {
-		return slices.ContainsFunc(t.In, func(in registry.In) bool { return strings.Contains(strings.ToLower(in.Sync.Sync), text) })
+	{Name: "sync", Many: true, Values: func(t *tag) (values []string) {
+		for _, in := range t.In {
+			values = append(values, in.Sync.Sync)
+		}
+		return values
 	}},
-	{Name: "runs", Match: func(t *tag, text string) bool {
-		return slices.ContainsFunc(t.Running, func(r registry.Run) bool {
-			return strings.HasPrefix(string(r.State), text) || strings.HasPrefix(r.Environment, text)
-		})
+	{Name: "runs", Kind: selector.State, Many: true, Values: func(t *tag) (values []string) {
+		for _, r := range t.Running {
+			values = append(values, string(r.State), r.Environment)
+		}
+		return values
 	}},
-	{Name: "on", Match: func(t *tag, text string) bool {
-		return slices.ContainsFunc(t.Running, func(r registry.Run) bool {
-			return strings.Contains(strings.ToLower(r.Engine+"/"+r.Container), text)
-		})
+	{Name: "on", Many: true, Values: func(t *tag) (values []string) {
+		for _, r := range t.Running {
+			values = append(values, r.Engine, r.Container, r.Engine+"/"+r.Container)
+		}
+		return values
 	}},
-	{Name: "digest", Match: (*tag).has},
+	{Name: "digest", Kind: selector.ID, Many: true, Values: (*tag).spellDigests},
 }
 
 func countTags(s *Screen, all []*tag) string {

@@ -306,10 +306,15 @@ func tagText(t *tag) string {
 	return t.text
 }
 
-// has reports whether the tag's digest in any registry or container contains digest.
-func (t *tag) has(digest string) bool {
-	return slices.ContainsFunc(t.Cells, func(c registry.Cell) bool { return strings.Contains(c.Digest, digest) }) ||
-		slices.ContainsFunc(t.Running, func(r registry.Run) bool { return strings.Contains(r.Digest, digest) })
+// spellDigests returns the tag's digests in all registries and containers, with and without "sha256:".
+func (t *tag) spellDigests() (digests []string) {
+	for _, c := range t.Cells {
+		digests = append(digests, c.Digest, strings.TrimPrefix(c.Digest, "sha256:"))
+	}
+	for _, r := range t.Running {
+		digests = append(digests, r.Digest, strings.TrimPrefix(r.Digest, "sha256:"))
+	}
+	return digests
 }
 
 // digestWord returns a matcher if word looks like a pasted digest prefix, and nil otherwise.
@@ -318,5 +323,8 @@ func digestWord(word string) func(*tag) bool {
 	if len(hex) < 6 || strings.Trim(hex, "0123456789abcdef") != "" {
 		return nil
 	}
-	return func(t *tag) bool { return t.has(hex) || strings.Contains(tagText(t), word) }
+	hasHex := func(digest string) bool { return strings.Contains(digest, hex) }
+	return func(t *tag) bool {
+		return slices.ContainsFunc(t.spellDigests(), hasHex) || strings.Contains(tagText(t), word)
+	}
 }

@@ -4,32 +4,35 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/views/kit"
+	"ringside/backends/base/selector"
 )
 
-// Match reports whether a run matches every term of a query. Terms are words, ~fuzzy, !not
-// and field:value, separated by spaces. The fields are target, user, host, status, kind and id.
-// A host is a target, or the bastion.
-func Match(r Row, query string) bool { return language.Parse(query).Match(&item{Row: r}) }
+// NewMatcher returns the list's filter as a test for runs. A host is a target, or the bastion.
+func NewMatcher(queries ...string) func(Row) bool {
+	filter := language.Parse(queries...)
+	return func(r Row) bool { return filter.Match(&item{Row: r}) }
+}
 
 // language defines the list's filter syntax.
-var language = kit.Language[*item]{
+var language = selector.Language[*item]{
 	Text: func(r *item) string {
 		return strings.ToLower(strings.Join([]string{r.Title, word(r.Row), r.Status, r.User, r.Host, r.Kind, r.ID, r.Reason, r.names}, "\x00"))
 	},
 	Name: func(r *item) string { return strings.ToLower(r.Title) },
-	Fields: []kit.FilterField[*item]{
-		{Name: "user", Match: within(func(r *item) string { return r.User })},
-		{Name: "host", Match: within(func(r *item) string { return r.Host + r.names })},
-		{Name: "target", Match: within(func(r *item) string { return r.names })},
-		{Name: "status", Match: within(func(r *item) string { return word(r.Row) })},
-		{Name: "kind", Match: within(func(r *item) string { return r.Kind })},
-		{Name: "id", Match: within(func(r *item) string { return r.ID })},
+	Fields: []selector.Field[*item]{
+		{Name: "user", Values: func(r *item) []string { return selector.Person(r.User) }},
+		{Name: "host", Many: true, Values: func(r *item) []string { return append(spellTargets(r), r.Host) }},
+		{Name: "target", Many: true, Values: spellTargets},
+		{Name: "status", Kind: selector.ID, Values: func(r *item) []string { return append(strings.Fields(word(r.Row)), word(r.Row)) }},
+		{Name: "kind", Values: func(r *item) []string { return append(strings.Split(r.Kind, "."), r.Kind) }},
+		selector.NewField("id", selector.Search, func(r *item) string { return r.ID }),
 	},
 }
 
-func within(value func(*item) string) func(*item, string) bool {
-	return func(r *item, text string) bool { return strings.Contains(strings.ToLower(value(r)), text) }
+// spellTargets returns the names of a run's targets: "tokyo-1/web" is also "tokyo-1" and "web".
+func spellTargets(r *item) []string {
+	parts := strings.FieldsFunc(r.names, func(c rune) bool { return c == 0 || c == '/' })
+	return append(parts, strings.Split(r.names, "\x00")...)
 }
 
 // joinTargets returns the names of a run's targets and of its steps', each after a NUL.

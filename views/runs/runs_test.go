@@ -97,7 +97,7 @@ func arranged(query, by string) string {
 func TestFilterAndSort(t *testing.T) {
 	for query, want := range map[string]string{
 		"": "r5 r4 r6 r3 r2 r1", "stop": "r6 r3 r1", "STOP !web": "r3", "user:ben": "r5 r3", "!user:ben stop": "r6 r1",
-		"status:unfinished": "r4", "~rst2": "r4", "id:r2": "r2", "ショップ": "r5 r4 r3", "target:ショップ": "r5 r4 r3", "勤務": "r6", "nobody": "",
+		"status:unfinished": "r4", "~rst2": "r4", "id:r2": "r2", "ショップ": "r5 r4 r3", "target:*ショップ*": "r5 r4 r3", "勤務": "r6", "nobody": "",
 	} {
 		if got := arranged(query, ""); got != want {
 			t.Errorf("%q: %s, want %s", query, got, want)

@@ -8,6 +8,7 @@ import (
 
 	plans "ringside/actions/sandboxes"
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
 	"ringside/views/kit"
@@ -18,9 +19,6 @@ func kind() *lists.Kind[*Screen, *plans.Row] {
 	type column = lists.Column[*Screen, *plans.Row]
 	text := func(c kit.Column, of func(*plans.Row) string) column {
 		return column{Column: c, Cell: func(_ *Screen, r *plans.Row) kit.Cell { return kit.Cell{Text: of(r)} }}
-	}
-	field := func(name string, of func(*plans.Row) string) kit.FilterField[*plans.Row] {
-		return kit.FilterField[*plans.Row]{Name: name, Match: func(r *plans.Row, text string) bool { return strings.Contains(strings.ToLower(of(r)), text) }}
 	}
 	bytes := func(of func(*plans.Row) *int64) func(*plans.Row) float64 {
 		return func(r *plans.Row) float64 {
@@ -54,12 +52,16 @@ func kind() *lists.Kind[*Screen, *plans.Row] {
 			{ID: "memory", Letter: "m", Title: "memory", Down: true, Number: bytes(memoryOf)},
 			{ID: "disk", Letter: "d", Title: "disk", Down: true, Number: bytes(diskOf)},
 		},
-		Language: kit.Language[*plans.Row]{Name: name,
+		Language: selector.Language[*plans.Row]{Name: name,
 			Text: func(r *plans.Row) string {
 				return strings.ToLower(r.Name + " " + r.Owner + " " + r.Purpose + " " + r.RunsOn.Name)
 			},
-			Fields: []kit.FilterField[*plans.Row]{field("owner", owner), field("where", where),
-				field("template", func(r *plans.Row) string { return r.Template }), field("state", func(r *plans.Row) string { return string(r.State(r.Now)) })}},
+			Fields: []selector.Field[*plans.Row]{
+				{Name: "owner", Values: func(r *plans.Row) []string { return selector.Person(owner(r)) }},
+				selector.NewField("where", selector.Whole, where),
+				selector.NewField("template", selector.Whole, func(r *plans.Row) string { return r.Template }),
+				selector.NewField("state", selector.ID, func(r *plans.Row) string { return string(r.State(r.Now)) }),
+			}},
 		Hint: "owner:wang", PlainText: true,
 		Old:      func(_ *Screen, r *plans.Row) bool { return r.Stale },
 		Warnings: (*Screen).silent,

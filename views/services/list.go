@@ -3,9 +3,10 @@ package services
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
+	"ringside/backends/base/selector"
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen/lists"
 	"ringside/views/screen/releases"
@@ -50,26 +51,20 @@ func down[T int | float64](n *T) float64 {
 }
 
 // language defines the list's filter fields.
-var language = kit.Language[*item]{
+var language = selector.Language[*item]{
 	Text: func(it *item) string { return it.text },
 	Name: func(it *item) string { return strings.ToLower(it.Service) },
-	Fields: []kit.FilterField[*item]{
-		{Name: "service", Match: func(it *item, text string) bool { return contains(it.Service, text) }},
-		{Name: "live", Match: func(it *item, text string) bool { return strings.HasPrefix(it.Live, text) }},
-		{Name: "version", Match: func(it *item, text string) bool { return contains(it.Version, text) || contains(it.OtherVersion, text) }},
-		{Name: "health", Match: func(it *item, text string) bool { return strings.HasPrefix(it.Health, text) }},
-		{Name: "other", Match: func(it *item, text string) bool { return strings.HasPrefix(it.OtherState, text) }},
-		{Name: "env", Match: func(it *item, text string) bool { return contains(it.Environment, text) }},
-		{Name: "engine", Match: func(it *item, text string) bool { return anyHas(it.Engines, text) }},
-		{Name: "proxy", Match: func(it *item, text string) bool { return anyHas(it.Proxies, text) }},
-		{Name: "by", Match: func(it *item, text string) bool { return contains(it.By, text) }},
+	Fields: []selector.Field[*item]{
+		selector.NewField("service", selector.Whole, func(it *item) string { return it.Service }),
+		selector.NewField("live", selector.State, func(it *item) string { return it.Live }),
+		{Name: "version", Many: true, Values: func(it *item) []string { return []string{it.Version, it.OtherVersion} }},
+		selector.NewField("health", selector.State, func(it *item) string { return it.Health }),
+		selector.NewField("other", selector.State, func(it *item) string { return it.OtherState }),
+		fleet.EnvironmentField(func(it *item) string { return it.Environment }),
+		{Name: "engine", Many: true, Values: func(it *item) []string { return it.Engines }},
+		{Name: "proxy", Many: true, Values: func(it *item) []string { return it.Proxies }},
+		{Name: "by", Values: func(it *item) []string { return selector.Person(it.By) }},
 	},
-}
-
-func contains(s, text string) bool { return strings.Contains(strings.ToLower(s), text) }
-
-func anyHas(list []string, text string) bool {
-	return slices.ContainsFunc(list, func(s string) bool { return contains(s, text) })
 }
 
 // counts summarises the services by state.

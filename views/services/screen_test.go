@@ -239,7 +239,7 @@ func TestSortAndFilter(t *testing.T) {
 	}
 	for query, want := range map[string]string{
 		"health:unhealthy": "pay", "other:held": "api", "live:blue env:prod": "web pay", "version:1.9.2": "web", "by:tanaka !live:blue": "api",
-		"engine:tokyo-1": "web api", "proxy:edge": "web", "~nwsrv": "new-service-with-a-long-name", "not there": "mail",
+		"engine:tokyo-1": "web api", "proxy:edge*": "web", "~nwsrv": "new-service-with-a-long-name", "not there": "mail",
 	} {
 		r = newRobot(t, newWorld(), 140, 37)
 		if r.Press("/").Text(query); r.order() != want {

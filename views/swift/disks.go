@@ -3,14 +3,14 @@ package swift
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"ringside/actions/impact"
+	"ringside/backends/base/selector"
+	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
 )
 
@@ -99,34 +99,34 @@ var diskKind = lists.Kind[*Screen, *disk]{
 	Empty:   "no disks yet: the rings are not loaded",
 	Columns: diskColumns, Orders: diskOrders, Counts: countDisks, Foot: diskFoot, Old: func(_ *Screen, d *disk) bool { return d.Node.State != swift.Up },
 	Hint: nodesHint,
-	Language: kit.Language[*disk]{Name: func(d *disk) string { return strings.ToLower(d.label) }, Fields: diskFields,
+	Language: selector.Language[*disk]{Name: func(d *disk) string { return strings.ToLower(d.label) }, Fields: diskFields,
 		Text: func(d *disk) string {
 			if d.text == "" {
 				d.text = strings.ToLower(strings.Join([]string{d.label, d.Node.Name, diskWord(d), d.suspect, zone(d.Node)}, "\x00"))
 			}
 			return d.text
 		},
-		Special: func(word string) func(*disk) bool {
-			match := hosts.Ranges(word)
-			if match == nil {
-				return nil
-			}
-			return func(d *disk) bool { return match(strings.ToLower(d.Node.Label())) }
-		}},
+		Expand: fleet.Expand},
 }
 
-var diskFields = []kit.FilterField[*disk]{
-	{Name: "node", Match: func(d *disk, text string) bool { return contains(d.Node.Label(), text) || contains(d.Node.Name, text) }},
-	{Name: "disk", Match: func(d *disk, text string) bool { return contains(d.Name, text) }},
-	{Name: "state", Match: func(d *disk, text string) bool {
-		return strings.HasPrefix(diskWord(d), text) || text == "odd" && d.suspect != ""
+var diskFields = []selector.Field[*disk]{
+	{Name: "node", Values: func(d *disk) []string { return []string{d.Node.Label(), d.Node.Name} }},
+	selector.NewField("disk", selector.Whole, func(d *disk) string { return d.Name }),
+	{Name: "state", Kind: selector.State, Extras: []string{"odd"}, Values: func(d *disk) []string {
+		if d.suspect != "" {
+			return []string{diskWord(d), "odd"}
+		}
+		return []string{diskWord(d)}
 	}},
-	{Name: "zone", Match: func(d *disk, text string) bool { return text == fmt.Sprint(d.Node.Zone) || zone(d.Node) == text }},
-	{Name: "ring", Match: func(d *disk, text string) bool {
-		return slices.ContainsFunc(d.In, func(m swift.Member) bool { return strings.HasPrefix(m.Ring, text) })
+	{Name: "zone", Kind: selector.Strict, Values: func(d *disk) []string { return spellZone(d.Node) }},
+	{Name: "ring", Many: true, Values: func(d *disk) (values []string) {
+		for _, m := range d.In {
+			values = append(values, m.Ring)
+		}
+		return values
 	}},
-	{Name: "weight", Match: func(d *disk, text string) bool { return number(d.Weight) == text }, Jumps: true},
-	{Name: "why", Match: func(d *disk, text string) bool { return contains(d.suspect, text) }},
+	selector.NewField("weight", selector.Strict, func(d *disk) string { return number(d.Weight) }),
+	selector.NewField("why", selector.Search, func(d *disk) string { return d.suspect }),
 }
 
 // diskWord returns the disk's state as one word.

@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
+	"ringside/backends/base/selector"
+	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
 )
 
@@ -22,7 +22,7 @@ var nodeKind = lists.Kind[*Screen, *node]{
 	Empty:   "no nodes yet: the rings are not loaded",
 	Columns: nodeColumns, Orders: nodeOrders, Counts: countNodes, Foot: nodeFoot, Old: func(_ *Screen, n *node) bool { return n.State != swift.Up },
 	Hint:     nodesHint,
-	Language: kit.Language[*node]{Text: nodeText, Name: func(n *node) string { return strings.ToLower(n.label) }, Fields: nodeFields, Special: nodeRange},
+	Language: selector.Language[*node]{Text: nodeText, Name: func(n *node) string { return strings.ToLower(n.label) }, Fields: nodeFields, Expand: fleet.Expand},
 }
 
 // nodesHint is an example of a node range in a filter.
@@ -39,39 +39,39 @@ func nodeWords(n *node) string {
 	return strings.ToLower(strings.Join([]string{n.label, n.Name, n.word, n.suspect, n.Why, zone(n.NodeView)}, "\x00"))
 }
 
-func nodeRange(word string) func(*node) bool {
-	match := hosts.Ranges(word)
-	if match == nil {
-		return nil
-	}
-	return func(n *node) bool { return match(strings.ToLower(n.label)) }
+var nodeFields = []selector.Field[*node]{
+	{Name: "node", Values: func(n *node) []string { return []string{n.label, n.Name} }},
+	{Name: "state", Kind: selector.State, Extras: []string{"odd"}, Values: func(n *node) []string {
+		if n.suspect != "" || n.State != swift.Up {
+			return []string{n.word, string(n.State), "odd"}
+		}
+		return []string{n.word, string(n.State)}
+	}},
+	{Name: "zone", Kind: selector.Strict, Values: func(n *node) []string { return spellZone(n.NodeView) }},
+	{Name: "disk", Kind: selector.State, Many: true, Values: func(n *node) (values []string) {
+		for _, d := range n.Devices {
+			values = append(values, string(d.State))
+		}
+		return values
+	}},
+	selector.NewField("rings", selector.Search, func(n *node) string { return n.files.word() }),
+	{Name: "conf", Kind: selector.State, Values: func(n *node) []string {
+		if n.ConfDiffers {
+			return []string{"differs"}
+		}
+		return []string{"same"}
+	}},
+	{Name: "version", Values: func(n *node) []string {
+		if n.Facts == nil {
+			return nil
+		}
+		return []string{n.Facts.Version.Value}
+	}},
+	{Name: "why", Kind: selector.Search, Values: func(n *node) []string { return []string{n.Why, n.suspect} }},
 }
 
-func contains(s, text string) bool { return strings.Contains(strings.ToLower(s), text) }
-
-var nodeFields = []kit.FilterField[*node]{
-	{Name: "node", Match: func(n *node, text string) bool { return contains(n.label, text) || contains(n.Name, text) }},
-	{Name: "state", Match: func(n *node, text string) bool {
-		return strings.HasPrefix(n.word, text) || strings.HasPrefix(string(n.State), text) || text == "odd" && (n.suspect != "" || n.State != swift.Up)
-	}},
-	{Name: "zone", Match: inZone},
-	{Name: "disk", Match: func(n *node, text string) bool {
-		return slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool { return strings.HasPrefix(string(d.State), text) })
-	}},
-	{Name: "rings", Match: func(n *node, text string) bool { return contains(n.files.word(), text) }},
-	{Name: "conf", Match: func(n *node, text string) bool {
-		return n.ConfDiffers == strings.HasPrefix("differs", text)
-	}},
-	{Name: "version", Match: func(n *node, text string) bool {
-		return n.Facts != nil && strings.HasPrefix(n.Facts.Version.Value, text)
-	}},
-	{Name: "why", Match: func(n *node, text string) bool { return contains(n.Why, text) || contains(n.suspect, text) }},
-}
-
-// inZone matches filters such as zone:2 and zone:r1z2.
-func inZone(n *node, text string) bool {
-	return text == fmt.Sprint(n.Zone) || zone(n.NodeView) == text
-}
+// spellZone returns a node's zone as "2" and "r1z2".
+func spellZone(n *swift.NodeView) []string { return []string{fmt.Sprint(n.Zone), zone(n)} }
 
 const safeOrder = "safe"
 

@@ -150,7 +150,7 @@ func TestFilters(t *testing.T) {
 		"rings:behind":        "sw007",
 		"conf:differs":        "sw008",
 		"why:clock":           "sw011",
-		"version:2.3 zone:2":  "sw002 sw006 sw010 sw014",
+		"version:2.3* zone:2": "sw002 sw006 sw010 sw014",
 		"node:10.0.0.16":      "10.0.0.16",
 		"stop":                "sw008",
 		"state:odd zone:4":    "sw004 sw008 sw012",

@@ -221,11 +221,7 @@ The preview is a separate run; it may send the files to a staging directory on t
 --dry-run stops after it. Without that flag, previews less than 15 minutes old are
 reused. The exit code is 3 if a host was left behind, failed, or still needs a restart.`}
 	for _, arg := range action.Args[1:] { // skip the hosts, which are positional arguments
-		if arg.Flag {
-			c.Flags().Bool(arg.Name, false, arg.Help)
-		} else {
-			c.Flags().String(arg.Name, arg.Default, arg.Help)
-		}
+		cli.AddArgFlag(c, arg)
 	}
 	c.PreRun = func(*cobra.Command, []string) { a.HostList.Wait = present.WaitAlways }
 	return changeCommand(a, c, func(ctx context.Context, x chosenChange) error {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,8 +23,8 @@ import (
 // lookPace is how often a followed service is read, to see which release is live.
 const lookPace = time.Second
 
-// PrintService prints the logs of a service's live release, or of one of its roles.
-func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service, role string) error {
+// PrintService prints the logs of a service's live release, or of some of its roles.
+func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service, roles []string) error {
 	st := services.Look(ctx, a, s)
 	if st.LiveWhereRead() == "" {
 		return advice.Errorf("the live colour of %s is unknown: %s; for its containers, see %s", s.Name, st.Why, advice.Command("services show", s.Name))
@@ -35,9 +37,9 @@ func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service,
 			code = cli.ExitFailed
 		}
 	}
-	containers := st.LiveContainers(role)
+	containers := liveContainers(st, roles)
 	if len(containers) == 0 && !o.follow {
-		return advice.Errorf("live %s has no container of %s; see %s", st.LiveWhereRead(), cmp.Or(role, s.Name), advice.Command("services show", s.Name))
+		return advice.Errorf("live %s has no container of %s; see %s", st.LiveWhereRead(), cmp.Or(strings.Join(roles, " or "), s.Name), advice.Command("services show", s.Name))
 	}
 
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -51,7 +53,7 @@ func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service,
 	if err := merge(tails, f.show); err != nil || !o.follow {
 		return cmp.Or(err, cli.ExitQuietly(code))
 	}
-	return f.follow(ctx, st, role)
+	return f.follow(ctx, st, roles)
 }
 
 // following prints the logs of whichever containers are live.
@@ -91,7 +93,7 @@ type reader struct {
 	wanted time.Time // when its container was last seen live
 }
 
-func (f *following) follow(ctx context.Context, st impact.Service, role string) error {
+func (f *following) follow(ctx context.Context, st impact.Service, roles []string) error {
 	reading, stopAll := context.WithCancel(ctx)
 	var all safe.Group
 	defer all.Wait()
@@ -99,7 +101,7 @@ func (f *following) follow(ctx context.Context, st impact.Service, role string) 
 
 	readers, live, began := map[string]*reader{}, st.LiveWhereRead(), time.Now()
 	for until := f.options.from.Until; until.IsZero() || time.Now().Before(until); {
-		for _, c := range st.LiveContainers(role) {
+		for _, c := range liveContainers(st, roles) {
 			if r := readers[c.ID]; r == nil || r.ended.Load() && c.State == docker.Running {
 				readers[c.ID] = f.read(reading, &all, f.tailOf(c, began))
 			}
@@ -154,4 +156,15 @@ func (f *following) read(ctx context.Context, all *safe.Group, t *tail) *reader 
 		t.err = err
 	})
 	return r
+}
+
+// liveContainers returns the live release's containers with these roles, or all without any.
+func liveContainers(st impact.Service, roles []string) (containers []*docker.Container) {
+	if len(roles) == 0 {
+		return st.LiveContainers("")
+	}
+	for _, role := range slices.Compact(slices.Sorted(slices.Values(roles))) {
+		containers = append(containers, st.LiveContainers(role)...)
+	}
+	return containers
 }

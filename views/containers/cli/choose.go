@@ -10,6 +10,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/cli"
+	"ringside/views/containers"
 )
 
 // containerChoice selects containers.
@@ -23,13 +24,19 @@ func (c *containerChoice) Flags(a *cli.App, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = a.Complete.Containers(c.many)
 }
 
-func (c *containerChoice) Check(args []string) error { return c.Picking.check(args, true) }
+func (c *containerChoice) Check(args []string) error {
+	if err := containers.Language.Parse(c.filters...).CheckChange(); err != nil {
+		return cli.Usagef("--filter: %w", err)
+	}
+	return c.Picking.check(args, true)
+}
 
 func (c *containerChoice) Targets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target, *watch.State, error) {
 	w, err := LookForAct(ctx, a, c.Reach(args))
 	if err != nil {
 		return nil, nil, err
 	}
+	c.explain(a, w)
 	list, err := c.Pick(w, args)
 	if err != nil {
 		return nil, nil, err

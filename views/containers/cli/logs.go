@@ -28,7 +28,7 @@ each log line is a JSON object on its own line.`, ValidArgsFunction: a.Complete.
 		w, picked, err := lookAndPick(ctx, a, p, args)
 		if notOneContainer := err != nil && w != nil && len(args) == 1; notOneContainer {
 			if s, ok := a.Fleet.Service(args[0]); ok {
-				return o.PrintService(ctx, a, s, "")
+				return o.PrintService(ctx, a, s, nil)
 			}
 		}
 		if err != nil {

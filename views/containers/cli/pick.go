@@ -14,7 +14,7 @@ import (
 
 // Picking holds the flags that select containers.
 type Picking struct {
-	filter  string
+	filters []string
 	engines []string
 	all     bool
 }
@@ -28,7 +28,7 @@ func (p *Picking) flags(a *cli.App, c *cobra.Command, many bool) {
 	if !many {
 		return
 	}
-	f.StringVar(&p.filter, "filter", "", "`QUERY` as in the console: words, ~fuzzy, !not, field:value")
+	f.StringArrayVar(&p.filters, "filter", nil, "`QUERY` as in the console: word, field:value, a|b, web*, !not (repeatable)")
 	f.BoolVar(&p.all, "all", false, "all containers")
 	_ = c.RegisterFlagCompletionFunc("filter", cobra.NoFileCompletions)
 }
@@ -56,7 +56,7 @@ func (p *Picking) Reach(args []string) []string {
 // require an explicit selection.
 func (p *Picking) check(args []string, act bool) error {
 	ways := 0
-	for _, given := range []bool{len(args) > 0, p.filter != "", p.all} {
+	for _, given := range []bool{len(args) > 0, strings.Join(p.filters, "") != "", p.all} {
 		if given {
 			ways++
 		}
@@ -67,7 +67,18 @@ func (p *Picking) check(args []string, act bool) error {
 	case ways == 0 && act:
 		return cli.Usagef("which containers? Give NAME, ENGINE/NAME or an ID prefix, or use --filter QUERY or --all")
 	}
+
+	if err := containers.Language.Parse(p.filters...).Check(); err != nil {
+		return cli.Usagef("--filter: %w", err)
+	}
 	return nil
+}
+
+// explain prints what the filter left out or did not find, if that could surprise.
+func (p *Picking) explain(a *cli.App, w *cli.Engines) {
+	for _, note := range containers.Language.Parse(p.filters...).Explain(w.Containers()) {
+		a.Complain("%s", note)
+	}
 }
 
 // lookAndPick reads the relevant engines and returns the selected containers.
@@ -76,6 +87,7 @@ func lookAndPick(ctx context.Context, a *cli.App, p *Picking, args []string) (*c
 	if err != nil {
 		return nil, nil, err
 	}
+	p.explain(a, w)
 	picked, err := p.Pick(w, args)
 	return w, picked, err
 }
@@ -84,11 +96,7 @@ func lookAndPick(ctx context.Context, a *cli.App, p *Picking, args []string) (*c
 func (p *Picking) Pick(w *cli.Engines, args []string) ([]*docker.Container, error) {
 	all := w.Containers()
 	if len(args) == 0 {
-		match, err := containers.Matcher(p.filter)
-		if err != nil {
-			return nil, cli.Usagef("--filter: %w", err)
-		}
-		return slices.DeleteFunc(all, func(c *docker.Container) bool { return !match(c) }), nil
+		return containers.Language.Parse(p.filters...).Select(all), nil
 	}
 	var out []*docker.Container
 	for _, arg := range args {

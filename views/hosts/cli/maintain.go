@@ -32,12 +32,9 @@ A host that does not come back pauses the run. "ringside runs resume" waits for 
 if you put it on hold first, the run sets it aside. "ringside hosts waves" shows the
 progress. The exit code is 3 unless every host was done.`}
 	for _, arg := range x.Args {
-		if arg.Flag {
-			c.Flags().Bool(arg.Name, arg.Default == "true", arg.Help)
-		} else {
-			c.Flags().String(arg.Name, arg.Default, arg.Help)
-		}
+		cli.AddArgFlag(c, arg)
 	}
+	cli.RefuseRepeats(c, "change")
 	due := c.Flags().Bool("reboot-due", false, "only those of the hosts that have a newer kernel or /run/reboot-required")
 	choice := &cli.HostChoice{Ssh: true}
 	choice.Flags(a, c)

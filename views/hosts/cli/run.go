@@ -36,11 +36,7 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 	x, _ := a.Actions.Get(id)
 	c.Short = strings.TrimSuffix(x.Help, ".")
 	for _, arg := range x.Args {
-		if arg.Flag {
-			c.Flags().Bool(arg.Name, false, arg.Help)
-		} else {
-			c.Flags().String(arg.Name, "", arg.Help)
-		}
+		cli.AddArgFlag(c, arg)
 	}
 	choice := &cli.HostChoice{Ssh: true}
 	choice.Flags(a, c)

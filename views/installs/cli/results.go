@@ -40,7 +40,7 @@ test had the expected result. The exit code is 3 if a file fails.`}
 	var o results.Options
 	f := c.Flags()
 	format := f.String("format", "", "one of "+strings.Join(results.Formats, ", ")+" (default: guess)")
-	expect := f.String("expect", "", "`FILE` listing the tests that must run, such as the output of go test -list or tempest run --list-tests")
+	expect := cli.AddAnyOf(c, "expect", "`FILE` listing the tests that must run, such as the output of go test -list or tempest run --list-tests")
 	junit := f.String("junit", "", "also write the results to a new `FILE`, as JUnit XML")
 	f.IntVar(&o.AtLeast, "at-least", 0, "the minimum number of tests that each file must have")
 	f.BoolVar(&o.Empty, "allow-empty", false, "accept a file in which no tests ran")
@@ -52,8 +52,12 @@ test had the expected result. The exit code is 3 if a file fails.`}
 		if o.AtLeast < 0 {
 			return cli.Usagef("--at-least %d: must not be negative", o.AtLeast)
 		}
-		if o.Expect, err = expectedTests(*expect); err != nil {
-			return cli.Usagef("--expect: %w", err)
+		for _, file := range *expect {
+			names, err := expectedTests(file)
+			if err != nil {
+				return cli.Usagef("--expect: %w", err)
+			}
+			o.Expect = append(o.Expect, names...)
 		}
 		var reports []*results.Report
 		var rows []testRow
@@ -81,9 +85,6 @@ test had the expected result. The exit code is 3 if a file fails.`}
 
 // expectedTests reads a list of tests. It skips the other lines that "go test -list" prints.
 func expectedTests(file string) (names []string, err error) {
-	if file == "" {
-		return nil, nil
-	}
 	text, err := bound.File(file, 16*bound.Small)
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimSpace(line); line != "" && !strings.Contains(line, "\t") && !strings.HasPrefix(line, "Benchmark") {

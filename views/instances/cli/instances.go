@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/backends/base/match"
+	"ringside/backends/base/selector"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -23,7 +25,8 @@ import (
 )
 
 const instanceNames = `An instance is NAME, CLOUD/NAME or its ID. Filters such as owner:mika, owner:none,
-project:shop, cloud:aws-tokyo, site:, kind:, state:, size: and env: must all match.`
+project:shop, cloud:aws-tokyo, site:, kind:, state:, size:, env: and name: must all match.
+They take a|b, * and !; see ringside help choosing.`
 
 // InstanceChoice selects instances by name and by filter.
 type InstanceChoice struct{}
@@ -77,69 +80,74 @@ func cloudsFor(a *cli.App, args []string) (out []watch.Source, err error) {
 	if len(a.Clouds.All()) == 0 {
 		return nil, cli.Usagef("the fleet has no clouds; add them under clouds: in ringside.yaml")
 	}
-	for _, arg := range args {
-		if _, value, _ := strings.Cut(arg, ":"); value == "" && filterOf(arg) != nil {
-			return nil, cli.Usagef("the filter %s has no value; is its variable set?", arg)
-		}
+	names, filter := parseArguments(args)
+	if err := filter.Check(); err != nil {
+		return nil, cli.Usagef("%w", err)
 	}
-	names := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return filterOf(arg) != nil })
+
 	for i, c := range a.Clouds.All() {
-		other := func(arg string) bool {
-			return strings.HasPrefix(arg, "cloud:") && !strings.EqualFold(arg, "cloud:"+c.Spec.Name)
-		}
+		wanted := filter.Only("cloud").Match(&instances.Machine{Cloud: c.Spec.Name})
 		here := func(name string) bool {
 			scope, _, _ := strings.Cut(name, "/")
 			_, scoped := a.Clouds.Client(scope)
 			return !scoped || scope == name || scope == c.Spec.Name
 		}
-		if !slices.ContainsFunc(args, other) && (len(names) == 0 || slices.ContainsFunc(names, here)) {
+		if wanted && (len(names) == 0 || slices.ContainsFunc(names, here)) {
 			out = append(out, a.Clouds.Sources()[i])
 		}
 	}
 	return out, nil
 }
 
-// filterOf returns the predicate for an argument such as owner:mika, or nil.
-func filterOf(arg string) func(*instances.Machine) bool {
-	for _, f := range instances.Fields {
-		if value, ok := strings.CutPrefix(arg, f.Name+":"); ok {
-			return func(m *instances.Machine) bool { return strings.EqualFold(f.Of(m), value) }
+// parseArguments separates names from filters such as owner:mika and '!db'.
+func parseArguments(args []string) (names []string, filter selector.Filter[*instances.Machine]) {
+	var queries []string
+	for _, arg := range args {
+		switch query, namesField := instances.Language.Argument(arg); {
+		case namesField:
+			queries = append(queries, query)
+		case strings.HasPrefix(arg, "!"):
+			queries = append(queries, arg)
+		default:
+			names = append(names, selector.Alternatives(arg)...)
 		}
 	}
-	return nil
+	return names, instances.Language.Parse(queries...)
 }
 
 // pickMachines returns the machines that match all filters and, if names are given, one of
-// the names. Each name must identify exactly one machine.
-func pickMachines(all []*instances.Machine, args []string) (out []*instances.Machine, err error) {
-	var names []string
-	for _, arg := range args {
-		if match := filterOf(arg); match != nil {
-			all = slices.DeleteFunc(all, func(m *instances.Machine) bool { return !match(m) })
-		} else {
-			names = append(names, arg)
-		}
+// the names. A name without a wildcard must identify exactly one machine.
+func pickMachines(a *cli.App, all []*instances.Machine, args []string) (out []*instances.Machine, err error) {
+	names, filter := parseArguments(args)
+	for _, note := range filter.Explain(all) {
+		a.Complain("%s", note)
 	}
+
+	all = filter.Select(all)
 	if names == nil {
 		return all, nil
 	}
 	for _, name := range names {
-		found := slices.DeleteFunc(slices.Clone(all), func(m *instances.Machine) bool { return name != m.Name && name != m.Target.String() && name != m.ID })
+		found := slices.DeleteFunc(slices.Clone(all), func(m *instances.Machine) bool {
+			isQualified := strings.Contains(name, "/") && match.Wildcard(name, m.Target.String())
+			return !match.Wildcard(name, m.Name) && !isQualified && name != m.ID
+		})
 		switch {
 		case len(found) == 0:
 			return nil, cli.Usagef("no instance matches %q; see %s", name, advice.Command("instances list"))
-		case len(found) > 1:
+		case len(found) > 1 && !isWildcard(name):
 			use := "CLOUD/NAME or the ID"
 			if found[0].Target.Scope == found[1].Target.Scope {
 				use = "the ID"
 			}
 			return nil, cli.Usagef("%q is ambiguous: %s is %s, and %s is %s; use %s", name, found[0].Target, found[0].ID, found[1].Target, found[1].ID, use)
-		case !slices.Contains(out, found[0]):
-			out = append(out, found[0])
 		}
+		out = append(out, slices.DeleteFunc(found, func(m *instances.Machine) bool { return slices.Contains(out, m) })...)
 	}
 	return out, nil
 }
+
+func isWildcard(name string) bool { return strings.Contains(name, "*") }
 
 // readOnce reads sources within --read-timeout, and reports the clouds that do not answer
 // and those whose list is partial.
@@ -167,14 +175,19 @@ func findInstances(ctx context.Context, a *cli.App, args []string) ([]*instances
 	if err != nil {
 		return nil, err
 	}
+	names, filter := parseArguments(args)
+	if err := filter.CheckChange(); err != nil {
+		return nil, cli.Usagef("%w", err)
+	}
+
 	state, silent, partial := readOnce(ctx, a, sources)
 	if silent && len(sources) == 1 {
 		return nil, cli.ExitQuietly(cli.ExitFailed)
 	} else if silent {
 		return nil, cli.Exitf(cli.ExitFailed, "not every cloud answered; use CLOUD/NAME or cloud:CLOUD to exclude the others")
 	}
-	list, err := pickMachines(instances.Machines(a.Clouds, &screen.Snapshot{Fleet: a.Fleet, State: state}, false), args)
-	switch named := slices.ContainsFunc(args, func(arg string) bool { return filterOf(arg) == nil }); {
+	list, err := pickMachines(a, instances.Machines(a.Clouds, &screen.Snapshot{Fleet: a.Fleet, State: state}, false), args)
+	switch named := names != nil && !slices.ContainsFunc(names, isWildcard); {
 	case partial && err != nil:
 		return nil, cli.Exitf(cli.ExitFailed, "%v", err)
 	case partial && !named:
@@ -258,7 +271,7 @@ func instanceList(a *cli.App) *cobra.Command {
 			state, silent, cut := readOnce(ctx, a, sources)
 			snap.State, partial = state, silent || cut
 		}
-		list, err := pickMachines(instances.Machines(a.Clouds, snap, *metal), args)
+		list, err := pickMachines(a, instances.Machines(a.Clouds, snap, *metal), args)
 		if err == nil {
 			err = printMachines(a, list)
 		}

@@ -30,17 +30,19 @@ func sensors(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "sensors HOST...", Short: "Show host sensors: temperatures, fans, power draw"}
 	choice := &cli.HostChoice{}
 	choice.Flags(a, c)
-	kind := c.Flags().String("kind", "", "only sensors of this `KIND`: "+strings.Join(kinds, ", "))
+	kind := cli.AddAnyOf(c, "kind", "only sensors of this `KIND`: "+strings.Join(kinds, ", "))
 	_ = c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp))
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		if *kind != "" && !slices.Contains(kinds, *kind) {
-			return cli.Usagef("--kind %q: must be one of %s", *kind, strings.Join(kinds, ", "))
+		for _, k := range *kind {
+			if !slices.Contains(kinds, k) {
+				return cli.Usagef("--kind %q: must be one of %s", k, strings.Join(kinds, ", "))
+			}
 		}
 		return readHosts(ctx, a, choice, args, walkLimit, func(ctx context.Context, c *bmc.Controller) ([]sensorRow, error) {
 			list, err := c.Sensors(ctx)
 			var out []sensorRow
 			for _, s := range list {
-				if *kind != "" && s.Kind != *kind {
+				if !kind.Selects(s.Kind) {
 					continue
 				}
 				r := sensorRow{Host: c.Host().Name, Sensor: s.Name, Kind: s.Kind, Unit: s.Unit, State: s.State, Health: string(s.Health)}

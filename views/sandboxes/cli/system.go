@@ -152,13 +152,13 @@ func measured(ctx context.Context, a *cli.App, list []*sandbox.Sandbox) (out []*
 
 func sandboxList(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List sandboxes with their owner, end time, last use, memory and disk", Args: cobra.NoArgs}
-	owner := c.Flags().String("owner", "", "only sandboxes owned by `NAME`")
+	owner := cli.AddAnyOf(c, "owner", "only sandboxes owned by `NAME`")
 	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
 		survey, partial, err := surveySandboxes(ctx, a)
 		if err != nil {
 			return err
 		}
-		list := slices.DeleteFunc(survey.Sandboxes, func(s *sandbox.Sandbox) bool { return *owner != "" && s.Owner != *owner })
+		list := slices.DeleteFunc(survey.Sandboxes, func(s *sandbox.Sandbox) bool { return !owner.Selects(s.Owner) })
 		return cmp.Or(cli.Emit(a.Output, sandboxRows(measured(ctx, a, list)), sandboxColumns), partial)
 	})
 	return c
@@ -271,6 +271,7 @@ type SandboxChoice struct {
 func (c *SandboxChoice) Flags(a *cli.App, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = a.Completion(completeSandboxes)
 	cmd.Flags().StringVar(&c.job, "job", "", "select the sandboxes of the CI job with this `ID`; implies --yes")
+	cli.RefuseRepeats(cmd, "job")
 }
 
 func (c *SandboxChoice) Check(args []string) error {

@@ -10,6 +10,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/base/selector"
 	"ringside/keymap"
 	"ringside/views/kit"
 )
@@ -34,7 +35,7 @@ type Kind[S any, T Keyed] struct {
 	Orders    []Order[T]       // the first is the default
 	Equal     func(a, b T) int // tie-breaker; nil keeps the load order
 	Groupings []Grouping[S, T] // none is active initially
-	Language  kit.Language[T]
+	Language  selector.Language[T]
 	Old       func(S, T) bool                           // reports whether an item is stale; optional
 	Foot      func(S, T) (text string, style kit.Style) // footer for the item under the cursor; optional
 	Warnings  func(S) []string                          // lines to show above the table; optional
@@ -60,12 +61,13 @@ type List[S any, T Keyed] struct {
 	w, h    int
 	empty   string
 
-	order   *Order[T]
-	reverse bool // reverses the order's default direction
-	group   *Grouping[S, T]
-	folded  map[string]bool
-	query   string
-	filter  kit.Filter[T]
+	order      *Order[T]
+	reverse    bool // reverses the order's default direction
+	group      *Grouping[S, T]
+	folded     map[string]bool
+	query      string
+	filter     selector.Filter[T]
+	filterHint string // what the filter did not understand or find
 
 	whole        Part[T] // used by Load
 	round, parts int     // used by Merge
@@ -121,7 +123,8 @@ func (l *List[S, T]) setQuery(query string) {
 	} else if out := slices.IndexFunc(l.shown, func(it T) bool { return !l.filter.Match(it) }); out >= 0 {
 		l.keep(out, l.passed, l.shown)
 	} else {
-		l.fit() // the unknown-field warning may have changed
+		l.filterHint = l.filter.Hint(l.all, len(l.shown))
+		l.fit()
 	}
 }
 
@@ -135,6 +138,7 @@ func (l *List[S, T]) keep(n int, entries []*entry[T], things []T) {
 		}
 	}
 	l.passed, l.shown = passed, shown
+	l.filterHint = f.Hint(l.all, len(shown))
 	l.arrange()
 	if l.kind.Shown != nil {
 		l.kind.Shown(l.s)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringside/backends/base/selector"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/kit/kittest"
@@ -30,7 +31,7 @@ func kinds() *Kind[*place, *thing] {
 		}}},
 		Orders: []Order[*thing]{{ID: "load", Number: func(*thing) float64 { return 0 }}, {ID: "name", Letter: "n", Title: "name", Text: func(t *thing) string { return t.name }},
 			{ID: "n", Letter: "c", Title: "count", Number: func(t *thing) float64 { return t.n }}},
-		Language: kit.Language[*thing]{Text: func(t *thing) string { return t.name }, Name: func(t *thing) string { return t.name }},
+		Language: selector.Language[*thing]{Text: func(t *thing) string { return t.name }, Name: func(t *thing) string { return t.name }},
 		Counts:   func(_ *place, all []*thing) string { return fmt.Sprint(len(all), " in all") },
 		Old:      func(*place, *thing) bool { return false },
 		Foot:     func(_ *place, t *thing) (string, kit.Style) { return "this is " + t.name, "" },

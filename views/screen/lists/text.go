@@ -5,6 +5,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/base/selector"
 	"ringside/keymap"
 	"ringside/views/kit"
 )
@@ -49,7 +50,7 @@ func (t *Text) Back() bool {
 	return had
 }
 
-var lineFilter = kit.Language[string]{Text: strings.ToLower, Name: strings.ToLower}
+var lineFilter = selector.Language[string]{Text: strings.ToLower, Name: strings.ToLower}
 
 // Matching returns the lines that match the filter.
 func (t *Text) Matching(lines []string) []string {

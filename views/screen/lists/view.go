@@ -53,8 +53,8 @@ func (l *List[S, T]) feet() int {
 
 // warnings returns the filter's errors and the screen's own warnings.
 func (l *List[S, T]) warnings() (out []string) {
-	if len(l.filter.Unknown) > 0 {
-		out = append(out, fmt.Sprintf("unknown field %s; fields: %s", strings.Join(l.filter.Unknown, ", "), l.kind.Language.Names()))
+	if l.filterHint != "" {
+		out = append(out, l.filterHint)
 	}
 	if l.kind.Warnings != nil {
 		out = append(out, l.kind.Warnings(l.s)...)

@@ -6,6 +6,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -69,17 +70,15 @@ var kind = lists.Kind[*Screen, *item]{
 		{ID: "name", Letter: "n", Title: "name", Text: func(it *item) string { return it.Target.String() }},
 		{ID: "site", Letter: "s", Title: "site", Text: func(it *item) string { return it.Target.Site }},
 	},
-	Language: kit.Language[*item]{
+	Language: selector.Language[*item]{
 		Text: func(it *item) string {
 			return strings.ToLower(it.Target.String() + "\x00" + it.Says + "\x00" + it.Target.Site)
 		},
 		Name: func(it *item) string { return strings.ToLower(it.Target.String()) },
-		Fields: []kit.FilterField[*item]{
-			{Name: "state", Match: func(it *item, text string) bool { return strings.HasPrefix(it.Sign.String(), text) }},
-			{Name: "site", Match: func(it *item, text string) bool { return strings.Contains(strings.ToLower(it.Target.Site), text) }},
-			{Name: "env", Match: func(it *item, text string) bool {
-				return strings.Contains(strings.ToLower(it.Target.Environment), text)
-			}},
+		Fields: []selector.Field[*item]{
+			selector.NewField("state", selector.State, func(it *item) string { return it.Sign.String() }),
+			selector.NewField("site", selector.Whole, func(it *item) string { return it.Target.Site }),
+			fleet.EnvironmentField(func(it *item) string { return it.Target.Environment }),
 		},
 	},
 	Old:       func(s *Screen, it *item) bool { return it.Entry.Err != nil },

@@ -18,7 +18,7 @@ func logsCommand(a *cli.App) *cobra.Command {
 in time order. With --follow, the log moves on to the new release after a swap.`}
 	var o logs.Options
 	o.Flags(c)
-	role := c.Flags().String("role", "", "only this service of the Compose file")
+	roles := cli.AddAnyOf(c, "role", "only this service of the Compose file")
 	_ = c.RegisterFlagCompletionFunc("role", cobra.NoFileCompletions)
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
@@ -31,12 +31,14 @@ in time order. With --follow, the log moves on to the new release after a swap.`
 		}
 
 		s := list[0]
-		r, isRole := s.Role(*role)
-		inRelease := *role == s.Compose.Service || isRole && r.Kind != fleet.LongLived
-		if *role != "" && !inRelease {
-			return cli.Usagef("a release of %s has no role %q; see %s", s.Name, *role, advice.Command("services show", s.Name))
+		for _, role := range *roles {
+			r, isRole := s.Role(role)
+			inRelease := role == s.Compose.Service || isRole && r.Kind != fleet.LongLived
+			if !inRelease {
+				return cli.Usagef("a release of %s has no role %q; see %s", s.Name, role, advice.Command("services show", s.Name))
+			}
 		}
-		return o.PrintService(ctx, a, s, *role)
+		return o.PrintService(ctx, a, s, *roles)
 	})
 	return c
 }

@@ -57,7 +57,8 @@ type PlaceRow struct {
 
 // diffing holds the flags of `swift diff`.
 type diffing struct {
-	conf, by, used, failOn string
+	conf, by, used string
+	failOn         *cli.AnyOf
 }
 
 var (
@@ -81,12 +82,12 @@ device holds.`,
 	f.StringVar(&d.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one next to NEW or OLD)")
 	f.StringVar(&d.by, "by", "ring", "one line per `WHAT`: ring, host or device")
 	f.StringVar(&d.used, "used", "", "average `BYTES` per device in this ring (800GB), to estimate how much data moves")
-	f.StringVar(&d.failOn, "fail-on", "", "exit with 4 if any partition meets `CONDITION`: several (several replicas move at once) or below-quorum (too few remain for writes)")
+	d.failOn = cli.AddAnyOf(c, "fail-on", "exit with 4 if any partition meets `CONDITION`: several (several replicas move at once) or below-quorum (too few remain for writes)")
 	_ = c.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(diffBy, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("fail-on", cobra.FixedCompletions(diffFailOn, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("used", cobra.NoFileCompletions)
 	c.RunE = a.Handle(func(_ context.Context, args []string) error {
-		if err := errors.Join(oneOf("--by", d.by, diffBy), oneOf("--fail-on", d.failOn, diffFailOn)); err != nil {
+		if err := errors.Join(oneOf("--by", diffBy, d.by), oneOf("--fail-on", diffFailOn, *d.failOn...)); err != nil {
 			return err
 		}
 		used, err := d.bytes()
@@ -125,7 +126,7 @@ device holds.`,
 
 func (d *diffing) passed(rows []DiffRow) bool {
 	return slices.ContainsFunc(rows, func(r DiffRow) bool {
-		return d.failOn == "several" && r.Several > 0 || d.failOn == "below-quorum" && r.BelowQuorum > 0
+		return slices.Contains(*d.failOn, "several") && r.Several > 0 || slices.Contains(*d.failOn, "below-quorum") && r.BelowQuorum > 0
 	})
 }
 

@@ -46,7 +46,7 @@ type wanted struct {
 // locating holds the flags of `swift locate`.
 type locating struct {
 	ringFiles
-	ring                string
+	only                *cli.AnyOf // rings
 	partition, handoffs int
 	root                string
 }
@@ -65,7 +65,7 @@ use --ring. Hashing a path needs the secrets in swift.conf; they are never shown
 	l := &locating{}
 	l.flags(c)
 	l.downFlags(a, c)
-	c.Flags().StringVar(&l.ring, "ring", "", "only in this `RING`: account, container, object, object-N, or a policy's name")
+	l.only = cli.AddAnyOf(c, "ring", "only in this `RING`: account, container, object, object-N, or a policy's name")
 	c.Flags().IntVar(&l.partition, "partition", -1, "locate partition `N` instead of a path")
 	c.Flags().IntVar(&l.handoffs, "handoffs", -1, "show `N` handoffs (default: the number of replicas)")
 	c.Flags().StringVar(&l.root, "devices", "/srv/node", "`DIR` under which storage nodes mount their devices")
@@ -103,12 +103,16 @@ use --ring. Hashing a path needs the secrets in swift.conf; they are never shown
 
 // wanted resolves the arguments to lookups.
 func (l *locating) wanted(d *ring.Dir, args []string) ([]wanted, error) {
-	if l.ring != "" && !slices.ContainsFunc(d.Rings, l.isRing) {
+	for _, name := range *l.only {
+		if slices.ContainsFunc(d.Rings, func(n ring.Named) bool { return slices.Contains(spellRing(n), name) }) {
+			continue
+		}
+
 		var names []string
 		for _, n := range d.Rings {
 			names = append(names, n.Title())
 		}
-		return nil, cli.Usagef("--ring %q: must be one of %s", l.ring, cli.SomeNames(names))
+		return nil, cli.Usagef("--ring %q: must be one of %s", name, cli.SomeNames(names))
 	}
 	var out []wanted
 	if l.partition >= 0 {
@@ -142,7 +146,14 @@ func mostPartitions(d *ring.Dir, want func(ring.Named) bool) (most int) {
 
 // isRing reports whether a ring matches --ring. Without the flag, all rings match.
 func (l *locating) isRing(n ring.Named) bool {
-	return l.ring == "" || n.Name == l.ring || n.Kind == ring.Object && (n.Policy.Name == l.ring || slices.Contains(n.Policy.Aliases, l.ring))
+	return l.only.Selects(spellRing(n)...)
+}
+
+func spellRing(n ring.Named) []string {
+	if n.Kind != ring.Object {
+		return []string{n.Name}
+	}
+	return append([]string{n.Name, n.Policy.Name}, n.Policy.Aliases...)
 }
 
 // one resolves a path to a lookup in each ring that could hold it.

@@ -118,7 +118,7 @@ The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
 		Example: "  ringside swift settled --ring object-1 --wait 12h",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: a.Completion(completeClusters)}
 	wait := c.Flags().Duration("wait", 0, "wait up to `DURATION` until it is safe, and report the progress")
-	only := c.Flags().String("ring", "", "judge only the ring or storage policy with this `NAME`")
+	only := cli.AddAnyOf(c, "ring", "judge only the ring or storage policy with this `NAME`")
 	_ = c.RegisterFlagCompletionFunc("wait", cobra.NoFileCompletions)
 	_ = c.RegisterFlagCompletionFunc("ring", cobra.NoFileCompletions)
 
@@ -151,7 +151,7 @@ The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
 }
 
 // awaitSettled reads the clusters until they are safe or the time is up, more slowly as time passes.
-func awaitSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only string, wait time.Duration) ([]settledRow, int, error) {
+func awaitSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only []string, wait time.Duration) ([]settledRow, int, error) {
 	began, said := time.Now(), map[string]string{}
 	for depth := swift.Everything; ; depth = swift.Pending {
 		rows, code, err := readSettled(ctx, a, clusters, only, depth)
@@ -173,8 +173,8 @@ func awaitSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, on
 	}
 }
 
-// readSettled returns the rows for all rings or only one, and the exit code for the worst.
-func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only string, depth swift.Depth) (rows []settledRow, code int, err error) {
+// readSettled returns the rows for all rings or only some, and the exit code for the worst.
+func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only []string, depth swift.Depth) (rows []settledRow, code int, err error) {
 	limited, cancel := a.Flags.WithReadLimit(ctx, swift.InspectLimit+present.SweepLimit)
 	defer cancel()
 
@@ -190,6 +190,7 @@ func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, onl
 	wg.Wait()
 
 	var names []string
+	found := map[string]bool{}
 	for _, o := range list {
 		if o.RingsErr != nil {
 			a.Complain("%v", o.RingsErr)
@@ -198,16 +199,24 @@ func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, onl
 			names = append(names, v.Ring.Title())
 		}
 
-		chosen, _ := o.Policy(only)
-		pushes := slices.DeleteFunc(impact.Pushes(o), func(p impact.Push) bool { return only != "" && p.Policy != chosen })
+		var chosen []*swift.PolicyView
+		for _, name := range only {
+			if policy, ok := o.Policy(name); ok {
+				chosen = append(chosen, policy)
+				found[name] = true
+			}
+		}
+		pushes := slices.DeleteFunc(impact.Pushes(o), func(p impact.Push) bool { return only != nil && !slices.Contains(chosen, p.Policy) })
 		rows = append(rows, settledRows(o, pushes)...)
 		if len(pushes) > 0 || len(o.Policies) == 0 {
 			code = max(code, settledCodes[impact.Settled(pushes)])
 		}
 	}
 
-	if only != "" && rows == nil && code == cli.ExitDone {
-		return nil, 0, cli.Usagef("--ring %q: must be one of %s", only, cli.SomeNames(names))
+	for _, name := range only {
+		if !found[name] && code == cli.ExitDone {
+			return nil, 0, cli.Usagef("--ring %q: must be one of %s", name, cli.SomeNames(names))
+		}
 	}
 	return rows, code, ctx.Err()
 }

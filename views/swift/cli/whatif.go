@@ -50,12 +50,12 @@ With arguments, what is down now in the configured cluster counts too.
 	files.flags(c)
 	files.downFlags(a, c)
 	files.unknownFlag(c, "results become a range")
-	limit := c.Flags().String("fail-on", "", "exit with 4 if any partition could be in `STATE`: degraded, below-quorum or unreadable")
+	limit := cli.AddAnyOf(c, "fail-on", "exit with 4 if any partition could be in `STATE`: degraded, below-quorum or unreadable")
 	worst := c.Flags().Int("worst", 0, "list the `N` worst partitions of each ring instead")
 	_ = c.RegisterFlagCompletionFunc("fail-on", cobra.FixedCompletions(failOn, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("worst", cobra.NoFileCompletions)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		if err := oneOf("--fail-on", *limit, failOn); err != nil {
+		if err := oneOf("--fail-on", failOn, *limit...); err != nil {
 			return err
 		}
 		if *worst < 0 {
@@ -75,7 +75,7 @@ With arguments, what is down now in the configured cluster counts too.
 		} else {
 			err = cli.Emit(a.Output, rows, whatIfColumns())
 		}
-		if err == nil && passed(rows, *limit) {
+		if err == nil && slices.ContainsFunc(*limit, func(state string) bool { return passed(rows, state) }) {
 			err = cli.ExitQuietly(cli.ExitBlocked)
 		}
 		return cmp.Or(err, damaged)
@@ -84,16 +84,13 @@ With arguments, what is down now in the configured cluster counts too.
 }
 
 // oneOf returns a usage error unless word is empty or in list.
-func oneOf(flag, word string, list []string) error {
-	if word == "" {
-		return nil
-	}
-	for _, w := range list {
-		if w == word {
-			return nil
+func oneOf(flag string, list []string, words ...string) error {
+	for _, word := range words {
+		if word != "" && !slices.Contains(list, word) {
+			return cli.Usagef("%s %q: must be one of %s", flag, word, cli.SomeNames(list))
 		}
 	}
-	return cli.Usagef("%s %q: must be one of %s", flag, word, cli.SomeNames(list))
+	return nil
 }
 
 func whatIfRows(d *ring.Dir, least, most []ring.Layer, unsettled []string) []WhatIfRow {
