@@ -20,22 +20,27 @@ type Life struct {
 	Answers []string // "SSH", "engine tokyo-1", "Swift"
 	Silent  []string
 	SSH     fleet.Trouble // why SSH is among the silent, or ""
+	Stalled bool          // sshd greets, but a login or a script does not finish
+	Way     ssh.Way
 }
 
+// RefusesSSH is among the answers of a host that refuses connections: its kernel runs.
+const RefusesSSH = "its network stack"
+
 // IsSilent reports whether the host has been asked, and nothing on it answers.
-func (l Life) IsSilent() bool { return l.Silent != nil && l.Answers == nil }
+func (l Life) IsSilent() bool { return l.Silent != nil && l.Answers == nil && !l.Way.Broken }
 
 // IsStuck reports whether the host takes connections without serving them, which proves the path to it.
-func (l Life) IsStuck() bool { return l.SSH == ssh.Mute || l.SSH == ssh.Slow }
+func (l Life) IsStuck() bool { return (l.SSH == ssh.Mute || l.SSH == ssh.Slow) && !l.Way.Broken }
 
 // IsSSHSilent reports whether an error leaves open that sshd runs. A refused login does not.
 func IsSSHSilent(err error) bool {
-	return slices.Contains([]fleet.Trouble{ssh.Mute, ssh.Slow, ssh.Unreachable, ssh.Lost, ssh.Refused}, fleet.TroubleOf(err))
+	return ssh.WayOf(err).Broken || slices.Contains([]fleet.Trouble{ssh.Mute, ssh.Slow, ssh.Unreachable, ssh.Lost, ssh.Refused}, fleet.TroubleOf(err))
 }
 
 // IsLoginRefused reports whether sshd answers, but the keys of either side are not accepted.
 func IsLoginRefused(err error) bool {
-	return slices.Contains([]fleet.Trouble{ssh.Denied, ssh.UnknownKey, ssh.ChangedKey}, fleet.TroubleOf(err))
+	return !ssh.WayOf(err).Broken && slices.Contains([]fleet.Trouble{ssh.Denied, ssh.UnknownKey, ssh.ChangedKey}, fleet.TroubleOf(err))
 }
 
 // Clusters returns the overview of each Swift cluster.
@@ -61,11 +66,21 @@ func LifeOf(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, host str
 	if l.Silent != nil {
 		l.SSH = fleet.TroubleOf(e.Err)
 	}
+	if l.SSH == ssh.Refused {
+		l.Answers = append(l.Answers, RefusesSSH)
+	}
+
+	l.Way = ssh.WayOf(e.Err)
+	if facts, _ := e.Facts.(*survey.Facts); facts != nil && e.Err == nil {
+		l.Way = facts.Way
+	}
+	l.Stalled = ssh.IsStalled(e.Err) && !l.Way.Broken
 
 	for _, engine := range f.Engines {
 		if engine.Host == host {
 			e, _ := s.Entry("docker/" + engine.Name)
 			add("engine "+engine.Name, e.Err != nil, e.Facts != nil)
+			l.Way = cmp.Or(l.Way, ssh.WayOf(e.Err))
 		}
 	}
 	for _, c := range clusters {
@@ -98,26 +113,53 @@ func Neighbours(f *fleet.Fleet, of fleet.Host) []string {
 	return rack
 }
 
-// Witnesses returns a neighbour that answers, or else those that are silent without being off.
-func Witnesses(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, of fleet.Host) (answers string, silent []string) {
-	for _, name := range Neighbours(f, of) {
+// Testimony is what a silent host's neighbours say about the path to it.
+type Testimony struct {
+	Answers string   // a neighbour that shows life on the same way, or ""
+	Silent  []string // otherwise, those that are silent without being off
+	Stuck   int      // how many of these accept connections
+}
+
+// Witnesses hears some neighbours of a host. One that is reached in another way proves nothing,
+// least of all the jump host itself.
+func Witnesses(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, host string, neighbours []string) (t Testimony) {
+	const together = 2 * time.Second // readings that begin so close see the same path
+
+	way := LifeOf(f, s, clusters, host).Way
+	own, _ := s.Entry(survey.Name + "/" + host)
+	for _, name := range neighbours {
 		l := LifeOf(f, s, clusters, name)
-		if l.Answers != nil {
-			return name, nil
+		if l.Way.Via != way.Via {
+			continue
+		}
+
+		showsLife := l.Answers != nil || l.Stalled
+		if way.Via != "" {
+			e, _ := s.Entry(survey.Name + "/" + name)
+			answeredSince := e.Err == nil && own.Since.Sub(e.At) < together
+			answersNow := l.Stalled || l.SSH == ssh.Refused || IsLoginRefused(e.Err)
+			showsLife = answeredSince && e.Facts != nil || answersNow && !way.Unproven
+		}
+		if showsLife {
+			return Testimony{Answers: name}
 		}
 
 		entry, _ := s.Entry("bmc/" + name)
 		if power, _ := entry.Facts.(*bmc.Facts); l.IsSilent() && (power == nil || power.Power != bmc.Off) {
-			silent = append(silent, name)
+			t.Silent = append(t.Silent, name)
+		}
+		if l.IsStuck() {
+			t.Stuck++
 		}
 	}
-	return "", silent
+	return t
 }
 
 // HungProblem begins the ID of a hung host's problem.
 const HungProblem = "bmc/hung/"
 
-// Hung puts the problems of a host that is on, but answers nothing, under one problem. It comes after Absent.
+// Hung puts the problems of a host that is on, but answers nothing, under one problem. Hosts that
+// fall silent together share one. It comes after Absent.
 func Hung(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, problems []Problem, asked []Asked, quiet map[string]string, now time.Time) []Problem {
 	causes := map[string]*Problem{} // by host; nil if it is not hung
 	moved := map[string]string{}
@@ -143,19 +185,30 @@ func Hung(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, problems [
 		return problems
 	}
 
-	for i, p := range problems {
-		problems[i].Cause = cmp.Or(moved[p.ID], moved[p.Cause], p.Cause)
-	}
+	moveUnder(problems, moved)
 	for _, o := range clusters {
 		if i := slices.IndexFunc(hung, func(h string) bool { return len(o.NodesOf(h)) > 0 }); i >= 0 {
 			blamePartitions(problems, o, hung, causes[hung[i]].ID)
 		}
 	}
+
+	var singles []Problem
 	for _, name := range hung {
-		problems = append(problems, *causes[name])
+		singles = append(singles, *causes[name])
 	}
+	groups, grouped := groupSilent(singles)
+	moveUnder(problems, grouped)
+
+	problems = append(problems, groups...)
 	Sort(problems)
 	return problems
+}
+
+// moveUnder gives problems, and those that they cause, the new causes that are listed by their IDs.
+func moveUnder(problems []Problem, causes map[string]string) {
+	for i, p := range problems {
+		problems[i].Cause = cmp.Or(causes[p.ID], causes[p.Cause], p.Cause)
+	}
 }
 
 // silentHostsOf returns the hosts of a problem that is about a missing answer, and has no cause yet.
@@ -193,7 +246,7 @@ func hungProblem(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, nam
 		if mayBeBooting(s, power, asked, now) {
 			return nil
 		}
-		if witness, _ := Witnesses(f, s, clusters, h); witness == "" {
+		if Witnesses(f, s, clusters, name, Neighbours(f, h)).Answers == "" {
 			return nil
 		}
 	}
@@ -202,6 +255,12 @@ func hungProblem(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, nam
 		Why: "it is on, but gives no answer: " + strings.Join(life.Silent, ", ")}
 	if fleet.IsProduction(h.Environment) {
 		p.Severity = Critical
+	}
+	if life.Stalled {
+		p.Text = "is alive, but does not respond in time"
+		p.Why = "its sshd greets, and then stalls"
+		p.Do = "check its load and its console"
+		return p
 	}
 	p.Advise("run %s", advice.Action("hosts.recover", p.Subject))
 	return p

@@ -3,6 +3,7 @@ package impact
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -43,6 +44,47 @@ func TestAHungHostIsOneProblem(t *testing.T) {
 		got := Causes(Hung(f, store.State(), nil, problems, c.asked, map[string]string{"h1": c.hold}, now))
 		if isOne := len(got) == 1 && got[0].Advice.String() == "ringside hosts recover h1"; isOne != c.hung {
 			t.Errorf("%s: got %+v; want it hung: %v", name, got, c.hung)
+		}
+	}
+}
+
+func TestSilentHostsShareTheirCause(t *testing.T) {
+	failure := func(trouble fleet.Trouble, way ssh.Way) error {
+		return &fleet.Error{Trouble: trouble, Err: way.Wrap(context.DeadlineExceeded)}
+	}
+	cutOff := failure(ssh.Unreachable, ssh.Way{Via: "h0", Broken: true})
+	behind := failure(ssh.Unreachable, ssh.Way{Via: "h0"})
+	mute := failure(ssh.Mute, ssh.Way{})
+
+	for name, c := range map[string]struct {
+		errs    []error
+		want    string
+		advised bool
+	}{
+		"a dead jump host":           {[]error{failure(ssh.Unreachable, ssh.Way{}), cutOff, cutOff}, "ssh/jump/h0", false},
+		"only the jump host answers": {[]error{nil, behind}, "ssh///ssh//h1", false},
+		"a neighbour behind it does": {[]error{nil, behind, nil}, HungProblem + "h1", true},
+		"many at once":               {[]error{nil, mute, mute, mute}, HungProblem + "together/h1", false},
+		"it greets":                  {[]error{failure(ssh.Slow, ssh.Way{})}, HungProblem + "h0", false},
+	} {
+		now, f, store := time.Now(), &fleet.Fleet{}, watch.NewStore()
+		var problems []Problem
+		for i, err := range c.errs {
+			h, facts := fleet.Host{Name: fmt.Sprint("h", i)}, &survey.Facts{}
+			if i > 0 {
+				facts.Way.Via = "h0"
+			}
+			f.Hosts = append(f.Hosts, h)
+			store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: now, Facts: &bmc.Facts{Host: h.Name, Power: bmc.On}})
+			store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: now, Facts: facts, Err: err})
+			if err != nil {
+				problems = append(problems, findingProblem(&HostReport{Host: h}, survey.Finding{Kind: survey.KindSSH}))
+			}
+		}
+
+		got := Causes(CutOff(f, store.State(), Hung(f, store.State(), nil, problems, nil, nil, now)))
+		if len(got) != 1 || got[0].ID != c.want || (got[0].Advice != nil) != c.advised {
+			t.Errorf("%s: got %+v; want only %s, with a recovery: %v", name, got, c.want, c.advised)
 		}
 	}
 }

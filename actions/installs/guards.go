@@ -175,6 +175,7 @@ func knock(ctx context.Context, shell Shell, limit time.Duration) sshd {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	switch _, err := shell.Marker(ctx); {
+	case ssh.WayOf(err).Broken:
 	case err == nil, slices.Contains([]fleet.Trouble{ssh.UnknownKey, ssh.ChangedKey, ssh.Denied, ssh.Mute, ssh.Slow}, fleet.TroubleOf(err)):
 		return listening
 	case fleet.TroubleOf(err) == ssh.Refused:

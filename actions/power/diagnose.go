@@ -18,56 +18,74 @@ import (
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
-	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
 )
 
-// Somebody is waiting for the plan, so it asks few hosts, and briefly.
-const (
-	diagnoseLimit = 1500 * time.Millisecond
-	mostWitnesses = 3
+// inquiry is how long a diagnosis waits for an answer, and how many neighbours it asks.
+type inquiry struct {
+	limit     time.Duration
+	witnesses int
+}
+
+// Somebody is waiting for the plan, so it is patient only if slowness could explain the first result.
+var (
+	briefInquiry   = inquiry{1500 * time.Millisecond, 3}
+	patientInquiry = inquiry{6 * time.Second, 8}
 )
 
-// busyLimit is how much longer SSH gets on a host where something else answers. The run will not
-// spare such a host, so the plan must not take a slow login for none.
-const busyLimit = 6 * time.Second
-
-// diagnose tells a hung host from one that works, and from a broken path to it.
+// diagnose tells a hung host from one that works, and from a broken path to it. It asks the host and
+// its neighbours again, so that the console's older readings cannot change the result.
 func (j *job) diagnose(ctx context.Context) {
 	h := j.spec()
-	asked := slices.DeleteFunc(impact.Neighbours(j.env.Fleet, h), func(name string) bool {
-		_, hasSSH := j.clients.Shell(name)
-		return !hasSSH || shown(j.env, name) == bmc.Off
-	})
-	asked = asked[:min(len(asked), mostWitnesses)]
+	before := picture{present.PictureOf(j.env, j.env.State())}
 
-	brief, cancel := context.WithTimeout(ctx, diagnoseLimit)
+	state, heard := j.inquire(ctx, before.State, briefInquiry)
+	now := picture{present.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, state)}
+	j.seen.findings = now.judge(h, heard)
+
+	life := now.lifeOf(h.Name)
+	mayGreetLate := life.IsStuck() && !before.lifeOf(h.Name).IsStuck()
+	isHung := actions.HasFinding(j.seen.findings, "hung/hung") && !mayGreetLate
+	if !isHung && !slices.Contains(life.Answers, "SSH") {
+		now.State, heard = j.inquire(ctx, now.State, patientInquiry)
+		j.seen.findings = now.judge(h, heard)
+	}
+	j.diagnosed = &now
+}
+
+// hearing is what an inquiry has learnt from the neighbours.
+type hearing struct {
+	neighbours  []string // those whose readings count
+	reachedFrom string   // one that the host greets, or ""
+}
+
+// inquire logs in to the host and some neighbours, and returns the state with those readings.
+func (j *job) inquire(ctx context.Context, state *watch.State, how inquiry) (*watch.State, hearing) {
+	ctx, cancel := context.WithTimeout(ctx, how.limit)
 	defer cancel()
+
+	var asked, withoutSSH []string
+	for _, name := range impact.Neighbours(j.env.Fleet, j.spec()) {
+		if _, hasSSH := j.clients.Shell(name); !hasSSH {
+			withoutSSH = append(withoutSSH, name)
+		} else if len(asked) < how.witnesses && shown(j.env, name) != bmc.Off {
+			asked = append(asked, name)
+		}
+	}
 
 	reachedFrom := make([]string, len(asked))
 	var wg safe.Group
 	for i, name := range asked {
 		wg.Go("ask "+name, func() {
-			if j.answersTo(brief, name) {
+			if j.answersTo(ctx, name) {
 				reachedFrom[i] = name
 			}
 		})
 	}
-
-	// What a patient reading has said of a neighbour is better than a hasty one.
-	state := j.env.State()
-	unread := slices.DeleteFunc(slices.Clone(asked), func(name string) bool { return state.Heard(survey.Name + "/" + name) })
-	state = state.With(present.ReadWithNewLogins(brief, j.clients.Shell, state, append(unread, h.Name)...))
+	state = state.With(present.ReadWithNewLogins(ctx, j.clients.Shell, state, append(asked, j.seen.Name)...))
 	wg.Wait()
 
-	j.diagnosed = new(picture{present.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, state)})
-	if life := j.diagnosed.lifeOf(h.Name); life.Answers != nil && !slices.Contains(life.Answers, "SSH") {
-		known := j.diagnosed.State
-		patient, cancel := context.WithTimeout(ctx, busyLimit)
-		defer cancel()
-		j.diagnosed.State = known.With(present.ReadWithNewLogins(patient, j.clients.Shell, known, h.Name))
-	}
-
-	j.seen.findings = j.diagnosed.judge(h, cmp.Or(reachedFrom...))
+	return state, hearing{slices.Concat(asked, withoutSSH), cmp.Or(reachedFrom...)}
 }
 
 // answersTo reports whether the host's sshd greets a neighbour.
@@ -94,32 +112,44 @@ func (j *job) answersTo(ctx context.Context, neighbour string) bool {
 	return err == nil && string(greeting) == "SSH-"
 }
 
-// judge returns the diagnosis. reachedFrom is a neighbour that the host answers, or "".
-func (p picture) judge(h fleet.Host, reachedFrom string) []actions.Finding {
+// judge returns the diagnosis.
+func (p picture) judge(h fleet.Host, heard hearing) []actions.Finding {
 	const unsaved = "a power cycle loses data not yet written to disk"
 	only := func(f actions.Finding) []actions.Finding { return []actions.Finding{f} }
+	cutOff := func(why string) []actions.Finding {
+		return only(actions.NewFinding("hung/path", actions.Block, "", "may still serve users: "+why))
+	}
 
 	life := p.lifeOf(h.Name)
+	served := slices.DeleteFunc(slices.Clone(life.Answers), func(name string) bool { return name == impact.RefusesSSH })
 	switch {
 	case slices.Contains(life.Answers, "SSH"):
 		f := actions.NewFinding("hung/alive", actions.Block, "", "is not hung: it answers over SSH")
 		return only(f.Advise("; to restart it: ", advice.Action(RebootID, impact.HostTarget(h))))
+	case life.Way.Broken:
+		return cutOff("its jump host " + life.Way.Via + " fails, so its state is unknown; check the jump host")
+	case len(served) > 0:
+		return only(actions.NewFinding("hung/partly", actions.Warn, "", "still serves "+strings.Join(served, ", ")+"; "+unsaved))
 	case life.Answers != nil:
-		return only(actions.NewFinding("hung/partly", actions.Warn, "", "still serves "+strings.Join(life.Answers, ", ")+"; "+unsaved))
+		return only(actions.NewFinding("hung/partly", actions.Warn, "", "may still serve users: it refuses SSH connections, so it is up; "+unsaved))
+	case life.Stalled:
+		return only(actions.NewFinding("hung/partly", actions.Warn, "", "may still serve users: its sshd greets, so it may only be slow; "+unsaved))
 	case life.Silent == nil:
 		return only(actions.NotChecked("hung/unknown", "", "whether it is hung: Ringside knows no SSH login, engine or Swift node there; "+unsaved))
 	}
 
 	var path actions.Finding
-	switch witness, silent := impact.Witnesses(p.Fleet, p.State, p.Clusters, h); {
-	case life.IsStuck():
+	switch others := impact.Witnesses(p.Fleet, p.State, p.Clusters, h.Name, heard.neighbours); {
+	case heard.reachedFrom != "":
+		return cutOff("it answers " + heard.reachedFrom + ", so the path from here is broken; check the network")
+	case life.IsStuck() && others.Stuck+1 < impact.ManySilent:
 		path = actions.NewFinding("hung/hung", actions.Note, "", "hung, not cut off: it accepts connections, but does not serve them")
-	case reachedFrom != "":
-		return only(actions.NewFinding("hung/path", actions.Block, "", "may still serve users: it answers "+reachedFrom+", so the path from here is broken; check the network"))
-	case witness != "":
-		path = actions.NewFinding("hung/hung", actions.Note, "", "hung, unless its own link is down: its BMC says on, and its neighbour "+witness+" answers")
-	case silent != nil:
-		return only(actions.NewFinding("hung/path", actions.Block, "", "may still serve users: no neighbour answers either ("+human.Few(silent, 3)+"), so the path may be broken; check the network"))
+	case others.Answers != "":
+		path = actions.NewFinding("hung/hung", actions.Note, "", "hung, unless its own link is down: its BMC says on, and its neighbour "+others.Answers+" answers")
+	case others.Silent != nil:
+		return cutOff("no neighbour answers either (" + human.Few(others.Silent, 3) + "), so the path may be broken; check the network and this machine's load")
+	case life.Way.Unproven:
+		return cutOff("nothing shows that its jump host or proxy works; check that first")
 	default:
 		path = actions.NotChecked("hung/unknown", "", "whether it is hung or cut off: it has no neighbour to ask")
 	}

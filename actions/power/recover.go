@@ -85,16 +85,20 @@ func (j *job) onlyWhileSilent(step actions.Step) actions.Step {
 	step.Timeout += loginLimit
 	step.Effects = append(step.Effects, actions.Effect{Verb: actions.Changes, Target: j.seen.Target, Detail: impact.FoundSilent(j.seen.Name)})
 	step.Requires = []actions.Precondition{{Text: "nothing on it answers", Holds: func(ctx context.Context) error {
-		if answers := j.findAnswers(ctx); answers != nil {
-			return actions.LeftOut(errors.New("it answers again: " + strings.Join(answers, ", ")))
+		life := j.readLife(ctx)
+		if life.Answers != nil {
+			return actions.LeftOut(errors.New("it answers again: " + strings.Join(life.Answers, ", ")))
+		}
+		if life.Way.Broken {
+			return fmt.Errorf("its jump host %s fails, so its state is unknown", life.Way.Via)
 		}
 		return ctx.Err()
 	}}}
 	return step
 }
 
-// findAnswers returns what answers on the host now.
-func (j *job) findAnswers(ctx context.Context) []string {
+// readLife returns what answers on the host now.
+func (j *job) readLife(ctx context.Context) impact.Life {
 	ctx, cancel := context.WithTimeout(ctx, loginLimit)
 	defer cancel()
 
@@ -105,7 +109,7 @@ func (j *job) findAnswers(ctx context.Context) []string {
 	wg.Wait()
 
 	now.State = now.State.With(system)
-	return now.lifeOf(j.seen.Name).Answers
+	return now.lifeOf(j.seen.Name)
 }
 
 // nmiStep records the serial console while the kernel writes its dump.

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
 
@@ -72,6 +73,55 @@ func TestRecoverySparesALivingHost(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestHungNeedsAWorkingWay(t *testing.T) {
+	for _, c := range []struct {
+		own, others fleet.Trouble
+		way         ssh.Way
+		want        string
+	}{
+		{ssh.Unreachable, "", ssh.Way{Via: "gate", Broken: true}, "hung/path"},
+		{ssh.Denied, "", ssh.Way{Via: "gate", Broken: true}, "hung/path"},
+		{ssh.Unreachable, "", ssh.Way{Via: "gate", Unproven: true}, "hung/path"},
+		{ssh.Unreachable, ssh.Unreachable, ssh.Way{}, "hung/path"},
+		{ssh.Mute, ssh.Mute, ssh.Way{}, "hung/path"},
+		{ssh.Refused, "", ssh.Way{}, "hung/partly"},
+		{ssh.Slow, "", ssh.Way{}, "hung/partly"},
+		{ssh.Unreachable, ssh.Slow, ssh.Way{}, "hung/hung"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newSystems(t, 3)
+			for _, b := range r.bmcs {
+				b.system.trouble = c.others
+			}
+			r.bmcs["sw001"].system.trouble = c.own
+			r.bmcs["sw001"].system.way = c.way
+
+			console := watch.NewStore()
+			console.Put(fleet.Reading{Source: "ssh/sw001", At: time.Now(), Err: &fleet.Error{Trouble: ssh.Mute}})
+			console.Put(fleet.Reading{Source: "ssh/sw002", At: time.Now(), Facts: &survey.Facts{}})
+			for view, store := range map[string]*watch.Store{"console": console, "command line": watch.NewStore()} {
+				r.env.State = store.State
+				if p := r.build(t, power.RecoverID, nil, r.hosts("sw001")...); !actions.HasFinding(p.Findings, c.want) {
+					t.Errorf("%s, %+v: got %s", view, c, said(p.Findings))
+				}
+			}
+		})
+	}
+}
+
+func TestRecoveryStopsIfTheJumpHostFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSystems(t, 1)
+		r.bmcs["sw001"].system.trouble = ssh.Mute
+		p := r.build(t, power.RecoverID, nil, r.hosts("sw001")...)
+
+		r.bmcs["sw001"].system.way = ssh.Way{Via: "gate", Broken: true}
+		if rec := r.run(t, p); r.sent("sw001") != "" {
+			t.Errorf("%s after %q; want nothing sent", rec.Status, r.sent("sw001"))
+		}
+	})
 }
 
 func TestABusyHostIsNotTakenForHung(t *testing.T) {

@@ -28,6 +28,7 @@ type system struct {
 	trouble       fleet.Trouble // of SSH, until the next boot
 	heals         time.Time     // when that ends by itself, if ever
 	daemonFails   bool          // after the next boot
+	way           ssh.Way
 	notRoot       bool
 	loginTakes    time.Duration
 	inhibited     bool
@@ -81,7 +82,7 @@ func (s *system) Facts(ctx context.Context, _ survey.Detail) (*survey.Facts, err
 	}
 	switch {
 	case s.trouble != "" && (s.heals.IsZero() || time.Now().Before(s.heals)):
-		return nil, &fleet.Error{Trouble: s.trouble, Why: string(s.trouble)}
+		return nil, &fleet.Error{Trouble: s.trouble, Why: string(s.trouble), Err: s.way.Wrap(errLost)}
 	case now.Power != bmc.On, time.Since(s.booted) < bootTime:
 		return nil, &fleet.Error{Trouble: ssh.Unreachable}
 	}

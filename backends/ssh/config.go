@@ -16,6 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
@@ -28,7 +30,14 @@ import (
 type settings struct {
 	Host, Port, User string
 	KeyAlias         string
-	Jump             string // ProxyJump
+	Jump             string // ProxyJump, or the host of a ProxyCommand that means the same
+	ProxyDigest      string // stands for the ProxyCommand, which may hold a secret
+	ControlPath      string
+	Family           string // "4", "6" or ""
+	SendEnv          []string
+	SetEnv           []string `json:"-"` // it may hold a secret, so such settings are not saved
+	Banned           []string // algorithms
+	Digest           string   // equal for the logins that ssh treats alike
 	KnownHosts       []string
 	Identities       []string
 	IdentitiesOnly   bool
@@ -36,7 +45,7 @@ type settings struct {
 	Timeout          time.Duration
 
 	HaveProgram    bool // ssh is installed and was queried
-	NeedsProgram   bool // the host needs the system's ssh, e.g. for a jump host
+	NeedsProgram   bool // the host needs the system's ssh, e.g. for BindAddress
 	OtherLogins    bool // ssh has authentication methods that this client lacks
 	AcceptsNewKeys bool
 
@@ -62,8 +71,10 @@ const cacheLimit = time.Hour
 // resolver runs "ssh -G". That takes one process per host and about as long as the login
 // itself, so the results are cached on disk.
 type resolver struct {
-	dir   string // "" disables the disk cache
-	turns pacer
+	dir    string // "" disables the disk cache
+	turns  pacer
+	ctx    context.Context // the pool's
+	asking singleflight.Group
 
 	mu      sync.Mutex
 	cache   map[string]*settings // keyed by command line; nil until loaded
@@ -71,6 +82,10 @@ type resolver struct {
 }
 
 func program() string { return cmp.Or(os.Getenv("RINGSIDE_SSH"), "ssh") }
+
+// HasOwnProgram reports whether the user has replaced ssh. What else that program does is unknown,
+// so Ringside neither makes it a master nor does its work for it.
+func HasOwnProgram() bool { return os.Getenv("RINGSIDE_SSH") != "" }
 
 func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error) {
 	if strings.HasPrefix(to.Address, "-") || strings.HasPrefix(to.User, "-") {
@@ -81,9 +96,25 @@ func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error
 	}
 	args := slices.Concat([]string{program(), "-G", "-v"}, to.Options(), []string{"--", to.Address})
 	key := strings.Join(args, " ")
-	if s := r.cached(key); s != nil && time.Since(s.At).Abs() < cacheLimit && s.Stamp == stamp(s.Files) {
+	if s := r.cached(key); s != nil && s.isCurrent() {
 		return s, nil
 	}
+
+	select {
+	case answer := <-r.asking.DoChan(key, func() (any, error) { return r.ask(r.ctx, to, args) }):
+		return answer.Val.(*settings), answer.Err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// isCurrent reports whether cached settings can be used. Those of earlier releases have no digest.
+func (s *settings) isCurrent() bool {
+	return s.Digest != "" && time.Since(s.At).Abs() < cacheLimit && s.Stamp == stamp(s.Files)
+}
+
+// ask runs "ssh -G", and caches the answer.
+func (r *resolver) ask(ctx context.Context, to fleet.SSH, args []string) (*settings, error) {
 	done, err := r.turns.wait(ctx)
 	if err != nil {
 		return nil, err
@@ -101,17 +132,25 @@ func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error
 		return nil, &reason{Misconfigured, "ssh -G failed: " + cmp.Or(complaint(log.String()), err.Error()), "check your ssh_config", err}
 	}
 	s := parseSettings(out.String())
+	if dependsOnName := s.Host == "" || HasOwnProgram() || nameToken.MatchString(out.String()); dependsOnName {
+		s.Digest = digest(s.Digest, args)
+	} else if s.isProxied() {
+		s.Digest = digest(s.Digest, to.Config) // the file also says what the jump host's name means
+	}
 	if to.KnownHosts != "" {
 		s.KnownHosts = append(s.KnownHosts, to.KnownHosts) // ssh -G does not quote spaces
 	}
 	if s.Files = configFiles(log.String()); s.Files != nil {
 		s.Stamp, s.At = stamp(s.Files), time.Now()
 		r.mu.Lock()
-		r.cache[key], r.changed = s, true
+		r.cache[strings.Join(args, " ")], r.changed = s, true
 		r.mu.Unlock()
 	}
 	return s, nil
 }
+
+// nameToken matches the tokens that stand for a host's name as it was typed.
+var nameToken = lazyregexp.New(`%[nk]`)
 
 // User returns the name under which Ringside logs in, or "" if ssh_config cannot be read.
 func (h *Host) User(ctx context.Context) string {
@@ -155,7 +194,7 @@ func configFiles(log string) (files []string) {
 }
 
 // programOnly lists the options that only the system's ssh supports.
-var programOnly = []string{"proxyjump", "proxycommand", "knownhostscommand", "revokedhostkeys", "bindaddress", "bindinterface", "verifyhostkeydns"}
+var programOnly = []string{"knownhostscommand", "revokedhostkeys", "bindaddress", "bindinterface", "verifyhostkeydns"}
 
 func parseSettings(text string) *settings {
 	values := map[string][]string{}
@@ -166,11 +205,29 @@ func parseSettings(text string) *settings {
 	get := func(key string) string { return strings.Join(values[key], " ") }
 	set := func(key string) bool { return !slices.Contains([]string{"", "none", "no", "false"}, get(key)) }
 	seconds, _ := strconv.Atoi(get("connecttimeout"))
-	s := &settings{Host: get("hostname"), Port: get("port"), User: get("user"), KeyAlias: get("hostkeyalias"), Jump: get("proxyjump"), Agent: get("identityagent"),
+	s := &settings{Host: get("hostname"), Port: get("port"), User: get("user"), KeyAlias: get("hostkeyalias"), Agent: get("identityagent"),
 		IdentitiesOnly: set("identitiesonly"), Timeout: time.Duration(seconds) * time.Second, HaveProgram: true,
-		NeedsProgram:   slices.ContainsFunc(programOnly, set) || get("hostname") == "",
+		NeedsProgram:   slices.ContainsFunc(programOnly, set) || get("hostname") == "" || get("pubkeyauthentication") == "false",
 		OtherLogins:    runtime.GOOS == "windows" || slices.ContainsFunc([]string{"gssapiauthentication", "hostbasedauthentication", "pkcs11provider", "certificatefile", "controlpath"}, set),
 		AcceptsNewKeys: !set("stricthostkeychecking") || get("stricthostkeychecking") == "accept-new"}
+
+	s.Family = map[string]string{"inet": "4", "inet6": "6"}[get("addressfamily")]
+	s.ControlPath = get("controlpath")
+	s.SendEnv = values["sendenv"]
+	s.SetEnv = values["setenv"]
+	s.Banned = findBanned(get)
+	if set("proxyjump") {
+		s.Jump = get("proxyjump")
+	} else if set("proxycommand") {
+		s.ProxyDigest = digest(get("proxycommand"))
+		if m := plainJump.FindStringSubmatch(get("proxycommand")); m != nil {
+			s.Jump = m[1] + m[2]
+		}
+	}
+
+	delete(values, "host") // the alias
+	s.Digest = digest(values)
+
 	for _, f := range slices.Concat(splitPaths(get("userknownhostsfile")), splitPaths(get("globalknownhostsfile"))) {
 		if f != "none" {
 			s.KnownHosts = append(s.KnownHosts, expandHome(f))
@@ -207,6 +264,7 @@ func defaults(to fleet.SSH) *settings {
 	if to.Identity != "" {
 		s.Identities, s.IdentitiesOnly = []string{to.Identity}, true
 	}
+	s.Digest = digest(*s)
 	return s
 }
 
@@ -248,6 +306,6 @@ func (r *resolver) save() {
 	if !r.changed || r.dir == "" || ownfile.Dir(r.dir) != nil {
 		return
 	}
-	maps.DeleteFunc(r.cache, func(_ string, s *settings) bool { return s == nil || time.Since(s.At) > cacheLimit })
+	maps.DeleteFunc(r.cache, func(_ string, s *settings) bool { return s == nil || s.SetEnv != nil || time.Since(s.At) > cacheLimit })
 	_ = records.Save(r.file(), r.cache)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -38,11 +39,14 @@ func (r *reason) Error() string { return r.why }
 func (r *reason) Unwrap() error { return r.err }
 
 var (
-	errUnknownKey = &reason{UnknownKey, "host key is unknown", "log in once by hand and check the fingerprint: ssh HOST", nil}
-	errRefused    = &reason{Refused, "connection refused", "the host is up: check that sshd is running", nil}
-	errNoJump     = &reason{Unreachable, "its jump host or proxy reports a refused connection", "check the jump host; try: ssh HOST", nil}
-	errNoName     = &reason{Unreachable, "host name does not resolve", "check the address HOST", nil}
-	errNoRoute    = &reason{Unreachable, "no route to the host", "check the host and the network", nil}
+	errUnknownKey   = &reason{UnknownKey, "host key is unknown", "log in once by hand and check the fingerprint: ssh HOST", nil}
+	errRefused      = &reason{Refused, "connection refused", "the host is up: check that sshd is running", nil}
+	errNoJump       = &reason{Unreachable, "its jump host or proxy reports a refused connection", "check the jump host; try: ssh HOST", nil}
+	errStalled      = &reason{Mute, "sshd greets, but the login does not finish", "the host or this machine may be overloaded: check their load", context.DeadlineExceeded}
+	errSilentWay    = &reason{Unreachable, "no answer through its jump host or proxy", "check that first, then the host; try: ssh HOST", context.DeadlineExceeded}
+	errSilentSocket = &reason{Failed, "logged in, but the forwarded connection gets no answer", "", context.DeadlineExceeded}
+	errNoName       = &reason{Unreachable, "host name does not resolve", "check the address HOST", nil}
+	errNoRoute      = &reason{Unreachable, "no route to the host", "check the host and the network", nil}
 )
 
 // changedKey explains how to remove a host's old key. name is the host's name in
@@ -95,23 +99,49 @@ func dialFailure(err error) error {
 	return &reason{Unreachable, err.Error(), "", err}
 }
 
-// fail turns any error into a *fleet.Error.
-func (h *Host) fail(op string, err error) error {
-	var done *fleet.Error
-	var r *reason
+// IsStalled reports whether the host has greeted, and then did not finish the login or the script.
+func IsStalled(err error) bool { return errors.Is(err, errStalled) || fleet.TroubleOf(err) == Slow }
+
+// isSilence reports whether a broken path could have caused the failure.
+func (r *reason) isSilence() bool {
+	return slices.Contains([]fleet.Trouble{Mute, Unreachable, Lost, Slow}, r.trouble)
+}
+
+func reasonOf(err error) *reason {
+	r := &reason{}
 	switch {
-	case err == nil, errors.As(err, &done):
-		return err
-	case errors.As(err, &r):
+	case err == nil, errors.As(err, &r):
+		return r
 	case errors.Is(err, context.DeadlineExceeded):
-		r = &reason{trouble: Slow, why: "logged in, but the command did not finish in time"}
+		return &reason{trouble: Slow, why: "logged in, but the command did not finish in time"}
 	case errors.Is(err, context.Canceled):
-		r = &reason{trouble: Failed, why: "cancelled"}
-	default:
-		r = &reason{trouble: Failed, why: err.Error()}
+		return &reason{trouble: Failed, why: "cancelled"}
 	}
+	return &reason{trouble: Failed, why: err.Error()}
+}
+
+// fail turns any error into a *fleet.Error. It may ask the jump host, for up to pingLimit.
+func (h *Host) fail(op string, err error) error {
+	if _, done := errors.AsType[*fleet.Error](err); done || err == nil {
+		return err
+	}
+
+	r := reasonOf(err)
+	way := h.Way()
+	switch jump := h.link.Load().findBrokenJump(err); {
+	case jump != nil:
+		own := r.trouble
+		way = Way{Via: jump.name, Broken: true}
+		r = jump.describe()
+		if mayHaveRun := !errors.Is(err, jump) && (own == Lost || own == Slow); mayHaveRun {
+			r.trouble = own
+		}
+	case way.Unproven && errors.Is(r, context.DeadlineExceeded) && r.isSilence():
+		r = errSilentWay // ssh reports a mute server even if its proxy has reached none
+	}
+
 	return &fleet.Error{Where: "host " + h.spec.Name, Op: op, Trouble: r.trouble, Why: sanitize.Line(r.why),
-		Hint: sanitize.Line(strings.ReplaceAll(r.hint, "HOST", h.spec.SSH.Address)), Err: err}
+		Hint: sanitize.Line(strings.ReplaceAll(r.hint, "HOST", h.spec.SSH.Address)), Err: way.Wrap(err)}
 }
 
 // lastLine returns the last line of a program's error message, which usually gives the

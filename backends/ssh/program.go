@@ -48,30 +48,45 @@ func (w *loginWatcher) Write(p []byte) (int, error) {
 	return w.to.Write(p)
 }
 
+// command returns ssh for the link's login, with more options and perhaps a remote command.
+func (l *link) command(ctx context.Context, options []string, remote ...string) *exec.Cmd {
+	cmd := proc.Command(ctx, program(), slices.Concat(batch, options, l.to.Options(), []string{"--", l.to.Address}, remote)...)
+	proc.OwnSession(cmd) // the ssh that ProxyJump starts ignores BatchMode, and would prompt on the terminal
+	cmd.Cancel = func() error { return proc.SignalGroup(cmd.Process.Pid, syscall.SIGKILL) }
+	return cmd
+}
+
+// awaitProgramTurn paces the logins of the system's ssh. Each also logs in to its jump host, so a
+// slow one keeps its turn.
+func (l *link) awaitProgramTurn(ctx context.Context) (done func(), err error) {
+	if l.settings.isProxied() {
+		return bound.Turn(ctx, l.pool.proxied, loginLimit/2)
+	}
+	return l.pool.programs.wait(ctx)
+}
+
 // runProgram runs a script through the system's ssh.
-func (h *Host) runProgram(ctx context.Context, s Script, out *capture, stderr *bound.Output) (r Result, err error) {
-	started, err := h.pool.programs.wait(ctx)
+func (l *link) runProgram(ctx context.Context, s Script, out *capture, stderr *bound.Output) (r Result, err error) {
+	started, err := l.awaitProgramTurn(ctx)
 	if err != nil {
 		return r, noAnswer(false)
 	}
 	defer started()
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
-	safe.Go("ssh "+h.spec.Name, func() {
+	safe.Go("ssh program", func() {
 		select {
 		case <-out.full:
-		case <-h.pool.ctx.Done():
+		case <-l.pool.ctx.Done():
 		case <-running.Done():
 		}
 		cancel()
 	})
 	s.Text = "echo '" + strings.TrimSpace(loggedIn) + "' >&2\n" + s.Text
 	login := &loginWatcher{to: stderr, then: started}
-	cmd := proc.Command(running, program(), slices.Concat(batch, h.spec.SSH.Options(), []string{"--", h.spec.SSH.Address, s.command()})...)
+	cmd := l.command(running, nil, s.command())
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.stdin(), out, login
 	cmd.WaitDelay = pipeLimit
-	proc.OwnSession(cmd) // the ssh that ProxyJump starts ignores BatchMode, and would prompt on the terminal
-	cmd.Cancel = func() error { return proc.SignalGroup(cmd.Process.Pid, syscall.SIGKILL) }
 	err = cmd.Run()
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded) && !login.seen.Load():

@@ -65,8 +65,8 @@ func TestRealJumpHost(t *testing.T) {
 	spec := sshtest.Real(t).Host("dropbear")
 	spec.SSH.Config = tempFile(t, "Host dropbear\n  ProxyJump h001\nHost *\nInclude "+spec.SSH.Config+"\n")
 	h := connect(t, spec)
-	if testRun(t, h); h.Via() != "system ssh" {
-		t.Error(h.Via())
+	if testRun(t, h); h.Way().Via != "h001" {
+		t.Errorf("got the way %+v, want h001", h.Way())
 	}
 }
 

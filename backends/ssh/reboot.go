@@ -2,8 +2,6 @@ package ssh
 
 import (
 	"context"
-	"net"
-	"strings"
 
 	"ringside/backends/fleet"
 )
@@ -62,27 +60,4 @@ func (h *Host) SetFlag(ctx context.Context, path string, on, sudo bool) error {
 	}
 	_, err := h.Output(ctx, s)
 	return err
-}
-
-// Jumps returns the names and addresses of the hosts that ProxyJump leads through.
-func (h *Host) Jumps(ctx context.Context) (out []string, err error) {
-	s, err := h.pool.config.settings(ctx, *h.spec.SSH)
-	if err != nil {
-		return nil, h.fail("read ssh_config", err)
-	}
-	for hop := range strings.SplitSeq(s.Jump, ",") {
-		name := strings.TrimPrefix(hop[strings.LastIndexByte(hop, '@')+1:], "ssh://")
-		if host, _, err := net.SplitHostPort(name); err == nil {
-			name = host
-		}
-		if name = strings.Trim(name, "[]"); name == "" || name == "none" {
-			continue
-		}
-		via, err := h.pool.config.settings(ctx, fleet.SSH{Address: name, Config: h.spec.SSH.Config})
-		if err != nil {
-			return nil, h.fail("read ssh_config", err)
-		}
-		out = append(out, name, via.Host)
-	}
-	return out, nil
 }

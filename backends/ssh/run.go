@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	gossh "golang.org/x/crypto/ssh"
-
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 )
@@ -76,18 +74,27 @@ func (s Script) stdin() io.Reader {
 // done, Run returns immediately, but the script may keep running: use a Job for anything
 // that has to be stopped or found again.
 func (h *Host) Run(ctx context.Context, s Script) (Result, error) {
+	l, err := h.currentLink(ctx)
+	if err != nil {
+		return Result{}, h.fail(s.Name, err)
+	}
+
 	select {
-	case h.sessions <- struct{}{}:
-		defer func() { <-h.sessions }()
+	case l.sessions <- struct{}{}:
+		defer func() { <-l.sessions }()
 	case <-ctx.Done():
 		return Result{}, h.fail(s.Name, ctx.Err())
 	}
 	out := &capture{limit: cmp.Or(s.Limit, DefaultLimit), stream: s.Stream, full: make(chan struct{})}
 	stderr := bound.NewOutput(16 << 10)
-	r, err := h.runBuiltIn(ctx, s, out, stderr)
-	if errors.Is(err, errProgram) {
-		r, err = h.runProgram(ctx, s, out, stderr)
+	r, err := l.runShared(ctx, s, out, stderr)
+	if errors.Is(err, ErrUnshared) {
+		r, err = l.runProgram(ctx, s, out, stderr)
 	}
+	if err == nil {
+		bound.Progress(ctx)
+	}
+
 	r.Out, r.Cut, _ = out.state()
 	if r.Stderr = stderr.String(); r.Cut {
 		r.Code, err = -1, nil
@@ -117,47 +124,72 @@ func (h *Host) Check(s Script, r Result) error {
 	return nil
 }
 
-func (h *Host) runBuiltIn(ctx context.Context, s Script, out *capture, stderr io.Writer) (r Result, err error) {
-	session, release, err := open(ctx, h, (*gossh.Client).NewSession)
+func (l *link) runShared(ctx context.Context, s Script, out *capture, stderr io.Writer) (r Result, err error) {
+	session, err := l.openSession(ctx)
 	if err != nil {
 		return r, err
 	}
-	session.Stdout, session.Stderr = out, stderr
-	stdin, _ := session.StdinPipe() // fails only after Start
-	began, done := time.Now(), make(chan error, 1)
-	safe.Go("ssh "+h.spec.Name, func() {
-		defer session.Close()
-		if err := session.Start(s.command()); err != nil {
-			done <- err
-			return
-		}
-		_, _ = io.Copy(stdin, s.stdin()) // a script may exit before it has read everything
-		stdin.Close()
-		done <- session.Wait()
+	defer session.conn.release()
+
+	var code int
+	began := time.Now()
+	done := make(chan error, 1)
+	safe.Go("ssh script", func() {
+		var err error
+		code, err = session.run(s, out, stderr)
+		done <- err
 	})
+
 	select {
 	case err = <-done:
+		r.Code = code
+		if err != nil {
+			session.conn.retire()
+			err = lost(err)
+		}
 	case <-out.full:
 		err = context.Canceled
+		session.abandon(done)
 	case <-ctx.Done():
 		err = ctx.Err()
+		session.abandon(done)
 	}
+
 	if _, _, first := out.state(); !first.IsZero() {
 		r.Delay = first.Sub(began)
 	}
-	var exit *gossh.ExitError
-	switch {
-	case errors.As(err, &exit):
-		r.Code, err = exit.ExitStatus(), nil
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		// sshd counts an abandoned session against its limit until the script ends, so drop
-		// the connection too.
-		safe.Go("ssh "+h.spec.Name, func() { session.Close() })
-	case err != nil:
-		err = lost(err)
-	}
-	release(err != nil)
 	return r, err
+}
+
+func (ch *channel) run(s Script, stdout, stderr io.Writer) (code int, err error) {
+	var wg safe.Group
+	wg.Go("ssh output", func() { ch.receive(stdout, stderr) })
+	wg.Go("ssh exit", func() { code, err = ch.awaitExit() })
+
+	if ch.exec(s.command()) == nil {
+		_, _ = io.Copy(ch, s.stdin()) // a script may exit before it has read everything
+		_ = ch.CloseWrite()
+	} else {
+		ch.Close() // awaitExit reports that there was no exit
+	}
+	wg.Wait()
+	return code, err
+}
+
+// abandon closes a session that has not ended. sshd counts it against its limit until the script
+// ends, so the connection is dropped too, unless others keep it open anyway and it has room.
+func (ch *channel) abandon(done <-chan error) {
+	const room = 2 // between maxSessions and sshd's limit
+
+	c := ch.conn
+	if c.abandoned.Add(1) > room || c.forwards.Load() == 0 {
+		c.retire()
+	}
+	safe.Go("ssh script", func() {
+		ch.Close()
+		<-done
+		c.abandoned.Add(-1)
+	})
 }
 
 // capture keeps output up to a limit, and closes its "full" channel if the limit is

@@ -1,14 +1,17 @@
 // Package ssh runs scripts on hosts. Everything else that Ringside does there, from
 // reading facts to copying files, is built on Host.Run and needs only a POSIX shell.
 //
-// It has a built-in SSH client and keeps one connection per host. It relies on "ssh -G" to
-// interpret ssh_config. Hosts that need features Go's client lacks, such as ProxyJump, FIDO
-// keys or GSSAPI, are reached through the system's ssh.
+// It keeps one connection for each server and account, jump hosts included, and relies on "ssh -G"
+// to interpret ssh_config. A built-in client logs in where it can. For the rest, such as FIDO keys
+// or GSSAPI, the system's ssh logs in and shares its connection.
 package ssh
 
 import (
 	"context"
+	"maps"
 	"runtime"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,10 +20,12 @@ import (
 )
 
 const (
-	maxKept     = 1024            // maximum idle connections; extra ones are closed after use
-	idleLimit   = 5 * time.Minute // how long to keep an unused connection open
-	maxSessions = 8               // per host; sshd allows 10 by default
-	loginLimit  = 10 * time.Second
+	maxKept        = 1024            // maximum idle connections; extra ones are closed after use
+	maxKeptPerJump = 256             // each takes a file descriptor of the jump host's sshd
+	maxKeptMasters = 64              // each is a process
+	idleLimit      = 5 * time.Minute // how long to keep an unused connection open
+	maxSessions    = 8               // per connection; sshd allows 10 by default
+	loginLimit     = 10 * time.Second
 	// pipeLimit is how long to keep reading after ssh exits. A limit is needed because a
 	// child process may hold the pipes open. It is generous because a busy machine can take
 	// seconds to drain them.
@@ -35,25 +40,34 @@ type Pool struct {
 
 	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
-	open   atomic.Int32 // connections
+
+	mu      sync.Mutex
+	links   map[linkKey]*link
+	open    map[*conn]bool
+	masters atomic.Int32
 
 	config resolver
 	keys   fileCache[identity]
 	known  fileCache[*knownHosts]
 
 	logins   pacer
-	programs pacer // a jump host starts dropping connections at ten pending logins
+	programs pacer
+	proxied  pacer // a jump host starts dropping connections at ten pending logins
 }
 
 // NewPool prepares the hosts without connecting to them. It caches "ssh -G" output in
 // stateDir, unless stateDir is "".
 func NewPool(hosts []fleet.Host, stateDir string) *Pool {
-	p := &Pool{byName: map[string]*Host{}, logins: make(pacer, 64), programs: make(pacer, 8)}
+	p := &Pool{byName: map[string]*Host{}, logins: make(pacer, 64), programs: make(pacer, 8), proxied: make(pacer, 8)}
 	p.config.dir, p.config.turns = stateDir, make(pacer, 2*runtime.NumCPU())
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.config.ctx = p.ctx
+	p.links = map[linkKey]*link{}
+	p.open = map[*conn]bool{}
+
 	for _, spec := range hosts {
 		if spec.SSH != nil {
-			h := &Host{pool: p, spec: spec, sessions: make(chan struct{}, maxSessions)}
+			h := &Host{pool: p, spec: spec}
 			p.all, p.byName[spec.Name] = append(p.all, h), h
 		}
 	}
@@ -69,18 +83,44 @@ func (p *Pool) Host(name string) (*Host, bool) {
 	return h, ok
 }
 
+// Reach returns a host for a login that the fleet need not list, such as that of an engine.
+func (p *Pool) Reach(to fleet.SSH) *Host {
+	return &Host{pool: p, spec: fleet.Host{Name: to.Address, SSH: &to}}
+}
+
 // Close closes all connections. Detached jobs keep running.
 func (p *Pool) Close() error {
 	p.cancel()
-	for _, h := range p.all {
-		h.mu.Lock()
-		if h.conn != nil {
-			h.conn.close()
-		}
-		h.mu.Unlock()
+
+	p.mu.Lock()
+	open := slices.Collect(maps.Keys(p.open))
+	p.mu.Unlock()
+	for _, c := range open {
+		c.close()
 	}
+
 	p.config.save()
 	return nil
+}
+
+// add registers a connection, and reports whether the pool is still open.
+func (p *Pool) add(c *conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.open[c] = true
+	return p.ctx.Err() == nil
+}
+
+func (p *Pool) remove(c *conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.open, c)
+}
+
+func (p *Pool) countOpen() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.open)
 }
 
 // pacer limits how many operations start at a time. A slot is released automatically after

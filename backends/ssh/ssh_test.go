@@ -174,16 +174,14 @@ func TestConnectionIsKeptAndReplaced(t *testing.T) {
 	h := connect(t, farm.Hosts[0])
 	current := func() *conn {
 		testRun(t, h)
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		return h.conn
+		return h.link.Load().current()
 	}
 	first := current()
 	if err := h.Verify(t.Context(), time.Hour); err != nil || current() != first {
 		t.Errorf("the connection was not kept: %v", err)
 	}
-	if err := h.Verify(t.Context(), 0); err != nil || current() == first || h.pool.open.Load() != 1 {
-		t.Errorf("Verify did not replace it: %v, %d open", err, h.pool.open.Load())
+	if err := h.Verify(t.Context(), 0); err != nil || current() == first || h.pool.countOpen() != 1 {
+		t.Errorf("Verify did not replace it: %v, %d open", err, h.pool.countOpen())
 	}
 	farm.SetDown("h1", true)
 	if _, err := h.Run(t.Context(), Script{Name: "test"}); fleet.TroubleOf(err) != Lost {
@@ -244,7 +242,7 @@ func TestSettingsAreCachedUntilTheFileChanges(t *testing.T) {
 		t.Errorf("%+v, then %+v", first, second)
 	}
 	os.WriteFile(file, []byte("Host web\n  HostName 10.0.0.22\n  ProxyJump gate\n"), 0o600)
-	if s := resolve(); s.Host != "10.0.0.22" || !s.NeedsProgram {
+	if s := resolve(); s.Host != "10.0.0.22" || s.Jump != "gate" {
 		t.Errorf("after a change: %+v", s)
 	}
 	os.WriteFile(file, []byte("Match exec true\n  Port 2200\n"), 0o600)

@@ -85,10 +85,13 @@ func (s *State) With(newer *State) *State {
 	merged := &State{Seq: s.Seq, entries: make(map[string]Entry, len(s.entries))}
 	maps.Copy(merged.entries, s.entries)
 	for e := range newer.All() {
-		if e.Err == nil || s.entries[e.Source].Err == nil {
-			merged.entries[e.Source] = e
+		if old := s.entries[e.Source]; e.Err != nil && old.Err != nil {
+			old.Err = e.Err
+			e = old
+		} else {
 			merged.Seq++
 		}
+		merged.entries[e.Source] = e
 	}
 	merged.order = slices.Sorted(maps.Keys(merged.entries))
 	return merged

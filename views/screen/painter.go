@@ -95,6 +95,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = impact.Fallout(p.fleet, s.Problems, s.Clusters, s.Services)
 	s.Problems = impact.Absent(p.fleet, state, s.Problems, now)
 	s.Problems = impact.Hung(p.fleet, state, s.Clusters, s.Problems, s.Asked, s.Quiet, now)
+	s.Problems = impact.CutOff(p.fleet, state, s.Problems)
 	s.acknowledge()
 	l.Memory.SetBefore(s.Moment())
 	return s

@@ -7,6 +7,8 @@ import (
 
 // Leash is like OwnGroup, and has the kernel kill the command when the thread that started it exits.
 func Leash(cmd *exec.Cmd) {
-	OwnGroup(cmd)
+	if cmd.SysProcAttr == nil { // a session is a group too
+		OwnGroup(cmd)
+	}
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 }

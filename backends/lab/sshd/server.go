@@ -33,6 +33,9 @@ type Session struct {
 
 // Server is an SSH server that generates one key and accepts no other.
 type Server struct {
+	// Forwards holds the addresses to which clients may forward connections, as keys.
+	Forwards sync.Map
+
 	listener net.Listener
 	config   *ssh.ServerConfig
 	client   fleet.SSH
@@ -139,7 +142,7 @@ func (s *Server) connection(tcp net.Conn) {
 		case !s.up(c.User()):
 			cancel()
 		case offer.ChannelType() != "session":
-			_ = offer.Reject(ssh.Prohibited, "sessions only")
+			s.spawn(func() { s.forward(ctx, offer) })
 		default:
 			if ch, requests, err := offer.Accept(); err == nil {
 				s.spawn(func() { s.session(ctx, c.User(), ch, requests) })

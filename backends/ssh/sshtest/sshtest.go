@@ -4,6 +4,7 @@ package sshtest
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -24,9 +25,10 @@ import (
 type Farm struct {
 	Hosts []fleet.Host // in the environment "development"
 
-	t    testing.TB
-	dir  string
-	down sync.Map
+	t      testing.TB
+	dir    string
+	down   sync.Map
+	server *sshd.Server
 }
 
 // Start starts hosts that stop when the test ends.
@@ -47,6 +49,7 @@ func Start(t testing.TB, names ...string) *Farm {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Close)
+	f.server = server
 	for _, name := range names {
 		f.Hosts = append(f.Hosts, fleet.Host{Name: name, Environment: "development", SSH: server.SSH(name)})
 		f.Write(name, "etc/hostname", name)
@@ -72,6 +75,34 @@ func (f *Farm) serve(ctx context.Context, s sshd.Session) int {
 	go func() { io.Copy(stdin, s); stdin.Close() }()
 	_ = cmd.Run()
 	return cmd.ProcessState.ExitCode() & 255
+}
+
+// Allow lets the hosts forward connections to an address or a Unix socket.
+func (f *Farm) Allow(address string) { f.server.Forwards.Store(address, true) }
+
+// Relay starts a relay to the hosts' SSH port, which they may also reach as jump hosts.
+func (f *Farm) Relay() *Relay {
+	r := StartRelay(f.t, fmt.Sprint("127.0.0.1:", f.Hosts[0].SSH.Port))
+	f.Allow(fmt.Sprint("127.0.0.1:", r.Port))
+	return r
+}
+
+// Config writes an ssh_config that begins with text, and logs in to the hosts on any port.
+func (f *Farm) Config(text string) (path string) {
+	f.t.Helper()
+	if _, err := exec.LookPath("ssh"); err != nil {
+		f.t.Skip("needs the ssh program")
+	}
+
+	login := f.Hosts[0].SSH
+	for _, h := range f.Hosts {
+		text += fmt.Sprintf("\nHost %s\n User %[1]s", h.Name)
+	}
+	_, key, _ := strings.Cut(f.Read("", filepath.Base(login.KnownHosts)), " ")
+	f.Write("", "known", "farm "+key+"\n")
+	f.Write("", "ssh/config", fmt.Sprintf("%s\nHost *\n HostName 127.0.0.1\n Port %d\n HostKeyAlias farm\n UserKnownHostsFile %s\n IdentityFile %s\n IdentitiesOnly yes\n",
+		text, login.Port, f.Path("", "known"), login.Identity))
+	return f.Path("", "ssh/config")
 }
 
 // SetDown takes a host down, dropping its connections, or brings it back up.

@@ -20,7 +20,7 @@ const Name = "ssh"
 // Interval is how often a host is read.
 const Interval = time.Minute
 
-// ReadLimit is how long logging in and reading one host may take.
+// ReadLimit is how long a host may be silent while it is read.
 const ReadLimit = 20 * time.Second
 
 // firstWait delays the logins so that they do not slow down the console's first frame.
@@ -114,7 +114,7 @@ func (h *Host) Facts(ctx context.Context, d Detail) (*Facts, error) {
 func (s *Source) Host(name string) *Host { return s.byName[name] }
 
 func (h *Host) reading(ctx context.Context, d Detail) fleet.Reading {
-	ctx, cancel := bound.Within(ctx, ReadLimit)
+	ctx, cancel := bound.WithinSilence(ctx, ReadLimit)
 	defer cancel()
 	r := fleet.Reading{Source: h.Source, At: time.Now()}
 	loginAge := Interval / 2

@@ -31,6 +31,7 @@ type Facts struct {
 	Disks     []Disk   // fullest first
 	Shares    []string // where network file systems are mounted, unless on demand
 	Via       string   // which SSH client was used
+	Way       ssh.Way  `json:"-"`
 	Findings  []Finding
 	Carried
 
@@ -190,6 +191,7 @@ func (h *Host) read(ctx context.Context, d Detail) (*Facts, error) {
 	}
 
 	h.of.memory.learn(h.Spec(), h.Resolved(ctx), &f.Carried)
+	f.Way = h.Way()
 	f.Via, f.Findings = h.Via(), judge(h.Spec(), f, r.Delay)
 	return f, nil
 }

@@ -131,7 +131,7 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 			return p, true
 		}
 
-		aboutSilence := slices.ContainsFunc([]string{"bmc/unreachable/", "bmc/gone/", "bmc/off/", impact.HungProblem}, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
+		aboutSilence := slices.ContainsFunc([]string{"bmc/unreachable/", "bmc/gone/", "bmc/off/", impact.HungProblem, impact.JumpProblem}, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
 		if held || aboutSilence || p.Severity != impact.Critical {
 			return p, false
 		}

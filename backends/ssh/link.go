@@ -1,0 +1,266 @@
+package ssh
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringside/backends/base/bound"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+)
+
+// link keeps the connection to one account on one server.
+type link struct {
+	pool     *Pool
+	to       fleet.SSH
+	settings *settings
+	jump     *link // the last jump host; nil if there is none, or only ssh can use it
+
+	sessions chan struct{} // slots
+	streams  chan struct{} // slots for the sessions that stay open
+	spare    func() *link  // takes the streams that do not fit
+
+	usesProgram atomic.Bool // the built-in client cannot log in
+	unshared    atomic.Bool // see ErrUnshared
+
+	mu       sync.Mutex
+	conn     *conn     // nil if not connected
+	login    *login    // in progress; nil if none
+	verified time.Time // when the latest login worked; zero if it failed
+	refusal  refusal
+}
+
+func (p *Pool) newLink(to fleet.SSH, s *settings, jump *link, streams int) *link {
+	l := &link{pool: p, to: to, settings: s, jump: jump, sessions: make(chan struct{}, maxSessions), streams: make(chan struct{}, streams)}
+	l.spare = sync.OnceValue(func() *link { return p.newLink(to, s, jump, maxSessions) })
+	return l
+}
+
+// linkKey is equal for the logins that may share a connection.
+type linkKey struct {
+	settings string
+	jump     *link
+}
+
+// linkTo returns the link for a login, and creates those of up to jumps jump hosts.
+func (p *Pool) linkTo(ctx context.Context, to fleet.SSH, jumps int) (*link, error) {
+	s, err := p.config.settings(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+
+	key := linkKey{settings: s.Digest}
+	if jump, ok := s.lastJump(to); ok && !HasOwnProgram() {
+		if jumps == 0 {
+			return nil, &reason{Misconfigured, "its jump hosts form a loop", "check ProxyJump in your ssh_config", nil}
+		}
+		if key.jump, err = p.linkTo(ctx, jump, jumps-1); err != nil {
+			return nil, err
+		}
+		if key.jump.settings.hasUsersMaster() { // it may have taken a password, or a second factor
+			key.jump = nil
+		}
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.links[key] == nil {
+		p.links[key] = p.newLink(to, s, key.jump, maxSessions/2)
+	}
+	return p.links[key], nil
+}
+
+func (l *link) current() *conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.conn
+}
+
+func (l *link) isVerified(maxAge time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.unshared.Load() || l.loggedInWithin(maxAge)
+}
+
+// loggedInWithin needs l.mu.
+func (l *link) loggedInWithin(maxAge time.Duration) bool {
+	return l.conn != nil && time.Since(l.verified) < maxAge
+}
+
+// ensure logs in if there is no connection.
+func (l *link) ensure(ctx context.Context) error {
+	if l.current() != nil {
+		return nil
+	}
+	if err := l.recentRefusal(); err != nil {
+		return err
+	}
+	return l.connect(ctx, func() bool { return l.conn != nil })
+}
+
+// acquire returns the current connection, logging in first if there is none.
+func (l *link) acquire(ctx context.Context) (*conn, error) {
+	for range 2 {
+		if err := l.ensure(ctx); err != nil {
+			return nil, err
+		}
+
+		l.mu.Lock()
+		c := l.conn
+		if c != nil {
+			c.users++
+		}
+		l.mu.Unlock()
+		if c != nil {
+			return c, nil
+		}
+	}
+	return nil, lost(nil)
+}
+
+// login is one attempt to connect. All callers that need a connection share it, and it
+// continues even if they give up.
+type login struct {
+	done     chan struct{}
+	accepted atomic.Bool  // the host has accepted the TCP connection
+	heard    atomic.Int64 // counts what has arrived on it
+	err      error
+}
+
+// silence describes how far a login has come that has run out of time.
+func (a *login) silence() error {
+	if a.heard.Load() > 0 {
+		return errStalled
+	}
+	return noAnswer(a.accepted.Load())
+}
+
+// connect starts a login, or joins the one in progress, and waits for it. isNeedless is called
+// with l.mu held.
+func (l *link) connect(ctx context.Context, isNeedless func() bool) error {
+	if l.unshared.Load() {
+		return ErrUnshared
+	}
+
+	l.mu.Lock()
+	if isNeedless() {
+		l.mu.Unlock()
+		return nil
+	}
+	attempt := l.login
+	if attempt == nil {
+		attempt = &login{done: make(chan struct{})}
+		l.login = attempt
+		safe.Go("ssh login", func() { l.logIn(attempt) })
+	}
+	l.mu.Unlock()
+
+	return l.await(ctx, attempt)
+}
+
+// await waits for a login, and reports each of its steps as progress.
+func (l *link) await(ctx context.Context, attempt *login) error {
+	tick := time.NewTicker(250 * time.Millisecond)
+	defer tick.Stop()
+
+	for seen := l.loginProgress(); ; {
+		select {
+		case <-tick.C:
+			if now := l.loginProgress(); now != seen {
+				seen = now
+				bound.Progress(ctx)
+			}
+		case <-attempt.done:
+			if attempt.err == nil {
+				bound.Progress(ctx)
+			}
+			return attempt.err
+		case <-ctx.Done():
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				return attempt.silence()
+			}
+			return ctx.Err()
+		}
+	}
+}
+
+// loginProgress returns a number that changes as the logins to the host and its jump hosts advance.
+func (l *link) loginProgress() (n int64) {
+	for ; l != nil; l = l.jump {
+		l.mu.Lock()
+		if l.login != nil {
+			n += l.login.heard.Load()
+		}
+		l.mu.Unlock()
+	}
+	return n
+}
+
+// logIn performs a login and keeps the connection, unless the old one works and carries forwarded
+// connections, which cannot move.
+func (l *link) logIn(attempt *login) {
+	defer close(attempt.done)
+
+	old, oldAnswer := l.current(), &ping{}
+	if old != nil && old.forwards.Load() > 0 {
+		oldAnswer = old.ping()
+	}
+	c, err := l.dial(attempt)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.login = nil
+	l.verified = time.Time{}
+	l.refusal.note(err)
+	if attempt.err = err; err != nil {
+		return
+	}
+
+	l.verified = time.Now()
+	if l.conn == old && oldAnswer.answered.Load() {
+		c.hangUp()
+		return
+	}
+	if l.conn != nil {
+		l.conn.retireLocked()
+	}
+	l.conn = c
+	c.start()
+}
+
+// Bounds of the pause after a refusal. "ufw limit" rejects the sixth connection within 30 s, and
+// counts those that it has rejected.
+const (
+	minPause = 250 * time.Millisecond
+	maxPause = 8 * time.Second
+)
+
+// refusal is a series of logins that the server turned away.
+type refusal struct {
+	err   error
+	pause time.Duration
+	at    time.Time
+}
+
+func (r *refusal) note(err error) {
+	_, isJumps := errors.AsType[*jumpError](err) // the jump host has its own pause
+	if isJumps || !slices.Contains([]fleet.Trouble{Refused, Denied, Lost}, reasonOf(err).trouble) {
+		*r = refusal{}
+		return
+	}
+	*r = refusal{err: err, pause: min(max(2*r.pause, minPause), maxPause), at: time.Now()}
+}
+
+// recentRefusal returns the error of the last login, if it is too early for another.
+func (l *link) recentRefusal() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.refusal.at) < l.refusal.pause {
+		return l.refusal.err
+	}
+	return nil
+}
