@@ -83,3 +83,8 @@ func (p *Plan) Conclude() {
 	sortFindings(p.Findings)
 	p.Confirm = confirmation(p)
 }
+
+// ConfirmWithoutWarnings returns the confirmation that the plan's targets alone require.
+func (p *Plan) ConfirmWithoutWarnings() Confirm {
+	return confirmation(&Plan{Targets: p.Targets, Harmless: p.Harmless})
+}

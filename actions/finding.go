@@ -109,6 +109,9 @@ func NotChecked(id, subject, why string) Finding {
 	return f
 }
 
+// ShowCommand returns the note that shows a user's command in a plan. Its secrets must be masked.
+func ShowCommand(command string) Finding { return NewFinding("command", Note, "", "runs: "+command) }
+
 // HasFinding reports whether one of the findings has the given ID.
 func HasFinding(findings []Finding, id string) bool {
 	return slices.ContainsFunc(findings, func(f Finding) bool { return f.ID() == id })

@@ -45,6 +45,10 @@ type Plan struct {
 	// a guard warns, a single key confirms it, even in production.
 	Harmless bool
 
+	// ProductionLast means that the plan is meant to span environments: it reaches production only
+	// after the others have been compared with before.
+	ProductionLast bool
+
 	// Urgent marks a rollback that users are waiting for. The plan runs, with a warning,
 	// even if the ledger is broken and cannot record it.
 	Urgent bool

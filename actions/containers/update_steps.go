@@ -42,7 +42,7 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &actions.Plan{Kind: "container.recreate", Params: raw, Parallel: 1, Compare: &actions.Comparing{Settle: settling},
+	p := &actions.Plan{Kind: "container.recreate", Params: raw, Parallel: 1, Compare: &actions.Comparing{Settle: settling}, ProductionLast: true,
 		Restored: "That container and those stopped with it are as before. The tag still names the new image, so `docker compose up` would install it."}
 	if len(u.Groups) > 1 {
 		p.Restored += " Any that were updated earlier stay so until you roll back the run."

@@ -64,7 +64,12 @@ func checkEnvironments(_ context.Context, _ *actions.Env, p *actions.Plan) actio
 		parts = append(parts, fmt.Sprintf("%d in %s (%s)", len(targets), env, human.Few(targets, 3)))
 	}
 	slices.Sort(parts)
-	return actions.Found(actions.Finding{Guard: "environment", Level: actions.Warn, Text: fmt.Sprintf("the targets span %d environments: %s", len(names), strings.Join(parts, ", "))})
+
+	level := actions.Warn
+	if p.ProductionLast {
+		level = actions.Note
+	}
+	return actions.Found(actions.Finding{Guard: "environment", Level: level, Text: fmt.Sprintf("the targets span %d environments: %s", len(names), strings.Join(parts, ", "))})
 }
 
 func checkCount(_ context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {

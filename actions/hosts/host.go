@@ -219,6 +219,9 @@ func (k kind) plan(env *actions.Env, hosts Hosts, p *params, earlier map[string]
 		plan.Findings = append(plan.Findings, describeMarkers(env.Fleet, p, list)...)
 	}
 	plan.Findings = append(actions.Fold(plan.Findings), p.secretFindings()...)
+	if p.Command != "" {
+		plan.Findings = append(plan.Findings, actions.ShowCommand(visible(p.Command)))
+	}
 	plan.Params, err = json.Marshal(p)
 	return plan, err
 }

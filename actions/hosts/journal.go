@@ -14,21 +14,10 @@ var (
 		--reverse --output --output-fields --catalog --pager-end --no-pager --no-hostname --no-tail --quiet --utc --all --full --system --user
 		--list-boots --disk-usage`)
 	journalLetters = lazyregexp.New(`^-([aeklqrx]*([bgnoptuSU].*)?|\d.*)$`)
-	quotedPhrase   = lazyregexp.New(`'[A-Za-z0-9 :.+-]+'|"[A-Za-z0-9 :.+-]+"`)
 )
 
-// readsJournal reports whether a command only prints a journal, as with --since '1 hour ago'.
-func readsJournal(command string) bool {
-	command = quotedPhrase.ReplaceAllStringFunc(command, func(phrase string) string {
-		return strings.ReplaceAll(phrase[1:len(phrase)-1], " ", "_")
-	})
-	words := strings.Fields(command)
-	if len(words) == 0 || words[0] != "journalctl" || !plainWords.MatchString(command) {
-		return false
-	}
-
-	return !slices.ContainsFunc(words, func(word string) bool {
-		name, _, _ := strings.Cut(word, "=")
-		return word[0] == '-' && !slices.Contains(journalOptions, name) && !journalLetters.MatchString(word)
-	})
+// readsJournal reports whether an argument of journalctl changes nothing.
+func readsJournal(word string) bool {
+	name, _, _ := strings.Cut(word, "=")
+	return !strings.HasPrefix(word, "-") || slices.Contains(journalOptions, name) || journalLetters.MatchString(word)
 }

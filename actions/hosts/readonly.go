@@ -4,10 +4,8 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -17,29 +15,20 @@ import (
 // so use it only for programs that are harmless with any arguments. That rules out date and
 // hostname: consider "date -s" and "hostname NAME".
 var readOnly = []string{
-	"cat *", "df *", "dpkg-query *", "du *", "echo *", "false", "findmnt *", "free *", "getent *", "grep *", "head *", "id *",
+	"cat *", "cut *", "df *", "dpkg-query *", "du *", "echo *", "false", "findmnt *", "free *", "getent *", "grep *", "head *", "id *",
 	"ls *", "lsblk *", "lscpu *", "lsmod", "md5sum *", "nproc *", "pgrep *", "ps *", "readlink *", "sha256sum *", "stat *",
-	"tail *", "true", "uname *", "uptime *", "w", "wc *", "who", "whoami",
+	"tail *", "tr *", "true", "uname *", "uptime *", "w", "wc *", "who", "whoami",
 	"date", "date -u", "dmesg", "dmesg -T", "hostname", "hostname -f", "mount", "ss -s", "ss -tlnp",
 	"ip a", "ip addr", "ip addr show *", "ip link", "ip link show *", "ip r", "ip route", "ip route show *", "ip -br addr", "ip -br link",
 	"systemctl is-active *", "systemctl is-enabled *", "systemctl is-failed *", "systemctl list-units *", "systemctl show *", "systemctl status *", "systemctl --failed",
+	"apache2 -v", "caddy version", "docker --version", "docker ps", "docker ps -a", "docker version", "haproxy -v", "httpd -v",
+	"nginx -v", "nginx -V", "openssl version", "python3 --version", "ssh -V", "systemctl --version",
 }
 
-// plainWords matches text without shell metacharacters.
-var plainWords = lazyregexp.New(`^[A-Za-z0-9 _./:=,@+%-]+$`)
-
-// ReadOnly reports whether a command is on the built-in list or the fleet's list.
+// ReadOnly reports whether every stage of a command is on the built-in list or the fleet's list.
 func ReadOnly(f *fleet.Fleet, command string) bool {
-	if readsJournal(command) {
-		return true
-	}
-
-	words := strings.Fields(command)
-	return plainWords.MatchString(command) && slices.ContainsFunc(slices.Concat(readOnly, f.ReadOnlyCommands), func(rule string) bool {
-		rule, anyArguments := strings.CutSuffix(rule, " *")
-		allowed := strings.Fields(rule)
-		return slices.Equal(words, allowed) || anyArguments && len(words) > len(allowed) && slices.Equal(words[:len(allowed)], allowed)
-	})
+	stages, rules := splitPipeline(command), slices.Concat(readOnly, f.ReadOnlyCommands)
+	return stages != nil && !slices.ContainsFunc(stages, func(words []string) bool { return !onlyReads(words, rules) })
 }
 
 // AskLimit is how long a read-only command may take by default.

@@ -53,6 +53,9 @@ func (h *host) runCheck(ctx context.Context, _ *before, _ time.Time) (string, er
 
 // describeHooks shows the commands to whoever confirms or approves the plan.
 func (b *builder) describeHooks() {
+	if b.Command != "" {
+		b.say("command", actions.Note, "", "before the reboot, Ringside runs there: %q", b.Command)
+	}
 	for _, hook := range []struct{ flag, command string }{{"depool", b.Depool}, {"check", b.Check}, {"repool", b.Repool}} {
 		if hook.command != "" {
 			b.say(hook.flag, actions.Note, "", "to %s a host, Ringside runs there: %q", hook.flag, hook.command)

@@ -380,7 +380,7 @@ func (l *look) holders(p *place, i int) {
 	}
 }
 
-// replaced warns about what the deploy destroys: a colour kept for rollback, and any
+// replaced reports what the deploy destroys: a colour kept for rollback, and any
 // sessions still open on it.
 func (l *look) replaced(ctx context.Context) error {
 	old := l.st.Colour(l.colour)
@@ -399,7 +399,7 @@ func (l *look) replaced(ctx context.Context) error {
 	for _, h := range all {
 		for _, p := range l.p.Places {
 			if h.KeepsColour() && slices.ContainsFunc(p.Stop, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }) {
-				l.Add("hold/replaced", actions.Warn, h.Target.String(), "%s: %s until %s; this deploy replaces it", h.By, h.Why, until(h))
+				l.Add("hold/replaced", actions.Note, h.Target.String(), "%s: %s until %s; this deploy replaces it", h.By, h.Why, until(h))
 				return nil
 			}
 		}

@@ -170,6 +170,7 @@ func plan(w Engines, p params, do func(context.Context, actions.Progress, *docke
 		kind = ContainerID
 	}
 	return &actions.Plan{Kind: kind, Params: raw, Targets: []fleet.Target{p.Container}, Parallel: 1, Title: fmt.Sprintf("run in %s: %s", cmp.Or(p.Service, p.Container.String()), shown),
+		Findings: []actions.Finding{actions.ShowCommand(shown)},
 		Steps: []actions.Step{{Target: p.Container, Key: services.StepExec, Name: "run in " + p.Container.String(), Timeout: limit, Once: true, Detached: true, Final: "its effects are unknown",
 			Effects: actions.RunsCommand.On(p.Container),
 			Done:    func(context.Context) (bool, error) { return false, nil },

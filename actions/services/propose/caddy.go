@@ -61,7 +61,7 @@ func (s *Site) noteCaddyLimits() {
 		s.note(`Caddy's version is unknown; leave out "mode" before 2.%d, and "stream_close_delay" before 2.%d`, caddyLogMode, caddyCloseDelay)
 	}
 	if c.isBefore(caddyCloseDelay) {
-		s.note("Caddy 2.%d cuts open websockets at a swap, so each deploy warns, and --yes needs --reason; 2.%d can keep them", c.Minor, caddyCloseDelay)
+		s.note("Caddy 2.%d cuts open websockets at a swap, so each deploy warns, and --yes needs --accept; 2.%d can keep them", c.Minor, caddyCloseDelay)
 	}
 	if c.isBefore(caddyLogMode) {
 		s.note("Caddy 2.%d creates %s at the first request; if the SSH user cannot read it then, run chmod g+r on it", c.Minor, s.caddyLog())

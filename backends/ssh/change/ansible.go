@@ -80,7 +80,7 @@ type event struct {
 	Task, Module, Message, Path, Name, State, Diff string
 	Changed, Unchecked, Failed, Unreachable        bool
 	Tree, Once, Become                             bool
-	Blind                                          bool // see Effect
+	Blind, New                                     bool // see Effect
 	Step                                           int  // the task's number
 	Picked                                         bool // it ran here, under a condition that may exclude other hosts
 
@@ -124,6 +124,7 @@ func (e event) effect() (x Effect, ok bool) {
 		return x, false
 	case serviceStates[e.State] != "" && slices.Contains([]string{"service", "systemd", "systemd_service", "sysvinit"}, e.Module):
 		x.Kind, x.Name, x.Diff = serviceStates[e.State], e.Name, nil
+		x.New = e.New
 		x.Reload = e.State == "reloaded"
 	case path.IsAbs(e.Path):
 		x.Kind, x.Name, x.Lost, x.Bare = File, e.Path, e.Tree, e.Module == "file" && e.State == "directory"

@@ -288,6 +288,7 @@ if OURS:
         from ansible.vars.manager import VariableManager
 
         run = wrap(ActionBase, "run", guarded_run)
+        execute_module = wrap(ActionBase, "_execute_module", foresee_new_service)
         if not RULES.get("on_host"):
             execute = wrap(ActionBase, "_low_level_execute_command", guarded_execute)
             start = wrap(TaskExecutor, "run", remember)

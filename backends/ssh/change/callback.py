@@ -37,6 +37,11 @@ def hidden(host, task):
     return flag("hidden %s %s" % (host, task._uuid))
 
 
+def installed(machine, service="*"):
+    """This flag says that a real run would have written a service's file by now. A package may bring any."""
+    return flag("installed %s %s" % (machine, re.sub(r"@.*|\.service$", "", os.path.basename(service))))
+
+
 def module_of(task):
     return task.action.split(".")[-1]
 
@@ -101,6 +106,14 @@ class CallbackModule(CallbackBase):
         self.stopped.discard(service)
         return was_stopped
 
+    def note_install(self, machine, task, args, path):
+        if args.get("state") in ("absent", "removed"):
+            return
+        if module_of(task) in PACKAGES + ("dnf", "dnf5", "yum") and any(args.get(key) for key in ("name", "package", "pkg", "deb")):
+            open(installed(machine), "w").close()
+        elif path.endswith((".service", ".socket", ".timer")) or "/init.d/" in path:
+            open(installed(machine, path), "w").close()
+
     def is_blind(self, host, task, args, r, passed_over):
         """Reports whether a real run may change something where the dry run saw nothing."""
         if not task.check_mode:
@@ -148,6 +161,8 @@ class CallbackModule(CallbackBase):
             step, picks, excused = self.steps.get(whole._uuid, (0, False, False))
             on = str(delegated.get("ansible_delegated_host") or task.delegate_to or ("localhost" if task.connection == "local" else ""))
             starts_again = not passed_over and self.starts_again(on or host, task, args)
+            if task.check_mode and r.get("changed"):
+                self.note_install(task.delegate_to or host, task, args, path)
             write(
                 host=host,
                 on=on,
@@ -157,6 +172,7 @@ class CallbackModule(CallbackBase):
                 changed=bool(r.get("changed") or starts_again),
                 unchecked=unchecked,
                 blind=bool(ignored and excused or self.is_blind(host, task, args, r, passed_over)),
+                new=bool(r.get("new_service")),
                 step=step,
                 picked=picks and not passed_over,
                 failed=bool(failed and r.get("failed", not items)),

@@ -118,6 +118,19 @@ def guarded_execute(self, cmd, *args, **more):
     return execute(self, cmd, *args, **more)
 
 
+def foresee_new_service(self, *args, **more):
+    """Lets a dry run go on past a service that is missing only because the dry run did not install it."""
+    result, task = execute_module(self, *args, **more), self._task
+    is_missing = task.check_mode and module_of(task) in SERVICES and "Could not find the requested service" in str(result.get("msg"))
+    if not is_missing:
+        return result
+
+    machine = task.delegate_to or getattr(self, "_ringside_vars", {}).get("inventory_hostname")
+    if os.path.exists(installed(machine)) or os.path.exists(installed(machine, str(service_of(task.args)))):
+        return {"changed": True, "new_service": True}
+    return result
+
+
 def remember(self, *args, **more):
     # Each task runs in a process of its own. Some plugins run commands without calling
     # ActionBase.run first.

@@ -265,6 +265,7 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 		case hold != "":
 			g.Effects = slices.DeleteFunc(g.Effects, func(e Effect) bool { return e.On(u, Start, Restart, Stop) })
 			spared = append(spared, u.Name+map[bool]string{true: " stays stopped: ", false: " is left alone: "}[stopped]+hold)
+		case slices.ContainsFunc(p.Effects, func(e Effect) bool { return e.New && e.On(u, Start, Restart) }): // nobody has stopped it
 		case stopped && has(Start, Restart):
 			g.Warnings = append(g.Warnings, "starts "+u.Name+", which is stopped and not on hold")
 		case !stopped && !has(Restart, Stop) && (has(File) || p.Units[u.Name] == survey.Stale && (b.Change.Units == nil || slices.Contains(b.Change.Units, u.Name))):
@@ -291,6 +292,9 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 		g.Says = unseen
 	} else if blind > 0 {
 		g.Says = human.Count(len(g.Effects)-blind, "change") + ", and " + unseen
+	}
+	if added := labels(g.Effects, func(e Effect) bool { return e.New }); added != nil {
+		g.Says += "; adds " + human.Few(added, 3) + ", which a dry run cannot start"
 	}
 	g.Says = strings.Join(append([]string{g.Says}, spared...), "; ")
 	return g

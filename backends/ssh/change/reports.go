@@ -27,6 +27,7 @@ type Effect struct {
 	Become bool   `json:"become,omitempty"`
 	Blind  bool   `json:"not_previewed,omitempty"` // the dry run cannot tell whether it changes anything
 	Reload bool   `json:"reload,omitempty"`        // the Restart is only a reload
+	New    bool   `json:"new,omitempty"`           // the change itself installs the service
 	Play   int    `json:"play,omitempty"`          // counted from 1; 0 if it may be any
 }
 

@@ -54,7 +54,7 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 		if err := cmp.Or(cli.CheckArgs(c, x, args, values), choice.Check(args)); err != nil {
 			return err
 		}
-		if !plans.ReadOnly(&fleet.Fleet{}, values["command"]) {
+		if !plans.ReadOnly(&fleet.Fleet{}, values["command"]) || (a.Flags.Yes && plans.MayRunLong(values["command"])) {
 			a.HostList.Wait = present.WaitAlways
 		}
 		picked, err := choice.Pick(a, args)
@@ -98,7 +98,7 @@ func hostsRun(a *cli.App) *cobra.Command {
 		Example: "  ringside hosts run 'h[001-100]' -- uname -r\n  ringside hosts run --rack r12 --parallel 2 --max-failures 1 --sudo -- apt-get -y upgrade",
 		Long: `Run a shell command on hosts and print the output, with identical outputs merged.
 
-Commands that only read, such as uname, df and cat, run immediately. Any other command
+Commands that only read, such as df and "ps aux | grep x", run immediately. Any other
 becomes a plan that you must confirm. It runs detached on the hosts, so it survives a
 lost connection, and "ringside runs resume" reconnects to it without running it twice.
 
@@ -111,11 +111,20 @@ The exit code is 3 unless the command succeeded on every host.`}
 		}
 		return args
 	}, func(ctx context.Context, picked []fleet.Host, values actions.Args) (bool, error) {
-		if !plans.ReadOnly(a.Fleet, values["command"]) {
+		if !plans.ReadOnly(a.Fleet, values["command"]) || (plans.MayRunLong(values["command"]) && confirmsPlan(a, picked)) {
 			return false, nil
 		}
 		return true, runReadOnly(ctx, a, picked, values)
 	})
+}
+
+// confirmsPlan reports whether the flags are enough to start a plan on the hosts.
+func confirmsPlan(a *cli.App, hosts []fleet.Host) bool {
+	var plan actions.Plan
+	for _, h := range hosts {
+		plan.Targets = append(plan.Targets, impact.HostTarget(h))
+	}
+	return a.Flags.Yes && !a.Flags.ReadOnly && (a.Flags.Reason != "" || plan.ConfirmWithoutWarnings().Kind != actions.TypeOut)
 }
 
 func sshHosts(a *cli.App, picked []fleet.Host) (out []*ssh.Host, names []string) {
