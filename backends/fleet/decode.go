@@ -61,6 +61,7 @@ func (d *decoder) decode(v *value) {
 	f := d.fleet
 	d.environments(v.get("environments"))
 	f.Environment = d.environment(v)
+	f.StrictWarnings = v.true("strict_warnings")
 	f.Theme = v.str("theme")
 	d.consoleColours(v.get("colours"))
 	d.sites = map[string]bool{}

@@ -32,6 +32,9 @@ type Fleet struct {
 	// the built-in ones.
 	ReadOnlyCommands []string
 
+	// StrictWarnings makes --yes stop at every warning that --accept does not name.
+	StrictWarnings bool
+
 	sightings Sightings // see WithSightings
 
 	includes []string       // patterns of the included files

@@ -75,6 +75,7 @@ var root = &shape{kind: kindObject, doc: "What Ringside manages.", fields: []fie
 	{name: "keys", shape: &shape{kind: kindDict, names: bindingSyntax, empty: true,
 		of:  &shape{kind: kindTexts, doc: "A key or a list of keys; an empty list removes the binding."},
 		doc: "Custom key bindings, by binding ID."}},
+	{name: "strict_warnings", shape: yes(strictWarningsDoc)},
 	{name: "theme", shape: &shape{kind: kindText, enum: []string{"auto", "dark", "light"},
 		doc: "Colour theme; auto follows the terminal's background."}},
 	{name: "colours", shape: coloursShape()},

@@ -12,6 +12,11 @@ import (
 	"ringside/backends/base/lazyregexp"
 )
 
+const strictWarningsDoc = "With --yes, stop at every warning that --accept does not name."
+
+// StrictWarningsSection turns that setting on, at the end of a configuration file.
+const StrictWarningsSection = "\n# " + strictWarningsDoc + "\nstrict_warnings: true\n"
+
 // Starter returns a configuration file for f, with commented-out examples of unused
 // sections. The result round-trips through Parse.
 func Starter(f *Fleet) []byte {
@@ -73,6 +78,9 @@ func Starter(f *Fleet) []byte {
   go.runs: "7"`)
 	for _, id := range slices.Sorted(maps.Keys(f.Keys)) {
 		w.line("  " + quote(id) + ": " + list(f.Keys[id]))
+	}
+	if f.StrictWarnings {
+		w.b.WriteString(StrictWarningsSection)
 	}
 	w.section("theme", f.Theme != "", "Colours: auto, dark or light.", "theme: auto")
 	if f.Theme != "" {

@@ -26,6 +26,8 @@ type Job struct {
 	Run   string         // ID of the run to resume or roll back; "" for a new run
 	Undo  bool
 	Was   []actions.StepRecord // that run's steps before this attempt
+
+	warningsAccepted bool // by --accept, so they need no reason
 }
 
 func (j Job) title() string {
@@ -43,6 +45,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	if a.HandsOver() {
 		return a.handOver(j.forConsole())
 	}
+	blocked := j.Plan.Refused() || (j.Plan.Blocked() && a.Flags.Override == "")
 	if a.Flags.DryRun {
 		rows := planRows(j)
 		if a.Flags.Output == "table" {
@@ -51,10 +54,17 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		if err := Emit(a.Output, rows, planColumns); err != nil {
 			return err
 		}
-		if j.Plan.Blocked() && a.Flags.Override == "" || j.Plan.Refused() {
+		if blocked {
 			return ExitQuietly(ExitBlocked)
 		}
-		return ExitQuietly(ExitPlanned)
+		return cmp.Or(a.CheckAccepted(j.Plan), ExitQuietly(ExitPlanned))
+	}
+
+	if !blocked && a.isStrictWith(j.Plan) {
+		if err := a.CheckAccepted(j.Plan); err != nil {
+			return err
+		}
+		j.warningsAccepted = true
 	}
 	ok, err := a.Prompt.confirm(ctx, j)
 	if err != nil {
@@ -192,6 +202,9 @@ func (a *App) Review(ctx context.Context, q actions.Request) error {
 		return ExitQuietly(ExitPlanned)
 	case !a.Flags.Yes && !a.Prompt.CanAsk():
 		return Usagef("approving needs confirmation, but there is no terminal: read the plan with --dry-run, then add --yes")
+	}
+	if err := a.CheckAccepted(j.Plan); err != nil {
+		return err
 	}
 	if a.printPlan(j); a.Flags.Yes {
 		return nil

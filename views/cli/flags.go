@@ -11,6 +11,7 @@ type Flags struct {
 	Config, Output, Reason, Override, LogFile, As string
 	DryRun, Yes, ReadOnly, Ascii, NoColor         bool
 	Mouse                                         bool
+	Accept                                        AcceptFlag
 	ReadTimeout                                   time.Duration
 }
 

@@ -45,6 +45,11 @@ func (q *Prompt) confirm(ctx context.Context, j Job) (actions.Approval, error) {
 		q.out.printFindings(p, actions.Note)
 		return ok, Exitf(ExitBlocked, "%w; to go ahead anyway, add --override WHY (recorded)", actions.ErrBlocked)
 	}
+
+	needed := p.Confirm
+	if j.warningsAccepted {
+		needed = p.ConfirmWithoutWarnings()
+	}
 	if q.flags.Yes {
 		q.out.printFindings(p, actions.Warn)
 		for _, f := range p.Findings {
@@ -52,17 +57,17 @@ func (q *Prompt) confirm(ctx context.Context, j Job) (actions.Approval, error) {
 				return ok, Exitf(ExitBlocked, "%s: locked by another run; nothing was started", j.title())
 			}
 		}
-		if p.Confirm.Kind == actions.TypeOut && q.flags.Reason == "" {
-			return ok, Usagef("%s needs --reason WHY with --yes (%s); nothing was started", j.title(), p.Confirm.Why)
+		if needed.Kind == actions.TypeOut && q.flags.Reason == "" {
+			return ok, Usagef("%s needs --reason WHY with --yes (%s); nothing was started", j.title(), needed.Why)
 		}
 		return ok, nil
 	}
 	if !q.CanAsk() {
 		flags := "--yes"
-		if p.Confirm.Kind == actions.TypeOut {
+		if needed.Kind == actions.TypeOut {
 			flags = "--yes --reason WHY"
 		}
-		return ok, Usagef("%s needs confirmation (%s), but there is no terminal: add %s, or use --dry-run; nothing was started", j.title(), p.Confirm.Why, flags)
+		return ok, Usagef("%s needs confirmation (%s), but there is no terminal: add %s, or use --dry-run; nothing was started", j.title(), needed.Why, flags)
 	}
 	ok.Prompted = true
 	q.out.printPlan(j)

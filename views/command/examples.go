@@ -18,7 +18,7 @@ var usualExamples = map[string][]string{
 	"containers recreate": {"tokyo-1/shop-api-1 --verify 30s", "--all --dry-run"},
 	"containers remove":   {"--filter state:exited --engine tokyo-2 --dry-run"},
 	"containers rename":   {"tokyo-1/shop-api-1 shop-api-old"},
-	"containers restart":  {`tokyo-1/shop-api-1 --yes --reason "new certificate"`},
+	"containers restart":  {`tokyo-1/shop-api-1 --yes --accept none --reason "new certificate"`},
 	"containers start":    {"tokyo-2/billing-report-1"},
 	"containers stop":     {"tokyo-1/shop-api-1", "--filter project:shop --timeout 30s"},
 	"containers unpause":  {"tokyo-1/shop-api-1"},
@@ -34,7 +34,7 @@ var usualExamples = map[string][]string{
 	"volumes prune":       {"--engine tokyo-test --dry-run"},
 	"volumes remove":      {"tokyo-2/billing-db-15"},
 
-	"deploy":           {"web 1.9.2", `web 1.9.2 --swap --yes --reason "release 1.9.2"`},
+	"deploy":           {"web 1.9.2", `web 1.9.2 --swap --yes --accept none --reason "release 1.9.2"`},
 	"swap":             {"web", "web --canary 5,25,100"},
 	"rollback":         {`web --yes --reason "checkout is broken"`},
 	"retire":           {"web --dry-run"},

@@ -241,6 +241,9 @@ func TestDocsRun(t *testing.T) {
 			if r.code == cli.ExitCrash || r.code == cli.ExitUsage && r.out == "" && !strings.Contains(r.err, console.ErrNoTerminal.Error()) {
 				t.Errorf("%s: ringside %s: exit %d: %s", path, line, r.code, r.err)
 			}
+			if slices.Contains(args, "--yes") && !slices.Contains(args, "--accept") && c.Name() != "init" {
+				t.Errorf("%s: ringside %s passes every warning; add --accept none", path, line)
+			}
 			t.Logf("exit %d: ringside %s: %.100s", r.code, line, r.err)
 		}
 	}

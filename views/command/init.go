@@ -153,6 +153,7 @@ func writeStarter(a *cli.App, q initRequest) error {
 
 // writeConfiguration writes a new file. A dry run prints it, and ends the command.
 func writeConfiguration(a *cli.App, path string, text []byte) error {
+	text = a.ProposeStrictWarnings(text)
 	if a.Flags.DryRun {
 		if _, err := a.Out.Write(text); err != nil {
 			return err

@@ -62,6 +62,7 @@ func globalFlags(a *cli.App, root *cobra.Command) {
 	f.BoolVar(&a.Flags.DryRun, "dry-run", false, "show the plan and change nothing; exit 1 if it would change something")
 	f.BoolVarP(&a.Flags.Yes, "yes", "y", false, "skip the confirmation")
 	f.StringVar(&a.Flags.Reason, "reason", "", "record `WHY`; required with --yes if the plan needs typed confirmation")
+	f.Var(&a.Flags.Accept, "accept", "pass only the warnings with these `KEYS`, or none; any other stops the plan")
 	f.StringVar(&a.Flags.Override, "override", "", "override a blocking guard and record `WHY`")
 	f.StringVar(&a.Flags.As, "as", "", "your `NAME`, recorded when you use a shared login (default: $RINGSIDE_USER, or taken from the SSH key)")
 	f.BoolVar(&a.Flags.ReadOnly, "read-only", false, "allow no changes")
@@ -70,7 +71,7 @@ func globalFlags(a *cli.App, root *cobra.Command) {
 	f.StringVar(&a.Flags.LogFile, "log", "", "append a debug log to `FILE`, as JSON lines without secrets")
 	f.DurationVar(&a.Flags.ReadTimeout, "read-timeout", 0, "how long an engine or a BMC may take to answer (default 10s; 5s for check)")
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(cli.Formats, cobra.ShellCompDirectiveNoFileComp))
-	for _, name := range []string{"reason", "override", "as", "read-timeout"} {
+	for _, name := range []string{"accept", "reason", "override", "as", "read-timeout"} {
 		_ = root.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
 	}
 }

@@ -29,7 +29,8 @@ const exitCodes = `Exit codes
     2  invalid command line or configuration, ambiguous name, or missing
        confirmation; nothing was started
     3  some targets failed, or an engine or a BMC did not answer
-    4  blocked by a guard, another run's lock or --read-only; nothing was started.
+    4  blocked by a guard, another run's lock or --read-only, or by a warning
+       that --accept does not name; nothing was started.
        For swift commands: the --fail-on condition was met
    70  ringside crashed; see the crash report
   130  cancelled, or interrupted by a signal; to continue: ringside runs resume RUN`
@@ -66,7 +67,11 @@ Selecting hosts
 Commands that change something ask first, like the console. --yes skips the prompt.
 If a plan needs typed confirmation (production, more than 10 targets, warnings),
 --yes also needs --reason WHY. --override WHY overrides a blocking guard. Both reasons
-are recorded.`
+are recorded.
+
+In a script, add --accept none, or --accept KEY,KEY for the warnings that you expect.
+Any other warning then stops the plan. Without it, --reason passes every warning,
+unless ringside.yaml has strict_warnings: true.`
 
 // keysText formats the key table for a terminal.
 func keysText() string {

@@ -275,6 +275,13 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		if a.Flags.Output == "table" && (a.Flags.DryRun || a.Flags.Yes) {
 			printCourse(ctx, a, x, store, args)
 		}
+		if a.Flags.DryRun && a.IsStrict() {
+			plan, err := a.Actions.Build(ctx, a.Env(a.Fleet, store.State, "command"), action.ID, []fleet.Target{x.Target()}, args)
+			if err != nil {
+				return err
+			}
+			outcome = cmp.Or(a.CheckAccepted(plan), outcome)
+		}
 		if a.Flags.DryRun {
 			return cmp.Or(outcome, cli.ExitQuietly(cli.ExitPlanned))
 		}

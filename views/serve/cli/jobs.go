@@ -51,6 +51,11 @@ func (s *server) do(ctx context.Context, a *cli.App, env *actions.Env, j schedul
 		services = snap.Services
 	}
 	rec, err := j.Do(ctx, env, a.Actions, services, cli.SafePoint)
+	for _, f := range rec.Findings {
+		if f.Level == actions.Warn {
+			s.say("%s: warn: %s", j.Name, f.Line())
+		}
+	}
 	if err == nil {
 		s.metrics.succeeded.WithLabelValues(j.Name).SetToCurrentTime()
 	}

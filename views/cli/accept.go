@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+)
+
+// AcceptFlag is --accept: the keys of the warnings that a script expects.
+type AcceptFlag struct {
+	given bool
+	keys  []string
+}
+
+func (f *AcceptFlag) Type() string { return "stringSlice" }
+
+func (f *AcceptFlag) String() string { return strings.Join(f.keys, ",") }
+
+func (f *AcceptFlag) Set(text string) error {
+	if strings.HasPrefix(text, "-") {
+		return errors.New(`it needs the keys of warnings, or "none"; is its variable set?`)
+	}
+
+	f.given = true
+	for key := range strings.SplitSeq(text, ",") {
+		f.add(key)
+	}
+	return nil
+}
+
+func (f *AcceptFlag) add(key string) {
+	if key = spellKey(key); key != "" && key != "none" && !slices.Contains(f.keys, key) {
+		f.keys = append(slices.Clip(f.keys), key)
+	}
+}
+
+// spellKey returns a finding's ID in a form that needs no quotes in a shell.
+func spellKey(id string) string { return strings.Join(strings.Fields(id), "-") }
+
+// IsStrict reports whether only --accept passes a warning.
+func (a *App) IsStrict() bool {
+	return a.Flags.Accept.given || (a.Flags.Yes && a.Fleet != nil && a.Fleet.StrictWarnings)
+}
+
+// isStrictWith is IsStrict for one plan. The setting alone never keeps users on a bad release.
+func (a *App) isStrictWith(p *actions.Plan) bool {
+	return a.Flags.Accept.given || (a.IsStrict() && !p.TakesUsersBack())
+}
+
+// CheckAccepted stops a plan with a warning that the script does not expect, and prints the flag
+// that would accept it.
+func (a *App) CheckAccepted(p *actions.Plan) error {
+	if !a.isStrictWith(p) {
+		return nil
+	}
+
+	needed := a.Flags.Accept
+	for _, f := range p.Findings {
+		key := spellKey(f.ID())
+		if f.Level == actions.Warn && !f.Accepted && !slices.Contains(a.Flags.Accept.keys, key) {
+			a.Complain("warn [%s]: %s", key, f.Line())
+			needed.add(key)
+		}
+	}
+
+	if len(needed.keys) == len(a.Flags.Accept.keys) {
+		return nil
+	}
+	return Exitf(ExitBlocked, "nothing was started, because a warning is not accepted; to go ahead, use: --accept %s", &needed)
+}
+
+// ProposeStrictWarnings adds the setting to a new configuration, if a person is there to read of
+// it. A script that runs init gets a file under which its other commands keep working.
+func (a *App) ProposeStrictWarnings(configuration []byte) []byte {
+	if !a.Prompt.CanAsk() || !a.IsTerminal(a.Out) || a.Flags.Yes {
+		return configuration
+	}
+
+	a.Complain("proposing strict_warnings: true, so that a script with --yes stops at a warning that it does not --accept")
+	return append(configuration, fleet.StrictWarningsSection...)
+}
