@@ -206,7 +206,7 @@ func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, onl
 				found[name] = true
 			}
 		}
-		pushes := slices.DeleteFunc(impact.Pushes(o), func(p impact.Push) bool { return only != nil && !slices.Contains(chosen, p.Policy) })
+		pushes := slices.DeleteFunc(impact.Pushes(o), func(p impact.Push) bool { return len(only) > 0 && !slices.Contains(chosen, p.Policy) })
 		rows = append(rows, settledRows(o, pushes)...)
 		if len(pushes) > 0 || len(o.Policies) == 0 {
 			code = max(code, settledCodes[impact.Settled(pushes)])
