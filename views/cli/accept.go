@@ -79,6 +79,6 @@ func (a *App) ProposeStrictWarnings(configuration []byte) []byte {
 		return configuration
 	}
 
-	a.Complain("proposing strict_warnings: true, so that a script with --yes stops at a warning that it does not --accept")
+	a.Complain("proposing strict_warnings: with --yes, a warning needs --accept")
 	return append(configuration, fleet.StrictWarningsSection...)
 }

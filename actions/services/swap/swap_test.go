@@ -1,7 +1,6 @@
 package swap_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -59,7 +58,7 @@ func TestWholeLife(t *testing.T) {
 
 	r.done(t, "service.swap", nil)
 	p := r.build(t, "service.retire", nil)
-	if !strings.Contains(said(p.Findings), "web-blue-1 kept for rollback of web") || slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.Level >= actions.Warn }) {
+	if !strings.Contains(said(p.Findings), "web-blue-1 kept for rollback of web") || p.Confirm.Kind != actions.TypeOut {
 		t.Errorf("retire says\n%s\nand asks for %+v", said(p.Findings), p.Confirm)
 	}
 	// The stream still open on blue ends when blue is removed; all requests go to green.
