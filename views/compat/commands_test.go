@@ -19,7 +19,7 @@ const (
 
 // samples has a value for each type of flag. A later type may accept more, but not less.
 // A list counts as a string; the scenarios show what its commas mean.
-var samples = map[string]string{"bool": "true", "int": "7", "float": "1.5", "duration": "1m30s", "string": "a,b"}
+var samples = map[string]string{"bool": "true", "int": "7", "float": "1.5", "duration": "1m30s", "string": "a,b", "pairs": "a=b,c=d"}
 
 // help is a parsed help page.
 type help struct {
@@ -86,7 +86,7 @@ func recordCommands(t *testing.T, p program, path []string, s *surface) {
 		for name, f := range flags {
 			kind := "bool"
 			if f.takesValue {
-				kinds := []string{"string", "duration", "float", "int"} // each sample is refused by the types after it
+				kinds := []string{"string", "duration", "float", "int", "pairs"} // each sample is refused by the types after it
 				i := slices.IndexFunc(kinds, func(kind string) bool { return p.help(t, home, path, name+"="+samples[kind]).code == 0 })
 				if i < 0 {
 					t.Fatalf("%s %s accepts none of the samples", subject, name)

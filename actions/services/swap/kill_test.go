@@ -258,7 +258,7 @@ func TestFates(t *testing.T) {
 // killEveryStep kills a run at every step, except those whose names start with the prefix
 // in the "but" argument.
 func killEveryStep(t *testing.T, scene scene, but string) {
-	sample := labtest.OneIn(7)
+	sample := labtest.OneIn(5)
 	for _, c := range []struct {
 		do     string
 		before []string
@@ -406,7 +406,7 @@ func killEveryUndo(t *testing.T, scene scene) {
 			t.Errorf("%d steps are taken back\n%s", len(todo), steps(back))
 		}
 	})
-	sample := labtest.OneIn(7)
+	sample := labtest.OneIn(5)
 	for n, i := range todo {
 		for _, f := range fatesOf(scene, n) {
 			if sample.Skips() {

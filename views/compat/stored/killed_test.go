@@ -4,6 +4,7 @@ package stored
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,10 +21,10 @@ func tested(t *testing.T) []string {
 	if *binary == "" {
 		return releases
 	}
-	if !slices.Contains(releases, *commit) {
-		t.Fatalf("-commit must be one of %q", releases)
+	if !slices.Contains(releases, *binaryRelease) {
+		t.Fatalf("-release must be one of %q", releases)
 	}
-	return []string{*commit}
+	return []string{*binaryRelease}
 }
 
 // Promise (data): A run that a released version left unfinished can be resumed or rolled back by every later version.
@@ -85,10 +86,22 @@ func (w *world) elsewhere(f func()) {
 	f()
 }
 
-// live returns a world in which the release has just been killed. A trigger in its ledger
-// holds it up at its first write after the step has begun, so that it gets no further.
+// live returns a world in which the release has just left its run unfinished.
 func (k killed) live(t *testing.T) *world {
 	w := k.prepare(t, *binary)
+	if k.pausedBy != nil {
+		k.runUntilPaused(w)
+	} else {
+		k.killInStep(w)
+	}
+	w.keep(k.name(), w.capture())
+	return w
+}
+
+// killInStep runs the release and kills it. A trigger in its ledger holds it up at its first
+// write after the step has begun, so that it gets no further.
+func (k killed) killInStep(w *world) {
+	t := w.t
 	w.run(*binary, "runs list") // creates the ledger
 	db := w.openLedger()
 	defer db.Close()
@@ -123,21 +136,22 @@ func (k killed) live(t *testing.T) *world {
 	<-ended
 	w.exec(db, "DROP TRIGGER stall; DROP VIEW forever")
 	w.must(db.Close())
-	w.keep(k.name(), w.capture())
-	return w
+	if k.afterKill != nil {
+		k.afterKill(w)
+	}
 }
 
 // unfinished returns the ID of the killed run.
 func (k killed) unfinished(w *world) string {
 	w.t.Helper()
 	schema := w.ledgerSchema()
-	r := w.run("", "runs list --unfinished")
+	r := w.run("", "runs list --unfinished --output json")
 	if migrated := w.ledgerSchema() > schema; migrated && !strings.Contains(r.err, "the copy for older versions of ringside is "+w.stateDir()) {
 		w.t.Errorf("no word of the copy: %+v", r)
 	}
-	rows := w.rows("", "runs list --unfinished")
-	if len(rows) != 1 || rows[0]["kind"] != k.kind {
-		w.t.Fatalf("unfinished runs: %v", rows)
+	var rows []map[string]any
+	if err := json.Unmarshal([]byte(r.out), &rows); err != nil || len(rows) != 1 || rows[0]["kind"] != k.kind {
+		w.t.Fatalf("unfinished runs: %+v", r)
 	}
 	return rows[0]["id"].(string)
 }

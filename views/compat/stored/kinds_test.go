@@ -7,9 +7,11 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"ringside/backends/ssh/sshtest"
 )
 
-// killed is a run that a release starts, and in which it is killed.
+// killed is a run that a release starts, and in which it is killed or pauses.
 type killed struct {
 	kind, variant string
 	since         int // the first release that has it, as an index into releases
@@ -19,6 +21,8 @@ type killed struct {
 	line          string
 	at            string            // the step in which it is killed, by a word of its name; default the first
 	killWhen      func(*world) bool // how far that step must get first
+	afterKill     func(*world)      // happens before the state is recorded
+	pausedBy      func(*world)      // sets up the trouble at which it pauses, instead of being killed
 	left          func(*world)      // does to a new lab what the release did, and a resume must not repeat
 	meanwhile     func(*world)      // happens before the resume
 
@@ -84,6 +88,15 @@ func workOnGreen(w *world) bool {
 	return green("web")(w) && running["worker"] == 1 && running["cron"] == 1
 }
 
+// rebooted reports whether a host has rebooted exactly once.
+func rebooted(host string) func(*world) bool {
+	return func(w *world) bool {
+		sshtest.Until(w.t, host+" to run", w.lab.BMC(host).Running)
+		_, boots := w.lab.BMC(host).Booted()
+		return boots == 1
+	}
+}
+
 // maintained reports whether each host has rebooted once, and none is still on hold.
 func maintained(w *world) bool {
 	for _, h := range w.fleet.Hosts {
@@ -136,6 +149,12 @@ var kinds = []killed{
 	{kind: "container.pull", shape: engines, learn: containers, line: "containers pull app --ref team/app:2", done: says("images list --output json", "team/app:2"), final: true},
 	{kind: "container.recreate", since: 1, shape: engines, learn: containers, line: "containers recreate app --image team/app:2 --watch 10ms", at: "rename the new", done: container("name=app", "tag=2")},
 	{kind: "container.exec", since: 2, shape: engines, learn: containers, line: "containers exec app -- true", unsure: true, final: true},
+	{kind: "container.custom", since: 3, shape: withCommand(engines, "container"), learn: containers, line: "do note e/app", unsure: true, final: true},
+	{kind: "container.restart", variant: "project", since: 3, shape: project("running"), learn: containers, line: "projects restart shop", at: "db", done: container("name=shop-app-1", "state=running"), final: true},
+	{kind: "container.recreate", variant: "project", since: 3, shape: project("running"), learn: containers, line: "projects recreate shop --image team/app:2 --verify 10ms", at: "start", done: container("name=shop-app-1", "tag=2")},
+	{kind: "container.start", variant: "paused", since: 3, shape: project("exited"), learn: containers, line: "projects start shop", pausedBy: crashBystander, meanwhile: mendBystander, done: container("name=shop-app-1", "state=running")},
+	{kind: "engines.prune-cache", since: 3, shape: engines, line: "engines prune-cache e", final: true,
+		done: func(w *world) bool { return strings.Contains(fmt.Sprint(w.lab.Engine("e").Calls()), "/build/prune") }},
 	{kind: "image.remove", since: 1, shape: engines, line: "images remove team/unused:1", done: not(says("images list --output json", "team/unused")), final: true},
 	{kind: "image.prune", since: 1, shape: engines, line: "images prune --all", done: not(says("images list --output json", "team/unused")), final: true},
 	{kind: "volume.remove", since: 1, shape: engines, line: "volumes remove spare", done: not(says("volumes list --output json", "spare")), final: true},
@@ -151,6 +170,12 @@ var kinds = []killed{
 	{kind: "power.identify", shape: bmcs, line: "power identify sw001"},
 	{kind: "power.clear-sel", since: 1, shape: eventLog, line: "power clear-sel sw001", final: true, done: func(w *world) bool { return len(w.rows("", "power sel sw001")) <= 1 }},
 	{kind: "power.restore-policy", since: 2, shape: bmcs, line: "power restore-policy sw001 --policy off", done: lists("power info sw001", "restore_policy=off")},
+	{kind: "power.media", since: 3, shape: redfish, line: "power media sw001 --image http://192.0.2.1/a.iso --boot", final: true,
+		done: func(w *world) bool {
+			sshtest.Until(w.t, "sw001 to run", w.lab.BMC("sw001").Running)
+			from, _ := w.lab.BMC("sw001").Booted()
+			return from == "cdrom"
+		}},
 	{kind: "power.reset-bmc", since: 1, shape: bmcs, line: "power reset-bmc sw001", unsure: true, final: true},
 
 	{kind: "service.deploy", shape: services, learn: containers, line: "deploy web 2", at: "stop", done: lists("services show web", "colour=green", "version=2", "state=running")},
@@ -160,6 +185,9 @@ var kinds = []killed{
 	{kind: "service.abort", since: 2, shape: abandonedCanary, line: "services abort web", left: startCanary, done: not(usersOnGreen), final: true},
 	{kind: "service.deploy", variant: "job", since: 2, shape: roles, learn: containers, line: "deploy web 2 --swap", at: "run the job", unsure: true, done: workOnGreen},
 	{kind: "service.deploy", variant: "roles", since: 2, shape: roles, learn: containers, line: "deploy web 2 --swap --skip-jobs", at: "start the singletons", done: workOnGreen},
+	{kind: "service.deploy", variant: "adoption", since: 3, shape: composed, learn: containers, line: "deploy web 2 --swap", at: "switch", done: green("web")},
+	{kind: "service.deploy", variant: "compose", since: 3, shape: releasedByCompose, learn: containers, line: "deploy web --swap", at: "switch", done: green("web")},
+	{kind: "service.custom", since: 3, shape: withCommand(services, "service"), line: "do note web", unsure: true, final: true},
 	{kind: "service.exec", since: 2, shape: services, learn: containers, line: "services exec web -- true", unsure: true, final: true},
 	{kind: "service.rollback", shape: services, learn: containers, line: "rollback web", at: "switch", done: green("web")},
 	{kind: "service.retire", shape: services, learn: containers, line: "retire web", at: "stop", done: not(container("name=web-green")), final: true},
@@ -179,8 +207,13 @@ var kinds = []killed{
 	{kind: "hosts.stamp", since: 1, shape: shells, line: "hosts stamp h1", done: file("h1", "etc/ringside/marker", "host=h1")},
 	{kind: "changes.preview", since: 1, shape: shells, line: "apply c --dry-run"},
 	{kind: "changes.apply", since: 1, shape: shells, setup: []string{"apply c --dry-run"}, line: "apply c h1", done: file("h1", "etc/d.conf", "8")},
-	{kind: "changes.apply", variant: "playbook", since: 2, shape: playbook, setup: []string{"apply c --dry-run"}, line: "apply c h1", done: file("h1", "etc/d.conf", "8")},
+	{kind: "changes.apply", variant: "playbook", since: 2, shape: playbook, setup: []string{"apply c --dry-run"}, line: "apply c h1",
+		killWhen: attemptHas("pid"), afterKill: saveHost, left: loadHost, done: file("h1", "etc/d.conf", "8")},
 	{kind: "hosts.maintain", since: 2, shape: rebooting, line: "hosts maintain sw[001-002]", at: "reboot", done: maintained, final: true},
+	{kind: "hosts.reboot", since: 3, shape: rebooting, line: "hosts reboot sw001", left: rebootFirstHost, done: rebooted("sw001"), final: true},
+	{kind: "hosts.reboot", variant: "paused", since: 3, shape: rebooting, line: "hosts reboot sw[001-002] --wave 1", pausedBy: holdSecondHost, left: rebootFirstHost, meanwhile: releaseSecondHost, done: maintained, final: true},
+	{kind: "hosts.recover", since: 3, shape: bmcs, line: "hosts recover sw001 --wait 0", done: rebooted("sw001"), final: true},
+	{kind: "hosts.custom", since: 3, shape: withCommand(bmcs, "host"), line: "do note sw001", unsure: true, final: true},
 	{kind: "units.start", since: 2, shape: shells, setup: []string{"units stop h1/d"}, line: "units start h1/d", done: lists("units list h1", "unit=d", "state=running"), final: true},
 	{kind: "units.reload", since: 2, shape: shells, line: "units reload h1/d", done: file("h1", "d.log", "reload"), final: true},
 	{kind: "units.restart", since: 1, shape: shells, line: "units restart h1/d", done: file("h1", "d.log", "restart"), final: true},
@@ -194,6 +227,8 @@ var kinds = []killed{
 	{kind: "instance.start", since: 1, shape: clouds, learn: "instances list", line: "instances start off", done: instance("name=off", "state=running")},
 	{kind: "instance.stop", since: 1, shape: clouds, learn: "instances list", line: "instances stop vm", done: instance("name=vm", "state=stopped")},
 	{kind: "instance.reboot", since: 1, shape: clouds, learn: "instances list", line: "instances reboot vm", unsure: true, final: true},
+	{kind: "instance.force", since: 3, shape: clouds, learn: "instances list", line: "instances force vm", done: instance("name=vm", "state=stopped")},
+	{kind: "instance.reset", since: 3, shape: clouds, learn: "instances list", line: "instances reset vm", unsure: true, final: true},
 	{kind: "instance.delete", since: 1, shape: clouds, learn: "instances list", line: "instances delete off", done: not(instance("name=off")), final: true},
 	{kind: "instance.assign", since: 1, shape: clouds, learn: "instances list", line: "instances assign vm --owner qa", done: instance("name=vm", "owner=qa")},
 	{kind: "instance.extend", since: 1, shape: clouds, learn: "instances list", line: "instances extend vm --until 2099-12-31", done: says("instances list --output json", "2099-12-31")},

@@ -22,13 +22,13 @@ import (
 	"ringside/views/command"
 )
 
-// releases are the released commits, oldest first.
-var releases = []string{"3f98bea", "32ffebba", "a055e97a"}
+// releases are in order, oldest first. docs/upgrading.md has their commits.
+var releases = []string{"0.1", "0.2", "0.3", "0.4"}
 
 var (
-	binary = flag.String("binary", "", "a release's binary: run it now, instead of reading what it left in testdata")
-	commit = flag.String("commit", "", "which release -binary is")
-	update = flag.Bool("update", false, "with -binary: write what it leaves in the tests that pass to testdata")
+	binary        = flag.String("binary", "", "a release's binary: run it now, instead of reading what it left in testdata")
+	binaryRelease = flag.String("release", "", "which release -binary is")
+	update        = flag.Bool("update", false, "with -binary: write what it leaves in the tests that pass to testdata")
 )
 
 // TestMain lets the test binary stand in for ringside, Packer and Docker's client, under those names.
@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "6") // each test starts processes, which the labs must keep up with
 	code := labtest.Run(m)
 	if *update {
-		if err := saveRecorded(*commit); err != nil {
+		if err := saveRecorded(*binaryRelease); err != nil {
 			fmt.Println(err)
 			code = 1
 		}

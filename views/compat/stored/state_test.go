@@ -61,6 +61,11 @@ func (w *world) exec(db *sql.DB, query string, args ...any) {
 // count as silent for long enough that no other machine takes them to be alive.
 func (w *world) capture() state {
 	db := w.openLedger()
+	if w.ledgerSchema() >= 11 {
+		for _, body := range w.column(db, "SELECT body FROM events") {
+			w.exec(db, "UPDATE events SET body = ? WHERE body = ?", string(w.hideMachine([]byte(body))), body)
+		}
+	}
 	w.exec(db, "UPDATE runs SET actor = json_set(actor, '$.host', 'bastion'), touched = touched - ?; VACUUM", 2*time.Hour)
 	w.must(db.Close())
 	s := state{At: time.Now().UTC(), Names: maps.Clone(w.names), files: map[string][]byte{}}
@@ -126,6 +131,10 @@ func (w *world) restore(s state) time.Duration {
 	if w.ledgerSchema() >= 9 {
 		texts = append(texts, "steps.part", "steps.notes", "steps.saw", "acks.problem", "acks.ack")
 		times = append(times, "acks.until")
+	}
+	if w.ledgerSchema() >= 11 {
+		texts = append(texts, "runs.consent", "steps.effects", "events.body", "event_subjects.subject", "observations.key", "observations.value", "observations.body")
+		times = append(times, "events.at", "event_subjects.at", "observations.at")
 	}
 	for _, c := range texts {
 		table, column, _ := strings.Cut(c, ".")

@@ -21,7 +21,7 @@ type store struct {
 	since  int // as in killed
 	shape  func(*world)
 	writes []string
-	leaves func(*world) // for a command that does not end by itself
+	leaves func(*world) // for what takes more than a command line
 	file   string       // a pattern for the file that must result
 	reads  []string     // MONTH stands for that of the recording, and RUN for the newest run
 	opens  func(*world) // for a file that no command lists
@@ -43,6 +43,16 @@ var stores = []store{
 	{name: "waves", since: 2, shape: rebooting, file: "ledger.db", writes: []string{"hosts maintain sw[001-002]"}, reads: []string{"hosts waves", "runs show RUN"}},
 	{name: "identities", since: 2, shape: identified, file: "identities/*/h1.json", writes: []string{"hosts list"}, opens: knowsMachine},
 	{name: "alerts", since: 2, shape: silentEngine, file: "alerts-lab.json", leaves: raiseAlert, opens: keepsAlert},
+	{name: "timeline", since: 3, shape: func(w *world) { engines(w); silentEngine(w) }, file: "ledger.db",
+		writes: []string{"containers stop e/app", "hold add e/off --loud", "hold add e/off --for 2d --reason second", "ack gone --for 2d"},
+		reads:  []string{"history", "history e/app", "hold list", "runs list --target e/app"}},
+	{name: "record", since: 3, shape: pulledRoles, file: "engine.json", leaves: deployThreeReleases, opens: usesRecord},
+	{name: "init", since: 3, shape: localEngine, file: "init/ringside.yaml", writes: []string{"init " + initFile}, opens: reachesEngine},
+	{name: "init-hosts", since: 3, shape: unconfiguredHosts, file: "baseline-*.json", opens: noticesNewBMC,
+		writes: []string{"init " + initFile + " --host h[1-2] --environment staging --ssh-config ssh_config"}},
+	{name: "init-inventory", since: 3, shape: ansibleHosts, file: "baseline-*.json", opens: noticesNewBMC,
+		writes: []string{"init " + initFile + " --inventory " + initDir + "staging --ssh-config ssh_config"}, reads: []string{"hosts inventory" + initConfig}},
+	{name: "init-site", since: 3, shape: silentEngine, file: "init/traefik.compose.yaml", leaves: initSite, opens: understandsSite},
 }
 
 // knowsMachine checks that this version finds and reads a host's identity: it would otherwise store it anew.
@@ -120,9 +130,7 @@ func TestStores(t *testing.T) {
 func (st store) record(t *testing.T) state {
 	w := newWorld(t, st.shape)
 	for _, line := range st.writes {
-		if r := w.run(*binary, yes+line); r.code != 0 {
-			t.Fatalf("%s: %+v", line, r)
-		}
+		w.succeed(*binary, line)
 	}
 	if st.leaves != nil {
 		st.leaves(w)

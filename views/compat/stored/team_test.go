@@ -19,6 +19,7 @@ import (
 // releasedSchemas has the SHA-256 of each script that teams have already run.
 var releasedSchemas = map[string]string{
 	"1.sql": "6b743cbdeeb9a53a12061d09f68e0c7e1eec62a923e6ab3083519e6d452200c4",
+	"2.sql": "524b3c5b332463918c141e31cc5d9e146acb4af38f07b8b153b6e9b35f0cb865",
 }
 
 // An edit would reach new databases only. Unlike TestTeamDatabase, this needs no PostgreSQL.
@@ -124,6 +125,9 @@ func (w team) record() state {
 	w.expect(4, *binary, "containers unpause e/frozen")
 
 	lines := []string{"runs list", "hold list", "ack list"}
+	if w.hasTimeline() {
+		lines = append(lines, "history e/off")
+	}
 	for _, status := range []string{"done", "approved", "waiting"} {
 		lines = append(lines, "runs show "+w.findRun(*binary, status))
 	}
@@ -135,7 +139,8 @@ func (w team) record() state {
 	s := w.capture()
 
 	// The listings come from the captured database, which has lost the machine's name.
-	w.db.Must("DROP SCHEMA ringside CASCADE;" + string(s.files[dump]))
+	w.db.Must("DROP SCHEMA ringside CASCADE")
+	w.runDump(s.files[dump])
 	s.Saw = map[string][]map[string]any{}
 	for _, line := range lines {
 		if s.Saw[line] = mika.rows(*binary, line); len(s.Saw[line]) == 0 {
@@ -152,18 +157,31 @@ func (w team) listColumns() (columns []string) {
 	return columns
 }
 
+// hasTimeline reports whether the database has schema 2 or later.
+func (w team) hasTimeline() bool { return slices.Contains(w.listColumns(), "events at int8") }
+
+// runDump fills the database. It must pass for the original, since a restore resets approvals.
+func (w team) runDump(script []byte) {
+	w.db.Must(string(script))
+	if w.hasTimeline() {
+		w.db.Must("UPDATE ringside.identity SET place = ringside.place(), wal = ringside.wal()")
+	}
+}
+
 // load restores the state directory and the database, as if the release had just run.
 func (w team) load(s state) {
 	later := w.restore(s)
 	script, err := os.ReadFile(w.stateDir() + "/" + dump)
 	w.must(err)
 	w.must(os.Remove(w.stateDir() + "/" + dump))
-	w.db.Must(string(script))
+	w.runDump(script)
 
 	w.db.Must(fmt.Sprintf("UPDATE ringside.runs SET created = created + %d, ended = ended + %[1]d", later))
 	for _, column := range w.listColumns() {
 		if c := strings.Fields(column); c[2] == "timestamptz" {
 			w.db.Must(fmt.Sprintf("UPDATE ringside.%s SET %s = %[2]s + interval '%f seconds'", c[0], c[1], later.Seconds()))
+		} else if c[1] == "at" && c[2] == "int8" {
+			w.db.Must(fmt.Sprintf("UPDATE ringside.%s SET at = at + %d", c[0], later))
 		}
 	}
 }
