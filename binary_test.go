@@ -17,9 +17,9 @@ import (
 func TestBinary(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	bin := filepath.Join(t.TempDir(), "ringside")
-	if out, err := exec.Command("go", "build", "-ldflags", "-s -w", "-o", bin, ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	bin, err := labtest.BuildProgram(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
 	}
 	tmp := t.TempDir()
 	run := func(args ...string) *exec.Cmd {

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -192,9 +191,9 @@ func build(t *testing.T) program {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(t.TempDir(), "ringside.exe")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags", "-s -w", "-o", path, "ringside").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	path, err := labtest.BuildProgram(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
 	}
 	return program(path)
 }

@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
@@ -94,15 +92,7 @@ var build = sync.OnceValues(func() (path string, err error) {
 	if binaryDir, err = os.MkdirTemp("", "ringside-bin-"); err != nil {
 		return "", err
 	}
-	path = filepath.Join(binaryDir, "ringside")
-	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", path, "ringside") // use the same settings as the tests, so nothing is compiled twice
-	if testing.Short() {                                                            // only the race detector needs cgo; without cgo the build is cached
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %v\n%s", err, out)
-	}
-	return path, nil
+	return labtest.BuildProgram(binaryDir)
 })
 
 // showSources runs a console on n synthetic engines of 20 containers.
