@@ -10,9 +10,9 @@ help: ## list the targets
 build: ## build ./ringside
 	go build .
 
-# Many tests mostly wait, so three packages fit on two cores. The simulation is all computation.
+# Many tests mostly wait, so three packages fit on two cores.
 check: lint ## lint, then run the short tests; do this before a commit
-	go test -short -vet=off -p 3 $$(go list ./... | grep -v /views/simulation)
+	go test -short -vet=off -p 3 ./...
 
 lint: ## check the format, and run vet and staticcheck
 	@files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "not formatted; run gofmt -w" $$files; exit 1; }

@@ -13,12 +13,16 @@ jobs:
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 45
+    env: # as in the Makefile, so that both steps share one compilation
+      CGO_ENABLED: "0"
+      GOFLAGS: -trimpath
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: make check
+      - run: make lint
+      - run: go test ./...
 
   govulncheck:
     runs-on: ubuntu-latest

@@ -19,11 +19,8 @@ type bareServers struct {
 }
 
 func startBareServers(t *testing.T, count int) bareServers {
-	if os.Getenv("RINGSIDE_TEST_ALL") == "" || os.Getuid() != 0 {
-		t.Skip("takes minutes: needs RINGSIDE_TEST_ALL=1, root and what .ci/server lists")
-	}
-	if _, err := exec.LookPath("pebble"); err != nil {
-		t.Skip("pebble is not installed")
+	if os.Getenv("RINGSIDE_REQUIRE_SERVER") == "" {
+		t.Skip("needs root and what .ci/server lists: run .ci/run site")
 	}
 
 	script, _ := filepath.Abs("../../.ci/server")
@@ -127,6 +124,9 @@ func TestRealFirstSite(t *testing.T) {
 }
 
 func TestRealSiteOnTwoServers(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("takes minutes: set RINGSIDE_TEST_ALL=1")
+	}
 	b := startBareServers(t, 2)
 	b.writeGuideFiles()
 	b.shell(`cat >>compose.yaml <<END
