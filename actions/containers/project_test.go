@@ -192,7 +192,12 @@ func TestUpdateComparesAnEngineBeforeTheNext(t *testing.T) {
 	first, second := r.addShop("tokyo-1")[1], r.addShop("tokyo-2")[1]
 	l.Push(image)
 
-	r.carryOut(t, r.build(t, "container.recreate", atOnce, first, second), actions.Interrupted)
+	p := r.build(t, "container.recreate", atOnce, first, second)
+	if !slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == "environment" && f.Level == actions.Note }) {
+		t.Errorf("got %v, want only a note of the two environments", p.Findings)
+	}
+
+	r.carryOut(t, p, actions.Interrupted)
 	if r.named(t, first).ID == first.ID || r.named(t, second).ID != second.ID {
 		t.Error("want only the first engine updated")
 	}

@@ -258,7 +258,7 @@ func TestFindings(t *testing.T) {
 		}, want: "block migration: web green (live) included a contract migration: the older release may no longer work"},
 		"takes a rollback away": {before: func(t *testing.T, _ *lab.Lab, r *rig) {
 			r.done(t, "service.deploy", argsOf("service.deploy"))
-		}, args: actions.Args{"image": "3"}, want: "kept for rollback of web (run "},
+		}, args: actions.Args{"image": "3"}, want: "note hold: tokyo-"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
