@@ -42,3 +42,7 @@ func TestEmptyFilterSelectsNothing(t *testing.T) {
 		t.Error("an empty name would select the first cluster")
 	}
 }
+
+func TestAnExcludedUnitAddsNoHosts(t *testing.T) {
+	newSSHBench(t, 3).want(cli.ExitUsage, "units restart !h2/app h[1-2]/app --dry-run", "would add all other hosts")
+}

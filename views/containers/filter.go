@@ -52,9 +52,11 @@ func searchText(c *docker.Container) string {
 }
 
 // spellImage returns "registry/team/web", "team/web" and "web", each with and without the tag.
-func spellImage(c *docker.Container) (names []string) {
+func spellImage(c *docker.Container) []string {
+	names := make([]string, 0, 6)
+	tagged := c.Image + ":" + c.Tag
 	for name := c.Image; name != ""; _, name, _ = strings.Cut(name, "/") {
-		names = append(names, name, name+":"+c.Tag)
+		names = append(names, name, tagged[len(c.Image)-len(name):])
 	}
 	return names
 }

@@ -62,10 +62,16 @@ func FindNear[T any](word string, rows []T, values func(T) []string) []string {
 	word = strings.ToLower(strings.Trim(word, `"*^$`))
 	letters := []rune(word)
 	slips := min(len(letters)/3, 2)
+	verdicts := map[string]bool{} // most rows share their values
 	isNear := func(value string) bool {
-		value = strings.ToLower(value)
-		similarLength := len(value) >= len(word)-slips && len(value) <= len(word)+slips
-		return strings.Contains(value, word) || (similarLength && match.Edits(letters, []rune(value)) <= slips)
+		verdict, known := verdicts[value]
+		if !known {
+			lower := strings.ToLower(value)
+			similarLength := len(lower) >= len(word)-slips && len(lower) <= len(word)+slips
+			verdict = strings.Contains(lower, word) || (similarLength && match.Edits(letters, []rune(lower)) <= slips)
+			verdicts[value] = verdict
+		}
+		return verdict
 	}
 
 	near := map[string]bool{}

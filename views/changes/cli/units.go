@@ -102,6 +102,14 @@ func pickUnits(ctx context.Context, a *cli.App, args []string) ([]fleet.Target, 
 func resolveUnits(ctx context.Context, a *cli.App, queries []unitQuery) (targets []fleet.Target, err error) {
 	seen := map[fleet.Target]bool{}
 	for _, q := range queries {
+		onlyExcludes := len(q.hosts) == 1 && strings.HasPrefix(q.hosts[0], "!")
+		sharesUnits := func(other unitQuery) bool {
+			return slices.Equal(other.units, q.units) && !slices.Equal(other.hosts, q.hosts)
+		}
+		if onlyExcludes && slices.ContainsFunc(queries, sharesUnits) {
+			return nil, cli.Usagef("%s would add all other hosts; put it with the hosts that it narrows, as in 'web:!web3/nginx'", q.hosts[0])
+		}
+
 		for _, unit := range q.units {
 			found, err := findUnit(ctx, a, q.hosts, unit)
 			if err != nil {
