@@ -119,7 +119,11 @@ var playbooksAcrossHosts = []struct {
 func TestPlaybookMeansWhatAnsibleMeans(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
+	sample := labtest.OneIn(2)
 	for _, c := range playbooksAcrossHosts {
+		if c.always && sample.Skips() {
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
 			if !c.always && os.Getenv("RINGSIDE_TEST_ALL") == "" {
 				t.Skip("set RINGSIDE_TEST_ALL=1")

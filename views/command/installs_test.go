@@ -108,7 +108,7 @@ func TestAnEditedConfigurationIsReadAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	current := new(cli.App).Rereader(f)
+	current := newApp(cli.Options{}).Rereader(f)
 	if now, err := current(t.Context()); now != f {
 		t.Errorf("unchanged: %+v, %v", now, err)
 	}
