@@ -137,8 +137,12 @@ func (j *job) attempt(ctx context.Context, pr actions.Progress, withBase bool) e
 	if err := j.store.Put(r); err != nil {
 		return actions.NothingDone(err)
 	}
+
+	lending, stop := context.WithCancel(context.WithoutCancel(ctx)) // a cancelled build cleans up too
+	defer stop()
+
 	var left error
-	a, err := j.store.Begin(j.spec, j.run, j.engine.Environ)
+	a, err := j.store.Begin(j.spec, j.run, func(dir string) ([]string, error) { return j.engine.Environ(lending, dir) })
 	if err == nil {
 		if err = j.make(ctx, pr, a, &r, withBase); err == nil {
 			// Record this before cleaning up, so that a finished build is not lost if the process

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -133,7 +134,7 @@ func read(ctx context.Context, engines Engines, t fleet.Target) (r reading) {
 	if !ok {
 		return reading{err: fmt.Errorf("unknown engine %q", t.Scope)}
 	}
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	if t.ID == "" {
 		r.c, r.err = e.Get(ctx, t.Name)

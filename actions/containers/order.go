@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 )
 
@@ -39,7 +40,7 @@ func readGraph(ctx context.Context, engines Engines, chosen []*docker.Container)
 		var listed []*docker.Container
 		if len(own) > 1 && slices.ContainsFunc(own, func(c *docker.Container) bool { return len(c.DependsOn()) > 0 }) {
 			e, _ := engines.Engine(name)
-			limited, cancel := context.WithTimeout(ctx, readLimit)
+			limited, cancel := bound.Silence(ctx, readLimit)
 			var err error
 			listed, err = e.Brief(limited)
 			cancel()

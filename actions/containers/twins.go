@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -37,7 +38,7 @@ func (x twins) keepStopped(ctx context.Context, t fleet.Target, c *docker.Contai
 	if c.Mounts == 0 && !isSpare(c) {
 		return f, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	e, _ := x.engines.Engine(t.Scope)
 	var err error

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -23,7 +24,7 @@ func (c Comparer) listEngine(ctx context.Context, name string, s *snapshot) []*d
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, engineLimit)
+	ctx, cancel := bound.Silence(ctx, engineLimit)
 	defer cancel()
 	facts, err := e.List(ctx)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/actions/present"
+	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -20,7 +21,7 @@ type picture struct{ present.Picture }
 
 // readSystem logs in to the job's host.
 func (j *job) readSystem(ctx context.Context, limit time.Duration) *watch.State {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := bound.Silence(ctx, limit)
 	defer cancel()
 	return present.ReadWithNewLogins(ctx, j.clients.Shell, &watch.State{}, j.seen.Name)
 }

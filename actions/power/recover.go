@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/present"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -99,7 +100,7 @@ func (j *job) onlyWhileSilent(step actions.Step) actions.Step {
 
 // readLife returns what answers on the host now.
 func (j *job) readLife(ctx context.Context) impact.Life {
-	ctx, cancel := context.WithTimeout(ctx, loginLimit)
+	ctx, cancel := bound.Silence(ctx, loginLimit)
 	defer cancel()
 
 	var system *watch.State

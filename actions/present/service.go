@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/actions/services/record"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -23,7 +24,7 @@ func ReadService(ctx context.Context, s fleet.Service, all []*traffic.Proxy, lim
 	proxies := map[string]impact.Reading[*traffic.Facts]{}
 	start := func(what string, limit time.Duration, f func(context.Context)) {
 		wg.Go("read "+what, func() {
-			ctx, cancel := context.WithTimeout(ctx, limit)
+			ctx, cancel := bound.Silence(ctx, limit)
 			defer cancel()
 			f(ctx)
 		})
@@ -58,13 +59,22 @@ const AnswerLimit = 3 * time.Second
 // ReadProxies reads proxies concurrently. The result is nil for any that does not respond within
 // AnswerLimit.
 func ReadProxies(ctx context.Context, proxies []*traffic.Proxy) []*traffic.View {
+	return readViews(ctx, proxies, (*traffic.Proxy).Look)
+}
+
+// ReadRoutes is like ReadProxies, for a caller that needs no counts.
+func ReadRoutes(ctx context.Context, proxies []*traffic.Proxy) []*traffic.View {
+	return readViews(ctx, proxies, (*traffic.Proxy).LookAtRoute)
+}
+
+func readViews(ctx context.Context, proxies []*traffic.Proxy, look func(*traffic.Proxy, context.Context) (*traffic.View, error)) []*traffic.View {
 	out := make([]*traffic.View, len(proxies))
 	var wg safe.Group
 	for i, x := range proxies {
 		wg.Go("look at "+x.Name(), func() {
 			ctx, cancel := context.WithTimeout(ctx, x.Allow(AnswerLimit))
 			defer cancel()
-			out[i], _ = x.Look(ctx)
+			out[i], _ = look(x, ctx)
 		})
 	}
 	wg.Wait()

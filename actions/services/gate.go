@@ -76,7 +76,7 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	if err == nil {
 		return nil
 	}
-	last, cancel := context.WithTimeout(outer, present.AnswerLimit)
+	last, cancel := bound.Silence(outer, present.AnswerLimit)
 	defer cancel()
 	var over *endedError // a request can notice the exit before the next poll does
 	if errors.As(context.Cause(ctx), &over) || errors.As(g.ended(last, restarts), &over) {

@@ -115,7 +115,7 @@ func Used(ctx context.Context, w World, s fleet.Service, c fleet.Colour) error {
 // Users is like Used, and also names the proxies that do not answer.
 func Users(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (silent []string, err error) {
 	proxies := w.Proxies(s.Name)
-	for i, v := range present.ReadProxies(ctx, proxies) {
+	for i, v := range present.ReadRoutes(ctx, proxies) {
 		switch {
 		case v == nil:
 			silent = append(silent, proxies[i].Spec().Name)

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/identity"
 	"ringside/actions/present"
 	"ringside/actions/services/record"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -106,7 +107,7 @@ type lockContainer struct {
 // read queries all engines concurrently, so that a hung engine costs only one timeout.
 // Results are in the order of l.engines.
 func (l Lock) read(ctx context.Context, limit time.Duration) []lockContainer {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := bound.Silence(ctx, limit)
 	defer cancel()
 	var out []lockContainer
 	for _, name := range l.engines() {
@@ -129,7 +130,7 @@ func (l Lock) read(ctx context.Context, limit time.Duration) []lockContainer {
 
 // take creates the lock container on an engine that has just responded.
 func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, 2*present.AnswerLimit)
 	defer cancel()
 	for range 3 {
 		_, _, err := e.Create(ctx, l.name(), l.spec(run))
@@ -252,7 +253,7 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 	for _, m := range locks {
 		err := m.err
 		if m.is != nil && m.is.Labels[fleet.LabelRun] == run.ID {
-			limited, cancel := context.WithTimeout(ctx, 2*present.AnswerLimit)
+			limited, cancel := bound.Silence(ctx, 2*present.AnswerLimit)
 			err = m.engine.Remove(limited, m.is.ID, true, false)
 			cancel()
 		}

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services/record"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -78,7 +79,7 @@ func WebContainers(ctx context.Context, w World, engine, service string, c fleet
 // Amend changes a service's record on an engine. It stores the new version before it removes those
 // that it has read, so neither a crash nor a second writer loses a release.
 func Amend(ctx context.Context, e *docker.Engine, service string, change func(*record.History)) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, 2*present.AnswerLimit)
 	defer cancel()
 	earlier, err := e.Records(ctx)
 	if err != nil {

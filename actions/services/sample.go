@@ -152,6 +152,10 @@ func warmHint(a traffic.Answer, err error, inside uint16) string {
 
 // count sends the sample over one route, and calls good after each good response.
 func (g Gate) count(ctx context.Context, x asker, good func()) (slowest time.Duration, err error) {
+	if x.ahead != nil {
+		x.ahead.left.Store(int64(g.size()))
+	}
+
 	for n := 1; n <= g.size(); n++ {
 		a, err := x.ask(ctx)
 		// Each nginx worker shuns a server for a while after a failure, which may date from

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -23,7 +24,7 @@ func get(ctx context.Context, e *docker.Engine, t fleet.Target) (*docker.Contain
 	if ref == "" {
 		ref = t.Name
 	}
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	c, err := e.Get(ctx, ref)
 	if docker.IsNotFound(err) {

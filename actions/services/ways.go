@@ -15,6 +15,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services/record"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -43,7 +44,8 @@ func (w Way) String() string {
 type asker struct {
 	ask    func(context.Context) (traffic.Answer, error)
 	close  func()
-	inside uint16 // the container's port, if the requests go straight to a published one
+	inside uint16       // the container's port, if the requests go straight to a published one
+	ahead  *aheadDialer // nil unless connecting is slow
 }
 
 // open returns an asker for w.
@@ -63,7 +65,7 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 				err = fmt.Errorf("the test request was answered by %s, not by %s", cmp.Or(string(a.By), "an unknown server"), c)
 			}
 			return a, err
-		}, func() {}, 0}, nil
+		}, func() {}, 0, nil}, nil
 	}
 	e, ok := world.Engine(w.Engine)
 	if !ok {
@@ -85,8 +87,14 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 	if err != nil {
 		return asker{}, err
 	}
+
+	var ahead *aheadDialer
+	if route.Distant && s.Gate.Interval <= aheadFor/5 {
+		ahead = newAheadDialer(route.Dial)
+		route.Dial = ahead.dial
+	}
 	ask := traffic.At(route.Dial, cmp.Or(s.Gate.Host, userHost(s, at.String())), header)
-	return asker{func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }, route.Close, inside}, nil
+	return asker{func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }, route.Close, inside, ahead}, nil
 }
 
 // owns checks that the address belongs to one of the colour's containers, since a response
@@ -130,7 +138,7 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 	if st.Headless() {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	var mu sync.Mutex
 	var wg safe.Group
@@ -272,7 +280,7 @@ func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colou
 		return nil // the gate cannot reach it there either
 	}
 	defer route.Close()
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	if _, err := traffic.At(route.Dial, at.String(), nil)(ctx, s.Gate.Path); err == nil {
 		return fmt.Errorf("another program is already listening on %s: stop it, or give %s a different port", at, c)

@@ -28,8 +28,12 @@ type Reading struct {
 
 // Read reads all hosts of a pool, each within a time limit. f gives their listed units.
 func Read(ctx context.Context, f *fleet.Fleet, pool *ssh.Pool, depth survey.Depth, limit time.Duration) []*Reading {
+	return ReadHosts(ctx, survey.NewSource(f, pool).Hosts, depth, limit)
+}
+
+// ReadHosts is like Read, for some hosts.
+func ReadHosts(ctx context.Context, hosts []*survey.Host, depth survey.Depth, limit time.Duration) []*Reading {
 	const parallel = 64
-	hosts := survey.NewSource(f, pool).Hosts
 	readings := make([]*Reading, len(hosts))
 	safe.Each("read a host", hosts, parallel, func(i int, h *survey.Host) {
 		r := &Reading{Host: h.Spec(), readFile: h.ReadFile}
@@ -43,14 +47,20 @@ func Read(ctx context.Context, f *fleet.Fleet, pool *ssh.Pool, depth survey.Dept
 }
 
 func (r *Reading) read(ctx context.Context, h *survey.Host, depth survey.Depth) error {
+	if err := h.Connect(ctx); err != nil {
+		return err
+	}
+
+	var equipmentErr error
+	var wg safe.Group
+	wg.Go("read the equipment", func() { r.Equipment, equipmentErr = h.Equipment(ctx, depth) })
 	facts, err := h.Facts(ctx, survey.Detail{})
-	if err != nil {
+	if wg.Wait(); err != nil {
 		return err
 	}
 
 	r.Facts, r.Resolved = *facts, h.Resolved(ctx)
-	r.Equipment, err = h.Equipment(ctx, depth)
-	return err
+	return equipmentErr
 }
 
 // addresses returns all names and addresses that are known to mean the host.

@@ -77,7 +77,7 @@ func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func
 	}
 	env := append([]string{"RINGSIDE_BUILD=" + a.spec.Name, "RINGSIDE_ENVIRONMENT=" + a.spec.Environment, "RINGSIDE_REVISION=" + labels[fleet.LabelRevision],
 		"TMPDIR=" + a.scratch.Temp, "PACKER_TMP_DIR=" + a.scratch.dir, "CHECKPOINT_DISABLE=1", "PACKER_NO_COLOR=1",
-		"PACKER_CACHE_DIR=" + cmp.Or(os.Getenv("PACKER_CACHE_DIR"), filepath.Join(a.store.dir, ".cache"))}, a.scratch.Docker...)
+		"PACKER_CACHE_DIR=" + cmp.Or(os.Getenv("PACKER_CACHE_DIR"), filepath.Join(a.store.dir, ".cache"))}, fleet.DockerEnv(a.scratch.Docker)...)
 	env = append(env, secretEnv...)
 	out := &splitter{each: a.log.add}
 	ended := make(chan error, 1)

@@ -19,6 +19,7 @@ import (
 	"ringside/backends/base/proc"
 	"ringside/backends/base/records"
 	"ringside/backends/base/retry"
+	"ringside/backends/fleet"
 )
 
 // Contents of a scratch directory.
@@ -116,7 +117,7 @@ func (s *scratch) sweep() error {
 func (s *scratch) sweepContainers(ctx context.Context) (err error) {
 	pause := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 	for {
-		list, failed := output(ctx, s.Docker, "docker", "ps", "--all", "--no-trunc", "--format", "{{.ID}} {{.Names}} {{.Mounts}}")
+		list, failed := output(ctx, fleet.DockerEnv(s.Docker), "docker", "ps", "--all", "--no-trunc", "--format", "{{.ID}} {{.Names}} {{.Mounts}}")
 		var ours []string
 		for line := range strings.Lines(list) {
 			if strings.Contains(line, s.dir+string(filepath.Separator)) || strings.Contains(line, " "+s.name()) {
@@ -127,7 +128,7 @@ func (s *scratch) sweepContainers(ctx context.Context) (err error) {
 			return failed
 		}
 		if len(ours) > 0 { // this fails if someone else is removing them
-			_, err = output(ctx, s.Docker, "docker", append([]string{"rm", "--force", "--volumes"}, ours...)...)
+			_, err = output(ctx, fleet.DockerEnv(s.Docker), "docker", append([]string{"rm", "--force", "--volumes"}, ours...)...)
 		}
 		if !pause.Wait(ctx) {
 			return cmp.Or(err, ctx.Err())
@@ -138,10 +139,10 @@ func (s *scratch) sweepContainers(ctx context.Context) (err error) {
 // sweepImages removes the images whose IDs the build printed, if they are newer than the
 // build and have no name. The engine refuses to remove any that another image is built on.
 func (s *scratch) sweepImages(ctx context.Context) {
-	if len(s.Images) == 0 {
+	if len(s.Images) == 0 || !s.mayHaveDanglingImage(ctx) {
 		return
 	}
-	list, _ := output(ctx, s.Docker, "docker", append([]string{"image", "inspect", "--format", "{{.Id}} {{.Created}} {{len .RepoTags}}{{len .RepoDigests}}"}, s.Images...)...)
+	list, _ := output(ctx, fleet.DockerEnv(s.Docker), "docker", append([]string{"image", "inspect", "--format", "{{.Id}} {{.Created}} {{len .RepoTags}}{{len .RepoDigests}}"}, s.Images...)...)
 	var ours []string
 	for line := range strings.Lines(list) {
 		if f := strings.Fields(line); len(f) == 3 && f[2] == "00" {
@@ -151,8 +152,15 @@ func (s *scratch) sweepImages(ctx context.Context) {
 		}
 	}
 	if len(ours) > 0 {
-		_, _ = output(ctx, s.Docker, "docker", append([]string{"rmi", "--no-prune"}, ours...)...)
+		_, _ = output(ctx, fleet.DockerEnv(s.Docker), "docker", append([]string{"rmi", "--no-prune"}, ours...)...)
 	}
+}
+
+// mayHaveDanglingImage spares two requests for each layer: if all the images have names or
+// children, none can be removed.
+func (s *scratch) mayHaveDanglingImage(ctx context.Context) bool {
+	list, err := output(ctx, fleet.DockerEnv(s.Docker), "docker", "images", "--quiet", "--no-trunc", "--filter", "dangling=true")
+	return err != nil || slices.ContainsFunc(s.Images, func(id string) bool { return strings.Contains(list, id) })
 }
 
 // removeAll also removes read-only directories, such as those of Go's module cache.

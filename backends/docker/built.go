@@ -12,6 +12,7 @@ import (
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
+	"ringside/backends/fleet"
 )
 
 // Built is the repository of the images that are built for sandboxes. Its host keeps an
@@ -34,7 +35,9 @@ func (e *Engine) BuildImage(ctx context.Context, b Build, tag string) error {
 		return e.fail(op, err)
 	}
 	defer os.RemoveAll(dir)
-	env, err := e.Environ(dir)
+	lending, stop := context.WithCancel(ctx)
+	defer stop()
+	env, err := e.Environ(lending, dir)
 	if err != nil {
 		return e.fail(op, err)
 	}
@@ -43,7 +46,7 @@ func (e *Engine) BuildImage(ctx context.Context, b Build, tag string) error {
 	var last buildLog
 	out := &secrets.Writer{To: &last}
 	// A builder chosen by variable may be on another engine.
-	cmd.Env = slices.Concat(os.Environ(), b.Env, env, []string{"BUILDX_BUILDER=", "BUILDKIT_PROGRESS=plain"})
+	cmd.Env = slices.Concat(os.Environ(), b.Env, fleet.DockerEnv(env), []string{"BUILDX_BUILDER=", "BUILDKIT_PROGRESS=plain"})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(b.Dockerfile), out, out
 	proc.Leash(cmd)
 	runtime.LockOSThread()

@@ -188,7 +188,7 @@ func (e *Engine) Attach(ctx context.Context, c *Container, s Spec) error {
 
 // Brief lists the containers that have all the given labels in one request, and inspects none.
 func (e *Engine) Brief(ctx context.Context, labels ...string) ([]*Container, error) {
-	cl, err := e.open()
+	cl, err := e.openForReading(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -204,53 +204,6 @@ func (e *Engine) Brief(ctx context.Context, labels ...string) ([]*Container, err
 	for i := range list.Items {
 		out[i] = e.container(&list.Items[i], nil)
 	}
-	return out, nil
-}
-
-// Labelled lists and inspects the containers that have all the given labels. Each label is
-// "name" or "name=value". One that cannot be inspected is returned without Known.
-func (e *Engine) Labelled(ctx context.Context, labels ...string) ([]*Container, error) {
-	cl, err := e.open()
-	if err != nil {
-		return nil, err
-	}
-	o := client.ContainerListOptions{All: true, Filters: make(client.Filters).Add("label", labels...)}
-	list, err := cl.ContainerList(ctx, o)
-	if err != nil {
-		return nil, e.fail("list containers", err)
-	}
-	digests := map[string][]string{}
-	out := make([]*Container, 0, len(list.Items))
-	ids := make([]string, 0, len(list.Items))
-	for i := range list.Items {
-		s := &list.Items[i]
-		if _, known := digests[s.ImageID]; !known {
-			img, err := cl.ImageInspect(ctx, s.ImageID)
-			if err == nil { // not an error: a force-removed image has no digests
-				digests[s.ImageID] = img.RepoDigests
-			}
-		}
-		out = append(out, e.container(s, digests))
-		ids = append(ids, s.ID)
-	}
-	knowns, err := e.inspectAll(ctx, cl, ids, inspectLimit)
-	if err != nil {
-		return nil, err
-	}
-	if len(knowns) < len(ids) { // a failed inspection does not prove that the container is gone
-		if list, err = cl.ContainerList(ctx, o); err != nil {
-			return nil, e.fail("list containers", err)
-		}
-	}
-	out = slices.DeleteFunc(out, func(c *Container) bool {
-		k, ok := knowns[c.ID]
-		if ok {
-			k.put(c)
-			c.State, c.Health = k.state, k.health
-		}
-		return !ok && !slices.ContainsFunc(list.Items, func(s container.Summary) bool { return s.ID == c.ID })
-	})
-	sortContainers(out)
 	return out, nil
 }
 
@@ -327,7 +280,7 @@ func (e *Engine) LacksNetworks(ctx context.Context, names ...string) (missing []
 	if len(names) == 0 {
 		return nil, nil
 	}
-	cl, err := e.open()
+	cl, err := e.openForReading(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 // Engine is one Docker Engine. It is a watch.Source, Looker and Refresher, and provides the
@@ -29,6 +30,12 @@ type Engine struct {
 	latest    atomic.Pointer[Facts] // from the running Watch; nil while unreachable
 	stock     stock
 	logins    map[string]fleet.Credential // by registry host
+	pool      *ssh.Pool                   // nil if it shares no SSH connection
+
+	negotiating chan struct{}                 // a lock
+	negotiated  atomic.Pointer[client.Client] // the client that knows the API version
+	guesses     guesses
+	pipelines   [2]atomic.Pointer[pipeline] // idle ones
 
 	excess atomic.Pointer[excess]                  // the last limit that the engine exceeded
 	cut    atomic.Pointer[context.CancelCauseFunc] // cancels the running session
@@ -42,7 +49,8 @@ type Engine struct {
 
 // New returns an Engine. It does not connect until first use.
 func New(spec fleet.Engine) *Engine {
-	return &Engine{spec: spec, beatLimit: heartbeatLimit, refresh: make(chan struct{}, 1), lookList: make(chan struct{}, 1), lookStats: make(chan struct{}, 1)}
+	return &Engine{spec: spec, beatLimit: heartbeatLimit, negotiating: make(chan struct{}, 1),
+		refresh: make(chan struct{}, 1), lookList: make(chan struct{}, 1), lookStats: make(chan struct{}, 1)}
 }
 
 // Spec returns the engine's configuration.
@@ -79,13 +87,14 @@ func token(c chan struct{}) {
 
 // Ping returns the engine's version and the negotiated API version.
 func (e *Engine) Ping(ctx context.Context) (version, api string, err error) {
-	cl, err := e.open()
+	cl, err := e.openForReading(ctx)
+	if err == nil && !e.isDistant() {
+		err = e.ping(ctx, cl)
+	}
 	if err != nil {
 		return "", "", err
 	}
-	if err := e.ping(ctx, cl); err != nil {
-		return "", "", err
-	}
+
 	v, err := cl.ServerVersion(ctx, client.ServerVersionOptions{})
 	if err != nil {
 		return "", "", e.fail("read version", err)
@@ -124,7 +133,7 @@ func (e *Engine) opened() (*client.Client, error) {
 		return e.client, nil
 	}
 	if e.link == nil {
-		l, err := newLink(e.spec)
+		l, err := newLink(e.spec, e.pool)
 		if err != nil {
 			return nil, err
 		}
@@ -169,7 +178,7 @@ var errGone = errdefs.ErrNotFound.WithMessage("it has just been removed")
 
 // idleConnections is the size of the connection pool, which is enough for the concurrent
 // stats and inspect requests to one engine.
-const idleConnections = 12
+const idleConnections = 24
 
 // engineHost is a placeholder; the link dials the real address.
 const engineHost = "tcp://engine.invalid"
@@ -185,9 +194,14 @@ func (e *Engine) newClient() (*client.Client, error) {
 			DisableCompression:  true,
 		}, e.rule)
 	}
+
+	var transport http.RoundTripper = legacyMAC{e.line}
+	if isRemote := e.link.ssh != nil || e.link.host != "" && !isLoopback(e.link.host); isRemote {
+		transport = progress{transport}
+	}
 	return client.New(
 		client.WithHost(engineHost+e.link.path), // must be first: it rejects custom transports
-		client.WithHTTPClient(&http.Client{Transport: legacyMAC{e.line}, CheckRedirect: client.CheckRedirect}),
+		client.WithHTTPClient(&http.Client{Transport: transport, CheckRedirect: client.CheckRedirect}),
 		client.WithUserAgent("ringside"),
 	)
 }

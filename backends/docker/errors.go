@@ -16,6 +16,7 @@ import (
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 // IsNotFound reports whether err means that the container or image does not exist.
@@ -46,7 +47,8 @@ func (e *Engine) fail(op string, err error) error {
 		out.Why, out.Hint = over.Error(), "check that it is a Docker engine, and read its log"
 		return out
 	}
-	if r := e.tunnelTrouble(err); r != nil {
+	if r := e.sshTrouble(err); r != nil {
+		out.Err = r.way.Wrap(err)
 		out.Why, out.Hint = r.why, r.hint
 		return out
 	}
@@ -63,18 +65,6 @@ func (e *Engine) fail(op string, err error) error {
 // said sanitises an engine's error text. Engines quote the command line and environment of
 // a container that fails to start, so the text is masked like a command.
 func said(text string) string { return redact.Command(sanitize.Line(text)) }
-
-// tunnelTrouble explains a connection that closed immediately because the remote host could
-// not open the engine's socket.
-func (e *Engine) tunnelTrouble(err error) *reason {
-	e.mu.Lock()
-	l := e.link
-	e.mu.Unlock()
-	if l == nil || l.tunnel == nil || !broken(err) {
-		return nil
-	}
-	return l.tunnel.trouble()
-}
 
 // reasons holds explanations for failures on an established connection.
 var reasons = []struct {
@@ -121,7 +111,12 @@ func broken(err error) bool {
 type reason struct {
 	why, hint string
 	lasting   bool // retrying soon will not help: bad key, unknown host key
+	noSocket  bool // the SSH login works
+	way       ssh.Way
 }
+
+// Way serves ssh.WayOf.
+func (r *reason) Way() ssh.Way { return r.way }
 
 func (r *reason) Error() string { return r.why }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/moby/moby/api/types/events"
 	"github.com/moby/moby/client"
+
+	"ringside/backends/base/bound"
 )
 
 // ExitCodes returns the codes with which a container has exited between two times on its engine's
@@ -20,7 +22,7 @@ func (e *Engine) ExitCodes(ctx context.Context, id string, since, until time.Tim
 		return nil, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := bound.Silence(ctx, answerLimit)
 	defer cancel()
 	stream := cl.Events(ctx, client.EventsListOptions{Since: unix(since), Until: unix(until), Filters: make(client.Filters).Add("container", id).Add("event", "die")})
 	for {

@@ -10,10 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/network"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 // Timeouts for one connection attempt, including the handshake. The HTTP client may keep
@@ -29,14 +31,14 @@ type link struct {
 	address  string // for messages: "unix:///var/run/docker.sock"
 	path     string // base path of the API, for engines behind a proxy
 	insecure string
-	host     string  // tcp only
-	tunnel   *tunnel // ssh only
+	host     string    // tcp only
+	ssh      *sshRoute // ssh only
 	connect  func(context.Context) (net.Conn, error)
 }
 
 // newLink creates the link for an engine. It reads contexts and certificates but does not
 // connect.
-func newLink(spec fleet.Engine) (*link, error) {
+func newLink(spec fleet.Engine, pool *ssh.Pool) (*link, error) {
 	address, conf, plain := spec.Address, (*tls.Config)(nil), spec.Plain
 	var err error
 	switch {
@@ -64,16 +66,10 @@ func newLink(spec fleet.Engine) (*link, error) {
 			return dialPipe(ctx, strings.TrimPrefix(address, "npipe://"))
 		}
 	case "ssh":
-		if l.tunnel, err = newTunnel(u, spec.Socket); err != nil {
+		if l.ssh, err = newSSHRoute(u, spec, pool); err != nil {
 			return nil, err
 		}
-		if spec.Login != nil {
-			l.tunnel.args = append(spec.Login.SSH.Options(), l.tunnel.args...)
-		}
-		l.connect = l.tunnel.dial
-		if spec.Sudo {
-			l.connect = (&sudoRoute{tunnel: l.tunnel}).dial
-		}
+		l.connect = l.ssh.dial
 	case "tcp", "http", "https":
 		return l, l.overTCP(u, conf, plain || u.Scheme == "http")
 	default:
@@ -125,10 +121,10 @@ func (l *link) overTCP(u *url.URL, conf *tls.Config, plain bool) error {
 // are user-facing.
 func (l *link) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	limit := dialLimit
-	if l.tunnel != nil {
+	if l.ssh != nil {
 		limit = loginLimit
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := bound.Silence(ctx, limit)
 	defer cancel()
 	c, err := l.connect(ctx)
 	if err != nil {
@@ -138,10 +134,10 @@ func (l *link) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 }
 
 func (l *link) close() error {
-	if l.tunnel == nil {
+	if l.ssh == nil {
 		return nil
 	}
-	return l.tunnel.close()
+	return l.ssh.tunnel.close()
 }
 
 func netDial(kind, address string) func(context.Context) (net.Conn, error) {

@@ -14,12 +14,18 @@ import (
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
 )
 
 // Environ returns the environment variables that point the docker CLI at this engine. It
-// links the engine's TLS files into dir, because docker expects fixed names.
-func (e *Engine) Environ(dir string) ([]string, error) {
+// links the engine's TLS files into dir, because docker expects fixed names. Until ctx ends,
+// fleet.DockerEnv can replace an SSH login with Ringside's own.
+func (e *Engine) Environ(ctx context.Context, dir string) ([]string, error) {
 	env := []string{"DOCKER_HOST=" + e.spec.Address + e.spec.Socket, "DOCKER_CONTEXT=" + e.spec.Context, "DOCKER_TLS=", "DOCKER_TLS_VERIFY=", "DOCKER_CERT_PATH="}
+	if socket := e.lendSocket(ctx); socket != "" {
+		env = append(env, fleet.LentSocket+"="+socket)
+	}
+
 	t := e.spec.TLS
 	if t == nil {
 		return env, nil

@@ -3,11 +3,11 @@ package docker
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/bound"
@@ -30,83 +30,66 @@ func (e *Engine) Get(ctx context.Context, id string) (*Container, error) {
 
 // inspect returns both the raw and the converted form of a container.
 func (e *Engine) inspect(ctx context.Context, id string) (*client.ContainerInspectResult, *Container, error) {
-	cl, err := e.open()
+	cl, err := e.openForReading(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	if err := e.checkID(id); err != nil {
 		return nil, nil, err
 	}
-	in, err := cl.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
-	if err != nil {
-		return nil, nil, e.fail("read container "+id, err)
-	}
-	c, err := e.complete(ctx, cl, &in)
-	return &in, c, err
-}
 
-// complete adds the fields that are available only from the container list and the image.
-func (e *Engine) complete(ctx context.Context, cl *client.Client, in *client.ContainerInspectResult) (*Container, error) {
-	id := in.Container.ID
-	list, err := cl.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: make(client.Filters).Add("id", id)})
+	var in client.ContainerInspectResult
+	l := &listing{}
+	err = e.together(
+		func() (err error) {
+			in, err = cl.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
+			return e.fail("read container "+id, err)
+		},
+		func() (err error) {
+			if guessed := e.guess(id); guessed.containers != nil {
+				l, err = e.listOne(ctx, cl, guessed.containers[0], guessed.images[0])
+			}
+			return err
+		},
+	)
 	if err != nil {
-		return nil, e.fail("read container "+sanitize.Line(id), err)
+		return nil, nil, err
 	}
-	digests := map[string][]string{}
-	// Not an error: a force-removed image has no digests.
-	if img, err := cl.ImageInspect(ctx, in.Container.Image); err == nil {
-		digests[in.Container.Image] = img.RepoDigests
-	}
-	for i := range list.Items {
-		if list.Items[i].ID == id {
-			c := e.container(&list.Items[i], digests)
-			k := knownOf(&in.Container)
-			k.put(c)
-			c.State, c.Health = k.state, k.health
-			return c, nil
+
+	k := knownOf(&in.Container)
+	isIt := func(s container.Summary) bool { return s.ID == in.Container.ID }
+	if i := slices.IndexFunc(l.items, isIt); i < 0 || State(l.items[i].State) != k.state {
+		if l, err = e.listOne(ctx, cl, in.Container.ID, in.Container.Image); err != nil {
+			return &in, nil, err
 		}
 	}
-	return nil, e.fail("read container "+sanitize.Line(id), errGone)
+	i := slices.IndexFunc(l.items, isIt)
+	if i < 0 {
+		return &in, nil, e.fail("read container "+sanitize.Line(in.Container.ID), errGone)
+	}
+
+	e.noteGuess(id, l.items[i])
+	c := e.container(&l.items[i], l.digests)
+	k.put(c)
+	c.State, c.Health = k.state, k.health
+	return &in, c, nil
 }
 
-// List reads the engine and inspects all of its containers.
-func (e *Engine) List(ctx context.Context) (*Facts, error) {
-	cl, err := e.open()
-	if err != nil {
-		return nil, err
-	}
-	if err := e.ping(ctx, cl); err != nil {
-		return nil, err
-	}
-	f, err := e.readEngine(ctx, cl)
-	if err != nil {
-		return nil, err
-	}
-	if f.Containers, err = e.readList(ctx, cl, nil, nil); err != nil {
-		return nil, err
-	}
-	ids := make([]string, len(f.Containers))
-	for i, c := range f.Containers {
-		ids[i] = c.ID
-	}
-	knowns, err := e.inspectAll(ctx, cl, ids, inspectLimit)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range f.Containers {
-		if k, ok := knowns[c.ID]; ok {
-			k.put(c)
-		}
-	}
-	if slices.ContainsFunc(f.Containers, mayHaveRecord) {
-		f.Records, _ = e.Records(ctx) // the containers carry a copy
-	}
-	return f, nil
+// listOne reads the fields of a container that only the list and its image have.
+func (e *Engine) listOne(ctx context.Context, cl *client.Client, id, image string) (*listing, error) {
+	l := e.newListing(cl, make(client.Filters).Add("id", id))
+	return l, e.together(
+		func() error { return l.readItems(ctx) },
+		func() error { return l.readImages(ctx, []string{image}) },
+	)
 }
 
 // ping negotiates the API version.
 func (e *Engine) ping(ctx context.Context, cl *client.Client) error {
 	_, err := cl.Ping(ctx, client.PingOptions{NegotiateAPIVersion: true})
+	if err == nil {
+		e.negotiated.Store(cl)
+	}
 	return e.fail("ping", err)
 }
 
@@ -133,31 +116,17 @@ func (e *Engine) readEngine(ctx context.Context, cl *client.Client) (*Facts, err
 	}, nil
 }
 
-// readList returns the sorted container list. If ids is nil, it lists all containers. If
-// digests is nil, it also reads the images.
+// readList returns the sorted container list. If ids is nil, it lists all containers.
 func (e *Engine) readList(ctx context.Context, cl *client.Client, ids []string, digests map[string][]string) ([]*Container, error) {
-	o := client.ContainerListOptions{All: true}
+	l := e.newListing(cl, nil)
+	l.digests = digests
 	if ids != nil {
-		o.Filters = make(client.Filters).Add("id", ids...)
+		l.options.Filters = make(client.Filters).Add("id", ids...)
 	}
-	list, err := cl.ContainerList(ctx, o)
-	if err != nil {
-		return nil, e.fail("list containers", err)
+	if err := l.readItems(ctx); err != nil {
+		return nil, err
 	}
-	if len(list.Items) > maxContainers {
-		return nil, e.fail("list containers", &reason{why: fmt.Sprintf("it lists more than %d containers", maxContainers), hint: "check that it is a Docker engine", lasting: true})
-	}
-	if digests == nil {
-		if digests, err = e.readDigests(ctx, cl); err != nil {
-			return nil, err
-		}
-	}
-	out := make([]*Container, len(list.Items))
-	for i := range list.Items {
-		out[i] = e.container(&list.Items[i], digests)
-	}
-	sortContainers(out)
-	return out, nil
+	return l.containers(), nil
 }
 
 // readDigests returns the repository digests of every image, by image ID.
@@ -187,7 +156,16 @@ func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string
 		out  = make(map[string]known, len(ids))
 		jobs = make(chan string)
 	)
-	for range min(inspectLanes, len(ids)) {
+
+	lanes := inspectLanes
+	if e.isDistant() {
+		lanes = distantLanes
+		if len(ids) > lanes {
+			ids = e.inspectPipelined(ctx, cl.ClientVersion(), ids, out)
+		}
+	}
+
+	for range min(lanes, len(ids)) {
 		wg.Go("docker inspect", func() {
 			for id := range jobs {
 				one, cancel := context.WithTimeout(ctx, limit)
@@ -225,12 +203,12 @@ func (e *Engine) checkID(id string) error {
 	return e.fail("find container", &reason{why: "\"" + sanitize.Line(id) + "\" is not a valid name or ID"})
 }
 
-// onceLimit is the timeout for a one-shot read, including the ssh login.
+// onceLimit is how long an engine may be silent in a one-shot read.
 const onceLimit = 10 * time.Second
 
 // Read reads the engine once and reports the result as Watch does.
 func (e *Engine) Read(ctx context.Context, report func(fleet.Reading)) {
-	ctx, cancel := bound.Within(ctx, onceLimit)
+	ctx, cancel := bound.WithinSilence(ctx, onceLimit)
 	defer cancel()
 	began := time.Now()
 	r := fleet.Reading{Source: e.Name()}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -24,12 +25,12 @@ type Record struct{ Volume, Service, Text string }
 
 // Records returns the records of all services, in descending order of their names.
 func (e *Engine) Records(ctx context.Context) (records []Record, err error) {
-	cl, err := e.open()
+	cl, err := e.openForReading(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, recordsLimit)
+	ctx, cancel := bound.Silence(ctx, recordsLimit)
 	defer cancel()
 	list, err := cl.VolumeList(ctx, client.VolumeListOptions{Filters: make(client.Filters).Add("label", LabelRecord)})
 	if err != nil {

@@ -12,10 +12,12 @@ import (
 type Route struct {
 	Dial  func(context.Context) (net.Conn, error)
 	Close func() // releases anything that Dial started
+
+	Distant bool // each Dial takes a round trip over SSH
 }
 
-// RouteTo returns a route to an address as seen from the engine's host. For an ssh engine it
-// opens a separate tunnel. Without ssh, a remote loopback address is unreachable.
+// RouteTo returns a route to an address as seen from the engine's host. Without ssh,
+// a remote loopback address is unreachable.
 func (e *Engine) RouteTo(address netip.AddrPort) (Route, error) {
 	const op = "reach a published port"
 	if _, err := e.open(); err != nil {
@@ -38,9 +40,9 @@ func (e *Engine) RouteTo(address netip.AddrPort) (Route, error) {
 		return Route{}, e.fail(op, &reason{why: address.String() + " is reachable only from its own host", hint: "publish it on a network address, or connect to the engine over ssh"})
 	}
 	to = net.JoinHostPort(to, strconv.Itoa(int(address.Port())))
-	if l.tunnel != nil {
-		t := l.tunnel.to(to)
-		return Route{Dial: t.dial, Close: func() { _ = t.close() }}, nil
+	if l.ssh != nil {
+		r := l.ssh.to(to)
+		return Route{Dial: r.dial, Close: func() { _ = r.tunnel.close() }, Distant: e.isDistant()}, nil
 	}
 	return Route{Dial: netDial("tcp", to), Close: func() {}}, nil
 }

@@ -16,14 +16,14 @@ import (
 	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/ssh"
 )
 
 // remoteSocket is the default socket path on a remote host.
 const remoteSocket = "/var/run/docker.sock"
 
-// tunnel is an ssh process that forwards a local socket to a remote engine's socket. It uses
-// the system ssh so that ~/.ssh/config, ProxyJump, agents, hardware keys and known_hosts all
-// apply. Dialling starts the process, or restarts it if it has exited.
+// tunnel is an ssh process that forwards a local socket to a remote engine's socket. It is for
+// the hosts that have no shared connection. Dialling starts the process, or restarts it if it has exited.
 type tunnel struct {
 	host string // for messages
 	args []string
@@ -120,7 +120,7 @@ func (t *tunnel) trouble() *reason {
 		default:
 		}
 		if r.stderr.lately("open failed", saysWithin) {
-			return &reason{why: "ssh: the engine's socket on " + t.host + " cannot be opened", hint: "check that the engine is running, that the user can open its socket, and that sshd allows stream forwarding"}
+			return socketClosed(t.host)
 		}
 		select {
 		case <-said:
@@ -188,7 +188,7 @@ func startSSH(args []string) (*sshRun, error) {
 	if program == "" {
 		program = "ssh"
 	}
-	dir, err := socketDir()
+	dir, err := ssh.SocketDir()
 	if err != nil {
 		return nil, &reason{why: "cannot create a directory for the ssh tunnel: " + sanitize.Line(err.Error())}
 	}
@@ -235,20 +235,6 @@ func startSSH(args []string) (*sshRun, error) {
 		return nil, &reason{why: "cannot start ssh: " + sanitize.Line(err.Error()), hint: "check that an OpenSSH client is installed", lasting: true}
 	}
 	return r, nil
-}
-
-// socketDir creates a private directory with a short path. Socket paths are limited to 107
-// bytes on Linux and 103 on macOS.
-func socketDir() (string, error) {
-	for _, base := range []string{os.Getenv("XDG_RUNTIME_DIR"), os.TempDir(), "/tmp"} {
-		if base == "" || len(base) > 80 {
-			continue
-		}
-		if dir, err := os.MkdirTemp(base, "ringside-"); err == nil {
-			return dir, nil // MkdirTemp uses mode 0700
-		}
-	}
-	return "", errors.New("neither XDG_RUNTIME_DIR nor the temporary directory can be used")
 }
 
 // sshSays maps ssh's fatal error messages to explanations.

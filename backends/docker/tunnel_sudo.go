@@ -3,47 +3,44 @@ package docker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/ssh"
 )
 
-// sudoRoute reaches an engine through its tunnel or, if the user may not open its socket, through
-// sudo. That takes a login for each connection.
-type sudoRoute struct {
-	tunnel *tunnel
-	direct atomic.Bool // the engine has answered through the tunnel
-	denied atomic.Bool // it has answered only through sudo
-}
-
-func (r *sudoRoute) dial(ctx context.Context) (net.Conn, error) {
+// dial connects to the socket, through sudo if that is allowed and the user may not open it.
+func (r *sshRoute) dial(ctx context.Context) (net.Conn, error) {
 	if r.denied.Load() {
-		return r.dialAsRoot(io.Discard)
+		return r.dialAsRoot(ctx, io.Discard)
 	}
 
-	probe, err := r.tunnel.dial(ctx)
-	if err != nil || r.direct.Load() {
+	probe, err := r.dialAsUser(ctx)
+	if !r.maySudo || r.direct.Load() || r.shared.Load() {
 		return probe, err
 	}
-	if answersPing(ctx, probe) {
+	if why, ok := errors.AsType[*reason](err); err != nil && !(ok && why.noSocket) {
+		return nil, err
+	}
+	if err == nil && answersPing(ctx, probe) { // a tunnel accepts connections either way
 		r.direct.Store(true)
-		return r.tunnel.dial(ctx)
+		return r.dialAsUser(ctx)
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 
 	var said tail
-	if probe, err = r.dialAsRoot(&said); err != nil {
+	if probe, err = r.dialAsRoot(ctx, &said); err != nil {
 		return nil, err
 	}
 	if !answersPing(ctx, probe) {
@@ -52,7 +49,7 @@ func (r *sudoRoute) dial(ctx context.Context) (net.Conn, error) {
 			hint: "check that the engine is running, and that sudo -n docker works there"}
 	}
 	r.denied.Store(true)
-	return r.dialAsRoot(io.Discard)
+	return r.dialAsRoot(ctx, io.Discard)
 }
 
 // answersPing reports whether anything answers on a connection, and closes it.
@@ -60,24 +57,31 @@ func answersPing(ctx context.Context, c net.Conn) bool {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 
-	_, err := io.WriteString(c, "GET /_ping HTTP/1.1\r\nHost: docker\r\n\r\n")
-	if err == nil {
-		_, err = c.Read(make([]byte, 1<<10))
-	}
+	_, _ = io.WriteString(c, "GET /_ping HTTP/1.1\r\nHost: docker\r\n\r\n") // the read fails too
+	_, err := c.Read(make([]byte, 1<<10))
 	return err == nil
 }
 
 // dialAsRoot connects to "docker system dial-stdio" on the host.
-func (r *sudoRoute) dialAsRoot(stderr io.Writer) (net.Conn, error) {
+func (r *sshRoute) dialAsRoot(ctx context.Context, stderr io.Writer) (net.Conn, error) {
+	command := "sudo -n docker -H 'unix://" + strings.ReplaceAll(r.address, "'", `'\''`) + "' system dial-stdio"
+	if r.host != nil {
+		if c, err := r.host.DialCommand(ctx, command, stderr); !errors.Is(err, ssh.ErrUnshared) {
+			return c, r.explain(err)
+		}
+	}
+	return r.tunnel.dialCommand(command, stderr)
+}
+
+// dialCommand takes a login for each connection.
+func (t *tunnel) dialCommand(command string, stderr io.Writer) (net.Conn, error) {
 	near, far, err := socketPair()
 	if err != nil {
 		return nil, &reason{why: "cannot create a socket for ssh: " + sanitize.Line(err.Error())}
 	}
 
-	last := len(r.tunnel.args) - 1
-	socket := strings.ReplaceAll(r.tunnel.args[last], "'", `'\''`)
 	args := slices.Concat([]string{"-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=8", "-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=2"},
-		r.tunnel.args[:last], []string{"sudo -n docker -H 'unix://" + socket + "' system dial-stdio"})
+		t.args[:len(t.args)-1], []string{command})
 
 	running, stop := context.WithCancel(context.Background())
 	cmd := proc.Command(running, cmp.Or(os.Getenv("RINGSIDE_SSH"), "ssh"), args...)
@@ -103,7 +107,7 @@ func (c processConn) Close() error {
 
 // socketPair returns the two ends of a connection. Unlike a pipe, it has deadlines and can be half closed.
 func socketPair() (*net.UnixConn, *os.File, error) {
-	dir, err := socketDir()
+	dir, err := ssh.SocketDir()
 	if err != nil {
 		return nil, nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/moby/moby/api/types/events"
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -100,7 +101,7 @@ func (e *Engine) session(ctx context.Context, t *table, report func(fleet.Readin
 // firstAnswer pings the engine with a short timeout, so that a dead engine does not appear
 // to be still connecting.
 func (e *Engine) firstAnswer(ctx context.Context, cl *client.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := bound.Silence(ctx, answerLimit)
 	defer cancel()
 	return e.ping(ctx, cl)
 }
@@ -211,7 +212,7 @@ func (w *watcher) take() (ids []string, images bool) {
 func (w *watcher) heartbeat(ctx context.Context, cancel context.CancelCauseFunc) {
 	for retry.Sleep(ctx, retry.OnBeat(0, heartbeatPause)) == nil {
 		at := time.Now()
-		limited, done := context.WithTimeout(ctx, w.beatLimit)
+		limited, done := bound.Silence(ctx, w.beatLimit)
 		_, err := w.cl.Ping(limited, client.PingOptions{})
 		done()
 		switch {

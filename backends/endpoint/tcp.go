@@ -56,7 +56,7 @@ func (p *prober) overTCP(ctx context.Context, at netip.AddrPort, l *Leg) {
 // response is given up shortly before the caller's own deadline, so that there is a report.
 func (p *prober) deadlines(ctx context.Context, l *Leg) (request, opening context.Context, cancel func()) {
 	limit := p.patience
-	if end, ok := ctx.Deadline(); ok {
+	if end, ok := bound.Deadline(ctx); ok {
 		if left := time.Until(end) - time.Second; left < limit {
 			limit, l.hurried = max(left, min(limit, usualLimit)), limit > usualLimit
 		}

@@ -99,8 +99,16 @@ func (l *link) openSession(ctx context.Context) (*channel, error) {
 	pause := retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
 	for try := 1; ; try++ {
 		ch, err := l.open(ctx, "session", nil)
+		if isRejected(err) {
+			l.fewSessions.Store(true)
+			if unused := l.takeReadySession(); unused != nil {
+				unused.discard()
+				continue
+			}
+		}
+
 		isAlone := try > 1 && len(l.sessions) == 1
-		if !isRejected(err) || isAlone || try == tries || !pause.Wait(ctx) {
+		if !isRejected(err) || isAlone || try >= tries || !pause.Wait(ctx) {
 			return ch, err
 		}
 	}

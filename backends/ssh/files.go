@@ -46,7 +46,7 @@ func (h *Host) Fetch(ctx context.Context, path string, limit int) ([]byte, error
 }
 
 func readScript(path string, limit int) Script {
-	return Script{Name: "get", Args: []string{path}, Limit: limit + 4<<10,
+	return Script{Name: "get", Repeatable: true, Args: []string{path}, Limit: limit + 4<<10,
 		Text: `[ -f "$1" ] || { echo "$1: no such file" >&2; exit 44; }; printf ringside:; cat <"$1"`}
 }
 
@@ -128,7 +128,7 @@ func (h *Host) Restore(ctx context.Context, f File) error {
 
 // Marker reads the host's marker.
 func (h *Host) Marker(ctx context.Context) (fleet.Marker, error) {
-	out, err := h.Answer(ctx, Script{Name: "marker", Args: []string{fleet.MarkerFile}, Limit: 16 << 10,
+	out, err := h.Answer(ctx, Script{Name: "marker", Repeatable: true, Args: []string{fleet.MarkerFile}, Limit: 16 << 10,
 		Text: `f=${RINGSIDE_ROOT-}$1; printf ringside:; if [ -e "$f" ] || { [ -d "${f%/*}" ] && [ ! -x "${f%/*}" ]; }; then cat "$f"; fi`})
 	return fleet.Marker(strings.Join(strings.Fields(sanitize.Line(string(out))), " ")), err
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -14,6 +15,7 @@ import (
 type Host struct {
 	pool *Pool
 	spec fleet.Host
+	bulk bool
 	link atomic.Pointer[link] // nil until first use
 }
 
@@ -31,10 +33,40 @@ func (h *Host) Via() string {
 	return "built-in client"
 }
 
+// ForBulk returns the host with a second connection, on which a large transfer delays no other call.
+func (h *Host) ForBulk() *Host { return &Host{pool: h.pool, spec: h.spec, bulk: true} }
+
+// ExplainSilence is for a forwarded connection that broke or timed out. It returns the fault of the
+// login or of a jump host, or nil if it knows of none.
+func (h *Host) ExplainSilence() error {
+	l := h.link.Load()
+	if l == nil || l.unshared.Load() {
+		return nil
+	}
+	if jump := l.findBrokenJump(lost(nil)); jump != nil {
+		return h.fail("connect", jump)
+	}
+
+	l.mu.Lock()
+	c, attempt := l.conn, l.login
+	l.mu.Unlock()
+	switch {
+	case c != nil:
+		safe.Go("ssh check", func() { c.check() }) // for the next call
+		return nil
+	case attempt != nil:
+		return h.fail("log in", attempt.silence())
+	}
+	return h.fail("connect", lost(nil))
+}
+
 // resolve finds the host's link by the present ssh_config.
 func (h *Host) resolve(ctx context.Context) (*link, error) {
 	l, err := h.pool.linkTo(ctx, *h.spec.SSH, maxJumps)
 	if err == nil {
+		if h.bulk {
+			l = l.spare()
+		}
 		h.link.Store(l)
 	} else if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = &reason{Failed, "reading ssh_config took too long", "check this machine's load; try: ssh -G HOST", ctx.Err()}

@@ -22,9 +22,11 @@ type link struct {
 
 	sessions chan struct{} // slots
 	streams  chan struct{} // slots for the sessions that stay open
-	spare    func() *link  // takes the streams that do not fit
+	ready    chan *channel // sessions that were opened ahead
+	spare    func() *link  // takes the bulk transfers, and the streams that do not fit
 
 	usesProgram atomic.Bool // the built-in client cannot log in
+	fewSessions atomic.Bool // the server has refused one
 	unshared    atomic.Bool // see ErrUnshared
 
 	mu       sync.Mutex
@@ -36,6 +38,7 @@ type link struct {
 
 func (p *Pool) newLink(to fleet.SSH, s *settings, jump *link, streams int) *link {
 	l := &link{pool: p, to: to, settings: s, jump: jump, sessions: make(chan struct{}, maxSessions), streams: make(chan struct{}, streams)}
+	l.ready = make(chan *channel)
 	l.spare = sync.OnceValue(func() *link { return p.newLink(to, s, jump, maxSessions) })
 	return l
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -177,5 +178,28 @@ func TestLastJump(t *testing.T) {
 		if got, _ := parseSettings(line).lastJump(fleet.SSH{Config: "file"}); got != want {
 			t.Errorf("%s: got %+v, want %+v", line, got, want)
 		}
+	}
+}
+
+func TestRepeatableScripts(t *testing.T) {
+	t.Parallel()
+	h := connect(t, sshtest.Start(t, "h1").Hosts[0])
+	args := []string{"", "it's", `a\nb\c \\ %s!1`, "two\n7 lines", "$(false) `x` *", "東京"}
+
+	for range 2 {
+		stream, err := h.DialCommand(t.Context(), "cat", io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer stream.Close()
+
+		for _, private := range []bool{false, true, false} {
+			out, err := h.Output(t.Context(), Script{Name: "test", Repeatable: true, Private: private, Args: args, Text: `printf '[%s]' "$@"; cat /proc/$$/cmdline; true`})
+			listed, same := strings.CutPrefix(string(out), "["+strings.Join(args, "][")+"]")
+			if !same || strings.Contains(listed, "7 lines") == private {
+				t.Errorf("private: %t: got %q, %v; want the arguments, and in the process list only if they are not private", private, out, err)
+			}
+		}
+		h.link.Load().current().hangUp() // with a session that is ready
 	}
 }

@@ -17,12 +17,14 @@ import (
 
 // Script is a POSIX shell script to run on a host.
 type Script struct {
-	Name  string // one word; the host's process list shows "ringside-NAME"
-	Text  string
-	Args  []string  // $1, $2 and so on; they need no quoting
-	Input io.Reader // nil for none
-	Limit int       // maximum bytes of output to read; 0 means DefaultLimit
-	Sudo  bool      // run it as root; sudo must not ask for a password
+	Name       string // one word; the host's process list shows "ringside-NAME"
+	Text       string
+	Args       []string  // $1, $2 and so on; they need no quoting
+	Input      io.Reader // nil for none
+	Limit      int       // maximum bytes of output to read; 0 means DefaultLimit
+	Sudo       bool      // run it as root; sudo must not ask for a password
+	Repeatable bool      // it is safe to run twice, and has no Input
+	Private    bool      // its arguments may hold secrets, which matters if it is Repeatable
 
 	Stream io.Writer // if set, gets the output as it arrives, and Result.Out stays empty
 }
@@ -40,7 +42,7 @@ type Result struct {
 	Delay  time.Duration // time from the request to the first output; 0 if not measured
 }
 
-// command returns the only text that the login shell sees, so any shell works. The script
+// command returns a text that means the same in any login shell. The script
 // is sent as the first line of stdin, and is not run if that line is truncated.
 func (s Script) command() string {
 	command := `sh -c 'IFS= read -r s && eval "$(printf %b "$s")"' ringside-` + s.Name
@@ -48,6 +50,29 @@ func (s Script) command() string {
 		return sudo + command
 	}
 	return command
+}
+
+// inline returns a command that holds the script. That saves a round trip, because sshd accepts no
+// input before the command has started. It is "" unless the script may appear in the process list.
+func (s Script) inline() string {
+	const longest = 4 << 10
+
+	if !s.Repeatable || s.Private || s.Sudo {
+		return ""
+	}
+
+	var escaped strings.Builder
+	for _, b := range []byte(s.withArgs()) {
+		if b < ' ' || b > '~' || strings.IndexByte(`'!\`, b) >= 0 { // what some shell reads within quotes
+			fmt.Fprintf(&escaped, `\0%03o`, b)
+		} else {
+			escaped.WriteByte(b)
+		}
+	}
+	if escaped.Len() > longest {
+		return ""
+	}
+	return `sh -c 'eval "$(printf %b "$1")"' ringside-` + s.Name + " '" + escaped.String() + "'"
 }
 
 const sudo = "sudo -n -H "
@@ -58,12 +83,16 @@ func AsRoot(command string) string {
 	return "printf %s " + Quote(command) + " | " + sudo + `sh -c 'eval "$(cat)"'`
 }
 
-func (s Script) stdin() io.Reader {
+func (s Script) withArgs() string {
 	text := "set --"
 	for _, arg := range s.Args {
 		text += " '" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
 	}
-	text = strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(text+"\n"+s.Text) + "\n"
+	return text + "\n" + s.Text
+}
+
+func (s Script) stdin() io.Reader {
+	text := strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(s.withArgs()) + "\n"
 	if s.Input == nil {
 		return strings.NewReader(text)
 	}
@@ -124,10 +153,26 @@ func (h *Host) Check(s Script, r Result) error {
 	return nil
 }
 
-func (l *link) runShared(ctx context.Context, s Script, out *capture, stderr io.Writer) (r Result, err error) {
+func (l *link) runShared(ctx context.Context, s Script, out *capture, stderr io.Writer) (Result, error) {
+	if s.Repeatable {
+		if session := l.takeReadySession(); session != nil {
+			r, err := l.runInSession(ctx, session, s, out, stderr)
+			if _, _, first := out.state(); reasonOf(err).trouble != Lost || !first.IsZero() {
+				return r, err
+			}
+		}
+	}
+
 	session, err := l.openSession(ctx)
 	if err != nil {
-		return r, err
+		return Result{}, err
+	}
+	return l.runInSession(ctx, session, s, out, stderr)
+}
+
+func (l *link) runInSession(ctx context.Context, session *channel, s Script, out *capture, stderr io.Writer) (r Result, err error) {
+	if s.Repeatable {
+		l.prepareSession(session.conn)
 	}
 	defer session.conn.release()
 
@@ -166,8 +211,12 @@ func (ch *channel) run(s Script, stdout, stderr io.Writer) (code int, err error)
 	wg.Go("ssh output", func() { ch.receive(stdout, stderr) })
 	wg.Go("ssh exit", func() { code, err = ch.awaitExit() })
 
-	if ch.exec(s.command()) == nil {
-		_, _ = io.Copy(ch, s.stdin()) // a script may exit before it has read everything
+	command, input := s.command(), s.stdin()
+	if inline := s.inline(); inline != "" && ch.conn.forwards.Load() > 0 { // see prepareSession
+		command, input = inline, strings.NewReader("")
+	}
+	if ch.exec(command) == nil {
+		_, _ = io.Copy(ch, input) // a script may exit before it has read everything
 		_ = ch.CloseWrite()
 	} else {
 		ch.Close() // awaitExit reports that there was no exit

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 const (
@@ -33,6 +34,7 @@ type Cluster struct {
 	fleet   *fleet.Fleet
 	spec    fleet.Cluster
 	ssh     fleet.SSH // host with the ring files, if they are remote
+	pool    *ssh.Pool // nil without SSH
 	login   *fleet.Credential
 	storage *http.Client // for storage nodes
 	proxies []*proxy
@@ -81,6 +83,7 @@ func New(f *fleet.Fleet, spec fleet.Cluster) *Cluster {
 func (c *Cluster) forOneReading() *Cluster {
 	other := New(c.fleet, c.spec)
 	other.parsed = c.parsed
+	other.shareRings(c.pool)
 	return other
 }
 

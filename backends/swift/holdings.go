@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/ssh"
 	"ringside/backends/swift/ring"
@@ -41,6 +42,7 @@ type shell func(ctx context.Context, host string, s ssh.Script) ([]byte, error)
 // UseSSH lets the clusters read their nodes' disks, and the rings of proxies without recon.
 func (s *Set) UseSSH(pool *ssh.Pool) {
 	for _, c := range s.clusters {
+		c.shareRings(pool)
 		c.shell = func(ctx context.Context, host string, script ssh.Script) ([]byte, error) {
 			h, ok := pool.Host(host)
 			if !ok {
@@ -107,7 +109,7 @@ func (c *Cluster) readHoldings(ctx context.Context, host string, request holding
 		return nil, errNoSSH
 	}
 
-	deadline, _ := ctx.Deadline()
+	deadline, _ := bound.Deadline(ctx)
 	request.Seconds = max(0, int(time.Until(deadline).Seconds())) + 1
 	request.RingDir = cmp.Or(request.RingDir, defaultRingDir)
 	input, err := json.Marshal(request)

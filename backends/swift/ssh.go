@@ -18,13 +18,14 @@ import (
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 // remote is a store for ring files on another host. It lists them with their MD5s and
-// fetches changed ones as one tar archive. It runs the system's ssh in batch mode, so
-// ~/.ssh/config, agents and known_hosts apply, and ssh never prompts.
+// fetches changed ones as one tar archive.
 type remote struct {
 	ssh  fleet.SSH
+	host *ssh.Host // nil if each call starts the system's ssh
 	path string
 	conf string // path of swift.conf; "" means next to the rings
 }
@@ -104,12 +105,47 @@ func (r *remote) backup(string, string) (int, bool) { return 0, false }
 // quote quotes s as a single shell word.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
+// shareRings lets the cluster fetch its rings over a shared connection.
+func (c *Cluster) shareRings(pool *ssh.Pool) {
+	c.pool = pool
+	if r, ok := c.rings.store.(*remote); ok && pool != nil && !ssh.HasOwnProgram() {
+		r.host = pool.Reach(r.ssh)
+	}
+}
+
+var sshTroubles = map[fleet.Trouble]Trouble{ssh.ChangedKey: BadLogin, ssh.UnknownKey: BadLogin, ssh.Denied: BadLogin,
+	ssh.Refused: Refused, ssh.Unreachable: Silent, ssh.Mute: Silent}
+
+func (r *remote) runShared(ctx context.Context, command string, limit int) ([]byte, error) {
+	script := ssh.Script{Name: "rings", Text: command, Limit: limit}
+	result, err := r.host.Run(ctx, script)
+	if err == nil && result.Code == 9 {
+		return nil, r.missing()
+	} else if err == nil {
+		err = r.host.Check(script, result)
+	}
+
+	if failure, ok := errors.AsType[*fleet.Error](err); ok {
+		why := &reason{cmp.Or(sshTroubles[failure.Trouble], Other), "ssh to " + r.ssh.Address + ": " + failure.Why, failure.Hint}
+		return nil, cmp.Or[error](ctx.Err(), why)
+	}
+	return result.Out, err
+}
+
+func (r *remote) missing() error {
+	return &reason{BadFile, r.path + " is missing or inaccessible on the remote host", `check the cluster's "rings" setting`}
+}
+
 // run runs a command on the host and returns up to limit bytes of output. RINGSIDE_SSH
 // overrides the ssh program.
 func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, error) {
 	if strings.HasPrefix(r.ssh.Address, "-") || strings.HasPrefix(r.ssh.User, "-") {
 		return nil, &reason{Other, "the ssh target could be misread as an option", "remove the leading dash"}
 	}
+	if r.host != nil {
+		return r.runShared(ctx, command, limit)
+	}
+
 	args := []string{"-T",
 		"-o", "BatchMode=yes",
 		"-o", "ConnectTimeout=8",
@@ -127,7 +163,7 @@ func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, er
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.As(err, &exit) && exit.ExitCode() == 9:
-		return nil, &reason{BadFile, r.path + " is missing or inaccessible on the remote host", `check the cluster's "rings" setting`}
+		return nil, r.missing()
 	case errors.As(err, &exit):
 		return nil, r.says(complaint.String())
 	}

@@ -6,6 +6,8 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"ringside/backends/fleet"
 )
 
 // connectionsScript counts the established connections to the ports $1, given in hexadecimal (proc(5)).
@@ -16,14 +18,9 @@ const connectionsScript = `found=/proc/self/comm
 tables=$(for f in $found; do cat "${f%/*}"/net/tcp* || exit; done) || exit
 printf '%s\n' "$tables" | grep -cE " [0-9A-F]+:($1) 01 "; true`
 
-// proveIdleUnused sets the idle colour's sessions to 0 if a proxy that cannot count them has no
-// connection to its ports. More than none is no count: proxies keep unused connections open.
-func (p *Proxy) proveIdleUnused(ctx context.Context, v *View) {
-	idle := v.Live.Other()
-	if idle == "" || v.side(idle).Sessions >= 0 {
-		return
-	}
-
+// isUnused reports whether a proxy that cannot count sessions has no connection to a colour's
+// ports. More than none is no count: proxies keep unused connections open.
+func (p *Proxy) isUnused(ctx context.Context, idle fleet.Colour) bool {
 	var addresses []string
 	switch t := p.spec.Traefik; {
 	case t != nil && (t.Create || p.fromInit):
@@ -33,7 +30,7 @@ func (p *Proxy) proveIdleUnused(ctx context.Context, v *View) {
 	case p.spec.Caddy != nil && p.fromInit:
 		addresses = p.spec.Caddy.Upstreams(idle)
 	default:
-		return
+		return false
 	}
 
 	var ports []string
@@ -42,7 +39,7 @@ func (p *Proxy) proveIdleUnused(ctx context.Context, v *View) {
 		host, text, _ := net.SplitHostPort(address)
 		port, err := strconv.Atoi(text)
 		if err != nil {
-			return
+			return false
 		}
 		if host == "127.0.0.1" { // the proxy is in the host's network, and its process need not be visible
 			program = ""
@@ -50,8 +47,10 @@ func (p *Proxy) proveIdleUnused(ctx context.Context, v *View) {
 		ports = append(ports, fmt.Sprintf("%04X", port))
 	}
 
-	out, err := p.on.run(ctx, []string{"sh", "-c", connectionsScript, "sh", strings.Join(ports, "|"), program})
-	if err == nil && out == "0\n" {
-		v.side(idle).Sessions = 0
+	if host, isRemote := p.on.(remote); isRemote {
+		lines, err := host.lines(ctx, connectionsScript, strings.Join(ports, "|"), program)
+		return err == nil && lines[0] == "0"
 	}
+	out, err := p.on.run(ctx, []string{"sh", "-c", connectionsScript, "sh", strings.Join(ports, "|"), program})
+	return err == nil && out == "0\n"
 }

@@ -26,7 +26,7 @@ func TestIdleConnections(t *testing.T) {
 	p.fromInit = true
 	for idle, want := range map[fleet.Colour]int{fleet.Blue: 0, fleet.Green: -1} {
 		v := &View{Live: idle.Other(), Blue: nothing(""), Green: nothing("")}
-		if p.proveIdleUnused(t.Context(), v); v.side(idle).Sessions != want {
+		if p.Count(t.Context(), v); v.side(idle).Sessions != want {
 			t.Errorf("idle %s: got %d sessions, want %d", idle, v.side(idle).Sessions, want)
 		}
 	}

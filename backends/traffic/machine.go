@@ -45,6 +45,7 @@ type machine interface {
 	clock(ctx context.Context) (now time.Time, uptime time.Duration, err error)
 	processes(ctx context.Context) (stats []string, err error)        // each /proc/PID/stat
 	titles(ctx context.Context, of []process) (map[int]string, error) // the processes' command lines
+	mounts(ctx context.Context, program string) (string, error)       // the /proc/PID/mountinfo of its processes
 	descriptors(ctx context.Context, pid int) (links []string, err error)
 }
 
@@ -179,4 +180,25 @@ func (here) descriptors(_ context.Context, pid int) (links []string, err error) 
 		links = append(links, link)
 	}
 	return links, err
+}
+
+func (h here) mounts(ctx context.Context, program string) (tables string, err error) {
+	stats, err := h.processes(ctx)
+	if err != nil {
+		return "", err
+	}
+
+	parents := map[int]int{}
+	for _, text := range stats {
+		if p, ok := parseStat(text); ok && p.name == program {
+			parents[p.pid] = p.parent
+		}
+	}
+	for pid, parent := range parents {
+		if _, worker := parents[parent]; !worker {
+			table, _ := procFile(ctx, h, pid, "mountinfo") // it may have exited, or be hidden
+			tables += table + "\n"
+		}
+	}
+	return tables, ctx.Err()
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -67,7 +68,7 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
 // hangs must not make nginx look unreachable.
 func (n *nginx) probe(ctx context.Context, c fleet.Colour) (Answer, error) {
 	limit := probeLimit
-	if end, ok := ctx.Deadline(); ok {
+	if end, ok := bound.Deadline(ctx); ok {
 		limit = min(limit, time.Until(end)/2)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)

@@ -120,6 +120,15 @@ func (p *Proxy) Target(environment string) fleet.Target {
 
 // Look reads the live colour, the saved colour and the sessions of both colours.
 func (p *Proxy) Look(ctx context.Context) (*View, error) {
+	v, err := p.LookAtRoute(ctx)
+	if err == nil {
+		p.Count(ctx, v)
+	}
+	return v, err
+}
+
+// LookAtRoute is like Look, without the counts that take further calls.
+func (p *Proxy) LookAtRoute(ctx context.Context) (*View, error) {
 	if err := p.logIn(ctx); err != nil {
 		return nil, p.fail("read", err)
 	}
@@ -127,13 +136,28 @@ func (p *Proxy) Look(ctx context.Context) (*View, error) {
 	if err != nil {
 		return nil, p.fail("read", err)
 	}
-	if c, ok := p.drv.(counter); ok {
-		counting, cancel := context.WithTimeout(ctx, p.Allow(countLimit))
-		defer cancel()
-		c.count(counting, v)
-		p.proveIdleUnused(counting, v)
-	}
 	return v, nil
+}
+
+// Count adds what LookAtRoute has left out.
+func (p *Proxy) Count(ctx context.Context, v *View) {
+	c, ok := p.drv.(counter)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.Allow(countLimit))
+	defer cancel()
+
+	idle := v.Live.Other()
+	isUncounted := idle != "" && v.side(idle).Sessions < 0
+	isUnused := false
+	together(p.on,
+		func() { c.count(ctx, v) },
+		func() { isUnused = isUncounted && p.isUnused(ctx, idle) },
+	)
+	if isUnused {
+		v.side(idle).Sessions = 0
+	}
 }
 
 // Switch moves traffic from one colour to the other and verifies the result. If neither from

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/bound"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -24,7 +26,7 @@ const remoteLimit = 10 * time.Second
 // rollback no longer than an unresponsive local proxy does.
 const loginLimit = 5 * time.Second
 
-// Allow scales a time limit for reading the proxy. Over SSH, a read takes about twenty
+// Allow scales a time limit for reading the proxy. Over SSH, a read takes up to twenty
 // round trips, which can add up to several seconds between continents.
 func (p *Proxy) Allow(limit time.Duration) time.Duration {
 	if p.host != nil {
@@ -38,7 +40,7 @@ func (p *Proxy) logIn(ctx context.Context) error {
 	if p.host == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, loginLimit)
+	ctx, cancel := bound.Silence(ctx, loginLimit)
 	defer cancel()
 	return p.host.Connect(ctx)
 }
@@ -95,10 +97,10 @@ func (r remote) dial(ctx context.Context, network, address string) (net.Conn, er
 	return r.host.Dial(ctx, network, address)
 }
 
-// lines runs a short script and returns the lines that it printed.
+// lines runs a short script that is safe to repeat, and returns the lines that it printed.
 func (r remote) lines(ctx context.Context, script string, args ...string) ([]string, error) {
 	out, err := short(ctx, func(ctx context.Context) ([]byte, error) {
-		return r.host.Answer(ctx, ssh.Script{Name: "proxy", Text: "export LC_ALL=C TZ=UTC0; printf ringside:\n" + script, Args: args, Limit: 16 << 20})
+		return r.host.Answer(ctx, ssh.Script{Name: "proxy", Repeatable: true, Text: "export LC_ALL=C TZ=UTC0; printf ringside:\n" + script, Args: args, Limit: 16 << 20})
 	})
 	return strings.Split(strings.TrimSpace(string(out)), "\n"), err
 }
@@ -131,18 +133,20 @@ func (r remote) stat(ctx context.Context, path string) (out fileInfo, err error)
 
 func (r remote) readAt(ctx context.Context, path string, offset int64, limit int) ([]byte, error) {
 	return short(ctx, func(ctx context.Context) ([]byte, error) {
-		return r.host.Answer(ctx, ssh.Script{Name: "proxy", Args: []string{path, fmt.Sprint(offset + 1), fmt.Sprint(limit)}, Limit: limit + 4<<10,
+		return r.host.Answer(ctx, ssh.Script{Name: "proxy", Repeatable: true, Args: []string{path, fmt.Sprint(offset + 1), fmt.Sprint(limit)}, Limit: limit + 4<<10,
 			Text: `[ -f "$1" ] && [ -r "$1" ] || { echo "cannot read $1" >&2; exit 1; }; printf ringside:; tail -c "+$2" "$1" | head -c "$3"`})
 	})
 }
 
 // overwriteScript is overwriteFile for a shell. It touches the file only once it has all of
-// the new contents, and dd hands them to the kernel in one write.
+// the new contents, and dd hands them to the kernel in one write. If there is a $3, the file must
+// still hold that.
 const overwriteScript = `text=$(cat; echo .); text=${text%.}
 [ "$(printf %s "$text" | wc -c)" -eq "$2" ] || { echo "the copy was cut short; $1 was not changed" >&2; exit 1; }
 [ -f "$1" ] && [ -w "$1" ] || { echo "cannot write to $1" >&2; exit 1; }
 trap '' HUP PIPE TERM
 exec 9<"$1"; flock -w 2 9 2>/dev/null
+[ $# -lt 3 ] || [ "$(cat "$1"; echo .)" = "$3." ] || { echo "$1 has changed" >&2; exit 1; }
 blank() { while [ "$n" -lt "$1" ]; do echo || exit; n=$((n + 1)); done; }
 was=$(($(wc -c <"$1")))
 n=$was; blank "$2" >>"$1"
@@ -155,6 +159,34 @@ func (r remote) overwrite(path string, data []byte) error {
 		return r.host.Output(ctx, ssh.Script{Name: "proxy", Text: overwriteScript, Input: bytes.NewReader(data), Args: []string{path, strconv.Itoa(len(data))}})
 	})
 	return err
+}
+
+// overwriteIf compares a file and overwrites it in one step.
+func (r remote) overwriteIf(path, before, after string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), remoteLimit)
+	defer cancel()
+	_, err := r.host.Output(ctx, ssh.Script{Name: "proxy", Repeatable: true, Private: true, Text: `printf %s "$4" | {` + "\n" + overwriteScript + "\n}",
+		Args: []string{path, strconv.Itoa(len(after)), before, after}})
+	return err
+}
+
+func (r remote) mounts(ctx context.Context, program string) (string, error) {
+	lines, err := r.lines(ctx, `for f in $(grep -lsx "$1" /proc/[0-9]*/comm); do cat "${f%/*}/mountinfo"; done 2>/dev/null | sort -u`, program)
+	return strings.Join(lines, "\n"), err
+}
+
+// together makes independent calls: at once to a remote machine, and in order on this one.
+func together(on machine, calls ...func()) {
+	var wg safe.Group
+	defer wg.Wait()
+
+	for _, call := range calls {
+		if _, isRemote := on.(remote); isRemote {
+			wg.Go("read a proxy", call)
+		} else {
+			call()
+		}
+	}
 }
 
 func (r remote) resolve(ctx context.Context, host string) (out []netip.Addr, err error) {

@@ -55,24 +55,35 @@ func (s *saved) mounted() mount {
 	if err != nil {
 		return unmounted
 	}
-	m, _ := s.mountOf(ctx, info.path)
-	return m
+	tables, _ := s.on.mounts(ctx, s.program)
+	return mountIn(tables, info.path)
 }
 
 // check marks the saved config as unknown if the proxy no longer sees this file, which
 // breaks the given promise.
 func (s *saved) check(ctx context.Context, v *View, breaks Promise) {
+	if s.isStale(ctx) {
+		s.markStale(v, breaks)
+	}
+}
+
+func (s *saved) isStale(ctx context.Context) bool {
 	info, err := s.on.stat(ctx, s.path)
 	if sound := s.sound.Load(); err != nil || sound != nil && *sound == info.id {
-		return
+		return false
 	}
-	m, err := s.mountOf(ctx, info.path)
-	if m != stale {
-		if err == nil {
-			s.sound.Store(&info.id)
-		}
-		return
+
+	tables, err := s.on.mounts(ctx, s.program)
+	if mountIn(tables, info.path) == stale {
+		return true
 	}
+	if err == nil {
+		s.sound.Store(&info.id)
+	}
+	return false
+}
+
+func (s *saved) markStale(v *View, breaks Promise) {
 	effect := "a reload would undo the switch"
 	if breaks == Switches {
 		effect = "it cannot be switched"
@@ -89,27 +100,6 @@ const (
 	mounted
 	stale // the mount has the file that used to be at this path
 )
-
-// mountOf looks for a file among the mounts of the proxy's processes.
-func (s *saved) mountOf(ctx context.Context, file string) (found mount, err error) {
-	stats, err := s.on.processes(ctx)
-	if err != nil {
-		return unmounted, err
-	}
-	parents := map[int]int{}
-	for _, text := range stats {
-		if p, ok := parseStat(text); ok && p.name == s.program {
-			parents[p.pid] = p.parent
-		}
-	}
-	for pid, parent := range parents {
-		if _, worker := parents[parent]; !worker {
-			table, _ := procFile(ctx, s.on, pid, "mountinfo") // it may have exited, or be hidden
-			found = max(found, mountIn(table, file))
-		}
-	}
-	return found, ctx.Err()
-}
 
 // mountIn looks for a file in /proc/PID/mountinfo. The fourth field is a mount's source,
 // relative to the root of its file system, and the fifth is where it is mounted (proc(5)).

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -32,10 +34,13 @@ type traefik struct {
 	weights *saved // the file of the canary; nil if there is none
 	http    *http.Client
 	tally   tally
+	text    atomic.Pointer[string] // the file, as look last read it
 }
 
 func newTraefik(spec fleet.Traefik, on machine) *traefik {
-	t := &traefik{Traefik: spec, file: savedIn(on, spec.File, "traefik"), http: &http.Client{Transport: bound.NewTransport(&http.Transport{DisableKeepAlives: true, DialContext: on.dial}, apiAnswer.Always)}}
+	_, isRemote := on.(remote) // where a new connection costs a round trip
+	transport := &http.Transport{DisableKeepAlives: !isRemote, IdleConnTimeout: 10 * time.Second, DialContext: on.dial}
+	t := &traefik{Traefik: spec, file: savedIn(on, spec.File, "traefik"), http: &http.Client{Transport: bound.NewTransport(transport, apiAnswer.Always)}}
 	if spec.Canary != nil {
 		t.weights = savedIn(on, spec.Canary.File, "traefik")
 	}
@@ -43,30 +48,59 @@ func newTraefik(spec fleet.Traefik, on machine) *traefik {
 }
 
 func (t *traefik) look(ctx context.Context) (*View, error) {
-	text, err := t.file.read(ctx)
-	if err != nil {
+	v := &View{Keeps: true, Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)), Unseen: "Traefik does not report open connections"}
+
+	var kept fleet.Colour
+	var fileErr, apiErr error
+	var isStale bool
+	together(t.file.on,
+		func() { kept, fileErr = t.readKept(ctx) },
+		func() { isStale = t.file.isStale(ctx) },
+		func() { apiErr = t.readLive(ctx, v) },
+	)
+	if err := cmp.Or(fileErr, apiErr); err != nil {
 		return nil, err
 	}
-	kept, err := t.inFile(string(text))
-	if err != nil {
-		return nil, &reason{why: t.File + ": " + err.Error()}
+
+	v.Kept, v.KeptName = kept, joined(t.Values(kept))
+	if isStale {
+		t.file.markStale(v, Switches)
 	}
-	v := &View{Keeps: true, Kept: kept, KeptName: joined(t.Values(kept)), Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)),
-		Unseen: "Traefik does not report open connections"}
-	t.file.check(ctx, v, Switches)
 	if t.API == "" {
 		v.Live, v.LiveName = v.Kept, v.KeptName
 		v.lacks(Tells, "a switch is not confirmed: without its API, Traefik is assumed to have loaded its file", `set "api"`)
 		v.NoCanary = `it needs "api"`
-		return v, nil
+	}
+	return v, nil
+}
+
+func (t *traefik) readKept(ctx context.Context) (fleet.Colour, error) {
+	text, err := t.file.read(ctx)
+	if err != nil {
+		return "", err
+	}
+	t.text.Store(new(string(text)))
+
+	kept, err := t.inFile(string(text))
+	if err != nil {
+		return "", &reason{why: t.File + ": " + err.Error()}
+	}
+	return kept, nil
+}
+
+// readLive fills in what the API says, if there is one.
+func (t *traefik) readLive(ctx context.Context, v *View) error {
+	if t.API == "" {
+		return nil
 	}
 	if err := t.share(ctx, v); err != nil { // before the live colour; see switchAll
-		return nil, err
+		return err
 	}
 	have, servers, err := t.inForce(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
+
 	v.Live, v.LiveName = colourOf(have, t.Values), joined(have)
 	if v.Live == "" {
 		v.Why = "Traefik uses " + v.LiveName + ", which matches neither colour"
@@ -74,7 +108,7 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	if v.Live != "" {
 		v.side(v.Live).Servers = servers
 	}
-	return v, nil
+	return nil
 }
 
 // inFile returns the colour that the file routes to.
@@ -183,9 +217,12 @@ func (t *traefik) fetch(ctx context.Context, address string) (*http.Response, []
 }
 
 func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
-	if err := t.leave(ctx, to); err != nil {
-		return err
+	if ctx.Err() != nil || !t.leaveUnread(to) {
+		if err := t.leave(ctx, to); err != nil {
+			return err
+		}
 	}
+
 	limited, cancel := context.WithTimeout(ctx, applyLimit)
 	defer cancel()
 	pause := retry.Backoff{Min: applyPace, Max: 500 * time.Millisecond}
@@ -208,6 +245,22 @@ func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
 		}
 	}
 	return err
+}
+
+// leaveUnread is leave in one step, for a remote file that is as it was last read, and small
+// enough to be changed in place. It reports whether it has written the file.
+func (t *traefik) leaveUnread(to fleet.Colour) bool {
+	host, isRemote := t.file.on.(remote)
+	before := t.text.Swap(nil)
+	if !isRemote || before == nil {
+		return false
+	}
+	if have, _ := t.inFile(*before); have != to.Other() {
+		return false
+	}
+
+	after, err := exchange(*before, t.Values(to.Other()), t.Values(to))
+	return err == nil && max(len(*before), len(after)) <= page && host.overwriteIf(t.File, *before, after) == nil
 }
 
 func (t *traefik) leave(ctx context.Context, to fleet.Colour) error {

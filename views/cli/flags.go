@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"time"
+
+	"ringside/backends/base/bound"
 )
 
 // Flags holds the flags shared by all commands.
@@ -15,12 +17,12 @@ type Flags struct {
 	ReadTimeout                                   time.Duration
 }
 
-// WithReadLimit applies the read timeout for one engine or BMC to ctx.
+// WithReadLimit limits how long a source may be silent. --read-timeout limits the whole reading instead.
 func (f *Flags) WithReadLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if f.ReadTimeout > 0 {
-		limit = f.ReadTimeout
+		return context.WithTimeout(ctx, f.ReadTimeout)
 	}
-	return context.WithTimeout(ctx, limit)
+	return bound.Silence(ctx, limit)
 }
 
 // inherit makes the console's flags apply, whatever was typed.

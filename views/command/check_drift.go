@@ -7,7 +7,6 @@ import (
 
 	"ringside/actions/setup"
 	"ringside/backends/fleet"
-	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/views/cli"
 )
@@ -31,16 +30,9 @@ func findDrift(ctx context.Context, a *cli.App, checked []checkRow) (rows []chec
 			failed[r.Name] = true
 		}
 	}
-	var hosts []fleet.Host
-	for _, h := range a.Survey.Watched() {
-		if !failed[h.Spec().Name] {
-			hosts = append(hosts, h.Spec())
-		}
-	}
 
-	pool := ssh.NewPool(hosts, a.StateDir())
-	defer pool.Close()
-	readings := setup.Read(ctx, f, pool, survey.Quick, cmp.Or(a.Flags.ReadTimeout, survey.ReadLimit))
+	hosts := slices.DeleteFunc(survey.NewSource(f, a.SSH).Watched(), func(h *survey.Host) bool { return failed[h.Spec().Name] })
+	readings := setup.ReadHosts(ctx, hosts, survey.Quick, cmp.Or(a.Flags.ReadTimeout, survey.ReadLimit))
 	if ctx.Err() != nil {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/docker/go-units"
 
 	"ringside/actions"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -49,7 +50,7 @@ func Guard(engines Engines) actions.Guard {
 
 // lost inspects the containers concurrently.
 func lost(ctx context.Context, engines Engines, removed []actions.Effect, undo bool) []actions.Finding {
-	ctx, cancel := context.WithTimeout(ctx, ReadLimit)
+	ctx, cancel := bound.Silence(ctx, ReadLimit)
 	defer cancel()
 	sizes := map[string]func() map[string]int64{} // volume sizes by engine, read lazily
 	for _, r := range removed {

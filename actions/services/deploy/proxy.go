@@ -15,6 +15,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
@@ -129,7 +130,7 @@ var entryPoint = regexp.MustCompile(`(?i)^--entrypoints\.[^.]+\.address=([\d.]*)
 
 // findObstacles adds a finding for each port that is taken, and for a domain that does not exist.
 func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
-	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
 	defer cancel()
 
 	if x.Start != nil && x.defined.HostNetwork() { // the engine itself refuses a published port that is taken

@@ -97,7 +97,7 @@ func ReadServer(ctx context.Context, host fleet.Host) (Server, error) {
 		s.NoForward = err
 	}
 
-	engine := docker.New(fleet.Engine{Name: host.Name, Address: s.EngineAddress()})
+	engine := docker.NewSet([]fleet.Engine{{Name: host.Name, Address: s.EngineAddress()}}).WithSSH(pool).All()[0]
 	defer engine.Close()
 	s.Containers, err = engine.Brief(ctx)
 	if c := s.findProxyContainer(); c != nil {

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/traffic"
 )
@@ -46,7 +47,7 @@ func answering(ctx context.Context, w services.World, st services.Present, c *im
 			ports = append(ports, port{address, x.Direct(address), true})
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
 	defer cancel()
 	serves, fails := make([]bool, len(ports)), make([]bool, len(ports))
 	safe.Each("probe a service", ports, safe.AllAtOnce, func(i int, p port) {

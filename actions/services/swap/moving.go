@@ -12,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
@@ -59,7 +60,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 		return func(ctx context.Context) (bool, error) {
 			ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
 			defer cancel()
-			v, err := x.Look(ctx)
+			v, err := m.lookAroundSwitch(ctx, x, want)
 			switch silent = err; {
 			case err != nil && free:
 				return false, actions.Observed(name + " does not answer")
@@ -123,6 +124,24 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	}
 }
 
+// lookAroundSwitch reads a proxy. Traefik's responses count for a colour only between two readings
+// that show it live, so it is counted on both sides of a switch. A rollback does not wait for a
+// distant proxy's count before it.
+func (m *moving) lookAroundSwitch(ctx context.Context, x *traffic.Proxy, want fleet.Colour) (*traffic.View, error) {
+	v, err := x.LookAtRoute(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	if isUrgent := m.p.Back && !v.Only(want); isUrgent && x.Spec().SSH != "" {
+		copied := *v
+		safe.Go("count "+x.Name(), func() { x.Count(context.WithoutCancel(ctx), &copied) })
+	} else {
+		x.Count(ctx, v)
+	}
+	return v, nil
+}
+
 // force switches a running proxy whose saved config is inaccessible.
 func (m *moving) force(ctx context.Context, x *traffic.Proxy, to fleet.Colour) bool {
 	ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
@@ -180,7 +199,7 @@ func (m *moving) upStep() actions.Step {
 		}
 		for {
 			why := "no proxy answers"
-			for _, v := range present.ReadProxies(ctx, sure) {
+			for _, v := range present.ReadRoutes(ctx, sure) {
 				if v == nil {
 					continue
 				}

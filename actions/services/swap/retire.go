@@ -13,6 +13,7 @@ import (
 	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
+	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -223,7 +224,7 @@ func checkRetiredEngines(ctx context.Context, _ *actions.Env, plan *actions.Plan
 
 	var t services.Tell
 	for _, e := range actions.DetailsOf[retiredOn](plan) {
-		ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
+		ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
 		if _, _, err := e.Ping(ctx); err != nil {
 			t.Unseen("engine/unread", actions.Block, e.Spec().Name, "cannot be read, so its containers stay: %v", err)
 		}

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/traffic"
 )
@@ -42,7 +43,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		return nil // first release: there is no earlier one to check
 	}
 	m.engines.Do(func() {
-		ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
+		ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
 		defer cancel()
 		m.seen = services.Look(ctx, services.Without{World: m.World, Silent: m.p.Proxies, Deaf: m.p.Deaf}, m.s)
 	})

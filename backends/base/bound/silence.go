@@ -17,6 +17,7 @@ func Silence(parent context.Context, limit time.Duration) (context.Context, cont
 	s.outer = silenceOf(parent)
 
 	s.mu.Lock()
+	s.expires = time.Now().Add(limit)
 	s.timer = time.AfterFunc(limit, func() { s.end(context.DeadlineExceeded) })
 	s.mu.Unlock()
 
@@ -40,10 +41,24 @@ func Progress(ctx context.Context) {
 	for s := silenceOf(ctx); s != nil; s = s.outer {
 		s.mu.Lock()
 		if s.err == nil {
+			s.expires = time.Now().Add(s.limit)
 			s.timer.Reset(s.limit)
 		}
 		s.mu.Unlock()
 	}
+}
+
+// Deadline is like ctx.Deadline, but assumes that there will be no more Progress.
+func Deadline(ctx context.Context) (end time.Time, ok bool) {
+	end, ok = ctx.Deadline()
+	for s := silenceOf(ctx); s != nil; s = s.outer {
+		s.mu.Lock()
+		if s.err == nil && s.expires.Before(end) {
+			end = s.expires
+		}
+		s.mu.Unlock()
+	}
+	return end, ok
 }
 
 type silence struct {
@@ -52,9 +67,10 @@ type silence struct {
 	limit time.Duration
 	done  chan struct{}
 
-	mu    sync.Mutex
-	timer *time.Timer
-	err   error
+	mu      sync.Mutex
+	timer   *time.Timer
+	expires time.Time
+	err     error
 }
 
 type silenceKey struct{}

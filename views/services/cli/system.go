@@ -18,6 +18,7 @@ import (
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/oneoff"
 	"ringside/actions/services/swap"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
@@ -166,7 +167,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 // gaps returns the gaps in a proxy's view, and adds one if its access log is behind.
 func gaps(ctx context.Context, a *cli.App, s fleet.Service, proxy string, v *traffic.View) []traffic.Gap {
 	limit := cli.CheckLimit
-	if end, ok := ctx.Deadline(); ok {
+	if end, ok := bound.Deadline(ctx); ok {
 		limit = min(limit, time.Until(end)/2) // leave time for the other checks
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
