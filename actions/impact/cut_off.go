@@ -93,8 +93,9 @@ func CutOff(f *fleet.Fleet, s *watch.State, problems []Problem) []Problem {
 
 		cause := causes[way.Via]
 		if cause == nil {
-			cause = &Problem{ID: JumpProblem + way.Via, System: "hosts", Text: "jump host fails, so what is behind it is unknown", Why: fleet.Reason(err)}
+			cause = &Problem{ID: JumpProblem + way.Via, System: "hosts", Text: "jump host fails; all behind it unknown"}
 			if e, ok := errors.AsType[*fleet.Error](err); ok {
+				cause.Why = e.Why
 				cause.Do = e.Hint
 			}
 			causes[way.Via] = cause
