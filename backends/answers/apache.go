@@ -1,0 +1,107 @@
+package answers
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+)
+
+// apache follows a configuration, line by line.
+type apache struct {
+	*config
+	root        string
+	conditional int // how many <If…> are open
+
+	main  virtualHost
+	open  *virtualHost // main, outside a <VirtualHost>
+	hosts []*virtualHost
+}
+
+type virtualHost struct {
+	listeners     []Site
+	names         []string
+	encrypted     bool
+	proxyProtocol bool
+}
+
+func readApache(c *config) (sites []Site) {
+	file, text := c.readMain("-f", "/etc/apache2/apache2.conf", "/etc/httpd/conf/httpd.conf", "/usr/local/apache2/conf/httpd.conf", "/etc/apache2/httpd.conf")
+	a := &apache{config: c, root: path.Dir(file)}
+	a.open = &a.main
+	if a.parse(text); a.main.proxyProtocol {
+		return nil
+	}
+
+	proxied, taken := map[int]bool{}, map[int]bool{}
+	for _, host := range a.hosts {
+		for _, site := range host.sites() {
+			if at := slices.IndexFunc(a.main.listeners, func(l Site) bool { return l.Port == site.Port }); at >= 0 {
+				site.Bind = cmp.Or(site.Bind, a.main.listeners[at].Bind)
+			}
+			taken[site.Port] = true
+			proxied[site.Port] = proxied[site.Port] || host.proxyProtocol
+			sites = append(sites, site)
+		}
+	}
+	return append(withoutPorts(sites, proxied), withoutPorts(a.main.sites(), taken)...)
+}
+
+func (v *virtualHost) sites() []Site {
+	sites := withNames(v.listeners, v.names)
+	for i := range sites {
+		sites[i].TLS = v.encrypted
+	}
+	return sites
+}
+
+func (v *virtualHost) listen(addresses ...string) {
+	for _, address := range addresses {
+		if site, ok := parseListener(strings.TrimSuffix(address, ">")); ok {
+			v.listeners = append(v.listeners, site)
+		}
+	}
+}
+
+func (a *apache) parse(text string) {
+	for _, words := range splitLines(text) {
+		switch directive := strings.ToLower(words[0]); {
+		case strings.HasPrefix(directive, "<if"):
+			a.conditional++
+		case strings.HasPrefix(directive, "</if"):
+			a.conditional--
+		case directive == "</virtualhost>":
+			a.open = &a.main
+		case len(words) > 1:
+			a.apply(directive, words[1:])
+		}
+	}
+}
+
+func (a *apache) apply(directive string, args []string) {
+	switch directive {
+	case "serverroot":
+		a.root = args[0]
+	case "include", "includeoptional":
+		for _, text := range a.read(a.root, args[0]) {
+			a.parse(text)
+		}
+	case "listen":
+		if a.conditional == 0 { // otherwise the port may be another daemon's
+			a.main.listen(args[0])
+		}
+	case "<virtualhost":
+		a.open = &virtualHost{}
+		a.open.listen(args...)
+		a.hosts = append(a.hosts, a.open)
+	case "servername", "serveralias":
+		for _, arg := range args {
+			name, _, _ := strings.Cut(path.Base(arg), ":")
+			a.open.names = append(a.open.names, name)
+		}
+	case "sslengine":
+		a.open.encrypted = strings.EqualFold(args[0], "on")
+	case "remoteipproxyprotocol":
+		a.open.proxyProtocol = strings.EqualFold(args[0], "on")
+	}
+}

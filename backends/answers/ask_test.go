@@ -1,0 +1,96 @@
+package answers
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
+
+func TestWhichAnswersAreWorse(t *testing.T) {
+	selfSigned := &Certificate{Current: true, Named: true}
+	for _, c := range []struct {
+		was, is Answer
+		want    string
+	}{
+		{Answer{Status: 200, Page: "a"}, Answer{Status: 200, Page: "b"}, ""},
+		{Answer{Status: 200}, Answer{Status: 301}, ""},
+		{Answer{Status: 200}, Answer{Status: 429}, ""},
+		{Answer{Status: 404}, Answer{Status: 200}, ""},
+		{Answer{Status: 401}, Answer{Status: 200, Redirected: true}, ""},
+		{Answer{Status: 200}, Answer{Status: 404}, "answers 404"},
+		{Answer{Status: 404}, Answer{Status: 502}, "answers 502"},
+		{Answer{Status: 401}, Answer{Status: 200}, "no longer asks for a password"},
+		{Answer{Status: 200, Certificate: selfSigned}, Answer{Status: 200, Certificate: selfSigned}, ""},
+		{Answer{Status: 200, Certificate: selfSigned}, Answer{Status: 200, Certificate: &Certificate{Current: true}}, "has a certificate for another name"},
+	} {
+		if got := c.is.WorseThan(c.was); got != c.want {
+			t.Errorf("%v after %v: got %q, want %q", c.is, c.was, got, c.want)
+		}
+	}
+}
+
+func TestRedirectsStayOnTheMachine(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		redirects := map[string]string{"loop.test": "/", "away.test": "https://elsewhere.test/", "www.test": "https://dead.test/"}
+		if to := redirects[r.Host]; to != "" {
+			http.Redirect(w, r, to, http.StatusFound)
+		} else if r.Host != "example.com" {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	}))
+	defer server.Close()
+
+	visitor := Visitor{Sites: []Site{{Name: "dead.test", Port: 443, TLS: true}}}
+	visitor.Dial = func(context.Context, Site) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }
+	for name, want := range map[string]string{
+		"example.com": "answers 200 &{true true false}",
+		"loop.test":   "redirects in a loop &{true false false}",
+		"away.test":   "answers 302 &{true false false}",
+		"www.test":    "answers 502 &{true false false}",
+	} {
+		answer := visitor.Ask(t.Context(), Site{Name: name, Port: 443, TLS: true})
+		if got := fmt.Sprint(answer, answer.Certificate); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}
+
+// A stall of 200 ms lets one connect through, so this asks only that most go unseen. With an
+// ordinary connect, none would.
+func TestADaemonDoesNotSeeAQuietConnect(t *testing.T) {
+	if !CanConnectQuietly {
+		t.Skip("needs Linux")
+	}
+	daemon, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer daemon.Close()
+
+	const connects = 50
+	port := daemon.Addr().(*net.TCPAddr).Port
+	for range connects {
+		if err := ConnectQuietly(t.Context(), "127.0.0.1", port); err != nil {
+			t.Fatal(err)
+		}
+	}
+	last, err := DialOutside(t.Context(), "127.0.0.1", port)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer last.Close()
+
+	for seen := 0; seen < connects/2; seen++ {
+		conn, err := daemon.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if conn.Close(); conn.RemoteAddr().String() == last.LocalAddr().String() {
+			return
+		}
+	}
+	t.Errorf("the daemon saw at least %d of %d connects", connects/2, connects)
+}

@@ -1,0 +1,170 @@
+package answers
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ringside/backends/base/lazyregexp"
+)
+
+func readCaddy(c *config) []Site {
+	file, text := c.readMain("--config", "/etc/caddy/Caddyfile")
+	if json.Valid([]byte(text)) {
+		return readCaddyJSON(c, text)
+	}
+
+	f := &caddyfile{config: c, dir: path.Dir(file), ports: maps.Clone(usualPorts)}
+	if f.parse(text); f.proxyProtocol {
+		return nil
+	}
+	return f.sites
+}
+
+// caddyfile follows a Caddyfile, line by line.
+type caddyfile struct {
+	*config
+	dir           string
+	ports         map[string]string // by scheme
+	bind          string
+	proxyProtocol bool
+
+	sites []Site
+	open  int // where the sites of the current block begin
+}
+
+func (f *caddyfile) parse(text string) {
+	depth := 0
+	for _, words := range splitLines(text) {
+		last := words[len(words)-1]
+		switch {
+		case words[0] == "}":
+			if depth--; depth == 0 {
+				f.open = len(f.sites)
+			}
+		case depth > 0:
+			f.apply(words[0], append(words, "")[1])
+		case words[0] == "import":
+			for _, imported := range f.read(f.dir, wordAfter(words, "import")) {
+				f.parse(imported)
+			}
+		default:
+			for _, address := range words {
+				f.addSite(strings.TrimSuffix(address, ","))
+			}
+			if last != "{" && !strings.HasSuffix(last, ",") { // a lone site needs no braces
+				depth++
+			}
+		}
+		if last == "{" {
+			depth++
+		}
+	}
+}
+
+func (f *caddyfile) apply(directive, value string) {
+	listener, _ := parseListener(value + ":1")
+	switch directive {
+	case "http_port", "https_port":
+		f.ports[strings.TrimSuffix(directive, "_port")] = value
+	case "proxy_protocol": // with a version, it is about an upstream
+		f.proxyProtocol = f.proxyProtocol || !strings.HasPrefix(value, "v")
+	case "default_bind":
+		f.bind = listener.Bind
+	case "bind":
+		for i := f.open; i < len(f.sites); i++ {
+			f.sites[i].Bind = listener.Bind
+		}
+	}
+}
+
+var caddyAddress = lazyregexp.New(`^(?:(https?)://)?([\w.-]*)(?::(\d+))?(?:/.*)?$`)
+
+func (f *caddyfile) addSite(address string) {
+	if strings.Contains(address, "{$") {
+		f.err = cmp.Or(f.err, errors.New("a site's address comes from its environment"))
+	}
+	match := caddyAddress.FindStringSubmatch(address)
+	if match == nil || address == "" {
+		return
+	}
+
+	scheme, name, port := match[1], match[2], match[3]
+	scheme = cmp.Or(scheme, caddyScheme(name != "", port, f.ports))
+	if site, ok := parseListener(cmp.Or(port, f.ports[scheme])); ok {
+		site.TLS = scheme == "https"
+		site.Bind = f.bind
+		f.sites = append(f.sites, withNames([]Site{site}, []string{name})...)
+	}
+}
+
+// caddyScheme applies automatic HTTPS.
+func caddyScheme(named bool, port string, ports map[string]string) string {
+	if port == ports["https"] || (named && port != ports["http"]) {
+		return "https"
+	}
+	return "http"
+}
+
+type caddyServer struct {
+	Listen    []string
+	Wrappers  json.RawMessage `json:"listener_wrappers"`
+	Policies  []struct{}      `json:"tls_connection_policies"`
+	Automatic struct {
+		Disable bool
+		Skip    []string
+	} `json:"automatic_https"`
+	Routes []struct{ Match []struct{ Host []string } }
+}
+
+func readCaddyJSON(c *config, text string) (sites []Site) {
+	var file struct {
+		Apps struct {
+			HTTP struct {
+				HTTPPort  int `json:"http_port"`
+				HTTPSPort int `json:"https_port"`
+				Servers   map[string]caddyServer
+			}
+		}
+	}
+	if json.Unmarshal([]byte(text), &file) != nil {
+		c.err = cmp.Or(c.err, errors.New("its configuration is not understood"))
+	}
+
+	app := file.Apps.HTTP
+	ports := map[string]string{"http": strconv.Itoa(cmp.Or(app.HTTPPort, 80)), "https": strconv.Itoa(cmp.Or(app.HTTPSPort, 443))}
+	for _, name := range slices.Sorted(maps.Keys(app.Servers)) {
+		sites = append(sites, app.Servers[name].sites(ports)...)
+	}
+	return sites
+}
+
+func (s caddyServer) sites(ports map[string]string) []Site {
+	if bytes.Contains(s.Wrappers, []byte("proxy_protocol")) {
+		return nil
+	}
+
+	var names []string
+	for _, route := range s.Routes {
+		for _, match := range route.Match {
+			names = append(names, match.Host...)
+		}
+	}
+	getsCertificate := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(s.Automatic.Skip, name) })
+
+	var listeners []Site
+	for _, address := range s.Listen {
+		if site, ok := parseListener(address); ok {
+			automatic := !s.Automatic.Disable && caddyScheme(getsCertificate, strconv.Itoa(site.Port), ports) == "https"
+			site.TLS = automatic || len(s.Policies) > 0
+			listeners = append(listeners, site)
+		}
+	}
+	return withNames(listeners, names)
+}

@@ -1,0 +1,109 @@
+package answers
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/lazyregexp"
+)
+
+// nginx follows a configuration, directive by directive.
+type nginx struct {
+	*config
+	dir    string
+	blocks []string // those that are open
+
+	// Of the open server.
+	listens   bool
+	listeners []Site
+	names     []string
+
+	sites []Site
+	// An option of one "listen" holds for every server on that port.
+	encrypted, notPlainHTTP map[int]bool
+}
+
+func readNginx(c *config) []Site {
+	file, text := c.readMain("-c", "/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf", "/usr/local/openresty/nginx/conf/nginx.conf")
+	n := &nginx{config: c, dir: path.Dir(file), encrypted: map[int]bool{}, notPlainHTTP: map[int]bool{}}
+	n.parse(text)
+
+	for i, site := range n.sites {
+		n.sites[i].TLS = n.encrypted[site.Port]
+	}
+	return withoutPorts(n.sites, n.notPlainHTTP)
+}
+
+var nginxToken = lazyregexp.New(`#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|(?:\$\{\w+\}|\\.|[^\s;{}])+`)
+
+func (n *nginx) parse(text string) {
+	var words []string
+	for _, token := range nginxToken.FindAllString(text, -1) {
+		switch token[0] {
+		case '#':
+		case '{':
+			n.blocks = append(n.blocks, append(words, "")[0])
+			words = nil
+		case '}':
+			n.closeBlock()
+			words = nil
+		case ';':
+			if len(words) > 1 {
+				n.apply(words[0], words[1:])
+			}
+			words = nil
+		default:
+			words = append(words, strings.Trim(token, `"'`))
+		}
+	}
+}
+
+func (n *nginx) isInServer() bool { return slices.Equal(n.blocks, []string{"http", "server"}) }
+
+func (n *nginx) apply(directive string, args []string) {
+	mayAddSites := len(n.blocks) == 0 || slices.Equal(n.blocks, []string{"http"}) || n.isInServer()
+	switch {
+	case directive == "include" && mayAddSites && path.Base(args[0]) != "mime.types":
+		for _, text := range n.read(n.dir, args[0]) {
+			n.parse(text)
+		}
+	case !n.isInServer():
+	case directive == "server_name":
+		n.names = append(n.names, args...)
+	case directive == "listen":
+		n.listen(args[0], args[1:])
+	}
+}
+
+func (n *nginx) listen(address string, options []string) {
+	n.listens = true
+	if strings.HasPrefix(address, "unix:") || slices.Contains(options, "quic") {
+		return
+	}
+
+	site, hasPort := parseListener(address)
+	if !hasPort {
+		site, _ = parseListener(address + ":80")
+	}
+	n.listeners = append(n.listeners, site)
+
+	if slices.Contains(options, "ssl") {
+		n.encrypted[site.Port] = true
+	}
+	onlyHTTP2 := slices.Contains(options, "http2") && !n.encrypted[site.Port]
+	if onlyHTTP2 || slices.Contains(options, "proxy_protocol") {
+		n.notPlainHTTP[site.Port] = true
+	}
+}
+
+func (n *nginx) closeBlock() {
+	if n.isInServer() {
+		if !n.listens && n.err == nil { // a file that could not be read may have had one
+			n.listen("80", nil)
+		}
+		n.sites = append(n.sites, withNames(n.listeners, n.names)...)
+		n.listens, n.listeners, n.names = false, nil, nil
+	}
+	n.blocks = n.blocks[:max(0, len(n.blocks)-1)]
+}

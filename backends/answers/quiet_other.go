@@ -1,0 +1,13 @@
+//go:build !linux
+
+package answers
+
+import (
+	"errors"
+	"syscall"
+)
+
+// CanConnectQuietly says whether this system has the means for ConnectQuietly.
+const CanConnectQuietly = false
+
+func holdLastAck(string, string, syscall.RawConn) error { return errors.ErrUnsupported }

@@ -1,0 +1,156 @@
+package answers
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"ringside/backends/base/lazyregexp"
+)
+
+// settings has Traefik's flags, labels and files in one form, with keys such as "http.routers.web.rule".
+// A list is joined by commas.
+type settings map[string]string
+
+func readTraefik(c *config) (sites []Site) {
+	s := readTraefikSettings(c)
+	entryPoints := s.namesUnder("entrypoints.")
+	if entryPoints == nil {
+		c.err = cmp.Or(c.err, errors.New("its entry points were not found"))
+	}
+
+	for _, router := range s.namesUnder("http.routers.") {
+		router = "http.routers." + router
+		for _, name := range entryPoints {
+			site, isTCP := parseListener(strings.TrimSuffix(s["entrypoints."+name+".address"], "/tcp"))
+			if isTCP && s.uses(router, name) && s.isOnlyForHTTP(name) {
+				site.TLS = s.isOn(router+".tls") || s.isOn("entrypoints."+name+".http.tls")
+				sites = append(sites, withNames([]Site{site}, hostsInRule(s[router+".rule"]))...)
+			}
+		}
+	}
+	return sites
+}
+
+func readTraefikSettings(c *config) settings {
+	s := settings{}
+	for _, arg := range c.Args {
+		flag, _, _ := strings.Cut(arg, "=")
+		if key, isFlag := strings.CutPrefix(flag, "--"); isFlag {
+			s[strings.ToLower(key)] = append(c.flagValues(flag), "")[0]
+		}
+	}
+
+	load := func(pattern string) {
+		if pattern == "" {
+			return
+		}
+		for _, text := range c.read("/", pattern) {
+			s.addFile(text)
+		}
+	}
+	if s.namesUnder("entrypoints.") == nil {
+		load(cmp.Or(s["configfile"], "/etc/traefik/traefik.*ml"))
+	}
+	load(s["providers.file.filename"])
+	if dir := s["providers.file.directory"]; dir != "" {
+		load(path.Join(dir, "*ml"))
+	}
+
+	for _, labels := range c.Labels {
+		for label, value := range labels {
+			if key, isTraefiks := strings.CutPrefix(strings.ToLower(label), "traefik."); isTraefiks && labels["traefik.enable"] != "false" {
+				s[key] = value
+			}
+		}
+	}
+	return s
+}
+
+var (
+	tomlTable = lazyregexp.New(`^\s*\[+([^\]]+)\]`)
+	tomlPair  = lazyregexp.New(`^\s*([\w.-]+)\s*=\s*(.*?)\s*(?:\s#.*)?$`)
+)
+
+func (s settings) addFile(text string) {
+	var tree map[string]any
+	if yaml.Unmarshal([]byte(text), &tree) == nil {
+		s.addTree("", tree)
+		return
+	}
+
+	table := ""
+	for line := range strings.Lines(text) {
+		if match := tomlTable.FindStringSubmatch(line); match != nil {
+			table = match[1] + "."
+			s[strings.ToLower(match[1])] = ""
+		} else if match := tomlPair.FindStringSubmatch(strings.TrimSpace(line)); match != nil {
+			s[strings.ToLower(table+match[1])] = strings.NewReplacer(`"`, "", "'", "").Replace(strings.Trim(match[2], "[]"))
+		}
+	}
+}
+
+func (s settings) addTree(prefix string, tree map[string]any) {
+	const mostSettings = 50_000 // aliases can make a small file huge
+	for key, value := range tree {
+		key = prefix + strings.ToLower(key)
+		switch s[key] = ""; value := value.(type) {
+		case map[string]any:
+			if len(s) < mostSettings {
+				s.addTree(key+".", value)
+			}
+		case []any:
+			for _, item := range value {
+				name, _ := item.(string)
+				s[key] += name + ","
+			}
+		default:
+			s[key] = fmt.Sprint(value)
+		}
+	}
+}
+
+func (s settings) namesUnder(prefix string) (names []string) {
+	for key := range s {
+		if rest, ok := strings.CutPrefix(key, prefix); ok {
+			name, _, _ := strings.Cut(rest, ".")
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (s settings) isOn(key string) bool {
+	value, isSet := s[key]
+	return value != "false" && (isSet || s.namesUnder(key+".") != nil)
+}
+
+// uses reports whether a router is on an entry point. One that names none is on all but Traefik's own.
+func (s settings) uses(router, entryPoint string) bool {
+	named := strings.Fields(strings.ToLower(strings.ReplaceAll(s[router+".entrypoints"], ",", " ")))
+	return slices.Contains(named, entryPoint) || (len(named) == 0 && entryPoint != "traefik")
+}
+
+// isOnlyForHTTP is false where a TCP router would pass any bytes on, perhaps to a database.
+func (s settings) isOnlyForHTTP(entryPoint string) bool {
+	return !s.isOn("entrypoints."+entryPoint+".proxyprotocol") && !slices.ContainsFunc(s.namesUnder("tcp.routers."), func(name string) bool {
+		rule := s["tcp.routers."+name+".rule"]
+		needsItsName := strings.Contains(rule, "HostSNI(") && !strings.Contains(rule, "*")
+		return s.uses("tcp.routers."+name, entryPoint) && !needsItsName
+	})
+}
+
+var hostCall = lazyregexp.New(`(?:^|[^!\w])Host\(([^)]*)\)`)
+
+func hostsInRule(rule string) (names []string) {
+	for _, call := range hostCall.FindAllStringSubmatch(rule, -1) {
+		names = append(names, strings.FieldsFunc(call[1], func(r rune) bool { return strings.ContainsRune("`\"\\, ", r) })...)
+	}
+	return names
+}
