@@ -35,6 +35,7 @@ var layers = []layer{
 	{"backends/build", []string{".", "backends/base", "backends/fleet", "backends/docker/compose"}},
 	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/docker", "backends/cloud"}},
 	{"backends/docker", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
+	{"backends/answers", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends/swift", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends", []string{".", "backends/base", "backends/fleet"}},

@@ -60,8 +60,11 @@ type Arg struct {
 	Help     string
 	Default  string
 	Required bool
-	Flag     bool                    // boolean; takes no value
-	Check    func(text string) error // nil accepts any text
+	Flag     bool // boolean; takes no value
+	// OnlyIfGiven keeps the Default out of Args, for an action that treats a chosen value differently.
+	OnlyIfGiven bool
+
+	Check func(text string) error // nil accepts any text
 	// Join makes one value of a repeated flag's values. If it is nil, the last one wins.
 	Join func(values []string) string
 	// Suggest prefills the field in the console, for example with the current name for a
@@ -112,6 +115,9 @@ func (a Action) complete(args Args) (Args, error) {
 	}
 	for _, x := range a.Args {
 		v, given := args[x.Name]
+		if !given && x.OnlyIfGiven {
+			continue
+		}
 		if !given {
 			v = x.Default
 		}

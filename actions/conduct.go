@@ -31,7 +31,7 @@ func InWave(run string) string { return "wave/" + run }
 type Conductor interface {
 	Turn(targets []fleet.Target) ([]StepRecord, error)
 	Admit() error
-	Compare(context.Context) error
+	AwaitHealth(context.Context, Awaiting) (Comparison, error)
 	Owned() context.Context
 	StillOwned() error
 }
@@ -58,9 +58,11 @@ var ErrPaused = errors.New("the run has paused")
 // ErrPaused, the step must return it without acting.
 func Admit(ctx context.Context) error { return conductorOf(ctx).Admit() }
 
-// Compare compares a step's target with how it was before its turn, in a plan that TakesTurns. If the
-// error is ErrPaused, the step must return it; the other lanes of the turn finish.
-func Compare(ctx context.Context) error { return conductorOf(ctx).Compare(ctx) }
+// AwaitHealth has the runner judge the step's target now, for a step whose result depends on that. If
+// something is lost, the error is a *BrokenError, which the step must pass on.
+func AwaitHealth(ctx context.Context, a Awaiting) (Comparison, error) {
+	return conductorOf(ctx).AwaitHealth(ctx, a)
+}
 
 // WhileOwned returns a context for what a step owes, such as the power-on of a restart. It outlasts
 // a cancellation and a timeout, and ends only if another run takes the step's target over.

@@ -26,6 +26,7 @@ type Acceptance struct {
 	Text     string   `json:"text"`
 	Affects  []string `json:"affects,omitempty"` // sorted
 	Extent   int      `json:"extent,omitempty"`
+	Total    int      `json:"total,omitempty"`
 }
 
 // Given reports whether the consent was recorded. Earlier releases recorded only findings.
@@ -37,7 +38,7 @@ func (c Consent) Accept(findings []Finding) Consent {
 	for _, f := range findings {
 		if f.Level >= Warn && !f.Accepted {
 			c.Accepted = append(c.Accepted, Acceptance{
-				ID: f.ID(), Level: f.Level, Run: f.Run, Text: f.Text, Extent: f.Extent,
+				ID: f.ID(), Level: f.Level, Run: f.Run, Text: f.Text, Extent: f.Extent, Total: f.Total,
 				Subjects: slices.Sorted(slices.Values(f.subjects())),
 				Affects:  slices.Sorted(slices.Values(f.Affects)),
 			})
@@ -80,7 +81,8 @@ func (a Acceptance) includes(f Finding) bool {
 
 	if a.Affects != nil || a.Extent > 0 {
 		hasNewVictim := slices.ContainsFunc(f.Affects, func(name string) bool { return !sortedHas(a.Affects, name) })
-		return !hasNewVictim && f.Extent <= a.Extent
+		isSpent := a.Total > 0 && f.Total > a.Total // by the waves that lie behind, or by other failures
+		return !hasNewVictim && !isSpent && f.Extent <= a.Extent
 	}
 
 	// Only the text is left to go by. That of a warning may hold an age, and that of a failed check

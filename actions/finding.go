@@ -51,6 +51,7 @@ type Finding struct {
 	// These say how far the finding goes, whatever its wording, so that consent to it covers no more.
 	Affects   []string `json:"-"` // its victims or causes: the containers on a host, a hold
 	Extent    int      `json:"-"` // how many, where they have no names: partitions
+	Total     int      `json:"-"` // Extent, and those that are in that state already
 	Within    []string `json:"-"` // IDs of the worse findings that include it
 	About     []string `json:"-"` // its subjects one by one; if nil, Subject names them
 	Transient bool     `json:"-"` // all its victims come and go by themselves, so it never stops a confirmed plan

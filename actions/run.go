@@ -131,15 +131,17 @@ type Notes map[string][]string
 
 // Keys of Notes. They are stored, so they never change.
 const (
-	NoteExitCode  = "exit-code"  // of a command that failed
-	NoteStarted   = "started"    // units that run despite a hold
-	NoteOwed      = "owed"       // units that still use their old configuration
-	NoteDown      = "down"       // units that a rollback found stopped
-	NoteTakenOver = "taken-over" // why the step's target is no longer the run's
-	NotePaused    = "paused"     // what had changed when the run paused before the step
-	NoteUnsure    = "unsure"     // the step was not repeated, since it may have worked
-	NoteVerdict   = "verdict"    // lines that a successful step adds to the verdict
-	NoteGaveWay   = "gave-way"   // a takeover has cut the step short
+	NoteExitCode  = "exit-code"   // of a command that failed
+	NoteStarted   = "started"     // units that run despite a hold
+	NoteOwed      = "owed"        // units that still use their old configuration
+	NoteDown      = "down"        // units that a rollback found stopped
+	NoteTakenOver = "taken-over"  // why the step's target is no longer the run's
+	NotePaused    = "paused"      // what had changed when the run paused before the step
+	NoteBroke     = "broke"       // the run paused because something no longer works
+	NoteReload    = "owed-reload" // those of NoteOwed for which a reload is enough
+	NoteUnsure    = "unsure"      // the step was not repeated, since it may have worked
+	NoteVerdict   = "verdict"     // lines that a successful step adds to the verdict
+	NoteGaveWay   = "gave-way"    // a takeover has cut the step short
 )
 
 // Why returns the step's error without its name.

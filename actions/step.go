@@ -74,6 +74,7 @@ type Step struct {
 	// Effects say what Do does, and UndoEffects what Undo does. Guards judge a plan by them. Unless
 	// it only Looks, a step also counts as a change to its target.
 	Effects, UndoEffects []Effect
+	Expects              Expectation
 
 	// Requires is checked just before Do, and UndoRequires just before Undo. Whichever destroys data
 	// needs at least one precondition. Such an undo comes after those that take users back, so that

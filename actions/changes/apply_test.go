@@ -34,7 +34,7 @@ func TestHangingPreviewBlocksNobody(t *testing.T) {
 	b, at := s.Stores[0], change.Situation{Now: time.Now()}
 	facts, err := b.Facts(t.Context())
 	if err == nil {
-		err = s.previewAll(t.Context(), b, lookParams{Revision: facts.Revision, Hosts: namesOf(b.Hosts)}, at, silent{})
+		err = s.previewAll(t.Context(), nil, b, lookParams{Revision: facts.Revision, Hosts: namesOf(b.Hosts)}, at, silent{})
 	}
 	if err == nil {
 		facts, err = b.Facts(t.Context())
@@ -65,7 +65,7 @@ func TestSplit(t *testing.T) {
 	for i, rack := range "aaaabab" {
 		hosts = append(hosts, fleet.Host{Name: fmt.Sprint(rack-'a'+1, "-", i), Rack: string(rack)})
 	}
-	if got := fmt.Sprint(pace(nil, hosts, actions.Args{"wave": "2"}, nil)); got != "[[1-0] [1-1 1-2] [1-3 1-5] [2-4 2-6]]" {
+	if got := fmt.Sprint(pace(nil, hosts, actions.Args{"wave": "2"}, false)); got != "[[1-0] [1-1 1-2] [1-3 1-5] [2-4 2-6]]" {
 		t.Error(got)
 	}
 }
@@ -85,7 +85,7 @@ func TestStartedByUnfinishedRun(t *testing.T) {
 		open      bool
 		pid, want int
 	}{{true, 0, 1}, {true, 7, 0}, {false, 0, 0}} {
-		if got := s.started(t.Context(), "h1", change.Record{Open: c.open, Before: map[string]int{"d": c.pid}}, p); len(got) != c.want {
+		if got := s.started(t.Context(), "h1", nil, change.Record{Open: c.open, Before: map[string]int{"d": c.pid}}, p); len(got) != c.want {
 			t.Errorf("%+v: got %v %s", c, got, p.Error)
 		}
 	}

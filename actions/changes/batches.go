@@ -82,7 +82,7 @@ func (p *params) divide(env *actions.Env, b *change.Store, number int, play chan
 	}
 
 	for _, tier := range play.Tiers {
-		waves, canaries := paceByPreview(env, among(b.Hosts, present(tier)), args, func(host string) []change.Effect {
+		waves, canaries := p.paceByPreview(env, among(b.Hosts, present(tier)), args, func(host string) []change.Effect {
 			return inPlays(p.effects(host), number, number)
 		})
 		for i, hosts := range waves {

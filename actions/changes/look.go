@@ -150,7 +150,7 @@ func (s *Set) look(ctx context.Context, env *actions.Env, b *change.Store, p loo
 		return err
 	}
 	hosts := among(b.Hosts, p.Hosts)
-	if err := s.previewAll(ctx, b, p, at, progress); err != nil {
+	if err := s.previewAll(ctx, env, b, p, at, progress); err != nil {
 		return err
 	}
 	f, at, err := current(ctx, env, b)

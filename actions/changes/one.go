@@ -24,7 +24,7 @@ func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Ho
 		err = s.finish(ctx, env, b, h.Name, f.Records[h.Name], progress)
 	}
 	if err == nil {
-		err = s.previewAll(ctx, b, lookParams{Revision: f.Revision, Hosts: []string{h.Name}}, at, progress)
+		err = s.previewAll(ctx, env, b, lookParams{Revision: f.Revision, Hosts: []string{h.Name}}, at, progress)
 	}
 	if err == nil {
 		f, at, err = current(ctx, env, b)
@@ -37,7 +37,7 @@ func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Ho
 	} else if g.State != change.Ready {
 		return errors.New(g.Says)
 	}
-	plan, err := s.build(ctx, env, name, actions.Args{"hosts": h.Name})
+	plan, err := s.buildOn(ctx, env, name, actions.Args{"hosts": h.Name}, &params{nested: true})
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (s *Set) finish(ctx context.Context, env *actions.Env, b *change.Store, hos
 		return nil
 	}
 	x := &hostStep{set: s, env: env, store: b, run: NewRun(b, s.hosts[host].Host, "", r.Run, nil)} // the next preview finds the revision
-	x.settle = b.Change.Settling()
+	x.settle, x.nested = b.Change.Settling(), true
 	ctx, cancel := context.WithTimeout(ctx, limit(b.Change)+x.settle)
 	defer cancel()
 

@@ -35,6 +35,7 @@ type params struct {
 	Waves    [][]string   `json:"waves"`
 	Groups   []foreseen   `json:"groups"`
 	StopAt   int          `json:"stop_at"`
+	Tolerant bool         `json:"tolerant,omitempty"` // see actions.Comparing
 
 	Settle time.Duration `json:"settle,omitempty"`
 	Strict bool          `json:"strict,omitempty"` // see hostStep
@@ -47,6 +48,9 @@ type params struct {
 	Batches []change.Batch `json:"batches,omitempty"`
 	Plays   []string       `json:"plays,omitempty"`  // their names
 	Shares  bool           `json:"shares,omitempty"` // hosts may read what others have gathered or set
+
+	broken []string // the hosts that earlier runs have broken
+	nested bool     // the steps run within a step of another run, so the runner does not judge them
 }
 
 // foreseen is the preview result for a group of hosts, without diffs.
@@ -138,6 +142,10 @@ func current(ctx context.Context, env *actions.Env, b *change.Store) (*change.Fa
 }
 
 func (s *Set) build(ctx context.Context, env *actions.Env, name string, args actions.Args) (*actions.Plan, error) {
+	return s.buildOn(ctx, env, name, args, &params{})
+}
+
+func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args actions.Args, p *params) (*actions.Plan, error) {
 	b, hosts, err := s.choose(name, args)
 	if err != nil {
 		return nil, err
@@ -146,8 +154,15 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 	if err != nil {
 		return nil, err
 	}
-	p := &params{ID: actions.NewID(env.Now()), Created: env.Now(), Change: b.Change, Revision: f.Revision, StopAt: budget(args),
-		Settle: b.Change.Settling(), Facts: f.Files.NeedsFacts()}
+	losses, err := actions.ReadLosses(ctx, env.Ledger)
+	if err != nil {
+		return nil, err
+	}
+
+	*p = params{ID: actions.NewID(env.Now()), Created: env.Now(), Change: b.Change, Revision: f.Revision,
+		Settle: b.Change.Settling(), Facts: f.Files.NeedsFacts(), nested: p.nested}
+	p.StopAt, p.Tolerant = budget(args)
+	p.broken = slices.DeleteFunc(namesOf(hosts), func(host string) bool { return f.Records[host].Lost == "" && losses[host] == nil })
 	at.Partial, at.Unchanged = args[partialArg.Name] == "true", args[unchangedArg.Name] == "true"
 	p.Strict = !at.Partial
 
@@ -168,6 +183,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 		return nil, err
 	}
 
+	order = slices.Concat(order, p.checkBroken(f, hosts, ready, at.Holds), p.checkReboots(env.Fleet))
 	if why := s.unverified(ctx, f); why != "" {
 		order = append(order, actions.NewFinding("verification", actions.Block, name, why))
 	} else if b.Change.NoStaging && fleet.IsProduction(b.Change.Environment) {
@@ -187,11 +203,13 @@ func (s *Set) Course(ctx context.Context, env *actions.Env, name string, args ac
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(plan.Findings, func(f actions.Finding) bool { return f.Guard == "preview" || f.Guard == "restore" }), nil
+	return slices.DeleteFunc(plan.Findings, func(f actions.Finding) bool {
+		return f.Guard == "preview" || (f.Guard == "restore" && f.Key != "files")
+	}), nil
 }
 
 func (p *params) planWaves(env *actions.Env, hosts []fleet.Host, args actions.Args) []actions.Finding {
-	p.Waves, p.Canaries = paceByPreview(env, hosts, args, p.effects)
+	p.Waves, p.Canaries = p.paceByPreview(env, hosts, args, p.effects)
 	if len(p.Waves) == 1 {
 		return nil
 	}
@@ -326,7 +344,7 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 	plan.Targets = actions.TargetsOf(append(actions.Changes.On(withSteps...), effects...), changesHost)
 
 	plan.ID, plan.Kind, plan.StopAt = p.ID, ApplyID, p.StopAt
-	plan.Compare = &actions.Comparing{Settle: p.Settle, Undeclared: p.Change.Script != ""}
+	plan.Compare = p.comparing(b)
 	plan.Title = fmt.Sprintf("apply %s %s to %s", p.Change.Name, change.Short(p.Revision), where(withSteps))
 	plan.Params, err = json.Marshal(p)
 	return plan, err
@@ -381,7 +399,7 @@ func NewRun(b *change.Store, h *ssh.Host, revision, id string, effects []change.
 	r := change.Run{Change: b.Change, Revision: revision, Host: h, ID: id, Several: len(b.Hosts) > 1}
 	for _, e := range effects {
 		r.Become = r.Become || e.Become && e.Host == ""
-		if e.Kind == change.File && e.Host == "" {
+		if unsavable := e.Lost && b.Change.Script != ""; e.Kind == change.File && e.Host == "" && !unsavable {
 			r.Keep = append(r.Keep, e.Name)
 		}
 	}
@@ -400,6 +418,10 @@ func next(rec actions.RunRecord) (actions.Next, bool) {
 		{actions.NoteOwed, RestartID, "the old configuration is still in use by %s"},
 	} {
 		n := actions.Next{Action: x.action, Args: actions.Args{}}
+		needsRestart := func(s actions.StepRecord) bool { return !slices.Equal(s.Notes[x.note], s.Notes[actions.NoteReload]) }
+		if x.note == actions.NoteOwed && !slices.ContainsFunc(rec.Steps, needsRestart) {
+			n.Action = reloadID
+		}
 		for _, s := range rec.Steps {
 			for _, unit := range s.Notes[x.note] {
 				n.Targets = append(n.Targets, UnitTarget(fleet.Host{Name: s.Target.Name, Site: s.Target.Site, Environment: s.Target.Environment}, unit))

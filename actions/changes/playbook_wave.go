@@ -120,15 +120,13 @@ func (w *wave) apply(ctx context.Context, x *hostStep, progress actions.Progress
 	}
 	if w.run != nil && len(w.run.attempts) > 1 { // what earlier attempts did is in no report of this one
 		r.Effects = slices.Concat(r.Effects, x.effects)
-	} else if len(made) == 0 {
-		x.settle = 0
 	}
 
 	x.unreadable = order.Unreadable[x.name()]
 	x.elsewhere = func() (err error) {
 		for _, d := range x.delegatesOf(x.ownEffects()) {
-			d.midway = w.run != nil && w.params.changesLater(d.name(), w.batch)
-			err = cmp.Or(err, w.look(ctx, d, order.Before[d.name()]))
+			d.midway = x.midway || (w.run != nil && w.params.changesLater(d.name(), w.batch))
+			err = cmp.Or(err, w.look(ctx, d, order))
 		}
 		return err
 	}
@@ -225,7 +223,7 @@ func (w *wave) start(ctx context.Context, hosts map[string]string) error {
 		return err
 	}
 	order := change.Order{Hosts: hosts, Holds: describe(w.env.Fleet, w.store.Fleet, holds, w.env.Now()), Facts: w.params.Facts,
-		Before: map[string]map[string]int{}, Unreadable: w.unreadable}
+		Before: map[string]map[string]int{}, Worked: map[string]string{}, Unreadable: w.unreadable}
 	if err := w.prepareDelegates(ctx, &order); err != nil {
 		return err
 	}
@@ -273,6 +271,9 @@ func (w *wave) prepareDelegates(ctx context.Context, order *change.Order) (err e
 			}
 			if cancel(); err != nil {
 				return fmt.Errorf("it delegates to %s: %s", d.name(), why(err))
+			}
+			if w.steps[d.name()] == nil && order.Worked[d.name()] == "" {
+				order.Worked[d.name()] = d.noteWhatWorks(ctx, nil)
 			}
 			for _, path := range lost {
 				order.Unreadable[host] = append(order.Unreadable[host], change.Effect{Name: path, Host: d.name()}.Label())
@@ -322,7 +323,7 @@ func (w *wave) stop(ctx context.Context, x *hostStep) error {
 func (x *hostStep) delegatesOf(effects []change.Effect) (out []*hostStep) {
 	by := x.store.Delegates(effects)
 	for _, name := range slices.Sorted(maps.Keys(by)) {
-		d := &hostStep{set: x.set, env: x.env, store: x.store, effects: by[name], settle: x.settle}
+		d := &hostStep{set: x.set, env: x.env, store: x.store, effects: by[name], settle: x.settle, nested: true}
 		d.run = NewRun(x.store, x.set.hosts[name].Host, x.run.Revision, x.run.ID, d.effects)
 		d.run.Change = x.run.Change
 		out = append(out, d)
@@ -331,14 +332,17 @@ func (x *hostStep) delegatesOf(effects []change.Effect) (out []*hostStep) {
 }
 
 // look gives a host that tasks were delegated to its second look, once for the whole wave.
-func (w *wave) look(ctx context.Context, d *hostStep, before map[string]int) error {
+func (w *wave) look(ctx context.Context, d *hostStep, order change.Order) error {
 	w.mu.Lock()
 	if w.looks[d.name()] == nil {
 		w.looks[d.name()] = sync.OnceValue(func() error {
 			if w.steps[d.name()] == nil {
 				_ = d.run.Trim(ctx) // the look reports a host that does not answer
+				if _, err := d.awaitHealth(ctx, order.Worked[d.name()]); isBreakage(err) {
+					return &actions.BrokenError{Why: "on " + d.name() + ", " + err.Error()}
+				}
 			}
-			switch o, err := d.settled(ctx, before); {
+			switch o, err := d.inspect(ctx, order.Before[d.name()], nil); {
 			case err != nil:
 				return fmt.Errorf("%s could not be checked afterwards: %s", d.name(), why(err))
 			case o.started != nil || o.disturbed != "":

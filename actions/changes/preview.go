@@ -128,7 +128,7 @@ func (s *Set) grace(elapsed, age time.Duration) time.Duration {
 // previewAll runs a change in dry-run mode on all the given hosts concurrently and records
 // each result as it arrives. It skips hosts that are on hold or busy. One hung host barely
 // delays the others: see grace.
-func (s *Set) previewAll(ctx context.Context, b *change.Store, asked lookParams, at change.Situation, progress actions.Progress) error {
+func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store, asked lookParams, at change.Situation, progress actions.Progress) error {
 	f, bundle, err := b.Pack(ctx)
 	if err != nil {
 		return err
@@ -175,12 +175,15 @@ func (s *Set) previewAll(ctx context.Context, b *change.Store, asked lookParams,
 			if err = preview(run, p, err); p.Unmarked {
 				p.Refused = cmp.Or(p.Refused, change.NoMarker)
 			}
+			if err == nil {
+				p.Effects, err = markUnsavable(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects)
+			}
 
 			var unwell error
-			if was := f.Records[h.Name]; err == nil && p.Refused == "" && len(p.Effects) == 0 && (was.Open || was.Failed != "") {
-				unwell = s.unwell(ctx, b, run)
+			if was := f.Records[h.Name]; err == nil && p.Refused == "" && len(p.Effects) == 0 && (was.Open || was.Failed+was.Lost != "") {
+				unwell = s.checkRecovered(ctx, env, b, run, was)
 			}
-			started := s.started(ctx, h.Name, f.Records[h.Name], p)
+			started := s.started(ctx, h.Name, run.Held, f.Records[h.Name], p)
 			switch p.At = at.Now.Add(time.Since(began)); {
 			case ctx.Err() != nil:
 				return
@@ -198,7 +201,10 @@ func (s *Set) previewAll(ctx context.Context, b *change.Store, asked lookParams,
 				p.Effects = nil
 			}
 			err = b.Update(h.Name, func(r *change.Record) {
-				if unwell != nil {
+				if isBreakage(unwell) {
+					r.Lost = why(unwell)
+				}
+				if unwell != nil && (r.Open || r.Failed != "") {
 					r.Failed, r.Open = why(unwell), false
 				}
 				note(r, b, h.Name, f.Revision, p, unwell != nil)
@@ -229,7 +235,13 @@ func (s *Set) previewAll(ctx context.Context, b *change.Store, asked lookParams,
 // admit checks a host before its preview, and begins to fill in p.
 func (s *Set) admit(ctx context.Context, b *change.Store, run change.Run, bundle change.Bundle, was change.Record, p *change.Preview) error {
 	spec := run.Host.Spec()
-	facts, err := s.facts(ctx, spec.Name)
+	units := slices.Concat(b.Units[spec.Name], unitFiles(was.Unloaded).units())
+	for _, held := range run.Held {
+		if !slices.ContainsFunc(units, func(u fleet.Unit) bool { return u.Name == held.Name }) {
+			units = append(units, held)
+		}
+	}
+	facts, err := s.readUnits(ctx, spec.Name, units)
 	if err != nil {
 		return err
 	}
@@ -291,10 +303,12 @@ func note(r *change.Record, b *change.Store, host, revision string, p *change.Pr
 		return
 	}
 	r.Owed = nil
-	for _, u := range b.Fed(host) {
+	for _, u := range append(b.Fed(host), unitFiles(r.Unloaded).units()...) {
 		switch state := p.Units[u.Name]; {
 		case r.Failed != "":
-			suffers = suffers || state == survey.Stale || state == survey.Stopped && r.Before[u.Name] != 0 && !slices.Contains(p.Held, u.Name)
+			_, unlisted := r.Unloaded[u.Name] // the change may be meant to stop it
+			isDown := state == survey.Stopped && r.Before[u.Name] != 0 && !slices.Contains(p.Held, u.Name)
+			suffers = suffers || state == survey.Stale || (isDown && !unlisted)
 		case state == survey.Stale:
 			r.Owed = append(r.Owed, u.Name)
 		}
@@ -306,6 +320,7 @@ func note(r *change.Record, b *change.Store, host, revision string, p *change.Pr
 		return p.Units[unit] == survey.Stopped || !slices.Contains(p.Held, unit)
 	})
 	if len(p.Effects) == 0 && !suffers {
+		r.Lost, r.Worked, r.Unloaded = "", "", unitFiles(r.Unloaded).only(r.Owed)
 		if r.Open, r.Failed, r.With = false, "", change.Behaviour(b.Change); r.Applied != revision {
 			r.Applied, r.At = revision, p.At
 		}
@@ -315,7 +330,7 @@ func note(r *change.Record, b *change.Store, host, revision string, p *change.Pr
 // started returns the units on hold that are running now but were not running earlier:
 // either before the preview (a dry run may have side effects) or before a run whose outcome
 // was never checked.
-func (s *Set) started(ctx context.Context, host string, was change.Record, p *change.Preview) (out []string) {
+func (s *Set) started(ctx context.Context, host string, held []fleet.Unit, was change.Record, p *change.Preview) (out []string) {
 	stopped := slices.DeleteFunc(slices.Clone(p.Held), func(unit string) bool {
 		pid, known := was.Before[unit]
 		return p.Units[unit] != survey.Stopped && !(was.Open && known && pid == 0)
@@ -323,7 +338,7 @@ func (s *Set) started(ctx context.Context, host string, was change.Record, p *ch
 	if len(stopped) == 0 || p.Units == nil {
 		return nil
 	}
-	facts, err := s.facts(ctx, host)
+	facts, err := s.readUnits(ctx, host, held)
 	if err != nil {
 		p.Error = "the host could not be checked after the preview: " + why(err)
 		return nil
@@ -336,13 +351,10 @@ func (s *Set) started(ctx context.Context, host string, was change.Record, p *ch
 	return out
 }
 
-// facts reads the marker and the units of a host.
-func (s *Set) facts(ctx context.Context, name string) (f *survey.Facts, err error) {
-	survey.ReadAll(ctx, []*survey.Host{s.hosts[name]}, func(r fleet.Reading) {
-		f, _ = r.Facts.(*survey.Facts)
-		err = r.Err
-	})
-	return f, err
+func markUnsavable(ctx context.Context, run change.Run, effects []change.Effect) ([]change.Effect, error) {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	return run.MarkUnsavable(ctx, effects)
 }
 
 func state(ctx context.Context, job ssh.Job) (ssh.JobState, error) {

@@ -13,7 +13,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/hosts"
 	"ringside/actions/impact"
-	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -32,6 +31,7 @@ type hostStep struct {
 	was     actions.StepRecord // the step's record before the run was resumed
 
 	settle time.Duration
+	nested bool // see params
 	strict bool // the result must agree with the preview
 
 	// These are only for a playbook.
@@ -55,7 +55,7 @@ func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host str
 
 	run := NewRun(b, h.Host, p.Revision, p.ID, p.effects(host)) // the first play may touch the files of any
 	run.Change = p.Change
-	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, restored: new(atomic.Bool)}, nil
+	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, nested: p.nested, restored: new(atomic.Bool)}, nil
 }
 
 // step returns x as the runner sees it.
@@ -63,7 +63,8 @@ func (x *hostStep) step() actions.Step {
 	host := x.run.Host.Spec()
 	target := impact.HostTarget(host)
 	step := actions.Step{Target: target, Name: "apply on " + host.Name, Detached: true, Timeout: limit(x.run.Change) + x.settle,
-		Do: x.do, Undo: x.undo, Undone: x.undone,
+		Expects: x.expects(),
+		Do:      x.do, Undo: x.undo, Undone: x.undone,
 		Done:        func(context.Context) (bool, error) { return x.was.Status == actions.Succeeded, nil },
 		Effects:     x.set.declareEffects(x.store, host.Name, x.ownEffects()),
 		UndoEffects: []actions.Effect{{Verb: actions.Changes, Target: target, Detail: x}}}
@@ -94,6 +95,9 @@ func (s *Set) declareEffects(b *change.Store, host string, effects []change.Effe
 		}
 		if e.Host != "" {
 			declared = append(declared, actions.Changes.On(impact.HostTarget(on.Spec()))...)
+		}
+		if e.Reboot {
+			declared = append(declared, actions.Effect{Verb: actions.TakesDown, Target: impact.HostTarget(on.Spec()), Manner: actions.ByRestart, Awaited: true, Unproven: true})
 		}
 		if !takesDown(e) {
 			continue
@@ -182,10 +186,23 @@ func (x *hostStep) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	worked := ""
+	if x.nested {
+		r, err := x.store.Record(x.name())
+		if err != nil {
+			return err
+		}
+		worked = x.noteWhatWorks(ctx, nestedLoss(r))
+	}
+
 	return x.store.Update(x.name(), func(r *change.Record) {
 		if x.play == 0 || r.Run != x.run.ID || !r.Open {
 			r.Before, r.Running, x.opened = before, x.running, x.wave != nil
 		}
+		if r.Lost == "" {
+			r.Tried = nil
+		}
+		r.Worked, r.Tried = worked, kindsOf(x.effects, x.name(), r.Tried...)
 		r.Run, r.Wave, r.Open, r.Preview, r.Lasting = x.run.ID, "", true, nil, nil
 		if x.wave != nil {
 			r.Wave = x.wave.part
@@ -209,7 +226,7 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 			return nil, fmt.Errorf("left alone: %s is now %s", u.Name, holds[x.name()+"/"+u.Name])
 		}
 	}
-	facts, err := x.set.facts(ctx, x.name())
+	facts, err := x.set.readUnits(ctx, x.name(), x.units(holds, nil))
 	if err != nil {
 		return nil, err
 	}
@@ -263,90 +280,4 @@ func (x *hostStep) watched() []fleet.Unit {
 	return slices.DeleteFunc(x.store.Fed(x.name()), func(u fleet.Unit) bool {
 		return x.midway && !slices.ContainsFunc(x.ownEffects(), func(e change.Effect) bool { return e.On(u, change.Start, change.Restart) })
 	})
-}
-
-// check inspects the host after the tool exits, successfully or not, and closes the host's
-// record. made is what the tool reported.
-func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []change.Effect, failed error) error {
-	r, err := x.store.Record(x.name())
-	if err != nil {
-		return err
-	}
-	if r.Run != x.run.ID {
-		return errors.New("a later run has applied the change here")
-	}
-	taskFailed := x.play != 0 && errors.As(failed, new(change.Stopped))
-	if failed == nil && x.run.Change.Script == "" { // a script does not report what it did
-		failed = x.agrees(progress, made)
-	}
-	x.running = r.Running
-	look := x.settled
-	if failed != nil {
-		look = x.compare
-	}
-	o, err := look(ctx, r.Before)
-	var elsewhere error
-	if err == nil && failed == nil && o.fine() {
-		if failed = x.healthy(ctx); x.elsewhere != nil {
-			elsewhere = x.elsewhere()
-		}
-	}
-	if err = cmp.Or(err, ctx.Err()); err != nil {
-		return fmt.Errorf("the host could not be checked afterwards: %s; resume the run to try again", why(err))
-	}
-	if o.disturbed != "" {
-		failed = fmt.Errorf("the change restarted or stopped %s despite a hold", o.disturbed)
-	}
-	if failed = cmp.Or(failed, o.broken); failed == nil && !errors.As(elsewhere, new(owed)) {
-		failed = elsewhere
-	}
-	if failed != nil || x.continues {
-		o.stale, o.held = nil, nil // a restart would load what may be broken, or is still to come
-	}
-	if err := x.store.Update(x.name(), func(r *change.Record) {
-		r.Lasting, r.Down = x.run.Lasting(x.effects, made, x.unreadable), nil
-		if r.Preview, r.Open, r.Failed, r.Owed, r.Started = nil, false, "", o.stale, o.started; failed != nil {
-			r.Failed, r.Applied = why(failed), ""
-		} else if x.continues {
-			r.Open = true
-		} else {
-			r.Applied, r.With, r.At = x.run.Revision, change.Behaviour(x.run.Change), x.env.Now()
-		}
-	}); err != nil {
-		return err
-	}
-	o.log(progress, nil)
-	switch {
-	case o.started != nil:
-		return actions.Halt(errors.New(change.Record{Started: o.started}.Trouble(change.Situation{})))
-	case o.disturbed != "":
-		return actions.Halt(failed)
-	case taskFailed: // a resume would only read the same report
-		return actions.Stale(errors.New(why(failed) + "; fix that and apply the change again, or roll the run back"))
-	case failed != nil:
-		return errors.New(why(failed))
-	case o.stale != nil:
-		return owed{errors.New("applied, " + change.Owes(o.stale))}
-	}
-	return elsewhere
-}
-
-// agrees logs how the result differs from the preview, and returns an error if the preview was
-// wrong in a way that the next hosts should be spared.
-func (x *hostStep) agrees(progress actions.Progress, made []change.Effect) error {
-	d := change.Compare(x.effects, made)
-	if d.Missing != nil {
-		progress.Log("previewed, but not changed: %s", human.Few(d.Missing, 10))
-	}
-	if d.Extra != nil {
-		progress.Log("changed, but not previewed: %s", human.Few(d.Extra, 10))
-	}
-	switch {
-	case !x.strict:
-	case d.Nothing:
-		return fmt.Errorf("it changed nothing, although the preview showed %s", human.Few(d.Missing, 3))
-	case d.Surprise:
-		return fmt.Errorf("it changed more than the preview showed: %s; if that is expected, apply with --partial", human.Few(d.Extra, 3))
-	}
-	return nil
 }

@@ -108,16 +108,18 @@ func lasting(b *change.Store, host, run string, previewed []change.Effect) []cha
 func (x *hostStep) undone(context.Context) (bool, error) { return x.restored.Load(), nil }
 
 func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
-	if marker, err := x.run.Host.Marker(ctx); err == nil { // a host that does not answer fails below
-		if conflict := marker.Conflict(x.run.Host.Spec()); conflict != "" {
-			return actions.Alone(errors.New("left alone: its " + conflict))
-		}
+	marker, unread := x.run.Host.Marker(ctx)
+	if conflict := marker.Conflict(x.run.Host.Spec()); unread == nil && conflict != "" {
+		return actions.Alone(errors.New("left alone: its " + conflict))
 	}
 
 	x.midway = false // the rollback is for all its plays
 	began, err := x.stopTool(ctx)
 	var paths []string
 	if err == nil {
+		if unread != nil { // only the right machine has this run's backups
+			progress.Log("its marker could not be read: %s", why(unread))
+		}
 		paths, err = x.run.Restore(ctx)
 	}
 	if err != nil {
@@ -125,6 +127,9 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	}
 	for _, path := range paths {
 		progress.Log("restored %s", path)
+	}
+	if began && paths == nil && x.run.Keep != nil {
+		progress.Log("no previewed file differs from before")
 	}
 	left := x.restoreDelegates(ctx, progress)
 	var files, others []string
@@ -186,21 +191,28 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 	if r.Run == x.run.ID {
 		x.running = r.Running
 	}
-	o, err := x.compare(ctx, before)
+	unloaded := unitFiles{}
+	if restored != nil {
+		made := slices.Concat(x.effects, lasting(x.store, x.name(), x.run.ID, nil))
+		unloaded = findUnlisted(made, x.store.Units[x.name()])
+	}
+	o, err := x.inspect(ctx, before, unloaded)
 	if err != nil {
 		return err
 	}
-	o.addUnlisted(holds.Free(x.name(), x.running), lasting(x.store, x.name(), x.run.ID, x.effects), restored)
+	o.addFailed(holds.Free(x.name(), x.running))
 	if o.disturbed != "" {
 		progress.Log("the change restarted or stopped %s despite a hold", o.disturbed)
 	}
-	failed := ""
-	if r.Failed != "" && !whole { // a restart would load what may be broken
-		failed, o.stale, o.held, o.down = r.Failed, nil, nil, nil
+	var failed, lost string
+	if r.Failed+r.Lost != "" && !whole { // a restart would load what may be broken
+		failed, lost = r.Failed, r.Lost
+		o = outcome{started: o.started}
 	}
 	o.log(progress, o.down)
 	return x.store.Update(x.name(), func(r *change.Record) {
-		*r = change.Record{Owed: o.stale, Started: o.started, Down: o.down, Failed: failed, Run: r.Run, Before: r.Before, Running: r.Running, Lasting: r.Lasting}
+		*r = change.Record{Owed: o.stale, Started: o.started, Down: o.down, Failed: failed, Run: r.Run, Before: r.Before, Running: r.Running, Lasting: r.Lasting,
+			Lost: lost, Tried: r.Tried, Unloaded: unloaded.only(o.stale)}
 	})
 }
 
@@ -219,7 +231,7 @@ func (x *hostStep) restoreDelegates(ctx context.Context, progress actions.Progre
 		}
 		var o outcome
 		if err == nil && paths != nil {
-			o, err = d.compare(ctx, nil)
+			o, err = d.inspect(ctx, nil, d.unlisted())
 		}
 		if o.stale != nil {
 			progress.Log("on %s, %s", d.name(), change.Owes(o.stale))

@@ -53,12 +53,15 @@ type unitParams struct {
 	Waves   [][]string          `json:"waves"`
 	Units   map[string][]string `json:"units"` // by host
 	StopAt  int                 `json:"stop_at"`
+
+	Tolerant bool `json:"tolerant,omitempty"` // see actions.Comparing
 }
 
 func (v unitVerb) action(set func() *Set) actions.Action {
 	return actions.Action{ID: v.id, Verb: v.verb, Title: v.title, Help: v.help, Takes: fleet.KindUnit, Many: true, Args: pacing,
-		Build: func(_ context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
-			p := &unitParams{ID: actions.NewID(env.Now()), Created: env.Now(), Units: map[string][]string{}, StopAt: budget(args)}
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			p := &unitParams{ID: actions.NewID(env.Now()), Created: env.Now(), Units: map[string][]string{}}
+			p.StopAt, p.Tolerant = budget(args)
 			var hosts []fleet.Host
 			for _, t := range targets {
 				if p.Units[t.Scope] == nil {
@@ -67,7 +70,10 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 				}
 				p.Units[t.Scope] = append(p.Units[t.Scope], t.Name)
 			}
-			p.Waves = pace(env, hosts, args, func(string) bool { return v == restart || v == stop })
+			if err := actions.PutBrokenFirst(ctx, env.Ledger, hosts, func(h fleet.Host) string { return h.Name }); err != nil {
+				return nil, err
+			}
+			p.Waves = pace(env, hosts, args, v == restart || v == stop)
 			return v.plan(set(), env, p, nil)
 		},
 		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
@@ -109,7 +115,7 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 		settle = max(settle, settlingOf(units))
 
 		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10*time.Minute + settlingOf(units), Final: v.final, Effects: effects,
-			Unchecked: unchecked,
+			Unchecked: unchecked, Expects: actions.Expectation{Stirs: true},
 			Do: func(ctx context.Context, progress actions.Progress) error {
 				err := v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress)
 				if err != nil && canary && v != stop {
@@ -123,7 +129,7 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 	}
 
 	if v != stop {
-		plan.Compare = &actions.Comparing{Settle: settle}
+		plan.Compare = &actions.Comparing{Settle: settle, Tolerant: p.Tolerant}
 	}
 
 	slices.Sort(names)
@@ -174,8 +180,8 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 		return s.withJournal(ctx, spec.Name, units, progress, commandFailure(string(now.Output)))
 	}
 	after, err := v.await(ctx, s, spec.Name, units)
-	if err == nil && v != stop {
-		err = s.staysUp(ctx, spec.Name, units, after)
+	if err == nil {
+		_, err = actions.AwaitHealth(ctx, actions.Awaiting{})
 	}
 	if err == nil && v == reload && firstAttempt {
 		err = s.checkWorkersReplaced(ctx, spec.Name, units, facts.Units)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/retry"
@@ -149,38 +148,6 @@ func (v unitVerb) await(ctx context.Context, s *Set, host string, units []fleet.
 		}
 		return nil, fmt.Errorf("the command succeeded, but %s is %s", u.Name, spoken(u))
 	}
-}
-
-// staysUp watches units for their settling time, and fails if one of them stops or restarts.
-// Only the last reading has to succeed: an unchanged life vouches for the time before it.
-func (s *Set) staysUp(ctx context.Context, host string, units []fleet.Unit, first []survey.Unit) error {
-	for end, last := time.Now().Add(settlingOf(units)), false; !last; {
-		if !retry.Rest(ctx, min(time.Second, max(0, time.Until(end))), nil) {
-			return errors.New("the command succeeded, but the wait for the units to stay up was interrupted")
-		}
-		last = !time.Now().Before(end)
-		facts, err := s.readUnits(ctx, host, units)
-		if err != nil && last {
-			return fmt.Errorf("the command succeeded, but the units cannot be checked: %s", why(err))
-		}
-		if err != nil {
-			continue
-		}
-		for i, u := range statesOf(facts, units) {
-			switch {
-			case u.Life() == first[i].Life():
-			case u.State == survey.Unknown && u.Life() == 0:
-				if last {
-					return fmt.Errorf("the command succeeded, but %s cannot be checked: %s", u.Name, u.Why)
-				}
-			case u.Life() == 0:
-				return fmt.Errorf("%s did not stay up: it is %s", u.Name, spoken(u))
-			default:
-				return fmt.Errorf("%s did not stay up: it was restarted", u.Name)
-			}
-		}
-	}
-	return nil
 }
 
 // checkWorkersReplaced finds a rejected reload of a daemon that has no files to go by.

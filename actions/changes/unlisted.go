@@ -1,8 +1,11 @@
 package changes
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
 	"ringside/backends/ssh/survey"
@@ -18,27 +21,76 @@ func unlistedDaemons(facts *survey.Facts) (names []string) {
 	return names
 }
 
-// addUnlisted adds the unlisted daemons that need a restart after a rollback. ranBefore has the units
-// that the change found running, and made is what it did. Their files are unknown, so a daemon that
-// the change restarted is taken to have read those that were restored.
-func (o *outcome) addUnlisted(ranBefore []string, made []change.Effect, restored []string) {
-	if !o.facts.Services.Known {
-		return
+// unitFiles has the files of units that "units:" does not list, by unit.
+type unitFiles map[string][]string
+
+var otherUnitType = lazyregexp.New(`\.(socket|timer|path|mount|automount|target|swap|slice)$`)
+
+// findUnlisted returns the services that effects act on and that are not listed. The effects supply
+// their files too: those that have the service's name in their path, or else all.
+func findUnlisted(effects []change.Effect, listed []fleet.Unit) unitFiles {
+	var files, services []string
+	for _, e := range effects {
+		switch {
+		case e.Host != "":
+		case e.Kind == change.File && !e.Bare:
+			if files = append(files, e.Name); strings.HasPrefix(e.Name, "/etc/nginx/") { // a command may reload it
+				services = append(services, "nginx")
+			}
+		case (e.Kind == change.Start || takesDown(e)) && e.Name != "" && !otherUnitType.MatchString(e.Name):
+			services = append(services, strings.TrimSuffix(e.Name, ".service"))
+		}
 	}
 
-	for _, name := range ranBefore {
-		if slices.ContainsFunc(o.facts.Units, func(u survey.Unit) bool { return u.Name == name }) {
+	found := unitFiles{}
+	for _, name := range services {
+		if _, seen := found[name]; seen || slices.ContainsFunc(listed, func(u fleet.Unit) bool { return u.Is(name) }) {
 			continue
 		}
-		underwent := func(kinds ...change.Kind) bool {
-			return slices.ContainsFunc(made, func(e change.Effect) bool { return e.On(fleet.Unit{Name: name, Systemd: name}, kinds...) })
-		}
 
-		switch now, _ := o.facts.Service(name); {
-		case now.Failed(), !now.Runs() && underwent(change.Start, change.Restart, change.Stop):
-			o.down = append(o.down, name)
-		case restored != nil && underwent(change.Start, change.Restart):
-			o.stale = append(o.stale, name)
+		stem := name[:strings.IndexAny(name+"-", "-@")]
+		switch own := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !strings.Contains(file, stem) }); {
+		case len(own) > 0:
+			found[name] = own
+		case files == nil && name == "nginx":
+			found[name] = []string{"/etc/nginx/*.conf", "/etc/nginx/*/*"}
+		default:
+			found[name] = files
 		}
 	}
+	return found
 }
+
+// units returns them as "units:" would list them.
+func (f unitFiles) units() (units []fleet.Unit) {
+	for _, name := range slices.Sorted(maps.Keys(f)) {
+		u := fleet.UnitNamed(nil, name)
+		u.Files, u.Workers = f[name], u.Is("nginx")
+		units = append(units, u)
+	}
+	return units
+}
+
+// with returns the units of both, with the files of both.
+func (f unitFiles) with(others unitFiles) unitFiles {
+	both := unitFiles{}
+	maps.Copy(both, f)
+	for name, files := range others {
+		both[name] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f[name], files))))
+	}
+	return both
+}
+
+// only returns the units that have one of the names.
+func (f unitFiles) only(names []string) unitFiles {
+	kept := maps.Clone(f)
+	maps.DeleteFunc(kept, func(name string, _ []string) bool { return !slices.Contains(names, name) })
+	return kept
+}
+
+// units returns those that the step looks at: the listed ones, those of its preview, and those on hold.
+func (x *hostStep) units(holds change.Holds, more unitFiles) []fleet.Unit {
+	return holds.WithUnlisted(x.name(), slices.Concat(x.store.Units[x.name()], x.unlisted().with(more).units()))
+}
+
+func (x *hostStep) unlisted() unitFiles { return findUnlisted(x.effects, x.store.Units[x.name()]) }

@@ -4,23 +4,19 @@ import (
 	"fmt"
 	"testing"
 
+	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
-	"ringside/backends/ssh/survey"
 )
 
-func TestRollbackLooksAtUnlistedDaemons(t *testing.T) {
-	facts := &survey.Facts{Units: []survey.Unit{{Name: "listed"}}}
-	facts.Services = survey.Listing[survey.Service]{Known: true, Items: []survey.Service{
-		{Name: "always-broken", Active: "failed"}, {Name: "bystander", Active: "active", Sub: "running"},
-		{Name: "crashed", Active: "failed"}, {Name: "restarted", Active: "active", Sub: "running"}}}
-	ranBefore := []string{"listed", "crashed", "restarted", "stopped", "bystander", "stopped-by-hand"}
-	made := []change.Effect{{Kind: change.Restart, Name: "restarted.service"}, {Kind: change.Stop, Name: "stopped"}, {Kind: change.Restart, Name: "listed"}}
+func TestPreviewSuppliesTheFilesOfUnlistedUnits(t *testing.T) {
+	effects := []change.Effect{
+		{Kind: change.File, Name: "/etc/redis/redis.conf"}, {Kind: change.File, Name: "/etc/nginx/site"}, {Kind: change.File, Name: "/srv", Bare: true},
+		{Kind: change.Restart, Name: "redis-server.service"}, {Kind: change.Stop, Name: "worker"},
+		{Kind: change.Restart, Name: "listed.service"}, {Kind: change.Start, Name: "backup.timer"}, {Kind: change.Restart, Name: "haproxy", Host: "lb1"},
+	}
 
-	for want, restored := range map[string][]string{"[crashed stopped] [restarted]": {"/etc/app.conf"}, "[crashed stopped] []": nil} {
-		o := outcome{facts: facts}
-		o.addUnlisted(ranBefore, made, restored)
-		if got := fmt.Sprint(o.down, o.stale); got != want {
-			t.Errorf("with %q restored, down and owed a restart are %s, want %s", restored, got, want)
-		}
+	const want = "map[nginx:[/etc/nginx/site] redis-server:[/etc/redis/redis.conf] worker:[/etc/redis/redis.conf /etc/nginx/site]]"
+	if got := fmt.Sprint(findUnlisted(effects, []fleet.Unit{{Name: "listed"}})); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -17,7 +18,7 @@ import (
 // pacing lists the arguments that all actions share.
 var pacing = []actions.Arg{
 	{Name: "wave", Help: "hosts per wave after the canaries (default: 10, or fewer if Swift requires it)", Check: positive},
-	{Name: "max-failures", Default: "3", Help: "stop after this many hosts have failed in the whole run", Check: positive},
+	{Name: "max-failures", Default: "3", OnlyIfGiven: true, Help: "stop after this many hosts have failed; unless it is given, the first broken host pauses the run", Check: positive},
 }
 
 func positive(text string) error {
@@ -27,28 +28,31 @@ func positive(text string) error {
 	return nil
 }
 
-func budget(args actions.Args) int {
-	n, _ := strconv.Atoi(args["max-failures"])
-	return n
+// budget returns how many failures stop a run, and whether the user has chosen that.
+func budget(args actions.Args) (failures int, chosen bool) {
+	n, err := strconv.Atoi(args["max-failures"])
+	return cmp.Or(n, 3), err == nil
 }
 
 // pace returns waves that begin with the first host alone.
-func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, restarts func(host string) bool) [][]string {
-	return append([][]string{{hosts[0].Name}}, paceRest(env, hosts[1:], args, restarts)...)
+func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, stopsDaemons bool) [][]string {
+	tooLarge := func(wave []string) bool { return stopsDaemons && harmsSwift(env, wave) }
+	return append([][]string{{hosts[0].Name}}, paceRest(hosts[1:], args, tooLarge)...)
 }
 
-// paceByPreview returns waves that begin with the canaries, one by one. A host is a canary if no host
-// before it has one of its kinds of effects.
-func paceByPreview(env *actions.Env, hosts []fleet.Host, args actions.Args, effectsOn func(host string) []change.Effect) (waves [][]string, canaries int) {
+// paceByPreview returns waves that begin with the canaries, one by one. A host is a canary if an earlier
+// run broke it, or if no host before it has one of its kinds of effects.
+func (p *params) paceByPreview(env *actions.Env, hosts []fleet.Host, args actions.Args, effectsOn func(host string) []change.Effect) (waves [][]string, canaries int) {
+	isBroken := func(h fleet.Host) bool { return slices.Contains(p.broken, h.Name) }
 	var rest []fleet.Host
 	tried := map[string]bool{}
-	for _, h := range hosts {
-		known := len(tried)
-		for _, e := range effectsOn(h.Name) {
-			tried[kindOf(e, h.Name)] = true
+	for _, h := range append(among(hosts, p.broken), slices.DeleteFunc(slices.Clone(hosts), isBroken)...) {
+		known, kinds := len(tried), kindsOf(effectsOn(h.Name), h.Name)
+		for _, kind := range kinds {
+			tried[kind] = true
 		}
 
-		if len(tried) > known {
+		if len(tried) > known || (isBroken(h) && kinds != nil) {
 			waves = append(waves, []string{h.Name})
 		} else {
 			rest = append(rest, h)
@@ -58,8 +62,14 @@ func paceByPreview(env *actions.Env, hosts []fleet.Host, args actions.Args, effe
 		return [][]string{namesOf(rest)}, 0
 	}
 
-	restarts := func(host string) bool { return slices.ContainsFunc(effectsOn(host), takesDown) }
-	return append(waves, paceRest(env, rest, args, restarts)...), len(waves)
+	having := func(wave []string, matches func(change.Effect) bool) []string {
+		return slices.DeleteFunc(slices.Clone(wave), func(host string) bool { return !slices.ContainsFunc(effectsOn(host), matches) })
+	}
+	tooLarge := func(wave []string) bool {
+		unsure := having(wave, mayReboot)
+		return len(having(wave, reboots)) > 1 || rolesWithin(env.Fleet, unsure) != nil || harmsSwift(env, append(having(wave, takesDown), unsure...))
+	}
+	return append(waves, paceRest(rest, args, tooLarge)...), len(waves)
 }
 
 func takesDown(e change.Effect) bool { return e.Kind == change.Restart || e.Kind == change.Stop }
@@ -84,6 +94,16 @@ func kindOf(e change.Effect, host string) string {
 	return e.Verb() + " " + numbers.ReplaceAllString(strings.ReplaceAll(e.Name, host, ""), "")
 }
 
+// kindsOf returns the kinds of a host's effects and some more, each once.
+func kindsOf(effects []change.Effect, host string, more ...string) []string {
+	kinds := slices.Clone(more)
+	for _, e := range effects {
+		kinds = append(kinds, kindOf(e, host))
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
+}
+
 // describeWaves says in which order hosts go. waves includes those of the canaries.
 func describeWaves(canaries []string, waves int) string {
 	text := canaries[0] + " goes first"
@@ -96,17 +116,18 @@ func describeWaves(canaries []string, waves int) string {
 	return text
 }
 
-// paceRest chooses the largest waves that leave Swift readable while their hosts restart their daemons.
-func paceRest(env *actions.Env, hosts []fleet.Host, args actions.Args, restarts func(host string) bool) [][]string {
+// harmsSwift reports whether Swift is unreadable while hosts restart their daemons.
+func harmsSwift(env *actions.Env, hosts []string) bool {
+	losses := impact.Outage{DaemonHosts: hosts}.DaemonLoss(env.Fleet, env.State(), env.Now())
+	return slices.ContainsFunc(losses, func(l impact.Loss) bool { return l.Level == "block" })
+}
+
+// paceRest chooses the largest waves that are safe.
+func paceRest(hosts []fleet.Host, args actions.Args, tooLarge func(wave []string) bool) [][]string {
 	if size, err := strconv.Atoi(args["wave"]); err == nil {
 		return split(hosts, size)
 	}
 
-	tooLarge := func(wave []string) bool {
-		down := slices.DeleteFunc(slices.Clone(wave), func(host string) bool { return !restarts(host) })
-		losses := impact.Outage{DaemonHosts: down}.DaemonLoss(env.Fleet, env.State(), env.Now())
-		return slices.ContainsFunc(losses, func(l impact.Loss) bool { return l.Level == "block" })
-	}
 	for _, size := range []int{10, 5, 2} {
 		if waves := split(hosts, size); !slices.ContainsFunc(waves, tooLarge) {
 			return waves

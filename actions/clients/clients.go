@@ -101,16 +101,34 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 // Reader returns what reads the fleet through these clients.
 func (s *Set) Reader() present.Reader { return s.reader }
 
-// ProvideReadings lets the guards and comparisons of env read the fleet. longestSettle shortens a
-// comparison's waits, unless it is 0.
-func (s *Set) ProvideReadings(env *actions.Env, longestSettle time.Duration) {
+// Machines says whether a fleet exists. A simulated one settles at once, and its ports are not its own.
+type Machines int
+
+// Kinds of machines.
+const (
+	Real Machines = iota
+	Simulated
+)
+
+// ProvideReadings lets the guards and comparisons of env read the fleet.
+func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 	f := env.Fleet
 	env.EngineAddress = docker.Address
 	env.Read = func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State {
 		return s.reader.ReadAround(ctx, f, targets, known)
 	}
 
-	comparer := health.Comparer{Hosts: s.Survey, Engines: s.Docker, LongestSettle: longestSettle}
+	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH}
+	if machines == Simulated {
+		comparer.Asked = nil
+		comparer.LongestSettle = 200 * time.Millisecond
+	}
+
+	hosts := s.Survey
+	comparer.Host = func(name string) (health.Host, bool) {
+		h := hosts.Host(name)
+		return h, h != nil
+	}
 	comparer.ReadCarried = func(ctx context.Context, targets []fleet.Target) *watch.State {
 		return s.reader.ReadCarried(ctx, f, targets)
 	}

@@ -80,6 +80,8 @@ func keepWorst(found []actions.Finding, f actions.Finding) []actions.Finding {
 		return append(found, f)
 	}
 
+	f.Total = max(f.Total, found[i].Total)
+	found[i].Total = f.Total
 	if cmp.Or(cmp.Compare(f.Level, found[i].Level), cmp.Compare(f.Extent, found[i].Extent)) > 0 {
 		found[i] = f
 	}

@@ -18,19 +18,37 @@ func checkStoppedWorking(ctx context.Context, env *actions.Env, p *actions.Plan)
 	for i := range steps {
 		steps[i] = i
 	}
-	pausedFor := func(place actions.Place) []string { return p.Recorded[place.Steps[0]].Notes[actions.NoteLost] }
-	places := slices.DeleteFunc(p.Places(steps, p.Recorded), func(place actions.Place) bool {
-		return pausedFor(place) == nil || !slices.ContainsFunc(place.Steps, func(i int) bool { return p.Recorded[i].Ran() })
-	})
-	if len(places) == 0 {
-		return actions.DoesNotApply
+	notesOf := func(place actions.Place) actions.Notes { return p.Recorded[place.Steps[0]].Notes }
+
+	var broken, unread []actions.Place
+	for _, place := range p.Places(steps, p.Recorded) {
+		switch acted := slices.ContainsFunc(place.Steps, func(i int) bool { return p.Recorded[i].Ran() }); {
+		case acted && notesOf(place)[actions.NoteLost] != nil:
+			broken = append(broken, place)
+		case !acted && notesOf(place)[actions.NoteUnread] != nil:
+			unread = append(unread, place)
+		}
 	}
 
 	var found []actions.Finding
-	for i, c := range env.Comparer.Glance(ctx, env, p, places) {
+	if unread != nil {
+		env.Comparer.Note(ctx, env, p, unread)
+	}
+	for _, place := range unread {
+		if place.Unread != "" {
+			found = append(found, actions.UnreadBefore(place.Target.Name, place.Unread))
+		}
+	}
+	if broken == nil {
+		return actions.FoundIfAny(found)
+	}
+
+	for i, c := range env.Comparer.Glance(ctx, env, p, broken) {
 		for _, f := range c.Lost {
-			if slices.Contains(pausedFor(places[i]), f.Affects[0]) {
-				f.Text += "; resuming accepts that"
+			if f.Text += "; resuming accepts that"; f.About != nil {
+				f.Text += " on all hosts of this run"
+			}
+			if slices.Contains(notesOf(broken[i])[actions.NoteLost], f.Affects[0]) {
 				found = append(found, f)
 			}
 		}

@@ -43,7 +43,7 @@ func readColleagues(ctx context.Context, env *actions.Env, p *actions.Plan, watc
 
 	holds, _ := env.Ledger.Holds(ctx)
 	for _, h := range holds {
-		if h.Since.After(since) {
+		if isOwn := h.Purpose != "" && h.Purpose == p.HoldPurpose; h.Since.After(since) && !isOwn {
 			c.held = append(c.held, h.Target)
 		}
 	}

@@ -1,29 +1,30 @@
-// Package health finds what a wave of a run has broken. It notes what works on the wave's hosts and
+// Package health is the one judge of "does it still work?". It notes what works on the wave's hosts and
 // engines and in what depends on them, and afterwards watches that until it has settled.
 package health
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
 
 // Comparer implements actions.Comparer.
 type Comparer struct {
-	Hosts   *survey.Source
+	Host    func(name string) (_ Host, hasSSH bool)
 	Engines *docker.Set
+
+	// Asked has the hosts whose ports and sites are asked. If it is nil, none are, on engines either.
+	Asked *ssh.Pool
 
 	// ReadCarried, if set, reads the services and the parts of Swift on hosts and containers.
 	ReadCarried func(context.Context, []fleet.Target) *watch.State
@@ -31,17 +32,12 @@ type Comparer struct {
 	LongestSettle time.Duration // overrides a plan's longer one, if set
 }
 
-// Note implements actions.Comparer.
-func (c Comparer) Note(ctx context.Context, env *actions.Env, p *actions.Plan, places []actions.Place) {
-	for i, s := range c.readAll(ctx, env, p, newWatches(p, places), false) {
-		text, _ := json.Marshal(s) // it has only plain values
-		places[i].Before = string(text)
-	}
-}
+// longestPause is the most time between two readings of a place.
+const longestPause = 5 * time.Second
 
 // Glance implements actions.Comparer.
 func (c Comparer) Glance(ctx context.Context, env *actions.Env, p *actions.Plan, places []actions.Place) (results []actions.Comparison) {
-	watches := c.resumeWatches(p, places)
+	watches := c.newWatches(p, places)
 	for i, now := range c.readAll(ctx, env, p, watches, true) {
 		w := watches[i]
 		w.glancing = true
@@ -53,21 +49,23 @@ func (c Comparer) Glance(ctx context.Context, env *actions.Env, p *actions.Plan,
 
 // Compare implements actions.Comparer.
 func (c Comparer) Compare(ctx context.Context, env *actions.Env, p *actions.Plan, places []actions.Place, consent actions.Consent) (results []actions.Comparison) {
-	watches := c.resumeWatches(p, places)
+	watches := c.newWatches(p, places)
 	open := slices.Clone(watches)
 	for began, first := time.Now(), true; ; first = false {
 		snapshots := c.readAll(ctx, env, p, open, first)
 		others := sync.OnceValue(func() colleagues { return readColleagues(ctx, env, p, watches) })
 		for i, w := range open {
 			w.consent, w.others = consent, others
-			w.judge(snapshots[i])
+			if w.judge(snapshots[i]); !w.decided && w.waitsFor != "" && w.Waiting != nil {
+				w.Waiting(w.waitsFor)
+			}
 		}
 
 		open = slices.DeleteFunc(open, func(w *placeWatch) bool { return w.decided })
 		if len(open) == 0 {
 			break
 		}
-		pause := max(min(time.Second, open[0].Settle), 100*time.Millisecond, time.Since(began)/10)
+		pause := max(min(time.Second, open[0].Settle), 100*time.Millisecond, min(time.Since(began)/10, longestPause))
 		if retry.Sleep(ctx, pause) != nil {
 			return nil
 		}
@@ -83,95 +81,72 @@ func (c Comparer) Compare(ctx context.Context, env *actions.Env, p *actions.Plan
 	return results
 }
 
-func newWatches(p *actions.Plan, places []actions.Place) (watches []*placeWatch) {
+func (c Comparer) newWatches(p *actions.Plan, places []actions.Place) (watches []*placeWatch) {
 	for _, place := range places {
-		w := &placeWatch{Comparing: *p.Compare, place: place.Target, began: time.Now(), lives: map[string]*life{}}
-		for _, i := range place.Steps {
-			w.effects = append(w.effects, p.Steps[i].Effects...)
-		}
-		watches = append(watches, w)
-	}
-	return watches
-}
-
-func (c Comparer) resumeWatches(p *actions.Plan, places []actions.Place) []*placeWatch {
-	watches := newWatches(p, places)
-	for i, w := range watches {
+		w := &placeWatch{Comparing: *p.Compare, Awaiting: place.Awaiting, place: place.Target, again: place.Passed, midway: place.Midway,
+			before: decodeSnapshot(place.Before), began: time.Now(), lives: map[string]*life{}}
 		if c.LongestSettle > 0 {
 			w.Settle = min(w.Settle, c.LongestSettle)
 		}
-		if json.Unmarshal([]byte(places[i].Before), &w.before) != nil {
-			w.before = snapshot{Unknown: []string{"what worked before, since its record is damaged"}}
+		if place.Failed {
+			w.Patience = 0
+		}
+
+		first := &p.Steps[place.Steps[0]]
+		w.expects = first.Expects
+		w.isCanary = p.Waves && first.Stage < max(1, w.Canaries)
+		for _, i := range place.Steps {
+			w.effects = append(w.effects, p.Steps[i].Effects...)
+		}
+		for _, unit := range w.expects.Starts {
+			w.effects = append(w.effects, actions.Starts.On(fleet.Target{Kind: fleet.KindUnit, Scope: w.place.Name, Name: unit})...)
+		}
+		watches = append(watches, w)
+	}
+
+	addDelegatedStops(p, watches)
+	return watches
+}
+
+// addDelegatedStops tells each host of the units that the steps of other hosts stop there.
+func addDelegatedStops(p *actions.Plan, watches []*placeWatch) {
+	for i := range p.Steps {
+		for _, e := range p.Steps[i].Effects {
+			if e.Target.Kind != fleet.KindUnit || e.Target.Scope == p.Steps[i].Target.Name || !leavesDown(e) {
+				continue
+			}
+			for _, w := range watches {
+				if w.place.Name == e.Target.Scope {
+					w.effects = append(w.effects, e)
+				}
+			}
 		}
 	}
-	return watches
 }
 
 // readAll reads the places side by side.
 func (c Comparer) readAll(ctx context.Context, env *actions.Env, p *actions.Plan, watches []*placeWatch, newLogin bool) []snapshot {
 	snapshots := make([]snapshot, len(watches))
+	f := env.Fleet.WithEnginesPlaced()
+	readDependents := sync.OnceValue(func() *dependents { return c.readDependents(ctx, env, p, watches) })
+
 	var wg safe.Group
-	for i, w := range watches {
-		snapshots[i] = snapshot{At: time.Now(), Things: map[string]thing{}}
-		wg.Go("read "+w.place.Name, func() {
-			if w.place.Kind == fleet.KindHost {
-				c.readHost(ctx, env.Fleet, w.place.Name, survey.Detail{Containers: true, NewLogin: newLogin || w.silent}, &snapshots[i])
-			} else {
-				c.readEngines(ctx, env.Fleet, w, &snapshots[i])
-			}
-		})
+	if slices.ContainsFunc(watches, func(w *placeWatch) bool { return !w.silent }) { // not over and over while hosts boot
+		wg.Go("read what depends on a wave", func() { readDependents() })
 	}
-	dependents := c.readDependents(ctx, env, p, watches)
+	safe.Each("read a place", watches, safe.AllAtOnce, func(i int, w *placeWatch) {
+		s := &snapshots[i]
+		if *s = newSnapshot(); w.place.Kind == fleet.KindHost {
+			c.readHost(ctx, f, w.place.Name, survey.Detail{Containers: true, NewLogin: (newLogin && !w.again) || w.silent}, s)
+		} else {
+			c.readEngines(ctx, f, w, s)
+		}
+
+		if s.login().State == works {
+			c.askAgain(ctx, w, s)
+			readDependents().addTo(s, w)
+		}
+	})
 	wg.Wait()
-
-	for i, w := range watches {
-		dependents.addTo(&snapshots[i], w)
-	}
 	return snapshots
-}
-
-// Limits on the logs in a report.
-const (
-	logLines   = 5
-	logsShown  = 3
-	logTimeout = 10 * time.Second
-)
-
-// report names the losses, the first few with their last log lines.
-func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
-	ctx, cancel := context.WithTimeout(ctx, logTimeout)
-	defer cancel()
-
-	for i, t := range w.lost {
-		lines = append(lines, w.findingOf(t).Line())
-		if i >= logsShown {
-			continue
-		}
-
-		log, err := c.lastLines(ctx, w.place, t)
-		if err != nil {
-			log = []string{"its log cannot be read: " + fleet.Reason(err)}
-		}
-		for _, line := range log[max(0, len(log)-logLines):] {
-			lines = append(lines, "  | "+sanitize.Line(strings.ToValidUTF8(line[:min(len(line), 300)], "")))
-		}
-	}
-	return lines
-}
-
-func (c Comparer) lastLines(ctx context.Context, place fleet.Target, t thing) (lines []string, err error) {
-	switch {
-	case t.Kind == kindContainer && t.Engine != "":
-		e, _ := c.Engines.Engine(t.Engine)
-		log, err := e.LastLog(ctx, t.ID, logLines, 8<<10)
-		for _, l := range log {
-			lines = append(lines, l.Text)
-		}
-		return lines, err
-	case t.Kind == kindContainer && t.ID != "":
-		return c.Hosts.Host(place.Name).ContainerLog(ctx, t.ID, logLines)
-	case t.Journal != "":
-		lines, _, err = c.Hosts.Host(place.Name).Journal(ctx, survey.JournalQuery{Unit: t.Journal, Lines: logLines, Bare: true})
-	}
-	return lines, err
 }

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
+	"ringside/backends/watch"
 )
 
 // dependents is one reading of the clusters, services and endpoints around a wave.
@@ -31,7 +32,7 @@ const probeLimit = 15 * time.Second
 // readDependents leaves out what the plan's own steps prove: a swap probes its service and endpoints,
 // and maintenance waits for Swift and services, while the host is out of their pools.
 func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actions.Plan, watches []*placeWatch) *dependents {
-	d := &dependents{fleet: env.Fleet, hostAt: env.Fleet.Addresses()}
+	d := &dependents{fleet: env.Fleet.WithEnginesPlaced(), hostAt: env.Fleet.Addresses()}
 	var targets []fleet.Target
 	for _, w := range watches {
 		switch w.place.Kind {
@@ -60,13 +61,14 @@ func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actio
 	configured := len(env.Fleet.Clusters)+len(env.Fleet.Services) > 0
 	readable := c.ReadCarried != nil && targets != nil
 	if configured && readable && !p.TakesTurns() {
-		state := c.ReadCarried(ctx, targets)
-		d.services = impact.Services(env.Fleet, state)
-		for _, cluster := range env.Fleet.Clusters {
-			d.clusters = append(d.clusters, impact.Cluster(env.Fleet, cluster, state, time.Now(), nil))
-		}
+		d.takeFrom(c.ReadCarried(ctx, targets))
 	}
 	return d
+}
+
+func (d *dependents) takeFrom(state *watch.State) {
+	d.services = impact.Services(d.fleet, state)
+	d.clusters = impact.Clusters(d.fleet, state, time.Now())
 }
 
 // hostOf returns the host of a place, or "".
@@ -120,13 +122,14 @@ func (d *dependents) addSwift(s *snapshot, host string) {
 			node := thing{Kind: kindSwift, Name: "node " + n.Name}
 			s.addAnswer(kindSwift, node.Name, n.State == swift.Up, "does not answer")
 			addPart := func(name string, ok bool, otherwise string) {
-				part := thing{Kind: kindSwift, Name: name, Says: otherwise, Needs: []string{node.key()}}
+				part := thing{Kind: kindSwift, Name: name, Says: otherwise, AtBoot: true, Needs: []string{node.key()}}
 				if !ok {
 					part.State = missing
 				}
 				s.add(part)
 			}
 			addPart("server group of "+n.Name, n.State == swift.Up && len(n.Dead()) == 0, fmt.Sprint("is not whole: ", n.Dead()))
+			s.setVital(kindSwift+" server group of "+n.Name, true)
 			for _, disk := range n.Devices {
 				addPart("disk "+disk.Label(), disk.State == swift.DeviceOK, fmt.Sprint("is ", disk.State))
 			}
@@ -156,6 +159,11 @@ func (d *dependents) addServices(s *snapshot, place fleet.Target) {
 		}
 		for _, engine := range service.Engines { // the others too, which may use a database here
 			s.addAnswer(kindService, service.Name+" on "+engine, slices.Contains(service.Colour(service.Live).Serving(), engine), "has no healthy live copy")
+			hasCopy := false
+			for _, e := range service.Colour(service.Live).Engines {
+				hasCopy = hasCopy || (e.Engine == engine && e.Container != nil)
+			}
+			s.setVital(kindService+" "+service.Name+" on "+engine, hasCopy && d.runsEngine(place, engine))
 		}
 	}
 }

@@ -45,6 +45,7 @@ func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, w *placeWatch
 		all := c.listEngine(ctx, w.place.Name, s)
 		for _, container := range withNeighbours(all, w.isTarget) {
 			s.add(containerThing(container))
+			s.containers = append(s.containers, container)
 		}
 		for _, container := range all { // those whose tie to a target has gone with it
 			if t := containerThing(container); w.before.Things[t.key()].Name != "" {
@@ -133,6 +134,7 @@ func containerThing(c *docker.Container) thing {
 	default:
 		t.State, t.Says = failed, fmt.Sprint("has exited with code ", c.ExitCode)
 	}
+	t.AtBoot = t.Stays == always
 	t.GaveUp = c.State == docker.Exited && c.ExitCode < bySignal && c.Labels["com.docker.compose.project"] == ""
 	return t
 }

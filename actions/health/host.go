@@ -14,35 +14,50 @@ import (
 	"ringside/backends/ssh/survey"
 )
 
+// Host is a host's operating system. *survey.Host implements it.
+type Host interface {
+	Facts(context.Context, survey.Detail) (*survey.Facts, error)
+	Journal(context.Context, survey.JournalQuery) (lines []string, cursor string, err error)
+	ContainerLog(ctx context.Context, id string, lines int) ([]string, error)
+}
+
 func (c Comparer) readHost(ctx context.Context, f *fleet.Fleet, name string, detail survey.Detail, s *snapshot) {
-	h := c.Hosts.Host(name)
-	if h == nil {
+	if h, hasSSH := c.Host(name); hasSSH {
+		facts, err := h.Facts(ctx, detail)
+		if err != nil {
+			s.addAnswer(kindAccess, "SSH", false, "fails: "+fleet.Reason(err))
+			s.Unknown = append(s.Unknown, "what runs there, since it did not answer")
+			return
+		}
+		s.addAnswer(kindAccess, "SSH", true, "")
+		s.facts = facts
+	} else {
 		s.Unknown = append(s.Unknown, "what runs there, since it has no SSH address")
-		return
 	}
+	s.addCarried(f, name, func(engine string) []*docker.Container { return c.listEngine(ctx, engine, s) })
+}
 
-	facts, err := h.Facts(ctx, detail)
-	if err != nil {
-		s.addAnswer(kindAccess, "SSH", false, "fails: "+fleet.Reason(err))
-		s.Unknown = append(s.Unknown, "what runs there, since it did not answer")
-		return
-	}
-	s.addAnswer(kindAccess, "SSH", true, "")
-
-	engines := slices.DeleteFunc(slices.Clone(f.Engines), func(e fleet.Engine) bool { return e.Host != name })
+// addCarried adds what the host's facts and its engines list.
+func (s *snapshot) addCarried(f *fleet.Fleet, host string, list func(engine string) []*docker.Container) {
+	engines := slices.DeleteFunc(slices.Clone(f.Engines), func(e fleet.Engine) bool { return e.Host != host })
 	for _, e := range engines {
-		for _, container := range c.listEngine(ctx, e.Name, s) {
+		for _, container := range list(e.Name) {
 			t := containerThing(container)
 			if len(engines) > 1 {
 				t.Name = e.Name + "/" + t.Name
 			}
 			s.add(t)
+			s.containers = append(s.containers, container)
 		}
 	}
-	if len(engines) == 0 {
-		s.addOwnEngine(facts)
+
+	if s.facts == nil {
+		return
 	}
-	s.addHost(facts)
+	if len(engines) == 0 {
+		s.addOwnEngine(s.facts)
+	}
+	s.addHost(s.facts)
 }
 
 // addOwnEngine adds the containers of an engine that the configuration does not know.
@@ -72,7 +87,7 @@ func (s *snapshot) addHost(f *survey.Facts) {
 	s.addPorts(f)
 
 	for _, m := range f.Mounts {
-		s.add(thing{Kind: kindMount, Name: m.At, Full: !m.ReadOnly, Says: "has become read-only"})
+		s.add(thing{Kind: kindMount, Name: m.At, AtBoot: true, Full: !m.ReadOnly, Says: "has become read-only"})
 		s.markRead(kindMount)
 	}
 	for _, address := range f.Addresses { // a floating one is meant to move
@@ -95,7 +110,7 @@ func (s *snapshot) addUnits(f *survey.Facts) {
 	}
 
 	for _, u := range f.Units {
-		t := thing{Kind: kindUnit, Name: u.Name, Life: strconv.Itoa(u.Life()), Age: u.Age}
+		t := thing{Kind: kindUnit, Name: u.Name, Life: strconv.Itoa(u.Life()), Age: u.Age, Vital: true}
 		switch {
 		case u.State == survey.Frozen:
 			t.State, t.Says = failed, "is frozen"
@@ -115,6 +130,7 @@ func (s *snapshot) addUnits(f *survey.Facts) {
 func serviceThing(s survey.Service, uptime time.Duration) thing {
 	t := thing{
 		Kind: kindUnit, Name: cmp.Or(s.Listed, s.Name), Alias: s.Name, Journal: s.Name + ".service", Restarts: s.Restarts,
+		Vital: s.Listed != "", AtBoot: s.AtBoot,
 		Life: strconv.FormatInt(s.Changed.Microseconds(), 36), Age: uptime - s.Changed, Full: s.Runs(), Says: "has no process left",
 	}
 

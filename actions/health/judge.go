@@ -4,41 +4,52 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
 // How long a watch waits.
 const (
-	quietTime      = 2 * time.Second  // at least, since harm can follow a change that restarts nothing
-	answerPatience = 20 * time.Second // for a port or an answer, after the time to settle
-	startPatience  = 2 * time.Minute  // for what says that it is starting, unless the plan has a limit
-	crashLoop      = 3                // automatic restarts
+	quietTime       = 2 * time.Second  // at least, since harm can follow a change that restarts nothing
+	answerPatience  = 20 * time.Second // for a port or an answer, after the time to settle
+	sitePatience    = 30 * time.Second // at least, since an application may have to warm up
+	pidFilePatience = 4 * time.Second  // a daemon may write its pid file after its script has ended
+	startPatience   = 2 * time.Minute  // for what says that it is starting, unless the plan has a limit
+	crashLoop       = 3                // automatic restarts
 )
 
 // placeWatch follows one place after a wave, reading by reading.
 type placeWatch struct {
 	actions.Comparing
+	actions.Awaiting
 	place    fleet.Target
+	expects  actions.Expectation
 	effects  []actions.Effect // of the wave's steps there
 	before   snapshot
 	consent  actions.Consent
 	others   func() colleagues // may be nil
 	glancing bool              // the first reading decides
+	again    bool              // the place has passed, and this is a later look
+	midway   bool              // its ports and sites are not asked
+	isCanary bool
 
 	began    time.Time
 	lastBusy time.Time // when something was last seen starting
 	lives    map[string]*life
+	cameUp   []thing // the daemons that the wave has started, once they were seen to work
+	asking   asking
 
 	// The result of the latest reading.
 	now        snapshot
 	silent     bool // the host did not answer
 	decided    bool
+	waitsFor   string
 	lost       []thing
+	owed       []thing // as they should be: the lost ones, and those that the loss has left open
+	unmended   bool    // an earlier run's loss is still there
+	doubts     []string
 	remarks    []string
 	uncompared []string
 }
@@ -48,6 +59,7 @@ type life struct {
 	id       string
 	since    time.Time
 	restarts int // the thing's count when it was first seen
+	changes  int // of its id, which is all that a daemon with a pid file shows
 }
 
 // ruling is what one reading says about one thing.
@@ -58,94 +70,103 @@ const (
 	settling        // too early to tell
 	excused         // it does not work, as expected
 	remarked        // likewise, but the verdict says so
+	doubted         // it does not work, and may not have before
 	lost
 )
 
 // judge takes the next reading.
 func (w *placeWatch) judge(now snapshot) {
-	w.now, w.lost, w.remarks, w.uncompared = now, nil, nil, nil
-	w.silent = now.Things[kindAccess+" SSH"].State != works
+	w.now = now
+	w.silent = now.login().State != works
+	w.lost, w.owed, w.remarks, w.doubts, w.uncompared = nil, nil, nil, nil, nil
+	w.waitsFor, w.unmended = "", false
 
-	waiting, down := false, map[string]bool{}
+	if w.OldBoot != "" && now.Boot == w.OldBoot {
+		w.now = snapshot{At: now.At, Things: map[string]thing{}}
+		w.now.addAnswer(kindAccess, "SSH", false, "shows that it has not restarted")
+	}
+
+	down := map[string]ruling{}
 	for _, was := range w.expected() {
-		is, listed := now.Things[was.key()]
-		if !listed {
-			is = was.absent()
-		}
-		unseen := !now.hasRead(was.Kind) || (w.silent && was.Name != "SSH")
-		if unseen || slices.ContainsFunc(was.Needs, func(key string) bool { return down[key] }) {
-			continue
-		}
-
-		r := w.rule(was, &is)
-		if r == lost || (r == settling && is.State != works) {
-			r = w.pardon(&is, r)
-		}
-		down[was.key()] = r >= excused || is.State != works
-		switch r {
-		case settling:
-			waiting = true
-		case remarked:
-			w.remarks = append(w.remarks, is.key()+" "+is.Says)
-		case lost:
-			w.lost = append(w.lost, is)
-		}
+		w.judgeThing(was, down)
 	}
 
-	canBreakLater := w.place.Kind == fleet.KindHost && now.hasRead(kindPort) || w.lost != nil
-	tooEarly := canBreakLater && now.At.Sub(w.began) < min(quietTime, w.Settle)
-	w.decided = !tooEarly && (!waiting || w.lost != nil)
+	w.decided = !w.isTooEarly() && (w.waitsFor == "" || w.lost != nil)
 }
 
-// expected returns what worked before, what the wave starts, and the daemons that have appeared.
-func (w *placeWatch) expected() (things []thing) {
-	all := map[string]thing{}
-	for key, t := range w.now.Things {
-		isNewDaemon := t.Kind == kindUnit && t.Stays != briefly && t.Journal != "" && w.before.hasRead(kindUnit)
-		if isNewDaemon || w.isStarted(t) {
-			all[key] = thing{Kind: t.Kind, Name: t.Name, Alias: t.Alias, Needs: t.Needs, Stays: onDemand}
+// judgeThing rules on one thing. down has those before it that do not work, and so may explain it.
+func (w *placeWatch) judgeThing(was thing, down map[string]ruling) {
+	cause := down[kindAccess+" SSH"]
+	for _, key := range was.Needs {
+		cause = max(cause, down[key])
+	}
+	if cause != fine || !w.now.hasRead(was.Kind) {
+		if down[was.key()] = cause; cause == settling || cause == lost {
+			w.owed = append(w.owed, was)
 		}
+		return
 	}
 
-	for key, t := range w.before.Things {
-		switch started := w.isStarted(t); {
-		case started && (t.State != works || t.Stays == briefly):
-			t.Stays, t.Full = onDemand, false // it may be a job
-		case started && t.Stays == perhaps:
-			t.Stays = untilBoot
-		case t.State == stopped:
-			continue
-		case t.State != works, t.Stays == briefly:
-			delete(all, key)
-			continue
-		}
-		all[key] = t
+	is, listed := w.now.Things[was.key()]
+	if !listed {
+		is = was.absent()
+	}
+	r := w.rule(was, &is)
+	if r == lost || (r == settling && is.State != works) {
+		r = w.pardon(was, &is, r)
+	}
+	if r >= excused || is.State != works {
+		down[was.key()] = r
 	}
 
-	return slices.SortedFunc(maps.Values(all), func(a, b thing) int {
-		return cmp.Or(slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind), len(a.Needs)-len(b.Needs), strings.Compare(a.Name, b.Name))
-	})
+	switch says := is.key() + " " + is.Says; r {
+	case settling:
+		if is.State == works {
+			says = is.key() + " must keep working"
+		}
+		w.waitsFor = cmp.Or(w.waitsFor, says)
+		w.owed = append(w.owed, was)
+	case remarked:
+		w.remarks = append(w.remarks, says)
+	case doubted:
+		w.doubts = append(w.doubts, says)
+	case lost:
+		w.lost = append(w.lost, is)
+		w.owed = append(w.owed, was)
+	}
 }
 
-func (w *placeWatch) hasEffect(t thing, matches func(actions.Effect) bool) bool {
-	return slices.ContainsFunc(w.effects, func(e actions.Effect) bool { return matches(e) && covers(e.Target, w.place, t) })
-}
-
-func (w *placeWatch) isStarted(t thing) bool {
-	return (t.Kind == kindUnit || t.Kind == kindContainer) && w.hasEffect(t, bringsUp)
+func (w *placeWatch) isTooEarly() bool {
+	switch watched := w.now.At.Sub(w.began); {
+	case w.lost != nil:
+		return watched < min(quietTime, w.Settle)
+	case w.again:
+		return false
+	case w.expects.Stirs:
+		return watched < w.Settle
+	default:
+		return w.now.hasRead(kindPort) && watched < min(quietTime, w.Settle)
+	}
 }
 
 // rule compares a thing with itself. It may put what it finds into is.
 func (w *placeWatch) rule(was thing, is *thing) ruling {
 	if was.Full && !is.Full && is.State == works {
 		is.State = missing
+		is.Altered = is.Kind == kindPort
 		if is.Kind == kindMount || is.Kind == kindUnit {
 			is.State = failed
 		}
 	}
 
+	_, wasKnown := w.before.Things[was.key()]
 	rebooted := w.now.Boot != w.before.Boot
 	switch {
+	case is.State == unread:
+		w.uncompared = append(w.uncompared, is.key()+", which "+is.Says)
+		return excused
+	case is.State == works && w.asking.owed[is.key()] > 0 && !w.glancing:
+		return settling
 	case was.Stays == unsteady && !w.isStarted(was) && is.State != failed && is.State != stopped:
 		w.uncompared = append(w.uncompared, was.key()+", which kept restarting before")
 		return excused
@@ -155,20 +176,58 @@ func (w *placeWatch) rule(was thing, is *thing) ruling {
 		return excused
 	case is.State == starting:
 		return w.ruleOnStart(*is)
+	case w.before.Blind && !wasKnown && !was.Vital && !w.isStarted(was):
+		return w.ruleOnDoubt(*is)
+	case is.Kind == kindPort && w.hasMoved(is):
+		return lost
 	case !rebooted && w.endedWithEngine(*is):
-		return w.wait()
+		return w.wait(was)
 	case was.Stays == perhaps && (is.State == stopped || is.GaveUp || is.Kind == kindAddress):
 		return remarked
 	case rebooted && (was.Stays == perhaps || was.Stays == untilBoot):
 		return remarked
-	case is.State == stopped && w.Undeclared && !rebooted && w.lives[was.key()] == nil:
-		return remarked
 	case w.keepsCrashing(is):
 		return lost
-	case is.State == missing, rebooted && is.State == stopped:
-		return w.wait()
+	case is.State == missing, rebooted && (is.State == stopped || is.Kind == kindMount):
+		return w.wait(was)
+	case is.Kind == kindUnit && is.Journal == "" && w.mayBeStarting(*is):
+		return settling
 	}
 	return lost
+}
+
+func (w *placeWatch) mayBeStarting(is thing) bool {
+	return !w.glancing && w.lives[is.key()] == nil && w.now.At.Sub(w.began) < pidFilePatience
+}
+
+// ruleOnDoubt is for what does not work on a host that was down before its wave.
+func (w *placeWatch) ruleOnDoubt(is thing) ruling {
+	switch {
+	case is.State == stopped:
+		return excused
+	case w.wait(thing{}) == settling:
+		return settling
+	}
+	return doubted
+}
+
+// hasMoved reports whether a port's daemon listens elsewhere now, so that waiting is of no use.
+func (w *placeWatch) hasMoved(is *thing) bool {
+	if !w.glancing && w.now.At.Sub(w.began) < w.Settle { // it may bind its ports one by one
+		return false
+	}
+	if _, onlyLocal := w.now.Things[is.key()]; onlyLocal {
+		return true
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(w.now.Things)) {
+		_, wasThere := w.before.Things[key]
+		if t := w.now.Things[key]; t.Kind == kindPort && !wasThere && t.Alias == is.Alias {
+			is.Says = "has moved to " + t.Name
+			return true
+		}
+	}
+	return false
 }
 
 // endedWithEngine reports whether a container is down after a restart of Docker, and so has not just
@@ -193,6 +252,7 @@ func (w *placeWatch) ruleOnLife(was thing, is *thing) ruling {
 		w.lives[is.key()] = l
 	} else if l.id != is.Life {
 		l.id, l.since = is.Life, w.now.At
+		l.changes++
 	}
 
 	is.Says = "does not stay up"
@@ -201,8 +261,10 @@ func (w *placeWatch) ruleOnLife(was thing, is *thing) ruling {
 		return fine
 	case w.keepsCrashing(is):
 		return lost
+	case l.changes == 0 && !w.glancing: // it may have come up just in time
+		return settling
 	}
-	return w.wait()
+	return w.wait(thing{})
 }
 
 func (w *placeWatch) keepsCrashing(is *thing) bool {
@@ -211,7 +273,7 @@ func (w *placeWatch) keepsCrashing(is *thing) bool {
 	}
 
 	l := w.lives[is.key()]
-	if l == nil || is.Restarts-l.restarts < crashLoop {
+	if l == nil || max(is.Restarts-l.restarts, l.changes-1) < crashLoop {
 		return false
 	}
 	is.Says = "keeps restarting"
@@ -226,71 +288,34 @@ func (w *placeWatch) ruleOnStart(is thing) ruling {
 	case !overdue:
 		w.lastBusy = w.now.At
 		return settling
-	case is.Kind == kindContainer:
+	case is.Kind == kindContainer && !w.boots():
 		w.uncompared = append(w.uncompared, "the health of "+is.key()+", which is still starting")
 		return excused
 	}
 	return lost
 }
 
-// wait gives a thing time to come back, counted from when the place last had something starting.
-func (w *placeWatch) wait() ruling {
+// wait gives a thing time to come back. What a boot should start has the plan's whole patience. For
+// anything else, the time counts from when the place last had something starting.
+func (w *placeWatch) wait(was thing) ruling {
 	from := w.began
 	if w.lastBusy.After(from) {
 		from = w.lastBusy
 	}
-	if w.glancing || w.now.At.Sub(from) >= w.Settle+max(answerPatience, w.Patience/10) {
+
+	deadline := from.Add(w.Settle + max(answerPatience, w.Patience/10))
+	switch {
+	case w.boots() && (was.Vital || was.AtBoot || was.Kind == kindAccess):
+		deadline = w.began.Add(w.Patience)
+		if was.Kind == kindAccess {
+			w.lastBusy = w.now.At
+		}
+	case was.Kind == kindSite && deadline.Sub(from) < sitePatience:
+		deadline = from.Add(sitePatience)
+	}
+
+	if w.glancing || !w.now.At.Before(deadline) {
 		return lost
 	}
 	return settling
-}
-
-// pardon changes the ruling on a thing that somebody meant to stop, or has accepted as lost.
-func (w *placeWatch) pardon(is *thing, r ruling) ruling {
-	stopsDaemon := slices.ContainsFunc(w.effects, func(e actions.Effect) bool { return leavesDown(e) && e.Interrupts() && !e.Awaited })
-	if (w.hasEffect(*is, leavesDown) && !w.isStarted(*is)) || (is.Kind == kindSwift && stopsDaemon) { // the guards have judged that
-		return excused
-	}
-	if w.consent.Covers(w.findingOf(*is)) {
-		is.Says += ", which was accepted"
-		return remarked
-	}
-	if w.others == nil {
-		return r
-	}
-
-	isIt := func(t fleet.Target) bool { return covers(t, w.place, *is) }
-	switch others := w.others(); {
-	case slices.ContainsFunc(others.changed, isIt):
-		is.Says += " after another run"
-	case slices.ContainsFunc(others.held, isIt):
-		is.Says += " and on hold"
-	default:
-		return r
-	}
-	return remarked
-}
-
-func (w *placeWatch) findingOf(t thing) actions.Finding {
-	return actions.NewFinding("compare/lost", actions.Warn, w.place.Name, sanitize.Line(t.key()+" "+t.Says)).Affecting(t.key())
-}
-
-func (w *placeWatch) result() actions.Comparison {
-	c := actions.Comparison{Remarks: w.remarks, Uncompared: slices.Concat(w.uncompared, w.before.Unknown, w.now.Unknown)}
-	slices.Sort(c.Uncompared)
-	c.Uncompared = slices.Compact(c.Uncompared)
-
-	for _, t := range w.lost {
-		c.Lost = append(c.Lost, w.findingOf(t))
-	}
-	for _, kind := range w.before.Read {
-		switch topic := strings.Replace(kind+"s", "Swifts", "Swift", 1); {
-		case kind == kindAccess, kind == kindAddress:
-		case w.now.hasRead(kind):
-			c.Compared = append(c.Compared, topic)
-		case w.now.Unknown == nil:
-			c.Uncompared = append(c.Uncompared, topic+", which could not be read afterwards")
-		}
-	}
-	return c
 }

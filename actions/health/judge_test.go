@@ -85,7 +85,8 @@ func follow(t *testing.T, w *placeWatch, change func(*host)) string {
 
 func TestWhatCountsAsLost(t *testing.T) {
 	app := fleet.Target{Kind: fleet.KindUnit, Scope: "web1", Name: "app"}
-	script := placeWatch{Comparing: actions.Comparing{Undeclared: true}}
+	removal := placeWatch{expects: actions.Expectation{Packages: []string{"app-server"}}}
+	movePort := func(h *host) { h.Ports.Items[0].Number = 8080 }
 
 	for name, c := range map[string]struct {
 		watch  placeWatch
@@ -126,11 +127,14 @@ func TestWhatCountsAsLost(t *testing.T) {
 
 		"an undeclared stop": {want: "LOST unit app is stopped", change: (*host).stopApp},
 		"a declared stop":    {watch: placeWatch{effects: actions.TakesDown.On(app)}, change: (*host).stopApp},
-		"a script's stop":    {watch: script, want: "unit app is stopped", change: (*host).stopApp},
-		"a script's failure": {watch: script, want: "LOST unit app has failed (exit-code)", change: (*host).failApp},
+		"a moved port":       {want: "LOST port 80 has moved to 8080", change: movePort},
+		"a retired port": {watch: placeWatch{expects: actions.Expectation{Retires: []string{"port 80"}}}, change: func(h *host) { h.Ports.Items = nil },
+			want: "port 80 is no longer bound by app, as intended"},
+		"a removed package":  {watch: removal, want: "unit app is stopped, as intended", change: (*host).stopApp},
+		"a crash on removal": {watch: removal, want: "LOST unit app has failed (exit-code)", change: (*host).failApp},
 		"a colleague's stop": {want: "unit app is stopped after another run", change: (*host).stopApp,
 			watch: placeWatch{others: func() colleagues { return colleagues{changed: []fleet.Target{app}} }}},
-		"a boot leaves it down": {watch: script, want: "LOST unit app is stopped", change: func(h *host) {
+		"a boot leaves it down": {want: "LOST unit app is stopped", change: func(h *host) {
 			h.BootID = "second"
 			h.stopApp()
 		}},

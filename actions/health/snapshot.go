@@ -1,33 +1,47 @@
 package health
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
+
+	"ringside/backends/answers"
+	"ringside/backends/docker"
+	"ringside/backends/ssh/survey"
 )
 
-// snapshot is what a place had at one moment. Runs store it, so its JSON never changes.
+// snapshot is what a place had at one moment. Runs store it, so its JSON only grows.
 type snapshot struct {
 	At      time.Time        `json:"at"`
 	Boot    string           `json:"boot,omitempty"`
 	Things  map[string]thing `json:"things"`            // by thing.key
 	Read    []string         `json:"read,omitempty"`    // the kinds whose lists are whole
 	Unknown []string         `json:"unknown,omitempty"` // what could not be read, and why
+
+	Blind bool     `json:"blind,omitempty"` // the host did not answer, so Things are at most its last known ones
+	Mends []string `json:"mends,omitempty"` // the runs whose losses it has inherited
+
+	// What the reading found, for asking the place.
+	facts      *survey.Facts
+	containers []*docker.Container
 }
 
 // Kinds of things, causes before their consequences.
 const (
-	kindAccess    = "access to" // Ringside's own: to SSH, systemd or an engine
-	kindMount     = "mount"
-	kindAddress   = "address"
-	kindUnit      = "unit"
-	kindContainer = "container"
-	kindPort      = "port"
-	kindSwift     = "Swift"
-	kindService   = "service"
-	kindEndpoint  = "endpoint"
+	kindAccess     = "access to" // Ringside's own: to SSH, systemd or an engine
+	kindMount      = "mount"
+	kindAddress    = "address"
+	kindUnit       = "unit"
+	kindContainer  = "container"
+	kindPort       = "port"
+	kindConnection = "connection to" // a port, from outside
+	kindSite       = "site"
+	kindSwift      = "Swift"
+	kindService    = "service"
+	kindEndpoint   = "endpoint"
 )
 
-var kinds = []string{kindAccess, kindMount, kindAddress, kindUnit, kindContainer, kindPort, kindSwift, kindService, kindEndpoint}
+var kinds = []string{kindAccess, kindMount, kindAddress, kindUnit, kindContainer, kindPort, kindConnection, kindSite, kindSwift, kindService, kindEndpoint}
 
 // thing is something that works or does not.
 type thing struct {
@@ -46,13 +60,26 @@ type thing struct {
 	Alias   string   `json:"alias,omitempty"`   // a unit's other name; a container's service or sandbox
 	Journal string   `json:"journal,omitempty"` // the unit whose log explains it
 
+	Vital  bool `json:"vital,omitempty"`   // the configuration or the rings expect it there
+	AtBoot bool `json:"at_boot,omitempty"` // a boot starts it
+	Owed   bool `json:"owed,omitempty"`    // it did not work when the place was last judged
+	Left   bool `json:"left,omitempty"`    // another kind of run has left it broken
+
+	// Of a site. A connection has only Site.Port.
+	Site   answers.Site   `json:"site,omitzero"`
+	Answer answers.Answer `json:"answer,omitzero"`
+	Inside bool           `json:"inside,omitempty"` // it is asked through SSH or its engine
+
 	Says       string        `json:"-"` // how it is, unless it works fully: "has failed"
 	Age        time.Duration `json:"-"` // of its life, by the host's clock
 	Engine, ID string        `json:"-"` // of a container
+	Altered    bool          `json:"-"` // it is different in a way that somebody may intend, and has not crashed
 	GaveUp     bool          `json:"-"` // a container outside any project has ended by itself, as a failing job does
 }
 
 func (t thing) key() string { return t.Kind + " " + t.Name }
+
+func (t thing) isAsked() bool { return t.Kind == kindConnection || t.Kind == kindSite }
 
 type condition string
 
@@ -61,6 +88,7 @@ const (
 	starting condition = "starting"
 	stopped  condition = "stopped" // cleanly
 	failed   condition = "failed"
+	unread   condition = "unread"
 	missing  condition = "missing" // with no sign of why, so it may be only a moment away
 )
 
@@ -76,11 +104,30 @@ const (
 	unsteady  staying = "unsteady"   // it kept restarting before
 )
 
+func newSnapshot() snapshot { return snapshot{At: time.Now(), Things: map[string]thing{}} }
+
+func decodeSnapshot(text string) (s snapshot) {
+	if json.Unmarshal([]byte(text), &s) != nil || s.Things == nil {
+		s = newSnapshot()
+		s.Blind = true
+		s.Unknown = []string{"what worked before, since there is no record of it"}
+	}
+	return s
+}
+
+func (s *snapshot) encode() string {
+	text, _ := json.Marshal(s) // it has only plain values
+	return string(text)
+}
+
+// login returns Ringside's access to the host, which works if it has no SSH address.
+func (s *snapshot) login() thing { return s.Things[kindAccess+" SSH"] }
+
 func (s *snapshot) add(t thing) { s.Things[t.key()] = t }
 
 // addAnswer adds a thing that is known only by whether it answers.
 func (s *snapshot) addAnswer(kind, name string, answers bool, otherwise string) {
-	t := thing{Kind: kind, Name: name}
+	t := thing{Kind: kind, Name: name, Vital: kind != kindEndpoint}
 	if !answers {
 		t.State, t.Says = missing, otherwise
 	}
@@ -99,6 +146,7 @@ func (s *snapshot) hasRead(kind string) bool { return slices.Contains(s.Read, ki
 // absent returns a thing as it is once it is no longer listed.
 func (t thing) absent() thing {
 	t.Life, t.Restarts, t.Engine, t.ID = "", 0, "", ""
+	t.Altered = t.Kind == kindPort || t.Kind == kindMount
 	switch t.Kind {
 	case kindUnit:
 		t.State, t.Says = stopped, "is stopped"
@@ -119,3 +167,9 @@ func (t thing) absent() thing {
 
 // keepsRestarting reports whether something is so often away that its absence says nothing.
 func keepsRestarting(restarts int, age time.Duration) bool { return restarts > 1 && age < time.Minute }
+
+func (s *snapshot) setVital(key string, vital bool) {
+	t := s.Things[key]
+	t.Vital = vital
+	s.add(t)
+}

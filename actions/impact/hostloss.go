@@ -25,6 +25,7 @@ type Loss struct {
 	predicate bool
 	affects   []string
 	extent    int
+	total     int
 	transient bool
 }
 

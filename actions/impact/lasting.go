@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -44,7 +45,22 @@ func StillDead(s *watch.State, t fleet.Target) (Problem, bool) {
 // AbandonedRuns reports the runs that stopped partway and wait for a person. It leaves out those whose
 // targets have all had a later successful run of its kind. runs are newest first.
 func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
+	brokenBy := map[string][]string{}
+	for host, losses := range actions.StandingLosses(runs) {
+		for _, l := range losses {
+			brokenBy[l.Run] = append(brokenBy[l.Run], host+": "+human.Few(l.Things, 3))
+		}
+	}
+
 	for i, run := range runs {
+		if broken := brokenBy[run.ID]; broken != nil && run.Status.Final() {
+			slices.Sort(broken)
+			p := Problem{ID: "runs/broke/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
+				Text: "left something broken: " + run.Title, Why: human.Few(broken, 3)}
+			p.Advise("once it is fixed, or to accept it: %s", advice.Command("runs resume", run.ID))
+			out = append(out, p)
+		}
+
 		takenOver := run.Status == actions.Interrupted && run.Ended.IsZero()
 		if !run.Unfinished() || run.Kind == "" || takenOver {
 			continue

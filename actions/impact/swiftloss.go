@@ -182,10 +182,18 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	if slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return d.Awaited > 0 }) {
 		unknown += "; replicas that have not arrived count as down"
 	}
+
+	totals := map[string]int{}
+	for _, w := range effect {
+		totals["unreadable"] += w.Then.AtMost.Unreadable
+		totals["quorum"] += w.Then.AtMost.BelowQuorum
+	}
+
 	add := func(key, level, one, several string, f figures, then string) {
 		if f.total > 0 {
 			l := loss("partitions/"+key, level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+then+unknown)
 			l.extent = f.total
+			l.total = totals[key]
 			out = append(out, l)
 		}
 	}

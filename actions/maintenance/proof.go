@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -14,29 +13,20 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
-	"ringside/backends/docker"
-	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
 )
 
-// before is what a host had when its turn came, and must have again.
+// before is a host's part in pools and in Swift when its turn came. The runner notes what else worked.
 type before struct {
-	Boot       string              `json:"boot"`
-	Units      []string            `json:"units,omitempty"`
-	Mounts     []string            `json:"mounts,omitempty"`
-	Containers map[string][]string `json:"containers,omitempty"` // by engine
-	Unhealthy  []string            `json:"unhealthy,omitempty"`  // those that were so already
-	Services   []string            `json:"services,omitempty"`   // with a live copy there
-	Disks      []string            `json:"disks,omitempty"`      // of Swift
-	Servers    []server            `json:"servers,omitempty"`
-	Proxies    []string            `json:"proxies,omitempty"` // of Swift
+	Boot     string   `json:"boot"`
+	Services []string `json:"services,omitempty"` // with a live copy there
+	Disks    []string `json:"disks,omitempty"`    // of Swift
+	Servers  []server `json:"servers,omitempty"`
+	Proxies  []string `json:"proxies,omitempty"` // of Swift
 }
 
 // anyKernel accepts the kernel that a host boots, such as one that is pinned.
 const anyKernel = "any"
-
-// passing matches the devices and mount points that a boot need not bring back.
-var passing = regexp.MustCompile(`^(tmpfs|devtmpfs|udev|overlay|shm|none|/dev/loop\d+) | /(run|tmp|snap)(/|$)`)
 
 // returns reports whether the engine starts a running container again after a boot.
 func returns(policy string) bool { return policy == "always" || policy == "unless-stopped" }
@@ -54,29 +44,7 @@ func (h *host) note(ctx context.Context, pr actions.Progress) error {
 	if why := h.doubt(now, h.name()); why != "" {
 		return actions.NothingDone(problem(why))
 	}
-	was := &before{Boot: f.BootID, Containers: map[string][]string{}, Servers: h.serversOf(now, h.name()), Proxies: h.proxiesOn(now, h.name()), Services: h.liveOn(now)}
-	for _, u := range f.Units {
-		if u.Life() != 0 {
-			was.Units = append(was.Units, u.Name)
-		}
-	}
-	for _, d := range f.Disks {
-		if !passing.MatchString(d.Device + " " + d.Mount) {
-			was.Mounts = append(was.Mounts, d.Mount)
-		}
-	}
-	was.Mounts = append(was.Mounts, f.Shares...)
-	for _, e := range enginesOn(h.env.Fleet, h.name()) {
-		list, _ := now.containers(e)
-		was.Containers[e] = []string{}
-		for _, c := range list {
-			if c.State == docker.Running && returns(c.Policy) {
-				if was.Containers[e] = append(was.Containers[e], c.Name); c.Health == docker.Unhealthy {
-					was.Unhealthy = append(was.Unhealthy, c.Name)
-				}
-			}
-		}
-	}
+	was := &before{Boot: f.BootID, Servers: h.serversOf(now, h.name()), Proxies: h.proxiesOn(now, h.name()), Services: h.liveOn(now)}
 	for _, c := range now.Clusters {
 		for _, n := range c.NodesOf(h.name()) {
 			for _, d := range n.Devices {
@@ -135,10 +103,15 @@ func (h *host) prove(ctx context.Context, pr actions.Progress) error {
 	if err := h.awaitProof(ctx, pr, h.runCheck); err != nil {
 		return err
 	}
-	return actions.Compare(ctx)
+
+	defer pr.Note(nil)
+	_, err := actions.AwaitHealth(ctx, actions.Awaiting{Waiting: func(what string) {
+		pr.Note(actions.Notes{noteWaiting: {"the host: " + what}})
+	}})
+	return err
 }
 
-// missing returns the first thing that the host does not have again.
+// missing returns the first thing that keeps the host from taking its part in pools and in Swift again.
 func (h *host) missing(ctx context.Context, was *before, after time.Time) (string, error) {
 	f, err := h.facts(ctx, h.name())
 	switch {
@@ -150,45 +123,15 @@ func (h *host) missing(ctx context.Context, was *before, after time.Time) (strin
 	case h.Kernel == "" && f.BootID != was.Boot && f.OldKernel():
 		return "", fmt.Errorf("it booted kernel %s, although %s is installed; if that is intended, roll the run back and start one with --kernel any", f.Kernel, f.Installed)
 	}
-	for _, mount := range was.Mounts {
-		if !slices.Contains(f.Shares, mount) && !slices.ContainsFunc(f.Disks, func(d survey.Disk) bool { return d.Mount == mount }) {
-			return mount + ", which is not mounted for writing", nil
-		}
-	}
-	for _, u := range f.Units {
-		if slices.Contains(was.Units, u.Name) && u.Life() == 0 {
-			return fmt.Sprintf("unit %s, which is %s", u.Name, u.Status()), nil
-		}
-	}
-	if !h.member.Storage && len(was.Containers)+len(was.Proxies) == 0 && h.balancers() == nil {
+
+	if !h.member.Storage && len(was.Services)+len(was.Proxies) == 0 && h.balancers() == nil {
 		return "", nil
 	}
 	now, err := h.read(ctx, after)
 	if err != nil {
 		return "", err
 	}
-	return cmp.Or(missingContainers(now, was), h.missingServices(now, was), h.missingSwift(now, was)), nil
-}
-
-func missingContainers(now *picture, was *before) string {
-	for engine, names := range was.Containers {
-		list, ok := now.containers(engine)
-		if !ok {
-			return "engine " + engine + ", which does not answer"
-		}
-		for _, name := range names {
-			i := slices.IndexFunc(list, func(c *docker.Container) bool { return c.Name == name })
-			switch {
-			case i < 0:
-				return fmt.Sprintf("container %s/%s, which is gone", engine, name)
-			case list[i].State != docker.Running:
-				return fmt.Sprintf("container %s/%s, which is %s", engine, name, list[i].State)
-			case (list[i].Health == docker.Starting || list[i].Health == docker.Unhealthy) && !slices.Contains(was.Unhealthy, name):
-				return fmt.Sprintf("container %s/%s, which is %s", engine, name, list[i].Health)
-			}
-		}
-	}
-	return ""
+	return cmp.Or(h.missingServices(now, was), h.missingSwift(now, was)), nil
 }
 
 // balancers returns the services that have a proxy on the host.

@@ -118,6 +118,8 @@ func newRig(t *testing.T, o lab.Options, edit ...func(*fleet.Fleet)) *rig {
 	r.must(err)
 	t.Cleanup(func() { book.Close() })
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return &watch.State{} }, Ledger: book, Actor: ledger.SelfAs("command", ""), Now: time.Now}
+	set.ProvideReadings(r.env, clients.Simulated)
+	r.env.Read = nil // a run reads the fleet itself
 	r.set = &set
 	r.reg.Add(Action(&set))
 	r.runner = runnertest.New(r.env, r.reg, runner.Options{})

@@ -92,6 +92,7 @@ func (r *round) steps() (*actions.Plan, error) {
 	for _, m := range hosts {
 		for _, s := range (&host{round: r, member: m}).steps() {
 			s.Target, s.Stage = m.Target, stages[m.Name]+len(r.Waves)
+			s.Expects.Midway = m.Balanced || r.Depool != "" // until it is put back
 			add(s)
 		}
 		p.Targets = append(p.Targets, m.Target)

@@ -16,6 +16,9 @@ const patience = "3m"
 var timeoutArg = actions.Arg{Name: "timeout", Default: patience, Check: checkTimeout,
 	Help: "how long to wait for each host, such as 5m"}
 
+// usualStopAfter counts only failures that break nothing.
+const usualStopAfter = "3"
+
 // waveArgs returns the arguments common to all multi-host actions. Actions that start hosts
 // use waves by default, to limit inrush current.
 func waveArgs(surge bool) []actions.Arg {
@@ -26,7 +29,7 @@ func waveArgs(surge bool) []actions.Arg {
 	return []actions.Arg{
 		{Name: "wave", Default: wave, Check: checkCount, Help: "hosts per wave; empty: no waves"},
 		{Name: "pause", Default: pause, Check: checkPause, Help: "pause between waves, such as 30s; empty: none"},
-		{Name: "stop-after", Default: "3", Check: checkCount, Help: "stop after this many failures; empty: at the first"},
+		{Name: "stop-after", Default: usualStopAfter, OnlyIfGiven: true, Check: checkCount, Help: "stop after this many failures; empty: at the first"},
 	}
 }
 
@@ -36,7 +39,12 @@ func (a act) parseAll(args actions.Args, p *params) error {
 	if p.Wave, err = count(args["wave"]); err != nil {
 		return err
 	}
-	if p.StopAfter, err = count(args["stop-after"]); err != nil {
+
+	stopAfter, chosen := args["stop-after"]
+	if p.Tolerant = chosen; !chosen && !a.single {
+		stopAfter = usualStopAfter
+	}
+	if p.StopAfter, err = count(stopAfter); err != nil {
 		return err
 	}
 	if p.Pause, err = pause(args["pause"]); err != nil {

@@ -106,12 +106,13 @@ type act struct {
 // params holds a plan's parameters as stored in the ledger.
 type params struct {
 	Targets   []seen        `json:"targets"`
-	Wave      int           `json:"wave,omitempty"`    // hosts per wave; 0 for no waves
-	Pause     time.Duration `json:"pause,omitempty"`   // nanoseconds, between waves
-	StopAfter int           `json:"stop_after"`        // failures
-	Timeout   time.Duration `json:"timeout,omitempty"` // nanoseconds to wait for the new state
-	Wait      time.Duration `json:"wait,omitempty"`    // for what the hosts carry; 0 if that is not awaited
-	Dump      time.Duration `json:"dump,omitempty"`    // for a crash dump after an NMI; 0 if none is sent
+	Wave      int           `json:"wave,omitempty"`     // hosts per wave; 0 for no waves
+	Pause     time.Duration `json:"pause,omitempty"`    // nanoseconds, between waves
+	StopAfter int           `json:"stop_after"`         // failures
+	Tolerant  bool          `json:"tolerant,omitempty"` // the user has chosen StopAfter
+	Timeout   time.Duration `json:"timeout,omitempty"`  // nanoseconds to wait for the new state
+	Wait      time.Duration `json:"wait,omitempty"`     // for what the hosts carry; 0 if that is not awaited
+	Dump      time.Duration `json:"dump,omitempty"`     // for a crash dump after an NMI; 0 if none is sent
 	Sudo      bool          `json:"sudo,omitempty"`
 	Image     string        `json:"image,omitempty"` // to mount
 	Eject     bool          `json:"eject,omitempty"`
@@ -172,6 +173,12 @@ func (a act) action(c Controllers) actions.Action {
 			if err != nil {
 				return nil, err
 			}
+			if p.Wait > 0 && p.Wave > 0 {
+				if err := actions.PutBrokenFirst(ctx, env.Ledger, p.Targets, func(s seen) string { return s.Name }); err != nil {
+					return nil, err
+				}
+			}
+
 			plan, err := a.plan(env, c, p, nil)
 			if err != nil {
 				return nil, err
@@ -212,14 +219,14 @@ func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool
 		j.plan, j.foundOff = plan, off[s.Name]
 		for _, step := range a.steps(j) {
 			step.Stage = i / size
+			step.Expects = actions.Expectation{Unjudged: s.Carried == nil, WasDown: s.Carried != nil && !s.Carried.Answered}
 			plan.Steps = append(plan.Steps, step)
 		}
 		plan.Targets = append(plan.Targets, s.Target)
 	}
 
-	// Noting what works on a silent host would only delay its restart.
-	if !slices.ContainsFunc(p.Targets, func(s seen) bool { return s.Carried == nil || !s.Carried.Answered }) {
-		plan.Compare = &actions.Comparing{Settle: settle, Patience: p.Wait}
+	if p.Wait > 0 {
+		plan.Compare = &actions.Comparing{Settle: settle, Patience: p.Wait, Tolerant: p.Tolerant}
 	}
 
 	plan.Title = a.does + " " + subject(plan.Targets)

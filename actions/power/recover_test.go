@@ -149,10 +149,11 @@ func TestWaitingForWhatAHostCarried(t *testing.T) {
 		sent, saw string
 	}{
 		{"cycle", func(*system) {}, actions.Succeeded, "cycle", ""},
-		{"cycle", func(s *system) { s.daemonFails = true }, actions.Failed, "cycle", "unit nginx is failed"},
+		{"cycle", func(s *system) { s.daemonFails = true }, actions.Interrupted, "cycle", "unit nginx has failed (exit-code)"},
+		{"cycle", func(s *system) { s.trouble, s.afterBoot = ssh.Mute, ssh.Denied }, actions.Interrupted, "cycle", "access to SSH fails: " + string(ssh.Denied)},
 		{"cycle", func(s *system) { s.daemonFails, s.trouble = true, ssh.Mute }, actions.Sent, "cycle", ""},
 		{"reset", func(s *system) { s.mute = true }, actions.Succeeded, "reset", ""},
-		{"reset", func(s *system) { s.mute, s.deaf = true, true }, actions.Failed, "reset", "it has not restarted"},
+		{"reset", func(s *system) { s.mute, s.deaf = true, true }, actions.Interrupted, "reset", "access to SSH shows that it has not restarted"},
 		{power.RebootID, func(s *system) { s.host.BMC = nil }, actions.Succeeded, "reboot", ""},
 		{power.RebootID, func(s *system) { s.notRoot = true }, actions.Succeeded, "restart", ""},
 		{power.RebootID, func(s *system) { s.inhibited = true }, actions.Failed, "", ""},
@@ -277,4 +278,30 @@ func TestBootingAnImage(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Promise (gate): A restart that waits leaves the next wave alone if a host does not come back, even if another host was silent.
+func TestADeadHostStopsARollingRestart(t *testing.T) {
+	for maxFailures, wantSent := range map[string]string{"": "", "3": "cycle"} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newSystems(t, 3)
+			r.bmcs["sw002"].system.daemonFails = true
+			r.bmcs["sw003"].system.trouble = ssh.Mute
+			args := actions.Args{"wait": "2m", "wave": "1"}
+			if maxFailures != "" {
+				args["stop-after"] = maxFailures
+			}
+
+			rec := r.run(t, r.build(t, "cycle", args, r.hosts()...))
+			if got := r.sent("sw003"); got != wantSent || rec.Status == actions.Succeeded {
+				t.Errorf("--max-failures %q: %s after %q to the last host; want no success after %q", maxFailures, rec.Status, got, wantSent)
+			}
+
+			delete(args, "stop-after")
+			second := r.run(t, r.build(t, "cycle", args, r.hosts()...))
+			if first := second.Steps[0].Target.Name; first != "sw002" || !second.PausedForLosses() || r.sent("sw001") != "cycle" {
+				t.Errorf("the second attempt began with %s, and is %s (%s); want it paused at sw002", first, second.Status, second.Error)
+			}
+		})
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/health"
 	"ringside/actions/power"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
@@ -27,7 +28,8 @@ type system struct {
 	*board
 	trouble       fleet.Trouble // of SSH, until the next boot
 	heals         time.Time     // when that ends by itself, if ever
-	daemonFails   bool          // after the next boot
+	afterBoot     fleet.Trouble
+	daemonFails   bool // after the next boot
 	way           ssh.Way
 	notRoot       bool
 	loginTakes    time.Duration
@@ -56,6 +58,7 @@ func newSystems(t *testing.T, n int) *rig {
 		}
 		return store.State()
 	}
+	r.env.Comparer = health.Comparer{Host: func(name string) (health.Host, bool) { return r.bmcs[name].system, true }}
 	return r
 }
 
@@ -78,7 +81,7 @@ func (s *system) Facts(ctx context.Context, _ survey.Detail) (*survey.Facts, err
 
 	now := s.read()
 	if now.Starts > 0 && s.booted.IsZero() {
-		s.booted, s.trouble = time.Now(), ""
+		s.booted, s.trouble = time.Now(), s.afterBoot
 	}
 	switch {
 	case s.trouble != "" && (s.heals.IsZero() || time.Now().Before(s.heals)):
@@ -92,12 +95,20 @@ func (s *system) Facts(ctx context.Context, _ survey.Detail) (*survey.Facts, err
 		daemon.Active, daemon.Sub = "activating", "start"
 	} else if s.daemonFails && now.Starts > 0 {
 		daemon.Active, daemon.Sub = "failed", "failed"
+		daemon.Result = "exit-code"
 	}
 
 	facts := &survey.Facts{BootID: fmt.Sprint(now.Starts)}
+	facts.Services.Known = true
 	facts.Services.Items = []survey.Service{daemon}
 	return facts, nil
 }
+
+func (s *system) Journal(context.Context, survey.JournalQuery) ([]string, string, error) {
+	return nil, "", nil
+}
+
+func (s *system) ContainerLog(context.Context, string, int) ([]string, error) { return nil, nil }
 
 func (s *system) Reboot(context.Context, string, bool) (bool, error) {
 	if s.inhibited {

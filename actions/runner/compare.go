@@ -3,9 +3,13 @@ package runner
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
@@ -14,58 +18,8 @@ func (x *run) compares() bool {
 	return x.plan.Compare != nil && x.r.env.Comparer != nil && !x.undo && !x.plan.Urgent
 }
 
-// noteBefore stores what works where the steps are about to act. An earlier execution's note stays
-// if it has acted there, since the present would already include its damage.
-func (x *run) noteBefore(steps []int) {
-	if !x.compares() || x.isPaused() || x.stopped() {
-		return
-	}
-
-	records := x.picture().Steps
-	places := slices.DeleteFunc(x.plan.Places(steps, records), func(p actions.Place) bool {
-		begun := slices.ContainsFunc(p.Steps, func(i int) bool { return records[i].Ran() })
-		ahead := slices.ContainsFunc(p.Steps, func(i int) bool { return x.phaseOf(i) == actions.Ahead })
-		return !ahead || (begun && p.Before != "")
-	})
-	if len(places) == 0 {
-		return
-	}
-
-	x.r.env.Comparer.Note(x.starting, x.r.env, x.plan, places)
-	var changed []actions.StepRecord
-	for _, p := range places {
-		changed = append(changed, x.setComparison(p, actions.Notes{actions.NoteWorked: {p.Before}}))
-	}
-	_ = x.record(changed...) // a failure stops the run
-}
-
 func (x *run) setComparison(p actions.Place, notes actions.Notes) actions.StepRecord {
 	return x.change(p.Steps[0], func(s *actions.StepRecord) { s.Notes = s.Notes.WithComparisonOf(notes) })
-}
-
-// compareWave pauses the run if the steps have broken something. Where a step has failed, the run's
-// own limit on failures decides.
-func (x *run) compareWave(steps []int) {
-	if !x.compares() || x.isPaused() || x.stopped() {
-		return
-	}
-
-	records := x.picture().Steps
-	places := slices.DeleteFunc(x.plan.Places(steps, records), func(p actions.Place) bool {
-		acted := slices.ContainsFunc(p.Steps, func(i int) bool { return records[i].Ran() })
-		failed := slices.ContainsFunc(p.Steps, func(i int) bool {
-			return records[i].Status == actions.Failed && len(records[i].Notes[actions.NoteOwed]) == 0
-		})
-		return p.Before == "" || !acted || failed
-	})
-	if len(places) == 0 {
-		return
-	}
-
-	x.showComparing(places)
-	defer x.showComparing(nil)
-	_ = x.compare(x.starting, places) // the notes say how it ended
-	x.pauseForLosses()
 }
 
 func (x *run) showComparing(places []actions.Place) {
@@ -80,50 +34,161 @@ func (x *run) showComparing(places []actions.Place) {
 	x.r.changed()
 }
 
-// compare records how the places differ from before. It returns ErrPaused if something is lost.
-func (x *run) compare(ctx context.Context, places []actions.Place) (verdict error) {
+// compareWave judges the places where steps have acted and have not waited for the judge themselves. A
+// run that has failed is judged too, so that the next attempt knows what it broke.
+func (x *run) compareWave(steps []int) {
+	defer x.pauseForLosses()
+
+	x.mu.Lock()
+	hasFailed := x.stop == actions.Failed && x.plan.Waves && x.broken == nil
+	goesOn := x.stop == "" && x.pausedFor == nil
+	x.mu.Unlock()
+	if !x.compares() || !(goesOn || hasFailed) {
+		return
+	}
+
+	var places []actions.Place
+	records := x.picture().Steps
+	for _, p := range x.plan.Places(steps, records) {
+		p.Failed = slices.ContainsFunc(p.Steps, func(i int) bool { return records[i].Status == actions.Failed })
+		stayedDown := p.Failed && x.plan.Steps[p.Steps[0]].Expects.WasDown
+		isOpen := p.Before != "" && !p.Passed && x.lastLookAt(p).at.IsZero()
+		if isOpen && hasActed(p, records) && !stayedDown && x.stillOwns(p) {
+			places = append(places, p)
+		}
+	}
+	x.judgeBetweenSteps(places)
+}
+
+func hasActed(p actions.Place, records []actions.StepRecord) bool {
+	return slices.ContainsFunc(p.Steps, func(i int) bool { return records[i].Ran() })
+}
+
+func (x *run) stillOwns(p actions.Place) bool { return x.ownershipOf(p.Steps[0]).ctx.Err() == nil }
+
+// judgeBetweenSteps collects the losses that the run must pause for.
+func (x *run) judgeBetweenSteps(places []actions.Place) {
+	if len(places) == 0 {
+		return
+	}
+	x.showComparing(places)
+	defer x.showComparing(nil)
+
+	ctx, cancel := context.WithCancel(x.ctx)
+	defer cancel()
+	defer context.AfterFunc(x.r.leaving, cancel)()
+	results, err := x.judge(ctx, places)
+	if err != nil { // the run has been stopped, and its notes say what is open
+		return
+	}
+
+	for i, result := range results {
+		p := places[i]
+		if judged := x.plan.Compare.Judged; judged != nil {
+			if err := judged(p.Target, result); err != nil {
+				x.addLoss(p.Steps[0], fmt.Sprintf("%s: its result cannot be stored: %v", p.Target.Name, err))
+			}
+		}
+
+		counted := p.Failed && (x.plan.Compare.Tolerant || x.stopped())
+		if result.Lost != nil && !counted {
+			x.addLoss(p.Steps[0], result.Report...)
+		}
+	}
+}
+
+// judge waits until the places have settled, and records how they differ from before.
+func (x *run) judge(ctx context.Context, places []actions.Place) ([]actions.Comparison, error) {
 	results := x.r.env.Comparer.Compare(ctx, x.r.env, x.plan, places, x.consent)
 	if ctx.Err() != nil {
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
 
 	var changed []actions.StepRecord
-	for i, c := range results {
-		notes := actions.Notes{actions.NoteCompared: c.Compared, actions.NoteRemarks: c.Remarks, actions.NoteUncompared: c.Uncompared}
-		for _, f := range c.Lost {
-			notes[actions.NoteLost] = append(notes[actions.NoteLost], f.Affects...)
-		}
-
-		if c.Lost != nil {
-			verdict, notes[actions.NoteWorked] = actions.ErrPaused, []string{places[i].Before}
-			x.mu.Lock()
-			x.losses, x.lostAt = append(x.losses, c.Report...), places[i].Steps[0]
-			x.mu.Unlock()
-		}
-		changed = append(changed, x.setComparison(places[i], notes))
+	for i, p := range places {
+		changed = append(changed, x.change(p.Steps[0], func(s *actions.StepRecord) {
+			s.Notes = s.Notes.WithComparisonOf(notesAfter(p, results[i], s.Notes))
+			x.looks[p.Steps[0]] = lookAtPlace{time.Now(), x.acts}
+		}))
 	}
-	return cmp.Or(x.record(changed...), verdict)
+	return results, x.record(changed...)
+}
+
+func notesAfter(p actions.Place, c actions.Comparison, earlier actions.Notes) actions.Notes {
+	notes := actions.Notes{actions.NoteCompared: c.Compared, actions.NoteAsked: c.Asked, actions.NoteRemarks: c.Remarks, actions.NoteUncompared: c.Uncompared, actions.NoteMended: c.Mended}
+	if p.Passed { // a second look adds to the first
+		for key, now := range notes {
+			news := slices.DeleteFunc(slices.Clone(now), func(text string) bool { return slices.Contains(earlier[key], text) })
+			notes[key] = slices.Concat(earlier[key], news)
+		}
+	}
+
+	notes[actions.NoteWorked] = []string{cmp.Or(c.Good, p.Before)}
+	for _, f := range c.Lost {
+		notes[actions.NoteLost] = append(notes[actions.NoteLost], f.Affects...)
+	}
+	if p.Passed || c.Lost == nil {
+		notes[actions.NotePassed] = []string{"yes"}
+	}
+	return notes
+}
+
+// noteBreakage makes the run pause after this wave if step i has broken its target.
+func (x *run) noteBreakage(i int, why error) {
+	broken, isBroken := errors.AsType[*actions.BrokenError](why)
+	switch {
+	case !isBroken || !x.compares():
+	case x.plan.Compare.Tolerant && !errors.Is(why, actions.ErrHalt):
+	case broken.Report != nil:
+		x.addLoss(i, broken.Report...)
+	default:
+		x.addLoss(i, sanitize.Line(x.plan.Steps[i].Target.Name+": "+broken.Why))
+	}
+}
+
+func (x *run) addLoss(step int, report ...string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.losses = append(x.losses, report...)
+	x.lostAt = step
+}
+
+func (x *run) hasLosses() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.losses != nil
 }
 
 func (x *run) pauseForLosses() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.losses != nil {
-		x.pausedFor, x.pausedAt = slices.Concat(x.losses, x.pausedFor), x.lostAt
+	if x.losses != nil && !slices.Contains(x.pausedFor, x.losses[0]) {
+		x.pausedFor = slices.Concat(x.losses, x.pausedFor)
+		x.pausedAt = x.lostAt
 	}
 }
 
-// Compare implements actions.Conductor.
-func (c conductor) Compare(ctx context.Context) error {
-	x := c.run
-	if !x.compares() {
-		return nil
+// AwaitHealth implements actions.Conductor.
+func (c conductor) AwaitHealth(ctx context.Context, a actions.Awaiting) (actions.Comparison, error) {
+	x, own := c.run, &c.run.plan.Steps[c.index]
+	var lane []int
+	for i := range x.plan.Steps {
+		if s := &x.plan.Steps[i]; s.Stage == own.Stage && s.Target == own.Target {
+			lane = append(lane, i)
+		}
 	}
 
-	lane := slices.DeleteFunc(x.todo(), func(i int) bool { return x.plan.Steps[i].Target != x.plan.Steps[c.index].Target })
-	places := x.plan.Places(lane, x.picture().Steps)
-	if len(places) == 0 || places[0].Before == "" {
-		return nil
+	x.mu.Lock()
+	places := x.plan.Places(lane, x.rec.Steps)
+	x.mu.Unlock()
+	if !x.compares() || places == nil {
+		return actions.Comparison{}, nil
 	}
-	return x.compare(ctx, places)
+
+	places[0].Awaiting = a
+	results, err := x.judge(ctx, places)
+	if err != nil {
+		return actions.Comparison{}, err
+	}
+	return results[0], results[0].Err()
 }

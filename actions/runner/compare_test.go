@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"ringside/actions"
@@ -15,11 +16,14 @@ import (
 
 // daemons is a Comparer for hosts that have one daemon each.
 type daemons struct {
-	broken  sync.Map      // by host
+	broken  sync.Map // by host
+	silent  sync.Map // the hosts whose next reading fails
+	reads   atomic.Int64
 	waiting chan struct{} // if set, Compare sends on it, and then waits until it is stopped
 }
 
 func (d *daemons) stateOn(p actions.Place) string {
+	d.reads.Add(1)
 	if _, broken := d.broken.Load(p.Target.Name); broken {
 		return "broken"
 	}
@@ -28,7 +32,10 @@ func (d *daemons) stateOn(p actions.Place) string {
 
 func (d *daemons) Note(_ context.Context, _ *actions.Env, _ *actions.Plan, places []actions.Place) {
 	for i, p := range places {
-		places[i].Before = d.stateOn(p)
+		places[i].Before, places[i].Unread = d.stateOn(p), ""
+		if _, silent := d.silent.LoadAndDelete(p.Target.Name); silent {
+			places[i].Before, places[i].Unread = "unknown", "SSH fails"
+		}
 	}
 }
 
@@ -45,8 +52,10 @@ func (d *daemons) Compare(ctx context.Context, _ *actions.Env, _ *actions.Plan, 
 	results := make([]actions.Comparison, len(places))
 	for i, p := range places {
 		f := actions.NewFinding("compare/lost", actions.Warn, p.Target.Name, "app has failed").Affecting("app")
-		if p.Before == "works" && d.stateOn(p) == "broken" && !consent.Covers(f) {
+		if now := d.stateOn(p); p.Before == "works" && now == "broken" && !consent.Covers(f) {
 			results[i] = actions.Comparison{Lost: []actions.Finding{f}, Report: []string{f.Line()}}
+		} else {
+			results[i].Good = now
 		}
 	}
 	return results
@@ -106,4 +115,39 @@ func TestBeforeOutlivesItsProcess(t *testing.T) {
 	}
 	d.waiting = nil
 	c.want(t, c.continueRun(t, id, false), "0", "lane0: app has failed")
+}
+
+func TestOneLostLoginDoesNotBlindTheCanary(t *testing.T) {
+	c, d := newBreaking(t)
+	d.silent.Store("lane0", true)
+	c.want(t, c.run(t, c.plan()), "0", "lane0: app has failed")
+}
+
+func TestEarlierWavesAreLookedAtAgain(t *testing.T) {
+	for diesDuring, done := range map[int]string{1: "01", 2: "012"} {
+		c, d := newBreaking(t)
+		c.at = func(point string, i int) {
+			if point == "after" && i == diesDuring {
+				d.broken.Store("lane0", true)
+			}
+		}
+		c.want(t, c.run(t, c.plan()), done, "lane0: app has failed")
+	}
+}
+
+func TestLookingAgainIsLinear(t *testing.T) {
+	countReads := func(hosts int) int64 {
+		c, d := newBreaking(t)
+		c.Steps, c.Lanes, c.at = hosts, hosts, func(string, int) {}
+		if rec := c.run(t, c.plan()); rec.Status != actions.Succeeded {
+			t.Fatalf("the run is %s: %s", rec.Status, rec.Error)
+		}
+		return d.reads.Load()
+	}
+
+	few, many := countReads(10), countReads(100)
+	t.Logf("%d reads for 10 hosts, and %d for 100", few, many)
+	if many > 12*few {
+		t.Error("ten times the hosts cost over twelve times the reads")
+	}
 }

@@ -28,6 +28,10 @@ type run struct {
 	owns          ownerships
 	earlierTakers []actions.RunRecord // they took over from an earlier execution
 
+	// Used only between waves.
+	earlierLosses map[string][]actions.Loss // nil until they are read
+	previousWave  []int
+
 	writing chan error // a write that an automatic rollback did not wait for; used only by takeBack
 
 	mu sync.Mutex
@@ -98,6 +102,9 @@ func (x *run) execute() {
 			break
 		}
 
+		if x.plan.Waves && !x.plan.TakesTurns() {
+			x.lookAgainBefore(slices.Concat(stage...))
+		}
 		x.admitWave(stage)
 		before := x.begun()
 		if x.plan.Waves {
@@ -113,6 +120,7 @@ func (x *run) execute() {
 	if !x.plan.Waves {
 		x.compareWave(todo)
 	}
+	x.lookAgainAtAll()
 
 	if x.stopped() {
 		x.noticeTakeovers()
@@ -225,6 +233,10 @@ func (x *run) lane(steps []int) {
 			defer release()
 		}
 	}
+	if x.hasLosses() && !x.plan.Waiting { // it has waited for a free lane
+		return
+	}
+
 	for _, i := range steps {
 		heldBack := x.isPaused() && !x.mustGoOn(i)
 		if heldBack || x.stopped() || !x.step(i) {

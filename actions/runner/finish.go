@@ -18,6 +18,9 @@ func (x *run) finish(todo int) {
 	if x.pausedFor != nil {
 		rest = append(rest, x.notePause())
 	}
+	if end.status == actions.Succeeded {
+		rest = append(rest, x.forgetReadings()...)
+	}
 
 	for i := range x.rec.Steps {
 		s := &x.rec.Steps[i]

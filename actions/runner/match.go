@@ -127,6 +127,7 @@ func matchRecords(p *actions.Plan, run actions.RunRecord) ([]actions.StepRecord,
 		if was.Notes[actions.NotePaused] != nil {
 			was.Notes = maps.Clone(was.Notes)
 			delete(was.Notes, actions.NotePaused)
+			delete(was.Notes, actions.NoteBroke)
 		}
 		out[i] = was
 	}

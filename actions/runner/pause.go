@@ -23,8 +23,9 @@ type admission struct {
 	pausedFor []string // what has changed; nil unless the run has paused
 	pausedAt  int      // the step that it paused before
 
-	losses []string // what the comparisons of the current wave have found
-	lostAt int      // a step whose notes hold some of them
+	looks  map[int]lookAtPlace // by the first step of the place
+	losses []string            // what the comparisons of the current wave have found
+	lostAt int                 // a step whose notes hold some of them
 }
 
 // series identifies the steps between which a run never pauses. Its name is empty for other steps.
@@ -37,7 +38,7 @@ func newAdmission(a actions.Approval) admission {
 	for i := range phases {
 		phases[i] = a.Plan.PhaseOf(i)
 	}
-	return admission{consent: a.Consent, phases: phases, begunSeries: map[series]bool{}, admitting: make(chan struct{}, 1)}
+	return admission{consent: a.Consent, phases: phases, begunSeries: map[series]bool{}, looks: map[int]lookAtPlace{}, admitting: make(chan struct{}, 1)}
 }
 
 func (x *run) isPaused() bool {
@@ -142,6 +143,9 @@ func (x *run) askOrPause(i int, p *actions.Plan, now actions.Moments) {
 func (x *run) notePause() actions.StepRecord {
 	s := &x.rec.Steps[x.pausedAt]
 	notes := actions.Notes{actions.NotePaused: x.pausedFor}
+	if x.losses != nil {
+		notes[actions.NoteBroke] = []string{"yes"}
+	}
 	maps.Copy(notes, s.Notes)
 	s.Notes = notes
 	return *s

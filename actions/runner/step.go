@@ -221,6 +221,7 @@ func (x *run) already(i int, ran bool) bool {
 // fails, the run ends, but the in-memory record keeps the outcome.
 func (x *run) result(i int, status actions.Status, why error) bool {
 	x.noteEnding(why)
+	x.noteBreakage(i, why)
 	s := x.change(i, func(r *actions.StepRecord) {
 		r.Status, r.Ended = status, x.r.env.Now()
 		if status != actions.Failed {

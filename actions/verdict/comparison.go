@@ -18,6 +18,7 @@ func describeComparison(r *actions.RunRecord) (lines, uncompared []string) {
 	}
 
 	var topics []string
+	asked := map[string][]string{}
 	lost, remarks, unknown := map[string][]string{}, map[string][]string{}, map[string][]string{}
 	for _, s := range r.Steps {
 		topics = append(topics, s.Notes[actions.NoteCompared]...)
@@ -30,7 +31,10 @@ func describeComparison(r *actions.RunRecord) (lines, uncompared []string) {
 				places[text] = append(places[text], where)
 			}
 		}
-		if open := s.Notes[actions.NoteWorked] != nil && s.Notes[actions.NoteLost] == nil; open && s.Ran() {
+		if list := s.Notes[actions.NoteAsked]; list != nil {
+			asked[human.Few(list, 6)] = append(asked[human.Few(list, 6)], where)
+		}
+		if open := s.Notes[actions.NoteWorked] != nil && s.Notes[actions.NoteLost] == nil && s.Notes[actions.NotePassed] == nil; open && s.Ran() {
 			const text = "whether what worked before still does"
 			unknown[text] = append(unknown[text], where)
 		}
@@ -44,6 +48,9 @@ func describeComparison(r *actions.RunRecord) (lines, uncompared []string) {
 	}
 	if slices.Sort(topics); topics != nil {
 		lines = append(lines, "Compared with before: "+strings.Join(slices.Compact(topics), ", ")+".")
+	}
+	if len(asked) > 0 {
+		lines = append(lines, "Asked as a user: "+human.Few(sayWhere(asked), 3)+".")
 	}
 	return lines, sayWhere(unknown)
 }

@@ -2,12 +2,14 @@ package fleet
 
 import (
 	"cmp"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 )
 
 // Target kinds used by changes.
@@ -36,6 +38,7 @@ type Change struct {
 	NoStaging   bool          `key:"no_staging" json:",omitempty" doc:"Set if there is nowhere to verify it, so that production needs no override."`
 	Units       []string      `key:"units" doc:"The units that it configures (default: all units of each host)."`
 	Settle      string        `key:"settle" use:"duration" doc:"How long the units must stay up afterwards. Default: 10s."`
+	Retires     []string      `key:"retires" use:"free" json:",omitempty" doc:"What it is meant to end or move, in the words of a paused run, such as port 8000 or unit old-app."`
 	Health      string        `key:"health" use:"command" doc:"Command that must succeed on the host afterwards."`
 	Timeout     time.Duration `key:"timeout" doc:"How long one host may take. Default: 30m."`
 }
@@ -82,6 +85,8 @@ var playbookArgs = map[string]string{
 	"-k": "use --connection-password-file", "--ask-pass": "use --connection-password-file", "--step": "nobody can answer its questions",
 }
 
+var retirable = lazyregexp.New(`^(unit|port|connection to port|site|site on port|container|mount|endpoint) \S+$`)
+
 // check enforces the rules that struct tags cannot express.
 func (c Change) check(d *decoder, v *value) {
 	switch tools := slices.DeleteFunc([]string{c.Puppet, c.Playbook, c.Ansible, c.Script}, func(s string) bool { return s == "" }); {
@@ -95,6 +100,11 @@ func (c Change) check(d *decoder, v *value) {
 		d.add(v.at, "", `a change needs an "environment" to compare with the markers of its hosts`)
 	}
 	d.duration(v.get("settle"), 0, time.Hour)
+	for _, thing := range c.Retires {
+		if _, err := path.Match(thing, ""); err != nil || !retirable.MatchString(thing) {
+			d.add(v.get("retires").at, `such as "port 8000", "unit old-app" or "site https://old.example"`, "%q is nothing that a run compares", thing)
+		}
+	}
 	for _, arg := range c.Args {
 		name, _, _ := strings.Cut(arg, "=")
 		if why := playbookArgs[name]; why != "" && c.Playbook != "" {

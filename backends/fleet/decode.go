@@ -63,6 +63,7 @@ func (d *decoder) decode(v *value) {
 	f.Environment = d.environment(v)
 	f.StrictWarnings = v.true("strict_warnings")
 	f.Theme = v.str("theme")
+	f.NoProbes = v.true("no_probes")
 	d.consoleColours(v.get("colours"))
 	d.sites = map[string]bool{}
 	if s := v.get("sites"); s != nil {

@@ -24,6 +24,7 @@ type Fleet struct {
 	Team        *Team // nil if nothing is shared with other machines
 	Credentials map[string]Credential
 	Keys        map[string][]string // user key overrides, by binding ID
+	NoProbes    bool                `json:",omitempty"` // runs do not ask ports and sites
 	Theme       string              // "", "auto", "dark", "light"
 	Colours     map[string]string   // by one of ColourNames
 	Notices     []string            // non-fatal warnings

@@ -76,6 +76,7 @@ var root = &shape{kind: kindObject, doc: "What Ringside manages.", fields: []fie
 		of:  &shape{kind: kindTexts, doc: "A key or a list of keys; an empty list removes the binding."},
 		doc: "Custom key bindings, by binding ID."}},
 	{name: "strict_warnings", shape: yes(strictWarningsDoc)},
+	{name: "no_probes", shape: yes("Do not connect to ports or request front pages to see whether a run has broken them.")},
 	{name: "theme", shape: &shape{kind: kindText, enum: []string{"auto", "dark", "light"},
 		doc: "Colour theme; auto follows the terminal's background."}},
 	{name: "colours", shape: coloursShape()},

@@ -82,6 +82,10 @@ func Starter(f *Fleet) []byte {
 	if f.StrictWarnings {
 		w.b.WriteString(StrictWarningsSection)
 	}
+	w.section("no_probes", f.NoProbes, "Runs ask ports and front pages before and after each wave, unless this is set.", "no_probes: true")
+	if f.NoProbes {
+		w.line("no_probes: true")
+	}
 	w.section("theme", f.Theme != "", "Colours: auto, dark or light.", "theme: auto")
 	if f.Theme != "" {
 		w.line("theme: " + f.Theme)

@@ -3,6 +3,7 @@ package ssh
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strconv"
@@ -16,6 +17,9 @@ import (
 
 // ErrNoSocket means that the login works, but the server did not connect to the socket.
 var ErrNoSocket = errors.New("the socket cannot be opened")
+
+// ErrNoForwarding is an ErrNoSocket that says nothing about the socket.
+var ErrNoForwarding = fmt.Errorf("%w: forwarding is not allowed", ErrNoSocket)
 
 // Dial opens a connection from the host to a socket. network is "tcp" or "unix".
 func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -32,7 +36,11 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 	case rejected != nil && rejected.Reason == gossh.UnknownChannelType:
 		err = &reason{Misconfigured, "its SSH server cannot forward to " + address, "dropbear forwards only TCP: make the proxy listen on 127.0.0.1 too, and use that address", ErrNoSocket}
 	case rejected != nil:
-		err = &reason{Failed, "cannot connect to " + address + " there: " + rejected.Message, "check that it is listening, that your user can access it, and that sshd allows forwarding", ErrNoSocket}
+		cause := ErrNoSocket
+		if rejected.Reason == gossh.Prohibited {
+			cause = ErrNoForwarding
+		}
+		err = &reason{Failed, "cannot connect to " + address + " there: " + rejected.Message, "check that it is listening, that your user can access it, and that sshd allows forwarding", cause}
 	}
 	return c, h.fail("connect", err)
 }

@@ -167,13 +167,13 @@ func (a *App) Reloaded() (*App, error) {
 
 // Env returns the environment for actions and guards; face is "console" or "command".
 func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actions.Env {
-	var longestSettle time.Duration
+	machines := clients.Real
 	if a.Embedded != nil {
-		longestSettle = 200 * time.Millisecond // its machines are simulated, and as much quicker
+		machines = clients.Simulated
 	}
 
 	env := &actions.Env{Fleet: f, State: state, Ledger: a.Stores.Ledger(), Team: a.Stores.Team(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now}
-	a.ProvideReadings(env, longestSettle)
+	a.ProvideReadings(env, machines)
 	a.Stores.LatestEnv = env
 	return env
 }

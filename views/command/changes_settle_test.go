@@ -17,7 +17,7 @@ func TestUnitMustStayUp(t *testing.T) {
 	b.configure("settle: 50ms", "settle: 1h")
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart; (while [ ! -e calm ] && sleep 0.5; do etc/init.d/swiftd restart; done; touch ended) >/dev/null 2>&1 &"))
 	defer b.in("h1", "touch calm; until [ -e ended ]; do sleep 0.05; done")
-	b.want(cli.ExitFailed, "apply c -y --reason test", "after the change")
+	b.want(cli.ExitFailed, "apply c -y --reason test", "h1: unit swiftd")
 	b.is("h2", "workers = 4 running")
 }
 
@@ -53,10 +53,34 @@ func TestFailedHostMustRecover(t *testing.T) {
 	b.want(cli.ExitFailed, "apply c"+anyway, "the health check failed")
 	b.want(cli.ExitFailed, "apply c"+anyway, "h1  failed: the health check failed")
 	b.in("h1", "touch well")
-	b.configure("settle: 50ms", "settle: 1h")
-	b.want(cli.ExitFailed, "apply c"+anyway, "h1  failed: swiftd has not stayed up")
-	b.configure("settle: 1h", "settle: 1ms")
 	b.want(0, "apply c"+anyway, "h1  up to date")
+}
+
+// Promise (gate): While a host is broken by a change, that change reaches no other host before it has mended that one.
+func TestALossOutlivesItsRun(t *testing.T) {
+	labtest.Slow(t)
+	b := scriptBench(t, 2, "")
+	b.write("files/run", shellChange(8, "kick", "etc/init.d/swiftd stop"))
+	b.want(cli.ExitFailed, "apply c h2"+anyway, "h2: unit swiftd is stopped")
+	b.want(cli.ExitBlocked, "apply c -y --reason test", "h2  failed: unit swiftd", "broke it")
+
+	b.write("files/run", shellChange(16, "kick", "etc/init.d/swiftd stop; true"))
+	b.want(cli.ExitFailed, "apply c -y --reason test", "h2: unit swiftd is stopped")
+	b.is("h1", "workers = 4 running")
+
+	b.write("files/run", shellChange(32, "restart swiftd", "etc/init.d/swiftd restart"))
+	b.want(0, "apply c -y --reason test")
+	b.is("h2", "workers = 32 running")
+}
+
+func TestRollbackOfAScriptRestoresWhatItNamed(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.in("h1", "echo good >motd; mkdir www")
+	b.write("files/run", "#!/bin/sh\ncd; [ \"$1\" != -n ] || exec echo $HOME/motd $HOME/www\nrm motd; touch www/new\n")
+	b.want(cli.ExitPlanned, "apply c --dry-run", "www (no rollback)")
+	b.want(0, "apply c"+anyway)
+	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+anyway, "there is no backup of")
+	b.in("h1", "grep good motd")
 }
 
 func TestRollbackOffersToStartWhatDied(t *testing.T) {
@@ -100,6 +124,6 @@ systemctl daemon-reload; systemctl start swiftd`)
 	change("/etc/swiftd.conf", "crash", "systemctl restart swiftd")
 	b.want(cli.ExitFailed, "apply c s005"+anyway, "swiftd has no process left")
 	run := b.lastRun()
-	b.want(cli.ExitFailed, "apply c s005"+anyway, "s005  failed: swiftd")
+	b.want(cli.ExitFailed, "apply c s005"+anyway, "s005  failed: unit swiftd")
 	b.want(0, "runs rollback "+run+" -y --reason test", "still stopped: swiftd")
 }

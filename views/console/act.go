@@ -206,7 +206,13 @@ func (pl *planner) openForm(a actions.Action, targets []fleet.Target, have actio
 	}
 	return pl.dialogs.open(kit.NewForm(title(a, targets), a.Help, fields), func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
-		return pl.openPlan(a, targets, actions.Args(maps.Clone(values)))
+		args := actions.Args(maps.Clone(values))
+		for _, x := range a.Args {
+			if x.OnlyIfGiven && args[x.Name] == x.Default && have[x.Name] != x.Default {
+				delete(args, x.Name)
+			}
+		}
+		return pl.openPlan(a, targets, args)
 	})
 }
 

@@ -23,11 +23,12 @@ type rack struct {
 
 type machine struct {
 	ssh      *sshd.Host
-	served   func() // if set, it is called after each SSH session
-	system   bool   // its disk has one
-	netboots int    // so far
-	looping  bool   // its installer has started again by itself
-	next     string // what goes wrong in its next network boot
+	served   func()                    // if set, it is called after each SSH session
+	drops    func(command string) bool // if set, it is asked before each
+	system   bool                      // its disk has one
+	netboots int                       // so far
+	looping  bool                      // its installer has started again by itself
+	next     string                    // what goes wrong in its next network boot
 }
 
 func (w *world) unbox() {
@@ -45,6 +46,9 @@ func (w *world) unbox() {
 	var err error
 	w.sshd, err = sshd.Start(w.root, w.up, func(ctx context.Context, s sshd.Session) int {
 		m := w.machine(s.Host)
+		if m.drops != nil && m.drops(s.Command) {
+			return 255
+		}
 		code := m.ssh.Serve(ctx, s)
 		if m.served != nil {
 			m.served()

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -79,6 +80,8 @@ type event struct {
 	Play                                           int
 	Task, Module, Message, Path, Name, State, Diff string
 	Changed, Unchecked, Failed, Unreachable        bool
+	Packages                                       string // as the task names them
+	Reboots                                        bool   // it does if it runs
 	Tree, Once, Become                             bool
 	Blind, New                                     bool // see Effect
 	Step                                           int  // the task's number
@@ -130,8 +133,25 @@ func (e event) effect() (x Effect, ok bool) {
 		x.Kind, x.Name, x.Lost, x.Bare = File, e.Path, e.Tree, e.Module == "file" && e.State == "directory"
 	default:
 		x.Lost = e.Tree || e.Path != ""
+		if x.Diff == nil && e.Packages != "" {
+			x.Diff = []string{cmp.Or(e.State, "present") + ": " + strings.Join(namesIn(e.Packages), ", ")}
+		}
+		x.Removes = e.removes()
 	}
+	x.Reboot = e.Reboots
 	return x, true
+}
+
+var removedByApt = lazyregexp.New(`will be REMOVED:((?:\n +.*)+)`)
+
+func (e event) removes() []string {
+	if !slices.Contains([]string{"absent", "removed", "stopped"}, e.State) {
+		return nil
+	}
+	if m := removedByApt.FindStringSubmatch(e.Diff); m != nil {
+		return namesIn(m[1])
+	}
+	return namesIn(cmp.Or(e.Packages, e.Name))
 }
 
 // Declined is the error for a task that Ringside did not let run.

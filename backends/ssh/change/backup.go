@@ -3,6 +3,8 @@ package change
 import (
 	"context"
 	"errors"
+	"path"
+	"slices"
 	"strings"
 
 	"ringside/backends/ssh"
@@ -72,11 +74,39 @@ func (r Run) answers(ctx context.Context, name, script string) (lines []string, 
 func (r Run) Backup(ctx context.Context) (lost []string, _ error) {
 	return r.answers(ctx, "backup", r.checkMarker()+keepFile+`(umask 077; mkdir -p "$out") && rm -f "$out/restored" "$out"/*.left || exit
 find "$base" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -rf {} +
-try() {
-d=${1%/*}; while [ -n "$d" ] && [ ! -e "$d" ]; do d=${d%/*}; done
-if [ -w "${d:-/}" ] && { [ ! -f "$1" ] || [ "$(id -u)" = 0 ] || [ -r "$1" -a -O "$1" ]; }; then keep "$1"; else echo "ringside:$1"; fi
-}
+`+restorable+`try() { if restorable "$1"; then keep "$1"; else echo "ringside:$1"; fi; }
 `+r.keeping("try"))
+}
+
+// restorable tests whether this user could put a file back.
+const restorable = `restorable() {
+d=${1%/*}; while [ -n "$d" ] && [ ! -e "$d" ]; do d=${d%/*}; done
+[ -w "${d:-/}" ] && { [ ! -f "$1" ] || [ "$(id -u)" = 0 ] || [ -r "$1" -a -O "$1" ]; }
+}
+`
+
+// MarkUnsavable returns the effects with Lost set where no backup can be made. A script's line may
+// name anything, so that includes its directories and its files of over 256 MB.
+func (r Run) MarkUnsavable(ctx context.Context, effects []Effect) ([]Effect, error) {
+	test := `! restorable "$1"`
+	switch {
+	case r.Keep == nil, r.Change.Script == "" && r.Change.Playbook == "": // such a tool has the rights of its backup
+		return effects, nil
+	case r.Change.Script != "":
+		test += ` || [ -d "$1" -a ! -h "$1" ] || [ -n "$(find -L "$1" -prune -size +524288 2>/dev/null)" ]`
+	}
+
+	r.Patterns = nil
+	unsavable, err := r.answers(ctx, "savable", restorable+`try() { if `+test+`; then echo "ringside:$1"; fi; }`+"\n"+r.keeping("try"))
+
+	effects = slices.Clone(effects)
+	for i, e := range effects {
+		if e.Kind == File && e.Host == "" && !e.Bare && slices.Contains(unsavable, e.Name) {
+			isSpelledOut := slices.ContainsFunc(r.Keep, func(file string) bool { return strings.HasPrefix(path.Clean(file), path.Clean(e.Name)+"/") })
+			effects[i].Bare, effects[i].Lost = isSpelledOut, !isSpelledOut
+		}
+	}
+	return effects, err
 }
 
 // Trim follows Backup once the tool has ended. It returns ErrRolledBack if the files have been restored.

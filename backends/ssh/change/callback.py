@@ -13,6 +13,7 @@ OURS = os.environ.setdefault("RINGSIDE_OWNER", str(os.getpid())) == str(os.getpi
 TREES = ("unarchive", "synchronize", "git", "subversion")
 REPORTERS = ("debug", "assert", "fail")
 PACKAGES = ("apt", "package", "apk", "pacman", "zypper", "apt_rpm", "opkg", "xbps")
+REBOOT = re.compile(r"(^|[;&|\n])\s*(sudo\s+)?(/\S+/)?((systemctl\s+)?reboot|shutdown\s+-r)(\s|;|$)")
 
 
 def write(**line):
@@ -48,6 +49,16 @@ def module_of(task):
 
 def service_of(args):
     return args.get("name") or args.get("service") or args.get("unit") or ""
+
+
+def packages_of(task, args):
+    is_package = module_of(task) in PACKAGES + ("dnf", "dnf5", "yum")
+    return is_package and (args.get("name") or args.get("package") or args.get("pkg") or args.get("deb")) or ""
+
+
+def reboots(task):
+    command = str(task.args.get("_raw_params") or task.args.get("cmd") or "") if module_of(task) in COMMANDS else ""
+    return module_of(task) == "reboot" or bool(REBOOT.search(command))
 
 
 def written(module, args, r):
@@ -109,7 +120,7 @@ class CallbackModule(CallbackBase):
     def note_install(self, machine, task, args, path):
         if args.get("state") in ("absent", "removed"):
             return
-        if module_of(task) in PACKAGES + ("dnf", "dnf5", "yum") and any(args.get(key) for key in ("name", "package", "pkg", "deb")):
+        if packages_of(task, args):
             open(installed(machine), "w").close()
         elif path.endswith((".service", ".socket", ".timer")) or "/init.d/" in path:
             open(installed(machine, path), "w").close()
@@ -180,6 +191,8 @@ class CallbackModule(CallbackBase):
                 path=path,
                 tree=bool(tree or "censored" in r and not path and module_of(task) not in SERVICES + COMMANDS),
                 name=str(service_of(args)),
+                packages=str(packages_of(task, args)),
+                reboots=reboots(task),
                 state=str(args.get("state") or ""),
                 once=bool(task.run_once and task.changed_when not in (False, [False])),
                 become=bool(task.become),

@@ -29,7 +29,8 @@ func labels(effects []Effect, pick func(Effect) bool) (out []string) {
 // restore, and everything that is neither a file nor one of the units, which a rollback checks.
 func Lasting(effects []Effect, units []fleet.Unit) (files, others []string) {
 	return labels(effects, func(e Effect) bool { return e.Lost }), labels(effects, func(e Effect) bool {
-		return !e.Lost && (e.Bare || e.Kind != File) && !slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, Start, Restart, Stop) })
+		isChecked := (e.Kind == Restart && e.Host == "") || slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, Start, Stop) })
+		return !e.Lost && (e.Bare || e.Kind != File) && !isChecked
 	})
 }
 

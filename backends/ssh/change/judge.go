@@ -43,7 +43,7 @@ type Holds map[string]string
 
 // Units returns the host's units that are on hold.
 func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names []string) {
-	for _, u := range h.withUnlisted(host, units) {
+	for _, u := range h.WithUnlisted(host, units) {
 		if h[host+"/"+u.Name] != "" {
 			held, names = append(held, u), append(names, u.Name)
 		}
@@ -51,8 +51,8 @@ func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names 
 	return held, names
 }
 
-// withUnlisted returns a host's listed units, and the other services that are on hold there.
-func (h Holds) withUnlisted(host string, listed []fleet.Unit) []fleet.Unit {
+// WithUnlisted returns a host's listed units, and the other services that are on hold there.
+func (h Holds) WithUnlisted(host string, listed []fleet.Unit) []fleet.Unit {
 	var others []fleet.Unit
 	for key := range h {
 		name, here := strings.CutPrefix(key, host+"/")
@@ -234,6 +234,8 @@ func (r Record) Trouble(s Situation) string {
 		return "run " + r.Run + " did not finish here; resume it"
 	case r.Failed != "":
 		return "failed: " + r.Failed
+	case r.Lost != "":
+		return "failed: " + r.Lost
 	case len(r.Down) > 0:
 		return strings.Join(r.Down, " and ") + " did not come back after the rollback"
 	}
@@ -253,7 +255,7 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 	if p.Unread != nil {
 		g.Warnings = append(g.Warnings, "the facts of "+human.Few(p.Unread, 3)+" could not be read; templates that use them may come out wrong")
 	}
-	for _, u := range holds.withUnlisted(host, b.Units[host]) {
+	for _, u := range holds.WithUnlisted(host, b.Units[host]) {
 		has := func(kinds ...Kind) bool {
 			return slices.ContainsFunc(p.Effects, func(e Effect) bool { return e.On(u, kinds...) })
 		}
@@ -335,7 +337,7 @@ func Verified(f *Facts, others []*Facts) bool {
 		}
 		applied := false
 		for _, r := range o.Records {
-			if r.Open || r.Failed != "" || len(r.Started)+len(r.Owed)+len(r.Down) > 0 {
+			if r.Trouble(Situation{}) != "" || len(r.Owed) > 0 {
 				return false
 			}
 			applied = applied || r.Applied == f.Revision && cmp.Or(r.With, Behaviour(o.Change)) == Behaviour(f.Change)

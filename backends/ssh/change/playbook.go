@@ -50,8 +50,9 @@ type Order struct {
 	Batches  []Batch  `json:"batches,omitempty"`  // nil lets Ansible run through
 	Paced    bool     `json:"-"`                  // Hosts are those of one batch
 
-	Before     map[string]map[string]int `json:"before"`     // as in Record, for the hosts that tasks are delegated to
-	Unreadable map[string][]string       `json:"unreadable"` // by host: the labels of files without a backup
+	Before     map[string]map[string]int `json:"before"`           // as in Record, for the hosts that tasks are delegated to
+	Worked     map[string]string         `json:"worked,omitempty"` // likewise
+	Unreadable map[string][]string       `json:"unreadable"`       // by host: the labels of files without a backup
 }
 
 // identify prints the name and the marker of a machine.

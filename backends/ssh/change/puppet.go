@@ -114,7 +114,10 @@ type puppetReport struct {
 type puppetEvent struct {
 	Name, Message, Status string
 	Previous              any `yaml:"previous_value"`
+	Desired               any `yaml:"desired_value"`
 }
+
+func (e puppetEvent) removes() bool { return e.Desired == "absent" || e.Desired == "purged" }
 
 var (
 	editsFiles   = lazyregexp.New(`(?i)file|line|ini|setting|augeas|config`) // types of resources
@@ -177,6 +180,9 @@ func parsePuppet(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 			} else if e.Name != "content_changed" || diffs[key] == "" {
 				rest.Diff = append(rest.Diff, strings.TrimSuffix(e.Message, " (noop)"))
 			}
+		}
+		if resource.Type == "Package" && slices.ContainsFunc(resource.Events, puppetEvent.removes) {
+			rest.Removes = namesIn(resource.Title)
 		}
 		file := resource.Title
 		if m := diffHeader.FindStringSubmatch(diffs[key]); m != nil { // the title may differ from the path

@@ -29,6 +29,10 @@ type Effect struct {
 	Reload bool   `json:"reload,omitempty"`        // the Restart is only a reload
 	New    bool   `json:"new,omitempty"`           // the change itself installs the service
 	Play   int    `json:"play,omitempty"`          // counted from 1; 0 if it may be any
+
+	Removes   []string `json:"removes,omitempty"` // packages, or whatever else it names as going away
+	Reboot    bool     `json:"reboot,omitempty"`
+	MayReboot bool     `json:"may_reboot,omitempty"` // a reboot follows, under a condition that the dry run did not meet
 }
 
 // Verb returns the effect's kind, for people.
@@ -151,16 +155,18 @@ func clip(text string) string {
 	return text
 }
 
-// changedLines returns the added and removed lines of a unified diff.
+// changedLines returns the added and removed lines of a unified diff. Other text, such as apt's list of
+// packages, stays whole.
 func changedLines(diff string) (out []string) {
-	inHunk := false
+	inHunk, isUnified := false, false
 	for line := range strings.SplitSeq(diff, "\n") {
 		switch {
+		case strings.TrimSpace(line) == "":
 		case strings.HasPrefix(line, "@@"):
-			inHunk = true
-		case strings.HasPrefix(line, "--- before"): // start of Ansible's next diff
-			inHunk = false
-		case inHunk && line != "" && (line[0] == '+' || line[0] == '-'):
+			inHunk, isUnified = true, true
+		case strings.HasPrefix(line, "--- before"), !inHunk && strings.HasPrefix(line, "--- "): // the next diff
+			inHunk, isUnified = false, true
+		case !isUnified, inHunk && (line[0] == '+' || line[0] == '-'):
 			out = append(out, line)
 		}
 	}
@@ -191,49 +197,4 @@ func (e Effect) On(u fleet.Unit, kinds ...Kind) bool {
 		return slices.ContainsFunc(append(definition(u), u.Files...), func(pattern string) bool { ok, _ := path.Match(pattern, e.Name); return ok })
 	}
 	return slices.Contains(serviceNames(u), e.Name)
-}
-
-var (
-	scriptWords = lazyregexp.New(`[^\s'"<>;|&()]+`)
-	scriptVerbs = map[string]Kind{"start": Start, "restart": Restart, "reload": Restart, "stop": Stop}
-)
-
-// parseScript parses the output of a dry run: each line is one effect. It recognises lines
-// that name a unit and a verb, or one of a unit's files.
-func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
-	for line := range strings.Lines(string(report)) {
-		line = strings.TrimSpace(line)
-		words, n := scriptWords.FindAllString(line, -1), len(out)
-		var verb Kind
-		for _, w := range words {
-			verb = cmp.Or(verb, scriptVerbs[w])
-		}
-		for _, w := range words {
-			for _, e := range []Effect{{Kind: File, Name: w, Diff: []string{line}}, {Kind: verb, Name: path.Base(w), Reload: verb == Restart && !slices.Contains(words, "restart")}} {
-				if slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, File, Start, Restart, Stop) }) {
-					out = append(out, e)
-				}
-			}
-		}
-		// Ignore word order: "restart swiftd to load /etc/swiftd.conf" means that the file is
-		// written first.
-		slices.SortStableFunc(out[n:], func(a, b Effect) int { return len(b.Diff) - len(a.Diff) })
-		if len(out) == n && line != "" {
-			out = append(out, parseOtherLine(line))
-		}
-	}
-	return out, nil
-}
-
-var (
-	verbThenService = lazyregexp.New(`^(?:would )?(?:sudo )?(?:systemctl )?(start|restart|reload|stop) (\w[\w@.-]*)$`)
-	serviceThenVerb = lazyregexp.New(`^(?:sudo )?(?:service |/etc/init\.d/)(\w[\w@.-]*) (start|restart|reload|stop)$`)
-)
-
-// parseOtherLine reads a line that names none of the listed units. It may still control a service.
-func parseOtherLine(line string) Effect {
-	if m := verbThenService.FindStringSubmatch(serviceThenVerb.ReplaceAllString(line, "$2 $1")); m != nil {
-		return Effect{Kind: scriptVerbs[m[1]], Name: m[2], Reload: m[1] == "reload"}
-	}
-	return Effect{Kind: Other, Name: line}
 }

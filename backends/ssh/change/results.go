@@ -73,6 +73,9 @@ func (s sortedReport) resultOf(host string) (r Result) {
 			r.Users = append(r.Users, user)
 		}
 		x, changes := e.effect()
+		if e.Reboots && !changes && r.Effects != nil {
+			r.Effects[len(r.Effects)-1].MayReboot = true
+		}
 		if !changes || e.Failed {
 			continue
 		}

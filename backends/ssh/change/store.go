@@ -35,6 +35,13 @@ type Record struct {
 	Started []string       `json:"started,omitempty"` // units that the run started although they were on hold
 	Down    []string       `json:"down,omitempty"`    // units that were up before that run, and stopped after its rollback
 	Lasting []Effect       `json:"lasting,omitzero"`  // what that run did that a rollback leaves
+
+	Lost   string   `json:"lost,omitempty"`   // what no longer works since a run, until it is mended, rolled back or accepted
+	Tried  []string `json:"tried,omitempty"`  // the kinds of effects that led to it
+	Worked string   `json:"worked,omitempty"` // the last good reading, if Run was part of another run and has no record of its own
+
+	// Unloaded has the files of unlisted units that a failed run was to restart, by unit.
+	Unloaded map[string][]string `json:"unloaded,omitempty"`
 }
 
 // Preview is the result of a dry run on one host.

@@ -127,7 +127,12 @@ func (f *Facts) markListed(units []fleet.Unit) {
 
 // findings judges a service that "units:" does not list.
 func (s Service) findings(h fleet.Host) []Finding {
-	if s.Listed != "" || s.transient || !s.Failed() {
+	switch {
+	case s.Listed != "" || s.transient:
+		return nil
+	case s.isInCrashLoop():
+		return s.Unit().crashes()
+	case !s.Failed():
 		return nil
 	}
 
@@ -140,6 +145,11 @@ func (s Service) findings(h fleet.Host) []Finding {
 		f.Key, f.Level, f.Text = s.Name+"/job-failed", Warning, "the last run of "+s.Name+" failed"
 	}
 	return []Finding{f}
+}
+
+// isInCrashLoop leaves out a worker that ends and starts again now and then, as many are meant to.
+func (s Service) isInCrashLoop() bool {
+	return s.Nature == Daemon && s.Runs() && !s.FailedBefore && s.Restarts > 2 && s.Age < 10*time.Second
 }
 
 func readJournalAdvice(h fleet.Host, unit string) *advice.Advice {

@@ -228,7 +228,9 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		a.Planning = action.ID
 		args := actions.Args{}
 		for _, arg := range action.Args[1:] {
-			args[arg.Name] = c.Flag(arg.Name).Value.String()
+			if flag := c.Flag(arg.Name); flag.Changed || !arg.OnlyIfGiven {
+				args[arg.Name] = flag.Value.String()
+			}
 		}
 		if err := cli.CheckArgs(c, action, nil, args); err != nil {
 			return err
@@ -330,7 +332,7 @@ func suggestStamp(a *cli.App, x chosenChange) {
 func suggestRollback(a *cli.App, x chosenChange) {
 	var runs []string
 	for _, h := range x.hosts {
-		if r, _ := x.Record(h.Name); r.Failed != "" && r.Run != "" && !slices.Contains(runs, r.Run) {
+		if r, _ := x.Record(h.Name); r.Failed+r.Lost != "" && r.Run != "" && !slices.Contains(runs, r.Run) {
 			runs = append(runs, r.Run)
 			a.Complain("to go back:\n  %s", advice.Command("runs rollback", r.Run).Line(a.SameFleet()))
 		}

@@ -1,0 +1,34 @@
+package changes
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/change"
+	"ringside/backends/watch"
+)
+
+func TestRebootsLeaveARoleAHost(t *testing.T) {
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "db"}, {Name: "lb1", Role: "lb"}, {Name: "lb2", Role: "lb"}}}
+	env := &actions.Env{Fleet: f, Now: time.Now, State: func() *watch.State { return new(watch.State) }}
+
+	for _, c := range []struct {
+		effect change.Effect
+		args   actions.Args
+		want   string
+	}{
+		{change.Effect{}, nil, "[[db] [lb1 lb2]] 0"},
+		{change.Effect{Reboot: true}, nil, "[[db] [lb1] [lb2]] 0"},
+		{change.Effect{MayReboot: true}, nil, "[[db] [lb1] [lb2]] 0"},
+		{change.Effect{Reboot: true}, actions.Args{"wave": "5"}, "[[db] [lb1 lb2]] 1"},
+	} {
+		p := &params{Groups: []foreseen{{namesOf(f.Hosts), []change.Effect{c.effect}}}}
+		p.planWaves(env, f.Hosts, c.args)
+		if got := fmt.Sprint(p.Waves, len(p.checkReboots(f))); got != c.want {
+			t.Errorf("%+v with %v: waves and warnings are %s, want %s", c.effect, c.args, got, c.want)
+		}
+	}
+}

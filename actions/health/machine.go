@@ -1,0 +1,208 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/answers"
+	"ringside/backends/base/safe"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+)
+
+// Limits on asking one place.
+const (
+	mostSites      = 16
+	connectsAtOnce = 32
+	findLimit      = 30 * time.Second
+)
+
+// machine is what a place offers to its users, and how to get there.
+type machine struct {
+	address string // where users reach it from here; "" if they cannot
+	inside  func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
+
+	ports   map[int]string // those for other machines, each with the key of what has bound it
+	sites   []answers.Site
+	unknown []string
+}
+
+// findMachine returns nil if the place has nothing that could be asked.
+func (c Comparer) findMachine(ctx context.Context, place fleet.Target, s *snapshot) *machine {
+	if c.Asked == nil || place.Kind == fleet.KindService {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, findLimit)
+	defer cancel()
+
+	m := &machine{ports: map[int]string{}}
+	servers := c.serversAmong(s.containers)
+	if host, hasSSH := c.Asked.Host(place.Name); place.Kind == fleet.KindEngine {
+		m.inside = func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+			return c.dialEngine(ctx, place.Name, to)
+		}
+	} else if hasSSH && s.facts != nil && s.facts.Ports.Known {
+		servers = append(servers, m.addHost(ctx, host, s)...)
+	} else {
+		return nil
+	}
+
+	for _, server := range servers {
+		m.addServer(ctx, server, s)
+	}
+	return m
+}
+
+func (c Comparer) serversAmong(containers []*docker.Container) (servers []answers.Server) {
+	for _, container := range containers {
+		e, configured := c.Engines.Engine(container.Engine)
+		if !configured || container.State != docker.Running {
+			continue
+		}
+
+		s := answers.Server{Container: container.Name, Program: answers.ProgramIn(container.Command, container.Image), Args: strings.Fields(container.Command)}
+		s.Files = answers.FilesIn(func(ctx context.Context, file string, limit int64) ([]byte, error) {
+			return e.ReadArchive(ctx, container.ID, file, limit)
+		})
+		if !slices.Contains(container.Networks, "host") {
+			s.Published = publishedPorts(container)
+		}
+		servers = append(servers, s)
+	}
+	return servers
+}
+
+func publishedPorts(c *docker.Container) []answers.Published {
+	ports := []answers.Published{}
+	for _, p := range c.Ports {
+		port := answers.Published{Public: int(p.Public), Private: int(p.Private)}
+		if p.IP.IsValid() && !p.IP.IsUnspecified() {
+			port.Bind = p.IP.String()
+		}
+		if p.Protocol == "tcp" && p.Public != 0 {
+			ports = append(ports, port)
+		}
+	}
+	return ports
+}
+
+func (c Comparer) dialEngine(ctx context.Context, engine string, to netip.AddrPort) (net.Conn, error) {
+	e, _ := c.Engines.Engine(engine)
+	route, err := e.RouteTo(to)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, route.Close)
+	return route.Dial(ctx)
+}
+
+// addHost notes a host's ports and the ways to them, and returns the servers that no engine has listed.
+func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (servers []answers.Server) {
+	m.inside = func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+		if to.Addr().IsUnspecified() {
+			return h.Dial(ctx, "tcp", fmt.Sprint("localhost:", to.Port()))
+		}
+		return h.Dial(ctx, "tcp", to.String())
+	}
+
+	// If its sshd is not on the port that we dial, the address is that of a gateway or a tunnel.
+	address, sshPort, _ := net.SplitHostPort(h.Endpoint(ctx))
+	isItsOwn := slices.ContainsFunc(s.facts.Ports.Items, func(p survey.Port) bool { return p.String() == sshPort })
+	if isItsOwn && h.Way().Via == "" {
+		m.address = address
+	}
+
+	lasting := s.facts.LastingPorts()
+	for _, p := range lasting {
+		if t, judged := s.Things[kindPort+" "+p.String()]; judged && t.Full && p.Protocol == "tcp" && p.String() != sshPort {
+			m.ports[p.Number] = t.key()
+		}
+	}
+
+	find := func(list func(context.Context, answers.Shell) ([]answers.Server, error)) {
+		found, err := list(ctx, h)
+		if servers = append(servers, found...); err != nil {
+			m.unknown = append(m.unknown, "sites: "+fleet.Reason(err))
+		}
+	}
+	if len(lasting) > 0 {
+		find(answers.ServersOn)
+	}
+	if s.containers == nil && len(s.facts.Containers.Items) > 0 {
+		find(answers.ContainersOn)
+	}
+	return servers
+}
+
+// firstRandomPort is where the ports begin that Docker picks anew at each start.
+const firstRandomPort = 32768
+
+func (m *machine) addServer(ctx context.Context, server answers.Server, s *snapshot) {
+	owner := s.Things[kindContainer+" "+server.Container]
+	server.Published = slices.DeleteFunc(server.Published, func(p answers.Published) bool { return p.Public >= firstRandomPort })
+	if unpublished := server.Published != nil && len(server.Published) == 0; unpublished || owner.Stays == briefly {
+		return
+	}
+
+	for _, p := range server.Published {
+		if s.facts != nil && !fleet.IsLocalhost(p.Bind) {
+			m.ports[p.Public] = owner.key()
+		}
+	}
+	if server.Program == "" {
+		return
+	}
+
+	server.Labels = s.runningLabels()
+	sites, err := server.Sites(ctx)
+	if err != nil {
+		m.unknown = append(m.unknown, "the sites of "+cmp.Or(server.Container, server.Program)+": "+fleet.Reason(err))
+	}
+	m.sites = append(m.sites, sites...)
+}
+
+func (s *snapshot) runningLabels() (labels []map[string]string) {
+	for _, c := range s.containers {
+		if c.State == docker.Running {
+			labels = append(labels, c.Labels)
+		}
+	}
+	if s.containers == nil && s.facts != nil {
+		for _, c := range s.facts.Containers.Items {
+			if c.Lasts() {
+				labels = append(labels, c.Labels)
+			}
+		}
+	}
+	return labels
+}
+
+// visitor returns one for a round of requests, in which a dead port is dialled only once.
+func (m *machine) visitor(isInside func(answers.Site) bool) answers.Visitor {
+	dead := map[int]error{}
+	return answers.Visitor{Address: cmp.Or(m.address, "localhost"), Sites: m.sites, Dial: func(ctx context.Context, site answers.Site) (conn net.Conn, _ error) {
+		switch bind, _ := netip.ParseAddr(cmp.Or(site.Bind, "0.0.0.0")); {
+		case dead[site.Port] != nil:
+		case m.address == "" || isInside(site):
+			conn, dead[site.Port] = m.inside(ctx, netip.AddrPortFrom(bind, uint16(site.Port)))
+		default:
+			conn, dead[site.Port] = answers.DialOutside(ctx, m.address, site.Port)
+		}
+		return conn, dead[site.Port]
+	}}
+}
+
+// connect returns the result of a quiet connect to each port.
+func (m *machine) connect(ctx context.Context, ports []int) []error {
+	results := make([]error, len(ports))
+	safe.Each("connect to a port", ports, connectsAtOnce, func(i, port int) { results[i] = answers.ConnectQuietly(ctx, m.address, port) })
+	return results
+}

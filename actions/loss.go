@@ -1,0 +1,78 @@
+package actions
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"ringside/backends/fleet"
+)
+
+// Loss is what a run broke on a host. It stands until a run finds it mended or accepts it, or its run
+// is rolled back.
+type Loss struct {
+	Run, Kind string
+	Things    []string // such as "unit app"; nil for all that worked
+	Good      string   // the host's last good reading
+}
+
+// StandingLosses returns the losses by host.
+func StandingLosses(runs []RunRecord) map[string][]Loss {
+	type onHost struct{ run, host string }
+	mended := map[onHost]bool{}
+	for _, run := range runs {
+		for i := range run.Steps {
+			for _, earlier := range run.Steps[i].Notes[NoteMended] {
+				mended[onHost{earlier, run.Steps[i].Target.Name}] = true
+			}
+		}
+	}
+
+	losses := map[string][]Loss{}
+	for _, run := range runs {
+		for i := range run.Steps {
+			s := &run.Steps[i]
+			hasLoss := s.Notes[NoteLost] != nil && s.Target.Kind == fleet.KindHost
+			if hasLoss && !run.Back && !mended[onHost{run.ID, s.Target.Name}] {
+				losses[s.Target.Name] = append(losses[s.Target.Name], run.LossAt(i))
+			}
+		}
+	}
+	return losses
+}
+
+// LossAt returns what the notes of a step say is lost.
+func (r *RunRecord) LossAt(step int) Loss {
+	notes := r.Steps[step].Notes
+	return Loss{Run: r.ID, Kind: r.Kind, Things: notes[NoteLost], Good: strings.Join(notes[NoteWorked], "")}
+}
+
+// ReadLosses returns the StandingLosses of the unfinished runs and the recent ones.
+func ReadLosses(ctx context.Context, l Ledger) (map[string][]Loss, error) {
+	if l == nil {
+		return nil, nil
+	}
+
+	const recent = 50
+	runs, err := l.Runs(ctx, RunQuery{Limit: recent})
+	if err != nil || len(runs) < recent {
+		return StandingLosses(runs), err
+	}
+
+	unfinished, err := l.Runs(ctx, RunQuery{Unfinished: true})
+	for _, old := range slices.Backward(unfinished) {
+		if old.PausedForLosses() && old.Created.Before(runs[recent-1].Created) { // any run since may have mended it
+			runs, err = l.Runs(ctx, RunQuery{Since: old.Created})
+			break
+		}
+	}
+	return StandingLosses(runs), err
+}
+
+// PutBrokenFirst moves the hosts that have a standing loss to the front, so that the next attempt
+// begins where the last one did harm.
+func PutBrokenFirst[H any](ctx context.Context, l Ledger, hosts []H, nameOf func(H) string) error {
+	losses, err := ReadLosses(ctx, l)
+	slices.SortStableFunc(hosts, func(a, b H) int { return len(losses[nameOf(b)]) - len(losses[nameOf(a)]) })
+	return err
+}
