@@ -17,6 +17,7 @@ import (
 	"ringside/actions/services/deploy"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 )
@@ -235,6 +236,8 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *services.Tell, kind
 	} else if fleet.IsEngineOnly(b.Repository) {
 		if _, err := e.ImageOf(ctx, b.Repository+":"+tag); err == nil {
 			return fmt.Errorf("%s already has %s:%s, which a rollback may need; choose another tag", b.Engine, b.Repository, tag)
+		} else if !docker.IsNotFound(err) {
+			t.Unseen("tag/unread", actions.Warn, b.Engine, "cannot tell whether %s:%s would be replaced: %v", b.Repository, tag, err)
 		}
 	} else if was, err := e.Resolve(ctx, b.Repository+":"+tag); err == nil {
 		level := actions.Warn

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // This file keeps two recreates of one container apart.
@@ -31,6 +32,8 @@ func (r recreation) halfRecreated(ctx context.Context, env *actions.Env, e *dock
 	}
 	if _, err := e.Get(ctx, r.staged()); err == nil { // the run may be another account's
 		return block("a recreate has not finished, and left " + r.staged())
+	} else if !docker.IsNotFound(err) {
+		return []actions.Finding{actions.NotChecked("state/rival-unread", r.Old.String(), "whether an earlier recreate has finished: "+fleet.Reason(err))}
 	}
 	return nil
 }

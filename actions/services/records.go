@@ -39,11 +39,15 @@ func Holdings(ctx context.Context, w World, engine, service string) (record.Hold
 	}
 
 	var records []docker.Record
+	var unread error
 	var wg safe.Group
-	wg.Go("read the records of "+engine, func() { records, _ = e.Records(ctx) }) // the containers carry a copy
+	wg.Go("read the records of "+engine, func() { records, unread = e.Records(ctx) })
 	own, err := e.Labelled(ctx, fleet.LabelService+"="+service)
 	if wg.Wait(); err != nil {
 		return record.Holdings{}, err
+	}
+	if len(own) == 0 && unread != nil && !docker.IsNotFound(unread) { // otherwise the containers carry a copy
+		return record.Holdings{}, unread
 	}
 
 	has := record.Gather(service, own, records)

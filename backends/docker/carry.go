@@ -101,9 +101,15 @@ func (e *Engine) ServerDatabaseAt(ctx context.Context, id, dir string) (string, 
 		_, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: path.Join(dir, file)})
 		if err == nil {
 			return serverFiles[file], nil
-		} else if !IsNotFound(err) {
-			return "", e.fail("look into "+dir, err)
 		}
+		if IsNotFound(err) {
+			continue
+		}
+
+		if it, unread := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: dir}); unread == nil && !it.Stat.Mode.IsDir() {
+			return "", nil // a file or a socket
+		}
+		return "", e.fail("look into "+dir, err)
 	}
 	return "", nil
 }

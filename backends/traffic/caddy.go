@@ -219,7 +219,11 @@ func (c *caddy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	err := c.patch(ctx, was.Live, to)
 	if err != nil && file {
 		ctx := context.WithoutCancel(ctx)
-		if now, look := c.look(ctx); look == nil && now.Live == was.Live {
+		now, unread := c.look(ctx)
+		if unread != nil {
+			return &reason{why: err.Error(), err: err, hint: c.File + " has changed: a reload would switch colours", unsettled: true}
+		}
+		if now.Live == was.Live {
 			if back := c.leave(ctx, was.Live); back != nil {
 				return &reason{why: fmt.Sprintf("%v; also failed to restore %s: %v", err, c.File, back), err: err,
 					hint: "a reload would switch colours", unsettled: true}

@@ -196,7 +196,11 @@ func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	if err != nil && was.KeptName != "" {
 		// The switch failed, so restore the file; otherwise a later reload would apply the
 		// switch.
-		if now, look := h.look(context.WithoutCancel(ctx)); look == nil && now.Live == was.Live {
+		now, unread := h.look(context.WithoutCancel(ctx))
+		if unread != nil {
+			return &reason{why: err.Error(), err: err, hint: "the file says " + backend + ": a reload would switch colours", unsettled: true}
+		}
+		if now.Live == was.Live {
 			if back := h.keep(context.WithoutCancel(ctx), was.LiveName); back != nil {
 				return &reason{why: fmt.Sprintf("%v; also failed to restore the map file: %v", err, back), err: err,
 					hint: "the file says " + backend + ": a reload would switch colours", unsettled: true}

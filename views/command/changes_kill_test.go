@@ -143,6 +143,7 @@ func TestApplyCatchesUpAfterKill(t *testing.T) {
 	b.killAt("before running: apply on h2", applyAll)
 	resume := "runs resume -y --reason test " + b.lastRun()
 	b.SetDown("h2", true)
+	b.want(cli.ExitFailed, resume, "paused", "h2: Ringside cannot tell what the run breaks there")
 	b.want(cli.ExitFailed, resume, "apply on h2", "connection lost")
 	b.is("h3", "workers = 8 running")
 	b.want(cli.ExitFailed, "status", "has not reached h2")

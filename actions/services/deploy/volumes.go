@@ -141,7 +141,9 @@ func (l *look) carry(ctx context.Context, e *docker.Engine, pl *place, nth int, 
 		switch {
 		case spec.Copies(m.Path):
 		case shared && twoWriters:
-			if kind, _ := e.ServerDatabaseAt(ctx, old.ID, m.Path); kind != "" { // the path may be a file or a socket
+			if kind, err := e.ServerDatabaseAt(ctx, old.ID, m.Path); err != nil {
+				l.Unseen("volume/unread", actions.Block, subject, "cannot tell whether %s holds a database, which would get a second writer: %v", m.Path, err)
+			} else if kind != "" {
 				l.Add("volume/database", actions.Block, subject, "the %s files in %s would get a second writer, since both colours run at once: make the database a long-lived role, or mount them with :ro", kind, m.Path)
 			}
 		case !m.Unnamed || shared:
@@ -185,7 +187,10 @@ func (l *look) judgeVolumesElsewhere(ctx context.Context) {
 		if !ok || at.Container == nil || slices.Contains(l.engines, at.Engine) {
 			continue
 		}
-		volumes, _ := services.UnnamedVolumes(ctx, e, at.Container.ID) // a swap must work while that engine is down
+		volumes, err := services.UnnamedVolumes(ctx, e, at.Container.ID)
+		if err != nil { // no block: a swap must work while that engine is down
+			l.Unseen("volume/unread", actions.Warn, at.Engine+"/"+at.Container.Name, "it may have files that are not carried over: %v", err)
+		}
 		for _, dir := range slices.Sorted(maps.Keys(volumes)) {
 			if !l.found[0].spec.Copies(dir) && !scratch.MatchString(dir) {
 				l.Add("volume/elsewhere", actions.Warn, at.Engine+"/"+at.Container.Name, "the files in %s are not carried over: %s runs on other engines", dir, l.colour)
