@@ -46,6 +46,7 @@ type Finding struct {
 
 	Unchecked bool `json:"unchecked,omitempty"` // the guard could not see; see NotChecked
 	NoMeans   bool `json:"-"`                   // a note that this set-up cannot supply a check, which the verdict repeats
+	Leads     bool `json:"-"`                   // a note that comes before the others, and is printed under --yes too
 	Predicate bool `json:"-"`                   // Text goes on from Subject as one sentence
 
 	// These say how far the finding goes, whatever its wording, so that consent to it covers no more.

@@ -170,7 +170,7 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 		} else if i >= 0 {
 			return nil, fmt.Errorf("both %s and %s would be deployed to %s; name one of them", p.Deploys[i].Build, b.Name, o.service.Name)
 		}
-		plan, err := x.Prepare(ctx, env, *o.service, unbuilt(b, p.Run, one.Tag), actions.Args{"swap": strconv.FormatBool(swap)})
+		plan, err := x.Prepare(ctx, env, *o.service, unbuilt(env.Fleet, b, p.Run, one.Tag), actions.Args{"swap": strconv.FormatBool(swap)})
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.service.Name, err)
 		}
@@ -189,8 +189,9 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 // timeTag returns the default tag of an image.
 func timeTag(env *actions.Env) string { return env.Now().UTC().Format("20060102-150405") }
 
-func unbuilt(b fleet.Build, run, tag string) deploy.Unbuilt {
-	return deploy.Unbuilt{Run: run, Build: b.Name, Engine: b.Engine, Repository: b.Repository, Tag: tag, Environment: b.Environment}
+func unbuilt(f *fleet.Fleet, b fleet.Build, run, tag string) deploy.Unbuilt {
+	_, dir := b.Paths(f)
+	return deploy.Unbuilt{Dir: dir, Run: run, Build: b.Name, Engine: b.Engine, Repository: b.Repository, Tag: tag, Environment: b.Environment}
 }
 
 // judge adds the findings for one build.

@@ -58,7 +58,7 @@ func (x Set) prepareDeploy(ctx context.Context, env *actions.Env, kind, service 
 	if err := x.judge(ctx, env, &t, kind, b, tag); err != nil {
 		return nil, fmt.Errorf("cannot build %s: %w", b.Name, err)
 	}
-	checked, err := x.Prepare(ctx, env, s, unbuilt(b, actions.NewID(env.Now()), tag), args)
+	checked, err := x.Prepare(ctx, env, s, unbuilt(env.Fleet, b, actions.NewID(env.Now()), tag), args)
 	if err != nil {
 		return nil, err
 	}

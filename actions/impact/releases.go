@@ -74,10 +74,14 @@ func (c *ColourState) Record() (newest record.Release) {
 	return newest
 }
 
-func (c *ColourState) markBehind() {
+func (c *ColourState) markBehind(proxies []ProxyState) {
 	without := c.Record().Without
 	for i, p := range c.Engines {
-		c.Engines[i].Behind = slices.Contains(without, p.Engine)
+		mayUseIt := func(x ProxyState) bool {
+			return x.View == nil || !slices.Contains(x.View.Side(c.Colour).Lacks, p.Engine)
+		}
+		cameLater := len(proxies) > 0 && !slices.ContainsFunc(proxies, mayUseIt)
+		c.Engines[i].Behind = slices.Contains(without, p.Engine) || cameLater
 	}
 }
 

@@ -264,7 +264,7 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 	}
 	for _, c := range []*ColourState{&out.Blue, &out.Green} {
 		c.add(out.Proxies)
-		c.markBehind()
+		c.markBehind(out.Proxies)
 		if s.Headless() { // nothing of its idle colour runs, so a prune takes all of it
 			c.Recall()
 		}

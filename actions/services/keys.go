@@ -52,6 +52,7 @@ const (
 	StepRecreateWeb     = "recreate-web"
 	StepAwaitRival      = "await-rival" // the run that a rollback has taken over from
 	StepTakeOut         = "take-out"    // the server of an engine that lacks the release
+	StepEnlist          = "enlist"
 	StepPutBack         = "put-back"
 	StepForget          = "forget" // note in the record that a colour is retired
 	StepRemoveImage     = "remove-image"

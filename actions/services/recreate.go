@@ -30,8 +30,12 @@ func Remote(e *docker.Engine) bool {
 
 // ComposeVars returns the variables that Ringside gives to a service's Compose file.
 func ComposeVars(s fleet.Service, engine string, c fleet.Colour, at fleet.Publish, tag, digest string) map[string]string {
-	return map[string]string{"RINGSIDE_SERVICE": s.Name, "RINGSIDE_COLOUR": string(c), "RINGSIDE_ENGINE": engine,
+	vars := map[string]string{"RINGSIDE_SERVICE": s.Name, "RINGSIDE_COLOUR": string(c), "RINGSIDE_ENGINE": engine,
 		"RINGSIDE_IP": at.IP, "RINGSIDE_PORT": fmt.Sprint(at.Port(c)), "RINGSIDE_TAG": tag, "RINGSIDE_DIGEST": digest}
+	if s.Compose.Project != "" {
+		vars["COMPOSE_PROJECT_NAME"] = s.Compose.Project
+	}
+	return vars
 }
 
 // AnyDigest stands for the digest in checksums, since a build learns its own only after the plan is confirmed.
@@ -44,6 +48,7 @@ func defineToday(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 		at = at.Nth(part.Nth)
 	}
 
+	s.Compose.Project = cmp.Or(r.ComposeProject(), s.Compose.Project)
 	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: cmp.Or(part.Role, s.Compose.Service), Role: part.Kind,
 		Port: s.Ports.Container, Remote: Remote(e), Vars: ComposeVars(s, e.Spec().Name, r.Colour, at, r.Version, r.Digest)})
 	if err != nil {

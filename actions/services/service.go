@@ -154,6 +154,9 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 			continue
 		}
 		for _, e := range st.EnginesOf(c) {
+			if slices.Contains(side.Lacks, e) { // the next deploy adds it
+				continue
+			}
 			at := st.Ports.On(e)
 			for n := 2; n <= st.Ports.Count; n++ {
 				if port := fmt.Sprint(at.Nth(n).Port(c)); !ports[port] {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -19,6 +20,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 	"ringside/backends/traffic"
 )
 
@@ -131,14 +133,14 @@ func userHost(s fleet.Service, otherwise string) string {
 	return otherwise
 }
 
-// Ways determines how to reach the idle colour by trying each route on the live one. A route
-// that fails there cannot be used to test the idle colour; blind gives the reason for each
-// such engine or proxy.
+// Ways determines how to reach the idle colour. blind gives the reason for each engine or proxy that
+// cannot be used. A route that fails on the live colour is left out only if a proxy stands in for it, or
+// if the network is to blame: the live release may be what the deploy is meant to mend.
 func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind map[string]string) {
 	if st.Headless() {
 		return nil, nil
 	}
-	ctx, cancel := bound.Silence(ctx, readLimit)
+	limited, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	var mu sync.Mutex
 	var wg safe.Group
@@ -153,13 +155,14 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 				blind[name] = err.Error()
 			} else {
 				found[name] = way
+				delete(blind, name)
 			}
 		})
 	}
 	var names []string
 	for _, name := range st.EnginesOf(st.Live.Other()) {
 		names = append(names, name)
-		try(name, func() (Way, error) { return wayAt(ctx, w, st, name) })
+		try(name, func() (Way, error) { return wayAt(limited, w, st, name) })
 	}
 	for _, x := range w.Proxies(st.Name) {
 		name := x.Spec().Name
@@ -167,6 +170,14 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 		try(name, func() (Way, error) { return Way{Proxy: name}, wayThrough(ctx, x, st) })
 	}
 	wg.Wait()
+
+	if !slices.ContainsFunc(slices.Collect(maps.Values(found)), func(w Way) bool { return w.Proxy != "" }) {
+		doubted := slices.DeleteFunc(slices.Clone(st.EnginesOf(st.Live.Other())), func(name string) bool { return blind[name] == "" })
+		for _, name := range doubted {
+			try(name, func() (Way, error) { return Way{Engine: name}, knock(ctx, w, st, name) })
+		}
+		wg.Wait()
+	}
 	for _, name := range names {
 		if way, ok := found[name]; ok {
 			ways = append(ways, way)
@@ -202,15 +213,46 @@ func wayAt(ctx context.Context, w World, st impact.Service, engine string) (Way,
 	return way, err
 }
 
-func reachable(w World, st impact.Service, engine string) error {
+func routeToIdle(w World, st impact.Service, engine string) (docker.Route, error) {
 	e, ok := w.Engine(engine)
 	at, err := netip.ParseAddrPort(st.Ports.On(engine).Address(st.Live.Other()))
 	if !ok || err != nil {
-		return errors.Join(fmt.Errorf("engine %s has no address for it", engine), err)
+		return docker.Route{}, errors.Join(fmt.Errorf("engine %s has no address for it", engine), err)
 	}
-	route, err := e.RouteTo(at)
+	return e.RouteTo(at)
+}
+
+func reachable(w World, st impact.Service, engine string) error {
+	route, err := routeToIdle(w, st, engine)
 	if err == nil {
 		route.Close()
+	}
+	return err
+}
+
+// knock returns an error if the network keeps this machine from the idle colour's port. A refusal comes
+// from its host, and so proves the way.
+func knock(ctx context.Context, w World, st impact.Service, engine string) error {
+	if err := st.EngineErr(engine); err != nil {
+		return err
+	}
+	route, err := routeToIdle(w, st, engine)
+	if err != nil {
+		return err
+	}
+	defer route.Close()
+
+	ctx, cancel := bound.Silence(ctx, readLimit)
+	defer cancel()
+	conn, err := route.Dial(ctx)
+	if err == nil {
+		conn.Close()
+	}
+
+	e, _ := w.Engine(engine)
+	overSSH := strings.HasPrefix(docker.Address(e.Spec()), "ssh:") || e.Spec().Login != nil
+	if errors.Is(err, syscall.ECONNREFUSED) || (overSSH && !errors.Is(err, ssh.ErrNoForwarding)) {
+		return nil
 	}
 	return err
 }
@@ -221,8 +263,18 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error 
 	if !x.Asks() {
 		return errors.New("it has no url, so no test requests can go through it")
 	}
-	a, err := x.Probe(ctx, st.Gate.Path)
-	switch {
+	preview := func() (answeredBy fleet.Colour) {
+		ctx, cancel := bound.Silence(ctx, readLimit)
+		defer cancel()
+		a, _ := x.Preview(ctx, st.Live.Other(), st.Gate.Path) // an empty colour does not answer
+		return a.By
+	}
+
+	limited, cancel := bound.Silence(ctx, readLimit)
+	defer cancel()
+	switch a, err := x.Probe(limited, st.Gate.Path); {
+	case a.By == "" && (err != nil || a.Status >= 500) && !st.Colour(st.Live.Other()).Empty() && preview() == st.Live.Other():
+		return nil
 	case err != nil:
 		return err
 	case a.By == "" && a.Status >= 500:
@@ -232,7 +284,7 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error 
 	case a.By != st.Live:
 		return fmt.Errorf("its responses come from %s, but %s is live", a.By, st.Live)
 	}
-	if a, err = x.Preview(ctx, st.Live.Other(), st.Gate.Path); err == nil && a.By == st.Live {
+	if preview() == st.Live {
 		return fmt.Errorf("test requests from here reach live %s: the proxy's rule for %s must allow this machine", st.Live, x.Spec().Preview)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/mount"
 	"github.com/moby/moby/client"
 
@@ -21,24 +22,83 @@ import (
 type Storage struct {
 	Path    string // in the container
 	Volume  string // "" for a directory of the host
+	OnHost  string // that directory
 	Unnamed bool
 	Written bool
 }
 
+// Source returns the volume's name, or the path on the host.
+func (s Storage) Source() string { return s.Volume + s.OnHost }
+
 // StorageOf returns the volumes and directories that a container mounts, sorted by path.
-func (e *Engine) StorageOf(ctx context.Context, id string) (all []Storage, err error) {
+func (e *Engine) StorageOf(ctx context.Context, id string) ([]Storage, error) {
 	in, _, err := e.inspect(ctx, id)
 	if err != nil {
 		return nil, err
 	}
+	return storageIn(in.Container.Mounts), nil
+}
 
-	for _, m := range in.Container.Mounts {
-		if m.Type == mount.TypeVolume || m.Type == mount.TypeBind {
-			all = append(all, Storage{path.Clean(sanitize.Line(m.Destination)), sanitize.Line(m.Name), hexName.MatchString(m.Name), m.RW})
+func storageIn(mounts []container.MountPoint) (all []Storage) {
+	for _, m := range mounts {
+		s := Storage{Path: path.Clean(sanitize.Line(m.Destination)), Written: m.RW}
+		switch m.Type {
+		case mount.TypeVolume:
+			s.Volume, s.Unnamed = sanitize.Line(m.Name), hexName.MatchString(m.Name)
+		case mount.TypeBind:
+			s.OnHost = path.Clean(sanitize.Line(m.Source))
+		default:
+			continue
 		}
+		all = append(all, s)
 	}
 	slices.SortFunc(all, func(a, b Storage) int { return strings.Compare(a.Path, b.Path) })
-	return all, nil
+	return all
+}
+
+// ListStorage is like Brief for all containers, and also returns what each mounts, by its ID.
+func (e *Engine) ListStorage(ctx context.Context) (all []*Container, mounted map[string][]Storage, _ error) {
+	cl, err := e.openForReading(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	list, err := cl.ContainerList(ctx, client.ContainerListOptions{All: true})
+	if err != nil {
+		return nil, nil, e.fail("list containers", err)
+	}
+
+	mounted = map[string][]Storage{}
+	for i := range list.Items {
+		c := e.container(&list.Items[i], nil)
+		all = append(all, c)
+		mounted[c.ID] = storageIn(list.Items[i].Mounts)
+	}
+	return all, mounted, nil
+}
+
+// Storage returns the named volumes and the host's paths that a container will mount.
+func (s Spec) Storage() []Storage {
+	var mounts []container.MountPoint
+	add := func(source, target string, readOnly bool) {
+		m := container.MountPoint{Type: mount.TypeVolume, Name: source, Source: source, Destination: target, RW: !readOnly}
+		if path.IsAbs(source) {
+			m.Type = mount.TypeBind
+		}
+		mounts = append(mounts, m)
+	}
+
+	for _, m := range s.Host.Mounts {
+		if m.Source != "" {
+			add(m.Source, m.Target, m.ReadOnly)
+		}
+	}
+	for _, bind := range s.Host.Binds {
+		if parts := strings.Split(bind, ":"); len(parts) > 1 {
+			source, readOnly := s.SourceAt(path.Clean(parts[1]))
+			add(source, parts[1], readOnly)
+		}
+	}
+	return storageIn(mounts)
 }
 
 // Copies reports whether a path is filled from this machine.
@@ -168,3 +228,10 @@ func findDatabase(archive *io.LimitedReader) (string, error) {
 
 // Settings returns the container's configuration as the engine reports it.
 func (o *Original) Settings() Spec { return Spec{Config: *o.in.Config, Host: *o.in.HostConfig} }
+
+// HasDriver reports whether a volume is defined with a driver or its options, as for NFS.
+func (s Spec) HasDriver(volume string) bool {
+	return slices.ContainsFunc(s.Host.Mounts, func(m mount.Mount) bool {
+		return m.Source == volume && m.VolumeOptions != nil && m.VolumeOptions.DriverConfig != nil
+	})
+}

@@ -39,7 +39,9 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "compose", required: true, shape: &shape{kind: kindObject, doc: "Container definition.", fields: []field{
 		{name: "file", required: true, shape: fileAt("Compose file, or its directory to merge the override file too.")},
 		{name: "service", shape: &shape{kind: kindText, max: 255, doc: "Service name in the Compose file. Default: the name of this service."}},
+		{name: "project", shape: word("Compose project. Services that name the same one share its database and volumes. Default: the one in the service's record.")},
 	}}},
+	{name: "shares", shape: words("Volumes and paths on the host that another service writes to as well.")},
 	{name: "release", shape: &shape{kind: kindText, enum: []string{"compose"}, doc: "Lets a deploy leave out the image: it then builds or pulls what the Compose file says."}},
 	{name: "roles", shape: roles},
 	{name: "hooks", shape: hooksShape()},
@@ -125,6 +127,6 @@ var traefik = &shape{kind: kindObject, doc: "Traefik, switched through its file 
 	{name: "create", shape: &shape{kind: kindBool, doc: "Whether the first deploy writes the file, with a router for the service's host name."}},
 	{name: "compose", shape: fileAt("Compose file with a service named traefik. A deploy with --start-missing starts it on the engine that is named like the proxy's host, or else on the first.")},
 	{name: "canary", shape: weighted},
-	{name: "blue", required: true, shape: words("Server URLs for blue, or the router's service for blue.")},
-	{name: "green", required: true, shape: words("Server URLs for green, or the router's service for green.")},
+	{name: "blue", shape: words("Server URLs for blue, or the router's service for blue. Default: from engines and ports.")},
+	{name: "green", shape: words("Server URLs for green, or the router's service for green. Default: from engines and ports.")},
 }}

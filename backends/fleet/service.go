@@ -43,7 +43,8 @@ type Service struct {
 	Image       string              // repository without a tag: "registry.tyo.example:5000/team/web"
 	Images      map[string]string   // overrides of Image, by site or engine
 	Compose     Compose
-	FromCompose bool // a deploy that names no image takes the Compose file's
+	Shares      []string // volumes and paths of a host that other services write to as well
+	FromCompose bool     // a deploy that names no image takes the Compose file's
 	Ports       Ports
 	Gate        Gate
 	Canary      Canary
@@ -71,6 +72,7 @@ func (s Service) EnginesOf(c Colour) []string {
 type Compose struct {
 	File    string
 	Service string // service name in the file
+	Project string // "" leaves it to the service's record
 }
 
 // Ports holds the host addresses of both colours. The addresses are fixed, because after a

@@ -48,11 +48,13 @@ func (d *decoder) service(v *value, t *taken) {
 		t.names[s.Name] = v.at
 	}
 	s.FromCompose = v.str("release") == "compose"
+	s.Shares = v.get("shares").texts()
 	engines := d.serviceEngines(v, &s)
 	d.colours(v.get("colours"), &s)
 	d.images(v.get("images"), &s, engines)
 	if c := v.get("compose"); c != nil {
 		s.Compose.Service = cmp.Or(c.str("service"), s.Name)
+		s.Compose.Project = c.str("project")
 		if file := c.str("file"); file != "" {
 			s.Compose.File = d.path(file)
 		}
@@ -250,6 +252,7 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 	case v.get("traefik") != nil:
 		kind = v.get("traefik")
 		p.Traefik, key = d.traefik(kind, path)
+		d.deriveServers(kind, s, p.Traefik)
 		if p.Traefik.Create && slices.Contains([]string{p.SSH, p.URL, p.Traefik.API, p.Traefik.Service}, "") {
 			d.add(kind.get("create").at, "", `"create" needs "api" and "service", and the proxy's "ssh" and "url"`)
 		}
@@ -334,6 +337,30 @@ func (d *decoder) traefik(v *value, path func(*value) string) (*Traefik, string)
 		d.add(v.get("router").at, "", "a router takes one service per colour")
 	}
 	return t, t.File + " " + t.Service + t.Router
+}
+
+// deriveServers fills in the addresses that follow from a service's engines and ports.
+func (d *decoder) deriveServers(v *value, s *Service, t *Traefik) {
+	switch {
+	case len(t.Blue) > 0 && len(t.Green) > 0:
+		return
+	case len(t.Blue)+len(t.Green) > 0, t.Router != "":
+		d.add(v.at, "", `traefik needs both "blue" and "green"`)
+		return
+	}
+
+	for c, urls := range map[Colour]*[]string{Blue: &t.Blue, Green: &t.Green} {
+		for _, engine := range s.EnginesOf(c) {
+			for n := range s.Ports.Replicas() {
+				*urls = append(*urls, "http://"+s.Ports.On(engine).Nth(n+1).Address(c))
+			}
+		}
+	}
+
+	all := slices.Sorted(slices.Values(slices.Concat(t.Blue, t.Green)))
+	if count := len(all); len(slices.Compact(all)) < count {
+		d.add(v.at, "give each its own under ports: engines: {NAME: {ip: ADDRESS, blue: PORT, green: PORT}}", "Traefik would reach two engines at the same address")
+	}
 }
 
 // httpURL validates the URL of an API or a service.

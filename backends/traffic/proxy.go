@@ -94,7 +94,9 @@ func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 				return p.ask(ctx, p.gate.Path, header)
 			}}
 	default:
-		p.drv = newTraefik(*t.Traefik, on)
+		drv := newTraefik(*t.Traefik, on)
+		drv.service = s
+		p.drv = drv
 	}
 	return p
 }

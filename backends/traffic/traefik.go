@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -34,6 +33,7 @@ type traefik struct {
 	weights *saved // the file of the canary; nil if there is none
 	http    *http.Client
 	tally   tally
+	service fleet.Service
 	text    atomic.Pointer[string] // the file, as look last read it
 }
 
@@ -50,7 +50,7 @@ func newTraefik(spec fleet.Traefik, on machine) *traefik {
 func (t *traefik) look(ctx context.Context) (*View, error) {
 	v := &View{Keeps: true, Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)), Unseen: "Traefik does not report open connections"}
 
-	var kept fleet.Colour
+	var kept routes
 	var fileErr, apiErr error
 	var isStale bool
 	together(t.file.on,
@@ -62,7 +62,7 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 		return nil, err
 	}
 
-	v.Kept, v.KeptName = kept, joined(t.Values(kept))
+	t.describe(kept, v)
 	if isStale {
 		t.file.markStale(v, Switches)
 	}
@@ -74,18 +74,13 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	return v, nil
 }
 
-func (t *traefik) readKept(ctx context.Context) (fleet.Colour, error) {
+func (t *traefik) readKept(ctx context.Context) (routes, error) {
 	text, err := t.file.read(ctx)
 	if err != nil {
-		return "", err
+		return routes{}, err
 	}
 	t.text.Store(new(string(text)))
-
-	kept, err := t.inFile(string(text))
-	if err != nil {
-		return "", &reason{why: t.File + ": " + err.Error()}
-	}
-	return kept, nil
+	return t.parseRoutes(string(text))
 }
 
 // readLive fills in what the API says, if there is one.
@@ -101,7 +96,7 @@ func (t *traefik) readLive(ctx context.Context, v *View) error {
 		return err
 	}
 
-	v.Live, v.LiveName = colourOf(have, t.Values), joined(have)
+	v.Live, v.LiveName = t.colourAmong(have), joined(have)
 	if v.Live == "" {
 		v.Why = "Traefik uses " + v.LiveName + ", which matches neither colour"
 	}
@@ -109,28 +104,6 @@ func (t *traefik) readLive(ctx context.Context, v *View) error {
 		v.side(v.Live).Servers = servers
 	}
 	return nil
-}
-
-// inFile returns the colour that the file routes to.
-func (t *traefik) inFile(text string) (fleet.Colour, error) {
-	var found fleet.Colour
-	for _, c := range fleet.Colours {
-		all, none := true, true
-		for _, v := range t.Values(c) {
-			n := len(named(text, v))
-			all, none = all && n == 1, none && n == 0
-		}
-		switch {
-		case all && found == "":
-			found = c
-		case !none:
-			return "", fmt.Errorf("it must list every address of one colour exactly once, and none of the other")
-		}
-	}
-	if found == "" {
-		return "", errors.New("it lists neither colour; " + ToAdopt)
-	}
-	return found, nil
 }
 
 // inForce returns the active server URLs, or the router's service, from the API.
@@ -255,31 +228,26 @@ func (t *traefik) leaveUnread(to fleet.Colour) bool {
 	if !isRemote || before == nil {
 		return false
 	}
-	if have, _ := t.inFile(*before); have != to.Other() {
+	have, _ := t.parseRoutes(*before)
+	if have.colour != to.Other() {
 		return false
 	}
 
-	after, err := exchange(*before, t.Values(to.Other()), t.Values(to))
+	after, err := t.switchRoutes(have)
 	return err == nil && max(len(*before), len(after)) <= page && host.overwriteIf(t.File, *before, after) == nil
 }
 
 func (t *traefik) leave(ctx context.Context, to fleet.Colour) error {
-	before, err := t.file.read(ctx)
-	if err != nil {
+	have, err := t.readKept(ctx)
+	if err != nil || have.colour == to {
 		return err
 	}
-	have, err := t.inFile(string(before))
+
+	after, err := t.switchRoutes(have)
 	if err != nil {
 		return &reason{why: t.File + ": " + err.Error()}
 	}
-	if have == to {
-		return nil
-	}
-	after, err := exchange(string(before), t.Values(have), t.Values(to))
-	if err != nil {
-		return &reason{why: t.File + ": " + err.Error()}
-	}
-	return t.file.write(before, []byte(after))
+	return t.file.write([]byte(have.text), []byte(after))
 }
 
 func (t *traefik) settle(ctx context.Context, was *View) error { return t.leave(ctx, was.Live) }

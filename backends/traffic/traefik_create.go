@@ -20,19 +20,20 @@ func (p *Proxy) Presume(ctx context.Context) (v *View, lacksFile bool, err error
 		return nil, false, p.fail("read", errors.ErrUnsupported)
 	}
 
-	live := fleet.Blue
+	kept := routes{colour: fleet.Blue, live: t.Blue, idle: t.Green}
 	text, err := t.file.read(ctx)
 	lacksFile = t.Create && errors.Is(err, fs.ErrNotExist)
 	if err == nil {
-		live, err = t.inFile(string(text))
+		kept, err = t.parseRoutes(string(text))
 	}
 	if err != nil && !lacksFile {
 		return nil, false, p.fail("read", err)
 	}
 
-	name := joined(t.Values(live))
-	return &View{Live: live, LiveName: name, Keeps: true, Kept: live, KeptName: name,
-		Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)), NoCanary: "it does not serve the site yet"}, lacksFile, nil
+	v = &View{Live: kept.colour, LiveName: joined(kept.live), Keeps: true,
+		Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)), NoCanary: "it does not serve the site yet"}
+	t.describe(kept, v)
+	return v, lacksFile, nil
 }
 
 // createScript writes a file whole or not at all, and never replaces one. Traefik ignores the ending
@@ -55,15 +56,21 @@ func TraefikRoutes(t fleet.Traefik, domain string, gate fleet.Gate) string {
 	name := strings.TrimSuffix(t.Service, "@file")
 	fmt.Fprintf(&b, "http:\n  routers:\n    %q:\n      rule: %q\n      service: %[1]q\n", name, "Host(`"+domain+"`)")
 	fmt.Fprintf(&b, "  services:\n    %q:\n      loadBalancer:\n", name)
-	if len(t.Blue) > 1 && gate.Accepts(200) { // users must not be sent to a server that is down
-		fmt.Fprintf(&b, "        healthCheck: {path: %q, hostname: %q, interval: 5s, timeout: 4s, followRedirects: false}\n", gate.Path, domain)
-	}
-
-	b.WriteString("        servers: # a swap changes only these addresses\n")
+	b.WriteString(healthCheck(t, domain, gate) + serversLine)
 	for _, server := range t.Blue {
 		fmt.Fprintf(&b, "          - url: %s\n", server)
 	}
 	return b.String()
+}
+
+const serversLine = "        servers: # a swap changes only these addresses\n"
+
+// healthCheck returns the line that keeps users from one of several servers while it is down, or "".
+func healthCheck(t fleet.Traefik, domain string, gate fleet.Gate) string {
+	if len(t.Blue) < 2 || !gate.Accepts(200) {
+		return ""
+	}
+	return fmt.Sprintf("        healthCheck: {path: %q, hostname: %q, interval: 5s, timeout: 4s, followRedirects: false}\n", gate.Path, domain)
 }
 
 // Domain returns the host name that users request, without a port.

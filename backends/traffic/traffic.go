@@ -40,6 +40,8 @@ type View struct {
 
 	Gaps    []Gap // promises that it cannot keep as it is set up
 	Sampled bool  // some responses since the last reading were not counted
+
+	Fixed bool // the form of its file does not let a deploy add servers
 }
 
 // Gap is a promise that a proxy cannot keep as it is set up.
@@ -123,6 +125,10 @@ type Side struct {
 	Sessions int      // open requests and streams, including those in old processes; -1 if unknown
 	Requests int64    // responses since the proxy started, or since its log was first read; -1 if unknown
 	Errors   int64    // 5xx responses among those; -1 if unknown
+
+	// Only Traefik's file can have other servers for a colour than the configuration.
+	Listed []string // its URLs
+	Lacks  []string // the engines that it has none for
 
 	// These count only if Requests is known.
 	Refused   int64 // 4xx responses among Requests

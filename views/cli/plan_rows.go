@@ -208,7 +208,7 @@ func (w *Output) printPlan(j Job) {
 // printFindings prints the findings at or above the given level.
 func (w *Output) printFindings(p *actions.Plan, least actions.Level) {
 	for _, f := range p.Findings {
-		if f.Level >= least {
+		if f.Level >= least || (f.Leads && least == actions.Warn) {
 			w.Complain("%s: %s", f.Level, f.Line())
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/oneoff"
+	releases "ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 )
@@ -102,4 +103,35 @@ func (e *Event) fill(r recorded) {
 	default:
 		e.From, e.To, e.Was, e.Version, e.Digest = string(r.From), string(r.To), r.Was.Version, r.Will.Version, r.Will.Digest
 	}
+}
+
+// WithReleases adds the deploys that only the engines' record knows, and sorts all events, newest first.
+func WithReleases(events []Event, service string, h releases.History) []Event {
+	for _, r := range h.Releases {
+		if slices.ContainsFunc(events, func(e Event) bool { return e.Run == r.Run && e.Service == service }) {
+			continue
+		}
+
+		e := Event{Run: r.Run, Service: service, What: "deploy", Status: "unknown", To: string(r.Colour), Version: r.Version, Digest: r.Digest, User: r.By, Created: r.At}
+		if r.Kept {
+			e.Status = string(actions.Succeeded)
+		}
+		for _, o := range h.Outcomes {
+			if o.Run != r.Run {
+				continue
+			}
+			if o.Trial != releases.Gate {
+				e.What, e.From = "deploy and swap", string(r.Colour.Other())
+			}
+			if o.Failed {
+				e.Status, e.Error = string(actions.Failed), "it failed its "+string(o.Trial)
+			} else if e.Error == "" {
+				e.Status = string(actions.Succeeded)
+			}
+		}
+		events = append(events, e)
+	}
+
+	slices.SortStableFunc(events, func(a, b Event) int { return b.Created.Compare(a.Created) })
+	return events
 }

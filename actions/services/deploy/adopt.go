@@ -20,11 +20,7 @@ import (
 // adopt finds what "docker compose up" runs of the service, and returns by engine how that becomes
 // part of the live colour.
 func (l *look) adopt(ctx context.Context) map[string]*record.Adoption {
-	w := wish{s: l.s, engine: l.engines[0], colour: l.colour, tag: anyTag}
-	if l.s.Headless() {
-		w.role = l.s.Roles[0]
-	}
-	in, err := w.read(ctx)
+	in, err := leadWish(l.s, l.engines[0], l.colour).read(ctx)
 	if err != nil {
 		return nil // reported with the rest of the file
 	}
@@ -56,7 +52,7 @@ func (l *look) readProjects(ctx context.Context, project string) {
 	l.projects = map[string][]*docker.Container{}
 	for _, engine := range l.s.Engines {
 		e, ok := l.Engine(engine)
-		if !ok || l.st.EngineErr(engine) != nil {
+		if !ok || l.st.EngineErr(engine) != nil || l.isAdoptedByAnother(engine, project) {
 			continue
 		}
 		var err error
@@ -115,5 +111,15 @@ func (l *look) getsUsers(engine string, c *docker.Container) bool {
 
 	return slices.Contains(c.Networks, "host") || slices.ContainsFunc(c.Ports, func(p docker.Port) bool {
 		return slices.ContainsFunc(addresses, func(a string) bool { return strings.HasSuffix(a, fmt.Sprint(":", p.Public)) })
+	})
+}
+
+// isAdoptedByAnother reports whether the project's containers are a release of a service that shares it.
+func (l *look) isAdoptedByAnother(engine, project string) bool {
+	on := l.tenants[engine]
+	return slices.ContainsFunc(record.Owners(project, on.containers, on.records), func(other string) bool {
+		return other != l.s.Name && slices.ContainsFunc(on.holdingsOf(other).Containers, func(c *docker.Container) bool {
+			return record.Adopted(c) && c.Service == l.s.Compose.Service
+		})
 	})
 }

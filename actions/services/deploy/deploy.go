@@ -43,6 +43,8 @@ type params struct {
 	Needs    []need         `json:"needs,omitempty"`    // long-lived parts to start, in order
 	Hooks    []fleet.Hook   `json:"hooks,omitempty"`
 	Was      impact.Release `json:"was,omitzero"` // the live release
+	Origin   record.Origin  `json:"origin,omitzero"`
+	Enlist   []enlistment   `json:"enlist,omitempty"`
 
 	Adoptions map[string]*record.Adoption `json:"adoptions,omitempty"` // by engine
 	Local     map[string]string           `json:"local,omitempty"`     // image IDs by engine, for a release without a digest
@@ -132,6 +134,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		return nil, err
 	}
 	s = services.Narrowed(s, p.Without)
+	s.Compose.Project = p.Origin.Project
 	p.drafts = map[string]*record.History{}
 	for _, pl := range p.Places {
 		p.drafts[pl.Engine] = &record.History{}
@@ -180,7 +183,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		o := on{Engine: e, deployment: d, env: env, s: s, p: p, place: pl}
 		plan.Steps = append(plan.Steps, o.steps()...)
 	}
-	for _, st := range slices.Concat(services.TakeOut(d.World, s, p.Colour, p.TakeOut), services.PutBack(d.World, s, p.Colour, p.PutBack)) {
+	for _, st := range slices.Concat(services.TakeOut(d.World, s, p.Colour, p.TakeOut), services.PutBack(d.World, s, p.Colour, p.PutBack), d.enlistSteps(s, p)) {
 		st.Stage = stageStart
 		plan.Steps = append(plan.Steps, st)
 	}

@@ -120,9 +120,12 @@ func Surprises(ctx context.Context, s fleet.Service) (list []string) {
 				list = append(list, name+": "+n.Text)
 			}
 		}
+		everywhere := role.Kind == "" || role.Kind == fleet.Worker
+		if split := describeSplit(in.Spec); split != "" && everywhere && len(s.Engines) > 1 {
+			list = append(list, name+": "+split)
+		}
 		for _, host := range in.Addresses {
 			other, _ := s.Role(host)
-			everywhere := role.Kind == "" || role.Kind == fleet.Worker
 			if other.Kind == fleet.LongLived && everywhere && len(s.Engines) > 1 {
 				list = append(list, fmt.Sprintf("%s: the host name %s works only on %s; publish its port, and use that server's address", name, host, s.Engines[0]))
 			}

@@ -42,6 +42,9 @@ type look struct {
 	unpushed bool                           // no registry supplies the image, but an engine has it
 	projects map[string][]*docker.Container // what "docker compose up" has made, by engine
 	noted    []compose.Note                 // already among the findings
+
+	tenants   tenants
+	longLived []need // all that the release depends on
 }
 
 // found holds the results of querying one engine.
@@ -102,12 +105,16 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	whole := s
 	s = services.Narrowed(whole, without)
 
+	var around tenants
+	var wg safe.Group
+	wg.Go("read the neighbours of "+s.Name, func() { around = readTenants(ctx, d.World, s) })
 	now := services.NowWithin(ctx, env, d.World, s, askLimit)
+	wg.Wait()
 	setups, err := presumeProxies(ctx, d.World, &now)
 	if err != nil {
 		return nil, fmt.Errorf("deploy: %w", err)
 	}
-	l := &look{deployment: d, env: env, s: s, st: now.Service, args: args}
+	l := &look{deployment: d, env: env, s: s, st: now.Service, args: args, tenants: around}
 	l.Proxies(now)
 	if now.Live == "" {
 		return nil, swap.Undecided("deploy", now, l.Findings)
@@ -116,6 +123,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if l.engines = s.EnginesOf(l.colour); len(l.engines) == 0 {
 		return nil, &actions.ArgumentError{Err: fmt.Errorf("deploy: --without leaves no engine for %s", l.colour)}
 	}
+
+	l.pinProject(ctx)
+	s.Compose, whole.Compose = l.s.Compose, l.s.Compose
 
 	adoptions := l.adopt(ctx)
 	if len(adoptions) > 0 {
@@ -139,6 +149,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p = params{Run: run, Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
 		Release: impact.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
 	l.p.Release.Run, l.p.Silent, l.p.Behind = l.p.Run, now.Silent, now.Behind
+	l.p.Origin = record.Origin{Project: s.Compose.Project, Engines: whole.Engines}
 	l.p.Count, l.p.Headless = s.Ports.Count, s.Headless()
 	l.p.Hooks, l.p.Adoptions, l.p.Without = services.Hooks(s, fleet.BeforeDeploy, fleet.AfterDeploy), adoptions, without
 	l.p.Was, _ = now.Colour(now.Live).Release()
@@ -164,6 +175,8 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.judgeSiblings()
 	l.judgeUnapplied(ctx, whole)
 	l.judgeVolumes(ctx)
+	l.judgeDifferences(ctx)
+	l.judgeEngines(ctx, whole)
 	l.judgeWithout(whole)
 	SharedNames(ctx, &l.Tell, s)
 
@@ -193,7 +206,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	}
 	plan, err := d.plan(env, s, l.p)
 	if err == nil {
-		plan.Findings = l.Findings
+		plan.Findings = leadingFirst(l.Findings)
 		if p := l.p; p.Swap == nil {
 			was, _ := l.st.Colour(l.st.Live).Release()
 			plan.Sides = services.Sides(services.Side{Title: "live now", Colour: l.st.Live, Release: was}, services.Side{Title: "to deploy", Colour: p.Colour, Release: p.Release})

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -53,7 +52,9 @@ func (n need) met(c *docker.Container) bool {
 }
 
 func (n need) wish(s fleet.Service, e *docker.Engine, c fleet.Colour, tag string) wish {
-	s.Compose.File = cmp.Or(n.File, s.Compose.File)
+	if n.File != "" {
+		s.Compose = fleet.Compose{File: n.File}
+	}
 	return wish{s: s, engine: n.Engine, remote: services.Remote(e), colour: c, tag: tag, role: fleet.Role{Name: n.Service, Kind: fleet.LongLived}}
 }
 
@@ -111,6 +112,9 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 	if l.seen[n] || !ok || f.err != nil {
 		return nil
 	}
+	if !l.seen[weaker] {
+		l.longLived = append(l.longLived, weaker)
+	}
 	l.seen[n], l.seen[weaker] = true, true
 	list, err := n.containers(ctx, e)
 	if err != nil {
@@ -163,8 +167,9 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 			in.Notes[i].Text = n.Service + ": " + in.Notes[i].Text
 		}
 		l.judgeNotes(in.Notes)
+		l.judgeRoomFor(n, in)
 		n.Sum = in.Sum(l.p.Run)
-		l.Add("depends_on/created", actions.Note, engine, "has no container of %s: it is created first, and a rollback leaves it running", n)
+		l.lead("depends_on/created", engine, "has no container of %s: it is created first, and a rollback leaves it running", n)
 	}
 	l.p.Needs = append(l.p.Needs, n)
 	return nil

@@ -42,6 +42,7 @@ func (o on) draft(ctx context.Context) (record.History, error) {
 
 	release := services.RecordOf(o.p.Release, o.p.Colour)
 	release.Run, release.Contract, release.Without, release.TakenOut = o.p.Run, o.p.Migration, o.p.Without, o.p.TakeOut
+	release.Origin = o.p.Origin
 	for _, r := range o.s.Roles {
 		if r.Kind.Lasts() && slices.Contains(o.p.Without, r.Engine) {
 			release.LeftOut = append(release.LeftOut, r.Name)

@@ -163,10 +163,7 @@ func (l *look) judgeImage(sync bool) error {
 // noteRelease says which release follows which.
 func (l *look) noteRelease() {
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Add("digest/release", actions.Note, l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
-	if was.Digest == l.p.Release.Digest {
-		l.Add("digest/same", actions.Note, l.s.Name, "%s already on this release", l.liveIs())
-	}
+	l.lead("digest/release", l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
 }
 
 // judgeRegistry checks that an engine's registry will serve the release.

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,7 +74,7 @@ func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Se
 		if role.Kind != fleet.LongLived {
 			continue
 		}
-		n := need{Engine: s.Places(role, fleet.Blue)[0], Project: file.Project, Service: part.Name}
+		n := need{Engine: s.Places(role, fleet.Blue)[0], Project: cmp.Or(s.Compose.Project, file.Project), Service: part.Name}
 		if !slices.Contains(reported.Engines, n.Engine) {
 			lines, err := n.describeUnapplied(ctx, w, s, part)
 			list = slices.Concat(list, lines, reported.describeUnchecked(part.Name+" has the Compose file's settings", err))

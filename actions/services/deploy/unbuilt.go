@@ -17,6 +17,7 @@ type Unbuilt struct {
 	Run, Repository, Tag string
 	Build, Engine        string
 	Environment          string // its stamp
+	Dir                  string // of its sources
 }
 
 // Ahead plans deploys of images whose digests are not known yet.
@@ -144,5 +145,5 @@ func (l *look) judgeUnbuilt(image Unbuilt) {
 		}
 	}
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Add("digest/release", actions.Note, l.s.Name, "%s on %s; %s gets the new image, by digest", l.liveIs(), services.Holds(l.st.Live, was), l.colour)
+	l.lead("digest/release", l.s.Name, "%s on %s; %s gets the new image, by digest", l.liveIs(), services.Holds(l.st.Live, was), l.colour)
 }

@@ -153,6 +153,7 @@ func (s *Site) writeTraffic(t *text) {
 		}
 		set("api", fmt.Sprint("http://127.0.0.1:", s.API))
 		set("service", s.Name)
+		return
 	}
 	t.line("        blue: %s\n        green: %s", quoteAll(s.Upstreams(s.Blue)), quoteAll(s.Upstreams(s.Green)))
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -53,6 +54,7 @@ func (s *Site) Place() error {
 	if err := s.checkServers(); err != nil {
 		return err
 	}
+	s.leaveOwnedProject()
 	if err := s.findProxy(); err != nil {
 		return err
 	}
@@ -71,6 +73,17 @@ func (s *Site) Place() error {
 
 func (s *Site) note(format string, args ...any) {
 	s.Notes = append(s.Notes, fmt.Sprintf(format, args...))
+}
+
+// leaveOwnedProject keeps a second site from taking the first one's containers for its own.
+func (s *Site) leaveOwnedProject() {
+	for _, server := range s.Servers {
+		if owners := record.Owners(s.Project, server.Containers, nil); owners != nil {
+			s.note("%s gets a database and volumes of its own: the Compose project %s belongs to %s", s.Name, s.Project, owners[0])
+			s.Project = s.Name
+			return
+		}
+	}
 }
 
 func (s *Site) checkServers() error {

@@ -76,6 +76,10 @@ func (h History) shownTexts() (texts []string) {
 	for _, r := range h.Releases {
 		texts = append(texts, r.Run, string(r.Colour), r.Image, r.Version, r.Digest, r.By)
 		texts = append(append(texts, r.Without...), r.LeftOut...)
+		texts = append(append(texts, r.Project, r.Commit), r.Engines...)
+		for _, s := range r.Stores {
+			texts = append(texts, s.Engine, s.Part, s.Source)
+		}
 		for _, s := range r.TakenOut {
 			texts = append(texts, s.Engine, s.Proxy, s.Name)
 		}

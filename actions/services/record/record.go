@@ -46,6 +46,7 @@ type Release struct {
 	At       time.Time    `json:"at,omitzero"`
 	Contract bool         `json:"contract,omitempty"` // it includes a contract migration
 	Parts    []Part       `json:"parts,omitempty"`
+	Origin
 
 	// Kept is set from the end of its jobs until it is retired. Only then can it come back once
 	// all its containers are gone.
@@ -198,6 +199,7 @@ func (h History) Trimmed(n int, whole func(Release) bool) History {
 			if i >= n && contract != &h.Releases[i] {
 				continue
 			}
+			r.Stores, r.Engines = nil, nil
 			r.Kept, r.Parts = false, slices.DeleteFunc(slices.Clone(r.Parts), func(p Part) bool { return p.Kind != fleet.Job })
 		}
 		out.Releases = append(out.Releases, r)

@@ -61,17 +61,25 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 // Promise (gate): What was not checked is called "not checked", and the plan warns of it before it starts.
 func TestGateThatCannotAsk(t *testing.T) {
 	t.Parallel()
-	_, r := newLabOf(t, shape{gate: fleet.Gate{Status: 204}}, // the live colour answers 200 at its own address
+	_, r := newLabOf(t, shape{}, func(f *fleet.Fleet) { f.Services[0].Traffic[0].URL = "" })
+	var plan services.Tell
+	ways := plan.Gate(t.Context(), services.Without{World: r.world, Deaf: r.s.Engines}, r.look(t), actions.Warn)
+	if want := "warn gate: web green on tokyo-1 and tokyo-2 goes live untested, because test requests cannot reach it: "; !strings.Contains(said(plan.Findings), want) {
+		t.Errorf("no %q in\n%s", want, said(plan.Findings))
+	}
+	if step := (services.Gate{Service: r.s, Colour: fleet.Green, Ways: ways}).Step(0); step.Name != "gate of green: responses not checked" {
+		t.Errorf("the step is called %q", step.Name)
+	}
+}
+
+// Promise (gate): A release is tested even if the live one fails the same test.
+func TestLiveReleaseCannotSwitchTheGateOff(t *testing.T) {
+	t.Parallel()
+	_, r := newLabOf(t, shape{gate: fleet.Gate{Status: 204}}, // both colours answer 200
 		func(f *fleet.Fleet) { f.Services[0].Traffic[0].URL = "" })
 	p := r.build(t, "service.deploy", actions.Args{"image": "2"})
-	if want := "warn gate: web green on tokyo-1 and tokyo-2 goes live untested, because test requests cannot reach it: "; !strings.Contains(said(p.Findings), want) || p.Confirm.Kind != actions.TypeOut {
-		t.Errorf("no %q in\n%s\nasks for %+v", want, said(p.Findings), p.Confirm)
-	}
-	id, err := r.Start(t.Context(), p, confirmed)
-	rec := r.ended(t, id, err)
-	gate := rec.Steps[len(rec.Steps)-1]
-	if out := strings.Join(gate.Output, "\n"); rec.Status != actions.Succeeded || gate.Done != 0 || !strings.Contains(gate.Name, "responses not checked") || !strings.Contains(out, "responses from green not checked") || strings.Contains(out, "good test requests") {
-		t.Errorf("%s\n%s", rec.Status, steps(rec))
+	if gate := p.Steps[len(p.Steps)-1].Name; !strings.Contains(gate, "good test requests") || strings.Contains(said(p.Findings), "untested") {
+		t.Errorf("%s\n%s", gate, said(p.Findings))
 	}
 }
 

@@ -11,7 +11,9 @@ import (
 	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/safe"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
 
@@ -64,6 +66,9 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		}
 		ready, why := v.Side(m.p.From).Ready()
 		if ready || v.Side(m.p.From).Serves() {
+			if why := m.whyOnlyNewAnswers(ctx, x, v); why != "" {
+				return stay(why)
+			}
 			return nil
 		}
 		if looks == patience {
@@ -75,4 +80,35 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		case <-time.After(verifyPace):
 		}
 	}
+}
+
+// whyOnlyNewAnswers returns how the old colour fails, if it does so twice where the new one answers. A
+// proxy without health checks cannot tell that a release hangs.
+func (m *moving) whyOnlyNewAnswers(ctx context.Context, x *traffic.Proxy, v *traffic.View) string {
+	failure := func(c fleet.Colour) string {
+		ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
+		defer cancel()
+
+		addresses := x.Addresses(v, c)
+		whys := make([]string, len(addresses))
+		safe.Each("ask a colour", addresses, safe.AllAtOnce, func(i int, address string) {
+			switch a, err := x.Direct(address)(ctx, m.s.Gate.Path); {
+			case err != nil:
+				whys[i] = "GET " + m.s.Gate.Path + " gets no answer"
+			case a.Status >= 500:
+				whys[i] = fmt.Sprintf("GET %s returns %d", m.s.Gate.Path, a.Status)
+			default:
+				cancel()
+			}
+		})
+		if len(whys) == 0 {
+			return ""
+		}
+		return slices.Min(whys) // "" if any server answers
+	}
+
+	if failure(m.p.From) == "" || failure(m.p.To) != "" {
+		return ""
+	}
+	return failure(m.p.From)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -438,6 +439,16 @@ func servicesHistory(a *cli.App) *cobra.Command {
 			runs = append(runs, some...)
 		}
 		rows := view.History(runs)
+		recorded := make([]impact.Service, len(list))
+		safe.Each("read a service's record", list, safe.AllAtOnce, func(i int, s fleet.Service) {
+			recorded[i] = services.Look(ctx, a, s)
+		})
+		for _, st := range recorded {
+			rows = view.WithReleases(rows, st.Name, st.History)
+			if !slices.ContainsFunc(st.Engines, func(engine string) bool { return st.EngineErr(engine) == nil }) {
+				a.Complain("note: %s: its engines do not answer, so other people's releases are missing", st.Name)
+			}
+		}
 		if *limit > 0 && len(rows) > *limit {
 			rows = rows[:*limit]
 		}

@@ -111,7 +111,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		}
 	}
 	mend := ""
-	for _, text := range deploy.Unapplied(ctx, a.Fleet, a, s, deploy.Reported{Engines: st.Deaf, Errors: errs}) {
+	var shared []string
+	s.Compose.Project, shared = deploy.CheckData(ctx, a.Fleet, services.Without{World: a, Deaf: st.Deaf}, st.Service)
+	for _, text := range append(shared, deploy.Unapplied(ctx, a.Fleet, a, s, deploy.Reported{Engines: st.Deaf, Errors: errs})...) {
 		a.Complain("note: %s: %s", s.Name, text)
 	}
 	for _, p := range st.Proxies {

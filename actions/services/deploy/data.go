@@ -1,0 +1,160 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// plumbing matches what a container mounts of its host, other than data.
+var plumbing = lazyregexp.New(`^/(dev|etc|proc|sys|run|var/run|usr/share)(/|$)|\.(sock|socket|conf|cfg|ini|ya?ml|toml|pem|crt|key|sh|sql|env)$`)
+
+func holdsData(m docker.Storage) bool {
+	return m.Written && !scratch.MatchString(m.Path) && !plumbing.MatchString(m.OnHost)
+}
+
+// findUndeclaredWriters returns the other services that write to some storage, unless the configuration says so.
+func (t tenancy) findUndeclaredWriters(f *fleet.Fleet, s fleet.Service, m docker.Storage) []string {
+	declares := func(s fleet.Service) bool {
+		return slices.ContainsFunc(s.Shares, func(shared string) bool { return path.Clean(shared) == m.Source() })
+	}
+	if declares(s) {
+		return nil
+	}
+	return distinct(slices.DeleteFunc(t.writersOf(m.Source()), func(name string) bool { return name == s.Name || isSibling(f, s, name) }))
+}
+
+// judgeWriters blocks a container from becoming the second service that writes to its storage.
+func (l *look) judgeWriters(engine string, storage []docker.Storage) {
+	on, declared := l.tenants[engine], l.st.Compose.Project
+	for _, m := range storage {
+		ofDeclaredProject := declared != "" && strings.HasPrefix(m.Volume, declared+"_")
+		if !holdsData(m) || ofDeclaredProject || slices.Contains(on.writersOf(m.Source()), l.s.Name) {
+			continue
+		}
+		if others := on.findUndeclaredWriters(l.env.Fleet, l.s, m); others != nil {
+			l.addOnce("data/second-writer", actions.Block, engine, "%s holds the data of %s, and %s would write to it too: give it its own, such as %[1]s-${RINGSIDE_SERVICE} in a copy of the file, or add \"shares: [%[1]s]\" to the service",
+				m.Source(), human.Few(others, 3), l.s.Name)
+		}
+	}
+}
+
+// judgeStores records where the long-lived parts keep their data, and blocks a plan that leaves those
+// of the live release.
+func (l *look) judgeStores(ctx context.Context) {
+	var existing, fresh []record.Store
+	for _, n := range l.longLived {
+		on := l.tenants[n.Engine]
+		if c := on.find(n.Project, n.Service); c != nil {
+			existing = append(existing, storesIn(n, on.mounted[c.ID])...)
+			continue
+		}
+
+		e, _ := l.Engine(n.Engine)
+		in, _ := n.wish(l.s, e, l.colour, l.want.tag).read(ctx) // judgeNeeds has blocked what it cannot create
+		fresh = append(fresh, storesIn(n, in.Storage())...)
+		l.judgeWriters(n.Engine, in.Storage())
+	}
+	l.p.Origin.Stores = slices.Concat(existing, fresh)
+
+	for _, old := range l.findLiveStores(ctx) {
+		goesOn := slices.ContainsFunc(existing, func(s record.Store) bool { return s.Source == old.Source }) ||
+			slices.ContainsFunc(fresh, func(s record.Store) bool { return s.Source == old.Source && s.Engine == old.Engine })
+		isCreated := slices.ContainsFunc(l.p.Needs, func(n need) bool { return n.Service == old.Part && n.Sum != "" })
+
+		switch {
+		case goesOn, old.Unnamed && !isCreated:
+		case slices.Contains(l.p.Without, old.Engine), slices.Contains(l.s.Engines, old.Engine) && l.st.EngineErr(old.Engine) != nil:
+			l.p.Origin.Stores = append(l.p.Origin.Stores, old)
+		default:
+			l.addOnce("data/left", actions.Block, old.Engine, "the live data of %s is in %.40s, and this release would not use it: keep that part's volume, project and engine, or move the data first", old.Part, old.Source)
+		}
+	}
+}
+
+func storesIn(n need, storage []docker.Storage) (stores []record.Store) {
+	for _, m := range storage {
+		if holdsData(m) {
+			stores = append(stores, record.Store{Engine: n.Engine, Part: n.Service, Source: m.Source(), Unnamed: m.Unnamed})
+		}
+	}
+	return stores
+}
+
+// findLiveStores goes by what runs, if the live release has not recorded them.
+func (l *look) findLiveStores(ctx context.Context) (stores []record.Store) {
+	live := l.st.Colour(l.st.Live).Record()
+	if live.Engines != nil {
+		return live.Stores
+	}
+
+	var parts []string
+	for _, n := range l.longLived {
+		parts = append(parts, n.Service)
+	}
+	for _, part := range live.Parts {
+		sealed, _ := part.Sealed()
+		for _, n := range sealed.Needs {
+			if role, isRole := l.s.Role(n.Service); n.Service != l.s.Compose.Service && (!isRole || role.Kind == fleet.LongLived) {
+				parts = append(parts, n.Service)
+			}
+		}
+	}
+
+	project := l.tenants.findOwnProject(ctx, l.st)
+	for _, engine := range l.s.Engines {
+		for _, part := range distinct(parts) {
+			if c := l.tenants[engine].find(project, part); c != nil {
+				stores = append(stores, storesIn(need{Engine: engine, Service: part}, l.tenants[engine].mounted[c.ID])...)
+			}
+		}
+	}
+	return stores
+}
+
+// judgeMounts says how a part's mounts differ from the live one's, and blocks the plan if it leaves data
+// behind. inUse has all that the release mounts on the engine.
+func (l *look) judgeMounts(engine string, live, today docker.Spec, inUse []string) {
+	for _, was := range live.Storage() {
+		source, readOnly := today.SourceAt(was.Path)
+		switch old := sanitize.Line(was.Source()); {
+		case was.Unnamed, path.Clean(source) == was.Source(), today.Copies(was.Path):
+		case holdsData(was) && !readOnly && !slices.Contains(inUse, was.Source()):
+			l.addOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount that again, or move the data first", was.Path, old, cmp.Or(source, "none"))
+		default:
+			l.lead("differs/mounts", l.s.Name, "%s was %s, and becomes %s", was.Path, old, cmp.Or(source, "part of the container"))
+		}
+	}
+
+	for _, m := range today.Storage() {
+		if source, _ := live.SourceAt(m.Path); source == "" {
+			l.lead("differs/mounts", l.s.Name, "mounts %s at %s", m.Source(), m.Path)
+		}
+	}
+}
+
+// describeSplit names the storage of which each engine has its own, or returns "".
+func describeSplit(specs ...docker.Spec) string {
+	var split []string
+	for _, spec := range specs {
+		for _, m := range spec.Storage() {
+			if holdsData(m) && !spec.HasDriver(m.Volume) {
+				split = append(split, m.Source())
+			}
+		}
+	}
+	if split == nil {
+		return ""
+	}
+	return "each server has its own " + human.Few(distinct(split), 4) + ": unless that is shared storage, a file written on one is missing on the others"
+}

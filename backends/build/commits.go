@@ -1,0 +1,52 @@
+package build
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Checkout is a directory that may be under Git.
+type Checkout string
+
+func (c Checkout) git(ctx context.Context, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	return output(ctx, nil, "git", append([]string{"-C", string(c)}, args...)...)
+}
+
+// Head returns the commit that is checked out, and when it was made. Outside Git, it returns "".
+func (c Checkout) Head(ctx context.Context) (commit string, made time.Time) {
+	var seconds int64
+	line, _ := c.git(ctx, "rev-list", "--timestamp", "-1", "HEAD", "--")
+	if _, err := fmt.Sscan(line, &seconds, &commit); err != nil || !IsCommit(commit) {
+		return "", time.Time{}
+	}
+	return commit, time.Unix(seconds, 0).UTC()
+}
+
+// IsCommit reports whether a text is the ID of a commit.
+func IsCommit(text string) bool {
+	return len(text) >= 7 && strings.Trim(text, "0123456789abcdef") == ""
+}
+
+// IsWhole reports whether the checkout has all of its history, unlike the clones of most CI jobs.
+func (c Checkout) IsWhole(ctx context.Context) bool {
+	answer, _ := c.git(ctx, "rev-parse", "--is-shallow-repository")
+	return answer == "false"
+}
+
+// Distance counts the commits that only one of two histories has. It fails if the checkout lacks one.
+func (c Checkout) Distance(ctx context.Context, from, to string) (dropped, added int, _ error) {
+	if !IsCommit(from) || !IsCommit(to) {
+		return 0, 0, errors.New("not a commit")
+	}
+
+	counts, err := c.git(ctx, "rev-list", "--left-right", "--count", from+"..."+to, "--")
+	if err == nil {
+		_, err = fmt.Sscan(counts, &dropped, &added)
+	}
+	return dropped, added, err
+}
