@@ -13,6 +13,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -73,6 +74,7 @@ var reasons = []struct {
 }{
 	{is(context.Canceled), "cancelled", ""},
 	{timedOut, "timed out", "check the host's load and the network"},
+	{missedNegotiation, "it did not say its API version in time", "try again"},
 	{says("client version", "too new"), "the engine is too old: Ringside needs API 1.40 (Docker 19.03) or later", "upgrade the engine"},
 	{says("the minimum supported API version is"), "the engine is too old: Ringside needs API 1.40 (Docker 19.03) or later", "upgrade the engine"},
 	{says("remote error: tls"), "the engine refused our client certificate", "check tls.cert and tls.key"},
@@ -82,6 +84,11 @@ var reasons = []struct {
 }
 
 func is(target error) func(error) bool { return func(err error) bool { return errors.Is(err, target) } }
+
+var supportedMaximum = lazyregexp.New(`too new\. Maximum supported API version is 1\.[4-9]\d`)
+
+// missedNegotiation reports whether the client went on with its own version after a ping that failed.
+func missedNegotiation(err error) bool { return supportedMaximum.MatchString(err.Error()) }
 
 func says(words ...string) func(error) bool {
 	return func(err error) bool {
@@ -112,8 +119,11 @@ type reason struct {
 	why, hint string
 	lasting   bool // retrying soon will not help: bad key, unknown host key
 	noSocket  bool // the SSH login works
+	barred    bool // sshd does not allow forwarding
 	way       ssh.Way
 }
+
+func (r *reason) Is(target error) bool { return r.barred && target == ssh.ErrNoForwarding }
 
 // Way serves ssh.WayOf.
 func (r *reason) Way() ssh.Way { return r.way }

@@ -101,7 +101,7 @@ func (r *sshRoute) explain(err error) error {
 		return socketClosed(r.tunnel.host)
 	}
 
-	return &reason{why: "ssh to " + r.tunnel.host + ": " + failure.Why, hint: failure.Hint, way: ssh.WayOf(err),
+	return &reason{why: "ssh to " + r.tunnel.host + ": " + failure.Why, hint: failure.Hint, way: ssh.WayOf(err), barred: errors.Is(err, ssh.ErrNoForwarding),
 		lasting: slices.Contains([]fleet.Trouble{ssh.Denied, ssh.UnknownKey, ssh.ChangedKey, ssh.Misconfigured}, failure.Trouble)}
 }
 
