@@ -88,7 +88,7 @@ func (b *bridge) run(call func() error) (err error) {
 	if err == nil {
 		return b.lost
 	}
-	return cmp.Or[error](b.lost, b.lastErr, &reason{trouble: Rejected, why: "bmclib: " + sanitize.Line(err.Error())})
+	return cmp.Or[error](b.lost, b.lastErr, &reason{Trouble: Rejected, Why: "bmclib: " + sanitize.Line(err.Error())})
 }
 
 // RoundTrip implements http.RoundTripper.

@@ -139,12 +139,12 @@ func (c *Controller) find(ctx context.Context, i *ipmi, r *redfish) (driver, err
 // neither combines the errors of both probes, using the Trouble of the probe that got
 // further.
 func neither(ipmiErr, redfishErr error) error {
-	out := &reason{trouble: troubleOf(ipmiErr), why: "neither IPMI nor Redfish: " + ipmiErr.Error() + "; " + redfishErr.Error(),
-		hint: "check the address, and that IPMI over LAN or Redfish is enabled"}
+	out := &reason{Trouble: troubleOf(ipmiErr), Why: "neither IPMI nor Redfish: " + ipmiErr.Error() + "; " + redfishErr.Error(),
+		Hint: "check the address, and that IPMI over LAN or Redfish is enabled"}
 	if t := troubleOf(redfishErr); t != Refused && t != Silent {
-		out.trouble = t
-	} else if out.trouble == Silent && t == Refused {
-		out.trouble = Refused // the host is reachable
+		out.Trouble = t
+	} else if out.Trouble == Silent && t == Refused {
+		out.Trouble = Refused // the host is reachable
 	}
 	return out
 }

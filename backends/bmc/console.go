@@ -23,10 +23,10 @@ type Serial struct {
 
 // activations explains the completion codes of Activate Payload (IPMI v2.0 table 24-2).
 var activations = map[types.CompletionCode]reason{
-	0x80: {trouble: Taken, why: "someone else is using the console"},
-	0x81: {trouble: Unsupported, why: "serial over LAN is disabled", hint: "enable it on the BMC"},
-	0x82: {trouble: Taken, why: "someone else is using the console"},
-	0x83: {trouble: Unsupported, why: "the BMC cannot encrypt serial over LAN"},
+	0x80: {Trouble: Taken, Why: "someone else is using the console"},
+	0x81: {Trouble: Unsupported, Why: "serial over LAN is disabled", Hint: "enable it on the BMC"},
+	0x82: {Trouble: Taken, Why: "someone else is using the console"},
+	0x83: {Trouble: Unsupported, Why: "the BMC cannot encrypt serial over LAN"},
 }
 
 // Console connects to the host's serial console using IPMI serial over LAN, until ctx is

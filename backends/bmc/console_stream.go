@@ -27,8 +27,8 @@ const (
 )
 
 var (
-	errTakenAway = &reason{trouble: Other, why: "someone else took over the console or closed it"}
-	errCutOff    = &reason{trouble: Silent, why: "the BMC stopped answering"}
+	errTakenAway = &reason{Trouble: Other, Why: "someone else took over the console or closed it"}
+	errCutOff    = &reason{Trouble: Silent, Why: "the BMC stopped answering"}
 )
 
 // stream transfers serial over LAN data (IPMI v2.0 section 15.9). The BMC sends one packet

@@ -129,7 +129,7 @@ func (c *Controller) Read(ctx context.Context, report func(fleet.Reading)) {
 // command may still have run.
 func (c *Controller) Switch(ctx context.Context, v Verb) error {
 	if _, known := resetTypes[v]; !known {
-		return c.fail("switch power", &reason{trouble: Unsupported, why: "unknown power command " + sanitize.Line(string(v))})
+		return c.fail("switch power", &reason{Trouble: Unsupported, Why: "unknown power command " + sanitize.Line(string(v))})
 	}
 	err := c.call(ctx, "switch power: "+string(v), actLimit, func(ctx context.Context, d driver) error {
 		return d.power(ctx, v)
@@ -151,7 +151,7 @@ func (c *Controller) Boot(ctx context.Context) (Boot, error) {
 // SetBoot sets the boot override and returns what the BMC actually stored.
 func (c *Controller) SetBoot(ctx context.Context, b Boot) (Boot, error) {
 	if _, known := ipmiDevices[b.Device]; !known && b.Native == "" {
-		return Boot{}, c.fail("set boot device", &reason{trouble: Unsupported, why: "unknown boot device " + sanitize.Line(string(b.Device))})
+		return Boot{}, c.fail("set boot device", &reason{Trouble: Unsupported, Why: "unknown boot device " + sanitize.Line(string(b.Device))})
 	}
 	var kept Boot
 	err := c.call(ctx, "set boot device", actLimit, func(ctx context.Context, d driver) (err error) {

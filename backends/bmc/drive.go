@@ -75,9 +75,9 @@ func (c *Controller) FindDrive(ctx context.Context, serial string) (found Drive,
 		}
 		switch {
 		case len(matches) != 1:
-			return &reason{trouble: Unsupported, why: "the BMC lists " + human.Count(len(matches), "drive") + " with the serial number " + sanitize.Line(serial)}
+			return &reason{Trouble: Unsupported, Why: "the BMC lists " + human.Count(len(matches), "drive") + " with the serial number " + sanitize.Line(serial)}
 		case r.Location == nil && r.Indicator == "":
-			return &reason{trouble: Unsupported, why: "the drive in " + found.Slot + " has no light"}
+			return &reason{Trouble: Unsupported, Why: "the drive in " + found.Slot + " has no light"}
 		}
 		return nil
 	})
@@ -104,7 +104,7 @@ func (c *Controller) LightDrive(ctx context.Context, drive Drive, serial string,
 		case err != nil:
 			return err
 		case on && !strings.EqualFold(strings.TrimSpace(r.Serial), serial):
-			return &reason{trouble: Rejected, why: drive.Slot + " no longer holds that drive"}
+			return &reason{Trouble: Rejected, Why: drive.Slot + " no longer holds that drive"}
 		case r.lit() == on:
 			return nil
 		}

@@ -30,16 +30,9 @@ const (
 )
 
 // reason is a failure with a user-facing explanation, not yet tied to an operation.
-type reason struct {
-	trouble   Trouble
-	why, hint string
-	err       error
-}
+type reason = fleet.Cause[Controller]
 
-func (r *reason) Error() string { return r.why }
-func (r *reason) Unwrap() error { return r.err }
-
-var errClosed = &reason{trouble: Other, why: "Ringside closed the connection"}
+var errClosed = &reason{Trouble: Other, Why: "Ringside closed the connection"}
 
 // fail wraps a driver error in a *fleet.Error. It returns nil if err is nil.
 func (c *Controller) fail(op string, err error) error {
@@ -53,7 +46,7 @@ func (c *Controller) fail(op string, err error) error {
 	case errors.As(err, &done):
 		return done
 	case errors.As(err, &r):
-		out.Trouble, out.Why, out.Hint, out.Err = r.trouble, r.why, r.hint, r.err
+		out.Trouble, out.Why, out.Hint, out.Err = r.Trouble, r.Why, r.Hint, r.Err
 	case errors.Is(err, context.Canceled):
 		out.Why = "cancelled"
 	case errors.Is(err, context.DeadlineExceeded):
@@ -72,14 +65,14 @@ func troubleOf(err error) Trouble {
 	case errors.As(err, &e):
 		return e.Trouble
 	case errors.As(err, &r):
-		return r.trouble
+		return r.Trouble
 	}
 	return Other
 }
 
 // interrupted returns the error for a change that was abandoned after being sent.
 func interrupted(ctx context.Context) error {
-	return &reason{trouble: Other, why: "interrupted after sending: the command may still have run", hint: "check the state before you retry", err: ctx.Err()}
+	return &reason{Trouble: Other, Why: "interrupted after sending: the command may still have run", Hint: "check the state before you retry", Err: ctx.Err()}
 }
 
 // refused reports whether err means that a port is closed. Windows uses its own error codes.
@@ -99,9 +92,9 @@ func badName(address string, err error) *reason {
 		return nil
 	}
 	if dns.IsTimeout {
-		return &reason{trouble: Silent, why: "DNS lookup timed out for " + address, hint: "check the network and DNS", err: err}
+		return &reason{Trouble: Silent, Why: "DNS lookup timed out for " + address, Hint: "check the network and DNS", Err: err}
 	}
-	return &reason{trouble: Other, why: "the name " + sanitize.Line(dns.Name) + " cannot be resolved: " + sanitize.Line(dns.Err), hint: "check bmc.address", err: err}
+	return &reason{Trouble: Other, Why: "the name " + sanitize.Line(dns.Name) + " cannot be resolved: " + sanitize.Line(dns.Err), Hint: "check bmc.address", Err: err}
 }
 
 // loginThrottle throttles logins. After a refused login it blocks new attempts for a while, to avoid
@@ -121,7 +114,7 @@ func (d *loginThrottle) enter(now time.Time) error {
 		return nil
 	}
 	r := *d.was
-	r.why += "; next attempt after " + d.until.Format("15:04:05")
+	r.Why += "; next attempt after " + d.until.Format("15:04:05")
 	return &r
 }
 
@@ -129,7 +122,7 @@ func (d *loginThrottle) enter(now time.Time) error {
 func (d *loginThrottle) left(err error, now time.Time) {
 	var r *reason
 	d.was = nil
-	if errors.As(err, &r) && shutFor[r.trouble] > 0 {
-		d.was, d.until = r, now.Add(shutFor[r.trouble])
+	if errors.As(err, &r) && shutFor[r.Trouble] > 0 {
+		d.was, d.until = r, now.Add(shutFor[r.Trouble])
 	}
 }

@@ -58,11 +58,11 @@ func (c *Controller) Screenshot(ctx context.Context) (p Picture, err error) {
 		case strings.Contains(vendor, "supermicro"):
 			err = b.run(func() error { return b.captureSupermicro(&p) })
 		default:
-			return &reason{trouble: Unsupported, why: "screenshots work only with Dell and Supermicro BMCs"}
+			return &reason{Trouble: Unsupported, Why: "screenshots work only with Dell and Supermicro BMCs"}
 		}
 
 		if err == nil && !strings.HasPrefix(http.DetectContentType(p.Data), "image/") {
-			return &reason{trouble: Rejected, why: "the BMC returned no image"}
+			return &reason{Trouble: Rejected, Why: "the BMC returned no image"}
 		}
 		return err
 	})

@@ -26,7 +26,7 @@ func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redf
 		return use(r)
 	}
 	if !c.auto() {
-		return &reason{trouble: Unsupported, why: "it needs Redfish, but the driver is ipmi", hint: "remove driver: ipmi if the BMC has both"}
+		return &reason{Trouble: Unsupported, Why: "it needs Redfish, but the driver is ipmi", Hint: "remove driver: ipmi if the BMC has both"}
 	}
 
 	c.mu.Lock()
@@ -42,7 +42,7 @@ func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redf
 		return use(r)
 	}
 
-	unusable := &reason{trouble: Unsupported, why: "it needs Redfish: " + fleet.Reason(c.fail("", err))}
+	unusable := &reason{Trouble: Unsupported, Why: "it needs Redfish: " + fleet.Reason(c.fail("", err))}
 	if troubleOf(err) == WrongPassword {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -93,7 +93,7 @@ func (c *Controller) consoleDriver(ctx context.Context, op string) (*ipmi, error
 			return nil
 		}
 		if r.wanted != "" {
-			return &reason{trouble: Unsupported, why: "it needs IPMI, which cannot choose among the systems of one BMC"}
+			return &reason{Trouble: Unsupported, Why: "it needs IPMI, which cannot choose among the systems of one BMC"}
 		}
 
 		s, m, err := r.manager(ctx)
@@ -107,7 +107,7 @@ func (c *Controller) consoleDriver(ctx context.Context, op string) (*ipmi, error
 
 		offered := protocols.IPMI.ProtocolEnabled || s.SerialConsole.IPMI.ServiceEnabled || slices.Contains(m.SerialConsole.ConnectTypesSupported, "IPMI")
 		if !offered {
-			return &reason{trouble: Unsupported, why: "it needs IPMI, which this BMC does not offer"}
+			return &reason{Trouble: Unsupported, Why: "it needs IPMI, which this BMC does not offer"}
 		}
 		console.address = c.address(cmp.Or(protocols.IPMI.Port, s.SerialConsole.IPMI.Port, ipmiPort))
 		return nil

@@ -121,7 +121,7 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 			}
 			return ctx.Err()
 		case !unheard(err):
-			return &reason{trouble: Rejected, why: errNonsense.Error(), err: err}
+			return &reason{Trouble: Rejected, Why: errNonsense.Error(), Err: err}
 		}
 		other := d.session.conn.Answers() > answers
 		d.drop()
@@ -129,7 +129,7 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 			return d.unanswered(err)
 		}
 		if fresh && other {
-			return &reason{trouble: Rejected, why: d.address + " sends responses that do not match the request", hint: "set bmc.timeout if it is slow, or use Redfish", err: err}
+			return &reason{Trouble: Rejected, Why: d.address + " sends responses that do not match the request", Hint: "set bmc.timeout if it is slow, or use Redfish", Err: err}
 		}
 		if fresh {
 			return d.silence(err)
@@ -181,9 +181,9 @@ func (d *ipmi) login(ctx context.Context) error {
 	case err != nil:
 		return err
 	case len(password) > maxPassword:
-		return &reason{trouble: NoSecret, why: fmt.Sprintf("the password exceeds IPMI's limit of %d bytes", maxPassword)}
+		return &reason{Trouble: NoSecret, Why: fmt.Sprintf("the password exceeds IPMI's limit of %d bytes", maxPassword)}
 	case len(d.cred.Username) > rmcpplus.MaxUserNameLength:
-		return &reason{trouble: NoSecret, why: fmt.Sprintf("the user name exceeds IPMI's limit of %d bytes", rmcpplus.MaxUserNameLength)}
+		return &reason{Trouble: NoSecret, Why: fmt.Sprintf("the user name exceeds IPMI's limit of %d bytes", rmcpplus.MaxUserNameLength)}
 	}
 	who := rmcp.Account{User: d.cred.Username, Password: password}
 	if d.second.Name != "" {
@@ -360,19 +360,19 @@ func (d *ipmi) present(ctx context.Context) error {
 	return d.silence(err)
 }
 
-var errOldIPMI = &reason{trouble: Unsupported, why: "it supports only IPMI 1.5, which sends passwords unencrypted", hint: "use Redfish, or update the BMC's firmware"}
+var errOldIPMI = &reason{Trouble: Unsupported, Why: "it supports only IPMI 1.5, which sends passwords unencrypted", Hint: "use Redfish, or update the BMC's firmware"}
 
 // silence explains an exchange that got no response.
 func (d *ipmi) silence(err error) error {
 	switch {
 	case refused(err):
-		return &reason{trouble: Refused, why: "UDP port " + d.address + " is closed", hint: "check that IPMI over LAN is enabled on the BMC", err: err}
+		return &reason{Trouble: Refused, Why: "UDP port " + d.address + " is closed", Hint: "check that IPMI over LAN is enabled on the BMC", Err: err}
 	case errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EHOSTUNREACH):
-		return &reason{trouble: Silent, why: "no route to " + d.address, hint: "check the network", err: err}
+		return &reason{Trouble: Silent, Why: "no route to " + d.address, Hint: "check the network", Err: err}
 	case errors.Is(err, errNonsense):
-		return &reason{trouble: Rejected, why: "the response from " + d.address + " is invalid", hint: "check that it is a BMC", err: err}
+		return &reason{Trouble: Rejected, Why: "the response from " + d.address + " is invalid", Hint: "check that it is a BMC", Err: err}
 	}
-	return &reason{trouble: Silent, why: fmt.Sprintf("no answer from %s after %d attempts", d.address, ipmiTries), hint: "check the BMC and the network", err: err}
+	return &reason{Trouble: Silent, Why: fmt.Sprintf("no answer from %s after %d attempts", d.address, ipmiTries), Hint: "check the BMC and the network", Err: err}
 }
 
 // unanswered explains a missing response to a command that the BMC may have received.
@@ -380,6 +380,6 @@ func (d *ipmi) unanswered(err error) error {
 	if refused(err) {
 		return d.silence(err)
 	}
-	return &reason{trouble: Silent, why: "no answer from " + d.address + ": the command may still have run",
-		hint: "check the state before you retry", err: err}
+	return &reason{Trouble: Silent, Why: "no answer from " + d.address + ": the command may still have run",
+		Hint: "check the state before you retry", Err: err}
 }

@@ -97,4 +97,4 @@ func (d *ipmi) drawByDCMI(ctx context.Context) (float64, error) {
 	return float64(got.CurrentPower), nil
 }
 
-var errNoDraw = &reason{trouble: Unsupported, why: "this BMC does not report power draw"}
+var errNoDraw = &reason{Trouble: Unsupported, Why: "this BMC does not report power draw"}

@@ -16,11 +16,11 @@ func keyOf(text string) ([]byte, error) {
 	if digits, binary := strings.CutPrefix(text, "0x"); binary {
 		var err error
 		if key, err = hex.DecodeString(digits); err != nil {
-			return nil, &reason{trouble: NoSecret, why: "the second key (K_G) starts with 0x but is not valid hex"}
+			return nil, &reason{Trouble: NoSecret, Why: "the second key (K_G) starts with 0x but is not valid hex"}
 		}
 	}
 	if len(key) > maxPassword {
-		return nil, &reason{trouble: NoSecret, why: "the second key (K_G) is longer than 20 bytes"}
+		return nil, &reason{Trouble: NoSecret, Why: "the second key (K_G) is longer than 20 bytes"}
 	}
 	return crypto.PadPassword20(key), nil
 }

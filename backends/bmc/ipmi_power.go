@@ -98,12 +98,12 @@ func (d *ipmi) power(ctx context.Context, v Verb) error {
 		return err
 	})
 	if answered(err, types.CodeRequestDataFieldInvalid, types.CodeParameterOutOfRange) {
-		return &reason{trouble: Unsupported, why: "this BMC does not support " + string(v), err: err}
+		return &reason{Trouble: Unsupported, Why: "this BMC does not support " + string(v), Err: err}
 	}
 	return err
 }
 
-var errHostOff = &reason{trouble: Rejected, why: "the host is off", hint: "power it on instead"}
+var errHostOff = &reason{Trouble: Rejected, Why: "the host is off", Hint: "power it on instead"}
 
 // identify keeps the light on indefinitely. If the BMC does not support that (the second
 // byte is optional, section 28.5), it requests the maximum duration.

@@ -82,7 +82,7 @@ func (d *ipmi) chain(ctx context.Context, id uint16) ([]selEntry, error) {
 		}
 		id = next
 	}
-	return nil, &reason{trouble: Other, why: fmt.Sprintf("the event log does not end after %d entries", maxEntries)}
+	return nil, &reason{Trouble: Other, Why: fmt.Sprintf("the event log does not end after %d entries", maxEntries)}
 }
 
 // selEntry is an entry of the event log. If it cannot be parsed, SEL holds only its ID.

@@ -53,7 +53,7 @@ func (d *redfish) findSlot(ctx context.Context) (first *mediaSlot, err error) {
 			return first, nil
 		}
 	}
-	return nil, &reason{trouble: Unsupported, why: "this BMC has no virtual CD drive"}
+	return nil, &reason{Trouble: Unsupported, Why: "this BMC has no virtual CD drive"}
 }
 
 // Media returns the image in the virtual CD drive, without any login or query, or "" if it is empty.

@@ -121,9 +121,9 @@ func tlsFor(t *fleet.TLS) (conf *tls.Config, insecure string, err error) {
 	roots, err := ownfile.ReadCA(t.CA)
 	switch {
 	case errors.Is(err, ownfile.ErrNoCertificate):
-		return conf, insecure, &reason{trouble: BadTLS, why: "no certificate found in " + sanitize.Line(t.CA), hint: "tls.ca must be a PEM file"}
+		return conf, insecure, &reason{Trouble: BadTLS, Why: "no certificate found in " + sanitize.Line(t.CA), Hint: "tls.ca must be a PEM file"}
 	case err != nil:
-		return conf, insecure, &reason{trouble: BadTLS, why: "cannot read the CA file: " + sanitize.Line(err.Error()), hint: "check tls.ca", err: err}
+		return conf, insecure, &reason{Trouble: BadTLS, Why: "cannot read the CA file: " + sanitize.Line(err.Error()), Hint: "check tls.ca", Err: err}
 	}
 	conf.RootCAs = roots
 	return conf, insecure, nil
@@ -138,8 +138,8 @@ func pinned(fingerprints []string) func(tls.ConnectionState) error {
 				return nil
 			}
 		}
-		return &reason{trouble: BadTLS, why: "the BMC's certificate does not match the pinned one; its fingerprint is " + got,
-			hint: "if the BMC has a new certificate, update tls.fingerprint"}
+		return &reason{Trouble: BadTLS, Why: "the BMC's certificate does not match the pinned one; its fingerprint is " + got,
+			Hint: "if the BMC has a new certificate, update tls.fingerprint"}
 	}
 }
 
@@ -176,7 +176,7 @@ func (d *redfish) service(ctx context.Context) (*serviceRoot, error) {
 	}
 	switch {
 	case errors.As(err, &answer) && answer.status < 500, err == nil && !r.valid():
-		return nil, &reason{trouble: Unsupported, why: "the server at " + d.address + " is not a Redfish service", hint: "check the address, or set driver: ipmi", err: err}
+		return nil, &reason{Trouble: Unsupported, Why: "the server at " + d.address + " is not a Redfish service", Hint: "check the address, or set driver: ipmi", Err: err}
 	case err != nil:
 		return nil, d.words(ctx, err, http.MethodGet)
 	}

@@ -52,7 +52,7 @@ func (d *redfish) boot(ctx context.Context) (Boot, error) {
 		o = next
 	}
 	if o.Target == "" && o.Enabled == "" {
-		return Boot{}, &reason{trouble: Unsupported, why: "this BMC does not report the boot device"}
+		return Boot{}, &reason{Trouble: Unsupported, Why: "this BMC does not report the boot device"}
 	}
 	b := Boot{Device: NoDevice, EFI: o.Mode == "UEFI", EFIKnown: o.Mode != "",
 		Persistent: o.Enabled == "Continuous", PersistentKnown: o.Enabled != ""}
@@ -125,8 +125,8 @@ func (d *redfish) patchBoot(ctx context.Context, now bootPlace, b Boot) error {
 	}
 	target := now.nameOf(b)
 	if target == "" && b.Device != NoDevice {
-		return &reason{trouble: Unsupported, why: "this BMC cannot boot its host from " + string(b.Device),
-			hint: "it supports " + sanitize.Line(strings.Join(now.Allowed, ", "))}
+		return &reason{Trouble: Unsupported, Why: "this BMC cannot boot its host from " + string(b.Device),
+			Hint: "it supports " + sanitize.Line(strings.Join(now.Allowed, ", "))}
 	}
 	if target != "" {
 		boot["BootSourceOverrideTarget"] = target

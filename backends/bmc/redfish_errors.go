@@ -92,24 +92,24 @@ func (e *httpError) login() bool {
 func refusal(e *httpError) error {
 	switch {
 	case e != nil && e.full():
-		return &reason{trouble: SessionsFull, why: "all BMC sessions are in use", hint: "close other consoles, or wait for their sessions to expire", err: e}
+		return &reason{Trouble: SessionsFull, Why: "all BMC sessions are in use", Hint: "close other consoles, or wait for their sessions to expire", Err: e}
 	case e != nil && e.status == http.StatusForbidden:
-		return &reason{trouble: WrongPassword, why: "the account is not allowed to log in: " + e.text(), hint: "check the credential and its role", err: e}
+		return &reason{Trouble: WrongPassword, Why: "the account is not allowed to log in: " + e.text(), Hint: "check the credential and its role", Err: e}
 	}
-	return &reason{trouble: WrongPassword, why: "the BMC rejected the user name or password", hint: "check the credential"}
+	return &reason{Trouble: WrongPassword, Why: "the BMC rejected the user name or password", Hint: "check the credential"}
 }
 
 // statuses explains the HTTP statuses that mean the same for every request.
 var statuses = map[int]reason{
-	http.StatusUnauthorized:       {trouble: WrongPassword, why: "the BMC rejected the session it just created", hint: "check the credential"},
-	http.StatusForbidden:          {trouble: WrongPassword, why: "the account lacks permission", hint: "use a more privileged account"},
-	http.StatusNotFound:           {trouble: Unsupported, why: "not found on this BMC"},
-	http.StatusMethodNotAllowed:   {trouble: Unsupported, why: "read-only on this BMC"},
-	http.StatusNotImplemented:     {trouble: Unsupported, why: "not supported by this BMC"},
-	http.StatusTooManyRequests:    {trouble: Booting, why: "the BMC is rate limiting requests"},
-	http.StatusServiceUnavailable: {trouble: Booting, why: "the BMC is temporarily unavailable"},
-	http.StatusBadGateway:         {trouble: Booting, why: "the BMC's services are starting"},
-	http.StatusGatewayTimeout:     {trouble: Booting, why: "the BMC's services are starting"},
+	http.StatusUnauthorized:       {Trouble: WrongPassword, Why: "the BMC rejected the session it just created", Hint: "check the credential"},
+	http.StatusForbidden:          {Trouble: WrongPassword, Why: "the account lacks permission", Hint: "use a more privileged account"},
+	http.StatusNotFound:           {Trouble: Unsupported, Why: "not found on this BMC"},
+	http.StatusMethodNotAllowed:   {Trouble: Unsupported, Why: "read-only on this BMC"},
+	http.StatusNotImplemented:     {Trouble: Unsupported, Why: "not supported by this BMC"},
+	http.StatusTooManyRequests:    {Trouble: Booting, Why: "the BMC is rate limiting requests"},
+	http.StatusServiceUnavailable: {Trouble: Booting, Why: "the BMC is temporarily unavailable"},
+	http.StatusBadGateway:         {Trouble: Booting, Why: "the BMC's services are starting"},
+	http.StatusGatewayTimeout:     {Trouble: Booting, Why: "the BMC's services are starting"},
 }
 
 // words explains a failed request. method matters because a write may have taken effect even
@@ -126,27 +126,27 @@ func (d *redfish) words(ctx context.Context, err error, method string) error {
 		return err
 	case errors.As(err, &e):
 		if row, ok := statuses[e.status]; ok {
-			row.err = err
+			row.Err = err
 			if len(e.messages) > 0 {
-				row.why += ": " + e.text()
+				row.Why += ": " + e.text()
 			}
 			return &row
 		}
-		return &reason{trouble: Rejected, why: "the BMC refused: " + e.text(), err: err}
+		return &reason{Trouble: Rejected, Why: "the BMC refused: " + e.text(), Err: err}
 	case ctx.Err() != nil && changes(method):
 		return interrupted(ctx)
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case bound.Of(err) != nil && !changes(method):
-		return &reason{trouble: Rejected, why: bound.Of(err).Error(), hint: "check that it is a BMC", err: err}
+		return &reason{Trouble: Rejected, Why: bound.Of(err).Error(), Hint: "check that it is a BMC", Err: err}
 	case errors.As(err, &shown):
 		return d.mistrust(shown)
 	case errors.As(err, &record), strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return &reason{trouble: BadTLS, why: d.address + " does not speak TLS", hint: "check the port, or set plain: true", err: err}
+		return &reason{Trouble: BadTLS, Why: d.address + " does not speak TLS", Hint: "check the port, or set plain: true", Err: err}
 	case strings.Contains(err.Error(), "protocol version"):
-		return &reason{trouble: BadTLS, why: d.address + " supports only TLS 1.1 or older, which is insecure", hint: "update the BMC's firmware, or set driver: ipmi", err: err}
+		return &reason{Trouble: BadTLS, Why: d.address + " supports only TLS 1.1 or older, which is insecure", Hint: "update the BMC's firmware, or set driver: ipmi", Err: err}
 	case strings.Contains(err.Error(), "tls:"):
-		return &reason{trouble: BadTLS, why: "TLS error with " + d.address + ": " + lastWords(err), hint: "update the BMC's firmware, or set driver: ipmi", err: err}
+		return &reason{Trouble: BadTLS, Why: "TLS error with " + d.address + ": " + lastWords(err), Hint: "update the BMC's firmware, or set driver: ipmi", Err: err}
 	}
 	if r := badName(d.address, err); r != nil {
 		return r
@@ -159,20 +159,20 @@ func (d *redfish) words(ctx context.Context, err error, method string) error {
 func (d *redfish) mistrust(err *tls.CertificateVerificationError) error {
 	var name x509.HostnameError
 	var invalid x509.CertificateInvalidError
-	r := &reason{trouble: BadTLS, err: err}
+	r := &reason{Trouble: BadTLS, Err: err}
 	of, pin := "the certificate of "+d.address, ""
 	if len(err.UnverifiedCertificates) > 0 {
 		pin = "pin this certificate with tls.fingerprint: " + fingerprint(err.UnverifiedCertificates[0])
 	}
 	switch {
 	case errors.As(err, &name) && len(name.Certificate.DNSNames)+len(name.Certificate.IPAddresses) == 0:
-		r.why, r.hint = of+" has no SAN, so its name cannot be verified", pin
+		r.Why, r.Hint = of+" has no SAN, so its name cannot be verified", pin
 	case errors.As(err, &name):
-		r.why, r.hint = of+" is for a different name: "+sanitize.Line(name.Error()), "set tls.server_name, or fix the address, or "+pin
+		r.Why, r.Hint = of+" is for a different name: "+sanitize.Line(name.Error()), "set tls.server_name, or fix the address, or "+pin
 	case errors.As(err, &invalid):
-		r.why, r.hint = of+" is not valid: "+sanitize.Line(invalid.Error()), "renew it, or "+pin
+		r.Why, r.Hint = of+" is not valid: "+sanitize.Line(invalid.Error()), "renew it, or "+pin
 	default:
-		r.why, r.hint = of+" is not trusted: unknown CA", "set its CA file in tls.ca, or "+pin
+		r.Why, r.Hint = of+" is not trusted: unknown CA", "set its CA file in tls.ca, or "+pin
 	}
 	return r
 }
@@ -183,18 +183,18 @@ func changes(method string) bool { return method == http.MethodPost || method ==
 
 // lost explains a failed or broken connection.
 func (d *redfish) lost(err error, method string) error {
-	silent := &reason{trouble: Silent, why: "no answer from " + d.address, hint: "check the BMC and the network", err: err}
+	silent := &reason{Trouble: Silent, Why: "no answer from " + d.address, Hint: "check the BMC and the network", Err: err}
 	switch {
 	case refused(err):
-		return &reason{trouble: Refused, why: "TCP port " + d.address + " is closed", hint: "check that Redfish is enabled on the BMC", err: err}
+		return &reason{Trouble: Refused, Why: "TCP port " + d.address + " is closed", Hint: "check that Redfish is enabled on the BMC", Err: err}
 	case errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EHOSTUNREACH):
-		silent.why, silent.hint = "no route to "+d.address, "check the network"
+		silent.Why, silent.Hint = "no route to "+d.address, "check the network"
 	case changes(method) && !strings.Contains(err.Error(), "dial "):
-		silent.why = "no answer from " + d.address + ": the command may still have run"
-		silent.hint = "check the state before you retry"
+		silent.Why = "no answer from " + d.address + ": the command may still have run"
+		silent.Hint = "check the state before you retry"
 	case !timedOut(err):
-		silent.why = d.address + " closed the connection: " + lastWords(err)
-		silent.hint = "the BMC may be starting"
+		silent.Why = d.address + " closed the connection: " + lastWords(err)
+		silent.Hint = "the BMC may be starting"
 	}
 	return silent
 }

@@ -68,7 +68,7 @@ func (d *redfish) members(ctx context.Context, links []link, all link) ([]string
 // entries per page.
 const maxPages = 400
 
-var errEndless = &reason{trouble: Other, why: "the list is incomplete: the BMC's pages do not end"}
+var errEndless = &reason{Trouble: Other, Why: "the list is incomplete: the BMC's pages do not end"}
 
 // rest adds the members on a collection's remaining pages.
 func (d *redfish) rest(ctx context.Context, c *collection) error {
@@ -123,7 +123,7 @@ func (d *redfish) identify(ctx context.Context, on bool) error {
 			return d.setLight(ctx, p, c.ETag, c.Location != nil, on)
 		}
 	}
-	return &reason{trouble: Unsupported, why: "this BMC has no identify light"}
+	return &reason{Trouble: Unsupported, Why: "this BMC has no identify light"}
 }
 
 func (d *redfish) setLight(ctx context.Context, path, etag string, location, on bool) error {

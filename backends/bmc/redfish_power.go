@@ -66,7 +66,7 @@ func (d *redfish) systemPath(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if root.Systems.ID == "" {
-		return "", &reason{trouble: Unsupported, why: "this service has no systems: it is not a host's BMC"}
+		return "", &reason{Trouble: Unsupported, Why: "this service has no systems: it is not a host's BMC"}
 	}
 	if _, err := d.get(ctx, root.Systems.ID, &systems); err != nil {
 		return "", err
@@ -105,13 +105,13 @@ func (d *redfish) pickSystem(ctx context.Context, paths []string) ([]string, err
 	}
 	switch {
 	case len(ids) == 0:
-		return nil, &reason{trouble: Booting, why: "the BMC lists no systems", hint: "common while a BMC is starting"}
+		return nil, &reason{Trouble: Booting, Why: "the BMC lists no systems", Hint: "common while a BMC is starting"}
 	case d.wanted != "":
-		return nil, &reason{trouble: Other, why: "the BMC has no system " + d.wanted, hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
+		return nil, &reason{Trouble: Other, Why: "the BMC has no system " + d.wanted, Hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
 	case len(physical) == 1:
 		return physical, nil
 	}
-	return nil, &reason{trouble: Other, why: "the BMC manages several systems", hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
+	return nil, &reason{Trouble: Other, Why: "the BMC manages several systems", Hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
 }
 
 func (d *redfish) rootOf(ctx context.Context) (*serviceRoot, error) {
@@ -188,7 +188,7 @@ func resetType(v Verb, allowed []string, now Power) (string, error) {
 			return t, nil
 		}
 	}
-	return "", &reason{trouble: Unsupported, why: "this BMC does not support " + string(v), hint: "it supports " + sanitize.Line(strings.Join(allowed, ", "))}
+	return "", &reason{Trouble: Unsupported, Why: "this BMC does not support " + string(v), Hint: "it supports " + sanitize.Line(strings.Join(allowed, ", "))}
 }
 
 func (d *redfish) offers(ctx context.Context) (offer func(Verb) bool, told bool, err error) {
@@ -223,7 +223,7 @@ func (d *redfish) power(ctx context.Context, v Verb) error {
 	_, err = d.ask(ctx, request{method: http.MethodPost, path: s.Actions.Reset.Target, body: map[string]string{"ResetType": t}}, nil)
 	var refused *httpError
 	if allowed == nil && errors.As(err, &refused) && refused.status == http.StatusBadRequest {
-		return &reason{trouble: Unsupported, why: "this BMC does not support " + string(v) + ": " + refused.text(), err: err}
+		return &reason{Trouble: Unsupported, Why: "this BMC does not support " + string(v) + ": " + refused.text(), Err: err}
 	}
 	return err
 }
@@ -235,7 +235,7 @@ func (d *redfish) allowed(ctx context.Context, s *computerSystem) ([]string, err
 	reset := s.Actions.Reset
 	switch {
 	case reset.Target == "":
-		return nil, &reason{trouble: Unsupported, why: "this BMC cannot switch power"}
+		return nil, &reason{Trouble: Unsupported, Why: "this BMC cannot switch power"}
 	case reset.Allowed != nil || reset.Info == "":
 		return reset.Allowed, nil
 	}

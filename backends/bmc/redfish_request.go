@@ -213,11 +213,11 @@ func (d *redfish) send(ctx context.Context, r request, out any) (answer, error) 
 			return a, nil
 		}
 		if err := decode(text, out); err != nil {
-			return a, &reason{trouble: Rejected, why: "the BMC's response to " + sanitize.Line(to) + " is not valid Redfish", err: err}
+			return a, &reason{Trouble: Rejected, Why: "the BMC's response to " + sanitize.Line(to) + " is not valid Redfish", Err: err}
 		}
 		return a, nil
 	}
-	return answer{}, &reason{trouble: Rejected, why: "too many redirects from the BMC for " + sanitize.Line(r.path)}
+	return answer{}, &reason{Trouble: Rejected, Why: "too many redirects from the BMC for " + sanitize.Line(r.path)}
 }
 
 // moved returns the path of a redirect. The host is ignored, because the request carries the
@@ -232,8 +232,8 @@ func (d *redfish) moved(from, to string) (string, error) {
 		next, err = local(u.String())
 	}
 	if err != nil || next == from {
-		return "", &reason{trouble: Rejected, why: "the BMC redirects to " + sanitize.Line(to) + ", which is not the configured address",
-			hint: "if that is the BMC, set bmc.address to it"}
+		return "", &reason{Trouble: Rejected, Why: "the BMC redirects to " + sanitize.Line(to) + ", which is not the configured address",
+			Hint: "if that is the BMC, set bmc.address to it"}
 	}
 	return next, nil
 }
@@ -331,14 +331,14 @@ func precondition(err error) bool {
 func local(link string) (string, error) {
 	u, err := url.Parse(link)
 	if err != nil {
-		return "", &reason{trouble: Rejected, why: "the BMC returned an invalid link"}
+		return "", &reason{Trouble: Rejected, Why: "the BMC returned an invalid link"}
 	}
 	u.Scheme, u.Host, u.User, u.Fragment = "", "", nil, ""
 	if link == "" {
 		return "", nil
 	}
 	if !strings.HasPrefix(u.Path, "/") || path.Clean(u.Path) != strings.TrimSuffix(u.Path, "/") && u.Path != "/" {
-		return "", &reason{trouble: Rejected, why: "the BMC returned a broken link: " + sanitize.Line(link)}
+		return "", &reason{Trouble: Rejected, Why: "the BMC returned a broken link: " + sanitize.Line(link)}
 	}
 	return u.RequestURI(), nil
 }

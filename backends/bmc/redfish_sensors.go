@@ -57,11 +57,11 @@ func (d *redfish) sensors(ctx context.Context) (out []Sensor, err error) {
 	})
 	switch {
 	case err == nil && !offered:
-		return nil, &reason{trouble: Unsupported, why: "this BMC reports no sensors"}
+		return nil, &reason{Trouble: Unsupported, Why: "this BMC reports no sensors"}
 	case err == nil && len(out) == 0:
-		return nil, &reason{trouble: Unsupported, why: "this BMC lists sensors but returns none of them"}
+		return nil, &reason{Trouble: Unsupported, Why: "this BMC lists sensors but returns none of them"}
 	case err != nil && len(out) > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = &reason{trouble: Other, why: fmt.Sprintf("the BMC is slow: timed out after reading %s", human.Count(len(out), "sensor")), err: err}
+		err = &reason{Trouble: Other, Why: fmt.Sprintf("the BMC is slow: timed out after reading %s", human.Count(len(out), "sensor")), Err: err}
 	}
 	return out, err
 }
@@ -217,7 +217,7 @@ func (d *redfish) sensorCollection(ctx context.Context, path string, out []Senso
 		}
 	}
 	if len(c.Members) > maxSensors {
-		return out, &reason{trouble: Other, why: fmt.Sprintf("the list is incomplete: only %d of a chassis's %d sensors were read", maxSensors, len(c.Members))}
+		return out, &reason{Trouble: Other, Why: fmt.Sprintf("the list is incomplete: only %d of a chassis's %d sensors were read", maxSensors, len(c.Members))}
 	}
 	return out, nil
 }

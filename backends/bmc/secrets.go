@@ -36,7 +36,7 @@ func newSecrets() *secrets { return &secrets{held: map[string]*secret{}} }
 // callers.
 func (s *secrets) get(ctx context.Context, c fleet.Credential) (string, error) {
 	if c.Name == "" {
-		return "", &reason{trouble: NoSecret, why: "no credential configured for this BMC", hint: "add credential: under the host's bmc:"}
+		return "", &reason{Trouble: NoSecret, Why: "no credential configured for this BMC", Hint: "add credential: under the host's bmc:"}
 	}
 	s.mu.Lock()
 	e := s.held[c.Name]
@@ -52,7 +52,7 @@ func (s *secrets) get(ctx context.Context, c fleet.Credential) (string, error) {
 		return "", ctx.Err()
 	}
 	if e.err != nil {
-		return "", &reason{trouble: NoSecret, why: sanitize.Line(e.err.Error()), err: e.err}
+		return "", &reason{Trouble: NoSecret, Why: sanitize.Line(e.err.Error()), Err: e.err}
 	}
 	return e.value, nil
 }

@@ -29,7 +29,7 @@ func (c *Controller) Ways(ctx context.Context, v Verb) ([]Way, error) {
 			}
 		}
 		if len(out) == 0 {
-			return &reason{trouble: Unsupported, why: "this BMC cannot " + string(v) + " its host", hint: "restart it from its operating system"}
+			return &reason{Trouble: Unsupported, Why: "this BMC cannot " + string(v) + " its host", Hint: "restart it from its operating system"}
 		}
 		return nil
 	})

@@ -64,7 +64,7 @@ func (c *Client) fail(op string, err error) error {
 		return nil
 	}
 	r := explain(err)
-	return &fleet.Error{Where: "cloud " + c.Spec.Name, Op: op, Trouble: r.trouble, Why: clean(redact.Text(r.why)), Hint: clean(r.hint), Err: errors.Join(ErrRequest, err)}
+	return &fleet.Error{Where: "cloud " + c.Spec.Name, Op: op, Trouble: r.Trouble, Why: clean(redact.Text(r.Why)), Hint: clean(r.Hint), Err: errors.Join(ErrRequest, err)}
 }
 
 // ErrRequest is among the causes of every failed request to a cloud.
@@ -93,7 +93,7 @@ func (c *Client) Create(ctx context.Context, r Request) (id string, err error) {
 				return c.driver.do(ctx, Start, id)
 			}
 		case len(same) > 0:
-			return &reason{Conflict, "another instance has this name", "choose a different name"}
+			return &reason{Trouble: Conflict, Why: "another instance has this name", Hint: "choose a different name"}
 		case list.Missing != "": // an earlier attempt may be in the missing part
 			return bound.PartialError(list.Missing)
 		default:

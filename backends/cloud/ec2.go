@@ -98,7 +98,7 @@ func (e *ec2) describe(ctx context.Context, form url.Values) (out List, err erro
 			return List{}, err
 		}
 		if page.Set == nil {
-			return List{}, &reason{Garbled, "the response is not a list of instances", "check the endpoint"}
+			return List{}, &reason{Trouble: Garbled, Why: "the response is not a list of instances", Hint: "check the endpoint"}
 		}
 		e.noteOwners(ctx, page.Set.Owners)
 		for _, x := range page.Set.Instances {

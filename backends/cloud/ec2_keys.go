@@ -81,7 +81,7 @@ func (p *profile) retrieve(ctx context.Context, from aws.CredentialsProvider, wh
 	}
 	if _, network := errors.AsType[*url.Error](err); network || err != nil && ctx.Err() != nil {
 		r := explain(err)
-		return k, &reason{r.trouble, "profile " + p.spec.AWS + " cannot " + what + ": " + r.why, r.hint}
+		return k, &reason{Trouble: r.Trouble, Why: "profile " + p.spec.AWS + " cannot " + what + ": " + r.Why, Hint: r.Hint}
 	}
 	if err != nil || !k.HasKeys() { // the error may quote a response
 		return k, p.bad("cannot "+what, hint)
@@ -258,9 +258,9 @@ func (p *profile) run(ctx context.Context, what string, argv ...string) (k aws.C
 	case argv[0] == "aws" && (errors.Is(err, exec.ErrNotFound) || cmd.ProcessState.ExitCode() == 2): // version 1 lacks the command
 		return k, p.bad("needs version 2 of the AWS CLI", "install it, or add keys to the profile")
 	case err != nil:
-		return k, &reason{BadLogin, "the login has expired, or " + what + " failed", "log in to AWS again, or run the command by hand to see why"}
+		return k, &reason{Trouble: BadLogin, Why: "the login has expired, or " + what + " failed", Hint: "log in to AWS again, or run the command by hand to see why"}
 	case json.Unmarshal([]byte(out.String()), &said) != nil || said.AccessKeyID == "" || said.SecretAccessKey == "":
-		return k, &reason{BadLogin, what + " did not print keys", "run it by hand to see why"}
+		return k, &reason{Trouble: BadLogin, Why: what + " did not print keys", Hint: "run it by hand to see why"}
 	}
 	return aws.Credentials{AccessKeyID: said.AccessKeyID, SecretAccessKey: said.SecretAccessKey, SessionToken: said.SessionToken,
 		CanExpire: said.Expiration != nil, Expires: aws.ToTime(said.Expiration)}, nil

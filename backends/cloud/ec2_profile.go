@@ -71,7 +71,7 @@ func readProfile(ctx context.Context, c fleet.Cloud, getenv func(string) string)
 }
 
 func (p *profile) bad(why, hint string) error {
-	return &reason{BadLogin, "profile " + p.spec.AWS + " " + why, hint}
+	return &reason{Trouble: BadLogin, Why: "profile " + p.spec.AWS + " " + why, Hint: hint}
 }
 
 // path expands ~, as the AWS CLI does.
@@ -86,7 +86,7 @@ func (p *profile) load(ctx context.Context) (err error) {
 	p.configFile = p.path(cmp.Or(p.spec.File, p.getenv("AWS_CONFIG_FILE"), "~/.aws/config"))
 	p.credentialsFile = p.path(cmp.Or(p.spec.File, p.getenv("AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials"))
 	if err := cmp.Or(ownfile.Check(p.configFile), ownfile.Check(p.credentialsFile)); err != nil {
-		return &reason{BadLogin, err.Error(), ""}
+		return &reason{Trouble: BadLogin, Why: err.Error()}
 	}
 	load := func(configFiles []string) (config.SharedConfig, error) {
 		return config.LoadSharedConfigProfile(ctx, p.spec.AWS, func(o *config.LoadSharedConfigOptions) {
@@ -98,7 +98,7 @@ func (p *profile) load(ctx context.Context) (err error) {
 	switch isMissing = isMissing && missing.Profile == p.spec.AWS; {
 	case isMissing && p.spec.AWS == "default" && p.spec.File == "":
 	case isMissing:
-		return &reason{BadLogin, "there is no profile " + p.spec.AWS + " in " + strings.Join(slices.Compact([]string{p.configFile, p.credentialsFile}), " or "), "run: aws configure --profile " + p.spec.AWS}
+		return &reason{Trouble: BadLogin, Why: "there is no profile " + p.spec.AWS + " in " + strings.Join(slices.Compact([]string{p.configFile, p.credentialsFile}), " or "), Hint: "run: aws configure --profile " + p.spec.AWS}
 	case err != nil:
 		return p.bad("is invalid: "+strings.Join(strings.Fields(err.Error()), " "), "")
 	case p.ServicesSectionName != "" && p.Services.ServiceValues == nil:

@@ -83,16 +83,16 @@ func (e *ec2) send(ctx context.Context, action string, form url.Values, answer a
 }
 
 var ec2Troubles = map[string]reason{
-	"RequestLimitExceeded":       {trouble: Throttled, hint: "increase the every: interval for this cloud"},
-	"AuthFailure":                {trouble: BadLogin, hint: "check the profile's keys and this machine's clock"},
-	"SignatureDoesNotMatch":      {trouble: BadLogin, hint: "check the profile's secret key"},
-	"RequestExpired":             {trouble: BadLogin, hint: "log in to AWS again, or check this machine's clock"},
-	"ExpiredToken":               {trouble: BadLogin, hint: "log in to AWS again"},
-	"UnauthorizedOperation":      {trouble: Denied, hint: "check the profile's IAM policy"},
-	"OperationNotPermitted":      {trouble: Denied},
-	"InvalidInstanceID.NotFound": {trouble: NotFound},
-	"IncorrectInstanceState":     {trouble: Conflict},
-	"IncorrectState":             {trouble: Conflict},
+	"RequestLimitExceeded":       {Trouble: Throttled, Hint: "increase the every: interval for this cloud"},
+	"AuthFailure":                {Trouble: BadLogin, Hint: "check the profile's keys and this machine's clock"},
+	"SignatureDoesNotMatch":      {Trouble: BadLogin, Hint: "check the profile's secret key"},
+	"RequestExpired":             {Trouble: BadLogin, Hint: "log in to AWS again, or check this machine's clock"},
+	"ExpiredToken":               {Trouble: BadLogin, Hint: "log in to AWS again"},
+	"UnauthorizedOperation":      {Trouble: Denied, Hint: "check the profile's IAM policy"},
+	"OperationNotPermitted":      {Trouble: Denied},
+	"InvalidInstanceID.NotFound": {Trouble: NotFound},
+	"IncorrectInstanceState":     {Trouble: Conflict},
+	"IncorrectState":             {Trouble: Conflict},
 }
 
 func (k *awsLogin) post(ctx context.Context, body string, answer any) error {
@@ -130,9 +130,9 @@ func (k *awsLogin) post(ctx context.Context, body string, answer any) error {
 	}
 	r := ec2Troubles[fault.Code]
 	message, _, _ := strings.Cut(fault.Message, " Encoded authorization failure message")
-	if r.why = cmp.Or(message, fault.Code, res.Status); r.trouble == "" {
-		if r.trouble = Rejected; res.StatusCode >= 500 {
-			r.trouble = Broken
+	if r.Why = cmp.Or(message, fault.Code, res.Status); r.Trouble == "" {
+		if r.Trouble = Rejected; res.StatusCode >= 500 {
+			r.Trouble = Broken
 		}
 	}
 	return &r

@@ -36,16 +36,11 @@ func Refused(err error) bool {
 }
 
 // reason is a failure with an explanation, but no location yet.
-type reason struct {
-	trouble   fleet.Trouble
-	why, hint string
-}
+type reason = fleet.Cause[Instance]
 
-func (r *reason) Error() string { return r.why }
+var errNoInstance = &reason{Trouble: NotFound, Why: "the instance does not exist"}
 
-var errNoInstance = &reason{NotFound, "the instance does not exist", ""}
-
-func is(err error, t fleet.Trouble) bool { return err != nil && explain(err).trouble == t }
+func is(err error, t fleet.Trouble) bool { return err != nil && explain(err).Trouble == t }
 
 func explain(err error) *reason {
 	var (
@@ -58,19 +53,19 @@ func explain(err error) *reason {
 	case errors.As(err, &r):
 		return r
 	case errors.As(err, &known): // from SSH
-		return &reason{Unreachable, known.Where + ": " + known.Why, known.Hint}
+		return &reason{Trouble: Unreachable, Why: known.Where + ": " + known.Why, Hint: known.Hint}
 	case errors.As(err, new(bound.PartialError)):
-		return &reason{Partial, err.Error(), ""}
+		return &reason{Trouble: Partial, Why: err.Error()}
 	case bound.Of(err) != nil:
-		return &reason{Garbled, bound.Of(err).Error(), ""}
+		return &reason{Trouble: Garbled, Why: bound.Of(err).Error()}
 	case errors.Is(err, context.Canceled):
-		return &reason{Silent, "cancelled", ""}
+		return &reason{Trouble: Silent, Why: "cancelled"}
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &network) && network.Timeout():
-		return &reason{Silent, "timed out", "check the cloud's status and the network"}
+		return &reason{Trouble: Silent, Why: "timed out", Hint: "check the cloud's status and the network"}
 	case errors.As(err, &request):
-		return &reason{Unreachable, request.Err.Error(), "check the address and the network"}
+		return &reason{Trouble: Unreachable, Why: request.Err.Error(), Hint: "check the address and the network"}
 	case network != nil:
-		return &reason{Unreachable, err.Error(), "check that the service is running and that you have access to it"}
+		return &reason{Trouble: Unreachable, Why: err.Error(), Hint: "check that the service is running and that you have access to it"}
 	}
-	return &reason{Garbled, err.Error(), ""}
+	return &reason{Trouble: Garbled, Why: err.Error()}
 }

@@ -373,5 +373,5 @@ func (l *libvirt) do(ctx context.Context, v Verb, id string) error {
 }
 
 func (l *libvirt) history(context.Context, string) ([]Event, error) {
-	return nil, &reason{Unsupported, "libvirt keeps no action history", ""}
+	return nil, &reason{Trouble: Unsupported, Why: "libvirt keeps no action history"}
 }

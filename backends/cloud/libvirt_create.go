@@ -41,7 +41,7 @@ func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) 
 	size := kvmSizes.FindStringSubmatch(r.Size)
 	poolName, imageName, ok := strings.Cut(r.Image, "/")
 	if size == nil || !ok || len(r.UserData) > 64<<10 {
-		return "", &reason{Rejected, "KVM needs a size such as 2c-4g, an image such as default/debian.qcow2, and at most 64 KB of user data", ""}
+		return "", &reason{Trouble: Rejected, Why: "KVM needs a size such as 2c-4g, an image such as default/debian.qcow2, and at most 64 KB of user data"}
 	}
 	c, err := l.connect(ctx)
 	if err != nil {

@@ -48,15 +48,15 @@ func (l *libvirt) consoleLog(ctx context.Context, id string) (string, error) {
 	var text []byte
 	switch file := about.logFile(); {
 	case file == "":
-		return "", &reason{Unsupported, "this domain does not log its console",
-			"use virsh console on the hypervisor, or add <log file='PATH'/> to its serial port with virsh edit, then stop and start it"}
+		return "", &reason{Trouble: Unsupported, Why: "this domain does not log its console",
+			Hint: "use virsh console on the hypervisor, or add <log file='PATH'/> to its serial port with virsh edit, then stop and start it"}
 	case l.spec.Host != "":
 		text, err = l.tail(ctx, l.spec.Host, file, mostLog)
 	default:
 		text, err = tail(file, mostLog)
 	}
 	if err != nil {
-		return "", &reason{Rejected, fleet.Reason(err), "read " + about.logFile() + " as root on the hypervisor"}
+		return "", &reason{Trouble: Rejected, Why: fleet.Reason(err), Hint: "read " + about.logFile() + " as root on the hypervisor"}
 	}
 	return string(text), nil
 }

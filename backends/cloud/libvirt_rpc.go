@@ -78,7 +78,7 @@ func newRPC(conn net.Conn) *rpc {
 	c := &rpc{conn: conn, done: make(chan struct{}), waiting: map[uint32]chan reply{}}
 	safe.Go("libvirt", func() {
 		if c.err = c.receive(); bound.Of(c.err) == nil {
-			c.err = &reason{Unreachable, "libvirt closed the connection", "check that libvirtd is running"}
+			c.err = &reason{Trouble: Unreachable, Why: "libvirt closed the connection", Hint: "check that libvirtd is running"}
 		}
 		conn.Close()
 		close(c.done)
@@ -172,9 +172,9 @@ var libvirtTroubles = map[int]fleet.Trouble{3: Unsupported, 29: Denied, 42: NotF
 
 func libvirtError(x *xdr) error {
 	code, _, worded := x.int(), x.int(), x.int()
-	r := &reason{trouble: cmp.Or(libvirtTroubles[code], Broken), why: fmt.Sprint("libvirt error ", code)}
+	r := &reason{Trouble: cmp.Or(libvirtTroubles[code], Broken), Why: fmt.Sprint("libvirt error ", code)}
 	if worded != 0 {
-		r.why = x.string()
+		r.Why = x.string()
 	}
 	return r
 }
@@ -211,7 +211,7 @@ type xdr struct {
 
 func (x *xdr) take(n int) []byte {
 	if n < 0 || n > len(x.rest) {
-		x.rest, x.err = nil, &reason{Garbled, "libvirt's response is incomplete", ""}
+		x.rest, x.err = nil, &reason{Trouble: Garbled, Why: "libvirt's response is incomplete"}
 		return make([]byte, min(max(n, 0), 16))
 	}
 	b := x.rest[:n]

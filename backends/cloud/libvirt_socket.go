@@ -21,13 +21,13 @@ func (l *libvirt) sockets() (paths []string, _ error) {
 	dir := "/var/run/libvirt"
 	switch {
 	case err != nil:
-		return nil, &reason{Rejected, "libvirt: is not a URI", ""}
+		return nil, &reason{Trouble: Rejected, Why: "libvirt: is not a URI"}
 	case strings.Contains(l.spec.Libvirt, "socket="): // the default socket may belong to another hypervisor
-		return nil, &reason{Rejected, "a socket in the URI is not supported", "move it to the cloud's socket: key"}
+		return nil, &reason{Trouble: Rejected, Why: "a socket in the URI is not supported", Hint: "move it to the cloud's socket: key"}
 	case l.spec.Socket != "":
 		return []string{l.spec.Socket}, nil
 	case uri.Path == "/session" && l.spec.Host != "":
-		return nil, &reason{Rejected, "the socket of a session on another machine is unknown", "set socket: for this cloud, such as /run/user/1000/libvirt/virtqemud-sock"}
+		return nil, &reason{Trouble: Rejected, Why: "the socket of a session on another machine is unknown", Hint: "set socket: for this cloud, such as /run/user/1000/libvirt/virtqemud-sock"}
 	case uri.Path == "/session":
 		dir = path.Join(cmp.Or(l.getenv("XDG_RUNTIME_DIR"), l.getenv("XDG_CACHE_HOME"), path.Join(l.getenv("HOME"), ".cache")), "libvirt")
 	}
@@ -58,5 +58,5 @@ func (l *libvirt) open(ctx context.Context) (conn net.Conn, socket string, err e
 			return conn, socket, err
 		}
 	}
-	return nil, "", &reason{Unreachable, "cannot connect to " + strings.Join(paths, " or "), "check that libvirt is running and that you have access to it, or set socket: for this cloud"}
+	return nil, "", &reason{Trouble: Unreachable, Why: "cannot connect to " + strings.Join(paths, " or "), Hint: "check that libvirt is running and that you have access to it, or set socket: for this cloud"}
 }

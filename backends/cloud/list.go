@@ -94,10 +94,10 @@ func (c *Client) despiteLag(ctx context.Context, id string, send func() error) e
 	}
 	all, unread := c.Whole(ctx)
 	if unread != nil {
-		return &reason{Broken, "EC2 does not find the instance, and no list confirms that: " + fleet.Reason(unread), "try again in a minute"}
+		return &reason{Trouble: Broken, Why: "EC2 does not find the instance, and no list confirms that: " + fleet.Reason(unread), Hint: "try again in a minute"}
 	}
 	if slices.ContainsFunc(all, func(in Instance) bool { return in.ID == id }) {
-		return &reason{Broken, "EC2 lists the instance, but does not find it by its ID", "try again in a minute"}
+		return &reason{Trouble: Broken, Why: "EC2 lists the instance, but does not find it by its ID", Hint: "try again in a minute"}
 	}
 	return err
 }

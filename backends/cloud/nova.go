@@ -80,7 +80,7 @@ func (l links) more() bool {
 	return slices.ContainsFunc(l, func(l struct{ Rel string }) bool { return l.Rel == "next" })
 }
 
-var errEndless = &reason{Garbled, "the list is too long", ""}
+var errEndless = &reason{Trouble: Garbled, Why: "the list is too long"}
 
 // list builds each page's URL itself, so that the token is sent only to the host in the
 // catalogue. It never filters by name, because nova then omits a cell that is down.
@@ -103,7 +103,7 @@ func (n *nova) list(ctx context.Context, _ string) (out List, err error) {
 			return List{}, err
 		}
 		if page.Servers == nil {
-			return List{}, &reason{Garbled, "the response is not a list of servers", "check the compute endpoint in the catalogue"}
+			return List{}, &reason{Trouble: Garbled, Why: "the response is not a list of servers", Hint: "check the compute endpoint in the catalogue"}
 		}
 		for _, x := range *page.Servers {
 			in := x.instance(s.project.Name)
@@ -121,7 +121,7 @@ func (n *nova) list(ctx context.Context, _ string) (out List, err error) {
 	return out, nil
 }
 
-var errUnaccounted = &reason{Partial, "nova left out servers that may still exist; a cell may be down", ""}
+var errUnaccounted = &reason{Trouble: Partial, Why: "nova left out servers that may still exist; a cell may be down"}
 
 // unaccounted asks for servers that have left the list. It returns "" if nova confirms that
 // all are deleted.
@@ -135,7 +135,7 @@ func (n *nova) unaccounted(ctx context.Context, absent []Instance) string {
 	if err == nil {
 		return ""
 	}
-	return errUnaccounted.why
+	return errUnaccounted.Why
 }
 
 func serverPath(id string) string { return "servers/" + url.PathEscape(id) }
@@ -211,11 +211,11 @@ func (n *nova) lookUp(ctx context.Context, in service, what, name string) (strin
 	found := slices.DeleteFunc(slices.Concat(answer.Flavors, answer.Images, answer.Networks), func(x struct{ ID, Name string }) bool { return x.Name != name && x.ID != name })
 	switch len(found) {
 	case 0:
-		return "", &reason{Rejected, "there is no " + what + " " + name, "see: openstack " + what + " list"}
+		return "", &reason{Trouble: Rejected, Why: "there is no " + what + " " + name, Hint: "see: openstack " + what + " list"}
 	case 1:
 		return found[0].ID, nil
 	}
-	return "", &reason{Rejected, "several " + what + "s are named " + name, "use the ID"}
+	return "", &reason{Trouble: Rejected, Why: "several " + what + "s are named " + name, Hint: "use the ID"}
 }
 
 func (n *nova) create(ctx context.Context, r Request) (id string, err error) {

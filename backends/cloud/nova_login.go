@@ -76,13 +76,13 @@ func (s *session) client(to service) (*gophercloud.ServiceClient, error) {
 	where.ApplyDefaults(to.kind)
 	address, err := s.provider.EndpointLocator(where)
 	if err != nil {
-		return nil, &reason{Rejected, "the catalogue has no " + to.kind + " service", "check region and interface in clouds.yaml"}
+		return nil, &reason{Trouble: Rejected, Why: "the catalogue has no " + to.kind + " service", Hint: "check region and interface in clouds.yaml"}
 	}
 	return &gophercloud.ServiceClient{ProviderClient: s.provider, Type: to.kind, Microversion: to.microversion,
 		Endpoint: strings.TrimSuffix(address, to.version) + to.version}, nil
 }
 
-var errPassword = &reason{BadLogin, "Keystone refused the login", "check clouds.yaml; Ringside retries when the file changes"}
+var errPassword = &reason{Trouble: BadLogin, Why: "Keystone refused the login", Hint: "check clouds.yaml; Ringside retries when the file changes"}
 
 // login returns the current session, or a new one if there is none or it has expired.
 func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
@@ -97,7 +97,7 @@ func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
 	n.session.Store(nil)
 	settings, err := cloudsyaml.Read(n.spec.OpenStack, n.spec.File, n.spec.Region, n.getenv)
 	if err != nil {
-		return nil, &reason{BadLogin, err.Error(), ""}
+		return nil, &reason{Trouble: BadLogin, Why: err.Error()}
 	}
 	auth := settings.Auth
 	login := fmt.Sprint(auth.IdentityEndpoint, auth.Username, auth.UserID, auth.DomainID, auth.DomainName, auth.Scope, auth.Password, auth.TokenID, auth.ApplicationCredentialID, auth.ApplicationCredentialSecret)
@@ -106,14 +106,14 @@ func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
 	}
 	s := &session{named: settings.Region(compute.kind)}
 	if s.provider, err = openstack.NewClient(auth.IdentityEndpoint); err != nil {
-		return nil, &reason{BadLogin, "clouds.yaml: auth_url is not a URL", ""}
+		return nil, &reason{Trouble: BadLogin, Why: "clouds.yaml: auth_url is not a URL"}
 	}
 	s.provider.HTTPClient = *newHTTP(settings.TLS)
 	s.provider.UserAgent.Prepend("ringside")
 	if err = novaError(settings.Authenticate(ctx, s.provider)); is(err, BadLogin) {
 		n.refused, n.refusedAt, err = login, time.Now(), errPassword
 	} else if is(err, NotFound) { // this does not mean that the instance is missing
-		err = &reason{BadLogin, "Keystone was not found", "check auth_url in clouds.yaml"}
+		err = &reason{Trouble: BadLogin, Why: "Keystone was not found", Hint: "check auth_url in clouds.yaml"}
 	}
 	if err != nil {
 		s.provider.HTTPClient.CloseIdleConnections()
@@ -163,13 +163,13 @@ func novaError(err error) error {
 	if !errors.As(err, &res) {
 		return err
 	}
-	r := &reason{trouble: cmp.Or(novaTroubles[res.Actual], Broken), why: fmt.Sprint(res.Actual, " ", http.StatusText(res.Actual))}
+	r := &reason{Trouble: cmp.Or(novaTroubles[res.Actual], Broken), Why: fmt.Sprint(res.Actual, " ", http.StatusText(res.Actual))}
 	var body map[string]struct{ Message string }
-	if json.Unmarshal(res.Body, &body) != nil && r.trouble == NotFound {
-		r.trouble = Broken // a proxy's 404 does not mean that the instance is gone
+	if json.Unmarshal(res.Body, &body) != nil && r.Trouble == NotFound {
+		r.Trouble = Broken // a proxy's 404 does not mean that the instance is gone
 	}
 	for _, fault := range body {
-		r.why = cmp.Or(fault.Message, r.why)
+		r.Why = cmp.Or(fault.Message, r.Why)
 	}
 	return r
 }

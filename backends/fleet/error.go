@@ -59,3 +59,14 @@ func TroubleOf(err error) Trouble {
 	}
 	return ""
 }
+
+// Cause is an explained failure that is not yet tied to a place and an operation. Of is a type of the
+// backend that it comes from, so that a backend which reads over SSH does not take SSH's causes for its own.
+type Cause[Of any] struct {
+	Trouble   Trouble
+	Why, Hint string
+	Err       error
+}
+
+func (c *Cause[Of]) Error() string { return c.Why }
+func (c *Cause[Of]) Unwrap() error { return c.Err }

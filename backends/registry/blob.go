@@ -319,7 +319,7 @@ func (c *content) open() error {
 		}
 	}
 	c.stall = time.AfterFunc(stallLimit, func() {
-		c.cancel(c.to.fail("upload a blob to "+c.TargetRepository, &call{}, &reason{Silent, "no data for " + human.Span(stallLimit), "check the network"}))
+		c.cancel(c.to.fail("upload a blob to "+c.TargetRepository, &call{}, &reason{Trouble: Silent, Why: "no data for " + human.Span(stallLimit), Hint: "check the network"}))
 	})
 	return nil
 }

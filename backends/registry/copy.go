@@ -244,8 +244,8 @@ func (r *run) verify(ctx context.Context) error {
 		return targetErr
 	}
 	if target != r.result.Digest {
-		return r.to.fail("copy "+name(r.TargetRepository, r.TargetTag), &call{}, &reason{Mismatch,
-			"the tag now points to " + Short(target) + " instead of " + Short(r.result.Digest), "another tool may be writing to it: skopeo sync rewrites indexes"})
+		return r.to.fail("copy "+name(r.TargetRepository, r.TargetTag), &call{}, &reason{Trouble: Mismatch,
+			Why: "the tag now points to " + Short(target) + " instead of " + Short(r.result.Digest), Hint: "another tool may be writing to it: skopeo sync rewrites indexes"})
 	}
 	r.result.SourceMoved = r.result.SourceMoved || IsMissing(sourceErr) || sourceErr == nil && source != r.result.Digest
 	if sourceErr != nil && !IsMissing(sourceErr) {

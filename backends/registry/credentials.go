@@ -37,21 +37,21 @@ func loginFor(ctx context.Context, spec fleet.Registry, credentials map[string]f
 	if spec.Credential != "" {
 		c, ok := credentials[spec.Credential]
 		if !ok {
-			return login{}, &reason{NoSecret, fmt.Sprintf("no credential named %q", spec.Credential), ""}
+			return login{}, &reason{Trouble: NoSecret, Why: fmt.Sprintf("no credential named %q", spec.Credential)}
 		}
 		secret, err := c.Secret(ctx)
 		if err != nil {
-			return login{}, &reason{NoSecret, err.Error(), ""}
+			return login{}, &reason{Trouble: NoSecret, Why: err.Error()}
 		}
 		return login{username: c.Username, password: secret}, nil
 	}
 	dir := cmp.Or(os.Getenv("DOCKER_CONFIG"), config.Dir())
 	if err := ownfile.Check(filepath.Join(dir, config.ConfigFileName)); err != nil { // the file can name programs to run
-		return login{}, &reason{NoSecret, "cannot read Docker's config.json: " + sanitize.Line(err.Error()), ""}
+		return login{}, &reason{Trouble: NoSecret, Why: "cannot read Docker's config.json: " + sanitize.Line(err.Error())}
 	}
 	file, err := config.Load(dir)
 	if err != nil {
-		return login{}, &reason{NoSecret, "cannot read Docker's config.json: " + sanitize.Line(err.Error()), ""}
+		return login{}, &reason{Trouble: NoSecret, Why: "cannot read Docker's config.json: " + sanitize.Line(err.Error())}
 	}
 	return dockerLogin(ctx, file, spec.Address)
 }
@@ -100,7 +100,7 @@ var helperName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 // because it lets helpers write to the terminal and takes no context.
 func askHelper(ctx context.Context, helper, server string) (login, error) {
 	broken := func(why string) error {
-		return &reason{NoSecret, "the credential helper " + sanitize.Line(helper) + " " + why, "try: docker-credential-" + sanitize.Line(helper) + " get"}
+		return &reason{Trouble: NoSecret, Why: "the credential helper " + sanitize.Line(helper) + " " + why, Hint: "try: docker-credential-" + sanitize.Line(helper) + " get"}
 	}
 	if !helperName.MatchString(helper) {
 		return login{}, broken("has an invalid name")

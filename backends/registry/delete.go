@@ -30,7 +30,7 @@ func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string
 	}
 	out := Deleted{Digest: digest}
 	if expect != "" && expect != digest && !r.IsPlaceholder(ctx, repository, tag, digest) {
-		return out, r.fail(op, &call{}, &reason{Mismatch, "it now points to " + Short(digest) + " instead of " + Short(expect), "check it before deleting it"})
+		return out, r.fail(op, &call{}, &reason{Trouble: Mismatch, Why: "it now points to " + Short(digest) + " instead of " + Short(expect), Hint: "check it before deleting it"})
 	}
 	err = r.deleteReference(ctx, op, repository, tag)
 	switch fleet.TroubleOf(err) {
@@ -45,7 +45,7 @@ func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string
 	}
 	if now, err := r.Digest(ctx, repository, tag); !IsMissing(err) {
 		if err == nil {
-			err = r.fail(op, &call{}, &reason{Rejected, "the registry accepted the delete, but the tag still points to " + Short(now), ""})
+			err = r.fail(op, &call{}, &reason{Trouble: Rejected, Why: "the registry accepted the delete, but the tag still points to " + Short(now)})
 		}
 		return out, err
 	}
@@ -69,7 +69,7 @@ func (r *Registry) replaceAndDelete(ctx context.Context, op, repository, tag str
 	err := r.deleteReference(ctx, op, repository, madeUpDigest())
 	if !IsMissing(err) {
 		if fleet.TroubleOf(err) == Unsupported || err == nil {
-			return r.fail(op, &call{}, &reason{Unsupported, "the registry does not allow deletes", "set storage.delete.enabled in its configuration"})
+			return r.fail(op, &call{}, &reason{Trouble: Unsupported, Why: "the registry does not allow deletes", Hint: "set storage.delete.enabled in its configuration"})
 		}
 		return err
 	}

@@ -104,9 +104,9 @@ func (r *Registry) fail(op string, c *call, err error) error {
 		return out
 	case errors.As(err, &rs), errors.As(seen.err, &rs):
 	case bound.Of(err) != nil:
-		rs = &reason{Rejected, bound.Of(err).Error(), "check that the address points to a registry"}
+		rs = &reason{Trouble: Rejected, Why: bound.Of(err).Error(), Hint: "check that the address points to a registry"}
 	case isDigestMismatch(err):
-		rs = &reason{Mismatch, "the content does not match its digest", "the copy was discarded; a proxy may be modifying the content"}
+		rs = &reason{Trouble: Mismatch, Why: "the content does not match its digest", Hint: "the copy was discarded; a proxy may be modifying the content"}
 	case seen.status >= 400:
 		rs = statusReason(seen)
 		out.Err = &refusal{err, seen.codes, lacksProject(seen)}
@@ -115,28 +115,23 @@ func (r *Registry) fail(op string, c *call, err error) error {
 	default:
 		rs = connectionReason(r.spec.Address, err)
 	}
-	out.Trouble, out.Why, out.Hint = rs.trouble, rs.why, rs.hint
+	out.Trouble, out.Why, out.Hint = rs.Trouble, rs.Why, rs.Hint
 	return out
 }
 
 // reason explains a failure that an HTTP status does not describe.
-type reason struct {
-	trouble   Trouble
-	why, hint string
-}
-
-func (r *reason) Error() string { return r.why }
+type reason = fleet.Cause[Registry]
 
 // statuses explains HTTP error statuses. The registry's own message is appended.
 var statuses = map[int]reason{
-	http.StatusUnauthorized:          {NoLogin, "login rejected", "run docker login, or check the registry's credential"},
-	http.StatusForbidden:             {Forbidden, "not allowed", "check that the repository exists and this user may write to it"},
-	http.StatusNotFound:              {Missing, "not found", ""},
-	http.StatusMethodNotAllowed:      {Unsupported, "the registry does not support this", ""},
-	http.StatusTooManyRequests:       {Limited, "too many requests for this registry", "set a rate limit or lower the concurrency"},
-	http.StatusRequestEntityTooLarge: {Rejected, "too large for the registry, or for a proxy in front of it", "raise the proxy's limit (nginx: client_max_body_size)"},
-	http.StatusRequestTimeout:        {Silent, "the registry timed out", ""},
-	http.StatusInsufficientStorage:   {Failing, "the registry's disk is full", ""},
+	http.StatusUnauthorized:          {Trouble: NoLogin, Why: "login rejected", Hint: "run docker login, or check the registry's credential"},
+	http.StatusForbidden:             {Trouble: Forbidden, Why: "not allowed", Hint: "check that the repository exists and this user may write to it"},
+	http.StatusNotFound:              {Trouble: Missing, Why: "not found"},
+	http.StatusMethodNotAllowed:      {Trouble: Unsupported, Why: "the registry does not support this"},
+	http.StatusTooManyRequests:       {Trouble: Limited, Why: "too many requests for this registry", Hint: "set a rate limit or lower the concurrency"},
+	http.StatusRequestEntityTooLarge: {Trouble: Rejected, Why: "too large for the registry, or for a proxy in front of it", Hint: "raise the proxy's limit (nginx: client_max_body_size)"},
+	http.StatusRequestTimeout:        {Trouble: Silent, Why: "the registry timed out"},
+	http.StatusInsufficientStorage:   {Trouble: Failing, Why: "the registry's disk is full"},
 }
 
 func statusReason(a attempt) *reason {
@@ -144,18 +139,18 @@ func statusReason(a attempt) *reason {
 	switch {
 	case known:
 	case a.status >= 500 && !slices.Contains(a.codes, partUnknown):
-		rs = reason{Failing, fmt.Sprintf("server error (%d %s)", a.status, http.StatusText(a.status)), ""}
+		rs = reason{Trouble: Failing, Why: fmt.Sprintf("server error (%d %s)", a.status, http.StatusText(a.status))}
 	default:
-		rs = reason{Rejected, fmt.Sprintf("refused (%d %s)", a.status, http.StatusText(a.status)), ""}
+		rs = reason{Trouble: Rejected, Why: fmt.Sprintf("refused (%d %s)", a.status, http.StatusText(a.status))}
 	}
 	if lacksProject(a) {
 		rs = statuses[http.StatusNotFound]
 	}
 	if a.says != "" {
-		rs.why += ": " + a.says
+		rs.Why += ": " + a.says
 	}
 	if a.wait > 0 {
-		rs.why += "; retry after " + human.Span(a.wait)
+		rs.Why += "; retry after " + human.Span(a.wait)
 	}
 	return &rs
 }
@@ -178,29 +173,29 @@ func connectionReason(address string, err error) *reason {
 	has := func(words string) bool { return strings.Contains(err.Error(), words) }
 	switch {
 	case errors.As(err, &dns):
-		return &reason{Refused, "cannot resolve " + address + ": " + sanitize.Line(dns.Err), "check the address"}
+		return &reason{Trouble: Refused, Why: "cannot resolve " + address + ": " + sanitize.Line(dns.Err), Hint: "check the address"}
 	case errors.As(err, &unknown):
-		return &reason{BadTLS, "the certificate of " + address + " is not trusted: unknown CA", "set ca to its CA file"}
+		return &reason{Trouble: BadTLS, Why: "the certificate of " + address + " is not trusted: unknown CA", Hint: "set ca to its CA file"}
 	case errors.As(err, &host):
-		return &reason{BadTLS, "the certificate of " + address + " is for a different name: " + sanitize.Line(host.Error()), "fix the address"}
+		return &reason{Trouble: BadTLS, Why: "the certificate of " + address + " is for a different name: " + sanitize.Line(host.Error()), Hint: "fix the address"}
 	case errors.As(err, &invalid):
-		return &reason{BadTLS, "the certificate of " + address + " is not valid: " + sanitize.Line(invalid.Error()), "renew it"}
+		return &reason{Trouble: BadTLS, Why: "the certificate of " + address + " is not valid: " + sanitize.Line(invalid.Error()), Hint: "renew it"}
 	case has("server gave HTTP response to HTTPS client"), has("first record does not look like a TLS handshake"):
-		return &reason{BadTLS, address + " does not speak TLS", "if you want plain HTTP, set plain_http: true"}
+		return &reason{Trouble: BadTLS, Why: address + " does not speak TLS", Hint: "if you want plain HTTP, set plain_http: true"}
 	case has("remote error: tls"), has("tls: "):
-		return &reason{BadTLS, "TLS with " + address + " failed: " + sanitize.Line(err.Error()), ""}
+		return &reason{Trouble: BadTLS, Why: "TLS with " + address + " failed: " + sanitize.Line(err.Error())}
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout(), has("timeout awaiting response headers"):
-		return &reason{Silent, "no answer from " + address, "check the host and the network"}
+		return &reason{Trouble: Silent, Why: "no answer from " + address, Hint: "check the host and the network"}
 	case errors.Is(err, syscall.ECONNREFUSED), has("connection refused"), has("actively refused"):
-		return &reason{Refused, address + " refused the connection", "check that the registry is running and listening on that port"}
+		return &reason{Trouble: Refused, Why: address + " refused the connection", Hint: "check that the registry is running and listening on that port"}
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return &reason{Refused, "no route to " + address, "check the network"}
+		return &reason{Trouble: Refused, Why: "no route to " + address, Hint: "check the network"}
 	case has("malformed HTTP response"):
-		return &reason{BadTLS, "the response from " + address + " is not HTTP", "check whether the registry expects TLS"}
+		return &reason{Trouble: BadTLS, Why: "the response from " + address + " is not HTTP", Hint: "check whether the registry expects TLS"}
 	case brokenConnection(err):
-		return &reason{Broken, address + " closed the connection", ""}
+		return &reason{Trouble: Broken, Why: address + " closed the connection"}
 	}
-	return &reason{Other, sanitize.Line(err.Error()), ""}
+	return &reason{Trouble: Other, Why: sanitize.Line(err.Error())}
 }
 
 // brokenConnection reports whether the connection was lost during a call. It has to match

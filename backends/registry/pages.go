@@ -77,7 +77,7 @@ var (
 
 // nextPage returns the address of the page after the one at base, or nil if there is none.
 func nextPage(base *url.URL, headers []string) (*url.URL, error) {
-	unreadable := &reason{Broken, "its Link header cannot be read", ""}
+	unreadable := &reason{Trouble: Broken, Why: "its Link header cannot be read"}
 	for _, h := range headers {
 		for strings.Trim(h, ", \t") != "" {
 			link := linkValue.FindStringSubmatch(h)
@@ -114,7 +114,7 @@ func (r *Registry) list(ctx context.Context, op string, c *call, p *pager, read 
 				return err
 			}
 			if p.next != nil && visited[p.next.String()] {
-				return &reason{Broken, "its pages form a loop", ""}
+				return &reason{Trouble: Broken, Why: "its pages form a loop"}
 			}
 			return p.bad
 		})

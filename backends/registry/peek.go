@@ -29,7 +29,7 @@ func (r *Registry) ConfigFor(ctx context.Context, repository, digest, wanted str
 		p, _ := platform.Parse(wanted) // an invalid one matches nothing
 		child, err := manifest.GetPlatformDesc(m, &p)
 		if err != nil {
-			return v1.Image{}, r.fail("read "+name(repository, digest), c, &reason{Missing, "it has no image for " + wanted, ""})
+			return v1.Image{}, r.fail("read "+name(repository, digest), c, &reason{Trouble: Missing, Why: "it has no image for " + wanted})
 		}
 		if m, err = r.manifestOf(ctx, repository, string(child.Digest), c); err != nil {
 			return v1.Image{}, err

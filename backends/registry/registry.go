@@ -279,7 +279,7 @@ func (r *Registry) digest(ctx context.Context, repository, reference string, c *
 		}
 	}
 	if err == nil && !IsDigest(digest) {
-		err = r.fail(op, c, &reason{Rejected, "the response has no digest", ""})
+		err = r.fail(op, c, &reason{Trouble: Rejected, Why: "the response has no digest"})
 	}
 	return digest, err
 }

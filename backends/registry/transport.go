@@ -57,9 +57,9 @@ func newTransport(spec fleet.Registry) (*transport, error) {
 	roots, err := ownfile.ReadCA(spec.CA)
 	switch {
 	case errors.Is(err, ownfile.ErrNoCertificate):
-		return nil, &reason{BadTLS, spec.CA + " contains no certificate", "check the \"ca\" setting"}
+		return nil, &reason{Trouble: BadTLS, Why: spec.CA + " contains no certificate", Hint: "check the \"ca\" setting"}
 	case err != nil:
-		return nil, &reason{BadTLS, "its CA file cannot be read: " + sanitize.Line(err.Error()), "check the \"ca\" setting"}
+		return nil, &reason{Trouble: BadTLS, Why: "its CA file cannot be read: " + sanitize.Line(err.Error()), Hint: "check the \"ca\" setting"}
 	}
 	conf.RootCAs = roots
 	concurrency := max(1, spec.Concurrency)
@@ -91,7 +91,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, errGaveUp // the library would replace a failed list of referrers with an empty one
 	}
 	if req.URL.Scheme != "https" && !t.spec.PlainHTTP {
-		err := &reason{BadTLS, "it redirects to an address without TLS", "check whether its realm or storage URL uses http://"}
+		err := &reason{Trouble: BadTLS, Why: "it redirects to an address without TLS", Hint: "check whether its realm or storage URL uses http://"}
 		c.saw(attempt{err: err})
 		return nil, err
 	}
@@ -218,7 +218,7 @@ func (t *transport) once(req *http.Request, c *call) (*http.Response, error) {
 	for left := t.gate.left(); left > 0; left = t.gate.left() {
 		left += rand.N(left/4 + time.Millisecond) // jitter
 		if !c.mayWait(left) {
-			return nil, &reason{Limited, "rate limited for another " + human.Span(left), ""}
+			return nil, &reason{Trouble: Limited, Why: "rate limited for another " + human.Span(left)}
 		}
 		t.announce(ctx, c, left, http.StatusTooManyRequests)
 		if err := retry.Sleep(ctx, left); err != nil {
@@ -260,7 +260,7 @@ func (t *transport) answer(req *http.Request) (*http.Response, error) {
 		if err == nil {
 			resp.Body.Close()
 		}
-		return nil, &reason{Silent, fmt.Sprintf("no answer from %s within %s", t.spec.Address, human.Span(answerLimit)), "check the host and the network"}
+		return nil, &reason{Trouble: Silent, Why: fmt.Sprintf("no answer from %s within %s", t.spec.Address, human.Span(answerLimit)), Hint: "check the host and the network"}
 	}
 	if err != nil {
 		cancel()

@@ -151,7 +151,7 @@ func (w *walk) read(ctx context.Context, n *node, depth int, top, many bool) err
 	digest := n.digest
 	if many || depth > maxDepth {
 		return w.from.fail("read "+name(w.Repository, digest), &call{},
-			&reason{Rejected, fmt.Sprintf("the image has more than %d manifests, or more than %d levels of nesting", maxManifests, maxDepth), ""})
+			&reason{Trouble: Rejected, Why: fmt.Sprintf("the image has more than %d manifests, or more than %d levels of nesting", maxManifests, maxDepth)})
 	}
 	if !top && w.copier.brought(w.TargetRepository, digest) {
 		n.there = true
@@ -175,7 +175,7 @@ func (w *walk) read(ctx context.Context, n *node, depth int, top, many bool) err
 		return err
 	}
 	if got := string(n.manifest.GetDescriptor().Digest); got != digest {
-		return w.from.fail("read "+name(w.Repository, digest), &call{}, &reason{Mismatch, "got a different manifest: " + Short(got), ""})
+		return w.from.fail("read "+name(w.Repository, digest), &call{}, &reason{Trouble: Mismatch, Why: "got a different manifest: " + Short(got)})
 	}
 	n.size = n.manifest.GetDescriptor().Size
 	var err error
@@ -267,7 +267,7 @@ func (w *walk) wanted(p *platform.Platform) bool {
 func (w *walk) checkSizes(n *node) error {
 	for _, b := range n.blobs {
 		if b.Size < 0 || b.Digest.Validate() != nil {
-			return w.from.fail("read "+name(w.Repository, n.digest), &call{}, &reason{Rejected, "it references a blob with an invalid digest or size", ""})
+			return w.from.fail("read "+name(w.Repository, n.digest), &call{}, &reason{Trouble: Rejected, Why: "it references a blob with an invalid digest or size"})
 		}
 	}
 	return nil

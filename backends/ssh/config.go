@@ -89,7 +89,7 @@ func HasOwnProgram() bool { return os.Getenv("RINGSIDE_SSH") != "" }
 
 func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error) {
 	if strings.HasPrefix(to.Address, "-") || strings.HasPrefix(to.User, "-") {
-		return nil, &reason{Misconfigured, "the SSH address or user starts with a dash", "ssh could mistake it for an option", nil}
+		return nil, &reason{Trouble: Misconfigured, Why: "the SSH address or user starts with a dash", Hint: "ssh could mistake it for an option"}
 	}
 	if to.Config == fleet.NoSSHConfig && to.Extra == "" {
 		return defaults(to), nil
@@ -129,7 +129,7 @@ func (r *resolver) ask(ctx context.Context, to fleet.SSH, args []string) (*setti
 	case errors.Is(err, exec.ErrNotFound) && to.Config == "" && to.Extra == "":
 		return defaults(to), nil
 	case err != nil:
-		return nil, &reason{Misconfigured, "ssh -G failed: " + cmp.Or(complaint(log.String()), err.Error()), "check your ssh_config", err}
+		return nil, &reason{Trouble: Misconfigured, Why: "ssh -G failed: " + cmp.Or(complaint(log.String()), err.Error()), Hint: "check your ssh_config", Err: err}
 	}
 	s := parseSettings(out.String())
 	if dependsOnName := s.Host == "" || HasOwnProgram() || nameToken.MatchString(out.String()); dependsOnName {

@@ -35,7 +35,7 @@ func (l *link) dial(attempt *login) (*conn, error) {
 	c, err = l.dialMaster()
 	l.usesProgram.Store(true)
 	l.unshared.Store(errors.Is(err, ErrUnshared))
-	if err != nil && attempt.heard.Load() > 0 && reasonOf(err).isSilence() {
+	if err != nil && attempt.heard.Load() > 0 && isSilence(reasonOf(err)) {
 		return nil, errStalled
 	}
 	return c, err
@@ -118,7 +118,7 @@ func (l *link) shakeHands(ctx context.Context, server listened) (*conn, error) {
 	if err != nil && s.HaveProgram {
 		return nil, errProgram // the system's ssh skips lines that it cannot parse
 	} else if err != nil {
-		return nil, &reason{Misconfigured, "cannot read known_hosts: " + err.Error(), "", err}
+		return nil, &reason{Trouble: Misconfigured, Why: "cannot read known_hosts: " + err.Error(), Err: err}
 	}
 
 	name := net.JoinHostPort(s.Host, s.Port)
@@ -149,7 +149,7 @@ func (s *settings) explainHandshake(err error, known *knownHosts, keys keyring) 
 	var key *reason
 	switch {
 	case errors.As(err, &key):
-		mayAccept := key.trouble == UnknownKey && (s.AcceptsNewKeys || known.capitals)
+		mayAccept := key.Trouble == UnknownKey && (s.AcceptsNewKeys || known.capitals)
 		if s.HaveProgram && (known.authorities || mayAccept) {
 			return errProgram
 		}

@@ -29,54 +29,47 @@ const (
 // reason describes a failure. The why field never names the host, so that hosts with the
 // same failure can be reported together. In hint, HOST is a placeholder for the host's
 // address.
-type reason struct {
-	trouble   fleet.Trouble
-	why, hint string
-	err       error
-}
-
-func (r *reason) Error() string { return r.why }
-func (r *reason) Unwrap() error { return r.err }
+type reason = fleet.Cause[Host]
 
 var (
-	errUnknownKey   = &reason{UnknownKey, "host key is unknown", "log in once by hand and check the fingerprint: ssh HOST", nil}
-	errRefused      = &reason{Refused, "connection refused", "the host is up: check that sshd is running", nil}
-	errNoJump       = &reason{Unreachable, "its jump host or proxy reports a refused connection", "check the jump host; try: ssh HOST", nil}
-	errStalled      = &reason{Mute, "sshd greets, but the login does not finish", "the host or this machine may be overloaded: check their load", context.DeadlineExceeded}
-	errSilentWay    = &reason{Unreachable, "no answer through its jump host or proxy", "check that first, then the host; try: ssh HOST", context.DeadlineExceeded}
-	errSilentSocket = &reason{Failed, "logged in, but the forwarded connection gets no answer", "", context.DeadlineExceeded}
-	errNoName       = &reason{Unreachable, "host name does not resolve", "check the address HOST", nil}
-	errNoRoute      = &reason{Unreachable, "no route to the host", "check the host and the network", nil}
+	errUnknownKey   = &reason{Trouble: UnknownKey, Why: "host key is unknown", Hint: "log in once by hand and check the fingerprint: ssh HOST"}
+	errRefused      = &reason{Trouble: Refused, Why: "connection refused", Hint: "the host is up: check that sshd is running"}
+	errNoJump       = &reason{Trouble: Unreachable, Why: "its jump host or proxy reports a refused connection", Hint: "check the jump host; try: ssh HOST"}
+	errStalled      = &reason{Trouble: Mute, Why: "sshd greets, but the login does not finish", Hint: "the host or this machine may be overloaded: check their load", Err: context.DeadlineExceeded}
+	errSilentWay    = &reason{Trouble: Unreachable, Why: "no answer through its jump host or proxy", Hint: "check that first, then the host; try: ssh HOST", Err: context.DeadlineExceeded}
+	errSilentSocket = &reason{Trouble: Failed, Why: "logged in, but the forwarded connection gets no answer", Err: context.DeadlineExceeded}
+	errNoName       = &reason{Trouble: Unreachable, Why: "host name does not resolve", Hint: "check the address HOST"}
+	errNoRoute      = &reason{Trouble: Unreachable, Why: "no route to the host", Hint: "check the host and the network"}
 )
 
 // changedKey explains how to remove a host's old key. name is the host's name in
 // known_hosts.
 func changedKey(name, file string) *reason {
-	r := &reason{ChangedKey, "host key has changed", "someone may be intercepting the connection; if the host was reinstalled, ", nil}
+	r := &reason{Trouble: ChangedKey, Why: "host key has changed", Hint: "someone may be intercepting the connection; if the host was reinstalled, "}
 	if name == "" {
-		r.hint += "ssh HOST shows how to remove the old key"
+		r.Hint += "ssh HOST shows how to remove the old key"
 	} else {
-		r.hint += "run: " + Quote("ssh-keygen", "-R", name, "-f", file)
+		r.Hint += "run: " + Quote("ssh-keygen", "-R", name, "-f", file)
 	}
 	return r
 }
 
 func noAnswer(accepted bool) *reason {
 	if accepted {
-		return &reason{Mute, "sshd accepts connections but does not answer", "the host may be hung or overloaded: check its console", context.DeadlineExceeded}
+		return &reason{Trouble: Mute, Why: "sshd accepts connections but does not answer", Hint: "the host may be hung or overloaded: check its console", Err: context.DeadlineExceeded}
 	}
-	return &reason{Unreachable, "no answer on the SSH port", "check the host and the network", context.DeadlineExceeded}
+	return &reason{Trouble: Unreachable, Why: "no answer on the SSH port", Hint: "check the host and the network", Err: context.DeadlineExceeded}
 }
 
-func lost(err error) *reason { return &reason{Lost, "connection lost", "", err} }
+func lost(err error) *reason { return &reason{Trouble: Lost, Why: "connection lost", Err: err} }
 
 func denied(offered int, locked bool) *reason {
-	r := &reason{Denied, "login refused", "check that your key is in the agent and authorized there; try: ssh HOST", nil}
+	r := &reason{Trouble: Denied, Why: "login refused", Hint: "check that your key is in the agent and authorized there; try: ssh HOST"}
 	switch {
 	case locked:
-		r.hint = "a key needs its passphrase: load it with ssh-add"
+		r.Hint = "a key needs its passphrase: load it with ssh-add"
 	case offered == 0:
-		r.hint = "there was no key to offer: load one with ssh-add"
+		r.Hint = "there was no key to offer: load one with ssh-add"
 	}
 	return r
 }
@@ -96,15 +89,15 @@ func dialFailure(err error) error {
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		return errNoRoute
 	}
-	return &reason{Unreachable, err.Error(), "", err}
+	return &reason{Trouble: Unreachable, Why: err.Error(), Err: err}
 }
 
 // IsStalled reports whether the host has greeted, and then did not finish the login or the script.
 func IsStalled(err error) bool { return errors.Is(err, errStalled) || fleet.TroubleOf(err) == Slow }
 
 // isSilence reports whether a broken path could have caused the failure.
-func (r *reason) isSilence() bool {
-	return slices.Contains([]fleet.Trouble{Mute, Unreachable, Lost, Slow}, r.trouble)
+func isSilence(r *reason) bool {
+	return slices.Contains([]fleet.Trouble{Mute, Unreachable, Lost, Slow}, r.Trouble)
 }
 
 func reasonOf(err error) *reason {
@@ -113,11 +106,11 @@ func reasonOf(err error) *reason {
 	case err == nil, errors.As(err, &r):
 		return r
 	case errors.Is(err, context.DeadlineExceeded):
-		return &reason{trouble: Slow, why: "logged in, but the command did not finish in time"}
+		return &reason{Trouble: Slow, Why: "logged in, but the command did not finish in time"}
 	case errors.Is(err, context.Canceled):
-		return &reason{trouble: Failed, why: "cancelled"}
+		return &reason{Trouble: Failed, Why: "cancelled"}
 	}
-	return &reason{trouble: Failed, why: err.Error()}
+	return &reason{Trouble: Failed, Why: err.Error()}
 }
 
 // fail turns any error into a *fleet.Error. It may ask the jump host, for up to pingLimit.
@@ -130,18 +123,18 @@ func (h *Host) fail(op string, err error) error {
 	way := h.Way()
 	switch jump := h.link.Load().findBrokenJump(err); {
 	case jump != nil:
-		own := r.trouble
+		own := r.Trouble
 		way = Way{Via: jump.name, Broken: true}
 		r = jump.describe()
 		if mayHaveRun := !errors.Is(err, jump) && (own == Lost || own == Slow); mayHaveRun {
-			r.trouble = own
+			r.Trouble = own
 		}
-	case way.Unproven && errors.Is(r, context.DeadlineExceeded) && r.isSilence():
+	case way.Unproven && errors.Is(r, context.DeadlineExceeded) && isSilence(r):
 		r = errSilentWay // ssh reports a mute server even if its proxy has reached none
 	}
 
-	return &fleet.Error{Where: "host " + h.spec.Name, Op: op, Trouble: r.trouble, Why: sanitize.Line(r.why),
-		Hint: sanitize.Line(strings.ReplaceAll(r.hint, "HOST", h.spec.SSH.Address)), Err: way.Wrap(err)}
+	return &fleet.Error{Where: "host " + h.spec.Name, Op: op, Trouble: r.Trouble, Why: sanitize.Line(r.Why),
+		Hint: sanitize.Line(strings.ReplaceAll(r.Hint, "HOST", h.spec.SSH.Address)), Err: way.Wrap(err)}
 }
 
 // lastLine returns the last line of a program's error message, which usually gives the

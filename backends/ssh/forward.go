@@ -32,15 +32,15 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 	rejected, _ := errors.AsType[*gossh.OpenChannelError](err)
 	switch {
 	case errors.Is(err, ErrUnshared):
-		err = &reason{Misconfigured, "cannot reach its sockets, because ssh cannot share a connection to it", "that needs OpenSSH 7.4 or later on Linux or macOS, a login without a prompt, and no RINGSIDE_SSH", err}
+		err = &reason{Trouble: Misconfigured, Why: "cannot reach its sockets, because ssh cannot share a connection to it", Hint: "that needs OpenSSH 7.4 or later on Linux or macOS, a login without a prompt, and no RINGSIDE_SSH", Err: err}
 	case rejected != nil && rejected.Reason == gossh.UnknownChannelType:
-		err = &reason{Misconfigured, "its SSH server cannot forward to " + address, "dropbear forwards only TCP: make the proxy listen on 127.0.0.1 too, and use that address", ErrNoSocket}
+		err = &reason{Trouble: Misconfigured, Why: "its SSH server cannot forward to " + address, Hint: "dropbear forwards only TCP: make the proxy listen on 127.0.0.1 too, and use that address", Err: ErrNoSocket}
 	case rejected != nil:
 		cause := ErrNoSocket
 		if rejected.Reason == gossh.Prohibited {
 			cause = ErrNoForwarding
 		}
-		err = &reason{Failed, "cannot connect to " + address + " there: " + rejected.Message, "check that it is listening, that your user can access it, and that sshd allows forwarding", cause}
+		err = &reason{Trouble: Failed, Why: "cannot connect to " + address + " there: " + rejected.Message, Hint: "check that it is listening, that your user can access it, and that sshd allows forwarding", Err: cause}
 	}
 	return c, h.fail("connect", err)
 }

@@ -69,7 +69,7 @@ func (h *Host) resolve(ctx context.Context) (*link, error) {
 		}
 		h.link.Store(l)
 	} else if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = &reason{Failed, "reading ssh_config took too long", "check this machine's load; try: ssh -G HOST", ctx.Err()}
+		err = &reason{Trouble: Failed, Why: "reading ssh_config took too long", Hint: "check this machine's load; try: ssh -G HOST", Err: ctx.Err()}
 	}
 	return l, err
 }

@@ -72,12 +72,12 @@ func (e *jumpError) Unwrap() error { return e.err }
 // describe returns the failure as the hosts behind it report it.
 func (e *jumpError) describe() *reason {
 	own := reasonOf(e.err)
-	r := &reason{trouble: own.trouble, why: "jump host " + e.name + ": " + own.why, hint: own.hint}
-	if own.isSilence() || own.trouble == Refused {
-		r.trouble = Unreachable
-		r.hint = "check the jump host; try: ssh HOST"
+	r := &reason{Trouble: own.Trouble, Why: "jump host " + e.name + ": " + own.Why, Hint: own.Hint}
+	if isSilence(own) || own.Trouble == Refused {
+		r.Trouble = Unreachable
+		r.Hint = "check the jump host; try: ssh HOST"
 	}
-	r.hint = strings.ReplaceAll(r.hint, "HOST", e.name)
+	r.Hint = strings.ReplaceAll(r.Hint, "HOST", e.name)
 	return r
 }
 
@@ -92,7 +92,7 @@ func (l *link) findBrokenJump(err error) *jumpError {
 	if known, ok := errors.AsType[*jumpError](err); ok {
 		return known
 	}
-	if l == nil || !l.sharesJump() || !reasonOf(err).isSilence() {
+	if l == nil || !l.sharesJump() || !isSilence(reasonOf(err)) {
 		return nil
 	}
 
@@ -120,8 +120,8 @@ func (l *link) dialThroughJump(ctx context.Context, address string) (net.Conn, e
 	case strings.Contains(rejected.Message, "No route to host"), strings.Contains(rejected.Message, "Host is"):
 		return nil, errNoRoute
 	}
-	return nil, l.jump.failAsJump(&reason{Failed, "does not forward the connection: " + lastLine(rejected.Message),
-		"check that HOST can resolve and reach the address, and that its sshd allows forwarding", nil})
+	return nil, l.jump.failAsJump(&reason{Trouble: Failed, Why: "does not forward the connection: " + lastLine(rejected.Message),
+		Hint: "check that HOST can resolve and reach the address, and that its sshd allows forwarding"})
 }
 
 func (s *settings) isProxied() bool { return s.Jump != "" || s.ProxyDigest != "" }

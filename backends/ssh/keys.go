@@ -100,7 +100,7 @@ func (k *knownHosts) check(address string, at net.Addr, key gossh.PublicKey) err
 	case err == nil:
 		return nil
 	case errors.As(err, &revoked):
-		return &reason{ChangedKey, "host key is revoked", "", nil}
+		return &reason{Trouble: ChangedKey, Why: "host key is revoked"}
 	case errors.As(err, &mismatch) && len(mismatch.Want) > 0:
 		return changedKey(knownhosts.Normalize(address), mismatch.Want[0].Filename)
 	}

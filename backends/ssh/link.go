@@ -59,7 +59,7 @@ func (p *Pool) linkTo(ctx context.Context, to fleet.SSH, jumps int) (*link, erro
 	key := linkKey{settings: s.Digest}
 	if jump, ok := s.lastJump(to); ok && !HasOwnProgram() {
 		if jumps == 0 {
-			return nil, &reason{Misconfigured, "its jump hosts form a loop", "check ProxyJump in your ssh_config", nil}
+			return nil, &reason{Trouble: Misconfigured, Why: "its jump hosts form a loop", Hint: "check ProxyJump in your ssh_config"}
 		}
 		if key.jump, err = p.linkTo(ctx, jump, jumps-1); err != nil {
 			return nil, err
@@ -251,7 +251,7 @@ type refusal struct {
 
 func (r *refusal) note(err error) {
 	_, isJumps := errors.AsType[*jumpError](err) // the jump host has its own pause
-	if isJumps || !slices.Contains([]fleet.Trouble{Refused, Denied, Lost}, reasonOf(err).trouble) {
+	if isJumps || !slices.Contains([]fleet.Trouble{Refused, Denied, Lost}, reasonOf(err).Trouble) {
 		*r = refusal{}
 		return
 	}

@@ -108,7 +108,7 @@ func (m *master) connect() (*conn, error) {
 
 	said := m.stderr.String()
 	err := programFailure(said)
-	needsUsersMaster := reasonOf(err).trouble == Denied && m.link.settings.hasUsersMaster()
+	needsUsersMaster := reasonOf(err).Trouble == Denied && m.link.settings.hasUsersMaster()
 	if needsUsersMaster || cannotShare.MatchString(said) {
 		return nil, ErrUnshared
 	}

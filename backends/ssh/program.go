@@ -94,7 +94,7 @@ func (l *link) runProgram(ctx context.Context, s Script, out *capture, stderr *b
 	case running.Err() != nil:
 		return r, running.Err()
 	case cmd.ProcessState == nil:
-		return r, &reason{Misconfigured, "cannot start ssh: " + err.Error(), "check that an OpenSSH client is installed", err}
+		return r, &reason{Trouble: Misconfigured, Why: "cannot start ssh: " + err.Error(), Hint: "check that an OpenSSH client is installed", Err: err}
 	}
 	switch r.Code = cmd.ProcessState.ExitCode(); {
 	case r.Code == 255 && !login.seen.Load():
@@ -144,5 +144,5 @@ func programFailure(stderr string) error {
 			return row.is
 		}
 	}
-	return &reason{trouble: Failed, why: "ssh: " + cmp.Or(lastLine(stderr), "failed without a message")}
+	return &reason{Trouble: Failed, Why: "ssh: " + cmp.Or(lastLine(stderr), "failed without a message")}
 }

@@ -146,7 +146,7 @@ func (h *Host) Check(s Script, r Result) error {
 	case r.Cut:
 		return h.fail(s.Name, bound.Exceeded(int64(len(r.Out)), ""))
 	case r.Code == noSuchFile:
-		return h.fail(s.Name, &reason{Failed, lastLine(r.Stderr), "", fs.ErrNotExist})
+		return h.fail(s.Name, &reason{Trouble: Failed, Why: lastLine(r.Stderr), Err: fs.ErrNotExist})
 	case r.Code != 0:
 		return h.fail(s.Name, errors.New(cmp.Or(lastLine(r.Stderr), lastLine(string(r.Out)), fmt.Sprint("exit code ", r.Code))))
 	}
@@ -157,7 +157,7 @@ func (l *link) runShared(ctx context.Context, s Script, out *capture, stderr io.
 	if s.Repeatable {
 		if session := l.takeReadySession(); session != nil {
 			r, err := l.runInSession(ctx, session, s, out, stderr)
-			if _, _, first := out.state(); reasonOf(err).trouble != Lost || !first.IsZero() {
+			if _, _, first := out.state(); reasonOf(err).Trouble != Lost || !first.IsZero() {
 				return r, err
 			}
 		}

@@ -153,7 +153,7 @@ func (a *api) info(ctx context.Context, out *API) error {
 	}
 	i, err := parseInfo(got.body)
 	if err != nil {
-		return a.cluster.fail("api", "GET "+out.URL+"/info", &reason{Garbled, "the response does not list Swift capabilities", "check that this is a Swift proxy"})
+		return a.cluster.fail("api", "GET "+out.URL+"/info", &reason{Trouble: Garbled, Why: "the response does not list Swift capabilities", Hint: "check that this is a Swift proxy"})
 	}
 	out.Version, out.Policies, out.Features, out.MaxFile = i.Version, i.Policies, i.Features, i.MaxFile
 	slices.Sort(out.Features)
@@ -211,7 +211,7 @@ func (c *Cluster) Containers(ctx context.Context, after string, limit int) ([]Co
 
 func (c *Cluster) hasLogin() error {
 	if c.api == nil || c.spec.Auth == nil {
-		return c.fail("api", "log in", &reason{BadLogin, "the cluster has no \"auth\" setting", `add auth: {tempauth: CREDENTIAL} or auth: {cloud: NAME} to it`})
+		return c.fail("api", "log in", &reason{Trouble: BadLogin, Why: "the cluster has no \"auth\" setting", Hint: `add auth: {tempauth: CREDENTIAL} or auth: {cloud: NAME} to it`})
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (c *Cluster) hasLogin() error {
 // Ping queries the API once, for "ringside check".
 func (c *Cluster) Ping(ctx context.Context) (*API, error) {
 	if c.api == nil {
-		return nil, c.fail("api", "connect", &reason{Other, "no proxy is configured for the cluster", ""})
+		return nil, c.fail("api", "connect", &reason{Trouble: Other, Why: "no proxy is configured for the cluster"})
 	}
 	return c.api.ask(ctx)
 }
@@ -259,12 +259,12 @@ func code(err error) error {
 		{507, Rejected, "no space (507)", ""},
 	} {
 		if gophercloud.ResponseCodeIs(err, row.status) {
-			return &reason{row.trouble, row.why, row.hint}
+			return &reason{Trouble: row.trouble, Why: row.why, Hint: row.hint}
 		}
 	}
 	var unexpected gophercloud.ErrUnexpectedResponseCode
 	if errors.As(err, &unexpected) {
-		return &reason{Rejected, fmt.Sprintf("unexpected status %d", unexpected.Actual), ""}
+		return &reason{Trouble: Rejected, Why: fmt.Sprintf("unexpected status %d", unexpected.Actual)}
 	}
 	return err
 }

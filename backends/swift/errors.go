@@ -45,12 +45,7 @@ func TroubleOf(err error) Trouble {
 }
 
 // reason is an explained failure that has no location attached yet.
-type reason struct {
-	trouble   Trouble
-	why, hint string
-}
-
-func (r *reason) Error() string { return r.why }
+type reason = fleet.Cause[Cluster]
 
 // fail wraps err in a *fleet.Error with an explanation and a hint.
 func (c *Cluster) fail(part, op string, err error) error {
@@ -63,7 +58,7 @@ func (c *Cluster) fail(part, op string, err error) error {
 	}
 	out := &fleet.Error{Where: "cluster " + c.spec.Name + ": " + part, Op: op, Err: err}
 	r := explain(err)
-	out.Trouble, out.Why, out.Hint = r.trouble, r.why, r.hint
+	out.Trouble, out.Why, out.Hint = r.Trouble, r.Why, r.Hint
 	return out
 }
 
@@ -79,29 +74,29 @@ func explain(err error) *reason {
 	case errors.As(err, &r):
 		return r
 	case bound.Of(err) != nil:
-		return &reason{Garbled, bound.Of(err).Error(), "check that Swift is listening on that port"}
+		return &reason{Trouble: Garbled, Why: bound.Of(err).Error(), Hint: "check that Swift is listening on that port"}
 	case errors.Is(err, context.Canceled):
-		return &reason{Other, "cancelled", ""}
+		return &reason{Trouble: Other, Why: "cancelled"}
 	case timedOut(err):
-		return &reason{Silent, "timed out", "check the host and the network; a failing disk can also slow a server down"}
+		return &reason{Trouble: Silent, Why: "timed out", Hint: "check the host and the network; a failing disk can also slow a server down"}
 	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(err.Error(), "refused"): // Windows uses a different errno
-		return &reason{Refused, "connection refused", "the host is up, but nothing is listening: check the service and its log"}
+		return &reason{Trouble: Refused, Why: "connection refused", Hint: "the host is up, but nothing is listening: check the service and its log"}
 	case errors.As(err, &dns):
-		return &reason{Unreachable, "the name cannot be resolved: " + sanitize.Line(dns.Err), "check the address"}
+		return &reason{Trouble: Unreachable, Why: "the name cannot be resolved: " + sanitize.Line(dns.Err), Hint: "check the address"}
 	case errors.Is(err, syscall.EHOSTUNREACH): // nothing on its network answers at that address
-		return &reason{Silent, "no route to host", "check that the host is up and this machine is on the storage network"}
+		return &reason{Trouble: Silent, Why: "no route to host", Hint: "check that the host is up and this machine is on the storage network"}
 	case errors.Is(err, syscall.ENETUNREACH):
-		return &reason{Unreachable, "network unreachable", "check that this machine is on the storage network"}
+		return &reason{Trouble: Unreachable, Why: "network unreachable", Hint: "check that this machine is on the storage network"}
 	case errors.As(err, &unknown):
-		return &reason{BadTLS, "the certificate is not trusted: unknown CA", "set tls.ca"}
+		return &reason{Trouble: BadTLS, Why: "the certificate is not trusted: unknown CA", Hint: "set tls.ca"}
 	case errors.As(err, &host):
-		return &reason{BadTLS, "the certificate is for a different name: " + sanitize.Line(host.Error()), "fix the address"}
+		return &reason{Trouble: BadTLS, Why: "the certificate is for a different name: " + sanitize.Line(host.Error()), Hint: "fix the address"}
 	case errors.As(err, &invalid):
-		return &reason{BadTLS, "the certificate is not valid: " + sanitize.Line(invalid.Error()), "renew it"}
+		return &reason{Trouble: BadTLS, Why: "the certificate is not valid: " + sanitize.Line(invalid.Error()), Hint: "renew it"}
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return &reason{Other, "the server closed the connection", "it may have stopped or be restarting"}
+		return &reason{Trouble: Other, Why: "the server closed the connection", Hint: "it may have stopped or be restarting"}
 	}
-	return &reason{Other, sanitize.Line(err.Error()), ""}
+	return &reason{Trouble: Other, Why: sanitize.Line(err.Error())}
 }
 
 func timedOut(err error) bool {
@@ -120,9 +115,9 @@ func silent(err error) bool {
 func status(code int) error {
 	switch {
 	case code == 404:
-		return &reason{Rejected, "404: recon not found", "check that the recon filter is in the server's pipeline"}
+		return &reason{Trouble: Rejected, Why: "404: recon not found", Hint: "check that the recon filter is in the server's pipeline"}
 	case code == 500:
-		return &reason{Rejected, "500 from the server", "one disk with I/O errors can make the whole check fail: see the server's log"}
+		return &reason{Trouble: Rejected, Why: "500 from the server", Hint: "one disk with I/O errors can make the whole check fail: see the server's log"}
 	}
-	return &reason{Rejected, fmt.Sprintf("%d from the server", code), ""}
+	return &reason{Trouble: Rejected, Why: fmt.Sprintf("%d from the server", code)}
 }

@@ -99,7 +99,7 @@ func (c *Cluster) ReadTest(ctx context.Context, o TestObject) (took time.Duratio
 	err = c.ask(ctx, "read back "+o.Path(), func(ctx context.Context, sc *gophercloud.ServiceClient) error {
 		got, err := download(ctx, sc, o)
 		if err == nil && !bytes.Equal(got, o.content()) {
-			err = &reason{Garbled, "data corruption: the object read back differs", "stop writing to this cluster and investigate"}
+			err = &reason{Trouble: Garbled, Why: "data corruption: the object read back differs", Hint: "stop writing to this cluster and investigate"}
 		}
 		return err
 	})

@@ -48,9 +48,9 @@ func tlsConfig(t *fleet.TLS) (*tls.Config, error) {
 	roots, err := ownfile.ReadCA(t.CA)
 	switch {
 	case errors.Is(err, ownfile.ErrNoCertificate):
-		return nil, &reason{BadTLS, t.CA + " contains no certificate", "it must be a PEM file"}
+		return nil, &reason{Trouble: BadTLS, Why: t.CA + " contains no certificate", Hint: "it must be a PEM file"}
 	case err != nil:
-		return nil, &reason{BadTLS, "cannot read tls.ca: " + sanitize.Line(err.Error()), ""}
+		return nil, &reason{Trouble: BadTLS, Why: "cannot read tls.ca: " + sanitize.Line(err.Error())}
 	}
 	c.RootCAs = roots
 	return c, nil
@@ -108,7 +108,7 @@ func get(ctx context.Context, cl *http.Client, url string, limit time.Duration) 
 func clock(a answer) (Clock, error) {
 	t, ok, err := parseTime(a.body)
 	if err != nil || !ok {
-		return Clock{}, errors.Join(&reason{Garbled, "the response is not a timestamp", "check that Swift is listening on that port"}, err)
+		return Clock{}, errors.Join(&reason{Trouble: Garbled, Why: "the response is not a timestamp", Hint: "check that Swift is listening on that port"}, err)
 	}
 	round := a.read.Sub(a.sent)
 	return Clock{Skew: t.Sub(a.sent.Add(round / 2)), Round: round}, nil

@@ -283,7 +283,7 @@ func (n *node) check(ctx context.Context, p *place, i int) error {
 	if err == nil {
 		r := &reader{node: &n.facts, at: a.read, skew: n.facts.Clock.Value.Skew, past: n.past, cluster: n.cluster}
 		if err = c.read(r, a.body); err != nil {
-			err = &reason{Garbled, "cannot parse the response: " + sanitize.Line(err.Error()), "check the node's Swift version"}
+			err = &reason{Trouble: Garbled, Why: "cannot parse the response: " + sanitize.Line(err.Error()), Hint: "check the node's Swift version"}
 		}
 	}
 	if err == nil {

@@ -131,7 +131,7 @@ func (p *proxy) recon(ctx context.Context) {
 		}
 	}
 	if err != nil { // without recon, the proxy treats the path as an account
-		err = p.fail("GET recon/time", &reason{Rejected, "no recon: " + explain(err).why, "add the recon filter to the proxy's pipeline to see its rings"})
+		err = p.fail("GET recon/time", &reason{Trouble: Rejected, Why: "no recon: " + explain(err).Why, Hint: "add the recon filter to the proxy's pipeline to see its rings"})
 		p.facts.Clock.Err, p.facts.RingMD5.Err, p.facts.SwiftConf.Err = err, err, err
 		p.readRingsOverSSH(ctx)
 		return

@@ -187,10 +187,10 @@ func (w *ringWatch) update(ctx context.Context) error {
 		return err
 	}
 	if !slices.ContainsFunc(files, func(f file) bool { return isRing(f.name) }) {
-		return &reason{BadFile, "no *.ring.gz files found", "check the path to the ring files"}
+		return &reason{Trouble: BadFile, Why: "no *.ring.gz files found", Hint: "check the path to the ring files"}
 	}
 	if len(files) > maxRingFiles {
-		return &reason{BadFile, fmt.Sprintf("more than %d ring files", maxRingFiles), ""}
+		return &reason{Trouble: BadFile, Why: fmt.Sprintf("more than %d ring files", maxRingFiles)}
 	}
 	var fresh []string
 	stamps := map[string]string{}
@@ -211,7 +211,7 @@ func (w *ringWatch) update(ctx context.Context) error {
 	now := w.build(stamps, contents)
 	if len(now.Rings) == 0 { // damaged files are tolerated unless all are damaged
 		b := now.Broken[len(now.Broken)-1]
-		return &reason{BadFile, "all ring files are damaged: " + b.Name + ": " + b.Why, "copy them from a node"}
+		return &reason{Trouble: BadFile, Why: "all ring files are damaged: " + b.Name + ": " + b.Why, Hint: "copy them from a node"}
 	}
 	w.now, w.stamps = now, stamps
 	w.findVersions(wanted)
@@ -415,9 +415,9 @@ func fileTrouble(path string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
-		return &reason{BadFile, path + " does not exist", `check the cluster's "rings" setting`}
+		return &reason{Trouble: BadFile, Why: path + " does not exist", Hint: `check the cluster's "rings" setting`}
 	case errors.Is(err, fs.ErrPermission):
-		return &reason{BadFile, "permission denied on " + path, "ring files are usually world-readable, but swift.conf is readable only by group swift"}
+		return &reason{Trouble: BadFile, Why: "permission denied on " + path, Hint: "ring files are usually world-readable, but swift.conf is readable only by group swift"}
 	}
-	return &reason{BadFile, sanitize.Line(err.Error()), ""}
+	return &reason{Trouble: BadFile, Why: sanitize.Line(err.Error())}
 }

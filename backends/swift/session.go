@@ -67,11 +67,11 @@ func (s *session) loggedIn(ctx context.Context, refused *gophercloud.ServiceClie
 func (s *session) tempauth(ctx context.Context) (*gophercloud.ServiceClient, error) {
 	cred := s.cluster.login
 	if cred == nil {
-		return nil, &reason{NoSecret, "no credential named " + s.cluster.spec.Auth.TempAuth, ""}
+		return nil, &reason{Trouble: NoSecret, Why: "no credential named " + s.cluster.spec.Auth.TempAuth}
 	}
 	key, err := cred.Secret(ctx)
 	if err != nil {
-		return nil, &reason{NoSecret, err.Error(), ""}
+		return nil, &reason{Trouble: NoSecret, Why: err.Error()}
 	}
 	cl, err := s.httpLocked()
 	if err != nil {
@@ -87,7 +87,7 @@ func (s *session) tempauth(ctx context.Context) (*gophercloud.ServiceClient, err
 func (s *session) keystone(ctx context.Context) (*gophercloud.ServiceClient, error) {
 	login, err := cloudsyaml.Read(s.cluster.spec.Auth.Cloud, "", "", os.Getenv)
 	if err != nil {
-		return nil, &reason{NoSecret, err.Error(), "see https://docs.openstack.org/python-openstackclient for its format and locations"}
+		return nil, &reason{Trouble: NoSecret, Why: err.Error(), Hint: "see https://docs.openstack.org/python-openstackclient for its format and locations"}
 	}
 	s.client = newClient(login.TLS, listing)
 	s.unverified = ""
@@ -105,7 +105,7 @@ func (s *session) keystone(ctx context.Context) (*gophercloud.ServiceClient, err
 	}
 	sc, err := openstack.NewObjectStorageV1(pc, gophercloud.EndpointOpts{})
 	if err != nil {
-		return nil, &reason{Rejected, "the catalogue has no object store: " + sanitize.Line(err.Error()), "check the region and interface in clouds.yaml"}
+		return nil, &reason{Trouble: Rejected, Why: "the catalogue has no object store: " + sanitize.Line(err.Error()), Hint: "check the region and interface in clouds.yaml"}
 	}
 	return sc, nil
 }

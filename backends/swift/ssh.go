@@ -76,13 +76,13 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 		if errors.Is(err, io.EOF) {
 			for _, name := range names {
 				if _, came := out[name]; !came {
-					out[name] = content{err: &reason{BadFile, "unreadable on the remote host", "ring files are usually world-readable"}}
+					out[name] = content{err: &reason{Trouble: BadFile, Why: "unreadable on the remote host", Hint: "ring files are usually world-readable"}}
 				}
 			}
 			return out, nil
 		}
 		if err != nil {
-			return nil, &reason{Garbled, "the transfer of the ring files is incomplete: " + sanitize.Line(err.Error()), ""}
+			return nil, &reason{Trouble: Garbled, Why: "the transfer of the ring files is incomplete: " + sanitize.Line(err.Error())}
 		}
 		name := path.Base(h.Name)
 		if "/"+strings.TrimPrefix(h.Name, "/") == r.confPath() {
@@ -93,7 +93,7 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 		}
 		b, err := bound.All(t, maxRingFile)
 		if err != nil {
-			return nil, &reason{Garbled, "the transfer of the ring files is incomplete: " + sanitize.Line(err.Error()), ""}
+			return nil, &reason{Trouble: Garbled, Why: "the transfer of the ring files is incomplete: " + sanitize.Line(err.Error())}
 		}
 		out[name] = content{data: b, changed: h.ModTime}
 	}
@@ -126,21 +126,21 @@ func (r *remote) runShared(ctx context.Context, command string, limit int) ([]by
 	}
 
 	if failure, ok := errors.AsType[*fleet.Error](err); ok {
-		why := &reason{cmp.Or(sshTroubles[failure.Trouble], Other), "ssh to " + r.ssh.Address + ": " + failure.Why, failure.Hint}
+		why := &reason{Trouble: cmp.Or(sshTroubles[failure.Trouble], Other), Why: "ssh to " + r.ssh.Address + ": " + failure.Why, Hint: failure.Hint}
 		return nil, cmp.Or[error](ctx.Err(), why)
 	}
 	return result.Out, err
 }
 
 func (r *remote) missing() error {
-	return &reason{BadFile, r.path + " is missing or inaccessible on the remote host", `check the cluster's "rings" setting`}
+	return &reason{Trouble: BadFile, Why: r.path + " is missing or inaccessible on the remote host", Hint: `check the cluster's "rings" setting`}
 }
 
 // run runs a command on the host and returns up to limit bytes of output. RINGSIDE_SSH
 // overrides the ssh program.
 func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, error) {
 	if strings.HasPrefix(r.ssh.Address, "-") || strings.HasPrefix(r.ssh.User, "-") {
-		return nil, &reason{Other, "the ssh target could be misread as an option", "remove the leading dash"}
+		return nil, &reason{Trouble: Other, Why: "the ssh target could be misread as an option", Hint: "remove the leading dash"}
 	}
 	if r.host != nil {
 		return r.runShared(ctx, command, limit)
@@ -167,7 +167,7 @@ func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, er
 	case errors.As(err, &exit):
 		return nil, r.says(complaint.String())
 	}
-	return nil, &reason{Other, "cannot start ssh: " + sanitize.Line(err.Error()), "install an OpenSSH client"}
+	return nil, &reason{Trouble: Other, Why: "cannot start ssh: " + sanitize.Line(err.Error()), Hint: "install an OpenSSH client"}
 }
 
 // sshSays maps ssh's error messages to explanations. HOST is a placeholder for the host's
@@ -190,9 +190,9 @@ func (r *remote) says(text string) error {
 	in := strings.NewReplacer("HOST", r.ssh.Address)
 	for _, row := range sshSays {
 		if strings.Contains(text, row.text) {
-			return &reason{row.trouble, "ssh: " + in.Replace(row.why), in.Replace(row.hint)}
+			return &reason{Trouble: row.trouble, Why: "ssh: " + in.Replace(row.why), Hint: in.Replace(row.hint)}
 		}
 	}
 	lines := strings.Split(strings.TrimSpace(sanitize.Lines(text)), "\n")
-	return &reason{Other, "ssh to " + r.ssh.Address + ": " + cmp.Or(lines[len(lines)-1], "failed without an error message"), ""}
+	return &reason{Trouble: Other, Why: "ssh to " + r.ssh.Address + ": " + cmp.Or(lines[len(lines)-1], "failed without an error message")}
 }
