@@ -90,6 +90,7 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 	case "facts":
 		return h.facts(args), 0
 	case "web-servers", "web-containers": // it has none
+		out = "ringside:answers\n"
 	case "services":
 		out = daemon + ".service enabled\nssh.service enabled\n"
 	case "journal":
