@@ -18,7 +18,8 @@ import (
 // engineLimit is the timeout for reading an engine.
 const engineLimit = 10 * time.Second
 
-func (c Comparer) listEngine(ctx context.Context, name string, s *snapshot) []*docker.Container {
+// listEngine returns all containers, with the details of the chosen ones and their neighbours.
+func (c Comparer) listEngine(ctx context.Context, name string, chosen func(*docker.Container) bool, s *snapshot) []*docker.Container {
 	e, configured := c.Engines.Engine(name)
 	if !configured {
 		return nil
@@ -26,7 +27,7 @@ func (c Comparer) listEngine(ctx context.Context, name string, s *snapshot) []*d
 
 	ctx, cancel := bound.Silence(ctx, engineLimit)
 	defer cancel()
-	facts, err := e.List(ctx)
+	all, err := e.ListAround(ctx, "[health]", func(all []*docker.Container) []*docker.Container { return withNeighbours(all, chosen) })
 	if err != nil {
 		s.addAnswer(kindAccess, "engine "+name, false, "fails: "+fleet.Reason(err))
 		s.Unknown = append(s.Unknown, "the containers of "+name+", since it did not answer")
@@ -35,21 +36,22 @@ func (c Comparer) listEngine(ctx context.Context, name string, s *snapshot) []*d
 
 	s.addAnswer(kindAccess, "engine "+name, true, "")
 	s.markRead(kindContainer)
-	return facts.Containers
+	return all
 }
 
 // readEngines reads the containers that a plan on containers or a service may disturb. The others
 // on those engines are other people's business.
 func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, w *placeWatch, s *snapshot) {
 	if w.place.Kind == fleet.KindEngine {
-		all := c.listEngine(ctx, w.place.Name, s)
+		wasWatched := func(c *docker.Container) bool { return w.before.Things[kindContainer+" "+c.Name].Name != "" }
+		all := c.listEngine(ctx, w.place.Name, func(c *docker.Container) bool { return w.isTarget(c) || wasWatched(c) }, s)
 		for _, container := range withNeighbours(all, w.isTarget) {
 			s.add(containerThing(container))
 			s.containers = append(s.containers, container)
 		}
 		for _, container := range all { // those whose tie to a target has gone with it
-			if t := containerThing(container); w.before.Things[t.key()].Name != "" {
-				s.add(t)
+			if wasWatched(container) {
+				s.add(containerThing(container))
 			}
 		}
 		return
@@ -59,7 +61,7 @@ func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, w *placeWatch
 	service, _ := f.Service(w.place.Name)
 	isOwn := func(c *docker.Container) bool { return c.Labels[fleet.LabelService] == service.Name }
 	for _, engine := range service.Engines {
-		for _, container := range slices.DeleteFunc(withNeighbours(c.listEngine(ctx, engine, s), isOwn), isOwn) {
+		for _, container := range slices.DeleteFunc(withNeighbours(c.listEngine(ctx, engine, isOwn, s), isOwn), isOwn) {
 			t := containerThing(container)
 			if t.Name = engine + "/" + t.Name; t.Stays == always || t.Stays == untilBoot {
 				t.Stays = onDemand

@@ -34,7 +34,8 @@ func (c Comparer) readHost(ctx context.Context, f *fleet.Fleet, name string, det
 	} else {
 		s.Unknown = append(s.Unknown, "what runs there, since it has no SSH address")
 	}
-	s.addCarried(f, name, func(engine string) []*docker.Container { return c.listEngine(ctx, engine, s) })
+	every := func(*docker.Container) bool { return true }
+	s.addCarried(f, name, func(engine string) []*docker.Container { return c.listEngine(ctx, engine, every, s) })
 }
 
 // addCarried adds what the host's facts and its engines list.

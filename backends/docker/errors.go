@@ -128,7 +128,10 @@ func (r *reason) Is(target error) bool { return r.barred && target == ssh.ErrNoF
 // Way serves ssh.WayOf.
 func (r *reason) Way() ssh.Way { return r.way }
 
-func (r *reason) Error() string { return r.why }
+// Error avoids the words for which the API client would put in a message of its own.
+func (r *reason) Error() string {
+	return strings.ReplaceAll(r.why, "connection refused", "the connection was refused")
+}
 
 // dialFailed explains a failure to reach address.
 func dialFailed(address string, err error) error {

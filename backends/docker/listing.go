@@ -139,6 +139,38 @@ func (e *Engine) Labelled(ctx context.Context, labels ...string) ([]*Container, 
 	return slices.DeleteFunc(out, func(c *Container) bool { return !c.Known && !slices.Contains(listed, c.ID) }), nil
 }
 
+// ListAround lists all containers, without their digests, and inspects only those that pick returns.
+// If there are links, it inspects all, since the list does not say who has them. purpose names the
+// caller's choice, so that the next reading can guess it.
+func (e *Engine) ListAround(ctx context.Context, purpose string, pick func([]*Container) []*Container) ([]*Container, error) {
+	cl, err := e.openForReading(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	guessed, l := e.guess(purpose), e.newListing(cl, nil)
+	err = e.together(
+		func() error { return l.readItems(ctx) },
+		func() error { return l.readKnowns(ctx, guessed.containers) },
+	)
+	if err != nil {
+		return nil, err
+	}
+
+	chosen := *l // it shares what is known
+	if hasLinks := slices.ContainsFunc(l.items, func(s container.Summary) bool { return len(s.Names) > 1 }); !hasLinks {
+		picked := map[string]bool{}
+		for _, c := range pick(l.containers()) {
+			picked[c.ID] = true
+		}
+		chosen.items = slices.DeleteFunc(slices.Clone(l.items), func(s container.Summary) bool { return !picked[s.ID] })
+	}
+
+	e.noteGuess(purpose, chosen.items...)
+	err = chosen.readOtherKnowns(ctx, guessed.containers)
+	return l.containers(), err
+}
+
 // List reads the engine and inspects all of its containers.
 func (e *Engine) List(ctx context.Context) (*Facts, error) {
 	const key = "[]"
