@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/present"
+	"ringside/actions/services/record"
 	"ringside/backends/fleet"
 )
 
@@ -89,7 +90,7 @@ func deployedBy(r *actions.RunRecord) string {
 
 // Unproven returns the service's latest run that moved users, if it ended before its watch had passed
 // and did not move them back. Otherwise it returns "". runs must be sorted newest first.
-func Unproven(runs []actions.RunRecord, s fleet.Service) string {
+func Unproven(runs []actions.RunRecord, s impact.Service) string {
 	for i := range runs {
 		if !slices.ContainsFunc(runs[i].Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }) {
 			continue
@@ -99,9 +100,12 @@ func Unproven(runs []actions.RunRecord, s fleet.Service) string {
 			return x.Key == StepSwitch && x.Acted && x.Status != actions.RolledBack
 		})
 		watched := slices.ContainsFunc(r.Steps, func(x actions.StepRecord) bool { return x.Key == StepWatch && x.Status == actions.Succeeded })
+		watchedSince := slices.ContainsFunc(s.History.Outcomes, func(o record.Outcome) bool { // by a colleague
+			return o.Run > r.ID && o.Trial == record.Watch && !o.Failed
+		})
 		switch {
 		case !moved:
-		case watched, r.Alive, r.Status == actions.Succeeded, r.Kind == "service.rollback":
+		case watched, watchedSince, r.Alive, r.Status == actions.Succeeded, r.Kind == "service.rollback":
 			return ""
 		default:
 			return r.ID
@@ -112,8 +116,8 @@ func Unproven(runs []actions.RunRecord, s fleet.Service) string {
 
 // LastGood warns a plan that removes the idle colour, if users left it in a swap that did not finish.
 // Only a finished swap puts the old colour on hold.
-func (t *Tell) LastGood(ctx context.Context, env *actions.Env, s fleet.Service, idle *impact.ColourState) {
-	if id := Unproven(Runs(ctx, env, s), s); id != "" && !idle.Empty() {
+func (t *Tell) LastGood(ctx context.Context, env *actions.Env, s impact.Service, idle *impact.ColourState) {
+	if id := Unproven(Runs(ctx, env, s.Service), s); id != "" && !idle.Empty() {
 		t.Add("hold/unproven", actions.Warn, s.Name, "%s may be the last good release: run %s moved users, but its watch did not pass; resume it or roll it back first", idle.Colour, id)
 	}
 }

@@ -223,7 +223,7 @@ func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.Run
 				s.Unfinished, s.Moving = r.ID, false
 			}
 		}
-		s.Unproven = Unproven(runs, s.Service)
+		s.Unproven = Unproven(runs, *s)
 		var rest []impact.ProxyState
 		for k := range s.Proxies {
 			p := &s.Proxies[k]

@@ -136,7 +136,11 @@ func TestWaits(t *testing.T) {
 	pulling, release := b.lab.Engine("prod").Hold("POST /images/create")
 	first := make(chan result, 1)
 	go func() { first <- b.run(t, "deploy", "web", "2", "--yes", "--reason", "x") }()
-	<-pulling
+	select {
+	case <-pulling:
+	case r := <-first:
+		t.Fatalf("the first ended before its pull: %+v", r)
+	}
 	if r := b.run(t, "deploy", "web", "2", "--yes", "--reason", "x"); r.code != cli.ExitBlocked {
 		t.Errorf("without --wait: %+v", r)
 	}

@@ -52,7 +52,11 @@ func (l *look) readProjects(ctx context.Context, project string) {
 	l.projects = map[string][]*docker.Container{}
 	for _, engine := range l.s.Engines {
 		e, ok := l.Engine(engine)
-		if !ok || l.st.EngineErr(engine) != nil || l.isAdoptedByAnother(engine, project) {
+		hasParts := slices.ContainsFunc(l.tenants[engine].containers, func(c *docker.Container) bool {
+			role, _ := l.s.Role(c.Service)
+			return record.OfProject(c, project) && role.Kind != fleet.LongLived
+		})
+		if !ok || l.st.EngineErr(engine) != nil || (!hasParts && l.tenants[engine].err == nil) || l.isAdoptedByAnother(engine, project) {
 			continue
 		}
 		var err error

@@ -98,7 +98,7 @@ func (l *look) findLiveRecord(ctx context.Context, at impact.EngineColour) *reco
 	return captured.Release(at.Lead().Labels[fleet.LabelRun])
 }
 
-// compareParts defines the live release anew from today's files, so that its colour and tag make no difference.
+// compareParts defines the live release again from today's files, so that its colour and tag make no difference.
 func (l *look) compareParts(ctx context.Context, engine string, live record.Release, variables *record.Variables) {
 	e, _ := l.Engine(engine)
 	w := wish{s: l.s, engine: engine, remote: services.Remote(e), colour: live.Colour, tag: live.Version, digest: live.Digest}

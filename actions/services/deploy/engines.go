@@ -58,7 +58,14 @@ func (l *look) judgeListed(x *traffic.Proxy, v *traffic.View) {
 	spec, live, idle := x.Spec(), v.Side(l.st.Live), v.Side(l.colour)
 	subject := l.s.Name + "/" + spec.Name
 	if t := spec.Traefik; t != nil && t.Router == "" && len(t.Values(l.colour)) < len(l.engines) {
-		l.lead("proxy/unlisted", subject, "has fewer addresses than engines; delete blue: and green: under traefik:, and they follow from engines and ports")
+		level, serving := actions.Note, l.st.Colour(l.st.Live)
+		isNew := func(at impact.EngineColour) bool {
+			return at.Err == nil && at.History.Releases == nil && at.Lead() == nil
+		}
+		if !serving.Empty() && slices.ContainsFunc(serving.Engines, isNew) {
+			level = actions.Warn
+		}
+		l.Add("proxy/unlisted", level, subject, "has no address for some engines, so they get no users; delete blue: and green: under traefik:, and the addresses follow from engines and ports")
 	}
 
 	if v.Fixed && (idle.Lacks != nil || live.Lacks != nil) {

@@ -401,7 +401,7 @@ func (l *look) replaced(ctx context.Context) error {
 		return nil
 	}
 	l.Cut(l.st, old)
-	l.LastGood(ctx, l.env, l.s, old)
+	l.LastGood(ctx, l.env, l.st, old)
 	if l.env.Ledger == nil {
 		return nil
 	}

@@ -14,9 +14,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-const withData = `    image: team/web:2
-    environment: {PAYMENT_KEY: k-20260301, SIDE: "${RINGSIDE_COLOUR}"}
-    volumes: ["media:/media", "seed:/seed"]
+const withData = `    volumes: ["media:/media", "seed:/seed"]
   db:
     image: team/web:2
     volumes: ["rows:/data"]
@@ -44,6 +42,8 @@ func (r *rig) inFolder(t *testing.T, name string, change func(*fleet.Service)) *
 func TestAServiceOwnsItsData(t *testing.T) {
 	t.Parallel()
 	_, base := newLab(t, shape{compose: withData})
+	base.editCompose(t, "name: web\n", "")
+	base.editCompose(t, "{COLOUR:", "{PAYMENT_KEY: k-20260301, SIDE:")
 	r := base.inFolder(t, "shop", func(s *fleet.Service) { s.Roles = []fleet.Role{{Name: "db", Kind: fleet.LongLived}} })
 	r.done(t, "service.deploy", release("2", "start-missing"))
 

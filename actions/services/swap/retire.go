@@ -150,7 +150,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 			break
 		}
 	}
-	t.LastGood(ctx, env, s, old)
+	t.LastGood(ctx, env, st.Service, old)
 	t.Cut(st.Service, old)
 	t.Working(st.Service, old, nil)
 	p.Takeover = t.Locks(ctx, env, w, s)

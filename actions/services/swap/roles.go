@@ -49,6 +49,7 @@ func judgeRoles(t *services.Tell, st services.Present, plan Params) {
 		t.Add("role/recreated", actions.Note, st.Name, "recreates what %s has lost: %s", to.Colour, human.Few(slices.Compact(lost), 4))
 	}
 
+	judgeUnlistedEngines(t, st, plan)
 	if back && (st.Has(fleet.Job) || has(st.Colour(st.Live), fleet.Job)) {
 		t.Add("job/stays", actions.Note, st.Name, "jobs are not undone: %s runs on the data as they left it", to.Colour)
 	}
@@ -73,6 +74,20 @@ func judgeRoles(t *services.Tell, st services.Present, plan Params) {
 			if !back && r.Kind() == fleet.Job && (r.State != docker.Exited || r.ExitCode != 0) {
 				t.Add("job/unfinished", actions.Block, p.Engine+"/"+r.Name, "has not succeeded: it %s; resume its run, or deploy again", r.Trouble())
 			}
+		}
+	}
+}
+
+// judgeUnlistedEngines names where the live release has workers that this configuration does not know.
+// It is no warning, which would hold up a rollback.
+func judgeUnlistedEngines(t *services.Tell, st services.Present, plan Params) {
+	live := st.Colour(st.Live)
+	for _, engine := range live.Record().Engines {
+		if has(live, fleet.Worker) && !slices.Contains(st.Engines, engine) && !slices.Contains(plan.Without, engine) {
+			f := actions.NewFinding("role/unlisted-engine", actions.Note, engine,
+				fmt.Sprintf("keeps running the workers of %s, since this ringside.yaml does not list it for %s; stop them there", st.Live, st.Name))
+			f.Leads = true
+			t.Findings = append(t.Findings, f)
 		}
 	}
 }
@@ -130,7 +145,7 @@ func (s *shift) giveBack(ctx context.Context, pr actions.Progress) error {
 		stay, back = stay || v != nil && v.Live == s.p.To, back || v != nil && v.Live == s.p.From
 	}
 	if stay && !back {
-		return fmt.Errorf("the work stays on %s, with the users", s.p.To)
+		return errors.Join(fmt.Errorf("the work stays on %s, with the users", s.p.To), handOver(ctx, pr, s.to(), s.p.Was.Run))
 	}
 	old := s.from()
 	if s.p.Headless && s.p.Was.Run != "" {
@@ -138,8 +153,13 @@ func (s *shift) giveBack(ctx context.Context, pr actions.Progress) error {
 			return fmt.Errorf("the work stays on %s, because the containers of %s are gone", s.p.To, labelled(s.p.From, s.p.Was))
 		}
 	}
-	return errors.Join(old.Start(ctx, pr, fleet.Worker, s.p.Will.Run), old.StopOthers(ctx, pr, fleet.Singleton),
-		old.Start(ctx, pr, fleet.Singleton, s.p.Will.Run), old.StopOthers(ctx, pr, fleet.Worker))
+	return handOver(ctx, pr, old, s.p.Will.Run)
+}
+
+// handOver leaves all the work with one release.
+func handOver(ctx context.Context, pr actions.Progress, to services.Workers, fromRun string) error {
+	return errors.Join(to.Start(ctx, pr, fleet.Worker, fromRun), to.StopOthers(ctx, pr, fleet.Singleton),
+		to.Start(ctx, pr, fleet.Singleton, fromRun), to.StopOthers(ctx, pr, fleet.Worker))
 }
 
 // begin returns the steps between the last switch and the watch.

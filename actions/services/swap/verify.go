@@ -21,10 +21,11 @@ import (
 
 // Polling interval and thresholds for watching a swap.
 const (
-	verifyPace   = 500 * time.Millisecond
-	logLimit     = 15 * time.Second // time for an access log to catch up at the end
-	logLimitBack = 2 * time.Second  // the same in a rollback, which does not move users again
-	patience     = 3                // consecutive failed checks or probes needed to fail the watch
+	verifyPace    = 500 * time.Millisecond
+	logLimit      = 15 * time.Second // time for an access log to catch up at the end
+	logLimitBack  = 2 * time.Second  // the same in a rollback, which does not move users again
+	loginPatience = 20 * time.Second // for a proxy behind an sshd that restarts
+	patience      = 3                // consecutive failed checks or probes needed to fail the watch
 )
 
 const unchecked = "user errors not checked"
@@ -61,6 +62,7 @@ type verifying struct {
 	roles    map[string]*docker.Container // by ID, as first seen
 	base     float64                      // the old colour's error rate, in percent
 	blind    int                          // consecutive failed checks
+	seen     time.Time                    // when a check last worked
 	bad      int                          // consecutive failed probes
 	down     int                          // consecutive checks that found some servers down
 	ill      error                        // problem found at the end; users are not moved back
@@ -76,6 +78,7 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		v.meters[x.Spec().Name] = &meter{}
 	}
 	began := time.Now() // monotonic, so clock changes have no effect
+	v.seen = began
 	for {
 		past := time.Since(began)
 		over := past >= v.p.Verify
@@ -88,7 +91,10 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 			return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
 		}
 		pr.Amount(int64(min(past, v.p.Verify).Seconds()), int64(v.p.Verify.Seconds()), "seconds")
-		if over {
+		pause := min(verifyPace, v.p.Verify-past)
+		if isReconnecting := v.blind > 0 && !v.p.Back && v.proxies[len(v.proxies)-1].Spec().SSH != ""; isReconnecting && past < v.p.Verify+2*loginPatience {
+			pause = verifyPace
+		} else if over {
 			summary := v.summary(ctx)
 			pr.Log("%s", summary)
 			pr.Note(actions.Notes{actions.NoteVerdict: {"Watch: " + summary + "."}})
@@ -97,7 +103,7 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(min(verifyPace, v.p.Verify-past)):
+		case <-time.After(pause):
 		}
 	}
 }
@@ -124,12 +130,13 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 	for _, x := range v.proxies {
 		view, err := x.Look(ctx)
 		if err != nil {
-			if v.blind++; v.blind >= patience && !v.p.Back {
+			mayReconnect := x.Spec().SSH != "" && time.Since(v.seen) < loginPatience
+			if v.blind++; v.blind >= patience && !v.p.Back && !mayReconnect {
 				return services.Inconclusive(fmt.Errorf("cannot watch it: %w", err))
 			}
 			continue
 		}
-		v.blind = 0
+		v.blind, v.seen = 0, time.Now()
 		if view.Live != v.p.To && !view.Unknown() {
 			return services.Inconclusive(fmt.Errorf("someone switched %s by hand: %s is live there", x.Spec().Name, view.LiveName))
 		}
