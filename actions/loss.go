@@ -9,11 +9,11 @@ import (
 )
 
 // Loss is what a run broke on a host. It stands until a run finds it mended or accepts it, or its run
-// is rolled back.
+// is rolled back and leaves nothing to restart.
 type Loss struct {
-	Run, Kind string
-	Things    []string // such as "unit app"; nil for all that worked
-	Good      string   // the host's last good reading
+	Run, Kind, Title string
+	Things           []string // such as "unit app"; nil for all that worked
+	Good             string   // the host's last good reading
 }
 
 // StandingLosses returns the losses by host.
@@ -33,7 +33,8 @@ func StandingLosses(runs []RunRecord) map[string][]Loss {
 		for i := range run.Steps {
 			s := &run.Steps[i]
 			hasLoss := s.Notes[NoteLost] != nil && s.Target.Kind == fleet.KindHost
-			if hasLoss && !run.Back && !mended[onHost{run.ID, s.Target.Name}] {
+			isUndone := run.Back && s.Status != Failed && s.Notes[NoteOwed] == nil && s.Notes[NoteDown] == nil
+			if hasLoss && !isUndone && !mended[onHost{run.ID, s.Target.Name}] {
 				losses[s.Target.Name] = append(losses[s.Target.Name], run.LossAt(i))
 			}
 		}
@@ -44,7 +45,7 @@ func StandingLosses(runs []RunRecord) map[string][]Loss {
 // LossAt returns what the notes of a step say is lost.
 func (r *RunRecord) LossAt(step int) Loss {
 	notes := r.Steps[step].Notes
-	return Loss{Run: r.ID, Kind: r.Kind, Things: notes[NoteLost], Good: strings.Join(notes[NoteWorked], "")}
+	return Loss{Run: r.ID, Kind: r.Kind, Title: r.Title, Things: notes[NoteLost], Good: strings.Join(notes[NoteWorked], "")}
 }
 
 // ReadLosses returns the StandingLosses of the unfinished runs and the recent ones.

@@ -34,7 +34,7 @@ func TestHangingPreviewBlocksNobody(t *testing.T) {
 	b, at := s.Stores[0], change.Situation{Now: time.Now()}
 	facts, err := b.Facts(t.Context())
 	if err == nil {
-		err = s.previewAll(t.Context(), nil, b, lookParams{Revision: facts.Revision, Hosts: namesOf(b.Hosts)}, at, silent{})
+		err = s.previewAll(t.Context(), &actions.Env{}, b, lookParams{Revision: facts.Revision, Hosts: namesOf(b.Hosts)}, at, silent{})
 	}
 	if err == nil {
 		facts, err = b.Facts(t.Context())

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
@@ -94,6 +95,9 @@ func (x *hostStep) findLasting(ctx context.Context, made []change.Effect) []chan
 func (x *hostStep) closeRecord(r *change.Record, o outcome, failed error) {
 	r.Preview, r.Open, r.Failed, r.Down = nil, false, "", nil
 	r.Owed, r.Started = o.stale, o.started
+	if failed == nil && slices.ContainsFunc(x.ownEffects(), reboots) {
+		r.OldBoot = ""
+	}
 
 	switch {
 	case failed != nil:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -119,6 +120,17 @@ func readLosses(ctx context.Context, env *actions.Env, host string, r change.Rec
 	return losses, err
 }
 
+// withColleaguesLoss adds to a record what only the team's ledger knows: that a later run of the change
+// has broken the host.
+func withColleaguesLoss(r change.Record, name string, losses []actions.Loss) change.Record {
+	for _, loss := range losses {
+		if loss.Kind == ApplyID && strings.HasPrefix(loss.Title, "apply "+name+" ") && loss.Run > r.Run {
+			r.Run, r.Lost, r.Tried = loss.Run, strings.Join(loss.Things, ", "), nil
+		}
+	}
+	return r
+}
+
 // checkRecovered returns why a host whose last run did not succeed cannot count as up to date, although
 // nothing is left to change there.
 func (s *Set) checkRecovered(ctx context.Context, env *actions.Env, b *change.Store, run change.Run, r change.Record) error {
@@ -152,7 +164,7 @@ func (p *params) checkBroken(f *change.Facts, asked []fleet.Host, ready []string
 			continue
 		}
 
-		repeats := slices.ContainsFunc(ready, func(other string) bool {
+		repeats := r.Tried == nil || slices.ContainsFunc(ready, func(other string) bool {
 			return slices.ContainsFunc(kindsOf(p.effects(other), other), func(kind string) bool { return slices.Contains(r.Tried, kind) })
 		})
 		setAside := p.Tolerant || holds[host] != "" || !slices.Contains(namesOf(asked), host)

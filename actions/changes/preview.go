@@ -136,6 +136,10 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 	if f.Revision != asked.Revision {
 		return errors.New("its files have changed in the meantime; start a new preview")
 	}
+	losses, err := actions.ReadLosses(ctx, env.Ledger)
+	if err != nil {
+		return err
+	}
 	hosts := slices.DeleteFunc(among(b.Hosts, asked.Hosts), func(h fleet.Host) bool { return taken(f, h.Name, at) || !b.SetBusy(h.Name, true) })
 	// Follow stops a job only on a plain cancellation, and no preview should outlive its run.
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -180,7 +184,8 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 			}
 
 			var unwell error
-			if was := f.Records[h.Name]; err == nil && p.Refused == "" && len(p.Effects) == 0 && (was.Open || was.Failed+was.Lost != "") {
+			was := withColleaguesLoss(f.Records[h.Name], b.Change.Name, losses[h.Name])
+			if err == nil && p.Refused == "" && len(p.Effects) == 0 && (was.Open || was.Failed+was.Lost != "") {
 				unwell = s.checkRecovered(ctx, env, b, run, was)
 			}
 			started := s.started(ctx, h.Name, run.Held, f.Records[h.Name], p)
@@ -202,7 +207,7 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 			}
 			err = b.Update(h.Name, func(r *change.Record) {
 				if isBreakage(unwell) {
-					r.Lost = why(unwell)
+					r.Lost, r.Run, r.Tried = why(unwell), was.Run, was.Tried
 				}
 				if unwell != nil && (r.Open || r.Failed != "") {
 					r.Failed, r.Open = why(unwell), false
@@ -257,7 +262,7 @@ func (s *Set) admit(ctx context.Context, b *change.Store, run change.Run, bundle
 		return err
 	}
 
-	p.Units = map[string]survey.UnitState{}
+	p.Units, p.Boot = map[string]survey.UnitState{}, facts.BootID
 	for _, name := range was.Down {
 		if service, _ := facts.Service(name); facts.Services.Known && !service.Runs() {
 			p.Units[name] = survey.Stopped // unless it is listed
@@ -302,7 +307,9 @@ func note(r *change.Record, b *change.Store, host, revision string, p *change.Pr
 	if r.Preview = p; p.Error+p.Refused != "" {
 		return
 	}
-	r.Owed = nil
+	if r.Owed = nil; r.OldBoot != p.Boot {
+		r.OldBoot = ""
+	}
 	for _, u := range append(b.Fed(host), unitFiles(r.Unloaded).units()...) {
 		switch state := p.Units[u.Name]; {
 		case r.Failed != "":

@@ -10,7 +10,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// Problems reports the hosts that a run damaged or missed. Pending restarts and wrong
+// Problems reports the hosts that a run damaged or missed. Pending restarts of listed units and wrong
 // markers are reported by the Hosts page, which monitors them continuously.
 func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string, now time.Time) (out []impact.Problem) {
 	for _, b := range s.Stores {
@@ -27,7 +27,8 @@ func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunR
 			continue
 		}
 		at := Situation(all, b, nil, runs, now)
-		var started, failed, behind []string
+		var started, failed, behind, unloaded []string
+		lost := ""
 		rolledOut := false
 		for _, h := range b.Hosts {
 			r := f.Records[h.Name]
@@ -36,7 +37,11 @@ func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunR
 				started = append(started, h.Name)
 			case quiet[h.Name] != "":
 			case r.Trouble(at) != "":
-				failed = append(failed, h.Name)
+				if failed = append(failed, h.Name); r.Lost != "" {
+					lost = ": " + r.Lost
+				}
+			case len(unitFiles(r.Unloaded).only(r.Owed)) > 0:
+				unloaded = append(unloaded, h.Name)
 			case r.Applied != f.Revision && r.Preview != nil && r.Preview.Error != "":
 				behind = append(behind, h.Name)
 			}
@@ -45,7 +50,10 @@ func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunR
 			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or remove the hold, then preview", started...)
 		}
 		if failed != nil {
-			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed), "preview it again to see what is missing", failed...)
+			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed)+lost, "preview it again to see what is missing", failed...)
+		}
+		if unloaded != nil {
+			add(impact.Warning, "unloaded", fleet.Fold(unloaded)+" "+change.Owes(f.Records[unloaded[0]].Owed), "reload or restart it; if that is done, preview the change", unloaded...)
 		}
 		if behind != nil && rolledOut {
 			add(impact.Warning, "behind", "has not reached "+fleet.Fold(behind), "apply it again when the hosts are back", behind...)

@@ -44,6 +44,7 @@ type hostStep struct {
 	elsewhere  func() error // checks the hosts that tasks were delegated to
 
 	running  []string // see change.Record
+	boot     string
 	restored *atomic.Bool
 }
 
@@ -199,6 +200,9 @@ func (x *hostStep) prepare(ctx context.Context) error {
 		if x.play == 0 || r.Run != x.run.ID || !r.Open {
 			r.Before, r.Running, x.opened = before, x.running, x.wave != nil
 		}
+		if slices.ContainsFunc(x.ownEffects(), reboots) {
+			r.OldBoot = x.boot
+		}
 		if r.Lost == "" {
 			r.Tried = nil
 		}
@@ -238,7 +242,7 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	}
 
 	before := map[string]int{}
-	x.running = unlistedDaemons(facts)
+	x.running, x.boot = unlistedDaemons(facts), facts.BootID
 	for _, u := range facts.Units {
 		if u.Sub == "running" {
 			x.running = append(x.running, u.Name)

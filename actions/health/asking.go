@@ -251,3 +251,12 @@ func (t *thing) judgeAnswer(is answers.Answer, others []thing) {
 		t.fail("serves the page of " + others[owner].key())
 	}
 }
+
+func (s *snapshot) hasSiteOn(port string) bool {
+	for _, t := range s.Things {
+		if t.Kind == kindSite && fmt.Sprint(t.Site.Port) == port {
+			return true
+		}
+	}
+	return false
+}

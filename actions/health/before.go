@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"ringside/actions"
@@ -98,6 +99,7 @@ func (s *snapshot) inherit(loss actions.Loss, isNextAttempt bool) {
 		if wasLost && good.State == works && (isNextAttempt || !seemsWell) {
 			good.Left = !isNextAttempt
 			s.add(good)
+			s.Unknown = slices.DeleteFunc(s.Unknown, func(why string) bool { return strings.HasPrefix(why, key+": ") })
 		}
 	}
 }

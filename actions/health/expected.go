@@ -135,6 +135,6 @@ var allPlaces = []string{"*"}
 
 // mayBeIntended is false for a crash: accepting one says nothing about the next host.
 func (t thing) mayBeIntended() bool {
-	mayHaveCrashed := t.Kind == kindUnit && t.Journal == "" // a pid file does not tell
+	mayHaveCrashed := t.Kind == kindUnit && t.Journal == "" // a pid file does not show that
 	return t.Altered || (t.State == stopped && !mayHaveCrashed)
 }

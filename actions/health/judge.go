@@ -224,6 +224,9 @@ func (w *placeWatch) hasMoved(is *thing) bool {
 		_, wasThere := w.before.Things[key]
 		if t := w.now.Things[key]; t.Kind == kindPort && !wasThere && t.Alias == is.Alias {
 			is.Says = "has moved to " + t.Name
+			if w.before.hasSiteOn(is.Name) {
+				w.uncompared = append(w.uncompared, "how the site answers on its new port "+t.Name)
+			}
 			return true
 		}
 	}

@@ -142,7 +142,7 @@ func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (server
 	return servers
 }
 
-// firstRandomPort is where the ports begin that Docker picks anew at each start.
+// firstRandomPort is where the ports begin that Docker picks again at each start.
 const firstRandomPort = 32768
 
 func (m *machine) addServer(ctx context.Context, server answers.Server, s *snapshot) {

@@ -53,7 +53,7 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 	}
 
 	for i, run := range runs {
-		if broken := brokenBy[run.ID]; broken != nil && run.Status.Final() {
+		if broken := brokenBy[run.ID]; broken != nil && run.Status.Final() && !run.Back { // a change reports the restarts that its rollback needs
 			slices.Sort(broken)
 			p := Problem{ID: "runs/broke/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
 				Text: "left something broken: " + run.Title, Why: human.Few(broken, 3)}

@@ -49,6 +49,9 @@ func diff(t *kit.Theme, effects []change.Effect) (lines []string) {
 		if e.Once {
 			lines[len(lines)-1] += t.Dim.Paint(" (once for its batch)")
 		}
+		if e.Reboot {
+			lines[len(lines)-1] += t.Warn.Paint(" (reboots the host)")
+		}
 		if e.Lost {
 			lines[len(lines)-1] += t.Dim.Paint(" (no rollback)")
 		}

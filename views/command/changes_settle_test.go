@@ -73,6 +73,16 @@ func TestALossOutlivesItsRun(t *testing.T) {
 	b.is("h2", "workers = 32 running")
 }
 
+func TestRollbackWithoutItsRestartKeepsTheLoss(t *testing.T) {
+	labtest.Slow(t)
+	b := scriptBench(t, 2, "")
+	b.write("files/run", shellChange(8, "kick", "etc/init.d/swiftd stop; true"))
+	b.want(cli.ExitFailed, "apply c"+anyway)
+	b.want(0, "runs rollback "+b.lastRun()+anyway, "still stopped: swiftd")
+	b.want(cli.ExitFailed, "apply c"+anyway, "h1: unit swiftd is stopped")
+	b.is("h2", "workers = 4 running")
+}
+
 func TestRollbackOfAScriptRestoresWhatItNamed(t *testing.T) {
 	b := scriptBench(t, 1, "")
 	b.in("h1", "echo good >motd; mkdir www")

@@ -64,6 +64,7 @@ func (a accident) play(c *cell) {
 			return dropped
 		}
 		m.served = nil // Swift stays whole, so that its guard cannot stand in for the judge
+		c.inRack(func() { *c.rack.machines[name] = m })
 	}
 
 	c.launchOld(rollingLines[c.action], "")
@@ -71,6 +72,8 @@ func (a accident) play(c *cell) {
 	want := "exit code 3, paused true, reached s3 false"
 	if a.dies == "" {
 		want = "exit code 0, paused false, reached s3 true"
+	} else if a.lostRead > 1 && !c.hasTouched("s2") { // it was the step's own, which then leaves its host alone
+		want = "exit code 3, paused false, reached s3 true"
 	}
 	if got != want {
 		c.fail("accident", "got %s; want %s", got, want)

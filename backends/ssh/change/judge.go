@@ -212,7 +212,8 @@ func (b *Store) judge(f *Facts, host string, s Situation) Group {
 	if unsent := f.Files.UnsentData; unsent != nil && valid && p.Refused == "" {
 		g.Warnings = append(g.Warnings, "not sent, because Git ignores them: "+human.Few(unsent, 3)+"; list them under include or exclude")
 	}
-	if r.Trouble(s) != "" && g.State != Failed && g.State != Previewing {
+	mayMend := r.Lost != "" && g.State == Ready // the plan names the loss
+	if r.Trouble(s) != "" && g.State != Failed && g.State != Previewing && !mayMend {
 		g.Warnings = append(g.Warnings, "the last run did not succeed here")
 	}
 	return g
@@ -236,6 +237,8 @@ func (r Record) Trouble(s Situation) string {
 		return "failed: " + r.Failed
 	case r.Lost != "":
 		return "failed: " + r.Lost
+	case r.OldBoot != "":
+		return "needs the reboot that a failed run left out"
 	case len(r.Down) > 0:
 		return strings.Join(r.Down, " and ") + " did not come back after the rollback"
 	}

@@ -40,6 +40,8 @@ type Record struct {
 	Tried  []string `json:"tried,omitempty"`  // the kinds of effects that led to it
 	Worked string   `json:"worked,omitempty"` // the last good reading, if Run was part of another run and has no record of its own
 
+	OldBoot string `json:"old_boot,omitempty"` // a boot ID that a run was to end, and has not
+
 	// Unloaded has the files of unlisted units that a failed run was to restart, by unit.
 	Unloaded map[string][]string `json:"unloaded,omitempty"`
 }
@@ -59,7 +61,8 @@ type Preview struct {
 	Users    []string                    `json:"users,omitempty"`    // as whom that playbook's tasks run
 	Hold     string                      `json:"hold,omitempty"`     // see Run.AgentHold; it is also the Refused
 	Unmarked bool                        `json:"unmarked,omitempty"` // it is Refused only because it has no marker, and has Effects
-	Unread   []string                    `json:"unread,omitempty"`   // other hosts, whose facts are missing
+	Boot     string                      `json:"boot,omitempty"`
+	Unread   []string                    `json:"unread,omitempty"` // other hosts, whose facts are missing
 }
 
 // Facts is an immutable snapshot of a change's state.
