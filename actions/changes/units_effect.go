@@ -143,6 +143,8 @@ func (v unitVerb) await(ctx context.Context, s *Set, host string, units []fleet.
 		switch {
 		case u.State == survey.Unknown:
 			return nil, fmt.Errorf("the command succeeded, but %s cannot be checked: %s", u.Name, u.Why)
+		case u.Active == "failed": // in the judge's words, since either may see it first
+			return nil, fmt.Errorf("the command succeeded, but %s has failed (%s)", u.Name, u.Result)
 		case u.State == survey.Stale && v == reload:
 			return nil, fmt.Errorf("the command succeeded, but %s still uses an old configuration; check its files, then restart it", u.Name)
 		}

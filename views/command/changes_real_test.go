@@ -165,8 +165,8 @@ func TestRealSystemdAccidents(t *testing.T) {
 
 		b.configure("settle: 50ms", "settle: 1h")
 		b.write("files/run", change(32, "restart swiftd", "echo crash >>etc/swiftd.conf; systemctl restart swiftd"))
-		b.want(cli.ExitFailed, "apply c s004"+anyway, "after the change")
-		b.want(cli.ExitFailed, "apply c s004", "s004  failed: swiftd", "runs rollback")
+		b.want(cli.ExitFailed, "apply c s004"+anyway, "unit swiftd has failed")
+		b.want(cli.ExitFailed, "apply c s004", "s004  failed: unit swiftd", "runs rollback")
 	})
 	t.Run("ansible", func(t *testing.T) {
 		b := systemdBench(t, "ansible-playbook", "playbook: site.yml")

@@ -86,7 +86,7 @@ func TestRealUnitsAndSudo(t *testing.T) {
 		t.Errorf("the drop-in was not applied: nice is %s", got)
 	}
 	in("echo crash >/etc/swiftd.conf")
-	patient.want(cli.ExitFailed, "units restart"+unit, "stopped (systemd reports exit-code)")
+	patient.want(cli.ExitFailed, "units restart"+unit, "swiftd has failed (exit-code)")
 	in("echo >/etc/swiftd.conf")
 	sudo.want(0, "units start"+unit)
 	sudo.want(0, "hosts check", "HOSTS OK")
