@@ -128,11 +128,11 @@ func addDelegatedStops(p *actions.Plan, watches []*placeWatch) {
 func (c Comparer) readAll(ctx context.Context, env *actions.Env, p *actions.Plan, watches []*placeWatch, newLogin bool) []snapshot {
 	snapshots := make([]snapshot, len(watches))
 	f := env.Fleet.WithEnginesPlaced()
-	readDependents := sync.OnceValue(func() *dependents { return c.readDependents(ctx, env, p, watches) })
 
+	var around *dependents
 	var wg safe.Group
 	if slices.ContainsFunc(watches, func(w *placeWatch) bool { return !w.silent }) { // not over and over while hosts boot
-		wg.Go("read what depends on a wave", func() { readDependents() })
+		wg.Go("read what depends on a wave", func() { around = c.readDependents(ctx, env, p, watches) })
 	}
 	safe.Each("read a place", watches, safe.AllAtOnce, func(i int, w *placeWatch) {
 		s := &snapshots[i]
@@ -144,9 +144,18 @@ func (c Comparer) readAll(ctx context.Context, env *actions.Env, p *actions.Plan
 
 		if s.login().State == works {
 			c.askAgain(ctx, w, s)
-			readDependents().addTo(s, w)
 		}
 	})
 	wg.Wait()
+
+	for i, w := range watches {
+		if snapshots[i].login().State != works {
+			continue
+		}
+		if around == nil {
+			around = c.readDependents(ctx, env, p, watches)
+		}
+		around.addTo(&snapshots[i], w)
+	}
 	return snapshots
 }
