@@ -3,6 +3,7 @@ package lab
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"ringside/backends/fleet"
@@ -16,8 +17,21 @@ func (s *labService) roles() (text string) {
 			image = "postgres:16.4"
 		}
 		text += fmt.Sprintf("  %s:\n    image: %s\n    command: [/app/server, %[1]s]\n    network_mode: bridge\n    restart: always\n", r.Name, image)
+		if variables := s.variablesOf(r.Name); variables != "" {
+			text += "    environment: {" + variables + "}\n"
+		}
 	}
 	return text
+}
+
+// variablesOf returns the entries of a YAML mapping.
+func (s *labService) variablesOf(role string) string {
+	var entries []string
+	for _, variable := range s.Env[role] {
+		name, value, _ := strings.Cut(variable, "=")
+		entries = append(entries, fmt.Sprintf("%s: %q", name, value))
+	}
+	return strings.Join(entries, ", ")
 }
 
 // RoleStart is one start of a job, a worker or a singleton.

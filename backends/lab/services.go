@@ -32,6 +32,7 @@ type ServiceOptions struct {
 	Gate    fleet.Gate                // unset fields default to those of a gate on /healthz
 	Health  time.Duration             // health check interval in the Compose file; default 1 s
 	Compose string                    // extra lines for the service in the Compose file, indented four spaces
+	Env     map[string][]string       // further variables in that file, by role; "" is the web role
 	Verify  time.Duration             // default 10 s
 	Drain   time.Duration             // default 10 s
 	Hold    time.Duration             // default 30 min
@@ -127,12 +128,12 @@ func (s *labService) writeCompose(dir string) error {
 services:
   %[1]s:
     image: %s
-    environment: {COLOUR: "${RINGSIDE_COLOUR}"}
+    environment: {COLOUR: "${RINGSIDE_COLOUR}"%s}
     ports: ["8080"]
     network_mode: bridge
     restart: unless-stopped
     healthcheck: {test: [CMD, /app/server, -probe], interval: %v}
-%s`, s.Name, s.Image, s.Health, s.Compose+s.roles()), 0o644)
+%s`, s.Name, s.Image, strings.TrimSuffix(", "+s.variablesOf(""), ", "), s.Health, s.Compose+s.roles()), 0o644)
 }
 
 // steady sends background traffic to the service, round-robin across its proxies, until the
