@@ -17,14 +17,18 @@ func (c Checkout) git(ctx context.Context, args ...string) (string, error) {
 	return output(ctx, nil, "git", append([]string{"-C", string(c)}, args...)...)
 }
 
-// Head returns the commit that is checked out, and when it was made. Outside Git, it returns "".
-func (c Checkout) Head(ctx context.Context) (commit string, made time.Time) {
-	var seconds int64
-	line, _ := c.git(ctx, "rev-list", "--timestamp", "-1", "HEAD", "--")
-	if _, err := fmt.Sscan(line, &seconds, &commit); err != nil || !IsCommit(commit) {
-		return "", time.Time{}
+// Head returns the commit that is checked out, and when it was made.
+func (c Checkout) Head(ctx context.Context) (commit string, made time.Time, _ error) {
+	line, err := c.git(ctx, "rev-list", "--timestamp", "-1", "HEAD", "--")
+	if err != nil {
+		return "", made, err
 	}
-	return commit, time.Unix(seconds, 0).UTC()
+
+	var seconds int64
+	if _, err := fmt.Sscan(line, &seconds, &commit); err != nil || !IsCommit(commit) {
+		return "", made, errors.New("git names no commit")
+	}
+	return commit, time.Unix(seconds, 0).UTC(), nil
 }
 
 // IsCommit reports whether a text is the ID of a commit.

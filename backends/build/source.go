@@ -85,14 +85,14 @@ func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error
 func revision(ctx context.Context, dir string) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	commit, err := output(ctx, nil, "git", "-C", dir, "rev-parse", "--verify", "HEAD")
+	commit, _, err := Checkout(dir).Head(ctx)
 	if err != nil {
 		return ""
 	}
 	if changes, err := output(ctx, nil, "git", "--no-optional-locks", "-C", dir, "status", "--porcelain", "--", "."); changes != "" || err != nil {
 		commit += "-dirty"
 	}
-	return sanitize.Line(commit)
+	return commit
 }
 
 // output runs a short command with extra environment variables and returns what it printed.

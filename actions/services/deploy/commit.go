@@ -22,7 +22,11 @@ func (l *look) judgeCommit(ctx context.Context) {
 	own, live := &l.p.Origin, l.findLiveCommit()
 	checkout, fromCheckout := l.findCheckout()
 	if fromCheckout {
-		own.Commit, own.Committed = checkout.Head(ctx)
+		var err error
+		own.Commit, own.Committed, err = checkout.Head(ctx)
+		if err != nil && live.Commit != "" {
+			l.lead("differs/unknown-commit", l.s.Name, "cannot tell if this is older than the live commit %.8s: %v", live.Commit, err)
+		}
 	} else {
 		own.Commit, own.Committed = l.findImageCommit()
 	}

@@ -109,7 +109,7 @@ func (l *look) compareParts(ctx context.Context, engine string, live record.Rele
 		parts = append(parts, web)
 	}
 	if err != nil {
-		l.lead("differs/unread", l.s.Name, "not compared with the live release: %v", err)
+		l.Add("differs/unread", actions.Block, l.s.Name, "cannot tell if the release keeps the live one's data: %v", err)
 		return
 	}
 

@@ -20,8 +20,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// askLimit is the total timeout for querying one engine during planning. Its registry may be
-// far away.
+// askLimit is how long an engine may be silent during planning. Its registry may be far away.
 const askLimit = 20 * time.Second
 
 // look holds the results of the pre-deploy checks.
@@ -235,7 +234,7 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 		return found{err: fmt.Errorf("engine %s is not in the fleet any more", name)}
 	}
 	f.engine = e
-	if f.err = l.st.EngineErr(name); f.err != nil { // cannot tell what the deploy would replace or keep there
+	if f.err = cmp.Or(l.st.EngineErr(name), l.tenants[name].err); f.err != nil { // cannot tell what the deploy would replace or keep there
 		return f
 	}
 	repository := l.repository(name)
