@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -84,16 +85,21 @@ func CutOff(f *fleet.Fleet, s *watch.State, problems []Problem) []Problem {
 	causes := map[string]*Problem{} // by jump host
 	moved := map[string]string{}
 
+	deadProxies := sync.OnceValue(func() map[string]bool { return findDeadProxies(s) })
 	for _, p := range problems {
 		err := readingErrorOf(s, p)
 		way := ssh.WayOf(err)
-		if !way.Broken || p.Cause != "" {
+		isCutOff := way.Broken || way.Unproven && deadProxies()[way.Via]
+		if !isCutOff || p.Cause != "" {
 			continue
 		}
 
 		cause := causes[way.Via]
 		if cause == nil {
 			cause = &Problem{ID: JumpProblem + way.Via, System: "hosts", Text: "jump host fails; all behind it unknown"}
+			if !way.Broken {
+				cause.Text = "no host answers through it; all behind it unknown"
+			}
 			if e, ok := errors.AsType[*fleet.Error](err); ok {
 				cause.Why = e.Why
 				cause.Do = e.Hint
@@ -122,6 +128,30 @@ func CutOff(f *fleet.Fleet, s *watch.State, problems []Problem) []Problem {
 	}
 	Sort(problems)
 	return problems
+}
+
+// findDeadProxies judges the hops that Ringside cannot ask, such as that of a ProxyCommand. One
+// counts as dead if many hosts are silent behind it, and none answers.
+func findDeadProxies(s *watch.State) map[string]bool {
+	silent, answers := map[string]int{}, map[string]bool{}
+	for e := range s.All() {
+		facts, _ := e.Facts.(*survey.Facts)
+		switch {
+		case !strings.HasPrefix(e.Source, survey.Name+"/"):
+		case IsSSHSilent(e.Err) && fleet.TroubleOf(e.Err) != ssh.Refused:
+			silent[ssh.WayOf(e.Err).Via]++
+		case e.Err != nil:
+			answers[ssh.WayOf(e.Err).Via] = true
+		case facts != nil:
+			answers[facts.Way.Via] = true
+		}
+	}
+
+	dead := map[string]bool{}
+	for via, hosts := range silent {
+		dead[via] = hosts >= ManySilent && !answers[via]
+	}
+	return dead
 }
 
 // readingErrorOf returns the error of the reading that a problem is about, or nil.

@@ -314,7 +314,7 @@ func (b *builder) checkBackends(ctx context.Context, p *traffic.Proxy, addresses
 	if addresses == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	switch others, err := p.Others(ctx, addresses); {
 	case err != nil:

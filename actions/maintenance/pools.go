@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
@@ -116,7 +117,7 @@ func (now *picture) proxy(address string) swift.ProxyView {
 
 // look returns a server's proxy, and the server as it is now.
 func (h *host) look(ctx context.Context, s server) (*traffic.Proxy, traffic.Server, error) {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	for _, p := range h.Proxies(s.Service) {
 		if p.Spec().Name != s.Proxy {
@@ -213,7 +214,7 @@ func (h *host) disable(ctx context.Context, pr actions.Progress, proxies []strin
 }
 
 func (h *host) setFlag(ctx context.Context, on bool) error {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	if h.shells[h.name()] == nil {
 		return problem("it has no SSH address")

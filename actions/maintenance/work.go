@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
@@ -104,7 +105,7 @@ func (h *host) job(attempt int) ssh.Job {
 
 // lastJob returns the latest attempt at the command, which is Absent if there is none.
 func (h *host) lastJob(ctx context.Context) (job ssh.Job, state ssh.JobState, attempt int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	state, err = h.job(0).State(ctx)
 	for err == nil && state.Phase != ssh.Absent {
@@ -172,7 +173,7 @@ func (h *host) ask(ctx context.Context, pr actions.Progress, boot string) error 
 
 // notBack adds what the BMC knows to the error for a host that did not come back.
 func (h *host) notBack(ctx context.Context, pr actions.Progress, console *serial, err error) error {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	power, lines := bmc.Unknown, []string(nil)
 	if c, ok := h.BMCs.Controller(h.name()); ok {

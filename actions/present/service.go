@@ -72,7 +72,7 @@ func readViews(ctx context.Context, proxies []*traffic.Proxy, look func(*traffic
 	var wg safe.Group
 	for i, x := range proxies {
 		wg.Go("look at "+x.Name(), func() {
-			ctx, cancel := context.WithTimeout(ctx, x.Allow(AnswerLimit))
+			ctx, cancel := bound.Silence(ctx, x.Allow(AnswerLimit))
 			defer cancel()
 			out[i], _ = look(x, ctx)
 		})

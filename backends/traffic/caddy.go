@@ -112,10 +112,12 @@ func (c *caddy) look(ctx context.Context) (*View, error) {
 		v.Notes = append(v.Notes, v.CutsStreams)
 	}
 	v.Notes = append(v.Notes, "every switch reloads Caddy and closes idle keep-alive connections on all its sites")
-	if err := c.kept(ctx, v); err != nil {
-		return nil, err
-	}
-	return v, c.counts(ctx, v, delay || err != nil)
+
+	streamsMayOutlive := delay || err != nil
+	return v, readAll(c.file.on,
+		func() error { return c.kept(ctx, v) },
+		func() error { return c.counts(ctx, v, streamsMayOutlive) },
+	)
 }
 
 func loopback(host string) bool {

@@ -90,7 +90,7 @@ func (c *caddy) kept(ctx context.Context, v *View) error {
 	case c.loadsAnother(ctx, s.config):
 		v.lacks(Saves, undoes+"it loads "+sanitize.Line(s.config)+", not "+c.File, `set "file" to that file`)
 	default:
-		text, err := c.file.read(ctx)
+		text, isStale, err := c.file.readAndCheck(ctx)
 		if err != nil {
 			return err
 		}
@@ -104,7 +104,9 @@ func (c *caddy) kept(ctx context.Context, v *View) error {
 			addresses = append(addresses, d.address)
 		}
 		v.Keeps, v.Kept, v.KeptName = true, colourOf(addresses, c.Upstreams), joined(addresses)
-		c.file.check(ctx, v, Saves)
+		if isStale {
+			c.file.markStale(v, Saves)
+		}
 	}
 	return nil
 }
@@ -131,15 +133,15 @@ func (c *caddy) leave(ctx context.Context, to fleet.Colour) error {
 	if c.File == "" {
 		return &reason{why: "cannot access its saved config"}
 	}
-	before, err := c.file.read(ctx)
-	if err != nil {
-		return err
-	}
-	after, err := setDials(before, c.ID, c.Upstreams(to))
-	if err != nil {
-		return &reason{why: c.File + ": " + err.Error()}
-	}
-	return c.file.write(before, after)
+
+	_, _, err := c.file.edit(ctx, func(before []byte) ([]byte, error) {
+		after, err := setDials(before, c.ID, c.Upstreams(to))
+		if err != nil {
+			return nil, &reason{why: c.File + ": " + err.Error()}
+		}
+		return after, nil
+	})
+	return err
 }
 
 // dial is one upstream in the text of a JSON file.

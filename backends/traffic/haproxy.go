@@ -27,54 +27,54 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 	if !strings.Contains(h.Socket, "/") && h.on == (here{}) {
 		v.Insecure = "the runtime socket is plain TCP: neither encrypted nor authenticated"
 	}
-	if err := h.share(ctx, v); err != nil { // before the live colour; see switchAll
+
+	var info string
+	err := readAll(h.on,
+		func() error { return h.readLive(ctx, v) },
+		func() error { return h.readKept(ctx, v) },
+		func() error { return h.stat(ctx, &v.Blue) },
+		func() error { return h.stat(ctx, &v.Green) },
+		func() (err error) { info, err = h.command(ctx, "show info"); return err },
+	)
+	if err != nil {
 		return nil, err
+	}
+
+	h.addEarlierSessions(ctx, v, info)
+	return v, nil
+}
+
+func (h *haproxy) readLive(ctx context.Context, v *View) error {
+	if err := h.share(ctx, v); err != nil { // before the live colour; see switchAll
+		return err
 	}
 	out, err := h.command(ctx, "show map "+h.Map)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	value, err := h.liveValue(out)
 	if err != nil {
-		return nil, err
+		return err
 	}
+
 	v.LiveName, v.Live = sanitize.Line(value), h.colour(value)
 	if v.Live == "" {
 		v.Why = fmt.Sprintf("the map sends %s to %s, which matches neither colour", h.Key, v.LiveName)
 	}
-	if h.File == "" {
-		v.lacks(Saves, "a reload of HAProxy would undo the switch: cannot access the map file", `set "file" to its path`)
-	} else {
-		value, err := h.fileValue(ctx)
-		if err != nil {
-			return nil, err
-		}
-		v.Keeps, v.KeptName, v.Kept = true, sanitize.Line(value), h.colour(value)
-		h.file.check(ctx, v, Saves)
-	}
-	for _, side := range []*Side{&v.Blue, &v.Green} {
-		if err := h.stat(ctx, side); err != nil {
-			return nil, err
-		}
-	}
-	return v, h.earlier(ctx, v)
+	return nil
 }
 
-// earlier adds the sessions still held by processes from before a reload, since the current
+// addEarlierSessions adds the sessions still held by processes from before a reload, since the current
 // process starts counting at 0.
-func (h *haproxy) earlier(ctx context.Context, v *View) error {
-	out, err := h.command(ctx, "show info")
-	if err != nil {
-		return err
-	}
+func (h *haproxy) addEarlierSessions(ctx context.Context, v *View, showInfo string) {
 	info := map[string]int64{}
-	for line := range strings.Lines(out) {
+	for line := range strings.Lines(showInfo) {
 		name, value, _ := strings.Cut(line, ":")
 		info[name] = count(strings.TrimSpace(value))
 	}
 	pid, uptime := int(info["Pid"]), time.Duration(info["Uptime_sec"])*time.Second
 	if pid <= 0 { // single process
-		return nil
+		return
 	}
 	old, err := []int(nil), errors.New("HAProxy runs on another machine")
 	if strings.Contains(h.Socket, "/") {
@@ -95,7 +95,6 @@ func (h *haproxy) earlier(ctx context.Context, v *View) error {
 	if err != nil {
 		v.Unseen = fmt.Sprintf("HAProxy reset its counters at its last start or reload, %v ago; cannot see older connections: %v", human.Span(uptime), err)
 	}
-	return nil
 }
 
 func (h *haproxy) colour(backend string) fleet.Colour {
@@ -131,16 +130,26 @@ func (h *haproxy) liveValue(answer string) (string, error) {
 	return "", &reason{why: fmt.Sprintf("the running map has no key %s", h.Key), hint: "add it to the map file and reload HAProxy"}
 }
 
-func (h *haproxy) fileValue(ctx context.Context) (string, error) {
-	b, err := h.file.read(ctx)
-	if err != nil {
-		return "", err
+func (h *haproxy) readKept(ctx context.Context, v *View) error {
+	if h.File == "" {
+		v.lacks(Saves, "a reload of HAProxy would undo the switch: cannot access the map file", `set "file" to its path`)
+		return nil
 	}
-	_, value, err := mapLine(string(b), h.Key)
+
+	text, isStale, err := h.file.readAndCheck(ctx)
 	if err != nil {
-		return "", &reason{why: h.File + ": " + err.Error()}
+		return err
 	}
-	return value, nil
+	_, value, err := mapLine(string(text), h.Key)
+	if err != nil {
+		return &reason{why: h.File + ": " + err.Error()}
+	}
+
+	v.Keeps, v.KeptName, v.Kept = true, sanitize.Line(value), h.colour(value)
+	if isStale {
+		h.file.markStale(v, Saves)
+	}
+	return nil
 }
 
 // mapLine returns the only line in a map file that has the given key, and its value. A line
@@ -249,18 +258,15 @@ func (h *haproxy) keep(ctx context.Context, backend string) error {
 	if h.File == "" {
 		return nil
 	}
-	b, err := h.file.read(ctx)
-	if err != nil {
-		return err
-	}
-	text, err := setLine(string(b), h.Key, backend)
-	if err != nil {
-		return &reason{why: h.File + ": " + err.Error()}
-	}
-	if text == string(b) {
-		return nil
-	}
-	return h.file.write(b, []byte(text))
+
+	_, _, err := h.file.edit(ctx, func(before []byte) ([]byte, error) {
+		after, err := setLine(string(before), h.Key, backend)
+		if err != nil {
+			return nil, &reason{why: h.File + ": " + err.Error()}
+		}
+		return []byte(after), nil
+	})
+	return err
 }
 
 func (h *haproxy) leave(ctx context.Context, to fleet.Colour) error {

@@ -36,7 +36,13 @@ type nginx struct {
 }
 
 func (n *nginx) look(ctx context.Context) (*View, error) {
-	text, err := n.file.read(ctx)
+	var text []byte
+	var isStale bool
+	var m master
+	err := readAll(n.on,
+		func() (err error) { text, isStale, err = n.file.readAndCheck(ctx); return err },
+		func() error { m = readMaster(ctx, n.on, n.PID); return nil },
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -51,9 +57,10 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 			side.Servers = append(side.Servers, Server{Name: a, Address: a, State: Unchecked})
 		}
 	}
-	n.file.check(ctx, v, Switches)
+	if isStale {
+		n.file.markStale(v, Switches)
+	}
 	n.keptShare(string(text), v)
-	m := readMaster(ctx, n.on, n.PID)
 	v.Leaving = len(m.leaving)
 	if err := n.inForce(ctx, v, m); err != nil {
 		return nil, err
@@ -144,35 +151,38 @@ func (n *nginx) swap(ctx context.Context, _ *View, to fleet.Colour) error {
 
 // apply sets the live colour and the canary in one reload.
 func (n *nginx) apply(ctx context.Context, to fleet.Colour, share Share) error {
-	before, err := n.file.read(ctx)
-	if err != nil {
-		return err
-	}
-	after, err := n.pointed(n.shared(string(before), share), to)
-	if err != nil {
-		return err
-	}
-	if share.Percent > 0 && string(after) != n.shared(string(before), share) {
-		return &reason{why: n.Include + " no longer points to " + string(to)}
-	}
 	if n.Tells == "" { // writing the file and restoring it would leave the live colour unknown
 		if err := n.test(ctx); err != nil {
 			return err
 		}
 	}
-	if err := n.file.write(before, after); err != nil {
+
+	before, after, err := n.file.edit(ctx, func(before []byte) ([]byte, error) {
+		shared := n.shared(string(before), share)
+		after, err := n.pointed(shared, to)
+		if err == nil && share.Percent > 0 && string(after) != shared {
+			return nil, &reason{why: n.Include + " no longer points to " + string(to)}
+		}
+		return after, err
+	})
+	if err != nil {
 		return err
 	}
+
 	back := func(err error) error {
 		if e := n.file.write(after, before); e != nil {
 			return &reason{why: fmt.Sprintf("%v; also failed to restore the include file: %v", err, e), err: err, hint: "restore it by hand, or a later reload will switch colours"}
 		}
 		return err
 	}
-	if err := n.test(ctx); err != nil {
+	var workers []int
+	together(n.on,
+		func() { err = n.test(ctx) },
+		func() { workers = readMaster(ctx, n.on, n.PID).workers },
+	)
+	if err != nil {
 		return back(err)
 	}
-	workers := readMaster(ctx, n.on, n.PID).workers
 	if err := n.reload(ctx); err != nil {
 		return back(err)
 	}
@@ -253,15 +263,8 @@ func (n *nginx) reload(ctx context.Context) error {
 }
 
 func (n *nginx) leave(ctx context.Context, to fleet.Colour) error {
-	before, err := n.file.read(ctx)
-	if err != nil {
-		return err
-	}
-	after, err := n.pointed(n.shared(string(before), Share{}), to)
-	if err != nil {
-		return err
-	}
-	return n.file.write(before, after)
+	_, _, err := n.file.edit(ctx, func(before []byte) ([]byte, error) { return n.pointed(n.shared(string(before), Share{}), to) })
+	return err
 }
 
 // settle rewrites the file to match the live colour. With a canary or without a header, it

@@ -83,18 +83,20 @@ func pidOf(ctx context.Context, on machine, file string) (int, error) {
 
 // readMaster finds nginx's workers.
 func readMaster(ctx context.Context, on machine, pidFile string) (m master) {
-	now, uptime, err := on.clock(ctx)
+	var now time.Time
+	var uptime time.Duration
+	var pid int
+	var pidErr error
+	var stats []string
+	err := readAll(on,
+		func() (err error) { now, uptime, err = on.clock(ctx); return err },
+		func() error { pid, pidErr = pidOf(ctx, on, pidFile); return pidErr },
+		func() (err error) { stats, err = on.processes(ctx); return err },
+	)
 	if err != nil {
-		return master{err: err}
+		return master{err: err, noPID: errors.Is(pidErr, fs.ErrNotExist) || errors.Is(pidErr, errNoPID)}
 	}
-	pid, err := pidOf(ctx, on, pidFile)
-	if err != nil {
-		return master{err: err, noPID: errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoPID)}
-	}
-	stats, err := on.processes(ctx)
-	if err != nil {
-		return master{err: err}
-	}
+
 	var children []process
 	for _, text := range stats {
 		if p, ok := parseStat(text); ok && p.parent == pid {
@@ -154,21 +156,20 @@ const sameStart = time.Minute
 // HAProxy's clock stops while it is suspended or its machine is paused, so if its age and
 // uptime disagree, the process is identified by its socket instead.
 func earlierThan(ctx context.Context, on machine, pid int, uptime time.Duration, socket string) (out []int, err error) {
-	_, sinceBoot, err := on.clock(ctx)
-	if err != nil {
-		return nil, err
-	}
-	stat, err := procFile(ctx, on, pid, "stat")
+	var sinceBoot time.Duration
+	var stat, line string
+	err = readAll(on,
+		func() (err error) { _, sinceBoot, err = on.clock(ctx); return err },
+		func() (err error) { stat, err = procFile(ctx, on, pid, "stat"); return err },
+		func() (err error) { line, err = procFile(ctx, on, pid, "cmdline"); return err },
+	)
 	if err != nil {
 		return nil, err
 	}
 	if p, _ := parseStat(stat); p.name != "haproxy" || (sinceBoot-p.start-uptime).Abs() > sameStart && !listens(ctx, on, pid, socket) {
 		return nil, fmt.Errorf("its process %d is on another machine or in a container", pid)
 	}
-	line, err := procFile(ctx, on, pid, "cmdline")
-	if err != nil {
-		return nil, err
-	}
+
 	args := strings.Split(line, "\x00")
 	for i := slices.Index(args, "-sf") + 1; i > 0 && i < len(args); i++ {
 		old, err := strconv.Atoi(args[i])

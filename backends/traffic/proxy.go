@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -147,7 +148,7 @@ func (p *Proxy) Count(ctx context.Context, v *View) {
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.Allow(countLimit))
+	ctx, cancel := bound.Silence(ctx, p.Allow(countLimit))
 	defer cancel()
 
 	idle := v.Live.Other()

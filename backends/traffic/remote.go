@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -26,8 +27,8 @@ const remoteLimit = 10 * time.Second
 // rollback no longer than an unresponsive local proxy does.
 const loginLimit = 5 * time.Second
 
-// Allow scales a time limit for reading the proxy. Over SSH, a read takes up to twenty
-// round trips, which can add up to several seconds between continents.
+// Allow scales a time limit for reading the proxy. Over SSH, the next answer may have to wait for a
+// login or for a free session.
 func (p *Proxy) Allow(limit time.Duration) time.Duration {
 	if p.host != nil {
 		return 4 * limit
@@ -187,6 +188,24 @@ func together(on machine, calls ...func()) {
 			call()
 		}
 	}
+}
+
+// readAll is together for calls that must all work. It returns the error of the first that fails,
+// and on this machine makes no call after that.
+func readAll(on machine, reads ...func() error) error {
+	_, isRemote := on.(remote)
+	errs := make([]error, len(reads))
+
+	var calls []func()
+	for i, read := range reads {
+		calls = append(calls, func() {
+			if isRemote || cmp.Or(errs...) == nil {
+				errs[i] = read()
+			}
+		})
+	}
+	together(on, calls...)
+	return cmp.Or(errs...)
 }
 
 func (r remote) resolve(ctx context.Context, host string) (out []netip.Addr, err error) {

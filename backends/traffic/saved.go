@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 // saved is the file that a proxy loads at its next start or reload.
@@ -18,13 +19,68 @@ type saved struct {
 	path    string
 	program string                 // name of the proxy's processes
 	sound   atomic.Pointer[string] // the file's ID when no proxy was found to have an older one
+	last    atomic.Pointer[fileReading]
 }
 
 func savedIn(on machine, path, program string) *saved {
 	return &saved{on: on, path: path, program: program}
 }
 
-func (s *saved) read(ctx context.Context) ([]byte, error) { return s.on.read(ctx, s.path, maxFile) }
+type fileReading struct {
+	text []byte
+	at   time.Time
+}
+
+func (s *saved) read(ctx context.Context) ([]byte, error) {
+	text, err := s.on.read(ctx, s.path, maxFile)
+	if err != nil {
+		s.last.Store(nil)
+		return nil, err
+	}
+	s.last.Store(&fileReading{text, time.Now()})
+	return text, nil
+}
+
+// edit replaces the file's contents with what change makes of them. change may be called twice.
+func (s *saved) edit(ctx context.Context, change func([]byte) ([]byte, error)) (before, after []byte, err error) {
+	if before, after, done := s.editUnread(ctx, change); done {
+		return before, after, nil
+	}
+
+	if before, err = s.read(ctx); err != nil {
+		return nil, nil, err
+	}
+	if after, err = change(before); err != nil {
+		return nil, nil, err
+	}
+	return before, after, s.write(before, after)
+}
+
+// editUnread is edit in one step, for a remote file that is as it was just read, and small enough
+// to be changed in place.
+func (s *saved) editUnread(ctx context.Context, change func([]byte) ([]byte, error)) (before, after []byte, done bool) {
+	host, isRemote := s.on.(remote)
+	last := s.last.Swap(nil)
+	justRead := last != nil && time.Since(last.at) < loginLimit
+	if !isRemote || !justRead || ctx.Err() != nil {
+		return nil, nil, false
+	}
+
+	after, err := change(last.text)
+	if err != nil || bytes.Equal(last.text, after) || max(len(last.text), len(after)) > page {
+		return nil, nil, false
+	}
+	return last.text, after, host.overwriteIf(s.path, string(last.text), string(after)) == nil
+}
+
+// readAndCheck also reports whether the proxy no longer sees this file.
+func (s *saved) readAndCheck(ctx context.Context) (text []byte, isStale bool, err error) {
+	together(s.on,
+		func() { text, err = s.read(ctx) },
+		func() { isStale = s.isStale(ctx) },
+	)
+	return text, isStale, err
+}
 
 // page is the largest write that neither a kill nor a crash cuts in two.
 const page = 4096
@@ -59,14 +115,6 @@ func (s *saved) mounted() mount {
 	return mountIn(tables, info.path)
 }
 
-// check marks the saved config as unknown if the proxy no longer sees this file, which
-// breaks the given promise.
-func (s *saved) check(ctx context.Context, v *View, breaks Promise) {
-	if s.isStale(ctx) {
-		s.markStale(v, breaks)
-	}
-}
-
 func (s *saved) isStale(ctx context.Context) bool {
 	info, err := s.on.stat(ctx, s.path)
 	if sound := s.sound.Load(); err != nil || sound != nil && *sound == info.id {
@@ -83,6 +131,7 @@ func (s *saved) isStale(ctx context.Context) bool {
 	return false
 }
 
+// markStale marks the saved config as unknown, which breaks the given promise.
 func (s *saved) markStale(v *View, breaks Promise) {
 	effect := "a reload would undo the switch"
 	if breaks == Switches {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 )
@@ -113,7 +114,7 @@ func (p *Proxy) Refresh() {
 
 // Read polls once and returns the reading.
 func (p *Proxy) Read(ctx context.Context) fleet.Reading {
-	limited, cancel := context.WithTimeout(ctx, p.Allow(lookLimit))
+	limited, cancel := bound.Silence(ctx, p.Allow(lookLimit))
 	defer cancel()
 	began := time.Now()
 	v, err := p.Look(limited)

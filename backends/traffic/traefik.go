@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -34,7 +33,6 @@ type traefik struct {
 	http    *http.Client
 	tally   tally
 	service fleet.Service
-	text    atomic.Pointer[string] // the file, as look last read it
 }
 
 func newTraefik(spec fleet.Traefik, on machine) *traefik {
@@ -79,7 +77,6 @@ func (t *traefik) readKept(ctx context.Context) (routes, error) {
 	if err != nil {
 		return routes{}, err
 	}
-	t.text.Store(new(string(text)))
 	return t.parseRoutes(string(text))
 }
 
@@ -190,10 +187,8 @@ func (t *traefik) fetch(ctx context.Context, address string) (*http.Response, []
 }
 
 func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
-	if ctx.Err() != nil || !t.leaveUnread(to) {
-		if err := t.leave(ctx, to); err != nil {
-			return err
-		}
+	if err := t.leave(ctx, to); err != nil {
+		return err
 	}
 
 	limited, cancel := context.WithTimeout(ctx, applyLimit)
@@ -220,34 +215,20 @@ func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	return err
 }
 
-// leaveUnread is leave in one step, for a remote file that is as it was last read, and small
-// enough to be changed in place. It reports whether it has written the file.
-func (t *traefik) leaveUnread(to fleet.Colour) bool {
-	host, isRemote := t.file.on.(remote)
-	before := t.text.Swap(nil)
-	if !isRemote || before == nil {
-		return false
-	}
-	have, _ := t.parseRoutes(*before)
-	if have.colour != to.Other() {
-		return false
-	}
-
-	after, err := t.switchRoutes(have)
-	return err == nil && max(len(*before), len(after)) <= page && host.overwriteIf(t.File, *before, after) == nil
-}
-
 func (t *traefik) leave(ctx context.Context, to fleet.Colour) error {
-	have, err := t.readKept(ctx)
-	if err != nil || have.colour == to {
-		return err
-	}
+	_, _, err := t.file.edit(ctx, func(before []byte) ([]byte, error) {
+		have, err := t.parseRoutes(string(before))
+		if err != nil || have.colour == to {
+			return before, err
+		}
 
-	after, err := t.switchRoutes(have)
-	if err != nil {
-		return &reason{why: t.File + ": " + err.Error()}
-	}
-	return t.file.write([]byte(have.text), []byte(after))
+		after, err := t.switchRoutes(have)
+		if err != nil {
+			return nil, &reason{why: t.File + ": " + err.Error()}
+		}
+		return []byte(after), nil
+	})
+	return err
 }
 
 func (t *traefik) settle(ctx context.Context, was *View) error { return t.leave(ctx, was.Live) }

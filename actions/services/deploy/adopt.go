@@ -12,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -46,7 +47,7 @@ func (l *look) adopt(ctx context.Context) map[string]*record.Adoption {
 }
 
 func (l *look) readProjects(ctx context.Context, project string) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
 	l.projects = map[string][]*docker.Container{}

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -100,7 +101,7 @@ func (l *look) findBuiltImage(ctx context.Context) (docker.ImageFacts, error) {
 		if !ok {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, askLimit)
+		limited, cancel := bound.Silence(ctx, askLimit)
 		image, err := e.ImageOf(limited, l.p.Release.Image)
 		cancel()
 		if err == nil {

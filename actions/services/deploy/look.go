@@ -14,6 +14,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -220,7 +221,7 @@ func (l *look) ask(ctx context.Context) {
 	var wg safe.Group
 	for i, name := range l.engines {
 		wg.Go("ask "+name, func() {
-			ctx, cancel := context.WithTimeout(ctx, askLimit)
+			ctx, cancel := bound.Silence(ctx, askLimit)
 			defer cancel()
 			l.found[i] = l.askOne(ctx, name)
 		})

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -35,7 +36,7 @@ func (n need) String() string { return n.Project + "/" + n.Service }
 
 // containers returns the part's containers.
 func (n need) containers(ctx context.Context, e *docker.Engine) ([]*docker.Container, error) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 	return e.Labelled(ctx, "com.docker.compose.project="+n.Project, "com.docker.compose.service="+n.Service)
 }

@@ -61,7 +61,7 @@ func CheckProxies(ctx context.Context, t *services.Tell, w services.World, now *
 // presumeProxies finds the proxies that a deploy has to set up, and gives them in now the state that
 // they will have then. That takes proof that they serve nobody: no file, or no running container.
 func presumeProxies(ctx context.Context, w services.World, now *services.Present) (setups []proxySetup, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
 	neverDeployed := now.Blue.Empty() && now.Green.Empty()

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/impact"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -92,7 +93,7 @@ func (l *look) askLabels(ctx context.Context) {
 	if slices.ContainsFunc(l.found, func(f found) bool { return f.has }) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 	for i, f := range l.found {
 		where, repository := registry.SplitImage(l.repository(l.engines[i]), l.env.Fleet.Registries)

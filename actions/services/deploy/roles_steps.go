@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
@@ -176,7 +177,7 @@ func (o on) job() actions.Step {
 // onlyJob fails if the job has yet to start, and runs for another release. A run may be resumed
 // long after it was planned.
 func (o on) onlyJob(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 	list, err := o.Labelled(ctx, fleet.LabelService+"="+o.s.Name, fleet.LabelRole+"="+o.place.Role.Name)
 	if slices.ContainsFunc(list, func(c *docker.Container) bool { return c.Name == o.name() && c.State == docker.Created }) {
@@ -193,7 +194,7 @@ func (o on) onlyJob(ctx context.Context) error {
 func (o on) follow(ctx context.Context) (last *docker.Container, err error) {
 	pause, heard, asked := retry.Backoff{Min: jobPace / 4, Max: 5 * jobPace}, time.Now(), false
 	for {
-		limited, cancel := context.WithTimeout(ctx, askLimit)
+		limited, cancel := bound.Silence(ctx, askLimit)
 		c, err := o.mine(limited)
 		fresh := err == nil && c != nil && c.State == docker.Created
 		if fresh && !asked { // never twice: a request without an answer may still arrive
@@ -223,7 +224,7 @@ func (o on) follow(ctx context.Context) (last *docker.Container, err error) {
 
 // output keeps the end of the job's log with the run.
 func (o on) output(ctx context.Context, pr actions.Progress) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 	lines, err := o.LastLog(ctx, o.name(), jobLines, 64<<10)
 	for _, l := range lines {

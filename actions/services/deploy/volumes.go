@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
+	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -179,7 +180,7 @@ func (l *look) mayShare(ctx context.Context, e *docker.Engine, old *docker.Conta
 
 // judgeVolumesElsewhere warns of unnamed volumes on engines that only the live colour runs on.
 func (l *look) judgeVolumesElsewhere(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
 	for _, at := range l.st.Colour(l.st.Live).Engines {

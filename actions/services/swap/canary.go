@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/present"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
@@ -114,7 +115,7 @@ func (m *moving) shareStep(x *traffic.Proxy, share traffic.Share, first bool) ac
 // reached returns a check that a proxy sends at least the given share.
 func reached(x *traffic.Proxy, share traffic.Share) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
+		ctx, cancel := bound.Silence(ctx, x.Allow(present.AnswerLimit))
 		defer cancel()
 		v, err := x.Look(ctx)
 		return err == nil && v.Reached(share), err

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -58,7 +59,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	var silent error // error from the last check; used by a single lane, so no race
 	at := func(want fleet.Colour, free bool) func(context.Context) (bool, error) {
 		return func(ctx context.Context) (bool, error) {
-			ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
+			ctx, cancel := bound.Silence(ctx, x.Allow(present.AnswerLimit))
 			defer cancel()
 			v, err := m.lookAroundSwitch(ctx, x, want)
 			switch silent = err; {
@@ -144,7 +145,7 @@ func (m *moving) lookAroundSwitch(ctx context.Context, x *traffic.Proxy, want fl
 
 // force switches a running proxy whose saved config is inaccessible.
 func (m *moving) force(ctx context.Context, x *traffic.Proxy, to fleet.Colour) bool {
-	ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
+	ctx, cancel := bound.Silence(ctx, x.Allow(present.AnswerLimit))
 	defer cancel()
 	return x.Force(ctx, to) == nil
 }

@@ -86,7 +86,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 // proxy without health checks cannot tell that a release hangs.
 func (m *moving) whyOnlyNewAnswers(ctx context.Context, x *traffic.Proxy, v *traffic.View) string {
 	failure := func(c fleet.Colour) string {
-		ctx, cancel := context.WithTimeout(ctx, x.Allow(present.AnswerLimit))
+		ctx, cancel := bound.Silence(ctx, x.Allow(present.AnswerLimit))
 		defer cancel()
 
 		addresses := x.Addresses(v, c)
