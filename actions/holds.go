@@ -48,9 +48,18 @@ func (h Hold) Identity() string { return h.Target.Key() + " held by " + h.By + "
 // KeepsColour reports whether a swap placed the hold.
 func (h Hold) KeepsColour() bool { return strings.HasPrefix(h.Purpose, KeptBy("")) }
 
-// Silences reports whether the hold keeps its target's problems quiet.
+// TurnIn returns the run in which it is the turn of the hold's target, or "" for any other hold.
+func (h Hold) TurnIn() string {
+	if run, ok := strings.CutPrefix(h.Purpose, InWave("")); ok {
+		return run
+	}
+	return ""
+}
+
+// Silences reports whether the hold keeps its target's problems quiet. That of a run only blocks
+// plans; package alerts knows how long the run's hosts stay quiet.
 func (h Hold) Silences(now time.Time) bool {
-	wantsQuiet := !h.Loud && !h.KeepsColour()
+	wantsQuiet := !h.Loud && !h.KeepsColour() && h.TurnIn() == ""
 	return wantsQuiet && h.Account == "" && h.Stands(now)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // OtherRun is another run in progress, and what it is about to do.
@@ -55,8 +54,8 @@ func readLockingRuns(ctx context.Context, env *Env, except string) (runs []Other
 func readTurns(ctx context.Context, env *Env) (runs []OtherRun) {
 	holds, _ := env.Ledger.Holds(ctx)
 	for _, h := range holds {
-		id, inWave := strings.CutPrefix(h.Purpose, InWave(""))
-		if !inWave {
+		id := h.TurnIn()
+		if id == "" {
 			continue
 		}
 

@@ -4,7 +4,9 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -142,10 +144,42 @@ const (
 	NoteUnsure    = "unsure"      // the step was not repeated, since it may have worked
 	NoteVerdict   = "verdict"     // lines that a successful step adds to the verdict
 	NoteGaveWay   = "gave-way"    // a takeover has cut the step short
+	NoteDeadline  = "deadline"    // until when the step's target may be down without an alert
+	NoteDismissed = "dismissed"   // of the first step: the number of the execution that only ended the run
 )
 
 // Why returns the step's error without its name.
 func (s StepRecord) Why() string { return strings.TrimPrefix(s.Error, s.Name+": ") }
+
+// usualAbsence stands in for the deadlines that earlier releases did not record.
+const usualAbsence = 20 * time.Minute
+
+// Deadline returns until when the step's target may be down without an alert.
+func (s StepRecord) Deadline() time.Time {
+	at, err := time.Parse(time.RFC3339, strings.Join(s.Notes[NoteDeadline], ""))
+	if err != nil {
+		return s.Started.Add(usualAbsence)
+	}
+	return at
+}
+
+// With returns a copy of the notes with one more.
+func (n Notes) With(key string, values ...string) Notes {
+	more := Notes{}
+	maps.Copy(more, n)
+	more[key] = values
+	return more
+}
+
+// WithDeadline returns a copy of the notes with a NoteDeadline.
+func (n Notes) WithDeadline(at time.Time) Notes {
+	return n.With(NoteDeadline, at.UTC().Format(time.RFC3339))
+}
+
+// Dismissed reports whether somebody has declared that nobody will finish the run.
+func (r RunRecord) Dismissed() bool {
+	return len(r.Steps) > 0 && slices.Contains(r.Steps[0].Notes[NoteDismissed], strconv.Itoa(len(r.Earlier)))
+}
 
 // Rename changes the step's name, also in its error.
 func (s *StepRecord) Rename(name string) {

@@ -2,15 +2,13 @@ package alerts
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
-	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/alertmanager"
-	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 )
 
@@ -20,16 +18,6 @@ type Quiet struct {
 	Hosts  []string          // all alerts of these hosts, or else
 	Labels map[string]string // those with these labels
 }
-
-const (
-	// bootTime is how long a host that a run has started counts as away, whatever its readings say.
-	// They may be from before the run.
-	bootTime = 2 * time.Minute
-	// overdue is when such a host alerts if it is still not back.
-	overdue = 20 * time.Minute
-	// offTime is how long a host that a run has switched off stays quiet without a hold.
-	offTime = 24 * time.Hour
-)
 
 // Planner derives the silences. It is not safe for concurrent use.
 type Planner struct {
@@ -53,54 +41,28 @@ func (p *Planner) Silences(m Moment) (out []Quiet) {
 			out = append(out, about(h.Target, why))
 		}
 	}
-	for _, r := range m.Runs {
-		for _, s := range r.Steps {
-			if k := s.Target.Kind; r.Alive && s.Status == actions.Running && s.Acted && (k == fleet.KindContainer || k == fleet.KindUnit || k == fleet.KindInstance) {
-				out = append(out, about(s.Target, "run "+r.ID+": "+r.Title))
-			}
-		}
-	}
-	return append(out, p.away(m)...)
+	return append(out, p.silenceAbsences(m)...)
 }
 
 func about(t fleet.Target, why string) Quiet {
 	return Quiet{Why: why, Labels: map[string]string{"kind": t.Kind, "subject": t.String()}}
 }
 
-// away returns the silences for the hosts that runs have taken down, and for the warnings of their
-// services and clusters. What is critical for those still alerts.
-func (p *Planner) away(m Moment) (out []Quiet) {
-	troubled := map[string]bool{}
-	for _, x := range m.Problems {
-		if strings.HasPrefix(x.ID, "bmc/") && x.Cause == "" && !strings.HasPrefix(x.ID, "bmc/off/") {
-			continue // it says nothing about the host's system
-		}
-		for _, h := range hostsOf(m.Fleet, x.Subject) {
-			troubled[h] = troubled[h] || x.Since.IsZero() || m.Now.Sub(x.Since) < overdue
-		}
-	}
-	var runs []string
-	hosts, latest, back := map[string][]string{}, map[string]bool{}, map[string]string{}
-	for _, a := range m.Asked {
-		if latest[a.Host] {
-			continue
-		}
-		latest[a.Host] = true
-		since, on := m.Now.Sub(a.At), powerOf(m.State, a.Host) == bmc.On
-		switch ended := !a.Until.IsZero(); {
-		case ended && a.Want == bmc.On && m.Now.Sub(a.Until) > overdue, since > offTime:
-		case p.back[a.Host] == a.Run+string(a.Want), ended && since > bootTime && on && !troubled[a.Host]:
-			back[a.Host] = a.Run + string(a.Want)
-		default:
-			if hosts[a.Run] = append(hosts[a.Run], a.Host); len(hosts[a.Run]) == 1 {
-				runs = append(runs, a.Run)
-			}
+// silenceAbsences returns the silences for what runs have taken down, and for the warnings of the
+// services and clusters on those hosts. What is critical for these still alerts.
+func (p *Planner) silenceAbsences(m Moment) (out []Quiet) {
+	hosts := map[string][]string{} // by run
+	for _, a := range p.findAbsences(m) {
+		if a.target.Kind == fleet.KindHost {
+			hosts[a.run] = append(hosts[a.run], a.target.Name)
+		} else {
+			out = append(out, about(a.target, "taken down by run "+a.run))
 		}
 	}
-	p.back = back
-	for _, run := range runs {
+
+	for _, run := range slices.Sorted(maps.Keys(hosts)) {
 		why := "taken down by run " + run
-		out = append(out, Quiet{Why: why, Hosts: hosts[run]})
+		out = append(out, Quiet{Why: why, Hosts: union(hosts[run], nil)})
 		warnings := func(t fleet.Target) {
 			q := about(t, why)
 			q.Labels["severity"] = impact.Warning.String()

@@ -3,7 +3,6 @@ package guards
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 )
@@ -13,8 +12,8 @@ const NoteHandedOver = "handed_over"
 
 // isHandedOver reports whether a run keeps the hold only as a sign that the work is not done yet.
 func isHandedOver(ctx context.Context, env *actions.Env, h actions.Hold) bool {
-	id, inWave := strings.CutPrefix(h.Purpose, actions.InWave(""))
-	if !inWave {
+	id := h.TurnIn()
+	if id == "" {
 		return false
 	}
 

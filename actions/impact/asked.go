@@ -17,6 +17,9 @@ type Asked struct {
 	At     time.Time // start time
 	Until  time.Time // end time; zero while in progress
 	Failed bool
+
+	Deadline time.Time // until when the run waits for the host; zero if it does not
+	Back     time.Time // when the run's own check saw the host answer again; zero if it has not
 }
 
 func (a Asked) restarts() bool {

@@ -56,6 +56,8 @@ func HostReports(hosts []*survey.Host, state *watch.State, quiet map[string]stri
 		}
 		out[i] = r
 	}
+	rateSilentHosts(hosts, out)
+
 	for _, r := range out { // a missing marker matters only if most hosts have one
 		if i := slices.IndexFunc(r.Findings, func(f survey.Finding) bool { return f.Kind == survey.KindNoMarker }); i >= 0 && 2*marked > read {
 			r.Findings = slices.Clone(r.Findings)

@@ -120,11 +120,12 @@ type Testimony struct {
 	Stuck   int      // how many of these accept connections
 }
 
+// sameMoment is how close together two readings must begin to see the same path.
+const sameMoment = 2 * time.Second
+
 // Witnesses hears some neighbours of a host. One that is reached in another way proves nothing,
 // least of all the jump host itself.
 func Witnesses(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, host string, neighbours []string) (t Testimony) {
-	const together = 2 * time.Second // readings that begin so close see the same path
-
 	way := LifeOf(f, s, clusters, host).Way
 	own, _ := s.Entry(survey.Name + "/" + host)
 	for _, name := range neighbours {
@@ -136,7 +137,7 @@ func Witnesses(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, host 
 		showsLife := l.Answers != nil || l.Stalled
 		if way.Via != "" {
 			e, _ := s.Entry(survey.Name + "/" + name)
-			answeredSince := e.Err == nil && own.Since.Sub(e.At) < together
+			answeredSince := e.Err == nil && own.Since.Sub(e.At) < sameMoment
 			answersNow := l.Stalled || l.SSH == ssh.Refused || IsLoginRefused(e.Err)
 			showsLife = answeredSince && e.Facts != nil || answersNow && !way.Unproven
 		}

@@ -48,6 +48,7 @@ type Problem struct {
 	Recalled bool   // it comes from the timeline, since this process cannot see it
 
 	dark   []string // hosts that this problem leaves without power
+	left   []Left   // by the run that is its subject
 	former string   // the ID that earlier releases stored in acknowledgements, if it differs
 }
 

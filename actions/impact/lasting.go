@@ -53,6 +53,9 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 	}
 
 	for i, run := range runs {
+		if run.Dismissed() && run.Status.Final() {
+			continue
+		}
 		if broken := brokenBy[run.ID]; broken != nil && run.Status.Final() && !run.Back { // a change reports the restarts that its rollback needs
 			slices.Sort(broken)
 			p := Problem{ID: "runs/broke/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
@@ -62,7 +65,7 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 		}
 
 		takenOver := run.Status == actions.Interrupted && run.Ended.IsZero()
-		if !run.Unfinished() || run.Kind == "" || takenOver {
+		if !AwaitsDecision(run) || run.Kind == "" || takenOver {
 			continue
 		}
 		if !slices.ContainsFunc(run.Steps, actions.StepRecord.Ran) || isSuperseded(run, runs[:i]) {
@@ -74,9 +77,15 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 		if changes := run.Paused(); len(changes) > 0 {
 			p.Text, p.Why = "paused run: "+run.Title, changes[0]
 		}
+		if run.Status.Final() {
+			p.Text, p.Why = string(run.Status)+" run: "+run.Title, run.Error
+		}
+		p.left = LeftBy(run)
 
 		if run.Back {
 			p.Advise("finish the rollback: %s", advice.Command("runs rollback", run.ID))
+		} else if !run.CanUndo() {
+			p.Advise("dismiss it, or continue: %s", advice.Command("runs resume", run.ID))
 		} else {
 			p.Advise("roll it back, or continue: %s", advice.Command("runs resume", run.ID))
 		}

@@ -21,6 +21,7 @@ type notingOverdue struct {
 func (n notingOverdue) Note(notes actions.Notes) {
 	if notes != nil {
 		notes[noteOverdue] = []string{n.at().UTC().Format(time.RFC3339)}
+		notes = notes.WithDeadline(n.at())
 	}
 	n.Progress.Note(notes)
 }
@@ -44,8 +45,7 @@ func (r *round) patience() time.Duration {
 	return patience
 }
 
-// Overdue reports the runs that have waited too long. The subject is the run, since its holds silence
-// its hosts.
+// Overdue reports the runs that have waited too long. The subject is the run, since its hosts may be healthy.
 func Overdue(runs []actions.RunRecord, now time.Time) (out []impact.Problem) {
 	for _, run := range runs {
 		if run.Kind != ID || run.Status != actions.Running || run.Unfinished() {

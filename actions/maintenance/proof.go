@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
+	"ringside/backends/ssh"
 	"ringside/backends/swift"
 )
 
@@ -115,6 +116,8 @@ func (h *host) prove(ctx context.Context, pr actions.Progress) error {
 func (h *host) missing(ctx context.Context, was *before, after time.Time) (string, error) {
 	f, err := h.facts(ctx, h.name())
 	switch {
+	case errors.Is(err, ssh.ErrAgentGone):
+		return "", err
 	case err != nil:
 		return "the host: " + err.Error(), nil
 	case h.Kernel == anyKernel:

@@ -19,6 +19,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 )
 
@@ -225,6 +226,9 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 		before := len(silent)
 		_, errs := r.factsOf(ctx, s.Waves[0])
 		for i, h := range s.Waves[0] {
+			if errors.Is(errs[i], ssh.ErrAgentGone) {
+				return nil, nil, "", errs[i]
+			}
 			if errs[i] != nil {
 				silent[h], o.busy[h] = errs[i].Error(), errs[i].Error()
 			}
@@ -239,6 +243,10 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 // was planned: after a slow command, or when the run is resumed. If going is set, the host counts as
 // down from then on.
 func (r *round) mayGo(ctx context.Context, pr actions.Progress, host string, going bool) error {
+	if err := r.SSH.CheckAgent(ctx); err != nil {
+		return actions.NothingDone(err)
+	}
+
 	refused := false
 	return await(ctx, r.alerting(pr), 0, func(time.Time) (string, error) {
 		if refused {
@@ -306,7 +314,12 @@ func await(ctx context.Context, pr actions.Progress, limit time.Duration, check 
 			said = waiting
 			pr.Log("waiting for %s", waiting)
 		}
-		pr.Note(actions.Notes{noteWaiting: {waiting}}) // every time, since the ledger may have skipped one
+
+		notes := actions.Notes{noteWaiting: {waiting}}
+		if limit > 0 {
+			notes = notes.WithDeadline(began.Add(limit))
+		}
+		pr.Note(notes) // every time, since the ledger may have skipped one
 		after = time.Now()
 		if !retry.Rest(ctx, min(max(time.Since(began)/30, time.Second), 30*time.Second), nil) {
 			return errStopped

@@ -48,7 +48,7 @@ func (r *round) others(ctx context.Context) (others, error) {
 		if r.ours(hold) || !hold.Until.IsZero() && !hold.Until.After(r.env.Now()) {
 			continue
 		}
-		wave := strings.HasPrefix(hold.Purpose, actions.InWave(""))
+		wave := hold.TurnIn() != ""
 		for _, h := range f.Hosts {
 			if !wave && !r.has(h.Name) {
 				continue

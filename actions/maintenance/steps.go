@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/guards"
 	"ringside/actions/identity"
+	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -22,8 +23,8 @@ import (
 const (
 	keyWaves     = "waves"
 	keyHold      = "hold"
-	keyDrain     = "drain"
-	keyDepool    = "depool"
+	keyDrain     = impact.StepDrain
+	keyDepool    = impact.StepDepool
 	keyChange    = "change"
 	keyCommand   = "command"
 	keyHandOver  = "hand-over"
@@ -176,6 +177,13 @@ func (h *host) attempt(ctx context.Context, pr actions.Progress, key string, do 
 			return actions.NothingDone(err)
 		}
 	}
+
+	limit := h.Timeout
+	if key == keyChange || key == keyCommand {
+		limit = commandLimit
+	}
+	pr.Note(actions.Notes{}.WithDeadline(h.env.Now().Add(limit)))
+
 	err := do(ctx, pr)
 	if err != nil && ctx.Err() == nil {
 		err = errors.Join(err, h.release(ctx, pr))

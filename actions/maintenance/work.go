@@ -131,6 +131,8 @@ func (h *host) reboot(ctx context.Context, pr actions.Progress) error {
 	check := func(time.Time) (string, error) {
 		f, err := h.facts(ctx, h.name())
 		switch {
+		case errors.Is(err, ssh.ErrAgentGone):
+			return "", err
 		case err != nil:
 			return "its boot: " + err.Error(), nil
 		case f.BootID != was.Boot:

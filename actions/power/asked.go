@@ -49,8 +49,12 @@ func asksOf(r *actions.RunRecord) []impact.Asked {
 		return nil
 	}
 	out := make([]impact.Asked, 0, len(r.Steps))
+	latest := map[string]int{} // by host
 	for i := range r.Steps {
 		s := &r.Steps[i]
+		if at, asked := latest[s.Target.Name]; asked && s.Key == keyReturn && !s.Acted {
+			noteReturn(&out[at], r, s)
+		}
 		if !s.Acted || r.Kind == "hosts.maintain" && (s.Key != "reboot" || s.Undoing) {
 			continue
 		}
@@ -64,12 +68,31 @@ func asksOf(r *actions.RunRecord) []impact.Asked {
 			a.Verb = w.back
 			a.Want = map[bmc.Power]bmc.Power{bmc.On: bmc.Off, bmc.Off: bmc.On}[w.want]
 		}
+		if s.Status == actions.Running {
+			a.Deadline = s.Deadline()
+		}
+		if awaitsBoot := r.Kind == RebootID || r.Kind == "hosts.maintain"; awaitsBoot || a.Failed {
+			noteReturn(&a, r, s)
+		}
 		if s.Status == actions.Running && !r.Alive {
 			a.Until, a.Failed = s.Started, true
 		}
+		latest[a.Host] = len(out)
 		out = append(out, a)
 	}
 	return out
+}
+
+// noteReturn adds how a step that waits for the host has ended.
+func noteReturn(a *impact.Asked, r *actions.RunRecord, s *actions.StepRecord) {
+	switch {
+	case s.Status == actions.Succeeded:
+		a.Back = s.Ended
+	case s.Status == actions.Failed && r.Status == actions.Cancelled: // the boot goes on
+		a.Deadline = s.Deadline()
+	case s.Status == actions.Failed:
+		a.Deadline = s.Ended
+	}
 }
 
 // AskCache is a caching version of Asks for repeated calls. It remembers requests from runs that

@@ -38,7 +38,13 @@ func (p *progress) Log(format string, args ...any) {
 
 // Note implements Progress.
 func (p *progress) Note(n actions.Notes) {
-	p.change(func(s *actions.StepRecord) { s.Notes = n.WithComparisonOf(s.Notes) })
+	p.change(func(s *actions.StepRecord) {
+		deadline := s.Notes[actions.NoteDeadline]
+		s.Notes = n.WithComparisonOf(s.Notes)
+		if deadline != nil && n[actions.NoteDeadline] == nil {
+			s.Notes = s.Notes.With(actions.NoteDeadline, deadline...)
+		}
+	})
 }
 
 // Amount implements Progress.

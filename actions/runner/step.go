@@ -1,9 +1,11 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
@@ -78,7 +80,13 @@ func (x *run) step(i int) bool {
 // the lane may continue.
 func (x *run) act(ctx context.Context, i int, earlier actions.StepRecord) bool {
 	s, ran := x.plan.Steps[i], earlier.Ran()
-	was := x.change(i, func(r *actions.StepRecord) { r.Acted = ran || !s.Looks })
+	was := x.change(i, func(r *actions.StepRecord) {
+		r.Acted = ran || !s.Looks
+		takesDown := slices.ContainsFunc(r.Effects, func(e actions.Effect) bool { return e.Verb == actions.TakesDown || e.Boots() })
+		if takesDown && !x.plan.TakesTurns() { // those steps note the deadline of each wait
+			r.Notes = r.Notes.WithDeadline(r.Started.Add(cmp.Or(s.Timeout, actions.DefaultStepTimeout)))
+		}
+	})
 	if err := x.record(was); err != nil {
 		x.change(i, func(r *actions.StepRecord) {
 			r.Status, r.Acted, r.Error = actions.Pending, ran, fmt.Sprintf("%s: not run, because it cannot be recorded: %v", s.Name, err)

@@ -140,6 +140,8 @@ func (l *link) shakeHands(ctx context.Context, server listened) (*conn, error) {
 	if err != nil {
 		return nil, s.explainHandshake(err, known, keys)
 	}
+	l.needsAgent.Store(keys.agent.hasSigned())
+
 	c := &conn{Client: gossh.NewClient(client, channels, requests), link: l, heard: server.heard, hangUp: func() { client.Close() }}
 	c.runsCommands.Store(bytes.Contains(client.ServerVersion(), []byte("OpenSSH")))
 	return c, nil

@@ -14,7 +14,6 @@ import (
 	"sync"
 
 	gossh "golang.org/x/crypto/ssh"
-	"golang.org/x/crypto/ssh/agent"
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"ringside/backends/base/bound"
@@ -163,20 +162,16 @@ func readIdentity(files []string) (id identity, err error) {
 // keyring holds the keys available for one login.
 type keyring struct {
 	signers  []gossh.Signer
-	locked   bool // a key file needs a passphrase and is not in the agent
-	unusable bool // a key needs the system's ssh (FIDO or a certificate)
+	agent    *agentConn // nil if there is none
+	locked   bool       // a key file needs a passphrase and is not in the agent
+	unusable bool       // a key needs the system's ssh (FIDO or a certificate)
 }
 
 // signers collects the configured keys, then the agent's remaining keys. The connection to
 // the agent closes when ctx is done.
 func (p *Pool) signers(ctx context.Context, s *settings) (k keyring) {
 	var held []gossh.Signer
-	if socket := s.agent(); socket != "" {
-		if c, err := (&net.Dialer{}).DialContext(ctx, "unix", socket); err == nil {
-			context.AfterFunc(ctx, func() { c.Close() })
-			held, _ = agent.NewClient(c).Signers() // without the agent, the key files may still work
-		}
-	}
+	held, k.agent = listAgent(ctx, s.agent()) // without the agent, the key files may still work
 	for _, file := range s.Identities {
 		id, err := p.keys.get([]string{file, file + ".pub"}, readIdentity)
 		i := slices.IndexFunc(held, func(s gossh.Signer) bool {

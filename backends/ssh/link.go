@@ -29,6 +29,9 @@ type link struct {
 	fewSessions atomic.Bool // the server has refused one
 	unshared    atomic.Bool // see ErrUnshared
 
+	needsAgent  atomic.Bool               // the last login that worked has used one
+	lostAgentAt atomic.Pointer[time.Time] // when a login was refused without it
+
 	mu       sync.Mutex
 	conn     *conn     // nil if not connected
 	login    *login    // in progress; nil if none
@@ -212,7 +215,7 @@ func (l *link) logIn(attempt *login) {
 	if old != nil && old.forwards.Load() > 0 {
 		oldAnswer = old.ping()
 	}
-	c, err := l.dial(attempt)
+	c, err := l.dialUnlessAgentIsGone(attempt)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -224,6 +227,7 @@ func (l *link) logIn(attempt *login) {
 	}
 
 	l.verified = time.Now()
+	l.lostAgentAt.Store(nil)
 	if l.conn == old && oldAnswer.answered.Load() {
 		c.hangUp()
 		return

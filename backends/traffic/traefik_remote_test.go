@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"bytes"
 	"testing"
 
 	"ringside/backends/fleet"
@@ -23,7 +24,10 @@ func TestARemoteSwitchKeepsALateEdit(t *testing.T) {
 		}
 
 		farm.Write("h1", "routes.yaml", edit+"url: http://blue:1\n")
-		if written := proxy.leaveUnread(fleet.Green); written != (edit == "") {
+		toGreen := func(text []byte) ([]byte, error) {
+			return bytes.ReplaceAll(text, []byte("blue:1"), []byte("green:2")), nil
+		}
+		if _, _, written := proxy.file.editUnread(t.Context(), toGreen); written != (edit == "") {
 			t.Errorf("after the edit %q: written in one step: %t", edit, written)
 		}
 		err = proxy.swap(t.Context(), was, fleet.Green)

@@ -21,6 +21,7 @@ import (
 	"ringside/actions/runner"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/ownfile"
+	"ringside/backends/base/proc"
 	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -185,7 +186,18 @@ func (a *App) CancelRequests() runner.CancelRequests {
 
 // NewRunner returns the runner for this invocation's plans.
 func (a *App) NewRunner(env *actions.Env, changed func()) *runner.Runner {
-	r := a.CancelRequests().NewRunner(env, a.Actions, runner.Options{ReadOnly: a.Flags.ReadOnly, Changed: changed})
+	ownsSignals := a.Shutdown.Signals == nil && a.Shutdown.Reloads == nil
+	mayHangUp := ownsSignals && a.Embedded == nil && proc.HasTerminal()
+
+	var r *runner.Runner
+	r = a.CancelRequests().NewRunner(env, a.Actions, runner.Options{ReadOnly: a.Flags.ReadOnly, Changed: func() {
+		if mayHangUp {
+			outliveTerminal(r, a.Unwatched())
+		}
+		if changed != nil {
+			changed()
+		}
+	}})
 	a.Shutdown.Runner.Store(r)
 	return r
 }

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/hosts"
 	"ringside/actions/services"
 	"ringside/actions/verdict"
+	"ringside/backends/base/proc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/views/screen"
@@ -86,8 +87,17 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		return err
 	}
 	a.Log.Info("run", "id", id, "kind", j.Plan.Kind, "title", j.title(), "targets", len(j.Plan.Targets))
+	if a.Flags.Detach && proc.IsDetached() {
+		a.detach(r, id)
+	}
+
 	rec, err := newFollower(a.Output, r, id, j.Was).follow(ctx, news)
 	a.Log.Info("run ended", "id", id, "status", rec.Status, "error", rec.Error)
+	return a.reportEnd(ctx, j, rec, err)
+}
+
+// reportEnd prints the results of a run. err is its verdict.
+func (a *App) reportEnd(ctx context.Context, j Job, rec actions.RunRecord, err error) error {
 	var out error
 	if rec.Kind == hosts.RunID && !j.Undo {
 		outcomes, verdict := hosts.Outcomes(rec), strings.Join(verdict.Lines(&rec), "\n")
@@ -157,6 +167,8 @@ func (a *App) suggest(rec actions.RunRecord) {
 // RunVerdict converts a run's outcome to an exit code and a hint about what to do next.
 func RunVerdict(rec actions.RunRecord) error {
 	switch {
+	case rec.Dismissed():
+		return Exitf(ExitCancelled, "run %s was %s", rec.ID, rec.Error)
 	case rec.Paused() != nil:
 		return pausedError(rec)
 	case rec.Status == actions.Interrupted && !slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Final == "" }):
@@ -214,7 +226,8 @@ func (a *App) Review(ctx context.Context, q actions.Request) error {
 
 // offerBuilt prints how to deploy the images that a run has pushed but not deployed.
 func (a *App) offerBuilt(rec actions.RunRecord) {
-	if rec.Kind != builds.RunID || rec.Status != actions.Succeeded || slices.ContainsFunc(rec.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService }) {
+	isBuilt := rec.Kind == builds.RunID && rec.Status == actions.Succeeded
+	if !isBuilt || a.Fleet == nil || slices.ContainsFunc(rec.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService }) {
 		return
 	}
 	for _, t := range rec.Targets {

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"ringside/backends/base/proc"
 )
 
 // handler is the body of a command. A signal cancels its context.
@@ -31,6 +33,11 @@ func (a *App) CheckFlags() error {
 func (a *App) Handle(h handler) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		a.Log.Info("command", "command", c.CommandPath())
+		ownsProcess := a.Shutdown.Signals == nil
+		if a.Flags.Detach && ownsProcess && !proc.IsDetached() {
+			return a.runDetached()
+		}
+
 		a.Stores.fetchesOnLoad = true
 		ctx := a.Shutdown.watchSignals(c.Context())
 		err := h(ctx, args)

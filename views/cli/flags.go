@@ -12,7 +12,7 @@ import (
 type Flags struct {
 	Config, Output, Reason, Override, LogFile, As string
 	DryRun, Yes, ReadOnly, Ascii, NoColor         bool
-	Mouse                                         bool
+	Mouse, Detach                                 bool
 	Accept                                        AcceptFlag
 	ReadTimeout                                   time.Duration
 }

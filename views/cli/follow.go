@@ -11,10 +11,13 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/actions/present"
 	"ringside/actions/runner"
 	"ringside/actions/services/oneoff"
+	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/views/kit"
 )
 
@@ -127,6 +130,9 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 		if s.Target.Kind == fleet.KindBuild { // the build's log was shown while it ran
 			s.Output = s.Output[max(0, len(s.Output)-5):]
 		}
+		if s.Undoing && s.Final != "" { // its output is that of the execution that acted
+			continue
+		}
 		for _, o := range s.Output {
 			fmt.Fprintln(f.out.Err, "    "+o)
 		}
@@ -162,4 +168,34 @@ func (f *follower) halt(cause error) {
 		}
 	})
 	f.out.Complain("interrupted: run %s will start no new steps and will stop at a safe point", f.run)
+}
+
+// followPace is how often the ledger is read for a run of another process.
+const followPace = 500 * time.Millisecond
+
+// Follow prints a run of any process as its own command does, and returns that command's result.
+// A signal only ends the watching.
+func (a *App) Follow(ctx context.Context, rec actions.RunRecord) error {
+	f := newFollower(a.Output, nil, rec.ID, nil)
+	for f.printNews(rec); rec.Alive; f.printNews(rec) {
+		f.printWait(rec, time.Now())
+		_ = retry.Sleep(ctx, followPace) // the reading fails too
+
+		limited, cancel := context.WithTimeout(ctx, present.ReadLimit)
+		now, err := a.Stores.Ledger().Run(limited, rec.ID)
+		cancel()
+		switch {
+		case ctx.Err() != nil:
+			return Exitf(ExitCancelled, "run %s goes on; to stop it: %s", rec.ID, advice.Command("runs cancel", rec.ID))
+		case err != nil:
+			return fmt.Errorf("cannot follow run %s, which may still be going: %w", rec.ID, err)
+		}
+		rec = now
+	}
+
+	if rec.Unfinished() {
+		rec.Status = actions.Interrupted
+	}
+	a.Unwatched().Forget(rec.ID)
+	return a.reportEnd(ctx, Job{Undo: rec.Back}, rec, RunVerdict(rec))
 }

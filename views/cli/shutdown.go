@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/runner"
+	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 	"ringside/views/console"
 )
@@ -71,7 +72,10 @@ func (d *Shutdown) watchSignals(ctx context.Context) context.Context {
 	signals, stop := d.Signals, func() {}
 	if signals == nil {
 		own := make(chan os.Signal, 2)
-		signal.Notify(own, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+		proc.Notify(own, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+		if d.Reloads != nil { // also under nohup
+			signal.Notify(own, syscall.SIGHUP)
+		}
 		signals, stop = own, func() { signal.Stop(own) }
 	}
 	d.InsistOnSignals()
@@ -117,9 +121,9 @@ func (d *Shutdown) InsistOnSignals() {
 		return // the caller owns the process
 	}
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	proc.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	if d.Reloads == nil {
-		signal.Notify(signals, syscall.SIGHUP)
+		proc.Notify(signals, syscall.SIGHUP)
 	}
 	safe.Go("forced exit", func() {
 		s := <-signals
@@ -131,8 +135,8 @@ func (d *Shutdown) InsistOnSignals() {
 	})
 }
 
-// FinishBuilds waits for runs that are in the middle of a build if the terminal has hung
-// up, because a build cannot continue without Ringside. The wait also ends if the build
+// FinishBuilds waits for runs that are in the middle of a build after a SIGHUP to a process
+// without a terminal, because a build cannot continue without Ringside. The wait also ends if the build
 // times out or another SIGINT or SIGTERM arrives.
 func (d *Shutdown) FinishBuilds(r *runner.Runner) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
@@ -124,7 +125,12 @@ func (s *Stores) MissedSwitches(ctx context.Context) []actions.MissedSwitch {
 
 // OnHold maps each host that is on hold to the reason for the hold.
 func (s *Stores) OnHold(ctx context.Context, f *fleet.Fleet) map[string]string {
-	return alerts.SilencedByHolds(f, s.Holds(ctx), time.Now())
+	holds := s.Holds(ctx)
+	var runs []actions.RunRecord
+	if slices.ContainsFunc(holds, func(h actions.Hold) bool { return h.TurnIn() != "" }) {
+		runs = s.RecentRuns(ctx)
+	}
+	return alerts.QuietHosts(f, holds, runs, time.Now())
 }
 
 // Timeline returns the team's timeline, or else this account's.

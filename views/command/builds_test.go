@@ -417,6 +417,7 @@ func TestBuildOutlastsItsSession(t *testing.T) {
 			w := newWorkshop(t)
 			w.script(await + `await; echo '{"builds": [{"builder_type": "openstack", "artifact_id": "1"}]}' >packer-manifest.json; echo finished`)
 			cmd, _ := w.child("build x -y", "")
+			labtest.WithoutTerminal(cmd)
 			cmd.Stderr = nil
 			pipe, _ := cmd.StderrPipe()
 			if lost == "pipe" {

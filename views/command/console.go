@@ -98,7 +98,7 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.
 		ASCII: a.Flags.Ascii, ReadOnly: a.Flags.ReadOnly, Dark: dark(f.Theme),
 		Version: a.Release(), StateDir: a.StateDir(), Getenv: a.Getenv, Open: a.Subject, Mouse: a.Flags.Mouse,
 		Shell: newShell(a), PromptsFile: promptsFile(a),
-		NewHosts: a.HostList.Changes, Reloaded: reloaded,
+		Unwatched: a.Unwatched(), NewHosts: a.HostList.Changes, Reloaded: reloaded,
 		Handover: func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
 	}
 	var err error

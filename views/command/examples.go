@@ -48,6 +48,8 @@ var usualExamples = map[string][]string{
 	"runs approve":  {"REQUEST"},
 	"runs cancel":   {"RUN"},
 	"runs decline":  {`REQUEST --reason "not during the sale"`},
+	"runs dismiss":  {`RUN --reason "finished by hand"`},
+	"runs follow":   {"", "RUN"},
 	"runs resume":   {"RUN"},
 	"runs rollback": {"RUN --dry-run"},
 	"runs start":    {"REQUEST"},

@@ -148,6 +148,7 @@ A hold also silences the target's alerts. For a change freeze, add --loud.`,
 			return err
 		}
 
+		learnPasswords(ctx, a.Fleet)
 		now := env.Now()
 		var list []actions.Hold
 		for _, t := range targets {

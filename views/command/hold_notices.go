@@ -83,3 +83,12 @@ func suggestPlace(f *fleet.Fleet, args []string, err error) error {
 	}
 	return err
 }
+
+// learnPasswords reads those that need no command, so that they are masked in what a person has typed.
+func learnPasswords(ctx context.Context, f *fleet.Fleet) {
+	for _, c := range f.Credentials {
+		if c.Password.Command == nil {
+			_, _ = c.Secret(ctx) // nothing here needs it
+		}
+	}
+}

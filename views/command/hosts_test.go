@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh/sshtest"
 	"ringside/views/cli"
 )
@@ -198,6 +199,7 @@ func TestHostsRunSurvivesSignals(t *testing.T) {
 			b.Write("h2", "wait", "")
 			b.Write("h3", "wait", "")
 			child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHostsRunSurvivesSignals$")
+			labtest.WithoutTerminal(child)
 			child.Env = []string{"RINGSIDE_TEST_CHILD=1"}
 			for name, value := range b.env {
 				child.Env = append(child.Env, name+"="+value)

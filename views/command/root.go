@@ -61,6 +61,7 @@ func globalFlags(a *cli.App, root *cobra.Command) {
 	f.StringVarP(&a.Flags.Output, "output", "o", "table", "table, json or yaml")
 	f.BoolVar(&a.Flags.DryRun, "dry-run", false, "show the plan and change nothing; exit 1 if it would change something")
 	f.BoolVarP(&a.Flags.Yes, "yes", "y", false, "skip the confirmation")
+	f.BoolVar(&a.Flags.Detach, "detach", false, "once the run has started, print its ID and leave it in the background")
 	f.StringVar(&a.Flags.Reason, "reason", "", "record `WHY`; required with --yes if the plan needs typed confirmation")
 	f.Var(&a.Flags.Accept, "accept", "pass only the warnings with these `KEYS`, or none; any other stops the plan")
 	f.StringVar(&a.Flags.Override, "override", "", "override a blocking guard and record `WHY`")

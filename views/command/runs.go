@@ -20,8 +20,8 @@ import (
 
 // runsCommand returns the `runs` command.
 func runsCommand(a *cli.App) *cobra.Command {
-	c := cli.Group("runs", "Run history: list, show, cancel, resume, roll back", "run")
-	c.AddCommand(runsList(a), runsShow(a), runsCancel(a),
+	c := cli.Group("runs", "Run history: list, follow, cancel, resume, roll back", "run")
+	c.AddCommand(runsList(a), runsShow(a), runsFollow(a), runsCancel(a), runsDismiss(a),
 		runsAgain(a, "resume RUN", "Resume an unfinished run", false),
 		runsAgain(a, "rollback RUN", "Undo a run, as far as possible", true))
 	c.AddCommand(teamcli.RequestCommands(a)...)

@@ -17,7 +17,9 @@ import (
 	"github.com/charmbracelet/colorprofile"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/actions/store/timeline/watcher"
+	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -62,6 +64,8 @@ type Options struct {
 
 	Watcher  *watcher.Watcher                                                    // may be nil
 	Handover func(context.Context, screen.Snapshot) (markdown string, err error) // may be nil
+
+	Unwatched runner.Unwatched
 
 	NewHosts func() string // describes how the inventory differs from Fleet, or returns ""; may be nil
 	Reloaded *Reload       // set if this console replaces an earlier one after a reload
@@ -149,14 +153,17 @@ func Run(ctx context.Context, o Options) error {
 		}
 	}
 	signals := make(chan os.Signal, 2) // catch signals before the program changes the terminal
-	signal.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, os.Interrupt)
+	proc.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, os.Interrupt)
 	defer signal.Stop(signals)
 	done := make(chan error, 1)
 	safe.Go("console", func() {
 		_, err := p.Run()
+		if err == nil && m.leavesRuns.Load() {
+			err = errLeftRuns
+		}
 		done <- err
 	})
-	err := attend(ctx, p, done, crash, signals, tty, o.Runner)
+	err := attend(ctx, p, done, crash, signals, tty, o)
 	for _, r := range m.nav.rooms {
 		r.Close()
 	}

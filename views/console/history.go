@@ -109,7 +109,7 @@ func (h *history) read(ctx context.Context, changed func()) {
 	if h.team != nil {
 		team = h.team.State(ctx)
 	}
-	hosts := alerts.SilencedByHolds(h.fleet, holds, h.now())
+	hosts := alerts.QuietHosts(h.fleet, holds, list, h.now())
 	h.mu.Lock()
 	same := slices.EqualFunc(h.list, list, sameRun) && maps.Equal(h.hosts, hosts) && slices.EqualFunc(h.held, holds, sameHold) && slices.EqualFunc(h.missed, late, sameLate)
 	same = same && slices.EqualFunc(h.acked, acks, func(a, b actions.Ack) bool { return a.Problem == b.Problem && a.Since.Equal(b.Since) })

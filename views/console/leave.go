@@ -26,19 +26,27 @@ const (
 
 // attend waits for the program to end for any reason, then makes sure that the terminal is
 // restored and the runs have reached a safe point.
-func attend(ctx context.Context, p *tea.Program, done <-chan error, crash *crash, signals <-chan os.Signal, tty *terminal, r Runner) error {
+func attend(ctx context.Context, p *tea.Program, done <-chan error, crash *crash, signals <-chan os.Signal, tty *terminal, o Options) error {
+	r := o.Runner
 	var err error
 	select {
 	case err = <-done:
 		switch {
 		case errors.Is(err, tea.ErrProgramPanic):
 			err = &CrashError{Where: "the terminal library", Value: "see above"}
+		case errors.Is(err, errLeftRuns):
+			err = nil
+			o.Unwatched.Add(r.Live())
+			returnToShell(o)
+			awaitRuns(ctx, r, signals)
 		case err != nil:
+			o.Unwatched.Add(r.Live())
+			awaitRuns(ctx, r, signals)
 			err = fmt.Errorf("%w: the terminal is gone: %w", ErrInterrupted, err)
 		}
 	case s := <-signals:
 		if IsForGuest(s) {
-			return attend(ctx, p, done, crash, signals, tty, r)
+			return attend(ctx, p, done, crash, signals, tty, o)
 		}
 		err = fmt.Errorf("%w by %s", ErrInterrupted, s)
 		settled := interrupt(r)
@@ -54,6 +62,22 @@ func attend(ctx context.Context, p *tea.Program, done <-chan error, crash *crash
 		err = crash.err
 	}
 	return settle(r, interrupt(r), signals, err)
+}
+
+// errLeftRuns means that the user has quit, and wants the runs to go on.
+var errLeftRuns = errors.New("the runs go on")
+
+// awaitRuns returns when the runs have ended, or a signal asks to stop them.
+func awaitRuns(ctx context.Context, r Runner, signals <-chan os.Signal) {
+	for r.Busy() {
+		select {
+		case <-signals:
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
 }
 
 // interrupt asks the runner to stop at a safe point. The channel receives the result.

@@ -43,9 +43,10 @@ type model struct {
 	clicked click
 	touched time.Time // time of the last key or click
 
-	leaveAsk  *kit.Ask               // the quit confirmation
-	leaving   bool                   // waiting for the terminal's last reply before quitting
-	reloading atomic.Pointer[Reload] // why the program is exiting; read by Run
+	leavesRuns atomic.Bool            // they go on after the console has quit
+	leaveAsk   *kit.Ask               // the quit confirmation
+	leaving    bool                   // waiting for the terminal's last reply before quitting
+	reloading  atomic.Pointer[Reload] // why the program is exiting; read by Run
 
 	life      context.Context // cancelled when the console exits
 	post      func(tea.Msg)   // sends a message from another goroutine

@@ -17,6 +17,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/labtest"
 )
 
 // racked starts a lab of servers and creates a configuration that lists them.
@@ -142,6 +143,7 @@ func TestBMCSessionsAreClosed(t *testing.T) {
 	closed("after a command")
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGINT} {
 		c := ringside(t, file, home, "power", "off", "--all", "--timeout", "10m", "--yes", "--reason", "x")
+		labtest.WithoutTerminal(c)
 		before := switched(l, "sw003")
 		if err := c.Start(); err != nil {
 			t.Fatal(err)

@@ -2,12 +2,16 @@ package console
 
 import (
 	"fmt"
+	"os"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/proc"
+	"ringside/backends/fleet/advice"
 	"ringside/views/kit"
+	tty "ringside/views/screen/terminal"
 )
 
 // leaveMsg quits the program after waiting for the terminal's last reply.
@@ -39,11 +43,13 @@ func (m *model) quit() tea.Cmd {
 		}
 	}
 	ask := kit.NewAsk("Quit while a plan is running?",
-		fmt.Sprintf("%s in progress. If you quit, running steps finish and\nno new steps start. To continue later: ringside runs resume", are(running, "run")),
-		"quit", "stay")
+		fmt.Sprintf("%s in progress.\n\nb quits, and the work goes on in the background.\ny quits once the running steps finish; you can resume later.", are(running, "run")),
+		"stop and quit", "stay")
+	ask.Offer("b", "background")
 	m.leaveAsk = ask
 	return m.dialogs.open(ask, func(result any) tea.Cmd {
-		if result == true {
+		if result != nil {
+			m.leavesRuns.Store(result == "b")
 			return m.leave()
 		}
 		return nil
@@ -81,4 +87,17 @@ func are(n int, one string) string {
 		return "1 " + one + " is"
 	}
 	return human.Count(n, one) + " are"
+}
+
+// returnToShell gives the prompt back while the runs go on, if there is a shell with job control.
+func returnToShell(o Options) {
+	if o.Out != nil || !o.Runner.Busy() {
+		return
+	}
+
+	fmt.Fprintf(os.Stderr, "ringside: the work goes on, also if you close this terminal.\nTo watch it: %s\n", advice.Command("runs follow"))
+	if tty.JobControl() {
+		fmt.Fprintln(os.Stderr, `Your shell says "Stopped", but the job continues by itself.`)
+		_ = proc.MoveToBackground() // otherwise the runs end in the foreground
+	}
 }

@@ -34,12 +34,43 @@ func (pl *planner) runAct(a screen.RunAct) tea.Cmd {
 		return pl.openRun(a.Run, operation{title: "resume run " + a.Run, command: pl.commandLine("runs", "resume", a.Run), start: runner.Start})
 	case "rollback":
 		return pl.openRun(a.Run, operation{title: "roll back run " + a.Run, command: pl.commandLine("runs", "rollback", a.Run), undo: true, start: runner.Start})
+	case "dismiss":
+		return pl.dismiss(a.Run)
 	case "review", "decline":
 		return pl.requestAct(a)
 	case "logs":
 		return pl.readRunLogs(a.Run)
 	}
 	return nil
+}
+
+func (pl *planner) dismiss(id string) tea.Cmd {
+	ask := kit.NewAsk("Dismiss this run?", "It is no longer a problem. Nothing is undone:\nwhat it has drained or stopped stays so.", "dismiss", "keep it")
+	return pl.dialogs.open(ask, func(any) tea.Cmd {
+		return func() tea.Msg {
+			ctx, cancel := withDeadline()
+			defer cancel()
+
+			run, err := pl.o.Env.Ledger.Run(ctx, id)
+			if err == nil {
+				err = runner.Dismiss(ctx, pl.o.Env, run, "")
+			}
+			if err != nil {
+				return screen.Toast{Bad: true, Text: "not dismissed: " + oneLine(err)}
+			}
+			return screen.Toast{Text: "dismissed: " + run.Title}
+		}
+	})
+}
+
+// announceUnwatched says what became of the runs that went on without a terminal. The unfinished
+// ones get a dialog instead.
+func (pl *planner) announceUnwatched(runs []actions.RunRecord) tea.Cmd {
+	var cmds []tea.Cmd
+	for _, r := range slices.DeleteFunc(runs, actions.RunRecord.Unfinished) {
+		cmds = append(cmds, pl.toasts.show(screen.Toast{Bad: r.Status == actions.Failed, Text: fmt.Sprintf("in the background, %s: %s", r.Status, r.Title)}))
+	}
+	return tea.Batch(cmds...)
 }
 
 // readRunLogs reads a run including its logs, which the list of runs omits.
@@ -122,8 +153,8 @@ func (pl *planner) suggest(r actions.RunRecord, next actions.Next) tea.Cmd {
 	})
 }
 
-// unfinishedMsg delivers the runs that a console left unfinished.
-type unfinishedMsg struct{ runs []actions.RunRecord }
+// unfinishedMsg delivers the runs that a console left unfinished, and those that went on without it.
+type unfinishedMsg struct{ runs, unwatched []actions.RunRecord }
 
 // findUnfinished looks in the ledger for runs whose process is gone.
 func (pl *planner) findUnfinished() tea.Cmd {
@@ -138,7 +169,7 @@ func (pl *planner) findUnfinished() tea.Cmd {
 		if err != nil {
 			return screen.Toast{Bad: true, Text: "cannot read the ledger: " + oneLine(err)}
 		}
-		return unfinishedMsg{runs}
+		return unfinishedMsg{runs, pl.o.Unwatched.Take(ctx, ledger)}
 	}
 }
 
@@ -146,7 +177,7 @@ func (pl *planner) offerUnfinished(runs []actions.RunRecord) tea.Cmd {
 	if len(runs) == 0 || pl.o.ReadOnly {
 		return nil
 	}
-	return pl.dialogs.openAlone(&unfinishedDialog{runs: runs, now: pl.o.Env.Now, question: kit.Question{Letters: "kjubl"}}, nil)
+	return pl.dialogs.openAlone(&unfinishedDialog{runs: runs, now: pl.o.Env.Now, question: kit.Question{Letters: "kjubdl"}}, nil)
 }
 
 // unfinishedDialog lists unfinished runs, one per line.
@@ -182,6 +213,8 @@ func (d *unfinishedDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bo
 		what = "resume"
 	case "b":
 		what = "rollback"
+	case "d":
+		what = "dismiss"
 	case "esc", "l":
 		return nil, nil, true
 	}
@@ -217,10 +250,7 @@ func (d *unfinishedDialog) View(w, h int) string {
 	if n := len(d.runs) - top - unfinishedShown; n > 0 {
 		lines = append(lines, t.Dim.Paint(fmt.Sprintf("  %s %d more", t.Glyph.Ellipsis, n)))
 	}
-	keys := []string{"u", "resume", "b", "roll back", "esc", "later"}
-	if len(d.runs) > 0 && d.runs[d.at].Paused() != nil && !d.runs[d.at].CanUndo() {
-		keys[3] = "end the run" // a rollback has nothing to undo
-	}
+	keys := []string{"u", "resume", "b", "roll back", "d", "dismiss", "esc", "later"}
 	if d.question.Early {
 		keys = nil
 	}

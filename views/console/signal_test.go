@@ -7,9 +7,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"ringside/backends/lab/labtest"
 )
 
 func TestSignalsEndTheConsole(t *testing.T) {
+	labtest.HeedSignals()
 	for _, s := range []syscall.Signal{syscall.SIGHUP, syscall.SIGTERM} {
 		p := start(t)
 		if err := syscall.Kill(syscall.Getpid(), s); err != nil {

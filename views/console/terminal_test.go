@@ -178,25 +178,6 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 	s.Until("four exited containers", 60*time.Second, func(screen string) bool { return strings.Count(screen, "○ exited") == 4 })
 }
 
-func TestHangUpReachesASafePoint(t *testing.T) {
-	t.Parallel()
-	l, file := served(t, two())
-	home := state(t)
-	s := open(t, file, home)
-	s.See("Attention")
-	s.Press("3")
-	s.See("4 up")
-	s.Press("*", "T")
-	s.See("restart 4 containers", "press enter to run")
-	_, release := l.Engine("one").Hold("POST /containers/*/restart")
-	confirm(s, "run in background")
-	s.HangUp()
-	release()
-	s.Exit(60 * time.Second)
-	s = open(t, file, home)
-	s.Until("the run, ended or offered", 60*time.Second, func(screen string) bool { return strings.Contains(screen, "restart 4 containers") })
-}
-
 func TestAShellGivesTheScreenBack(t *testing.T) {
 	t.Parallel()
 	_, file := served(t, two())

@@ -75,7 +75,7 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 	case toastOver:
 		m.toasts.drop(msg.id)
 	case unfinishedMsg:
-		return m.plans.offerUnfinished(msg.runs)
+		return tea.Batch(m.plans.offerUnfinished(msg.runs), m.plans.announceUnwatched(msg.unwatched))
 	case screen.Act:
 		return m.plans.act(msg)
 	case screen.Command:

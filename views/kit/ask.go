@@ -1,11 +1,16 @@
 package kit
 
+import (
+	"slices"
+)
+
 import tea "charm.land/bubbletea/v2"
 
 // Ask is a yes/no dialog. Its result is true for yes and nil otherwise. Focus starts on no,
 // so that a stray enter does nothing.
 type Ask struct {
 	title, body, yes, no string
+	other                []string // the key and label of a third answer, or nil
 
 	onYes    bool
 	question Question
@@ -15,6 +20,12 @@ type Ask struct {
 // NewAsk returns a dialog whose buttons are labelled yes and no.
 func NewAsk(title, body, yes, no string) *Ask {
 	return &Ask{title: title, body: body, yes: yes, no: no, question: Question{Letters: "yYnN"}, theme: NewTheme(true, false)}
+}
+
+// Offer adds a third answer, whose result is its key.
+func (a *Ask) Offer(key, label string) {
+	a.other = []string{key, label}
+	a.question.Letters += key
 }
 
 // Restyle sets the theme.
@@ -35,6 +46,10 @@ func (a *Ask) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	if !ok {
 		return nil, nil, false
 	}
+	if a.other != nil && k.String() == a.other[0] {
+		return nil, a.other[0], true
+	}
+
 	switch k.String() {
 	case "y", "Y":
 		return nil, true, true
@@ -61,7 +76,7 @@ func (a *Ask) View(w, h int) string {
 		return "[  " + text + " ]"
 	}
 	buttons := button(a.no, !a.onYes) + "  " + button(a.yes, a.onYes)
-	keys := []string{"y", a.yes, "n", a.no}
+	keys := slices.Concat(a.other, []string{"y", a.yes, "n", a.no})
 	if a.question.Early {
 		buttons, keys = spaces(Width(buttons)), nil
 	}

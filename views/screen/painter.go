@@ -68,7 +68,7 @@ func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error
 // Paint builds a snapshot from the sources' readings and the ledger.
 func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Team: l.Team, Memory: l.Memory, Now: now}
-	s.Quiet, s.Asked = alerts.SilencedByHolds(p.fleet, l.Holds, now), p.asks.Read(l.Runs)
+	s.Quiet, s.Asked = alerts.QuietHosts(p.fleet, l.Holds, l.Runs, now), p.asks.Read(l.Runs)
 	state = l.Memory.WithPowerChanges(p.fleet, state, s.Asked, now)
 	s.State = state
 
@@ -96,6 +96,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = impact.Absent(p.fleet, state, s.Problems, now)
 	s.Problems = impact.Hung(p.fleet, state, s.Clusters, s.Problems, s.Asked, s.Quiet, now)
 	s.Problems = impact.CutOff(p.fleet, state, s.Problems)
+	impact.RateLeftovers(p.fleet, state, s.Problems, s.Quiet)
 	s.acknowledge()
 	l.Memory.SetBefore(s.Moment())
 	return s

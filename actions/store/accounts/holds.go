@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/actions/identity"
@@ -36,7 +35,7 @@ func (l *Ledger) postsOf(ctx context.Context, h actions.Hold) (names []string) {
 	if i := slices.IndexFunc(holds, func(own actions.Hold) bool { return own.Key() == h.Key() }); i >= 0 {
 		h = holds[i]
 		names = []string{postName(h)}
-	} else if strings.HasPrefix(h.Purpose, actions.InWave("")) {
+	} else if h.TurnIn() != "" {
 		return nil
 	}
 

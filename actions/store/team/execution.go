@@ -1,6 +1,7 @@
 package team
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type execution struct {
 	announced map[int]time.Time // the start of each step that the database has allowed
 	built     bool              // it no longer gives way to a rollback
 	lost      error             // a TakenOver
+	renewed   time.Time         // when the lease last was
 }
 
 func (l *Ledger) execution(run string) *execution {
@@ -99,6 +101,9 @@ func (l *Ledger) SaveLog(ctx context.Context, run string, step int, lines []stri
 // End implements actions.Ledger. What the database does not get now, it gets from the outbox.
 func (l *Ledger) End(ctx context.Context, run string, status actions.Status, message string, at time.Time) error {
 	x := l.execution(run)
+	if x != nil {
+		at = x.dateEnd(at)
+	}
 	ownErr := l.o.Own.End(ctx, run, status, message, at)
 	if x == nil || ownErr != nil && !errors.As(ownErr, new(actions.TakenOver)) {
 		return ownErr
@@ -115,6 +120,17 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 	x.release(err != nil)
 	_ = l.flush(ctx) // a later flush retries
 	return ownErr
+}
+
+// dateEnd returns when the execution has ended. One that slept through the loss of its lease must not
+// appear in the history after the colleague who finished the run.
+func (x *execution) dateEnd(noticed time.Time) time.Time {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.lost != nil {
+		return cmp.Or(x.renewed, x.entry.Began)
+	}
+	return noticed
 }
 
 // send writes what is queued and renews the lease. With end, it also ends the run.
@@ -159,6 +175,8 @@ func (x *execution) send(ctx context.Context, end object) error {
 	defer x.mu.Unlock()
 	if answer.Lost != "" {
 		x.lost = actions.TakenOver(answer.Lost)
+	} else {
+		x.renewed = time.Now()
 	}
 	maps.DeleteFunc(x.unsent, func(i int, row stepRow) bool { return sent[i] == row })
 	return x.lost

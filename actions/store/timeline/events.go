@@ -32,6 +32,8 @@ func RunBegan(run actions.RunRecord, at time.Time, reason, override string) Even
 
 	switch {
 	case len(run.Earlier) == 0:
+	case run.Dismissed():
+		e.Verb, e.Text = Dismissed, "dismiss: "+run.Title
 	case run.Back:
 		e.Verb, e.Text = RolledBack, "roll back: "+run.Title
 	default:

@@ -35,6 +35,7 @@ const (
 	Closed     = "closed"
 	Started    = "started"
 	Resumed    = "resumed"
+	Dismissed  = "dismissed"
 	RolledBack = "rollback"
 	Ended      = "ended"
 )

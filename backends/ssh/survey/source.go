@@ -59,6 +59,9 @@ type Host struct {
 	wake  chan struct{}
 }
 
+// HasUnits reports whether the configuration lists daemons for the host.
+func (h *Host) HasUnits() bool { return len(h.units) > 0 }
+
 // NewSource returns the source for the hosts of a pool.
 func NewSource(f *fleet.Fleet, pool *ssh.Pool) *Source {
 	s, units := &Source{byName: map[string]*Host{}, shown: make(chan struct{}, 1)}, f.UnitsByHost()

@@ -160,7 +160,7 @@ func (l unitListing) read(ctx context.Context) (rows []unitRow) {
 
 	holds, now, listed := l.Stores.Holds(ctx), time.Now(), l.Fleet.UnitsByHost()
 	held := alerts.UnitsHeldSince(holds, now)
-	for _, r := range impact.HostReports(hosts, store.State(), alerts.SilencedByHolds(l.Fleet, holds, now), now) {
+	for _, r := range impact.HostReports(hosts, store.State(), l.Stores.OnHold(ctx, l.Fleet), now) {
 		for _, name := range l.namesOn(r, held) {
 			row := unitRowOf(r, name)
 			row.Listed = isListed(listed[r.Name], name)

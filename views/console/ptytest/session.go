@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/creack/pty"
+
+	"ringside/backends/lab/labtest"
 )
 
 // Session is a program running in a pseudo-terminal.
@@ -61,6 +63,7 @@ func Open(tb testing.TB, o Options, argv ...string) *Session {
 	s.changed = sync.NewCond(&s.mu)
 	s.Cmd.Dir = o.Dir
 	s.Cmd.Env = environment(append([]string{"TMUX", "SSH_TTY", "SSH_CONNECTION", "SSH_CLIENT", "NO_COLOR", "TERM_PROGRAM", "TERM=xterm-256color", "COLORTERM=truecolor"}, o.Env...))
+	labtest.HeedSignals()
 	s.Start = time.Now()
 	tty, err := pty.StartWithSize(s.Cmd, &pty.Winsize{Rows: uint16(h), Cols: uint16(w)})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/alerts"
+	"ringside/actions/guards"
 	plans "ringside/actions/hosts"
 	"ringside/actions/impact"
 	"ringside/actions/maintenance"
@@ -30,7 +31,7 @@ import (
 func System(a *cli.App) cli.System {
 	s := hosts.System(a.Survey, a.Flags.ReadOnly)
 	s.Actions = plans.Actions(func(name string) (*ssh.Host, bool) { return a.SSH.Host(name) })
-	s.Guards = plans.Guards()
+	s.Guards = append(plans.Guards(), guards.Agent(func() *ssh.Pool { return a.SSH }))
 	s.Actions, s.Guards = append(s.Actions, maintenance.Action(&a.Set)), append(s.Guards, maintenance.Guards()...)
 	for _, h := range a.Survey.Watched() {
 		s.Checks = append(s.Checks, screen.Check{Kind: "ssh", Name: h.Spec().Name, Do: func(ctx context.Context) (string, error) {
@@ -159,7 +160,7 @@ func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args [
 	store := watch.NewStore()
 	survey.ReadInDetail(limited, list, detail, store.Put)
 	holds, now := a.Stores.Holds(ctx), time.Now()
-	reports := impact.HostReports(list, store.State(), alerts.SilencedByHolds(a.Fleet, holds, now), now)
+	reports := impact.HostReports(list, store.State(), a.Stores.OnHold(ctx, a.Fleet), now)
 	return impact.StartedOnHold(reports, alerts.UnitsHeldSince(holds, now)), ctx.Err()
 }
 

@@ -99,7 +99,8 @@ func (w *Watcher) see(key, value string, now time.Time) (s *sighting, due bool) 
 // are those of the same look.
 func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (events []timeline.Event) {
 	listed, justSeen := map[string]bool{}, indexChanges(changes)
-	for _, group := range m.Problems {
+	held := impact.HeldOutages(m.Fleet, m.State, alerts.SilencedByHolds(m.Fleet, m.Holds, m.Now), m.Now)
+	for _, group := range slices.Concat(m.Problems, held) {
 		wasOpen := slices.ContainsFunc(group.Singles(), func(p impact.Problem) bool { return w.stored[problemKey(p)].Value != "" })
 		for _, p := range group.Singles() {
 			key := problemKey(p)
@@ -137,6 +138,9 @@ func (w *Watcher) describeProblem(m alerts.Moment, p impact.Problem) timeline.Ev
 	if p.Subject.Kind == fleet.KindRun {
 		e.Run = p.Subject.ID
 	}
+	if w.role != Serve && impact.IsSilence(p) { // this machine may be the one that is cut off
+		e.Reason = "seen from " + w.host
+	}
 	e.Targets = append(e.Targets, findRelatives(m, p.Subject)...)
 
 	switch was := w.stored[e.Key]; {
@@ -166,7 +170,7 @@ func findRelatives(m alerts.Moment, subject fleet.Target) []fleet.Target {
 }
 
 func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events []timeline.Event) {
-	quiet := sync.OnceValue(func() map[string]string { return alerts.SilencedByHolds(m.Fleet, m.Holds, m.Now) })
+	quiet := sync.OnceValue(func() map[string]string { return alerts.QuietHosts(m.Fleet, m.Holds, m.Runs, m.Now) })
 	for key, e := range w.stored {
 		if !isOpenProblem(e) || listed[key] || !w.canTell(m, e) {
 			continue
@@ -178,7 +182,8 @@ func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events
 
 		e.ID, e.Verb, e.At = "", timeline.Closed, timeBetween(s.differs, e.At, m.Now)
 		e.Value, e.Before, e.Sources = "", "", nil
-		if _, held := quiet()[e.Targets[0].Name]; held {
+		e.Reason = ""
+		if _, held := quiet()[e.Targets[0].Name]; held && !impact.IsSilence(recallProblem(e)) {
 			e.Reason = "or hidden by the hold on its host"
 		} else if s.skipped > 0 {
 			e.Reason = "flapping: it came back " + human.Count(s.skipped, "more time")

@@ -1,0 +1,126 @@
+package alerts
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+)
+
+// absence is the time in which something that a run has taken down raises no alert. It ends when the
+// target is back, or at its deadline, whether or not the run lives.
+type absence struct {
+	target   fleet.Target
+	run      string
+	deadline time.Time
+}
+
+const (
+	// pollTime is how long a reading may still show the time before a host went down, or came back.
+	pollTime = 2 * time.Minute
+	// bootTime is the deadline for a boot that no step waits for.
+	bootTime = 20 * time.Minute
+	// offTime is how long a host that a run has switched off stays quiet without a hold.
+	offTime = 24 * time.Hour
+)
+
+func (p *Planner) findAbsences(m Moment) []absence {
+	all := slices.Concat(findSteps(m.Runs), findTurns(m.Holds, m.Runs), p.findBoots(m))
+	return slices.DeleteFunc(all, func(a absence) bool { return !m.Now.Before(a.deadline) })
+}
+
+// findSteps returns the absences that last for one step.
+func findSteps(runs []actions.RunRecord) (out []absence) {
+	for _, r := range runs {
+		for _, s := range r.Steps {
+			isActing := s.Status == actions.Running && s.Acted && !r.Status.Final()
+			if isActing && slices.Contains([]string{fleet.KindContainer, fleet.KindUnit, fleet.KindInstance}, s.Target.Kind) {
+				out = append(out, absence{s.Target, r.ID, s.Deadline()})
+			}
+		}
+	}
+	return out
+}
+
+// findTurns returns the hosts that a maintenance has not put back yet. Each has the deadline of its
+// latest step.
+func findTurns(holds []actions.Hold, runs []actions.RunRecord) (out []absence) {
+	for _, h := range holds {
+		a := absence{h.Target, h.TurnIn(), h.Since.Add(bootTime)}
+		if a.run == "" || h.Account != "" {
+			continue
+		}
+
+		if i := slices.IndexFunc(runs, func(r actions.RunRecord) bool { return r.ID == a.run }); i >= 0 {
+			for _, s := range runs[i].Steps {
+				if s.Target.Name == h.Target.Name && s.Notes[actions.NoteDeadline] != nil {
+					a.deadline = s.Deadline()
+				}
+			}
+		}
+		out = append(out, a)
+	}
+	return out
+}
+
+// findBoots returns the hosts that have not been back since a run switched or rebooted them.
+func (p *Planner) findBoots(m Moment) (out []absence) {
+	seen, back := map[string]bool{}, map[string]string{}
+	for _, a := range m.Asked {
+		if seen[a.Host] {
+			continue
+		}
+		seen[a.Host] = true
+
+		deadline, request := deadlineOf(a), a.Run+string(a.Want)
+		switch {
+		case !m.Now.Before(deadline):
+		case p.back[a.Host] == request, isBack(m, a):
+			back[a.Host] = request
+		default:
+			out = append(out, absence{fleet.Target{Kind: fleet.KindHost, Name: a.Host}, a.Run, deadline})
+		}
+	}
+
+	p.back = back
+	return out
+}
+
+func deadlineOf(a impact.Asked) time.Time {
+	switch {
+	case a.Want != bmc.On:
+		return a.At.Add(offTime)
+	case !a.Back.IsZero():
+		return a.Back.Add(pollTime)
+	}
+	return cmp.Or(a.Deadline, cmp.Or(a.Until, a.At).Add(bootTime))
+}
+
+// isBack reports whether the readings show a host alive after a request.
+func isBack(m Moment, a impact.Asked) bool {
+	life := impact.LifeOf(m.Fleet, m.State, m.Clusters, a.Host)
+	if !a.Back.IsZero() {
+		return life.Silent == nil
+	}
+	if a.Until.IsZero() || m.Now.Sub(a.At) < pollTime {
+		return false
+	}
+
+	answers := slices.ContainsFunc(life.Answers, func(what string) bool { return what != impact.RefusesSSH })
+	return answers || life.Silent == nil && powerOf(m.State, a.Host) == bmc.On
+}
+
+// QuietHosts is SilencedByHolds, with the hosts whose turn it is in a maintenance.
+func QuietHosts(f *fleet.Fleet, holds []actions.Hold, runs []actions.RunRecord, now time.Time) map[string]string {
+	quiet := SilencedByHolds(f, holds, now)
+	for _, a := range findTurns(holds, runs) {
+		if now.Before(a.deadline) {
+			quiet[a.target.Name] = cmp.Or(quiet[a.target.Name], "maintenance run "+a.run)
+		}
+	}
+	return quiet
+}
