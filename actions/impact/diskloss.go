@@ -45,8 +45,20 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 			out = append(out, loss("partitions/unread", "block", d.Label(), b.Name+" cannot be read, so its partitions may have no other copy"))
 		}
 	}
-	if len(out) == len(leaving) {
-		out = append(out, loss("partitions/safe", "note", d.Label(), "all its partitions have another good copy"))
+	out = append(out, DepartedLoss(o, []string{d.ID()})...)
+
+	level := "block"
+	if d.Dead() { // pulling it takes no copy away
+		level = "note"
 	}
-	return append(out, unsettled(o)...)
+	evidence := dateCopies(o, level)
+	unchecked := len(evidence) > 0 && evidence[0].ID == "partitions/unchecked"
+	if len(out) == len(leaving) && !unchecked {
+		text := "all its partitions have another good copy"
+		if evidence == nil {
+			text += " (data not checked)"
+		}
+		out = append(out, loss("partitions/safe", "note", d.Label(), text))
+	}
+	return slices.Concat(out, evidence, unsettled(o))
 }

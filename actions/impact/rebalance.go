@@ -3,6 +3,7 @@ package impact
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/base/human"
@@ -19,14 +20,111 @@ func (p Push) Progress() string {
 	if p.PerHour >= 1 {
 		text += fmt.Sprintf(", %.0f an hour", p.PerHour)
 	}
-	if left, known := p.Rebalance.Left(); known {
+	if left, known := p.TimeLeft(); known {
 		text += ", about " + about(left) + " left"
 	}
 
 	if stuck := p.StuckDisks(); stuck != nil {
 		return text + "; stuck: " + human.Few(stuck, 4)
 	}
-	return text + "; waiting for " + human.Few(p.AwaitedDisks(), 4)
+	if awaited := p.AwaitedDisks(); awaited != nil {
+		return text + "; waiting for " + human.Few(awaited, 4)
+	}
+	return text + "; the rest is out of Swift's reach"
+}
+
+// TimeLeft gives no estimate while something is known to be in the way.
+func (p Push) TimeLeft() (left time.Duration, known bool) {
+	if p.Stranded > 0 || p.listObstacles() != nil {
+		return 0, false
+	}
+	return p.Rebalance.Left()
+}
+
+// Obstacle says why a disk cannot receive data and what to do, or returns "".
+func Obstacle(d *swift.DeviceView) string {
+	switch used, _ := d.Fullness(); {
+	case d.Dead():
+		return d.Label() + " is " + string(d.State) + ": mount or replace it, or remove it from the ring"
+	case d.State == swift.DeviceOff:
+		return d.Node.Label() + " does not answer: bring it back, or remove it from the ring"
+	case d.Unwritable != "":
+		return d.Label() + " " + d.Unwritable
+	case used >= FullLimit:
+		return fmt.Sprintf("%s is %.0f%% full: free some space, or lower its weight", d.Label(), 100*used)
+	}
+	return ""
+}
+
+func (p Push) listObstacles() (obstacles []string) {
+	for _, d := range p.Policy.At {
+		if d != nil && p.Backlogs[d.ID()].Missing > 0 && Obstacle(d) != "" {
+			obstacles = append(obstacles, Obstacle(d))
+		}
+	}
+	return slices.Compact(obstacles)
+}
+
+const checkReplication = "check that Swift can write to these disks, and that rsyncd and the replication daemons run"
+
+// explainWait returns what keeps the data from arriving, or "" if it only takes time.
+func (p Push) explainWait(o *swift.Overview) string {
+	if obstacles := p.listObstacles(); obstacles != nil {
+		return joinObstacles(obstacles)
+	}
+	if failure := describeFailingReplication(o, p.Policy); failure != "" {
+		return failure
+	}
+	if p.StuckDisks() != nil {
+		return checkReplication
+	}
+	return ""
+}
+
+func joinObstacles(obstacles []string) string {
+	const few = 3
+	if len(obstacles) > few {
+		obstacles = append(obstacles[:few:few], fmt.Sprintf("and %d more", len(obstacles)-few))
+	}
+	return strings.Join(obstacles, "; ")
+}
+
+// DescribeEvidence gives the age of the oldest reading of some rings' data, or says that it was not checked.
+func DescribeEvidence(now time.Time, rings ...swift.Settling) string {
+	oldest, unchecked, failed := now, 0, false
+	for _, s := range rings {
+		if s.At.Before(oldest) {
+			oldest = s.At
+		}
+		unchecked += s.Unchecked
+		failed = failed || s.Unread != ""
+	}
+
+	sampled := "data sampled " + about(now.Sub(oldest)) + " ago"
+	switch {
+	case oldest.IsZero() && (failed || unchecked == 0):
+		return "data not checked"
+	case oldest.IsZero():
+		return "data not checked in " + human.Count(unchecked, "partition")
+	case failed:
+		return sampled + ", not checked now"
+	case unchecked > 0:
+		return sampled + ", " + human.Count(unchecked, "partition") + " not checked now"
+	}
+	return sampled
+}
+
+// DataEvidence is DescribeEvidence for a whole cluster.
+func DataEvidence(o *swift.Overview) string {
+	if len(o.Policies) == 0 {
+		return DescribeEvidence(o.Now, swift.Settling{})
+	}
+
+	var rings []swift.Settling
+	for _, v := range o.Policies {
+		rings = append(rings, o.Settling(v))
+	}
+	return DescribeEvidence(o.Now, rings...)
 }
 
 // AwaitedDisks names the disks that have yet to receive partitions, or else those that have yet to
@@ -73,14 +171,20 @@ func stuckRebalances(l *cluster) {
 
 	var disks []string
 	var stuck, lost figures
+	cause, remedy := "too few of their replicas have arrived on the disks that are up", "push no ring, and take nothing down, until replication has moved them"
+	unblock := checkReplication
 	for _, v := range l.o.Policies {
-		if r := l.o.Placement.Rings[v.Ring.Name]; r == nil || r.Waiting == 0 {
+		if r := l.o.Placement.Rings[v.Ring.Name]; r == nil || r.Waiting+len(r.Stranded) == 0 {
 			continue
 		}
 		p := Push{Policy: v, Settling: l.o.Settling(v)}
 		if names := p.StuckDisks(); names != nil {
 			disks = append(disks, names...)
 			stuck.add(v, p.Waiting)
+			unblock = p.explainWait(l.o)
+		}
+		if p.Stranded > 0 {
+			cause, remedy = "their last copies may be on "+some(nameStrandedDisks(l.o, v)), recoverStranded
 		}
 		if v.Maybe.Len() == 0 {
 			lost.add(v, v.Figures.AtMost.Unreadable-v.Figures.AtLeast.Unreadable)
@@ -88,12 +192,10 @@ func stuckRebalances(l *cluster) {
 	}
 
 	if lost.total > 0 && lacking(l.o) == nil { // else lostPartitions reports it
-		l.add("perhaps-unreadable", Critical, time.Time{}, "partitions may be unreadable: up to "+lost.String(),
-			"too few of their replicas have arrived on the disks that are up", "push no ring, and take nothing down, until replication has moved them")
+		l.add("perhaps-unreadable", Critical, time.Time{}, "partitions may be unreadable: up to "+lost.String(), cause, remedy)
 	}
 	if disks = slices.Compact(slices.Sorted(slices.Values(disks))); disks != nil {
-		l.add("rebalance", Warning, time.Time{}, "the rebalance makes no progress on "+some(disks), "partitions on their way: "+stuck.String(),
-			"check that Swift can write to these disks, and that rsyncd and the replication daemons run")
+		l.add("rebalance", Warning, time.Time{}, "the rebalance makes no progress on "+some(disks), "partitions on their way: "+stuck.String(), unblock)
 		l.affecting(disks)
 	}
 }
@@ -103,6 +205,8 @@ type Drain struct {
 	Node    string   `json:"node"`
 	Empty   Answer   `json:"empty"`
 	Remains []string `json:"remains"` // "d1/async_pending"
+
+	dead []string // disks whose replicas it may be keeping
 }
 
 // Drains calls a node empty only if all its disks were seen without objects, databases and pending updates.
@@ -123,6 +227,7 @@ func Drains(o *swift.Overview) (out []Drain) {
 		}
 		if len(drain.Remains) > 0 {
 			drain.Empty = No
+			drain.dead = diskNames(slices.DeleteFunc(slices.Clone(o.Devices), func(d *swift.DeviceView) bool { return !d.Dead() || d.Parts == 0 }))
 		}
 		out = append(out, drain)
 	}
@@ -134,6 +239,9 @@ func (d Drain) String() string {
 	case Yes:
 		return d.Node + " is empty: no objects, databases or pending updates"
 	case No:
+		if len(d.dead) > 0 {
+			return d.Node + " still holds data: " + some(d.Remains) + "; Swift keeps what belongs on the dead " + some(d.dead) + " until you replace it or remove it from the rings"
+		}
 		return d.Node + " still holds data: " + some(d.Remains)
 	}
 	return d.Node + " may still hold data: not all its disks could be read over SSH"

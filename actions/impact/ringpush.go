@@ -2,8 +2,10 @@ package impact
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"ringside/backends/base/human"
 	"ringside/backends/swift"
 )
 
@@ -30,6 +32,8 @@ type Push struct {
 	Notes   []string // what the answer rests on, and the dead disks
 
 	swift.Settling
+
+	exempt []string // nodes that need not report, since the next ring removes them
 }
 
 // Pushes evaluates every ring in a cluster. A ring is safe to push if all nodes and proxies
@@ -42,7 +46,7 @@ func Pushes(o *swift.Overview) (out []Push) {
 		if o.RingsErr != nil {
 			p.say(Uncertain, "cannot reload our ring files")
 		}
-		for _, look := range []func(*swift.Overview, *Push){sameEverywhere, checkData, checkPasses, reachable, nameDeadDisks, relinked, hoursOver} {
+		for _, look := range []func(*swift.Overview, *Push){sameEverywhere, checkStranded, checkData, checkReading, checkPasses, reachable, nameDeadDisks, countLiveCopies, relinked, hoursOver} {
 			look(o, &p)
 		}
 		out = append(out, p)
@@ -104,7 +108,12 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 		}
 		silent = append(silent, names(a.Unknown)...)
 	}
+	silent = slices.DeleteFunc(silent, func(name string) bool { return slices.Contains(p.exempt, name) })
+
 	remedy := ""
+	if slices.ContainsFunc(o.Nodes, func(n *swift.NodeView) bool { return n.State == swift.Down && slices.Contains(silent, n.Label()) }) {
+		remedy = "; bring a dead node back, or " + removeIt
+	}
 	for _, x := range o.Proxies { // o.Files covers only proxies that reported
 		if x.Facts == nil || !x.Facts.RingMD5.Known() || x.State == swift.Down {
 			silent = append(silent, "proxy "+x.Address)
@@ -120,14 +129,43 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 
 const letRead = "give each node ssh: with a login that can read its disks"
 
-// checkData reports what was seen on the disks, or that they were not read.
-func checkData(_ *swift.Overview, p *Push) {
-	if p.Waiting > 0 {
+// removeIt is the way out that needs a push, although the ring has not settled.
+const removeIt = "push a ring that only removes it (check that ring with swift diff --cluster)"
+
+// checkData reports the partitions that are on their way, and what holds them up.
+func checkData(o *swift.Overview, p *Push) {
+	if p.Waiting > p.Stranded {
 		p.say(No, "%s", p.Progress())
+		if cause := p.explainWait(o); cause != "" {
+			p.say(No, "%s", cause)
+		}
 	}
 
-	if !p.Seen {
+	if count := p.Orphans.Len(); count > 0 {
+		p.Notes = append(p.Notes, many(count, "partition has", "partitions have")+" orphan fragments, too few for Swift to rebuild an object; they hold nothing up, and swift settled --partitions lists them")
+	}
+}
+
+// checkReading says what the answer rests on.
+func checkReading(o *swift.Overview, p *Push) {
+	switch {
+	case p.Incomplete && p.Unread != "":
+		p.say(Uncertain, "data not checked on %s; try again when SSH answers there", p.Unread)
+		return
+	case p.Incomplete && p.Safe != No:
+		p.say(Uncertain, "%s; run it again to continue", DescribeEvidence(o.Now, p.Settling))
+	case p.Incomplete:
+	case p.Seen:
+		p.Notes = append(p.Notes, fmt.Sprintf("rests on samples of %d objects a partition, compared by name", swift.SampleSize))
+	default:
 		p.Notes = append(p.Notes, "judged by replication passes, not by the data")
+	}
+
+	if p.Seen && p.Earlier == "" {
+		p.Notes = append(p.Notes, "no earlier ring is known, so nodes that left all rings are not checked; swift settled --previous names one")
+	}
+	if p.BackupsUnread != "" {
+		p.Notes = append(p.Notes, "the builder's backups were not read: "+p.BackupsUnread)
 	}
 	if p.Unread != "" {
 		p.Notes = append(p.Notes, "disks not read over SSH on "+p.Unread)
@@ -139,7 +177,7 @@ func checkData(_ *swift.Overview, p *Push) {
 
 // checkPasses reports the nodes without a clean pass since the ring reached them.
 func checkPasses(_ *swift.Overview, p *Push) {
-	if p.Seen {
+	if p.Seen || p.Incomplete {
 		return
 	}
 	if p.Pushed.IsZero() {
@@ -200,13 +238,35 @@ func reachable(o *swift.Overview, p *Push) {
 	}
 }
 
-// nameDeadDisks does not bar the push that removes a dead disk. Several new disks that do not work are
-// another matter: each push would give them one more replica of the same partitions.
+// nameDeadDisks does not wait for a disk that has failed. A new one that has never worked is another
+// matter: the move to it has not happened.
 func nameDeadDisks(_ *swift.Overview, p *Push) {
-	if len(p.DeadOnArrival) > 1 {
-		p.say(No, "%d new disks cannot take their data: %s; mount them, or push only a ring that removes them", len(p.DeadOnArrival), some(diskNames(p.DeadOnArrival)))
-	} else if p.Dead != nil {
+	switch {
+	case p.DeadOnArrival != nil:
+		p.say(No, "%s: %s; mount each, or %s", many(len(p.DeadOnArrival), "new disk cannot take its data", "new disks cannot take their data"),
+			some(diskNames(p.DeadOnArrival)), removeIt)
+	case p.PerhapsNew != nil:
+		p.say(No, "the data for %s is on other disks, and may never have arrived; mount each, show with --previous that it is not new, or %s",
+			some(diskNames(p.PerhapsNew)), removeIt)
+	case p.Dead != nil:
 		p.Notes = append(p.Notes, "dead: "+some(diskNames(p.Dead))+"; the partitions there lack a replica until you replace or remove it")
+	}
+}
+
+// countLiveCopies requires a copy to spare, since the next push may move one replica of any partition.
+// It also keeps "safe" from contradicting the cluster's figures.
+func countLiveCopies(o *swift.Overview, p *Push) {
+	if p.Bare > 0 {
+		p.say(No, "%s no live copy to spare without %s; mount or replace each, or %s", many(p.Bare, "partition has", "partitions have"), some(diskNames(p.Dead)), removeIt)
+	}
+	if p.Safe != Yes {
+		return
+	}
+
+	if p.Policy.Off.Len() > len(p.Dead) {
+		p.say(Uncertain, "some of its servers do not answer; start them: %s", some(offNow(o)))
+	} else if lost := p.Policy.Figures.AtMost.Unreadable; lost > 0 {
+		p.say(Uncertain, "%s may be unreadable; swift status shows why", human.Count(lost, "partition"))
 	}
 }
 

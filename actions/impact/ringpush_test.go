@@ -69,7 +69,9 @@ func TestPushes(t *testing.T) {
 	seen := func(r swift.Rebalance) func(overview) {
 		return func(o overview) {
 			o.Policies[1].Changed = noon
-			o.Placement = &swift.Placement{Rings: map[string]*swift.RingPlacement{"object-1": {Read: map[string]bool{"n1/d1": true}, Rebalance: r}}}
+			record := &swift.RingPlacement{}
+			record.Read, record.Rebalance = map[string]bool{"n1/d1": true}, r
+			o.Placement = &swift.Placement{Rings: map[string]*swift.RingPlacement{"object-1": record}}
 		}
 	}
 	dead := func(added ...string) func(overview) {

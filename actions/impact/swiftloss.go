@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -37,6 +38,7 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 				nodes = append(nodes, h)
 			}
 		}
+		out = append(out, DepartedLoss(o, slices.Collect(maps.Keys(hosts)))...)
 		if len(nodes) == 0 {
 			continue
 		}
@@ -62,6 +64,7 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s silent and counted as down already, but may still serve users", are(silent))).affecting(silent).advise("; see ", advice.Command("swift nodes", c.Name)))
 		}
 		out = append(out, unsettled(o)...)
+		out = append(out, dateCopies(o, "note")...)
 	}
 	return out
 }
@@ -144,6 +147,25 @@ func unsettled(o *swift.Overview) (out []Loss) {
 		out = append(out, loss("partitions/unsettled", "note", o.Cluster.Name, text+"replicas may still be in their old locations"))
 	}
 	return out
+}
+
+// dateCopies gives the age of what is known of the copies that must remain, if the disks can be read.
+// The level is for a reading that failed, or did not finish.
+func dateCopies(o *swift.Overview, level string) []Loss {
+	seen := false
+	for _, v := range o.Policies {
+		s := o.Settling(v)
+		if s.CutShort {
+			text := "other copies: " + DataEvidence(o) + "; " + cmp.Or(s.Unread, "run it again to continue the reading")
+			return []Loss{loss("partitions/unchecked", level, o.Cluster.Name, text)}
+		}
+		seen = seen || s.Seen
+	}
+
+	if !seen {
+		return nil
+	}
+	return []Loss{loss("partitions/sampled", "note", o.Cluster.Name, "other copies: "+DataEvidence(o))}
 }
 
 // harm holds the partitions that a selection may damage, by level of damage.

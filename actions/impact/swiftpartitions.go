@@ -16,7 +16,10 @@ func lostPartitions(l *cluster) {
 		lost.add(p, c.Unreadable)
 		weak.add(p, c.BelowQuorum-c.Unreadable)
 	}
-	why := "down: " + some(offNow(l.o))
+	why := "no node or disk is down"
+	if off := offNow(l.o); off != nil {
+		why = "down: " + some(off)
+	}
 	if lost.total > 0 {
 		l.add("unreadable", Critical, time.Time{}, "partitions are unreadable: "+lost.String(), "all their primaries are down; "+why, "bring back one of their nodes or disks; press 4 to see which are down")
 	}

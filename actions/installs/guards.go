@@ -139,6 +139,8 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 		for _, host := range hosts {
 			if o.Rings != nil && len(o.NodesOf(host)) > 0 {
 				out = append(out, refuse("rings", host, "has disks in the rings of "+c.Name+"; remove them from the rings first"))
+			} else if left := impact.DepartedLoss(o, []string{host}); left != nil {
+				out = append(out, block("rings", host, left[0].Text))
 			}
 		}
 	}

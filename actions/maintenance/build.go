@@ -188,7 +188,7 @@ func (b *builder) offer(s schedule) string {
 	for _, rule := range waves.Rules[slices.Index(waves.Rules, b.Rule)+1:] {
 		if in := s.input; stuck(s.Schedule) > 0 {
 			in.Rule = rule
-			if other := waves.Plan(in); stuck(other) < stuck(s.Schedule) {
+			if other := waves.Plan(in); stuck(other) < stuck(s.Schedule) && len(other.Waves) > 0 {
 				offers = append(offers, fmt.Sprintf("--rule %s (%s, %s)", string(rule), rule, human.Count(len(other.Waves), "wave")))
 			}
 		}
@@ -246,7 +246,7 @@ func (b *builder) checkSwift(now *picture) {
 		switch l.ID {
 		case "partitions/undrained":
 			level := actions.Block
-			if now.describeRebalances() == "" { // what is left there is no replica that a primary waits for
+			if now.describeRebalances() == "" && l.Level != "block" { // what is left there is no replica that a primary waits for
 				level = actions.Note
 			}
 			b.findings = append(b.findings, findingOf(l, level))
@@ -254,7 +254,7 @@ func (b *builder) checkSwift(now *picture) {
 			b.findings = append(b.findings, findingOf(l, actions.Block))
 		case "partitions/quarantined", "containers/unmatched":
 			b.findings = append(b.findings, findingOf(l, actions.Warn))
-		case "partitions/unsettled":
+		case "partitions/unsettled", "partitions/sampled", "partitions/unchecked":
 			b.findings = append(b.findings, findingOf(l, actions.Note))
 		}
 	}

@@ -52,7 +52,7 @@ func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.
 	if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost || t.Kind == fleet.KindUnit }) {
 		unread := slices.DeleteFunc(slices.Clone(r.Swift.All()), func(c *swift.Cluster) bool { return known.Heard(c.Name()) })
 		wg.Go("read the clusters", func() {
-			r.ReadClusters(ctx, unread, store)
+			r.inspectClusters(ctx, unread, swift.BeforeOutage(nameHosts(targets)), store)
 			if sofar := known.With(store.State()); planning && hasUnmatchedNodes(f, sofar) {
 				r.readHosts(ctx, sofar, store, func(string) bool { return true })
 			}
@@ -62,6 +62,19 @@ func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.
 	r.readServicesAround(ctx, f, targets, known, store)
 	wg.Wait()
 	return store.State()
+}
+
+// nameHosts returns the hosts among the targets, and the hosts of the daemons.
+func nameHosts(targets []fleet.Target) (hosts []string) {
+	for _, t := range targets {
+		switch t.Kind {
+		case fleet.KindHost:
+			hosts = append(hosts, t.Name)
+		case fleet.KindUnit:
+			hosts = append(hosts, t.Scope)
+		}
+	}
+	return hosts
 }
 
 // ReadCarried reads the services around hosts and containers, and the hosts' own parts of Swift.

@@ -61,13 +61,17 @@ func (r Reader) readEngine(ctx context.Context, e *docker.Engine, store *watch.S
 // ReadClusters sweeps clusters in parallel and saves the readings in store. Failures are
 // recorded in the readings.
 func (r Reader) ReadClusters(ctx context.Context, clusters []*swift.Cluster, store *watch.Store) {
+	r.inspectClusters(ctx, clusters, swift.Question{Depth: swift.Glance}, store)
+}
+
+func (r Reader) inspectClusters(ctx context.Context, clusters []*swift.Cluster, q swift.Question, store *watch.Store) {
 	var wg safe.Group
 	for _, c := range clusters {
 		wg.Go("sweep "+c.Name(), func() {
 			ctx, cancel := r.WithLimit(ctx, SweepLimit)
 			defer cancel()
 			began := time.Now()
-			err := c.Sweep(ctx, store.Put)
+			err := c.Inspect(ctx, q, store.Put)
 			r.Log.Info("sweep", "cluster", c.Spec().Name, "took", time.Since(began), "error", err)
 		})
 	}

@@ -273,15 +273,18 @@ func TestSSH(t *testing.T) {
 	}
 	said, _ := os.ReadFile(log)
 	lines := strings.Split(strings.TrimSpace(string(said)), "\n")
-	if len(lines) != 2 || !strings.HasPrefix(lines[0], "-T -o BatchMode=yes ") || !strings.Contains(lines[0], " -l ops -p 2222 -- sw001 cd -- '") {
+	if len(lines) != 3 || !strings.HasPrefix(lines[0], "-T -o BatchMode=yes ") || !strings.Contains(lines[0], " -l ops -p 2222 -- sw001 cd -- '") {
 		t.Errorf("%d calls:\n%s", len(lines), said)
+	}
+	if v, _ := o.Policy("object"); o.Settling(v).Earlier != FromBackups { // the third call
+		t.Errorf("got %+v, want the earlier ring from the remote backups", o.Settling(v))
 	}
 	for range 2 { // nothing changes, so the second pass lists files but fetches none
 		if err := c.rings.update(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if said, _ := os.ReadFile(log); strings.Count(string(said), "\n") != 2+2+1 {
+	if said, _ := os.ReadFile(log); strings.Count(string(said), "\n") != 3+2+1 {
 		t.Errorf("calls:\n%s", said)
 	}
 

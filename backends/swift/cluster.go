@@ -227,28 +227,24 @@ func (c *Cluster) Read(ctx context.Context, report func(fleet.Reading)) {
 // the disks. It returns an error only if the rings, which list the nodes, cannot be read. It shares nothing with Watch
 // except the saved history used to detect changes.
 func (c *Cluster) Sweep(ctx context.Context, report func(fleet.Reading)) error {
-	return c.Inspect(ctx, Glance, report)
+	return c.Inspect(ctx, Question{Depth: Glance}, report)
 }
 
-// Inspect is like Sweep, but says how much to read of the disks. That can take up to InspectLimit.
-func (c *Cluster) Inspect(ctx context.Context, depth Depth, report func(fleet.Reading)) error {
-	path, shell := c.memory.path, c.shell
-	c = c.forOneReading()
-	c.shell = shell
+// forInspection is like forOneReading, with access to the disks and to what was saved.
+func (c *Cluster) forInspection() *Cluster {
+	other := c.forOneReading()
+	other.shell = c.shell
+	other.memory.path = c.memory.path
+	other.memory.load()
+	return other
+}
+
+// Inspect is like Sweep, but says what to read of the disks. That can take up to InspectLimit.
+func (c *Cluster) Inspect(ctx context.Context, q Question, report func(fleet.Reading)) error {
+	c = c.forInspection()
 	defer c.close()
-	c.memory.path = path
-	c.memory.load()
 
-	inspector := c.newInspector(report)
-	err := c.sweep(ctx, inspector.put)
-	c.remember()
-
-	swept := time.Now()
-	inspector.update(ctx, depth)
-	if time.Since(swept) > StaleAfter/3 && ctx.Err() == nil { // the nodes' reports have grown old
-		err = c.sweep(ctx, report)
-	}
-
+	err := c.newInspector(report).answer(ctx, q)
 	if err == nil && c.spec.Rings.SSH == "" && c.rings.heardMore() { // identify the ring versions that nodes reported
 		_, err = c.rings.read(ctx, report)
 	}

@@ -50,6 +50,8 @@ type DeviceView struct {
 	// waiting for that data, and Unknown otherwise.
 	Data    State
 	Awaited int // replicas that were seen to be on their way to it
+	// Unwritable says why Swift cannot write to the disk and what to do, if that was seen over SSH.
+	Unwritable string
 
 	// Remains names the directories in which a disk without partitions still has something.
 	Remains      []string

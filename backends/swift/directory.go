@@ -138,3 +138,20 @@ func (d *directory) backup(name, sum string) (version int, found bool) {
 	}
 	return 0, false
 }
+
+func (d *directory) listBackups(context.Context) (files []string, err error) {
+	path := filepath.Join(d.path, "backups")
+	entries, err := os.ReadDir(path)
+	if os.IsNotExist(err) {
+		return nil, nil
+	}
+
+	for _, e := range entries {
+		files = append(files, e.Name())
+	}
+	return files, fileTrouble(path, err)
+}
+
+func (d *directory) readBackup(_ context.Context, file string) ([]byte, error) {
+	return bound.File(filepath.Join(d.path, "backups", file), maxRingFile)
+}

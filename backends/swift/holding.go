@@ -53,7 +53,7 @@ func (o *Overview) hold() {
 	}
 	for _, d := range o.Devices {
 		d.Data = Up
-		seen := o.joinPlacement(d)
+		o.joinPlacement(d)
 		if _, known := d.Fullness(); !known || d.State != DeviceOK || d.Parts == 0 || d.Weight == 0 {
 			continue
 		}
@@ -71,7 +71,7 @@ func (o *Overview) hold() {
 				passed = false
 			}
 		}
-		if seen || d.Awaited > 0 {
+		if d.Awaited > 0 || o.isAccountedFor(d) {
 			passed = d.Awaited == 0
 		}
 		switch {

@@ -11,6 +11,8 @@ import (
 	"math"
 	"net/url"
 	"path"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -65,13 +67,15 @@ func (s *Set) UseSSH(pool *ssh.Pool) {
 
 // holdingsRequest is the input of holdings.py.
 type holdingsRequest struct {
-	Root       string               `json:"root"`
-	RingDir    string               `json:"rings"`
-	Disks      []string             `json:"disks"`
-	Drained    []string             `json:"drained"`
-	Partitions map[string]ring.Bits `json:"partitions"` // by directory; nil for all
-	Cutoff     int64                `json:"cutoff"`     // later writes may be under way
-	Seconds    int                  `json:"seconds"`
+	Root    string           `json:"root"`
+	RingDir string           `json:"rings"`
+	Disks   []string         `json:"disks"`
+	Drained []string         `json:"drained"`
+	List    []string         `json:"list"`    // directories whose partitions to list
+	Sample  map[string][]int `json:"sample"`  // partitions, by directory
+	Cutoffs map[string]int64 `json:"cutoffs"` // by directory: later writes do not fill a sample
+	Size    int              `json:"size"`    // of a sample
+	Seconds int              `json:"seconds"`
 }
 
 // holdings is the output of holdings.py.
@@ -82,21 +86,26 @@ type holdings struct {
 	disks   map[string]*diskHoldings
 }
 
+// failureOf says why a disk was not read, or returns "".
+func (h *holdings) failureOf(disk string) string {
+	if d := h.disks[disk]; d != nil {
+		return d.failed
+	}
+	return cmp.Or(h.blind, "no report")
+}
+
 type diskHoldings struct {
-	failed string
-	left   []string
-	copies map[string][]partitionCopy // by directory
+	failed  string
+	left    []string
+	access  diskAccess
+	listed  map[string][]int                    // partitions, by directory
+	samples map[string]map[int]*partitionSample // by directory and partition
 }
 
-// partitionCopy is what one disk has of one partition.
-type partitionCopy struct {
-	part      int32
-	all, old  amount
-	fragments uint32 // a bit for each index; the libraries allow 32
+type diskAccess struct {
+	used               bool // Swift has written to it
+	readOnly, rootOnly bool
 }
-
-// amount measures a copy by its suffix directories, and by the objects in a sample of them.
-type amount struct{ suffixes, objects uint16 }
 
 // dataDir returns the directory that a ring has on each disk: "objects-1".
 func dataDir(r ring.Named) string {
@@ -111,6 +120,7 @@ func (c *Cluster) readHoldings(ctx context.Context, host string, request holding
 
 	deadline, _ := bound.Deadline(ctx)
 	request.Seconds = max(0, int(time.Until(deadline).Seconds())) + 1
+	request.Size = SampleSize
 	request.RingDir = cmp.Or(request.RingDir, defaultRingDir)
 	input, err := json.Marshal(request)
 	if err != nil {
@@ -128,66 +138,88 @@ var errHoldings = errors.New("the list of its partitions is incomplete")
 
 func parseHoldings(out []byte, now time.Time) (*holdings, error) {
 	h := &holdings{sums: map[string]string{}, arrived: map[string]time.Time{}, disks: map[string]*diskHoldings{}}
-	disk, dir := &diskHoldings{}, ""
-	copies := make([]partitionCopy, 0, bytes.Count(out, []byte("\n"))) // since the last line of another kind
+	var disk *diskHoldings
 
-	for line := range bytes.Lines(out) {
-		line = bytes.TrimSpace(line)
-		if found, ok := parseCopy(line); ok && disk.copies != nil {
-			copies = append(copies, found)
-			continue
-		}
-		if len(copies) > 0 {
-			disk.copies[dir], copies = copies, copies[len(copies):]
-		}
-
-		word, rest, _ := bytes.Cut(line, []byte(" "))
-		switch string(word) {
+	for line := range strings.Lines(string(out)) {
+		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); word {
 		case "":
 		case "end":
 			return h, nil
 		case "ring":
 			var name, sum string
 			var age uint32
-			if _, err := fmt.Sscan(sanitize.Line(string(rest)), &name, &sum, &age); err == nil {
+			if _, err := fmt.Sscan(sanitize.Line(rest), &name, &sum, &age); err == nil {
 				h.sums[name], h.arrived[name] = sum, now.Add(-time.Duration(age)*time.Second)
 			}
 		case "blind":
-			h.blind = sanitize.Line(string(rest))
+			h.blind = sanitize.Line(rest)
 		case "disk":
-			disk = &diskHoldings{copies: map[string][]partitionCopy{}}
-			h.disks[string(rest)] = disk
-		case "data":
-			dir = string(rest)
-		case "left":
-			disk.left = append(disk.left, sanitize.Line(string(rest)))
-		case "failed":
-			disk.failed = strings.ToLower(sanitize.Line(string(rest)))
+			disk = &diskHoldings{listed: map[string][]int{}, samples: map[string]map[int]*partitionSample{}}
+			h.disks[rest] = disk
 		default:
-			return nil, errHoldings
+			if disk == nil || !disk.parseLine(word, rest) {
+				return nil, errHoldings
+			}
 		}
 	}
 	return nil, errHoldings
 }
 
-// parseCopy does not allocate, since a cluster has millions of these lines.
-func parseCopy(line []byte) (c partitionCopy, ok bool) {
-	var fields [6]uint64
-	at := 0
-	for _, b := range line {
-		switch {
-		case b >= '0' && b <= '9':
-			fields[at] = fields[at]*10 + uint64(b-'0')
-		case b == ' ' && at < len(fields)-1:
-			at++
-		default:
-			return c, false
+func (d *diskHoldings) parseLine(word, rest string) (ok bool) {
+	switch word {
+	case "used":
+		d.access.used = true
+	case "read-only":
+		d.access.readOnly = true
+	case "root-only":
+		d.access.rootOnly = true
+	case "left":
+		d.left = append(d.left, sanitize.Line(rest))
+	case "failed":
+		d.failed = cmp.Or(strings.ToLower(sanitize.Line(rest)), "failed")
+	case "list":
+		dir, parts, ok := parseNumbers(rest)
+		d.listed[dir] = make([]int, len(parts))
+		for i, part := range parts {
+			d.listed[dir][i] = int(min(part, math.MaxInt32))
 		}
+		return ok
+	case "sample":
+		return d.parseSample(rest)
+	default:
+		return false
+	}
+	return true
+}
+
+func (d *diskHoldings) parseSample(text string) (ok bool) {
+	dir, numbers, ok := parseNumbers(text)
+	if !ok || len(numbers)%3 != 2 {
+		return false
 	}
 
-	count := func(i int) uint16 { return uint16(min(fields[i], math.MaxUint16)) }
-	c = partitionCopy{part: int32(min(fields[0], math.MaxInt32)), all: amount{count(1), count(2)}, old: amount{count(3), count(4)}, fragments: uint32(fields[5])}
-	return c, at == len(fields)-1
+	s := &partitionSample{floor: numbers[1]}
+	for file := range slices.Chunk(numbers[2:], 3) {
+		s.files = append(s.files, objectFile{name: file[0], written: int64(file[1]), fragments: uint32(file[2])})
+	}
+	if d.samples[dir] == nil {
+		d.samples[dir] = map[int]*partitionSample{}
+	}
+	d.samples[dir][int(numbers[0])] = s
+	return true
+}
+
+// parseNumbers parses a directory's name and the numbers that follow it.
+func parseNumbers(text string) (dir string, numbers []uint64, ok bool) {
+	dir, text, _ = strings.Cut(text, " ")
+	for field := range strings.FieldsSeq(text) {
+		n, err := strconv.ParseUint(field, 10, 63)
+		if err != nil {
+			return dir, nil, false
+		}
+		numbers = append(numbers, n)
+	}
+	return dir, numbers, true
 }
 
 // readRingsOverSSH stands in for recon, which Swift's stock proxy pipeline lacks.

@@ -5,16 +5,18 @@ The request is JSON on stdin. The answer has these lines:
     ring NAME MD5 SECONDS    a ring file, and how long it has been here
     blind WHY                no disk can be read
     disk NAME                the next lines are about this disk
-    data DIRECTORY           ... and about this directory, such as objects-1
-    PART SUFFIXES OBJECTS OLD_SUFFIXES OLD_OBJECTS FRAGMENTS
+    used                     Swift has written to it
+    read-only, root-only     who cannot write to it
+    list DIRECTORY PART...   the partitions in a directory, such as objects-1
+    sample DIRECTORY PART FLOOR [NAME WRITTEN FRAGMENTS]...
     left DIRECTORY           a drained disk still has something there
     failed WHY               the disk was not read to its end
     end
 
-OBJECTS counts a sample. The old figures leave out deletions, and writes that
-other nodes may not have had when they were read. FRAGMENTS has a bit for each index.
+A sample has every file from the last suffix down to FLOOR, so samples of different disks
+can be compared. NAME is the suffix and a digest of the object's hash. FRAGMENTS has a bit
+for each index; it is 1 for a whole copy and 0 for a deletion.
 """
-import base64
 import errno
 import hashlib
 import json
@@ -27,9 +29,12 @@ import time
 from os.path import join
 
 SUFFIX = re.compile(r'[0-9a-f]{3}$')
-OBJECT = re.compile(r'(\d+\.\d+)[^#]*(?:#(\d+)(#d)?)?\.data$')
+PARTITION = re.compile(r'[0-9]{1,9}$')
+OBJECT = re.compile(r'(\d{1,10})\.(\d{5})[^#]*(?:#(\d+)(#d)?)?\.(data|ts)$')
 STORE = re.compile(r'(accounts|containers|objects|async_pending)(-\d+)?$')
 BOOKKEEPING = re.compile(r'\.|hashes\.|tmp|auditor_status|relink\.')
+TICKS = 100000
+LEAST_SUFFIXES = 4
 
 
 def list_names(path):
@@ -42,46 +47,69 @@ def list_names(path):
         raise
 
 
-def pick_ends(names, count):
-    """Whole replicas give the same sample, and rsync fills the last names last."""
-    names = sorted(names)
-    return names if len(names) <= 2 * count else names[:count] + names[-count:]
-
-
-def read_object(path, cutoff):
-    names = [n for n in list_names(path) if n.endswith(('.data', '.db', '.ts', '.durable'))]
-    old = any(n.endswith('.db') for n in names)
+def read_object(path):
+    """Yields the time and the fragments of each file that counts."""
+    names = list_names(path)
+    if any(n.endswith('.db') for n in names):
+        yield 0, 1
     marked_durable = any(n.endswith('.durable') for n in names)
 
-    fragments = 0
     for match in filter(None, map(OBJECT.match, names)):
-        written, index, durable = match.groups()
-        if index and not (durable or marked_durable):
-            continue
-        old = old or float(written) < cutoff
-        if index and int(index) < 32:
-            fragments |= 1 << int(index)
-    return bool(names), old, fragments
+        seconds, fraction, index, durable, kind = match.groups()
+        written = int(seconds + fraction)
+        if kind == 'ts':
+            yield written, 0
+        elif not index:
+            yield written, 1
+        elif (durable or marked_durable) and int(index) < 32:
+            yield written, 1 << int(index)
 
 
-def read_partition(path, cutoff):
-    names = list(filter(SUFFIX.match, list_names(path)))
-    suffixes = old_suffixes = len(names)
-    objects = old_objects = fragments = 0
+def number_name(suffix, name):
+    digest = hashlib.sha256(json.dumps(name).encode()).hexdigest()
+    return int(suffix + digest[:12], 16)
 
-    for suffix in pick_ends(names, 2):
-        hashes = list_names(join(path, suffix))
-        sample = [read_object(join(path, suffix, h), cutoff) for h in pick_ends(hashes, 1)]
-        present = len(hashes) * sum(s[0] for s in sample) // max(1, len(sample))
-        old = len(hashes) * sum(s[1] for s in sample) // max(1, len(sample))
 
-        suffixes -= not present
-        old_suffixes -= not old
-        objects += present
-        old_objects += old
-        for s in sample:
-            fragments |= s[2]
-    return suffixes, objects, old_suffixes, old_objects, fragments
+def sample_partition(path, cutoff, size):
+    """Begins at the end, which rsync fills last. Deletions do not fill a sample, and new writes hardly."""
+    numbers, filled = [], 0
+    suffixes = sorted(filter(SUFFIX.match, list_names(path)), reverse=True)
+    for count, suffix in enumerate(suffixes):
+        if filled >= size and count >= LEAST_SUFFIXES:
+            return [int(suffix, 16) + 1] + numbers
+
+        for name in list_names(join(path, suffix)):
+            files = list(read_object(join(path, suffix, name)))
+            for written, fragments in files:
+                numbers += [number_name(suffix, name), written, fragments]
+            live = [written for written, fragments in files if fragments]
+            if live:
+                filled += 1 if min(live) < cutoff * TICKS else 0.125
+    return [0] + numbers
+
+
+def describe_access(path, stores):
+    if stores:
+        yield 'used'
+    if os.statvfs(path).f_flag & 1:  # ST_RDONLY
+        yield 'read-only'
+    places = [os.stat(join(path, s)) for s in stores] or [os.stat(path)]
+    if all(p.st_uid == 0 and not p.st_mode & 0o022 for p in places):
+        yield 'root-only'
+
+
+def read_store(request, path, store):
+    wanted = (request['sample'] or {}).get(store, [])
+    listed = store in (request['list'] or [])
+    if not wanted and not listed:
+        return
+
+    parts = set(filter(PARTITION.match, list_names(path)))
+    if listed:
+        yield ' '.join(['list', store] + list(parts))
+    for part in parts.intersection(map(str, wanted)):
+        numbers = sample_partition(join(path, part), request['cutoffs'][store], request['size'])
+        yield ' '.join(['sample', store, part] + ['%d' % n for n in numbers])
 
 
 def has_file(path):
@@ -93,20 +121,11 @@ def read_disk(request, disk, lines):
     path = join(request['root'], disk)
     try:
         stores = sorted(filter(STORE.match, os.listdir(path)))
+        lines.extend(describe_access(path, stores))
         for store in stores:
             if disk in (request['drained'] or []) and has_file(join(path, store)):
                 lines.append('left ' + store)
-            if store not in request['partitions']:
-                continue
-
-            lines.append('data ' + store)
-            wanted = bytearray(base64.b64decode(request['partitions'][store] or ''))
-            for part in (int(n) for n in list_names(join(path, store)) if n.isdigit()):
-                if wanted and not (part // 8 < len(wanted) and wanted[part // 8] >> part % 8 & 1):
-                    continue
-                figures = read_partition(join(path, store, str(part)), request['cutoff'])
-                if figures[0]:
-                    lines.append('%d %d %d %d %d %d' % ((part,) + figures))
+            lines.extend(read_store(request, join(path, store), store))
     except Exception as e:
         lines[1:] = ['failed %s' % (getattr(e, 'strerror', None) or type(e).__name__)]
 

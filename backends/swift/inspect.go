@@ -1,42 +1,30 @@
 package swift
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
-	"ringside/backends/swift/ring"
-)
-
-// Depth says how much a sweep reads of the nodes' disks.
-type Depth int
-
-const (
-	remembering Depth = iota // nothing
-	Glance                   // the partitions that were not yet seen in place, if that is quick
-	Pending                  // those, however long it takes
-	Everything               // all partitions
 )
 
 const (
 	glanceLimit = 5 * time.Second
-	// InspectLimit is how long the nodes may take to read their disks.
-	InspectLimit = 30 * time.Minute
+	// InspectLimit is how long a whole reading may take. The next one continues it.
+	InspectLimit = 24 * time.Hour
 	inspectEvery = 30 * time.Second
-	retryAfter   = 10 * time.Minute // for a reading that failed, or is too slow for a glance
+	retryAfter   = 10 * time.Minute // between glances, unless data moves and they are quick
 	// inFlight is how long a write may take to show on all its disks.
 	inFlight = 2 * time.Second
 )
+
+// following is the question of those who ask again and again, and must not be held up for long.
+var following = Question{Depth: Pending, Patience: 5 * time.Minute}
 
 // inspector keeps a cluster's Placement up to date, from the cluster's other readings and its disks.
 type inspector struct {
@@ -78,266 +66,80 @@ func (in *inspector) join() *Overview {
 // watch logs in to the nodes only while there is a sign that data moves.
 func (in *inspector) watch(ctx context.Context) {
 	for wait := in.cluster.limit(); retry.Rest(ctx, min(wait, inspectEvery), nil); wait = inspectEvery {
-		in.update(ctx, remembering)
+		in.update(ctx, Question{Depth: remembering})
 		wasRefused := in.last != nil && in.last.Failed && in.last.Took < glanceLimit
 		if wasRefused && time.Since(in.last.Tried) < retryAfter {
 			continue
 		}
 
 		o := in.join()
-		moves := func(v *PolicyView) bool { s := o.Settling(v); return s.Unlocated || s.Unprovable || s.Waiting > 0 }
+		moves := func(v *PolicyView) bool {
+			s := o.Settling(v)
+			unproven := s.Unlocated || s.Unprovable || s.Incomplete
+			return unproven || s.Waiting > 0
+		}
 		fillsOrDrains := func(d *DeviceView) bool { return d.Data == Down || d.Parts == 0 }
 		if slices.ContainsFunc(o.Policies, moves) || slices.ContainsFunc(o.Devices, fillsOrDrains) {
-			in.update(ctx, Pending)
+			in.update(ctx, following)
 		}
 	}
 }
 
+// answer reads the nodes, and then their disks.
+func (in *inspector) answer(ctx context.Context, q Question) error {
+	err := in.cluster.sweep(ctx, in.put)
+	in.cluster.remember()
+
+	swept := time.Now()
+	in.update(ctx, q)
+	if time.Since(swept) > StaleAfter/3 && ctx.Err() == nil { // the nodes' reports have grown old
+		err = in.cluster.sweep(ctx, in.put)
+		in.update(ctx, Question{Depth: remembering})
+	}
+	return err
+}
+
 // update reports the Placement, and saves it if it has changed.
-func (in *inspector) update(ctx context.Context, depth Depth) {
+func (in *inspector) update(ctx context.Context, q Question) {
 	o := in.join()
-	if o.Rings == nil {
+	if o.Rings == nil || errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
 
-	saved := in.cluster.memory.loadPlacement(in.last)
-	next := saved.carryOver(o)
-	if next.isDue(depth, o.Now) && ctx.Err() == nil {
-		in.cluster.inspectDisks(ctx, o, next, depth)
-	}
-
+	c := in.cluster
+	saved := c.memory.loadPlacement(in.last)
+	next := c.carryOver(ctx, o, saved, q)
 	o.Placement = next
-	for _, v := range o.Policies {
-		next.Rings[v.Ring.Name].Clean = o.findCleanNodes(v)
-	}
-	if !reflect.DeepEqual(saved, next) && !errors.Is(ctx.Err(), context.Canceled) {
-		in.cluster.memory.savePlacement(next)
+	if q.isDue(o, next) {
+		if next.Tried.IsZero() { // a new move must outlive a reading that is killed
+			c.memory.savePlacement(next)
+		}
+		c.inspectDisks(ctx, o, next, q)
 	}
 
 	for _, v := range o.Policies {
 		r := next.Rings[v.Ring.Name]
-		r.held = v.Ring.Without(r.Absent)
+		r.Clean = o.findCleanNodes(v)
+		passesDecide := !r.Readable && r.Unread != ""
+		if passesDecide && len(r.Sources) > 0 && o.Settling(v).isSettledByPasses() {
+			maps.DeleteFunc(r.Sources, func(part int, _ []string) bool { return r.Stranded[part] == nil })
+		}
+	}
+	if !reflect.DeepEqual(saved, next) {
+		c.memory.savePlacement(next)
+	}
+
+	for _, v := range o.Policies {
+		r := next.Rings[v.Ring.Name]
+		r.held = v.Ring.Without(r.findMissingSlots(v.Ring.Ring))
 	}
 	in.last = next
 	in.put(fleet.Reading{Source: PlacementSource(o.Cluster.Name), At: time.Now(), Facts: next})
 }
 
-// isDue keeps slow readings to a fifth of the disks' time.
-func (p *Placement) isDue(depth Depth, now time.Time) bool {
-	rested, slow := now.Sub(p.Tried).Abs(), p.Took >= glanceLimit
-	switch depth {
-	case Glance:
-		return rested >= retryAfter || !slow && !p.Failed
-	case Pending:
-		if slow {
-			return rested >= 4*p.Took
-		}
-		return !p.Failed || rested >= time.Minute
-	}
-	return depth == Everything
-}
-
-// inspection is one reading of a cluster's disks.
-type inspection struct {
-	o          *Overview
-	began      time.Time
-	partitions map[string]ring.Bits
-
-	mu      sync.Mutex
-	into    *Placement
-	tallies map[string]*tally // by ring
-	unread  map[*DeviceView]string
-}
-
-func (c *Cluster) inspectDisks(ctx context.Context, o *Overview, into *Placement, depth Depth) {
-	x := &inspection{o: o, began: time.Now(), into: into, partitions: map[string]ring.Bits{}, tallies: map[string]*tally{}, unread: map[*DeviceView]string{}}
-	for _, v := range o.Policies {
-		r := into.Rings[v.Ring.Name]
-		switch {
-		case v.Ring.NextPartPower() > 0: // objects are linked into two partitions
-		case depth == Everything || !r.Baseline:
-			x.partitions[dataDir(v.Ring)] = nil
-		case len(r.Open) > 0:
-			x.partitions[dataDir(v.Ring)] = r.Open
-		}
-	}
-
-	nodes := slices.DeleteFunc(slices.Clone(o.Nodes), func(n *NodeView) bool {
-		drains := slices.ContainsFunc(n.Devices, func(d *DeviceView) bool { return d.Parts == 0 })
-		return n.State != Up || len(x.partitions) == 0 && !drains
-	})
-	if len(nodes) == 0 {
-		return
-	}
-
-	limit := InspectLimit
-	if depth == Glance {
-		limit = glanceLimit
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-
-	into.Failed = true
-	into.Drained = cloneOrMake(into.Drained)
-	for _, r := range into.Rings {
-		r.Arrived = cloneOrMake(r.Arrived)
-	}
-
-	// If a few nodes of a large cluster all refuse, only a deliberate reading tries the others.
-	first := len(nodes)
-	if depth == Glance && len(nodes) > maxInspected {
-		first = firstTried
-	}
-	if c.readNodes(ctx, x, nodes[:first]) {
-		c.readNodes(ctx, x, nodes[first:])
-	}
-
-	for _, v := range o.Policies {
-		if _, asked := x.partitions[dataDir(v.Ring)]; asked {
-			x.conclude(v)
-		}
-	}
-	into.Tried, into.Took = time.Now(), time.Since(x.began)
-}
-
-const (
-	maxInspected = 20 // nodes whose answers are in memory at once
-	firstTried   = 4
-)
-
-// readNodes reports whether any of the nodes answered.
-func (c *Cluster) readNodes(ctx context.Context, x *inspection, nodes []*NodeView) bool {
-	var answered atomic.Bool
-	safe.Each(c.Name()+" disks", nodes, maxInspected, func(_ int, n *NodeView) {
-		found, err := c.readHoldings(ctx, n.Host, x.requestFor(n))
-		if err != nil {
-			x.addNode(n, &holdings{blind: why(err)})
-			return
-		}
-		answered.Store(true)
-		x.addNode(n, found)
-	})
-	return answered.Load()
-}
-
-func cloneOrMake[V any](m map[string]V) map[string]V { return maps.Collect(maps.All(m)) }
-
-func (x *inspection) requestFor(n *NodeView) holdingsRequest {
-	request := holdingsRequest{Root: cmp.Or(n.Facts.Directories.Value.Root, "/srv/node"), RingDir: n.Facts.RingDir, Partitions: x.partitions,
-		Cutoff: x.began.Add(n.Facts.Clock.Value.Skew - inFlight).Unix()}
-
-	for _, d := range n.Devices {
-		if d.State == DeviceOK {
-			request.Disks = append(request.Disks, d.Name)
-		}
-		if d.Parts == 0 {
-			request.Drained = append(request.Drained, d.Name)
-		}
-	}
-	for _, s := range x.o.Strays {
-		if s.Node == n && s.Mounted {
-			request.Disks = append(request.Disks, s.Name)
-		}
-	}
-	return request
-}
-
-func (x *inspection) addNode(n *NodeView, found *holdings) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-
-	for name, r := range x.into.Rings {
-		if at, known := found.arrived[name]; known && found.sums[name] == r.MD5 {
-			r.Arrived[n.Name] = at
-		}
-	}
-
-	members := map[string][]Member{}
-	for _, d := range n.Devices {
-		members[d.Name] = d.In
-		switch disk := found.disks[d.Name]; {
-		case disk == nil:
-			x.unread[d] = found.blind
-		case disk.failed != "":
-			x.unread[d] = disk.failed
-		case d.Parts == 0:
-			x.into.Drained[d.ID()] = disk.left
-		}
-	}
-
-	for name, disk := range found.disks {
-		if disk.failed == "" {
-			x.into.Failed = false
-			x.addDisk(members[name], disk)
-		}
-	}
-}
-
-func (x *inspection) addDisk(members []Member, disk *diskHoldings) {
-	for _, v := range x.o.Policies {
-		name, dir := v.Ring.Name, dataDir(v.Ring)
-		if _, asked := x.partitions[dir]; !asked {
-			continue
-		}
-		if x.tallies[name] == nil {
-			x.tallies[name] = newTally(v.Ring, v.Off)
-		}
-
-		if i := slices.IndexFunc(members, func(m Member) bool { return m.Ring == name }); i >= 0 {
-			x.tallies[name].addDisk(members[i].ID, disk.copies[dir])
-		} else {
-			x.tallies[name].addOutsider(disk.copies[dir])
-		}
-	}
-}
-
-// conclude records what the reading shows of one ring.
-func (x *inspection) conclude(v *PolicyView) {
-	r, t := x.into.Rings[v.Ring.Name], x.tallies[v.Ring.Name]
-
-	read := map[string]bool{}
-	var unread []string
-	var reason string
-	for id, d := range v.At {
-		switch {
-		case d == nil:
-		case t != nil && t.read.Has(id):
-			read[d.ID()] = true
-		case !v.Off.Has(id):
-			unread = append(unread, d.Node.Label())
-			reason = cmp.Or(reason, x.unread[d], d.Why)
-		}
-	}
-
-	r.Unread = ""
-	if unread != nil {
-		r.Unread = human.Few(slices.Compact(slices.Sorted(slices.Values(unread))), 1) + ": " + cmp.Or(reason, "no report")
-	}
-	if t == nil || unread != nil && r.Baseline { // a partial reading does not replace a whole one
-		return
-	}
-
-	j := t.judge(r)
-	backlogs := map[string]Backlog{}
-	for id, d := range v.At {
-		if j.missing[id]+j.misplaced[id] > 0 {
-			backlogs[d.ID()] = Backlog{Missing: j.missing[id], Misplaced: j.misplaced[id]}
-		}
-	}
-
-	if x.o.hasOtherVersion(v) { // no progress is due before the ring is everywhere
-		r.Rebalance = Rebalance{}
-	}
-	r.At, r.Read = x.began, read
-	r.Open, r.Absent = j.waiting, j.absent
-	r.Rebalance = r.advance(j.count, backlogs, x.began, x.o.oldestPass(v.Ring).at)
-	r.Baseline = unread == nil && !x.o.hasOtherVersion(v)
-	r.Proven = r.Proven || r.Baseline && j.count == 0
-}
-
 // FollowData reads the disks if that is too slow for a Sweep. The next Sweep has the result.
 func (c *Cluster) FollowData(ctx context.Context) {
-	if p := c.memory.loadPlacement(nil); p.Took >= glanceLimit && p.isDue(Pending, time.Now()) {
-		_ = c.Inspect(ctx, Pending, func(fleet.Reading) {}) // that Sweep reports errors too
+	if p := c.memory.loadPlacement(nil); p.Took >= glanceLimit && following.isDue(&Overview{Now: time.Now()}, p) {
+		_ = c.Inspect(ctx, following, func(fleet.Reading) {}) // that Sweep reports errors too
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -102,9 +101,9 @@ func (w *diskWorld) fill(d *DeviceView, part, index int) {
 }
 
 // expect reads the disks, and compares the partitions that wait and the absent replicas, as PART/INDEX.
-func (w *diskWorld) expect(depth Depth, waiting int, absent string) Settling {
+func (w *diskWorld) expect(waiting int, absent string) Settling {
 	w.t.Helper()
-	if err := w.Inspect(w.t.Context(), depth, w.put); err != nil {
+	if err := w.Inspect(w.t.Context(), Question{Depth: Fresh}, w.put); err != nil {
 		w.t.Fatal(err)
 	}
 	o := w.overview()
@@ -131,20 +130,20 @@ func TestReplicasAreJudgedByTheirData(t *testing.T) {
 	w.remove(w.path(w.primary(1, 0), 1, ""))      // its source is gone too
 	w.remove(w.path(w.primary(2, 1), 2, "fbb"))   // half copied
 	w.remove(w.path(w.primary(3, 2), 3, "*/*/*")) // only directories
-	w.fill(w.handoff(4), 4, 0)                    // not yet removed
+	w.fill(w.handoff(4), 4, 0)                    // arrived, but not yet removed
 
 	w.write(w.path(w.handoff(5), 5, "hashes.pkl"))
 	w.write(w.path(w.primary(6, 0), 6, "ccc/hash/9999999999.00000.data")) // a write that is under way
 	w.write(w.path(w.primary(7, 0), 7, "ccc/hash/1500000000.00000.ts"))
-	w.expect(Everything, 4, "1/0 2/1 3/2")
+	w.expect(3, "1/0 2/1 3/2")
 
 	w.fill(w.primary(1, 0), 1, 0)
-	if s := w.expect(Pending, 3, "2/1 3/2"); s.Moved != 4 || s.PerHour <= 0 || !s.Seen {
-		t.Errorf("got %+v, want 1 of 4 seen to arrive", s)
+	if s := w.expect(2, "2/1 3/2"); s.Moved != 3 || s.PerHour <= 0 || !s.Seen {
+		t.Errorf("got %+v, want 1 of 3 seen to arrive", s)
 	}
 
 	w.shell = nil
-	if s := w.expect(Everything, 3, "2/1 3/2"); s.Unread == "" {
+	if s := w.expect(2, "2/1 3/2"); s.Unread == "" {
 		t.Error("the failed reading is not reported")
 	}
 }
@@ -153,8 +152,38 @@ func TestFragmentsAreJudgedByTheirIndex(t *testing.T) {
 	w := newDiskWorld(t, "object-1")
 	w.remove(w.path(w.primary(1, 0), 1, ""))
 	w.fill(w.primary(1, 0), 1, 3)
+	w.remove(w.path(w.primary(2, 5), 2, ""))
 	w.fill(w.handoff(2), 2, 5)
-	w.expect(Everything, 2, "1/0 1/3 2/5")
+	w.expect(2, "1/0 2/5")
+}
+
+func TestALargePartitionWaitsForItsSourceToGo(t *testing.T) {
+	w := newDiskWorld(t, "object")
+	for suffix := range 2 * SampleSize {
+		for _, d := range []*DeviceView{w.primary(1, 0), w.primary(1, 1), w.primary(1, 2), w.handoff(1)} {
+			w.write(w.path(d, 1, fmt.Sprintf("%03x/hash/1500000000.00000.data", suffix)))
+		}
+	}
+	w.expect(1, "")
+
+	w.remove(w.path(w.handoff(1), 1, ""))
+	w.expect(0, "")
+	w.remove(w.path(w.primary(1, 2), 1, "01f"))
+	w.expect(1, "1/2")
+}
+
+func TestANewDatabaseDoesNotStandInForTheOldOne(t *testing.T) {
+	w := newDiskWorld(t, "container")
+	w.remove(filepath.Join(w.dir, "*/*/containers"))
+	for _, d := range []*DeviceView{w.primary(2, 1), w.primary(2, 2), w.handoff(2)} {
+		w.write(w.path(d, 2, "abc/hash/hash.db"))
+	}
+	w.expect(1, "2/0")
+
+	w.write(w.path(w.primary(2, 0), 2, "abc/hash/hash.db"))
+	w.expect(1, "")
+	w.remove(w.path(w.handoff(2), 2, ""))
+	w.expect(0, "")
 }
 
 func TestADeadDiskExcusesOnlyItsOwnReplicas(t *testing.T) {
@@ -164,10 +193,10 @@ func TestADeadDiskExcusesOnlyItsOwnReplicas(t *testing.T) {
 		w.lab.Unmount(dead.Node.Host, dead.Name)
 		w.fill(w.handoff(1), 1, 0)
 		w.remove(w.path(w.primary(1, 1), 1, ""))
-		w.expect(Everything, 1, "1/1")
+		w.expect(1, "1/1")
 
 		w.fill(w.primary(1, 1), 1, 1)
-		if s := w.expect(Pending, 0, ""); !s.Seen || len(s.Dead) != 1 {
+		if s := w.expect(0, ""); !s.Seen || len(s.Dead) != 1 {
 			t.Errorf("%s: got %+v, want it settled with one dead disk", name, s)
 		}
 	}
@@ -175,9 +204,9 @@ func TestADeadDiskExcusesOnlyItsOwnReplicas(t *testing.T) {
 
 func TestAStrayCopyDoesNotUnsettleButALostDiskDoes(t *testing.T) {
 	w := newDiskWorld(t, "object-1")
-	w.expect(Everything, 0, "")
+	w.expect(0, "")
 	w.fill(w.handoff(1), 1, 0)
-	w.expect(Everything, 0, "")
+	w.expect(0, "")
 
 	var lost []string
 	disk := w.primary(0, 0)
@@ -189,7 +218,7 @@ func TestAStrayCopyDoesNotUnsettleButALostDiskDoes(t *testing.T) {
 			}
 		}
 	}
-	w.expect(Everything, len(lost), strings.Join(lost, " "))
+	w.expect(len(lost), strings.Join(lost, " "))
 }
 
 func TestWhatANodeSaysOfDrainedDisksAndRings(t *testing.T) {
@@ -201,7 +230,7 @@ func TestWhatANodeSaysOfDrainedDisksAndRings(t *testing.T) {
 	defer cancel()
 
 	disks := []string{"old", "gone"}
-	found, err := w.readHoldings(ctx, "sw001", holdingsRequest{Root: "/srv/node", Disks: disks, Drained: disks, Partitions: map[string]ring.Bits{}})
+	found, err := w.readHoldings(ctx, "sw001", holdingsRequest{Root: "/srv/node", Disks: disks, Drained: disks})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -260,72 +289,11 @@ func TestADeadDiskDoesNotSpoilPasses(t *testing.T) {
 }
 
 func FuzzHoldings(f *testing.F) {
-	f.Add([]byte("ring object abc 5\ndisk d1\nleft objects\ndata objects\n7 1 1 1 1 4\nend\n"))
-	f.Add([]byte("disk d1\ndata objects\n7 1 1"))
+	f.Add([]byte("ring object abc 5\ndisk d1\nleft objects\nlist objects 7\nsample objects 7 0 1 1 4\nend\n"))
+	f.Add([]byte("disk d1\nsample objects 7 0 1"))
 	f.Fuzz(func(t *testing.T, out []byte) {
 		if _, err := parseHoldings(out, time.Now()); err == nil && !bytes.Contains(out, []byte("end")) {
 			t.Errorf("accepted the truncated answer %q", out)
 		}
 	})
-}
-
-// BenchmarkPlacement judges 1,000 disks with 2^20 partitions, a tenth of which are on their way.
-func BenchmarkPlacement(b *testing.B) {
-	const nodes, disks, power = 100, 10, 20
-	spec := ring.Spec{PartPower: power, Rows: make([][]uint16, 3)}
-	held := make([][]int32, nodes*disks)
-	for id := range held {
-		spec.Devices = append(spec.Devices, &ring.Device{ID: id, IP: fmt.Sprint("192.0.2.", id/disks), Name: fmt.Sprint("d", id%disks), Weight: 1})
-	}
-
-	for part := range 1 << power {
-		for i := range spec.Rows {
-			id := (part*7 + i*333) % len(held)
-			spec.Rows[i] = append(spec.Rows[i], uint16(id))
-			if i == 0 && part%10 == 0 {
-				id = (id + 100) % len(held)
-			}
-			held[id] = append(held[id], int32(part))
-		}
-	}
-	r, err := ring.New(spec)
-	if err != nil {
-		b.Fatal(err)
-	}
-
-	o := &Overview{}
-	v := &PolicyView{Ring: ring.Named{Ring: r, Name: "object", Kind: Object}}
-	for id, d := range spec.Devices {
-		if id%disks == 0 {
-			o.Nodes = append(o.Nodes, &NodeView{Name: d.IP, Host: strconv.Itoa(id), State: Up, Facts: &Node{}})
-		}
-		n := o.Nodes[id/disks]
-		v.At = append(v.At, &DeviceView{Node: n, Name: d.Name, State: DeviceOK, Parts: r.Parts(id), In: []Member{{Ring: "object", ID: id}}})
-		n.Devices = append(n.Devices, v.At[id])
-	}
-	o.Policies = []*PolicyView{v}
-
-	c := &Cluster{shell: func(_ context.Context, host string, _ ssh.Script) (out []byte, _ error) {
-		first, _ := strconv.Atoi(host)
-		out = make([]byte, 0, 1<<20)
-		for disk := range disks {
-			out = fmt.Appendf(out, "disk d%d\ndata objects\n", disk)
-			for _, part := range held[first+disk] {
-				out = append(strconv.AppendInt(out, int64(part), 10), " 4096 12 4096 12 0\n"...)
-			}
-		}
-		return append(out, "end\n"...), nil
-	}}
-
-	for b.Loop() {
-		p := new(Placement).carryOver(o)
-		c.inspectDisks(b.Context(), o, p, Everything)
-		if got, want := r.Without(p.Rings["object"].Absent).WhatIf(nil, ring.Quorum{}).Degraded, 1<<power/10+1; got != want {
-			b.Fatalf("%d partitions lack a replica, want %d", got, want)
-		}
-	}
-
-	var memory runtime.MemStats
-	runtime.ReadMemStats(&memory)
-	b.ReportMetric(float64(memory.Sys)/1e6, "peak-MB")
 }

@@ -16,8 +16,9 @@ import (
 // memory holds the nodes' history and the known ring versions. It is saved to a file between
 // runs; without a path, it lasts only as long as the process.
 type memory struct {
-	path string
-	mu   sync.Mutex
+	path     string
+	readOnly bool // the rings are not the cluster's own
+	mu       sync.Mutex
 	remembered
 }
 
@@ -71,7 +72,7 @@ func (m *memory) of(node string) *history {
 // save writes the history of the nodes in the rings. Errors are ignored: the next process
 // just starts afresh.
 func (m *memory) save(r *Rings, places []*place) {
-	if m.path == "" {
+	if m.path == "" || m.readOnly {
 		return
 	}
 	now := struct {

@@ -86,6 +86,8 @@ type Overview struct {
 	Quarantine  QuarantineView
 	Async       AsyncView
 	Versions    []VersionView // Swift versions, most common first
+
+	hosts map[string]string // the fleet's, by address
 }
 
 // NodeView is one storage node.
@@ -275,6 +277,7 @@ func (o *Overview) proxies(in JoinInput) {
 
 func (o *Overview) nodes(in JoinInput) {
 	hosts := in.Fleet.Addresses()
+	o.hosts = hosts
 	tried := 0
 	for _, f := range o.Rings.frameOf(in.Cluster).nodes {
 		p := f.place

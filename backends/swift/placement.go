@@ -2,11 +2,14 @@ package swift
 
 import (
 	"cmp"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"ringside/backends/base/bound"
+	"ringside/backends/base/ownfile"
 	"ringside/backends/base/records"
 	"ringside/backends/swift/ring"
 )
@@ -20,31 +23,104 @@ type Placement struct {
 	Rings map[string]*RingPlacement
 	// Drained has the disks without partitions that were read, by ID, and the directories in which
 	// each still has something.
-	Drained map[string][]string
+	Drained    map[string][]string
+	Unwritable map[string]string // see DeviceView; by disk ID
+	Roots      map[string]string // where each node mounts its disks, for when it has left the rings
 
 	Tried  time.Time // when the last reading of the disks ended
 	Took   time.Duration
 	Failed bool // it read no disk
 }
 
-// RingPlacement is the evidence for one version of one ring.
+// RingPlacement is the evidence for one ring. Its moves stay open across versions, until they have arrived.
 type RingPlacement struct {
-	MD5     string
-	Disks   []string             // by ID
-	Added   []string             // those that the previous version lacked
-	Clean   map[string]bool      // the nodes that have made a clean pass with it
-	Arrived map[string]time.Time // by node, as read over SSH
+	ringVersion
 
-	At       time.Time       // when the last reading of the disks began
-	Read     map[string]bool // the disks that it covered
-	Unread   string          // why it did not cover all that are up
-	Baseline bool            // the partitions outside Open were seen in place
-	Proven   bool            // at some time, all were
-	Open     ring.Bits       // partitions
-	Absent   ring.Bits       // the replicas that are on their way, by slot
+	Partitions int
+	Open       ring.Bits        // partitions that are read until their data is in place
+	Sources    disksByPartition // their former primaries
+	Stranded   disksByPartition // the disks out of Swift's reach that may have their last copies
+	Lost       ring.Bits        // the stranded partitions that a reading has confirmed
+	NextSpot   int              // where the spot checks continue
+
+	Disks    []string // by ID, sorted
+	Added    []string // new ones that have never worked
+	Departed []string // former ones that are still read
+	Tracked  map[string]diskMark
+	// Untried has the disks that were dead at first sight, with no earlier ring to say whether they are
+	// new. It is true if their data was seen on other disks.
+	Untried  map[string]bool
+	Readable bool // all disks were once read over SSH, so passes are no substitute
+
+	held *ring.Ring // the ring without the missing replicas
+}
+
+// ringVersion is the evidence that a push makes obsolete.
+type ringVersion struct {
+	MD5       string
+	Clean     map[string]bool      // the nodes that have made a clean pass with it
+	Arrived   map[string]time.Time // by node, as read over SSH
+	Disagreed time.Time            // when a node or proxy was last seen with another
+
+	Earlier       string // where the earlier ring came from; "" if there is none
+	Given         string // the checksum of Question.Previous
+	BackupsUnread string // why
+
+	At         time.Time       // when the last whole reading of the disks began
+	Sampled    int             // the partitions that it read
+	Read       map[string]bool // the disks that were read
+	Unread     string          // why the last reading did not cover all that are up
+	Skipped    int             // the partitions that it did not get to
+	Unfinished *unfinishedReading
+
+	Late    ring.Bits // the open partitions that were read, and found incomplete
+	Absent  ring.Bits // their replicas that are on their way, by slot
+	Senders disksByPartition
+	Orphans ring.Bits // partitions
+	Bare    int       // see Settling
 	Rebalance
+}
 
-	held *ring.Ring // the ring without Absent
+// unfinishedReading lets the same question continue where it stopped.
+type unfinishedReading struct {
+	Question       string
+	Began, Stopped time.Time
+	Done           ring.Bits // partitions
+}
+
+// clone returns a copy that can be modified, also of nil.
+func (r *RingPlacement) clone() *RingPlacement {
+	c := *cmp.Or(r, &RingPlacement{})
+	for _, set := range []*ring.Bits{&c.Open, &c.Lost, &c.Late, &c.Absent, &c.Orphans} {
+		*set = slices.Clone(*set)
+	}
+	for _, disks := range []*disksByPartition{&c.Sources, &c.Stranded, &c.Senders} {
+		*disks = cloneOrMake(*disks)
+	}
+
+	c.Added = slices.Clone(c.Added)
+	c.Departed = slices.Clone(c.Departed)
+	c.Tracked = cloneOrMake(c.Tracked)
+	c.Untried = cloneOrMake(c.Untried)
+	c.Arrived = cloneOrMake(c.Arrived)
+	c.Read = cloneOrMake(c.Read)
+	return &c
+}
+
+func cloneOrMake[K comparable, V any](m map[K]V) map[K]V { return maps.Collect(maps.All(m)) }
+
+// countUnchecked counts the open partitions that no reading has judged.
+func (r *RingPlacement) countUnchecked() int { return r.Open.Len() - r.Late.Len() }
+
+// findMissingSlots returns the replicas that are on their way, and all those of lost partitions.
+func (r *RingPlacement) findMissingSlots(current *ring.Ring) ring.Bits {
+	slots := slices.Clone(r.Absent)
+	for part := range r.Lost.All() {
+		for i := range current.Rows() {
+			slots.Add(current.Slot(part, i))
+		}
+	}
+	return slots
 }
 
 // Rebalance is the progress of a ring's data, since it was first seen out of place.
@@ -116,10 +192,14 @@ func (p *Placement) of(r ring.Named) *RingPlacement {
 	return &RingPlacement{}
 }
 
-// covers reports whether the disk was read, and has not been replaced since.
+// covers reports whether the disk was read, and shows no sign of having lost data since.
 func (r *RingPlacement) covers(d *DeviceView) bool {
-	replaced := d.Usage != nil && d.Usage.Anew && d.Usage.Since.After(r.At)
-	return len(r.Read) > 0 && r.Read[d.ID()] && !replaced
+	return len(r.Read) > 0 && r.Read[d.ID()] && !r.Tracked[d.ID()].isContradictedBy(d)
+}
+
+// accountsFor reports whether it is known which replicas the disk lacks.
+func (r *RingPlacement) accountsFor(d *DeviceView) bool {
+	return r.covers(d) && r.Unread == "" && r.countUnchecked() == 0
 }
 
 // coversAll reports whether every disk of the ring that is not down was read.
@@ -130,44 +210,6 @@ func (r *RingPlacement) coversAll(v *PolicyView) bool {
 		}
 	}
 	return len(r.Read) > 0
-}
-
-// carryOver returns a copy for the current rings, without what no longer holds.
-func (p *Placement) carryOver(o *Overview) *Placement {
-	next := *p
-	next.Rings = map[string]*RingPlacement{}
-
-	for _, v := range o.Policies {
-		r := *p.of(v.Ring)
-		if r.MD5 == "" {
-			r = newRingPlacement(v, p.Rings[v.Ring.Name])
-			next.Tried, next.Drained = time.Time{}, nil
-		}
-
-		r.Read = maps.Clone(r.Read)
-		for _, d := range v.At {
-			if d != nil && (d.Dead() || !r.covers(d)) {
-				delete(r.Read, d.ID())
-			}
-		}
-		r.Baseline = r.Baseline && r.coversAll(v) && !o.hasOtherVersion(v)
-		next.Rings[v.Ring.Name] = &r
-	}
-	return &next
-}
-
-func newRingPlacement(v *PolicyView, previous *RingPlacement) RingPlacement {
-	r := RingPlacement{MD5: v.Ring.File().MD5}
-	for _, d := range v.At {
-		if d == nil {
-			continue
-		}
-		r.Disks = append(r.Disks, d.ID())
-		if previous != nil && !slices.Contains(previous.Disks, d.ID()) {
-			r.Added = append(r.Added, d.ID())
-		}
-	}
-	return r
 }
 
 // hasOtherVersion reports whether a node or proxy may put data where our ring does not want it.
@@ -184,15 +226,35 @@ func (m *memory) placementPath() string {
 // loadPlacement returns what any process saved last, or else known.
 func (m *memory) loadPlacement(known *Placement) *Placement {
 	var saved Placement
-	if m.path == "" || records.Load(m.placementPath(), &saved) != nil || saved.Rings == nil {
+	if m.readOnly && known != nil {
+		return known
+	}
+	if m.path == "" || m.readPlacement(&saved) != nil || saved.Rings == nil {
 		return cmp.Or(known, &Placement{})
 	}
 	return &saved
 }
 
+// maxPlacement allows for several rings of a million partitions that all move.
+const maxPlacement = 256 << 20
+
+func (m *memory) readPlacement(into *Placement) error {
+	f, err := ownfile.Open(m.placementPath())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	text, err := bound.All(f, maxPlacement)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
 // savePlacement ignores errors: the next process reads the disks again.
 func (m *memory) savePlacement(p *Placement) {
-	if m.path != "" {
+	if m.path != "" && !m.readOnly {
 		_ = records.Save(m.placementPath(), p)
 	}
 }

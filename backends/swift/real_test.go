@@ -365,7 +365,7 @@ func TestRealDataIsSeenToArrive(t *testing.T) {
 	for _, mode := range []string{"ro", "rw"} {
 		r.in("n2", "mount", "-o", "remount,"+mode, "/srv/node/d1")
 		r.rig("once", "all", "object-replicator", "object-reconstructor", "container-replicator", "account-replicator")
-		if err := w.Inspect(t.Context(), Everything, w.put); err != nil {
+		if err := w.Inspect(t.Context(), Question{Depth: Fresh}, w.put); err != nil {
 			t.Error(err)
 			continue
 		}

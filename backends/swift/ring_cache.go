@@ -17,6 +17,7 @@ type ringCache struct {
 type cachedRing struct {
 	sum  [sha256.Size]byte
 	ring *ring.Ring
+	data []byte
 }
 
 func newRingCache() *ringCache { return &ringCache{byFile: map[string]cachedRing{}} }
@@ -33,7 +34,17 @@ func (c *ringCache) parse(file string, data []byte) (*ring.Ring, error) {
 
 	parsed, err := ring.Parse(file, data)
 	if err == nil {
-		c.byFile[file] = cachedRing{sum, parsed}
+		c.byFile[file] = cachedRing{sum, parsed, data}
 	}
 	return parsed, err
+}
+
+// contentOf returns the file that a ring was parsed from, or nil if it has changed since.
+func (c *ringCache) contentOf(r *ring.Ring) []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if last := c.byFile[r.File().Name]; last.ring == r {
+		return last.data
+	}
+	return nil
 }

@@ -96,6 +96,8 @@ type store interface {
 	list(ctx context.Context) ([]file, error)
 	read(ctx context.Context, names []string) (map[string]content, error)
 	backup(name, md5 string) (version int, found bool) // looks up an older ring file
+	listBackups(ctx context.Context) ([]string, error)
+	readBackup(ctx context.Context, file string) ([]byte, error)
 }
 
 // ringWatch reads the ring files when they change.

@@ -22,6 +22,19 @@ type Settling struct {
 	Seen   bool   // every disk that is up was read, so passes do not matter
 	Unread string // why the last reading missed some
 
+	At        time.Time // when the last whole reading began; zero if there was none
+	Sampled   int       // the partitions that it read
+	Unchecked int       // the partitions in question that were not read
+	// Incomplete means that the disks can be read, but the last reading did not answer the question.
+	Incomplete    bool
+	CutShort      bool   // it is Incomplete because it failed, or ran out of time
+	Earlier       string // where the earlier ring came from; "" if there is none
+	BackupsUnread string
+
+	Bare     int       // partitions that dead disks have left without a copy to spare
+	Stranded int       // partitions whose last copies may be on FormerDisks
+	Orphans  ring.Bits // partitions with fragments that Swift cannot rebuild
+
 	// Unlocated means that any partition may have a replica on its way, and which ones is unknown.
 	Unlocated bool
 	// Unprovable means that fragments may have moved, which only the disks can confirm.
@@ -31,7 +44,8 @@ type Settling struct {
 	Nodes, Done int
 	Passes      map[Pass][]string // the labels of the nodes; nil if Seen
 
-	Dead, DeadOnArrival []*DeviceView // the latter are those that this version added
+	Dead, DeadOnArrival []*DeviceView // the latter are new, and have never worked
+	PerhapsNew          []*DeviceView // dead at first sight, with their data on other disks
 	Backfilling         []*DeviceView // by their used space; nil if Seen
 }
 
@@ -52,7 +66,13 @@ const (
 // Settling judges a ring by its data, or else by its nodes' passes.
 func (o *Overview) Settling(v *PolicyView) Settling {
 	r := o.Placement.of(v.Ring)
-	s := Settling{Rebalance: r.Rebalance, Seen: r.coversAll(v), Unread: r.Unread}
+	unchecked := r.countUnchecked()
+	s := Settling{Rebalance: r.Rebalance, Seen: r.coversAll(v) && unchecked == 0, Unread: r.Unread,
+		At: r.At, Sampled: r.Sampled, Unchecked: max(unchecked, r.Skipped), Earlier: r.Earlier, BackupsUnread: r.BackupsUnread,
+		Bare: r.Bare, Stranded: len(r.Stranded), Orphans: r.Orphans}
+	s.CutShort = r.Skipped > 0 || r.Readable && r.Unread != ""
+	s.Incomplete = s.CutShort || r.Readable && !s.Seen
+
 	for id, d := range v.At {
 		switch {
 		case d == nil:
@@ -60,16 +80,23 @@ func (o *Overview) Settling(v *PolicyView) Settling {
 			s.Dead = append(s.Dead, d)
 			if slices.Contains(r.Added, d.ID()) {
 				s.DeadOnArrival = append(s.DeadOnArrival, d)
+			} else if r.Untried[d.ID()] {
+				s.PerhapsNew = append(s.PerhapsNew, d)
 			}
 		case d.Data == Down && !s.Seen && v.Ring.Parts(id) > 0:
 			s.Backfilling = append(s.Backfilling, d)
 		}
 	}
 
+	if len(s.PerhapsNew) == 1 && o.Now.Sub(v.Changed) > recentPush { // an ordinary failure
+		s.PerhapsNew = nil
+	}
+
 	nodes := slices.DeleteFunc(slices.Clone(o.Nodes), func(n *NodeView) bool { return !n.InRing(v.Ring.Name) })
 	s.Nodes = len(nodes)
 	if !s.Seen {
 		s.judgePasses(o, v, nodes)
+		s.Unlocated = s.Unlocated || s.Incomplete && len(r.Sources) > 0
 		return s
 	}
 
@@ -82,7 +109,6 @@ func (o *Overview) Settling(v *PolicyView) Settling {
 }
 
 func (s *Settling) judgePasses(o *Overview, v *PolicyView, nodes []*NodeView) {
-	r := o.Placement.of(v.Ring)
 	pushed := slices.ContainsFunc(nodes, func(n *NodeView) bool { return n.arrival(v).Changed })
 	recent := pushed || o.Now.Sub(v.Changed) < Delivery
 
@@ -95,15 +121,13 @@ func (s *Settling) judgePasses(o *Overview, v *PolicyView, nodes []*NodeView) {
 		s.ByDate = s.ByDate || evidence == byDate
 		recent = recent || evidence == observed && o.Now.Sub(arrived) < Delivery
 
-		strayFailure := pass == PassFailed && n.Facts.Replication.Of(v.Ring.Kind).Value.rarelyFails()
+		strayFailure := pass == PassFailed && n.Facts.Replication.Of(v.Ring.Kind).Value.RarelyFails()
 		isNoise := !recent && (n.State == Down || strayFailure)
 		s.Unlocated = s.Unlocated || pass != PassClean && !isNoise
 	}
 	s.Done = len(s.Passes[PassClean])
 
-	// The builder counts a version for each device that it adds, and one for each rebalance.
-	neverMoved := !pushed && v.Builder != nil && v.Ring.Version() == len(v.At)+1
-	if neverMoved || r.Proven {
+	if neverMoved := !pushed && v.isFirstVersion(); neverMoved {
 		s.Unlocated = false
 		return
 	}
@@ -113,7 +137,18 @@ func (s *Settling) judgePasses(o *Overview, v *PolicyView, nodes []*NodeView) {
 	s.Unprovable = movesFragments && (recent || slices.ContainsFunc(v.At, looksEmpty))
 }
 
-func (r Replication) rarelyFails() bool { return r.Failure > 0 && r.Failure <= r.Success/1000 }
+// isFirstVersion relies on the builder, which counts a version for each device that it adds and for each rebalance.
+func (v *PolicyView) isFirstVersion() bool {
+	return v.Builder != nil && v.Ring.Version() == len(v.At)+1
+}
+
+func (s Settling) isSettledByPasses() bool {
+	doubtful := s.Unlocated || s.Unprovable || s.Incomplete
+	return !doubtful && s.Waiting == 0
+}
+
+// RarelyFails reports whether the pass had no more failures than any busy node has.
+func (r Replication) RarelyFails() bool { return r.Failure > 0 && r.Failure <= r.Success/1000 }
 
 // arrivalEvidence says how the time of a ring's arrival is known.
 type arrivalEvidence int
@@ -281,23 +316,30 @@ func (p *PolicyView) Held() ring.Named {
 	return r
 }
 
-// joinPlacement sets what was seen on a disk, and reports whether that covers all its rings.
-func (o *Overview) joinPlacement(d *DeviceView) (covered bool) {
+// joinPlacement sets what was seen on a disk.
+func (o *Overview) joinPlacement(d *DeviceView) {
 	if o.Placement == nil {
-		return false
+		return
 	}
 	if d.Parts == 0 && d.State == DeviceOK {
 		d.Remains, d.RemainsKnown = o.Placement.Drained[d.ID()]
 	}
+	if len(o.Placement.Unwritable) > 0 {
+		d.Unwritable = o.Placement.Unwritable[d.ID()]
+	}
 
-	covered = true
 	for _, m := range d.In {
 		named, _ := o.Rings.Ring(m.Ring)
-		r := o.Placement.of(named)
-		covered = covered && r.Baseline && r.covers(d)
-		if r.Waiting > 0 {
+		if r := o.Placement.of(named); r.Waiting > 0 {
 			d.Awaited += r.Backlogs[d.ID()].Missing
 		}
 	}
-	return covered
+}
+
+// isAccountedFor reports whether it is known which replicas a disk lacks, in all its rings.
+func (o *Overview) isAccountedFor(d *DeviceView) bool {
+	return !slices.ContainsFunc(d.In, func(m Member) bool {
+		named, _ := o.Rings.Ring(m.Ring)
+		return !o.Placement.of(named).accountsFor(d)
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
@@ -28,6 +29,8 @@ type remote struct {
 	host *ssh.Host // nil if each call starts the system's ssh
 	path string
 	conf string // path of swift.conf; "" means next to the rings
+
+	backups atomic.Pointer[[]string] // as of the last list
 }
 
 const maxTar = 256 << 20
@@ -37,21 +40,25 @@ var sumLine = lazyregexp.New(`^\\?([0-9a-f]{32}) [ *](.+)$`)
 func (r *remote) confPath() string { return cmp.Or(r.conf, path.Join(r.path, confName)) }
 
 func (r *remote) list(ctx context.Context) ([]file, error) {
-	out, err := r.run(ctx, "cd -- "+quote(r.path)+" || exit 9; md5sum -- *.ring.gz *.builder 2>/dev/null; md5sum -- "+quote(r.confPath())+" 2>/dev/null; true", 1<<20)
+	out, err := r.run(ctx, "cd -- "+quote(r.path)+" || exit 9; md5sum -- *.ring.gz *.builder 2>/dev/null; md5sum -- "+quote(r.confPath())+" 2>/dev/null; ls backups 2>/dev/null | grep 'ring.gz$' | tail -n 2000; true", 1<<20)
 	if err != nil {
 		return nil, err
 	}
+
 	var files []file
+	var backups []string
 	for line := range strings.Lines(string(out)) {
 		m := sumLine.FindStringSubmatch(strings.TrimSpace(line))
 		switch {
 		case m == nil:
+			backups = append(backups, strings.TrimSpace(line))
 		case m[2] == r.confPath():
 			files = append(files, file{name: confName, stamp: m[1]})
 		case ringFileName.MatchString(m[2]):
 			files = append(files, file{name: m[2], stamp: m[1]})
 		}
 	}
+	r.backups.Store(&backups)
 	return files, nil
 }
 
@@ -99,8 +106,16 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 	}
 }
 
-// backup never finds anything, because remote backups are not fetched.
+// backup never finds anything, because a version's number is not worth fetching all backups.
 func (r *remote) backup(string, string) (int, bool) { return 0, false }
+
+func (r *remote) listBackups(context.Context) ([]string, error) {
+	return slices.Clone(*cmp.Or(r.backups.Load(), new([]string))), nil
+}
+
+func (r *remote) readBackup(ctx context.Context, file string) ([]byte, error) {
+	return r.run(ctx, "cat -- "+quote(path.Join(r.path, "backups", file)), maxRingFile)
+}
 
 // quote quotes s as a single shell word.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

@@ -53,7 +53,7 @@ func (b *bench) objects(t *testing.T, args string, code int) (out []map[string]a
 func TestSwiftClusterCommands(t *testing.T) {
 	t.Parallel()
 	b := newStore(t)
-	if r := b.line(t, "swift check"); r.code != 0 || !strings.HasPrefix(r.out, "SWIFT OK - objects: 8 of 8 nodes, 24 of 24 devices up | nodes_up=8;;;0;8 devices_up=24;;;0;24 servers_up=8;;;0;8 ") ||
+	if r := b.line(t, "swift check"); r.code != 0 || !strings.HasPrefix(r.out, "SWIFT OK - objects: 8 of 8 nodes, 24 of 24 devices up; data not checked | nodes_up=8;;;0;8 devices_up=24;;;0;24 servers_up=8;;;0;8 ") ||
 		!strings.Contains(r.out, " quarantined=0;;;0 quarantined_new=0;0;;0 async_pending=0;;;0 used=6") || !strings.Contains(r.out, " first_full=U;259200:;;0 account_replication_age=") {
 		t.Errorf("well: %+v", r)
 	}
@@ -79,7 +79,25 @@ func TestSwiftClusterCommands(t *testing.T) {
 		t.Errorf("settled: %v", rows)
 	}
 
+	dir := b.lab.Swift().Dir()
+	diff := "swift diff " + dir + " " + dir
+	if rows = b.objects(t, diff+" --cluster objects --fail-on unsafe", cli.ExitDone); rows[2]["safe_to_push"] != "yes" {
+		t.Errorf("a ring that moves nothing: %v", rows)
+	}
+	if rows = b.objects(t, "swift settled --previous "+dir, cli.ExitDone); rows[2]["earlier_ring"] != "given" {
+		t.Errorf("settled with the earlier rings: %v", rows)
+	}
+	for _, line := range []string{diff + " --fail-on unsafe", "swift settled --forget sw001", "swift settled --previous " + dir + "/swift.conf"} {
+		if r := b.line(t, line); r.code != cli.ExitUsage {
+			t.Errorf("%s: got %+v, want a usage error", line, r)
+		}
+	}
+
 	b.lab.Swift().Stop("sw002")
+	b.objects(t, diff+" --cluster objects --fail-on unsafe", cli.ExitBlocked)
+	if rows = b.objects(t, diff+" --cluster objects", cli.ExitDone); rows[2]["safe_to_push"] != "unknown" {
+		t.Errorf("a ring that keeps a dead node: %v", rows)
+	}
 	rows = b.objects(t, "swift settled", cli.ExitFailed)
 	if rows[2]["safe_to_continue"] != "unknown" || !strings.Contains(fmt.Sprint(rows[2]["because"]), "sw002") {
 		t.Errorf("settled with a dead node: %v", rows)

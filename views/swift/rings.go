@@ -66,6 +66,9 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 	if push.Nodes > 0 && !push.Seen {
 		parts = append(parts, fmt.Sprintf("%d of %d nodes have replicated since", push.Done, push.Nodes))
 	}
+	if !push.At.IsZero() {
+		parts = append(parts, "data sampled "+screen.Since(push.At, o.Now)+" ago")
+	}
 	if n := r.NextPartPower(); n > 0 {
 		parts = append(parts, fmt.Sprintf("partition power changing to %d", n))
 	}
@@ -80,7 +83,7 @@ func mayFollow(push impact.Push) (text string, look sign) {
 	case impact.Yes:
 		text, look = "safe: same ring everywhere, and every node has replicated (disks not read)", good
 		if push.Seen {
-			text = "safe: same ring everywhere, and the data was seen in place"
+			text = "safe: same ring everywhere, and the sampled data is in place"
 		}
 		if push.Left != "" {
 			text += "; " + push.Left

@@ -26,7 +26,7 @@ func checkCopies(ctx context.Context, env *actions.Env, plan *actions.Plan) acti
 			continue
 		}
 
-		o, d, err := disk.world.look(ctx, env, disk.Target.Scope, disk.Device)
+		o, d, err := disk.world.look(ctx, env, disk.Target.Scope, disk.Device, swift.Fresh)
 		if err != nil {
 			return actions.Found(actions.NotChecked("partitions/unread", disk.Target.Name, "its partitions may have no other copy: "+fleet.Reason(err)))
 		}
@@ -47,9 +47,9 @@ func loss(ctx context.Context, env *actions.Env, o *swift.Overview, d *swift.Dev
 	return impact.DiskLoss(o, d, leaving)
 }
 
-// blocking returns the first reason not to pull a disk, or "".
+// blocking returns the first reason not to pull a disk, or "". A reading that did not finish is the guard's concern.
 func blocking(losses []impact.Loss) string {
-	if i := slices.IndexFunc(losses, func(l impact.Loss) bool { return l.Level == "block" }); i >= 0 {
+	if i := slices.IndexFunc(losses, func(l impact.Loss) bool { return l.Level == "block" && l.ID != "partitions/unchecked" }); i >= 0 {
 		return losses[i].Text
 	}
 	return ""

@@ -32,6 +32,9 @@ type World struct {
 
 const id = "swift.replace"
 
+// copiesLimit is how long one reading of the other copies may take. The next one continues it.
+const copiesLimit = 2 * time.Minute
+
 // params holds everything needed to rebuild the plan.
 type params struct {
 	Target fleet.Target  `json:"target"`
@@ -66,13 +69,13 @@ func Replace(w World) actions.Action {
 		}}
 }
 
-// look reads the cluster's current state and finds a device by label or ID.
-func (w World) look(ctx context.Context, env *actions.Env, cluster, device string) (*swift.Overview, *swift.DeviceView, error) {
+// look reads the cluster's current state and the other copies, and finds a device by label or ID.
+func (w World) look(ctx context.Context, env *actions.Env, cluster, device string, depth swift.Depth) (*swift.Overview, *swift.DeviceView, error) {
 	c, ok := w.Cluster(cluster)
 	if !ok {
 		return nil, nil, fmt.Errorf("the fleet has no cluster %s", cluster)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, copiesLimit+time.Minute)
 	defer cancel()
 
 	type sweep struct {
@@ -81,7 +84,7 @@ func (w World) look(ctx context.Context, env *actions.Env, cluster, device strin
 	}
 	read := actions.ReadOnce(ctx, c, func() sweep { // a plan and its guard share it
 		store := watch.NewStore()
-		err := c.Sweep(ctx, store.Put)
+		err := c.Inspect(ctx, swift.Question{Depth: depth, Patience: copiesLimit, Leaving: []string{device}}, store.Put)
 		return sweep{store.State(), err}
 	})
 	if read.err != nil {
@@ -97,7 +100,7 @@ func (w World) look(ctx context.Context, env *actions.Env, cluster, device strin
 }
 
 func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
-	o, d, err := w.look(ctx, env, targets[0].Scope, targets[0].Name)
+	o, d, err := w.look(ctx, env, targets[0].Scope, targets[0].Name, swift.Fresh)
 	if err != nil {
 		return nil, err
 	}

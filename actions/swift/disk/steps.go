@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -46,11 +47,7 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 				if mounted(d) {
 					progress.Amount(min(d.Usage.Used, d.Expected), d.Expected, "bytes")
 				}
-				filled := mounted(d) && d.Data == swift.Up && d.Awaited == 0
-				if c, ok := w.Cluster(p.Target.Scope); ok && !filled {
-					c.FollowData(ctx)
-				}
-				return filled
+				return mounted(d) && d.Data == swift.Up && d.Awaited == 0
 			})
 		}}}, after)
 
@@ -156,13 +153,13 @@ func (l *lamp) set(on bool) func(context.Context, actions.Progress) error {
 func (w World) await(ctx context.Context, env *actions.Env, p params, progress actions.Progress, met func(*swift.Overview, *swift.DeviceView) bool) error {
 	for said := ""; ; {
 		state := ""
-		if o, d, err := w.look(ctx, env, p.Target.Scope, p.Device); err != nil {
+		if o, d, err := w.look(ctx, env, p.Target.Scope, p.Device, swift.Pending); err != nil {
 			state = "cannot check the disk: " + fleet.Reason(err)
 		} else {
 			if met(o, d) {
 				return nil
 			}
-			state = "disk state: " + string(d.State)
+			state = describeDisk(d)
 		}
 		if state != said && ctx.Err() == nil {
 			progress.Log("%s", state)
@@ -171,6 +168,20 @@ func (w World) await(ctx context.Context, env *actions.Env, p params, progress a
 			return fmt.Errorf("stopped waiting; resume the run, or roll it back to remove the hold: %w", ctx.Err())
 		}
 	}
+}
+
+// describeDisk says what the run is waiting for, and what is in the way.
+func describeDisk(d *swift.DeviceView) string {
+	state := "disk state: " + string(d.State)
+	switch {
+	case !mounted(d):
+		return state
+	case impact.Obstacle(d) != "":
+		return impact.Obstacle(d)
+	case d.Awaited > 0:
+		return "waiting for " + human.Count(d.Awaited, "partition") + "; if that number does not fall, swift settled says why"
+	}
+	return state
 }
 
 func mounted(d *swift.DeviceView) bool { return d.State == swift.DeviceOK && d.Usage != nil }

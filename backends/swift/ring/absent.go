@@ -1,7 +1,10 @@
 package ring
 
 import (
+	"bytes"
 	"cmp"
+	"iter"
+	"math/bits"
 	"slices"
 )
 
@@ -18,6 +21,61 @@ func (b *Bits) Add(n int) {
 
 // Has reports whether a number is in the set.
 func (b Bits) Has(n int) bool { return n/8 < len(b) && b[n/8]&(1<<(n%8)) != 0 }
+
+// Remove removes a number. An empty set has no bytes.
+func (b *Bits) Remove(n int) {
+	if b.Has(n) {
+		(*b)[n/8] &^= 1 << (n % 8)
+		*b = bytes.TrimRight(*b, "\x00")
+	}
+}
+
+// Set adds or removes a number.
+func (b *Bits) Set(n int, member bool) {
+	if member {
+		b.Add(n)
+	} else {
+		b.Remove(n)
+	}
+}
+
+// Merge adds all numbers of another set.
+func (b *Bits) Merge(other Bits) {
+	*b = append(*b, make(Bits, max(0, len(other)-len(*b)))...)
+	for i, word := range other {
+		(*b)[i] |= word
+	}
+}
+
+// Minus returns a new set without the numbers of another.
+func (b Bits) Minus(other Bits) Bits {
+	out := slices.Clone(b)
+	for i := range min(len(b), len(other)) {
+		out[i] &^= other[i]
+	}
+	return bytes.TrimRight(out, "\x00")
+}
+
+// Len counts the numbers.
+func (b Bits) Len() (count int) {
+	for _, word := range b {
+		count += bits.OnesCount8(word)
+	}
+	return count
+}
+
+// All yields the numbers in order.
+func (b Bits) All() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i, word := range b {
+			for ; word != 0; word &= word - 1 {
+				if !yield(8*i + bits.TrailingZeros8(word)) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // Slot numbers a replica by its partition and its position among the primaries.
 func (r *Ring) Slot(part, index int) int { return part*r.Rows() + index }

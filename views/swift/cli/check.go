@@ -66,6 +66,8 @@ func checked(o *swift.Overview, problems []impact.Problem) (checkedRow, int) {
 	if s := o.ServerCount(); s.Up < s.Total && n.Up == n.Total { // otherwise the line would say that everything is up
 		r.Text = fmt.Sprintf("%d of %d servers, %s", s.Up, s.Total, r.Text)
 	}
+	r.Text += "; " + impact.DataEvidence(o)
+
 	code := cli.PluginOK
 	for _, p := range problems {
 		if p.Severity == impact.Critical {

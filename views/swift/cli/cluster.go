@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -77,9 +78,22 @@ func ofCluster[T any](a *cli.App, use, short, long string, rows func(*swift.Over
 		if err := cli.Emit(a.Output, all, columns(a)); err != nil {
 			return err
 		}
+		if use == "status" && a.Flags.Output == "table" {
+			dateFigures(a, list)
+		}
 		return partly(list)
 	})
 	return c
+}
+
+// dateFigures gives the age of the readings of the disks that have gone into the figures.
+func dateFigures(a *cli.App, list []*swift.Overview) {
+	for _, o := range list {
+		wasRead := func(v *swift.PolicyView) bool { s := o.Settling(v); return s.Seen || s.Incomplete }
+		if slices.ContainsFunc(o.Policies, wasRead) {
+			a.Complain("%s: %s", o.Cluster.Name, impact.DataEvidence(o))
+		}
+	}
 }
 
 // partly returns exit code 3 if anything did not answer.

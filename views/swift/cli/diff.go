@@ -9,10 +9,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/docker/go-units"
 	"github.com/spf13/cobra"
 
+	"ringside/actions/impact"
 	"ringside/backends/swift/ring"
 	"ringside/views/cli"
 )
@@ -38,6 +40,11 @@ type DiffRow struct {
 	OldDispersion float64  `json:"old_dispersion_percent"`
 	NewDispersion float64  `json:"new_dispersion_percent"`
 	Bytes         *float64 `json:"bytes"` // estimated bytes to move; requires --used
+
+	Safe    *impact.Answer `json:"safe_to_push"` // requires --cluster
+	Because []string       `json:"because"`
+	Notes   []string       `json:"notes"`
+	ReadAt  *time.Time     `json:"read_at"` // null if the disks were not read
 }
 
 // PlaceRow counts the replicas moving to and from one host or device.
@@ -58,12 +65,13 @@ type PlaceRow struct {
 // diffing holds the flags of `swift diff`.
 type diffing struct {
 	conf, by, used string
+	cluster        string
 	failOn         *cli.AnyOf
 }
 
 var (
 	diffBy     = []string{"ring", "host", "device"}
-	diffFailOn = []string{"several", "below-quorum"}
+	diffFailOn = []string{"several", "below-quorum", "unsafe"}
 )
 
 func swiftDiff(a *cli.App) *cobra.Command {
@@ -72,7 +80,10 @@ func swiftDiff(a *cli.App) *cobra.Command {
 		Long: `Show what moves if ring OLD is replaced by NEW. Give two ring files, or two directories
 to compare rings with the same name. swift.conf says which policies are erasure coded;
 for those, a device's position matters, because it determines which fragment the
-device holds.`,
+device holds.
+
+With --cluster, also say whether NEW is safe to push now. OLD must be the ring that the
+nodes have. Ringside reads the copies that stay, and checks the disks that would receive data.`,
 		Example: `  ringside swift diff /etc/swift/object.ring.gz ./object.ring.gz --fail-on several
   ringside swift diff /etc/swift ./new --by host`,
 		Args: cobra.ExactArgs(2),
@@ -82,11 +93,13 @@ device holds.`,
 	f.StringVar(&d.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one next to NEW or OLD)")
 	f.StringVar(&d.by, "by", "ring", "one line per `WHAT`: ring, host or device")
 	f.StringVar(&d.used, "used", "", "average `BYTES` per device in this ring (800GB), to estimate how much data moves")
-	d.failOn = cli.AddAnyOf(c, "fail-on", "exit with 4 if any partition meets `CONDITION`: several (several replicas move at once) or below-quorum (too few remain for writes)")
+	d.failOn = cli.AddAnyOf(c, "fail-on", "exit with 4 on `CONDITION`: several (replicas of a partition move at once), below-quorum (too few remain for writes) or unsafe (with --cluster: not known to be safe)")
+	f.StringVar(&d.cluster, "cluster", "", "say whether NEW is safe to push to this configured `CLUSTER` now")
+	_ = c.RegisterFlagCompletionFunc("cluster", a.Completion(completeClusters))
 	_ = c.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(diffBy, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("fail-on", cobra.FixedCompletions(diffFailOn, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("used", cobra.NoFileCompletions)
-	c.RunE = a.Handle(func(_ context.Context, args []string) error {
+	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if err := errors.Join(oneOf("--by", diffBy, d.by), oneOf("--fail-on", diffFailOn, *d.failOn...)); err != nil {
 			return err
 		}
@@ -98,6 +111,11 @@ device holds.`,
 		if err != nil {
 			return err
 		}
+		outlook, err := d.readOutlook(ctx, a, pairs)
+		if err != nil {
+			return err
+		}
+
 		var rows []DiffRow
 		var places []PlaceRow
 		for _, p := range pairs {
@@ -111,10 +129,17 @@ device holds.`,
 				a.Complain("%s: policy not found in any swift.conf; assuming it is replicated", p.new.Name)
 			}
 		}
+
+		if outlook != nil {
+			addVerdicts(rows, outlook)
+		}
 		if d.by == "ring" {
 			err = cli.Emit(a.Output, rows, diffColumns(used > 0))
 		} else {
 			err = cli.Emit(a.Output, places, placeColumns(d.by))
+		}
+		if outlook != nil && (a.Flags.Output == "table" || d.by != "ring") {
+			printVerdicts(a, rows, outlook)
 		}
 		if err == nil && d.passed(rows) {
 			err = cli.ExitQuietly(cli.ExitBlocked)
@@ -126,7 +151,8 @@ device holds.`,
 
 func (d *diffing) passed(rows []DiffRow) bool {
 	return slices.ContainsFunc(rows, func(r DiffRow) bool {
-		return slices.Contains(*d.failOn, "several") && r.Several > 0 || slices.Contains(*d.failOn, "below-quorum") && r.BelowQuorum > 0
+		met := map[string]bool{"several": r.Several > 0, "below-quorum": r.BelowQuorum > 0, "unsafe": r.Safe != nil && *r.Safe != impact.Yes}
+		return slices.ContainsFunc(*d.failOn, func(condition string) bool { return met[condition] })
 	})
 }
 

@@ -1,17 +1,22 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
+	"ringside/backends/watch"
 	"ringside/views/cli"
 )
 
@@ -34,13 +39,19 @@ func (r *ringFiles) read(ctx context.Context, a *cli.App, args []string) (d *rin
 	if r.down = append(r.down, args...); r.cluster == "" {
 		return r.load(a)
 	}
-	list, err := overviews(ctx, a, []string{r.cluster})
+	list, err := pickClusters(a, r.cluster)
 	if err != nil {
 		return nil, nil, err
 	}
-	if r.live = list[0]; len(r.live.Policies) == 0 || r.live.RingsErr != nil {
+	r.live = inspectCluster(ctx, a, list[0], swift.Question{Depth: swift.Fresh, Patience: time.Minute, Leaving: r.listLeaving()})
+	if ctx.Err() != nil {
+		return nil, nil, ctx.Err()
+	}
+	if len(r.live.Policies) == 0 || r.live.RingsErr != nil {
 		return nil, nil, errors.New("cannot read the rings of " + r.cluster)
 	}
+	a.Complain("%s: %s", r.cluster, impact.DataEvidence(r.live))
+
 	d = &ring.Dir{Conf: r.live.Rings.Conf}
 	for _, p := range r.live.Policies {
 		d.Rings = append(d.Rings, p.Held())
@@ -63,6 +74,45 @@ func (r *ringFiles) read(ctx context.Context, a *cli.App, args []string) (d *rin
 		a.Complain("this includes the current state of %s: %s down, %d unknown", r.cluster, human.Count(n.Down, "device"), n.Unknown)
 	}
 	return d, damaged, nil
+}
+
+// listLeaving returns the hosts and disks that --down names. Zones and the like are left to the spot checks.
+func (r *ringFiles) listLeaving() (names []string) {
+	for _, text := range r.down {
+		pattern, device, _ := strings.Cut(strings.Replace(text, "/", ":", 1), ":")
+		hosts, _ := fleet.Expand(pattern) // devices reports the error
+		for _, host := range hosts {
+			names = append(names, strings.TrimSuffix(host+"/"+device, "/"))
+		}
+	}
+	return names
+}
+
+// inspectCluster reads a cluster and its disks.
+func inspectCluster(ctx context.Context, a *cli.App, c *swift.Cluster, q swift.Question) *swift.Overview {
+	ctx, cancel := a.Flags.WithReadLimit(ctx, cmp.Or(q.Patience, swift.InspectLimit)+present.SweepLimit)
+	defer cancel()
+
+	store := watch.NewStore()
+	q.Progress = reportReading(a, c)
+	_ = c.Inspect(ctx, q, store.Put) // the readings have the error
+
+	o := impact.Cluster(a.Fleet, c.Spec(), store.State(), time.Now(), nil)
+	if o.RingsErr != nil {
+		a.Complain("%v", o.RingsErr)
+	}
+	return o
+}
+
+// reportReading shows the progress of a reading that takes more than a few seconds.
+func reportReading(a *cli.App, c *swift.Cluster) func(read, total int) {
+	said := time.Now()
+	return func(read, total int) {
+		if time.Since(said) >= 5*time.Second {
+			said = time.Now()
+			a.Complain("%s: read %d of %s", c.Spec().Name, read, human.Count(total, "partition"))
+		}
+	}
 }
 
 // exist reports whether the directory has ring files.

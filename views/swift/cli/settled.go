@@ -10,11 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/impact"
-	"ringside/actions/present"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/swift"
-	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
 )
@@ -41,6 +38,13 @@ type settledRow struct {
 	Stuck    []string       `json:"stuck_disks"`
 	Dead     []string       `json:"dead_disks"`
 	Drained  []impact.Drain `json:"drained"` // of the whole cluster
+
+	ReadAt  *time.Time `json:"read_at"` // null if the disks were not read
+	Sampled int        `json:"partitions_read"`
+	Earlier string     `json:"earlier_ring"` // seen, backups, given; "" if none is known
+
+	age  string
+	open func() []swift.OpenPartition
 }
 
 func settledRows(o *swift.Overview, pushes []impact.Push) (out []settledRow) {
@@ -51,6 +55,8 @@ func settledRows(o *swift.Overview, pushes []impact.Push) (out []settledRow) {
 			r.Pushed = &p.Pushed
 		}
 		r.addEvidence(p)
+		r.age = impact.DescribeEvidence(o.Now, p.Settling)
+		r.open = func() []swift.OpenPartition { return o.OpenPartitions(p.Policy) }
 		r.Drained = impact.Drains(o)
 		out = append(out, r)
 	}
@@ -64,6 +70,10 @@ func (r *settledRow) addEvidence(p impact.Push) {
 		r.Dead = append(r.Dead, d.Label())
 	}
 
+	r.Sampled, r.Earlier = p.Sampled, p.Earlier
+	if !p.At.IsZero() {
+		r.ReadAt = &p.At
+	}
 	if p.Seen {
 		arrived := p.Moved - p.Waiting
 		r.Evidence, r.Moved, r.Arrived = "data", &p.Moved, &arrived
@@ -71,7 +81,7 @@ func (r *settledRow) addEvidence(p impact.Push) {
 	if p.Waiting > 0 && p.PerHour > 0 {
 		r.PerHour = &p.PerHour
 	}
-	if left, known := p.Rebalance.Left(); known {
+	if left, known := p.TimeLeft(); known {
 		seconds := int(left.Seconds())
 		r.Left = &seconds
 	}
@@ -90,11 +100,8 @@ func settledColumns(*cli.App) []cli.Column[settledRow] {
 			return orUnknown(r.Pushed, func(at time.Time) string { return kit.Age(time.Since(at)) })
 		})},
 		{Title: "WHY", Flex: true, Cell: cli.TextCell(func(r settledRow) string {
-			if r.Because == nil && r.Evidence == "data" {
-				return strings.TrimSuffix("data seen in place; "+r.Unchecked, "; ")
-			}
 			if r.Because == nil {
-				return r.Unchecked
+				return strings.TrimSuffix(r.age+"; "+r.Unchecked, "; ")
 			}
 			return strings.Join(r.Because, "; ")
 		})},
@@ -107,11 +114,12 @@ var settledCodes = map[impact.Answer]int{impact.Yes: cli.ExitDone, impact.No: cl
 func swiftSettled(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "settled [CLUSTER]", Short: "Check whether it is safe to push rings again",
 		Long: `For each ring, check that the cluster has settled since the last push: every node and
-proxy has the same ring as this machine, the data is where the ring wants it, the relinker
-has finished (during a partition power change), and min_part_hours has elapsed (if the
-builder file is next to the rings). If a node or proxy does not report, the answer is unknown.
+proxy has the same ring as this machine, the moved data has arrived, every partition has a
+live copy to spare, the relinker has finished (during a partition power change), and
+min_part_hours has elapsed (if the builder file is next to the rings).
+If a node or proxy does not report, the answer is unknown.
 
-Ringside reads the disks over SSH. Without SSH, it goes by clean replication passes, and
+Ringside samples the disks over SSH. Without SSH, it goes by clean replication passes, and
 an erasure-coded ring is unknown after a move.
 
 The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
@@ -121,6 +129,10 @@ The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
 	only := cli.AddAnyOf(c, "ring", "judge only the ring or storage policy with this `NAME`")
 	_ = c.RegisterFlagCompletionFunc("wait", cobra.NoFileCompletions)
 	_ = c.RegisterFlagCompletionFunc("ring", cobra.NoFileCompletions)
+	previous := c.Flags().StringArray("previous", nil, "ring file or directory at `PATH` from before the last push (default: as last seen, or the builder's backups)")
+	forget := c.Flags().StringSlice("forget", nil, "give up the data on a `DISK` (HOST/DEVICE) or host that has left the ring")
+	list := c.Flags().Bool("partitions", false, "list the partitions that are not in place, instead of the rings")
+	_ = c.RegisterFlagCompletionFunc("forget", cobra.NoFileCompletions)
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if *wait < 0 {
@@ -131,11 +143,21 @@ The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
 			return err
 		}
 
-		rows, code, err := awaitSettled(ctx, a, clusters, *only, *wait)
+		q := swift.Question{Depth: swift.Fresh, Rings: *only, Forget: *forget}
+		if err := completeQuestion(ctx, a, clusters, &q, *previous); err != nil {
+			return err
+		}
+
+		rows, code, err := awaitSettled(ctx, a, clusters, q, *wait)
 		if err != nil {
 			return err
 		}
-		if err := cli.Emit(a.Output, rows, settledColumns(a)); err != nil {
+		if *list {
+			err = printOpenPartitions(a, rows)
+		} else {
+			err = cli.Emit(a.Output, rows, settledColumns(a))
+		}
+		if err != nil {
 			return err
 		}
 		if a.Flags.Output == "table" {
@@ -151,10 +173,10 @@ The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
 }
 
 // awaitSettled reads the clusters until they are safe or the time is up, more slowly as time passes.
-func awaitSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only []string, wait time.Duration) ([]settledRow, int, error) {
+func awaitSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, q swift.Question, wait time.Duration) ([]settledRow, int, error) {
 	began, said := time.Now(), map[string]string{}
-	for depth := swift.Everything; ; depth = swift.Pending {
-		rows, code, err := readSettled(ctx, a, clusters, only, depth)
+	for ; ; q.Depth = swift.Pending {
+		rows, code, err := readSettled(ctx, a, clusters, q)
 		left := wait - time.Since(began)
 		if err != nil || code == cli.ExitDone || left <= 0 {
 			return rows, code, err
@@ -174,27 +196,16 @@ func awaitSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, on
 }
 
 // readSettled returns the rows for all rings or only some, and the exit code for the worst.
-func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, only []string, depth swift.Depth) (rows []settledRow, code int, err error) {
-	limited, cancel := a.Flags.WithReadLimit(ctx, swift.InspectLimit+present.SweepLimit)
-	defer cancel()
-
-	list := make([]*swift.Overview, len(clusters))
-	var wg safe.Group
-	for i, c := range clusters {
-		wg.Go("inspect "+c.Name(), func() {
-			store := watch.NewStore()
-			_ = c.Inspect(limited, depth, store.Put) // the readings have the error
-			list[i] = impact.Cluster(a.Fleet, c.Spec(), store.State(), time.Now(), nil)
-		})
+func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, q swift.Question) (rows []settledRow, code int, err error) {
+	var list []*swift.Overview
+	for _, c := range clusters {
+		list = append(list, inspectCluster(ctx, a, c, q))
 	}
-	wg.Wait()
 
+	only := q.Rings
 	var names []string
 	found := map[string]bool{}
 	for _, o := range list {
-		if o.RingsErr != nil {
-			a.Complain("%v", o.RingsErr)
-		}
 		for _, v := range o.Policies {
 			names = append(names, v.Ring.Title())
 		}
@@ -221,6 +232,9 @@ func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, onl
 	return rows, code, ctx.Err()
 }
 
+// roomForWhy is the length of a reason that the table shows whole. Longer ones are repeated below it.
+const roomForWhy = 60
+
 // printSettledNotes prints each note once, with the rings that it is about.
 func printSettledNotes(a *cli.App, rows []settledRow) {
 	type note struct{ cluster, text string }
@@ -229,6 +243,12 @@ func printSettledNotes(a *cli.App, rows []settledRow) {
 	for _, r := range rows {
 		total[r.Cluster]++
 		texts := slices.Clone(r.Notes)
+		if r.Because != nil {
+			texts = append(texts, r.age)
+		}
+		if len(r.Because) > 1 || len(strings.Join(r.Because, "")) > roomForWhy {
+			texts = append(slices.Clone(r.Because), texts...)
+		}
 		for _, d := range r.Drained {
 			texts = append(texts, d.String())
 		}

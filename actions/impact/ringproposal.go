@@ -1,0 +1,131 @@
+package impact
+
+import (
+	"slices"
+
+	"ringside/backends/base/human"
+	"ringside/backends/swift"
+)
+
+// JudgeProposal says whether one proposed ring is safe to push now. Unlike Pushes, it knows what
+// would move, so it allows the push that removes a dead disk or node.
+func JudgeProposal(l *swift.Outlook, ringName string) Push {
+	o := l.Now
+	v, _ := o.Policy(ringName)
+	p := Push{Policy: v, Pushed: v.Changed, Safe: Yes, Settling: o.Settling(v)}
+	for _, n := range o.Nodes {
+		if after, stays := l.After.Node(n.Name); n.State == swift.Down && (!stays || !after.InRing(ringName)) {
+			p.exempt = append(p.exempt, n.Label())
+		}
+	}
+
+	effect := l.EffectOn(v)
+	sameEverywhere(o, &p)
+	if p.Safe == No {
+		p.say(No, "compare with the ring that the nodes have, or finish its push first")
+		return p
+	}
+
+	p.checkRemainingCopies(effect)
+	p.checkReceivers(effect)
+	if failure := describeFailingReplication(o, v); failure != "" && effect.Live > 0 {
+		p.say(No, "%s", failure)
+	}
+	checkReading(o, &p)
+	if effect.Live > 0 {
+		checkStranded(o, &p)
+		checkPasses(o, &p)
+	}
+	relinked(o, &p)
+	return p
+}
+
+func (p *Push) checkRemainingCopies(e swift.PushEffect) {
+	remedy := "move fewer replicas at once, and drain a disk before you remove it"
+	if p.Policy.Off.Len() > 0 {
+		remedy = "first bring back the dead disks, or push a ring that only removes them"
+	} else if p.Waiting > 0 {
+		remedy = "wait until the last move has arrived"
+	}
+
+	if e.Unreadable > 0 {
+		p.say(No, "%s would keep too few live copies for a read; %s", human.Count(e.Unreadable, "partition"), remedy)
+	}
+	if e.Abandoned > 0 {
+		p.say(No, "the last copies of %s may be on disks that are down; bring them back first, or push only if you accept the loss", human.Count(e.Abandoned, "partition"))
+	}
+	if e.Several > 0 {
+		p.say(No, "%s would move several live replicas at once; push after each rebalance", human.Count(e.Several, "partition"))
+	}
+	if e.Overtaken > 0 {
+		p.say(No, "%s would move again with a replica still on its way; wait with swift settled --wait", human.Count(e.Overtaken, "partition"))
+	}
+	if e.Dropped != nil {
+		p.say(No, "it removes disks that have yet to hand over data: %s; keep them with weight 0", some(diskNames(e.Dropped)))
+	}
+}
+
+func (p *Push) checkReceivers(e swift.PushEffect) {
+	var obstacles, unknown []string
+	for _, d := range e.Receivers {
+		member := d.In[slices.IndexFunc(d.In, func(m swift.Member) bool { return m.Ring == p.Policy.Ring.Name })]
+		switch state := d.StateIn(member); {
+		case Obstacle(d) != "":
+			obstacles = append(obstacles, Obstacle(d))
+		case state == swift.Unknown:
+			unknown = append(unknown, d.Label())
+		case state == swift.Down || len(d.Node.Facts.Unserved) > 0:
+			obstacles = append(obstacles, "a server on "+d.Node.Label()+" does not answer: start it")
+		case d.Node.ConfDiffers:
+			obstacles = append(obstacles, d.Node.Label()+" has another swift.conf: copy the cluster's there")
+		}
+	}
+
+	if obstacles != nil {
+		p.say(No, "data would move to disks that cannot take it: %s", joinObstacles(slices.Compact(obstacles)))
+	}
+	if unknown != nil {
+		p.say(Uncertain, "data would move to disks that do not report: %s; check recon there", some(unknown))
+	}
+}
+
+// describeFailingReplication returns "" if replication works, apart from transfers to disks with a known obstacle.
+func describeFailingReplication(o *swift.Overview, v *swift.PolicyView) string {
+	isObstructed := func(n *swift.NodeView) bool {
+		return slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool { return !d.Dead() && Obstacle(d) != "" })
+	}
+	// Such a disk also keeps handoffs from leaving.
+	anyObstacle := slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return Obstacle(d) != "" })
+	usesRsync := v.Ring.Kind == swift.Object && !v.Ring.Quorum().Erasure()
+
+	var failing, idle []string
+	for _, n := range o.Nodes {
+		if n.State != swift.Up || !n.InRing(v.Ring.Name) {
+			continue
+		}
+
+		pass := n.Facts.Replication.Of(v.Ring.Kind).Value
+		failed := o.FailedTransfers(n, v.Ring, isObstructed) && !pass.RarelyFails()
+		stuck := usesRsync && pass.Stuck() && !anyObstacle
+		if failed || stuck {
+			failing = append(failing, n.Label())
+		}
+
+		last, took := pass.Last, pass.Took
+		if v.Ring.Quorum().Erasure() {
+			last, took = n.Facts.Reconstruction.Value.Last, n.Facts.Reconstruction.Value.Took
+		}
+		overdue := !last.IsZero() && o.Now.Sub(last) > max(PassLimit, 2*took)
+		if overdue || n.Skips(v.Ring) {
+			idle = append(idle, n.Label())
+		}
+	}
+
+	switch {
+	case failing != nil:
+		return "transfers failed in the last pass of " + some(failing) + ": check rsyncd on the other nodes, and the replicator's log"
+	case idle != nil:
+		return "replication is not running on " + some(idle) + ": check its daemons"
+	}
+	return ""
+}
