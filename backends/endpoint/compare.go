@@ -138,12 +138,14 @@ func compareLegs(was, is *Leg, noReplay bool) (out []Difference) {
 	if was.Status != is.Status {
 		level := Critical
 		switch {
-		case was.Status >= 400 && is.Status < 400: // the new release fixes it
+		case is.expected, !was.expected && was.Status >= 400 && is.Status < 400: // the new release fixes it
 			level = Note
 		case was.Status >= 500:
 			level = Warning
 		}
 		add("status", level, "status %d instead of %d", is.Status, was.Status)
+	} else if was.fault == "" && is.fault != "" {
+		add("text", Critical, "%s", is.fault)
 	}
 	if is.TLS < was.TLS {
 		add("tls", Critical, "TLS %s instead of %s", is.TLS, was.TLS)

@@ -2,7 +2,14 @@ package endpoint
 
 import "slices"
 
-const behindProxy = "HTTPS_PROXY is set, and Ringside probes only directly"
+// explainProxy says why a site that needs a proxy is not measurable.
+func (r *Report) explainProxy() string {
+	variable := "HTTPS_PROXY"
+	if r.plain {
+		variable = "HTTP_PROXY"
+	}
+	return variable + " is set, and Ringside probes only directly"
+}
 
 // doubt marks as not measurable the failures that say more about this machine than about the
 // endpoint.
@@ -15,14 +22,16 @@ func (r *Report) doubt() {
 			for i := range legs {
 				switch l := &legs[i]; {
 				case r.proxied && !reached && l.State == Unmeasured:
-					l.Why += "; " + behindProxy
+					l.Why += "; " + r.explainProxy()
 				case !l.failed():
 				case r.proxied && !reached:
-					l.doubt("no direct connection; " + behindProxy)
+					l.doubt("no direct connection; " + r.explainProxy())
 				case l.asked && l.Failure == Broken && l.FirstByte == 0:
 					l.doubt("the server requires a client certificate")
 				case l.hurried && l.Failure == Silent && l.Handshake > 0:
 					l.doubt("the handshake succeeds, but this command cannot wait for the response")
+				case l.hurried && l.Failure == Silent && l.ready:
+					l.doubt("the port is open, but this command cannot wait for the response")
 				}
 			}
 		}

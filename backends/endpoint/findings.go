@@ -50,7 +50,7 @@ type Finding struct {
 // text may contain "{on}", a placeholder for the addresses that share the finding.
 type rule func(*Report, *Address) Finding
 
-var rules = []rule{dead, badCertificate, expiring, serverError, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, clientError, slow, unmeasured}
+var rules = []rule{dead, badCertificate, expiring, serverError, unexpectedAnswer, otherAnswer, worksAlone, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, clientError, slow, unmeasured}
 
 // judge sets the state of each leg and fills in the findings.
 func (r *Report) judge() {
@@ -89,9 +89,13 @@ func (r *Report) judge() {
 
 func (r *Report) stateOf(a *Address, l *Leg) State {
 	switch {
+	case r.plain && l.Protocol != HTTP1:
+		return NotOffered
 	case l.State == Unmeasured:
 		return Unmeasured
-	case l.Status >= 500, l.Protocol == HTTP3 && a.otherSite:
+	case l.isServerError(), l.fault != "":
+		return Fails
+	case l.Protocol == HTTP3 && a.otherSite, l.Answered() && a.unlike != nil:
 		return Fails
 	case l.Answered():
 		return Works
@@ -170,7 +174,7 @@ func (r *Report) on(list []netip.AddrPort) string {
 // aboutDNS returns the findings that concern the DNS name rather than a single address.
 func (r *Report) aboutDNS() (out []Finding) {
 	if len(r.Addresses) == 0 && r.proxied {
-		return []Finding{{Kind: "unmeasured", Text: "not measurable from here: this machine finds no address for it; " + behindProxy}}
+		return []Finding{{Kind: "unmeasured", Text: "not measurable from here: this machine finds no address for it; " + r.explainProxy()}}
 	} else if len(r.Addresses) == 0 {
 		return []Finding{{Kind: "no-address", Level: Critical, Text: "the name has no address in DNS", Users: "nobody can reach " + r.Host, Fix: "check the name, or publish its A and AAAA records"}}
 	}

@@ -153,7 +153,7 @@ func TestTargets(t *testing.T) {
 		"public@[2001:db8::1]:8443": "public@[2001:db8::1]:8443 https://api.example/ [[2001:db8::1]:8443] /etc/ringside/ca.pem",
 		"x.example/@me":             "x.example/@me https://x.example/@me []",
 		"https://me:pw@x.example":   "the URL of x.example must not contain a login",
-		"http://x.example":          "an endpoint needs a URL that starts with https:// and a host name",
+		"ftp://x.example":           "an endpoint needs a URL that starts with https:// or http:// and a host name",
 	} {
 		x, err := Parse(text, known)
 		got := strings.TrimSpace(fmt.Sprintf("%s %s %v%s %s", x.Name, x.URL, x.Addresses, x.Via, x.CA))

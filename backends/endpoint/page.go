@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -22,8 +23,9 @@ import (
 
 // Size and time limits for reading a response body, which may be a stream.
 const (
-	mostBody = 32 << 10
-	bodyWait = 300 * time.Millisecond
+	mostBody     = 32 << 10
+	mostSearched = 1 << 20 // for an expected text
+	bodyWait     = 300 * time.Millisecond
 )
 
 // get sends the request and records the response. It does not follow redirects.
@@ -46,8 +48,13 @@ func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, be
 	l.RoundTrips++
 	l.Colour, l.server = sanitize.Line(cmp.Or(res.Header.Get(fleet.ColourHeader), res.Header.Get(p.Tells))), strings.ToLower(res.Header.Get("Server"))
 	l.altSvc = altPorts(strings.Join(res.Header.Values("Alt-Svc"), ","), p.url.Hostname())
-	defer time.AfterFunc(max(bodyWait, p.Limit/10), cancel).Stop()
-	body, err := bound.All(io.LimitReader(res.Body, mostBody), mostBody) // a longer body is not an error
+
+	most, wait := int64(mostBody), max(bodyWait, p.Limit/10)
+	if p.ExpectText != "" {
+		most, wait = mostSearched, p.patience
+	}
+	defer time.AfterFunc(wait, cancel).Stop()
+	body, err := bound.All(io.LimitReader(res.Body, most), mostSearched) // a longer body is not an error
 	if err != nil && ctx.Err() == nil {
 		l.Status = 0
 		return fmt.Errorf("the response was cut off after %s: %w", human.Count(len(body), "byte"), err)
@@ -55,14 +62,41 @@ func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, be
 	if l.page = pageOf(res.StatusCode, res.Header.Get("Location"), body); ctx.Err() != nil {
 		l.page.cut = true
 	}
+	p.judgeResponse(l, body)
 	return nil
+}
+
+// judgeResponse notes what is wrong with a leg's response.
+func (p *prober) judgeResponse(l *Leg, body []byte) {
+	l.expected = l.Status == p.ExpectStatus
+
+	switch {
+	case !l.expected && p.ExpectStatus != 0:
+		l.fault = fmt.Sprintf("returns status %d instead of %d", l.Status, p.ExpectStatus)
+	case !l.isServerError() && !bytes.Contains(body, []byte(p.ExpectText)):
+		l.fault = fmt.Sprintf("lacks the text %.40q", p.ExpectText)
+	}
+	l.Why = l.fault
+}
+
+func (l *Leg) isServerError() bool { return l.Status >= 500 && !l.expected }
+
+// isThrottled reports whether the leg got one of the statuses that rate limits answer with.
+func (l *Leg) isThrottled() bool {
+	return !l.expected && (l.Status == http.StatusTooManyRequests || l.Status == http.StatusServiceUnavailable)
+}
+
+// answersWell reports whether the leg got a response with which nothing is wrong in itself.
+func (l *Leg) answersWell() bool {
+	return l.Answered() && l.fault == "" && !l.isServerError() && !l.isThrottled()
 }
 
 // page is a fingerprint of a response, precise enough to distinguish one site from another.
 type page struct {
-	sum  [sha256.Size]byte
-	says string // its title, redirect or first line
-	cut  bool   // the body did not arrive in time
+	sum   [sha256.Size]byte
+	says  string // its title, redirect or first line
+	start string // the first few hundred characters of what sum covers
+	cut   bool   // the body did not arrive in time
 }
 
 var (
@@ -82,7 +116,8 @@ func pageOf(status int, location string, body []byte) page {
 	}
 	text := strings.TrimSpace(sanitize.Lines(string(body)))
 	line, _, _ := strings.Cut(text, "\n")
-	return page{sum: sha256.Sum256(fmt.Appendf(nil, "%d %s", status, numbers.ReplaceAllString(text, "#"))), says: fmt.Sprintf(`%d "%.40s"`, status, line)}
+	return page{sum: sha256.Sum256(fmt.Appendf(nil, "%d %s", status, numbers.ReplaceAllString(text, "#"))),
+		start: fmt.Sprintf("%.400s", text), says: fmt.Sprintf(`%d "%.40s"`, status, line)}
 }
 
 // same reports whether two complete responses are the same page.

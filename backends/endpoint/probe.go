@@ -24,7 +24,7 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 	if err != nil {
 		return fail(err)
 	}
-	r := &Report{Name: t.Name, URL: t.ShownURL(), Host: sanitize.Line(p.url.Hostname()), Port: p.port, At: time.Now(), server: t.Server, proxied: t.proxied}
+	r := &Report{Name: t.Name, URL: t.ShownURL(), Host: sanitize.Line(p.url.Hostname()), Port: p.port, At: time.Now(), server: t.Server, proxied: t.proxied, plain: p.isPlain()}
 	lost := watchStalls()
 	var g safe.Group
 	record := sync.OnceValue(func() *Record { return p.record(ctx) })
@@ -37,6 +37,9 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 		g.Go("probe an endpoint", func() { p.address(ctx, a, record) })
 	}
 	g.Wait()
+	p.repeatFailures(ctx, r)
+	p.compareAddresses(ctx, r)
+
 	r.Record, r.Took = record(), since(r.At)
 	p.lookUpHints(ctx, r)
 	busy := lost() > p.Limit/3
@@ -107,28 +110,19 @@ func (p *prober) address(ctx context.Context, a *Address, record func() *Record)
 		a.Translated = way.translation
 	}
 	leg := func(protocol Protocol, port uint16) Leg {
-		l, at := Leg{Protocol: protocol, Port: port}, netip.AddrPortFrom(a.At.Addr(), port)
-		switch {
-		case way.none != "":
-			l.unmeasured(way.none)
-		case p.Skip != nil && p.Skip(at, protocol):
-			l.unmeasured("skipped")
-		case protocol == HTTP3 && p.Dial != nil:
-			l.unmeasured("UDP does not pass through the tunnel to this address")
-		case protocol == HTTP3:
-			p.overQUIC(ctx, at, &l)
-		default:
-			p.overTCP(ctx, at, &l)
+		if way.none != "" {
+			return Leg{Protocol: protocol, Port: port, State: Unmeasured, Why: way.none}
 		}
-		return l
+		return p.measureLeg(ctx, a, protocol, port)
 	}
+
 	const where = "probe an endpoint"
 	var tcp, rest safe.Group
 	tcp.Go(where, func() { a.Legs[h1] = leg(HTTP1, a.At.Port()) })
 	tcp.Go(where, func() { a.Legs[h2] = leg(HTTP2, a.At.Port()) })
 	rest.Go(where, func() { a.Legs[h3] = leg(HTTP3, a.At.Port()) })
 	tcp.Wait()
-	if a.serves() {
+	if a.serves() && !p.isPlain() {
 		a.AltSvc = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Legs[h1].altSvc, a.Legs[h2].altSvc))))
 		others := make([]Leg, 0, len(a.AltSvc)+len(Protocols)) // never grows, so pointers into it stay valid
 		also := func(protocol Protocol, port uint16) {
@@ -172,6 +166,25 @@ func (p *prober) address(ctx context.Context, a *Address, record func() *Record)
 	}
 }
 
+func (p *prober) measureLeg(ctx context.Context, a *Address, protocol Protocol, port uint16) Leg {
+	l := Leg{Protocol: protocol, Port: port}
+	at := netip.AddrPortFrom(a.At.Addr(), port)
+
+	switch {
+	case p.isPlain() && protocol != HTTP1:
+		l.Why = "it needs https"
+	case p.Skip != nil && p.Skip(at, protocol):
+		l.unmeasured("skipped")
+	case protocol == HTTP3 && p.Dial != nil:
+		l.unmeasured("UDP does not pass through the tunnel to this address")
+	case protocol == HTTP3:
+		p.overQUIC(ctx, at, &l)
+	default:
+		p.overTCP(ctx, at, &l)
+	}
+	return l
+}
+
 // pagesDiffer reports whether all responses over TCP were the same page, and those over
 // HTTP/3 were a different one. It returns one of the TCP legs.
 func (a *Address) pagesDiffer() (tcp *Leg, ok bool) {
@@ -184,7 +197,7 @@ func (a *Address) pagesDiffer() (tcp *Leg, ok bool) {
 		}
 	}
 	udp := &a.Legs[h3]
-	return tcp, tcp != nil && udp.steady && udp.Status < 500 && !udp.page.same(tcp.page)
+	return tcp, tcp != nil && udp.steady && udp.Status < 500 && !udp.isThrottled() && !tcp.isThrottled() && !udp.page.same(tcp.page)
 }
 
 // route is how this machine reaches an address.

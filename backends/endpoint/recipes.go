@@ -43,6 +43,10 @@ var (
 // unknown. HAProxy forwards the Server header of its backends, so "nginx" in that header is
 // only a hint, and the HAProxy recipe is included too.
 func (r *Report) recipes(store cookbook) (out []Recipe) {
+	if r.plain { // all recipes are for TLS
+		return nil
+	}
+
 	header, six := "", false
 	for a, l := range r.Legs() {
 		header, six = cmp.Or(header, l.server), six || a.At.Addr().Is6() && a.Translated != "NAT64"

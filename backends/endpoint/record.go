@@ -54,7 +54,7 @@ func (r *Record) String() string {
 // record looks up the endpoint's HTTPS record, and returns nil if there is none.
 func (p *prober) record(ctx context.Context) *Record {
 	host := strings.TrimSuffix(p.url.Hostname(), ".") + "."
-	if _, err := netip.ParseAddr(p.url.Hostname()); err == nil || host == "localhost." {
+	if _, err := netip.ParseAddr(p.url.Hostname()); err == nil || host == "localhost." || p.isPlain() {
 		return nil
 	}
 	if len(p.Addresses) > 0 || p.Via != "" {

@@ -1,4 +1,4 @@
-// Package endpoint probes an https URL the way its users reach it. One name can be reached
+// Package endpoint probes a URL the way its users reach it. One name can be reached
 // in many ways: each combination of an address and a protocol (HTTP/1.1, HTTP/2 or HTTP/3)
 // is a leg, and any leg can break independently. The package compares the legs that respond
 // with those advertised by DNS and the Alt-Svc header. It can also compare two sets of
@@ -105,6 +105,7 @@ type Report struct {
 	Findings  []Finding  `json:"findings"` // worst first
 	Stalled   bool       `json:"stalled"`  // this machine was too busy to measure some legs
 
+	plain     bool         // the URL has no TLS
 	pinned    bool         // the addresses are not from DNS
 	proxied   bool         // this machine is set up to reach it through a proxy
 	published []netip.Addr // its addresses in DNS, if they were needed; /etc/hosts may say otherwise
@@ -121,8 +122,9 @@ type Address struct {
 	ECH        Answer         `json:"ech,omitempty"`         // whether it accepts the key published in DNS
 	ECHKeys    []byte         `json:"ech_keys,omitempty"`    // the keys that the server offers instead
 
-	otherSite bool // HTTP/3 consistently returns a different page
-	twin      bool // another address differs only in its port
+	unlike    *Address // it consistently answers differently from this other address
+	otherSite bool     // HTTP/3 consistently returns a different page
+	twin      bool     // another address differs only in its port
 }
 
 // Leg is one protocol at one address.
@@ -147,6 +149,11 @@ type Leg struct {
 	Handshake   Millis       `json:"handshake_ms,omitempty"`
 	FirstByte   Millis       `json:"first_byte_ms,omitempty"`
 	Colour      string       `json:"colour,omitempty"` // from fleet.ColourHeader or Target.Tells
+
+	fault    string // how its response differs from the expected one
+	expected bool   // the configuration asks for its status
+	first    string // how it failed beside the other legs, if it works alone
+	ready    bool   // the connection was ready for the request
 
 	page   page
 	steady bool // a second request returned the same page

@@ -21,7 +21,7 @@ const mostAddresses = 16
 func (p *prober) resolve(ctx context.Context, r *Report) error {
 	host, port := p.url.Hostname(), p.port
 	if p.Via != "" {
-		u, at, err := fleet.ParseHTTPS("https://" + p.Via)
+		u, at, err := fleet.ParseEndpointURL("https://" + p.Via)
 		if err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func (p *prober) resolve(ctx context.Context, r *Report) error {
 	if err := errors.Join(err4, err6); err != nil && len(six)+len(four) == 0 {
 		hint := "check this machine's DNS server"
 		if p.proxied {
-			hint = behindProxy
+			hint = r.explainProxy()
 		}
 		return &fleet.Error{Why: "cannot look up " + host + ": " + dnsReason(err), Hint: hint, Err: err}
 	}

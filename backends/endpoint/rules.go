@@ -26,7 +26,7 @@ func dead(r *Report, a *Address) Finding {
 	switch {
 	case l.Failure == Broken || l.Failure == NoALPN:
 		f.Kind, f.Text, f.Users, f.Fix = "broken", "connections fail{on}", "visitors see a connection error", "check the server's TLS settings and its log"
-		if l.Handshake > 0 {
+		if l.Handshake > 0 || r.plain {
 			f.Fix = "check the server's log"
 		}
 	case !others(false):
@@ -37,7 +37,7 @@ func dead(r *Report, a *Address) Finding {
 	case !r.pinned:
 		f.Fix = "fix it, or remove its " + record + " record"
 	}
-	if l.Failure == Silent && l.Handshake > 0 {
+	if l.Failure == Silent && (l.Handshake > 0 || l.ready) {
 		f.Fix = "check the service behind it; if it is only slow, set timeout or pass --read-timeout"
 	}
 	if !r.pinned && others(false) {
@@ -101,7 +101,7 @@ func expiring(r *Report, a *Address) Finding {
 
 func serverError(_ *Report, a *Address) Finding {
 	for _, l := range a.Legs {
-		if l.Status >= 500 {
+		if l.isServerError() {
 			f := Finding{Kind: "status", Level: Critical, Text: fmt.Sprintf("returns status %d{on}", l.Status), Users: "visitors get an error page", Fix: "check the service behind it"}
 			if slices.ContainsFunc(a.Legs[:], func(l Leg) bool { return l.State == Works }) {
 				f.Text = string(l.Protocol) + " " + f.Text
@@ -112,11 +112,21 @@ func serverError(_ *Report, a *Address) Finding {
 	return Finding{}
 }
 
+func unexpectedAnswer(_ *Report, a *Address) Finding {
+	for _, l := range a.Legs {
+		if l.fault != "" && !l.isServerError() {
+			return Finding{Kind: "unexpected", Level: Critical, Text: l.fault + "{on}", Users: "visitors get the wrong page",
+				Answered: string(l.Protocol) + " returns " + l.page.says, Fix: "check the service behind it, and which site the server chooses"}
+		}
+	}
+	return Finding{}
+}
+
 // clientError reports an HTTP status indicating that the leg works but the URL may be
 // mistyped.
 func clientError(_ *Report, a *Address) Finding {
 	for _, l := range a.Legs {
-		if l.Status/100 == 4 {
+		if l.Status/100 == 4 && !l.expected && l.State == Works {
 			return Finding{Kind: "status-4xx", Text: fmt.Sprintf("returns status %d{on}", l.Status), Fix: "if that is not expected, check the URL's path"}
 		}
 	}
@@ -145,7 +155,7 @@ func noHTTP1(_ *Report, a *Address) Finding {
 
 func noHTTP2(r *Report, a *Address) Finding {
 	switch l := &a.Legs[h2]; {
-	case !l.failed() || !a.serves():
+	case !l.failed() || !a.serves() || r.plain:
 		return Finding{}
 	case l.State == NotOffered:
 		return Finding{Kind: "h2-missing", Text: "HTTP/2 is not offered{on}", Recipes: r.recipes(forHTTP2)}
@@ -163,7 +173,7 @@ func noHTTP2(r *Report, a *Address) Finding {
 func noHTTP3(r *Report, a *Address) Finding {
 	l := &a.Legs[h3]
 	switch {
-	case !l.failed() || !a.serves():
+	case !l.failed() || !a.serves() || r.plain:
 		return Finding{}
 	case l.State == NotOffered && len(a.Others) > 0:
 		return Finding{} // HTTP/3 is announced on another port

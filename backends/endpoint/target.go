@@ -82,8 +82,8 @@ func Of(f *fleet.Fleet) (out []Target) {
 			continue
 		}
 		for _, x := range s.Traffic {
-			u, port, err := fleet.ParseHTTPS(strings.TrimSuffix(x.URL, "/") + s.Gate.Path)
-			if err != nil {
+			u, port, err := fleet.ParseEndpointURL(strings.TrimSuffix(x.URL, "/") + s.Gate.Path)
+			if err != nil || u.Scheme != "https" {
 				continue
 			}
 			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, CA: x.CA}, Server: kindOf(x)}
@@ -132,7 +132,7 @@ func Parse(text string, known []Target) (Target, error) {
 		if t.URL = what; !strings.Contains(what, "://") {
 			t.URL = "https://" + what
 		}
-		u, _, err := fleet.ParseHTTPS(t.URL)
+		u, _, err := fleet.ParseEndpointURL(t.URL)
 		if err != nil {
 			return t, err
 		}
@@ -178,10 +178,13 @@ type prober struct {
 	patience time.Duration // for a whole request; Limit is for the steps up to the handshake
 }
 
+// isPlain reports whether the URL has no TLS. Browsers then use only HTTP/1.1.
+func (p *prober) isPlain() bool { return p.url.Scheme == "http" }
+
 func (t Target) prober() (p *prober, err error) {
 	p = &prober{Target: t}
 	p.Limit, p.patience = cmp.Or(t.Limit, t.Timeout, usualLimit), cmp.Or(t.Limit, t.Timeout, usualPatience)
-	if p.url, p.port, err = fleet.ParseHTTPS(t.URL); err != nil {
+	if p.url, p.port, err = fleet.ParseEndpointURL(t.URL); err != nil {
 		return nil, err
 	}
 	// DNS and certificates use only the ASCII form: bücher.example is xn--bcher-kva.example.

@@ -46,6 +46,10 @@ func (p *prober) overTCP(ctx context.Context, at netip.AddrPort, l *Leg) {
 		l.fail(err)
 		return
 	}
+	if p.isPlain() {
+		return
+	}
+
 	again := Leg{Protocol: l.Protocol}
 	if resumed, err := p.askTCP(ctx, at, conf, &again); err == nil {
 		l.Resumes, l.steady = answer(resumed), again.page.same(l.page)
@@ -86,6 +90,10 @@ func (p *prober) askTCP(ctx context.Context, at netip.AddrPort, conf *tls.Config
 	}
 	defer raw.Close()
 	l.Connect, l.RoundTrips = since(began), 1
+	if p.isPlain() {
+		return false, p.getOver(ctx, raw, began, l)
+	}
+
 	c := tls.Client(raw, conf)
 	if err := c.HandshakeContext(opening); err != nil {
 		return false, err
@@ -96,13 +104,21 @@ func (p *prober) askTCP(ctx context.Context, at netip.AddrPort, conf *tls.Config
 	if l.Protocol == HTTP2 && st.NegotiatedProtocol != alpn[HTTP2] {
 		return false, errNoALPN
 	}
+	return st.DidResume, p.getOver(ctx, c, began, l)
+}
+
+// getOver sends the request on an open connection.
+func (p *prober) getOver(ctx context.Context, c net.Conn, began time.Time, l *Leg) error {
+	l.ready = true
+	dial := func(context.Context, string, string) (net.Conn, error) { return c, nil }
+
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(l.Protocol == HTTP1)
 	protocols.SetHTTP2(l.Protocol == HTTP2)
 	t := bound.NewTransport(&http.Transport{Protocols: protocols, DisableCompression: true,
-		DialTLSContext: func(context.Context, string, string) (net.Conn, error) { return c, nil }}, bound.Rule{Kind: bound.Free}.Always)
+		DialContext: dial, DialTLSContext: dial}, bound.Rule{Kind: bound.Free}.Always)
 	defer t.CloseIdleConnections()
-	return st.DidResume, p.get(ctx, t, http.MethodGet, began, l)
+	return p.get(ctx, t, http.MethodGet, began, l)
 }
 
 // hidden reports whether the server accepts the ECH keys published in DNS, and returns any
@@ -155,6 +171,8 @@ func (l *Leg) fail(err error) {
 		l.Failure, l.Why = Silent, "no answer on "+l.place()
 		if l.Handshake > 0 {
 			l.Why = "the handshake succeeds, but no response follows"
+		} else if l.ready {
+			l.Why = l.place() + " is open, but no response follows"
 		} else if l.Connect > 0 {
 			l.Why = l.place() + " is open, but the TLS handshake gets no answer"
 		}

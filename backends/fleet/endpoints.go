@@ -11,31 +11,36 @@ import (
 // KindEndpoint is the target kind of endpoints.
 const KindEndpoint = "endpoint"
 
-// Endpoint is an https URL that users connect to.
+// Endpoint is a URL that users connect to.
 type Endpoint struct {
-	Name        string        `key:"name" doc:"Name of the endpoint."`
-	Site        string        `key:"site"`
-	Environment string        `key:"environment"`
-	URL         string        `key:"url" need:"yes" doc:"The https URL that users request."`
-	Addresses   []string      `key:"addresses" doc:"IP addresses to probe, each with an optional port. Default: those in DNS."`
-	Nameserver  string        `key:"nameserver" doc:"IP address of the DNS server to query, with an optional port. Default: the system's."`
-	CA          string        `key:"ca" doc:"CA file. Default: the system's CAs."`
-	Every       time.Duration `key:"every" doc:"How often it is probed. Default: 5m."`
-	Timeout     time.Duration `key:"timeout" doc:"Time limit for each request. Default: 3s to connect, and 10s for the response."`
-	Service     string        `key:"service" doc:"Service behind it. Each swap of that service compares all legs."`
-	Passthrough bool          `key:"passthrough" doc:"Set if the proxy passes TLS through. A swap then first compares the colours on their own ports."`
-	NoReplay    bool          `key:"no_replay" doc:"Set if requests must not be replayed. A swap then refuses a release that turns on 0-RTT."`
-	WarnOnly    bool          `key:"warn_only" doc:"Differences between the colours never stop a swap."`
+	Name         string        `key:"name" doc:"Name of the endpoint."`
+	Site         string        `key:"site"`
+	Environment  string        `key:"environment"`
+	URL          string        `key:"url" need:"yes" doc:"The https or http URL that users request."`
+	Addresses    []string      `key:"addresses" doc:"IP addresses to probe, each with an optional port. Default: those in DNS."`
+	Nameserver   string        `key:"nameserver" doc:"IP address of the DNS server to query, with an optional port. Default: the system's."`
+	CA           string        `key:"ca" doc:"CA file. Default: the system's CAs."`
+	Every        time.Duration `key:"every" doc:"How often it is probed. Default: 5m."`
+	Timeout      time.Duration `key:"timeout" doc:"Time limit for each request. Default: 3s to connect, and 10s for the response."`
+	ExpectStatus int           `key:"expect_status" doc:"The status that every answer must have. Default: any below 500."`
+	ExpectText   string        `key:"expect_text" doc:"Text that every answer must contain, within its first MiB."`
+	Service      string        `key:"service" doc:"Service behind it. Each swap of that service compares all legs."`
+	Passthrough  bool          `key:"passthrough" doc:"Set if the proxy passes TLS through. A swap then first compares the colours on their own ports."`
+	NoReplay     bool          `key:"no_replay" doc:"Set if requests must not be replayed. A swap then refuses a release that turns on 0-RTT."`
+	WarnOnly     bool          `key:"warn_only" doc:"Differences between the colours never stop a swap."`
 }
 
 // Endpoints is the section of the configuration file that lists endpoints.
-var Endpoints = NewSection[Endpoint]("endpoints", "Endpoints: https URLs to probe on every address, with HTTP/1.1, HTTP/2 and HTTP/3.", `endpoints:
+var Endpoints = NewSection[Endpoint]("endpoints", "Endpoints: URLs to probe on every address, with HTTP/1.1, HTTP/2 and HTTP/3.", `endpoints:
   - {name: www, url: "https://www.example.com/"}`)
 
 // check enforces the rules that struct tags cannot express.
 func (e Endpoint) check(d *decoder, v *value) {
-	if _, _, err := ParseHTTPS(e.URL); err != nil && e.URL != "" {
+	if _, _, err := ParseEndpointURL(e.URL); err != nil && e.URL != "" {
 		d.add(v.get("url").at, "such as https://www.example.com/", "%v", err)
+	}
+	if status := v.get("expect_status"); status != nil && !IsFinalStatus(e.ExpectStatus) {
+		d.add(status.at, "", "expect_status must be from 200 to 599")
 	}
 	for _, a := range e.Addresses {
 		if _, err := ParseAddress(a, 443); err != nil {
@@ -53,16 +58,21 @@ func (e Endpoint) check(d *decoder, v *value) {
 	}
 }
 
-// ParseHTTPS parses the URL of an endpoint and returns it with its port.
-func ParseHTTPS(text string) (u *url.URL, port uint16, err error) {
+// IsFinalStatus reports whether an HTTP response can have the status.
+func IsFinalStatus(status int) bool { return status >= 200 && status <= 599 }
+
+var portsByScheme = map[string]uint16{"https": 443, "http": 80}
+
+// ParseEndpointURL parses the URL of an endpoint and returns it with its port.
+func ParseEndpointURL(text string) (u *url.URL, port uint16, err error) {
 	u, err = url.Parse(text)
 	switch {
-	case err != nil || u.Scheme != "https" || u.Hostname() == "":
-		return nil, 0, fmt.Errorf("an endpoint needs a URL that starts with %s and a host name", "https://")
+	case err != nil || portsByScheme[u.Scheme] == 0 || u.Hostname() == "":
+		return nil, 0, fmt.Errorf("an endpoint needs a URL that starts with %s and a host name", "https:// or http://")
 	case u.User != nil:
 		return nil, 0, fmt.Errorf("the URL of %s must not contain a login", u.Hostname())
 	case u.Port() == "":
-		return u, 443, nil
+		return u, portsByScheme[u.Scheme], nil
 	}
 	n, err := strconv.ParseUint(u.Port(), 10, 16)
 	if err != nil || n == 0 {

@@ -148,7 +148,12 @@ func counts(f *fleet.Fleet) string {
 			text += ", " + human.Count(c.n, c.what)
 		}
 	}
-	f.Sections(func(name string, entries int) { text += ", " + human.Count(entries, strings.TrimSuffix(name, "s")) })
+	f.Sections(func(name string, entries int) {
+		if entries == 1 {
+			name = strings.TrimSuffix(strings.Replace(name, "boxes", "box", 1), "s")
+		}
+		text += fmt.Sprintf(", %d %s", entries, name)
+	})
 	return text
 }
 

@@ -33,14 +33,14 @@ func TestEndpoints(t *testing.T) {
 		says string
 	}{
 		{"check web.example@127.0.0.1 --details", cli.PluginOK, "3 of 3 legs work | legs=3 failed=0 cert_hours=1465"},
-		{"check search.example@127.0.0.1", cli.PluginOK, "quic reuseport"},
+		{"check search.example@127.0.0.1 --details", cli.PluginOK, "quic reuseport"},
 		{"check web.example@127.0.0.1 search.example@127.0.0.1:9 -o json", cli.PluginCritical, `[{"name":"search.example@127.0.0.1:9"`},
 		{"check --compare web.example@127.0.0.1 search.example@127.0.0.1", cli.PluginCritical, "HTTP/3 on IPv4: lost"},
 		{"check --compare search.example@127.0.0.1 web.example@127.0.0.1", cli.PluginOK, "now answers"},
 		{"check --compare web.example@127.0.0.1:9 search.example@127.0.0.1:9", cli.PluginUnknown, "cannot compare"},
 		{"check web.example --ca /nowhere", cli.PluginUnknown, "ENDPOINT UNKNOWN"},
 		{"check --compare web.example", cli.PluginUnknown, "needs two"},
-		{"check http://web.example", cli.PluginUnknown, "https://"},
+		{"check ftp://web.example", cli.PluginUnknown, "https://"},
 	} {
 		// The lab's proxy answers 503 if the machine stalls during its first health check.
 		var r result

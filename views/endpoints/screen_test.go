@@ -87,7 +87,7 @@ func TestPage(t *testing.T) {
 
 func TestNewAddress(t *testing.T) {
 	t.Parallel()
-	start(t, 80, 20).Press("ctrl+n").Text("http://x").Press("enter").See("needs a URL")
+	start(t, 80, 20).Press("ctrl+n").Text("ftp://x").Press("enter").See("needs a URL")
 	start(t, 80, 20).Press("ctrl+n").Text("127.0.0.1:9").Press("enter").Await("its result", "127.0.0.1:9, IPv4 127.0.0.1")
 }
 

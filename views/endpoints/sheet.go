@@ -145,7 +145,9 @@ func (s *Sheet) Address(a *endpoint.Address) {
 	s.Legs(a)
 	for _, l := range slices.Concat(a.Legs[:], a.Others) {
 		text := fmt.Sprintf("%s: %s", l.State, l.Why)
-		if l.Answered() {
+		if l.Answered() && l.TLS == "" {
+			text = fmt.Sprintf("status %d, without TLS; connected after %s", l.Status, l.Connect)
+		} else if l.Answered() {
 			text = fmt.Sprintf("status %d, TLS %s, %s, %s; ", l.Status, l.TLS, l.Cipher, map[bool]string{true: "post-quantum", false: "not post-quantum"}[l.PostQuantum])
 			if l.Connect > 0 {
 				text += "connected after " + l.Connect.String() + ", "

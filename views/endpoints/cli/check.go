@@ -19,7 +19,8 @@ import (
 )
 
 func endpointsCheck(a *cli.App) *cobra.Command {
-	var ca, nameserver string
+	var ca, nameserver, text string
+	var status int
 	var compare, details bool
 	c := &cobra.Command{Use: "check [NAME|URL...]", Short: "Probe every address and protocol, and show what to fix", ValidArgsFunction: a.Completion(completeEndpoints),
 		Long: `Probe each address of an endpoint with HTTP/1.1, HTTP/2 and HTTP/3, and compare the
@@ -33,13 +34,18 @@ unless it is announced. --read-timeout sets the timeout for each request (defaul
 endpoint's timeout, or 3s to connect and 10s for the response).`,
 		Example: "  ringside endpoints check www.example.com\n  ringside endpoints check --compare www.example.com@203.0.113.10 www.example.com@203.0.113.20"}
 	c.Flags().BoolVar(&compare, "compare", false, "show what users would lose by moving from the first endpoint to the second")
-	c.Flags().BoolVar(&details, "details", false, "show all measurements for each leg")
+	c.Flags().BoolVar(&details, "details", false, "show all measurements, and how to turn on what is not offered")
+	c.Flags().IntVar(&status, "expect-status", 0, "require this `status` of every answer")
+	c.Flags().StringVar(&text, "expect-text", "", "require this `text` in every answer")
 	c.Flags().StringVar(&ca, "ca", "", "trust the CAs in this `file` instead of the system's")
 	c.Flags().StringVar(&nameserver, "nameserver", "", "query the DNS server at this `address` instead of the system's")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		targets, err := endpointTargets(a, args)
 		if compare && len(args) != 2 {
 			err = cli.Usagef("--compare needs two endpoints")
+		}
+		if c.Flags().Changed("expect-status") && !fleet.IsFinalStatus(status) {
+			err = cli.Usagef("--expect-status must be from 200 to 599")
 		}
 		if err == nil && nameserver != "" {
 			_, err = fleet.ParseAddress(nameserver, 53)
@@ -49,6 +55,8 @@ endpoint's timeout, or 3s to connect and 10s for the response).`,
 		}
 		for i, t := range targets {
 			targets[i].CA, targets[i].Nameserver = cmp.Or(ca, t.CA), cmp.Or(nameserver, t.Nameserver)
+			targets[i].ExpectStatus = cmp.Or(status, t.ExpectStatus)
+			targets[i].ExpectText = cmp.Or(text, t.ExpectText)
 		}
 		all := probe(ctx, a, targets)
 		if ctx.Err() != nil {
@@ -138,7 +146,7 @@ func printVerdicts(a *cli.App, all []endpoints.Endpoint, details bool) error {
 		p := endpointSheet(a)
 		p.Grid(v.Report)
 		for _, f := range v.Findings {
-			if f.Level == endpoint.Note && len(list) > 1 && !details {
+			if f.Level == endpoint.Note && (len(list) > 1 || f.Recipes != nil) && !details {
 				p.Headline(f.Level, f.Text)
 			} else {
 				p.Finding(f)
