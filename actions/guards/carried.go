@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/identity"
 	"ringside/actions/impact"
+	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 )
 
@@ -25,7 +26,8 @@ func checkCarriedHolds(ctx context.Context, env *actions.Env, p *actions.Plan) a
 	}
 
 	var found []actions.Finding
-	guests := sync.OnceValue(func() []fleet.Target { return findGuests(env, outage) })
+	hosted := slices.DeleteFunc(impact.GuestsOf(env.Fleet, env.State(), outage.Hosts...), func(g impact.Guest) bool { return g.State == cloud.Stopped })
+	guests := sync.OnceValue(func() []fleet.Target { return findGuests(env, outage, hosted) })
 	for _, h := range holds {
 		block := func(subject, text string) {
 			found = append(found, actions.NewFinding("hold/held", actions.Block, subject, text).Affecting(h.Identity()))
@@ -35,11 +37,22 @@ func checkCarriedHolds(ctx context.Context, env *actions.Env, p *actions.Plan) a
 				block(host, fmt.Sprintf("runs %s, put on hold by %s: %s; skip the host or remove the hold", h.Target, h.By, h.Why))
 			}
 		}
+		for _, g := range hosted {
+			if h.Target.Kind == fleet.KindInstance && identity.HoldApplies(env, h, g.Target()) {
+				block(g.On, fmt.Sprintf("runs %s, put on hold by %s: %s; skip the host or remove the hold", h.Target, h.By, h.Why))
+			}
+		}
 		if slices.ContainsFunc(guests(), func(t fleet.Target) bool { return identity.HoldApplies(env, h, t) || runsOn(env, h, t) }) {
-			block(h.Target.String(), fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip the instance or remove the hold", h.By, h.Why))
+			block(h.Target.String(), fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip what carries it, or remove the hold", h.By, h.Why))
 		}
 	}
-	return actions.Found(found...).Or("hold/carried", "nothing that runs there is on hold", env.Now())
+
+	evidence := "nothing that runs there is on hold"
+	mayHideGuests := outage.Hosts != nil && impact.ExplainHiddenGuests(env.Fleet, env.State()) != ""
+	if mayHideGuests || impact.UnseenGuests(env.Fleet, env.State(), outage.Hosts...) != nil {
+		evidence = "nothing seen there is on hold; any guests are not visible"
+	}
+	return actions.Found(found...).Or("hold/carried", evidence, env.Now())
 }
 
 // runsOn reports whether the target of a hold runs on a host or an engine.
@@ -65,13 +78,18 @@ func runsOn(env *actions.Env, h actions.Hold, carrier fleet.Target) bool {
 	return (h.Account == "" && name == carrier.Name) || h.On.Meet(identity.KeysOf(env, carrier))
 }
 
-// findGuests returns the hosts, engines and sandboxes that the instances of an outage are known as.
-func findGuests(env *actions.Env, outage impact.Outage) (guests []fleet.Target) {
-	if outage.Instances == nil {
+// findGuests returns the hosts, engines and sandboxes that an outage's instances, and the guests of
+// its hosts, are known as.
+func findGuests(env *actions.Env, outage impact.Outage, hosted []impact.Guest) (guests []fleet.Target) {
+	machines := slices.Clone(outage.Instances)
+	for _, g := range hosted {
+		machines = append(machines, g.Target(), fleet.Target{Kind: fleet.KindHost, Name: g.On})
+	}
+	if machines == nil {
 		return nil
 	}
 
-	f, hosts := impact.AsHosts(env.Fleet, env.State(), outage.Instances)
+	f, hosts := impact.AsHosts(env.Fleet, env.State(), machines)
 	for _, name := range hosts {
 		guests = append(guests, fleet.Target{Kind: fleet.KindHost, Name: name})
 	}
@@ -80,7 +98,7 @@ func findGuests(env *actions.Env, outage impact.Outage) (guests []fleet.Target) 
 			guests = append(guests, fleet.Target{Kind: fleet.KindEngine, Name: e.Name})
 		}
 	}
-	for _, t := range outage.Instances {
+	for _, t := range machines {
 		if s := impact.SandboxOf(env.State(), t); s != nil {
 			guests = append(guests, fleet.Target{Kind: fleet.KindSandbox, Scope: t.Scope, ID: s.Name, Name: s.Name})
 		}

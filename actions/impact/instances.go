@@ -1,14 +1,12 @@
 package impact
 
 import (
-	"fmt"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
-	"ringside/backends/base/human"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -77,25 +75,48 @@ func (p AddressIndex) Of(in *cloud.Instance, site string) (out []fleet.Target) {
 // appear as hosts. It also returns the names of those hosts. This lets all checks for host
 // loss apply to instances too. A target is an instance or a hypervisor host.
 func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fleet, []string) {
-	var hosts []string
-	var places AddressIndex
-	for _, c := range fleet.Clouds.Of(f) {
-		list, _ := Instances(s, c.Name)
-		whole := c.Host != "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == c.Host })
-		for i := range list.Items {
-			in := &list.Items[i]
-			if !(whole && in.State != cloud.Stopped) && !slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindInstance && t.ID == in.ID }) {
-				continue
-			}
-			if places == nil {
-				copied := *f
-				copied.Hosts, copied.Engines = slices.Clone(f.Hosts), slices.Clone(f.Engines)
-				f, places = &copied, IndexAddresses(f)
-			}
-			hosts = append(hosts, adopt(f, c.Name+"/"+in.Name, in, places.Of(in, c.Site))...)
+	var down []Guest
+	hypervisors, isTarget := map[string]bool{}, map[string]bool{}
+	for _, t := range targets {
+		switch t.Kind {
+		case fleet.KindHost:
+			hypervisors[t.Name] = true
+		case fleet.KindInstance:
+			isTarget[t.ID] = true
 		}
 	}
-	return f, hosts
+	for _, c := range fleet.Clouds.Of(f) {
+		list, _ := Instances(s, c.Name)
+		for _, in := range list.Items {
+			if isTarget[in.ID] {
+				down = append(down, Guest{Instance: in, Cloud: c})
+			}
+		}
+	}
+	if down = append(down, findRunningGuests(f, s, hypervisors)...); len(down) == 0 {
+		return f, nil
+	}
+
+	copied := *f
+	copied.Hosts, copied.Engines = slices.Clone(f.Hosts), slices.Clone(f.Engines)
+	places := IndexAddresses(f)
+
+	var hosts []string
+	for _, g := range down {
+		if !g.Foreign || places.identifies(g) {
+			hosts = append(hosts, adopt(&copied, g.Cloud.Name+"/"+g.Name, &g.Instance, places.Of(&g.Instance, g.Cloud.Site))...)
+		}
+	}
+	return &copied, hosts
+}
+
+// identifies reports whether another project's guest is a machine of the fleet. Projects reuse names
+// and private addresses, so it takes both, or a floating address.
+func (p AddressIndex) identifies(g Guest) bool {
+	byName := p.Of(&cloud.Instance{Name: g.Name}, g.Cloud.Site)
+	return slices.ContainsFunc(g.Parts, func(part cloud.Part) bool {
+		return slices.ContainsFunc(p[part.Name], func(t fleet.Target) bool { return part.Kept || slices.Contains(byName, t) })
+	})
 }
 
 // adopt returns the hosts that correspond to an instance, adding a host to f if there is
@@ -127,22 +148,6 @@ func withGuests(f *fleet.Fleet, s *watch.State, hosts []string) (*fleet.Fleet, [
 	return f, slices.Concat(hosts, guests)
 }
 
-// guestsOn returns the virtual machines that go down with hypervisors.
-func guestsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Time) (out []Loss) {
-	for _, c := range fleet.Clouds.Of(f) {
-		if !hosts[c.Host] {
-			continue
-		}
-		list, e := Instances(s, c.Name)
-		if names := namesOf(list.Items, func(in cloud.Instance) bool { return in.State != cloud.Stopped }); names != nil {
-			out = append(out, loss("instances/running", "warn", c.Host, fmt.Sprintf("runs %s of %s: %s", human.Count(len(names), "instance"), c.Name, some(names))).affecting(names))
-		} else if e.Facts == nil || e.Err != nil || list.Missing != "" {
-			out = append(out, loss("instances/unread", "warn", c.Host, "is the hypervisor "+c.Name+", which does not answer: its instances are unknown"))
-		}
-	}
-	return out
-}
-
 // SandboxOf returns the sandbox that corresponds to an instance in the latest listing, or
 // nil.
 func SandboxOf(s *watch.State, t fleet.Target) *sandbox.Sandbox {
@@ -170,9 +175,10 @@ func Overdue(in cloud.Instance, now time.Time) bool {
 	return in.State == cloud.Running && !in.Until.IsZero() && in.Until.Before(now)
 }
 
-// CloudProblems returns at most four problems for each cloud, regardless of how many
-// instances are affected.
+// CloudProblems returns a few problems for each cloud and one for each dead compute node, regardless
+// of how many instances are affected.
 func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem) {
+	out = findDeadNodes(f, s)
 	for _, c := range fleet.Clouds.Of(f) {
 		list, e := Instances(s, c.Name)
 		add := func(id, text, why string, since time.Time) *Problem {
@@ -186,6 +192,9 @@ func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem
 		}
 		if list.Missing != "" {
 			add("partial", "its list of instances is incomplete", list.Missing, time.Time{}).Advise("see which are unknown: %s", advice.Command("instances list", "state:unknown"))
+		}
+		if p := PlacementOf(s, c.Name); p.Unread != "" && !p.Denied && list.Missing == "" {
+			add("guests", "cannot list the guests of its compute nodes", p.Unread, time.Time{}).Advise("try again: %s", advice.Command("instances list").WithFlag("all-projects"))
 		}
 		for _, kind := range []struct {
 			id, one, several, do string

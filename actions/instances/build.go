@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // build reads the targets, and plans the verb for those that it would change.
@@ -51,6 +52,9 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 			p.Shown[t.Key()] = shownOf(in, c.Kind)
 			note("delete", actions.Warn, deleting(in, c.Kind))
 		case cloud.Stop:
+			for _, address := range in.ReleasedByStop() {
+				note("address", actions.Note, "loses its public address "+address+", which is not elastic")
+			}
 			loss, err := c.Stopping(ctx, in)
 			if err != nil {
 				findings = append(findings, actions.NotChecked("instances/stop-unread", p.label(t), "a stop may delete it or its local disks: "+fleet.Reason(err)))
@@ -131,6 +135,9 @@ func refusals(ctx context.Context, c *cloud.Client, v cloud.Verb, list []cloud.I
 			f := actions.NewFinding("instances/protected", actions.Block, subject, o.Why)
 			f.Firm = v == cloud.Delete
 			out = append(out, f)
+		case o.ResetWorks:
+			f := actions.NewFinding("instances/state", actions.Block, subject, o.Why)
+			out = append(out, f.Advise("; a reset works: ", advice.Action(prefix+string(cloud.HardReboot), c.Target(list[i]))))
 		case o.Why != "":
 			out = append(out, actions.NewFinding("instances/state", actions.Block, subject, o.Why))
 		}

@@ -98,10 +98,11 @@ func (r planner) action(verb, help string) actions.Action {
 // needs reports whether a verb would change an instance.
 func needs(v cloud.Verb, in cloud.Instance) bool {
 	if v == cloud.HardReboot {
-		return in.State == cloud.Running || in.State == cloud.Failed
+		novaDecides := in.Native != "" && (in.State == cloud.Paused || in.State == cloud.Unknown)
+		return in.State == cloud.Running || in.State == cloud.Failed || novaDecides
 	}
 	if v == cloud.Reboot {
-		return in.State == cloud.Running
+		return in.State == cloud.Running || in.Native == "ACTIVE"
 	}
 	return in.State != cloud.Deleted && (in.State != v.Goal() || in.Requested != "")
 }

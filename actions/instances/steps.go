@@ -65,7 +65,7 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 			if err != nil {
 				return err
 			}
-			return m.await(ctx, v, p)
+			return m.await(ctx, v, p.Log)
 		}}
 	if v == cloud.Delete {
 		s.Requires = m.deletable()
@@ -74,7 +74,12 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 	}
 	if back, ok := opposite[v.Graceful()]; ok {
 		s.Final = ""
-		s.Undo = func(ctx context.Context, _ actions.Progress) error { return m.ask(ctx, back) }
+		s.Undo = func(ctx context.Context, p actions.Progress) error {
+			if err := m.ask(ctx, back); err != nil {
+				return err
+			}
+			return m.await(ctx, back, p.Log)
+		}
 		s.Undone = func(ctx context.Context) (bool, error) { return m.is(ctx, back.Goal()) }
 	}
 	return s
@@ -107,21 +112,34 @@ func (m machine) destructiveStop(v cloud.Verb, loss cloud.StopLoss) actions.Step
 	return s
 }
 
-func (m machine) await(ctx context.Context, v cloud.Verb, p actions.Progress) error {
+// await returns once the instance has the state that the verb leads to, or the cloud has given up.
+func (m machine) await(ctx context.Context, v cloud.Verb, log func(string, ...any)) error {
+	goal := v.Goal()
+	if goal == cloud.Rebooted {
+		goal = cloud.Running
+	}
+
 	for last, pause := "unknown", (retry.Backoff{Min: 200 * time.Millisecond, Max: pace}); ; {
 		in, err := m.cloud.Get(ctx, m.id)
 		now := in.Status()
 		switch {
 		case err != nil:
 			now = "unknown: " + fleet.Reason(err)
-		case settled(in, v.Goal()):
+		case settled(in, goal):
 			return nil
 		case in.Requested == "" && (in.State == cloud.Failed || in.State == cloud.Deleted || in.Fault != ""):
 			return errors.New("accepted, but the instance is now " + now)
 		}
+
+		if failure, unread := m.cloud.Failure(ctx, v, m.id); failure != "" {
+			return errors.New(failure)
+		} else if unread != nil && err == nil {
+			now += "; cannot read its action log: " + fleet.Reason(unread)
+		}
+
 		if now != last && ctx.Err() == nil {
 			last = now
-			p.Log("now: %s", now)
+			log("now: %s", now)
 		}
 		if !pause.Wait(ctx) {
 			return fmt.Errorf("accepted, but not finished; last seen: %s: %w", last, context.Cause(ctx))
@@ -139,22 +157,46 @@ func (m machine) rebootStep(v cloud.Verb, asked time.Time) actions.Step {
 			sent.Store(err == nil)
 			return err
 		},
-		Done: func(ctx context.Context) (bool, error) {
-			switch {
-			case !sent.Load():
+		Done: func(context.Context) (bool, error) {
+			if !sent.Load() {
 				return false, nil
-			case m.cloud.Kind != cloud.OpenStack:
-				return true, actions.Unconfirmed("this kind of cloud does not report reboots")
 			}
-			return m.is(ctx, cloud.Running)
+			return true, actions.Unconfirmed("this kind of cloud does not report reboots")
 		}}
-	if m.cloud.Kind == cloud.OpenStack {
-		s.Begun = func(ctx context.Context) (bool, error) {
-			events, err := m.cloud.History(ctx, m.id)
-			return slices.ContainsFunc(events, func(e cloud.Event) bool { return e.Action == "reboot" && e.Error == "" && e.At.After(asked) }), err
+	if m.cloud.Kind != cloud.OpenStack {
+		return s
+	}
+
+	s.Detached = true
+	s.Do = func(ctx context.Context, p actions.Progress) error {
+		if err := m.ask(ctx, v); err != nil {
+			return err
 		}
+		return m.awaitReboot(ctx, v, p.Log)
+	}
+	s.Begun = func(ctx context.Context) (bool, error) {
+		events, err := m.cloud.History(ctx, m.id)
+		if !slices.ContainsFunc(events, func(e cloud.Event) bool { return e.Action == "reboot" && e.At.After(asked) }) {
+			return false, err
+		}
+		return true, m.awaitReboot(ctx, v, func(string, ...any) {})
 	}
 	return s
+}
+
+// awaitReboot asks the action log in the end, since a server whose reboot nova gave up runs too.
+func (m machine) awaitReboot(ctx context.Context, v cloud.Verb, log func(string, ...any)) error {
+	if err := m.await(ctx, v, log); err != nil {
+		return err
+	}
+
+	switch failure, unread := m.cloud.Failure(ctx, v, m.id); {
+	case unread != nil:
+		return actions.Unconfirmed("it runs, but its action log cannot be read: " + fleet.Reason(unread))
+	case failure != "":
+		return errors.New(failure)
+	}
+	return nil
 }
 
 // effectsOf returns what a verb, and its undo, does to an instance. loss is what a stop costs it.

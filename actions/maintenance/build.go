@@ -99,6 +99,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	b.checkSwift(now)
 	b.checkServices(ctx, now)
 	b.checkBoot(ctx, now)
+	b.checkGuests(now)
 	plan, err := newRound(r.Set, r.env, r.params).steps()
 	if err == nil {
 		plan.Findings = append(actions.Fold(b.findings), b.held...)

@@ -197,7 +197,8 @@ func (r *round) onlyCopy(now *picture, host string) string {
 // lossOf returns what goes down with a host, apart from services and Swift.
 func (r *round) lossOf(now *picture, host string) []impact.Loss {
 	f := *r.env.Fleet
-	if enginesOn(&f, host) == nil && !slices.ContainsFunc(fleet.Clouds.Of(&f), func(c fleet.Cloud) bool { return c.Host == host }) {
+	mayHaveGuests := func(c fleet.Cloud) bool { return c.Host == host || impact.PlacementOf(now.State, c.Name).Nodes != nil }
+	if enginesOn(&f, host) == nil && !slices.ContainsFunc(fleet.Clouds.Of(&f), mayHaveGuests) {
 		return nil
 	}
 	f.Clusters, f.Services = nil, nil

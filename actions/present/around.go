@@ -21,7 +21,7 @@ func (r Reader) ReadForNewPlan(ctx context.Context, f *fleet.Fleet, targets []fl
 	for i, c := range r.Clouds.All() {
 		if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindInstance && t.Scope == c.Spec.Name }) {
 			ctx, cancel := r.WithLimit(ctx, ReadLimit)
-			r.Clouds.Sources()[i].ReadOnce(ctx, listed.Put)
+			r.Clouds.Sources()[i].OwnProject().ReadOnce(ctx, listed.Put)
 			cancel()
 		}
 	}
@@ -32,7 +32,7 @@ func (r Reader) ReadForNewPlan(ctx context.Context, f *fleet.Fleet, targets []fl
 // daemons, the Swift clusters. It leaves out the sources that are in known.
 func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, known *watch.State) *watch.State {
 	store := watch.NewStore()
-	r.readClouds(ctx, targets, known, store)
+	r.readClouds(ctx, f, targets, known, store)
 
 	planning := known != nil
 	if planning {

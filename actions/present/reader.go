@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions/impact"
 	"ringside/backends/base/safe"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
@@ -92,20 +93,30 @@ func (r Reader) readHosts(ctx context.Context, known *watch.State, store *watch.
 	survey.ReadInDetail(ctx, hosts, survey.Detail{Containers: true}, store.Put)
 }
 
-// readClouds lists the instances of the clouds that the targets are in, or are the hypervisors of.
-func (r Reader) readClouds(ctx context.Context, targets []fleet.Target, known *watch.State, store *watch.Store) {
-	for i, c := range r.Clouds.All() {
-		concerned := slices.ContainsFunc(targets, func(t fleet.Target) bool {
-			isHypervisor := t.Kind == fleet.KindHost && t.Name == c.Spec.Host
-			isInstance := t.Kind == fleet.KindInstance && t.Scope == c.Spec.Name
-			return isHypervisor || isInstance
-		})
-		if source := r.Clouds.Sources()[i]; concerned && !known.Heard(source.Name()) {
-			ctx, cancel := r.WithLimit(ctx, ReadLimit)
-			source.Read(ctx, store.Put)
-			cancel()
+// readClouds lists the instances of the clouds that the targets are in, or may be hypervisors of.
+func (r Reader) readClouds(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, known *watch.State, store *watch.Store) {
+	hosts, clouds := map[string]bool{}, map[string]bool{}
+	for _, t := range targets {
+		switch t.Kind {
+		case fleet.KindHost:
+			hosts[t.Name] = true
+		case fleet.KindInstance:
+			clouds[t.Scope] = true
 		}
 	}
+
+	safe.Each("read a cloud", r.Clouds.All(), len(r.Clouds.All()), func(i int, c *cloud.Client) {
+		ctx, cancel := r.WithLimit(ctx, ReadLimit)
+		defer cancel()
+
+		switch source := r.Clouds.Sources()[i]; {
+		case known.Heard(source.Name()):
+		case c.Kind == cloud.OpenStack && len(hosts) > 0:
+			source.ReadGuests(ctx, impact.MatchNodes(f, func(host string) bool { return hosts[host] }), store.Put)
+		case clouds[c.Spec.Name], hosts[c.Spec.Host]:
+			source.OwnProject().Read(ctx, store.Put)
+		}
+	})
 }
 
 // readServices reads engines, and the proxies and all engines of services.

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/backends/base/safe"
+	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -85,7 +86,11 @@ func (r Reader) Sweep(ctx context.Context, f *fleet.Fleet, includes func(host st
 	}
 
 	for i, c := range r.Clouds.All() {
-		if includes(c.Spec.Host) {
+		if c.Kind == cloud.OpenStack {
+			add(c.Spec.Name, func(ctx context.Context) {
+				r.Clouds.Sources()[i].ReadGuests(ctx, impact.MatchNodes(f, includes), store.Put)
+			})
+		} else if includes(c.Spec.Host) {
 			add(c.Spec.Name, func(ctx context.Context) { r.Clouds.Sources()[i].Read(ctx, store.Put) })
 		}
 	}

@@ -20,6 +20,8 @@ func (x *run) detached(ctx context.Context, s actions.Step, p *progress, earlier
 	switch {
 	case err == nil:
 		return x.result(p.index, actions.Succeeded, nil)
+	case unconfirmed(err) != nil:
+		return x.result(p.index, actions.Sent, unconfirmed(err))
 	case errors.Is(context.Cause(ctx), errLeft):
 		return x.leave(p.index, "may still be running; resume the run to keep tracking it")
 	case errors.Is(err, actions.ErrPaused):

@@ -186,7 +186,7 @@ func (c *Client) OwnerTag() string { return cmp.Or(c.Spec.OwnerTag, "owner") }
 // finish sanitizes the fields that a driver has read and derives the others. It reports
 // whether a request made by this process has just ended.
 func (c *Client) finish(in *Instance) (ended bool) {
-	for _, s := range []*string{&in.ID, &in.Name, &in.Fault, &in.Size, &in.Zone, &in.Project, &in.Native} {
+	for _, s := range []*string{&in.ID, &in.Name, &in.Fault, &in.Size, &in.Zone, &in.Project, &in.Native, &in.Host} {
 		*s = clean(*s)
 	}
 	in.Name, in.Requested = cmp.Or(in.Name, in.ID), State(clean(string(in.Requested)))

@@ -78,9 +78,13 @@ type Instance struct {
 	Native    string            `json:"native_state,omitempty"` // OpenStack's own name for the state
 	Locked    bool              `json:"locked,omitempty"`       // OpenStack only
 
-	stub bool   // the cloud knows only that it exists
-	ran  Span   // its latest running period, if the cloud lists it; To is zero while it runs
-	boot string // changes on every start, if the cloud provides such a value
+	Host string `json:"host,omitempty"` // its compute node, if OpenStack shows that to the login
+
+	task     string   // what nova is doing with it
+	borrowed []string // EC2's public addresses that are not elastic
+	stub     bool     // the cloud knows only that it exists
+	ran      Span     // its latest running period, if the cloud lists it; To is zero while it runs
+	boot     string   // changes on every start, if the cloud provides such a value
 }
 
 // Status describes the observed and requested states: "running, requested: stopped".

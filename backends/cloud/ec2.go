@@ -80,6 +80,9 @@ func (x ec2Instance) instance(project string) Instance {
 		}
 		if n.Public != "" {
 			in.Parts = append(in.Parts, Part{"address", n.Public, n.Owner != "amazon"})
+			if n.Owner == "amazon" {
+				in.borrowed = append(in.borrowed, clean(n.Public))
+			}
 		}
 	}
 	return in

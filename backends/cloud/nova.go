@@ -20,6 +20,10 @@ type server struct {
 	ID, Name, Status string
 	Task             string `json:"OS-EXT-STS:task_state"`
 	Zone             string `json:"OS-EXT-AZ:availability_zone"`
+	Host             string `json:"OS-EXT-SRV-ATTR:host"`
+	Hypervisor       string `json:"OS-EXT-SRV-ATTR:hypervisor_hostname"`
+	HostStatus       string `json:"host_status"`
+	ProjectID        string `json:"tenant_id"`
 	Created          time.Time
 	Locked           bool
 	Metadata         map[string]string
@@ -62,6 +66,14 @@ func (s server) instance(project string) Instance {
 	case in.State == Pending:
 		in.Requested = cmp.Or(in.Requested, Running)
 	}
+
+	in.Host, in.task = s.Host, s.Task
+	if uuid.MatchString(s.Hypervisor) { // a machine of Ironic, which its compute service only manages
+		in.Host = s.Hypervisor
+	} else if s.isHostDown() {
+		in.doubtHost()
+	}
+
 	for _, v := range s.Volumes {
 		in.Parts = append(in.Parts, Part{"volume", v.ID, !v.Deleted})
 	}
@@ -82,10 +94,14 @@ func (l links) more() bool {
 
 var errEndless = &reason{Trouble: Garbled, Why: "the list is too long"}
 
-// list builds each page's URL itself, so that the token is sent only to the host in the
+func (n *nova) list(ctx context.Context, _ string) (List, error) {
+	return n.listServers(ctx, url.Values{}, func(s *session, x server) Instance { return x.instance(s.project.Name) })
+}
+
+// listServers builds each page's URL itself, so that the token is sent only to the host in the
 // catalogue. It never filters by name, because nova then omits a cell that is down.
-func (n *nova) list(ctx context.Context, _ string) (out List, err error) {
-	query, stubs := url.Values{}, 0
+func (n *nova) listServers(ctx context.Context, query url.Values, convert func(*session, server) Instance) (out List, err error) {
+	stubs := 0
 	for len(out.Items) < mostInstances {
 		var page struct {
 			Servers *[]server
@@ -106,7 +122,7 @@ func (n *nova) list(ctx context.Context, _ string) (out List, err error) {
 			return List{}, &reason{Trouble: Garbled, Why: "the response is not a list of servers", Hint: "check the compute endpoint in the catalogue"}
 		}
 		for _, x := range *page.Servers {
-			in := x.instance(s.project.Name)
+			in := convert(s, x)
 			if out.Items = append(out.Items, in); in.stub {
 				stubs++
 				out.Missing = "a cell of nova does not answer for " + human.Count(stubs, "server")

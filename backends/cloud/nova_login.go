@@ -46,6 +46,8 @@ type session struct {
 	project  tokens.Project
 	user     tokens.User
 	catalog  []tokens.CatalogEntry
+
+	ownProjectOnly atomic.Bool // nova has refused to list the others
 }
 
 // region returns the region of the compute endpoint in use, which the login need not name.
@@ -67,11 +69,16 @@ type service struct{ kind, version, microversion string }
 
 var (
 	compute, computeWithCells = service{"compute", "", microversion}, service{"compute", "", cellsMicroversion}
+	keystone                  = service{"identity", "v3/", ""}
 	images, networks          = service{"image", "v2/", ""}, service{"network", "v2.0/", ""}
 )
 
 // client finds a service in the catalogue. It sends no request.
 func (s *session) client(to service) (*gophercloud.ServiceClient, error) {
+	if to == keystone { // the one that took the login
+		return &gophercloud.ServiceClient{ProviderClient: s.provider, Type: to.kind, Endpoint: s.provider.IdentityBase + to.version}, nil
+	}
+
 	var where gophercloud.EndpointOpts
 	where.ApplyDefaults(to.kind)
 	address, err := s.provider.EndpointLocator(where)

@@ -11,9 +11,10 @@ import (
 
 // Obstacle is a reason for which the cloud would refuse a verb. The zero value is none.
 type Obstacle struct {
-	Why       string
-	Protected bool  // someone locked or protected the instance
-	Unread    error // why its protection could not be read
+	Why        string
+	Protected  bool  // someone locked or protected the instance
+	ResetWorks bool  // a hard reboot gets it out of this state
+	Unread     error // why its protection could not be read
 }
 
 // Obstacles returns an Obstacle for each of the instances, which must just have been read.
@@ -34,17 +35,24 @@ func (c *Client) Obstacles(ctx context.Context, v Verb, list ...Instance) ([]Obs
 	})
 }
 
+// tasksBeforeReset are those that a hard reboot may interrupt: ALLOW_REBOOT in nova's task_states.py.
+var tasksBeforeReset = []string{"", "rebooting", "reboot_pending", "reboot_started", "rebooting_hard", "resuming", "unpausing", "pausing", "suspending"}
+
 func novaObstacle(v Verb, in Instance) Obstacle {
 	accepted := map[Verb]bool{Start: novaStarts[in.Native] != "", Stop: in.Native == "ACTIVE" || in.Native == "ERROR", Reboot: in.Native == "ACTIVE", Delete: true}
 	accepted[ForceStop] = accepted[Stop]
-	accepted[HardReboot] = slices.Contains([]string{"ACTIVE", "REBOOT", "HARD_REBOOT", "ERROR"}, in.Native)
+	accepted[HardReboot] = slices.Contains([]string{"ACTIVE", "REBOOT", "HARD_REBOOT", "ERROR", "PAUSED", "SUSPENDED"}, in.Native)
 	switch {
 	case in.Locked:
 		return Obstacle{Why: "it is locked; to unlock it, run: openstack server unlock " + in.ID, Protected: true}
+	case in.Fault == faultHostDown && v != Delete:
+		return Obstacle{Why: "its compute node " + in.Host + " is down; bring that back, or run: openstack server evacuate " + in.ID}
+	case v == HardReboot && !slices.Contains(tasksBeforeReset, in.task):
+		return Obstacle{Why: "OpenStack cannot reset a server during its task " + clean(in.task) + "; wait until that ends"}
 	case accepted[v], in.Requested == v.Goal():
 		return Obstacle{}
 	}
-	return Obstacle{Why: "OpenStack cannot " + string(v.Graceful()) + " a server in state " + in.Native}
+	return Obstacle{Why: "OpenStack cannot " + string(v.Graceful()) + " a server in state " + in.Native, ResetWorks: accepted[HardReboot] && slices.Contains(tasksBeforeReset, in.task)}
 }
 
 func (e *ec2) obstacle(ctx context.Context, v Verb, id string) (Obstacle, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -48,10 +49,14 @@ func NewSet(f *fleet.Fleet, o Options) *Set {
 		default:
 			c.Kind, c.driver = KVM, &libvirt{spec: spec, dial: o.Dial, tail: o.Tail, getenv: o.Getenv, gate: make(gate, 1)}
 		}
-		source := &Source{client: c, Source: poll.New(c.Source(), c.Every(), callLimit, func(ctx context.Context) (any, error) {
+		source := &Source{client: c, latest: new(atomic.Pointer[fleet.Reading])}
+		source.Source = poll.New(c.Source(), c.Every(), callLimit, func(ctx context.Context) (any, error) {
 			list, err := c.List(ctx)
-			return &Facts{Instances: list}, err
-		})}
+			if err != nil {
+				return nil, err
+			}
+			return &Facts{Instances: list, Placement: c.readPlacement(ctx, list)}, nil
+		})
 		c.refresh = source.Refresh
 		s.clients, s.sources = append(s.clients, c), append(s.sources, source)
 	}
@@ -91,6 +96,7 @@ func (c *Client) Every() time.Duration { return cmp.Or(c.Spec.Every, time.Minute
 // Facts is a cloud's list of instances.
 type Facts struct {
 	Instances  List
+	Placement  Placement
 	Remembered bool // saved by an earlier session; the cloud has not responded yet
 }
 
@@ -99,13 +105,44 @@ type Facts struct {
 type Source struct {
 	*poll.Source
 	client *Client
-	latest atomic.Pointer[fleet.Reading] // from Read
+	latest *atomic.Pointer[fleet.Reading] // from Read
+	placed atomic.Pointer[placedReading]
+}
+
+// placedReading is what ReadGuests last got.
+type placedReading struct {
+	fleet.Reading
+	ended time.Time
+}
+
+// OwnProject returns a source that leaves out the placement, which takes long in a large cloud.
+func (s *Source) OwnProject() *Source {
+	return &Source{client: s.client, latest: s.latest, Source: poll.New(s.Name(), s.client.Every(), callLimit, func(ctx context.Context) (any, error) {
+		list, err := s.client.List(ctx)
+		return &Facts{Instances: list}, err
+	})}
+}
+
+// ReadGuests is Read for plans on hosts, which read before every wave. Unless one of the compute
+// nodes is among those hosts, a recent reading will do.
+func (s *Source) ReadGuests(ctx context.Context, isWanted func(node string) bool, report func(fleet.Reading)) {
+	last := s.placed.Load()
+	isRecent := last != nil && time.Since(last.ended) < s.client.Every()
+	if isRecent && !slices.ContainsFunc(s.client.book.lastNodes(), isWanted) {
+		report(last.Reading)
+		return
+	}
+
+	s.Read(ctx, func(r fleet.Reading) {
+		s.placed.Store(&placedReading{r, time.Now()})
+		report(r)
+	})
 }
 
 // Recall reports the saved list, if there is one. It sends no request.
 func (s *Source) Recall(report func(fleet.Reading)) {
 	if list, at := s.client.book.last(); !at.IsZero() && at.Before(time.Now()) {
-		report(fleet.Reading{Source: s.Name(), At: at, Facts: &Facts{Instances: list, Remembered: true}})
+		report(fleet.Reading{Source: s.Name(), At: at, Facts: &Facts{Instances: list, Placement: Placement{Nodes: s.client.book.lastNodes()}, Remembered: true}})
 	}
 }
 

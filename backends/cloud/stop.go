@@ -67,3 +67,6 @@ func (c *Client) Stopping(ctx context.Context, in Instance) (loss StopLoss, err 
 	}
 	return loss, err
 }
+
+// ReleasedByStop returns the public addresses that an instance does not get back after a stop.
+func (in Instance) ReleasedByStop() []string { return in.borrowed }

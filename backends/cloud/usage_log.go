@@ -41,6 +41,7 @@ type pages struct {
 	At        time.Time        `json:"at"`
 	Instances map[string]*page `json:"instances"`
 	Missing   string           `json:"missing,omitempty"` // what the latest list lacked
+	Nodes     []string         `json:"nodes,omitempty"`   // the compute nodes, as last seen
 }
 
 type page struct {
@@ -236,4 +237,20 @@ func union(spans []Span) (out []Span) {
 		}
 	}
 	return out
+}
+
+func (b *usageLog) lastNodes() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.load()
+	return b.kept.Nodes
+}
+
+func (b *usageLog) noteNodes(nodes []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.load(); !slices.Equal(b.kept.Nodes, nodes) {
+		b.kept.Nodes = nodes
+		b.save()
+	}
 }

@@ -50,7 +50,7 @@ var demoPrices = []fleet.Price{
 // owner. The first call starts the simulations.
 func (l *Lab) AddClouds(f *fleet.Fleet) error {
 	for i, d := range demoClouds[len(l.clouds):] {
-		o := cloud.Options{Name: d.name, Kind: d.kind, Site: d.site, Environment: d.environment, Dir: l.opts.Dir}
+		o := cloud.Options{Name: d.name, Kind: d.kind, Site: d.site, Environment: d.environment, Dir: l.opts.Dir, Operator: true}
 		if l.opts.Speed > 0 {
 			o.Takes = time.Duration(float64(3*time.Second) / l.opts.Speed)
 		}

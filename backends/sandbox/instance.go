@@ -153,6 +153,10 @@ func (c inCloud) bring(ctx context.Context, s *Sandbox, v cloud.Verb) error {
 			asked, err = true, c.Do(ctx, v, in.ID)
 		case !pause.Wait(ctx):
 			err = fmt.Errorf("instance %s is still %s: %w", s.Name, in.State, ctx.Err())
+		case asked:
+			if failure, _ := c.Failure(ctx, v, in.ID); failure != "" { // without the log, the state decides
+				err = fmt.Errorf("instance %s: %s", s.Name, failure)
+			}
 		}
 		if err != nil {
 			return err

@@ -68,6 +68,7 @@ type Machine struct {
 	PerDay      float64  // what it costs in its current state
 	Unit        string
 	Priced      bool
+	Foreign     bool // of another project: it is only listed
 }
 
 // Key implements lists.Keyed.
@@ -82,7 +83,7 @@ func stale(e watch.Entry) bool {
 }
 
 // Unowned reports whether the machine is an instance with no owner.
-func (m *Machine) Unowned() bool { return impact.Unowned(m.Instance) && m.Kind != Metal }
+func (m *Machine) Unowned() bool { return impact.Unowned(m.Instance) && m.Kind != Metal && !m.Foreign }
 
 // Cost returns the daily cost, or "" if the machine has no price.
 func (m *Machine) Cost() string {
@@ -113,11 +114,19 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 		}
 		out = append(out, m)
 	}
+	seenByOperator := indexOtherProjects(s)
 	virtual, unread := map[string]bool{}, false
 	for _, c := range clouds.All() {
 		list, e := impact.Instances(s.State, c.Spec.Name)
 		unread = unread || e.Facts == nil || list.Missing != ""
 		for _, in := range list.Items {
+			if seen := seenByOperator[in.ID]; seen != nil { // a member's login sees no hosts, dead or alive
+				in.Host = seen.Host
+				if seen.State == cloud.Unknown && in.State == cloud.Running {
+					in.State, in.Fault = seen.State, seen.Fault
+				}
+			}
+
 			keys := slices.Clone(in.Addresses)
 			for _, t := range places.Of(&in, c.Spec.Site) {
 				keys, virtual[t.Key()] = append(keys, t.Key()), true
@@ -148,6 +157,38 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 		add(m, m.Key())
 	}
 	return out
+}
+
+// indexOtherProjects returns, by ID, the instances that logins now see beyond their own projects.
+func indexOtherProjects(s *screen.Snapshot) map[string]*cloud.Instance {
+	byID := map[string]*cloud.Instance{}
+	for _, c := range fleet.Clouds.Of(s.Fleet) {
+		if p := impact.PlacementOf(s.State, c.Name); p.Whole {
+			for i := range p.Others {
+				byID[p.Others[i].ID] = &p.Others[i]
+			}
+		}
+	}
+	return byID
+}
+
+// WithOtherProjects adds the instances of the projects that are not among the fleet's clouds.
+func WithOtherProjects(own []*Machine, s *screen.Snapshot) []*Machine {
+	all, listed := slices.Clone(own), map[string]bool{}
+	for _, m := range own {
+		listed[m.ID] = true
+	}
+
+	for _, c := range fleet.Clouds.Of(s.Fleet) {
+		_, e := impact.Instances(s.State, c.Name)
+		for _, in := range impact.PlacementOf(s.State, c.Name).Others {
+			if !listed[in.ID] {
+				all = append(all, &Machine{Instance: in, Target: cloud.TargetOf(c, in), Kind: cloud.OpenStack, Cloud: c.Name, Entry: e, Foreign: true})
+			}
+			listed[in.ID] = true
+		}
+	}
+	return all
 }
 
 // running returns the workloads on each machine. The map key is a host or engine key, or

@@ -4,15 +4,17 @@ import (
 	"fmt"
 	"strings"
 
+	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
 
-// around lists the host's containers and recent runs.
+// around lists the host's guests, containers and recent runs.
 func (d *detail) around(int) []string {
 	s := kit.Sheet{Theme: d.s.look.Theme}
+	d.listGuests(&s)
 	for _, e := range d.s.snap.Fleet.Engines {
 		if e.Host == d.item.Spec.Name {
 			d.engine(&s, e)
@@ -25,6 +27,24 @@ func (d *detail) around(int) []string {
 	s.Head("Recent runs")
 	d.runs(&s)
 	return s.Lines
+}
+
+func (d *detail) listGuests(s *kit.Sheet) {
+	snap, host := d.s.snap, d.item.Spec.Name
+	guests, unseen := impact.GuestsOf(snap.Fleet, snap.State, host), impact.UnseenGuests(snap.Fleet, snap.State, host)
+	if guests != nil {
+		_, entry := impact.Instances(snap.State, guests[0].Cloud.Name)
+		s.Head(fmt.Sprintf("Guests: %d, read %s ago", len(guests), screen.Since(entry.At, snap.Now)))
+	} else if unseen != nil {
+		s.Head("Guests")
+	}
+
+	for _, l := range unseen {
+		s.Paint("not checked", l.Text, s.Theme.Warn)
+	}
+	for _, g := range guests {
+		s.Text(kit.Fit(string(g.State), 9, false, "") + g.Name + s.Theme.Dim.Paint("  project "+g.Project+"  "+g.Owner))
+	}
 }
 
 func (d *detail) engine(s *kit.Sheet, e fleet.Engine) {

@@ -39,6 +39,7 @@ type Options struct {
 	Name, Kind, Site, Environment string
 	Dir                           string // directory for its socket or credentials file
 	Machines                      []Machine
+	Operator                      bool            // OpenStack only: the login sees hosts and all projects
 	Takes                         time.Duration   // delay before an accepted change takes effect
 	Page                          int             // maximum machines per list page; default 1,000
 	Seen                          func(op string) // called before each request is served
@@ -58,6 +59,8 @@ type Machine struct {
 	Cell       bool          // OpenStack only: it is in the cell that Faults.CellDown cuts off
 	Launched   time.Time     // OpenStack only: when a rebuild reset its launch time
 	Volumes    []string      // more volumes that are deleted with it; not on KVM
+	Node       string        // OpenStack only: its compute node; default compute1
+	Project    string        // OpenStack only: the ID of its project, if that is not the login's
 	Log        string        // KVM only: the file that its console is logged to
 }
 
@@ -71,6 +74,8 @@ type Faults struct {
 	ReadOnly  bool          // changes are not permitted
 	Hold      bool          // changes are accepted but do not finish
 	CellDown  bool          // OpenStack only: see Machine.Cell
+	NodeDown  string        // OpenStack only: the compute node whose service is down
+	GiveUp    bool          // OpenStack only: actions are accepted, and then only logged as failed
 	Queens    bool          // OpenStack only: microversions after 2.60 are refused
 	Purged    bool          // OpenStack only: deleted machines have left no records
 	Lag       int           // EC2 only: number of upcoming requests that do not find their instance
@@ -97,6 +102,7 @@ type machine struct {
 	started   time.Time
 	ended     time.Time // when it last stopped
 	events    []event   // oldest first
+	givenUp   []int     // indexes into events
 	userData  string
 	token     string // EC2's client token
 	cause     string // why EC2 could not start it
@@ -293,6 +299,11 @@ func (c *Cloud) enter(op string) (throttled bool) {
 	now := time.Now()
 	for _, m := range c.machines {
 		if m.task == "" || c.faults.Hold || now.Before(m.due) {
+			continue
+		}
+		if c.faults.GiveUp {
+			m.task = ""
+			m.givenUp = append(m.givenUp, len(m.events)-1)
 			continue
 		}
 		if m.cause = ""; m.task == "start" && c.faults.NoStart != "" {

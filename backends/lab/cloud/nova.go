@@ -71,7 +71,7 @@ func (c *Cloud) openStack() http.Handler {
 				answer = novaFault{500, "Unexpected API Error."}
 			case m != nil && m.Protected && r.Method != "GET":
 				answer = novaFault{409, "Instance " + m.id + " is locked"}
-			case c.faults.ReadOnly && r.Method != "GET":
+			case c.faults.ReadOnly && r.Method != "GET", !c.opts.Operator && r.URL.Query().Has("all_tenants"):
 				answer = novaFault{403, "Policy doesn't allow this to be performed."}
 			case r.PathValue("id") != "" && (m == nil || m.state == deleted && !strings.HasSuffix(pattern, "actions")):
 				answer = novaFault{404, "Instance " + r.PathValue("id") + " could not be found."}
@@ -96,6 +96,7 @@ func (c *Cloud) openStack() http.Handler {
 		return object{"token": object{"catalog": catalog, "project": object{"id": "p1", "name": c.opts.Name}, "user": object{"id": "u1", "name": "ops"}}}
 	})
 	for pattern, answer := range map[string]object{
+		"GET /v3/projects": {"projects": []object{{"id": "p2", "name": "research"}}},
 		"GET /image/v2/images":       {"images": []object{{"id": imageID, "name": "debian-13"}}},
 		"GET /network/v2.0/networks": {"networks": []object{{"id": networkID, "name": "default"}}},
 		"GET /v2.1/flavors":          {"flavors": []object{{"id": "0", "name": flavors[0]}, {"id": "1", "name": flavors[1]}, {"id": "2", "name": flavors[2]}}},
@@ -103,10 +104,11 @@ func (c *Cloud) openStack() http.Handler {
 		route(pattern, func(*http.Request, novaRequest, *machine) any { return answer })
 	}
 	route("GET /v2.1/servers/detail", c.novaList)
+	route("GET /v2.1/os-services", c.novaServices)
 	route("POST /v2.1/servers", c.novaCreate)
 	route("POST /v2.1/servers/{id}/action", c.novaAction)
 	route("GET /v2.1/os-simple-tenant-usage/p1", c.novaUsage)
-	route("GET /v2.1/servers/{id}", func(_ *http.Request, _ novaRequest, m *machine) any { return object{"server": m.server()} })
+	route("GET /v2.1/servers/{id}", func(_ *http.Request, _ novaRequest, m *machine) any { return object{"server": c.describeServer(m)} })
 	route("DELETE /v2.1/servers/{id}", func(_ *http.Request, _ novaRequest, m *machine) any { return c.begin(m, "delete") })
 	route("POST /v2.1/servers/{id}/metadata", func(_ *http.Request, body novaRequest, m *machine) any {
 		maps.Copy(m.Tags, body.Metadata)
@@ -121,12 +123,41 @@ func (c *Cloud) openStack() http.Handler {
 	})
 	route("GET /v2.1/servers/{id}/os-instance-actions", func(_ *http.Request, _ novaRequest, m *machine) any {
 		var list []object
-		for _, e := range slices.Backward(m.events) {
+		for i, e := range slices.Backward(m.events) {
 			list = append(list, object{"action": e.action, "start_time": e.at.UTC().Format(novaTime), "user_id": "u1"})
+			if slices.Contains(m.givenUp, i) {
+				list[len(list)-1]["message"] = "Error"
+			}
 		}
 		return object{"instanceActions": list}
 	})
 	return mux
+}
+
+func (m *machine) node() string { return cmp.Or(m.Node, "compute1") }
+
+func (c *Cloud) describeServer(m *machine) object {
+	server := m.server()
+	server["tenant_id"] = cmp.Or(m.Project, "p1")
+	if c.opts.Operator {
+		server["OS-EXT-SRV-ATTR:host"], server["host_status"] = m.node(), strings.ToUpper(c.stateOfNode(m.node()))
+	}
+	return server
+}
+
+func (c *Cloud) stateOfNode(node string) string {
+	if node == c.faults.NodeDown {
+		return "down"
+	}
+	return "up"
+}
+
+func (c *Cloud) novaServices(*http.Request, novaRequest, *machine) any {
+	services := map[string]object{}
+	for _, m := range c.machines {
+		services[m.node()] = object{"host": m.node(), "state": c.stateOfNode(m.node()), "status": "enabled"}
+	}
+	return object{"services": slices.Collect(maps.Values(services))}
 }
 
 func (m *machine) server() object {
@@ -162,11 +193,14 @@ func (c *Cloud) novaList(r *http.Request, _ novaRequest, _ *machine) any {
 	if err != nil {
 		return novaFault{400, err.Error()}
 	}
-	page, more := c.page(r.FormValue("marker"), c.opts.Page, func(m *machine) bool { return m.state != deleted && name.MatchString(m.Name) })
+	page, more := c.page(r.FormValue("marker"), c.opts.Page, func(m *machine) bool {
+		isVisible := m.Project == "" || r.URL.Query().Has("all_tenants")
+		return isVisible && m.state != deleted && name.MatchString(m.Name)
+	})
 	list := []object{}
 	for _, m := range page {
 		if !m.Cell || !c.faults.CellDown {
-			list = append(list, m.server())
+			list = append(list, c.describeServer(m))
 		} else if namesDownCells(r) && r.URL.RawQuery == "" {
 			list = append(list, object{"id": m.id, "status": "UNKNOWN"})
 		}
@@ -178,6 +212,9 @@ func (c *Cloud) novaUsage(r *http.Request, _ novaRequest, _ *machine) any {
 	start, _ := time.Parse("2006-01-02T15:04:05", r.FormValue("start"))
 	end, _ := time.Parse("2006-01-02T15:04:05", r.FormValue("end"))
 	page, more := c.page(r.FormValue("marker"), c.opts.Page, func(m *machine) bool {
+		if m.Project != "" {
+			return false
+		}
 		return m.Fault == "" && cmp.Or(m.Launched, m.created).Before(end) && (m.state != deleted || m.due.After(start) && !c.faults.Purged)
 	})
 	var list []object

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/backends/base/match"
 	"ringside/backends/base/selector"
 	"ringside/backends/cloud"
@@ -25,8 +26,8 @@ import (
 )
 
 const instanceNames = `An instance is NAME, CLOUD/NAME or its ID. Filters such as owner:mika, owner:none,
-project:shop, cloud:aws-tokyo, site:, kind:, state:, size:, env: and name: must all match.
-They take a|b, * and !; see ringside help choosing.`
+project:shop, cloud:aws-tokyo, site:, host:, kind:, state:, size:, env: and name: must
+all match. They take a|b, * and !; see ringside help choosing.`
 
 // InstanceChoice selects instances by name and by filter.
 type InstanceChoice struct{}
@@ -73,7 +74,7 @@ func recalled(a *cli.App) *watch.Store {
 }
 
 // cloudsFor returns the sources for the clouds that the arguments could refer to.
-func cloudsFor(a *cli.App, args []string) (out []watch.Source, err error) {
+func cloudsFor(a *cli.App, args []string) (out []*cloud.Source, err error) {
 	if _, err := a.Load(); err != nil {
 		return nil, err
 	}
@@ -97,6 +98,26 @@ func cloudsFor(a *cli.App, args []string) (out []watch.Source, err error) {
 		}
 	}
 	return out, nil
+}
+
+func ownProjects(sources []*cloud.Source) (own []watch.Source) {
+	for _, s := range sources {
+		own = append(own, s.OwnProject())
+	}
+	return own
+}
+
+// reportHiddenProjects names the logins that did not list all projects, and reports whether the
+// list may lack some. A member's login beside an operator's hides nothing.
+func reportHiddenProjects(a *cli.App, state *watch.State) (partial bool) {
+	hasOperator := impact.ExplainHiddenGuests(a.Fleet, state) == ""
+	for source, facts := range watch.Latest[*cloud.Facts](state) {
+		if p := facts.Placement; p.Unread != "" {
+			a.Complain("%s: %s", source.Source, p.Unread)
+			partial = partial || !p.Denied || !hasOperator
+		}
+	}
+	return partial
 }
 
 // parseArguments separates names from filters such as owner:mika and '!db'.
@@ -180,7 +201,7 @@ func findInstances(ctx context.Context, a *cli.App, args []string) ([]*instances
 		return nil, cli.Usagef("%w", err)
 	}
 
-	state, silent, partial := readOnce(ctx, a, sources)
+	state, silent, partial := readOnce(ctx, a, ownProjects(sources))
 	if silent && len(sources) == 1 {
 		return nil, cli.ExitQuietly(cli.ExitFailed)
 	} else if silent {
@@ -211,20 +232,22 @@ type instanceRow struct {
 	Read   time.Time `json:"read,omitzero"`
 	Stale  bool      `json:"stale"` // the cloud did not answer, so this is the last known state
 
+	Foreign bool `json:"other_project,omitempty"`
+
 	m *instances.Machine
 }
 
-func printMachines(a *cli.App, list []*instances.Machine) error {
+func printMachines(a *cli.App, list []*instances.Machine, extra ...cli.Column[instanceRow]) error {
 	var rows []instanceRow
 	for _, m := range list {
-		r := instanceRow{m.Kind, m.Cloud, m.Target.Site, m.Target.Environment, m.Instance, nil, m.Unit, m.Runs, m.Entry.At, m.Stale(), m}
+		r := instanceRow{m.Kind, m.Cloud, m.Target.Site, m.Target.Environment, m.Instance, nil, m.Unit, m.Runs, m.Entry.At, m.Stale(), m.Foreign, m}
 		if m.Priced {
 			r.PerDay = &m.PerDay
 		}
 		rows = append(rows, r)
 	}
 	now := time.Now()
-	return cli.Emit(a.Output, rows, []cli.Column[instanceRow]{
+	columns := []cli.Column[instanceRow]{
 		{Title: "NAME", Flex: true, Cell: cli.TextCell(func(r instanceRow) string { return r.Name })},
 		{Title: "CLOUD", Cell: cli.TextCell(func(r instanceRow) string { return r.Cloud })},
 		{Title: "PROJECT", Drop: 4, Cell: cli.TextCell(func(r instanceRow) string { return r.Project })},
@@ -246,7 +269,8 @@ func printMachines(a *cli.App, list []*instances.Machine) error {
 		{Title: "A DAY", Right: true, Cell: cli.TextCell(func(r instanceRow) string { return r.m.Cost() })},
 		{Title: "AGE", Right: true, Drop: 2, Cell: cli.TextCell(func(r instanceRow) string { return screen.Since(r.Created, now) })},
 		{Title: "CARRIES", Flex: true, Drop: 5, Cell: cli.TextCell(func(r instanceRow) string { return strings.Join(r.Runs, ", ") })},
-	})
+	}
+	return cli.Emit(a.Output, rows, slices.Insert(columns, 3, extra...))
 }
 
 func instanceList(a *cli.App) *cobra.Command {
@@ -254,8 +278,12 @@ func instanceList(a *cli.App) *cobra.Command {
 		Example: "  ringside instances list owner:none\n  ringside instances list --metal site:tokyo --output json"}
 	metal := c.Flags().Bool("metal", false, "include physical hosts, and check what runs on each machine")
 	known := c.Flags().Bool("known", false, "show the last known lists without querying the clouds")
+	allProjects := c.Flags().Bool("all-projects", false, "include OpenStack's other projects, and show each instance's host")
 	InstanceChoice{}.Flags(a, c)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		if *known && *allProjects {
+			return cli.Usagef("--known has no other projects, since their lists are not saved")
+		}
 		sources, err := cloudsFor(a, args)
 		if err != nil {
 			return err
@@ -267,13 +295,25 @@ func instanceList(a *cli.App) *cobra.Command {
 		case *metal:
 			state, silent, cut := readOnce(ctx, a, a.Systems().Sources())
 			*snap, partial = screen.NewPainter(a.Fleet, a.Systems()).Paint(state, screen.Ledger{}, time.Now()), silent || cut
+		case *allProjects:
+			state, silent, cut := readOnce(ctx, a, watch.Sources(sources))
+			snap.State, partial = state, silent || cut
 		default:
-			state, silent, cut := readOnce(ctx, a, sources)
+			state, silent, cut := readOnce(ctx, a, ownProjects(sources))
 			snap.State, partial = state, silent || cut
 		}
-		list, err := pickMachines(a, instances.Machines(a.Clouds, snap, *metal), args)
+
+		all := instances.Machines(a.Clouds, snap, *metal)
+		var extra []cli.Column[instanceRow]
+		if *allProjects {
+			all = instances.WithOtherProjects(all, snap)
+			extra = append(extra, cli.Column[instanceRow]{Title: "HOST", Cell: cli.TextCell(func(r instanceRow) string { return r.Host })})
+			partial = reportHiddenProjects(a, snap.State) || partial
+		}
+
+		list, err := pickMachines(a, all, args)
 		if err == nil {
-			err = printMachines(a, list)
+			err = printMachines(a, list, extra...)
 		}
 		if partial {
 			return cli.ExitQuietly(cli.ExitFailed)
