@@ -29,6 +29,7 @@ func Power(f *fleet.Fleet, s *watch.State, asked []Asked, quiet map[string]strin
 	}
 
 	var c crowd
+	unread := unreadHealth{}
 	l := new(host) // reused, since most of thousands of hosts have no problem
 	for _, h := range f.Hosts {
 		if h.BMC == nil {
@@ -41,6 +42,9 @@ func Power(f *fleet.Fleet, s *watch.State, asked []Asked, quiet map[string]strin
 		}
 		facts, _ := entry.Facts.(*bmc.Facts)
 		*l = host{Host: h, entry: entry, facts: facts, asked: by[h.Name], now: now}
+		if quiet[h.Name] == "" {
+			unread.add(l)
+		}
 		for _, rules := range hostRules {
 			for _, r := range rules {
 				if r.holds(l) {
@@ -51,7 +55,7 @@ func Power(f *fleet.Fleet, s *watch.State, asked []Asked, quiet map[string]strin
 			}
 		}
 	}
-	out := c.problems()
+	out := append(c.problems(), unread.problems()...)
 	Sort(out)
 	return out
 }
@@ -292,7 +296,12 @@ func faults(l *host) string {
 	return human.Few(l.facts.Faults, 4)
 }
 
-func whyHealth(l *host) string { return "the BMC reports its health as " + string(l.facts.Health) }
+func whyHealth(l *host) string {
+	if p := l.facts.Parts; p != nil && !p.KeptFrom.IsZero() {
+		return "last seen " + p.KeptFrom.Local().Format(time.DateTime) + "; " + DescribeGap(p.Gap).Why
+	}
+	return "the BMC reports its health as " + string(l.facts.Health)
+}
 
 func changed(l *host) time.Time { return l.facts.Changed }
 func never(*host) (t time.Time) { return t }

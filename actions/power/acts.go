@@ -44,6 +44,7 @@ var acts = []act{
 	media,
 	recovery,
 	reboot,
+	pin,
 }
 
 var powerOn = act{

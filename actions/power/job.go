@@ -42,6 +42,9 @@ func newJob(env *actions.Env, c Controllers, s seen, p params) *job {
 	j := &job{clients: c, env: env, seen: s, params: p}
 	if controller, ok := c.Controller(s.Name); ok {
 		j.Controller = controller
+		if p.Virtual {
+			j.Controller = imageBooter{controller}
+		}
 	}
 	if shell, ok := c.Shell(s.Name); ok {
 		j.shell = shell

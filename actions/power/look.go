@@ -130,6 +130,9 @@ func (a act) readOne(ctx context.Context, j *job) error {
 	if j.Controller == nil {
 		return errNoBMC
 	}
+	if a.noLogin {
+		return a.read(ctx, j)
+	}
 
 	f, err := j.Status(ctx)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 const (
 	keyMount    = "mount"
 	keyBootOnce = "boot-once"
+	keyBooted   = "booted"
 	keyEject    = "eject"
 )
 
@@ -50,6 +51,7 @@ func parseMedia(a actions.Args, p *params) error {
 	p.Eject = a["eject"] == "true"
 	if a["boot"] == "true" {
 		p.Boot = bmc.Boot{Device: bmc.CDROM, PersistentKnown: true}
+		p.Virtual = true
 	}
 
 	// checkImage's error would repeat the secret.
@@ -124,12 +126,43 @@ func mediaSteps(j *job) []actions.Step {
 	own := *j // a job remembers one request
 	once := boot.step(&own)
 	once.Key = keyBootOnce
+	once.Timeout = max(p.Timeout, actions.DefaultStepTimeout) // an older iDRAC runs a job for it
 
 	steps := append([]actions.Step{j.untilBooted(mount), j.untilBooted(once)}, j.thenWait(j.coldStartStep())...)
 	if p.Eject && j.seen.Carried != nil {
 		steps = append(steps, j.mediaStep(keyEject, "eject it from "+host, p.Image, ""))
 	}
+	if p.Virtual {
+		steps = append(steps, j.bootedStep())
+	}
 	return steps
+}
+
+// imageBooter is a BMC whose boot device cdrom is its virtual drive.
+type imageBooter struct{ Controller }
+
+func (c imageBooter) Boot(ctx context.Context) (bmc.Boot, error) { return c.ImageBoot(ctx) }
+
+func (c imageBooter) SetBoot(ctx context.Context, b bmc.Boot) (bmc.Boot, error) {
+	return c.SetImageBoot(ctx, b)
+}
+
+// bootedStep says what is known of the boot. A host that is back may have passed over the image, and
+// a boot setting is used up either way.
+func (j *job) bootedStep() actions.Step {
+	var doubt error
+	return actions.Step{Key: keyBooted, Target: j.seen.Target, Name: "check what " + j.seen.Name + " booted from", Looks: true, Undo: undoNothing,
+		Done: func(context.Context) (bool, error) { return doubt != nil, doubt },
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			doubt = actions.Unconfirmed("the BMC does not report whether the image booted: check the host's console")
+			if j.seen.Carried == nil {
+				return nil
+			}
+			if now, err := j.Boot(ctx); err == nil && now.Device == bmc.CDROM {
+				doubt = actions.Unconfirmed("the image may not have booted: the host is back, but its one-time boot setting is unused")
+			}
+			return nil
+		}}
 }
 
 // untilBooted keeps a resume from repeating a step whose effect the boot has used up.

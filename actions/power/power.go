@@ -43,6 +43,11 @@ type Controller interface {
 	SendNMI(ctx context.Context) error
 	Media(ctx context.Context) (string, error)
 	SetMedia(ctx context.Context, image string) error
+	ImageBoot(ctx context.Context) (bmc.Boot, error)
+	SetImageBoot(ctx context.Context, b bmc.Boot) (bmc.Boot, error)
+	Certificate(ctx context.Context) (bmc.Certificate, error)
+	Pinned() (string, error)
+	Pin(fingerprint string) error
 }
 
 // Shell is a host's operating system. It is implemented by *survey.Host.
@@ -84,6 +89,7 @@ type act struct {
 	effect    actions.Verb                      // set if it would harm the wrong machine
 	takesOver []string
 	surge     bool // starts hosts, which draws inrush current
+	noLogin   bool // works before the BMC is trusted
 	blind     bool // ignores the power state
 
 	there  func(bmc.Power) string                       // why there is nothing to do, or ""; may be nil
@@ -116,9 +122,10 @@ type params struct {
 	Sudo      bool          `json:"sudo,omitempty"`
 	Image     string        `json:"image,omitempty"` // to mount
 	Eject     bool          `json:"eject,omitempty"`
-	Boot      bmc.Boot      `json:"boot,omitzero"`    // requested boot override
-	Dark      bool          `json:"dark,omitempty"`   // turn the identify light off
-	Policy    bmc.Policy    `json:"policy,omitempty"` // requested restore policy
+	Virtual   bool          `json:"virtual,omitempty"` // Boot is the vendor's setting for the virtual drive; false in the runs of 0.4
+	Boot      bmc.Boot      `json:"boot,omitzero"`     // requested boot override
+	Dark      bool          `json:"dark,omitempty"`    // turn the identify light off
+	Policy    bmc.Policy    `json:"policy,omitempty"`  // requested restore policy
 }
 
 // seen is a target and its state at planning time.
@@ -139,6 +146,9 @@ type seen struct {
 	Silent  bool     `json:"silent,omitempty"`  // nothing on it answered
 	Image   string   `json:"image,omitempty"`   // what was mounted
 	Carried *carried `json:"carried,omitempty"` // nil if its return is not awaited
+
+	Certificate bmc.Certificate `json:"certificate,omitzero"`
+	Pinned      string          `json:"pinned,omitempty"` // the fingerprint that was pinned before
 
 	findings   []actions.Finding // of the reading
 	bootChosen bool              // a recent run has set Boot

@@ -266,7 +266,7 @@ func TestBootingAnImage(t *testing.T) {
 		r := newSystems(t, 1)
 		args := actions.Args{"image": "http://192.0.2.1/a.iso", "boot": "true", "eject": "true", "wait": "2m"}
 		rec := r.run(t, r.build(t, "media", args, r.hosts()...))
-		if want := "media http://192.0.2.1/a.iso, boot cdrom, cycle, media none"; rec.Status != actions.Succeeded || r.sent("sw001") != want {
+		if want := "media http://192.0.2.1/a.iso, boot cdrom, cycle, media none"; rec.Status != actions.Sent || r.sent("sw001") != want {
 			t.Errorf("%s (%s) after %q, want %q", rec.Status, rec.Error, r.sent("sw001"), want)
 		}
 

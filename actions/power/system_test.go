@@ -153,3 +153,14 @@ func (b *board) Media(context.Context) (string, error) { return b.read().Image, 
 func (b *board) SetMedia(_ context.Context, image string) error {
 	return b.asked("media "+cmp.Or(image, "none"), func(s *state) { s.Image = image })
 }
+
+func (b *board) ImageBoot(ctx context.Context) (bmc.Boot, error) { return b.Boot(ctx) }
+
+func (b *board) SetImageBoot(ctx context.Context, to bmc.Boot) (bmc.Boot, error) {
+	return b.SetBoot(ctx, to)
+}
+
+// A board has no HTTPS port.
+func (b *board) Certificate(context.Context) (bmc.Certificate, error) { return bmc.Certificate{}, nil }
+func (b *board) Pinned() (string, error)                              { return "", nil }
+func (b *board) Pin(string) error                                     { return errors.ErrUnsupported }

@@ -31,6 +31,7 @@ type Controller struct {
 	cred    fleet.Credential
 	second  fleet.Credential // holds the IPMI K_G key, if the BMC has one
 	secrets *secrets
+	pinDir  string        // "" if pins cannot be kept
 	refresh chan struct{} // signals Watch to poll now
 	silent  atomic.Bool   // the last call got no response
 

@@ -26,7 +26,7 @@ func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redf
 		return use(r)
 	}
 	if !c.auto() {
-		return &reason{Trouble: Unsupported, Why: "it needs Redfish, but the driver is ipmi", Hint: "remove driver: ipmi if the BMC has both"}
+		return &reason{Trouble: Unsupported, Why: "it needs Redfish, but the driver is ipmi", Hint: "remove driver: ipmi if the BMC has both", Err: errNoRedfish}
 	}
 
 	c.mu.Lock()
@@ -42,7 +42,7 @@ func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redf
 		return use(r)
 	}
 
-	unusable := &reason{Trouble: Unsupported, Why: "it needs Redfish: " + fleet.Reason(c.fail("", err))}
+	unusable := &reason{Trouble: Unsupported, Why: "it needs Redfish: " + fleet.Reason(c.fail("", err)), Err: c.classifyRedfish(ctx, r, err)}
 	if troubleOf(err) == WrongPassword {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -62,7 +62,10 @@ type manager struct {
 	path string
 
 	VirtualMedia, NetworkProtocol link
-	SerialConsole                 struct{ ConnectTypesSupported []string }
+	Actions                       struct {
+		OEM map[string]struct{ Target string }
+	}
+	SerialConsole struct{ ConnectTypesSupported []string }
 }
 
 // manager returns the system, and its BMC if that is listed.

@@ -3,6 +3,7 @@ package bmc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ type Part struct {
 	Detail   string `json:"detail"` // what is wrong, if the BMC says more than Health
 
 	id, listedAs string // the BMC's own ID and name for it
+	listedTwice  bool   // a standard resource may describe it too, under another name
 	needsPower   bool   // it reads as failed while the host is off, as a fan does
 }
 
@@ -44,14 +46,16 @@ func worse(a, b Health) Health {
 	return a
 }
 
-// describeFault leaves out readings, so that the text stays the same while the fault does.
-func (p Part) describeFault() string {
-	name := p.Name
-	if p.Kind != kindSensor && !strings.Contains(strings.ToLower(name), p.Kind) {
-		name = p.Kind + " " + name
+// label names the part in a fault.
+func (p Part) label() string {
+	if p.Kind != kindSensor && !strings.Contains(strings.ToLower(p.Name), p.Kind) {
+		return p.Kind + " " + p.Name
 	}
-	return name + ": " + cmp.Or(p.Detail, string(p.Health))
+	return p.Name
 }
+
+// describeFault leaves out readings, so that the text stays the same while the fault does.
+func (p Part) describeFault() string { return p.label() + ": " + cmp.Or(p.Detail, string(p.Health)) }
 
 // Condition is the immutable result of reading a host's parts.
 type Condition struct {
@@ -59,13 +63,16 @@ type Condition struct {
 	Health Health   // "" if no part reports any
 	Faults []string // worst first
 	Unread string   // why some parts were not read
+
+	Gap      Gap       `json:",omitempty"` // the kind of Unread
+	Sources  []string  `json:",omitempty"` // the protocols that reported parts
+	KeptFrom time.Time `json:",omitzero"`  // when the faults that could not be read again were last seen
 }
 
 // The parts take tens to hundreds of requests, so they are read far less often than the power.
 const (
 	partsEvery = 5 * time.Minute
 	partsAfter = 20 * time.Second // a change of power: fans need time to spin up
-	partsKept  = 30 * time.Minute // while they cannot be read again
 
 	// partsLimit is how long a command waits for the parts of one host, unless it has a deadline.
 	partsLimit = 15 * time.Second
@@ -91,53 +98,91 @@ func (c *Controller) examine(ctx context.Context) (*Facts, error) {
 
 // updateCondition reads the parts, and reports whether their condition has changed.
 func (c *Controller) updateCondition(ctx context.Context, power Power) bool {
+	var parts []Part
+	var sources []string
 	leave, err := bound.Turn(ctx, c.partLanes, walkLimit)
-	if err != nil {
+	if err == nil {
+		defer leave()
+		parts, sources, err = c.readParts(ctx, (*redfish).parts, (*ipmi).parts)
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
 		return false
 	}
-	defer leave()
 
-	parts, err := c.readParts(ctx, (*redfish).parts, (*ipmi).parts)
 	now := conditionOf(excuseUnpowered(parts, power))
-	if err != nil {
-		now.Unread = fleet.Reason(err)
-	}
+	now.Sources = sources
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	was := c.condition
-	knowsLess := was != nil && err != nil && len(was.Faults) > len(now.Faults)
-	if knowsLess && time.Since(was.At) < partsKept {
-		return false
+	if err != nil {
+		now.Unread, now.Gap = fleet.Reason(err), gapOf(err)
+		if now.Gap == GapTime && ctx.Err() == nil { // it had all of walkLimit, so nobody can wait longer
+			now.Gap = GapParts
+		}
+		now.keepFaults(was, parts)
+	}
+	c.condition = now
+
+	return was == nil || !now.saysTheSame(was)
+}
+
+func (c *Condition) saysTheSame(other *Condition) bool {
+	return c.Health == other.Health && c.Gap == other.Gap && slices.Equal(c.Faults, other.Faults)
+}
+
+// keepFaults adds the earlier faults of the parts that an incomplete reading did not reach.
+func (c *Condition) keepFaults(earlier *Condition, read []Part) {
+	if earlier == nil {
+		return
 	}
 
-	c.condition = now
-	return was == nil || was.Health != now.Health || !slices.Equal(was.Faults, now.Faults)
+	for _, fault := range earlier.Faults {
+		if slices.ContainsFunc(read, func(p Part) bool { return strings.HasPrefix(fault, p.label()+": ") }) {
+			continue
+		}
+		c.Faults = append(c.Faults, fault)
+		c.Health = worse(c.Health, earlier.Health)
+		c.KeptFrom = cmp.Or(earlier.KeptFrom, earlier.At)
+	}
 }
 
 // readParts prefers Redfish, which knows drives and modules. If that finds no fault, IPMI's sensors
 // still may. It returns what it has read even with an error.
-func (c *Controller) readParts(ctx context.Context, overRedfish func(*redfish, context.Context) ([]Part, error), overIPMI func(*ipmi, context.Context) ([]Part, error)) (parts []Part, err error) {
+func (c *Controller) readParts(ctx context.Context, overRedfish func(*redfish, context.Context) ([]Part, error), overIPMI func(*ipmi, context.Context) ([]Part, error)) (parts []Part, sources []string, err error) {
 	err = c.call(ctx, "read parts", walkLimit, func(ctx context.Context, d driver) error {
 		err := c.useRedfish(ctx, d, func(r *redfish) (err error) {
 			parts, err = overRedfish(r, ctx)
 			return err
 		})
 
-		i, hasIPMI := d.(*ipmi)
-		switch {
-		case !hasIPMI, slices.ContainsFunc(parts, isFaulty):
-			return err
-		case parts == nil:
-			parts, err = overIPMI(i, ctx)
-			return err
+		if parts != nil {
+			sources = append(sources, "redfish")
 		}
 
-		sensors, unread := i.parts(ctx)
-		parts = append(parts, slices.DeleteFunc(sensors, func(p Part) bool { return !isFaulty(p) })...)
-		return cmp.Or(err, unread)
+		i, hasIPMI := d.(*ipmi)
+		if !hasIPMI || slices.ContainsFunc(parts, isFaulty) {
+			return err
+		}
+		if errors.Is(err, errNoRedfish) {
+			err = nil
+		}
+
+		var sensors []Part
+		var unread error
+		if parts == nil {
+			sensors, unread = overIPMI(i, ctx)
+			parts = sensors
+		} else {
+			sensors, unread = i.parts(ctx)
+			parts = append(parts, slices.DeleteFunc(sensors, func(p Part) bool { return !isFaulty(p) })...)
+		}
+		if sensors != nil {
+			sources = append(sources, "ipmi")
+		}
+		return cmp.Or(unread, err)
 	})
-	return parts, err
+	return parts, sources, err
 }
 
 func isFaulty(p Part) bool { return p.Health.Faulty() }

@@ -19,7 +19,7 @@ func (c *Controller) Inventory(ctx context.Context) ([]Part, error) {
 		return nil, err
 	}
 
-	parts, err := c.readParts(ctx, (*redfish).inventory, (*ipmi).inventory)
+	parts, _, err := c.readParts(ctx, (*redfish).inventory, (*ipmi).inventory)
 	return slices.DeleteFunc(excuseUnpowered(parts, f.Power), func(p Part) bool {
 		isAbstract := p.Kind == kindSensor || p.Kind == "redundancy" || p.Kind == "storage"
 		return isAbstract && !isFaulty(p)
@@ -49,6 +49,7 @@ func (d *redfish) inventory(ctx context.Context) ([]Part, error) {
 		return parts, w.failed
 	}
 
+	firmware, skipped := w.listFirmware(ctx)
 	b, err := d.newBridge(ctx)
 	if err != nil {
 		return parts, err
@@ -63,7 +64,7 @@ func (d *redfish) inventory(ctx context.Context) ([]Part, error) {
 		}
 		return err
 	})
-	return parts, cmp.Or(b.lost, w.unread)
+	return append(parts, firmware...), cmp.Or(b.lost, w.unread, skipped)
 }
 
 func partsOf(device *common.Device) (parts []Part) {

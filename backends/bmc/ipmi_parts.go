@@ -75,7 +75,7 @@ func (d *ipmi) parts(ctx context.Context) (parts []Part, unread error) {
 		return nil, err
 	}
 
-	for _, r := range cache.sensors {
+	for _, r := range putDrivesFirst(cache.sensors) {
 		s, err := d.sensor(ctx, r)
 		if err != nil && !errors.As(err, new(*types.ResponseError)) {
 			return parts, err
@@ -84,7 +84,7 @@ func (d *ipmi) parts(ctx context.Context) (parts []Part, unread error) {
 			continue
 		}
 
-		p := Part{Kind: kindSensor, Name: s.Name, Health: s.Health, needsPower: s.Kind == "fan" || s.Kind == "voltage"}
+		p := Part{Kind: kindSensor, Name: s.Name + r.place, Health: s.Health, needsPower: s.Kind == "fan" || s.Kind == "voltage"}
 		if isFaulty(p) && !r.class.IsThreshold() {
 			states := slices.DeleteFunc(strings.Split(s.State, ", "), func(state string) bool { return strings.Contains(state, "Presence") })
 			p.Detail = strings.Join(states, ", ")
@@ -92,6 +92,18 @@ func (d *ipmi) parts(ctx context.Context) (parts []Part, unread error) {
 		parts = append(parts, p)
 	}
 	return parts, unread
+}
+
+func putDrivesFirst(sensors []sensorRecord) []sensorRecord {
+	var drives, others []sensorRecord
+	for _, r := range sensors {
+		if r.typ == types.SensorTypeDriveSlot {
+			drives = append(drives, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	return append(drives, others...)
 }
 
 // inventory adds the replaceable units that the BMC lists.

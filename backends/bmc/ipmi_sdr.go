@@ -47,14 +47,18 @@ type sensorKey struct {
 
 // sensorRecord holds what is needed to read a sensor and interpret the result.
 type sensorRecord struct {
-	key   sensorKey
-	name  string
-	typ   types.SensorType
-	class types.EventReadingType
-	full  *types.SDRFull // nil for a sensor with states but no numeric reading
-	unit  types.SensorUnit
-	owner uint8
-	lun   uint8
+	key    sensorKey
+	name   string
+	place  string // such as " (power supply 2)", if the name does not say which part it watches
+	entity entity
+	typ    types.SensorType
+	class  types.EventReadingType
+	full   *types.SDRFull // nil for a sensor with states but no numeric reading
+	unit   types.SensorUnit
+	owner  uint8
+	lun    uint8
+
+	implied bool // it has only a share in the record of an earlier sensor
 }
 
 // records returns the sensor records, reloading them if the BMC reports a change.
@@ -97,6 +101,8 @@ func (d *ipmi) records(ctx context.Context) (*sdrCache, error) {
 		}
 		id = next
 	}
+	cache.dropCovered()
+	cache.addPlaces()
 	cache.share()
 	d.known.Lock()
 	d.sdrs = cache
@@ -130,15 +136,15 @@ func (c *sdrCache) add(sdr *types.SDR) {
 	case sdr.Full != nil:
 		f := sdr.Full
 		r := sensorRecord{key: sensorKey{f.GeneratorID, uint8(f.SensorNumber)}, name: sensorName(f.IDStringBytes), typ: f.SensorType,
-			class: f.SensorEventReadingType, unit: f.SensorUnit}
+			class: f.SensorEventReadingType, unit: f.SensorUnit, entity: entity{f.SensorEntityID, f.SensorEntityInstance}}
 		if f.HasAnalogReading() {
 			r.full = f
 		}
 		c.put(r)
 	case sdr.Compact != nil:
-		f := sdr.Compact
-		c.put(sensorRecord{key: sensorKey{f.GeneratorID, uint8(f.SensorNumber)}, name: sensorName(f.IDStringBytes), typ: f.SensorType,
-			class: f.SensorEventReadingType, unit: f.SensorUnit})
+		for _, r := range expandRecord(sdr.Compact) {
+			c.put(r)
+		}
 	case sdr.FRUDeviceLocator != nil:
 		if f := sdr.FRUDeviceLocator; f.IsLogicalFRUDevice && f.FRUDeviceID_SlaveAddress != 0 {
 			c.units = append(c.units, replaceable{f.FRUDeviceID_SlaveAddress, sensorName(f.DeviceIDBytes)})
@@ -150,7 +156,6 @@ func (c *sdrCache) add(sdr *types.SDR) {
 
 func (c *sdrCache) put(r sensorRecord) {
 	r.owner, r.lun = r.key.owner.OwnerID(), r.key.owner.LUN()
-	c.names[r.key] = r.name
 	c.sensors = append(c.sensors, r)
 }
 

@@ -23,6 +23,9 @@ func (d *ipmi) sensors(ctx context.Context) ([]Sensor, error) {
 		if err != nil {
 			return nil, err
 		}
+		if r.full == nil { // scripts find a measurement by the BMC's own name
+			s.Name += r.place
+		}
 		power = power || s.Kind == "power" && s.Unit == "W" && !s.Absent
 		out = append(out, s)
 	}

@@ -55,13 +55,14 @@ type redfish struct {
 	last  *computerSystem
 	read  time.Time // when the "last" field was fetched
 
+	takesPin    bool
+	exists      atomic.Bool // its service root has been read
 	stagesMove  atomic.Bool // its boot progress has been seen in an early stage
 	onlyPending atomic.Bool // the BMC takes a boot override only in its pending settings
 }
 
 func newRedfish(c *Controller) *redfish {
-	_, port := c.ports()
-	d := &redfish{address: c.address(port), cred: c.cred, secrets: c.secrets, wanted: c.host.BMC.System, turn: newTurn()}
+	d := &redfish{address: c.redfishAddress(), cred: c.cred, secrets: c.secrets, wanted: c.host.BMC.System, turn: newTurn()}
 	wait := cmp.Or(c.host.BMC.Timeout, redfishAnswer)
 	t := &http.Transport{
 		DialContext:           (&network.Dialer{Timeout: max(redfishDial, c.host.BMC.Timeout)}).DialContext,
@@ -82,6 +83,10 @@ func newRedfish(c *Controller) *redfish {
 	}
 	d.base = baseOf("https", d.address)
 	t.TLSClientConfig, d.insecure, d.setup = tlsFor(c.host.BMC.TLS)
+	if d.takesPin = c.takesPin(); d.takesPin {
+		t.TLSClientConfig.InsecureSkipVerify = true // verifyCertificate does it
+		t.TLSClientConfig.VerifyConnection = c.verifyCertificate
+	}
 	return d
 }
 
@@ -183,6 +188,7 @@ func (d *redfish) service(ctx context.Context) (*serviceRoot, error) {
 	d.known.Lock()
 	d.root = r
 	d.known.Unlock()
+	d.exists.Store(true)
 	return r, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet/advice"
 )
 
 // httpError is a non-2xx response, with the BMC's messages.
@@ -164,7 +165,13 @@ func (d *redfish) mistrust(err *tls.CertificateVerificationError) error {
 	if len(err.UnverifiedCertificates) > 0 {
 		pin = "pin this certificate with tls.fingerprint: " + fingerprint(err.UnverifiedCertificates[0])
 	}
+	if d.takesPin {
+		pin = "run " + advice.Command("power pin").WithFlag("all").String() + ", or " + pin
+	}
+
 	switch {
+	case errors.Is(err, errPinDiffers):
+		r.Why, r.Hint = of+" has changed since it was pinned", "if you know why, "+pin
 	case errors.As(err, &name) && len(name.Certificate.DNSNames)+len(name.Certificate.IPAddresses) == 0:
 		r.Why, r.Hint = of+" has no SAN, so its name cannot be verified", pin
 	case errors.As(err, &name):

@@ -35,6 +35,7 @@ type serviceRoot struct {
 	Systems  link   `json:"Systems"`
 	Chassis  link   `json:"Chassis"`
 	Managers link   `json:"Managers"`
+	Updates  link   `json:"UpdateService"`
 	Links    struct {
 		Sessions link `json:"Sessions"`
 	} `json:"Links"`

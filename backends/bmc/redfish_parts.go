@@ -16,7 +16,10 @@ import (
 type component struct {
 	Path                                                            string `json:"@odata.id"`
 	ID, MemberID, Name, FanName, ProductName, DeviceLocator, Socket string
-	Model, PartNumber, SerialNumber, FirmwareVersion, Revision      string
+	Model, PartNumber, SerialNumber, Revision, Version              string
+	FirmwareVersion                                                 firmwareVersion
+	Location, LocationFormat                                        string // HPE's own, as is the next
+	DiskDriveStatusReasons                                          []string
 	Status                                                          statusOf
 	FailurePredicted                                                bool
 	Reading, ReadingCelsius, ReadingVolts                           *float64
@@ -34,23 +37,36 @@ type branch struct {
 	below    []branch
 }
 
-var systemBranches = []branch{
-	{"Processors", "processor", nil},
-	{"Memory", "memory", nil},
+// smartStorage leads to the drives that iLO 4 and 5 list nowhere else.
+var smartStorage = linked(branch{"SmartStorage", "", linked(
+	branch{"ArrayControllers", "controller", smartArray},
+	branch{"HostBusAdapters", "controller", smartArray},
+)})
+
+var smartArray = linked(branch{"PhysicalDrives", "drive", nil}, branch{"Drives", "drive", nil}, branch{"LogicalDrives", "volume", nil}, branch{"StorageEnclosures", "enclosure", nil})
+
+// linked returns branches that are under a resource's Links.
+func linked(below ...branch) []branch { return []branch{{"Links", "", below}} }
+
+var boardBranches = []branch{{"Memory", "memory", nil}, {"Processors", "processor", nil}}
+
+var storageBranches = []branch{
 	{"Storage", "storage", []branch{{"Drives", "drive", nil}, {"StorageControllers", "controller", nil}, {"Controllers", "controller", nil}, {"Volumes", "volume", nil}}},
+	{"Oem", "", []branch{{"Hpe", "", smartStorage}, {"Hp", "", smartStorage}}},
 	{"SimpleStorage", "", []branch{{"Devices", "drive", nil}}},
 }
 
 var chassisBranches = []branch{
+	{"Drives", "drive", nil},
 	{"Power", "", []branch{{"PowerSupplies", "supply", nil}, {"Voltages", kindSensor, nil}, {"Redundancy", "redundancy", nil}}},
 	{"Thermal", "", []branch{{"Fans", "fan", nil}, {"Temperatures", kindSensor, nil}, {"Redundancy", "redundancy", nil}}},
 	{"PowerSubsystem", "", []branch{{"PowerSupplies", "supply", nil}, {"Batteries", "battery", nil}}},
 	{"ThermalSubsystem", "", []branch{{"Fans", "fan", nil}, {"LeakDetection", "", []branch{{"LeakDetectors", "detector", nil}}}}},
 	{"Oem", "", []branch{{"Hpe", "", []branch{{"SmartStorageBattery", "battery", nil}}}}},
-	{"NetworkAdapters", "network", nil},
-	{"Drives", "drive", nil},
-	{"Sensors", kindSensor, nil},
 }
+
+// slowBranches of a chassis can take hundreds of requests.
+var slowBranches = []branch{{"NetworkAdapters", "network", nil}, {"Sensors", kindSensor, nil}}
 
 // maxResources stops the walk of a tree that never ends.
 const maxResources = 3000
@@ -76,20 +92,29 @@ func (d *redfish) walkParts(ctx context.Context) *walk {
 		return w
 	}
 
-	// Supplies and fans take few requests, so they come first in case time runs out.
+	// Time may run out, so what fails most often comes first: drives, and then supplies and fans.
+	system := w.fetch(ctx, self)
+	if w.follow(ctx, system, storageBranches); w.failed != nil {
+		return w
+	}
+
 	var chassis []Part
+	var chassisTexts []json.RawMessage
 	w.failed = d.eachChassis(ctx, func(c *redfishChassis) error {
 		var own component
 		text := w.fetch(ctx, c.path)
 		if decode(text, &own) == nil && own.Status.State != "Absent" {
 			chassis = append(chassis, own.part("chassis"))
+			chassisTexts = append(chassisTexts, text)
 			w.follow(ctx, text, chassisBranches)
 		}
 		return w.failed
 	})
 
-	system := w.fetch(ctx, self)
-	w.follow(ctx, system, systemBranches)
+	w.follow(ctx, system, boardBranches)
+	for _, text := range chassisTexts {
+		w.follow(ctx, text, slowBranches)
+	}
 	if !slices.ContainsFunc(w.parts, isFaulty) {
 		w.parts = append(w.parts, vendorFaults(system)...)
 	}
@@ -160,7 +185,8 @@ func (w *walk) mergeRepeats(from int) {
 			sameKind := old.Kind == p.Kind || p.Kind == kindSensor
 			sameName := strings.EqualFold(old.Name, p.Name) || old.listedAs == p.Name
 			sameUnit := sameName && (p.Serial == "" || p.Serial == old.Serial)
-			return sameKind && sameUnit && old.Health.rank() >= p.Health.rank()
+			sameSerial := (p.listedTwice || old.listedTwice) && p.Serial != "" && p.Serial == old.Serial
+			return sameKind && (sameUnit || sameSerial) && old.Health.rank() >= p.Health.rank()
 		})
 	})
 	w.parts = w.parts[:from+len(added)]
@@ -213,7 +239,7 @@ func tidy(text string) string { return strings.TrimSpace(sanitize.Line(text)) }
 func (c component) part(kind string) Part {
 	p := Part{
 		Kind: kind, id: tidy(cmp.Or(c.ID, c.MemberID)), listedAs: tidy(cmp.Or(c.Name, c.FanName, c.ProductName)), Health: healthOf(c.Status.Health),
-		Model: tidy(cmp.Or(c.Model, c.PartNumber)), Serial: tidy(c.SerialNumber), Firmware: tidy(cmp.Or(c.FirmwareVersion, c.Revision)),
+		Model: tidy(cmp.Or(c.Model, c.PartNumber)), Serial: tidy(c.SerialNumber), Firmware: tidy(cmp.Or(string(c.FirmwareVersion), c.Revision)),
 		needsPower: kind == "fan" || c.ReadingType == "Rotational" || c.ReadingType == "Voltage",
 	}
 
@@ -223,6 +249,13 @@ func (c component) part(kind string) Part {
 		p.Name = strings.TrimSpace(p.Name + " " + p.id)
 	}
 
+	if place := c.describeLocation(); place != "" {
+		p.Name = place
+		p.listedTwice = true
+	}
+	if kind == kindFirmware {
+		p.Firmware = tidy(c.Version)
+	}
 	if isFaulty(p) {
 		p.Name = cmp.Or(p.Name, kind)
 	}
@@ -234,8 +267,26 @@ func (c component) part(kind string) Part {
 		p.Detail = "intrusion"
 	case isFaulty(p) && len(c.Status.Conditions) > 0:
 		p.Detail = tidy(c.Status.Conditions[0].Message)
+	case isFaulty(p) && !slices.Contains(c.DiskDriveStatusReasons, "None"):
+		p.Detail = tidy(strings.Join(c.DiskDriveStatusReasons, ", "))
 	}
 	return p
+}
+
+// describeLocation turns HPE's "1I:3:2" into "Port 1I Box 3 Bay 2". It returns "" for other vendors.
+func (c component) describeLocation() string {
+	if c.LocationFormat == "" {
+		return ""
+	}
+
+	labels := strings.Split(strings.TrimPrefix(c.LocationFormat, "Controller"), ":")
+	values := strings.Split(c.Location, ":")
+	if len(labels) == len(values) && len(labels) > 1 {
+		for i, label := range labels {
+			values[i] = label + " " + values[i]
+		}
+	}
+	return tidy(strings.Join(values, " "))
 }
 
 // vendorFaults returns the subsystems that Dell's or HPE's own summary calls faulty. Some of them

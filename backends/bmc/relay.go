@@ -65,6 +65,10 @@ func (c *Controller) Relay(text string, at time.Time) error {
 	}
 	if p := f.Parts; p != nil {
 		p.Health, p.Unread = Health(sanitize.Line(string(p.Health))), sanitize.Line(p.Unread)
+		p.Gap = Gap(sanitize.Line(string(p.Gap)))
+		for i, source := range p.Sources {
+			p.Sources[i] = sanitize.Line(source)
+		}
 		for i, fault := range p.Faults {
 			p.Faults[i] = sanitize.Line(fault)
 		}

@@ -80,6 +80,7 @@ var usualExamples = map[string][]string{
 	"power off":            {"sw018", "'sw[017-040]' --wave 8 --pause 30s --dry-run"},
 	"power on":             {"sw017", "--rack t02 --max-failures 1"},
 	"power reset":          {"sw018"},
+	"power pin":            {"--all"},
 	"power reset-bmc":      {"sw018"},
 	"power restart":        {"sw018"},
 	"power restore-policy": {"--rack t02 --policy last"},

@@ -34,7 +34,7 @@ import (
 var wishes = []string{
 	"power.on sw121", "power.off sw001", "power.off sw003 sw014 sw151", "power.off HOST HOST HOST", "power.off sw140",
 	"power.force HOST", "power.cycle HOST", "power.reset HOST", "power.restart HOST", "power.boot HOST device=pxe",
-	"power.identify HOST", "power.clear-sel sw002", "power.restore-policy sw002 policy=on", "power.reset-bmc HOST",
+	"power.identify HOST", "power.pin sw040", "power.clear-sel sw002", "power.restore-policy sw002 policy=on", "power.reset-bmc HOST",
 	"power.media sw005 image=http://192.0.2.1/a.iso boot=true", "hosts.reboot sw021", "hosts.recover sw021",
 	"instance.force private/billing-stage-1", "instance.reset private/billing-stage-1",
 	"hosts.run sw021 command=reboot", "hosts.copy sw021 from=monotony_test.go to=/tmp/x", "hosts.stamp sw021", "hosts.maintain sw201 sw202",
@@ -83,6 +83,8 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	if err != nil {
 		t.Fatal(err)
 	}
+	pinnable, _ := d.Fleet.Host("sw040")
+	pinnable.BMC.TLS = nil
 	d.Holds, d.Builder = demo.Holds(held), builder
 	env := map[string]string{"HOME": t.TempDir()}
 	w := &demoWorld{App: newApp(cli.Options{Out: t.Output(), Err: t.Output(), Getenv: func(k string) string { return env[k] }}), lab: l}

@@ -83,8 +83,8 @@ func (d *detail) overview(w int) []string {
 		for _, fault := range f.Faults {
 			s.Paint("", fault, t.Warn)
 		}
-		if f.Parts != nil && f.Parts.Unread != "" {
-			s.Paint("", "not all parts were read: "+f.Parts.Unread, t.Dim)
+		if f.Parts != nil {
+			describeReading(&s, f.Parts, now)
 		}
 		if f.Watts > 0 {
 			s.Add("power draw", fmt.Sprintf("%.0f W", f.Watts))

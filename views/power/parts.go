@@ -2,9 +2,15 @@ package power
 
 import (
 	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
 
+	"ringside/actions/impact"
 	"ringside/backends/bmc"
 	"ringside/views/kit"
+	"ringside/views/screen"
 )
 
 // partList is the tab with a host's parts. Serial numbers are never cut short, since people copy them.
@@ -35,6 +41,10 @@ func (d *detail) partList(w int) []string {
 
 	signs := map[bmc.Health]string{bmc.OK: t.Glyph.Good, bmc.Warning: t.Glyph.Warn, bmc.Critical: t.Glyph.Bad}
 	lines := []string{t.Dim.Paint(" " + row(heading))}
+	if skipped, ok := errors.AsType[*bmc.SkippedError](d.reads[inventoryPart].err); ok {
+		words := impact.DescribeGap(skipped.Gap)
+		lines = slices.Insert(lines, 0, t.Warn.Paint("not fully read: "+words.Why), t.Dim.Paint(words.Do))
+	}
 	for _, p := range d.inventory {
 		line := cmp.Or(signs[p.Health], " ") + row(p)
 		if style := healthStyle(t, p.Health); p.Health.Faulty() {
@@ -44,4 +54,19 @@ func (d *detail) partList(w int) []string {
 		}
 	}
 	return lines
+}
+
+// describeReading says what a host's health rests on.
+func describeReading(s *kit.Sheet, c *bmc.Condition, now time.Time) {
+	if c.Sources != nil {
+		s.Paint("parts read", screen.Since(c.At, now)+" ago, over "+strings.Join(c.Sources, " and "), s.Theme.Dim)
+	}
+	if !c.KeptFrom.IsZero() {
+		s.Paint("fault seen", screen.Since(c.KeptFrom, now)+" ago", s.Theme.Dim)
+	}
+	if c.Unread != "" {
+		words := impact.DescribeGap(c.Gap)
+		s.Paint("not read", words.Why, s.Theme.Warn)
+		s.Paint("", words.Do, s.Theme.Dim)
+	}
 }

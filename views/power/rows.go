@@ -36,6 +36,10 @@ type Row struct {
 	Driver     string   `json:"driver"`     // ipmi, redfish; "" until the first response
 	Unverified string   `json:"unverified"` // why the connection is not verified; "" if it is
 
+	HealthFrom   []string `json:"health_from,omitempty"`   // the protocols that reported parts
+	HealthGap    bmc.Gap  `json:"health_gap,omitempty"`    // the kind of HealthUnread
+	HealthUnread string   `json:"health_unread,omitempty"` // why some parts were not read
+
 	Was       string     `json:"was"`        // the power state before Changed
 	Changed   *time.Time `json:"changed"`    // null if no change was seen
 	ChangedBy *string    `json:"changed_by"` // who requested it; "" if unexpected, null if no change was seen
@@ -67,6 +71,9 @@ func rowOf(h *hosts.Host, asked []impact.Asked, now time.Time) Row {
 		}
 		r.Health, r.Driver, r.Unverified, r.Was = string(f.Health), f.Driver, f.Insecure, string(f.Was)
 		r.Faults = append(r.Faults, f.Faults...)
+		if p := f.Parts; p != nil {
+			r.HealthFrom, r.HealthGap, r.HealthUnread = p.Sources, p.Gap, p.Unread
+		}
 		if c, ok := changeOf(f, asked); ok {
 			r.Changed, r.ChangedBy = &f.Changed, &c.by
 		}

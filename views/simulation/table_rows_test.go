@@ -190,6 +190,7 @@ var rows = map[string]row{
 	"power.media":          onPower("media --image http://192.0.2.1/a.iso").gentle(),
 	"power.boot":           onPower("boot --device pxe").gentle(),
 	"power.identify":       onPower("identify").gentle().with(row{rival: "power reset-bmc s2"}).without(anyMachine, replacedTarget),
+	"power.pin":            row{}.without("it changes only a local file, and the simulated BMCs need no pin", gaps...),
 	"power.clear-sel":      onPower("clear-sel").gentle().final(),
 	"power.restore-policy": onPower("restore-policy --policy on").gentle(),
 	"power.reset-bmc":      onPower("reset-bmc").gentle().final().without(anyMachine, replacedTarget),

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	plans "ringside/actions/power"
+	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -70,6 +71,15 @@ seconds. For more than 32 hosts, ask for that with --health.`}
 		default:
 			err = cli.Emit(a.Output, foldHosts(a, rows), foldedColumns(a))
 		}
+
+		unread := gaps{}
+		for _, r := range rows {
+			unread.add(r.HealthGap, r.Host)
+		}
+		if a.Flags.Output == "table" && !*each { // otherwise each row says it
+			unread.report(a)
+		}
+
 		if err == nil && failed > 0 {
 			return cli.ExitQuietly(cli.ExitFailed)
 		}
@@ -194,7 +204,7 @@ func remark(r view.Row, one bool) string {
 	if r.Requested != "" {
 		add("requested: " + r.Requested + " by " + r.RequestedBy)
 	}
-	add(strings.Join(r.Faults, ", "))
+	add(human.Few(r.Faults, 4))
 	if r.Unverified != "" {
 		add("not verified: " + r.Unverified)
 	}
@@ -224,6 +234,11 @@ func hostColumns(a *cli.App) []cli.Column[view.Row] {
 		{Title: "SITE", Drop: 2, Cell: cli.TextCell(func(r view.Row) string { return r.Site })},
 		{Title: "RACK", Drop: 3, Cell: cli.TextCell(func(r view.Row) string { return r.Rack })},
 		{Title: "DRIVER", Drop: 4, Cell: cli.TextCell(func(r view.Row) string { return r.Driver })},
-		{Title: "REMARK", Flex: true, Cell: cli.TextCell(func(r view.Row) string { return remark(r, true) })},
+		{Title: "REMARK", Flex: true, Cell: cli.TextCell(func(r view.Row) string {
+			if r.HealthUnread != "" {
+				return strings.TrimPrefix(remark(r, true)+"; health not fully read: "+r.HealthUnread, "; ")
+			}
+			return remark(r, true)
+		})},
 	}
 }

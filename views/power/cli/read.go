@@ -2,8 +2,13 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
+	"ringside/actions/impact"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -86,10 +91,12 @@ func readFolded[T, R any](ctx context.Context, a *cli.App, choice *cli.HostChoic
 		rows[i], errs[i] = read(ctx, c)
 	})
 	var all []T
-	failed := 0
+	failed, unread := 0, gaps{}
 	for i := range picked {
 		all = append(all, rows[i]...)
-		if errs[i] != nil {
+		if skipped, ok := errors.AsType[*bmc.SkippedError](errs[i]); ok {
+			unread.add(skipped.Gap, picked[i].Name)
+		} else if errs[i] != nil {
 			failed++
 			a.Complain("%v", errs[i])
 		}
@@ -97,6 +104,7 @@ func readFolded[T, R any](ctx context.Context, a *cli.App, choice *cli.HostChoic
 	if err := cli.Emit(a.Output, fold(all), columns); err != nil {
 		return err
 	}
+	unread.report(a)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -104,4 +112,27 @@ func readFolded[T, R any](ctx context.Context, a *cli.App, choice *cli.HostChoic
 		return cli.ExitQuietly(cli.ExitFailed)
 	}
 	return nil
+}
+
+// gaps has the hosts whose hardware was not all read.
+type gaps map[bmc.Gap][]string
+
+func (g gaps) add(gap bmc.Gap, host string) {
+	if gap != "" {
+		g[gap] = append(g[gap], host)
+	}
+}
+
+// describe returns one line for each remedy.
+func (g gaps) describe() (lines []string) {
+	for _, gap := range slices.Sorted(maps.Keys(g)) {
+		lines = append(lines, fmt.Sprintf("%s: not fully read: %s", impact.NameOrCount(g[gap]), impact.DescribeGap(gap)))
+	}
+	return lines
+}
+
+func (g gaps) report(a *cli.App) {
+	for _, line := range g.describe() {
+		a.Complain("%s", line)
+	}
 }

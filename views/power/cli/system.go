@@ -36,27 +36,48 @@ func System(a *cli.App) cli.System {
 			return &cli.HostChoice{Ssh: either, OrBMC: either}
 		}},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			rows := siteRows(hosts.Read(snap.Fleet, snap.State, snap.Now), s.Problems(snap))
-			return cli.SectionOf(a.Output, rows, siteColumns, func(r siteRow) bool { return r.Silent+r.Unreadable > 0 })
+			return summariseSites(a, hosts.Read(snap.Fleet, snap.State, snap.Now), s.Problems(snap))
 		},
 	}
+}
+
+// summariseSites returns the table of sites, followed by what their health leaves out.
+func summariseSites(a *cli.App, list []hosts.Host, problems []impact.Problem) cli.Section {
+	unread := gaps{}
+	for _, h := range list {
+		if h.Facts != nil && h.Facts.Parts != nil {
+			unread.add(h.Facts.Parts.Gap, h.Spec.Name)
+		}
+	}
+
+	section := cli.SectionOf(a.Output, siteRows(list, problems), siteColumns, func(r siteRow) bool { return r.Silent+r.Unreadable > 0 })
+	printTable := section.Print
+	section.Print = func() error {
+		err := printTable()
+		for _, line := range unread.describe() {
+			a.Printf("%s\n", line)
+		}
+		return err
+	}
+	return section
 }
 
 // siteRow summarises the power states of a site's hosts. The counts by state add up to
 // Hosts.
 type siteRow struct {
-	Kind       string `json:"kind"` // power
-	Site       string `json:"site"`
-	Hosts      int    `json:"hosts"` // hosts with a BMC
-	On         int    `json:"on"`
-	Off        int    `json:"off"`
-	Turning    int    `json:"turning"`    // turning on or off
-	Unknown    int    `json:"unknown"`    // the BMC answers but does not report the power state
-	Silent     int    `json:"silent"`     // no answer
-	Unreadable int    `json:"unreadable"` // wrong password, no free sessions, TLS errors and so on
-	Faulty     int    `json:"faulty"`     // hosts in any power state whose BMC reports a fault
-	Critical   int    `json:"critical"`   // number of critical problems
-	Warnings   int    `json:"warnings"`
+	Kind         string `json:"kind"` // power
+	Site         string `json:"site"`
+	Hosts        int    `json:"hosts"` // hosts with a BMC
+	On           int    `json:"on"`
+	Off          int    `json:"off"`
+	Turning      int    `json:"turning"`       // turning on or off
+	Unknown      int    `json:"unknown"`       // the BMC answers but does not report the power state
+	Silent       int    `json:"silent"`        // no answer
+	Unreadable   int    `json:"unreadable"`    // wrong password, no free sessions, TLS errors and so on
+	Faulty       int    `json:"faulty"`        // hosts in any power state whose BMC reports a fault
+	HealthUnread int    `json:"health_unread"` // hosts whose parts were not all read
+	Critical     int    `json:"critical"`      // number of critical problems
+	Warnings     int    `json:"warnings"`
 }
 
 // siteRows counts hosts and their problems by site, in fleet order.
@@ -74,6 +95,9 @@ func siteRows(list []hosts.Host, problems []impact.Problem) []siteRow {
 		}
 		out[i].Hosts++
 		tallies[i].Add(h.Status)
+		if h.Facts != nil && h.Facts.Parts != nil && !h.Facts.Examined() {
+			out[i].HealthUnread++
+		}
 	}
 	for i, t := range tallies {
 		r, k := &out[i], t.Kinds
@@ -101,6 +125,8 @@ var siteColumns = []cli.Column[siteRow]{
 			return cli.Cell{Text: fmt.Sprintf("%d critical", r.Critical), Style: cli.BadStyle}
 		case r.Warnings > 0:
 			return cli.Cell{Text: human.Count(r.Warnings, "warning"), Style: cli.WarnStyle}
+		case r.HealthUnread > 0:
+			return cli.Cell{Text: "health unknown", Style: cli.WarnStyle}
 		}
 		return cli.Cell{Text: "OK", Style: cli.GoodStyle}
 	}},
@@ -120,6 +146,9 @@ func bmcChecks(a *cli.App) (out []screen.Check) {
 			f, err := c.Status(ctx)
 			if err != nil {
 				return "", err
+			}
+			if gap := c.CheckRedfish(ctx); gap != "" {
+				return describe(f) + "; health unknown: " + impact.DescribeGap(gap).String(), nil
 			}
 			return describe(f), nil
 		}})

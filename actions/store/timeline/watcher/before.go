@@ -43,7 +43,7 @@ func (m *Memory) readChanges(ctx context.Context, store timeline.Store, now time
 }
 
 // changesNothing lists the actions that only look.
-var changesNothing = []string{"changes.preview", "swift.probe", "power.identify"}
+var changesNothing = []string{"changes.preview", "swift.probe", "power.identify", "power.pin"}
 
 func indexChanges(events []timeline.Event) map[string][]*timeline.Event {
 	index := map[string][]*timeline.Event{}

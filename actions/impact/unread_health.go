@@ -1,0 +1,96 @@
+package impact
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"ringside/backends/base/human"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+// GapWords says why hardware was not read, and what to do.
+type GapWords struct {
+	Why, Do string
+	Advice  *advice.Advice // the command in Do
+}
+
+func (w GapWords) String() string { return w.Why + "; " + w.Do }
+
+// DescribeGap words a gap in the same way for any host.
+func DescribeGap(gap bmc.Gap) GapWords {
+	advise := func(why, format string, command *advice.Advice) GapWords {
+		return GapWords{why, fmt.Sprintf(format, command), command}
+	}
+	details := advice.Command("power status").WithFlag("health").WithFlag("each")
+
+	switch gap {
+	case bmc.GapUnpinned:
+		return advise("Redfish's certificate is not trusted", "run %s", advice.Command("power pin").WithFlag("all"))
+	case bmc.GapTLS:
+		return advise("TLS to Redfish fails", "see why with %s", details)
+	case bmc.GapLogin:
+		return GapWords{Why: "Redfish refuses the login", Do: "let the account use Redfish, or set driver: ipmi"}
+	case bmc.GapRedfish:
+		return advise("Redfish is unavailable", "see why with %s", details)
+	case bmc.GapTime:
+		return advise("time ran out before all parts were read", "wait longer with %s", details)
+	case bmc.GapFirmware:
+		return GapWords{Why: "the BMC does not give its list of firmware", Do: "check its licence and the account's role"}
+	}
+	return advise("some parts cannot be read", "see why with %s", details)
+}
+
+// unreadHealth collects the hosts whose parts were not all read.
+type unreadHealth map[bmc.Gap][]fleet.Target
+
+// add leaves out a host that a command did not wait for. That is no problem of the fleet, and the
+// command says it itself.
+func (u unreadHealth) add(l *host) {
+	if !l.fresh() || l.facts.Parts == nil {
+		return
+	}
+	if gap := l.facts.Parts.Gap; gap != "" && gap != bmc.GapTime {
+		u[gap] = append(u[gap], HostTarget(l.Host))
+	}
+}
+
+// NameOrCount returns the hosts as a pattern, or their number if that would fill the line.
+func NameOrCount(hosts []string) string {
+	const room = 40
+	if pattern := fleet.Fold(hosts); len(pattern) <= room || len(hosts) == 1 {
+		return pattern
+	}
+	return human.Count(len(hosts), "host")
+}
+
+// problems returns one problem for each remedy, however many sites need it.
+func (u unreadHealth) problems() (out []Problem) {
+	for _, gap := range slices.Sorted(maps.Keys(u)) {
+		words := DescribeGap(gap)
+		group := Problem{ID: "bmc/unread-group/" + string(gap), Severity: Warning, System: "bmc", Text: "health not fully read", Why: words.Why, Do: words.Do, Advice: words.Advice}
+
+		if gap == bmc.GapUnpinned {
+			group.Advise("run %s", advice.Action("power.pin", u[gap]...))
+		}
+
+		var names []string
+		var members []Problem
+		for _, t := range u[gap] {
+			member := group
+			member.ID, member.Subject = "bmc/unread/"+t.Name, t
+			members = append(members, member)
+			names = append(names, t.Name)
+		}
+
+		if len(members) == 1 {
+			out = append(out, members[0])
+			continue
+		}
+		group.Subject, group.Members = fleet.Target{Kind: fleet.KindSite, Name: NameOrCount(names)}, members
+		out = append(out, group)
+	}
+	return out
+}

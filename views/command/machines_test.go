@@ -1,0 +1,103 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/cloud"
+	"ringside/views/cli"
+)
+
+func newBMCBench(t *testing.T, protocol bmc.Protocol) *bench {
+	specs := bmc.Many(3)
+	for i := range specs {
+		specs[i].Protocol = protocol
+	}
+	l, err := lab.Start(lab.Options{Seed: 1, Speed: 200, Hosts: specs, Engines: []lab.EngineOptions{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+
+	dir := t.TempDir()
+	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
+}
+
+func TestFactoryCertificatesAreNamedAndPinned(t *testing.T) {
+	t.Parallel()
+	b := newBMCBench(t, bmc.Both)
+	b.change = func(f *fleet.Fleet) {
+		patientBMCs(f, "")
+		for _, h := range f.Hosts {
+			h.BMC.TLS = nil
+		}
+	}
+	wantRemedies := func(want int) {
+		t.Helper()
+		for _, line := range []string{"status", "check", "power status", "power parts --all --faulty", "power firmware"} {
+			r := b.prints(t, line, cli.ExitDone)
+			if got := strings.Count(r.out+r.err, "power pin --all"); got != want {
+				t.Errorf("%s names the remedy %d times, want %d: %+v", line, got, want, r)
+			}
+		}
+	}
+
+	b.prints(t, "power pin --all --dry-run", cli.ExitPlanned, "SHA-256")
+	b.prints(t, "power pin --all", cli.ExitUsage, "needs confirmation")
+	wantRemedies(1)
+
+	run := decode(t, b.prints(t, "power pin --all --yes -o json", cli.ExitDone).out)[0]["run"]
+	wantRemedies(0)
+	b.prints(t, "power pin --all --yes", cli.ExitDone, "already has a trusted certificate")
+
+	b.prints(t, fmt.Sprint("runs rollback ", run, " --yes"), cli.ExitDone)
+	wantRemedies(1)
+}
+
+func TestComputeNodesKnowTheirGuests(t *testing.T) {
+	t.Parallel()
+	b := newBMCBench(t, bmc.Redfish)
+	nova := cloudBench(t, b, cloud.Options{Name: "os", Kind: cloud.OpenStack, Operator: true, Machines: []cloud.Machine{
+		{Name: "db", Node: "SW001.example.com"}, {Name: "theirs", Node: "sw002", Project: "p2"}, {Name: "idle", Node: "sw003", Off: time.Hour}}})[0]
+
+	b.prints(t, "hold add instance:os/db --reason backup --for 1h --yes", cli.ExitDone)
+	b.prints(t, "power off sw001 --dry-run", cli.ExitBlocked, "runs os/db, put on hold")
+	b.prints(t, "power off sw002 --dry-run", cli.ExitPlanned, "1 instance of other projects: theirs (research)")
+	b.prints(t, "power off sw003 --yes", cli.ExitDone)
+
+	b.prints(t, "instances list --all-projects host:sw002", cli.ExitDone, "theirs")
+	b.prints(t, "instances stop theirs --dry-run", cli.ExitUsage, "no instance matches")
+	for _, line := range []string{"instances list", "instances list --known", "cost --by instance", "status"} {
+		if r := b.prints(t, line, cli.ExitDone); strings.Contains(r.out, "theirs") {
+			t.Errorf("%s has another project's instance: %s", line, r.out)
+		}
+	}
+
+	nova.Set(cloud.Faults{NodeDown: "SW001.example.com"})
+	b.prints(t, "status", cli.ExitDone, "is down, with 1 instance")
+	b.prints(t, "instances list state:unknown", cli.ExitDone, "db")
+
+	nova.Set(cloud.Faults{LoggedOut: true})
+	b.prints(t, "power off sw001 --dry-run", cli.ExitBlocked, "put on hold")
+	b.prints(t, "power off sw002 --dry-run", cli.ExitPlanned, "not checked", "guests are unknown")
+}
+
+func TestInstanceActionsEndAsTheLogSays(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	nova := cloudBench(t, b, cloud.Options{Name: "os", Kind: cloud.OpenStack, Machines: []cloud.Machine{{Name: "a"}, {Name: "broken", Fault: "no disk"}}})[0]
+
+	for _, verb := range []string{"reset", "reboot", "force", "start", "delete"} {
+		nova.Set(cloud.Faults{GiveUp: true})
+		b.prints(t, "instances "+verb+" a --yes --reason x", cli.ExitFailed, "nova recorded the")
+		nova.Set(cloud.Faults{})
+		b.prints(t, "instances "+verb+" a --yes --reason x", cli.ExitDone)
+	}
+	b.prints(t, "instances start broken --dry-run", cli.ExitBlocked, "instances reset os/broken")
+	b.prints(t, "instances list --all-projects", cli.ExitFailed, "may not list other projects")
+}
