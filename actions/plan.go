@@ -34,6 +34,10 @@ type Plan struct {
 	Waves bool
 	Pause time.Duration // delay after a stage that changed something
 
+	// Unaffected, if set, lets a serial plan go on after a failure, once the step's group is rolled back.
+	// It reports whether a later step may still run.
+	Unaffected func(failed, later int) bool
+
 	// Compare is set if the plan expects its targets to work afterwards. A rollback is never compared.
 	Compare *Comparing
 

@@ -90,8 +90,8 @@ func awaitStep(e *docker.Engine, key string, t fleet.Target, conditions ...condi
 			met = err == nil
 			return actions.NothingDone(err)
 		},
-		Undo:   func(context.Context, actions.Progress) error { return nil },
-		Undone: func(context.Context) (bool, error) { return true, nil },
+		Undo:   undoNothing,
+		Undone: alwaysTrue,
 	}
 }
 

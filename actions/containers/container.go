@@ -82,6 +82,7 @@ type params struct {
 type seen struct {
 	fleet.Target
 	position
+	reach
 	State     docker.State  `json:"state"`
 	Started   time.Time     `json:"started,omitzero"`
 	Finished  time.Time     `json:"finished,omitzero"`
@@ -156,6 +157,7 @@ func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 			plan.Steps[i].Together = "restart"
 		}
 	}
+	a.addFollowing(plan, engines, p)
 	if a.starts() {
 		plan.Compare = &actions.Comparing{Settle: settling}
 	}

@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -23,6 +25,7 @@ func Guards(engines Engines) []actions.Guard {
 		{Name: "dependents", Check: dependents},
 		{Name: "hold", Check: successors, Asked: actions.BeforeLocks | actions.AfterLocks},
 		{Name: "lock", Check: beingRecreated, Asked: actions.BeforeLocks | actions.AfterLocks},
+		storesGuard(engines),
 		remains.Guard(engines),
 	}
 }
@@ -98,8 +101,7 @@ type interruption struct {
 	undo   bool
 }
 
-// dependents reports running services in the same Compose project that depend on a target
-// and are not part of the plan, and the containers that link to a target or share its namespaces.
+// dependents reports the containers and sites that need a target, and are not part of the plan.
 func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	ahead := interruptions(p.EffectsAhead())
 	if len(ahead) == 0 {
@@ -114,6 +116,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 	targets := actions.TargetsOf(ahead, actions.Effect.Interrupts)
 	replaced := actions.TargetsOf(slices.Concat(p.EffectsBehind(), ahead), replacesContainer)
 	out, at := impact.EnginesUnseen(env, "dependents", impact.EnginesOf(targets))
+	evidence := "no dependency, variable, route or service there names them; files were not read"
 	for _, facts := range watch.Latest[*docker.Facts](env.State()) {
 		for _, c := range facts.Containers { // what a recreate has made is part of its plan
 			if slices.ContainsFunc(replaced, func(t fleet.Target) bool { return t.Scope == c.Engine && t.Name == c.Name }) {
@@ -121,48 +124,19 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 			}
 		}
 
-		told := map[string]bool{}
-		for _, c := range facts.Containers {
+		on := neighbourhood{Picture: sharing.Of(facts), fleet: cmp.Or(env.Fleet, &fleet.Fleet{}), planned: planned}
+		told := map[string]bool{} // once for all replicas
+		for _, c := range on.Where(func(c *docker.Container) bool { return planned[c.ID] }) {
 			how := interruption{manner: manners[c.ID], undo: p.Undo}
-			if planned[c.ID] {
-				out = slices.Concat(out, guests(how, facts, c, planned), linkers(how, facts, c, planned))
+			out = slices.Concat(out, guests(how, facts, c, planned), linkers(how, facts, c, planned))
+			if !told[serviceOf(c)] {
+				out = append(out, on.judge(how, c)...)
 			}
-			if !planned[c.ID] || c.Project == "" || c.Service == "" || told[c.Project+"/"+c.Service] {
-				continue
-			}
-			told[c.Project+"/"+c.Service] = true
-			users, others := around(facts, c, planned)
-			if len(users) == 0 {
-				continue
-			}
-			f := actions.Finding{Guard: "dependents", Level: actions.Warn, Subject: facts.Engine + "/" + c.Name}
-			f.About, f.Affects = []string{facts.Engine + "/" + c.Project + "/" + c.Service}, users
-			who := fmt.Sprintf("%s is needed by %s in project %s", c.Service, strings.Join(users, ", "), c.Project)
-			if f.Text = fmt.Sprintf("%s, which stays up while this container %s: include it, or expect errors", who, impact.MannerText(how.manner)); others > 0 {
-				f.Level, f.Text = actions.Note, fmt.Sprintf("%s; still running after this: %d", who, others)
-			}
-			out = append(out, f)
+			told[serviceOf(c)] = true
+		}
+		if len(told) > 0 && slices.ContainsFunc(facts.Containers, func(c *docker.Container) bool { return lives(c) && !c.Known }) {
+			evidence = "no dependency, route or service there names them; variables and files were not read"
 		}
 	}
-	return actions.Found(out...).Or("dependents/none", "no other container depends on them", at)
-}
-
-// around returns the running services in c's project that depend on c's service, and the
-// number of other running containers of that service. It ignores containers that are part
-// of the plan.
-func around(facts *docker.Facts, c *docker.Container, planned map[string]bool) (users []string, others int) {
-	for _, o := range facts.Containers {
-		if planned[o.ID] || o.Project != c.Project || o.State != docker.Running {
-			continue
-		}
-		when, depends := o.DependsOn()[c.Service]
-		switch {
-		case o.Service == c.Service:
-			others++
-		case depends && when != docker.WhenCompleted && !slices.Contains(users, o.Service):
-			users = append(users, o.Service)
-		}
-	}
-	slices.Sort(users)
-	return users, others
+	return actions.Found(out...).Or("dependents/none", evidence, at)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,8 +25,20 @@ const readLimit = 5 * time.Second
 func (a act) look(ctx context.Context, env *actions.Env, engines Engines, targets []fleet.Target, p *params) ([]actions.Finding, error) {
 	var findings []actions.Finding
 	shown := watched(env, targets)
+var reachOf func([]*docker.Container) (map[string]reach, error)
+if a.starts() || a.verb == "stop" {
+ahead, cancel := context.WithCancel(ctx)
+defer cancel()
+reachOf = readReachAhead(ahead, env, engines, shown)
+}
+
 	readings := readAll(ctx, engines, targets)
-	twins := newTwins(engines, readings)
+	idle, err := a.findIdleMembers(ctx, env, engines, readings)
+	if err != nil {
+		return nil, err
+	}
+	twins := newTwins(engines, slices.DeleteFunc(slices.Clone(readings), func(r reading) bool { return idle[r.c] }))
+
 	var planned, chosen []*docker.Container
 	for i, r := range readings {
 		t, c := targets[i], r.c
@@ -34,6 +47,10 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 		}
 		if r.err != nil {
 			findings = append(findings, r.trouble(t))
+			continue
+		}
+		if idle[c] {
+			findings = append(findings, leadingNote("state/not-running", t.String(), "was not running, and stays stopped"))
 			continue
 		}
 		chosen = append(chosen, c)
@@ -81,7 +98,24 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 	if len(p.Targets) == 0 {
 		return nil, nothing(a.verb, findings)
 	}
+
+if reachOf != nil {
+reaches, err := reachOf(planned)
+		if err != nil {
+			return nil, err
+		}
+		for i, s := range p.Targets {
+			p.Targets[i].reach = reaches[s.ID]
+		}
+	}
 	return findings, p.placeTargets(ctx, engines, planned, chosen)
+}
+
+// leadingNote returns a note that is printed under --yes too.
+func leadingNote(id, subject, text string) actions.Finding {
+	f := actions.NewFinding(id, actions.Note, subject, text)
+	f.Leads = true
+	return f
 }
 
 // nothing returns the error for a plan with no steps, giving the reason for each target.

@@ -7,6 +7,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 )
 
 // position is a container's place in the order of a plan. The runs of earlier releases have none.
@@ -60,25 +61,13 @@ func readGraph(ctx context.Context, engines Engines, chosen []*docker.Container)
 // add takes the containers of one engine.
 func (g graph) add(all []*docker.Container) {
 	for _, c := range all {
-		services := c.DependsOn()
 		for _, other := range all {
-			_, named := services[other.Service]
-			inProject := named && other.Project == c.Project && other.IsProjectMember()
-			if other != c && (inProject || isTiedTo(c, other)) {
+			_, inProject := sharing.Dependency(c, other)
+			if other != c && (inProject || sharing.IsTiedTo(c, other)) {
 				g.needs[c] = append(g.needs[c], other)
 			}
 		}
 	}
-}
-
-// isTiedTo reports whether c refers to the very container, and so would not follow its replacement.
-func isTiedTo(c, other *docker.Container) bool {
-	for _, ref := range c.Joins.All() {
-		if other.Is(ref) {
-			return true
-		}
-	}
-	return slices.Contains(c.Links, other.Name)
 }
 
 // below returns all that c depends on, directly or not.

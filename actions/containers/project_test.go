@@ -148,7 +148,7 @@ func TestUpdateAndItsRollback(t *testing.T) {
 	}
 }
 
-// Promise (way back): An update ends at the first container that fails, and restores those that were stopped with it.
+// Promise (way back): If a container fails in an update, those that were stopped with it are restored, and no other gets its image.
 func TestUpdateEndsAtTheFirstFailure(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t)

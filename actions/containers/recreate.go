@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/containers/updates"
+	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -42,6 +45,14 @@ type recreation struct {
 	Compose   bool      `json:"compose,omitempty"`   // Compose made the container, and its file names the new image too
 	Hides     bool      `json:"hides,omitempty"`     // the old container gives way to a copy that Compose does not see
 
+	reach
+	OldRef   string        `json:"old_ref,omitempty"`   // the old container's image, as it was named
+	OldImage string        `json:"old_image,omitempty"` // and its ID
+	Offered  string        `json:"offered,omitempty"`   // the new image's digest, or its ID if it is local; "" if the image stays
+	Settings []string      `json:"settings,omitempty"`  // files that the new container gets from the old one
+	Retain   time.Duration `json:"retain,omitempty"`    // how long the old container is kept; 0 for ever
+	Frees    []expired     `json:"frees,omitempty"`     // unless it is part of an update
+
 	// These are set only in an update.
 	position
 	Reruns bool `json:"reruns,omitempty"` // a finished job runs again with the new image
@@ -60,12 +71,14 @@ const (
 // recreate replaces an ordinary container with one created from a newer image.
 func recreate(engines Engines) actions.Action {
 	return actions.Action{
-		ID: "container.recreate", Verb: "recreate", Title: "Recreate containers", Takes: fleet.KindContainer, Many: true,
+		ID: RecreateID, Verb: "recreate", Title: "Recreate containers", Takes: fleet.KindContainer, Many: true,
 		Help: "Update containers to a newer image, with the same settings and volumes.",
 		Args: []actions.Arg{
 			{Name: "image", Help: "the new image (default: the image that the container's tag now points to)"},
 			{Name: "watch", Default: "5s", Check: checkTimeout, Help: "how long the new container must stay up"},
 			{Name: "keep-env", Join: actions.JoinWithCommas, Help: "variables that keep their value even if the new image sets them, separated by commas"},
+			{Name: "keep", Check: checkKeep, Help: "how long to keep the old container for a rollback (default: the engine's keep_replaced, or 7d)"},
+			{Name: ArgSweep, Flag: true, Default: "false", Help: "skip even a single container if it is held or opted out, or if its new image has failed before"},
 		},
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			for _, c := range watched(env, targets) {
@@ -78,7 +91,10 @@ func recreate(engines Engines) actions.Action {
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			b := recreateBuilder{env: env, engines: engines, args: args, checker: updates.NewChecker(engines, env.Fleet)}
 			defer b.checker.Close()
-			if len(targets) > 1 {
+			if err := b.readHistory(ctx); err != nil {
+				return nil, err
+			}
+			if len(targets) > 1 || args[ArgSweep] == "true" {
 				return b.buildUpdate(ctx, targets)
 			}
 			return b.buildOne(ctx, targets[0])
@@ -91,7 +107,7 @@ func recreate(engines Engines) actions.Action {
 			if err := json.Unmarshal(raw, &r); err != nil {
 				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
-			if r.Groups != nil {
+			if r.Groups != nil || r.Expired != nil {
 				return r.update.plan(engines)
 			}
 			return r.recreation.plan(engines)
@@ -127,6 +143,7 @@ type recreateBuilder struct {
 	checker  *updates.Checker
 	findings []actions.Finding
 	replaced []*docker.Container // by an update
+	history  history
 }
 
 // prepareLimit is the timeout for reading one container and its images.
@@ -180,7 +197,17 @@ func (b *recreateBuilder) buildOne(ctx context.Context, t fleet.Target) (*action
 	if err := b.finishDraft(ctx, d); err != nil {
 		return nil, err
 	}
-	d.tell("rollback/kept", actions.Note, "the old container is kept as "+d.aside()+" for a rollback; remove it when you no longer need it")
+	d.tell("rollback/kept", actions.Note, "the old container is kept as "+d.aside()+" for a rollback, for "+human.Span(d.Retain))
+	if bad, found := b.history.rejected()[d.Offered]; found {
+		b.findings = append(b.findings, leadingNote("image/rejected", t.String(), "tries an image again that "+bad.fate()))
+	}
+
+	reaches, err := readReach(ctx, b.env, b.engines, []*docker.Container{c})
+	if err != nil {
+		return nil, err
+	}
+	d.reach = reaches[c.ID]
+	d.Frees = b.findExpired(ctx, []*docker.Container{c})
 
 	p, err := d.plan(b.engines)
 	if err != nil {
@@ -213,6 +240,9 @@ func (b *recreateBuilder) beginDraft(ctx context.Context, t fleet.Target, c *doc
 	if d.old, err = d.e.Original(ctx, c.ID); err != nil {
 		return nil, err
 	}
+	d.OldRef = sanitize.Line(d.old.Settings().Config.Image)
+	d.OldImage = c.ImageID
+	d.Retain = b.retentionOn(d.e)
 	d.Keep = slices.DeleteFunc(b.keptVariables(), func(name string) bool { return !d.old.Has(name) })
 
 	if d.cutOff, err = d.rejoin(ctx, d.e, c, d.tell); err != nil {
@@ -233,8 +263,13 @@ func (b *recreateBuilder) finishDraft(ctx context.Context, d *draft) error {
 		return err
 	}
 
+	if d.ImageID != d.c.ImageID {
+		d.Offered = cmp.Or(d.image.Digest, d.ImageID)
+	}
+
 	behind := remains.Behind(ctx, d.e, d.c)
-	b.findings = append(b.findings, behind...)
+	d.Settings = behind.Settings
+	b.findings = append(b.findings, behind.Findings...)
 	return d.planForCompose(ctx, behind, b.replaced)
 }
 

@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -33,59 +36,72 @@ func timesCopied(c *docker.Container) int {
 	return n
 }
 
-// planForCompose decides whether the old container is hidden from Compose. behind says what it holds.
-func (d *draft) planForCompose(ctx context.Context, behind []actions.Finding, replaced []*docker.Container) error {
+// planForCompose decides whether the old container is hidden from Compose.
+func (d *draft) planForCompose(ctx context.Context, behind remains.Legacy, replaced []*docker.Container) error {
 	if d.c.Project == "" {
 		return nil
 	}
 
-	const removeFirst = "remove the old container before `docker compose up`, `start` or `restart`, which would run both on the same volumes"
-	if d.Ref != d.c.Image+":"+d.c.Tag || d.c.Pinned {
-		d.tell("compose/outdated", actions.Note, "change the Compose file of "+d.c.Project+" too; "+removeFirst)
+	sameName := d.Ref == d.c.Image+":"+d.c.Tag && !d.c.Pinned
+	d.Compose = sameName && d.c.Labels[docker.LabelComposeImage] != ""
+	if !sameName {
+		d.tell("compose/outdated", actions.Note, "change the Compose file of "+d.c.Project+" too")
+	}
+	if d.c.Labels[docker.LabelComposeImage]+d.c.Labels["com.docker.compose.config-hash"] == "" {
+		return nil // Compose built only its image, and ignores the container
+	}
+
+	all, err := d.e.ListAround(ctx, "[project]", func(all []*docker.Container) []*docker.Container {
+		return sharing.Picture{Containers: all}.Where(func(c *docker.Container) bool { return c.Project == d.c.Project })
+	})
+	if err != nil {
+		return err
+	}
+
+	var obstacle string
+	switch {
+	case hasLastingTie(d.c, all, replaced):
+		obstacle = "it has a link or a namespace in common with another container"
+	case d.old.ImageGone():
+		obstacle = "the engine no longer has its image"
+	case behind.Uncopyable != nil:
+		obstacle = behind.Uncopyable.Error()
+	default:
+		d.Hides = true
 		return nil
 	}
 
-	if d.Compose = d.c.Labels[docker.LabelComposeImage] != ""; d.Compose {
-		project, err := d.e.Labelled(ctx, "com.docker.compose.project="+d.c.Project)
-		if err != nil {
-			return err
-		}
-		all, err := d.e.Brief(ctx)
-		if err != nil {
-			return err
-		}
-
-		tied := hasLastingTie(d.c, slices.Concat(project, all), replaced)
-		holdsData := slices.ContainsFunc(behind, func(f actions.Finding) bool { return f.Level > actions.Note })
-		d.Hides = !tied && !holdsData && !d.old.ImageGone()
+	level := actions.Warn
+	if len(sharing.Picture{}.WrittenThrough(d.c.Storage...)) > 0 {
+		level = actions.Block
 	}
-	if !d.Hides {
-		d.tell("compose/outdated", actions.Note, removeFirst)
-	}
+	d.tell(findingVisible, level, "`docker compose restart` would run the old container beside the new one. Ringside cannot hide it, since "+obstacle+"; update it with Compose")
 	return nil
 }
 
+const findingVisible = "compose/visible"
+
 // hasLastingTie reports whether a copy of c, with its new ID, would break a link or a shared namespace.
-// A rollback mends only a shared network between containers that are replaced together.
+// A rollback mends only the shared network of a container that is itself replaced.
 func hasLastingTie(c *docker.Container, all, replaced []*docker.Container) bool {
 	isReplaced := func(ref string) bool {
 		return slices.ContainsFunc(replaced, func(o *docker.Container) bool { return o.Is(ref) })
 	}
 	canBeMended := func(guest *docker.Container) bool {
 		onlyNetwork := guest.Links == nil && guest.Joins.PID == "" && guest.Joins.IPC == ""
-		return onlyNetwork && isReplaced(guest.ID) && isReplaced(guest.Joins.Network)
+		return onlyNetwork && (guest.ID == c.ID || isReplaced(guest.ID))
 	}
 
 	if isGuest := c.Links != nil || c.Joins != (docker.Joins{}); isGuest && !canBeMended(c) {
 		return true
 	}
-	return slices.ContainsFunc(all, func(o *docker.Container) bool { return isTiedTo(o, c) && !isHidden(o) && !canBeMended(o) })
+	return slices.ContainsFunc(all, func(o *docker.Container) bool { return sharing.IsTiedTo(o, c) && !isHidden(o) && !canBeMended(o) })
 }
 
 // checkNoGuestIsLeft returns an error if a container that was not hidden still needs the ID of old.
 func (x recreating) checkNoGuestIsLeft(ctx context.Context, old *docker.Container) error {
 	all, err := x.e.Brief(ctx)
-	if i := slices.IndexFunc(all, func(o *docker.Container) bool { return isTiedTo(o, old) && !isHidden(o) }); i >= 0 {
+	if i := slices.IndexFunc(all, func(o *docker.Container) bool { return sharing.IsTiedTo(o, old) && !isHidden(o) }); i >= 0 {
 		return errors.New(all[i].Name + " shares its network")
 	}
 	return err
@@ -125,12 +141,12 @@ func (x recreating) copies(ctx context.Context) ([]*docker.Container, error) {
 func (x recreating) copyName() string { return docker.KeptName(x.Old.Name+"-copy", x.Old.ID) }
 
 func (x recreating) hide() actions.Step {
-	return actions.Step{Key: "hide", Name: "keep the old container as a copy that Compose does not see", Timeout: healthLimit,
+	return actions.Step{Key: "hide", Name: "keep the old container as a copy that Compose does not see", Timeout: pullLimit,
 		Done: is(x.old, func(c *docker.Container) bool { return isHidden(c) && c.Name != x.copyName() }),
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			err := x.exchangeOld(ctx, pr, isHidden)
-			if errors.Is(err, actions.ErrNothingDone) { // the update itself has succeeded
-				return actions.LeftOut(fmt.Errorf("%w; remove %s before `docker compose up` or `start`", err, x.aside()))
+			if errors.Is(err, actions.ErrNothingDone) {
+				return fmt.Errorf("%w; resume the run before you use Compose, which would start %s too", err, x.aside())
 			}
 			return err
 		},
@@ -202,16 +218,19 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	spec := original.Successor(old.ImageID, nil)
 	spec.SetLabel(docker.LabelCopyOf, x.Old.ID)
 	spec.SetLabel(labelCopies, strconv.Itoa(timesCopied(old)+1))
+	x.labelSettings(&spec)
 	if isHidden(old) {
 		if err := x.rejoinRestored(ctx, &spec); err != nil {
 			return err
 		}
 
 		// The container must have its image by name again, and Compose must not update it once more.
-		if err := x.e.TagAs(ctx, old.ImageID, x.Ref); err != nil {
-			return err
+		spec.Config.Image = cmp.Or(x.OldRef, x.Ref)
+		if ref := spec.Config.Image; !strings.Contains(ref, "@") && !namesID(ref, old.ImageID) {
+			if err := x.e.TagAs(ctx, old.ImageID, ref); err != nil {
+				return err
+			}
 		}
-		spec.Config.Image = x.Ref
 		spec.ShowToCompose()
 	} else {
 		if err := x.checkNoGuestIsLeft(ctx, old); err != nil {
@@ -232,4 +251,31 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 		return err
 	}
 	return remains.CarryOver(ctx, x.e, old.ID, id)
+}
+
+// namesID reports whether ref is an image's ID, or the beginning of it.
+func namesID(ref, id string) bool {
+	return len(ref) >= 12 && strings.HasPrefix(strings.TrimPrefix(id, "sha256:"), strings.TrimPrefix(ref, "sha256:"))
+}
+
+func (x recreating) labelSettings(spec *docker.Spec) {
+	if x.Settings != nil {
+		spec.SetLabel(remains.LabelSettings, strings.Join(x.Settings, ":"))
+	}
+}
+
+// carrySettings gives the new container the inline configs and secrets of the old one.
+func (x recreating) carrySettings() actions.Step {
+	carried := false
+	return actions.Step{Key: "settings", Name: "copy " + human.Few(x.Settings, 3) + " into the new container", Undo: undoNothing, Undone: alwaysTrue,
+		Done: is(x.fresh, func(c *docker.Container) bool { return c != nil && (carried || c.Name == x.Old.Name) }),
+		Do: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
+			old, err := x.old(ctx)
+			if err == nil {
+				err = remains.CarrySettings(ctx, x.e, old.ID, c.ID, x.Settings)
+			}
+			carried = err == nil
+			return err
+		}),
+	}
 }

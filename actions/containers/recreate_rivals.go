@@ -20,7 +20,7 @@ func (r recreation) halfRecreated(ctx context.Context, env *actions.Env, e *dock
 			"would lose its running state or restart policy: "+text+"; resume that run or roll it back")}
 	}
 	if env.Ledger != nil {
-		runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Kind: "container.recreate", Target: r.Old.Key()}) // the guards report ledger errors
+		runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Kind: RecreateID, Target: r.Old.Key()}) // the guards report ledger errors
 		for _, run := range runs {
 			if slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
 				inEffect := s.Acted && s.Status != actions.RolledBack
@@ -65,7 +65,7 @@ func (x recreating) unrivalled(find finder, next string) actions.Precondition {
 		if err != nil {
 			return err
 		}
-		twin, err := secondWriter(ctx, x.e, c, twinsOf(c, list, lives))
+		twin, err := secondWriter(ctx, x.e, c, list, lives)
 		if twin != nil {
 			return fmt.Errorf("%s is running; stop it, and %s", twin.Name, next)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet/advice"
@@ -38,7 +39,7 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	if !ok {
 		return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", r.Old.Scope, r.Old.Name)
 	}
-	p := &actions.Plan{Kind: "container.recreate", Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
+	p := &actions.Plan{Kind: RecreateID, Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
 		Restored: "The old container was restored as " + r.Old.Name + ".", Compare: &actions.Comparing{Settle: settling}}
 	if !r.Running {
 		p.Restored = r.leftStopped()
@@ -46,7 +47,12 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	p.Targets = append(p.Targets, r.Old)
 
 	s := recreating{recreation: r, e: e, p: p}.phases("recreate")
+	var neighbours following
+	neighbours.add(e, r.Old, r.reach)
+	neighbours.addTo(&s, p, "recreate")
+
 	p.Steps = slices.Concat(s.pull, s.create, s.stop, s.start, s.tidy)
+	addFreeing(p, engines, r.Frees)
 	return p, nil
 }
 
@@ -58,6 +64,9 @@ func (x recreating) phases(group string) (s phases) {
 		step.Target = x.Old
 		if phase != &s.pull && phase != &s.tidy {
 			step.Together = group
+		}
+		if phase == &s.tidy { // a pause would leave the old container to Compose
+			step.Unbroken = group
 		}
 		step.AddEffectsBothWays(actions.Effect{Verb: actions.TakesDown, Target: x.Old, Manner: actions.ByReplacement})
 		*phase = append(*phase, step)
@@ -73,6 +82,9 @@ func (x recreating) phases(group string) (s phases) {
 		add(&s.stop, x.stop())
 	}
 	add(&s.create, create)
+	if x.Settings != nil {
+		add(&s.create, x.carrySettings())
+	}
 
 	// With other policies, restarting the engine could start the old container again.
 	if x.Policy != "no" && x.Policy != "unless-stopped" {
@@ -88,9 +100,9 @@ func (x recreating) phases(group string) (s phases) {
 
 	switch {
 	case x.Reruns:
-		add(&s.start, x.runJob())
+		add(&s.start, blamingImage(x.runJob(), x.e))
 	case x.Running:
-		add(&s.start, x.start())
+		add(&s.start, blamingImage(x.start(), x.e))
 	}
 	if x.Hides {
 		add(&s.tidy, x.hide())
@@ -194,7 +206,7 @@ func (x recreating) pull() actions.Step {
 			return err
 		},
 		// A rollback leaves the image on the engine, where it does no harm.
-		Undo: func(context.Context, actions.Progress) error { return nil }, Undone: func(context.Context) (bool, error) { return true, nil }}
+		Undo: undoNothing, Undone: alwaysTrue}
 }
 
 func (x recreating) create() actions.Step {
@@ -275,6 +287,7 @@ func (x recreating) make(ctx context.Context, pr actions.Progress, old *docker.O
 	before := strings.Fields(fmt.Sprintf("%.12s %s", x.Old.ID, spec.Config.Labels[labelReplaces]))
 	spec.SetLabel(labelReplaces, strings.Join(before[:min(len(before), 20)], " "))
 	spec.SetLabel(labelRecreated, x.Token)
+	x.labelSettings(&spec)
 	for _, o := range x.Owners {
 		spec.Join(o.Kind, o.ID)
 		spec.SetLabel(labelJoins+o.Kind, o.Name)
@@ -337,7 +350,7 @@ func (x recreating) start() actions.Step {
 				case err != nil:
 					return err
 				case now.State != docker.Running || now.Restarts > 0:
-					return errors.New("the new container did not stay up")
+					return errors.New("the new container " + x.describeCrash(ctx, now))
 				case now.Health == docker.Unhealthy:
 					return errors.New("the new container is unhealthy")
 				case fit(now) && !time.Now().Before(until):
@@ -357,6 +370,28 @@ func (x recreating) start() actions.Step {
 		}),
 		Undone: is(x.fresh, func(c *docker.Container) bool { return !lives(c) })}
 }
+
+// describeCrash quotes the last line of the log, which usually has the cause.
+func (x recreating) describeCrash(ctx context.Context, c *docker.Container) string {
+	text := "did not stay up"
+	if c.Restarts > 0 {
+		text += ", and Docker keeps restarting it"
+	}
+
+	lines, _ := x.e.LastLog(ctx, c.ID, 10, 4<<10) // the run reports this error when it saves the log
+	if len(lines) == 0 {
+		return text
+	}
+	telling := lines[len(lines)-1].Text
+	for _, l := range lines {
+		if fatalLine.MatchString(l.Text) {
+			telling = l.Text
+		}
+	}
+	return fmt.Sprintf("%s (its log: %.200s)", text, telling)
+}
+
+var fatalLine = lazyregexp.New(`(?i)\b(fatal|panic|emerg)\b`)
 
 // runJob is the start of a container that others wait for until it exits.
 func (x recreating) runJob() actions.Step {

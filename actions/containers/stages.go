@@ -6,10 +6,55 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
 
 func (a act) starts() bool { return a.verb == "start" || a.verb == "restart" }
+
+// findIdleMembers returns the stopped containers that the restart of a whole, running project leaves
+// alone: all but the jobs that the others wait for.
+func (a act) findIdleMembers(ctx context.Context, env *actions.Env, engines Engines, readings []reading) (map[*docker.Container]bool, error) {
+	projects := map[[2]string][]*docker.Container{}
+	for _, r := range readings {
+		if a.verb == "restart" && r.err == nil && r.c.IsProjectMember() {
+			key := [2]string{r.c.Engine, r.c.Project}
+			projects[key] = append(projects[key], r.c)
+		}
+	}
+
+	idle := map[*docker.Container]bool{}
+	for _, members := range projects {
+		starting := withAwaitedJobs(members)
+		if len(starting) == 0 || len(starting) == len(members) {
+			continue
+		}
+		e, _ := engines.Engine(members[0].Engine)
+		all, err := pictureOf(ctx, env, e)
+		if err != nil {
+			return nil, err
+		}
+
+		whole := all.Where(func(c *docker.Container) bool { return c.Project == members[0].Project && c.IsProjectMember() })
+		for _, c := range members {
+			idle[c] = len(members) >= len(whole) && !slices.Contains(starting, c)
+		}
+	}
+	return idle, nil
+}
+
+// withAwaitedJobs returns the members that run, and the jobs that those wait for.
+func withAwaitedJobs(members []*docker.Container) []*docker.Container {
+	starting := sharing.Picture{Containers: members}.Where(lives)
+	for i := 0; i < len(starting); i++ {
+		for _, job := range members {
+			if when, _ := sharing.Dependency(starting[i], job); when == docker.WhenCompleted && !slices.Contains(starting, job) {
+				starting = append(starting, job)
+			}
+		}
+	}
+	return starting
+}
 
 // placeTargets gives the plan's targets their positions.
 func (p *params) placeTargets(ctx context.Context, engines Engines, planned, chosen []*docker.Container) error {

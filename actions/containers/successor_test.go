@@ -31,7 +31,7 @@ func TestRecreateNamesTheFilesLeftBehind(t *testing.T) {
 		t.Errorf("a package's file: %s", got)
 	}
 	r.writeAt(t, old, time.Now(), map[string]int{"/etc/db.conf": 20, "/run/secrets/key": 20})
-	if got := data(); !strings.HasPrefix(got, "warn data: starts without /etc/db.conf, /run/secrets/key, ") {
+	if got := data(); !strings.HasPrefix(got, "note data: keeps /etc/db.conf, /run/secrets/key, ") {
 		t.Errorf("a config and a secret: %s", got)
 	}
 	l.Engine("tokyo-1").Refuse("HEAD /containers/*/archive", http.StatusInternalServerError, "no", -1)

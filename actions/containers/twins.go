@@ -10,24 +10,26 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
 
 // A recreate leaves twins: the old container and the new one, with the same volumes. Both have
-// the labels of their project, so a filter selects both. This file lets only one of them start.
+// the labels of their project, so a filter selects both. This file lets only one of them start, and
+// likewise only one of two database servers on the same files, whoever made them.
 
 // twins decides which of a plan's targets have to stay stopped.
 type twins struct {
 	engines Engines
-	planned map[string]bool                // by ID
+	planned map[string]*docker.Container                // by ID
 	lists   map[string][]*docker.Container // by engine
 }
 
 func newTwins(engines Engines, targets []reading) twins {
-	x := twins{engines, map[string]bool{}, map[string][]*docker.Container{}}
+	x := twins{engines, map[string]*docker.Container{}, map[string][]*docker.Container{}}
 	for _, r := range targets {
 		if r.err == nil {
-			x.planned[r.c.ID] = true
+			x.planned[r.c.ID] = r.c
 		}
 	}
 	return x
@@ -48,7 +50,7 @@ func (x twins) keepStopped(ctx context.Context, t fleet.Target, c *docker.Contai
 	var twin *docker.Container
 	if err == nil {
 		twin, err = rivalOf(ctx, e, c, x.lists[t.Scope], func(o *docker.Container) bool {
-			return lives(o) || x.planned[o.ID] && (isSpare(c) || !isSpare(o) && !succeeds(c, o))
+			return lives(o) || (x.planned[o.ID] != nil && givesWay(c, x.planned[o.ID]))
 		})
 	}
 	switch {
@@ -64,6 +66,17 @@ func (x twins) keepStopped(ctx context.Context, t fleet.Target, c *docker.Contai
 	return actions.NewFinding("state/superseded", level, t.String(), whyNotBeside(c, twin)+"; skipped"), true
 }
 
+// givesWay reports whether the other container is the one to start, if only one of the two can.
+func givesWay(c, other *docker.Container) bool {
+	switch {
+	case isSpare(c), isSpare(other):
+		return isSpare(c)
+	case related(c, other):
+		return !succeeds(c, other)
+	}
+	return cmp.Or(c.Started.Compare(other.Started), c.Created.Compare(other.Created), strings.Compare(other.Name, c.Name)) < 0
+}
+
 // noTwinRuns is the precondition for starting a container. A twin may have come since the plan was made.
 func noTwinRuns(e *docker.Engine, id string) actions.Precondition {
 	return actions.Precondition{Text: "it would be the only copy running", Holds: func(ctx context.Context) error {
@@ -71,11 +84,7 @@ func noTwinRuns(e *docker.Engine, id string) actions.Precondition {
 		if err != nil || lives(c) || c.Mounts == 0 && !isSpare(c) {
 			return err
 		}
-		var labels []string
-		if c.Labels[labelRecreated] == "" && !isSpare(c) { // then a recreate made all its twins
-			labels = []string{labelRecreated}
-		}
-		list, err := e.Brief(ctx, labels...)
+		list, err := e.Brief(ctx)
 		if err != nil {
 			return err
 		}
@@ -96,17 +105,20 @@ func whyNotBeside(c, twin *docker.Container) string {
 	} else if isSpare(c) {
 		return "is left from an unfinished recreate, and " + twin.Name + " uses the same volumes"
 	}
+	if !related(c, twin) {
+		return "would corrupt the database of " + twin.Name + ": both would serve the same files"
+	}
 	return "cannot run beside " + twin.Name + ", its copy from a recreate on the same volumes"
 }
 
-// rivalOf returns a twin of c for which runs reports true, or nil. A spare gives way to any twin. Other
+// rivalOf returns a rival of c for which runs reports true, or nil. A spare gives way to any twin. Other
 // containers do so only if both write to one place, since a committed image passes the labels on.
 func rivalOf(ctx context.Context, e *docker.Engine, c *docker.Container, list []*docker.Container, runs func(*docker.Container) bool) (*docker.Container, error) {
 	others := twinsOf(c, list, runs)
 	if isSpare(c) && len(others) > 0 {
 		return others[0], nil
 	}
-	return secondWriter(ctx, e, c, others)
+	return secondWriter(ctx, e, c, list, runs)
 }
 
 // twinsOf returns the twins of c in list for which runs reports true.
@@ -114,24 +126,15 @@ func twinsOf(c *docker.Container, list []*docker.Container, runs func(*docker.Co
 	return slices.DeleteFunc(slices.Clone(list), func(o *docker.Container) bool { return o.ID == c.ID || !runs(o) || !related(c, o) })
 }
 
-// secondWriter returns the first of others that writes to a volume or directory that c writes to, or nil.
-func secondWriter(ctx context.Context, e *docker.Engine, c *docker.Container, others []*docker.Container) (*docker.Container, error) {
-	for _, o := range others {
-		ours, err1 := e.Inspect(ctx, c.ID)
-		theirs, err2 := e.Inspect(ctx, o.ID)
-		if err := cmp.Or(err1, err2); docker.IsNotFound(err) {
-			continue
-		} else if err != nil {
-			return nil, err
-		}
-		if slices.ContainsFunc(ours.MountList, func(m docker.Mount) bool {
-			return !m.ReadOnly && m.Name+m.Source != "" &&
-				slices.ContainsFunc(theirs.MountList, func(n docker.Mount) bool { return !n.ReadOnly && n.Name == m.Name && n.Source == m.Source })
-		}) {
-			return o, nil
+// secondWriter returns a twin that writes where c does, or another server of its database, or nil.
+func secondWriter(ctx context.Context, e *docker.Engine, c *docker.Container, list []*docker.Container, runs func(*docker.Container) bool) (*docker.Container, error) {
+	all := sharing.Picture{Containers: list}
+	for _, twin := range twinsOf(c, list, runs) {
+		if len(all.WrittenByBoth(c, twin)) > 0 {
+			return twin, nil
 		}
 	}
-	return nil, nil
+	return sharing.SecondServer(ctx, e, c, all.Where(runs))
 }
 
 func predecessors(c *docker.Container) []string { return strings.Fields(c.Labels[labelReplaces]) }

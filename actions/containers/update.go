@@ -14,32 +14,48 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/updates"
 	"ringside/actions/impact"
+	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
 
-// buildUpdate plans a recreate of several containers: of those among the targets that are out of date.
+// buildUpdate plans a recreate of those among the targets that are out of date.
 func (b *recreateBuilder) buildUpdate(ctx context.Context, targets []fleet.Target) (*actions.Plan, error) {
-	chosen := b.readCandidates(ctx, targets)
-	outdated, err := b.findOutdated(ctx, chosen)
-	if err != nil {
+	s := sweep{recreateBuilder: b, chosen: b.readCandidates(ctx, targets)}
+	var err error
+	if s.outdated, err = b.findOutdated(ctx, s.chosen); err != nil {
 		return nil, err
 	}
-	if len(outdated) == 0 {
+
+	u := update{Project: projectOf(s.chosen)}
+	if len(s.outdated) > 0 {
+		if u.Groups, err = s.planGroups(ctx); err != nil {
+			return nil, err
+		}
+	}
+	u.Expired = b.findExpired(ctx, s.chosen)
+	if u.Groups == nil && u.Expired == nil {
 		return nil, nothing("recreate", actions.Fold(b.findings))
 	}
 
-	g, err := readGraph(ctx, b.engines, chosen)
+	p, err := u.plan(b.engines)
 	if err != nil {
 		return nil, err
 	}
-	planned := withDependents(g, chosen, outdated)
-	b.replaced = slices.Collect(maps.Keys(outdated))
-	positions := g.positions(planned, chosen)
+	p.Findings = actions.Fold(b.findings)
+	return p, nil
+}
 
-	u := update{Project: projectOf(chosen)}
+// draftGroups stops at the first container that cannot be replaced safely, with an *obstacle.
+func (s *sweep) draftGroups(ctx context.Context) (groups [][]member, _ error) {
+	outdated := maps.Clone(s.outdated)
+	planned := withDependents(s.graph, s.chosen, outdated)
+	s.replaced = slices.Collect(maps.Keys(outdated))
+	positions := s.positions(planned, s.chosen)
+
 	var kept []string
-	for _, group := range groupByDependency(g, planned) {
+	for _, group := range groupByDependency(s.graph, planned) {
 		slices.SortStableFunc(group, func(a, b *docker.Container) int { return positions[a].Depth - positions[b].Depth })
 
 		var members []member
@@ -47,31 +63,25 @@ func (b *recreateBuilder) buildUpdate(ctx context.Context, targets []fleet.Targe
 			image, replaced := outdated[c]
 			if !replaced {
 				members = append(members, member{Healthy: c.Health == docker.Healthy,
-					Restarts: &seen{Target: impact.ContainerTarget(c), position: positions[c], State: c.State, Started: c.Started, Grace: c.Grace}})
+					Restarts: &seen{Target: impact.ContainerTarget(c), position: positions[c], reach: s.reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}})
 				continue
 			}
 
-			r, err := b.prepareMember(ctx, c, image)
-			if err != nil {
-				return nil, err
+			earlier := len(s.findings)
+			r, err := s.prepareMember(ctx, c, image)
+			if found := findObstacle(ctx, c, s.findings[earlier:], err); found != nil {
+				return nil, found
 			}
-			r.position = positions[c]
-			r.Reruns = r.Job && (r.Running || slices.ContainsFunc(g.awaitingExit(c, chosen), lives))
+			r.position, r.reach = positions[c], s.reaches[c.ID]
+			r.Reruns = r.Job && (r.Running || slices.ContainsFunc(s.awaitingExit(c, s.chosen), lives))
 			members, kept = append(members, member{Recreates: r}), append(kept, r.Keep...)
 		}
-		u.Groups = append(u.Groups, members)
+		groups = append(groups, members)
 	}
-	if err := b.checkKeptVariables(kept); err != nil {
-		return nil, err
+	if groups == nil {
+		return nil, nil
 	}
-
-	p, err := u.plan(b.engines)
-	if err != nil {
-		return nil, err
-	}
-	p.Findings = append(actions.Fold(b.findings), actions.NewFinding("rollback/kept", actions.Note, "",
-		"each old container is kept as NAME-old-ID for a rollback; remove them when you no longer need them"))
-	return p, nil
+	return groups, s.checkKeptVariables(kept)
 }
 
 // readCandidates returns the targets that can be recreated, engine by engine, with production last.
@@ -164,7 +174,7 @@ func withDependents(g graph, chosen []*docker.Container, outdated map[*docker.Co
 	for before := 0; before != len(outdated); {
 		before = len(outdated)
 		for _, c := range chosen {
-			cutOff := slices.ContainsFunc(g.needs[c], func(need *docker.Container) bool { return replaced(need) && isTiedTo(c, need) })
+			cutOff := slices.ContainsFunc(g.needs[c], func(need *docker.Container) bool { return replaced(need) && sharing.IsTiedTo(c, need) })
 			if cutOff && !replaced(c) {
 				outdated[c] = updates.Result{Status: updates.Current}
 			}
@@ -222,6 +232,7 @@ func (b *recreateBuilder) prepareMember(ctx context.Context, c *docker.Container
 		d.guardAgainstOlder()
 	}
 
+	d.tell("rollback/kept", actions.Note, "the old container is kept as NAME-old-ID for a rollback, for "+human.Span(d.Retain))
 	_, change := d.sides()
 	b.findings = append(b.findings, change)
 	return &d.recreation, b.finishDraft(ctx, d)

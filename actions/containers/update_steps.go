@@ -19,6 +19,7 @@ type update struct {
 	// on each other, and are in the order in which they start.
 	Groups  [][]member `json:"groups"`
 	Project string     `json:"project,omitempty"`
+	Expired []expired  `json:"expired,omitempty"`
 }
 
 // member is a container that is either recreated, or only stopped while its dependencies are.
@@ -42,15 +43,18 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &actions.Plan{Kind: "container.recreate", Params: raw, Parallel: 1, Compare: &actions.Comparing{Settle: settling}, ProductionLast: true,
+	p := &actions.Plan{Kind: RecreateID, Params: raw, Parallel: 1, Compare: &actions.Comparing{Settle: settling}, ProductionLast: true,
 		Restored: "That container and those stopped with it are as before. The tag still names the new image, so `docker compose up` would install it."}
 	if len(u.Groups) > 1 {
-		p.Restored += " Any that were updated earlier stay so until you roll back the run."
+		p.Restored += " Any others that were updated stay so until you roll back the run."
 	}
 
 	var replaced []fleet.Target
+	var groupOf []int // by step
 	for i, group := range u.Groups {
+		name := fmt.Sprint("recreate ", i+1)
 		var all phases
+		var neighbours following
 		var recreates []recreating
 		for _, m := range group {
 			t := m.target()
@@ -60,23 +64,26 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 			}
 			p.Targets = append(p.Targets, t)
 
-			name := fmt.Sprint("recreate ", i+1)
 			if m.Recreates == nil {
+				neighbours.add(e, t, m.Restarts.reach)
 				all.add(m.restartPhases(p, e, name))
 				continue
 			}
 			replaced = append(replaced, t)
+			neighbours.add(e, t, m.Recreates.reach)
 			x := recreating{recreation: *m.Recreates, e: e, p: p, peers: group}
 			recreates = append(recreates, x)
 			all.add(x.phases(name).naming(t))
 		}
 
+		neighbours.addTo(&all, p, name)
 		for _, steps := range [][]actions.Step{all.start, all.tidy} {
 			for i := range steps {
 				steps[i].UndoRequires = append(steps[i].UndoRequires, allCanReturn(p, recreates))
 			}
 		}
 		p.Steps = append(p.Steps, slices.Concat(all.pull, all.create, all.stop, all.start, all.tidy)...)
+		groupOf = append(groupOf, slices.Repeat([]int{i}, len(p.Steps)-len(groupOf))...)
 	}
 
 	for i := 1; i < len(p.Steps); i++ { // a stage would gather each target's steps
@@ -86,7 +93,30 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 		}
 	}
 	p.Title = "recreate " + subject(replaced, "container") + inProject(u.Project)
+	if replaced == nil {
+		p.Title, p.Compare = "remove what earlier updates kept", nil
+	}
+
+	removals := addFreeing(p, engines, u.Expired)
+	p.Unaffected = func(failed, later int) bool {
+		return failed < removals || areUnrelated(u.Groups[groupOf[failed-removals]], u.Groups[groupOf[later-removals]])
+	}
 	return p, nil
+}
+
+// areUnrelated reports whether a group may be updated after another has failed: they have no image in
+// common, and the failure was no trial for production.
+func areUnrelated(failed, later []member) bool {
+	for _, a := range failed {
+		for _, b := range later {
+			sameImage := a.Recreates != nil && b.Recreates != nil && a.Recreates.Ref == b.Recreates.Ref
+			wasTrial := !fleet.IsProduction(a.target().Environment) && fleet.IsProduction(b.target().Environment)
+			if sameImage || wasTrial {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // allCanReturn keeps a requested rollback from stopping any container of a group that it could not finish.
@@ -143,11 +173,11 @@ func (m member) restartPhases(p *actions.Plan, e *docker.Engine, group string) p
 	}
 	decideAtOnce(&start, e, s)
 
-	steps := phases{stop: []actions.Step{stop}, start: []actions.Step{start}}
+	steps := phases{stop: []actions.Step{stop}, start: []actions.Step{blamingImage(start, e)}}
 	if m.Healthy || s.Job {
 		wait := awaitStep(e, "await", s.Target, ready)
 		wait.Together = group
-		steps.start = append(steps.start, wait)
+		steps.start = append(steps.start, blamingImage(wait, e))
 	}
 	return steps
 }

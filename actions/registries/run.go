@@ -229,6 +229,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, de
 	for _, repository := range slices.Sorted(maps.Keys(refused)) {
 		tell("repository/read-only", actions.Warn, s.To().Spec().Name+"/"+repository, "does not accept pushes; skipped: "+fleet.Reason(refused[repository]))
 	}
+	findings = append(findings, judgeOverwrites(ctx, s, p.Copy)...)
 	switch most := s.Spec().DeleteExtra; {
 	case len(p.Delete) == 0:
 	case most == 0:
@@ -377,6 +378,9 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 	}
 	if repository != w.Repository {
 		step.Name = fmt.Sprintf("copy %s:%s to %s as %s", w.Repository, w.Tag, to.Spec().Name, repository)
+	}
+	if w.overwrites() {
+		step.Name += fmt.Sprintf(" (replaces %.19s)", w.Was)
 	}
 	switch {
 	case deep:

@@ -172,11 +172,11 @@ func TestRun(t *testing.T) {
 
 	p := r.plan("sync.run", nil, r.sync())
 	wants(t, "title", p.Title, "sync tyo-sha: copy 2 tags")
-	wants(t, "steps", steps(p), "copy team/api:1 to shanghai; copy team/web:2 to shanghai")
+	wants(t, "steps", steps(p), "copy team/api:1 to shanghai (replaces sha256:6a186aa4f887); copy team/web:2 to shanghai")
 	p = r.plan("sync.run", actions.Args{"repository": "team/w*", "tag": ">=2"}, r.sync())
 	wants(t, "narrowed", steps(p), "copy team/web:2 to shanghai")
 	p = r.plan("sync.run", actions.Args{"only": "team/api:1, team/web:1,team/web:9"}, r.sync())
-	wants(t, "named", steps(p), "copy team/api:1 to shanghai")
+	wants(t, "named", steps(p), "copy team/api:1 to shanghai (replaces sha256:6a186aa4f887)")
 	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"only": "team/api:1,team/web"}); err == nil || !strings.Contains(err.Error(), `"team/web" has no tag: use REPOSITORY:TAG`) {
 		t.Errorf("a list with a name that is no tag: %v", err)
 	}
@@ -473,6 +473,26 @@ func TestSplitTag(t *testing.T) {
 	for _, bad := range []string{"team/web", "", ":1", "web:", "web@x", "host:5000/web"} {
 		if r, tag, err := registries.SplitTag(bad); err == nil {
 			t.Errorf("%q is %q %q", bad, r, tag)
+		}
+	}
+}
+
+func TestASyncSaysWhatItReplaces(t *testing.T) {
+	r := newRig(t, lab.Options{Name: "shanghai"}, nil)
+	r.push("team/web", "1")
+	for _, c := range []struct {
+		year              string
+		fromSource, warns bool
+	}{{"2020", false, false}, {"2030", false, true}, {"2031", true, false}} {
+		other := r.lib.Build(lab.Image{Name: c.year, Created: c.year + "-01-01T00:00:00Z", Platforms: []string{"linux/amd64"}, Layers: func(string) []lab.Layer { return nil }})
+		r.b.Push("team/web", "1", other)
+		if c.fromSource {
+			r.a.Push("team/web", "2", other)
+		}
+
+		p := r.plan("sync.run", nil, r.sync())
+		if !strings.Contains(p.Steps[0].Name, "replaces") || actions.HasFinding(p.Findings, "overwrite/newer") != c.warns {
+			t.Errorf("%+v: got %q and %v", c, p.Steps[0].Name, p.Findings)
 		}
 	}
 }

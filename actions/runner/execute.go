@@ -31,6 +31,7 @@ type run struct {
 	// Used only between waves.
 	earlierLosses map[string][]actions.Loss // nil until they are read
 	previousWave  []int
+	dropped       map[int]bool // the steps that a failure has ruled out
 
 	writing chan error // a write that an automatic rollback did not wait for; used only by takeBack
 
@@ -113,6 +114,7 @@ func (x *run) execute() {
 			x.compareWave(slices.Concat(stage...))
 		} else {
 			x.stage(stage)
+			x.containFailure(stage)
 			x.compareFinishedEngine(stage)
 		}
 		acts = x.begun() - before
@@ -222,7 +224,7 @@ func (x *run) stage(lanes [][]int) {
 	wg.Wait()
 	// A stage starts only if the whole previous stage succeeded, regardless of StopAt. Waves
 	// are exempt.
-	if x.failed() && !x.plan.Waves {
+	if x.failed() && !x.plan.Waves && !x.outlivesFailures() {
 		x.halt(actions.Failed)
 	}
 }
@@ -239,7 +241,7 @@ func (x *run) lane(steps []int) {
 
 	for _, i := range steps {
 		heldBack := x.isPaused() && !x.mustGoOn(i)
-		if heldBack || x.stopped() || !x.step(i) {
+		if heldBack || x.dropped[i] || x.stopped() || !x.step(i) {
 			return
 		}
 	}

@@ -254,7 +254,7 @@ func (x *run) result(i int, status actions.Status, why error) bool {
 	if errors.Is(why, actions.ErrAlone) {
 		x.unsure++
 	}
-	enough := x.failures-x.unsure >= max(1, x.plan.StopAt)
+	enough := x.failures-x.unsure >= max(1, x.plan.StopAt) && !x.outlivesFailures()
 	x.mu.Unlock()
 	if enough || errors.Is(why, actions.ErrHalt) {
 		x.halt(actions.Failed)

@@ -27,6 +27,7 @@ func (x *run) takeBack() {
 	}
 	if x.writing != nil {
 		<-x.writing // it must not overwrite the outcomes
+		x.writing = nil
 	}
 }
 

@@ -75,6 +75,14 @@ func judgeRival(own fleet.Target, r sandbox.Rival) (found []actions.Finding) {
 		text := fmt.Sprintf("would take requests from %s: both claim the %s; put ${COMPOSE_PROJECT_NAME} in it, and create the sandbox again", who, first)
 		found = append(found, actions.NewFinding("sandbox/second-route", level, own.String(), text).Affecting(r.Name))
 	}
+	if name := sanitize.Line(r.CalledAs); name != "" {
+		text := fmt.Sprintf("would work on the data of %s: its settings name %s, on a network that both share; add such a service to the template, or override if that is meant", who, name)
+		if r.Ambiguous {
+			level = min(level, actions.Warn)
+			text = fmt.Sprintf("may reach %s instead of its own %s: both have that name, and they share a network; rename the service", who, name)
+		}
+		found = append(found, actions.NewFinding("sandbox/calls-outside", level, own.String(), text).Affecting(r.Name))
+	}
 	return found
 }
 

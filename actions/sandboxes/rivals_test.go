@@ -64,3 +64,19 @@ func TestATakenRouteIsRenamedOrStopped(t *testing.T) {
 		}
 	}
 }
+
+func TestANameOnAnExternalNetworkIsStopped(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	b := w.bastion()
+	w.call("POST /networks/create", `{"Name": "back"}`)
+	w.startStranger("queue", `"HostConfig": {"NetworkMode": "back"}`)
+
+	for settings, blocked := range map[string]bool{"environment: {URL: 'redis://queue:6379'}": true, "command: work -h queue": true, "environment: {ROLE: queue}": false} {
+		file := "{services: {db: {image: 'team/app:1', networks: [back], " + settings + "}}, networks: {back: {external: true}}}"
+		w.must(os.WriteFile(filepath.Join(w.dir, "eval.yaml"), []byte(file), 0o600))
+		if p := b.planned(plans.UpID, "job", "7", "engine", "a"); p.Blocked() != blocked {
+			t.Errorf("%s: got %s, want blocked %v", settings, said(p.Findings), blocked)
+		}
+	}
+}

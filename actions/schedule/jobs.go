@@ -21,6 +21,12 @@ type Job struct {
 	Plan func(ctx context.Context, env *actions.Env, reg *actions.Registry, services []impact.Service) (*actions.Plan, error)
 }
 
+// Idle is the answer of a Plan that has looked and has nothing to do, for reasons that belong in the log.
+type Idle struct{ Why error }
+
+func (i Idle) Error() string { return i.Why.Error() }
+func (i Idle) Unwrap() error { return i.Why }
+
 // Every returns the duty of a job that has a fixed interval.
 func Every(interval time.Duration) *Duty {
 	return &Duty{every: interval, back: retry.Backoff{Min: 10 * time.Second, Max: 10 * time.Minute}}
@@ -33,6 +39,9 @@ func (d *Duty) Turn() time.Duration { return max(d.every, time.Minute) }
 // first, the run stops at a safe point, for which it has the time of grace.
 func (j Job) Do(ctx context.Context, env *actions.Env, reg *actions.Registry, services []impact.Service, grace time.Duration) (rec actions.RunRecord, err error) {
 	plan, err := j.Plan(ctx, env, reg, services)
+	if errors.As(err, new(Idle)) {
+		rec.Findings = []actions.Finding{{Level: actions.Note, Text: err.Error(), Leads: true}}
+	}
 	if errors.Is(err, actions.ErrNothingToDo) {
 		return rec, nil
 	} else if err != nil {
@@ -50,8 +59,13 @@ func (j Job) Do(ctx context.Context, env *actions.Env, reg *actions.Registry, se
 		defer cancel()
 		return rec, runner.Interrupt(stopping)
 	}
+
+	rec.Findings = plan.Findings // the record does not say which notes lead
 	if rec.Status == actions.Failed {
 		return rec, fmt.Errorf("run %s failed: %s", rec.ID, rec.Error)
+	}
+	if rec.Paused() != nil {
+		return rec, fmt.Errorf("run %s: %s", rec.ID, rec.Error)
 	}
 	return rec, nil
 }

@@ -56,26 +56,6 @@ func storageIn(mounts []container.MountPoint) (all []Storage) {
 	return all
 }
 
-// ListStorage is like Brief for all containers, and also returns what each mounts, by its ID.
-func (e *Engine) ListStorage(ctx context.Context) (all []*Container, mounted map[string][]Storage, _ error) {
-	cl, err := e.openForReading(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	list, err := cl.ContainerList(ctx, client.ContainerListOptions{All: true})
-	if err != nil {
-		return nil, nil, e.fail("list containers", err)
-	}
-
-	mounted = map[string][]Storage{}
-	for i := range list.Items {
-		c := e.container(&list.Items[i], nil)
-		all = append(all, c)
-		mounted[c.ID] = storageIn(list.Items[i].Mounts)
-	}
-	return all, mounted, nil
-}
-
 // Storage returns the named volumes and the host's paths that a container will mount.
 func (s Spec) Storage() []Storage {
 	var mounts []container.MountPoint

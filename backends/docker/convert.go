@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker/routes"
 	"ringside/backends/fleet"
 )
 
@@ -37,6 +38,7 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 		Created: time.Unix(s.Created, 0),
 		Ports:   ports(s.Ports),
 		Mounts:  len(s.Mounts),
+		Storage: storageIn(s.Mounts),
 		Joins:   Joins{Network: joined(s.HostConfig.NetworkMode)},
 	}
 	c.Image, c.Tag = nameImage(sanitize.Line(s.Image), s.ImageID)
@@ -52,6 +54,12 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 	}
 	if s.NetworkSettings != nil {
 		c.Networks = networkNames(s.NetworkSettings.Networks)
+		c.Addresses = make([]string, len(c.Networks))
+		for i, name := range c.Networks {
+			if ep := s.NetworkSettings.Networks[name]; ep != nil {
+				c.Addresses[i] = cmp.Or(address(ep.IPAddress), address(ep.GlobalIPv6Address))
+			}
+		}
 	}
 	return c
 }
@@ -198,6 +206,8 @@ type known struct {
 	grace             time.Duration
 	pid, ipc          string
 	links             []string
+	routes            []routes.Route
+	mentions          routes.Mentions
 	image, tag        string // as given when the container was created
 }
 
@@ -221,6 +231,10 @@ func knownOf(in *container.InspectResponse) known {
 	}
 	if c := in.Config; c != nil {
 		k.tty = c.Tty
+		k.mentions = routes.MentionsIn(c.Env, slices.Concat(c.Entrypoint, c.Cmd))
+		if n := in.NetworkSettings; n != nil {
+			k.routes = routes.Of(routes.Settings{Env: c.Env, Networks: n.Networks})
+		}
 		k.pinned = strings.Contains(c.Image, "@")
 		if c.StopTimeout != nil {
 			k.grace = time.Duration(*c.StopTimeout) * time.Second
@@ -233,6 +247,7 @@ func knownOf(in *container.InspectResponse) known {
 // put copies the fields into c.
 func (k *known) put(c *Container) {
 	c.Known, c.Links, c.Pinned = true, k.links, k.pinned
+	c.Routes, c.Mentions = k.routes, k.mentions
 	c.Started, c.Finished, c.ExitCode, c.OOM = k.started, k.finished, k.exitCode, k.oom
 	c.Fleeting, c.Grace, c.Joins.PID, c.Joins.IPC = k.fleeting, k.grace, k.pid, k.ipc
 	c.Restarts, c.Policy, c.TTY, c.NanoCPUs, c.MemLimit = k.restarts, k.policy, k.tty, k.nanoCPUs, k.memory

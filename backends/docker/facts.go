@@ -6,6 +6,8 @@ package docker
 import (
 	"net/netip"
 	"time"
+
+	"ringside/backends/docker/routes"
 )
 
 // Facts is a snapshot of one engine, reported as *Facts by the source "docker/NAME". It is
@@ -76,10 +78,12 @@ type Container struct {
 	Status  string // the engine's status text: "Up 3 hours (healthy)"
 	Created time.Time
 
-	Ports    []Port
-	Networks []string
-	Mounts   int
-	Joins    Joins // only its Network, unless Known is set
+	Ports     []Port
+	Networks  []string
+	Mounts    int
+	Storage   []Storage `json:"-"`
+	Addresses []string  `json:"-"` // one for each of Networks; "" where it has none
+	Joins     Joins     // only its Network, unless Known is set
 
 	// The following fields come from inspecting the container. Known is false until then.
 	Known    bool
@@ -95,6 +99,9 @@ type Container struct {
 	NanoCPUs int64         // CPU limit, 1e9 = one core, 0 = none
 	MemLimit int64         // memory limit in bytes, 0 = none
 	Links    []string      // the containers that --link ties it to on the default bridge, by their present names
+
+	Routes   []routes.Route  `json:"-"` // from its variables and aliases; its labels may have more
+	Mentions routes.Mentions `json:"-"`
 }
 
 // LabelSerial has a value only on the container that holds a sandbox's lease.

@@ -36,14 +36,17 @@ func (e *Engine) Records(ctx context.Context) (records []Record, err error) {
 	if err != nil {
 		return nil, e.fail("list the records of releases", err)
 	}
+	return recordsIn(list), nil
+}
 
+func recordsIn(list client.VolumeListResult) (records []Record) {
 	for _, v := range list.Items {
 		if text := v.Labels[LabelRecord]; text != "" {
 			records = append(records, Record{sanitize.Line(v.Name), sanitize.Line(v.Labels[fleet.LabelService]), text})
 		}
 	}
 	slices.SortFunc(records, func(a, b Record) int { return strings.Compare(b.Volume, a.Volume) })
-	return records, nil
+	return records
 }
 
 // AddRecord stores a record. Labels cannot change, so each version needs a new volume.

@@ -42,6 +42,7 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 	e.Environment = cmp.Or(e.Environment, d.fleet.Environment)
 	e.TLS = d.tls(v)
 	e.CheckImages = d.span(v, "check_images", 0)
+	e.Updates = d.updates(v)
 	scheme := "context"
 	if e.Address != "" {
 		var err error

@@ -116,6 +116,7 @@ type Engine struct {
 	TLS         *TLS          // tcp only
 	Plain       bool          // tcp without TLS; must be set explicitly
 	CheckImages time.Duration `json:"-"` // how often the console looks for newer images; 0 for never
+	Updates     Updates       `json:"-"`
 	Origin      string        // where it came from: "ringside.yaml:12", "context", "DOCKER_HOST", "local socket"
 	Where       Position
 }

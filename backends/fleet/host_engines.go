@@ -37,7 +37,7 @@ func (d *decoder) hostEngines(v *value, seen map[string]Position) {
 	d.belongs(v, "ssh")
 
 	shared := Engine{Site: d.site(v), Environment: cmp.Or(d.environment(v), d.fleet.Environment), Socket: v.str("socket"), Sudo: v.true("sudo"),
-		CheckImages: d.span(v, "check_images", 0), Origin: d.origin(v.at), Where: v.at, Login: &HostLogin{ownEnvironment: v.get("environment") != nil}}
+		CheckImages: d.span(v, "check_images", 0), Updates: d.updates(v), Origin: d.origin(v.at), Where: v.at, Login: &HostLogin{ownEnvironment: v.get("environment") != nil}}
 	allHostsKnown := d.fleet.HostsFrom == nil && !d.gaps
 	for _, name := range names {
 		e, host := shared, Host{}

@@ -163,7 +163,7 @@ func (w *writer) engine(e Engine, f *Fleet) {
 		w.fields(kv{"tls", raw(flow(kv{"ca", t.CA}, kv{"cert", t.Cert}, kv{"key", t.Key},
 			kv{"server_name", t.ServerName}, kv{"skip_verify", t.SkipVerify}))})
 	}
-	w.fields(kv{"plain", e.Plain}, kv{"check_images", span0(e.CheckImages)})
+	w.fields(kv{"plain", e.Plain}, kv{"check_images", span0(e.CheckImages)}, kv{"update_window", e.Updates.Window}, kv{"keep_replaced", span0(e.Updates.Keep)})
 }
 
 func (w *writer) cluster(c Cluster, f *Fleet) {

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"archive/tar"
+	"encoding/base64"
 	"maps"
 	"net/http"
 	"path"
@@ -54,6 +55,32 @@ func (e *Engine) unpack(a *answer, r *http.Request, c *instance) {
 	}
 	maps.Copy(c.copied, stamps)
 	a.WriteHeader(http.StatusOK)
+}
+
+// pack sends files of the writable layer, filled with zeros.
+func (e *Engine) pack(a *answer, r *http.Request, c *instance) {
+	asked := path.Clean(r.URL.Query().Get("path"))
+	e.mu.Lock()
+	files := maps.Clone(c.files)
+	maps.DeleteFunc(files, func(file string, _ int64) bool {
+		return c.mountOf(file) != nil || !strings.HasPrefix(file+"/", asked+"/")
+	})
+	e.mu.Unlock()
+	if len(files) == 0 {
+		a.fail(http.StatusNotFound, "Could not find the file "+asked+" in container "+c.id)
+		return
+	}
+
+	a.Header().Set("X-Docker-Container-Path-Stat", base64.StdEncoding.EncodeToString([]byte("{}")))
+	a.WriteHeader(http.StatusOK)
+	t, zeros := tar.NewWriter(a), make([]byte, 64<<10)
+	defer t.Close()
+	for file, size := range files {
+		err := t.WriteHeader(&tar.Header{Name: path.Base(asked) + strings.TrimPrefix(file, asked), Size: size, Mode: 0o644})
+		for ; err == nil && size > 0; size -= int64(len(zeros)) {
+			_, err = t.Write(zeros[:min(size, int64(len(zeros)))])
+		}
+	}
 }
 
 // Write adds a file of the given size to a container. It panics if there is no such

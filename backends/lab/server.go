@@ -44,6 +44,7 @@ var routes = []route{
 	{"POST /containers/{id}/attach", with((*Engine).attach)},
 	{"POST /containers/{id}/exec", with((*Engine).createExec)},
 	{"HEAD /containers/{id}/archive", with((*Engine).statPath)},
+	{"GET /containers/{id}/archive", with((*Engine).pack)},
 	{"PUT /containers/{id}/archive", with((*Engine).unpack)},
 	{"GET /containers/{id}/changes", with((*Engine).changes)},
 	{"GET /system/df", (*Engine).diskUsage},

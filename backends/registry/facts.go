@@ -33,6 +33,10 @@ type Facts struct {
 	Next         time.Time // time of the next full sweep
 	Requests     int       // requests to both sides in the last full sweep
 
+	// Current holds the containers whose tag has another digest, but the same image for their platform.
+	// It maps their IDs to that digest.
+	Current map[string]string
+
 	picks func(repository, tag string) bool // reports whether a tag belongs to the sync
 }
 

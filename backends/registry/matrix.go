@@ -83,7 +83,11 @@ func Join(syncs []*Facts, registries []fleet.Registry, running []Running) (out [
 				continue
 			}
 			t, _ := f.Find(source, r.Tag)
-			at, run.Repository, run.State = looked.Checked, source, r.compare(t.cell(where == f.From.Registry))
+			cell := t.cell(where == f.From.Registry)
+			at, run.Repository, run.State = looked.Checked, source, r.compare(cell)
+			if run.State == RunsMoved && f.Current[r.ID] == cell.Digest {
+				run.State = Runs
+			}
 			if r.Created.After(at) && run.State != Runs {
 				run.State = RunsOther
 			}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"context"
 	"fmt"
 	"sync"
 
@@ -18,6 +19,9 @@ type Sync struct {
 	refresh      chan struct{} // signals that a full sweep should run now
 	wake         chan struct{} // signals that touched has changed
 	activity     *activity
+
+	// FindCurrent, if set before the first reading, supplies Facts.Current.
+	FindCurrent func(context.Context, *Facts) map[string]string
 
 	mu      sync.Mutex
 	touched map[string]bool // repositories to recheck now

@@ -101,6 +101,7 @@ func (w *watcher) all(ctx context.Context) (next time.Duration, err error) {
 	w.ever = true
 	w.facts.Requests, w.facts.Swept = requests, time.Now()
 	w.facts.Next = w.facts.Swept.Add(next)
+	w.findCurrent(ctx)
 	w.tell(began)
 	return next, nil
 }
@@ -116,8 +117,13 @@ func (w *watcher) take(r *Repository, now time.Time, first bool) {
 	w.byName[r.Name] = r
 }
 
-// tell reports the current facts.
-func (w *watcher) tell(began time.Time) {
+func (w *watcher) findCurrent(ctx context.Context) {
+	if w.FindCurrent != nil {
+		w.facts.Current = w.FindCurrent(ctx, new(w.assemble()))
+	}
+}
+
+func (w *watcher) assemble() Facts {
 	f := w.facts
 	f.Sync, f.Environment = w.spec.Name, w.spec.Environment
 	f.From, f.To = w.from.side(), w.to.side()
@@ -128,6 +134,12 @@ func (w *watcher) tell(began time.Time) {
 	}
 	slices.SortFunc(f.Repositories, func(a, b *Repository) int { return strings.Compare(a.Name, b.Name) })
 	f.Counts = count(f.Repositories)
+	return f
+}
+
+// tell reports the current facts.
+func (w *watcher) tell(began time.Time) {
+	f := w.assemble()
 	now := time.Now()
 	if w.ever && f.Counts.Behind() == 0 && f.Counts.Unknown == 0 {
 		f.LastMatch = now
@@ -186,6 +198,7 @@ func (w *watcher) some(ctx context.Context) bool {
 		w.take(r, began, false)
 	})
 	if err == nil {
+		w.findCurrent(ctx)
 		w.tell(began)
 	}
 	return err == nil
@@ -203,6 +216,9 @@ func (s *Sync) Read(ctx context.Context, report func(fleet.Reading)) {
 	if f, err := s.Compare(ctx); err != nil {
 		r.Err = err
 	} else {
+		if s.FindCurrent != nil {
+			f.Current = s.FindCurrent(ctx, f)
+		}
 		r.Facts = f
 	}
 	r.At, r.Took = time.Now(), time.Since(began)

@@ -14,6 +14,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -85,6 +86,7 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 			service: c.Service, needs: needsOf(c.Labels), always: c.Labels[labelRestart] == always, copier: c.Name == s.copier(), ran: c.State != docker.Created}
 		p.order, _ = strconv.Atoi(c.Labels[labelOrder])
 		s.Parts, s.outlets = append(s.Parts, p), append(s.outlets, h.Outlets[c.ID]...)
+		s.OuterNetworks = append(s.OuterNetworks, c.Networks...)
 	}
 	resources := map[string][]docker.Resource{Volume: h.Volumes, Network: h.Networks, Image: h.Images}
 	for _, kind := range PartKinds { // images come last, since they do not name an owner
@@ -107,6 +109,10 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 		}
 		s.outlets = slices.DeleteFunc(s.outlets, func(o docker.Outlet) bool {
 			return o.Kind == docker.NamedVolume && slices.Contains(s.List(), Volume+":"+o.Name)
+		})
+		slices.Sort(s.OuterNetworks)
+		s.OuterNetworks = slices.DeleteFunc(slices.Compact(s.OuterNetworks), func(name string) bool {
+			return !sharing.HasNames(name) || slices.Contains(slices.Concat(s.List(), s.Listed), Network+":"+name)
 		})
 		slices.SortFunc(s.Parts, func(a, b Part) int {
 			return cmp.Or(slices.Index(PartKinds, a.Kind)-slices.Index(PartKinds, b.Kind), a.order-b.order, strings.Compare(a.Name, b.Name))

@@ -1,22 +1,27 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
-	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/routes"
+	"ringside/backends/docker/sharing"
 )
 
-// Rival is a container outside a sandbox that claims some of the same data or routes.
+// Rival is a container outside a sandbox that claims some of the same data or routes, or that
+// the sandbox would connect to.
 type Rival struct {
-	docker.Claims        // the sandbox's own, as far as they collide
-	Name          string // of the container
-	Sandbox       string // that it belongs to, if any
-	Running       bool
-	InProject     bool // so it is likely to run again
+	sharing.Claims        // the sandbox's own, as far as they collide
+	Name           string // of the container
+	Sandbox        string // that it belongs to, if any
+	Running        bool
+	InProject      bool // so it is likely to run again
+
+	CalledAs  string // the name by which the sandbox's settings refer to it, if any
+	Ambiguous bool   // one of the sandbox's own services has that name too
 }
 
 // MayHaveRivals is false if a sandbox made from r keeps to itself.
@@ -25,7 +30,7 @@ func (r Recipe) MayHaveRivals() bool {
 		return false
 	}
 	for _, m := range r.project.Members {
-		if len(m.Outlets())+len(m.Host.VolumesFrom)+len(routes.Of(m.Routing())) > 0 {
+		if len(m.Outlets())+len(m.Host.VolumesFrom)+len(routes.Of(m.Routing()))+len(m.Routing().Networks) > 0 {
 			return true
 		}
 	}
@@ -51,73 +56,74 @@ func (h Handle) Rivals(ctx context.Context, name string, r Recipe) ([]Rival, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, ReadLimit)
 	defer cancel()
-	all, err := e.Claimants(ctx)
+	all, err := sharing.Inspect(ctx, e.Engine)
 	if err != nil {
 		return nil, err
 	}
 
-	var parts, others []*docker.Claimant
-	for _, c := range all.All {
-		if belongs(c.Name, c.Labels) != h.ID {
-			others = append(others, c)
-		} else if c.Labels[labelSerial] == "" {
-			parts = append(parts, c)
-		}
-	}
-	if err := e.inspectAll(ctx, parts); err != nil {
-		return nil, err
-	}
+	others := all.Where(func(c *docker.Container) bool { return belongs(c.Name, c.Labels) != h.ID })
+	parts := all.Where(func(c *docker.Container) bool {
+		return belongs(c.Name, c.Labels) == h.ID && c.Labels[labelSerial] == ""
+	})
 
-	own := r.claimsWith(parts, all)
+	own := r.footprintWith(parts, all)
 	own.Routes = slices.DeleteFunc(own.Routes, func(r routes.Route) bool { // a path of its own, on a host that is meant to be shared
 		return r.Kind == routes.Host && slices.Contains(strings.Split(r.Within, "/"), name) && !hasRoute(others, r)
 	})
-	err = e.inspectAll(ctx, slices.DeleteFunc(slices.Clone(others), func(c *docker.Claimant) bool {
-		return !slices.ContainsFunc(own.Routes, func(r routes.Route) bool { return r.Kind == routes.Host || slices.Contains(c.Networks, r.Within) })
-	}))
-	return rivalsAmong(others, own), err
+	return own.rivalsAmong(others, all), nil
 }
 
-func hasRoute(containers []*docker.Claimant, route routes.Route) bool {
-	return slices.ContainsFunc(containers, func(c *docker.Claimant) bool { return slices.Contains(c.Routes, route) })
+func hasRoute(containers []*docker.Container, route routes.Route) bool {
+	return slices.ContainsFunc(containers, func(c *docker.Container) bool { return slices.Contains(sharing.RoutesOf(c), route) })
 }
 
-// claimsWith returns the claims of the containers that a start would bring up.
-func (r Recipe) claimsWith(parts []*docker.Claimant, all *docker.Claimants) (own docker.Claims) {
-	add := func(c docker.Claims) {
+// footprint is what the containers that a start would bring up use outside themselves.
+type footprint struct {
+	sharing.Claims
+	callers []sharing.Caller
+	names   []string // of all the sandbox's containers
+}
+
+func (r Recipe) footprintWith(parts []*docker.Container, all sharing.Picture) (own footprint) {
+	add := func(c sharing.Claims, caller sharing.Caller) {
 		own.Writes = append(own.Writes, c.Writes...)
 		own.Routes = append(own.Routes, c.Routes...)
+		own.callers = append(own.callers, caller)
 	}
 
 	for _, c := range parts {
-		if !up(c.Container) {
-			add(c.Claims)
+		own.names = append(own.names, sharing.NamesOn(c, c.Networks)...)
+		if !up(c) {
+			add(all.ClaimsOf(c), all.CallerOf(c))
 		}
 	}
-	if r.project != nil {
-		for _, m := range r.project.Members {
-			if !slices.ContainsFunc(parts, func(c *docker.Claimant) bool { return c.Name == m.Name }) {
-				add(all.ClaimsOf(m.Spec))
-			}
+	if r.project == nil {
+		return own
+	}
+
+	for _, m := range r.project.Members {
+		if slices.ContainsFunc(parts, func(c *docker.Container) bool { return c.Name == m.Name }) {
+			continue
+		}
+		mentions := routes.MentionsIn(m.Config.Env, slices.Concat(m.Config.Entrypoint, m.Config.Cmd))
+		add(all.ClaimsOfNew(m.Spec), sharing.Caller{Mentions: mentions, Networks: m.NetworkNames()})
+		for _, alias := range routes.Of(routes.Settings{Networks: m.Networks}) {
+			own.names = append(own.names, alias.Name)
 		}
 	}
 	return own
 }
 
-func (e engine) inspectAll(ctx context.Context, containers []*docker.Claimant) error {
-	const atOnce = 8
-	return safe.UntilError(ctx, "inspect a container", len(containers), atOnce, func(ctx context.Context, i int) error {
-		return containers[i].Inspect(ctx, e.Engine)
-	})
-}
-
-func rivalsAmong(others []*docker.Claimant, own docker.Claims) (rivals []Rival) {
+func (own footprint) rivalsAmong(others []*docker.Container, all sharing.Picture) (rivals []Rival) {
 	for _, c := range others {
-		r := Rival{Name: c.Name, Running: up(c.Container), InProject: c.Project != ""}
-		r.Sandbox, _ = Of(c.Container)
-		r.Writes = slices.DeleteFunc(slices.Clone(own.Writes), func(o docker.Outlet) bool { return !slices.ContainsFunc(c.Writes, o.Overlaps) })
-		r.Routes = slices.DeleteFunc(slices.Clone(own.Routes), func(route routes.Route) bool { return !slices.ContainsFunc(c.Routes, route.Overlaps) })
-		if len(r.Writes)+len(r.Routes) > 0 {
+		r := Rival{Claims: own.Against(all.ClaimsOf(c)), Name: c.Name, Running: up(c), InProject: c.Project != ""}
+		r.Sandbox, _ = Of(c)
+		for _, caller := range own.callers {
+			r.CalledAs = cmp.Or(r.CalledAs, caller.NameFor(c))
+		}
+		r.Ambiguous = slices.Contains(own.names, r.CalledAs)
+
+		if len(r.Writes)+len(r.Routes) > 0 || r.CalledAs != "" {
 			rivals = append(rivals, r)
 		}
 	}

@@ -16,9 +16,10 @@ import (
 // Sandbox is a lease and everything that belongs to it, as reported by its engine or cloud.
 type Sandbox struct {
 	Lease
-	RunsOn fleet.Target // the engine or cloud
-	Parts  []Part       // containers in start order, then volumes, networks and built images
-	Shares []Common
+	RunsOn        fleet.Target // the engine or cloud
+	Parts         []Part       // containers in start order, then volumes, networks and built images
+	Shares        []Common
+	OuterNetworks []string // on which it can reach other containers by name
 
 	// Lost explains why there is no lease, for example after "docker container prune". In
 	// that case only the name, ID, owner and job are known, and the sandbox is never reaped.

@@ -90,6 +90,11 @@ echo one >index.html`)
 	} {
 		d.measure(line, "")
 	}
+
+	// These neighbours know the address of app, so its restart has the step that a proxy needs.
+	d.run(`ssh ops@server 'docker network create --subnet 10.60.0.0/24 shared
+for name in app $(seq -f neighbour%g 20); do docker run -d --name $name --network shared -e APP_HOST=10.60.0.2 --stop-signal KILL busybox sleep 9999; done'`)
+	d.measure("ringside containers restart app --yes --reason test", "")
 }
 
 func (d desk) run(script string) {

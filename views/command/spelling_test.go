@@ -68,6 +68,8 @@ var sharedFlags = map[string][2]string{
 	"for":          {"for how long from now, or from the present end", "ack hold instances power sandbox"},
 	"image":        {"the image to use", "containers deploy engines power projects"},
 	"image-tag":    {"the tag of an image", "build sync"},
+"keep": {"how long until it is removed", "containers projects sandbox"},
+"sweep": {"skip what an update of several skips", "containers projects"},
 	"keep-env":     {"variables that keep their value", "containers projects"},
 	"limit":        {"the most rows to list", "history power runs services swift sync"},
 	"max-failures": {"failures after which no more hosts start", "apply hosts install power units"},

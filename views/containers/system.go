@@ -1,8 +1,10 @@
 package containers
 
 import (
+	"slices"
 	"strings"
 
+	plans "ringside/actions/containers"
 	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -21,9 +23,11 @@ func System(engines *docker.Set, readOnly bool) screen.System {
 			s.ReadOnly = readOnly
 			return s
 		},
-		Home:     atHome,
-		Details:  []string{fleet.KindContainer},
-		Problems: func(s *screen.Snapshot) []impact.Problem { return memo.Problems(s.Fleet, s.State, s.Now) },
+		Home:    atHome,
+		Details: []string{fleet.KindContainer},
+		Problems: func(s *screen.Snapshot) []impact.Problem {
+			return append(slices.Clip(memo.Problems(s.Fleet, s.State, s.Now)), plans.RejectedImages(s.Runs, s.State)...)
+		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, f := range watch.Latest[*docker.Facts](s.State) {
 				scope(f.Engine)

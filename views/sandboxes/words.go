@@ -89,6 +89,9 @@ func Facts(r *plans.Row) (out [][2]string) {
 	for _, share := range r.Shares {
 		used = append(used, share.String())
 	}
+	for _, name := range r.OuterNetworks {
+		used = append(used, "network "+name)
+	}
 	if used != nil {
 		say("shared", strings.Join(used, "; "))
 	} else {

@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -48,7 +49,7 @@ type Ledger struct {
 	Own    []impact.Problem // of this process itself
 }
 
-// ReadRuns returns the recent runs and the older unfinished ones, newest first.
+// ReadRuns returns the recent runs and the older ones that may still be a problem, newest first.
 func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error) {
 	runs, err := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns})
 	if err != nil || len(runs) < watcher.RecentRuns {
@@ -56,13 +57,17 @@ func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error
 	}
 
 	unfinished, err := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Unfinished: true})
+	updates, unread := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Kind: "container.recreate"})
+	older := append(unfinished, slices.DeleteFunc(updates, func(r actions.RunRecord) bool { return r.Status != actions.Failed && r.Status != actions.RolledBack })...)
+	slices.SortStableFunc(older, func(a, b actions.RunRecord) int { return b.Created.Compare(a.Created) })
+
 	oldest := runs[len(runs)-1].Created
-	for _, run := range unfinished {
+	for _, run := range older {
 		if run.Created.Before(oldest) {
 			runs = append(runs, run)
 		}
 	}
-	return runs, err
+	return runs, cmp.Or(err, unread)
 }
 
 // Paint builds a snapshot from the sources' readings and the ledger.

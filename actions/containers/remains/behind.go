@@ -15,26 +15,43 @@ import (
 // statMost is the number of files whose origin Behind looks up.
 const statMost = 32
 
-// Behind reports the files of a container that its successor will not have.
-func Behind(ctx context.Context, e *docker.Engine, c *docker.Container) (out []actions.Finding) {
+// Legacy is what a container has outside volumes.
+type Legacy struct {
+	Settings   []string // the files that Compose or "docker cp" put there, which a successor needs too
+	Findings   []actions.Finding
+	Uncopyable error // why CarryOver would fail
+}
+
+// Behind reads the files of a container that is to be replaced.
+func Behind(ctx context.Context, e *docker.Engine, c *docker.Container) (l Legacy) {
 	subject := c.Engine + "/" + c.Name
 	left, err := e.Left(ctx, c.ID)
 	if err != nil || left.Written < 0 {
-		return []actions.Finding{actions.NotChecked("data/layer-unknown", subject, "files that it wrote outside volumes stay in the old container; their size is unknown")}
+		l.Findings = append(l.Findings, actions.NotChecked("data/layer-unknown", subject, "files that it wrote outside volumes stay in the old container; their size is unknown"))
+		return l
 	}
-	copied, err := e.Copied(ctx, c, likelySettings(left))
+	_, l.Uncopyable = listToCarry(left)
+
+	l.Settings, err = e.Copied(ctx, c, likelySettings(left))
+	for _, change := range left.Changes {
+		if slices.Contains(strings.Split(c.Labels[LabelSettings], ":"), change.Path) && !slices.Contains(l.Settings, change.Path) {
+			l.Settings = append(l.Settings, change.Path)
+		}
+	}
+
 	switch {
 	case err != nil || left.Changes == nil && left.Written > 0:
-		out = append(out, actions.NotChecked("data/copied-unknown", subject, "cannot tell whether settings were copied into it; the new container would lack them"))
-	case copied != nil:
-		out = append(out, actions.NewFinding("data/copied", actions.Warn, subject,
-			"starts without "+human.Few(copied, 3)+", which Compose or `docker cp` put in the old container; recreate it with that tool instead"))
-		left.Mounts = append(left.Mounts, copied...) // so that they are not named twice
+		l.Findings = append(l.Findings, actions.NotChecked("data/copied-unknown", subject, "cannot tell whether settings were copied into it; the new container would lack them"))
+	case l.Settings != nil:
+		f := actions.NewFinding("data/copied", actions.Note, subject, "keeps "+human.Few(l.Settings, 3)+", which Compose or `docker cp` put in the old container")
+		f.Leads = true
+		l.Findings = append(l.Findings, f)
+		left.Mounts = append(left.Mounts, l.Settings...) // so that they are not named twice
 	}
 	if amount, where := written(left); amount != "" {
-		out = append(out, actions.NewFinding("data/layer", grade(left.Written), subject, amount+" that it wrote outside volumes stays in the old container"+where))
+		l.Findings = append(l.Findings, actions.NewFinding("data/layer", grade(left.Written), subject, amount+" that it wrote outside volumes stays in the old container"+where))
 	}
-	return out
+	return l
 }
 
 // likelySettings returns the changed files that are most likely to be settings or secrets:

@@ -20,20 +20,28 @@ func CarryOver(ctx context.Context, e *docker.Engine, from, to string) error {
 	if err != nil {
 		return err
 	}
-	if left.Written != 0 && left.Changes == nil {
-		return errors.New("the engine does not list the files that it wrote")
+	names, err := listToCarry(left)
+	if err != nil {
+		return err
 	}
 
-	names := worthCarrying(left)
-	if len(names) > carryMost {
-		return fmt.Errorf("it wrote to more than %d places outside volumes", carryMost)
-	}
 	for _, name := range names {
 		if err := e.CopyBetween(ctx, from, to, name); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func listToCarry(left docker.Left) ([]string, error) {
+	if left.Written != 0 && left.Changes == nil {
+		return nil, errors.New("the engine does not list the files that it wrote")
+	}
+	names := worthCarrying(left)
+	if len(names) > carryMost {
+		return nil, fmt.Errorf("it wrote to more than %d places outside volumes", carryMost)
+	}
+	return names, nil
 }
 
 // worthCarrying returns the changed files and the new directories. None of them touches a mount,
@@ -51,7 +59,7 @@ func worthCarrying(left docker.Left) (names []string) {
 		added[c.Path] = c.Added && !touchesMount(c.Path)
 	}
 	for _, c := range left.Changes {
-		if !parent[c.Path] && !touchesMount(c.Path) && !disposable.MatchString(c.Path) {
+		if !parent[c.Path] && !touchesMount(c.Path) && (secret(c.Path) || !disposable.MatchString(c.Path)) {
 			names = append(names, top(c.Path, added))
 		}
 	}

@@ -22,6 +22,7 @@ type Checker struct {
 
 	clients   sync.Map // *registry.Registry by address
 	described sync.Map // docker.Lineage by digest and platform
+	digests   sync.Map // []string by image ID
 }
 
 // NewChecker returns a Checker that uses the registries and credentials of f, which may be nil.

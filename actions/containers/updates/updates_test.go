@@ -11,6 +11,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/registry"
+synced "ringside/backends/registry"
 )
 
 const repository = "registry.example/team/app"
@@ -107,5 +108,30 @@ func TestDifferentIsNotNewer(t *testing.T) {
 	c.Pinned = true
 	if got := w.Check(t.Context(), []*docker.Container{c})[0].Status; got != Pinned {
 		t.Errorf("got %s, want pinned", got)
+	}
+}
+
+func TestASyncAgreesOnWhatIsOutdated(t *testing.T) {
+	w := newWorld(t)
+	w.fleet.Engines = w.lab.Fleet().Engines
+	e, _ := w.engines.Engine("a")
+	c, err := e.Get(t.Context(), w.lab.Engine("a").Add(lab.ContainerSpec{Name: "app", Image: repository + ":1"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	own, _ := e.LineageOf(t.Context(), c.ImageID)
+
+	for other, want := range map[string]synced.RunState{"linux/arm64": synced.Runs, "linux/s390x": synced.RunsMoved} {
+		digest := w.push("1", "2199-01-01T00:00:00Z", "linux/amd64", other)
+		if want == synced.Runs { // the lab's engines and registries build different layers
+			w.described.Store(digest+" "+own.Platform, own)
+		}
+
+		tags := []*synced.Repository{{Name: "team/app", Checked: time.Now(), Tags: []synced.Tag{{Name: "1", Source: digest}}}}
+		f := synced.NewFacts("s", synced.Side{Registry: "r"}, synced.Side{}, tags, func(_, _ string) bool { return true })
+		f.Current = w.FindCurrent(t.Context(), f)
+		if got := synced.Join([]*synced.Facts{f}, w.fleet.Registries, []synced.Running{{ID: c.ID, Image: c.Image, Tag: c.Tag, Digest: c.Digest}}); got[0].State != want {
+			t.Errorf("got %s, want %s", got[0].State, want)
+		}
 	}
 }

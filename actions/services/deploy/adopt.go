@@ -53,7 +53,7 @@ func (l *look) readProjects(ctx context.Context, project string) {
 	l.projects = map[string][]*docker.Container{}
 	for _, engine := range l.s.Engines {
 		e, ok := l.Engine(engine)
-		hasParts := slices.ContainsFunc(l.tenants[engine].containers, func(c *docker.Container) bool {
+		hasParts := slices.ContainsFunc(l.tenants[engine].Containers, func(c *docker.Container) bool {
 			role, _ := l.s.Role(c.Service)
 			return record.OfProject(c, project) && role.Kind != fleet.LongLived
 		})
@@ -122,7 +122,7 @@ func (l *look) getsUsers(engine string, c *docker.Container) bool {
 // isAdoptedByAnother reports whether the project's containers are a release of a service that shares it.
 func (l *look) isAdoptedByAnother(engine, project string) bool {
 	on := l.tenants[engine]
-	return slices.ContainsFunc(record.Owners(project, on.containers, on.records), func(other string) bool {
+	return slices.ContainsFunc(record.Owners(project, on.Containers, on.Records), func(other string) bool {
 		return other != l.s.Name && slices.ContainsFunc(on.holdingsOf(other).Containers, func(c *docker.Container) bool {
 			return record.Adopted(c) && c.Service == l.s.Compose.Service
 		})

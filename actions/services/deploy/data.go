@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
 
@@ -31,7 +33,7 @@ func (t tenancy) findUndeclaredWriters(f *fleet.Fleet, s fleet.Service, m docker
 	if declares(s) {
 		return nil
 	}
-	return distinct(slices.DeleteFunc(t.writersOf(m.Source()), func(name string) bool { return name == s.Name || isSibling(f, s, name) }))
+	return distinct(slices.DeleteFunc(t.writersOf(m), func(name string) bool { return name == s.Name || isSibling(f, s, name) }))
 }
 
 // judgeWriters blocks a container from becoming the second service that writes to its storage.
@@ -39,7 +41,7 @@ func (l *look) judgeWriters(engine string, storage []docker.Storage) {
 	on, declared := l.tenants[engine], l.st.Compose.Project
 	for _, m := range storage {
 		ofDeclaredProject := declared != "" && strings.HasPrefix(m.Volume, declared+"_")
-		if !holdsData(m) || ofDeclaredProject || slices.Contains(on.writersOf(m.Source()), l.s.Name) {
+		if !holdsData(m) || ofDeclaredProject || slices.Contains(on.writersOf(m), l.s.Name) {
 			continue
 		}
 		if others := on.findUndeclaredWriters(l.env.Fleet, l.s, m); others != nil {
@@ -56,7 +58,7 @@ func (l *look) judgeStores(ctx context.Context) {
 	for _, n := range l.longLived {
 		on := l.tenants[n.Engine]
 		if c := on.find(n.Project, n.Service); c != nil {
-			existing = append(existing, storesIn(n, on.mounted[c.ID])...)
+			existing = append(existing, storesIn(n, c.Storage)...)
 			continue
 		}
 
@@ -115,7 +117,7 @@ func (l *look) findLiveStores(ctx context.Context) (stores []record.Store) {
 	for _, engine := range l.s.Engines {
 		for _, part := range distinct(parts) {
 			if c := l.tenants[engine].find(project, part); c != nil {
-				stores = append(stores, storesIn(need{Engine: engine, Service: part}, l.tenants[engine].mounted[c.ID])...)
+				stores = append(stores, storesIn(need{Engine: engine, Service: part}, c.Storage)...)
 			}
 		}
 	}
@@ -157,4 +159,21 @@ func describeSplit(specs ...docker.Spec) string {
 		return ""
 	}
 	return "each server has its own " + human.Few(distinct(split), 4) + ": unless that is shared storage, a file written on one is missing on the others"
+}
+
+// checkOnlyServer returns an error if starting c would put a second server on a database's files.
+func checkOnlyServer(ctx context.Context, e *docker.Engine, c *docker.Container) error {
+	if c.Storage == nil || !stopped(c) {
+		return nil
+	}
+	all, err := e.Brief(ctx)
+	if err != nil {
+		return err
+	}
+
+	rival, err := sharing.SecondServer(ctx, e, c, slices.DeleteFunc(all, stopped))
+	if rival != nil {
+		return fmt.Errorf("%s would corrupt the database of %s, which serves the same files; stop that first", c.Name, rival.Name)
+	}
+	return err
 }

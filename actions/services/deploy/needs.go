@@ -204,6 +204,9 @@ func (d *deployment) needStep(s fleet.Service, p params, n need) (actions.Step, 
 			if len(list) == 0 {
 				return actions.NothingDone(fmt.Errorf("%s has no container any more; make a new plan", n))
 			}
+			if err := checkOnlyServer(ctx, e, list[0]); err != nil {
+				return err
+			}
 			if err := e.Start(ctx, list[0].ID); err != nil {
 				return err
 			}

@@ -127,7 +127,7 @@ func (t tenancy) inferProject(ctx context.Context, s fleet.Service, containers [
 		in, _ := wish{s: s, engine: c.Engine, colour: fleet.Blue, role: role, tag: anyTag}.read(ctx) // the plan reports an error
 
 		var pairs [][2]string // a name in the file, and the one that the container may have for it
-		for _, m := range t.mounted[c.ID] {
+		for _, m := range c.Storage {
 			source, _ := in.SourceAt(m.Path)
 			pairs = append(pairs, [2]string{source, m.Volume})
 		}
@@ -152,8 +152,8 @@ func (t tenancy) inferProject(ctx context.Context, s fleet.Service, containers [
 // findOtherOwners returns the services that have a project, other than s and its siblings.
 func (t tenants) findOtherOwners(ctx context.Context, f *fleet.Fleet, s fleet.Service, project string) (owners []string) {
 	for _, on := range t {
-		recorded := record.Owners(project, on.containers, on.records)
-		for _, other := range record.Services(on.containers, on.records) {
+		recorded := record.Owners(project, on.Containers, on.Records)
+		for _, other := range record.Services(on.Containers, on.Records) {
 			if other == s.Name || isSibling(f, s, other) {
 				continue
 			}
@@ -169,7 +169,7 @@ func (t tenants) findOtherOwners(ctx context.Context, f *fleet.Fleet, s fleet.Se
 // isRunByCompose is false for the long-lived parts that a failed first deploy has left.
 func (t tenants) isRunByCompose(project string) bool {
 	for _, on := range t {
-		if slices.ContainsFunc(on.containers, func(c *docker.Container) bool {
+		if slices.ContainsFunc(on.Containers, func(c *docker.Container) bool {
 			return record.OfProject(c, project) && c.Labels["com.docker.compose.config-hash"] != "ringside"
 		}) {
 			return true
@@ -180,7 +180,7 @@ func (t tenants) isRunByCompose(project string) bool {
 
 // judgeRoomFor blocks a long-lived part whose name or port another project has.
 func (l *look) judgeRoomFor(n need, in compose.Container) {
-	for _, c := range l.tenants[n.Engine].containers {
+	for _, c := range l.tenants[n.Engine].Containers {
 		if c.Name == in.Called {
 			l.Add("depends_on/taken", actions.Block, n.Engine, "cannot create %s: the name %s is taken; remove container_name from the Compose file", n, c.Name)
 		}
@@ -207,8 +207,8 @@ func CheckData(ctx context.Context, f *fleet.Fleet, w services.World, st impact.
 
 	for _, engine := range s.Engines {
 		on := t[engine]
-		for _, c := range on.containers {
-			for _, m := range on.mounted[c.ID] {
+		for _, c := range on.Containers {
+			for _, m := range c.Storage {
 				if !holdsData(m) || strings.HasPrefix(m.Volume, project+"_") || !slices.Contains(on.ownersOf(c), s.Name) {
 					continue
 				}

@@ -9,15 +9,14 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
 
 // tenancy is who has what on one engine.
 type tenancy struct {
-	containers []*docker.Container
-	mounted    map[string][]docker.Storage // by container ID
-	records    []docker.Record
-	err        error
+	sharing.Picture
+	err error
 }
 
 // tenants has the tenancy of each of a service's engines.
@@ -32,8 +31,7 @@ func readTenants(ctx context.Context, w services.World, s fleet.Service) tenants
 	for i, name := range s.Engines {
 		if e, ok := w.Engine(name); ok {
 			on := &read[i]
-			wg.Go("list the mounts of "+name, func() { on.containers, on.mounted, on.err = e.ListStorage(ctx) })
-			wg.Go("read the records of "+name, func() { on.records, _ = e.Records(ctx) }) // the containers carry a copy
+			wg.Go("read what is shared on "+name, func() { on.Picture, on.err = sharing.Read(ctx, e) })
 		}
 	}
 	wg.Wait()
@@ -46,7 +44,7 @@ func readTenants(ctx context.Context, w services.World, s fleet.Service) tenants
 }
 
 func (t tenancy) holdingsOf(service string) record.Holdings {
-	return record.Gather(service, t.containers, t.records)
+	return record.Gather(service, t.Containers, t.Records)
 }
 
 // ownersOf returns the services that a container is part of.
@@ -54,13 +52,13 @@ func (t tenancy) ownersOf(c *docker.Container) []string {
 	if service := c.Labels[fleet.LabelService]; service != "" {
 		return []string{service}
 	}
-	return record.Owners(c.Project, t.containers, t.records)
+	return record.Owners(c.Project, t.Containers, t.Records)
 }
 
 // writersOf returns the services that write to a volume or a path.
-func (t tenancy) writersOf(source string) (writers []string) {
-	for _, c := range t.containers {
-		if slices.ContainsFunc(t.mounted[c.ID], func(m docker.Storage) bool { return m.Written && m.Source() == source }) {
+func (t tenancy) writersOf(m docker.Storage) (writers []string) {
+	for _, c := range t.Containers {
+		if t.WritesTo(c, m) {
 			writers = append(writers, t.ownersOf(c)...)
 		}
 	}
@@ -69,7 +67,7 @@ func (t tenancy) writersOf(source string) (writers []string) {
 
 // find returns the container of a long-lived part, or nil.
 func (t tenancy) find(project, part string) *docker.Container {
-	for _, c := range t.containers {
+	for _, c := range t.Containers {
 		if record.OfProject(c, project) && c.Service == part {
 			return c
 		}

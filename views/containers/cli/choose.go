@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	plans "ringside/actions/containers"
 	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -22,6 +23,18 @@ type containerChoice struct {
 func (c *containerChoice) Flags(a *cli.App, cmd *cobra.Command) {
 	c.Picking.flags(a, cmd, c.many)
 	cmd.ValidArgsFunction = a.Complete.Containers(c.many)
+	cmd.PreRun = func(_ *cobra.Command, names []string) {
+		if len(names) == 0 {
+			markAsSweep(cmd)
+		}
+	}
+}
+
+// markAsSweep tells an update that nobody has named its containers, even if there is only one.
+func markAsSweep(cmd *cobra.Command) {
+	if flags := cmd.Flags(); !flags.Changed(plans.ArgSweep) && !flags.Changed("image") {
+		_ = flags.Set(plans.ArgSweep, "true") // other commands have no such flag
+	}
 }
 
 func (c *containerChoice) Check(args []string) error {

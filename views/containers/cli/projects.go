@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,7 +26,7 @@ const kindProject = "project"
 var projectVerbs = map[string]string{
 	"start":    "Start projects, each container after its dependencies",
 	"stop":     "Stop projects, each container before its dependencies",
-	"restart":  "Stop and start projects in dependency order",
+	"restart":  "Restart what runs of projects, in dependency order",
 	"pull":     "Pull the images of projects; their containers stay as they are",
 	"recreate": "Update the containers that have a newer image",
 }
@@ -138,11 +139,15 @@ func projectLogsCommand(a *cli.App) *cobra.Command {
 }
 
 // projectChoice selects the containers of projects.
-type projectChoice struct{ Picking }
+type projectChoice struct {
+	Picking
+	verb string
+}
 
 func (c *projectChoice) Flags(a *cli.App, cmd *cobra.Command) {
 	c.flags(a, cmd, false)
 	cmd.ValidArgsFunction = cobra.NoFileCompletions
+	cmd.PreRun = func(*cobra.Command, []string) { markAsSweep(cmd) }
 }
 
 func (c *projectChoice) Check(args []string) error {
@@ -158,7 +163,24 @@ func (c *projectChoice) Targets(ctx context.Context, a *cli.App, args []string) 
 		return nil, nil, err
 	}
 	members, err := c.findMembers(w, args)
+	if err == nil && c.verb == "restart" {
+		members, err = dropStoppedProjects(a, members)
+	}
 	return ContainerTargets(members), w.State, err
+}
+
+// dropStoppedProjects leaves out those of which nothing runs.
+func dropStoppedProjects(a *cli.App, members []*docker.Container) ([]*docker.Container, error) {
+	for _, p := range projectsOf(members) {
+		if !slices.ContainsFunc(p.members, func(c *docker.Container) bool { return c.State != docker.Exited && c.State != docker.Created }) {
+			a.Complain("%s is not running; to start it, run %s", p, advice.Command("projects start", p.String()))
+			members = slices.DeleteFunc(members, func(c *docker.Container) bool { return slices.Contains(p.members, c) })
+		}
+	}
+	if len(members) == 0 {
+		return nil, errors.New("nothing was restarted")
+	}
+	return members, nil
 }
 
 // findMembers takes a name for the projects on several engines only if --engine has named those.

@@ -26,12 +26,13 @@ func System(a *cli.App) cli.System {
 	s.Actions, s.Guards, s.Checks = append(plans.Actions(a), oneoff.InContainer(a), images.PruneBuildCache(a)), plans.Guards(a), engineChecks(a)
 	return cli.System{
 		System: s,
+		Jobs:   plans.Jobs(a.Docker.All()),
 		Commands: func() []*cobra.Command {
 			return []*cobra.Command{containersCommand(a), projectsCommand(a), enginesCommand(a)}
 		},
 		Choosers: cli.Choosers{
 			fleet.KindContainer: func(x actions.Action) cli.Chooser { return &containerChoice{many: x.Many} },
-			kindProject:         func(actions.Action) cli.Chooser { return &projectChoice{} },
+			kindProject:         func(x actions.Action) cli.Chooser { return &projectChoice{verb: x.Verb} },
 			fleet.KindEngine:    func(actions.Action) cli.Chooser { return &engineChoice{} },
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/containers/updates"
 	plans "ringside/actions/registries"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -18,6 +19,10 @@ import (
 
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
+	for _, y := range a.Registries.Syncs() {
+		y.FindCurrent = updates.NewChecker(a, a.Fleet).FindCurrent
+	}
+
 	s := registries.System(a.Registries)
 	s.Actions, s.Guards, s.Checks = plans.Actions(a), plans.Guards(a), registryChecks(a)
 	return cli.System{

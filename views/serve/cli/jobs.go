@@ -52,8 +52,8 @@ func (s *server) do(ctx context.Context, a *cli.App, env *actions.Env, j schedul
 	}
 	rec, err := j.Do(ctx, env, a.Actions, services, cli.SafePoint)
 	for _, f := range rec.Findings {
-		if f.Level == actions.Warn {
-			s.say("%s: warn: %s", j.Name, f.Line())
+		if f.Level == actions.Warn || f.Leads {
+			s.say("%s: %s: %s", j.Name, f.Level, f.Line())
 		}
 	}
 	if err == nil {

@@ -1,0 +1,204 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/containers/remains"
+	"ringside/actions/impact"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+const defaultRetention = 7 * 24 * time.Hour
+
+func checkKeep(text string) error {
+	if span, err := human.ParseSpan(text); err != nil || span <= 0 {
+		return errors.New("use a time such as 12h or 7d")
+	}
+	return nil
+}
+
+func (b *recreateBuilder) retentionOn(e *docker.Engine) time.Duration {
+	asked, _ := human.ParseSpan(b.args["keep"]) // 0 if it was not given
+	return cmp.Or(asked, e.Spec().Updates.Keep, defaultRetention)
+}
+
+// expired is a container or an image that an earlier update kept, and whose time is over.
+type expired struct {
+	fleet.Target
+	Successor string `json:"successor,omitempty"` // of a container, by name
+	Image     string `json:"image,omitempty"`     // the ID of an image
+}
+
+// findExpired returns what can go of the chosen containers' predecessors. Only a run that has stated a
+// time makes anything expire.
+func (b *recreateBuilder) findExpired(ctx context.Context, chosen []*docker.Container) (found []expired) {
+	due, seen := map[string][]attempt{}, map[string]bool{}
+	for _, a := range slices.Backward(b.history) {
+		isChosen := slices.ContainsFunc(chosen, func(c *docker.Container) bool {
+			return c.Engine == a.Old.Scope && c.Name == a.Old.Name && !isHeld(ctx, b.env, impact.ContainerTarget(c))
+		})
+		isOver := a.Retain > 0 && b.env.Now().Sub(a.ended) >= a.Retain
+		leftSomething := a.isRejected() || (a.outcome == installed && !seen[a.Old.ID])
+		if isChosen && isOver && leftSomething {
+			due[a.Old.Scope] = append(due[a.Old.Scope], a)
+		}
+		seen[a.Old.ID] = true
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(due)) {
+		e, _ := b.engines.Engine(name)
+		own, err := b.findExpiredOn(ctx, e, due[name])
+		if err != nil {
+			b.findings = append(b.findings, leadingNote("expired/unread", name, "what earlier updates kept stays for now: "+fleet.Reason(err)))
+		}
+		found = append(found, own...)
+	}
+	return found
+}
+
+func (b *recreateBuilder) findExpiredOn(ctx context.Context, e *docker.Engine, due []attempt) (found []expired, _ error) {
+	ctx, cancel := bound.Silence(ctx, prepareLimit)
+	defer cancel()
+	images, err := e.Images(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, image := range slices.Concat(images.List, images.Gone) {
+		users := len(image.Users)
+		for _, c := range image.Users {
+			if successor, goes := b.isDisposable(ctx, e, c, due); goes {
+				found = append(found, expired{Target: impact.ContainerTarget(c), Successor: successor})
+				users--
+			}
+		}
+
+		wasLeft := slices.ContainsFunc(due, func(a attempt) bool {
+			if a.isRejected() {
+				return image.ID == a.Offered || hasDigest(image.Digests, a.Offered)
+			}
+			return image.ID == a.OldImage
+		})
+		spec := e.Spec()
+		t := fleet.Target{Kind: fleet.KindImage, Scope: spec.Name, Name: image.Name(), Site: spec.Site, Environment: spec.Environment}
+		if wasLeft && users == 0 && !hasOwnTag(image.Tags) && !isHeld(ctx, b.env, t) {
+			found = append(found, expired{Target: t, Image: image.ID})
+		}
+	}
+	return found, nil
+}
+
+// isDisposable reports whether c was kept by one of the attempts, and has nothing that would be missed.
+func (b *recreateBuilder) isDisposable(ctx context.Context, e *docker.Engine, c *docker.Container, due []attempt) (successor string, _ bool) {
+	t := impact.ContainerTarget(c)
+	i := slices.IndexFunc(due, func(a attempt) bool { return a.outcome == installed && standsFor(c, a.Old.ID) && c.Name == a.aside() })
+	if i < 0 || lives(c) || isHeld(ctx, b.env, t) {
+		return "", false
+	}
+
+	successor = due[i].Old.Name
+	err := remains.CheckNothingLost(ctx, e, c.ID, successor)
+	if err != nil {
+		f := leadingNote("expired/data", t.String(), "is kept past its time: "+err.Error())
+		b.findings = append(b.findings, f.Advise("; to delete it, run ", advice.Command("containers remove", t.String())))
+	}
+	return successor, err == nil
+}
+
+// hasOwnTag reports whether somebody other than Ringside has given an image a name.
+func hasOwnTag(tags []string) bool {
+	return slices.ContainsFunc(tags, func(tag string) bool { return !strings.HasPrefix(tag, docker.KeptImages+":") })
+}
+
+// addFreeing puts the removals first, while the successors that they were compared with still have their
+// names. They lose no data, so they neither fail the update nor stand in the way of its rollback.
+func addFreeing(p *actions.Plan, engines Engines, all []expired) (added int) {
+	var steps []actions.Step
+	for _, x := range all {
+		e, known := engines.Engine(x.Scope)
+		if !known {
+			continue
+		}
+
+		step := x.removeContainer(e)
+		if x.Image != "" {
+			step = x.removeImage(e)
+		}
+		step.Key, step.Target, step.Stage = "free", x.Target, len(steps)
+if len(p.Steps) > 0 {
+		step.Undo, step.Undone = undoNothing, alwaysTrue
+} else {
+step.Final = "it is deleted"
+}
+		step.Expects.Unjudged = true
+		steps = append(steps, step)
+		p.Targets = append(p.Targets, x.Target)
+	}
+
+	for i := range p.Steps {
+		p.Steps[i].Stage += len(steps)
+	}
+	p.Steps = append(steps, p.Steps...)
+	return len(steps)
+}
+
+func leftOutIf(err error) error {
+	if err == nil {
+		return nil
+	}
+	return actions.LeftOut(err)
+}
+
+func (x expired) removeContainer(e *docker.Engine) actions.Step {
+	isUnneeded := func(ctx context.Context) error {
+		c, err := e.Get(ctx, x.ID)
+		if err != nil {
+			return actions.LeftOut(err)
+		}
+		if lives(c) || c.Name != x.Name {
+			return actions.LeftOut(errors.New("it is in use again"))
+		}
+		return leftOutIf(remains.CheckNothingLost(ctx, e, x.ID, x.Successor))
+	}
+
+	return actions.Step{Name: "remove " + x.String() + " for good: its time for a rollback is over",
+		Requires: []actions.Precondition{{Text: "it has no data of its own", Holds: isUnneeded}},
+		Done:     holdsFor(e, x.ID, func(c *docker.Container) bool { return c == nil }),
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			return leftOutIf(remains.Remove(ctx, pr, e, x.ID, false, false))
+		},
+	}
+}
+
+func (x expired) removeImage(e *docker.Engine) actions.Step {
+	hasNoName := func(ctx context.Context) error {
+		tags, err := e.Names(ctx, x.Image)
+		if hasOwnTag(tags) {
+			err = fmt.Errorf("it has been tagged as %s", tags[0])
+		}
+		return leftOutIf(err)
+	}
+
+	return actions.Step{Name: "remove the unused image " + x.String() + " for good",
+		Requires: []actions.Precondition{{Text: "nobody has tagged it", Holds: hasNoName}},
+		Done: func(ctx context.Context) (bool, error) {
+			if _, err := e.Names(ctx, x.Image); !docker.IsNotFound(err) {
+				return false, err
+			}
+			return true, nil
+		},
+		Do: func(ctx context.Context, _ actions.Progress) error { return leftOutIf(e.DropImage(ctx, x.Image)) },
+	}
+}

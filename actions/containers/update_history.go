@@ -1,0 +1,186 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/watch"
+)
+
+// RecreateID is the kind of all updates.
+const RecreateID = "container.recreate"
+
+// noteBadStart marks a step at which a container did not come up. It is stored.
+const noteBadStart = "bad-start"
+
+// blamingImage makes a step note its failure, unless that is due to a cancel or a lost connection.
+func blamingImage(step actions.Step, e *docker.Engine) actions.Step {
+	do := step.Do
+	step.Do = func(ctx context.Context, pr actions.Progress) error {
+		err := do(ctx, pr)
+		if err == nil || errors.Is(ctx.Err(), context.Canceled) {
+			return err
+		}
+
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
+		defer cancel()
+		if _, _, silent := e.Ping(ctx); silent == nil {
+			pr.Note(actions.Notes{noteBadStart: {"yes"}})
+		}
+		return err
+	}
+	return step
+}
+
+// outcome is what became of one container in a run.
+type outcome int
+
+const (
+	undecided outcome = iota
+	installed
+	failedToStart
+	undone
+)
+
+// attempt is one container's part in a recorded run.
+type attempt struct {
+	*recreation
+	outcome
+	run   string
+	ended time.Time
+}
+
+func (a attempt) isRejected() bool {
+	return a.Offered != "" && (a.outcome == failedToStart || a.outcome == undone)
+}
+
+func (a attempt) fate() string {
+	if a.outcome == undone {
+		return "was rolled back in run " + a.run
+	}
+	return "failed in run " + a.run
+}
+
+// history holds attempts, oldest first. Within a run, the rejections are last.
+type history []attempt
+
+// rememberedRuns is how many updates a plan looks back.
+const rememberedRuns = 1000
+
+func (b *recreateBuilder) readHistory(ctx context.Context) error {
+	if b.env.Ledger == nil {
+		return nil
+	}
+	runs, err := b.env.Ledger.Runs(ctx, actions.RunQuery{Kind: RecreateID, Limit: rememberedRuns})
+	if err != nil {
+		return fmt.Errorf("cannot read which images have failed before: %w", err)
+	}
+	b.history = historyOf(runs)
+	return nil
+}
+
+func historyOf(runs []actions.RunRecord) (h history) {
+	for _, run := range runs {
+		var params struct {
+			recreation
+			update
+		}
+		if run.Kind != RecreateID || json.Unmarshal(run.Params, &params) != nil { // another account's are private
+			continue
+		}
+		if params.Old.ID != "" {
+			params.Groups = [][]member{{{Recreates: &params.recreation}}}
+		}
+
+		for _, group := range params.Groups {
+			for _, m := range group {
+				if m.Recreates != nil {
+					h = append(h, attempt{m.Recreates, outcomeOf(run, m, group), run.ID, cmp.Or(run.Ended, run.Created)})
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(h, func(a, b attempt) int { return cmp.Or(a.ended.Compare(b.ended), cmp.Compare(a.outcome, b.outcome)) })
+	return h
+}
+
+// outcomeOf also blames a new image if a dependent with its old image did not come up again.
+func outcomeOf(run actions.RunRecord, m member, group []member) outcome {
+	var last actions.StepRecord
+	for _, s := range run.Steps {
+		if s.Target.ID == m.target().ID && (s.Key == "rename-new" || s.Key == "start") {
+			last = s
+		}
+	}
+	failed := func(other member) bool {
+		return slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
+			return s.Target.ID == other.target().ID && s.Status == actions.Failed && s.Notes[noteBadStart] != nil
+		})
+	}
+	brokeDependent := slices.ContainsFunc(group, func(other member) bool {
+		return (other.Restarts != nil || other.Recreates.Offered == "") && failed(other)
+	})
+
+	switch wasTakenBack := last.Status == actions.RolledBack; {
+	case failed(m), wasTakenBack && brokeDependent:
+		return failedToStart
+	case wasTakenBack && run.Back:
+		return undone
+	case last.Status == actions.Succeeded && run.Status.Final() && !run.Back:
+		return installed
+	}
+	return undecided
+}
+
+// rejected returns the images that have not been installed since they failed or were undone.
+func (h history) rejected() map[string]attempt {
+	found := map[string]attempt{}
+	for _, a := range h {
+		if a.isRejected() {
+			found[a.Offered] = a
+		} else if a.outcome == installed {
+			delete(found, a.Offered)
+		}
+	}
+	return found
+}
+
+// RejectedImages reports the containers that stay on their image because the newer one was bad.
+func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []impact.Problem) {
+	var unsuccessful []actions.RunRecord
+	for i := range runs {
+		if runs[i].Kind == RecreateID && runs[i].Status != actions.Succeeded {
+			unsuccessful = append(unsuccessful, runs[i])
+		}
+	}
+
+	told := map[string]bool{}
+	for _, a := range slices.Backward(historyOf(unsuccessful)) {
+		entry, _ := state.Entry("docker/" + a.Old.Scope)
+		facts, _ := entry.Facts.(*docker.Facts)
+		if facts == nil || !a.isRejected() || told[a.Old.String()] {
+			continue
+		}
+		told[a.Old.String()] = true
+
+		c := sharing.Of(facts).Named(a.Old.Name)
+		if c == nil || c.ImageID != a.OldImage {
+			continue
+		}
+		p := impact.Problem{ID: "docker/rejected-image/" + a.Old.String(), Severity: impact.Warning, System: "docker", Subject: impact.ContainerTarget(c), Since: a.ended,
+			Text: "not updated: its new image " + a.fate(), Why: fmt.Sprintf("updates skip %s (%.19s)", docker.ShortImage(a.Ref), a.Offered)}
+		p.Advise("publish a fixed image, or try this one again: %s", advice.Command("containers recreate", a.Old.String(), "--image", a.Ref))
+		problems = append(problems, p)
+	}
+	return problems
+}

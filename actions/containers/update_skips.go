@@ -1,0 +1,149 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+
+	"ringside/actions"
+	"ringside/actions/containers/updates"
+	"ringside/actions/impact"
+	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet"
+)
+
+// ArgSweep makes a recreate of one container skip what a recreate of several does.
+const ArgSweep = "sweep"
+
+// sweep is an update while it is being planned. It skips and names what it must not or cannot replace.
+type sweep struct {
+	*recreateBuilder
+	graph
+	chosen   []*docker.Container
+	outdated map[*docker.Container]updates.Result
+	reaches  map[string]reach
+}
+
+// optOuts has the value with which each label keeps a container out of updates.
+var optOuts = map[string]bool{
+	"ringside.update":                             false,
+	"com.centurylinklabs.watchtower.enable":       false,
+	"com.centurylinklabs.watchtower.monitor-only": true,
+}
+
+// optOutOf returns the label that does so, or "". A value that is no boolean counts, since it may be "no".
+func optOutOf(c *docker.Container) string {
+	for _, label := range slices.Sorted(maps.Keys(optOuts)) {
+		text := c.Labels[label]
+		if value, err := strconv.ParseBool(text); text != "" && (err != nil || value == optOuts[label]) {
+			return label + "=" + text
+		}
+	}
+	return ""
+}
+
+func (s *sweep) planGroups(ctx context.Context) (_ [][]member, err error) {
+	if s.graph, err = readGraph(ctx, s.engines, s.chosen); err != nil {
+		return nil, err
+	}
+	affected := withDependents(s.graph, s.chosen, maps.Clone(s.outdated))
+	if s.reaches, err = readReach(ctx, s.env, s.engines, affected); err != nil {
+		return nil, err
+	}
+	s.skipUnwanted(ctx, affected)
+
+	for {
+		earlier := len(s.findings)
+		groups, err := s.draftGroups(ctx)
+		found, isObstacle := errors.AsType[*obstacle](err)
+		if !isObstacle || ctx.Err() != nil {
+			return groups, err
+		}
+
+		s.findings = append(s.findings[:earlier], found.finding)
+		delete(s.outdated, found.c)
+		s.skipOwnersOf(found.c)
+	}
+}
+
+func (s *sweep) skip(c *docker.Container, id, why string) {
+	if _, isOutdated := s.outdated[c]; isOutdated {
+		s.findings = append(s.findings, leadingNote(id, c.Engine+"/"+c.Name, why+"; skipped"))
+		delete(s.outdated, c)
+	}
+}
+
+// skipOwnersOf skips the containers whose replacement would force that of c.
+func (s *sweep) skipOwnersOf(c *docker.Container) {
+	tied := []*docker.Container{c}
+	for i := 0; i < len(tied); i++ {
+		for _, owner := range s.needs[tied[i]] {
+			if sharing.IsTiedTo(tied[i], owner) && !slices.Contains(tied, owner) {
+				tied = append(tied, owner)
+				s.skip(owner, "update/tied", "would cut off "+c.Name+", which is not updated")
+			}
+		}
+	}
+}
+
+func (s *sweep) skipUnwanted(ctx context.Context, affected []*docker.Container) {
+	rejected := s.history.rejected()
+	for _, c := range affected {
+		if label := optOutOf(c); label != "" {
+			s.skip(c, "update/opted-out", "has the label "+label)
+			s.skipOwnersOf(c)
+		}
+		image := s.outdated[c]
+		if bad, found := rejected[cmp.Or(image.Digest, image.ImageID)]; found && s.args["image"] == "" {
+			s.skip(c, "image/rejected", "its new image "+bad.fate())
+		}
+
+		for i, t := range append([]fleet.Target{impact.ContainerTarget(c)}, s.reaches[c.ID].Fronts...) {
+			if !isHeld(ctx, s.env, t) {
+				continue
+			}
+			if i == 0 {
+				s.skip(c, "update/held", "is on hold")
+			}
+			disturbing := []*docker.Container{c}
+			if lives(c) {
+				disturbing = append(disturbing, s.below(c)...)
+			}
+			for _, other := range disturbing {
+				s.skip(other, "update/held", "would disturb "+t.Name+", which is on hold")
+			}
+			s.skipOwnersOf(c)
+		}
+	}
+}
+
+// obstacle is why one container cannot be updated.
+type obstacle struct {
+	c       *docker.Container
+	finding actions.Finding
+}
+
+func (o *obstacle) Error() string { return o.finding.Line() }
+
+// findObstacle looks through what the draft of one container has found.
+func findObstacle(ctx context.Context, c *docker.Container, findings []actions.Finding, unread error) *obstacle {
+	if unread != nil {
+		return &obstacle{c, actions.NewFinding("state/skipped", actions.Warn, c.Engine+"/"+c.Name, unread.Error()+"; skipped")}
+	}
+
+	isUnattended := ctx.Value(unattendedKey{}) != nil
+	for _, f := range findings {
+		switch mayLoseSettings := f.Unchecked && f.Guard == "data"; {
+		case f.ID() == findingVisible:
+			return &obstacle{c, leadingNote(f.ID(), f.Subject, f.Text+"; skipped")}
+		case mayLoseSettings, f.Level == actions.Block, f.Level == actions.Warn && isUnattended:
+			f.Level, f.Text = actions.Warn, f.Text+"; skipped"
+			return &obstacle{c, f}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,199 @@
+package containers_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/containers"
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+)
+
+func (r *rig) add(spec lab.ContainerSpec) fleet.Target {
+	spec.Image = cmp.Or(spec.Image, image)
+	return fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-1", Name: spec.Name, ID: r.lab.Engine("tokyo-1").Add(spec), Environment: "development"}
+}
+
+var sweeping = actions.Args{"watch": "0", containers.ArgSweep: "true"}
+
+func (r *rig) wantSkipped(t *testing.T, target fleet.Target, why string) {
+	t.Helper()
+	target.ID = ""
+	_, err := r.reg.Build(t.Context(), r.env, containers.RecreateID, []fleet.Target{target}, sweeping)
+	if !errors.Is(err, actions.ErrNothingToDo) || !strings.Contains(err.Error(), why) {
+		t.Errorf("%s: got %v, want nothing to do and %q", target, err, why)
+	}
+}
+
+func TestABadImageIsTriedOnce(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	api, wiki := r.add(lab.ContainerSpec{Name: "api"}), r.add(lab.ContainerSpec{Name: "wiki", Image: "team/wiki:1"})
+	l.Push(image)
+	l.Push("team/wiki:1")
+	l.Engine("tokyo-1").Refuse("POST /containers/*/start", http.StatusInternalServerError, "no", 1)
+
+	run := r.carryOut(t, r.build(t, containers.RecreateID, atOnce, api, wiki), actions.Failed)
+	if r.get(t, api).State != docker.Running || r.named(t, wiki).ID == wiki.ID {
+		t.Fatalf("want api restored and wiki updated: %s", run.Error)
+	}
+	r.wantSkipped(t, api, "failed in run "+run.ID)
+	r.look(t)
+	if got := containers.RejectedImages([]actions.RunRecord{run}, r.state); len(got) != 1 || got[0].Subject.Name != "api" {
+		t.Errorf("got %v, want a problem of api", got)
+	}
+
+	r.rollBack(t, run)
+	r.wantSkipped(t, wiki, "was rolled back")
+	l.Push(image)
+	r.carryOut(t, r.build(t, containers.RecreateID, sweeping, api), actions.Succeeded)
+}
+
+func TestAnUpdateSkipsHoldsAndOptOuts(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	shop, free := r.addShop("tokyo-1"), r.add(lab.ContainerSpec{Name: "free"})
+	optedOut := r.add(lab.ContainerSpec{Name: "out", Labels: map[string]string{"com.centurylinklabs.watchtower.enable": "false"}})
+	if err := r.env.Ledger.Hold(t.Context(), actions.Hold{Target: shop[0], By: "test", Why: "import", Until: time.Now().Add(time.Hour)}); err != nil {
+		t.Fatal(err)
+	}
+	l.Push(image)
+
+	r.wantSkipped(t, optedOut, "enable=false")
+	p := r.build(t, containers.RecreateID, atOnce, append(shop, free, optedOut)...)
+	if got := said(p.Findings); p.Blocked() || len(p.Targets) != 1 || !strings.Contains(got, "worker, which is on hold") {
+		t.Errorf("got %v and %s, want only free, and the hold named", p.Targets, got)
+	}
+}
+
+func TestKeptContainersExpireUnlessTheyHaveData(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	plain := r.addService("tokyo-1", "", lab.ContainerSpec{Name: "plain", Image: "team/wiki:1"})
+	writer := r.addService("tokyo-1", "", lab.ContainerSpec{Name: "writer", Image: image})
+	l.Engine("tokyo-1").Write("writer", "/srv/orders.db", 100)
+	oldImage := r.get(t, plain).ImageID
+	l.Push(image)
+	l.Push("team/wiki:1")
+	r.carryOut(t, r.build(t, containers.RecreateID, atOnce, plain, writer), actions.Succeeded)
+	r.wantSkipped(t, plain, "1 current")
+
+	r.state = r.watched()
+	later := *r.env
+	later.Now = func() time.Time { return time.Now().Add(8 * 24 * time.Hour) }
+	r.env = &later
+	r.wantSkipped(t, writer, "/srv/orders.db")
+	plain.ID = ""
+	r.carryOut(t, r.build(t, containers.RecreateID, sweeping, plain), actions.Succeeded)
+
+	e, _ := r.set.Engine("tokyo-1")
+	all, _ := e.Brief(t.Context())
+	if _, err := e.Names(t.Context(), oldImage); len(all) != 3 || !docker.IsNotFound(err) {
+		t.Errorf("got %d containers and %v, want 3 and the old image gone", len(all), err)
+	}
+}
+
+func TestTheJobUpdatesOnceInItsWindow(t *testing.T) {
+	t.Parallel()
+	l, first := newLab(t)
+	first.add(lab.ContainerSpec{Name: "api"})
+	first.add(lab.ContainerSpec{Name: "uploads"})
+	l.Engine("tokyo-1").Write("uploads", "/srv/photos", 5<<20)
+	l.Push(image)
+
+	specs := slices.Clone(first.specs)
+	specs[0].Updates.Window = "23:00-02:00"
+	r := newRig(t, specs)
+	job := containers.Jobs(r.set.All())[0]
+	for _, turn := range []struct{ hour, want int }{{22, 0}, {23, 1}, {25, 0}, {26, 0}, {49, 1}} {
+		r.env.Now = func() time.Time { return time.Date(2020, 1, 1, turn.hour, 0, 0, 0, time.Local) }
+		p, err := job.Plan(t.Context(), r.env, r.reg, nil)
+		if got := cmp.Or(p, &actions.Plan{}).Targets; len(got) != turn.want {
+			t.Errorf("hour %d: got %v (%v), want %d targets", turn.hour, got, err, turn.want)
+		}
+	}
+}
+
+func TestNoSecondServerStarts(t *testing.T) {
+	t.Parallel()
+	_, r := newLab(t)
+	add := func(name, state string, command ...string) fleet.Target {
+		return r.addService("tokyo-1", "", lab.ContainerSpec{Name: name, State: state, Command: command, Mounts: []lab.MountSpec{{Name: "rows", Target: "/var/lib/postgresql/data"}}})
+	}
+	orphan, live, backup := add("db", "exited", "postgres"), add("postgres", "running", "postgres", "-N", "50"), add("backup", "exited", "pg_dump", "-U", "postgres")
+
+	for verb, want := range map[string]fleet.Target{"restart": live, "start": backup} {
+		if p := r.build(t, "container."+verb, nil, orphan, live, backup); len(p.Targets) != 1 || p.Targets[0].ID != want.ID {
+			t.Errorf("%s: got %v, want only %s", verb, p.Targets, want)
+		}
+	}
+}
+
+func TestAStopNamesWhatGoesDown(t *testing.T) {
+	t.Parallel()
+	_, r := newLab(t)
+	back := []string{"back"}
+	r.add(lab.ContainerSpec{Name: "worker", Networks: back, Env: []string{"URL=redis://:word@queue/0", "DB_USER=idle"}})
+	r.add(lab.ContainerSpec{Name: "shop-blue", Networks: back, Env: []string{"DB_HOST=db"}, Labels: map[string]string{fleet.LabelService: "shop"}})
+	r.add(lab.ContainerSpec{Name: "wiki", Networks: back, Labels: map[string]string{"traefik.http.routers.w.rule": "Host(`wiki.test`)"}})
+
+	for name, want := range map[string]string{"queue": "worker may fail", "db": "outage of shop", "traefik": "outage of wiki.test", "idle": ""} {
+		target := r.add(lab.ContainerSpec{Name: name, Image: name + ":1", Networks: back})
+		r.look(t)
+		if got := said(r.build(t, "container.stop", nil, target).Findings); strings.Contains(got, "warn dependents: "+want) != (want != "") {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+		if got := said(r.build(t, "container.restart", nil, target).Findings); strings.Contains(got, "warn") {
+			t.Errorf("restart of %s: got %q, want no warning", name, got)
+		}
+	}
+}
+
+func TestAServiceKeepsItsUnmountedVolume(t *testing.T) {
+	t.Parallel()
+	_, r := newLab(t)
+	history := record.History{Releases: []record.Release{{Run: "1", Colour: fleet.Blue, Kept: true, Origin: record.Origin{Stores: []record.Store{{Part: "db", Source: "rows"}}}}}}
+	r.add(lab.ContainerSpec{Name: "shop-blue", Labels: map[string]string{fleet.LabelService: "shop", fleet.LabelRun: "1", docker.LabelRecord: history.Label()}})
+
+	for name, want := range map[string]bool{"rows": true, "other": false} {
+		volume := fleet.Target{Kind: fleet.KindVolume, Scope: "tokyo-1", Name: name}
+		p := &actions.Plan{Targets: []fleet.Target{volume}, Steps: []actions.Step{{Target: volume, Effects: actions.Destroys.On(volume)}}}
+		if r.reg.Check(t.Context(), r.env, p); actions.HasFinding(p.Findings, "dependents/store") != want {
+			t.Errorf("%s: got %q, want a block: %v", name, said(p.Findings), want)
+		}
+	}
+}
+
+// content is a Comparer that finds no loss.
+type content struct{ losing }
+
+func (c content) Compare(ctx context.Context, env *actions.Env, p *actions.Plan, places []actions.Place, _ actions.Consent) []actions.Comparison {
+	return c.Glance(ctx, env, p, places)
+}
+
+func TestAnOldAddressPausesUntilItIsAccepted(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	r.env.Comparer = content{}
+	app := r.addService("tokyo-1", "", lab.ContainerSpec{Name: "app", Image: image, Networks: []string{"bridge"}})
+	r.add(lab.ContainerSpec{Name: "edge", Env: []string{"UPSTREAM=" + r.get(t, app).Addresses[0]}})
+	l.Push(image)
+
+	run := r.carryOut(t, r.build(t, containers.RecreateID, atOnce, app), actions.Interrupted)
+	if !strings.Contains(run.Error, "the settings of edge") || r.get(t, app) != nil {
+		t.Errorf("got %q, want edge named and the old container hidden", run.Error)
+	}
+	id, err := r.Resume(t.Context(), run.ID, confirmed)
+	if run = r.ended(t, id, err); run.Status != actions.Succeeded {
+		t.Errorf("resume: got %s (%s), want done", run.Status, run.Error)
+	}
+}

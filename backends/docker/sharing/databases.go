@@ -1,0 +1,75 @@
+package sharing
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/docker"
+)
+
+// servers has the programs that allow no second process on their files.
+var servers = map[string]string{
+	"postgres": "PostgreSQL", "postmaster": "PostgreSQL", "mysqld": "MySQL", "mysqld_safe": "MySQL", "mariadbd": "MySQL",
+	"mongod": "MongoDB", "redis-server": "Redis", "valkey-server": "Redis",
+}
+
+// serverImages has the program that each official image runs if its command has only options.
+var serverImages = map[string]string{"postgres": "postgres", "mysql": "mysqld", "mariadb": "mariadbd", "mongo": "mongod", "redis": "redis-server"}
+
+var dataDirectory = lazyregexp.New(`^/(var/lib/(postgresql(/data)?|mysql)|data(/db)?)$`)
+
+// serverIn returns the database that a container's command starts, or "".
+func serverIn(c *docker.Container) string {
+	words := strings.Fields(c.Command)
+	if len(words) > 1 && strings.Contains(words[0], "entrypoint") && strings.HasPrefix(words[1], "-") {
+		return servers[serverImages[path.Base(c.Image)]]
+	}
+	for i, word := range words {
+		isValue := i > 0 && strings.HasPrefix(words[i-1], "-") && words[i-1] != "-c" && words[i-1] != "--" // pg_dump -U postgres
+		if server := servers[path.Base(strings.Trim(word, `'";`))]; server != "" && !isValue {
+			return server
+		}
+	}
+	return ""
+}
+
+// runAlike tells a second server from a backup or an exporter, which may mount the same files.
+func runAlike(a, b *docker.Container) bool {
+	server := serverIn(a)
+	return server == serverIn(b) && (server != "" || a.Command == b.Command)
+}
+
+// SecondServer returns the first of others that would serve the same database files as c, or nil.
+func SecondServer(ctx context.Context, e *docker.Engine, c *docker.Container, others []*docker.Container) (*docker.Container, error) {
+	others = slices.DeleteFunc(slices.Clone(others), func(o *docker.Container) bool { return o.ID == c.ID || o.Storage == nil || !runAlike(c, o) })
+	if len(others) == 0 || c.Storage == nil {
+		return nil, nil
+	}
+	places, _, err := e.LocateVolumes(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	p := Picture{Containers: others, VolumePlaces: places}
+	for _, m := range c.Storage {
+		writers := p.Where(func(o *docker.Container) bool { return p.WritesTo(o, m) })
+		if writers == nil {
+			continue
+		}
+		if serverIn(c) != "" && dataDirectory.MatchString(m.Path) {
+			return writers[0], nil
+		}
+
+		kind, err := e.ServerDatabaseAt(ctx, c.ID, m.Path)
+		if err != nil {
+			return nil, err
+		}
+		if kind != "" {
+			return writers[0], nil
+		}
+	}
+	return nil, nil
+}

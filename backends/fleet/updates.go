@@ -1,0 +1,46 @@
+package fleet
+
+import (
+	"strings"
+	"time"
+)
+
+// Updates says how an engine's containers are updated.
+type Updates struct {
+	Window string        // "02:00-05:00"; "" for no unattended updates
+	Keep   time.Duration // 0 for the default
+}
+
+func (d *decoder) updates(v *value) Updates {
+	u := Updates{Window: v.str("update_window"), Keep: d.span(v, "keep_replaced", 0)}
+	if _, _, ok := u.parseWindow(); !ok && u.Window != "" {
+		d.add(v.get("update_window").at, "write it like 02:00-05:00", "update_window needs two different times of day")
+	}
+	if keep := v.get("keep_replaced"); keep != nil && u.Keep == 0 {
+		d.add(keep.at, "", "keep_replaced must be at least 1s")
+	}
+	return u
+}
+
+func (u Updates) parseWindow() (from, until time.Time, ok bool) {
+	first, second, _ := strings.Cut(u.Window, "-")
+	from, badFirst := time.Parse("15:04", strings.TrimSpace(first))
+	until, badSecond := time.Parse("15:04", strings.TrimSpace(second))
+	return from, until, badFirst == nil && badSecond == nil && !from.Equal(until)
+}
+
+// OpenedOn returns the date on which the present window began, or "" outside the window.
+func (u Updates) OpenedOn(now time.Time) string {
+	from, until, ok := u.parseWindow()
+	clock := time.Date(0, 1, 1, now.Hour(), now.Minute(), 0, 0, time.UTC)
+	overMidnight := until.Before(from)
+
+	switch {
+	case !ok:
+	case !clock.Before(from) && (overMidnight || clock.Before(until)):
+		return now.Format(time.DateOnly)
+	case overMidnight && clock.Before(until):
+		return now.AddDate(0, 0, -1).Format(time.DateOnly)
+	}
+	return ""
+}
