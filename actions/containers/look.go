@@ -25,12 +25,12 @@ const readLimit = 5 * time.Second
 func (a act) look(ctx context.Context, env *actions.Env, engines Engines, targets []fleet.Target, p *params) ([]actions.Finding, error) {
 	var findings []actions.Finding
 	shown := watched(env, targets)
-var reachOf func([]*docker.Container) (map[string]reach, error)
-if a.starts() || a.verb == "stop" {
-ahead, cancel := context.WithCancel(ctx)
-defer cancel()
-reachOf = readReachAhead(ahead, env, engines, shown)
-}
+	var reachOf func([]*docker.Container) (map[string]reach, error)
+	if a.starts() || a.verb == "stop" {
+		ahead, cancel := context.WithCancel(ctx)
+		defer cancel()
+		reachOf = readReachAhead(ahead, env, engines, shown)
+	}
 
 	readings := readAll(ctx, engines, targets)
 	idle, err := a.findIdleMembers(ctx, env, engines, readings)
@@ -99,8 +99,8 @@ reachOf = readReachAhead(ahead, env, engines, shown)
 		return nil, nothing(a.verb, findings)
 	}
 
-if reachOf != nil {
-reaches, err := reachOf(planned)
+	if reachOf != nil {
+		reaches, err := reachOf(planned)
 		if err != nil {
 			return nil, err
 		}

@@ -21,7 +21,7 @@ import (
 // twins decides which of a plan's targets have to stay stopped.
 type twins struct {
 	engines Engines
-	planned map[string]*docker.Container                // by ID
+	planned map[string]*docker.Container   // by ID
 	lists   map[string][]*docker.Container // by engine
 }
 

@@ -137,11 +137,11 @@ func addFreeing(p *actions.Plan, engines Engines, all []expired) (added int) {
 			step = x.removeImage(e)
 		}
 		step.Key, step.Target, step.Stage = "free", x.Target, len(steps)
-if len(p.Steps) > 0 {
-		step.Undo, step.Undone = undoNothing, alwaysTrue
-} else {
-step.Final = "it is deleted"
-}
+		if len(p.Steps) > 0 {
+			step.Undo, step.Undone = undoNothing, alwaysTrue
+		} else {
+			step.Final = "it is deleted"
+		}
 		step.Expects.Unjudged = true
 		steps = append(steps, step)
 		p.Targets = append(p.Targets, x.Target)

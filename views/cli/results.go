@@ -52,9 +52,9 @@ func resultRows(j Job, rec actions.RunRecord) []resultRow {
 			at[key] = i
 			out = append(out, resultRow{Target: s.Target.String(), Engine: s.Target.Engine(), Name: s.Target.Name, Kind: s.Target.Kind, Status: string(s.Status), Run: rec.ID})
 		}
-if s.Status == actions.NotStarted && out[i].Status == string(actions.RolledBack) && s.Target.Kind == fleet.KindContainer {
-continue // it was restored, and "not started" would read as if it were down
-}
+		if s.Status == actions.NotStarted && out[i].Status == string(actions.RolledBack) && s.Target.Kind == fleet.KindContainer {
+			continue // it was restored, and "not started" would read as if it were down
+		}
 		if rank(s.Status) > rank(actions.Status(out[i].Status)) {
 			out[i].Status = string(s.Status)
 		}
@@ -109,7 +109,7 @@ func SkippedRows(targets []fleet.Target) []resultRow {
 // planned reports whether a plan has steps for a target. The targets of a pull are images,
 // each of which represents the containers that use it.
 func planned(p *actions.Plan, t fleet.Target) bool {
-isUpdate := p.Kind == "container.recreate" // its images are only those that it removes
+	isUpdate := p.Kind == "container.recreate" // its images are only those that it removes
 	for _, x := range p.Targets {
 		if x.Key() == t.Key() || (x.Kind != t.Kind && !isUpdate) {
 			return true

@@ -73,8 +73,8 @@ type Addresses map[string]map[string]string
 
 // Before is what the neighbours knew of some containers.
 type Before struct {
-Addresses Addresses
-Outdated bool // they may have learned other addresses since
+	Addresses Addresses
+	Outdated  bool // they may have learned other addresses since
 }
 
 // Follow reloads the proxies that pass requests to a container that has moved. Its error names the

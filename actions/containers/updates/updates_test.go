@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/registry"
-synced "ringside/backends/registry"
+	synced "ringside/backends/registry"
 )
 
 const repository = "registry.example/team/app"
