@@ -75,6 +75,9 @@ func (p Push) explainWait(o *swift.Overview) string {
 	if failure := describeFailingReplication(o, p.Policy); failure != "" {
 		return failure
 	}
+	if p.StuckDisks() != nil && p.Dead != nil && p.Policy.Ring.Quorum().Erasure() {
+		return checkReplication + "; Swift may also need fragments from the dead " + some(diskNames(p.Dead)) + ": mount or replace it"
+	}
 	if p.StuckDisks() != nil {
 		return checkReplication
 	}

@@ -212,7 +212,7 @@ func (r *ringInspection) gatherEvidence(part int, primaries []uint16, samples []
 	if r.record.Open.Has(part) && r.pushed.After(due) {
 		due = r.pushed
 	}
-	e := &partitionEvidence{quorum: r.view.Ring.Quorum(), databases: r.view.Ring.Kind != Object, samples: samples,
+	e := &partitionEvidence{quorum: r.view.Ring.Quorum(), databases: r.view.Ring.Kind != Object, samples: samples, hadOrphans: r.record.Orphans.Has(part),
 		primaries: make([]string, len(primaries)), due: toTicks(due.Add(r.findSkew())), landed: toTicks(landed)}
 
 	e.pushed = toTicks(r.pushed.Add(r.findSkew() - ringReload))

@@ -35,20 +35,21 @@ func TestPushingWhenSafeLosesNothing(t *testing.T) {
 	}
 
 	for replicas, quorum := range map[int]ring.Quorum{2: {}, 3: {}, 6: fourPlusTwo()} {
-		pushes, waits := 0, 0
+		var ran, pushes, waits int
 		for seed := range seeds {
 			t.Run(fmt.Sprintf("%d replicas, seed %d", replicas, seed), func(t *testing.T) {
 				x := &trial{model: newModel(t, quorum, replicas, trialPower, 9, 3), random: rand.New(rand.NewPCG(uint64(seed), 1))}
 				x.keepsBackups = seed%2 == 0
 				x.run()
+				ran++
 				pushes += x.pushes
 				waits += x.waits
 			})
 		}
 
 		t.Logf("%d replicas: %d pushes, %d refusals", replicas, pushes, waits)
-		if min(pushes, waits) < seeds {
-			t.Errorf("%d replicas: want at least %d of each", replicas, seeds)
+		if min(pushes, waits) < ran {
+			t.Errorf("%d replicas: want at least %d of each", replicas, ran)
 		}
 	}
 }

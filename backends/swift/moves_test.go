@@ -131,6 +131,20 @@ func TestTombstonesDoNotStandInForObjects(t *testing.T) {
 	}
 }
 
+func TestKnownOrphansStayOrphansBesideADeadDisk(t *testing.T) {
+	m := newModel(t, fourPlusTwo(), 6, 3, 8, 0)
+	m.push()
+	for i, d := range m.primaries(0)[:3] {
+		d.store(0, objectFile{1, 1, m.fragmentAt(i)})
+	}
+	m.expect("yes")
+
+	m.disks[5].dead = true
+	m.expect("yes")
+	m.loseState() // the dead disk may have a fourth fragment
+	m.expect("no: ")
+}
+
 func TestNewWritesOnHandoffsAreNoMove(t *testing.T) {
 	m := settledModel(t, 3, 3)
 	m.assign(0, 0, 8)

@@ -32,12 +32,13 @@ const (
 
 // partitionEvidence is what was read of one partition.
 type partitionEvidence struct {
-	quorum    ring.Quorum
-	databases bool
-	primaries []string // disk IDs; "" for one that was not read
-	samples   []partitionSample
-	departed  []string // disks that no replicator visits
-	silent    []string // former primaries that were not read
+	quorum     ring.Quorum
+	databases  bool
+	primaries  []string // disk IDs; "" for one that was not read
+	samples    []partitionSample
+	departed   []string // disks that no replicator visits
+	silent     []string // former primaries that were not read
+	hadOrphans bool     // at the last reading
 
 	pushed int64 // earlier writes went to the former primaries
 	due    int64 // later writes may still pass through handoffs
@@ -126,7 +127,12 @@ func (e *partitionEvidence) checkObject(files []locatedFile, v *partitionVerdict
 		}
 
 		needed := e.quorum.Read()
-		switch atMost := bits.OnesCount32(s.anywhere) + e.countUnread(); {
+		atMost := bits.OnesCount32(s.anywhere)
+		if !e.hadOrphans { // a disk that fails does not turn a known orphan into an object
+			atMost += e.countUnread()
+		}
+
+		switch {
 		case bits.OnesCount32(s.inRing) >= needed:
 			v.inherited = v.inherited || written < e.pushed
 		case atMost >= needed:
