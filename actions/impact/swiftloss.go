@@ -127,6 +127,8 @@ func unsettled(o *swift.Overview) (out []Loss) {
 		switch title := p.Policy.Ring.Title(); {
 		case p.Waiting > 0:
 			rings = append(rings, human.Count(p.Waiting, "partition")+" of "+title)
+		case p.Unlocated && p.Incomplete:
+			unknown = append(unknown, title+", whose reading did not finish")
 		case p.Unlocated && len(p.Passes[swift.PassUnreported])+len(p.Passes[swift.PassUndated]) == p.Nodes-p.Done:
 			unknown = append(unknown, fmt.Sprintf("%s on %d of %d nodes", title, p.Nodes-p.Done, p.Nodes))
 		case p.Unlocated:

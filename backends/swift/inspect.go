@@ -65,7 +65,7 @@ func (in *inspector) join() *Overview {
 
 // watch logs in to the nodes only while there is a sign that data moves.
 func (in *inspector) watch(ctx context.Context) {
-	for wait := in.cluster.limit(); retry.Rest(ctx, min(wait, inspectEvery), nil); wait = inspectEvery {
+	for goOn := in.awaitNodes(ctx); goOn; goOn = retry.Rest(ctx, inspectEvery, nil) {
 		in.update(ctx, Question{Depth: remembering})
 		wasRefused := in.last != nil && in.last.Failed && in.last.Took < glanceLimit
 		if wasRefused && time.Since(in.last.Tried) < retryAfter {
@@ -83,6 +83,20 @@ func (in *inspector) watch(ctx context.Context) {
 			in.update(ctx, following)
 		}
 	}
+}
+
+// awaitNodes waits for the nodes' first reports. A generous timeout does not delay it once all are up.
+func (in *inspector) awaitNodes(ctx context.Context) (goOn bool) {
+	isAwaited := func(n *NodeView) bool { return n.State != Up }
+	for left := min(in.cluster.limit(), inspectEvery); retry.Rest(ctx, min(left, defaultLimit), nil); left -= defaultLimit {
+		if left <= defaultLimit {
+			return true
+		}
+		if o := in.join(); o.Rings != nil && !slices.ContainsFunc(o.Nodes, isAwaited) {
+			return true
+		}
+	}
+	return false
 }
 
 // answer reads the nodes, and then their disks.

@@ -110,7 +110,7 @@ func reportReading(a *cli.App, c *swift.Cluster) func(read, total int) {
 	return func(read, total int) {
 		if time.Since(said) >= 5*time.Second {
 			said = time.Now()
-			a.Complain("%s: read %d of %s", c.Spec().Name, read, human.Count(total, "partition"))
+			a.Complain("%s: read %d of %s so far", c.Spec().Name, read, human.Count(total, "partition"))
 		}
 	}
 }
