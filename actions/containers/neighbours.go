@@ -123,7 +123,12 @@ type following struct {
 	last   fleet.Target
 	before proxies.Addresses
 	fronts []fleet.Target
+
+	reloads proxies.Reloads // nil if the steps may run in parallel
 }
+
+// newGroupFollowing is for a group that is replaced, whose steps run one at a time.
+func newGroupFollowing() *following { return &following{reloads: proxies.Reloads{}} }
 
 func (f *following) add(e *docker.Engine, t fleet.Target, r reach) {
 	if r.Fronts == nil {
@@ -145,7 +150,28 @@ func (f *following) add(e *docker.Engine, t fleet.Target, r reach) {
 // follow reloads the proxies if an address differs from the plan's. In a resume or a rollback it always
 // does, since they may have learned other addresses in between.
 func (f following) follow(ctx context.Context, pr actions.Progress, p *actions.Plan) error {
-	return proxies.Follow(ctx, f.e, proxies.Before{Addresses: f.before, Outdated: p.Continues()}, pr.Log)
+	return proxies.Follow(ctx, f.e, proxies.Before{Addresses: f.before, Outdated: p.Continues(), Reloads: f.reloads}, pr.Log)
+}
+
+// followDuring reloads the proxies while a container that has just started is watched. A watch that
+// fails does not wait for them.
+func (f *following) followDuring(ctx context.Context, pr actions.Progress, p *actions.Plan, watch func() error) error {
+	if f == nil || f.fronts == nil {
+		return watch()
+	}
+	ctx, cancel := context.WithTimeout(ctx, followLimit)
+	defer cancel()
+
+	var wg safe.Group
+	wg.Go("reload proxies", func() {
+		_ = f.follow(ctx, pr, p) // other upstreams may still be down; the group's last step tries again, and reports
+	})
+	err := watch()
+	if err != nil {
+		cancel()
+	}
+	wg.Wait()
+	return err
 }
 
 // steps returns the step that ends a series, if there is anybody to follow.

@@ -157,3 +157,17 @@ func TestProxiesFollow(t *testing.T) {
 	s.must("compose blog start; ringside runs resume $(last_run)" + yes)
 	s.prints(both+"; page wiki secret", "wiki 2\nwiki 2\n401")
 }
+
+func TestProxiesFollowDuringTheWatch(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	s.must("start_projects; free_an_address 1; publish wiki 1")
+	s.must("ringside projects recreate wiki --verify 10m --detach --yes --reason test")
+	s.prints("page wiki", "wiki 1")
+
+	// The old container returns to its own address, which the proxy no longer has.
+	s.must("docker network disconnect front wiki-web-1; docker run -d --network front $registry/filler; docker kill wiki-web-1")
+	s.prints("page wiki", "wiki 0")
+}

@@ -71,15 +71,30 @@ func (d *draft) planForCompose(ctx context.Context, behind remains.Legacy, repla
 		return nil
 	}
 
-	level := actions.Warn
-	if len(sharing.Picture{}.WrittenThrough(d.c.Storage...)) > 0 {
-		level = actions.Block
+	level, err := d.gradeRunningTwice(ctx)
+	if err != nil {
+		return err
 	}
 	d.tell(findingVisible, level, "`docker compose restart` would run the old container beside the new one. Ringside cannot hide it, since "+obstacle+"; update it with Compose")
 	return nil
 }
 
 const findingVisible = "compose/visible"
+
+// gradeRunningTwice returns the level of the harm if the old container ran beside the new one.
+func (d *draft) gradeRunningTwice(ctx context.Context) (actions.Level, error) {
+	if len(sharing.Picture{}.WrittenThrough(d.c.Storage...)) == 0 {
+		return actions.Note, nil
+	}
+
+	successor := *d.c
+	successor.ID = d.Token
+	server, err := sharing.SecondServer(ctx, d.e, d.c, []*docker.Container{&successor})
+	if server != nil {
+		return actions.Block, nil
+	}
+	return actions.Warn, err
+}
 
 // hasLastingTie reports whether a copy of c, with its new ID, would break a link or a shared namespace.
 // A rollback mends only the shared network of a container that is itself replaced.

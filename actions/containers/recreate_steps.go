@@ -46,8 +46,8 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	}
 	p.Targets = append(p.Targets, r.Old)
 
-	s := recreating{recreation: r, e: e, p: p}.phases("recreate")
-	var neighbours following
+	neighbours := newGroupFollowing()
+	s := recreating{recreation: r, e: e, p: p, neighbours: neighbours}.phases("recreate")
 	neighbours.add(e, r.Old, r.reach)
 	neighbours.addTo(&s, p, "recreate")
 
@@ -120,7 +120,8 @@ type recreating struct {
 	e *docker.Engine
 	p *actions.Plan
 
-	peers []member // of its group, in an update
+	peers      []member // of its group, in an update
+	neighbours *following
 }
 
 // old returns the old container. A rollback is impossible without it, so its absence must
@@ -314,7 +315,7 @@ const restoreWatch = 5 * time.Second
 
 func (x recreating) stop() actions.Step {
 	s := &stopper{e: x.e, id: x.Old.ID, started: x.Started, grace: x.Grace, watch: min(x.Watch, restoreWatch), plan: x.p, key: "stop"}
-	s.find = x.old
+	s.find, s.neighbours = x.old, x.neighbours
 
 	step := actions.Step{Key: s.key, Name: "stop the old container", Timeout: stopLimit(params{}, x.Grace),
 		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }), Do: s.stop, Undo: s.undo, Undone: s.undone,
@@ -340,25 +341,11 @@ func fit(c *docker.Container) bool {
 func (x recreating) start() actions.Step {
 	return actions.Step{Key: "start", Name: "start the new container and check that it stays up", Timeout: max(healthLimit+x.Watch, stopLimit(params{}, x.Grace)),
 		Done: is(x.fresh, fit), Requires: []actions.Precondition{x.unrivalled(x.fresh, "resume or roll back this run")},
-		Do: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
+		Do: x.with(x.fresh, func(ctx context.Context, pr actions.Progress, c *docker.Container) error {
 			if err := x.e.Start(ctx, c.ID); err != nil {
 				return err
 			}
-			for until := time.Now().Add(x.Watch); ; {
-				now, err := x.e.Get(ctx, c.ID)
-				switch {
-				case err != nil:
-					return err
-				case now.State != docker.Running || now.Restarts > 0:
-					return errors.New("the new container " + x.describeCrash(ctx, now))
-				case now.Health == docker.Unhealthy:
-					return errors.New("the new container is unhealthy")
-				case fit(now) && !time.Now().Before(until):
-					return nil
-				case !retry.Rest(ctx, watchPace, nil):
-					return ctx.Err()
-				}
-			}
+			return x.neighbours.followDuring(ctx, pr, x.p, func() error { return x.verify(ctx, c) })
 		}),
 		Undo: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
 			if x.p.Undo { // on request, a container that works is not given up for one that cannot start
@@ -369,6 +356,25 @@ func (x recreating) start() actions.Step {
 			return x.e.Stop(ctx, c.ID, nil)
 		}),
 		Undone: is(x.fresh, func(c *docker.Container) bool { return !lives(c) })}
+}
+
+// verify returns once the new container has stayed up for long enough, and is healthy.
+func (x recreating) verify(ctx context.Context, c *docker.Container) error {
+	for until := time.Now().Add(x.Watch); ; {
+		now, err := x.e.Get(ctx, c.ID)
+		switch {
+		case err != nil:
+			return err
+		case now.State != docker.Running || now.Restarts > 0:
+			return errors.New("the new container " + x.describeCrash(ctx, now))
+		case now.Health == docker.Unhealthy:
+			return errors.New("the new container is unhealthy")
+		case fit(now) && !time.Now().Before(until):
+			return nil
+		case !retry.Rest(ctx, watchPace, nil):
+			return ctx.Err()
+		}
+	}
 }
 
 // describeCrash quotes the last line of the log, which usually has the cause.

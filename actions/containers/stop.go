@@ -32,6 +32,8 @@ type stopper struct {
 	key     string         // of the step
 	find    finder         // set if a copy may stand in for the container
 
+	neighbours *following // they follow it during the watch; may be nil
+
 	found      string // the ID that find last returned
 	unanswered bool   // this process sent a stop that may be in progress
 	settled    bool   // no stop of an earlier execution is in progress
@@ -96,7 +98,7 @@ func (s *stopper) undo(ctx context.Context, pr actions.Progress) error {
 		}
 	}
 	if s.watch > 0 {
-		err = s.staysUp(ctx)
+		err = s.neighbours.followDuring(ctx, pr, s.plan, func() error { return s.staysUp(ctx) })
 	}
 	s.stayed = err == nil
 	return err

@@ -99,7 +99,7 @@ func (s *sweep) skipUnwanted(ctx context.Context, affected []*docker.Container) 
 		}
 		image := s.outdated[c]
 		if bad, found := rejected[cmp.Or(image.Digest, image.ImageID)]; found && s.args["image"] == "" {
-			s.skip(c, "image/rejected", "its new image "+bad.fate())
+			s.skip(c, "image/rejected", "has a new image that "+bad.fate())
 		}
 
 		for i, t := range append([]fleet.Target{impact.ContainerTarget(c)}, s.reaches[c.ID].Fronts...) {

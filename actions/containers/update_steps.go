@@ -54,7 +54,7 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 	for i, group := range u.Groups {
 		name := fmt.Sprint("recreate ", i+1)
 		var all phases
-		var neighbours following
+		neighbours := newGroupFollowing()
 		var recreates []recreating
 		for _, m := range group {
 			t := m.target()
@@ -66,12 +66,12 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 
 			if m.Recreates == nil {
 				neighbours.add(e, t, m.Restarts.reach)
-				all.add(m.restartPhases(p, e, name))
+				all.add(m.restartPhases(p, e, name, neighbours))
 				continue
 			}
 			replaced = append(replaced, t)
 			neighbours.add(e, t, m.Recreates.reach)
-			x := recreating{recreation: *m.Recreates, e: e, p: p, peers: group}
+			x := recreating{recreation: *m.Recreates, e: e, p: p, peers: group, neighbours: neighbours}
 			recreates = append(recreates, x)
 			all.add(x.phases(name).naming(t))
 		}
@@ -155,7 +155,7 @@ func (s phases) naming(t fleet.Target) phases {
 	return s
 }
 
-func (m member) restartPhases(p *actions.Plan, e *docker.Engine, group string) phases {
+func (m member) restartPhases(p *actions.Plan, e *docker.Engine, group string, neighbours *following) phases {
 	s := *m.Restarts
 	stop := stopForRestart(p, e, s, params{})
 	stop.Name, stop.Together = s.Target.String()+": stop it while its dependencies change", group
@@ -177,6 +177,10 @@ func (m member) restartPhases(p *actions.Plan, e *docker.Engine, group string) p
 	if m.Healthy || s.Job {
 		wait := awaitStep(e, "await", s.Target, ready)
 		wait.Together = group
+		untilReady := wait.Do
+		wait.Do = func(ctx context.Context, pr actions.Progress) error {
+			return neighbours.followDuring(ctx, pr, p, func() error { return untilReady(ctx, pr) })
+		}
 		steps.start = append(steps.start, blamingImage(wait, e))
 	}
 	return steps

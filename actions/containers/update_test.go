@@ -197,3 +197,24 @@ func TestAnOldAddressPausesUntilItIsAccepted(t *testing.T) {
 		t.Errorf("resume: got %s (%s), want done", run.Status, run.Error)
 	}
 }
+
+func TestALinkBlocksOnlyTheRecreateOfADatabase(t *testing.T) {
+	t.Parallel()
+	data := []lab.MountSpec{{Name: "files", Target: "/data"}}
+	for want, spec := range map[actions.Level]lab.ContainerSpec{
+		actions.Note:  {Name: "web"},
+		actions.Warn:  {Name: "uploads", Mounts: data},
+		actions.Block: {Name: "db", Mounts: data, Command: []string{"redis-server"}},
+	} {
+		l, r := newLab(t)
+		mail := r.addService("tokyo-1", "", lab.ContainerSpec{Name: "mail"})
+		spec.Image, spec.Links = image, []lab.LinkSpec{{ID: mail.ID, Alias: "mail"}}
+		target := r.addService("tokyo-1", "", spec)
+		l.Push(image)
+
+		p := r.build(t, containers.RecreateID, atOnce, target)
+		if !slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == "compose/visible" && f.Level == want }) {
+			t.Errorf("%s: got %q, want the level %v", spec.Name, said(p.Findings), want)
+		}
+	}
+}

@@ -198,7 +198,7 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 			return nil, err
 		}
 		if len(found) == 0 {
-			rest = append(rest, arg)
+			rest = append(rest, strings.TrimPrefix(arg, fleet.KindContainer+":"))
 		}
 		out = append(out, found...)
 	}

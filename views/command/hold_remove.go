@@ -119,7 +119,8 @@ func warnIfStillHeld(ctx context.Context, a *cli.App, released []actions.Hold) {
 // another account has a matching hold, its owner.
 func named(all []actions.Hold, name string) (ours []actions.Hold, others string) {
 	for _, h := range all {
-		byName := name == h.Target.String() || name == h.Target.Name
+		bare := strings.TrimPrefix(name, h.Target.Kind+":")
+		byName := name == h.Target.String() || name == h.Target.Name || bare == h.Target.String() || bare == h.Target.Name
 		byKey := h.Account == "" && (name == h.Target.Key() || name == h.Key())
 		switch {
 		case !byName && !byKey:

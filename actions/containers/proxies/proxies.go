@@ -74,7 +74,28 @@ type Addresses map[string]map[string]string
 // Before is what the neighbours knew of some containers.
 type Before struct {
 	Addresses Addresses
-	Outdated  bool // they may have learned other addresses since
+	Outdated  bool    // they may have learned other addresses since
+	Reloads   Reloads // Follow adds to it, unless it is nil
+}
+
+// Reloads holds the reloads that were tried, and whether each succeeded.
+type Reloads map[reload]bool
+
+// reload is that of one proxy for one start of an upstream.
+type reload struct {
+	proxy, upstream string
+	started         int64
+}
+
+func (p Proxy) reloadFor(c *docker.Container) reload { return reload{p.ID, c.ID, c.Started.UnixNano()} }
+
+func (r Reloads) record(p Proxy, moved []*docker.Container, succeeded bool) {
+	if r == nil {
+		return
+	}
+	for _, c := range moved {
+		r[p.reloadFor(c)] = succeeded
+	}
 }
 
 // Follow reloads the proxies that pass requests to a container that has moved. Its error names the
@@ -99,7 +120,8 @@ func Follow(ctx context.Context, e *docker.Engine, before Before, log func(strin
 
 func (before Before) hasMoved(c *docker.Container) bool {
 	was, isPlanned := before.Addresses[c.Name]
-	return isPlanned && c.State == docker.Running && (before.Outdated || !maps.Equal(was, sharing.AddressesOf(c)))
+	mayKnowOthers := before.Outdated || len(before.Reloads) > 0
+	return isPlanned && c.State == docker.Running && (mayKnowOthers || !maps.Equal(was, sharing.AddressesOf(c)))
 }
 
 // checkSettings finds an old address in a neighbour's variables or arguments.
@@ -139,7 +161,8 @@ func (p Proxy) follow(ctx context.Context, moved []*docker.Container, before Bef
 	}
 
 	i := slices.IndexFunc(moved, func(c *docker.Container) bool {
-		return !p.Started.After(c.Started) && (err != nil || config.mayPassTo(p.namesOf(c)))
+		knowsAddress := p.Started.After(c.Started) || before.Reloads[p.reloadFor(c)]
+		return !knowsAddress && (err != nil || config.mayPassTo(p.namesOf(c)))
 	})
 	if i < 0 {
 		return nil
@@ -151,6 +174,7 @@ func (p Proxy) follow(ctx context.Context, moved []*docker.Container, before Bef
 	}
 	if err == nil {
 		err = p.testAndReload(ctx)
+		before.Reloads.record(p, moved, err == nil)
 	}
 	if err != nil {
 		return fmt.Errorf("%s, and was not reloaded: %w", risk, err)

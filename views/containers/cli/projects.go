@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -178,7 +178,7 @@ func dropStoppedProjects(a *cli.App, members []*docker.Container) ([]*docker.Con
 		}
 	}
 	if len(members) == 0 {
-		return nil, errors.New("nothing was restarted")
+		return nil, fmt.Errorf("restart: %w", actions.ErrNothingToDo)
 	}
 	return members, nil
 }
