@@ -49,7 +49,8 @@ var unbounded = map[string]struct {
 		"backends/base/ownfile/open.go",    // the --log file
 		"views/containers/logs_earlier.go", // a log saved from the console
 		"backends/base/ownfile/write.go",
-		"backends/traffic/replace.go", // a proxy's file, in a step of a plan
+		"actions/services/backup/folder.go", // in a step of a plan
+		"backends/traffic/replace.go",       // a proxy's file, in a step of a plan
 	}},
 }
 

@@ -53,6 +53,8 @@ type recreation struct {
 	Retain   time.Duration `json:"retain,omitempty"`    // how long the old container is kept; 0 for ever
 	Frees    []expired     `json:"frees,omitempty"`     // unless it is part of an update
 
+	definition *Definition // nil keeps the settings
+
 	// These are set only in an update.
 	position
 	Reruns bool `json:"reruns,omitempty"` // a finished job runs again with the new image

@@ -77,11 +77,18 @@ func (x recreating) phases(group string) (s phases) {
 	}
 
 	create := x.create()
+	if x.definition != nil {
+		create.Do = x.createFromDefinition
+		create.Timeout = pullLimit
+	}
 	if x.Running { // otherwise the old container would be stopped, and neither could start
 		create.Requires = append(create.Requires, x.unrivalled(x.old, "recreate again"))
 		add(&s.stop, x.stop())
 	}
 	add(&s.create, create)
+	if x.definition != nil {
+		add(&s.create, x.copyDefinedFiles())
+	}
 	if x.Settings != nil {
 		add(&s.create, x.carrySettings())
 	}
@@ -282,7 +289,10 @@ func (x recreating) make(ctx context.Context, pr actions.Progress, old *docker.O
 	if err := x.adaptToImage(ctx, &spec); err != nil {
 		return nil, actions.NothingDone(err)
 	}
+	return x.createStaged(ctx, pr, spec)
+}
 
+func (x recreating) createStaged(ctx context.Context, pr actions.Progress, spec docker.Spec) (*docker.Container, error) {
 	delete(spec.Config.Labels, docker.LabelCopyOf)
 	delete(spec.Config.Labels, labelCopies)
 	before := strings.Fields(fmt.Sprintf("%.12s %s", x.Old.ID, spec.Config.Labels[labelReplaces]))

@@ -109,7 +109,7 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 			}
 			restarts[c.ID] = c.Restarts
 		}
-		if err != nil || len(list) == 0 || slices.ContainsFunc(list, runs) {
+		if err != nil || len(list) == 0 || slices.ContainsFunc(list, IsActive) {
 			continue
 		}
 		c := slices.MaxFunc(list, func(a, b *docker.Container) int {

@@ -57,6 +57,8 @@ const (
 	StepForget          = "forget" // note in the record that a colour is retired
 	StepRemoveImage     = "remove-image"
 	StepAdopt           = "adopt"
+	StepAssets          = "assets"
+	StepPruneImages     = "prune-images"
 	StepExec            = "exec"
 )
 

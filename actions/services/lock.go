@@ -41,6 +41,7 @@ const (
 	lockBuilding = "ringside.lock.building" // set while the lock container yields to a rollback
 	lockTo       = "ringside.lock.to"       // see Lock.To
 	lockDeploys  = "ringside.lock.deploys"
+	lockKind     = "ringside.lock.kind"
 	lockTookOver = "ringside.lock.took-over" // ID of the run that must stop
 )
 
@@ -169,7 +170,7 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	s.Config.Image, s.Config.Cmd = lockImage, []string{"locked"} // the engine requires a command, though it never runs
 	s.Host.NetworkMode = "none"
 	for k, v := range map[string]string{
-		fleet.LabelLock: l.Service.Name, fleet.LabelRun: run.ID, lockTitle: run.Title, lockUser: run.Actor.User, lockHost: run.Actor.Host,
+		fleet.LabelLock: l.Service.Name, fleet.LabelRun: run.ID, lockTitle: run.Title, lockKind: run.Kind, lockUser: run.Actor.User, lockHost: run.Actor.Host,
 		lockPID: strconv.Itoa(run.Actor.PID), lockConsole: run.Actor.Console, lockSince: time.Now().UTC().Format(time.RFC3339),
 	} {
 		s.SetLabel(k, v)

@@ -102,7 +102,7 @@ func Amend(ctx context.Context, e *docker.Engine, service string, change func(*r
 	if len(earlier) == 0 { // the copies on containers do not say which releases are kept
 		for i, r := range h.Releases {
 			serves := func(c *docker.Container) bool {
-				return c.Labels[fleet.LabelRun] == r.Run && c.Labels[fleet.LabelColour] != "" && runs(c)
+				return c.Labels[fleet.LabelRun] == r.Run && c.Labels[fleet.LabelColour] != "" && IsActive(c)
 			}
 			h.Releases[i].Kept = r.Kept || slices.ContainsFunc(containers, serves)
 		}
@@ -161,7 +161,7 @@ func Capture(ctx context.Context, e *docker.Engine, s fleet.Service, has record.
 
 		r := RecordOf(release, cmp.Or(role.Colour(), fleet.Colour(c.Labels[fleet.LabelColour])))
 		r.Contract = c.Labels[fleet.LabelMigration] == fleet.MigrationContract
-		r.Kept = slices.ContainsFunc(has.Containers, func(x *docker.Container) bool { return x.Labels[fleet.LabelRun] == r.Run && runs(x) })
+		r.Kept = slices.ContainsFunc(has.Containers, func(x *docker.Container) bool { return x.Labels[fleet.LabelRun] == r.Run && IsActive(x) })
 
 		part, err := capturePart(ctx, e, s, r, role)
 		if docker.IsNotFound(err) {

@@ -18,8 +18,8 @@ import (
 // container's own grace period, which we do not know.
 const stopLimit = 3 * time.Minute
 
-// get returns a container, or nil if it does not exist.
-func get(ctx context.Context, e *docker.Engine, t fleet.Target) (*docker.Container, error) {
+// FindContainer returns a container, or nil if it does not exist.
+func FindContainer(ctx context.Context, e *docker.Engine, t fleet.Target) (*docker.Container, error) {
 	ref := t.ID
 	if ref == "" {
 		ref = t.Name
@@ -33,7 +33,8 @@ func get(ctx context.Context, e *docker.Engine, t fleet.Target) (*docker.Contain
 	return c, err
 }
 
-func runs(c *docker.Container) bool {
+// IsActive reports whether a container exists, and has not stopped.
+func IsActive(c *docker.Container) bool {
 	return c != nil && (c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting)
 }
 
@@ -46,11 +47,11 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 		Target: t, Key: StepStop, Name: name, Timeout: stopLimit + s.Drain,
 		Effects: []actions.Effect{{Verb: actions.TakesDown, Target: t, Manner: actions.WhileIdle, DespiteHold: true}},
 		Done: func(ctx context.Context) (bool, error) {
-			c, err := get(ctx, e, t)
+			c, err := FindContainer(ctx, e, t)
 			switch {
 			case err != nil:
 				return false, err
-			case runs(c):
+			case IsActive(c):
 				return false, actions.Observed(string(c.State))
 			case policy != "" && !hasPolicy(c, docker.NoRestart):
 				return false, actions.Observed("its restart policy is " + c.Policy)
@@ -85,8 +86,8 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 			return err
 		},
 		Undone: func(ctx context.Context) (bool, error) {
-			c, err := get(ctx, e, t)
-			return err == nil && (c == nil || runs(c) && hasPolicy(c, policy)), err
+			c, err := FindContainer(ctx, e, t)
+			return err == nil && (c == nil || IsActive(c) && hasPolicy(c, policy)), err
 		},
 	}
 }
@@ -98,7 +99,7 @@ func hasPolicy(c *docker.Container, policy string) bool {
 
 // SetPolicy gives a container a restart policy, unless policy is "" or the container is gone.
 func SetPolicy(ctx context.Context, e *docker.Engine, t fleet.Target, policy string) error {
-	c, err := get(ctx, e, t)
+	c, err := FindContainer(ctx, e, t)
 	if err != nil || hasPolicy(c, policy) {
 		return err
 	}
@@ -112,7 +113,7 @@ func Disarm(e *docker.Engine, t fleet.Target) actions.Step {
 	return actions.Step{
 		Target: t, Key: StepDisarm, Name: "turn off the restart policy of " + t.String() + " (replaced earlier)",
 		Done: func(ctx context.Context) (bool, error) {
-			c, err := get(ctx, e, t)
+			c, err := FindContainer(ctx, e, t)
 			if err != nil || hasPolicy(c, docker.NoRestart) || c.State == docker.Running { // a rollback has brought it back
 				return err == nil, err
 			}
@@ -130,11 +131,11 @@ const crashWait = 10 * time.Second
 // down returns nil if the container is seen not running. One in a crash loop runs for moments
 // and serves nobody, so its next exit is awaited.
 func down(ctx context.Context, e *docker.Engine, t fleet.Target) error {
-	first, err := get(ctx, e, t)
+	first, err := FindContainer(ctx, e, t)
 	waiting, cancel := context.WithTimeout(ctx, crashWait)
 	defer cancel()
 	pause := retry.Backoff{Min: 50 * time.Millisecond, Max: 250 * time.Millisecond}
-	for c := first; err == nil && c != nil && c.State == docker.Running && c.Restarts == first.Restarts; c, err = get(ctx, e, t) {
+	for c := first; err == nil && c != nil && c.State == docker.Running && c.Restarts == first.Restarts; c, err = FindContainer(ctx, e, t) {
 		if c.Restarts == 0 || !pause.Wait(waiting) {
 			return errors.New("it is running; make a new plan")
 		}
@@ -149,7 +150,7 @@ func Remove(e *docker.Engine, t fleet.Target, name string) actions.Step {
 		Requires: []actions.Precondition{{Text: "the container is stopped", Holds: func(ctx context.Context) error { return down(ctx, e, t) }}},
 		Target:   t, Key: StepRemove, Name: name, Final: "the container is removed; its image stays",
 		Done: func(ctx context.Context) (bool, error) {
-			c, err := get(ctx, e, t)
+			c, err := FindContainer(ctx, e, t)
 			if err != nil || c == nil {
 				return err == nil, err
 			}

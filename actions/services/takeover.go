@@ -190,7 +190,7 @@ func (y *yielding) untilTaken(act func(context.Context, actions.Progress) error)
 // noteStop records that a web container is about to be stopped, so that a rollback which takes over
 // sends no user there. Its restart policy cannot show that, since no label says what it was.
 func noteStop(ctx context.Context, e *docker.Engine, s fleet.Service, t fleet.Target) {
-	if c, _ := get(ctx, e, t); c != nil {
+	if c, _ := FindContainer(ctx, e, t); c != nil {
 		_ = Amend(ctx, e, s.Name, func(h *record.History) { h.Stopping = map[string]time.Time{c.ID: c.Started} }) // the rollback's watch remains
 	}
 }

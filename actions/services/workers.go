@@ -301,7 +301,7 @@ func (t Workers) recordBeforeStop(ctx context.Context, engine string, members []
 		return err
 	}
 	for _, c := range has.Containers {
-		if runs(c) && has.History.Stopping[c.ID].Equal(c.Started) {
+		if IsActive(c) && has.History.Stopping[c.ID].Equal(c.Started) {
 			stopping[c.ID] = c.Started
 		}
 	}
@@ -357,7 +357,7 @@ func stopWithin(ctx context.Context, e *docker.Engine, c *docker.Container) erro
 	}
 	looking, cancel := context.WithTimeout(ctx, roleLimit)
 	defer cancel()
-	if now, unread := e.Get(looking, c.ID); unread == nil && !runs(now) {
+	if now, unread := e.Get(looking, c.ID); unread == nil && !IsActive(now) {
 		return nil
 	}
 	return err
@@ -368,8 +368,8 @@ func stopWithin(ctx context.Context, e *docker.Engine, c *docker.Container) erro
 func StopRole(e *docker.Engine, t fleet.Target) actions.Step {
 	return Stays(actions.Step{Target: t, Key: StepStop, Name: "stop " + t.String(), Timeout: GraceLimit,
 		Done: func(ctx context.Context) (bool, error) {
-			c, err := get(ctx, e, t)
-			return err == nil && !runs(c), err
+			c, err := FindContainer(ctx, e, t)
+			return err == nil && !IsActive(c), err
 		},
 		Do: func(ctx context.Context, _ actions.Progress) error { return halt(ctx, e, t.ID) }})
 }

@@ -2,6 +2,7 @@ package docker
 
 import (
 	"archive/tar"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -193,17 +194,25 @@ func findDatabase(archive *io.LimitedReader) (string, error) {
 
 		head := make([]byte, 20)
 		_, _ = io.ReadFull(files, head) // a shorter file is no database
-		switch name := path.Base(file.Name); {
-		case serverFiles[name] != "":
-			return serverFiles[name], nil
-		case string(head[:16]) == "SQLite format 3\x00":
-			return "SQLite", nil
-		case string(head[16:]) == "\xed\xda\x0c\xed":
-			return "Bolt", nil
-		case name == "CURRENT" && string(head[:9]) == "MANIFEST-":
-			return "LevelDB", nil
+		if kind := DatabaseOfFile(file.Name, head); kind != "" {
+			return kind, nil
 		}
 	}
+}
+
+// DatabaseOfFile returns the kind of database that a file shows, by its name and its first 20 bytes, or "".
+func DatabaseOfFile(file string, head []byte) string {
+	switch name := path.Base(file); {
+	case serverFiles[name] != "":
+		return serverFiles[name]
+	case bytes.HasPrefix(head, []byte("SQLite format 3\x00")):
+		return "SQLite"
+	case len(head) >= 20 && string(head[16:20]) == "\xed\xda\x0c\xed":
+		return "Bolt"
+	case name == "CURRENT" && bytes.HasPrefix(head, []byte("MANIFEST-")):
+		return "LevelDB"
+	}
+	return ""
 }
 
 // Settings returns the container's configuration as the engine reports it.

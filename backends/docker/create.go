@@ -214,6 +214,7 @@ type ImageFacts struct {
 	Labels  map[string]string
 	Size    int64 // bytes
 
+	Env     []string
 	Volumes []string  // the paths at which it declares anonymous volumes
 	Tagged  time.Time // when it last got a name; zero if not reported
 
@@ -237,6 +238,7 @@ func (e *Engine) ImageOf(ctx context.Context, ref string) (ImageFacts, error) {
 	out := ImageFacts{ID: sanitize.Line(img.ID), Digests: sanitize.All(img.RepoDigests), Size: img.Size, Tagged: img.Metadata.LastTagTime,
 		platform: ocispec.Platform{OS: img.Os, Architecture: img.Architecture, Variant: img.Variant}}
 	if img.Config != nil {
+		out.Env = sanitize.All(img.Config.Env)
 		out.Labels, out.Volumes = cleanMap(img.Config.Labels), slices.Sorted(maps.Keys(img.Config.Volumes))
 	}
 	return out, nil

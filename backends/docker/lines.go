@@ -31,11 +31,19 @@ func demux(r io.Reader, emit func(LogLine)) error { return frames(r, true, emit)
 
 // frames is like demux. Unless stamped is set, records have no timestamps.
 func frames(r io.Reader, stamped bool, emit func(LogLine)) error {
+	return splitFrames(r, stamped, nil, emit)
+}
+
+// splitFrames is like frames, but copies standard output unchanged to exact, unless that is nil.
+func splitFrames(r io.Reader, stamped bool, exact io.Writer, emit func(LogLine)) error {
 	lines := [3]*splitter{Stdout: newSplitter(Stdout, emit), Stderr: newSplitter(Stderr, emit)}
 	defer lines[Stdout].end()
 	defer lines[Stderr].end()
 	var head [8]byte
 	buf := make([]byte, 8<<10)
+	if exact != nil {
+		buf = make([]byte, 64<<10)
+	}
 	for {
 		if _, err := io.ReadFull(r, head[:]); err != nil {
 			return ended(err)
@@ -57,7 +65,11 @@ func frames(r io.Reader, stamped bool, emit func(LogLine)) error {
 		}
 		for n > 0 {
 			got, err := r.Read(buf[:min(n, int64(len(buf)))])
-			s.write(buf[:got])
+			if exact == nil || kind != uint8(Stdout) {
+				s.write(buf[:got])
+			} else if _, err := exact.Write(buf[:got]); err != nil {
+				return localError{err}
+			}
 			if n -= int64(got); err == io.EOF && n > 0 {
 				return io.ErrUnexpectedEOF
 			} else if err != nil && n > 0 {

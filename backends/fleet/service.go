@@ -52,12 +52,22 @@ type Service struct {
 	Drain       time.Duration // how long the old colour gets to finish its requests
 	Hold        time.Duration // how long the old colour is kept running for a rollback
 	AutoRetire  bool          // "ringside serve" retires the old colour after that
-	Traffic     []Traffic     // the proxies, in switch order
+	Assets      string        // a directory in the image, whose files both colours serve
+	KeepImages  int           // how many releases keep their image; 0 for all
+	LogLimit    int           // megabytes of log for each container; 0 leaves it to the engine
+	Backups     Backups
+	Traffic     []Traffic // the proxies, in switch order
 	Roles       []Role
 	Hooks       map[Hook][]string
 	Where       Position
 
 	inheritsEnvironment bool // from engines whose hosts an inventory may describe
+}
+
+// Backups says where a service's backups go, and when one is made unasked.
+type Backups struct {
+	Directory       string // "" for the default
+	BeforeMigration bool
 }
 
 // EnginesOf returns the engines on which a colour runs.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"net/url"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -49,6 +50,7 @@ func (d *decoder) service(v *value, t *taken) {
 	}
 	s.FromCompose = v.str("release") == "compose"
 	s.Shares = v.get("shares").texts()
+	d.upkeep(v, &s)
 	engines := d.serviceEngines(v, &s)
 	d.colours(v.get("colours"), &s)
 	d.images(v.get("images"), &s, engines)
@@ -384,5 +386,22 @@ func (d *decoder) httpURL(v *value) {
 	}
 	if why != "" {
 		d.add(v.at, "", "bad URL: %s", why)
+	}
+}
+
+// upkeep decodes what a service keeps: assets, images, logs and backups.
+func (d *decoder) upkeep(v *value, s *Service) {
+	s.KeepImages = v.number("keep_images")
+	s.LogLimit = v.number("log_limit_mb")
+
+	if dir := v.str("assets"); dir != "" {
+		if s.Assets = path.Clean(dir); !path.IsAbs(dir) || s.Assets == "/" {
+			d.add(v.get("assets").at, "", "assets must be the full path of a directory in the image, such as /app/public/assets")
+		}
+	}
+
+	s.Backups.BeforeMigration = v.get("backups").true("before_migration")
+	if dir := v.get("backups").str("directory"); dir != "" {
+		s.Backups.Directory = d.path(dir)
 	}
 }

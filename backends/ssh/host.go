@@ -60,6 +60,16 @@ func (h *Host) ExplainSilence() error {
 	return h.fail("connect", lost(nil))
 }
 
+// WatchForDrop returns a function that reports whether the present connection has broken since. On a
+// forwarded stream, that looks like its regular end.
+func (h *Host) WatchForDrop() (hasDropped func() bool) {
+	var c *conn
+	if l := h.link.Load(); l != nil {
+		c = l.current()
+	}
+	return func() bool { return c != nil && !c.check() }
+}
+
 // resolve finds the host's link by the present ssh_config.
 func (h *Host) resolve(ctx context.Context) (*link, error) {
 	l, err := h.pool.linkTo(ctx, *h.spec.SSH, maxJumps)

@@ -43,11 +43,15 @@ const createScript = `mkdir -p "${1%/*}" && printf %s "$2" >"$1.new" && ln "$1.n
 // CreateFile writes Traefik's file for the service. It fails if there is one.
 func (p *Proxy) CreateFile(ctx context.Context) error {
 	text := TraefikRoutes(*p.spec.Traefik, p.Domain(), p.gate)
-	out, err := p.on.run(ctx, []string{"sh", "-c", createScript, "sh", p.spec.Traefik.File, text})
+	return p.fail("write "+p.spec.Traefik.File, p.changeFiles(ctx, createScript, p.spec.Traefik.File, text))
+}
+
+func (p *Proxy) changeFiles(ctx context.Context, script string, args ...string) error {
+	out, err := p.on.run(ctx, append([]string{"sh", "-c", script, "sh"}, args...))
 	if err != nil && out != "" {
 		err = &reason{why: sanitize.Line(strings.TrimSpace(out)), hint: "the SSH user must be able to write to its directory", err: err}
 	}
-	return p.fail("write "+p.spec.Traefik.File, err)
+	return err
 }
 
 // TraefikRoutes returns a file for Traefik's file provider, which sends a domain's users to blue.
@@ -97,4 +101,19 @@ func (p *Proxy) Listens(ctx context.Context, address string) bool {
 		conn.Close()
 	}
 	return err == nil
+}
+
+// OwnsFile reports whether a deploy has written the proxy's file, which then holds only this service.
+func (p *Proxy) OwnsFile() bool { return p.spec.Traefik != nil && p.spec.Traefik.Create }
+
+// RemoveFile undoes CreateFile. The file is kept under a name that Traefik ignores, with any edits.
+func (p *Proxy) RemoveFile(ctx context.Context) error {
+	file := p.spec.Traefik.File
+	return p.fail("remove "+file, p.changeFiles(ctx, `mv -f "$1" "$1.removed"`, file))
+}
+
+// RestoreFile undoes RemoveFile.
+func (p *Proxy) RestoreFile(ctx context.Context) error {
+	file := p.spec.Traefik.File
+	return p.fail("restore "+file, p.changeFiles(ctx, `ln "$1.removed" "$1" && rm "$1.removed"`, file))
 }

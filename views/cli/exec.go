@@ -60,11 +60,15 @@ func (a *App) ExecCommand(c *cobra.Command, id string, find func(ctx context.Con
 			}
 		}
 		if user.Terminal == nil && redirected(a.Prompt.In) {
-			fmt.Fprintln(a.Err, "ringside: note: the command does not get standard input")
+			user.In = a.Prompt.In
 		}
 		if user.Line != nil && redirected(out) {
-			fmt.Fprintln(a.Err, "ringside: note: the output is not exact: tabs become spaces and secrets are masked")
+			user.Out, _ = FileOf(out) // past the masking of secrets, which would damage a dump
 		}
+		if a.Flags.Detach && (user.Terminal != nil || user.In != nil || user.Out != nil) {
+			return Usagef("--detach would cut the command off from its terminal, file or pipe")
+		}
+
 		argv, err := json.Marshal(args[1:])
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/views/kit"
@@ -50,6 +51,10 @@ func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
 		line += fmt.Sprintf(" (and %d more)", running-1)
 	}
 	switch n := len(oldest.Output); {
+	case oldest.Unit == "bytes" && oldest.Total > 0:
+		line += ": " + human.Size(oldest.Done) + " of " + human.Size(oldest.Total)
+	case oldest.Unit == "bytes":
+		line += ": " + human.Size(oldest.Done)
 	case n > 0 && rec.Kind != hosts.RunID: // a command's output is printed at the end
 		line += ": " + oldest.Output[n-1]
 	case oldest.Saw != "":

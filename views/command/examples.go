@@ -40,6 +40,10 @@ var usualExamples = map[string][]string{
 	"retire":           {"web --dry-run"},
 	"services abort":   {"web"},
 	"services exec":    {"web", "web --role worker -- ./manage queue-size"},
+	"services backup":  {"web --verify"},
+	"services restore": {"web BACKUP"},
+	"services replace": {"web db"},
+	"services remove":  {"web --dry-run"},
 	"services promote": {"web"},
 	"services settle":  {"web"},
 

@@ -54,6 +54,7 @@ func words(line string) (out []string) {
 // runElsewhere lists the pages whose commands are tested separately, on real systems.
 var runElsewhere = []string{
 	"your-fleet.md",          // init_test.go and .ci/week
+	"backups.md",             // application_linux_test.go
 	"install.md",             // .ci/downloads
 	"first-deploy.md",        // first_site_linux_test.go
 	"deploy-with-haproxy.md", // first_unix_test.go

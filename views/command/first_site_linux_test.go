@@ -14,11 +14,11 @@ import (
 
 // bareServers is the rig of .ci/server, and a directory at its desk.
 type bareServers struct {
-	*testing.T
+	testing.TB
 	script, rig, dir string
 }
 
-func startBareServers(t *testing.T, count int) bareServers {
+func startBareServers(t testing.TB, count int) bareServers {
 	if os.Getenv("RINGSIDE_REQUIRE_SERVER") == "" {
 		t.Skip("needs root and what .ci/server lists: run .ci/run site")
 	}
@@ -146,7 +146,7 @@ mkdir db; printf 'FROM busybox\nVOLUME /data\nCMD sleep 9999\n' >db/Dockerfile`)
 	b.expect(second+":19002", "first release")
 
 	b.shell("! ringside deploy shop --dry-run | grep -E 'old settings|not deployed'")
-	b.expect("ringside deploy shop --dry-run -o json | cat", "db is not built again: if its source has changed, first move the data in /data")
+	b.expect("ringside deploy shop --dry-run -o json | cat", "db is not built again: if its source has changed, run ringside services replace shop db")
 	b.shell("sed -i 's/build: db,/& user: nobody,/' compose.yaml; echo '  cache: {image: busybox}' >>compose.yaml")
 	b.expect("ringside check --read-timeout 1m", "db keeps its old settings")
 	b.expect("ringside deploy shop --dry-run | cat", "cache is not deployed")

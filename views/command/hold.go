@@ -182,6 +182,9 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 		if found == nil && err == nil {
 			found, err = inFleet(f, arg)
 		}
+		if found == nil && err == nil {
+			found = findServiceToHold(ctx, a, arg)
+		}
 		if kind, name, _ := strings.Cut(arg, ":"); kind == fleet.KindSandbox && name != "" {
 			found, _, err = new(sandboxescli.SandboxChoice).Targets(ctx, a, []string{name})
 		} else if name != "" && len(found) == 0 && err == nil {
@@ -224,6 +227,26 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 		return nil, cli.Usagef("%w\n%w", noHost, err)
 	}
 	return append(out, containerscli.ContainerTargets(picked)...), err
+}
+
+// findServiceToHold resolves service:NAME, or a service's name unless a container has it too.
+func findServiceToHold(ctx context.Context, a *cli.App, arg string) []fleet.Target {
+	name, isExplicit := strings.CutPrefix(arg, fleet.KindService+":")
+	s, ok := a.Fleet.Service(name)
+	if !ok {
+		return nil
+	}
+	if isExplicit {
+		return []fleet.Target{s.Target()}
+	}
+
+	p, names := &containerscli.Picking{}, []string{name}
+	if w, err := containerscli.LookForAct(ctx, a, p.Reach(names)); err == nil {
+		if picked, _ := p.Pick(w, names); len(picked) > 0 {
+			return nil
+		}
+	}
+	return []fleet.Target{s.Target()}
 }
 
 // inFleet resolves an argument without querying an engine. It returns nothing if the

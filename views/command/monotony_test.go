@@ -57,9 +57,12 @@ var wishes = []string{
 	"sandbox.drop eval-tanaka", "sandbox.reap eval-tanaka", "swift.probe objects", "swift.replace sw003/d1",
 	"sync.run tyo-sha", "tag.copy tokyo/team/web:1.9.1 to=tokyo/team/web:stable", "tag.delete tokyo/team/web:1.9.1",
 	"service.deploy web image=1.9.3", "service.swap web", "service.rollback web", "service.retire web", "service.settle search", "service.exec web command=true",
-	"service.promote search", "service.abort search",
+	"service.promote search", "service.abort search", "service.remove web",
 	"hosts.custom sw021 name=ticket", "container.custom tokyo-1/shop-api-1 name=dump", "service.custom web name=purge",
 }
+
+// needDatabases lists the actions that no service of the demo has a use for. TestRealApplication runs them.
+var needDatabases = []string{"service.backup", "service.restore", "service.replace"}
 
 // demoWorld is the demo's fleet, read once. Its clock stands still, so that facts age only when a
 // test says so.
@@ -349,7 +352,7 @@ func TestMonotony(t *testing.T) {
 		}
 	}
 	for _, x := range w.Actions.All("") {
-		if !slices.ContainsFunc(wishes, func(wish string) bool { return strings.Fields(wish)[0] == x.ID }) {
+		if !slices.ContainsFunc(wishes, func(wish string) bool { return strings.Fields(wish)[0] == x.ID }) && !slices.Contains(needDatabases, x.ID) {
 			t.Errorf("no wish for the action %s", x.ID)
 		}
 	}

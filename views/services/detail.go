@@ -168,7 +168,11 @@ func (d *detail) headline() string {
 	t, it := d.s.look.Theme, d.it
 	live := liveCell(d.s, it)
 	left := " " + t.Strong.Paint(it.Service) + "  " + live.Style.Paint(live.Text)
-	right := strings.Join(append([]string{orNone(it.Environment)}, it.Engines...), " "+t.Glyph.Bullet+" ")
+	facts := append([]string{orNone(it.Environment)}, it.Engines...)
+	if age := DescribeLastBackup(*it.svc, d.s.snap.Now); age != "" {
+		facts = append(facts, "backup: "+age)
+	}
+	right := strings.Join(facts, " "+t.Glyph.Bullet+" ")
 	return kit.Join(left, t.Dim.Paint(" "+right+" "), d.w, t.Glyph.Ellipsis)
 }
 

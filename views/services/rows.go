@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -275,4 +276,16 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 		out = append(out, r)
 	}
 	return out
+}
+
+// DescribeLastBackup returns the age of a service's last backup, or "" if it is not known to need one.
+func DescribeLastBackup(s impact.Service, now time.Time) string {
+	switch {
+	case !s.History.BackedUp.IsZero():
+	case !s.Has(fleet.LongLived):
+		return ""
+	case s.EngineErr(s.Engines[0]) != nil:
+		return "unknown"
+	}
+	return services.DescribeBackup(s.History.BackedUp, now)
 }

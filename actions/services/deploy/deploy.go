@@ -56,6 +56,10 @@ type params struct {
 	Source string       `json:"source,omitempty"` // the engine that has an image which is in no registry
 	Setups []proxySetup `json:"setups,omitempty"`
 
+	Backup     string  `json:"backup,omitempty"` // the directory for the one before the jobs
+	Assets     *assets `json:"assets,omitempty"`
+	KeepImages int     `json:"keep_images,omitempty"`
+
 	Unapplied  []string `json:"unapplied,omitempty"`  // for the verdict, since --yes shows no notes
 	Unsearched []string `json:"unsearched,omitempty"` // paths of shared volumes that may hold a database
 
@@ -211,6 +215,11 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 			return nil, err
 		}
 		plan.Steps, plan.Sides, plan.Restored = append(plan.Steps, more...), swap.Sides(*p.Swap), swap.Restored(*p.Swap)
+	}
+
+	if p.KeepImages > 0 {
+		last := slices.MaxFunc(plan.Steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
+		insert(plan, last.Stage+1, []actions.Step{swap.PruneImages(env, d.World, s, p.KeepImages)})
 	}
 
 	if p.Swap != nil && p.Migration {

@@ -201,7 +201,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	}
 	l.p.Ways = l.Gate(ctx, services.Without{World: d.World, Silent: now.Silent}, l.st, actions.Warn)
 	l.p.Takeover = l.Locks(ctx, env, d.World, s)
-	if err := l.replaced(ctx); err != nil {
+	if err := cmp.Or(l.replaced(ctx), l.planUpkeep()); err != nil {
 		return nil, err
 	}
 	plan, err := d.plan(env, s, l.p)

@@ -38,7 +38,8 @@ func (n need) String() string { return n.Project + "/" + n.Service }
 func (n need) containers(ctx context.Context, e *docker.Engine) ([]*docker.Container, error) {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
-	return e.Labelled(ctx, "com.docker.compose.project="+n.Project, "com.docker.compose.service="+n.Service)
+	list, err := e.Labelled(ctx, "com.docker.compose.project="+n.Project, "com.docker.compose.service="+n.Service)
+	return slices.DeleteFunc(list, func(c *docker.Container) bool { _, isKept := c.Replaced(); return isKept }), err
 }
 
 // met reports whether a container meets the condition.
@@ -239,33 +240,52 @@ func (n need) awaitExit(ctx context.Context, e *docker.Engine, id string) error 
 	}
 }
 
-// create makes the part's container ready to start. exists is set if an earlier attempt created it.
-func (n need) create(ctx context.Context, pr actions.Progress, e *docker.Engine, w wish, run string, exists bool) error {
+// define returns the part's container as it was planned.
+func (n need) define(ctx context.Context, e *docker.Engine, w wish, run string) (compose.Container, error) {
 	in, err := w.unchanged(ctx, run, n.Sum)
 	if err != nil {
-		return actions.NothingDone(err)
+		return in, err
 	}
+
+	in.Spec = in.Clone()
+	in.LimitLog(w.s.LogLimit)
 	if w.s.FromCompose {
 		definition, _ := n.fingerprint(ctx, w.s, e, run) // Unapplied reports an empty one
 		in.SetLabel(labelDefinition, definition)
 	}
+	return in, nil
+}
+
+// provide gets the image and the networks that a part needs.
+func provide(ctx context.Context, pr actions.Progress, e *docker.Engine, in compose.Container) (err error) {
+	if in.Build != nil {
+		pr.Log("building %s", in.Image)
+		err = e.BuildImage(ctx, *in.Build, in.Image)
+	} else if _, err = e.ImageOf(ctx, in.Image); docker.IsNotFound(err) {
+		_, err = e.PullFor(ctx, in.Image, in.Platform, docker.Summed(pr.Amount))
+	}
+	if err == nil {
+		_, err = e.MakeNetworks(ctx, in.Spec)
+	}
+	return err
+}
+
+// create makes the part's container ready to start. exists is set if an earlier attempt created it.
+func (n need) create(ctx context.Context, pr actions.Progress, e *docker.Engine, w wish, run string, exists bool) error {
+	in, err := n.define(ctx, e, w, run)
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+
 	if !exists {
-		if in.Build != nil {
-			pr.Log("building %s", in.Image)
-			err = e.BuildImage(ctx, *in.Build, in.Image)
-		} else if _, err = e.ImageOf(ctx, in.Image); docker.IsNotFound(err) {
-			_, err = e.PullFor(ctx, in.Image, in.Platform, docker.Summed(pr.Amount))
+		if err := provide(ctx, pr, e, in); err != nil {
+			return err
 		}
-		if err == nil {
-			_, err = e.MakeNetworks(ctx, in.Spec)
-		}
-		if err == nil {
-			_, _, err = e.Create(ctx, in.Called, in.Spec)
-		}
-		if err != nil {
+		if _, _, err := e.Create(ctx, in.Called, in.Spec); err != nil {
 			return err
 		}
 	}
+
 	c, err := e.Get(ctx, in.Called)
 	if err == nil {
 		err = e.Attach(ctx, c, in.Spec)

@@ -100,30 +100,39 @@ func presumeProxies(ctx context.Context, w services.World, now *services.Present
 }
 
 // findContainer sets Start if the proxy has a Compose file, and no container that runs.
-func (x *proxySetup) findContainer(ctx context.Context, w services.World, s fleet.Service) (err error) {
-	spec := x.client.Spec()
-	n := need{Engine: s.Engines[0], File: spec.Traefik.Compose, Service: "traefik", Condition: isStarted}
-	if _, ok := w.Engine(spec.SSH); ok {
-		n.Engine = spec.SSH
-	}
-	e, ok := w.Engine(n.Engine)
-	if !ok || n.File == "" {
+func (x *proxySetup) findContainer(ctx context.Context, w services.World, s fleet.Service) error {
+	if x.client.Spec().Traefik.Compose == "" {
 		return nil
 	}
 
-	if n.File, err = filepath.Abs(n.File); err != nil { // a resume may run in another directory
-		return err
-	}
-	if x.defined, err = n.wish(s, e, fleet.Blue, "").read(ctx); err != nil {
-		return err
-	}
-	n.Project = x.defined.Project
-
-	list, err := n.containers(ctx, e)
+	n, defined, list, err := findProxyContainers(ctx, w, s, x.client.Spec())
+	x.defined = defined
 	if err == nil && !slices.ContainsFunc(list, func(c *docker.Container) bool { return !stopped(c) }) {
 		x.Start, x.exists = &n, len(list) > 0
 	}
 	return err
+}
+
+// findProxyContainers is for a Traefik that has a Compose file.
+func findProxyContainers(ctx context.Context, w services.World, s fleet.Service, spec fleet.Traffic) (n need, defined compose.Container, list []*docker.Container, err error) {
+	n = need{Engine: s.Engines[0], Service: "traefik", Condition: isStarted}
+	if _, ok := w.Engine(spec.SSH); ok {
+		n.Engine = spec.SSH
+	}
+	e, err := services.FindEngine(w, n.Engine)
+	if err == nil {
+		n.File, err = filepath.Abs(spec.Traefik.Compose) // a resume may run in another directory
+	}
+	if err == nil {
+		defined, err = n.wish(s, e, fleet.Blue, "").read(ctx)
+	}
+	if err != nil {
+		return n, defined, nil, err
+	}
+
+	n.Project = defined.Project
+	list, err = n.containers(ctx, e)
+	return n, defined, list, err
 }
 
 var entryPoint = regexp.MustCompile(`(?i)^--entrypoints\.[^.]+\.address=([\d.]*):(\d+)(/tcp)?$`)

@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/backup"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -59,6 +60,13 @@ func (d *deployment) addRoles(env *actions.Env, s fleet.Service, p params, plan 
 		}
 		return []actions.Step{services.Event{Hook: h, Run: p.Run, By: p.Release.By, From: p.Colour.Other(), To: p.Colour, Was: p.Was, Will: p.Release}.Step(s)}
 	}
+	if p.Backup != "" {
+		jobs = slices.Insert(jobs, 0, backup.Step(env, d.World, s, p.Backup))
+	}
+	if p.Assets != nil {
+		making = append(making, d.assetsStep(s, p))
+	}
+
 	// Without a web role, the workers are all that a swap needs, so they come after the jobs.
 	between := slices.Concat(needs, making, jobs)
 	if p.Headless {

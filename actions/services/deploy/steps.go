@@ -303,6 +303,7 @@ func (o on) define(ctx context.Context) (compose.Container, error) {
 	spec := in.Clone()
 	spec.Config.Hostname = cmp.Or(o.place.Hostname, spec.Config.Hostname)
 	spec.Config.Image = o.pinned()
+	spec.LimitLog(o.s.LogLimit)
 	if o.p.Source != "" {
 		spec.SetLabel(fleet.LabelDigest, o.p.Release.Digest)
 	} else if v := o.p.Release.Version; v != "" && o.p.Local == nil {
@@ -397,7 +398,11 @@ func (o on) unused(ctx context.Context) error {
 // healthy waits until the container is healthy.
 func (o on) healthy() actions.Step {
 	return services.Check(actions.Step{Key: services.StepHealthy, Name: o.target().String() + " is healthy", Timeout: o.s.Gate.Within + 10*time.Second},
-		func(ctx context.Context, _ actions.Progress) error {
-			return services.Healthy(ctx, o.Engine, o.name(), o.s.Gate.Within)
+		func(ctx context.Context, pr actions.Progress) error {
+			err := services.Healthy(ctx, o.Engine, o.name(), o.s.Gate.Within)
+			if err != nil {
+				o.endCrashLoops(ctx, pr)
+			}
+			return err
 		})
 }

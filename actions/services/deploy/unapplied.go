@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // labelDefinition has the fingerprint of a long-lived part that a deploy created.
@@ -94,6 +94,7 @@ func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.S
 		return nil, err
 	}
 
+	replace := "run " + advice.Command("services replace", s.Name, part.Name).String()
 	for _, c := range list {
 		changed, err := n.hasChanged(ctx, s, e, c)
 		if err != nil {
@@ -101,9 +102,9 @@ func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.S
 		}
 		switch {
 		case changed:
-			lines = append(lines, part.Name+" keeps its old settings: to apply the Compose file's, "+adviseReplacing(ctx, e, c))
+			lines = append(lines, part.Name+" keeps its old settings: to apply the Compose file's, "+replace)
 		case part.Built:
-			lines = append(lines, part.Name+" is not built again: if its source has changed, "+adviseReplacing(ctx, e, c))
+			lines = append(lines, part.Name+" is not built again: if its source has changed, "+replace)
 		}
 	}
 	return lines, unread
@@ -125,21 +126,6 @@ func (n need) hasChanged(ctx context.Context, s fleet.Service, e *docker.Engine,
 		return false, errors.New("they could not be recorded when its container was created")
 	}
 	return now != then, nil
-}
-
-// adviseReplacing says how to replace a long-lived container, whose unnamed volumes would be left behind.
-func adviseReplacing(ctx context.Context, e *docker.Engine, c *docker.Container) string {
-	how := fmt.Sprintf("remove the container %s, and deploy with --start-missing", c.Name)
-
-	volumes, err := services.UnnamedVolumes(ctx, e, c.ID)
-	switch {
-	case err != nil:
-		return "first check that its data is in named volumes; then " + how
-	case len(volumes) > 0:
-		paths := strings.Join(slices.Sorted(maps.Keys(volumes)), ", ")
-		return fmt.Sprintf("first move the data in %s to a named volume, or it starts empty; then %s", paths, how)
-	}
-	return how
 }
 
 // fingerprint is the same for every release and checkout.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +41,9 @@ const limit = 24 * time.Hour
 // User connects a command to whoever started it. With the zero value, its output is only recorded.
 type User struct {
 	Line func(docker.LogLine)
+	// In and Out, if non-nil, carry data. That is neither changed nor recorded.
+	In  io.Reader
+	Out io.Writer
 	// Terminal, if non-nil, lends the user's terminal to use. Nothing that passes through it is recorded.
 	Terminal func(ctx context.Context, use func(docker.ShellOptions) error) error
 }
@@ -62,7 +66,7 @@ func Action(w services.World) actions.Action {
 		ID: ID, Verb: "exec", Title: "Run a command", Takes: fleet.KindService, Help: "Run a command or a shell in a container of the live release.",
 		Args: []actions.Arg{
 			commandArg,
-			{Name: "role", Help: "run it in this worker or singleton (default: the web role)"},
+			{Name: "role", Help: "run it in this worker, singleton or long-lived part (default: the web role)"},
 			{Name: "engine", Help: "run it on this engine (default: the first that has the role)"},
 		},
 		Why: func(*actions.Env, []fleet.Target) string { return "" },
@@ -75,11 +79,7 @@ func Action(w services.World) actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			st := services.Now(ctx, env, w, s)
-			if st.Live == "" {
-				return nil, fmt.Errorf("exec: nothing was run: the live colour is unknown: %s", st.Why)
-			}
-			t, err := choose(st.Service, args["role"], args["engine"])
+			t, err := choose(ctx, w, services.Now(ctx, env, w, s).Service, args["role"], args["engine"])
 			if err != nil {
 				return nil, err
 			}
@@ -130,11 +130,26 @@ func masked(argv []string) []string {
 	return out
 }
 
-// choose returns a running container of the live release.
-func choose(st impact.Service, role, engine string) (fleet.Target, error) {
+// choose returns a running container of the live release, or of a long-lived part.
+func choose(ctx context.Context, w services.World, st impact.Service, role, engine string) (fleet.Target, error) {
+	if services.IsOutsideRelease(st.Service, role) {
+		found, err := services.FindLongLived(ctx, w, st, role)
+		for _, c := range found {
+			if engine == "" || engine == c.Engine {
+				return services.ContainerTarget(st.Service, c.Engine, c.ID, c.Name), nil
+			}
+		}
+		if err != nil && !errors.Is(err, services.ErrNoPart) {
+			return fleet.Target{}, fmt.Errorf("exec: nothing was run: %w", err)
+		}
+	}
+	if st.Live == "" {
+		return fleet.Target{}, fmt.Errorf("exec: nothing was run: the live colour is unknown: %s", st.Why)
+	}
+
 	web := !st.Headless() && (role == "" || role == st.Compose.Service)
-	if r, ok := st.Role(role); ok && !r.Kind.Lasts() {
-		return fleet.Target{}, &actions.ArgumentError{Err: fmt.Errorf("exec: nothing was run: %s is a %s role; --role takes a worker or a singleton", role, r.Kind)}
+	if r, ok := st.Role(role); ok && r.Kind == fleet.Job {
+		return fleet.Target{}, &actions.ArgumentError{Err: fmt.Errorf("exec: nothing was run: %s is a %s role; --role takes a worker, a singleton or a long-lived part", role, r.Kind)}
 	}
 	for _, p := range st.Colour(st.Live).Engines {
 		var list []*docker.Container
@@ -192,11 +207,15 @@ func (u User) run(ctx context.Context, pr actions.Progress, e *docker.Engine, t 
 			hide = append(hide, secret, secrets.Masked)
 		}
 		mask := strings.NewReplacer(hide...)
-		code, err = e.Exec(ctx, t.ID, argv, func(l docker.LogLine) {
-			if pr.Log("%s", redact.Text(mask.Replace(l.Text))); u.Line != nil {
+		code, err = e.Pipe(ctx, t.ID, argv, docker.Streams{In: u.In, Out: u.Out, Line: func(l docker.LogLine) {
+			mayEchoInput := u.In != nil && u.Line != nil
+			if !mayEchoInput {
+				pr.Log("%s", redact.Text(mask.Replace(l.Text)))
+			}
+			if u.Line != nil {
 				u.Line(l)
 			}
-		})
+		}})
 	}
 	switch {
 	case err != nil:

@@ -60,6 +60,7 @@ func (s *Site) Config() string {
 	t.line("services:\n  - name: %s\n    engines: %s\n    image: %s", quote(s.Name), quoteAll(engines), quote(image))
 	t.line("    compose: {file: %s, service: %s}", quote(s.File), quote(s.Web.Name))
 	t.line("    release: compose   # a deploy builds or pulls what that file says")
+	t.line("    keep_images: 5\n    log_limit_mb: 50   # for each container")
 	s.writeRoles(&t)
 	s.writePorts(&t)
 	s.writeGate(&t)
@@ -174,7 +175,7 @@ func (s *Site) proxyFile() string {
 }
 
 const traefikCompose = `# The server's proxy. A deploy with --start-missing starts it, and no deploy
-# replaces it. To apply an edit, remove its container and deploy again.
+# replaces it. To apply an edit: ringside services replace SERVICE traefik
 name: ringside-proxy
 services:
   traefik:

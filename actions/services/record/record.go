@@ -23,7 +23,9 @@ type History struct {
 	Releases []Release `json:"releases,omitempty"` // newest first
 	Outcomes []Outcome `json:"outcomes,omitempty"` // newest first
 	Adoption *Adoption `json:"adoption,omitempty"`
-	Takeover Takeover  `json:"takeover,omitzero"` // the latest
+	Takeover Takeover  `json:"takeover,omitzero"`  // the latest
+	BackedUp time.Time `json:"backed_up,omitzero"` // when the latest backup began
+	Left     []string  `json:"left,omitempty"`     // the volumes that a removal has kept
 
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
 	Stopping map[string]time.Time `json:"stopping,omitempty"`
@@ -110,6 +112,12 @@ func Merge(histories ...History) (all History) {
 		all.Adoption = cmp.Or(all.Adoption, h.Adoption)
 		if h.Takeover.By > all.Takeover.By {
 			all.Takeover = h.Takeover
+		}
+		if h.BackedUp.After(all.BackedUp) {
+			all.BackedUp = h.BackedUp
+		}
+		if all.Left == nil {
+			all.Left = h.Left
 		}
 		if all.Stopping == nil {
 			all.Stopping = maps.Clone(h.Stopping)

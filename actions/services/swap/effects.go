@@ -2,6 +2,7 @@ package swap
 
 import (
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -27,12 +28,13 @@ func DeclareWorkOn(env *actions.Env, s fleet.Service, steps []actions.Step) {
 // NeverPauseAfterJobs joins a deploy's jobs, and all that follows them, to its swap. After a contract
 // migration the live release may no longer work, so users cannot wait there.
 func NeverPauseAfterJobs(steps []actions.Step) {
-	first := slices.IndexFunc(steps, func(s actions.Step) bool { return s.Key == services.StepJob })
+	isJob := func(s actions.Step) bool { return strings.HasPrefix(s.Key+"/", services.StepJob+"/") }
+	first := slices.IndexFunc(steps, isJob)
 	if first < 0 {
 		return
 	}
 	for i, s := range steps {
-		if s.Key == services.StepJob || s.Stage > steps[first].Stage {
+		if isJob(s) || s.Stage > steps[first].Stage {
 			steps[i].Unbroken = together
 		}
 	}

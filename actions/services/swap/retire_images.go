@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
@@ -161,4 +162,34 @@ func (image oldImage) removal(e *docker.Engine) actions.Step {
 			}
 			return err
 		}}
+}
+
+// PruneImages returns the last step of a deploy with keep_images. It removes no container, and a
+// failure does not fail the release.
+func PruneImages(env *actions.Env, w services.World, s fleet.Service, keep int) actions.Step {
+	name := fmt.Sprintf("remove the images of all but the last %d releases", keep)
+	return services.Repeatable(s, services.StepPruneImages, name, func(ctx context.Context, pr actions.Progress) error {
+		st := services.Look(ctx, w, s)
+		if st.Live == "" {
+			return actions.LeftOut(errors.New("the live colour is unknown"))
+		}
+
+		var old retired
+		var t services.Tell
+		old.findOldImages(ctx, w, &t, st, keep)
+		for _, f := range t.Findings {
+			pr.Log("%s", f.Line())
+		}
+
+		for _, image := range old.Images {
+			e, _ := w.Engine(image.Scope)
+			hasOtherName := slices.ContainsFunc(image.Tags, func(tag string) bool { return !strings.HasPrefix(tag, s.Repository(e.Spec())+":") })
+			if hasOtherName || guards.Held(ctx, env, []fleet.Target{image.Target}) != nil {
+				pr.Log("the image of %s stays: it is on hold, or has another name too", image.Version)
+			} else if err := e.DropImage(ctx, image.Image); err != nil {
+				pr.Log("the image of %s stays: %v", image.Version, err)
+			}
+		}
+		return nil
+	})
 }

@@ -63,6 +63,14 @@ func writeExclusive(path string, data []byte) error {
 	return nil
 }
 
+// Publish gives a finished directory its name, durably.
+func Publish(draft, dir string) error {
+	if err := errors.Join(syncDir(draft), os.Rename(draft, dir)); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(dir))
+}
+
 // syncDir makes the new directory entry durable. Errors are ignored: not every system can
 // sync a directory, and the file is complete either way.
 func syncDir(dir string) error {

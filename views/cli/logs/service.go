@@ -26,7 +26,13 @@ const lookPace = time.Second
 // PrintService prints the logs of a service's live release, or of some of its roles.
 func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service, roles []string) error {
 	st := services.Look(ctx, a, s)
-	if st.LiveWhereRead() == "" {
+	containers, err := findContainers(ctx, a, st, roles)
+	if errors.Is(err, services.ErrNoPart) {
+		return cli.Usagef("%w; see %s", err, advice.Command("services show", s.Name))
+	} else if err != nil {
+		return err
+	}
+	if st.LiveWhereRead() == "" && containers == nil {
 		return advice.Errorf("the live colour of %s is unknown: %s; for its containers, see %s", s.Name, st.Why, advice.Command("services show", s.Name))
 	}
 
@@ -37,7 +43,6 @@ func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service,
 			code = cli.ExitFailed
 		}
 	}
-	containers := liveContainers(st, roles)
 	if len(containers) == 0 && !o.follow {
 		return advice.Errorf("live %s has no container of %s; see %s", st.LiveWhereRead(), cmp.Or(strings.Join(roles, " or "), s.Name), advice.Command("services show", s.Name))
 	}
@@ -101,7 +106,8 @@ func (f *following) follow(ctx context.Context, st impact.Service, roles []strin
 
 	readers, live, began := map[string]*reader{}, st.LiveWhereRead(), time.Now()
 	for until := f.options.from.Until; until.IsZero() || time.Now().Before(until); {
-		for _, c := range liveContainers(st, roles) {
+		containers, _ := findContainers(ctx, f.a, st, roles) // a part may be missing while it is replaced
+		for _, c := range containers {
 			if r := readers[c.ID]; r == nil || r.ended.Load() && c.State == docker.Running {
 				readers[c.ID] = f.read(reading, &all, f.tailOf(c, began))
 			}
@@ -158,13 +164,20 @@ func (f *following) read(ctx context.Context, all *safe.Group, t *tail) *reader 
 	return r
 }
 
-// liveContainers returns the live release's containers with these roles, or all without any.
-func liveContainers(st impact.Service, roles []string) (containers []*docker.Container) {
+// findContainers returns the containers with these roles or, without any, those of the live release.
+func findContainers(ctx context.Context, w services.World, st impact.Service, roles []string) (containers []*docker.Container, failure error) {
 	if len(roles) == 0 {
-		return st.LiveContainers("")
+		return st.LiveContainers(""), nil
 	}
+
 	for _, role := range slices.Compact(slices.Sorted(slices.Values(roles))) {
-		containers = append(containers, st.LiveContainers(role)...)
+		found := st.LiveContainers(role)
+		if found == nil && services.IsOutsideRelease(st.Service, role) {
+			var err error
+			found, err = services.FindLongLived(ctx, w, st, role)
+			failure = cmp.Or(failure, err)
+		}
+		containers = append(containers, found...)
 	}
-	return containers
+	return containers, failure
 }

@@ -5,8 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
 	"ringside/views/cli/logs"
 )
@@ -18,7 +16,7 @@ func logsCommand(a *cli.App) *cobra.Command {
 in time order. With --follow, the log moves on to the new release after a swap.`}
 	var o logs.Options
 	o.Flags(c)
-	roles := cli.AddAnyOf(c, "role", "only this service of the Compose file")
+	roles := cli.AddAnyOf(c, "role", "only this part of the Compose file, which may be a database")
 	_ = c.RegisterFlagCompletionFunc("role", cobra.NoFileCompletions)
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
@@ -30,15 +28,7 @@ in time order. With --follow, the log moves on to the new release after a swap.`
 			return err
 		}
 
-		s := list[0]
-		for _, role := range *roles {
-			r, isRole := s.Role(role)
-			inRelease := role == s.Compose.Service || isRole && r.Kind != fleet.LongLived
-			if !inRelease {
-				return cli.Usagef("a release of %s has no role %q; see %s", s.Name, role, advice.Command("services show", s.Name))
-			}
-		}
-		return o.PrintService(ctx, a, s, *roles)
+		return o.PrintService(ctx, a, list[0], *roles)
 	})
 	return c
 }

@@ -14,7 +14,9 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services"
+	"ringside/actions/services/backup"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/removal"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -29,10 +31,10 @@ import (
 
 // servicesCommand returns the `services` command: the read-only subcommands and settle.
 func servicesCommand(a *cli.App) *cobra.Command {
-	c := cli.Group("services", "Services: live colour, idle colour, history", "service", "s")
+	c := cli.Group("services", "Services: releases, logs, backups", "service", "s")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(cli.Grouped("look", servicesList(a), servicesShow(a), servicesHistory(a), logsCommand(a))...)
-	c.AddCommand(a.CommandsOf("service.promote", "service.abort", "service.settle")...)
+	c.AddCommand(a.CommandsOf("service.promote", "service.abort", "service.settle", backup.BackupID, backup.RestoreID, deploy.ReplaceID, removal.ID)...)
 	c.AddCommand(execCommand(a))
 	return c
 }
@@ -344,6 +346,9 @@ func printService(a *cli.App, s impact.Service, holds []actions.Hold, now time.T
 	if !s.Headless() {
 		a.Printf("\n")
 		_ = cli.Emit(a.Output, proxies, proxyColumns(a))
+	}
+	if age := view.DescribeLastBackup(s, now); age != "" {
+		fmt.Fprintln(a.Err, "\nLast backup: "+age)
 	}
 }
 

@@ -1,0 +1,172 @@
+// Package backup saves a service's databases and volumes in a directory of ordinary files, and restores them.
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+)
+
+// IDs of the actions.
+const (
+	BackupID  = "service.backup"
+	RestoreID = "service.restore"
+)
+
+// copyLimit is the timeout of a step that moves data. A transfer that stalls ends much sooner.
+const copyLimit = 24 * time.Hour
+
+// saving holds the parameters of a backup.
+type saving struct {
+	Run     string `json:"run"`
+	Service string `json:"service"`
+	Dir     string `json:"dir"`
+	Verify  bool   `json:"verify,omitempty"`
+}
+
+// Actions returns backup and restore.
+func Actions(w services.World) []actions.Action {
+	return []actions.Action{{
+		ID: BackupID, Verb: "backup", Title: "Back up", Takes: fleet.KindService, Local: true,
+		Help: "Save a service's databases and volumes on this machine, while it runs.",
+		Args: []actions.Arg{
+			{Name: "to", Help: "the directory in which backups are kept (default: backups.directory, or ~/ringside-backups)"},
+			{Name: "verify", Flag: true, Default: "false", Help: "then restore it into throwaway containers without a network"},
+		},
+		Why: services.Always, Build: services.Building(w, buildBackup), Rebuild: services.Rebuilding(w, saving.plan),
+	}, {
+		ID: RestoreID, Verb: "restore", Title: "Restore a backup", Takes: fleet.KindService, Local: true,
+		Help: "Replace a service's data with a backup. Its present data is saved first.",
+		Args: []actions.Arg{
+			{Name: "backup", Required: true, More: listBackups, Help: "the backup's directory"},
+			{Name: "from", Help: "accept a backup of this other service, or of another environment"},
+			{Name: "without-saving", Flag: true, Default: "false", Help: "do not save the present data; needs --override"},
+		},
+		Why: services.Always, Build: services.Building(w, buildRestore), Rebuild: services.Rebuilding(w, restoring.plan),
+	}}
+}
+
+// findHome returns the directory that holds a service's backups. The default is not the checkout,
+// from where they would get into Git and into images.
+func findHome(s fleet.Service) (string, error) {
+	if s.Backups.Directory != "" {
+		return s.Backups.Directory, nil
+	}
+	home, err := os.UserHomeDir()
+	return filepath.Join(home, "ringside-backups"), err
+}
+
+// NewDir returns the full path for a run's backup.
+func NewDir(s fleet.Service, run string, now time.Time) (string, error) {
+	home, err := findHome(s)
+	if err != nil {
+		return "", fmt.Errorf("set backups.directory for %s: %w", s.Name, err)
+	}
+	return filepath.Abs(filepath.Join(home, fmt.Sprintf("%s-%s-%s", s.Name, now.UTC().Format("20060102-150405"), run[len(run)-4:])))
+}
+
+func listBackups(_ context.Context, env *actions.Env, targets []fleet.Target) (choices []actions.Choice) {
+	s, _ := env.Fleet.Service(targets[0].Name)
+	home, _ := findHome(s)
+	entries, _ := os.ReadDir(home) // the user can still type a path
+	for _, e := range slices.Backward(entries) {
+		if f, err := openFolder(filepath.Join(home, e.Name())); err == nil && f.Service == s.Name {
+			choices = append(choices, actions.Choice{Value: f.dir, Note: human.Relative(f.Began, env.Now())})
+		}
+	}
+	return choices
+}
+
+// dataOf is the target that a backup locks. With the service's own, it would hold up a rollback.
+func dataOf(s fleet.Service) fleet.Target {
+	return fleet.Target{Kind: "data", Name: s.Name, Environment: s.Environment}
+}
+
+func buildBackup(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
+	found, err := takeSurvey(ctx, w, s)
+	if err != nil {
+		return nil, fmt.Errorf("backup: %w", err)
+	}
+	if found.sources == nil {
+		return nil, fmt.Errorf("backup: %s has no database or named volume that can be saved. %s", s.Name, strings.Join(describeLeftOut(found.leftOut), " "))
+	}
+
+	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true"}
+	s.Backups.Directory = cmp.Or(args["to"], s.Backups.Directory)
+	if p.Dir, err = NewDir(s, p.Run, env.Now()); err != nil {
+		return nil, err
+	}
+
+	var t services.Tell
+	t.Add("backup/sources", actions.Note, s.Name, "saves %s in %s", describeSources(found.sources), p.Dir)
+	for _, text := range found.leftOut {
+		t.Add("backup/left-out", actions.Note, s.Name, "leaves out %s", text)
+	}
+	return t.Into(p.plan(env, w, s))
+}
+
+func describeLeftOut(leftOut []string) (lines []string) {
+	for _, text := range leftOut {
+		lines = append(lines, "Not in the backup: "+sanitize.Line(text)+".")
+	}
+	return lines
+}
+
+func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
+	save := Step(env, w, s, p.Dir)
+	save.Target = dataOf(s)
+	steps := []actions.Step{save}
+	if p.Verify {
+		verify := actions.Step{Key: "verify", Target: dataOf(s), Name: "restore it into throwaway containers", Timeout: copyLimit}
+		steps = append(steps, services.Check(verify, func(ctx context.Context, pr actions.Progress) error {
+			pr.Note(actions.Notes{actions.NoteVerdict: {"Verified: it restores."}})
+			return copier{w, env, s}.verify(ctx, pr, p.Dir)
+		}))
+	}
+
+	raw, err := json.Marshal(p)
+	return &actions.Plan{ID: p.Run, Kind: BackupID, Title: "back up " + s.Name, Params: raw, Targets: []fleet.Target{dataOf(s)}, Steps: steps, Parallel: 1, Harmless: true}, err
+}
+
+// Step returns the step that saves whatever data the service has when it runs. A rollback keeps the backup.
+func Step(env *actions.Env, w services.World, s fleet.Service, dir string) actions.Step {
+	return services.Stays(actions.Step{Key: "backup", Target: s.Target(), Name: "back up " + s.Name, Timeout: copyLimit,
+		Done: func(context.Context) (bool, error) { return exists(dir), nil },
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			found, err := takeSurvey(ctx, w, s)
+			if err == nil && found.sources == nil {
+				err = errors.New("it has no database or named volume that can be saved")
+			}
+			if err != nil {
+				return actions.NothingDone(err)
+			}
+			if run := found.LockedBy(RestoreID); run != "" {
+				return actions.NothingDone(fmt.Errorf("its data is incomplete until the restore in run %s has finished, or is rolled back", run))
+			}
+
+			m, err := copier{w, env, s}.save(ctx, pr, found, dir)
+			if err != nil {
+				return actions.NothingDone(fmt.Errorf("no backup was made: %w", err))
+			}
+
+			pr.Note(actions.Notes{actions.NoteVerdict: append([]string{"Backup: " + dir}, describeLeftOut(m.LeftOut)...)})
+			if err := services.Amend(ctx, found.Engines[0].Engine, s.Name, func(h *record.History) { h.BackedUp = m.Began }); err != nil {
+				pr.Log("warning: the service's page will not show this backup: %v", err)
+			}
+			return nil
+		}})
+}

@@ -1,0 +1,238 @@
+package backup
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/ownfile"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker/dump"
+)
+
+// Manifest describes a backup. Its JSON is stored there, so names never change.
+type Manifest struct {
+	Format      int       `json:"format"`
+	Service     string    `json:"service"`
+	Environment string    `json:"environment,omitempty"`
+	Project     string    `json:"project,omitempty"`
+	Engines     []string  `json:"engines"`
+	Began       time.Time `json:"began"`
+	Items       []Item    `json:"items"`
+	LeftOut     []string  `json:"left_out,omitempty"`
+}
+
+// Item is a source as it was saved.
+type Item struct {
+	Source
+	Catalog dump.Catalog `json:"catalog,omitzero"`
+	Files   []string     `json:"files"`             // one for each database, or the volume's archive
+	Roles   string       `json:"roles,omitempty"`   // the file with PostgreSQL's
+	Without []string     `json:"without,omitempty"` // databases in the volume that were in use
+}
+
+const (
+	format       = 1
+	manifestFile = "backup.json"
+	sumsFile     = "SHA256SUMS" // as sha256sum writes it
+	draftEnding  = ".partial"
+)
+
+// draft is a backup that is being written. It gets its name only once it is whole.
+type draft struct {
+	dir   string
+	sums  strings.Builder
+	meter meter
+}
+
+func draftOf(dir string) string {
+	return filepath.Join(filepath.Dir(dir), "."+filepath.Base(dir)+draftEnding)
+}
+
+func beginDraft(dir string, pr actions.Progress) (*draft, error) {
+	removeDeadDrafts(filepath.Dir(dir))
+	d := &draft{dir: draftOf(dir), meter: meter{pr: pr}}
+	if err := os.RemoveAll(d.dir); err != nil {
+		return nil, err
+	}
+	return d, os.MkdirAll(d.dir, 0o700)
+}
+
+var draftName = lazyregexp.New(`^\..+-\d{8}-\d{6}-\w{4}.*\.partial$`)
+
+// removeDeadDrafts removes what killed runs have left, and nothing has written to for an hour.
+func removeDeadDrafts(parent string) {
+	isRecent := func(e os.DirEntry) bool {
+		info, err := e.Info()
+		return err != nil || time.Since(info.ModTime()) < time.Hour
+	}
+
+	entries, _ := os.ReadDir(parent) // it may not exist yet
+	for _, e := range entries {
+		if !draftName.MatchString(e.Name()) || isRecent(e) {
+			continue
+		}
+		dir := filepath.Join(parent, e.Name())
+		if files, err := os.ReadDir(dir); err == nil && !slices.ContainsFunc(files, isRecent) {
+			_ = os.RemoveAll(dir) // the next backup tries again
+		}
+	}
+}
+
+// write adds a file, and returns once it is on disk.
+func (d *draft) write(name string, fill func(io.Writer) error) error {
+	f, err := os.OpenFile(filepath.Join(d.dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	sum := sha256.New()
+	out := bufio.NewWriterSize(io.MultiWriter(f, sum, &d.meter), 256<<10)
+	if err := fill(out); err != nil {
+		return err
+	}
+	if err := cmp.Or(out.Flush(), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	fmt.Fprintf(&d.sums, "%x  %s\n", sum.Sum(nil), name)
+	return nil
+}
+
+func (d *draft) finish(m Manifest, dir string) error {
+	err := d.write(manifestFile, func(w io.Writer) error {
+		e := json.NewEncoder(w)
+		e.SetIndent("", "  ")
+		return e.Encode(m)
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := d.write(sumsFile, func(w io.Writer) error { _, err := io.WriteString(w, d.sums.String()); return err }); err != nil {
+		return err
+	}
+	return ownfile.Publish(d.dir, dir)
+}
+
+// meter reports the bytes that are written to it as a step's progress.
+type meter struct {
+	pr          actions.Progress
+	done, total int64
+	reported    time.Time
+}
+
+func (m *meter) Write(p []byte) (int, error) {
+	m.done += int64(len(p))
+	if time.Since(m.reported) > time.Second/4 {
+		m.reported = time.Now()
+		m.pr.Amount(m.done, m.total, "bytes")
+	}
+	return len(p), nil
+}
+
+// folder is a finished backup.
+type folder struct {
+	Manifest
+	dir  string
+	sums map[string]string // by file
+}
+
+func exists(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, sumsFile))
+	return err == nil
+}
+
+// openFolder reads and checks the manifest, but no other file.
+func openFolder(dir string) (*folder, error) {
+	sums, err := bound.File(filepath.Join(dir, sumsFile), bound.Small)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a backup: %w", dir, err)
+	}
+	f := &folder{dir: dir, sums: map[string]string{}}
+	for line := range strings.Lines(string(sums)) {
+		sum, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
+		f.sums[name] = sum
+	}
+
+	text, err := bound.File(filepath.Join(dir, manifestFile), bound.Small)
+	switch {
+	case err != nil:
+		return nil, err
+	case fmt.Sprintf("%x", sha256.Sum256(text)) != f.sums[manifestFile], json.Unmarshal(text, &f.Manifest) != nil:
+		return nil, f.damaged(manifestFile)
+	case f.Format != format:
+		return nil, fmt.Errorf("%s has format %d, which needs a newer Ringside", dir, f.Format)
+	case slices.ContainsFunc(f.Items, Item.isMalformed):
+		return nil, f.damaged(manifestFile)
+	}
+	return f, nil
+}
+
+func (it Item) isMalformed() bool {
+	if it.isServer() {
+		return !dump.Knows(it.Kind) || it.Catalog.Check() != nil || len(it.Files) != len(it.Catalog.Databases)
+	}
+	return len(it.Files) != 1
+}
+
+func (f *folder) damaged(name string) error {
+	return fmt.Errorf("%s is damaged: it does not match %s", sanitize.Line(filepath.Join(f.dir, name)), sumsFile)
+}
+
+// read passes a file to use, with progress.
+func (f *folder) read(name string, pr actions.Progress, use func(io.Reader) error) error {
+	if info, err := os.Stat(filepath.Join(f.dir, name)); err != nil || !info.Mode().IsRegular() || !filepath.IsLocal(name) {
+		return cmp.Or(err, f.damaged(name))
+	}
+	file, err := os.Open(filepath.Join(f.dir, name))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	return use(io.TeeReader(file, &meter{pr: pr, total: info.Size()}))
+}
+
+// check reads every file, and compares it with its checksum.
+func (f *folder) check(ctx context.Context, pr actions.Progress) error {
+	for _, it := range f.Items {
+		names := it.Files
+		if it.Roles != "" {
+			names = append(slices.Clip(names), it.Roles)
+		}
+
+		for _, name := range names {
+			sum := sha256.New()
+			err := f.read(name, pr, func(r io.Reader) (err error) {
+				for err == nil && ctx.Err() == nil {
+					_, err = io.CopyN(sum, r, 64<<20)
+				}
+				return cmp.Or(ctx.Err(), err)
+			})
+			if err != io.EOF {
+				return err
+			}
+			if fmt.Sprintf("%x", sum.Sum(nil)) != f.sums[name] {
+				return f.damaged(name)
+			}
+		}
+	}
+	return nil
+}

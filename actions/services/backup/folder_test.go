@@ -1,0 +1,71 @@
+package backup
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+)
+
+type unwatched struct{ actions.Progress }
+
+func (unwatched) Amount(int64, int64, string) {}
+
+func writeBackup(t *testing.T) (dir string) {
+	dir = filepath.Join(t.TempDir(), "shop")
+	d, err := beginDraft(dir, unwatched{})
+	if err == nil {
+		err = d.write("uploads.tar", func(w io.Writer) error { _, err := io.WriteString(w, "some uploads"); return err })
+	}
+	if _, early := os.Stat(dir); err != nil || early == nil {
+		t.Fatalf("an unfinished backup has its name, or failed: %v", err)
+	}
+	if err := d.finish(Manifest{Format: format, Items: []Item{{Files: []string{"uploads.tar"}}}}, dir); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestAnyDamageIsFound(t *testing.T) {
+	check := func(dir string) error {
+		f, err := openFolder(dir)
+		if err != nil {
+			return err
+		}
+		return f.check(t.Context(), unwatched{})
+	}
+	if err := check(writeBackup(t)); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, file := range []string{"uploads.tar", manifestFile, sumsFile} {
+		for how, damage := range map[string]func(string) error{"removed": os.Remove, "cut": func(name string) error { return os.Truncate(name, 5) }} {
+			dir := writeBackup(t)
+			if err := damage(filepath.Join(dir, file)); err != nil {
+				t.Fatal(err)
+			}
+			if err := check(dir); err == nil || !strings.Contains(err.Error(), file) {
+				t.Errorf("%s was %s, and the check says: %v", file, how, err)
+			}
+		}
+	}
+}
+
+func TestSQLiteIsCopiedOnlyAtRest(t *testing.T) {
+	const content = "SQLite format 3\x00 and its pages"
+	for inUse, without := range map[bool][]string{true: {"volume/app.db"}, false: nil} {
+		var archive bytes.Buffer
+		it := Item{Source: Source{inUse: inUse}}
+		err := it.addFile(tar.NewWriter(&archive), &tar.Header{Name: "volume/app.db", Size: int64(len(content))}, bufio.NewReader(strings.NewReader(content)))
+		if isCopied := strings.Contains(archive.String(), content); err != nil || isCopied == inUse || !slices.Equal(it.Without, without) {
+			t.Errorf("in use: %v; copied: %v; left out: %q; %v", inUse, isCopied, it.Without, err)
+		}
+	}
+}

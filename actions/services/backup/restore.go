@@ -1,0 +1,182 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/identity"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// restoring holds the parameters of a restore.
+type restoring struct {
+	Run      string         `json:"run"`
+	Service  string         `json:"service"`
+	Dir      string         `json:"dir"`
+	Sum      string         `json:"sum"` // of its manifest
+	Loads    []load         `json:"loads"`
+	Writers  []fleet.Target `json:"writers,omitempty"` // the containers that are stopped meanwhile
+	Safety   string         `json:"safety,omitempty"`  // where the present data is saved; "" if it is not
+	Takeover []string       `json:"takeover,omitempty"`
+}
+
+// load says what an item of the backup replaces.
+type load struct {
+	Item int    `json:"item"`
+	To   Source `json:"to"`
+}
+
+func (p restoring) places() (sources []Source) {
+	for _, l := range p.Loads {
+		sources = append(sources, l.To)
+	}
+	return sources
+}
+
+func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
+	from, err := findBackup(s, args["backup"])
+	if err != nil {
+		return nil, &actions.ArgumentError{Err: fmt.Errorf("restore: %w", err)}
+	}
+	found, err := takeSurvey(ctx, w, s)
+	if err != nil {
+		return nil, fmt.Errorf("restore: %w", err)
+	}
+
+	var t services.Tell
+	p := restoring{Run: actions.NewID(env.Now()), Service: s.Name, Dir: from.dir, Sum: from.sums[manifestFile]}
+	judgeOrigin(&t, from, s, args["from"])
+	if p.matchItems(ctx, &t, from, found); p.Loads == nil {
+		return nil, fmt.Errorf("restore: %s has none of the backup's databases and volumes; first deploy it, with --swap --start-missing", s.Name)
+	}
+	p.chooseWriters(&t, env.Fleet, found)
+
+	t.Add("restore/replaces", actions.Warn, s.Name, "is down while the backup of %s (%s) replaces %s",
+		from.Began.Local().Format("2006-01-02 15:04"), human.Relative(from.Began, env.Now()), describeSources(p.places()))
+	for _, text := range from.LeftOut {
+		t.Add("restore/left-out", actions.Note, s.Name, "stays as it is: %s", sanitize.Line(text))
+	}
+
+	if args["without-saving"] == "true" {
+		t.Add("restore/unsaved", actions.Block, s.Name, "its present data is not saved, and is lost for good")
+	} else {
+		dir, err := NewDir(s, p.Run, env.Now())
+		if err != nil {
+			return nil, err
+		}
+		p.Safety = dir + "-before-restore"
+		t.Add("restore/saved", actions.Note, s.Name, "its present data is saved first, in %s", p.Safety)
+	}
+
+	locks, _ := env.Ledger.Locks(ctx) // the guard of locks reports an error
+	for _, l := range locks {
+		if identity.LockApplies(env, l, dataOf(s)) {
+			t.Refuse("restore/backing-up", s.Name, "is being backed up by run %s; wait for it, or cancel it", l.Run)
+		}
+	}
+	p.Takeover = t.Locks(ctx, env, w, s)
+	return t.Into(p.plan(env, w, s))
+}
+
+// findBackup takes a path, or the name of a backup in the service's directory.
+func findBackup(s fleet.Service, dir string) (*folder, error) {
+	if home, _ := findHome(s); !exists(dir) && exists(filepath.Join(home, dir)) {
+		dir = filepath.Join(home, dir)
+	}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	return openFolder(dir)
+}
+
+func judgeOrigin(t *services.Tell, from *folder, s fleet.Service, accepted string) {
+	origin := sanitize.Line(from.Service + " in " + cmp.Or(from.Environment, "no environment"))
+	sameEnvironment := from.Environment == s.Environment || fleet.SameEnvironment(from.Environment, s.Environment)
+	switch {
+	case from.Service == s.Name && sameEnvironment:
+	case accepted != from.Service:
+		t.Refuse("restore/other", s.Name, "the backup is of %s; to fill this service from it, add --from %s", origin, sanitize.Line(from.Service))
+	case fleet.IsProduction(s.Environment) && !sameEnvironment:
+		t.Add("restore/into-production", actions.Block, s.Name, "is in production, and would get the data of %s", origin)
+	}
+}
+
+// matchItems finds the place for each item of the backup.
+func (p *restoring) matchItems(ctx context.Context, t *services.Tell, from *folder, found *survey) {
+	for i, it := range from.Items {
+		to, ok := found.findPlaceFor(it.Source, from.Manifest)
+		if !ok || slices.ContainsFunc(p.places(), to.isSame) {
+			t.Add("restore/no-place", actions.Block, p.Service, "has no place for the backup's %s, or a database runs on it; an override restores the rest", sanitize.Line(it.Source.String()))
+			continue
+		}
+
+		if !to.isServer() {
+			on := found.on(to.Engine)
+			all := slices.Concat(on.LongLived, on.Releases, on.Picture.Containers)
+			if at := slices.IndexFunc(all, func(c *docker.Container) bool { return on.Engine.HasShell(ctx, c.ID) }); at >= 0 {
+				to.Image = all[at].ImageID
+			} else {
+				t.Refuse("restore/no-shell", to.Engine, "needs an image with a shell to empty %s; run there: docker create busybox", to)
+			}
+		}
+		p.Loads = append(p.Loads, load{i, to})
+	}
+}
+
+func (s Source) isSame(o Source) bool {
+	return s.Engine == o.Engine && s.Container == o.Container && s.Volume == o.Volume
+}
+
+// findUsers returns the running containers that may write to the places, except the servers themselves.
+func (v *survey) findUsers(places []Source) (users []*docker.Container) {
+	var releases []*docker.Container
+	for _, place := range places {
+		on := v.on(place.Engine)
+		if server := on.Picture.Named(place.Container); server != nil {
+			needy := on.Picture.DependentsOf(server)
+			users = slices.Concat(users, needy.Declared, needy.Callers)
+		} else if !place.isServer() {
+			users = append(users, findWriters(on, place.Volume)...)
+		}
+	}
+	for _, on := range v.Engines {
+		ofCoOwners := on.Picture.Where(func(c *docker.Container) bool { return slices.Contains(on.CoOwners, c.Labels[fleet.LabelService]) })
+		releases = slices.Concat(releases, on.Releases, ofCoOwners)
+	}
+
+	users = append(users, releases...)
+	seen := map[string]bool{}
+	return slices.DeleteFunc(users, func(c *docker.Container) bool {
+		isRepeat := seen[c.ID]
+		seen[c.ID] = true
+		return isRepeat || !services.IsActive(c) || slices.ContainsFunc(v.sources, Source{Engine: c.Engine, Container: c.Name}.isSame)
+	})
+}
+
+// chooseWriters lists the containers to stop, and blocks if the data is also somebody else's.
+func (p *restoring) chooseWriters(t *services.Tell, f *fleet.Fleet, found *survey) {
+	for _, c := range found.findUsers(p.places()) {
+		target := services.ContainerTarget(found.Service, c.Engine, c.ID, c.Name)
+		p.Writers = append(p.Writers, target)
+
+		owner, isKnown := f.Service(c.Labels[fleet.LabelService])
+		isSameApplication := isKnown && owner.Environment == found.Environment && owner.Compose.File == found.Compose.File
+		switch {
+		case impact.Role{Container: c}.Kind() == fleet.Job, c.Fleeting:
+			t.Refuse("restore/job", target.String(), "is still working, and could not be started again; wait for it, or stop it")
+		case !isSameApplication && !record.OfProject(c, found.Project):
+			t.Add("restore/shared", actions.Block, target.String(), "is not part of %s, but uses the data that is replaced; an override stops it meanwhile", p.Service)
+		}
+	}
+}

@@ -1,0 +1,325 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/actions/services/swap"
+	"ringside/backends/base/human"
+	"ringside/backends/base/safe"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// restorer is one execution of a restore.
+type restorer struct {
+	restoring
+	copier
+	plan *actions.Plan
+
+	checked    *folder         // the saved data
+	halfLoaded map[string]bool // by step; the application must not start on such data
+}
+
+// plan puts everything from the stop to the start into one group, so a failure brings the present data back.
+func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
+	for _, place := range p.places() {
+		if !slices.Contains(s.Engines, place.Engine) {
+			return nil, fmt.Errorf("%s is no longer an engine of %s", place.Engine, s.Name)
+		}
+	}
+
+	raw, err := json.Marshal(p)
+	plan := &actions.Plan{ID: p.Run, Kind: RestoreID, Title: "restore " + s.Name + " from " + sanitize.Line(filepath.Base(p.Dir)), Params: raw,
+		Targets: []fleet.Target{s.Target()}, Parallel: 1, Mutex: services.Lock{World: w, Service: s, Takeover: p.Takeover}}
+	r := &restorer{restoring: p, copier: copier{w, env, s}, plan: plan, halfLoaded: map[string]bool{}}
+
+	group := []actions.Step{r.stopStep()}
+	if p.Safety != "" {
+		plan.Restored = s.Name + " runs with the data that it had."
+		group = append(group, r.saveStep())
+	}
+	for _, l := range p.Loads {
+		group = append(group, r.loadStep(l))
+	}
+	group = append(group, r.startStep())
+	for i := range group {
+		group[i].Together = "restore"
+	}
+
+	plan.Steps = slices.Concat([]actions.Step{r.checkStep()}, group, []actions.Step{r.healthStep()})
+	for i := range plan.Steps {
+		plan.Steps[i].Target = s.Target()
+		plan.Steps[i].Timeout = copyLimit
+	}
+	swap.DeclareWorkOn(env, s, plan.Steps)
+	return plan, err
+}
+
+func (r *restorer) open() (*folder, error) {
+	from, err := openFolder(r.Dir)
+	if err == nil && from.sums[manifestFile] != r.Sum {
+		return nil, fmt.Errorf("%s is another backup now; make a new plan", r.Dir)
+	}
+	return from, err
+}
+
+func (r *restorer) checkStep() actions.Step {
+	return services.Check(actions.Step{Key: "check", Name: "check the backup's files"}, func(ctx context.Context, pr actions.Progress) error {
+		from, err := r.open()
+		if err != nil {
+			return err
+		}
+		return from.check(ctx, pr)
+	})
+}
+
+// writerLimit is the timeout for one container, whose own grace period applies.
+const writerLimit = 10 * time.Minute
+
+// eachWriter calls do for the writers that still exist, all at once.
+func (r *restorer) eachWriter(ctx context.Context, do func(context.Context, *docker.Engine, *docker.Container) error) error {
+	ctx, cancel := context.WithTimeout(ctx, writerLimit)
+	defer cancel()
+
+	errs := make([]error, len(r.Writers))
+	safe.Each("a writer of "+r.Service, r.Writers, safe.AllAtOnce, func(i int, t fleet.Target) {
+		e, err := services.FindEngine(r.world, t.Scope)
+		var c *docker.Container
+		if err == nil {
+			c, err = services.FindContainer(ctx, e, t)
+		}
+		if errs[i] = err; c != nil {
+			errs[i] = do(ctx, e, c)
+		}
+	})
+	return cmp.Or(errs...)
+}
+
+func (r *restorer) stopWriters(ctx context.Context, _ actions.Progress) error {
+	return r.eachWriter(ctx, func(ctx context.Context, e *docker.Engine, c *docker.Container) error { return e.Stop(ctx, c.ID, nil) })
+}
+
+func (r *restorer) startWriters(ctx context.Context, _ actions.Progress) error {
+	if len(r.halfLoaded) > 0 {
+		return errors.New("they stay stopped, since the data is incomplete")
+	}
+	return r.eachWriter(ctx, func(ctx context.Context, e *docker.Engine, c *docker.Container) error { return e.Start(ctx, c.ID) })
+}
+
+func (r *restorer) areAll(ctx context.Context, wanted func(*docker.Container) bool) (bool, error) {
+	err := r.eachWriter(ctx, func(_ context.Context, _ *docker.Engine, c *docker.Container) error {
+		if !wanted(c) {
+			return actions.Observed(fmt.Sprintf("%s is %s", c.Name, c.State))
+		}
+		return nil
+	})
+	return err == nil, err
+}
+
+func (r *restorer) areRunning(ctx context.Context) (bool, error) {
+	return r.areAll(ctx, services.IsActive)
+}
+
+// wasLoaded reports whether an earlier execution has finished a load. The data itself does not show it.
+func (r *restorer) wasLoaded(l load) bool {
+	return slices.ContainsFunc(r.plan.Recorded, func(s actions.StepRecord) bool {
+		return s.Key == l.key() && s.Status == actions.Succeeded && !s.Undoing
+	})
+}
+
+func (l load) key() string { return fmt.Sprint("load/", l.Item) }
+
+func (r *restorer) stopStep() actions.Step {
+	return actions.Step{Key: "stop", Name: "stop " + human.Count(len(r.Writers), "container"), ShowsWithin: time.Minute,
+		Done: func(ctx context.Context) (bool, error) {
+			if r.wasLoaded(r.Loads[len(r.Loads)-1]) {
+				return true, nil
+			}
+			return r.areAll(ctx, func(c *docker.Container) bool { return !services.IsActive(c) })
+		},
+		Requires: []actions.Precondition{{Text: "the present data can be saved", Holds: func(context.Context) error {
+			if r.Safety != "" && exists(r.Safety) {
+				return errors.New("the service has run since this run saved it; start a new restore")
+			}
+			return nil
+		}}},
+		Do: r.stopWriters, Undo: r.startWriters, Undone: r.areRunning}
+}
+
+// noWriterBut is a precondition that nothing uses the data, except for some containers.
+func (r *restorer) noWriterBut(known []fleet.Target) actions.Precondition {
+	return actions.Precondition{Text: "nothing else writes to the data", Holds: func(ctx context.Context) error {
+		found, err := takeSurvey(ctx, r.world, r.service)
+		if err != nil {
+			return err
+		}
+		for _, c := range found.findUsers(r.places()) {
+			if !slices.ContainsFunc(known, func(t fleet.Target) bool { return t.ID == c.ID }) {
+				return fmt.Errorf("%s has started since; start a new restore. The earlier data is in %s", c.Name, cmp.Or(r.Safety, "no backup"))
+			}
+		}
+		return nil
+	}}
+}
+
+// savePresent saves what the loads replace.
+func (r *restorer) savePresent(ctx context.Context, pr actions.Progress, dir string) error {
+	found, err := takeSurvey(ctx, r.world, r.service)
+	if err != nil {
+		return err
+	}
+
+	found.sources = r.places()
+	for i := range found.sources {
+		found.sources[i].inUse = false
+	}
+	_, err = r.save(ctx, pr, found, dir)
+	return err
+}
+
+func (r *restorer) saveStep() actions.Step {
+	return services.Stays(actions.Step{Key: "save", Name: "save the present data", Requires: []actions.Precondition{r.noWriterBut(nil)},
+		Done: func(context.Context) (bool, error) { return exists(r.Safety), nil },
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			if err := r.savePresent(ctx, pr, r.Safety); err != nil {
+				return actions.NothingDone(fmt.Errorf("%w; to restore all the same, add --without-saving and --override", err))
+			}
+			return nil
+		}})
+}
+
+func (r *restorer) loadStep(l load) actions.Step {
+	var loaded, undone bool // used by a single lane, so no race
+	replace := func(ctx context.Context, pr actions.Progress, from *folder, it Item) error {
+		r.halfLoaded[l.key()] = true
+		if err := r.load(ctx, pr, from, it, l.To); err != nil {
+			return err
+		}
+		delete(r.halfLoaded, l.key())
+		return nil
+	}
+
+	step := actions.Step{Key: l.key(), Name: "restore " + l.To.String(), Requires: []actions.Precondition{r.noWriterBut(nil)},
+		Effects: []actions.Effect{{Verb: actions.Destroys, Target: dataOf(r.service), Manner: actions.ByReplacement}}, Final: "the present data is not saved",
+		Done: func(context.Context) (bool, error) { return loaded || r.wasLoaded(l), nil },
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			from, err := r.open()
+			if err == nil {
+				err = replace(ctx, pr, from, from.Items[l.Item])
+			}
+			loaded = err == nil
+			return err
+		}}
+	if r.Safety == "" {
+		return step
+	}
+
+	step.Effects = actions.Changes.On(dataOf(r.service))
+	step.Undone = func(context.Context) (bool, error) { return undone, nil }
+	step.Undo = func(ctx context.Context, pr actions.Progress) error {
+		r.halfLoaded[l.key()] = true
+		saved, err := r.openSafety(ctx, pr)
+		if err == nil {
+			err = r.noWriterBut(nil).Holds(ctx)
+		}
+		if err == nil {
+			err = replace(ctx, pr, saved, saved.Items[slices.IndexFunc(saved.Items, func(it Item) bool { return it.isSame(l.To) })])
+		}
+		if undone = err == nil; !undone {
+			return fmt.Errorf("the earlier data is in %s: %w", r.Safety, err)
+		}
+		return nil
+	}
+	return step
+}
+
+// openSafety returns the saved data, once it is known to be whole.
+func (r *restorer) openSafety(ctx context.Context, pr actions.Progress) (*folder, error) {
+	if r.checked != nil {
+		return r.checked, nil
+	}
+	saved, err := openFolder(r.Safety)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, place := range r.places() {
+		if !slices.ContainsFunc(saved.Items, func(it Item) bool { return it.isSame(place) }) {
+			return nil, fmt.Errorf("%s lacks %s", r.Safety, place)
+		}
+	}
+	if err := saved.check(ctx, pr); err != nil {
+		return nil, err
+	}
+	r.checked = saved
+	return saved, nil
+}
+
+func (r *restorer) startStep() actions.Step {
+	step := services.Repeatable(r.service, "start", "start "+human.Count(len(r.Writers), "container"), r.startWriters)
+	if r.Safety == "" {
+		return step
+	}
+
+	stopped := false
+	step.UndoRequires = []actions.Precondition{r.noWriterBut(r.Writers)}
+	step.Undone = func(context.Context) (bool, error) { return stopped, nil }
+	step.Undo = func(ctx context.Context, pr actions.Progress) error {
+		err := r.prepareRollback(ctx, pr)
+		stopped = err == nil
+		return err
+	}
+	return step
+}
+
+// prepareRollback stops the writers, and saves what they have written since the restore.
+func (r *restorer) prepareRollback(ctx context.Context, pr actions.Progress) error {
+	if _, err := r.openSafety(ctx, pr); err != nil {
+		return err
+	}
+	if err := r.stopWriters(ctx, pr); err != nil || !r.plan.Undo {
+		return err
+	}
+
+	dir, err := NewDir(r.service, r.Run, r.env.Now())
+	if dir += "-before-rollback"; err == nil {
+		err = r.savePresent(ctx, pr, dir)
+	}
+	if err != nil {
+		return errors.Join(fmt.Errorf("cannot save the present data; to go back all the same, restore %s with --without-saving: %w", r.Safety, err), r.startWriters(ctx, pr))
+	}
+	pr.Log("what was written since the restore is in %s", dir)
+	return nil
+}
+
+func (r *restorer) healthStep() actions.Step {
+	return services.Check(actions.Step{Key: "healthy", Name: "check that " + r.Service + " is up"}, func(ctx context.Context, pr actions.Progress) error {
+		lines := []string{"Restored: " + describeSources(r.places()) + "."}
+		if r.Safety != "" {
+			lines = append(lines, "The data from before is in "+r.Safety)
+		}
+		if r.service.Has(fleet.Job) {
+			lines = append(lines, fmt.Sprintf("If the backup is older than the last migration, run: %s", impact.CatchUp(r.service)))
+		}
+		pr.Note(actions.Notes{actions.NoteVerdict: lines})
+
+		live := services.Look(ctx, r.world, r.service).Live
+		return r.eachWriter(ctx, func(ctx context.Context, e *docker.Engine, c *docker.Container) error {
+			if isIdle := live != "" && c.Labels[fleet.LabelColour] == string(live.Other()); isIdle {
+				return nil
+			}
+			return services.Healthy(ctx, e, c.Name, r.service.Gate.Within)
+		})
+	})
+}

@@ -1,0 +1,106 @@
+package deploy
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"io"
+	"path"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/backends/base/safe"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// assets are the files that a page loads by a name with their hash. Around a swap or a rollback, a
+// page from one colour asks the other for them.
+type assets struct {
+	Dir  string         `json:"dir"`
+	Live []fleet.Target `json:"live"` // the web containers that have the users
+}
+
+// assetsStep runs before the new containers start, since some servers list their files only then.
+// A failure is reported, but stops no release.
+func (d *deployment) assetsStep(s fleet.Service, p params) actions.Step {
+	var fresh []fleet.Target
+	for _, pl := range p.Places {
+		for _, x := range (on{s: s, p: p, place: pl}).web() {
+			fresh = append(fresh, x.target())
+		}
+	}
+
+	step := services.Repeatable(s, services.StepAssets, "give each colour the other's assets", func(ctx context.Context, pr actions.Progress) error {
+		a := p.Assets
+		if err := cmp.Or(d.shareAssets(ctx, s, a.Dir, a.Live[0], fresh), d.shareAssets(ctx, s, a.Dir, fresh[0], a.Live)); err != nil {
+			pr.Note(actions.Notes{actions.NoteVerdict: {"Open pages may lose their assets: " + sanitize.Line(err.Error())}})
+		}
+		return ctx.Err()
+	})
+	step.Timeout = pullLimit
+	return step
+}
+
+// shareAssets reads them from the image of a container. The container itself has those of other
+// releases too, which would pile up.
+func (d *deployment) shareAssets(ctx context.Context, s fleet.Service, dir string, from fleet.Target, receivers []fleet.Target) error {
+	source, err := services.FindEngine(d.World, from.Scope)
+	if err != nil {
+		return err
+	}
+	c, err := source.Get(ctx, from.Name)
+	if err != nil {
+		return err
+	}
+
+	return source.WithScratch(ctx, s.Name+"-assets", docker.Idle(c.ImageID), func(id string) error {
+		for _, to := range receivers {
+			e, err := services.FindEngine(d.World, to.Scope)
+			if err == nil {
+				err = copyMissing(ctx, dir, source, id, e, to.Name)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// copyMissing leaves out hidden files: with two of Rails' .sprockets-manifest-*, either may be read.
+func copyMissing(ctx context.Context, dir string, source *docker.Engine, from string, target *docker.Engine, to string) error {
+	has := map[string]bool{}
+	err := target.Download(ctx, to, dir+"/.", func(file *tar.Header, _ io.Reader) error {
+		has[path.Clean(file.Name)] = true
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	r, w := io.Pipe()
+	var wg safe.Group
+	defer wg.Wait()
+	defer r.Close()
+	wg.Go("read the assets", func() {
+		missing := tar.NewWriter(w)
+		err := source.Download(ctx, from, dir+"/.", func(file *tar.Header, content io.Reader) error {
+			if name := path.Clean(file.Name); has[name] || strings.Contains("/"+name, "/.") {
+				return nil
+			}
+			if err := missing.WriteHeader(file); err != nil {
+				return err
+			}
+			_, err := io.Copy(missing, content)
+			return err
+		})
+		if err == nil {
+			err = missing.Close()
+		}
+		w.CloseWithError(err)
+	})
+	return target.Upload(ctx, to, dir, r)
+}

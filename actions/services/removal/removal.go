@@ -1,0 +1,197 @@
+// Package removal takes a service off its servers.
+package removal
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/containers/remains"
+	"ringside/actions/services"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// ID is the action's ID.
+const ID = "service.remove"
+
+// params holds what a removal takes away.
+type params struct {
+	Run        string         `json:"run"`
+	Service    string         `json:"service"`
+	Project    string         `json:"project,omitempty"` // "" if other services keep it
+	Routes     []string       `json:"routes,omitempty"`  // the proxies whose file goes
+	Containers []doomed       `json:"containers,omitempty"`
+	Volumes    []fleet.Target `json:"volumes,omitempty"`
+	Kept       []string       `json:"kept,omitempty"` // volumes
+	DeleteData bool           `json:"delete_data,omitempty"`
+	Remains    []string       `json:"remains,omitempty"` // for the verdict
+	Takeover   []string       `json:"takeover,omitempty"`
+}
+
+// doomed is a container of the service.
+type doomed struct {
+	fleet.Target
+	Running   bool `json:"running,omitempty"`
+	LongLived bool `json:"long_lived,omitempty"`
+	Stays     bool `json:"stays,omitempty"` // it is only stopped, since it has data outside named volumes
+}
+
+// Action returns the action.
+func Action(w services.World) actions.Action {
+	return actions.Action{
+		ID: ID, Verb: "remove", Title: "Remove the service", Takes: fleet.KindService,
+		Help: "Take away a service's route and containers. Its data stays, unless you add --delete-data.",
+		Args: []actions.Arg{{Name: "delete-data", Flag: true, Default: "false", Help: "also delete its volumes, with its databases, and its record"}},
+		Why:  services.Always, Build: services.Building(w, build), Rebuild: services.Rebuilding(w, params.plan),
+	}
+}
+
+const labelProject = "com.docker.compose.project"
+
+// planLimit bounds the readings of a plan, which measure what each container has written.
+const planLimit = 2 * time.Minute
+
+func build(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
+	ctx, cancel := context.WithTimeout(ctx, planLimit)
+	defer cancel()
+	estate, err := services.ReadEstate(ctx, w, s)
+	if err != nil {
+		return nil, fmt.Errorf("remove: %w", err)
+	}
+
+	var t services.Tell
+	p := params{Run: actions.NewID(env.Now()), Service: s.Name, Project: estate.Project, DeleteData: args["delete-data"] == "true"}
+	for _, on := range estate.Engines {
+		if len(on.CoOwners) > 0 && p.Project != "" {
+			p.Project = ""
+			p.keep("the long-lived parts and volumes of %s, which %s uses too", estate.Project, human.Few(on.CoOwners, 3))
+		}
+	}
+	for _, on := range estate.Engines {
+		if err := p.addEngine(ctx, &t, estate, on); err != nil {
+			return nil, fmt.Errorf("remove: %w", err)
+		}
+	}
+	p.addRoutes(ctx, &t, w)
+
+	forgetsRecord := p.DeleteData && estate.History.Releases != nil
+	if len(p.Routes)+len(p.Containers)+len(p.Volumes) == 0 && !forgetsRecord && t.Findings == nil {
+		return nil, fmt.Errorf("remove: %w: %s has no containers", actions.ErrNothingToDo, s.Name)
+	}
+
+	p.describe(&t, estate.History.BackedUp, env.Now())
+	p.Takeover = t.Locks(ctx, env, w, s)
+	return t.Into(p.plan(env, w, s))
+}
+
+func (p *params) keep(format string, args ...any) {
+	p.Remains = append(p.Remains, fmt.Sprintf(format, args...))
+}
+
+func (p *params) addEngine(ctx context.Context, t *services.Tell, estate services.Estate, on services.EngineEstate) error {
+	s := estate.Service
+	going := slices.Clone(on.Releases)
+	if p.Project != "" {
+		going = append(going, on.Picture.Where(func(c *docker.Container) bool {
+			successor, _ := c.Replaced()
+			return slices.ContainsFunc(on.LongLived, func(part *docker.Container) bool { return part == c || part.Name == successor })
+		})...)
+	}
+	isOther := func(c *docker.Container) bool {
+		return !slices.ContainsFunc(going, func(own *docker.Container) bool { return own.ID == c.ID })
+	}
+
+	var volumes []string
+	named := slices.Clone(estate.History.Left)
+	for i, c := range going {
+		d := doomed{Target: services.ContainerTarget(s, c.Engine, c.ID, c.Name), Running: services.IsActive(c), LongLived: i >= len(on.Releases)}
+		for _, m := range c.Storage {
+			if m.Unnamed {
+				volumes = append(volumes, m.Volume)
+			} else if m.Volume != "" {
+				named = append(named, m.Volume)
+			}
+		}
+		if d.Stays = d.LongLived && !p.DeleteData && hasLooseData(ctx, on.Engine, c); d.Stays {
+			p.keep("the stopped container %s, which has data outside named volumes", c.Name)
+		}
+		p.Containers = append(p.Containers, d)
+
+		callers := on.Picture.DependentsOf(c).Callers
+		if at := slices.IndexFunc(callers, isOther); at >= 0 {
+			t.Add("remove/needed", actions.Block, d.String(), "is used by %s, which is not part of %s", callers[at].Name, s.Name)
+		}
+	}
+
+	named = slices.Compact(slices.Sorted(slices.Values(named)))
+	missing, err := on.Engine.LacksVolumes(ctx, named...)
+	if err != nil {
+		return err
+	}
+	for _, name := range named {
+		users := on.Picture.Where(func(c *docker.Container) bool {
+			return !c.IsScratch() && slices.ContainsFunc(c.Storage, func(m docker.Storage) bool { return m.Volume == name })
+		})
+		switch {
+		case p.Project == "", slices.Contains(missing, name):
+		case slices.ContainsFunc(users, isOther):
+			p.keep("volume %s, which other containers use", name)
+		case !strings.HasPrefix(name, p.Project+"_"):
+			p.keep("volume %s, which is not named after the project", name)
+		case !p.DeleteData:
+			p.keep("volume %s", name)
+			p.Kept = append(p.Kept, name)
+		default:
+			volumes = append(volumes, name)
+		}
+	}
+
+	if p.DeleteData {
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(volumes))) {
+			p.Volumes = append(p.Volumes, fleet.Target{Kind: fleet.KindVolume, Scope: on.Engine.Spec().Name, Name: name, Environment: s.Environment})
+		}
+	}
+	return nil
+}
+
+// hasLooseData reports whether a later deploy would not find the container's data again.
+func hasLooseData(ctx context.Context, e *docker.Engine, c *docker.Container) bool {
+	return slices.ContainsFunc(c.Storage, func(m docker.Storage) bool { return m.Unnamed }) ||
+		slices.ContainsFunc(remains.Behind(ctx, e, c).Findings, func(f actions.Finding) bool { return f.Level > actions.Note })
+}
+
+func (p *params) addRoutes(ctx context.Context, t *services.Tell, w services.World) {
+	for _, proxy := range w.Proxies(p.Service) {
+		if !proxy.OwnsFile() {
+			p.keep("its route in %s: remove the lines that you added there, or its users reach whatever gets its ports next", proxy.Spec())
+			continue
+		}
+
+		if _, isGone, err := proxy.Presume(ctx); err != nil {
+			t.Unseen("proxy/unread", actions.Block, p.Service+"/"+proxy.Spec().Name, "its route would stay: %v", err)
+		} else if !isGone {
+			p.Routes = append(p.Routes, proxy.Spec().Name)
+		}
+	}
+}
+
+func (p params) describe(t *services.Tell, backedUp, now time.Time) {
+	if p.Containers != nil {
+		t.Add("remove/down", actions.Warn, p.Service, "goes down for good, with %s", human.Count(len(p.Containers), "container"))
+	}
+	if p.Volumes != nil {
+		var names []string
+		for _, v := range p.Volumes {
+			names = append(names, v.Name)
+		}
+		t.Add("remove/data", actions.Warn, p.Service, "its data is deleted: %s; last backup: %s", strings.Join(names, ", "), services.DescribeBackup(backedUp, now))
+	}
+	for _, text := range p.Remains {
+		t.Add("remove/remains", actions.Note, p.Service, "leaves %s", text)
+	}
+}

@@ -1,0 +1,174 @@
+// Package dump saves and loads the databases of a container, with that container's own tools and logins.
+package dump
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/redact"
+	"ringside/backends/docker"
+)
+
+// The kinds of server, as docker.DatabaseOfFile names them. MariaDB counts as MySQL.
+const (
+	PostgreSQL = "PostgreSQL"
+	MySQL      = "MySQL"
+)
+
+// Knows reports whether a kind of database can be dumped.
+func Knows(kind string) bool { return kind == PostgreSQL || kind == MySQL }
+
+// Server is a running database server.
+type Server struct {
+	Engine    *docker.Engine
+	Container string
+	Kind      string
+}
+
+// Catalog is what a server holds.
+type Catalog struct {
+	User      string     `json:"user"`
+	Main      string     `json:"main,omitempty"` // the database that the container's variables name
+	Databases []Database `json:"databases"`
+}
+
+// Database is one database of a server.
+type Database struct {
+	Name      string `json:"name"`
+	Collation string `json:"collation,omitempty"` // MySQL's; PostgreSQL has it in the dump
+}
+
+// List reads the catalog. It fails while the server is still being set up.
+func (s Server) List(ctx context.Context) (Catalog, error) {
+	lines, err := s.readLines(ctx, scripts[s.Kind].list)
+	if err != nil || len(lines) < 2 {
+		return Catalog{}, cmp.Or(err, errors.New("the server lists no databases"))
+	}
+
+	c := Catalog{User: lines[0], Main: lines[1]}
+	for _, line := range lines[2:] {
+		name, collation, _ := strings.Cut(line, "\t")
+		c.Databases = append(c.Databases, Database{name, collation})
+	}
+	return c, c.Check()
+}
+
+var (
+	usableName      = lazyregexp.New(`^[\pL\pN_][\pL\pN_ .@$+-]*$`)
+	usableCollation = lazyregexp.New(`^\w*$`)
+)
+
+// Check refuses names that a tool would take for an option, a connection string or SQL.
+func (c Catalog) Check() error {
+	for _, d := range c.Databases {
+		if !usableName.MatchString(d.Name) || !usableCollation.MatchString(d.Collation) {
+			return fmt.Errorf("cannot handle the database %q: its name has unusual characters", d.Name)
+		}
+	}
+	return nil
+}
+
+// HasOtherMain reports whether the catalog's main database has another name than that of the present server.
+func (c Catalog) HasOtherMain(present Catalog) bool {
+	exists := slices.ContainsFunc(c.Databases, func(d Database) bool { return d.Name == c.Main })
+	return exists && c.Main != present.Main && usableName.MatchString(present.Main)
+}
+
+// Extension returns the ending of a dump's file name.
+func Extension(kind string) string { return scripts[kind].extension }
+
+// Save writes a consistent dump of one database.
+func (s Server) Save(ctx context.Context, database string, to io.Writer) error {
+	return s.run(ctx, scripts[s.Kind].save, nil, to, database)
+}
+
+// Load replaces a database with a dump. If the two servers name their main databases differently, one
+// takes the other's place. If their users differ, this server's user owns everything.
+func (s Server) Load(ctx context.Context, d Database, saved, present Catalog, from io.Reader) error {
+	name := d.Name
+	if name == saved.Main && saved.HasOtherMain(present) {
+		name = present.Main
+	}
+	sameUser := strconv.FormatBool(saved.User == present.User)
+	return s.run(ctx, scripts[s.Kind].load, from, io.Discard, d.Name, name, sameUser, d.Collation)
+}
+
+// SaveRoles writes PostgreSQL's roles as SQL.
+func (s Server) SaveRoles(ctx context.Context, to io.Writer) error {
+	return s.run(ctx, "pg_dumpall -w --roles-only", nil, to)
+}
+
+// LoadRoles creates the roles that the server lacks. The others keep their passwords, which the
+// application's settings have.
+func (s Server) LoadRoles(ctx context.Context, saved string) error {
+	existing, err := s.readLines(ctx, `sql -c 'SELECT quote_ident(rolname) FROM pg_roles'`)
+	if err != nil {
+		return err
+	}
+
+	var missing strings.Builder
+	for line := range strings.Lines(saved) {
+		isAbout := func(role string) bool {
+			return strings.HasPrefix(line, "CREATE ROLE "+role+";") || strings.HasPrefix(line, "ALTER ROLE "+role+" WITH ")
+		}
+		if !slices.ContainsFunc(existing, isAbout) {
+			missing.WriteString(line)
+		}
+	}
+	return s.run(ctx, "sql", strings.NewReader(missing.String()), io.Discard)
+}
+
+func (s Server) readLines(ctx context.Context, script string) ([]string, error) {
+	out := bound.NewOutput(bound.Small)
+	err := s.run(ctx, script, nil, out)
+	return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n"), err
+}
+
+func (s Server) run(ctx context.Context, script string, in io.Reader, out io.Writer, args ...string) error {
+	return RunScript(ctx, s.Engine, s.Container, scripts[s.Kind].login+script, in, out, args...)
+}
+
+// trailer ends the output of every script. A stream that was cut looks like one that has ended.
+const trailer = "\nringside: end of output\n"
+
+// RunScript runs a shell script in a container, and fails unless all of its output has arrived.
+func RunScript(ctx context.Context, e *docker.Engine, container, script string, in io.Reader, out io.Writer, args ...string) error {
+	var complaints []string
+	body := &withoutTrailer{to: out}
+	argv := append([]string{"sh", "-ec", script + "\nprintf %s '" + trailer + "'", "sh"}, args...)
+	code, err := e.Pipe(ctx, container, argv, docker.Streams{In: in, Out: body, Line: func(l docker.LogLine) {
+		complaints = append(complaints[max(0, len(complaints)-2):], fmt.Sprintf("%.300s", redact.Text(l.Text)))
+	}})
+
+	switch {
+	case err != nil:
+		return err
+	case code != 0:
+		return fmt.Errorf("exit code %d: %s", code, strings.Join(complaints, "; "))
+	case string(body.last) != trailer:
+		return errors.New("the connection was cut before the end")
+	}
+	return nil
+}
+
+// withoutTrailer holds back as many bytes as the trailer has.
+type withoutTrailer struct {
+	to   io.Writer
+	last []byte
+}
+
+func (w *withoutTrailer) Write(p []byte) (int, error) {
+	w.last = append(w.last, p...)
+	ready := max(0, len(w.last)-len(trailer))
+	_, err := w.to.Write(w.last[:ready])
+	w.last = slices.Delete(w.last, 0, ready)
+	return len(p), err
+}

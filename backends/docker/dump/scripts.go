@@ -1,0 +1,84 @@
+package dump
+
+// tools are the scripts for one kind of server. Each runs after login.
+type tools struct {
+	extension string
+	login     string // defines the function sql
+	list      string // prints the user, the main database, and a line for each database
+	save      string // $1 is the database
+	load      string // takes the saved name, the new name, whether the users are the same, and the collation
+}
+
+// setting prints the first variable that has a value, or the contents of its NAME_FILE, as the
+// official images read them. So no password passes through Ringside.
+const setting = `setting() {
+	for name; do
+		eval "value=\${$name-} file=\${${name}_FILE-}"
+		if [ -n "$value" ]; then printf %s "$value"; return; fi
+		if [ -n "$file" ]; then cat "$file"; return; fi
+	done
+}
+`
+
+// While an official image sets a server up, that listens only on its socket. Both lists wait for TCP.
+var scripts = map[string]tools{
+	PostgreSQL: {
+		extension: ".pgdump",
+		login: setting + `unset PGHOST PGHOSTADDR PGDATABASE
+user=$(setting POSTGRES_USER POSTGRESQL_USERNAME PGUSER)
+PGUSER=${user:-postgres} PGPASSWORD=$(setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD PGPASSWORD)
+export PGUSER PGPASSWORD
+sql() { psql -XqAtw -v ON_ERROR_STOP=1 -d template1 "$@"; }
+`,
+		list: `pg_isready -h 127.0.0.1 -d template1 >&2
+main=$(setting POSTGRES_DB POSTGRESQL_DATABASE)
+printf '%s\n' "$PGUSER" "${main:-$PGUSER}"
+sql -c 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1'`,
+		save: `pg_dump -w -Fc -Z0 --lock-wait-timeout=600000 -d "$1"`,
+		load: `$3 || owners='--no-owner --no-acl'
+sql -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '$2'" -c "DROP DATABASE IF EXISTS \"$2\"" </dev/null
+if [ "$1" = "$2" ]; then
+	pg_restore -w --exit-on-error $owners --create -d template1
+else
+	sql -c "CREATE DATABASE \"$2\" TEMPLATE template0" </dev/null
+	pg_restore -w --exit-on-error $owners -d "$2"
+fi
+cat >/dev/null
+sql -d "$2" -c ANALYZE`,
+	},
+
+	MySQL: {
+		extension: ".sql",
+		login: setting + `unset MYSQL_HOST MARIADB_HOST
+client=$(command -v mariadb || echo mysql)
+sql() { "$client" -u"$user" --default-character-set=utf8mb4 --max-allowed-packet=1G -NB "$@"; }
+user=root MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD)
+export MYSQL_PWD
+other=$(setting MARIADB_USER MYSQL_USER)
+if [ -n "$other" ] && ! sql -e 'DO 1' 2>/dev/null; then
+	user=$other MYSQL_PWD=$(setting MARIADB_PASSWORD MYSQL_PASSWORD)
+fi
+`,
+		list: `isolated=$(sql -e 'SELECT @@skip_networking')
+[ "$isolated" = 0 ] || { echo 'the server is still being set up' >&2; exit 1; }
+printf '%s\n' "${other:-root}" "$(setting MARIADB_DATABASE MYSQL_DATABASE)"
+sql -e "SELECT schema_name, default_collation_name FROM information_schema.schemata
+	WHERE schema_name NOT IN ('mysql', 'information_schema', 'performance_schema', 'sys') AND schema_name NOT LIKE '#%' ORDER BY 1"`,
+
+		// Only InnoDB has snapshots. With any other table, writers wait for the dump.
+		save: `dump=$(command -v mariadb-dump || echo mysqldump) how=--single-transaction
+others=$(sql -e "SELECT count(*) FROM information_schema.tables WHERE table_schema = '$1' AND engine <> 'InnoDB'")
+[ "$others" = 0 ] || how=--lock-tables
+case $("$dump" --help) in *set-gtid-purged*) how="$how --set-gtid-purged=OFF" ;; esac
+"$dump" -u"$user" $how --default-character-set=utf8mb4 --max-allowed-packet=1G --routines --events --hex-blob --no-tablespaces "$1"`,
+
+		// Views and triggers would fail if their definer does not exist on this server.
+		load: `for id in $(sql -e "SELECT id FROM information_schema.processlist WHERE db = '$2'"); do sql -e "KILL $id" || true; done
+sql -e "SET sql_mode = ANSI_QUOTES, foreign_key_checks = 0; DROP DATABASE IF EXISTS \"$2\"; CREATE DATABASE \"$2\" COLLATE $4"
+if $3; then
+	sql --binary-mode "$2"
+else
+	{ LC_ALL=C sed -E '/^(\/\*!|CREATE )/s/DEFINER=[^ *]+@[^ *]+//' || echo 'sed has failed;'; } | sql --binary-mode "$2"
+fi`,
+	},
+}

@@ -1,0 +1,61 @@
+package docker
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/network"
+)
+
+const scratchPrefix = "ringside-scratch-"
+
+// IsScratch reports whether WithScratch has made the container.
+func (c *Container) IsScratch() bool { return strings.HasPrefix(c.Name, scratchPrefix) }
+
+// WithScratch creates a container without a network, calls use, and removes it with its unnamed
+// volumes. One of the same name that a killed process has left goes first.
+func (e *Engine) WithScratch(ctx context.Context, name string, s Spec, use func(id string) error) error {
+	name = scratchPrefix + name
+	if err := e.Remove(ctx, name, true, true); err != nil && !IsNotFound(err) {
+		return err
+	}
+
+	s.Config.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
+	s.Host.NetworkMode = network.NetworkNone
+	s.HideFromCompose()
+	id, _, err := e.Create(ctx, name, s)
+	if err != nil {
+		return err
+	}
+
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), openLimit)
+		defer cancel()
+		_ = e.Remove(ctx, id, true, true) // or the next call does
+	}()
+	return use(id)
+}
+
+// Idle returns the spec of a container that does nothing, as root. It can start only if its image has sh.
+func Idle(image string) Spec {
+	return Spec{Config: container.Config{Image: image, Entrypoint: []string{"sh"}, User: "0", OpenStdin: true}}
+}
+
+// HasShell reports whether scripts can run in a container.
+func (e *Engine) HasShell(ctx context.Context, id string) bool {
+	cl, err := e.open()
+	if err == nil {
+		_, err = findShell(ctx, cl, id)
+	}
+	return err == nil
+}
+
+// LimitLog bounds the log of a container whose definition says nothing about it. 0 changes nothing.
+func (s *Spec) LimitLog(megabytes int) {
+	if log := &s.Host.LogConfig; megabytes > 0 && log.Type == "" && len(log.Config) == 0 {
+		log.Type = "json-file"
+		log.Config = map[string]string{"max-size": fmt.Sprint(megabytes/2, "m"), "max-file": "2"}
+	}
+}

@@ -1,0 +1,45 @@
+package sharing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"strings"
+
+	"ringside/backends/docker"
+)
+
+// ServerOf returns the database server that a container is, or "", and the mounts that hold its data.
+// A command that hides the server, such as a script, is found out by the processes.
+func ServerOf(ctx context.Context, e *docker.Engine, c *docker.Container) (kind string, data []docker.Storage, _ error) {
+	kind = serverIn(c)
+	if kind == "" && c.State == docker.Running {
+		running, err := e.Top(ctx, c.ID)
+		if err != nil {
+			return "", nil, err
+		}
+		for _, row := range running.Rows {
+			program, _, _ := strings.Cut(row[len(row)-1], " ")
+			kind = cmp.Or(kind, servers[path.Base(program)])
+		}
+	}
+	if kind == "" {
+		return "", nil, nil
+	}
+
+	for _, m := range c.Storage {
+		isData := dataDirectory.MatchString(m.Path)
+		if !isData && m.Written {
+			found, err := e.DatabaseIn(ctx, c.ID, m.Path)
+			if err != nil && !errors.Is(err, docker.ErrTooLarge) {
+				return "", nil, err
+			}
+			isData = found == kind
+		}
+		if isData {
+			data = append(data, m)
+		}
+	}
+	return kind, data, nil
+}

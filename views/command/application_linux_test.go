@@ -1,0 +1,205 @@
+package command
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// application is a shop with two databases, uploads and a migration.
+const application = `cat >compose.yaml <<'END'
+services:
+  web:
+    build: .
+    expose: [8000]
+    restart: unless-stopped
+    stop_signal: SIGKILL
+    volumes: ["uploads:/www/uploads"]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+  migrate: {build: ., command: "true", depends_on: [db, wiki]}
+  db:
+    image: postgres:15
+    restart: always
+    stop_signal: SIGINT
+    command: postgres -c max_connections=20
+    environment: {POSTGRES_USER: "${OWNER:-shop}", POSTGRES_PASSWORD: hunter2}
+    healthcheck: {test: pg_isready, interval: 2s, retries: 90}
+    volumes: ["rows:/var/lib/postgresql/data"]
+  wiki:
+    image: mariadb:10.11
+    restart: always
+    environment: {MARIADB_DATABASE: wiki, MARIADB_ROOT_PASSWORD: hunter2}
+    healthcheck: {test: mariadb -phunter2 -e 'DO 1', interval: 2s, retries: 90}
+    volumes: ["pages:/var/lib/mysql"]
+volumes: {uploads: , rows: , pages: }
+END
+mkdir -p www/assets
+echo 'first release' >www/index.html
+echo 'first style' >www/assets/app-1.css
+printf 'FROM busybox\nCOPY www /www\nCMD ["httpd", "-f", "-p", "8000", "-h", "/www"]\n' >Dockerfile`
+
+const applicationSettings = `printf '    %s\n' 'verify: 1s' 'drain: 1s' 'assets: /www/assets' 'backups: {directory: ../backups, before_migration: true}' >>`
+
+// dataTools defines shell functions that reach the data of $P without Ringside.
+const dataTools = `P=shop
+pg() { docker exec -e PGPASSWORD=hunter2 $P-db-1 psql -qAt -U $P -c "$1"; }
+my() { docker exec $P-wiki-1 mariadb -phunter2 -NB wiki -e "$1"; }
+uploads() { docker volume inspect -f '{{.Mountpoint}}' ${P}_uploads; }
+write() { pg "INSERT INTO t VALUES ($1, 'é\\')" && my "INSERT INTO t VALUES ($1, 0xff00)" && echo $1 >$(uploads)/$1; }
+count() { echo $(pg "SELECT count(*) FROM t WHERE v = 'é\\' AND n $1") $(my "SELECT count(*) FROM t WHERE v = 0xff00 AND n $1") $(ls $(uploads) | awk "\$1 $1" | wc -l); }
+`
+
+func (b bareServers) withData(script string) string {
+	b.Helper()
+	return b.run("in", "server", "bash", "-ec", dataTools+script)
+}
+
+// expectData checks that both databases and the uploads have a number of entries.
+func (b bareServers) expectData(count string, each int) {
+	b.Helper()
+	if got, want := b.withData(count), fmt.Sprint(each, each, each); got != want {
+		b.Fatalf("%s found %s, want %s", count, got, want)
+	}
+}
+
+func (b bareServers) addDatabaseImages() {
+	for program, name := range map[string]string{"postgres": "postgres:15", "mariadbd": "mariadb:10.11"} {
+		b.run("in", "server", "bash", "-o", "pipefail", "-c", `"$0" $1 | docker import -c 'ENTRYPOINT ["/start"]' -c "CMD [\"$1\"]" - $2`,
+			filepath.Join(filepath.Dir(b.script), "database-image"), program, name)
+	}
+}
+
+func startApplication(t testing.TB) bareServers {
+	b := startBareServers(t, 1)
+	b.addDatabaseImages()
+	b.shell(application)
+	b.shell("ringside init --host ops@server --domain shop.example --yes && " + applicationSettings + "ringside.yaml")
+	b.shell("ringside deploy shop --swap --start-missing --yes")
+	return b
+}
+
+// Promise (data): A backup made under writes fills a new server with every row and upload from before it began.
+func TestRealApplication(t *testing.T) {
+	b := startApplication(t)
+	b.withData(`pg 'CREATE TABLE t (n int, v text)'; my 'CREATE TABLE t (n int, v blob)'; for n in 1 2 3; do write $n; done`)
+	b.passExactPipes()
+
+	b.withData(`(n=4; until [ -e ../stop ]; do write $((n++)); sleep 0.2; done; touch ../stopped) >/dev/null 2>&1 &`)
+	b.expect("ringside services backup shop --verify --yes", "Verified")
+	b.shell("touch ../stop; timeout 120 sh -c 'until [ -e ../stopped ]; do sleep 0.1; done'")
+	backup := b.shell("ls -d ../backups/*")
+	b.expect("cd "+backup+" && sha256sum --quiet -c SHA256SUMS && ! grep -r hunter2 . && stat -c %a .", "700")
+
+	b.run("down")
+	b.run("up")
+	b.addDatabaseImages()
+	b.shell("ringside deploy shop --swap --start-missing --yes")
+	b.shell("ringside services restore shop " + backup + acceptRestore)
+	b.expectData("count '<= 3'", 3)
+	b.expect("curl -sS https://shop.example/uploads/2", "2")
+
+	b.withData("write 9000")
+	b.surviveAccidents(backup)
+	b.replaceParts()
+	b.keepAssets()
+	b.fillAndRemoveStaging(backup)
+	b.expectData("count '>= 9000'", 1)
+	b.expect("curl -sS https://shop.example", "second release")
+}
+
+const acceptRestore = " --yes --accept restore/replaces"
+
+func (b bareServers) passExactPipes() {
+	b.shell(`head -c 3000000 /dev/urandom >../bytes && ringside services exec shop --role db --yes -- cat <../bytes >../copy && cmp ../bytes ../copy`)
+	b.expect("ringside services logs shop --role db", "ready to accept connections")
+}
+
+func (b bareServers) surviveAccidents(backup string) {
+	b.shell("cp -r " + backup + " ../damaged && echo >>../damaged/wiki.wiki.sql")
+	b.expect("! ringside services restore shop ../damaged"+acceptRestore, "wiki.wiki.sql is damaged")
+
+	b.shell("mkdir ../full && mount -t tmpfs -o size=8k full ../full && sed s,/backups,/full, ringside.yaml >full.yaml")
+	b.expect("! ringside services backup shop --to ../full --yes", "no space left")
+	b.expect("! ringside --config full.yaml services restore shop "+backup+acceptRestore, "--without-saving")
+	if left := b.shell("ls -A ../full && umount ../full"); left != "" {
+		b.Errorf("a failed backup left %s", left)
+	}
+	b.expect("curl -fsS --retry 30 --retry-delay 1 https://shop.example/uploads/9000", "9000")
+
+	// A table that is locked for reading can be saved, but not dropped. So the restore waits halfway.
+	b.withData(`docker exec -d shop-wiki-1 mariadb -phunter2 -e 'LOCK TABLES wiki.t READ; DO SLEEP(600)'
+until my 'SHOW PROCESSLIST' | grep -q SLEEP; do sleep 0.1; done`)
+	pid := b.shell("ringside services restore shop " + backup + acceptRestore + " >../killed 2>&1 & echo $!")
+	b.withData(`until docker exec shop-wiki-1 mariadb -phunter2 -e 'SHOW PROCESSLIST' | grep -q 'DROP DATABASE'; do [ $SECONDS -lt 180 ] || { cat ../killed; exit 1; }; sleep 0.2; done`)
+	b.shell("kill -9 " + pid)
+	b.withData("docker restart shop-wiki-1")
+
+	b.expect("! ringside services backup shop --yes", "its data is incomplete")
+	run := b.shell(`ssh ops@server docker ps -a --format '{{.Names}},{{.Labels}}' | grep service.restore | grep -o 'ringside[.a-z]*run=[^,]*'`)
+	_, run, _ = strings.Cut(run, "=")
+	b.shell("ringside runs rollback " + run + " --yes --reason test")
+	b.expectData("count '>= 9000'", 1)
+}
+
+func (b bareServers) replaceParts() {
+	b.shell("sed -i s/postgres:15/postgres:16/ compose.yaml")
+	b.expect("! ringside services replace shop db --yes --reason test | cat; ringside services replace shop db --dry-run -o json | cat", "PostgreSQL 15 becomes PostgreSQL 16")
+
+	b.shell("sed -i 's/postgres:16/postgres:15/; s/max_connections=20/max_connections=30/' compose.yaml")
+	b.shell("ringside services replace shop db --yes --reason test")
+	if got := b.withData("pg 'SHOW max_connections'"); got != "30" {
+		b.Errorf("max_connections is %s, want 30", got)
+	}
+
+	b.shell("sed -i s/=30m/=45m/ traefik.compose.yaml && ringside services replace shop traefik --yes --reason test")
+	b.expect("ssh ops@server docker inspect ringside-proxy-traefik-1", "=45m")
+	b.expect("curl -sS https://shop.example", "first release")
+}
+
+func (b bareServers) keepAssets() {
+	b.shell("rm -r ../backups/*-before-restore www/assets/*; echo 'second style' >www/assets/app-2.css; echo 'second release' >www/index.html")
+	b.shell("ringside hold add shop --reason freeze")
+	b.expect("! ringside deploy shop --swap --yes", "freeze")
+	b.shell("ringside hold remove shop")
+
+	b.shell("ringside deploy shop --swap --yes")
+	b.expect("curl -fsS https://shop.example/assets/app-{1,2}.css", "first style\nsecond style")
+	b.expect("ssh ops@server curl -fsS --noproxy 127.0.0.1 127.0.0.1:1900{1,2}/assets/app-2.css", "second style\nsecond style")
+	b.expect("ls ../backups | wc -l", "2") // one was made before the migration
+}
+
+func (b bareServers) fillAndRemoveStaging(backup string) {
+	const staging = "OWNER=stage ringside --config staging.yaml "
+	b.shell(staging + "init --host ops@server --domain stage.example --environment staging --yes && " + applicationSettings + "staging.yaml")
+	b.shell(staging + "deploy stage --swap --start-missing --yes")
+	b.expect("! "+staging+"services restore stage "+backup+acceptRestore, "--from")
+	b.shell(staging + "services restore stage " + backup + " --from shop" + acceptRestore)
+	b.expectData("P=stage; count '<= 3'", 3)
+
+	b.shell(staging + "services remove stage --yes --accept remove/down")
+	b.expect("! ssh ops@server docker ps -a | grep stage && ssh ops@server docker volume ls", "stage_rows")
+	b.shell(staging + "services remove stage --delete-data --yes --accept remove/data")
+	b.shell("! ssh ops@server docker volume ls | grep stage")
+	b.expect("curl -ksS https://stage.example", "404")
+}
+
+// BenchmarkBackup compares a backup of 1 GB with pg_dump through ssh. Both end with the data on disk.
+func BenchmarkBackup(t *testing.B) {
+	b := startApplication(t)
+	b.withData(`pg 'CREATE UNLOGGED TABLE t AS SELECT n, repeat(md5(n::text), 31) FROM generate_series(1, 1000000) n'; pg VACUUM; pg CHECKPOINT`)
+	measure := func(line string) (seconds, megabytes float64) {
+		said := b.shell("rm -rf ../backups ../dump; sync; busybox time -o ../used -f '%e %M' sh -c '" + line + "' >/dev/null 2>&1 && cat ../used")
+		if _, err := fmt.Sscan(said, &seconds, &megabytes); err != nil {
+			t.Fatal(said, err)
+		}
+		return seconds, megabytes / 1024
+	}
+
+	for t.Loop() {
+		plain, _ := measure("ssh ops@server docker exec -e PGPASSWORD=hunter2 shop-db-1 pg_dump -U shop >../dump && sync ../dump")
+		ours, memory := measure("ringside services backup shop --yes")
+		t.Logf("pg_dump %.1f s; Ringside %.1f s, %.0f MB", plain, ours, memory)
+		t.ReportMetric(ours/plain, "times")
+	}
+}
