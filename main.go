@@ -22,8 +22,8 @@ func main() {
 }
 
 // startDemo starts the embedded lab fleet, in real time and with a random seed.
-func startDemo() (*demo.World, error) {
-	l, err := lab.Start(lab.Options{Speed: 1, Seed: uint64(time.Now().UnixNano())})
+func startDemo(healthy bool) (*demo.World, error) {
+	l, err := lab.Start(lab.Options{Healthy: healthy, Speed: 1, Seed: uint64(time.Now().UnixNano())})
 	if err != nil {
 		return nil, err
 	}

@@ -72,6 +72,7 @@ type params struct {
 	Signal   string         `json:"signal,omitempty"`
 	Force    bool           `json:"force,omitempty"`
 	Volumes  bool           `json:"volumes,omitempty"`
+	Start    bool           `json:"start,omitempty"`
 	Name     string         `json:"name,omitempty"`
 	NanoCPUs *int64         `json:"nano_cpus,omitempty"`
 	Memory   *int64         `json:"memory,omitempty"` // bytes
@@ -158,7 +159,7 @@ func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 		}
 	}
 	a.addFollowing(plan, engines, p)
-	if a.starts() {
+	if a.starts() || p.Start {
 		plan.Compare = &actions.Comparing{Settle: settling}
 	}
 

@@ -3,6 +3,8 @@ package containers
 import (
 	"context"
 	"errors"
+	"slices"
+	"strconv"
 	"strings"
 
 	"ringside/actions"
@@ -17,6 +19,7 @@ var limits = act{
 		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: unchanged",
 			Suggest: func(*actions.Env, []fleet.Target) string { return "" }}, // makes the console ask
 		{Name: "cpus", Check: checked(ParseCPUs), Help: "cores, such as 1.5; 0: no limit; empty: unchanged"},
+		{Name: "start", Flag: true, Default: "false", Suggest: suggestStart, Help: "then start those that are stopped"},
 	},
 	parse: func(a actions.Args, p *params) (err error) {
 		if p.NanoCPUs, err = given(a["cpus"], ParseCPUs); err != nil {
@@ -25,6 +28,7 @@ var limits = act{
 		if p.Memory, err = given(a["memory"], ParseMemory); err != nil {
 			return err
 		}
+		p.Start = a["start"] == "true"
 		if p.NanoCPUs == nil && p.Memory == nil {
 			return errors.New("specify cpus, memory, or both")
 		}
@@ -42,7 +46,7 @@ var limits = act{
 	},
 	there: never, cannot: not(removing),
 	same: func(c *docker.Container, p params) string {
-		if limitIs(c.NanoCPUs, p.NanoCPUs, c.NanoCPUs, 0) && limitIs(c.MemLimit, p.Memory, c.MemLimit, 0) {
+		if limitIs(c.NanoCPUs, p.NanoCPUs, c.NanoCPUs, 0) && limitIs(c.MemLimit, p.Memory, c.MemLimit, 0) && !p.startsAfter(c.State) {
 			return "already has these limits"
 		}
 		return ""
@@ -63,6 +67,20 @@ var limits = act{
 		}
 		return c.update(ctx, back)
 	},
+}
+
+// suggestStart proposes to start containers that have all stopped for lack of memory.
+func suggestStart(env *actions.Env, targets []fleet.Target) string {
+	shown := watched(env, targets)
+	return strconv.FormatBool(!slices.ContainsFunc(targets, func(t fleet.Target) bool {
+		c := shown[t.ID]
+		return c == nil || !c.OOM || c.State != docker.Exited
+	}))
+}
+
+// startsAfter reports whether a container in this state is started once it has its limits.
+func (p params) startsAfter(state docker.State) bool {
+	return p.Start && (state == docker.Exited || state == docker.Created)
 }
 
 func (c call) update(ctx context.Context, change docker.LimitChange) error {

@@ -88,6 +88,13 @@ func (a act) stagedSteps(plan *actions.Plan, e *docker.Engine, s seen, p params)
 		add(-s.Depth, own)
 	case "unpause":
 		add(s.Depth, own)
+	case "limits":
+		add(0, own)
+		if p.startsAfter(s.State) {
+			start := acts[slices.IndexFunc(acts, func(a act) bool { return a.verb == "start" })].step(plan, e, s, p)
+			start.Key = "start"
+			add(1, start)
+		}
 	case "start", "restart":
 		if a.verb == "restart" && s.stopsFirst() {
 			add(-s.Depth, stopForRestart(plan, e, s, p))

@@ -15,7 +15,7 @@ import (
 // so use it only for programs that are harmless with any arguments. That rules out date and
 // hostname: consider "date -s" and "hostname NAME".
 var readOnly = []string{
-	"cat *", "cut *", "df *", "dpkg-query *", "du *", "echo *", "false", "findmnt *", "free *", "getent *", "grep *", "head *", "id *",
+	"sort -h", "sort -rh", "cat *", "cut *", "df *", "dpkg-query *", "du *", "echo *", "false", "findmnt *", "free *", "getent *", "grep *", "head *", "id *",
 	"ls *", "lsblk *", "lscpu *", "lsmod", "md5sum *", "nproc *", "pgrep *", "ps *", "readlink *", "sha256sum *", "stat *",
 	"tail *", "tr *", "true", "uname *", "uptime *", "w", "wc *", "who", "whoami",
 	"date", "date -u", "dmesg", "dmesg -T", "hostname", "hostname -f", "mount", "ss -s", "ss -tlnp",

@@ -251,5 +251,5 @@ func limit(c *docker.Container) string {
 	if c.MemLimit <= 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (limit %d MiB)", c.MemLimit>>20)
+	return fmt.Sprintf(" (limit now %d MiB)", c.MemLimit>>20)
 }

@@ -44,7 +44,7 @@ func TestContainers(t *testing.T) {
 		"loop, no code": {docker.Container{State: docker.Restarting, Restarts: 14, Known: true, Started: ago(time.Second)}, "critical crash loop: 14 restarts"},
 		"loop, up":      {docker.Container{State: docker.Running, Restarts: 14, Started: ago(3 * time.Second)}, "critical crash loop: 14 restarts, up now"},
 		"long up again": {docker.Container{State: docker.Running, Restarts: 5, Started: ago(time.Hour)}, ""},
-		"oom":           {docker.Container{State: docker.Exited, OOM: true, ExitCode: 137, Finished: ago(time.Minute), MemLimit: 64 << 20}, "critical OOM-killed (limit 64 MiB)"},
+		"oom":           {docker.Container{State: docker.Exited, OOM: true, ExitCode: 137, Finished: ago(time.Minute), MemLimit: 64 << 20}, "critical OOM-killed (limit now 64 MiB)"},
 		"oom, up":       {docker.Container{State: docker.Running, OOM: true, Started: ago(time.Minute)}, "warning was OOM-killed; up again"},
 		"oom long ago":  {docker.Container{State: docker.Running, OOM: true, Started: ago(48 * time.Hour)}, ""},
 		"failed":        {docker.Container{State: docker.Exited, Known: true, ExitCode: 3, Policy: "on-failure:3", Finished: ago(time.Hour)}, "warning exited with code 3"},

@@ -207,9 +207,14 @@ func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem
 			if names := namesOf(list.Items, kind.wanted); names != nil {
 				p := add(kind.id, many(len(names), "instance "+kind.one, "instances "+kind.several), some(names), time.Time{})
 				p.Do, p.Affects = kind.do, names
-				if kind.id == "unowned" { // one at a time, since their owners may differ
-					first := list.Items[slices.IndexFunc(list.Items, Unowned)]
-					p.Advise("%s: %s", kind.do, advice.Action("instance.assign", cloud.TargetOf(c, first)).Needing("owner"))
+				if kind.id == "unowned" {
+					var all []fleet.Target
+					for _, in := range list.Items {
+						if Unowned(in) {
+							all = append(all, cloud.TargetOf(c, in))
+						}
+					}
+					p.Advise("%s: %s", kind.do, advice.Action("instance.assign", all...).Needing("owner"))
 				}
 			}
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // describeComparison returns the verdict's lines about the comparisons, and what they did not cover.
-func describeComparison(r *actions.RunRecord) (lines, uncompared []string) {
+func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompared []string) {
 	if r.Back {
 		return nil, nil
 	}
@@ -46,10 +46,10 @@ func describeComparison(r *actions.RunRecord) (lines, uncompared []string) {
 	if len(remarks) > 0 {
 		lines = append(lines, "Different from before: "+human.Few(sayWhere(remarks), 6)+".")
 	}
-	if slices.Sort(topics); topics != nil {
+	if slices.Sort(topics); listChecks && topics != nil {
 		lines = append(lines, "Compared with before: "+strings.Join(slices.Compact(topics), ", ")+".")
 	}
-	if len(asked) > 0 {
+	if listChecks && len(asked) > 0 {
 		lines = append(lines, "Asked as a user: "+human.Few(sayWhere(asked), 3)+".")
 	}
 	return lines, sayWhere(unknown)

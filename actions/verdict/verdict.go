@@ -14,14 +14,19 @@ import (
 
 // Lines returns the last lines about a run: how it left things, what was checked and what was not.
 // It is nil until the run has ended.
-func Lines(r *actions.RunRecord) []string {
+func Lines(r *actions.RunRecord) []string { return describe(r, true) }
+
+// Brief is Lines without the lists of what was checked.
+func Brief(r *actions.RunRecord) []string { return describe(r, false) }
+
+func describe(r *actions.RunRecord, listChecks bool) []string {
 	if r.Ended.IsZero() || r.Request != nil {
 		return nil
 	}
 
-	compared, uncompared := describeComparison(r)
+	compared, uncompared := describeComparison(r, listChecks)
 	lines := slices.Concat(describeTargets(r), linesFromSteps(r), compared)
-	if r.Consent.Checked != nil {
+	if listChecks && r.Consent.Checked != nil {
 		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
 	}
 

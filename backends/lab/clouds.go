@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"time"
@@ -55,6 +56,9 @@ func (l *Lab) AddClouds(f *fleet.Fleet) error {
 			o.Takes = time.Duration(float64(3*time.Second) / l.opts.Speed)
 		}
 		for _, v := range d.vms {
+			if l.opts.Healthy {
+				v.owner = cmp.Or(v.owner, "ci")
+			}
 			for n := range v.n {
 				m := cloud.Machine{Name: v.name, Size: v.size, Age: v.age, Off: v.off, Address: fmt.Sprintf("10.%d.0.%d", 64+i, 11+len(o.Machines)),
 					Tags: map[string]string{"owner": v.owner, "project": v.project}}

@@ -59,7 +59,11 @@ func (l *Lab) AddEndpoints(f *fleet.Fleet) error {
 		if err := errors.Join(err, listen(four)); err != nil {
 			return err
 		}
-		if listen(six) == nil { // this machine may have no IPv6
+		err = listen(six)
+		if err == nil && l.opts.Healthy && !s.Passthrough {
+			err = l.fronts.QUIC(six, conf, h)
+		}
+		if err == nil { // this machine may have no IPv6
 			records.Addresses = append(records.Addresses, six.Addr())
 		}
 		zone[s.host] = records

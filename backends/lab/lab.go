@@ -34,6 +34,7 @@ type Options struct {
 	Services []ServiceOptions   // services on Engines; the demo has its own
 	Releases map[string]Release // image behaviour, by "repository:tag"
 	Sites    bool               // add the demo's registries, without latency or builds; always on in the demo
+	Healthy  bool               // the demo starts without its problems
 	Seed     uint64             // the same seed gives the same IDs, logs and events
 	Speed    float64            // 1 is real time, 10 is ten times as fast, 0 freezes the simulation
 	Now      func() time.Time   // the engines' clock; nil for time.Now
@@ -86,6 +87,9 @@ func Start(o Options) (*Lab, error) {
 		}
 		if o.Swift == nil {
 			o.Swift = demoCluster()
+		}
+		if o.Healthy {
+			o.heal()
 		}
 	}
 	if o.Now == nil {

@@ -19,14 +19,17 @@ func Patched() []string {
 // back to the hosts whose reboot was due.
 func (l *Lab) Hurry(on bool) error {
 	const laggard, hung, off = "sw071", "sw089", "sw017" // see the cluster's tales
+	l.cluster.Hurry(map[bool]time.Duration{true: 300 * time.Millisecond}[on])
+	if l.opts.Healthy {
+		return nil
+	}
+
 	if on {
 		l.cluster.Stop(hung)
 		l.cluster.Stop(off)
-		l.cluster.Hurry(300 * time.Millisecond)
 		l.cluster.Delay(laggard, 0)
 		return nil
 	}
-	l.cluster.Hurry(0)
 	l.cluster.Delay(laggard, 5*time.Hour)
 	for _, spec := range l.opts.Hosts[outdatedFirst-1 : outdatedLast] {
 		l.systems[spec.Name].Runs(oldKernel)

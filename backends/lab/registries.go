@@ -163,10 +163,14 @@ func (l *Lab) startRegistries(demo bool) error {
 	for _, p := range teamImages() {
 		b := l.build(p, 0)
 		near.Push(p.repository, p.tag, b)
-		if !late[p] {
+		if !late[p] || l.opts.Healthy {
 			far.Push(p.repository, p.tag, b)
 		}
 	}
+	if l.opts.Healthy {
+		return nil
+	}
+
 	near.Push(stale.repository, stale.tag, l.build(stale, 1))
 	far.Push(onlyThere.repository, onlyThere.tag, l.build(onlyThere, 0))
 	if demo && l.opts.Speed > 0 {

@@ -59,6 +59,9 @@ func (l *Lab) AddSandboxes(f *fleet.Fleet) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range demoSandboxes {
+		if l.opts.Healthy {
+			s.left = 2 * day
+		}
 		marker := s.name + "-lease-" + s.id + "-1"
 		if e.names[marker] != nil {
 			continue
@@ -69,6 +72,9 @@ func (l *Lab) AddSandboxes(f *fleet.Fleet) error {
 			"memory": "3221225472", "price": "2", "built": "true", "awake": at(-s.age), "warned": at(s.left - min(day, (s.age+s.left)/2))}
 		if s.left < 0 {
 			lease["awake"], lease["stopped"], lease["used"] = "", at(s.left), fmt.Sprintf("%s=%.0f", at(s.left)[:7], (s.age+s.left).Hours())
+		}
+		if l.opts.Healthy {
+			delete(lease, "warned")
 		}
 		labels := part(marker)
 		for key, value := range lease {

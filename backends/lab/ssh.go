@@ -47,7 +47,7 @@ func (l *Lab) startSSH() (err error) {
 				"/etc/swiftd.conf": "[swiftd]\nbind = 0.0.0.0:6200\nworkers = 4\nlog = syslog\ndevices = /srv/node\n",
 			}}
 		for _, s := range sshStories {
-			if s.first <= i+1 && i+1 <= s.last {
+			if s.first <= i+1 && i+1 <= s.last && !l.opts.Healthy {
 				s.apply(h)
 			}
 		}

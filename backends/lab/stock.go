@@ -52,7 +52,9 @@ func (l *Lab) AddStock(f *fleet.Fleet) {
 			e.AddVolume(v)
 		}
 	}
-	fleet.FlawedBases.Set(f, fleet.Base{Name: "CVE-2024-6387", Image: flawedBase, Why: "remote code execution in sshd"})
+	if !l.opts.Healthy {
+		fleet.FlawedBases.Set(f, fleet.Base{Name: "CVE-2024-6387", Image: flawedBase, Why: "remote code execution in sshd"})
+	}
 }
 
 // demoBase returns the base of one of the team's images, or "" for any other image.

@@ -50,7 +50,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	if a.Flags.DryRun {
 		rows := planRows(j)
 		if a.Flags.Output == "table" {
-			rows = foldWaves(j.Plan, rows)
+			rows = a.shortenPlan(j.Plan, rows)
 		}
 		if err := Emit(a.Output, rows, planColumns); err != nil {
 			return err
@@ -99,19 +99,26 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 // reportEnd prints the results of a run. err is its verdict.
 func (a *App) reportEnd(ctx context.Context, j Job, rec actions.RunRecord, err error) error {
 	var out error
+	lines := verdict.Lines(&rec)
+	if a.IsBrief() {
+		lines = verdict.Brief(&rec)
+	}
+
 	if rec.Kind == hosts.RunID && !j.Undo {
 		outcomes, verdict := hosts.Outcomes(rec), strings.Join(verdict.Lines(&rec), "\n")
 		for i := range outcomes {
 			outcomes[i].Verdict = verdict
 		}
 		out = a.PrintOutcomes(outcomes)
+	} else if rows := resultRows(j, rec); a.IsBrief() && isPlainSuccess(rec, rows) && len(lines) > 0 {
+		lines[0] += " Run " + rec.ID + "."
 	} else {
-		out = a.PrintResults(resultRows(j, rec))
+		out = a.PrintResults(rows)
 	}
 	if rec.Status == actions.Sent {
 		a.Complain("run %s: %s", rec.ID, rec.Error)
 	}
-	for _, line := range verdict.Lines(&rec) {
+	for _, line := range lines {
 		fmt.Fprintln(a.Err, line)
 	}
 	a.suggest(rec)

@@ -12,7 +12,7 @@ import (
 type Flags struct {
 	Config, Output, Reason, Override, LogFile, As string
 	DryRun, Yes, ReadOnly, Ascii, NoColor         bool
-	Mouse, Detach                                 bool
+	Mouse, Detach, Verbose                        bool
 	Accept                                        AcceptFlag
 	ReadTimeout                                   time.Duration
 }

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/custom"
 	"ringside/actions/hosts"
 	"ringside/actions/present"
 	"ringside/actions/runner"
@@ -33,11 +36,12 @@ type follower struct {
 	comparing  string
 	nextWave   time.Time
 	waits      WaitLines
+	progress   progressLine
 }
 
 // newFollower returns a follower that leaves out the steps of an earlier execution.
 func newFollower(out *Output, r *runner.Runner, run string, earlier []actions.StepRecord) *follower {
-	f := &follower{out: out, runner: r, run: run, stepEnds: map[int]time.Time{}, buildLines: map[int]string{}}
+	f := &follower{out: out, runner: r, run: run, progress: progressLine{out: out}, stepEnds: map[int]time.Time{}, buildLines: map[int]string{}}
 	for _, s := range earlier {
 		f.stepEnds[s.Index] = s.Ended
 	}
@@ -57,6 +61,7 @@ func (f *follower) follow(ctx context.Context, news <-chan struct{}) (actions.Ru
 	safe.Go("wait for the run", func() { _, _ = f.runner.Wait(context.Background(), f.run); close(ended) })
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+	defer f.progress.erase()
 
 	for stop := ctx.Done(); ; {
 		select {
@@ -86,7 +91,18 @@ func (f *follower) record() actions.RunRecord {
 
 func (f *follower) printWait(rec actions.RunRecord, now time.Time) {
 	if line := f.waits.Next(rec, now); line != "" && !oneoff.Is(rec.Kind) { // its command has the screen
-		fmt.Fprintln(f.out.Err, f.out.Glyphs().Busy, line)
+		f.printProgress(rec, f.out.Glyphs().Busy+" "+line)
+	}
+}
+
+// printProgress prints a line that matters only until the next.
+func (f *follower) printProgress(rec actions.RunRecord, line string) {
+	sharesTerminal := oneoff.Is(rec.Kind) || slices.Contains(slices.Collect(maps.Values(custom.IDs)), rec.Kind)
+	switch {
+	case !f.out.IsBrief():
+		fmt.Fprintln(f.out.Err, line)
+	case !sharesTerminal:
+		f.progress.show(line)
 	}
 }
 
@@ -95,13 +111,13 @@ func (f *follower) printNews(rec actions.RunRecord) {
 	f.printBuilds(rec)
 
 	if rec.Comparing != "" && rec.Comparing != f.comparing {
-		fmt.Fprintf(f.out.Err, "%s comparing %s with before\n", f.out.Glyphs().Busy, rec.Comparing)
+		f.printProgress(rec, fmt.Sprintf("%s comparing %s with before", f.out.Glyphs().Busy, rec.Comparing))
 	}
 	f.comparing = rec.Comparing
 
 	if rec.Resting.After(f.nextWave) {
 		f.nextWave = rec.Resting
-		fmt.Fprintf(f.out.Err, "%s the next wave starts at %s\n", f.out.Glyphs().Paused, f.nextWave.Local().Format(time.TimeOnly))
+		f.printProgress(rec, fmt.Sprintf("%s the next wave starts at %s", f.out.Glyphs().Paused, f.nextWave.Local().Format(time.TimeOnly)))
 	}
 }
 
@@ -123,6 +139,12 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 		if s.Error != "" {
 			line += ": " + s.Why()
 		}
+		if isRoutine := sign != g.Warn && s.Error == "" && len(s.Output) == 0; isRoutine {
+			f.printProgress(rec, line)
+			continue
+		}
+
+		f.progress.erase()
 		fmt.Fprintln(f.out.Err, line)
 		if rec.Kind == hosts.RunID || oneoff.Is(rec.Kind) || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
 			continue // the output is available from "ringside runs show"
@@ -145,13 +167,14 @@ func (f *follower) printBuilds(rec actions.RunRecord) {
 	for _, s := range rec.Steps {
 		if n := len(s.Output); s.Target.Kind == fleet.KindBuild && s.Status == actions.Running && n > 0 && s.Output[n-1] != f.buildLines[s.Index] {
 			f.buildLines[s.Index] = s.Output[n-1]
-			fmt.Fprintf(f.out.Err, "%s %4s  %s\n", f.out.Glyphs().Busy, kit.Age(time.Since(s.Started)), s.Output[n-1])
+			f.printProgress(rec, fmt.Sprintf("%s %4s  %s", f.out.Glyphs().Busy, kit.Age(time.Since(s.Started)), s.Output[n-1]))
 		}
 	}
 }
 
 // halt cancels a run, or interrupts it and lets its running steps finish.
 func (f *follower) halt(cause error) {
+	f.progress.erase()
 	if errors.Is(cause, errCancelled) {
 		f.runner.Cancel(f.run)
 		f.out.Complain("cancelling run %s; press ctrl-c again to quit now", f.run)
@@ -177,6 +200,7 @@ const followPace = 500 * time.Millisecond
 // A signal only ends the watching.
 func (a *App) Follow(ctx context.Context, rec actions.RunRecord) error {
 	f := newFollower(a.Output, nil, rec.ID, nil)
+	defer f.progress.erase()
 	for f.printNews(rec); rec.Alive; f.printNews(rec) {
 		f.printWait(rec, time.Now())
 		_ = retry.Sleep(ctx, followPace) // the reading fails too
@@ -193,6 +217,7 @@ func (a *App) Follow(ctx context.Context, rec actions.RunRecord) error {
 		rec = now
 	}
 
+	f.progress.erase()
 	if rec.Unfinished() {
 		rec.Status = actions.Interrupted
 	}

@@ -182,7 +182,7 @@ func asks(c actions.Confirm) string {
 func (w *Output) printPlan(j Job) {
 	fmt.Fprintf(w.Err, "%s\n", j.title())
 	g := w.Glyphs()
-	for _, r := range foldWaves(j.Plan, planRows(j)) {
+	for _, r := range w.shortenPlan(j.Plan, planRows(j)) {
 		sign := map[string]string{"block": g.Bad, "warn": g.Warn, "note": g.Bullet}[r.Level]
 		if sign == "" {
 			sign = g.More

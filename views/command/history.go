@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions"
 	"ringside/actions/present"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
@@ -154,7 +155,28 @@ func findSubjects(a *cli.App, names []string) (subjects []string, err error) {
 	return timeline.Around(f, subjects), nil
 }
 
+// joinRuns drops the entry for the end of a run that went well, and adds its result to the start.
+func joinRuns(entries []timeline.Entry) (joined []timeline.Entry) {
+	starts := map[string]int{}
+	for _, e := range entries {
+		start, hasStart := starts[e.Run]
+		switch {
+		case e.Kind != timeline.Run:
+		case e.Verb != timeline.Ended:
+			starts[e.Run] = len(joined)
+		case hasStart && e.Value == string(actions.Succeeded):
+			joined[start].Text += ": " + e.Value
+			continue
+		}
+		joined = append(joined, e)
+	}
+	return joined
+}
+
 func printEntries(a *cli.App, entries []timeline.Entry) error {
+	if a.IsBrief() {
+		entries = joinRuns(entries)
+	}
 	if a.Flags.Output == "table" {
 		now := time.Now()
 		styles := map[string]kit.Style{"critical": cli.BadStyle, "warning": cli.WarnStyle, "cleared": cli.GoodStyle}

@@ -33,23 +33,21 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.SetErr(a.Err)
 	globalFlags(a, root)
 	root.Flags().BoolVar(&a.Flags.Mouse, "mouse", a.Embedded != nil, "use the mouse in the console: click selects, double click opens, the wheel scrolls")
-	root.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Monitor and manage:"}, &cobra.Group{ID: "set", Title: "Set up:"})
-	root.AddCommand(cli.Grouped("look", statusCommand(a), openCommand(a), historyCommand(a), handover(a))...)
+	root.AddCommand(statusCommand(a), openCommand(a), historyCommand(a), handover(a))
 	for _, s := range a.Entries() {
-		root.AddCommand(cli.Grouped("act", s.Commands()...)...)
+		root.AddCommand(s.Commands()...)
 	}
-	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), ackCommand(a), doCommand(a), servecli.Command(a), installscli.TestCommand(a))...)
+	root.AddCommand(runsCommand(a), holdCommand(a), ackCommand(a), doCommand(a), servecli.Command(a), installscli.TestCommand(a))
 	if cost, _, err := root.Find([]string{"cost"}); err == nil { // one noun for two systems
 		cost.AddCommand(sandboxescli.Cost(a))
 	}
-	root.AddCommand(cli.Grouped("set", initCommand(a), checkCommand(a), teamcli.Command(a), schemaCommand(a))...)
+	root.AddCommand(initCommand(a), checkCommand(a), teamcli.Command(a), schemaCommand(a))
 	if a.Options.Extra != nil {
-		root.AddCommand(cli.Grouped("set", a.Options.Extra(a, tree))...)
+		root.AddCommand(a.Options.Extra(a, tree))
 	}
-	root.SetCompletionCommandGroupID("set")
-	root.SetHelpCommandGroupID("look")
 	root.AddCommand(versionCommand(a), man(a, root))
 	root.AddCommand(topics()...)
+	groupByJob(root)
 	spell(root)
 	root.SetArgs(familiar(root, a.Options.Args))
 	return root
@@ -66,6 +64,7 @@ func globalFlags(a *cli.App, root *cobra.Command) {
 	f.Var(&a.Flags.Accept, "accept", "pass only the warnings with these `KEYS`, or none; any other stops the plan")
 	f.StringVar(&a.Flags.Override, "override", "", "override a blocking guard and record `WHY`")
 	f.StringVar(&a.Flags.As, "as", "", "your `NAME`, recorded when you use a shared login (default: $RINGSIDE_USER, or taken from the SSH key)")
+	f.BoolVar(&a.Flags.Verbose, "verbose", false, "on a terminal, also print each step and each check that passed")
 	f.BoolVar(&a.Flags.ReadOnly, "read-only", false, "allow no changes")
 	f.BoolVar(&a.Flags.Ascii, "ascii", false, "plain ASCII, no line drawing")
 	f.BoolVar(&a.Flags.NoColor, "no-color", false, "no colours (same as NO_COLOR)")

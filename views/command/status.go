@@ -19,9 +19,9 @@ import (
 
 func statusCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Summarise the fleet and list its problems", Args: cobra.NoArgs,
-		Long: `Read the whole fleet once and print a table for each system, then the same problems
-that the console shows. The exit code is 3 if a source did not answer. Other problems
-do not affect it.`,
+		Long: `Read the whole fleet once and print the same problems that the console shows. A pipe or
+--verbose also gets a table for each system. The exit code is 3 if a source did not
+answer. Other problems do not affect it.`,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
 			a.HostList.Wait = present.WaitIfOld
 			f, err := a.Load()
@@ -39,7 +39,7 @@ do not affect it.`,
 			for _, s := range a.Entries() {
 				sections = append(sections, s.Status(snap))
 			}
-			if err := printSections(a, append(sections, a.ProblemSection(snap.Problems))); err != nil {
+			if err := printStatus(a, snap, sections); err != nil {
 				return err
 			}
 			if unwatched := f.Unwatched(); unwatched != nil && a.Flags.Output == "table" && a.IsTerminal(a.Err) { // cron would mail it
@@ -50,6 +50,22 @@ do not affect it.`,
 			}
 			return nil
 		})}
+}
+
+// printStatus gives people the problems, and then only the systems that were not read completely.
+func printStatus(a *cli.App, snap *screen.Snapshot, sections []cli.Section) error {
+	problems := a.ProblemSection(snap.Problems)
+	readSomething := slices.ContainsFunc(sections, func(s cli.Section) bool { return len(s.Rows) > 0 })
+	if !a.IsBrief() || !readSomething {
+		return printSections(a, append(sections, problems))
+	}
+
+	partial := slices.DeleteFunc(slices.Clone(sections), func(s cli.Section) bool { return !s.Partial })
+	if len(problems.Rows)+len(partial) == 0 {
+		a.Printf("%s No problems. --verbose shows each system.\n", a.Glyphs().Good)
+		return nil
+	}
+	return printSections(a, append([]cli.Section{problems}, partial...))
 }
 
 // printSections prints a table for each section that has rows, or all rows as one list.

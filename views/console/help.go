@@ -15,7 +15,7 @@ import (
 // openHelp shows the keys for the current view.
 func (ms *menus) openHelp() tea.Cmd {
 	scopes := ms.nav.room().Scopes()
-	rows := helpRows(ms.o.Keys, scopes, ms.plans.whyDisabled)
+	rows := helpRows(slices.DeleteFunc(ms.o.Keys.In(scopes...), func(b keymap.Binding) bool { return !fleetCanUse(ms.o.Fleet, b) }), ms.plans.whyDisabled)
 	for i, c := range ms.typed.ownCommands(ms.nav.selection()) {
 		if i == 0 {
 			rows = slices.Insert(rows, 0, helpRow{text: "your commands"})
@@ -29,10 +29,10 @@ func (ms *menus) openHelp() tea.Cmd {
 type helpRow struct{ keys, text, why string }
 
 // helpRows lists a view's bindings, with a heading for each scope.
-func helpRows(keys *keymap.Map, scopes []keymap.Scope, disabled func(keymap.ID) string) []helpRow {
+func helpRows(bindings []keymap.Binding, disabled func(keymap.ID) string) []helpRow {
 	var rows []helpRow
 	last := keymap.Scope("")
-	for _, b := range keys.In(scopes...) {
+	for _, b := range bindings {
 		if b.Scope != last {
 			rows = append(rows, helpRow{text: string(b.Scope)})
 			last = b.Scope

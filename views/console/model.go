@@ -105,7 +105,7 @@ func (m *model) Init() tea.Cmd {
 		cmds = append(cmds, m.toasts.show(screen.Toast{Text: n}))
 	}
 	switch {
-	case m.o.Tour == nil:
+	case m.o.Tour == nil, m.o.Tour.WithoutCard:
 	case m.o.Tour.Unattended:
 		m.play(nil)
 	case m.o.Open == "":

@@ -235,7 +235,7 @@ func TestHelpOfThePlace(t *testing.T) {
 	r.press("?")
 	kittest.Within(t, r.dialogs.list[0].View(78, 22), 78, 22)
 	kittest.Within(t, r.dialogs.list[0].View(138, 38), 138, 38)
-	rows := helpRows(r.o.Keys, r.home.Scopes(), func(id keymap.ID) string {
+	rows := helpRows(r.o.Keys.In(r.home.Scopes()...), func(id keymap.ID) string {
 		if id == keymap.ActStop {
 			return "it is stopped"
 		}

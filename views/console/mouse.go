@@ -53,7 +53,7 @@ func (m *model) mouse(msg tea.MouseMsg) tea.Cmd {
 	case top == nil && clicked && e.Y < above:
 		names, _ := m.tabNames()
 		if i := tabAt(names, e.X); i >= 0 && e.Y == above-1 {
-			return m.nav.show(i)
+			return m.nav.jump(m.nav.listed()[i].Name)
 		}
 		return nil
 	case top == nil && clicked && e.Y == above && m.nav.room().Striped():

@@ -29,6 +29,11 @@ type navigation struct {
 
 func (n *navigation) room() *screen.Room { return n.rooms[n.at] }
 
+// listed returns the rooms that have a tab.
+func (n *navigation) listed() []*screen.Room {
+	return slices.DeleteFunc(slices.Clone(n.rooms), func(r *screen.Room) bool { return r.Unused && r != n.room() })
+}
+
 // selection returns the targets for an action.
 func (n *navigation) selection() []fleet.Target { return n.room().Selection() }
 
@@ -92,7 +97,7 @@ func (n *navigation) jump(name string) tea.Cmd {
 func (n *navigation) goBack() tea.Cmd {
 	closed := n.room().Back()
 	visitIsOver := n.visiting && !n.room().Strip().Over
-	if (closed && !visitIsOver) || len(n.back) == 0 {
+	if isHome := n.at == 0; isHome || (closed && !visitIsOver) || len(n.back) == 0 {
 		return nil
 	}
 	last := n.back[len(n.back)-1]

@@ -65,6 +65,7 @@ func (o *printed) addLine(line string) {
 type outputMsg struct {
 	of    *printed
 	lines []string
+	total int // of the lines ever printed
 	ended bool
 }
 
@@ -90,6 +91,7 @@ func (o *printed) await() tea.Msg {
 		msg.lines = []string{fmt.Sprintf("(%d earlier lines are not kept)", o.dropped)}
 	}
 	msg.lines = slices.Concat(msg.lines, o.lines)
+	msg.total = o.dropped + len(o.lines)
 	return msg
 }
 

@@ -75,7 +75,7 @@ func TestPictures(t *testing.T) {
 	c := &camera{t: t, Session: ptytest.Open(t, ptytest.Options{Env: append(state(t), "TZ=UTC")}, binary(t), "demo")}
 	c.See("RINGSIDE")
 	time.Sleep(time.Second)
-	c.escape()                   // the welcome card
+	c.Press("n")                 // the fleet with problems
 	time.Sleep(20 * time.Second) // wait for silent BMCs to time out and graphs to fill
 	c.still("home", "Home: the fleet's problems, and a pane for each system", "crash loop", "118 of 120")
 

@@ -71,7 +71,7 @@ func (tc *typedCommands) run(words []string) tea.Cmd {
 			ctx, stop := signal.NotifyContext(life, os.Interrupt)
 			defer stop()
 			err := shell.RunOnTerminal(ctx, words, in, out)
-			if errors.As(err, new(*exec.ExitError)) { // the console is about to cover its message
+			if isOwn := words[0] == "do"; isOwn && err == nil || errors.As(err, new(*exec.ExitError)) { // the console is about to cover its message
 				fmt.Fprint(out, "press enter to return ")
 				_, _ = bufio.NewReader(in).ReadString('\n')
 			}
@@ -90,13 +90,19 @@ func (tc *typedCommands) run(words []string) tea.Cmd {
 	d := newOutputDialog(sanitize.Line(advice.Quote(maskWords(words))), tc.o.Keys, usage, stop)
 	d.run = func(out io.Writer) (screen.Request, int) { return shell.Run(ctx, words, out, width) }
 	tc.outputs = append(tc.outputs, d)
+	if isJournal(words) {
+		return tc.dialogs.open(newJournalDialog(d, words), nil)
+	}
 	return tc.dialogs.open(d, nil)
 }
 
 // stopClosed ends the commands whose output is no longer shown, whichever key closed it.
 func (tc *typedCommands) stopClosed() {
 	tc.outputs = slices.DeleteFunc(tc.outputs, func(d *outputDialog) bool {
-		closed := !slices.ContainsFunc(tc.dialogs.list, func(shown dialog) bool { return shown.Overlay == d })
+		closed := !slices.ContainsFunc(tc.dialogs.list, func(shown dialog) bool {
+			journal, isJournal := shown.Overlay.(*journalDialog)
+			return shown.Overlay == d || isJournal && journal.outputDialog == d
+		})
 		if closed {
 			d.stop()
 		}

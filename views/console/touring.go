@@ -23,8 +23,9 @@ type touring struct {
 	stop    context.CancelFunc
 	loop    bool // restart after the last scene
 
-	caption tour.Caption  // accessed only by Update
-	seen    chan struct{} // signals that a key has dismissed the last frame
+	// Only Update touches these.
+	caption tour.Caption
+	next    chan struct{} // nil unless the tour waits for the presenter
 }
 
 // cue is a request from the tour to Update.
@@ -37,7 +38,7 @@ type cue struct {
 func (m *model) play(scenes []tour.Scene) {
 	m.stopTour() // the previous tour may still be resetting the fleet
 	ctx, cancel := context.WithCancel(m.life)
-	t := &touring{post: m.post, sources: m.o.Set, stop: cancel, loop: scenes == nil, seen: make(chan struct{}, 1)}
+	t := &touring{post: m.post, sources: m.o.Set, stop: cancel, loop: scenes == nil}
 	m.touring, m.stopTour = t, cancel
 	if len(scenes) == 1 {
 		m.nextScene = 1 + slices.Index(m.o.Tour.Scenes, scenes[0])
@@ -56,15 +57,7 @@ func (m *model) play(scenes []tour.Scene) {
 // takeOver handles a user's key or click during a tour. The key itself is dropped, because
 // it could go to a plan that the tour has partly confirmed.
 func (m *model) takeOver() tea.Cmd {
-	t := m.touring
-	if t.caption.Over {
-		select {
-		case t.seen <- struct{}{}:
-		default:
-		}
-		return nil
-	}
-	t.stop()
+	m.touring.stop()
 	m.touring = nil
 	return m.toasts.show(screen.Toast{Text: "Over to you. " + cardKey + " reopens the card."})
 }
@@ -72,7 +65,7 @@ func (m *model) takeOver() tea.Cmd {
 func (t *touring) cue(do func(*model) tea.Cmd) { t.post(cue{t, do}) }
 
 func (t *touring) Say(c tour.Caption) {
-	t.cue(func(*model) tea.Cmd { t.caption = c; return nil })
+	t.cue(func(*model) tea.Cmd { t.caption, t.next = c, nil; return nil })
 }
 
 func (t *touring) Send(msg tea.Msg) {
@@ -122,14 +115,22 @@ func (t *touring) Look(ctx context.Context) (tour.Sight, error) {
 	}
 }
 
-func (t *touring) End(ctx context.Context, hold bool) {
-	if hold {
-		t.cue(func(*model) tea.Cmd { t.caption.Over = true; return nil })
-		select {
-		case <-t.seen:
-		case <-ctx.Done():
-		}
+func (t *touring) AwaitSpace() <-chan struct{} {
+	next := make(chan struct{})
+	t.cue(func(*model) tea.Cmd { t.next = next; return nil })
+	return next
+}
+
+func (t *touring) advance() {
+	if t.next != nil {
+		close(t.next)
+		t.next = nil
 	}
+}
+
+func (t *touring) Quit() { t.cue((*model).leave) }
+
+func (t *touring) End() {
 	t.cue(func(m *model) tea.Cmd {
 		if t.caption = (tour.Caption{Text: "That was the tour. It starts again in a moment."}); !t.loop {
 			m.touring = nil
@@ -140,12 +141,12 @@ func (t *touring) End(ctx context.Context, hold bool) {
 
 // title replaces the header while a tour plays.
 func (t *touring) title(theme *kit.Theme, w int) string {
-	c, left, right := t.caption, " "+theme.Title.Paint("RINGSIDE")+"  ", "any key takes over"
+	c, left, right := t.caption, " "+theme.Title.Paint("RINGSIDE")+"  ", "esc takes over"
 	if c.Of > 1 {
 		left += theme.Dim.Paint(fmt.Sprintf("tour %d/%d  ", c.At, c.Of))
 	}
-	if c.Over {
-		right = "press any key for the card"
+	if t.next != nil && !t.loop {
+		right = "space: next  " + right
 	}
 	return kit.Join(left+theme.Strong.Paint(c.Title), " "+theme.Key.Paint(right)+" ", w, theme.Glyph.Ellipsis)
 }

@@ -38,6 +38,10 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 			m.stopTour()
 			return m.leave()
 		}
+		if key.String() == "space" {
+			m.touring.advance()
+			return nil
+		}
 		return m.takeOver()
 	}
 	m.trail.add(fmt.Sprintf("%T", msg))

@@ -142,24 +142,27 @@ func risk(environment string) int {
 func (m *model) tabs() string {
 	t := m.display.look.Theme
 	names, room := m.tabNames()
+	at := slices.Index(m.nav.listed(), m.nav.room())
 	going := ""
 	if m.overview.running > 0 {
 		sign := fmt.Sprintf("%s %d", t.Glyph.Busy, m.overview.running)
 		going = t.Busy.Paint(kit.Longest([]string{t.Glyph.Busy + " " + human.Count(m.overview.running, "run") + " active ", sign}, m.display.w-room))
 	}
-	return kit.Join(t.Tabs(names, m.nav.at, min(room, m.display.w)), going, m.display.w, t.Glyph.Ellipsis)
+	return kit.Join(t.Tabs(names, at, min(room, m.display.w)), going, m.display.w, t.Glyph.Ellipsis)
 }
 
 // tabNames returns the rooms' labels and their total width.
 func (m *model) tabNames() (names []string, room int) {
-	names, keys := make([]string, len(m.nav.rooms)), make([]string, len(m.nav.rooms))
-	for i, r := range m.nav.rooms {
+	rooms := m.nav.listed()
+	names, keys := make([]string, len(rooms)), make([]string, len(rooms))
+	for i, r := range rooms {
 		keys[i] = m.o.Keys.Key(keymap.GoTo(r.Name))
 		names[i] = strings.TrimSpace(keys[i] + " " + r.Title)
 		room += kit.Width(names[i]) + 2
 	}
 	if room > m.display.w {
-		keys[m.nav.at], names, room = names[m.nav.at], keys, 0
+		at := slices.Index(rooms, m.nav.room())
+		keys[at], names, room = names[at], keys, 0
 		for _, k := range names {
 			room += kit.Width(k) + 2
 		}
@@ -187,7 +190,9 @@ func (m *model) hints() string {
 		if !typing {
 			pairs = nil
 			for _, b := range m.o.Keys.Hints(scopes...) {
-				pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)
+				if fleetCanUse(m.o.Fleet, b) {
+					pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)
+				}
 			}
 		}
 		help := "" // omitted while typing, when the help key is just a character
@@ -200,6 +205,15 @@ func (m *model) hints() string {
 		*h = hintLine{slices.Clone(scopes), typing, m.display.w, t, kit.Join(" "+t.Keys(m.display.w-2-kit.Width(help), pairs...), help, m.display.w, "")}
 	}
 	return m.hinted.text
+}
+
+// fleetCanUse reports whether the fleet has the system that a key needs.
+func fleetCanUse(f *fleet.Fleet, b keymap.Binding) bool {
+	needsBMC := []keymap.ID{keymap.ActOn, keymap.ActOff, keymap.ActForce, keymap.ActCycle, keymap.ActReset, keymap.ActBoot, keymap.ActIdentify, keymap.SerialConsole}
+	if slices.Contains(needsBMC, b.ID) || b.ID == keymap.ShowMap && b.Scope == keymap.Power {
+		return slices.ContainsFunc(f.Hosts, func(h fleet.Host) bool { return h.BMC != nil })
+	}
+	return true
 }
 
 // layers draws dialogs and toasts over the frame.

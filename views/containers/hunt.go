@@ -50,7 +50,7 @@ func (l *logs) seek(ahead bool) tea.Cmd {
 		return nil
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
-	h := &hunt{cancel: cancel, match: kit.Matching(l.query), touch: l.s.touch, ahead: ahead}
+	h := &hunt{cancel: cancel, match: kit.Matching(l.Query), touch: l.s.touch, ahead: ahead}
 	l.hunt = h
 	items, engines, from := l.items(), l.s.engines, make([]time.Time, len(l.streams))
 	for i, st := range l.streams {

@@ -42,7 +42,7 @@ func TestAgainstTheLab(t *testing.T) {
 	l.Engine("one").Stop()
 	r.Await("the loss", "does not answer", "stale")
 	l.Engine("one").Start()
-	pane := r.screen.top().(*logs).pane
+	pane := r.screen.top().(*logs).Pane
 	r.Until("the return", func() bool {
 		notes := map[string]bool{}
 		for _, line := range pane.Lines() {

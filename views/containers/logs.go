@@ -13,6 +13,7 @@ import (
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/lists"
 )
 
 // Limits for a log pane, and the amount of history it loads initially.
@@ -28,11 +29,8 @@ type logs struct {
 	s       *Screen
 	streams []*stream
 	service string // the target key of the service whose live release it follows, or ""
-	pane    *kit.LogPane
-	prompt  kit.Prompt
-	only    string
-	query   string
-	w, h    int
+	lists.Log
+	w, h int
 
 	asked   int       // sequence number of the latest request for older lines
 	waiting bool      // that request is in flight
@@ -78,8 +76,8 @@ func (s *Screen) openLogs(items []*item) tea.Cmd {
 }
 
 func (s *Screen) newLogs(items []*item) *logs {
-	l := &logs{s: s, pane: kit.NewLogPane(logLines, logBytes)}
-	l.pane.SetTimes(kit.TimesClock)
+	l := &logs{s: s, Log: lists.Log{Pane: kit.NewLogPane(logLines, logBytes)}}
+	l.Pane.SetTimes(kit.TimesClock)
 	for _, it := range items {
 		l.streams = append(l.streams, &stream{item: it, chosen: identityOf(it), silent: it.src.entry.Err != nil})
 	}
@@ -137,7 +135,7 @@ func (l *logs) merged() bool { return len(l.streams) > 1 || l.service != "" }
 
 // refresh collects the lines that the followers have read since the last tick.
 func (l *logs) refresh() tea.Cmd {
-	l.pane.Now = l.s.now()
+	l.Pane.Now = l.s.now()
 	for _, st := range l.streams {
 		var lines []kit.LogLine
 		if st.follower != nil {
@@ -200,7 +198,7 @@ func (l *logs) look(st *stream) (notes []kit.LogLine) {
 // append adds a container's lines, labelled with its name if logs are merged.
 func (l *logs) append(st *stream, lines []kit.LogLine) {
 	if len(lines) > 0 {
-		l.pane.Append(l.named(st, lines))
+		l.Pane.Append(l.named(st, lines))
 	}
 }
 
@@ -214,18 +212,14 @@ func (l *logs) named(st *stream, lines []kit.LogLine) []kit.LogLine {
 }
 
 func (l *logs) scopes() []keymap.Scope { return []keymap.Scope{keymap.Logs, keymap.Movement} }
-func (l *logs) typing() bool           { return l.prompt.Typing() }
+func (l *logs) typing() bool           { return l.Prompt.Typing() }
 func (l *logs) key(msg tea.Msg) tea.Cmd {
-	return l.prompt.Key(msg)
+	return l.Prompt.Key(msg)
 }
 
 func (l *logs) do(id keymap.ID) tea.Cmd {
-	if first, last := l.pane.Ends(); l.query != "" && !l.whole && (id == keymap.Previous && first || id == keymap.Next && last && l.apart) {
+	if first, last := l.Pane.Ends(); l.Query != "" && !l.whole && (id == keymap.Previous && first || id == keymap.Next && last && l.apart) {
 		return l.seek(id == keymap.Next)
-	}
-	if move, ok := logMoves[id]; ok {
-		move(l.pane)
-		return nil
 	}
 	look := l.s.look
 	switch id {
@@ -233,60 +227,40 @@ func (l *logs) do(id keymap.ID) tea.Cmd {
 		if l.apart {
 			l.clear()
 			l.follow()
-			l.pane.SetFollow(true)
+			l.Pane.SetFollow(true)
 		} else {
-			l.pane.SetFollow(!l.pane.Following())
+			l.Pane.SetFollow(!l.Pane.Following())
 		}
 	case keymap.Search:
-		l.prompt.Open(look.Theme, kit.PromptOptions{Title: "search", Hint: "text or regular expression", Value: l.query, Live: l.pane.Search,
-			Enter: l.search,
-			Esc:   func() { l.query = ""; l.pane.Search("") }})
-	case keymap.Filter:
-		l.prompt.Open(look.Theme, kit.PromptOptions{Title: "only", Hint: "text or regular expression, !not", Value: l.only, Live: l.pane.Only,
-			Enter: func(q string) (tea.Cmd, error) { l.only = q; l.pane.Only(q); return nil, nil },
-			Esc:   func() { l.only = ""; l.pane.Only("") }})
+		l.AskSearch(look.Theme, l.search)
 	case keymap.Since:
-		l.prompt.Open(look.Theme, kit.PromptOptions{Title: "since", Hint: "10m, 2h, 14:05, 2006-01-02 15:04", Enter: l.since})
+		l.Prompt.Open(look.Theme, kit.PromptOptions{Title: "since", Hint: "10m, 2h, 14:05, 2006-01-02 15:04", Enter: l.since})
 	case keymap.Earlier:
 		return l.earlier()
 	case keymap.Save:
-		return saveLog(l.fileName(), l.pane.Lines())
+		return l.Save(l.fileName())
 	case keymap.Copy:
 		return l.copy()
+	default:
+		l.Do(look.Theme, id)
 	}
 	return nil
 }
 
 // search searches the loaded lines and, if none match, the rest of the log.
 func (l *logs) search(query string) (tea.Cmd, error) {
-	l.query = query
+	l.Query = query
 	l.again()
-	l.pane.Search(query)
-	if l.pane.Matches() == "none" {
+	l.Pane.Search(query)
+	if l.Pane.Matches() == "none" {
 		return l.seek(false), nil
 	}
 	return nil, nil
 }
 
-var logMoves = map[keymap.ID]func(*kit.LogPane){
-	keymap.Up:       func(p *kit.LogPane) { p.Move(-1) },
-	keymap.Down:     func(p *kit.LogPane) { p.Move(1) },
-	keymap.PageUp:   func(p *kit.LogPane) { p.Page(-1) },
-	keymap.PageDown: func(p *kit.LogPane) { p.Page(1) },
-	keymap.First:    func(p *kit.LogPane) { p.Jump(false) },
-	keymap.Last:     func(p *kit.LogPane) { p.Jump(true) },
-	keymap.Left:     func(p *kit.LogPane) { p.Scroll(-1) },
-	keymap.Right:    func(p *kit.LogPane) { p.Scroll(1) },
-	keymap.Next:     func(p *kit.LogPane) { p.Next(1) },
-	keymap.Previous: func(p *kit.LogPane) { p.Next(-1) },
-	keymap.Wrap:     func(p *kit.LogPane) { p.SetWrap(!p.Wrapped()) },
-	keymap.Times:    func(p *kit.LogPane) { p.SetTimes((p.Times() + 1) % (kit.TimesAge + 1)) },
-	keymap.Streams:  func(p *kit.LogPane) { p.SetStreams((p.Streams() + 1) % (kit.StreamsErr + 1)) },
-}
-
 // clear drops all lines.
 func (l *logs) clear() {
-	l.pane.Clear()
+	l.Pane.Clear()
 	for _, st := range l.streams {
 		st.oldest = time.Time{}
 	}
@@ -296,27 +270,19 @@ func (l *logs) clear() {
 // back cancels a running search. If there is none, it clears the filter or, failing that,
 // the query.
 func (l *logs) back() bool {
-	switch {
-	case l.hunt != nil:
-		l.hunt.cancel(errStopped)
-	case l.only != "":
-		l.only = ""
-		l.pane.Only("")
-	case l.query != "":
-		l.query = ""
-		l.pane.Search("")
-	default:
-		return false
+	if l.hunt == nil {
+		return l.Back()
 	}
+	l.hunt.cancel(errStopped)
 	return true
 }
 
 func (l *logs) copy() tea.Cmd {
 	var first []screen.Clip
-	if top, ok := l.pane.Top(); ok {
+	if top, ok := l.Pane.Top(); ok {
 		first = append(first, screen.Clip{Key: "t", Title: "top line", Lines: []string{top.Text}})
 	}
-	first = append(first, screen.Clip{Key: "a", Title: "visible lines", Lines: []string{l.pane.Visible()}, Long: true})
+	first = append(first, screen.Clip{Key: "a", Title: "visible lines", Lines: []string{l.Pane.Visible()}, Long: true})
 	return l.s.copyMenu(l.items(), first...)
 }
 
@@ -332,9 +298,9 @@ func (l *logs) looking() map[string][]string { return nil }
 
 func (l *logs) restyle() {
 	theme := l.s.look.Theme
-	l.pane.Restyle(theme)
-	l.pane.SetFormat(l.s.logFormat())
-	l.prompt.Restyle(theme)
+	l.Pane.Restyle(theme)
+	l.Pane.SetFormat(l.s.logFormat())
+	l.Prompt.Restyle(theme)
 	styles := []kit.Style{theme.Link, theme.Good, theme.Warn, theme.Unknown, theme.Focus, theme.Off}
 	for i, st := range l.streams {
 		st.style = styles[i%len(styles)]
@@ -343,7 +309,7 @@ func (l *logs) restyle() {
 
 func (l *logs) resize(w, h int) {
 	l.w, l.h = w, h
-	l.pane.Resize(w, max(1, h-2))
+	l.Pane.Resize(w, max(1, h-2))
 }
 
 // view renders a header naming the containers, the log, and a status line.
@@ -352,11 +318,11 @@ func (l *logs) view() string {
 	if l.w <= 0 || l.h <= 0 {
 		return ""
 	}
-	l.pane.Empty = "no lines yet"
-	if l.pane.Len() > 0 {
-		l.pane.Empty = fmt.Sprintf("no match in %d loaded lines; [ loads older ones, esc or m shows all", l.pane.Len())
+	l.Pane.Empty = "no lines yet"
+	if l.Pane.Len() > 0 {
+		l.Pane.Empty = fmt.Sprintf("no match in %d loaded lines; [ loads older ones, esc or m shows all", l.Pane.Len())
 	}
-	out := l.head(theme) + "\n" + l.pane.View() + "\n" + l.prompt.Line(theme, l.w, l.foot(theme))
+	out := l.head(theme) + "\n" + l.Pane.View() + "\n" + l.Prompt.Line(theme, l.w, l.foot(theme))
 	if l.h < 3 {
 		return strings.Join(kit.Lines(out, l.w, l.h), "\n")
 	}
@@ -379,14 +345,14 @@ func (l *logs) foot(theme *kit.Theme) string {
 	switch {
 	case l.apart:
 		left = " showing older lines; f jumps to live"
-	case !l.pane.Following():
+	case !l.Pane.Following():
 		left = ""
 	}
-	if st := l.pane.Status(); st != "" {
+	if st := l.Pane.Status(); st != "" {
 		left += "  " + st
 	}
-	right := human.Count(l.pane.Len(), "line") + " "
-	if n := l.pane.Shown(); n != l.pane.Len() {
+	right := human.Count(l.Pane.Len(), "line") + " "
+	if n := l.Pane.Shown(); n != l.Pane.Len() {
 		right = fmt.Sprintf("%d of %s", n, right)
 	}
 	if l.hunt != nil {
@@ -398,7 +364,7 @@ func (l *logs) foot(theme *kit.Theme) string {
 	return theme.Dim.Paint(kit.Join(left, " "+right, l.w, theme.Glyph.Ellipsis))
 }
 
-func (l *logs) cursor() *tea.Cursor { return l.prompt.Cursor(l.h - 1) }
+func (l *logs) cursor() *tea.Cursor { return l.Prompt.Cursor(l.h - 1) }
 
 func (l *logs) fileName() string {
 	name := l.streams[0].item.c.Name

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +12,6 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
-	"ringside/backends/base/secrets"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -53,8 +50,8 @@ const (
 
 // earlier loads the lines before each container's oldest loaded line.
 func (l *logs) earlier() tea.Cmd {
-	if l.pane.Len() >= logLines {
-		return screen.Error(fmt.Sprintf("%d lines loaded (the maximum): press @ to jump to a time", l.pane.Len()))
+	if l.Pane.Len() >= logLines {
+		return screen.Error(fmt.Sprintf("%d lines loaded (the maximum): press @ to jump to a time", l.Pane.Len()))
 	}
 	return l.ask(time.Time{}, func(ctx context.Context, e engine, it *item, until time.Time) (past, error) {
 		return readBefore(ctx, e, it.c, until)
@@ -69,7 +66,7 @@ func (l *logs) since(text string) (tea.Cmd, error) {
 	}
 	beyond := l.apart && at.After(l.end)
 	if !beyond && !slices.ContainsFunc(l.streams, func(st *stream) bool { return st.oldest.IsZero() || st.oldest.After(at) }) {
-		l.pane.Seek(at)
+		l.Pane.Seek(at)
 		return nil, nil
 	}
 	return l.from(at), nil
@@ -88,7 +85,7 @@ func (l *logs) edge(st *stream) time.Time {
 	if at.IsZero() {
 		at = l.s.now()
 	}
-	if first, ok := l.pane.First(); ok && first.At.After(at) { // older ones were dropped
+	if first, ok := l.Pane.First(); ok && first.At.After(at) { // older ones were dropped
 		at = first.At
 	}
 	return at
@@ -142,7 +139,7 @@ func (l *logs) update(msg tea.Msg) tea.Cmd {
 		return nil
 	}
 	l.waiting = false
-	n := l.pane.Len()
+	n := l.Pane.Len()
 	switch room := logLines - n; {
 	case l.apart && !m.since.IsZero() && m.total() == 0 && m.err == nil:
 		return screen.Notice("no lines since that time")
@@ -152,15 +149,15 @@ func (l *logs) update(msg tea.Msg) tea.Cmd {
 		l.addPast(m)
 	}
 	if !m.since.IsZero() {
-		l.pane.Seek(m.since)
+		l.Pane.Seek(m.since)
 	}
 	found := !l.goal.IsZero()
 	if found {
-		l.pane.SeekMatch(l.goal)
+		l.Pane.SeekMatch(l.goal)
 		l.goal = time.Time{}
 		l.again()
 	}
-	switch n = l.pane.Len() - n; {
+	switch n = l.Pane.Len() - n; {
 	case m.err != nil:
 		return screen.Error(strings.ReplaceAll(m.err.Error(), "\n", "; "))
 	case found || l.apart && !m.since.IsZero():
@@ -184,8 +181,8 @@ func (m older) total() (n int) {
 
 // addPast inserts lines before the loaded ones.
 func (l *logs) addPast(m older) {
-	top, _ := l.pane.Top()
-	first, _ := l.pane.First()
+	top, _ := l.Pane.Top()
+	first, _ := l.Pane.First()
 	var lines []kit.LogLine
 	for i, st := range l.streams {
 		mine := m.parts[i].lines
@@ -200,9 +197,9 @@ func (l *logs) addPast(m older) {
 		lines = append(lines, l.named(st, mine)...)
 	}
 	slices.SortStableFunc(lines, byTime)
-	l.pane.Prepend(lines)
+	l.Pane.Prepend(lines)
 	if top.At.Equal(first.At) && m.since.IsZero() {
-		l.pane.Page(-1)
+		l.Pane.Page(-1)
 	}
 }
 
@@ -228,7 +225,7 @@ func (l *logs) showPast(m older) {
 	}
 	lines = lines[:min(len(lines), logLines-1)]
 	l.end = lines[len(lines)-1].At
-	l.pane.Append(append(lines, kit.LogLine{At: lines[len(lines)-1].At, Note: true,
+	l.Pane.Append(append(lines, kit.LogLine{At: lines[len(lines)-1].At, Note: true,
 		Text: fmt.Sprintf("end of the %d loaded lines; f jumps to live", len(lines))}))
 }
 
@@ -301,59 +298,4 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 		}
 	}
 	return time.Time{}, errors.New("not a time; use 10m, 2h, 3d, 14:05 or 2006-01-02")
-}
-
-// saveLog writes lines to a new file in the working directory.
-func saveLog(name string, lines []kit.LogLine) tea.Cmd {
-	return func() tea.Msg {
-		path, err := writeLog(name, lines)
-		if err != nil {
-			return screen.Toast{Bad: true, Text: "could not save the log: " + err.Error()}
-		}
-		return screen.Toast{Text: fmt.Sprintf("%s saved to %s", human.Count(len(lines), "line"), path)}
-	}
-}
-
-// writeLog creates a file that only its owner can read. If the name is taken, it picks
-// another rather than overwrite the file.
-func writeLog(name string, lines []kit.LogLine) (path string, err error) {
-	name = strings.Map(func(r rune) rune {
-		if r == '-' || r == '.' || r == '_' || r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z' {
-			return r
-		}
-		return '_'
-	}, name)
-	base, ext := strings.TrimSuffix(name, filepath.Ext(name)), filepath.Ext(name)
-	var f *os.File
-	for n := 1; ; n++ {
-		path = name
-		if n > 1 {
-			path = fmt.Sprintf("%s-%d%s", base, n, ext)
-		}
-		if path, err = filepath.Abs(path); err != nil {
-			return "", err
-		}
-		f, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, os.ErrExist) || n == 100 {
-			return "", err
-		}
-	}
-	var b strings.Builder
-	for _, l := range lines {
-		b.WriteString(l.At.UTC().Format("2006-01-02T15:04:05.000000000Z"))
-		for _, part := range []struct {
-			text string
-			on   bool
-		}{{l.Source, l.Source != ""}, {"stderr", l.Err}, {"ringside:", l.Note}, {l.Text, true}} {
-			if part.on {
-				b.WriteString(" " + part.text)
-			}
-		}
-		b.WriteByte('\n')
-	}
-	_, err = f.WriteString(secrets.Mask(b.String()))
-	return path, errors.Join(err, f.Close())
 }

@@ -62,7 +62,7 @@ func (l *logs) followService() {
 		}
 	}
 
-	l.pane.Append([]kit.LogLine{{At: l.s.now(), Note: true, Text: "live now: " + strings.Join(names, ", ")}})
+	l.Pane.Append([]kit.LogLine{{At: l.s.now(), Note: true, Text: "live now: " + strings.Join(names, ", ")}})
 	l.restyle()
 	l.follow()
 }

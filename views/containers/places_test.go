@@ -13,6 +13,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/lists"
 )
 
 func TestListKeys(t *testing.T) {
@@ -258,7 +259,7 @@ func TestOlderLines(t *testing.T) {
 	r := newRobot(t, newWorld(), f, 80, 30)
 	r.screen.Show("container/" + idOf("web-blue"))
 	r.Press("l")
-	pane := r.screen.top().(*logs).pane
+	pane := r.screen.top().(*logs).Pane
 	r.Until("the tail", func() bool { return pane.Len() == logTail })
 	r.Press("[")
 	if got := pane.Len(); got < logTail+pastChunk || got > 3000 {
@@ -354,7 +355,7 @@ func TestSaveWritesNothingOver(t *testing.T) {
 	lines := []kit.LogLine{{At: noon, Text: "one"}, {At: noon, Source: "web", Err: true, Text: "two"}, {At: noon, Note: true, Text: "restarted"}}
 	var paths []string
 	for range 2 {
-		p, err := writeLog("../web:注 1.log", lines)
+		p, err := lists.WriteLog("../web:注 1.log", lines)
 		if err != nil {
 			t.Fatal(err)
 		}

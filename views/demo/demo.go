@@ -5,10 +5,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,20 +38,21 @@ func Holds(held map[fleet.Target]string) (out []actions.Hold) {
 	return out
 }
 
-// Start starts a World.
-type Start func() (*World, error)
+// Start starts a World, with or without its problems.
+type Start func(healthy bool) (*World, error)
 
 // Command runs any command, or the console, against a new World. It is a cli.Options.Extra.
 func (start Start) Command(a *cli.App, root func(*cli.App) *cobra.Command) *cobra.Command {
-	d := demo{a, start, root}
+	d := demo{outer: a, start: start, root: root}
 	return &cobra.Command{Use: "demo [COMMAND...]", Short: "Try everything on a simulated fleet: no setup, no network",
 		Long: `Start a simulated two-site fleet that serves the Docker API, IPMI and Redfish.
 Open the console on it, or run a command against it, such as
 ringside demo containers list.
 
-The console offers six scenes to try, one key each. --tour plays them
-all, in a loop, until you press a key. The mouse is on; --mouse=false turns
-it off.
+The console starts on a healthy fleet, and offers scenes that each break one
+thing. Space advances a scene. --tour plays them all by itself, in a loop.
+A command gets a fleet with many problems. The mouse is on; --mouse=false
+turns it off.
 
 Its runs are stored in a temporary directory that is removed on exit.`,
 		DisableFlagParsing: true, // flags belong to the command that follows
@@ -63,7 +66,13 @@ type demo struct {
 	outer *cli.App
 	start Start
 	root  func(*cli.App) *cobra.Command
+
+	healthy   bool
+	restarted bool // the user has asked for this fleet
 }
+
+// errOtherFleet ends a console whose user wants the troubled fleet in place of the healthy one, or the reverse.
+var errOtherFleet = errors.New("the demo starts again")
 
 func (d demo) run(c *cobra.Command, args []string) error {
 	for _, arg := range args {
@@ -80,7 +89,15 @@ func (d demo) run(c *cobra.Command, args []string) error {
 			return c.Help()
 		}
 	}
-	return d.execute(c.Context(), args, d.outer.Out, d.outer.Err)
+
+	command, _, unknown := c.Root().Find(args)
+	opensConsole := unknown == nil && command == c.Root()
+	for d.healthy = opensConsole; ; d.healthy = !d.healthy {
+		if err := d.execute(c.Context(), args, d.outer.Out, d.outer.Err); err != errOtherFleet {
+			return err
+		}
+		d.restarted = true
+	}
 }
 
 // execute runs a command line against a new World.
@@ -90,29 +107,38 @@ func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer)
 		return cli.WithCode(err)
 	}
 	defer os.RemoveAll(dir)
-	w, err := d.start()
+	w, err := d.start(d.healthy)
 	if err != nil {
 		return cli.WithCode(err)
 	}
-	w.Dir, w.Command, w.Holds = dir, "ringside demo", Holds(w.Held)
-	w.History = lastNight(w.Fleet, time.Now())
+	w.Dir, w.Command = dir, "ringside demo"
+	if !d.healthy {
+		w.Holds = Holds(w.Held)
+		w.History = lastNight(w.Fleet, time.Now())
+	}
 	inner := d.outer.Nested(args, &w.Embedded)
 	inner.Out, inner.Err, inner.Shutdown.Closers = out, errOut, append(inner.Shutdown.Closers, w.Close)
 	mika := &colleague{app: inner}
 	w.Team = mika
 	root := d.root(inner)
 	unattended := root.Flags().Bool("tour", false, "play the tour unattended; press any key to take over")
+	var wantsOther atomic.Bool
 	w.Console = func(o *console.Options) error {
 		if o.ReadOnly && *unattended {
 			return cli.Usagef("--tour changes the demo fleet, so it cannot be used with --read-only")
 		}
-		mika.console, mika.absent = o.Env, *unattended
+		mika.console, mika.absent = o.Env, d.healthy
 		if o.Banner, o.Extra = "demo", w.Extra; w.Faults != nil && !o.ReadOnly {
-			o.Tour = newScript(o, *w.Faults, *unattended)
+			o.Tour = newScript(o, *w.Faults, d.healthy, func() { wantsOther.Store(true) })
+			o.Tour.Unattended = *unattended && !d.restarted
+			o.Tour.WithoutCard = d.restarted && !d.healthy
 		}
 		return nil
 	}
-	return cmp.Or(root.ExecuteContext(ctx), inner.Close())
+	if err := cmp.Or(root.ExecuteContext(ctx), inner.Close()); err != nil || !wantsOther.Load() {
+		return err
+	}
+	return errOtherFleet
 }
 
 // complete delegates completion to the command that follows "demo".

@@ -34,19 +34,19 @@ func incident(p *player) {
 		return i >= 0
 	})
 	p.Console.Point(alert)
-	p.rest(1000 * ms)
+	p.pause()
 
 	p.say("<", "shows what changed before it: somebody stopped the daemon.")
 	p.press("<")
-	p.rest(1600 * ms)
+	p.pause()
 	p.send(tea.KeyPressMsg{Code: tea.KeyEscape})
 
 	p.say("J", "plans the cure of any problem, or shows where to look.")
 	p.Console.Point(alert)
 	p.press("J")
-	p.follow(p.confirm(700*ms), actions.Succeeded)
+	p.follow(p.confirm(), actions.Succeeded)
 	p.Console.Refresh(survey.Name)
-	p.rest(400 * ms)
+	p.say("", "The daemon runs again.")
 }
 
 func resetDaemon(p *player) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -21,6 +22,7 @@ type player struct {
 	*stage
 	ctx     context.Context
 	caption tour.Caption
+	readBy  time.Time // when an audience has read the caption
 	err     error
 }
 
@@ -31,10 +33,36 @@ const (
 )
 
 func (p *player) say(key, text string) {
-	if p.err == nil {
+	if p.rest(time.Until(p.readBy)); p.err == nil {
 		p.caption.Key, p.caption.Text = key, text
 		p.Console.Say(p.caption)
+		p.readBy = time.Now().Add(p.readingTime())
 	}
+}
+
+// readingTime allows for 200 words a minute, and a look at the screen.
+func (p *player) readingTime() time.Duration {
+	return time.Second + time.Duration(len(strings.Fields(p.caption.Text)))*300*time.Millisecond
+}
+
+// pause waits for the presenter. Without one, it gives the audience time to read.
+func (p *player) pause() {
+	if p.err != nil {
+		return
+	}
+	var limit <-chan time.Time
+	if p.unattended {
+		limit = time.After(p.readingTime())
+	}
+
+	select {
+	case <-p.Console.AwaitSpace():
+	case <-limit:
+	case <-p.ctx.Done():
+		p.err = p.ctx.Err()
+	}
+	p.Console.Say(p.caption)
+	p.readBy = time.Time{}
 }
 
 func (p *player) send(msg tea.Msg) {
@@ -43,7 +71,6 @@ func (p *player) send(msg tea.Msg) {
 	}
 }
 
-// rest gives viewers time to read.
 func (p *player) rest(d time.Duration) {
 	if p.err != nil {
 		return
@@ -92,9 +119,9 @@ func (p *player) plan() *actions.Plan {
 
 // confirm gives viewers time to read the plan, then confirms it and returns the ID of its
 // run.
-func (p *player) confirm(read time.Duration) (run string) {
+func (p *player) confirm() (run string) {
 	plan := p.plan()
-	if p.rest(read); p.err != nil {
+	if p.pause(); p.err != nil {
 		return ""
 	}
 	if plan.Blocked() {

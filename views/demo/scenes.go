@@ -19,13 +19,13 @@ import (
 // script lists the tour's scenes in order. Each scene's key, except p and i, triggers the same
 // action in the normal console.
 var script = []scene{
+	{"X", "Shut down the wrong host", "the plan shows what would break", shutdown, web},
 	{"s", "Swap web under load", "8 requests a second, none fail", swap, web},
 	{"d", "Ship a bad release", "it rolls back automatically", badRelease, web},
 	{"p", "Pull the plug on a server", "one cause, not a flood of alarms", powerLoss, server},
 	{"y", "Copy a release to Shanghai", "only the missing layers are sent", copyRelease, shanghai},
 	{"i", "Trace an alert to its cause", "what changed, and the cure", incident, racks},
 	{"W", "Reboot forty hosts", "in waves that no user notices", maintain, racks},
-	{"X", "Shut down the wrong host", "the plan shows what would break", shutdown, web},
 }
 
 // Names used in the scenes. All of them exist in the lab's demo fleet.
@@ -43,30 +43,26 @@ var (
 	web, server, shanghai, racks = &set{resetWeb}, &set{resetServer}, &set{resetShanghai}, &set{resetRacks}
 )
 
-const ms = time.Millisecond
-
 func swap(p *player) {
 	p.send(screen.Go{Screen: "services", Subject: p.service().Key(), Open: "detail"})
 	p.say("", "Users are on BLUE. GREEN has the new release and no traffic yet.")
-	p.rest(900 * ms)
+	p.pause()
 	p.say("s", "plans the swap. In production you confirm by typing the name.")
 	p.press("s")
-	run := p.confirm(800 * ms)
+	run := p.confirm()
 	p.say("", "Watch the failed request count as the graph changes colour.")
 	p.follow(run, actions.Succeeded)
 	p.say("", "Every user moved to GREEN. BLUE stays up in case you want it back.")
-	p.rest(1100 * ms)
 }
 
 func badRelease(p *player) {
 	p.send(screen.Go{Screen: "services", Subject: p.service().Key(), Open: "detail"})
 	p.say("D", "deploys and swaps. "+badVersion+" passes its health check, but it has a bug.")
 	p.send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{p.service()}, Args: actions.Args{"image": badVersion, "swap": "true"}})
-	run := p.confirm(900 * ms)
+	run := p.confirm()
 	p.say("", "Watch the failures row as users arrive. No one presses a key.")
 	p.follow(run, actions.Failed)
 	p.say("", "Ringside saw the errors and moved users back within seconds.")
-	p.rest(1800 * ms)
 }
 
 func powerLoss(p *player) {
@@ -86,24 +82,24 @@ func powerLoss(p *player) {
 	})
 	p.Console.Point(cause)
 	p.say("", "One line names the cause. Its effects are listed underneath.")
-	p.rest(1600 * ms)
+	p.pause()
 	p.say("U", "powers it on from here. Ringside waits for the BMC to confirm.")
 	p.press("U")
-	p.follow(p.confirm(500*ms), actions.Succeeded)
+	p.follow(p.confirm(), actions.Succeeded)
 	p.say("", unplugged+" is booting. Swift's alarm clears once its node answers again.")
-	p.rest(400 * ms)
 }
 
 func copyRelease(p *player) {
+	p.Faults.Unpush("shanghai", repository, newVersion)
+	p.Console.Refresh("registry/" + p.sync().Name)
 	p.send(screen.Go{Screen: "registries", Subject: p.sync().Key()})
 	p.say("y", "copies the missing tags over a slow link.")
 	p.send(screen.Act{Action: "sync.run", Targets: []fleet.Target{p.sync()}, Args: actions.Args{"only": repository + ":" + newVersion}})
-	run := p.confirm(500 * ms)
+	run := p.confirm()
 	p.send(tea.KeyPressMsg{Code: tea.KeyEscape})
 	p.say("esc", "sends a run to the background. Only missing layers are sent.")
 	p.follow(run, actions.Succeeded)
 	p.say("", "Shanghai has "+repository+":"+newVersion+" now, with the same digest.")
-	p.rest(800 * ms)
 }
 
 func maintain(p *player) {
@@ -111,18 +107,16 @@ func maintain(p *player) {
 	for _, name := range p.Faults.Patched {
 		hosts = append(hosts, p.host(name))
 	}
-	p.Console.Clear()
 	p.send(screen.Go{Screen: "power"})
 	p.say("W", "reboots forty hosts. Ringside picks the waves from Swift's rings.")
 	if resetServer(p); p.err == nil { // a node of another zone that is down would pause the run
 		p.err = p.Faults.Hurry(true)
 	}
 	p.send(screen.Act{Action: "hosts.maintain", Targets: hosts, Args: actions.Args{"wave": "14", "single-first": "false", "error-suppression": "0s"}})
-	run := p.confirm(800 * ms)
+	run := p.confirm()
 	p.say("", "Each wave waits for its boots and for replication. Watch the zeros.")
 	p.follow(run, actions.Succeeded)
 	p.say("", "Forty hosts have rebooted, and no user noticed.")
-	p.rest(1200 * ms)
 }
 
 func shutdown(p *player) {
@@ -132,16 +126,16 @@ func shutdown(p *player) {
 	}
 	p.send(screen.Go{Screen: "power", Subject: hosts[len(hosts)-1].Key()})
 	p.say("X", "shuts down three hosts. The plan first shows what would break.")
+	p.wait("Swift to be read", func() bool { return p.nodeUp(doomed[0]) })
 	p.send(screen.Act{Action: "power.off", Targets: hosts, Args: actions.Args{}})
 	if plan := p.plan(); p.err == nil && !plan.Blocked() {
 		p.err = errors.New("the shutdown was not blocked")
 	}
 	p.until("the safe hosts", func(s tour.Sight) bool { return s.Safe })
-	p.rest(2200 * ms)
+	p.pause()
 	p.say("enter", "keeps only the safe hosts. We stop here: nothing was run.")
 	p.enter()
 	p.until("the smaller plan", func(s tour.Sight) bool { return s.Plan != nil && !s.Plan.Blocked() })
-	p.rest(1100 * ms)
 }
 
 // resetWeb restores the original release of each colour, with users on BLUE. Deploys can
@@ -204,12 +198,7 @@ func resetRacks(p *player) {
 	}
 }
 
-func resetShanghai(p *player) {
-	if p.idle(p.sync()); p.err == nil {
-		p.Faults.Unpush("shanghai", repository, newVersion)
-		p.Console.Refresh("registry/" + p.sync().Name)
-	}
-}
+func resetShanghai(p *player) { p.idle(p.sync()) }
 
 // reread refreshes a host's BMC and Swift, so that the audience need not wait for the next
 // poll.

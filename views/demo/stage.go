@@ -33,18 +33,32 @@ type Faults struct {
 	Patched  []string
 }
 
-// newScript returns the tour for a console.
-func newScript(o *console.Options, faults Faults, unattended bool) *tour.Script {
+// newScript returns the tour for a console. Its last scene calls changeFleet, and ends the console.
+func newScript(o *console.Options, faults Faults, healthy bool, changeFleet func()) *tour.Script {
 	var own sync.Map
-	s := &tour.Script{Unattended: unattended, Owns: func(run string) bool { _, ok := own.Load(run); return ok }}
+	s := &tour.Script{Owns: func(run string) bool { _, ok := own.Load(run); return ok }}
 	for _, x := range script {
 		s.Scenes = append(s.Scenes, tour.Scene{Key: x.Key, Title: x.Title, Promise: x.Promise})
 	}
+	other := tour.Scene{Key: "n", Title: "Take over after a bad night", Promise: "a fleet full of problems to cure"}
+	if !healthy {
+		other.Title, other.Promise = "Start again", "on the healthy fleet"
+	}
+	s.Scenes = append(s.Scenes, other)
+
 	s.Play = func(ctx context.Context, c tour.Console, chosen []tour.Scene, failed func(error)) {
-		t := &stage{Console: c, own: &own, Faults: faults, Env: o.Env, Registry: o.Registry, Runner: o.Runner}
+		if slices.Equal(chosen, []tour.Scene{other}) {
+			changeFleet()
+			c.Quit()
+			return
+		}
+
+		t := &stage{Console: c, own: &own, Faults: faults, Env: o.Env, Registry: o.Registry, Runner: o.Runner, unattended: chosen == nil}
 		var scenes []scene
 		for _, x := range chosen {
-			scenes = append(scenes, script[slices.Index(s.Scenes, x)])
+			if x != other {
+				scenes = append(scenes, script[slices.Index(s.Scenes, x)])
+			}
 		}
 		if scenes == nil {
 			t.Loop(ctx, failed)
@@ -65,6 +79,8 @@ type stage struct {
 	Env      *actions.Env
 	Registry *actions.Registry
 	Runner   console.Runner
+
+	unattended bool
 }
 
 // Play plays the scenes in order and resets what they changed. The reset runs in the
@@ -89,20 +105,21 @@ func (t *stage) Play(ctx context.Context, scenes []scene) error {
 	}
 	for i, s := range scenes {
 		p.caption = tour.Caption{Title: s.Title, At: i + 1, Of: len(scenes)}
+		t.Console.Clear()
 		if i == 0 || scenes[i-1].set != s.set {
 			if resets[s.set] == nil {
 				reset(s.set)
 			}
-			p.say("", s.Title+": "+s.Promise+".")
-			t.Console.Clear()
+			t.Console.Say(p.caption)
 			await(s.set)
 		}
 		if s.play(p); p.err != nil {
 			break
 		}
+		p.pause()
 		last := i == len(scenes)-1
 		if last {
-			t.Console.End(ctx, len(scenes) == 1)
+			t.Console.End()
 		}
 		if last || scenes[i+1].set != s.set {
 			reset(s.set)

@@ -151,7 +151,11 @@ func (p *pane) height(w int) (good, want int) {
 		list++
 	}
 	if list > 0 && p.Why {
-		list++
+		longest := 1
+		for _, r := range p.Rows[:min(len(p.Rows), 10)] { // more rows than that fill the pane anyway
+			longest = max(longest, len(wrapWhy(r.Why, w)))
+		}
+		list += min(longest, whyLines)
 	}
 	want = 2 + max(list, 1)
 	if p.Chart != nil {
@@ -199,20 +203,29 @@ func (p *pane) hidden() int {
 
 // listHeight returns the height available for the list, including its heading.
 func (p *pane) listHeight() int {
-	h := p.h - 2 - len(p.picture)
-	if p.says() != "" {
-		h--
-	}
-	return h
+	return p.h - 2 - len(p.picture) - len(p.says())
 }
 
-// says returns the explanation line below the list.
-func (p *pane) says() string {
-	i := p.table.Cursor()
-	if !p.Why || p.h-len(p.picture) < 4 || i < 0 || i >= len(p.shown) {
-		return ""
+// whyLines is the most that an explanation may take from the list.
+const whyLines = 3
+
+func wrapWhy(why string, paneWidth int) []string { return kit.Wrap(why, max(10, paneWidth-5)) }
+
+// says returns the explanation below the list. It ends with the advice, so a long one loses its middle.
+func (p *pane) says() []string {
+	i, most := p.table.Cursor(), min(whyLines, p.h-len(p.picture)-3)
+	if !p.Why || most < 1 || i < 0 || i >= len(p.shown) || p.shown[i].Why == "" {
+		return nil
 	}
-	return p.shown[i].Why
+
+	lines := wrapWhy(p.shown[i].Why, p.w)
+	switch extra := len(lines) - most; {
+	case most == 1 || p.Chart != nil:
+		return []string{p.shown[i].Why}
+	case extra > 0:
+		return slices.Replace(lines, 0, extra+1, strings.Join(lines[:extra+1], " "))
+	}
+	return lines
 }
 
 func (p *pane) restyle(l screen.Look) {
@@ -236,8 +249,10 @@ func (p *pane) view() cell {
 	switch {
 	case len(p.shown) > 0 && p.listHeight() > 0:
 		lines = append(lines[:len(lines):len(lines)], strings.Split(p.table.View(), "\n")[p.hidden():]...)
-		if why := p.says(); why != "" && p.focus {
-			lines = append(lines, p.theme.Dim.Paint(kit.Fit("   "+why, p.w-2, false, p.theme.Glyph.Ellipsis)))
+		for _, why := range p.says() {
+			if p.focus {
+				lines = append(lines, p.theme.Dim.Paint(kit.Fit("   "+why, p.w-2, false, p.theme.Glyph.Ellipsis)))
+			}
 		}
 	case p.Chart == nil:
 		lines = []string{"  " + p.theme.Dim.Paint(kit.Cut(cmp.Or(p.Empty, nothingKnown), p.w-4, p.theme.Glyph.Ellipsis))}

@@ -145,7 +145,7 @@ func (p *LogPane) rows(i int) int {
 	if len(e.text) <= w { // text is never wider than its length in bytes
 		return 1
 	}
-	return p.laid.get(e.text).rows(w)
+	return p.laid.get(e.text).rows()
 }
 
 // fitLayouts invalidates the cached layouts if the width has changed.

@@ -86,8 +86,8 @@ func FuzzCutting(f *testing.F) {
 				l := laid{text: s}
 				l.wrapAt(w)
 				var rows strings.Builder
-				for r := range l.rows(w) {
-					from, to := l.row(r, w)
+				for r := range l.rows() {
+					from, to := l.row(r)
 					rows.WriteString(s[from:to])
 				}
 				if rows.String() != s {

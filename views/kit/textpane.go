@@ -177,7 +177,7 @@ func (p *TextPane) rows(line int) int {
 	if !p.wrap {
 		return 1
 	}
-	return p.laid.get(p.lines[line]).rows(max(1, p.w))
+	return p.laid.get(p.lines[line]).rows()
 }
 
 // settle clamps the scroll position, so that there are no empty rows after the end.

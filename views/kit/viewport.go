@@ -61,43 +61,49 @@ func (p place) above(q place) bool {
 type laid struct {
 	text   string
 	plain  bool
-	starts []int  // row offsets, if the line is wrapped and not plain
+	starts []int  // row offsets, nil if the line is plain and fits
 	spans  []span // the line's own styles
 	marks  []span // search matches
 	used   int    // frame in which it was last drawn
 }
 
-// wrapAt computes the row offsets for width w.
+// wrapAt computes the row offsets for width w. It breaks only a word that takes more than half a row.
 func (l *laid) wrapAt(w int) {
 	l.starts = nil
-	if l.plain = plain(l.text); l.plain {
+	if l.plain = plain(l.text); l.plain && len(l.text) <= w {
 		return
 	}
+
 	l.starts = append(l.starts, 0)
-	used := 0
+	used, word, wordWidth := 0, 0, 0
 	for i := 0; i < len(l.text); {
-		n, c := unit(l.text[i:])
-		if used+c > w && used > 0 {
-			l.starts = append(l.starts, i)
-			used = 0
+		n, c := 1, 1
+		if !l.plain {
+			n, c = unit(l.text[i:])
 		}
+		if used+c > w && used > 0 {
+			if wordWidth+c > w/2 {
+				word, wordWidth = i, 0
+			}
+			l.starts = append(l.starts, word)
+			used = wordWidth
+		}
+
 		used += c
-		i += n
+		wordWidth += c
+		if i += n; l.text[i-1] == ' ' {
+			word, wordWidth = i, 0
+		}
 	}
 }
 
-// rows returns the line's height when wrapped at w.
-func (l *laid) rows(w int) int {
-	if l.plain {
-		return max(1, (len(l.text)+w-1)/w)
-	}
-	return len(l.starts)
-}
+// rows returns the line's height when wrapped.
+func (l *laid) rows() int { return max(1, len(l.starts)) }
 
 // row returns the byte range of row r.
-func (l *laid) row(r, w int) (from, to int) {
-	if l.plain {
-		return min(r*w, len(l.text)), min((r+1)*w, len(l.text))
+func (l *laid) row(r int) (from, to int) {
+	if l.starts == nil {
+		return 0, len(l.text)
 	}
 	to = len(l.text)
 	if r+1 < len(l.starts) {
@@ -131,10 +137,7 @@ func (l *laid) window(left, w int) (pad, from, to int, more bool) {
 // it visible, given the current offset left.
 func (l *laid) find(m span, wrap bool, w, left int) (row, scroll int) {
 	if wrap {
-		if l.plain {
-			return m.from / w, left
-		}
-		return sort.SearchInts(l.starts, m.from+1) - 1, left
+		return max(0, sort.SearchInts(l.starts, m.from+1)-1), left
 	}
 	column := Width(l.text[:m.from])
 	if end := column + Width(l.text[m.from:m.to]); column < left || end > left+w-1 {
@@ -150,7 +153,7 @@ func (l *laid) find(m span, wrap bool, w, left int) (row, scroll int) {
 func (l *laid) draw(b *strings.Builder, t *Theme, p drawing) {
 	pad, from, to, more := 0, 0, 0, false
 	if p.wrap {
-		from, to = l.row(p.row, p.w)
+		from, to = l.row(p.row)
 	} else if pad, from, to, more = l.window(p.left, p.w); more {
 		pad, from, to, _ = l.window(p.left, p.w-1)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions/impact"
 	"ringside/backends/bmc"
+	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -136,6 +137,13 @@ func findingCell(s *Screen, it *item) kit.Cell {
 
 // columns returns the columns for a fleet that has BMCs, SSH addresses or both.
 func (l *list) columns() []lists.Column[*Screen, *item] {
+	columns := slices.DeleteFunc(slices.Clone(columns), func(c lists.Column[*Screen, *item]) bool {
+		fills := func(h fleet.Host) bool {
+			return (c.Key != "site" || h.Site != "") && (c.Key != "rack" || h.Rack != "") && (c.Key != "tags" || len(h.Tags) > 0)
+		}
+		all := l.s.snap.Fleet.Hosts
+		return len(all) > 0 && !slices.ContainsFunc(all, fills)
+	})
 	if len(l.s.snap.Reports) == 0 {
 		return columns
 	}
@@ -169,10 +177,13 @@ func (l *list) columns() []lists.Column[*Screen, *item] {
 			out = append(out, c)
 		}
 	}
-	return append(out,
+	priority := 1
+	if l.powered { // most such hosts are not read over SSH
+		priority = 4
+	}
+	return append(append(out, meterColumns(priority)...),
 		brief(kit.Column{Key: "kernel", Title: "KERNEL", Min: 14, Want: 20, Priority: 4}, func(b hosts.Brief) string { return b.Kernel }),
 		brief(kit.Column{Title: "UP", Min: 4, Want: 4, Right: true, Priority: 4}, func(b hosts.Brief) string { return b.Up }),
-		brief(kit.Column{Key: "disk", Title: "DISK", Min: 8, Want: 14, Priority: 4}, func(b hosts.Brief) string { return b.Disk }),
 		brief(kit.Column{Title: "LINKS", Min: 10, Want: 12, Priority: 6}, func(b hosts.Brief) string { return b.Links }))
 }
 

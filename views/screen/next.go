@@ -10,6 +10,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
 )
 
@@ -31,7 +32,6 @@ var failedDisk = regexp.MustCompile(`^swift/([^/]+)/disk/([^/]+)/`)
 // cures are the actions on a problem's own subject, by the start of its ID.
 var cures = []struct{ problem, does, action string }{
 	{"docker/dead/", "remove", "container.remove"},
-	{"docker/loop/", "stop", "container.stop"},
 	{"docker/unhealthy/", "restart", "container.restart"},
 	{"docker/oom/", "raise limit", "container.limits"},
 	{"docker/exited/", "start", "container.start"},
@@ -41,6 +41,9 @@ var cures = []struct{ problem, does, action string }{
 
 // NextStep returns what one key does about a problem.
 func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
+	if evidence, isFirst := all.evidenceFor(f, p); isFirst {
+		return evidence
+	}
 	if _, state := brokenUnit(p); unitCures[state] != "" {
 		return NextStep{unitCures[state], Act{Action: "units." + unitCures[state], Targets: Concerned(f, p)}}
 	}
@@ -75,6 +78,26 @@ func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
 		return NextStep{"logs", Logs{p.Subject}}
 	}
 	return NextStep{Looks, all.Inspect(p)}
+}
+
+var fullDisk = regexp.MustCompile(`^ssh///` + survey.KindDisk + `/(nearly-full|full|inodes)(/.*)/[^/]+$`)
+
+// evidenceFor returns what to look at, for a problem whose cure depends on an unknown cause.
+func (all Systems) evidenceFor(f *fleet.Fleet, p impact.Problem) (NextStep, bool) {
+	id := membersOf(p)[0].ID
+	switch disk := fullDisk.FindStringSubmatch(id); {
+	case disk != nil:
+		measure := []string{"du", "-xh", "-d", "3", disk[2]}
+		if disk[1] == "inodes" {
+			measure = append(measure, "--inodes")
+		}
+		command := advice.Advice{Command: "hosts run", Targets: Concerned(f, p)}.Argv()
+		return NextStep{"what fills it", Command(append(command, "--", advice.Quote(measure)+" | sort -rh | head -n 20"))}, true
+	case strings.HasPrefix(id, "ssh///"+survey.KindMarker+"/"), // the marker may be right, and the configuration wrong
+		strings.HasPrefix(id, "bmc/") && p.Advice != nil && p.Advice.Command == "check":
+		return NextStep{Looks, all.Inspect(p)}, true
+	}
+	return NextStep{}, false
 }
 
 // Inspect returns the request that shows more about a problem.

@@ -34,6 +34,7 @@ type Strip struct {
 type Room struct {
 	Screen      // the screen whose page is showing
 	Name, Title string
+	Unused      bool // the fleet has nothing for it, so it has a tab only while it is open
 
 	screens []Screen
 	joined  map[string]string // the screen of each system that has none of its own
@@ -76,6 +77,9 @@ func (all Systems) Rooms(home Screen, runs []Screen, touch func()) (out []*Room)
 		if screens := live[p.Name]; len(screens) > 0 {
 			r := NewRoom(p.Name, screens...)
 			r.Screen, r.joined = screens[max(0, slices.IndexFunc(screens, func(s Screen) bool { return s.Name() == first[p.Name] }))], joined
+			isOurs := func(y System) bool { return y.Room == p.Name }
+			isUsed := func(y System) bool { return isOurs(y) && len(y.Sources)+len(y.Checks) > 0 }
+			r.Unused = slices.ContainsFunc(all, isOurs) && !slices.ContainsFunc(all, isUsed)
 			out = append(out, r)
 		}
 	}

@@ -179,6 +179,7 @@ sys/class/net/eth0/bonding_slave/mii_status:up
 sys/class/net/eth1/bonding_slave/mii_status:%s
 sys/class/net/eth1/bonding_slave/link_failure_count:%d
 proc/mounts:/dev/md0 / ext4 rw 0 0
+sys/devices/system/cpu/online:0-7
 proc/loadavg:1.42 1.31 1.18 2/412 9120
 proc/meminfo:MemTotal: 67108864 kB
 proc/meminfo:MemAvailable: 41943040 kB

@@ -23,6 +23,7 @@ type Carried struct {
 	Engine     bool               `json:"engine"` // Docker runs there
 
 	Load            []float64 `json:"load"` // over 1, 5 and 15 minutes
+	CPUs            int       `json:"-"`    // 0 if unknown
 	Memory          int64     `json:"memory_bytes"`
 	MemoryAvailable int64     `json:"memory_available_bytes"`
 	Busiest         []Process `json:"busiest,omitempty"` // only with Detail.Processes
@@ -112,6 +113,9 @@ func parseCarried(out string, host values) (c Carried) {
 
 	if load := strings.Fields(host.one("proc/loadavg")); len(load) >= 3 {
 		c.Load = []float64{decimal(load[0]), decimal(load[1]), decimal(load[2])}
+	}
+	if cpus, err := fleet.Expand("cpu[" + host.one("sys/devices/system/cpu/online") + "]"); err == nil {
+		c.CPUs = len(cpus)
 	}
 	memory := fields(strings.Join(host["proc/meminfo"], "\n"))
 	c.Memory = int64(decimal(memory.one("MemTotal"))) << 10

@@ -7,7 +7,7 @@ cd "${RINGSIDE_ROOT-}/" || exit
 grep -s ^ /dev/null proc/sys/kernel/osrelease proc/sys/kernel/random/boot_id proc/uptime etc/ringside/marker sys/class/dmi/id/product_uuid \
 	sys/class/net/*/bonding/slaves sys/class/net/*/bonding/mode sys/class/net/*/bonding/active_slave \
 	sys/class/net/*/bonding_slave/mii_status sys/class/net/*/bonding_slave/link_failure_count proc/mounts \
-	proc/loadavg proc/meminfo proc/sys/net/ipv4/ip_local_port_range
+	proc/loadavg proc/meminfo sys/devices/system/cpu/online proc/sys/net/ipv4/ip_local_port_range
 [ -e proc/uptime ] || echo "proc/sys/kernel/osrelease:$(uname -r)"
 if [ -e etc/ringside/marker ] && [ ! -r etc/ringside/marker ] || { [ -d etc/ringside ] && [ ! -x etc/ringside ]; }; then
 	echo marker:unreadable

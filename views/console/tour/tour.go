@@ -12,8 +12,9 @@ import (
 
 // Script is a list of scenes, and what plays them.
 type Script struct {
-	Scenes     []Scene
-	Unattended bool // the console starts by playing all scenes, over and over
+	Scenes      []Scene
+	Unattended  bool // the console starts by playing all scenes, over and over
+	WithoutCard bool // it starts on Home
 
 	// Play plays scenes in order. If there are none, it repeats them all until ctx is done. It
 	// calls failed for each attempt that went wrong.
@@ -30,7 +31,6 @@ type Caption struct {
 	Title     string
 	At, Of    int    // the scene's position in the tour
 	Key, Text string // the key that a person would press here, if any
-	Over      bool   // keep the last frame until a key is pressed
 }
 
 // Sight is a snapshot of what the console shows.
@@ -53,7 +53,9 @@ type Console interface {
 	Look(context.Context) (Sight, error)
 	// Refresh refreshes the named sources immediately.
 	Refresh(sources ...string)
-	// End shows the card. If hold is set, it first keeps the last frame up until a key is
-	// pressed.
-	End(ctx context.Context, hold bool)
+	// AwaitSpace offers to go on, until the next caption. The presenter's space closes the channel.
+	AwaitSpace() <-chan struct{}
+	// End shows the card.
+	End()
+	Quit()
 }

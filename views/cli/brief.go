@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/base/secrets"
+	"ringside/views/kit"
+)
+
+// IsBrief reports whether a person reads the output, and wants only what matters. Pipes and files get everything.
+func (w *Output) IsBrief() bool {
+	return w.flags.Output == "table" && !w.flags.Verbose && w.IsTerminal(w.Out) && w.IsTerminal(w.Err)
+}
+
+// shortenPlan folds a plan's rows for people. If the output is brief, the checks that passed become one row.
+func (w *Output) shortenPlan(p *actions.Plan, rows []planRow) []planRow {
+	rows = foldWaves(p, rows)
+	if !w.IsBrief() || len(p.Checks) < 2 {
+		return rows
+	}
+
+	oldest := 0.0
+	rows = slices.DeleteFunc(rows, func(r planRow) bool {
+		if r.Type == "check" {
+			oldest = max(oldest, *r.Age)
+		}
+		return r.Type == "check"
+	})
+	return append(rows, planRow{Type: "check", Text: fmt.Sprintf("%d checks passed", len(p.Checks)), Age: &oldest})
+}
+
+// isPlainSuccess reports whether a table of results would only repeat the verdict.
+func isPlainSuccess(rec actions.RunRecord, rows []resultRow) bool {
+	wentWell := rec.Status == actions.Succeeded || rec.Back && rec.Status == actions.RolledBack
+	return wentWell && !slices.ContainsFunc(rows, func(r resultRow) bool { return r.Error != "" })
+}
+
+// progressLine is the last line of a terminal, which each piece of news replaces.
+type progressLine struct {
+	out   *Output
+	shown bool
+}
+
+func (l *progressLine) show(text string) {
+	if width := l.out.Width(); width > 1 && l.out.getenv("TERM") != "dumb" {
+		// Secrets are masked before the cut, which could leave the start of one.
+		var masked strings.Builder
+		fmt.Fprintln(&secrets.Writer{To: &masked}, text)
+		l.write(kit.Cut(strings.TrimSpace(masked.String()), width-1, l.out.Glyphs().Ellipsis))
+	}
+}
+
+func (l *progressLine) erase() {
+	if l.shown {
+		l.write("")
+	}
+}
+
+func (l *progressLine) write(text string) {
+	l.shown = text != ""
+	fmt.Fprint(l.out.Err, "\r\x1b[K", text)
+	_ = Flush(l.out.Err) // the run goes on without a terminal
+}

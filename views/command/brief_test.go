@@ -1,0 +1,38 @@
+package command
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+// onTerminal returns all that a person sees of a command.
+func (b *bench) onTerminal(t *testing.T, args ...string) string {
+	var out, errOut bytes.Buffer
+	a := b.app(&out, &errOut, "", append(args, "--no-color", "--read-timeout", "1m")...)
+	a.IsTerminal = func(any) bool { return true }
+	execute(t, a)
+	return errOut.String() + out.String()
+}
+
+func TestATerminalGetsItOnce(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	for _, c := range []struct{ line, kept, dropped string }{
+		{"check", "checks passed", "readable and writable"},
+		{"status", "", "VERSION"},
+		{"containers restart prod/db --dry-run", "checks passed", "no target is on hold"},
+		{"containers restart prod/db --yes --reason test", "Restarted: prod/db. Run ", "Checked:"},
+		{"handover", "2 successful runs", "restart prod/db"},
+	} {
+		brief := b.onTerminal(t, strings.Fields(c.line)...)
+		if !strings.Contains(brief, c.kept) || strings.Contains(brief, c.dropped) {
+			t.Errorf("%s printed:\n%s", c.line, brief)
+		}
+
+		whole := b.onTerminal(t, strings.Fields(c.line+" --verbose")...)
+		if !strings.Contains(whole, c.dropped) || strings.Count(whole, "warn") > 0 && !strings.Contains(brief, "warn") {
+			t.Errorf("%s --verbose printed:\n%s", c.line, whole)
+		}
+	}
+}
