@@ -1,4 +1,4 @@
-# The definition of a release; docs/install.md says how to run it.
+# The definition of a release; docs/guides/install.md says how to run it.
 #
 # Two builds of one commit with the same tools are identical to the byte: every date is the
 # commit's, and no path, host, user or umask gets into a file.
@@ -79,6 +79,7 @@ archives:
       - {src: CHANGELOG.md, info: *file}
       - {src: LICENSE, info: *file}
       - {src: "docs/*.md", info: *file}
+      - {src: "docs/*/*.md", info: *file}
       - {src: "docs/pictures/*.svg", info: *file}
       - {src: "build/release/{{ .Os }}_{{ .Arch }}/NOTICES", strip_parent: true, info: *file}
       - {src: build/release/ringside.1, strip_parent: true, info: *file}
@@ -109,6 +110,9 @@ nfpms:
       - {src: LICENSE, dst: /usr/share/doc/ringside/LICENSE, file_info: *file}
       - {src: LICENSE, dst: /usr/share/doc/ringside/copyright, packager: deb, file_info: *file}
       - {src: "docs/*.md", dst: /usr/share/doc/ringside/docs/, file_info: *file}
+      - {src: "docs/guides/*.md", dst: /usr/share/doc/ringside/docs/guides/, file_info: *file}
+      - {src: "docs/reference/*.md", dst: /usr/share/doc/ringside/docs/reference/, file_info: *file}
+      - {src: "docs/development/*.md", dst: /usr/share/doc/ringside/docs/development/, file_info: *file}
       - {src: "docs/pictures/*.svg", dst: /usr/share/doc/ringside/docs/pictures/, file_info: *file}
 
 sboms:

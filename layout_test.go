@@ -29,7 +29,7 @@ func foldersInTrees(page string) map[string]bool {
 }
 
 func TestArchitectureNamesEveryFolder(t *testing.T) {
-	page, err := os.ReadFile("docs/architecture.md")
+	page, err := os.ReadFile("docs/development/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestArchitectureNamesEveryFolder(t *testing.T) {
 			case d.Name() == "testdata", d.Name() == "__pycache__":
 				return fs.SkipDir
 			case !named[folder]:
-				t.Errorf("docs/architecture.md does not name %s", folder)
+				t.Errorf("docs/development/architecture.md does not name %s", folder)
 			}
 			delete(named, folder)
 			return nil
@@ -54,6 +54,6 @@ func TestArchitectureNamesEveryFolder(t *testing.T) {
 	}
 
 	for folder := range named {
-		t.Errorf("docs/architecture.md names %s, which does not exist", folder)
+		t.Errorf("docs/development/architecture.md names %s, which does not exist", folder)
 	}
 }

@@ -15,9 +15,9 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/safety.md anew")
+var update = flag.Bool("update", false, "write docs/development/safety.md anew")
 
-// areas lists the sections of docs/safety.md in order.
+// areas lists the sections of docs/development/safety.md in order.
 var areas = []struct{ name, title string }{
 	{"consent", "A run does only what was accepted"},
 	{"strangers", "Strangers stay out"},
@@ -28,15 +28,15 @@ var areas = []struct{ name, title string }{
 	{"data", "Stored data keeps its copies"},
 }
 
-// TestPromises keeps docs/safety.md as the tests say: each promise stands above the
+// TestPromises keeps docs/development/safety.md as the tests say: each promise stands above the
 // test that holds it, as a line "Promise (AREA): what users can rely on."
 func TestPromises(t *testing.T) {
-	const file = "docs/safety.md"
+	const file = "docs/development/safety.md"
 	held := promises(t)
 	var b strings.Builder
 	b.WriteString("# Safety\n\nTo see what a command would break, or to look around without changing anything:\n\n" +
 		"```sh\nringside power off sw003 --dry-run\nringside status --read-only\n```\n\n" +
-		"[Plans](plans.md) explains the checks. This page is generated from the tests, and lists each promise with the test that checks it.\n")
+		"[Plans](../guides/plans.md) explains the checks. This page is generated from the tests, and lists each promise with the test that checks it.\n")
 	for _, a := range areas {
 		if len(held[a.name]) == 0 {
 			t.Errorf("no test promises anything about %q", a.name)
@@ -59,7 +59,7 @@ func TestPromises(t *testing.T) {
 	}
 }
 
-// simulation is the last section of docs/safety.md.
+// simulation is the last section of docs/development/safety.md.
 const simulation = `
 ## Sequences of commands and accidents
 
@@ -73,7 +73,7 @@ var sentence = regexp.MustCompile(`^[A-Z].*\.$`)
 var promise = regexp.MustCompile(`(?m)^Promise \(([a-z ]+)\): (.+)$`)
 
 // promises collects the promises from all tests and groups them by area. Each is formatted
-// as a line of docs/safety.md.
+// as a line of docs/development/safety.md.
 func promises(t *testing.T) map[string][]string {
 	held := map[string][]string{}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {

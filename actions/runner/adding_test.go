@@ -12,7 +12,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// queue stands in for the backend in docs/adding-a-system.md.
+// queue stands in for the backend in docs/development/adding-a-system.md.
 type queue struct{ paused bool }
 
 func pause(queues func(*fleet.Fleet) map[string]*queue) actions.Action {
@@ -45,7 +45,7 @@ func pause(queues func(*fleet.Fleet) map[string]*queue) actions.Action {
 		}}
 }
 
-// The action in docs/adding-a-system.md can be rolled back, unless its target is gone.
+// The action in docs/development/adding-a-system.md can be rolled back, unless its target is gone.
 func TestTheActionOfThePage(t *testing.T) {
 	t.Parallel()
 	queues := map[string]*queue{"in": {}}

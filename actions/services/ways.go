@@ -306,7 +306,7 @@ func (t *Tell) Gate(ctx context.Context, w World, st impact.Service, level actio
 	if len(places) == 0 || slices.ContainsFunc(ways, func(w Way) bool { return w.Proxy != "" }) {
 		return ways
 	}
-	t.Add("gate/untested", level, st.Name, "%s on %s goes live untested, because test requests cannot reach it: %s; see Previews in docs/proxies.md",
+	t.Add("gate/untested", level, st.Name, "%s on %s goes live untested, because test requests cannot reach it: %s; see Previews in docs/reference/proxies.md",
 		st.Live.Other(), strings.Join(places, " and "), Reasons(blind))
 	return ways
 }

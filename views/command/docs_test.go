@@ -18,9 +18,9 @@ import (
 
 var update = flag.Bool("update", false, "write the made docs anew")
 
-// TestKeysDoc checks that docs/keys.md matches the key table.
+// TestKeysDoc checks that docs/reference/keys.md matches the key table.
 func TestKeysDoc(t *testing.T) {
-	const file = "../../docs/keys.md"
+	const file = "../../docs/reference/keys.md"
 	if *update {
 		if err := os.WriteFile(file, []byte(keysMarkdown()), 0o644); err != nil {
 			t.Fatal(err)
@@ -28,11 +28,11 @@ func TestKeysDoc(t *testing.T) {
 	}
 	have, err := os.ReadFile(file)
 	if err != nil || string(have) != keysMarkdown() {
-		t.Errorf("docs/keys.md is stale (%v): go test ./views/command -run KeysDoc -update", err)
+		t.Errorf("docs/reference/keys.md is stale (%v): go test ./views/command -run KeysDoc -update", err)
 	}
 }
 
-// keysMarkdown is docs/keys.md.
+// keysMarkdown is docs/reference/keys.md.
 func keysMarkdown() string {
 	var b strings.Builder
 	b.WriteString("# Keys\n\nGenerated from the key table; `ringside help keys` prints the same list. Keys that run an action always ask first. Rebind any key by its ID in `ringside.yaml`:\n\n" +
@@ -49,7 +49,7 @@ func keysMarkdown() string {
 
 // TestCommandsDoc finds undocumented commands and exit codes.
 func TestCommandsDoc(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/command-line.md")
+	doc, err := os.ReadFile("../../docs/reference/command-line.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,15 +149,15 @@ func TestManPage(t *testing.T) {
 	}
 }
 
-// TestConfigurationDoc checks that the example in docs/configuration.md loads.
+// TestConfigurationDoc checks that the example in docs/reference/configuration.md loads.
 func TestConfigurationDoc(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/configuration.md")
+	doc, err := os.ReadFile("../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, block, _ := strings.Cut(string(doc), "```yaml\n")
 	block, _, _ = strings.Cut(block, "```")
-	f, err := fleet.Parse("docs/configuration.md", []byte(block))
+	f, err := fleet.Parse("docs/reference/configuration.md", []byte(block))
 	if err != nil || len(f.Hosts) != 240 || len(f.Engines) != 3 {
 		t.Fatalf("%v", err)
 	}

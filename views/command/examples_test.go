@@ -19,9 +19,9 @@ import (
 
 // pages returns the README and all of docs/, by path.
 func pages(t *testing.T) map[string]string {
-	files, _ := filepath.Glob("../../docs/*.md")
+	files, _ := filepath.Glob("../../docs/*/*.md")
 	all := map[string]string{}
-	for _, f := range append(files, "../../README.md", "../../CHANGELOG.md") {
+	for _, f := range append(files, "../../docs/README.md", "../../README.md", "../../CHANGELOG.md") {
 		text, err := os.ReadFile(f)
 		if err != nil {
 			t.Fatal(err)
@@ -60,7 +60,7 @@ var runElsewhere = []string{
 	"deploy-with-haproxy.md", // first_unix_test.go
 }
 
-// imaginary is the fictional system in docs/adding-a-system.md.
+// imaginary is the fictional system in docs/development/adding-a-system.md.
 const imaginary = "queues"
 
 // toolCommand matches the commands in the docs that are not Ringside's: tests, CI scripts,

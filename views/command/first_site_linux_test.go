@@ -60,7 +60,7 @@ func (b bareServers) expect(line, want string) {
 
 // writeGuideFiles writes the guide's application, and returns its commands.
 func (b bareServers) writeGuideFiles() (commands []string) {
-	page, err := os.ReadFile("../../docs/first-deploy.md")
+	page, err := os.ReadFile("../../docs/guides/first-deploy.md")
 	for _, m := range regexp.MustCompile("(?s)`([^`\n]+)`:\n\n```[a-z]*\n(.*?)```\n").FindAllSubmatch(page, -1) {
 		err = errors.Join(err, os.WriteFile(filepath.Join(b.dir, string(m[1])), m[2], 0o644))
 	}

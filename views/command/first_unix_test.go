@@ -22,7 +22,7 @@ import (
 	"ringside/views/cli"
 )
 
-// Somebody with two Docker hosts, one HAProxy and docs/deploy-with-haproxy.md gets through it:
+// Somebody with two Docker hosts, one HAProxy and docs/guides/deploy-with-haproxy.md gets through it:
 // the files of that page are written and its commands run in their order, on real engines
 // (.ci/engines up DIR; source DIR/env) and a real HAProxy. Only addresses, paths and
 // waiting times are other ones.
@@ -39,7 +39,7 @@ func TestRealFirstDeploy(t *testing.T) {
 		}
 	}
 	traffictest.Require(t, "haproxy")
-	page, err := os.ReadFile("../../docs/deploy-with-haproxy.md")
+	page, err := os.ReadFile("../../docs/guides/deploy-with-haproxy.md")
 	if err != nil {
 		t.Fatal(err)
 	}

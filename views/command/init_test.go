@@ -16,7 +16,7 @@ import (
 	"ringside/views/cli"
 )
 
-// newcomer has the hosts of docs/your-fleet.md and an Ansible repository, but no configuration.
+// newcomer has the hosts of docs/guides/your-fleet.md and an Ansible repository, but no configuration.
 type newcomer struct {
 	*sshtest.Farm
 	t   *testing.T
@@ -94,7 +94,7 @@ func TestInitPrintsWhatTheGuideShows(t *testing.T) {
 	n.expectVisits("web1", "web2", "shop1")
 
 	said = strings.NewReplacer(" --config "+file, "", file, fleet.FileName, "Log in? No writes a starter file instead. [y/N] ", "Log in? [y/N] y\n").Replace(said)
-	guide, _ := os.ReadFile("../../docs/your-fleet.md")
+	guide, _ := os.ReadFile("../../docs/guides/your-fleet.md")
 	written, _ := os.ReadFile(file)
 	_, body, _ := strings.Cut(string(written), "\n\n")
 	for _, block := range []string{"```text\n" + said + "```", "```yaml\n" + body + "```"} {

@@ -15,9 +15,9 @@ import (
 	"ringside/views/cli"
 )
 
-// jsonSection returns the part of docs/json.md whose heading names a command.
+// jsonSection returns the part of docs/reference/json.md whose heading names a command.
 func jsonSection(t *testing.T, command string) string {
-	doc, err := os.ReadFile("../../docs/json.md")
+	doc, err := os.ReadFile("../../docs/reference/json.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,16 +54,16 @@ var readers = map[string][]string{
 // withoutJSON lists the commands that the page names as printing something else.
 var withoutJSON = []string{"changes script", "containers attach", "demo", "hosts fetch", "init", "install serve", "open", "power console", "runs approve", "runs decline", "schema", "serve", "sync import", "team init", "team join"}
 
-// Every command has its keys in docs/json.md, is named there as having none, or runs a plan.
+// Every command has its keys in docs/reference/json.md, is named there as having none, or runs a plan.
 func TestJSONDocCoversAllCommands(t *testing.T) {
 	for _, c := range listed() {
 		path := pathOf(c)
 		_, reads := readers[path]
 		switch {
 		case reads && jsonSection(t, path) == "":
-			t.Errorf("docs/json.md has no section for %s", path)
+			t.Errorf("docs/reference/json.md has no section for %s", path)
 		case slices.Contains(withoutJSON, path) && !strings.Contains(jsonSection(t, "Commands without rows"), "`"+path+"`"):
-			t.Errorf("docs/json.md does not say that %s has no rows", path)
+			t.Errorf("docs/reference/json.md does not say that %s has no rows", path)
 		case !reads && !isGroup(c) && !slices.Contains(withoutJSON, path) && slices.Contains(readingVerbs, c.Name()):
 			t.Errorf("add %s to readers or withoutJSON", path)
 		}
@@ -185,7 +185,7 @@ func checkRows(t *testing.T, line, section, out string) {
 		}
 	}
 	if len(wrong) > 0 {
-		t.Errorf("%s: docs/json.md lacks %s", line, strings.Join(slices.Sorted(maps.Keys(wrong)), " "))
+		t.Errorf("%s: docs/reference/json.md lacks %s", line, strings.Join(slices.Sorted(maps.Keys(wrong)), " "))
 	}
 }
 
@@ -193,10 +193,10 @@ func checkRows(t *testing.T, line, section, out string) {
 var statusRows = map[string]string{"engine": "engines list", "change": "changes list", "install": "install list", "ring": "swift status", "sync": "sync status",
 	"service": "services list", "endpoint": "endpoints list", "plugin": "plugins list", "sandbox": "sandbox list", "build": "build list", "problem": "hosts check"}
 
-// With nothing configured, a list is empty or a usage error, as docs/command-line.md says.
+// With nothing configured, a list is empty or a usage error, as docs/reference/command-line.md says.
 func TestExitCodesDocOnAnEmptyFleet(t *testing.T) {
 	t.Parallel()
-	doc, err := os.ReadFile("../../docs/command-line.md")
+	doc, err := os.ReadFile("../../docs/reference/command-line.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func TestShapes(t *testing.T) {
 	}
 }
 
-// documented reports row keys that are missing from docs/json.md.
+// documented reports row keys that are missing from docs/reference/json.md.
 func documented(t *testing.T, title string, rows []map[string]any) {
 	t.Helper()
 	if len(rows) == 0 {
@@ -45,7 +45,7 @@ func documented(t *testing.T, title string, rows []map[string]any) {
 	for _, row := range rows {
 		for _, key := range slices.Sorted(maps.Keys(row)) {
 			if !strings.Contains(section, "`"+key+"`") {
-				t.Errorf("%s: key %q is not in docs/json.md", title, key)
+				t.Errorf("%s: key %q is not in docs/reference/json.md", title, key)
 			}
 			if nested, is := row[key].(map[string]any); is {
 				t.Errorf("%s: %s is not flat: %v", title, key, nested)

@@ -22,7 +22,7 @@ import (
 )
 
 // A plain system needs only one entry to appear everywhere. The example is the plugins
-// system from docs/adding-a-system.md.
+// system from docs/development/adding-a-system.md.
 func TestAPlainSystemIsSeenEverywhere(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip("the plugins of this test are shell commands")
@@ -154,11 +154,11 @@ func TestTheWorkedExample(t *testing.T) {
 		return string(b)
 	}
 	code := read("backends/plugin/plugin.go") + read("views/plugins/system.go") + read("views/command/systems.go") + read("actions/runner/adding_test.go")
-	blocks := strings.Split(read("docs/adding-a-system.md"), "```go\n")
+	blocks := strings.Split(read("docs/development/adding-a-system.md"), "```go\n")
 	for _, b := range blocks[1:] {
 		for part := range strings.SplitSeq(strings.Split(b, "```")[0], "\n\n") {
 			if !strings.Contains(code, strings.TrimSuffix(part, "\n")) {
-				t.Errorf("docs/adding-a-system.md shows what is not in the code:\n%s", part)
+				t.Errorf("docs/development/adding-a-system.md shows what is not in the code:\n%s", part)
 			}
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// TestConfigurationKeysDoc checks that docs/configuration-keys.md matches the schema.
+// TestConfigurationKeysDoc checks that docs/reference/configuration-keys.md matches the schema.
 func TestConfigurationKeysDoc(t *testing.T) {
-	const file = "../../docs/configuration-keys.md"
+	const file = "../../docs/reference/configuration-keys.md"
 	var root schemaNode
 	if err := json.Unmarshal(fleet.Schema(), &root); err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestConfigurationKeysDoc(t *testing.T) {
 		}
 	}
 	if have, err := os.ReadFile(file); err != nil || string(have) != b.String() {
-		t.Errorf("docs/configuration-keys.md is stale (%v): go test ./views/command -run KeysDoc -update", err)
+		t.Errorf("docs/reference/configuration-keys.md is stale (%v): go test ./views/command -run KeysDoc -update", err)
 	}
 }
 

@@ -76,14 +76,14 @@ func (w workplace) set() *sandbox.Set {
 	return sandbox.NewSet(f, engines, &cloud.Set{}, "")
 }
 
-// sandboxPage returns the text of docs/sandboxes.md, along with a workplace that has two
+// sandboxPage returns the text of docs/guides/sandboxes.md, along with a workplace that has two
 // engines and the files from that page.
 func sandboxPage(t *testing.T) (page string, w workplace) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" {
 		t.Skip("slow: set RINGSIDE_TEST_ALL=1")
 	}
 	t.Parallel()
-	page = pages(t)["../../docs/sandboxes.md"]
+	page = pages(t)["../../docs/guides/sandboxes.md"] + pages(t)["../../docs/reference/sandboxes.md"]
 	l, err := lab.Start(lab.Options{Speed: 100, Engines: []lab.EngineOptions{{Name: "a", Images: []string{"postgres:16.4"}}, {Name: "b", Images: []string{"postgres:16.4"}}}})
 	if err != nil {
 		t.Fatal(err)

@@ -309,7 +309,7 @@ func TestSwiftDiff(t *testing.T) {
 
 // TestSwiftDoc checks that every output key is documented.
 func TestSwiftDoc(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/json.md")
+	doc, err := os.ReadFile("../../docs/reference/json.md")
 	if err != nil {
 		t.Fatal(err)
 	}

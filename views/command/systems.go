@@ -21,7 +21,7 @@ import (
 func newApp(o cli.Options) *cli.App { return cli.New(o, allSystems) }
 
 // allSystems returns every system for the loaded fleet, in display order. Adding a system
-// takes one line here; see docs/adding-a-system.md.
+// takes one line here; see docs/development/adding-a-system.md.
 func allSystems(a *cli.App) []cli.System {
 	return []cli.System{
 		powercli.System(a),

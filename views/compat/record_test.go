@@ -16,7 +16,7 @@ var (
 	rounds        = flag.Int("rounds", 3, "how often to run the scenarios; each round must show the same facts")
 )
 
-// TestRecord records a release; see docs/development.md.
+// TestRecord records a release; see docs/development/development.md.
 func TestRecord(t *testing.T) {
 	if *releaseName == "" || !filepath.IsAbs(*releaseBinary) {
 		t.Skip("records a release: give -release NAME and -binary with an absolute path")

@@ -1,5 +1,5 @@
 // Package plugins displays monitoring plugins. It is the example used in
-// docs/adding-a-system.md.
+// docs/development/adding-a-system.md.
 package plugins
 
 import (

@@ -14,7 +14,7 @@ import (
 
 // kind describes the list of services.
 var kind = lists.Kind[*Screen, *item]{
-	Empty:   "no services configured; see ringside init and docs/services.md",
+	Empty:   "no services configured; see ringside init and docs/guides/services.md",
 	Columns: columns, Orders: orders, Language: language, Counts: counts, Foot: foot, ShowOrder: true,
 	Old: func(*Screen, *item) bool { return false },
 }

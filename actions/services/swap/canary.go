@@ -71,7 +71,7 @@ func (p *Params) AddCanary(t *services.Tell, st services.Present, asked string) 
 		}
 	}
 	if lacks != nil {
-		return refuse(strings.Join(lacks, "; "), "see docs/canary.md; "+without)
+		return refuse(strings.Join(lacks, "; "), "see docs/reference/canary.md; "+without)
 	}
 	p.Canary = &Stages{c.Shares, int64(c.Responses), max(c.Timeout, p.Verify)}
 	t.Add("canary/stages", actions.Note, st.Name, "%s gets %s %% of users in turn; errors, or too few responses, send them back to %s", p.To,

@@ -20,7 +20,7 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// site is a lab service on two engines, behind a real proxy from docs/proxies.md. Release 1
+// site is a lab service on two engines, behind a real proxy from docs/reference/proxies.md. Release 1
 // runs in blue, and release "bad" fails 30 % of its pages.
 type site struct {
 	*rig
@@ -308,9 +308,9 @@ var contract = map[string]struct {
 	}},
 }
 
-// Every scenario runs behind every proxy, set up as docs/proxies.md prints it.
+// Every scenario runs behind every proxy, set up as docs/reference/proxies.md prints it.
 //
-// Promise (gate): The proxy examples in docs/proxies.md work as written, with Ringside on the proxy's machine.
+// Promise (gate): The proxy examples in docs/reference/proxies.md work as written, with Ringside on the proxy's machine.
 // Promise (way back): Behind HAProxy, nginx, Caddy and Traefik alike, a rollback works while the live colour is dead, the engines hang or the ledger is full.
 func TestRealContract(t *testing.T) {
 	for name, c := range contract {

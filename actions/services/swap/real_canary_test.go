@@ -19,7 +19,7 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// canarySites runs a test behind each proxy, set up as docs/canary.md prints it.
+// canarySites runs a test behind each proxy, set up as docs/reference/canary.md prints it.
 func canarySites(t *testing.T, f func(*site)) {
 	for _, kind := range traffictest.Kinds {
 		t.Run(kind, func(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// addCanary adds what a section of docs/canary.md prints to the files of an example.
+// addCanary adds what a section of docs/reference/canary.md prints to the files of an example.
 func addCanary(t testing.TB, section string, files map[string]string) {
 	var blocks []string
-	for _, m := range regexp.MustCompile("(?s)\n```[a-z]*\n(.*?\n)```").FindAllStringSubmatch(manual(t, "docs/canary.md", section), -1) {
+	for _, m := range regexp.MustCompile("(?s)\n```[a-z]*\n(.*?\n)```").FindAllStringSubmatch(manual(t, "docs/reference/canary.md", section), -1) {
 		blocks = append(blocks, m[1])
 	}
 	edit := func(path, pattern, by string) {

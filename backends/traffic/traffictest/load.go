@@ -34,7 +34,7 @@ type Load struct {
 // machine does not cause failures.
 const patience = 30 * time.Second
 
-// Standard returns the load used for the tables in docs/performance.md.
+// Standard returns the load used for the tables in docs/development/performance.md.
 func Standard(base string) Load {
 	return Load{URL: base, Host: "demo.local", Fast: 16, Slow: 4, Streams: 5}
 }

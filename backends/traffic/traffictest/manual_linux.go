@@ -18,20 +18,20 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Kinds lists the proxies that docs/proxies.md has examples for.
+// Kinds lists the proxies that docs/reference/proxies.md has examples for.
 var Kinds = []string{"haproxy", "nginx", "caddy", "traefik"}
 
-// Setup says how to run an example from docs/proxies.md.
+// Setup says how to run an example from docs/reference/proxies.md.
 type Setup struct {
 	Kind        string
 	Blue, Green [2]string
 	Mounted     bool     // the proxy gets the switched file as a single mount, as in a container
-	Canary      bool     // with the additions of docs/canary.md
+	Canary      bool     // with the additions of docs/reference/canary.md
 	Edits       []string // pairs of old and new text, for all of the example's files
 	Args        []string // replace the program's arguments; DIR stands for its directory
 }
 
-// Example is a real proxy that runs an example from docs/proxies.md, with only addresses
+// Example is a real proxy that runs an example from docs/reference/proxies.md, with only addresses
 // and paths changed.
 type Example struct {
 	Setup
@@ -44,9 +44,9 @@ type Example struct {
 	cmd     *exec.Cmd
 }
 
-// printed returns the files shown in a section of docs/proxies.md, by path.
+// printed returns the files shown in a section of docs/reference/proxies.md, by path.
 func printed(t testing.TB, section string) map[string]string {
-	text := manual(t, "docs/proxies.md", section)
+	text := manual(t, "docs/reference/proxies.md", section)
 	files := map[string]string{}
 	for _, m := range regexp.MustCompile("(?s)`([^`\n]+)`[^`\n]*:\n\n```[a-z]*\n(.*?)```\n").FindAllStringSubmatch(text, -1) {
 		files[m[1]] = m[2]

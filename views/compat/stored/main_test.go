@@ -2,7 +2,7 @@
 
 // Package stored tests that what a release stored opens whole. testdata has, for each release,
 // the state directories that its binary left in small labs; the tests hand them to this
-// version, in labs of the same shape. See docs/upgrading.md.
+// version, in labs of the same shape. See docs/reference/upgrading.md.
 package stored
 
 import (
@@ -22,7 +22,7 @@ import (
 	"ringside/views/command"
 )
 
-// releases are in order, oldest first. docs/upgrading.md has their commits.
+// releases are in order, oldest first. docs/reference/upgrading.md has their commits.
 var releases = []string{"0.1", "0.2", "0.3", "0.4"}
 
 var (
