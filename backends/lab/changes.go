@@ -18,6 +18,9 @@ func (l *Lab) AddChanges(f *fleet.Fleet) (held map[fleet.Target]string, err erro
 		fleet.Change{Name: "timeouts", Hosts: demoUnit.Hosts, Environment: "production", Directory: dir, Puppet: "site.pp", Settle: "1s"})
 	held = map[fleet.Target]string{}
 	for _, name := range []string{"sw027", "sw028"} {
+		if l.opts.Healthy {
+			break
+		}
 		h, _ := f.Host(name)
 		l.systems[name].StopDaemon()
 		held[fleet.Target{Kind: fleet.KindUnit, Scope: name, Name: demoUnit.Name, Site: h.Site, Environment: h.Environment}] = "disk swap"

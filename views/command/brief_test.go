@@ -21,9 +21,9 @@ func TestATerminalGetsItOnce(t *testing.T) {
 	for _, c := range []struct{ line, kept, dropped string }{
 		{"check", "checks passed", "readable and writable"},
 		{"status", "", "VERSION"},
-		{"containers restart prod/db --dry-run", "checks passed", "no target is on hold"},
-		{"containers restart prod/db --yes --reason test", "Restarted: prod/db. Run ", "Checked:"},
-		{"handover", "2 successful runs", "restart prod/db"},
+		{"containers restart shop-db-1 --dry-run", "checks passed", "no target is on hold"},
+		{"containers restart shop-db-1 --yes --reason test", "/shop-db-1. Run ", "Checked:"},
+		{"handover", "2 successful runs", "shop-db-1"},
 	} {
 		brief := b.onTerminal(t, strings.Fields(c.line)...)
 		if !strings.Contains(brief, c.kept) || strings.Contains(brief, c.dropped) {

@@ -86,7 +86,8 @@ var sharedFlags = map[string][2]string{
 	"tail":         {"only the last lines", "containers projects services units"},
 	"timeout":      {"how long one target may take", "containers hosts instances power projects"},
 	"timestamps":   {"print the time of each line", "containers projects services"},
-	"to":           {"where the copy goes", "hosts registry"},
+	"to":           {"where the copy goes", "hosts registry services"},
+	"from":         {"where the copy comes from", "hosts services"},
 	"tty":          {"lend the terminal", "containers services"},
 	"until":        {"the time at which it ends", "containers history instances projects sandbox services"},
 	"unused":       {"only what nothing needs", "images volumes"},
@@ -99,12 +100,17 @@ var sharedFlags = map[string][2]string{
 // otherWords are the spellings that lost to one in sharedFlags.
 var otherWords = strings.Fields("stop-after ref max long tags release")
 
+var ownMeanings = []string{
+	"hosts inventory --accept", // older than the global flag
+	"services backup --verify", // as other backup tools spell it
+}
+
 func TestHelpFlagsHaveOneMeaning(t *testing.T) {
 	users, takesValue := map[string]map[string]bool{}, map[string]bool{}
 	for _, c := range listed() {
 		noun, _, _ := strings.Cut(pathOf(c), " ")
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if f.Hidden || pathOf(c)+" --"+f.Name == "hosts inventory --accept" { // older than the global flag
+			if f.Hidden || slices.Contains(ownMeanings, pathOf(c)+" --"+f.Name) {
 				return
 			}
 			if slices.Contains(otherWords, f.Name) || c.Root().PersistentFlags().Lookup(f.Name) != nil {

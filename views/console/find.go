@@ -145,6 +145,9 @@ func (fd *finder) targetsNamed(entries []entry, text string) (choices [][]fleet.
 	}
 
 	found, how := resolve(entries, text)
+	if len(found)+len(choices) == 0 {
+		return fd.reportedDaemons(text), true
+	}
 	exact = namesWhole(text, how)
 	namesAPart := strings.Contains(text, "/") && !strings.Contains(text, "://")
 	if namesAPart && !exact {
@@ -161,6 +164,16 @@ func (fd *finder) targetsNamed(entries []entry, text string) (choices [][]fleet.
 		}
 	}
 	return choices, exact
+}
+
+// reportedDaemons returns the daemons of this name, for each problem that Home has with them.
+func (fd *finder) reportedDaemons(name string) (choices [][]fleet.Target) {
+	for _, p := range fd.overview.snap.Problems {
+		if units := screen.Concerned(fd.o.Fleet, p); len(units) > 0 && units[0].Kind == fleet.KindUnit && units[0].Name == name {
+			choices = append(choices, units)
+		}
+	}
+	return choices
 }
 
 // seek implements "ringside open". The palette starts with the subject typed in, and

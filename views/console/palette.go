@@ -98,7 +98,10 @@ func (p *palette) offerCommand(n int) {
 	case e.run == nil:
 		p.found = []entry{e}
 	case usage.Incomplete:
-		p.found = append(p.found, e)
+		for n < len(p.found) && strings.HasPrefix(p.found[n].lower, strings.ToLower(p.query)) {
+			n++
+		}
+		p.found = slices.Insert(p.found, n, e)
 	default:
 		typed := strings.ToLower(strings.TrimSpace(p.query)) + " "
 		for n < len(p.found) && strings.HasPrefix(p.found[n].lower, typed) {

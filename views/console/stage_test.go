@@ -115,7 +115,7 @@ func TestAnyKeyTakesOver(t *testing.T) {
 	playing := &touring{post: r.post, stop: func() { stopped = true }}
 	r.touring = playing
 	playing.Send(press("X"))
-	r.sees("any key takes over")
+	r.sees("esc takes over")
 	r.press("enter")
 	playing.Send(press("enter"))
 	if !stopped || r.topPlan().phase != review || len(r.runner.started) > 0 {

@@ -213,7 +213,8 @@ func wrapWhy(why string, paneWidth int) []string { return kit.Wrap(why, max(10, 
 
 // says returns the explanation below the list. It ends with the advice, so a long one loses its middle.
 func (p *pane) says() []string {
-	i, most := p.table.Cursor(), min(whyLines, p.h-len(p.picture)-3)
+	i, room := p.table.Cursor(), p.h-len(p.picture)-2
+	most := min(whyLines, max(room/2, room-max(1, len(p.shown))))
 	if !p.Why || most < 1 || i < 0 || i >= len(p.shown) || p.shown[i].Why == "" {
 		return nil
 	}

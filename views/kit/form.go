@@ -88,7 +88,7 @@ func (f *Form) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 			if x.check(); x.fault != "" {
 				return nil, nil, false
 			}
-			if f.at < len(f.fields)-1 {
+			if !f.isAtEnd() {
 				f.focus(f.at + 1)
 				return nil, nil, false
 			}
@@ -193,10 +193,20 @@ func (f *Form) View(w, h int) string {
 		}
 	}
 	enter := "next"
-	if f.at >= len(f.fields)-1 {
+	if f.isAtEnd() {
 		enter = "done"
 	}
 	return t.Dialog(f.title, "", slices.Concat(note, rows, about), w, h, "enter", enter, "tab", "field", "esc", "cancel")
+}
+
+// isAtEnd reports whether nothing follows the focused field but boxes that are ticked already.
+func (f *Form) isAtEnd() bool {
+	for _, x := range f.fields[f.at+1:] {
+		if !x.Flag || !x.on {
+			return false
+		}
+	}
+	return true
 }
 
 // about returns a blank line and up to two lines of help or error for the focused field.

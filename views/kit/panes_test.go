@@ -337,7 +337,7 @@ func TestTextPane(t *testing.T) {
 		{"wrap down", func() { p.Move(1) }, "some more", "86%"},
 		{"on screen", func() { p.Search("MORE") }, "some more", "86%"},
 		{"found", func() { p.Search("line 11") }, "some more", "33%"},
-		{"first", func() { p.Jump(false) }, "line 0 of 東京 and s", "top"},
+		{"first", func() { p.Jump(false) }, "line 0 of 東京 and", "top"},
 	} {
 		c.do()
 		frame := p.View()

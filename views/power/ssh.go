@@ -179,7 +179,7 @@ func (l *list) columns() []lists.Column[*Screen, *item] {
 	}
 	priority := 1
 	if l.powered { // most such hosts are not read over SSH
-		priority = 4
+		priority = 2
 	}
 	return append(append(out, meterColumns(priority)...),
 		brief(kit.Column{Key: "kernel", Title: "KERNEL", Min: 14, Want: 20, Priority: 4}, func(b hosts.Brief) string { return b.Kernel }),

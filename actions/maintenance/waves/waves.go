@@ -158,5 +158,5 @@ func (l Limit) String() string {
 	case ByWave:
 		return fmt.Sprintf("%d of %d hosts at a time", l.AtOnce, len(l.Hosts))
 	}
-	return "nothing keeps the hosts apart"
+	return "all hosts can reboot together"
 }

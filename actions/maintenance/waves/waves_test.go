@@ -169,7 +169,7 @@ func TestHowManyWaves(t *testing.T) {
 		waves int
 		says  string
 	}{
-		"no ties":       {waves.Input{Hosts: names(9)}, 1, "nothing keeps the hosts apart"},
+		"no ties":       {waves.Input{Hosts: names(9)}, 1, "all hosts can reboot together"},
 		"four zones":    {waves.Input{Hosts: names(40), Rings: zones}, 4, "no two of 4 hosts may be down together"},
 		"single first":  {waves.Input{Hosts: names(40), Rings: zones, SingleFirst: true}, 5, "no two of 4 hosts may be down together"},
 		"five a wave":   {waves.Input{Hosts: names(40), Rings: zones, PerWave: 5}, 8, "5 of 40 hosts at a time"},

@@ -175,7 +175,7 @@ func (s *Site) proxyFile() string {
 }
 
 const traefikCompose = `# The server's proxy. A deploy with --start-missing starts it, and no deploy
-# replaces it. To apply an edit: ringside services replace SERVICE traefik
+# replaces it. The command "services replace" applies an edit.
 name: ringside-proxy
 services:
   traefik:

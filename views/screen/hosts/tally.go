@@ -53,14 +53,17 @@ func (t Tally) Text(theme *kit.Theme) string {
 }
 
 // Notes returns unstyled versions of the tally, longest first: glyphs and words, words only,
-// glyphs only, and tightly packed glyphs.
+// and just the hosts that are on.
 func (t Tally) Notes(theme *kit.Theme) []string {
-	glyphs := func(n int, sign kit.HeatSign, _ string) string { return fmt.Sprintf("%s %d", sign.Glyph, n) }
+	all := 0
+	for _, n := range t.Kinds {
+		all += n
+	}
 	return []string{
 		t.join(theme, " "+theme.Glyph.Bullet+" ", func(n int, sign kit.HeatSign, word string) string {
 			return fmt.Sprintf("%s %d %s", sign.Glyph, n, word)
 		}),
-		t.Text(theme), t.join(theme, "  ", glyphs), t.join(theme, " ", glyphs),
+		t.Text(theme), fmt.Sprintf("%d of %d on", t.Kinds[On], all),
 	}
 }
 
