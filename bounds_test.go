@@ -46,8 +46,8 @@ var unbounded = map[string]struct {
 	"os.WriteFile": {"App.WriteNew, which heeds --read-only", nil},
 	"os.Create":    {"App.WriteNew, which heeds --read-only", nil},
 	"os.OpenFile": {"App.WriteNew, which heeds --read-only", []string{
-		"backends/base/ownfile/open.go",    // the --log file
-		"views/containers/logs_earlier.go", // a log saved from the console
+		"backends/base/ownfile/open.go", // the --log file
+		"views/screen/lists/log.go",     // a log saved from the console
 		"backends/base/ownfile/write.go",
 		"actions/services/backup/folder.go", // in a step of a plan
 		"backends/traffic/replace.go",       // a proxy's file, in a step of a plan

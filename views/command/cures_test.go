@@ -2,13 +2,16 @@ package command
 
 import (
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 	"ringside/backends/watch"
+	"ringside/views/cli"
 	"ringside/views/screen"
 )
 
@@ -51,19 +54,24 @@ func TestCuresEndTheirProblems(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it reads the demo's fleet several times")
 	}
-	t.Parallel()
-	w := newDemoWorld(t)
-	cured := map[string]bool{}
+	w := startDemoWorld(t, func(d *cli.Embedded) {
+		d.Holds = nil
+		d.Fleet.Clusters = nil         // its hung nodes would slow every check
+		fleet.FlawedBases.Set(d.Fleet) // most of those images are built elsewhere
+		fleet.Endpoints.Set(d.Fleet)
+	})
+
+	cured, used := map[string]bool{}, map[string]bool{}
 	for _, p := range impact.Causes(w.problems()) {
-		next := w.Systems().NextStep(w.Fleet, p)
-		t.Logf("%s: %T %v", p.ID, next.Msg, next.Msg)
-		if cure, isCure := next.Msg.(screen.Act); isCure {
-			t.Run(cure.Action, func(t *testing.T) { w.followCure(t, cure) })
-			cured[p.ID] = true
+		if cure, isCure := w.Systems().NextStep(w.Fleet, p).Msg.(screen.Act); isCure {
+			w.followCure(t, cure)
+			cured[p.ID], used[cure.Action] = true, true
 		}
 	}
-	if len(cured) < 5 {
-		t.Errorf("only these problems have a cure: %v", cured)
+	for action := range strings.FieldsSeq("container.limits container.restart units.start units.restart instance.assign power.pin sync.run") {
+		if !used[action] {
+			t.Errorf("no problem led to %s", action)
+		}
 	}
 
 	w.read(t)

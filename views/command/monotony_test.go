@@ -75,7 +75,8 @@ type demoWorld struct {
 	targets []fleet.Target
 }
 
-func newDemoWorld(t *testing.T) *demoWorld {
+// startDemoWorld lets change alter the demo before it is read.
+func startDemoWorld(t *testing.T, change func(*cli.Embedded)) *demoWorld {
 	l, err := lab.Start(lab.Options{Seed: 1})
 	if err != nil {
 		t.Fatal(err)
@@ -89,6 +90,7 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	pinnable, _ := d.Fleet.Host("sw040")
 	pinnable.BMC.TLS = nil
 	d.Holds, d.Builder = demo.Holds(held), builder
+	change(d)
 	env := map[string]string{"HOME": t.TempDir()}
 	w := &demoWorld{App: newApp(cli.Options{Out: t.Output(), Err: t.Output(), Getenv: func(k string) string { return env[k] }}), lab: l}
 	w.Embedded = d
@@ -98,11 +100,17 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	}
 	w.awaitLogins()
 	w.read(t)
+	return w
+}
+
+func newDemoWorld(t *testing.T) *demoWorld {
+	w := startDemoWorld(t, func(*cli.Embedded) {})
+
 	// Some actions apply only after others, or after trouble.
 	for _, wish := range []string{"changes.preview timeouts-test", "sandbox.extend eval-wang by=3d", "sandbox.done eval-tanaka"} {
 		w.run(t, wish)
 	}
-	faults := l.Faults()
+	faults := w.lab.Faults()
 	if err := errors.Join(faults[slices.IndexFunc(faults, func(f lab.Fault) bool { return f.ID == "hand/search" })].Toggle(),
 		w.Installs.Store.Put(install.Record{Host: "sw122", Profile: "storage", Run: "earlier", Began: w.now, Stage: install.Installed, Missing: "no report"})); err != nil {
 		t.Fatal(err)

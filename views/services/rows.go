@@ -278,7 +278,7 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 	return out
 }
 
-// DescribeLastBackup returns the age of a service's last backup, or "" if it is not known to need one.
+// DescribeLastBackup returns the age of a service's last backup, or "" if it is unknown to need one.
 func DescribeLastBackup(s impact.Service, now time.Time) string {
 	switch {
 	case !s.History.BackedUp.IsZero():

@@ -291,6 +291,11 @@ var rows = map[string]row{
 	"service.abort":   onCanary("abort").unblocked(wayBack, newHold, failedNeighbour).without(onlyRecords, atRollback).without(noApproval, atApproval),
 	"service.exec":    onContainer("", "").with(row{line: "services exec web -- echo hello"}).gentle().final().without(onlyOnce, atApproval, atResume),
 
+	"service.backup":  row{}.without("the simulated service has no data of its own; see TestRealApplication", gaps...),
+	"service.restore": row{}.without("the simulated service has no data of its own; see TestRealApplication", gaps...),
+	"service.replace": row{}.without("the simulated service has no data of its own; see TestRealApplication", gaps...),
+	"service.remove":  row{}.without("the simulated service has no data of its own; see TestRealApplication", gaps...),
+
 	"build.run": row{setup: []string{"builds"}, line: "build web --tag 9", firstWave: "build", hold: "e1"}.gentle().
 		unblocked("a hold on an engine does not cover the builds that run there", newHold).
 		without("it makes a new image", replacedTarget).without(onlyRecords, atRollback),

@@ -106,13 +106,13 @@ func TestRegistryLagFindings(t *testing.T) {
 		first  string // step
 	}{
 		"moved": {image: "1.9.1", sync: true, before: func(l *lab.Lab, _ *rig) { l.Push(tokyo + ":1.9.1") },
-			want: "note registry: shanghai-1 team/web:1.9.1 is still sha256 ", first: "copy team/web:1.9.1 to shanghai"},
+			want: "note registry: shanghai-1 team/web:1.9.1 is still sha256 ", first: "copy team/web:1.9.1 to shanghai (replaces sha256:08e40baa70f4)"},
 		"moved, without sync": {image: "1.9.1", before: func(l *lab.Lab, _ *rig) { l.Push(tokyo + ":1.9.1") },
 			want: " in tokyo: sync tyo-sha can copy it first: deploy with sync (--sync)"},
 		"moved, the lagging engine first": {image: "1.9.1", sync: true, before: func(l *lab.Lab, r *rig) {
 			l.Push(tokyo + ":1.9.1")
 			slices.Reverse(r.fleet.Services[0].Engines)
-		}, want: "note registry: shanghai-1 team/web:1.9.1 is still sha256 ", first: "copy team/web:1.9.1 to shanghai"},
+		}, want: "note registry: shanghai-1 team/web:1.9.1 is still sha256 ", first: "copy team/web:1.9.1 to shanghai (replaces sha256:08e40baa70f4)"},
 		"only in shanghai": {sync: true, before: func(_ *lab.Lab, r *rig) { r.fleet.Services[0].Engines = []string{"shanghai-1"} },
 			want: "note registry: shanghai-1 team/web:1.9.2 is not in shanghai yet: sync tyo-sha copies it first", first: "copy team/web:1.9.2 to shanghai"},
 		"source is silent": {before: func(l *lab.Lab, _ *rig) { l.Registry("tokyo").Stop() },

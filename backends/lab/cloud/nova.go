@@ -96,7 +96,7 @@ func (c *Cloud) openStack() http.Handler {
 		return object{"token": object{"catalog": catalog, "project": object{"id": "p1", "name": c.opts.Name}, "user": object{"id": "u1", "name": "ops"}}}
 	})
 	for pattern, answer := range map[string]object{
-		"GET /v3/projects": {"projects": []object{{"id": "p2", "name": "research"}}},
+		"GET /v3/projects":           {"projects": []object{{"id": "p2", "name": "research"}}},
 		"GET /image/v2/images":       {"images": []object{{"id": imageID, "name": "debian-13"}}},
 		"GET /network/v2.0/networks": {"networks": []object{{"id": networkID, "name": "default"}}},
 		"GET /v2.1/flavors":          {"flavors": []object{{"id": "0", "name": flavors[0]}, {"id": "1", "name": flavors[1]}, {"id": "2", "name": flavors[2]}}},
