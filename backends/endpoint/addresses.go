@@ -127,3 +127,19 @@ func otherAnswer(r *Report, a *Address) Finding {
 	}
 	return f
 }
+
+// ComparePages notes where b serves another page than a. It is no part of Compare, since a release
+// is meant to change pages.
+func ComparePages(a, b *Report) (out []Difference) {
+	for _, pair := range pairs(a, b) {
+		was, is := pair.was.sample(), pair.is.sample()
+		if was == nil || is == nil {
+			continue
+		}
+		if was.Status == is.Status && !was.page.resembles(is.page) {
+			out = append(out, Difference{Kind: "page", Level: Note, Legs: []string{string(is.Protocol) + " on " + pair.name},
+				Text: "serves another page: " + is.page.says + " instead of " + was.page.says})
+		}
+	}
+	return out
+}

@@ -72,3 +72,19 @@ func serveInTurn(t *testing.T, answers []string) (address string) {
 	t.Cleanup(s.Close)
 	return s.Listener.Addr().String()
 }
+
+func TestComparePagesNotesAnotherSite(t *testing.T) {
+	t.Parallel()
+	probe := func(answer string) *Report {
+		r, err := Probe(t.Context(), Target{Endpoint: fleet.Endpoint{URL: "http://app.test/", Addresses: []string{serveInTurn(t, []string{answer})}}, Limit: time.Minute})
+		check(t, err)
+		return r
+	}
+
+	shop := probe("200 shop")
+	for answer, want := range map[string]string{"200 shop": "[]", "404 no": "[]", "200 blog": `[HTTP/1.1 on IPv4: serves another page: 200 "blog" instead of 200 "shop"]`} {
+		if got := fmt.Sprint(ComparePages(shop, probe(answer))); got != want {
+			t.Errorf("%s: got %s, want %s", answer, got, want)
+		}
+	}
+}

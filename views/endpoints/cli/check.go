@@ -181,7 +181,9 @@ func printComparison(a *cli.App, from, to endpoints.Endpoint) error {
 	if len(from.Report.Addresses) == 0 || !works(c.From) && !works(c.To) {
 		return cli.Exitf(cli.PluginUnknown, "cannot compare: %s: %s", c.From.Name, c.From.Text)
 	}
-	if c.Differences = endpoint.Compare(from.Report, to.Report, from.NoReplay || to.NoReplay); len(c.Differences) > 0 {
+
+	c.Differences = append(endpoint.Compare(from.Report, to.Report, from.NoReplay || to.NoReplay), endpoint.ComparePages(from.Report, to.Report)...)
+	if len(c.Differences) > 0 {
 		code, c.Text = int(c.Differences[0].Level), human.Count(len(c.Differences), "difference")
 	}
 	if c.Status = cli.PluginWords[code]; a.Flags.Output != "table" {
