@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"time"
 
 	"ringside/backends/fleet"
 )
@@ -130,6 +131,33 @@ func (c *Client) readPlacement(ctx context.Context, own List) (p Placement) {
 		p.Nodes = slices.Compact(slices.Sorted(slices.Values(append(p.Nodes, c.book.lastNodes()...))))
 	}
 	c.book.noteNodes(p.Nodes)
+	return p
+}
+
+// deadNodesLimit is how long a plain list waits to learn which guests are on dead nodes.
+const deadNodesLimit = 10 * time.Second
+
+// readPlacementIfNodeDown takes one request while all nodes are up.
+func (c *Client) readPlacementIfNodeDown(ctx context.Context, own List) (p Placement) {
+	n, isNova := c.driver.(*nova)
+	if !isNova {
+		return p
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, deadNodesLimit)
+	defer cancel()
+	var services []computeService
+	err := c.call(ctx, "list the compute nodes", func(ctx context.Context) (err error) {
+		services, err = n.listServices(ctx)
+		return err
+	})
+
+	switch {
+	case err != nil:
+		p.Unread = fleet.Reason(err)
+	case slices.ContainsFunc(services, func(s computeService) bool { return s.State == "down" }):
+		p = c.readPlacement(ctx, own)
+	}
 	return p
 }
 

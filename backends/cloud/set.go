@@ -123,6 +123,17 @@ func (s *Source) OwnProject() *Source {
 	})}
 }
 
+// WithDeadNodes is like OwnProject, but has the placement while a compute node is down.
+func (s *Source) WithDeadNodes() *Source {
+	return &Source{client: s.client, latest: s.latest, Source: poll.New(s.Name(), s.client.Every(), callLimit, func(ctx context.Context) (any, error) {
+		list, err := s.client.List(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return &Facts{Instances: list, Placement: s.client.readPlacementIfNodeDown(ctx, list)}, nil
+	})}
+}
+
 // ReadGuests is Read for plans on hosts, which read before every wave. Unless one of the compute
 // nodes is among those hosts, a recent reading will do.
 func (s *Source) ReadGuests(ctx context.Context, isWanted func(node string) bool, report func(fleet.Reading)) {

@@ -101,3 +101,23 @@ func TestInstanceActionsEndAsTheLogSays(t *testing.T) {
 	b.prints(t, "instances start broken --dry-run", cli.ExitBlocked, "instances reset os/broken")
 	b.prints(t, "instances list --all-projects", cli.ExitFailed, "may not list other projects")
 }
+
+func TestAnOperatorsLoginPlacesAMembersInstances(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+
+	// The lab derives IDs from the cloud's name, so these two have the same instance.
+	member := cloudBench(t, b, cloud.Options{Name: "os", Kind: cloud.OpenStack, Machines: []cloud.Machine{{Name: "db"}}})[0]
+	b.prints(t, "instances list host:compute1", cli.ExitFailed, "the host of os/db is unknown")
+	b.prints(t, "instances stop name:db !host:compute1 --dry-run", cli.ExitFailed, "the host of os/db is unknown")
+
+	operator := cloudBench(t, b, cloud.Options{Name: "os", Kind: cloud.OpenStack, Operator: true, Machines: []cloud.Machine{{Name: "db", Project: "p2"}}})[0]
+	admin := operator.Spec()
+	admin.Name = "admin"
+	b.change = func(f *fleet.Fleet) { fleet.Clouds.Set(f, member.Spec(), admin) }
+	b.prints(t, "instances list host:compute1", cli.ExitDone, "db")
+	b.prints(t, "instances stop host:compute1 --dry-run", cli.ExitPlanned, "stop os/db")
+
+	operator.Set(cloud.Faults{NodeDown: "compute1"})
+	b.prints(t, "instances list db", cli.ExitDone, "unknown")
+}

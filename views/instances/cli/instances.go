@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	"ringside/backends/base/match"
 	"ringside/backends/base/selector"
 	"ringside/backends/cloud"
@@ -100,26 +99,6 @@ func cloudsFor(a *cli.App, args []string) (out []*cloud.Source, err error) {
 	return out, nil
 }
 
-func ownProjects(sources []*cloud.Source) (own []watch.Source) {
-	for _, s := range sources {
-		own = append(own, s.OwnProject())
-	}
-	return own
-}
-
-// reportHiddenProjects names the logins that did not list all projects, and reports whether the
-// list may lack some. A member's login beside an operator's hides nothing.
-func reportHiddenProjects(a *cli.App, state *watch.State) (partial bool) {
-	hasOperator := impact.ExplainHiddenGuests(a.Fleet, state) == ""
-	for source, facts := range watch.Latest[*cloud.Facts](state) {
-		if p := facts.Placement; p.Unread != "" {
-			a.Complain("%s: %s", source.Source, p.Unread)
-			partial = partial || !p.Denied || !hasOperator
-		}
-	}
-	return partial
-}
-
 // parseArguments separates names from filters such as owner:mika and '!db'.
 func parseArguments(args []string) (names []string, filter selector.Filter[*instances.Machine]) {
 	var queries []string
@@ -201,13 +180,20 @@ func findInstances(ctx context.Context, a *cli.App, args []string) ([]*instances
 		return nil, cli.Usagef("%w", err)
 	}
 
-	state, silent, partial := readOnce(ctx, a, ownProjects(sources))
+	state, silent, partial := readOnce(ctx, a, narrowSources(a, sources, args))
 	if silent && len(sources) == 1 {
 		return nil, cli.ExitQuietly(cli.ExitFailed)
 	} else if silent {
 		return nil, cli.Exitf(cli.ExitFailed, "not every cloud answered; use CLOUD/NAME or cloud:CLOUD to exclude the others")
 	}
-	list, err := pickMachines(a, instances.Machines(a.Clouds, &screen.Snapshot{Fleet: a.Fleet, State: state}, false), args)
+
+	reportUnreadNodes(a, state)
+	all := instances.Machines(a.Clouds, &screen.Snapshot{Fleet: a.Fleet, State: state}, false)
+	if err := checkHostFilter(all, args); err != nil {
+		return nil, err
+	}
+
+	list, err := pickMachines(a, all, args)
 	switch named := names != nil && !slices.ContainsFunc(names, isWildcard); {
 	case partial && err != nil:
 		return nil, cli.Exitf(cli.ExitFailed, "%v", err)
@@ -299,7 +285,8 @@ func instanceList(a *cli.App) *cobra.Command {
 			state, silent, cut := readOnce(ctx, a, watch.Sources(sources))
 			snap.State, partial = state, silent || cut
 		default:
-			state, silent, cut := readOnce(ctx, a, ownProjects(sources))
+			state, silent, cut := readOnce(ctx, a, narrowSources(a, sources, args))
+			reportUnreadNodes(a, state)
 			snap.State, partial = state, silent || cut
 		}
 
@@ -313,7 +300,7 @@ func instanceList(a *cli.App) *cobra.Command {
 
 		list, err := pickMachines(a, all, args)
 		if err == nil {
-			err = printMachines(a, list, extra...)
+			err = cmp.Or(printMachines(a, list, extra...), checkHostFilter(all, args))
 		}
 		if partial {
 			return cli.ExitQuietly(cli.ExitFailed)
