@@ -100,3 +100,21 @@ func TestAnAbandonedRunNamesWhatItLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestAPausedMaintenanceIsAProblemWithoutADrain(t *testing.T) {
+	host := fleet.Target{Kind: fleet.KindHost, Name: "h"}
+	for note, want := range map[string]int{impact.NoteWavesAhead: 1, "aside": 0} {
+		run := actions.RunRecord{ID: "r", Kind: "hosts.maintain", Status: actions.Failed, Targets: []fleet.Target{host}, Steps: []actions.StepRecord{
+			{Status: actions.Failed, Notes: actions.Notes{note: {"h"}}},
+			{Key: "command", Target: host, Status: actions.Failed, Acted: true},
+		}}
+		if got := impact.AbandonedRuns([]actions.RunRecord{run}); len(got) != want {
+			t.Errorf("with the note %q: got %+v, want %d problems", note, got, want)
+		}
+
+		run.Steps[0].Notes[actions.NoteDismissed] = []string{"0"}
+		if got := impact.AbandonedRuns([]actions.RunRecord{run}); got != nil {
+			t.Errorf("once dismissed: got %+v, want no problem", got)
+		}
+	}
+}

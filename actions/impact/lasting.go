@@ -80,6 +80,9 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 		if run.Status.Final() {
 			p.Text, p.Why = string(run.Status)+" run: "+run.Title, run.Error
 		}
+		if isPausedAtHost(run) {
+			p.Text = "paused run: " + run.Title
+		}
 		p.left = LeftBy(run)
 
 		if run.Back {

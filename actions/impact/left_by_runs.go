@@ -18,6 +18,9 @@ const (
 	StepDepool = "depool"
 )
 
+// NoteWavesAhead, on a maintenance's first step, lists the wave in progress and those after it.
+const NoteWavesAhead = "ahead"
+
 // Left is something that a run has taken away, and has not brought back.
 type Left struct {
 	Target        fleet.Target
@@ -64,7 +67,16 @@ func LeftBy(run actions.RunRecord) (out []Left) {
 // shows a host that a user's command has depooled, so that also holds for a run that has failed.
 func AwaitsDecision(run actions.RunRecord) bool {
 	gaveUp := (run.Status == actions.Failed || run.Status == actions.Cancelled) && !run.Dismissed()
-	return run.Unfinished() || gaveUp && slices.ContainsFunc(LeftBy(run), func(l Left) bool { return l.Drained })
+	if !gaveUp {
+		return run.Unfinished()
+	}
+	return isPausedAtHost(run) || slices.ContainsFunc(LeftBy(run), func(l Left) bool { return l.Drained })
+}
+
+// isPausedAtHost reports whether a maintenance has paused, which it records as a failure during a wave.
+func isPausedAtHost(run actions.RunRecord) bool {
+	failed := run.Kind == "hosts.maintain" && run.Status == actions.Failed
+	return failed && len(run.Steps) > 0 && len(run.Steps[0].Notes[NoteWavesAhead]) > 0
 }
 
 // DescribeLeft returns words such as "web1 down, web[2-3] drained", or "".

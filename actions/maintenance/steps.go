@@ -37,16 +37,16 @@ const (
 
 // Keys of notes.
 const (
-	noteWave    = "wave"    // of keyHold: its number
-	noteBefore  = "before"  // of keyHold: see before
-	noteAhead   = "ahead"   // of keyWaves: the hosts of each wave to come
-	noteAside   = "aside"   // of keyWaves
-	noteWaiting = "waiting" // of any step
-	noteOverdue = "overdue" // of a step that waits: when that becomes a problem
-	noteBoot    = "boot"    // of keyChange and keyCommand: the boot ID afterwards
-	noteFailed  = "failed"  // of keyCommand: the attempt that failed
-	notePower   = "power"   // of keyReboot, if the host did not come back
-	noteConsole = "console" // likewise
+	noteWave    = "wave"                // of keyHold: its number
+	noteBefore  = "before"              // of keyHold: see before
+	noteAhead   = impact.NoteWavesAhead // of keyWaves: the hosts of each wave to come
+	noteAside   = "aside"               // of keyWaves
+	noteWaiting = "waiting"             // of any step
+	noteOverdue = "overdue"             // of a step that waits: when that becomes a problem
+	noteBoot    = "boot"                // of keyChange and keyCommand: the boot ID afterwards
+	noteFailed  = "failed"              // of keyCommand: the attempt that failed
+	notePower   = "power"               // of keyReboot, if the host did not come back
+	noteConsole = "console"             // likewise
 )
 
 // forever is the timeout of the steps. Those that can be late have limits of their own.

@@ -166,7 +166,7 @@ var errNotAsked = errors.New("it still has its old boot ID")
 func (h *host) ask(ctx context.Context, pr actions.Progress, boot string) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // a host that goes down may never answer
 	defer cancel()
-	if refused, err := h.shells[h.name()].Reboot(ctx, boot, h.sudo()); refused {
+	if refused, err := h.shells[h.name()].Reboot(ctx, boot, h.sudo()); refused && ctx.Err() == nil { // a cancelled request may have arrived
 		return fmt.Errorf("it refused to reboot: %s", fleet.Reason(err))
 	}
 	pr.Log("asked to reboot")

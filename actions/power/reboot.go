@@ -118,7 +118,7 @@ func (j *job) askToReboot(ctx context.Context) (inhibited bool, refusal error) {
 
 	ctx, cancel := context.WithTimeout(ctx, loginLimit) // a host that goes down may never answer
 	defer cancel()
-	if refused, err := j.shell.Reboot(ctx, j.seen.BootID, j.params.Sudo || j.spec().SSH.Sudo); refused {
+	if refused, err := j.shell.Reboot(ctx, j.seen.BootID, j.params.Sudo || j.spec().SSH.Sudo); refused && ctx.Err() == nil { // a cancelled request may have arrived
 		return errors.As(err, new(ssh.InhibitedError)), fmt.Errorf("it refused to reboot: %s", fleet.Reason(err))
 	}
 	return false, nil

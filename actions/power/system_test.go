@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ringside/actions/health"
@@ -34,6 +36,7 @@ type system struct {
 	notRoot       bool
 	loginTakes    time.Duration
 	inhibited     bool
+	onReboot      func() // if set, the request is never answered
 	reachesOthers bool
 	booted        time.Time
 }
@@ -110,7 +113,12 @@ func (s *system) Journal(context.Context, survey.JournalQuery) ([]string, string
 
 func (s *system) ContainerLog(context.Context, string, int) ([]string, error) { return nil, nil }
 
-func (s *system) Reboot(context.Context, string, bool) (bool, error) {
+func (s *system) Reboot(ctx context.Context, _ string, _ bool) (bool, error) {
+	if s.onReboot != nil {
+		s.onReboot()
+		<-ctx.Done()
+		return true, ctx.Err()
+	}
 	if s.inhibited {
 		return true, ssh.InhibitedError{Err: errors.New("a backup is running")}
 	}
@@ -164,3 +172,17 @@ func (b *board) SetImageBoot(ctx context.Context, to bmc.Boot) (bmc.Boot, error)
 func (b *board) Certificate(context.Context) (bmc.Certificate, error) { return bmc.Certificate{}, nil }
 func (b *board) Pinned() (string, error)                              { return "", nil }
 func (b *board) Pin(string) error                                     { return errors.ErrUnsupported }
+
+func TestACancelledRebootIsNoRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSystems(t, 1)
+		s := r.bmcs["sw001"].system
+		s.host.BMC = nil
+		s.onReboot = func() { r.Cancel(r.Live()[0].ID) }
+
+		step := r.run(t, r.build(t, power.RebootID, nil, r.hosts()...)).Steps[0]
+		if !step.Acted || strings.Contains(step.Error, "refused") {
+			t.Errorf("got %+v, want a step that may have acted", step)
+		}
+	})
+}

@@ -220,6 +220,11 @@ func (a *App) Follow(ctx context.Context, rec actions.RunRecord) error {
 	f.progress.erase()
 	if rec.Unfinished() {
 		rec.Status = actions.Interrupted
+		for i, s := range rec.Steps {
+			if s.Status == actions.Running { // its process was killed
+				rec.Steps[i].Status = actions.Interrupted
+			}
+		}
 	}
 	a.Unwatched().Forget(rec.ID)
 	return a.reportEnd(ctx, Job{Undo: rec.Back}, rec, RunVerdict(rec))

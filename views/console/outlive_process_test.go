@@ -137,6 +137,7 @@ func TestDismiss(t *testing.T) {
 	r.release()
 
 	r.want(130, "runs resume", "runs", "follow")
+	r.want(130, `"status":"interrupted"`, "runs", "follow", "-o", "json")
 	r.want(0, "abandoned run", "status")
 	r.want(0, "", "hold", "add", "one/web-1", "--reason", "x")
 	r.want(2, "may have left", "runs", "dismiss", id)
