@@ -119,8 +119,12 @@ func (o one) same() same {
 func (k same) atSite() same { k.rack = ""; return k }
 
 func (o one) problem() Problem {
-	return Problem{ID: "bmc/" + o.rule.name + "/" + o.Name, Severity: o.rule.severity, System: "bmc", Subject: HostTarget(o.Host),
+	p := Problem{ID: "bmc/" + o.rule.name + "/" + o.Name, Severity: o.rule.severity, System: "bmc", Subject: HostTarget(o.Host),
 		Text: o.rule.text(o.host) + held(o.quiet), Why: o.rule.why(o.host), Do: o.rule.do, Advice: o.rule.adviceFor(o), Since: o.rule.since(o.host), dark: o.rule.dark([]string{o.Name})}
+	if o.rule.name == "health" {
+		p.Faults = len(o.facts.Faults)
+	}
+	return p
 }
 
 // fold merges the problems of many hosts into one. If every BMC in a rack or site is

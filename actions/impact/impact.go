@@ -43,6 +43,8 @@ type Problem struct {
 	Members []Problem
 	// Affects names what a problem of one target extends to, if that can grow: the hosts on which a change failed.
 	Affects []string
+	// Faults counts the faulty parts in a problem of a host's health.
+	Faults int
 
 	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
 	Recalled bool   // it comes from the timeline, since this process cannot see it

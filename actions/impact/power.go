@@ -321,11 +321,3 @@ func (r *hostRule) adviceFor(hosts ...one) *advice.Advice {
 	}
 	return advice.Action(r.action, targets...)
 }
-
-// AwaitsParts reports whether a host's faulty hardware may be missing from the problems only because
-// its parts have not been read.
-func AwaitsParts(s *watch.State, p Problem) bool {
-	entry, _ := s.Entry("bmc/" + p.Subject.Name)
-	facts, _ := entry.Facts.(*bmc.Facts)
-	return strings.HasPrefix(p.ID, "bmc/health/") && facts != nil && facts.Health == "" && !facts.Examined()
-}

@@ -29,6 +29,8 @@ func DescribeGap(gap bmc.Gap) GapWords {
 	switch gap {
 	case bmc.GapUnpinned:
 		return advise("Redfish's certificate is not trusted", "run %s", advice.Command("power pin").WithFlag("all"))
+	case bmc.GapChanged:
+		return advise("Redfish's certificate has changed since it was pinned", "see the new one with %s", advice.Command("power pin").WithFlag("all").WithFlag("dry-run"))
 	case bmc.GapTLS:
 		return advise("TLS to Redfish fails", "see why with %s", details)
 	case bmc.GapLogin:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 )
 
 // Gap is why something that a BMC offers was not read. Hosts with the same gap have the same remedy.
@@ -14,6 +15,7 @@ type Gap string
 // Gaps; "" if there is none.
 const (
 	GapUnpinned Gap = "certificate" // Pin closes it
+	GapChanged  Gap = "certificate_changed"
 	GapTLS      Gap = "tls"
 	GapLogin    Gap = "login"
 	GapRedfish  Gap = "redfish"
@@ -61,6 +63,8 @@ func (c *Controller) classifyRedfish(ctx context.Context, r *redfish, err error)
 		return &SkippedError{GapTime}
 	case !r.exists.Load() && (nobodyListens || onlyWebPages || noTLS):
 		return errNoRedfish
+	case errors.Is(err, errPinDiffers):
+		return &SkippedError{GapChanged}
 	case errors.As(err, new(*tls.CertificateVerificationError)) && c.takesPin():
 		return &SkippedError{GapUnpinned}
 	case trouble == BadTLS:
@@ -79,4 +83,14 @@ func (c *Controller) CheckRedfish(ctx context.Context) Gap {
 		return ""
 	}
 	return gapOf(err)
+}
+
+// LacksOnlyRedfish reports whether a condition rests on all of IPMI's sensors and on nothing else,
+// although the BMC has Redfish. c may be nil.
+func (c *Condition) LacksOnlyRedfish() bool {
+	if c == nil || c.Gap == "" {
+		return false
+	}
+	mayLackSensors := c.Gap == GapTime || c.Gap == GapParts
+	return !mayLackSensors && c.KeptFrom.IsZero() && slices.Equal(c.Sources, []string{"ipmi"})
 }

@@ -37,7 +37,7 @@ func TestHealthBesideUnreadRedfish(t *testing.T) {
 
 	expect("factory certificate", " [] certificate")
 	must(t, web.Pin(strings.Repeat("0", 64)))
-	expect("another pin", " [] certificate")
+	expect("another pin", " [] certificate_changed")
 	certificate, err := web.Certificate(soon(t))
 	must(t, err)
 	if sent := f.seen(""); sent != nil || certificate.Trusted {

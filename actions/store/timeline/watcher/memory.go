@@ -90,6 +90,9 @@ func (m *Memory) Complete(problems []impact.Problem, state *watch.State, quiet m
 		for _, single := range p.Singles() {
 			key := problemKey(single)
 			listed[key] = true
+			if p.Members == nil && quiet[p.Subject.Name] == "" {
+				keepUnreadFaults(p, state, m.open[key])
+			}
 			if since := m.open[key].Since; !since.IsZero() && (p.Since.IsZero() || since.Before(p.Since)) {
 				p.Since = since
 			}
@@ -127,7 +130,7 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 			return p, true
 		}
 
-		if !held && impact.AwaitsParts(state, p) {
+		if !held && mayMissFaults(state, e) {
 			return p, true
 		}
 

@@ -45,7 +45,10 @@ func isHistory(p impact.Problem) bool {
 }
 
 // measure returns a problem's value, which sorts by how bad it is. That of no problem is "".
-func measure(p impact.Problem) string { return fmt.Sprintf("%d/%06d", p.Severity, len(p.Affects)) }
+func measure(p impact.Problem) string {
+	furtherFaults := max(0, p.Faults-1)
+	return fmt.Sprintf("%d/%06d", p.Severity, len(p.Affects)+furtherFaults)
+}
 
 // sighting is what this process has seen of one problem.
 type sighting struct {
@@ -108,7 +111,12 @@ func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (ev
 			if listed[key] = true; twice || p.Recalled || !isHistory(p) {
 				continue
 			}
-			if _, due := w.see(key, measure(p), m.Now); !due {
+
+			value := measure(p)
+			if mayMissFaults(m.State, w.stored[key]) {
+				value = max(value, w.stored[key].Value)
+			}
+			if _, due := w.see(key, value, m.Now); !due {
 				continue
 			}
 
@@ -140,6 +148,9 @@ func (w *Watcher) describeProblem(m alerts.Moment, p impact.Problem) timeline.Ev
 	}
 	if w.role != Serve && impact.IsSilence(p) { // this machine may be the one that is cut off
 		e.Reason = "seen from " + w.host
+	}
+	if isReadOverIPMI(m.State, e) && !mayMissFaults(m.State, w.stored[e.Key]) {
+		e.Reason = seenOverIPMI
 	}
 	e.Targets = append(e.Targets, findRelatives(m, p.Subject)...)
 

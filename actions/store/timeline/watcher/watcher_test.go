@@ -37,6 +37,7 @@ type world struct {
 
 	power  bmc.Power // of every host
 	silent error     // of every BMC
+	parts  bmc.Condition
 	boot   string
 	app    docker.Container
 	units  []survey.Service
@@ -69,7 +70,7 @@ func (w *world) must(err error) {
 func (w *world) read() *watch.State {
 	store := watch.NewStore()
 	for _, h := range w.fleet.Hosts {
-		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: w.now, Facts: &bmc.Facts{Power: w.power}, Err: w.silent})
+		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: w.now, Facts: &bmc.Facts{Power: w.power, Health: w.parts.Health, Faults: w.parts.Faults, Parts: new(w.parts)}, Err: w.silent})
 		facts := &survey.Facts{BootID: w.boot}
 		facts.Services.Items = w.units
 		store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: w.now, Facts: facts})
@@ -331,4 +332,41 @@ func TestAConsoleSeesANewImageAfterAQuietSpell(t *testing.T) {
 		}
 	}
 	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change e/app new image app:2, was app:1")
+}
+
+func TestAFaultStaysUntilItsSourceIsReadAgain(t *testing.T) {
+	redfish := func(health bmc.Health, faults ...string) bmc.Condition {
+		return bmc.Condition{Health: health, Faults: faults, Sources: []string{"redfish"}}
+	}
+	ipmi := func(health bmc.Health, faults ...string) bmc.Condition {
+		return bmc.Condition{Health: health, Faults: faults, Sources: []string{"ipmi"}, Gap: bmc.GapUnpinned, Unread: "not trusted"}
+	}
+
+	w := newWorld(t, 1)
+	for _, c := range []struct {
+		when  string
+		parts bmc.Condition
+		want  string
+	}{
+		{"a fan fails before the pin", ipmi(bmc.Critical, "fan"), "critical fan"},
+		{"nothing is read", bmc.Condition{Gap: bmc.GapTime, Unread: "too slow"}, "critical fan"},
+		{"the fan is replaced", ipmi(""), ""},
+		{"a drive fails", redfish(bmc.Critical, "bay 1"), "critical bay 1"},
+		{"a second drive fails", redfish(bmc.Critical, "bay 1", "bay 2"), "critical bay 1, bay 2"},
+		{"Redfish is lost", ipmi(""), "critical bay 1, bay 2"},
+		{"a fan is slow", ipmi(bmc.Warning, "fan"), "critical bay 1, bay 2, fan"},
+		{"the fan recovers", ipmi(""), "critical bay 1, bay 2"},
+		{"the drives are replaced", redfish(bmc.OK), ""},
+	} {
+		w.parts = c.parts
+		got := ""
+		for _, p := range w.start(watcher.Command)(time.Hour) {
+			if p.ID == "bmc/health/h0" {
+				got = p.Severity.String() + " " + p.Text
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", c.when, got, c.want)
+		}
+	}
 }
