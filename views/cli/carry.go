@@ -52,7 +52,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 		if a.Flags.Output == "table" {
 			rows = a.shortenPlan(j.Plan, rows)
 		}
-		if err := Emit(a.Output, rows, planColumns); err != nil {
+		if err := Emit(a.Output, rows, FoldTargets(a.Output, planColumns)); err != nil {
 			return err
 		}
 		if blocked {
@@ -215,7 +215,7 @@ func (a *App) Review(ctx context.Context, q actions.Request) error {
 	case a.HandsOver():
 		return a.handOver(screen.RunAct{Run: q.ID, What: "review"})
 	case a.Flags.DryRun:
-		if err := Emit(a.Output, planRows(j), planColumns); err != nil {
+		if err := Emit(a.Output, planRows(j), FoldTargets(a.Output, planColumns)); err != nil {
 			return err
 		}
 		return ExitQuietly(ExitPlanned)

@@ -47,3 +47,17 @@ func TestAMixedWaveKeepsTheOrderOfItsSteps(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestANarrowTerminalNamesATargetOnce(t *testing.T) {
+	columns := FoldTargets(&Output{pane: &Pane{Width: 80}}, planColumns)
+	for text, want := range map[string]string{"stop web1": "stop web1", "needs web10": "web1: needs web10"} {
+		if got := columns[1].Cell(planRow{Target: "web1", Text: text}).Text; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	for _, width := range []int{0, 140} {
+		if got := FoldTargets(&Output{pane: &Pane{Width: width}}, planColumns); got[1].Title != "TARGET" {
+			t.Errorf("at width %d, the targets have no column", width)
+		}
+	}
+}

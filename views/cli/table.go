@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 
 	"ringside/views/kit"
@@ -43,7 +44,7 @@ func wrapRow(heads []Head, widths []int, row []Cell) [][]Cell {
 	for column, cell := range row {
 		parts := []string{cell.Text}
 		if heads[column].wrap && kit.Width(cell.Text) > widths[column] {
-			parts = kit.Wrap(cell.Text, widths[column])
+			parts = WrapWords(cell.Text, widths[column])
 		}
 
 		for line, part := range parts {
@@ -51,6 +52,19 @@ func wrapRow(heads []Head, widths []int, row []Cell) [][]Cell {
 				lines = append(lines, make([]Cell, len(row)))
 			}
 			lines[line][column] = Cell{part, cell.Style}
+		}
+	}
+	return lines
+}
+
+// WrapWords breaks lines at spaces, so that flags and names keep their hyphens. It splits only a word
+// that is longer than a line.
+func WrapWords(text string, width int) (lines []string) {
+	for word := range strings.SplitSeq(text, " ") {
+		if last := len(lines) - 1; last >= 0 && kit.Width(lines[last]+" "+word) <= width {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, kit.Wrap(word, width)...)
 		}
 	}
 	return lines
@@ -73,6 +87,28 @@ func (w *Output) formatLine(heads []Head, widths []int, cells []Cell, paint bool
 		line.WriteString(text)
 	}
 	return strings.TrimRight(line.String(), " ")
+}
+
+// roomForTargets is the width from which a terminal fits a column of targets beside sentences.
+const roomForTargets = 120
+
+// FoldTargets merges the targets into the next column, the one that wraps, if the terminal is narrow.
+func FoldTargets[T any](w *Output, columns []Column[T]) []Column[T] {
+	if width := w.Width(); width == 0 || width >= roomForTargets {
+		return columns
+	}
+
+	at := slices.IndexFunc(columns, func(c Column[T]) bool { return c.Wrap }) - 1
+	folded := slices.Concat(columns[:at], columns[at+1:])
+	folded[at].Cell = func(row T) Cell {
+		target, sentence := columns[at].Cell(row).Text, columns[at+1].Cell(row)
+		words := strings.FieldsFunc(sentence.Text, func(r rune) bool { return strings.ContainsRune(" ,:;", r) })
+		if target != "" && !slices.Contains(words, target) {
+			sentence.Text = target + ": " + sentence.Text
+		}
+		return sentence
+	}
+	return folded
 }
 
 // least is the minimum width of a flexible column.

@@ -108,6 +108,27 @@ func TestRealApplication(t *testing.T) {
 	b.expect("curl -sS https://shop.example", "second release")
 }
 
+func TestRealApplicationIsSavedBeforeItsAdoption(t *testing.T) {
+	b := startBareServers(t, 1)
+	b.addDatabaseImages()
+	b.shell(application + "\nsed -i '/^  wiki:/,/pages:/d; s/, wiki]/]/; s/expose: .*/ports: [\"127.0.0.1:8000:8000\"]/' compose.yaml")
+	b.withData("docker build -q -t shop-web -t shop-migrate . && docker-compose up -d --wait db && docker-compose up -d && pg 'CREATE TABLE t AS SELECT 7'")
+	b.shell("ringside init --host ops@server --domain shop.example --yes && " + applicationSettings + "ringside.yaml")
+	b.expect("ringside services backup shop --yes", "PostgreSQL in db")
+	backup := b.shell("ls -d ../backups/*")
+	b.expect("! ringside services restore shop "+backup+acceptRestore, "is not deployed yet")
+
+	b.shell("head -c 2000000 /dev/zero >www/assets/app-2.js && ringside deploy shop --swap --start-missing --yes")
+	b.expect("ls ../backups | wc -l", "2") // one was made before the migration
+	b.expect("ringside retire shop --dry-run | cat", "2 MB of assets")
+
+	b.withData("pg 'DROP TABLE t'; pg 'CREATE DATABASE later'")
+	b.expect("ringside services restore shop "+backup+acceptRestore, "later is not in the backup")
+	if got := b.withData("pg 'TABLE t'"); got != "7" {
+		b.Errorf("the table holds %q, want 7", got)
+	}
+}
+
 const acceptRestore = " --yes --accept restore/replaces"
 
 func (b bareServers) passExactPipes() {

@@ -36,3 +36,13 @@ func TestATerminalGetsItOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpKeepsItsWordsAndExamplesWhole(t *testing.T) {
+	const example = "  ringside deploy web 1.9.2 --swap --yes   # from a script\n"
+	const help = example + "  -y, --yes   go ahead, unless with --dry-run\n"
+	for width, want := range map[int]string{0: help, 40: example + "  -y, --yes   go ahead, unless with\n              --dry-run\n"} {
+		if got := wrapDescriptions(help, width); got != want {
+			t.Errorf("at width %d:\n%s", width, got)
+		}
+	}
+}

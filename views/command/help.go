@@ -1,10 +1,14 @@
 package command
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/views/cli"
 )
 
 // jobs are the headings of --help, the everyday ones first.
@@ -30,4 +34,32 @@ func groupByJob(root *cobra.Command) {
 			}
 		}
 	}
+}
+
+// fitHelp wraps the help to the terminal, which would break its words.
+func fitHelp(root *cobra.Command, a *cli.App) {
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(c *cobra.Command, args []string) {
+		var text strings.Builder
+		out := c.OutOrStdout()
+		c.SetOut(&text)
+		help(c, args)
+		c.SetOut(out)
+		fmt.Fprint(out, wrapDescriptions(text.String(), a.Width()))
+	})
+}
+
+// describedName matches a command or a flag in a list, up to its description. Examples do not match.
+var describedName = lazyregexp.New(`^  +(-.*?|[a-z-]+)  +`)
+
+func wrapDescriptions(help string, width int) string {
+	const leastRoom = 24
+	lines := strings.Split(help, "\n")
+	for i, line := range lines {
+		name := describedName.FindString(line)
+		if room := width - len(name); name != "" && room >= leastRoom {
+			lines[i] = name + strings.Join(cli.WrapWords(line[len(name):], room), "\n"+strings.Repeat(" ", len(name)))
+		}
+	}
+	return strings.Join(lines, "\n")
 }

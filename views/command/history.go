@@ -180,14 +180,14 @@ func printEntries(a *cli.App, entries []timeline.Entry) error {
 	if a.Flags.Output == "table" {
 		now := time.Now()
 		styles := map[string]kit.Style{"critical": cli.BadStyle, "warning": cli.WarnStyle, "cleared": cli.GoodStyle}
-		return cli.Emit(a.Output, entries, []cli.Column[timeline.Entry]{
+		return cli.Emit(a.Output, entries, cli.FoldTargets(a.Output, []cli.Column[timeline.Entry]{
 			{Title: "TIME", Cell: cli.TextCell(func(e timeline.Entry) string { return timeline.Clock(e.At, now) })},
 			{Title: "KIND", Cell: func(e timeline.Entry) cli.Cell { return cli.Cell{Text: e.Label(), Style: styles[e.Label()]} }},
 			{Title: "TARGET", Flex: true, Cell: cli.TextCell(func(e timeline.Entry) string { return timeline.Names(e.Targets) })},
-			{Title: "WHAT", Flex: true, Cell: cli.TextCell(timeline.Entry.Says)},
+			{Title: "WHAT", Flex: true, Wrap: true, Cell: cli.TextCell(timeline.Entry.Says)},
 			{Title: "WHO", Cell: cli.TextCell(func(e timeline.Entry) string { return e.By })},
 			{Title: "RUN", Drop: 1, Cell: cli.TextCell(func(e timeline.Entry) string { return e.Run })},
-		})
+		}))
 	}
 
 	var rows []eventRow

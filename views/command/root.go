@@ -48,6 +48,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.AddCommand(versionCommand(a), man(a, root))
 	root.AddCommand(topics()...)
 	groupByJob(root)
+	fitHelp(root, a)
 	spell(root)
 	root.SetArgs(familiar(root, a.Options.Args))
 	return root

@@ -136,7 +136,17 @@ func (d *journalDialog) View(w, h int) string {
 	body := append(strings.Split(pane.View(), "\n"), d.log.Prompt.Line(d.theme, width, d.theme.Dim.Paint(kit.Fit(pane.Status(), width, false, ""))))
 	d.rows = len(body)
 
-	key := d.keys.Key
+	key := d.keyOf
 	return d.theme.Dialog(d.title, d.status(), body, w, h, key(keymap.Back), "close", key(keymap.Follow), "follow", key(keymap.Search), "search",
 		key(keymap.Filter), "only", key(keymap.Wrap), "wrap", key(keymap.Since), "since", key(keymap.Save), "save")
+}
+
+// keyOf returns the key that an action has in a log, which may differ from its key in lists.
+func (d *journalDialog) keyOf(id keymap.ID) string {
+	for _, b := range d.keys.In(keymap.Logs) {
+		if b.ID == id {
+			return keymap.Label(b.Keys[0])
+		}
+	}
+	return ""
 }

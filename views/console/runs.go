@@ -233,7 +233,7 @@ const unfinishedShown = 6
 // View draws the list around the cursor.
 func (d *unfinishedDialog) View(w, h int) string {
 	t, now := d.theme, d.now()
-	lines := []string{"A console exited during these runs. Finished steps are kept.", "A run continues only if you resume it.", ""}
+	lines := []string{"Ringside exited during these runs. Finished steps are kept.", "A run continues only if you resume it.", ""}
 	if slices.ContainsFunc(d.runs, func(r actions.RunRecord) bool { return r.Paused() != nil }) {
 		lines[0] = "These runs paused or were cut short. Finished steps are kept."
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -37,19 +38,19 @@ const (
 // Guard reports the data that would be lost when a plan, or its rollback, removes
 // containers. Measuring that is slow, so it is asked only once.
 func Guard(engines Engines) actions.Guard {
-	return actions.Guard{Name: "data", Asked: actions.AtPlanning, Check: func(ctx context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
+	return actions.Guard{Name: "data", Asked: actions.AtPlanning, Check: func(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 		removed := slices.DeleteFunc(p.EffectsAhead(), func(e actions.Effect) bool {
 			return !e.Is(actions.Destroys, fleet.KindContainer) || e.Manner == actions.ByReplacement
 		})
 		if len(removed) == 0 {
 			return actions.DoesNotApply
 		}
-		return actions.Found(lost(ctx, engines, removed, p.Undo)...).Or("data/none", "the removed containers hold no data", time.Now())
+		return actions.Found(lost(ctx, engines, removed, assetsOf(env, p), p.Undo)...).Or("data/none", "the removed containers hold no data", time.Now())
 	}}
 }
 
 // lost inspects the containers concurrently.
-func lost(ctx context.Context, engines Engines, removed []actions.Effect, undo bool) []actions.Finding {
+func lost(ctx context.Context, engines Engines, removed []actions.Effect, assets []string, undo bool) []actions.Finding {
 	ctx, cancel := bound.Silence(ctx, ReadLimit)
 	defer cancel()
 	sizes := map[string]func() map[string]int64{} // volume sizes by engine, read lazily
@@ -78,7 +79,7 @@ func lost(ctx context.Context, engines Engines, removed []actions.Effect, undo b
 			found[i] = []actions.Finding{{Key: "layer-unknown", Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
 		default:
 			maps.DeleteFunc(left.Anonymous, func(name, _ string) bool { return shared(ctx, e, name, removed) })
-			found[i] = append(layer(left), volumes(left, r.Manner == actions.WithVolumes, sizes[r.Target.Scope])...)
+			found[i] = append(layer(left, assets), volumes(left, r.Manner == actions.WithVolumes, sizes[r.Target.Scope])...)
 		}
 		for n := range found[i] {
 			found[i][n].Guard, found[i][n].Subject = "data", r.Target.String()
@@ -88,12 +89,36 @@ func lost(ctx context.Context, engines Engines, removed []actions.Effect, undo b
 }
 
 // layer reports the data in a container's writable layer.
-func layer(left docker.Left) []actions.Finding {
+func layer(left docker.Left, assets []string) []actions.Finding {
 	amount, where := written(left)
 	if amount == "" {
 		return nil
 	}
+	if wroteOnlyIn(left, assets) {
+		return []actions.Finding{{Key: "layer", Level: actions.Note, Text: "loses " + amount + " of assets that are not in its image" + where}}
+	}
 	return []actions.Finding{{Key: "layer", Level: grade(left.Written), Text: "loses " + amount + " stored outside volumes" + where}}
+}
+
+// assetsOf returns the directories into which deploys of a plan's services copy the other colour's files.
+func assetsOf(env *actions.Env, p *actions.Plan) (dirs []string) {
+	for _, t := range p.Targets {
+		if t.Kind != fleet.KindService {
+			continue
+		}
+		if s, _ := env.Fleet.Service(t.Name); s.Assets != "" {
+			dirs = append(dirs, path.Clean(s.Assets))
+		}
+	}
+	return dirs
+}
+
+func wroteOnlyIn(left docker.Left, dirs []string) bool {
+	isOutside := func(place string) bool {
+		return !slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(place+"/", dir+"/") })
+	}
+	where, _ := places(left)
+	return len(where) > 0 && !slices.ContainsFunc(where, isOutside)
 }
 
 // written describes the amount of data in a writable layer, and its places as the end of a

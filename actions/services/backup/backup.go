@@ -34,12 +34,16 @@ const copyLimit = 24 * time.Hour
 type saving struct {
 	Run     string `json:"run"`
 	Service string `json:"service"`
+	Project string `json:"project,omitempty"` // Compose's, if no deploy has recorded it
 	Dir     string `json:"dir"`
 	Verify  bool   `json:"verify,omitempty"`
 }
 
+// ProjectFinder returns the Compose project of a service whose record names none, as before its adoption.
+type ProjectFinder func(context.Context, *fleet.Fleet, services.World, fleet.Service) (string, error)
+
 // Actions returns backup and restore.
-func Actions(w services.World) []actions.Action {
+func Actions(w services.World, findProject ProjectFinder) []actions.Action {
 	return []actions.Action{{
 		ID: BackupID, Verb: "backup", Title: "Back up", Takes: fleet.KindService, Local: true,
 		Help: "Save a service's databases and volumes on this machine, while it runs.",
@@ -47,7 +51,7 @@ func Actions(w services.World) []actions.Action {
 			{Name: "to", Help: "the directory in which backups are kept (default: backups.directory, or ~/ringside-backups)"},
 			{Name: "verify", Flag: true, Default: "false", Help: "then restore it into throwaway containers without a network"},
 		},
-		Why: services.Always, Build: services.Building(w, buildBackup), Rebuild: services.Rebuilding(w, saving.plan),
+		Why: services.Always, Build: services.Building(w, findProject.buildBackup), Rebuild: services.Rebuilding(w, saving.plan),
 	}, {
 		ID: RestoreID, Verb: "restore", Title: "Restore a backup", Takes: fleet.KindService, Local: true,
 		Help: "Replace a service's data with a backup. Its present data is saved first.",
@@ -96,8 +100,15 @@ func dataOf(s fleet.Service) fleet.Target {
 	return fleet.Target{Kind: "data", Name: s.Name, Environment: s.Environment}
 }
 
-func buildBackup(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
+func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
+	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true"}
 	found, err := takeSurvey(ctx, w, s)
+	if errors.Is(err, errNotDeployed) {
+		if p.Project, err = find(ctx, env.Fleet, w, s); err == nil {
+			s.Compose.Project = p.Project
+			found, err = takeSurvey(ctx, w, s)
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
@@ -105,7 +116,6 @@ func buildBackup(ctx context.Context, env *actions.Env, w services.World, s flee
 		return nil, fmt.Errorf("backup: %s has no database or named volume that can be saved. %s", s.Name, strings.Join(describeLeftOut(found.leftOut), " "))
 	}
 
-	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true"}
 	s.Backups.Directory = cmp.Or(args["to"], s.Backups.Directory)
 	if p.Dir, err = NewDir(s, p.Run, env.Now()); err != nil {
 		return nil, err
@@ -127,6 +137,7 @@ func describeLeftOut(leftOut []string) (lines []string) {
 }
 
 func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
+	s.Compose.Project = cmp.Or(p.Project, s.Compose.Project)
 	save := Step(env, w, s, p.Dir)
 	save.Target = dataOf(s)
 	steps := []actions.Step{save}

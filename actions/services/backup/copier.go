@@ -129,6 +129,14 @@ func loadServer(ctx context.Context, pr actions.Progress, from *folder, it Item,
 			return fmt.Errorf("database %s: %w", database.Name, err)
 		}
 	}
+
+	for _, database := range present.Databases {
+		isSaved := slices.ContainsFunc(it.Catalog.Databases, func(d dump.Database) bool { return d.Name == database.Name })
+		isRenamed := database.Name == present.Main && it.Catalog.HasOtherMain(present)
+		if !isSaved && !isRenamed {
+			pr.Log("the database %s is not in the backup, and stays as it is", database.Name)
+		}
+	}
 	return nil
 }
 

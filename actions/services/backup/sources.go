@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,12 +51,19 @@ type survey struct {
 // surveyLimit bounds the search for databases in all of a service's volumes.
 const surveyLimit = 5 * time.Minute
 
+var errNotDeployed = errors.New("is not deployed yet; first deploy it, with --swap --start-missing")
+
 func takeSurvey(ctx context.Context, w services.World, s fleet.Service) (*survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
 	defer cancel()
 	estate, err := services.ReadEstate(ctx, w, s)
 	if err != nil {
 		return nil, err
+	}
+
+	hasReleases := slices.ContainsFunc(estate.Engines, func(on services.EngineEstate) bool { return len(on.Releases) > 0 })
+	if estate.Project == "" && !hasReleases {
+		return nil, fmt.Errorf("%s %w", s.Name, errNotDeployed)
 	}
 
 	found, parts := &survey{Estate: estate}, map[string]bool{}

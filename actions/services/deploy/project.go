@@ -40,6 +40,18 @@ func (l *look) pinProject(ctx context.Context) {
 	}
 }
 
+// FindProject returns the Compose project that a deploy would give a service, or "" if that is unknown.
+func FindProject(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Service) (string, error) {
+	t := readTenants(ctx, w, s)
+	for _, engine := range s.Engines {
+		if err := t[engine].err; err != nil {
+			return "", err
+		}
+	}
+	project, _ := t.chooseProject(ctx, f, services.Look(ctx, w, s))
+	return project, nil
+}
+
 // chooseProject returns a service's Compose project, and why if that is not the one that Compose would
 // take here. It returns "" if the file cannot be read, or names one for each colour or engine.
 func (t tenants) chooseProject(ctx context.Context, f *fleet.Fleet, st impact.Service) (project, why string) {

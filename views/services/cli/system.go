@@ -36,7 +36,7 @@ func System(a *cli.App) cli.System {
 	builder := builds.Set{Ahead: deploy.Ahead{World: a, Registries: a}, Store: func() *build.Store { return a.Builds }}
 	deploys := deploy.Actions(a, a)
 	deploys[0] = builder.BuildingFirst(deploys[0])
-	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a), []actions.Action{deploy.Replace(a), removal.Action(a)})
+	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a, deploy.FindProject), []actions.Action{deploy.Replace(a), removal.Action(a)})
 	s.Guards, s.Checks = append(deploy.Guards(a), swap.Guards(a)...), serviceChecks(a)
 	return cli.System{
 		System:   s,
