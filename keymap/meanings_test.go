@@ -47,7 +47,7 @@ var meanings = []struct {
 	{"cancel", "x", changes, []ID{CancelRun, Release}},
 	{"accept", "A", changes, []ID{ApplyChange, ReviewRequest}},
 	{"stop reporting", "!", changes, []ID{Acknowledge, SetAside}},
-	{"build", "B", changes, []ID{Build}},
+	{"build", "B", changes, []ID{Build, ChangeRings}},
 	{"set the boot device", "B", changes, []ID{ActBoot}},
 	{"settle", "K", changes, []ID{ActSettle}},
 	{"skip", "K", changes, []ID{SkipStage}},

@@ -192,6 +192,7 @@ const (
 	SafeSet     ID = "swift.safe_set"
 	Locate      ID = "swift.locate"
 	Probe       ID = "swift.test_object"
+	ChangeRings ID = "swift.rings"
 	PickCluster ID = "swift.cluster"
 
 	ActOn       ID = "power.on"
@@ -417,6 +418,7 @@ var Table = []Binding{
 	{WhatIf, SwiftNodes, []string{"i"}, "what if", "simulate losing the marked items", 35},
 	{NextSafe, SwiftNodes, []string{"n"}, "safe", "go to the next node safe to take down", 45},
 	{SafeSet, SwiftNodes, []string{"m"}, "", "mark the largest safe set of nodes", 0},
+	{ChangeRings, SwiftNodes, []string{"B"}, "", "add, drain or remove nodes", 0},
 	{Acts, SwiftNodes, []string{"a"}, "actions", "show actions for the nodes' hosts", 50},
 	{ActOn, SwiftNodes, []string{"U"}, "on", "power on the node's host", 0},
 	{ActOff, SwiftNodes, []string{"X"}, "off", "shut down the node's host", 0},
@@ -426,6 +428,7 @@ var Table = []Binding{
 	{ActIdentify, SwiftNodes, []string{"I"}, "identify", "turn the host's identify light on or off", 0},
 
 	{WhatIf, SwiftDisks, []string{"i"}, "what if", "simulate losing the marked items", 35},
+	{ChangeRings, SwiftDisks, []string{"B"}, "", "add, drain or remove disks", 0},
 	{Acts, SwiftDisks, []string{"a"}, "actions", "show actions for this disk", 50},
 
 	{Acts, SwiftNode, []string{"a"}, "actions", "show actions for the node's host", 10},

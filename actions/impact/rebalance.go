@@ -33,6 +33,20 @@ func (p Push) Progress() string {
 	return text + "; the rest is out of Swift's reach"
 }
 
+// DescribeWait is Progress with one of the partitions, and with what holds them up.
+func (p Push) DescribeWait(o *swift.Overview) string {
+	if p.Stranded > 0 {
+		return strings.Join(p.Because, "; ")
+	}
+
+	text := p.Progress()
+	open := o.OpenPartitions(p.Policy)
+	if i := slices.IndexFunc(open, func(x swift.OpenPartition) bool { return len(x.To)+len(x.From) > 0 }); i >= 0 {
+		text += fmt.Sprintf(" (first: partition %d)", open[i].Partition)
+	}
+	return strings.TrimSuffix(text+"; "+p.explainWait(o), "; ")
+}
+
 // TimeLeft gives no estimate while something is known to be in the way.
 func (p Push) TimeLeft() (left time.Duration, known bool) {
 	if p.Stranded > 0 || p.listObstacles() != nil {

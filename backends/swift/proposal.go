@@ -87,6 +87,7 @@ func (in *inspector) readUnder(ctx context.Context, rings *Rings) *Overview {
 	unwritable := findUnwritable(x.access)
 	for _, d := range x.o.Devices {
 		d.Unwritable = unwritable[d.ID()]
+		d.Remains, d.RemainsKnown = x.into.Drained[d.ID()]
 	}
 	return x.o
 }

@@ -55,6 +55,7 @@ var wishes = []string{
 	"volume.remove shanghai-dev/b7a09998b34c*", "volume.prune * named=true", "build.run web tag=2.0.0", "build.rebuild web tag=2.0.0",
 	"sandbox.up eval name=trial", "sandbox.extend eval-wang", "sandbox.done eval-wang", "sandbox.sleep eval-tanaka", "sandbox.wake eval-wang",
 	"sandbox.drop eval-tanaka", "sandbox.reap eval-tanaka", "swift.probe objects", "swift.replace sw003/d1",
+	"rings.add sw003/d1 weight=99999", "rings.drain sw003/d1", "rings.remove sw003/d1",
 	"sync.run tyo-sha", "tag.copy tokyo/team/web:1.9.1 to=tokyo/team/web:stable", "tag.delete tokyo/team/web:1.9.1",
 	"service.deploy web image=1.9.3", "service.swap web", "service.rollback web", "service.retire web", "service.settle search", "service.exec web command=true",
 	"service.promote search", "service.abort search", "service.remove web",

@@ -26,7 +26,6 @@ func listed() (out []*cobra.Command) {
 var uncountable = []string{"power", "swift"}
 
 func TestHelpNounsAndVerbs(t *testing.T) {
-	root := newRoot()
 	for _, c := range listed() {
 		if c.HasSubCommands() && !slices.Contains(uncountable, c.Name()) {
 			i := slices.IndexFunc(nouns, func(forms []string) bool { return slices.Contains(forms, c.Name()) })
@@ -35,7 +34,7 @@ func TestHelpNounsAndVerbs(t *testing.T) {
 				continue
 			}
 			for _, form := range nouns[i] {
-				if found, _, err := root.Find([]string{form}); err != nil || found.Name() != c.Name() {
+				if found, _, err := c.Parent().Find([]string{form}); err != nil || found.Name() != c.Name() {
 					t.Errorf("%q does not lead to %s", form, c.CommandPath())
 				}
 			}

@@ -217,6 +217,10 @@ var rows = map[string]row{
 	"units.restart":   onUnits("restart"),
 	"units.reload":    onUnits("reload").gentle(),
 
+	"rings.add":    withoutBuilders,
+	"rings.drain":  withoutBuilders,
+	"rings.remove": withoutBuilders,
+
 	"swift.probe": row{setup: []string{"add storage"}, line: "swift probe objects"}.gentle().
 		without("its steps are one all-or-nothing group", betweenWaves).
 		without("it writes a new object of its own", newHold, replacedTarget).without(onlyRecords, atRollback),
@@ -301,3 +305,5 @@ var rows = map[string]row{
 		without("it makes a new image", replacedTarget).without(onlyRecords, atRollback),
 	"build.rebuild": onService("rebuild web --tag 9", "push").after("builds"),
 }
+
+var withoutBuilders = row{}.without("the simulated Swift has no swift-ring-builder; actions/swift/rings simulates the rounds", gaps...)

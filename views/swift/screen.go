@@ -222,6 +222,8 @@ func (s *Screen) doList(l lister, id keymap.ID) tea.Cmd {
 	case keymap.WhatIf:
 		s.ask.shown = !s.ask.shown
 		s.fitLists()
+	case keymap.ChangeRings:
+		return s.ringsMenu()
 	case keymap.NextSafe:
 		return s.nextSafe()
 	case keymap.SafeSet:

@@ -239,6 +239,15 @@ func TestBackLeavesStepByStep(t *testing.T) {
 	}
 }
 
+func TestRingsMenuPlansForTheSelection(t *testing.T) {
+	r := newRobot(t, troubled(t), 80, 21)
+	r.page(nodesPage).Press("home", "B")
+	r.Answer(kit.Item{ID: "Drain sw001"})
+	if act, _ := r.Last().(screen.Act); act.Action != "rings.drain" || fmt.Sprint(act.Targets) != "[objects/sw001]" {
+		t.Errorf("got %+v, want a drain of sw001", r.Last())
+	}
+}
+
 // The key asks for a policy and opens a plan. The latest result stays on screen.
 func TestProbe(t *testing.T) {
 	w := troubled(t)

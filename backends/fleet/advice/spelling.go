@@ -9,7 +9,7 @@ import (
 
 // nouns maps the first part of an action's ID to its command's first word, where they differ.
 var nouns = map[string]string{
-	"container": "containers", "image": "images", "instance": "instances", "service": "services", "tag": "registry", "volume": "volumes",
+	"container": "containers", "image": "images", "instance": "instances", "rings": "swift rings", "service": "services", "tag": "registry", "volume": "volumes",
 }
 
 // commands lists the actions whose command does not follow from their ID.

@@ -42,7 +42,7 @@ type RingRow struct {
 }
 
 func swiftRings(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "rings", Short: "List rings: size, balance, dispersion, unwritten changes", Args: cobra.NoArgs}
+	c := &cobra.Command{Use: "rings [flags]", Short: "List rings; add, drain or remove nodes and disks", Args: cobra.NoArgs}
 	files := &ringFiles{}
 	files.flags(c)
 	c.RunE = a.Handle(func(context.Context, []string) error {

@@ -19,9 +19,10 @@ func swiftCommand(a *cli.App) *cobra.Command {
 	c := cli.Group("swift", "OpenStack Swift: cluster health, rings, what-if analysis")
 	c.AddGroup(&cobra.Group{ID: "clusters", Title: "Live clusters:"}, &cobra.Group{ID: "rings", Title: "Rings, from a cluster or from files:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(cli.Grouped("clusters", swiftStatus(a), swiftNodes(a), swiftDevices(a), swiftFiles(a), swiftContainers(a), swiftSettled(a), swiftCheck(a))...)
-	c.AddCommand(cli.Grouped("rings", swiftRings(a), swiftWhatIf(a), swiftSafe(a), swiftLocate(a), swiftDiff(a))...)
+	ringList := swiftRings(a)
+	c.AddCommand(cli.Grouped("rings", ringList, swiftWhatIf(a), swiftSafe(a), swiftLocate(a), swiftDiff(a))...)
 	c.AddCommand(a.ActionCommands(fleet.KindCluster)...)
-	c.AddCommand(a.ActionCommands(fleet.KindDevice)...)
+	addDeviceCommands(a, c, ringList)
 	return c
 }
 

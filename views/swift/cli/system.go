@@ -14,6 +14,7 @@ import (
 	"ringside/actions/impact"
 	plans "ringside/actions/swift"
 	"ringside/actions/swift/disk"
+	"ringside/actions/swift/rings"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -27,12 +28,13 @@ import (
 func System(a *cli.App) cli.System {
 	s := view.System(a.Swift)
 	s.Actions, s.Checks = append(plans.Actions(a), replaceDisk(a)), clusterChecks(a)
-	s.Guards = []actions.Guard{disk.Guard()}
+	s.Actions = append(s.Actions, ringActions(a)...)
+	s.Guards = []actions.Guard{disk.Guard(), rings.Guard()}
 	return cli.System{
 		System:   s,
 		Commands: func() []*cobra.Command { return []*cobra.Command{swiftCommand(a)} },
 		Choosers: cli.Choosers{fleet.KindCluster: func(actions.Action) cli.Chooser { return ClusterChoice{} },
-			fleet.KindDevice: func(actions.Action) cli.Chooser { return deviceChoice{} }},
+			fleet.KindDevice: chooseDevices},
 		Status: func(snap *screen.Snapshot) cli.Section {
 			var rows []swiftRow
 			for _, c := range snap.Clusters {

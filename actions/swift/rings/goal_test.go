@@ -1,0 +1,122 @@
+package rings
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/swift"
+	"ringside/backends/swift/ring"
+)
+
+// newOverview has three replicas on one disk in each of the given zones. Each disk is 80% full.
+func newOverview(t *testing.T, zones ...int) (*swift.Overview, *swift.PolicyView) {
+	v := &swift.PolicyView{}
+	spec := ring.Spec{PartPower: 2, Rows: [][]uint16{{0, 1, 2, 3}, {1, 2, 3, 0}, {2, 3, 0, 1}}}
+	for id, zone := range zones {
+		ip := fmt.Sprint("192.0.2.", id)
+		spec.Devices = append(spec.Devices, &ring.Device{ID: id, Zone: zone, IP: ip, Port: 6200, Name: "d1", Weight: 100})
+		v.At = append(v.At, &swift.DeviceView{Node: &swift.NodeView{Name: ip, State: swift.Up}, Name: "d1", State: swift.DeviceOK, Parts: 3,
+			In: []swift.Member{{Ring: "object", Kind: swift.Object, Parts: 3, Weight: 100}}, Usage: &swift.Usage{Mounted: true, Size: 1000, Used: 800}})
+	}
+
+	r, err := ring.New(spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.Ring = ring.Named{Ring: r, Name: "object", Kind: swift.Object}
+	return &swift.Overview{Policies: []*swift.PolicyView{v}, Devices: v.At, Rings: &swift.Rings{Rings: []ring.Named{v.Ring}}}, v
+}
+
+func goalFor(action string, d ring.Device) goal {
+	return goal{Action: action, Step: 30, Disks: map[string][]ring.Device{"object": {d}}}
+}
+
+func expectText(t *testing.T, got any, want string) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(got), want) {
+		t.Errorf("got %v, want %q", got, want)
+	}
+}
+
+func TestCommandsOfARound(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	v.Builder = &ring.Builder{MinPartHours: 24}
+	old := *v.Ring.Device(2)
+	old.ID = 0 // as if that ID had been reused
+	fresh := ring.Device{Region: 1, Zone: 5, IP: "2001:db8::1", Port: 6200, ReplicationIP: "192.0.2.9", ReplicationPort: 6300, Name: "sdb", Weight: 7.28}
+
+	expectText(t, goalFor(Add, fresh).listCommands(o, v), "[[add r1z5-[2001:db8::1]:6200R192.0.2.9:6300/sdb 2.19] [rebalance --force]]")
+	expectText(t, goalFor(Add, fresh).listWeights(v.Ring), "[2.19 4.38 6.57 7.28]")
+	expectText(t, goalFor(Drain, old).listCommands(o, v), "[[set_weight d2 70] [rebalance --force]]")
+	expectText(t, goalFor(Drain, old).listWeights(v.Ring), "[70 40 10 0]")
+	expectText(t, goalFor(Remove, old).listCommands(o, v), "[[remove --yes d2] [set_min_part_hours 256] [rebalance --force] [set_min_part_hours 24]]")
+
+	v.Ring.Device(2).Weight = 0
+	expectText(t, goalFor(Drain, old).listCommands(o, v), "[[rebalance --force]]")
+}
+
+func TestWhatRemainsNeedsZonesAndRoom(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 3)
+	expectText(t, goalFor(Drain, *v.Ring.Device(0)).checkLayout(o)[0].Text, "too few zones left")
+	expectText(t, goalFor(Drain, *v.Ring.Device(3)).checkLayout(o)[0].Text, "about 107% full")
+}
+
+func TestOnlyDeadOrEmptyDisksAreRemoved(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	g, d := goalFor(Remove, *v.Ring.Device(0)), v.At[0]
+
+	d.Parts = 0
+	expectText(t, g.checkRemovable(o), "neither dead nor seen empty")
+	d.Remains, d.RemainsKnown = []string{"async_pending"}, true
+	expectText(t, g.checkRemovable(o), "neither dead nor seen empty")
+	d.State = swift.Unmounted
+	expectText(t, g.checkRemovable(o), "<nil>")
+	expectText(t, goalFor(Drain, *v.Ring.Device(0)).checkRemovable(o), "neither dead nor seen empty")
+	expectText(t, goalFor(Drain, *v.Ring.Device(1)).checkDead(o), "ringside swift rings remove 192.0.2.0/d1")
+}
+
+func TestUnfitBuildersAreRefusedByName(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	g := goalFor(Drain, *v.Ring.Device(0))
+
+	expectText(t, g.checkBuilders(o), "no object.builder")
+	v.Builder = &ring.Builder{Version: 7}
+	expectText(t, g.checkBuilders(o), "object.builder does not match")
+	v.Builder.NextPartPower = 3
+	expectText(t, g.checkBuilders(o), "partition power of object")
+	v.Composite = true
+	expectText(t, g.checkBuilders(o), "object is a composite ring")
+}
+
+func TestMinPartHoursCountFromThePush(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	built := time.Unix(1e9, 0)
+	v.Builder = &ring.Builder{MinPartHours: 24, LastMoves: built}
+	g := goalFor(Drain, *v.Ring.Device(0))
+
+	expectText(t, g.findEarliestRebalance(o, nil).Sub(built), "24h")
+	expectText(t, g.findEarliestRebalance(o, &round{Pushed: built.Add(time.Hour)}).Sub(built), "25h")
+}
+
+func TestAChangeExcludesWorkOnlyInItsCluster(t *testing.T) {
+	change := actions.RunRecord{Kind: Drain, Params: []byte(`{"id":"1","cluster":{"name":"objects"},"hosts":["sw1"]}`)}
+	for _, c := range []struct {
+		kind   string
+		target fleet.Target
+		want   bool
+	}{
+		{"hosts.maintain", fleet.Target{Name: "sw1"}, true},
+		{"hosts.maintain", fleet.Target{Name: "web1"}, false},
+		{"hosts.run", fleet.Target{Name: "sw1"}, false},
+		{"swift.replace", fleet.Target{Kind: fleet.KindDevice, Scope: "objects"}, true},
+		{"swift.replace", fleet.Target{Kind: fleet.KindDevice, Scope: "archive"}, false},
+	} {
+		if got := excludes(change, actions.RunRecord{Kind: c.kind, Targets: []fleet.Target{c.target}}); got != c.want {
+			t.Errorf("%s on %v: excluded is %v, want %v", c.kind, c.target, got, c.want)
+		}
+	}
+}

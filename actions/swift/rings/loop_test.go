@@ -1,0 +1,178 @@
+package rings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/runner"
+	"ringside/backends/swift"
+)
+
+// model is a site whose ring is a text that grows by one letter in each round. No two builds are alike.
+type model struct {
+	actions.Progress
+	t       *testing.T
+	journal journal
+
+	hosts        [3]string // the first has the builders
+	pushed       time.Time
+	builds       int
+	gated        string
+	moveTakes    time.Duration
+	minPartHours time.Duration
+
+	fault, unsafe, unreachable error // after the first push
+	killIn                     int   // events
+}
+
+const modelFile, modelRounds = "object.ring.gz", 3
+
+func newModel(t *testing.T) *model {
+	return &model{t: t, journal: journal(t.TempDir()), moveTakes: 2 * time.Hour, minPartHours: time.Hour}
+}
+
+var errKilled = errors.New("killed")
+
+func (m *model) run() error {
+	err, ended := errKilled, make(chan struct{})
+	go func() {
+		defer close(ended)
+		err = (&loop{site: m, journal: m.journal, progress: m, stall: 3 * time.Hour}).run(m.t.Context())
+	}()
+	<-ended
+	m.gated = ""
+	return err
+}
+
+func (m *model) mayDie() {
+	if m.killIn--; m.killIn == 0 {
+		runtime.Goexit()
+	}
+}
+
+func (m *model) Log(string, ...any)          { m.mayDie() }
+func (m *model) Note(actions.Notes)          {}
+func (m *model) Amount(int64, int64, string) {}
+
+func (m *model) readFiles(context.Context) (swift.RingFiles, error) {
+	return swift.RingFiles{modelFile: []byte(m.hosts[0])}, nil
+}
+
+func (m *model) inspect(context.Context, swift.RingFiles, *round) (s status, err error) {
+	if m.pushed.IsZero() {
+		return s, nil
+	}
+	if time.Since(m.pushed) < m.moveTakes {
+		s.awaited = "waiting for n4/d1"
+	}
+	s.proof, s.notBefore = "arrived", m.pushed.Add(m.minPartHours)
+	return s, m.fault
+}
+
+func (m *model) build(_ context.Context, files swift.RingFiles, _ status) (*round, error) {
+	if len(files[modelFile]) == modelRounds {
+		return nil, nil
+	}
+	m.builds++
+	return &round{Shipment: swift.Shipment{Old: files, New: swift.RingFiles{modelFile: fmt.Appendf(nil, "%s%c", files[modelFile], 'a'+m.builds)}}}, nil
+}
+
+func (m *model) gate(_ context.Context, r *round) error {
+	if m.unsafe != nil && !m.pushed.IsZero() {
+		return m.unsafe
+	}
+	m.gated = string(r.New[modelFile])
+	return nil
+}
+
+func (m *model) push(_ context.Context, r *round) error {
+	next := string(r.New[modelFile])
+	tooEarly := time.Since(m.pushed) < max(m.moveTakes, m.minPartHours)
+	if m.hosts[0] != next && (tooEarly || m.gated != next) {
+		m.t.Errorf("pushed %q after %v, and the gate saw %q", next, time.Since(m.pushed), m.gated)
+	}
+
+	for i, has := range m.hosts {
+		if has != next && has != string(r.Old[modelFile]) {
+			m.t.Errorf("host %d goes from %q to %q", i, has, next)
+		}
+		if i == 2 && m.unreachable != nil {
+			return m.unreachable
+		}
+		m.hosts[i], m.pushed = next, time.Now()
+		m.mayDie()
+	}
+	return nil
+}
+
+func (m *model) expectToFinish() {
+	m.t.Helper()
+	if err := m.run(); err != nil || len(m.hosts[2]) != modelRounds {
+		m.t.Fatalf("got %v with the rings %q, want %d rounds everywhere", err, m.hosts, modelRounds)
+	}
+	if last, err := m.journal.loadLast(); err != nil || last.Proof == "" || string(last.New[modelFile]) != m.hosts[2] {
+		m.t.Errorf("the journal ends with %+v, %v; want the proven ring %q", last, err, m.hosts[2])
+	}
+}
+
+func TestAKillAnywhereIsResumed(t *testing.T) {
+	for point, killed := 1, true; killed; point++ {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			m.minPartHours = 4 * time.Hour // longer than a stall
+			m.killIn = point
+			killed = errors.Is(m.run(), errKilled)
+			m.killIn = 0
+			m.expectToFinish()
+		})
+	}
+}
+
+func TestTroublePausesUntilItIsMended(t *testing.T) {
+	cause := errors.New("n4/d1")
+	for name, c := range map[string]struct {
+		spoil func(*model)
+		after time.Duration
+	}{
+		"stall":        {func(m *model) { m.moveTakes = 4 * time.Hour }, 3 * time.Hour},
+		"foreign ring": {func(m *model) { m.fault = foreignChange{cause} }, 0},
+		"dead disk":    {func(m *model) { m.fault = cause }, faultGrace},
+		"unsafe round": {func(m *model) { m.unsafe = cause }, 5 * time.Hour},
+		"half a push":  {func(m *model) { m.unreachable = cause }, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m, began := newModel(t), time.Now()
+			c.spoil(m)
+			err := m.run()
+			if !errors.As(err, new(runner.Pause)) || !strings.Contains(err.Error(), "n4/d1") || len(m.hosts[0]) != 1 {
+				t.Fatalf("%s: got %v with the rings %q, want a pause in round 1 that names the disk", name, err, m.hosts)
+			}
+			if took := time.Since(began); took < c.after || took > c.after+3*longestNap {
+				t.Errorf("%s: paused after %v of simulated time, want %v", name, took, c.after)
+			}
+
+			m.fault, m.unsafe, m.unreachable = nil, nil, nil
+			m.moveTakes = time.Hour
+			m.expectToFinish()
+		})
+	}
+}
+
+func TestAResumeNeverPushesOverALaterRing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		m.unreachable = errors.New("dead")
+		_ = m.run()
+
+		m.unreachable = nil
+		m.hosts = [3]string{"XY", "XY", "XY"}
+		m.expectToFinish()
+	})
+}

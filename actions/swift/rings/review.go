@@ -1,0 +1,236 @@
+package rings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/swift"
+	"ringside/backends/swift/ring"
+)
+
+func block(key, format string, args ...any) actions.Finding {
+	return actions.NewFinding("rings/"+key, actions.Block, "", fmt.Sprintf(format, args...))
+}
+
+func note(key, format string, args ...any) actions.Finding {
+	return actions.NewFinding("rings/"+key, actions.Note, "", fmt.Sprintf(format, args...))
+}
+
+// refuse returns a block that no override passes, or nothing without an error.
+func refuse(key string, err error) []actions.Finding {
+	if err == nil {
+		return nil
+	}
+	f := block(key, "%s", fleet.Reason(err))
+	f.Firm = true
+	if offers := advice.Of(err); len(offers) > 0 {
+		f.Advice = offers[0]
+	}
+	return []actions.Finding{f}
+}
+
+// review returns the findings of a new plan, and notes in p what the run needs of them.
+func (p *params) review(ctx context.Context, c *swift.Cluster, l *swift.Outlook) []actions.Finding {
+	findings := slices.Concat(refuse("builders", p.checkBuilders(l.Now)), refuse("deployed", checkDeployed(l.Now)),
+		refuse("dead", p.checkDead(l.Now)), p.checkDestinations(l), p.checkLayout(l.After))
+	if p.Action == Remove {
+		findings = append(findings, refuse("in-use", p.checkRemovable(l.After))...)
+		if dead := slices.DeleteFunc(p.listDisks(l.After), func(d *swift.DeviceView) bool { return !isDead(d) }); len(dead) > 0 {
+			findings = append(findings, actions.NewFinding("rings/given-up", actions.Warn, "", "gives up the copies on "+labelDisks(dead)+"; Swift makes new ones from the others"))
+		}
+	}
+	if !slices.ContainsFunc(findings, func(f actions.Finding) bool { return f.Firm }) {
+		findings = slices.Concat(findings, refuse("tool", c.FindBuilder(ctx)), p.checkRsync(ctx, c, l), p.checkDelivery(ctx, c, l), p.describe(l))
+	}
+
+	for _, f := range findings {
+		if f.Level == actions.Block {
+			p.Overridden = append(p.Overridden, f.ID())
+		}
+	}
+	return findings
+}
+
+func (g goal) checkBuilders(o *swift.Overview) error {
+	if broken := o.Rings.Broken; len(broken) > 0 {
+		return fmt.Errorf("%s cannot be read: %s", broken[0].Name, broken[0].Why)
+	}
+	for name := range g.Disks {
+		if _, there := o.Rings.Ring(name); !there {
+			return fmt.Errorf("%s.ring.gz is missing from %s", name, o.Rings.From)
+		}
+	}
+
+	for _, v := range g.listRings(o) {
+		switch name := v.Ring.Name; {
+		case v.Composite:
+			return fmt.Errorf("%s is a composite ring: change its components with swift-ring-builder", name)
+		case v.Builder == nil:
+			return fmt.Errorf("%s has no %s.builder: set the cluster's rings to the directory of the builders", o.Rings.From, name)
+		case v.Ring.NextPartPower() > 0 || v.Builder.NextPartPower > 0:
+			return fmt.Errorf("the partition power of %s is changing: finish that first", name)
+		case v.Builder.Hints(v.Ring.Ring, o.Now).Obsolete:
+			return fmt.Errorf("%s.builder does not match the deployed ring: push its changes, or restore it from the backups", name)
+		}
+	}
+	if o.Rings.Conf == nil {
+		return errors.New("without swift.conf, erasure-coded rings cannot be recognised: set the cluster's swift_conf")
+	}
+	return nil
+}
+
+// checkDeployed fails if a node or proxy reports another ring than the one beside the builders.
+func checkDeployed(o *swift.Overview) error {
+	for _, file := range o.Files {
+		_, isRing := o.Rings.Ring(file.Name)
+		for _, group := range file.Groups {
+			if isRing && group.MD5 != file.Ours {
+				return advice.Errorf("the ring %s on %s differs from that in %s: finish its push first; see %s",
+					file.Name, human.Few(group.Members, 3), o.Rings.From, advice.Command("swift md5", o.Cluster.Name))
+			}
+		}
+	}
+	return nil
+}
+
+func isDead(d *swift.DeviceView) bool { return d.Dead() || d.Node.State == swift.Down }
+
+func isEmpty(d *swift.DeviceView) bool { return d.Parts == 0 && d.RemainsKnown && len(d.Remains) == 0 }
+
+func labelDisks(disks []*swift.DeviceView) string {
+	var labels []string
+	for _, d := range disks {
+		labels = append(labels, d.Label())
+	}
+	return human.Few(labels, 4)
+}
+
+func adviseOn(action string, o *swift.Overview, disks []*swift.DeviceView) *advice.Advice {
+	var targets []fleet.Target
+	for _, d := range disks {
+		targets = append(targets, fleet.Target{Kind: fleet.KindDevice, Scope: o.Cluster.Name, Name: d.Label(), Site: o.Cluster.Site, Environment: o.Cluster.Environment})
+	}
+	return advice.Action(action, targets...)
+}
+
+// checkDead fails for dead disks that stay: the builder would move replicas onto them, and drained disks would never empty.
+func (g goal) checkDead(o *swift.Overview) error {
+	own := g.listDisks(o)
+	var dead []*swift.DeviceView
+	for _, d := range o.Devices {
+		matters := slices.ContainsFunc(d.In, func(m swift.Member) bool { return g.Disks[m.Ring] != nil && (m.Weight > 0 || m.Parts > 0) })
+		if slices.Contains(own, d) {
+			matters = g.Action != Remove
+		}
+		if matters && isDead(d) {
+			dead = append(dead, d)
+		}
+	}
+
+	switch {
+	case dead == nil:
+		return nil
+	case g.Action == Remove:
+		return advice.Errorf("data would move to the dead %s: bring it back, or remove it too: %s", labelDisks(dead), adviseOn(Remove, o, append(own, dead...)))
+	}
+	return advice.Errorf("data cannot move to or from the dead %s: bring it back, or remove it first: %s", labelDisks(dead), adviseOn(Remove, o, dead))
+}
+
+func (g goal) checkRemovable(o *swift.Overview) error {
+	inUse := slices.DeleteFunc(g.listDisks(o), func(d *swift.DeviceView) bool { return isEmpty(d) || g.Action == Remove && isDead(d) })
+	if len(inUse) > 0 {
+		return advice.Errorf("neither dead nor seen empty: %s; move the data off first: %s", labelDisks(inUse), adviseOn(Drain, o, inUse))
+	}
+	return nil
+}
+
+// checkDestinations looks at the disks that are meant to gain data. Each round's gate looks at those that do.
+func (g goal) checkDestinations(l *swift.Outlook) (findings []actions.Finding) {
+	own := g.listDisks(l.After)
+	sendsData := g.Action != Add && g.holdsReplicas(l.After)
+
+	for _, d := range l.After.Devices {
+		isNew := !slices.ContainsFunc(l.Now.Devices, func(old *swift.DeviceView) bool { return old.ID() == d.ID() })
+		gains := sendsData && slices.ContainsFunc(d.In, func(m swift.Member) bool { return g.Disks[m.Ring] != nil && m.Weight > 0 })
+		if slices.Contains(own, d) {
+			gains = g.Action == Add
+		}
+
+		var err error
+		switch {
+		case !gains, isDead(d) && !isNew: // see checkDead
+		case d.Dead():
+			err = fmt.Errorf("%s is %s: mount it, or name only the other disks", d.Label(), d.State)
+		case impact.Obstacle(d) != "":
+			err = errors.New(impact.Obstacle(d))
+		case d.Node.ConfDiffers:
+			err = fmt.Errorf("%s has another swift.conf: copy the cluster's there", d.Node.Label())
+		case isNew && (!d.RemainsKnown || !d.Node.Facts.SwiftConf.Known()):
+			err = fmt.Errorf("%s could not be read: check recon on its node, and that the SSH login can read the disk", d.Label())
+		case isNew && len(d.Remains) > 0:
+			findings = append(findings, block("not-empty", "deleted objects may come back: %s has old data in %s; format it", d.Label(), strings.Join(d.Remains, ", ")))
+		}
+		findings = append(findings, refuse("destination", err)...)
+	}
+
+	for name, disks := range g.Disks {
+		if g.Action == Add && findings == nil && slices.ContainsFunc(disks, func(d ring.Device) bool { return d.Weight == 0 }) {
+			return refuse("weight", fmt.Errorf("the disks' sizes give no weight for %s: use --weight", name))
+		}
+	}
+	return findings
+}
+
+// checkRsync connects to each new node from an old one.
+func (g goal) checkRsync(ctx context.Context, c *swift.Cluster, l *swift.Outlook) (findings []actions.Finding) {
+	from := slices.IndexFunc(l.Now.Nodes, func(n *swift.NodeView) bool { return n.State == swift.Up })
+	if from < 0 {
+		return refuse("silent", errors.New("no node answers: check the network"))
+	}
+
+	owners := map[string]string{} // by replication address
+	for _, v := range l.After.Policies {
+		for _, d := range g.Disks[v.Ring.Name] {
+			if _, known := l.Now.Node(ring.Canonical(d.IP)); known || owners[d.ReplicationIP] == d.IP {
+				continue
+			}
+			if owners[d.ReplicationIP] != "" {
+				return refuse("address", errors.New("--replication-ip is for one node: add them one by one"))
+			}
+
+			owners[d.ReplicationIP] = d.IP
+			if err := c.ReachRsync(ctx, l.Now.Nodes[from], d.ReplicationIP); err != nil {
+				findings = append(findings, block("rsync", "no data would arrive: %s cannot reach rsyncd on %s: %s", l.Now.Nodes[from].Label(), d.ReplicationIP, fleet.Reason(err)))
+			}
+		}
+	}
+	return findings
+}
+
+func (p *params) checkDelivery(ctx context.Context, c *swift.Cluster, l *swift.Outlook) []actions.Finding {
+	if len(c.Spec().Proxies) == 0 {
+		return refuse("delivery", errors.New("the proxies would keep the old rings: list each in the cluster's proxy"))
+	}
+	to, err := c.ListRecipients(l, p.takesOut)
+	if err != nil {
+		return refuse("delivery", err)
+	}
+	files, err := c.ReadRingFiles(ctx)
+	if err != nil {
+		return refuse("delivery", err)
+	}
+
+	for _, r := range to {
+		p.Hosts = append(p.Hosts, r.Host)
+	}
+	return append(refuse("delivery", c.CheckShipment(ctx, swift.Shipment{Old: files, New: files, To: to})),
+		note("recipients", "pushes to %s; any other proxy would keep the old rings", fleet.Fold(p.Hosts)))
+}
