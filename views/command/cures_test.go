@@ -2,6 +2,7 @@ package command
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/lab"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/screen"
@@ -61,6 +63,13 @@ func TestCuresEndTheirProblems(t *testing.T) {
 		fleet.Endpoints.Set(d.Fleet)
 	})
 
+	faults := w.lab.Faults()
+	if err := faults[slices.IndexFunc(faults, func(f lab.Fault) bool { return f.ID == "hand/web" })].Toggle(); err != nil {
+		t.Fatal(err)
+	}
+	w.lab.BMC("sw054").Cut()
+	w.read(t)
+
 	cured, used := map[string]bool{}, map[string]bool{}
 	for _, p := range impact.Causes(w.problems()) {
 		if cure, isCure := w.Systems().NextStep(w.Fleet, p).Msg.(screen.Act); isCure {
@@ -68,7 +77,7 @@ func TestCuresEndTheirProblems(t *testing.T) {
 			cured[p.ID], used[cure.Action] = true, true
 		}
 	}
-	for action := range strings.FieldsSeq("container.limits container.restart units.start units.restart instance.assign power.pin sync.run") {
+	for action := range strings.FieldsSeq("container.limits container.restart units.start units.restart instance.assign power.pin power.on service.settle sync.run") {
 		if !used[action] {
 			t.Errorf("no problem led to %s", action)
 		}
