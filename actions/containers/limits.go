@@ -16,8 +16,7 @@ import (
 var limits = act{
 	verb: "limits", title: "Change limits", help: "Change CPU and memory limits without a restart.",
 	args: []actions.Arg{
-		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: unchanged",
-			Suggest: func(*actions.Env, []fleet.Target) string { return "" }}, // makes the console ask
+		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: unchanged", Suggest: suggestMemory},
 		{Name: "cpus", Check: checked(ParseCPUs), Help: "cores, such as 1.5; 0: no limit; empty: unchanged"},
 		{Name: "start", Flag: true, Default: "false", Suggest: suggestStart, Help: "then start those that are stopped"},
 	},
@@ -67,6 +66,16 @@ var limits = act{
 		}
 		return c.update(ctx, back)
 	},
+}
+
+// suggestMemory proposes twice the limit at which a container was killed.
+func suggestMemory(env *actions.Env, targets []fleet.Target) string {
+	for _, c := range watched(env, targets) {
+		if len(targets) == 1 && c.OOM && c.MemLimit > 0 {
+			return fmt.Sprint(2*c.MemLimit>>20, "m")
+		}
+	}
+	return ""
 }
 
 // suggestStart proposes to start containers that have all stopped for lack of memory.
