@@ -212,7 +212,7 @@ func TestBMCSecretsGoNowhere(t *testing.T) {
 		}
 	}
 	command("5 hosts", "check")
-	command("sw[001-005]", "power status")
+	command("sw[001-005]", "power status --health --read-timeout 1m") // hosts whose health is unread would get a row of their own
 	command("sw004", "power info --all --output json")
 	command("RPM", "power sensors --all")
 	command("sw005", "power sel --all")
