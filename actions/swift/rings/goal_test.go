@@ -79,6 +79,29 @@ func TestOnlyDeadOrEmptyDisksAreRemoved(t *testing.T) {
 	expectText(t, goalFor(Drain, *v.Ring.Device(1)).checkDead(o), "ringside swift rings remove 192.0.2.0/d1")
 }
 
+func TestAdviceNamesANodeOnlyForAllItsDisks(t *testing.T) {
+	_, v := newOverview(t, 1, 1, 2, 3)
+	node := v.At[0].Node
+	node.Devices = v.At[:2]
+	v.At[1].Node, v.At[1].Name = node, "d2"
+
+	expectText(t, nameTargets(v.At[:3]), "[192.0.2.0 192.0.2.2/d1]")
+	expectText(t, nameTargets(v.At[1:3]), "[192.0.2.0/d2 192.0.2.2/d1]")
+}
+
+func TestOnlyARefusedRemovalOfDeadDisksOffersThePushByHand(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	v.At[0].State = swift.Unmounted
+	because := []string{"last copies"}
+
+	expectText(t, goalFor(Remove, *v.Ring.Device(0)).explainUnsafe(o, "object", because), "push the rings yourself")
+	for _, g := range []goal{goalFor(Drain, *v.Ring.Device(0)), goalFor(Remove, *v.Ring.Device(1))} {
+		if err := g.explainUnsafe(o, "object", because); err.Error() != "object: last copies" {
+			t.Errorf("%s: got %q, want only the cause", g.Action, err)
+		}
+	}
+}
+
 func TestUnfitBuildersAreRefusedByName(t *testing.T) {
 	o, v := newOverview(t, 1, 2, 3, 4)
 	g := goalFor(Drain, *v.Ring.Device(0))

@@ -134,6 +134,7 @@ func (l *loop) finishPush(ctx context.Context) error {
 
 // push outlasts a cancellation, so that the nodes are not left with different rings.
 func (l *loop) push(ctx context.Context) error {
+	l.progress.Amount(0, 0, "") // the bar was that of the round before
 	l.say(l.last.Number, "pushing "+strings.Join(l.last.Rings, ", "))
 	if err := l.site.push(context.WithoutCancel(ctx), l.last); err != nil {
 		return fmt.Errorf("round %d has not reached every host, so resume soon: %w", l.last.Number, err)
@@ -200,10 +201,11 @@ func (l *loop) awaitTurn(ctx context.Context) (status, error) {
 
 		switch {
 		case err != nil:
-			if errors.As(err, new(foreignChange)) || l.last == nil || time.Since(sound) >= min(faultGrace, l.stall) {
+			pauseAt := sound.Add(min(faultGrace, l.stall))
+			if errors.As(err, new(foreignChange)) || l.last == nil || !time.Now().Before(pauseAt) {
 				return s, err
 			}
-			l.say(l.countRounds(), err.Error())
+			l.say(l.countRounds(), fmt.Sprintf("will pause and unlock the cluster after %s if this lasts: %v", pauseAt.Local().Format("15:04"), err))
 		case s.awaited != "":
 			if s.outstanding < least {
 				least, advanced = s.outstanding, time.Now()

@@ -30,6 +30,9 @@ type model struct {
 
 	fault, unsafe, unreachable error // after the first push
 	killIn                     int   // events
+
+	lastLine string
+	barTotal int64
 }
 
 const modelFile, modelRounds = "object.ring.gz", 3
@@ -57,15 +60,20 @@ func (m *model) mayDie() {
 	}
 }
 
-func (m *model) Log(string, ...any)          { m.mayDie() }
-func (m *model) Note(actions.Notes)          {}
-func (m *model) Amount(int64, int64, string) {}
+func (m *model) Log(format string, args ...any) {
+	m.lastLine = fmt.Sprintf(format, args...)
+	m.mayDie()
+}
+
+func (m *model) Note(actions.Notes)              {}
+func (m *model) Amount(_, total int64, _ string) { m.barTotal = total }
 
 func (m *model) readFiles(context.Context) (swift.RingFiles, error) {
 	return swift.RingFiles{modelFile: []byte(m.hosts[0])}, nil
 }
 
 func (m *model) inspect(context.Context, swift.RingFiles, *round) (s status, err error) {
+	s.arrived, s.moved = 8, 8
 	if m.pushed.IsZero() {
 		return s, nil
 	}
@@ -163,6 +171,20 @@ func TestTroublePausesUntilItIsMended(t *testing.T) {
 			m.expectToFinish()
 		})
 	}
+}
+
+func TestAFaultAnnouncesThePauseAndShowsNoOldProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		m.fault = errors.New("n4 is dead")
+		pauseAt := time.Now().Add(ringReload + faultGrace)
+
+		expectText(t, m.run(), "n4 is dead")
+		expectText(t, m.lastLine, "unlock the cluster after "+pauseAt.Format("15:04"))
+		if m.barTotal != 0 {
+			t.Errorf("the bar still counts the %d partitions from before the push", m.barTotal)
+		}
+	})
 }
 
 func TestAResumeNeverPushesOverALaterRing(t *testing.T) {

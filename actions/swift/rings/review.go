@@ -113,10 +113,25 @@ func labelDisks(disks []*swift.DeviceView) string {
 	return human.Few(labels, 4)
 }
 
+// nameTargets names a node instead of its disks if all of them are meant. A node may have ninety.
+func nameTargets(disks []*swift.DeviceView) (names []string) {
+	isLeftOut := func(d *swift.DeviceView) bool { return !slices.Contains(disks, d) }
+	for _, d := range disks {
+		name := d.Label()
+		if len(d.Node.Devices) > 1 && !slices.ContainsFunc(d.Node.Devices, isLeftOut) {
+			name = d.Node.Label()
+		}
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 func adviseOn(action string, o *swift.Overview, disks []*swift.DeviceView) *advice.Advice {
 	var targets []fleet.Target
-	for _, d := range disks {
-		targets = append(targets, fleet.Target{Kind: fleet.KindDevice, Scope: o.Cluster.Name, Name: d.Label(), Site: o.Cluster.Site, Environment: o.Cluster.Environment})
+	for _, name := range nameTargets(disks) {
+		targets = append(targets, fleet.Target{Kind: fleet.KindDevice, Scope: o.Cluster.Name, Name: name, Site: o.Cluster.Site, Environment: o.Cluster.Environment})
 	}
 	return advice.Action(action, targets...)
 }

@@ -284,10 +284,19 @@ func (p params) judgeOutlook(l, destinations *swift.Outlook, r *round) error {
 	for _, name := range r.Rings {
 		switch push := impact.JudgeProposal(l, name); {
 		case push.Safe != impact.Yes:
-			return fmt.Errorf("%s: %s", name, strings.Join(push.Because, "; "))
+			return p.explainUnsafe(l.Now, name, push.Because)
 		case !push.Seen:
 			return fmt.Errorf("%s: the disks must be read over SSH: %s", name, push.Unread)
 		}
 	}
 	return nil
+}
+
+// explainUnsafe also names the way out for dead disks, since no flag passes the gate.
+func (g goal) explainUnsafe(o *swift.Overview, name string, because []string) error {
+	err := fmt.Errorf("%s: %s", name, strings.Join(because, "; "))
+	if g.Action == Remove && slices.ContainsFunc(g.listDisks(o), isDead) {
+		return fmt.Errorf("%w; no flag accepts this risk: to take it, remove the disks with swift-ring-builder and push the rings yourself", err)
+	}
+	return err
 }
