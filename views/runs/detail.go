@@ -54,7 +54,11 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 	}
 	if changes := r.Paused(); changes != nil {
 		out = append(append(out, "", t.Strong.Paint("Changes since the plan")), changes...)
-		out = append(out, t.Warn.Paint(t.Glyph.Warn+" It has paused. "+how.resume+" resumes it, "+how.rollback+" rolls it back."))
+		ways := how.resume + " resumes it"
+		if r.Back || r.CanUndo() {
+			ways += ", " + how.rollback + " rolls it back"
+		}
+		out = append(out, t.Warn.Paint(t.Glyph.Warn+" It has paused. "+ways+"."))
 	} else if x.Unfinished {
 		left := " The process that ran it is gone. " + how.resume + " resumes it, " + how.rollback + " rolls it back."
 		if r.Back {
