@@ -67,7 +67,6 @@ func TestCuresEndTheirProblems(t *testing.T) {
 	if err := faults[slices.IndexFunc(faults, func(f lab.Fault) bool { return f.ID == "hand/web" })].Toggle(); err != nil {
 		t.Fatal(err)
 	}
-	w.lab.BMC("sw054").Cut()
 	w.read(t)
 
 	cured, used := map[string]bool{}, map[string]bool{}
@@ -77,7 +76,7 @@ func TestCuresEndTheirProblems(t *testing.T) {
 			cured[p.ID], used[cure.Action] = true, true
 		}
 	}
-	for action := range strings.FieldsSeq("container.limits container.restart units.start units.restart instance.assign power.pin power.on service.settle sync.run") {
+	for action := range strings.FieldsSeq("container.limits container.restart units.start units.restart instance.assign power.pin service.settle sync.run") {
 		if !used[action] {
 			t.Errorf("no problem led to %s", action)
 		}

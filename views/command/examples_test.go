@@ -55,6 +55,7 @@ func words(line string) (out []string) {
 var runElsewhere = []string{
 	"your-fleet.md",          // init_test.go and .ci/week
 	"backups.md",             // application_linux_test.go
+	"long-runs.md",           // views/console/outlive_process_test.go
 	"install.md",             // .ci/downloads
 	"first-deploy.md",        // first_site_linux_test.go
 	"deploy-with-haproxy.md", // first_unix_test.go
@@ -223,7 +224,7 @@ func TestDocsRun(t *testing.T) {
 			for i, w := range args {
 				args[i] = cmp.Or(paths[w], w)
 			}
-			if c.Flags().Lookup("rings") != nil && !slices.Contains(args, "--rings") {
+			if c.Flags().Lookup("rings") != nil && !slices.Contains(args, "--rings") && !strings.HasPrefix(line, "demo ") {
 				args = append(args, "--rings", ringDir)
 			}
 			if i := slices.Index(args, "--wait"); i >= 0 && c.Name() == "settled" { // the demo's rings never settle

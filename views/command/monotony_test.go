@@ -356,7 +356,8 @@ func TestMonotony(t *testing.T) {
 		if i := slices.IndexFunc(plan.Findings, func(f actions.Finding) bool { return f.Unchecked }); i >= 0 {
 			t.Errorf("%s: not checked, although every source answers: %s", wish, plan.Findings[i].Text)
 		}
-		if !plan.Urgent {
+		readsSwiftItself := strings.HasPrefix(wish, "rings.") // and waits for the hung nodes each time
+		if !plan.Urgent && !readsSwiftItself {
 			trials = append(trials, trial{wish, build, plan, reads.Load()})
 		}
 	}
