@@ -50,7 +50,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			continue
 		}
 		if idle[c] {
-			findings = append(findings, leadingNote("state/not-running", t.String(), "was not running, and stays stopped"))
+			findings = append(findings, leadingNote("state/not-running", t.String(), whyIdle(c)+", and stays stopped"))
 			continue
 		}
 		chosen = append(chosen, c)
@@ -109,6 +109,13 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 		}
 	}
 	return findings, p.placeTargets(ctx, engines, planned, chosen)
+}
+
+func whyIdle(c *docker.Container) string {
+	if isSpare(c) {
+		return "is left from an unfinished recreate"
+	}
+	return "was not running"
 }
 
 // leadingNote returns a note that is printed under --yes too.

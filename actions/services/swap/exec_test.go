@@ -23,7 +23,7 @@ func TestExecShellAndRole(t *testing.T) {
 	build := func(role string) (*actions.Plan, error) {
 		return r.reg.Build(ctx, r.env, oneoff.ID, []fleet.Target{r.s.Target()}, actions.Args{"command": "[]", "role": role})
 	}
-	if _, err := build("migrate"); err == nil || !strings.Contains(err.Error(), "takes a worker or a singleton") {
+	if _, err := build("migrate"); err == nil || !strings.Contains(err.Error(), "takes a worker, a singleton or a long-lived part") {
 		t.Errorf("in a job: %v", err)
 	}
 	p, err := build("")
