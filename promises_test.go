@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "write docs/development/safety.md anew")
 // areas lists the sections of docs/development/safety.md in order.
 var areas = []struct{ name, title string }{
 	{"consent", "A run does only what was accepted"},
-	{"strangers", "Strangers stay out"},
+	{"strangers", "Only the right people and targets"},
 	{"secrets", "Secrets stay in"},
 	{"bounds", "Nothing outside can exhaust Ringside"},
 	{"way back", "You can always roll back"},

@@ -9,7 +9,7 @@ import (
 	"ringside/actions"
 )
 
-// Promise (consent): A confirmation, an override and an approval cover the findings, subjects and victims that were shown, and no more.
+// Promise (consent): A confirmation, an override and an approval cover the findings, subjects and affected targets that were shown, and no more.
 func TestConsentCovers(t *testing.T) {
 	containers := func(host string, names ...string) actions.Finding {
 		return actions.NewFinding("containers/running", actions.Warn, host, "runs containers").Affecting(names...)

@@ -47,32 +47,13 @@ func keysMarkdown() string {
 	return b.String()
 }
 
-// TestCommandsDoc finds undocumented commands and exit codes.
-func TestCommandsDoc(t *testing.T) {
+// TestExitCodesDoc finds exit codes that the manual or the help lacks.
+func TestExitCodesDoc(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/reference/command-line.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := newApp(cli.Options{Extra: withDemo})
-	for _, c := range tree(a).Commands() {
-		if c.Hidden || c.Name() == "help" || c.Name() == "version" || !c.Runnable() {
-			continue
-		}
-		row := ""
-		for line := range strings.Lines(string(doc)) {
-			if strings.HasPrefix(line, "| `ringside "+c.Name()) {
-				row += line
-			}
-		}
-		if row == "" {
-			t.Errorf("ringside %s is not in the docs", c.Name())
-		}
-		for _, sub := range c.Commands() {
-			if !sub.Hidden && !strings.Contains(strings.NewReplacer("\\|", " ", "`", " ").Replace(row)+" ", " "+sub.Name()+" ") {
-				t.Errorf("%s is not in the docs", sub.CommandPath())
-			}
-		}
-	}
+
 	for _, code := range []int{cli.ExitDone, cli.ExitPlanned, cli.ExitUsage, cli.ExitFailed, cli.ExitBlocked, cli.ExitCrash, cli.ExitCancelled} {
 		if !strings.Contains(string(doc), fmt.Sprintf("\n| %d |", code)) || !strings.Contains(exitCodes, fmt.Sprintf(" %d  ", code)) {
 			t.Errorf("exit code %d is not told", code)

@@ -19,7 +19,7 @@ type timed struct {
 
 // Whoever types a word does not answer the question that its first letters opened.
 //
-// Promise (strangers): A plan that has just opened takes no key for half a second, and none while somebody types on.
+// Promise (strangers): A plan that has just opened ignores keys until you have stopped typing for half a second.
 func TestAQuestionIsReadBeforeItIsAnswered(t *testing.T) {
 	for name, c := range map[string]struct {
 		keys []timed

@@ -367,7 +367,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// Promise (strangers): Files, links and directories that a stranger plants for Ringside's do no harm.
+// Promise (strangers): Files, links and directories that another account puts in place of Ringside's do no harm.
 func TestPlanted(t *testing.T) {
 	asRoot(t)
 	place := place(t)

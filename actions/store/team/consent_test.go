@@ -10,7 +10,7 @@ import (
 	"ringside/actions"
 )
 
-// Promise (consent): An approval is void once its plan has a victim that the colleague did not see.
+// Promise (consent): An approval is void once its plan affects a target that the colleague did not see.
 func TestAnApprovalDoesNotCoverNewVictims(t *testing.T) {
 	_, w, aoi, ren := pair(t, inProduction)
 	w.warns, w.victims = "runs containers", []string{"a", "b"}
