@@ -49,10 +49,10 @@ var acts = []act{
 	},
 	{
 		verb: "kill", title: "Kill containers", help: "Send a signal to containers. Default: SIGKILL.",
-		args:  []actions.Arg{{Name: "signal", Default: "KILL", Check: checkSignal, Help: "signal name or number, such as HUP"}},
-		parse: func(a actions.Args, p *params) error { p.Signal = signalName(a["signal"]); return nil },
-		text:  func(p params) string { return " with SIG" + p.Signal },
-		there: inState("is not running", docker.Exited, docker.Created, docker.Dead), cannot: not(map[docker.State]string{docker.Removing: "is being removed", docker.Restarting: "is restarting: stop it instead"}),
+		args:   []actions.Arg{{Name: "signal", Default: "KILL", Check: checkSignal, Help: "signal name or number, such as HUP"}},
+		parse:  func(a actions.Args, p *params) error { p.Signal = signalName(a["signal"]); return nil },
+		phrase: func(targets string, p params) string { return "kill " + targets + " with SIG" + p.Signal },
+		there:  inState("is not running", docker.Exited, docker.Created, docker.Dead), cannot: not(map[docker.State]string{docker.Removing: "is being removed", docker.Restarting: "is restarting: stop it instead"}),
 		notes: comesBack, blind: func(p params) bool { return !deadly[p.Signal] }, ends: func(p params) bool { return deadly[p.Signal] },
 		done: func(c *docker.Container, s seen, _ params) bool {
 			return !lives(c) || c.Started.After(s.Started) || c.Finished.After(s.Finished)
@@ -104,9 +104,9 @@ var acts = []act{
 		verb: "rename", title: "Rename a container", help: "Give a container a new name.", one: true,
 		args: []actions.Arg{{Name: "name", Required: true, Check: checkName, Help: "the new name",
 			Suggest: func(_ *actions.Env, t []fleet.Target) string { return t[0].Name }}},
-		parse: func(a actions.Args, p *params) error { p.Name = a["name"]; return nil },
-		text:  func(p params) string { return " to " + p.Name },
-		there: never, cannot: not(removing),
+		parse:  func(a actions.Args, p *params) error { p.Name = a["name"]; return nil },
+		phrase: func(targets string, p params) string { return "rename " + targets + " to " + p.Name },
+		there:  never, cannot: not(removing),
 		same: func(c *docker.Container, p params) string {
 			if c.Name == p.Name {
 				return "already has that name"

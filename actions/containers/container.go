@@ -40,8 +40,8 @@ type act struct {
 	verb, title, help string
 	one               bool // takes a single target
 	args              []actions.Arg
-	parse             func(actions.Args, *params) error // nil if there are no arguments
-	text              func(params) string               // text after the targets in titles: " to web-2"
+	parse             func(actions.Args, *params) error     // nil if there are no arguments
+	phrase            func(targets string, p params) string // "rename web to web-2"; nil for the verb and the targets
 
 	there  func(*docker.Container) string                    // why there is nothing to do, or ""
 	same   func(*docker.Container, params) string            // like there, but depends on the arguments; may be nil
@@ -163,19 +163,20 @@ func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 		plan.Compare = &actions.Comparing{Settle: settling}
 	}
 
-	plan.Title = a.verb + " " + subject(plan.Targets, "container") + inProject(p.Project)
-	if a.text != nil {
-		plan.Title += a.text(p)
-	}
+	plan.Title = a.describe(subject(plan.Targets, "container")+inProject(p.Project), p)
 	return plan, nil
+}
+
+func (a act) describe(targets string, p params) string {
+	if a.phrase == nil {
+		return a.verb + " " + targets
+	}
+	return a.phrase(targets, p)
 }
 
 func (a act) step(plan *actions.Plan, e *docker.Engine, s seen, p params) actions.Step {
 	sent := false // for unobservable effects; used by a single lane, so no race
-	name := a.verb + " " + s.Target.String()
-	if a.text != nil {
-		name += a.text(p)
-	}
+	name := a.describe(s.Target.String(), p)
 	goes := s.Fleeting && a.ends != nil && a.ends(p)
 	step := actions.Step{
 		Target: s.Target, Name: name, Final: a.final, Once: a.blind != nil && a.blind(p),

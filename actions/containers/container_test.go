@@ -1,6 +1,7 @@
 package containers_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ func TestActs(t *testing.T) {
 	const none = " cpus unlimited memory unlimited"
 	for _, tt := range []struct {
 		act   string
+		title string // its start, if that is not the verb
 		args  actions.Args
 		from  docker.State
 		want  string
@@ -48,8 +50,8 @@ func TestActs(t *testing.T) {
 		{act: "remove", from: docker.Exited, want: "gone", final: true},
 		{act: "remove", args: actions.Args{"force": "true", "volumes": "true"}, from: docker.Running, want: "gone", final: true},
 		{act: "rename", args: actions.Args{"name": "renamed"}, from: docker.Running, want: "running" + none},
-		{act: "limits", args: actions.Args{"cpus": "0.5", "memory": "64m"}, from: docker.Running, want: "running cpus 0.5 memory 64 MiB"},
-		{act: "limits", args: actions.Args{"memory": "32MiB"}, from: docker.Running, want: "running cpus unlimited memory 32 MiB"},
+		{act: "limits", args: actions.Args{"cpus": "0.5", "memory": "64m"}, title: "set the CPU and memory limits of", from: docker.Running, want: "running cpus 0.5 memory 64 MiB"},
+		{act: "limits", args: actions.Args{"memory": "32MiB"}, title: "set the memory limit of", from: docker.Running, want: "running cpus unlimited memory 32 MiB"},
 	} {
 		t.Run(strings.Join([]string{tt.act, string(tt.from), fmt.Sprint(tt.args)}, " "), func(t *testing.T) {
 			anyEngine(t, func(t *testing.T, r *rig) {
@@ -59,7 +61,7 @@ func TestActs(t *testing.T) {
 				}
 				was := r.get(t, target)
 				p := r.build(t, "container."+tt.act, tt.args, target)
-				if !strings.HasPrefix(p.Title, tt.act+" tokyo-1/"+target.Name) || len(p.Steps) != 1 || p.Confirm.Kind == 0 {
+				if !strings.HasPrefix(p.Title, cmp.Or(tt.title, tt.act)+" tokyo-1/"+target.Name) || len(p.Steps) != 1 || p.Confirm.Kind == 0 {
 					t.Errorf("plan %q, %d steps, confirm %+v", p.Title, len(p.Steps), p.Confirm)
 				}
 				id, err := r.Start(t.Context(), p, confirmed)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"ringside/actions"
 	"ringside/backends/docker"
@@ -34,15 +33,14 @@ var limits = act{
 		}
 		return nil
 	},
-	text: func(p params) string {
-		var parts []string
-		if p.NanoCPUs != nil {
-			parts = append(parts, "cpus "+FormatCPUs(*p.NanoCPUs))
+	phrase: func(targets string, p params) string {
+		switch {
+		case p.NanoCPUs == nil:
+			return "set the memory limit of " + targets + " to " + FormatMemory(*p.Memory)
+		case p.Memory == nil:
+			return "set the CPU limit of " + targets + " to " + FormatCPUs(*p.NanoCPUs)
 		}
-		if p.Memory != nil {
-			parts = append(parts, "memory "+FormatMemory(*p.Memory))
-		}
-		return " to " + strings.Join(parts, ", ")
+		return "set the CPU and memory limits of " + targets + " to " + FormatCPUs(*p.NanoCPUs) + " and " + FormatMemory(*p.Memory)
 	},
 	there: never, cannot: not(removing),
 	same: func(c *docker.Container, p params) string {

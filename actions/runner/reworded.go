@@ -13,6 +13,9 @@ var rewordings = []struct{ released, today string }{
 	{`^check what users get on each leg$`, "check what users get on each protocol and address"},
 	{`^release the colour kept for rollback$`, "end the hold on the colour kept for rollback"},
 	{`^release (\S+)$`, "remove the hold on $1"},
+	{`^limits (\S+) to memory (.+)$`, "set the memory limit of $1 to $2"},
+	{`^limits (\S+) to cpus ([^,]+)$`, "set the CPU limit of $1 to $2"},
+	{`^limits (\S+) to cpus (.+), memory (.+)$`, "set the CPU and memory limits of $1 to $2 and $3"},
 }
 
 // wordAsRequested gives steps the names that they have in a request, if only the wording differs.
