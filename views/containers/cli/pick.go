@@ -55,8 +55,11 @@ func (p *Picking) Reach(args []string) []string {
 // check rejects an invalid selection before anything is read. Commands that change something
 // require an explicit selection.
 func (p *Picking) check(args []string, act bool) error {
+	isFiltered := strings.Join(p.filters, "") != ""
+	selectsAll := p.all && (act || !isFiltered) // a list takes both, as "docker ps" does
+
 	ways := 0
-	for _, given := range []bool{len(args) > 0, strings.Join(p.filters, "") != "", p.all} {
+	for _, given := range []bool{len(args) > 0, isFiltered, selectsAll} {
 		if given {
 			ways++
 		}
