@@ -56,9 +56,9 @@ func (d *planDialog) planLines(w, room int) []string {
 	if d.plan.Blocked() && !d.all && len(head)+steps > room { // show the blockers and collapse the notes
 		head = d.meaning(w, final, actions.Warn)
 	}
-	sides := sidesLines(d.theme, d.plan.Sides, w, false)
-	if len(head)+len(sides)+steps > room {
-		sides = sidesLines(d.theme, d.plan.Sides, w, true)
+	sides := sidesLines(d.theme, d.plan.Sides, w)
+	if !d.all && len(head)+len(sides)+steps > room {
+		sides = shortSides(d.theme, d.plan.Sides, w)
 	}
 	return slices.Concat(head, sides, d.stepList(names, min(foldAfter, max(foldLeast, room-len(head)-len(sides)-3))), command)
 }

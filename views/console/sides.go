@@ -14,14 +14,10 @@ const sidesName = 9
 const sidesLeast = 3
 
 // sidesLines renders the current and planned states side by side. Unchanged rows are dimmed,
-// and digests wrap rather than truncate. If short is set, it shows only the first rows.
-func sidesLines(t *kit.Theme, s *actions.Sides, w int, short bool) []string {
+// and digests wrap rather than truncate.
+func sidesLines(t *kit.Theme, s *actions.Sides, w int) []string {
 	if s == nil {
 		return nil
-	}
-	rows := s.Rows
-	if short {
-		rows = rows[:min(len(rows), sidesLeast)]
 	}
 	col := max(8, (w-sidesName-1)/2)
 	line := func(name, left, right string, style kit.Style) string {
@@ -29,7 +25,7 @@ func sidesLines(t *kit.Theme, s *actions.Sides, w int, short bool) []string {
 			" " + style.Paint(kit.Cut(right, col, t.Glyph.Ellipsis))
 	}
 	out := []string{line("", s.Titles[0], s.Titles[1], t.Strong)}
-	for _, r := range rows {
+	for _, r := range s.Rows {
 		style := t.Text
 		if r.Values[0] == r.Values[1] {
 			style = t.Dim
@@ -41,10 +37,29 @@ func sidesLines(t *kit.Theme, s *actions.Sides, w int, short bool) []string {
 			name = ""
 		}
 	}
-	if short {
-		return out
-	}
 	return append(out, "")
+}
+
+// shortSides gives each side one line with its first rows, which leaves room for the steps.
+func shortSides(t *kit.Theme, s *actions.Sides, w int) (out []string) {
+	if s == nil {
+		return nil
+	}
+	const shortDigest = 12
+
+	titleWidth := max(kit.Width(s.Titles[0]), kit.Width(s.Titles[1])) + 1
+	for side, title := range s.Titles {
+		var facts []string
+		for _, r := range s.Rows[:min(len(s.Rows), sidesLeast)] {
+			value := r.Values[side]
+			if r.Name == "sha256" && !strings.Contains(value, " ") {
+				value = kit.Cut(value, shortDigest, "")
+			}
+			facts = append(facts, t.Dim.Paint(r.Name)+" "+value)
+		}
+		out = append(out, kit.Wrap(t.Strong.Paint(kit.Fit(title, titleWidth, false, ""))+" "+strings.Join(facts, "  "), w)...)
+	}
+	return out
 }
 
 // chunks splits one long word into pieces of equal length.

@@ -89,9 +89,18 @@ func (f figures) text() string {
 	return strings.Join(parts, ", ")
 }
 
-func (f figures) sign() summary.Sign {
+// isBeingRead reports whether some node's first answer is still on its way.
+func isBeingRead(o *swift.Overview) bool {
+	return slices.ContainsFunc(o.Nodes, func(n *swift.NodeView) bool { return n.State == swift.Unknown && n.Facts == nil && n.Err == nil })
+}
+
+func (f figures) sign(o *swift.Overview) summary.Sign {
 	switch {
-	case f.unreadable[1] > 0, f.below[0] > 0:
+	case f.unreadable[0] > 0, f.below[0] > 0:
+		return summary.Bad
+	case f.degraded[1] > 0 && isBeingRead(o):
+		return summary.Unknown
+	case f.unreadable[1] > 0:
 		return summary.Bad
 	case f.below[1] > 0:
 		return summary.Unknown
@@ -120,7 +129,10 @@ func clusterRow(o *swift.Overview) summary.Row {
 	for _, p := range o.Policies {
 		f.add(p.Figures)
 	}
-	r.Sign, r.Cells = f.sign(), []string{o.Cluster.Name, f.text()}
+	r.Sign, r.Cells = f.sign(o), []string{o.Cluster.Name, f.text()}
+	if r.Sign == summary.Unknown && isBeingRead(o) {
+		r.Cells[1] = "reading its nodes"
+	}
 	return r
 }
 
@@ -188,7 +200,7 @@ func partRows(o *swift.Overview) (out []summary.Row) {
 		if p.Ring.Quorum().Erasure() {
 			scheme = p.Ring.Quorum().String()
 		}
-		add(f.sign(), p.Ring.Title(), fmt.Sprintf("%d parts, %d dev, %s", p.Ring.Partitions(), p.Devices.Total, scheme))
+		add(f.sign(o), p.Ring.Title(), fmt.Sprintf("%d parts, %d dev, %s", p.Ring.Partitions(), p.Devices.Total, scheme))
 	}
 	return out
 }

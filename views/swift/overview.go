@@ -74,7 +74,7 @@ func (p *page) policyLines(o *swift.Overview) {
 	for _, v := range o.Policies {
 		var now figures
 		now.add(v.Figures)
-		glyph, style := now.sign().Look(t)
+		glyph, style := now.sign(o).Look(t)
 		p.Lines = append(p.Lines, line(style.Paint(glyph), v.Ring.Title(), func(i int) string { return policyColumns[i].text(t, v) }))
 	}
 	for _, text := range meanings(o) {
