@@ -468,7 +468,7 @@ func ServiceProblems(list []Service) (out []Problem) {
 			continue // already reported as an engine problem
 		}
 		if ok, why := c.Up(); !ok && !c.servedByCompose() {
-			about("up", Critical, fmt.Sprintf("%s is live but unhealthy: %s", svc.Live, why), "reported by its containers", "swap to the idle colour, if it is healthy")
+			out = append(out, downProblem(svc, why))
 			continue
 		}
 		out = append(out, leftovers(svc)...)

@@ -1,29 +1,109 @@
 package command
 
 import (
+	"bytes"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/backends/docker"
+	"ringside/actions/runner"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/sandbox"
+	"ringside/backends/ssh/sshtest"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/screen"
 )
 
 // answers are what a person types into a cure's form.
-var answers = actions.Args{"memory": "2g", "owner": "mika"}
+var answers = actions.Args{"owner": "mika", "every": "100ms"}
 
-// followCure does what the console does for J, and waits for the run.
-func (w *demoWorld) followCure(t *testing.T, cure screen.Act) {
-	env := w.Env(w.Fleet, func() *watch.State { return w.whole }, "console")
-	action, _ := w.Actions.Get(cure.Action)
+// A patientFleet returns the program, as started with the given arguments on a fleet with a problem.
+type patientFleet func(out *bytes.Buffer, args ...string) *cli.App
+
+func (b *bench) patient(out *bytes.Buffer, args ...string) *cli.App {
+	return b.app(out, out, "", args...)
+}
+
+func (b *sshBench) patient(out *bytes.Buffer, args ...string) *cli.App {
+	return b.app(out, out, args...)
+}
+
+// examine reads the fleet as a new console would.
+func (start patientFleet) examine(t *testing.T, use func(*cli.App, *screen.Snapshot)) {
+	a := start(new(bytes.Buffer))
+	defer a.Close()
+
+	a.Flags.ReadTimeout = time.Minute
+	f, err := a.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	snap, err := snapshot(t.Context(), a, f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	use(a, snap)
+}
+
+// followCure presses J on the problem whose ID has the given start, once for each cure, and expects that
+// no such problem is left. A cure is the ID of an action, or the start of a command.
+func followCure(t *testing.T, start patientFleet, problem string, cures ...string) {
+	t.Helper()
+	isMeant := func(p impact.Problem) bool { return strings.HasPrefix(p.ID, problem) }
+
+	for _, cure := range cures {
+		sshtest.Until(t, "the problem "+problem, func() (isShown bool) {
+			start.examine(t, func(a *cli.App, snap *screen.Snapshot) {
+				shown := impact.Causes(snap.Problems)
+				if i := slices.IndexFunc(shown, isMeant); i >= 0 {
+					isShown = true
+					start.takeNextStep(t, a, snap, shown[i], cure)
+				}
+			})
+			return isShown
+		})
+	}
+
+	start.examine(t, func(_ *cli.App, snap *screen.Snapshot) {
+		if i := slices.IndexFunc(snap.Problems, isMeant); i >= 0 {
+			t.Errorf("after %v, %s is still there: %s", cures, snap.Problems[i].ID, snap.Problems[i].Text)
+		}
+	})
+}
+
+func (start patientFleet) takeNextStep(t *testing.T, a *cli.App, snap *screen.Snapshot, p impact.Problem, want string) {
+	switch next := a.Systems().NextStep(a.Fleet, p).Msg.(type) {
+	case screen.Act:
+		if next.Action != want {
+			t.Fatalf("%s leads to %s, want %s", p.ID, next.Action, want)
+		}
+		r, id := startAsConsole(t, a, snap, next)
+		if run, err := r.Wait(t.Context(), id); err != nil || run.Status != actions.Succeeded {
+			t.Fatalf("%s: %s: %v %s", run.Title, run.Status, err, run.Error)
+		}
+	case screen.Command:
+		var out bytes.Buffer
+		code := execute(t, start(&out, append(next, "--yes", "--reason", "test")...))
+		if code != cli.ExitDone || !strings.HasPrefix(strings.Join(next, " "), want) {
+			t.Fatalf("%s leads to %q and exit code %d, want %s:\n%s", p.ID, next, code, want, &out)
+		}
+	default:
+		t.Fatalf("%s leads to %+v, want %s", p.ID, next, want)
+	}
+}
+
+// startAsConsole accepts what the action's form suggests, confirms the plan, and returns its run.
+func startAsConsole(t *testing.T, a *cli.App, snap *screen.Snapshot, cure screen.Act) (*runner.Runner, string) {
+	env := a.Env(a.Fleet, func() *watch.State { return snap.State }, "console")
+	action, _ := a.Actions.Get(cure.Action)
 	args := actions.Args{}
 	for _, arg := range action.Args {
 		if answer, isTyped := answers[arg.Name]; isTyped {
@@ -34,62 +114,92 @@ func (w *demoWorld) followCure(t *testing.T, cure screen.Act) {
 	}
 	maps.Copy(args, cure.Args)
 
-	plan, err := w.Actions.Build(t.Context(), env, cure.Action, cure.Targets, args)
-	if err != nil || plan.Blocked() {
-		t.Fatalf("%s has no plan that can run: %v %+v", cure.Action, err, plan)
+	plan, err := a.Actions.Build(t.Context(), env, cure.Action, cure.Targets, args)
+	if err != nil {
+		t.Fatalf("%s has no plan: %v", cure.Action, err)
 	}
-	runner := w.NewRunner(env, nil)
-	id, err := runner.Start(t.Context(), plan, actions.Approval{Confirmed: true, Reason: "test"})
+	r := a.NewRunner(env, nil)
+	id, err := r.Start(t.Context(), plan, actions.Approval{Confirmed: true, Reason: "test"})
+	if err != nil {
+		t.Fatalf("%s: %v", plan.Title, err)
+	}
+	return r, id
+}
+
+// startBench returns a bench on a lab of its own.
+func startBench(t *testing.T, o lab.Options) *bench {
+	l, err := lab.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if run, err := runner.Wait(t.Context(), id); err != nil || run.Status != actions.Succeeded {
-		t.Errorf("%s: %v %s", plan.Title, err, run.Error)
+	t.Cleanup(func() { l.Close() })
+
+	dir := t.TempDir()
+	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
+}
+
+// wantContainers compares the name, state and health of all containers.
+func (b *bench) wantContainers(t *testing.T, want string) {
+	t.Helper()
+	var got []string
+	for _, row := range b.objects(t, "containers list --all", cli.ExitDone) {
+		got = append(got, strings.TrimSpace(fmt.Sprint(row["name"], " ", row["state"], " ", row["health"])))
+	}
+	slices.Sort(got)
+	if strings.Join(got, ", ") != want {
+		t.Errorf("the containers are %q, want %s", got, want)
 	}
 }
 
-func (w *demoWorld) problems() []impact.Problem {
-	return screen.NewPainter(w.Fleet, w.Systems()).Paint(w.whole, screen.Ledger{}, time.Now()).Problems
+func TestCuresOfContainers(t *testing.T) {
+	t.Parallel()
+	b := startBench(t, lab.Options{Seed: 1, Speed: 20, Engines: []lab.EngineOptions{engine("e", "production",
+		lab.ContainerSpec{Name: "crashed", State: "exited", ExitCode: 1, Policy: "on-failure:3"},
+		lab.ContainerSpec{Name: "dead", State: "dead"},
+		lab.ContainerSpec{Name: "ill", Health: &lab.HealthSpec{Status: "unhealthy"}},
+		lab.ContainerSpec{Name: "starved", State: "exited", ExitCode: 137, OOM: true, Memory: 16 << 20})}})
+
+	followCure(t, b.patient, "docker/exited/", "container.start")
+	followCure(t, b.patient, "docker/dead/", "container.remove")
+	followCure(t, b.patient, "docker/unhealthy/", "container.restart")
+	followCure(t, b.patient, "docker/oom/", "container.limits")
+	b.wantContainers(t, "crashed running, ill running healthy, starved running")
 }
 
-func TestCuresEndTheirProblems(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it reads the demo's fleet several times")
-	}
-	w := startDemoWorld(t, func(d *cli.Embedded) {
-		d.Holds = nil
-		d.Fleet.Clusters = nil         // its hung nodes would slow every check
-		fleet.FlawedBases.Set(d.Fleet) // most of those images are built elsewhere
-		fleet.Endpoints.Set(d.Fleet)
-	})
-
-	faults := w.lab.Faults()
-	if err := faults[slices.IndexFunc(faults, func(f lab.Fault) bool { return f.ID == "hand/web" })].Toggle(); err != nil {
+func TestCuresOfRegistriesAndClouds(t *testing.T) {
+	t.Parallel()
+	b := startBench(t, lab.Options{Seed: 1, Sites: true, Engines: []lab.EngineOptions{}})
+	f := b.lab.Fleet()
+	if err := b.lab.AddClouds(f); err != nil {
 		t.Fatal(err)
 	}
-	w.read(t)
+	b.change = func(to *fleet.Fleet) { *to = *f }
 
-	cured, used := map[string]bool{}, map[string]bool{}
-	for _, p := range impact.Causes(w.problems()) {
-		if cure, isCure := w.Systems().NextStep(w.Fleet, p).Msg.(screen.Act); isCure {
-			w.followCure(t, cure)
-			cured[p.ID], used[cure.Action] = true, true
-		}
-	}
-	for action := range strings.FieldsSeq("container.limits container.restart units.start units.restart instance.assign power.pin service.settle sync.run") {
-		if !used[action] {
-			t.Errorf("no problem led to %s", action)
-		}
-	}
+	followCure(t, b.patient, "registry/lag/", "sync.run")
+	followCure(t, b.patient, "instances/", "instance.assign", "instance.assign") // two clouds
+}
 
-	w.read(t)
-	for _, p := range w.problems() {
-		if cured[p.ID] {
-			t.Errorf("after its cure, %s is still there: %s", p.ID, p.Text)
-		}
+func TestCureOfAnOverdueSandbox(t *testing.T) {
+	t.Parallel()
+	demo := lab.Demo()
+	dev := demo[slices.IndexFunc(demo, func(e lab.EngineOptions) bool { return e.Name == "shanghai-dev" })]
+	var clock lateClock
+	b := startBench(t, lab.Options{Engines: []lab.EngineOptions{dev}, Now: clock.now})
+
+	f := b.lab.Fleet()
+	clock.behind.Store(int64(12 * time.Hour))
+	if err := b.lab.AddSandboxes(f); err != nil {
+		t.Fatal(err)
 	}
-	e, _ := w.Engine("tokyo-2")
-	if c, err := e.Get(t.Context(), "billing-report-1"); err != nil || c.State != docker.Running || c.MemLimit != 2<<30 {
-		t.Errorf("the container that lacked memory is %+v: %v", c, err)
+	clock.behind.Store(0)
+	b.change = func(to *fleet.Fleet) { *to = *f }
+
+	followCure(t, b.patient, "sandboxes/"+string(sandbox.Overdue), "sandbox reap")
+	if left := b.says(t, cli.ExitDone, "containers list --all --filter state:running"); strings.Contains(left, "eval-") {
+		t.Errorf("a sandbox still runs:\n%s", left)
 	}
 }
+
+type lateClock struct{ behind atomic.Int64 }
+
+func (c *lateClock) now() time.Time { return time.Now().Add(-time.Duration(c.behind.Load())) }

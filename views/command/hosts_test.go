@@ -59,10 +59,14 @@ func (b *sshBench) want(code int, args string, parts ...string) string {
 	return r.out
 }
 
+func (b *sshBench) app(out, errOut *bytes.Buffer, args ...string) *cli.App {
+	return newApp(cli.Options{Args: args, In: strings.NewReader(""), Out: out, Err: errOut,
+		Getenv: func(name string) string { return b.env[name] }, Signals: make(chan os.Signal)})
+}
+
 func (b *sshBench) run(args ...string) result {
 	var out, errOut bytes.Buffer
-	code := execute(b.t, newApp(cli.Options{Args: args, In: strings.NewReader(""), Out: &out, Err: &errOut,
-		Getenv: func(name string) string { return b.env[name] }, Signals: make(chan os.Signal)}))
+	code := execute(b.t, b.app(&out, &errOut, args...))
 	return result{code, out.String(), errOut.String()}
 }
 

@@ -76,8 +76,7 @@ type demoWorld struct {
 	targets []fleet.Target
 }
 
-// startDemoWorld lets change alter the demo before it is read.
-func startDemoWorld(t *testing.T, change func(*cli.Embedded)) *demoWorld {
+func startDemoWorld(t *testing.T) *demoWorld {
 	l, err := lab.Start(lab.Options{Seed: 1})
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +90,6 @@ func startDemoWorld(t *testing.T, change func(*cli.Embedded)) *demoWorld {
 	pinnable, _ := d.Fleet.Host("sw040")
 	pinnable.BMC.TLS = nil
 	d.Holds, d.Builder = demo.Holds(held), builder
-	change(d)
 	env := map[string]string{"HOME": t.TempDir()}
 	w := &demoWorld{App: newApp(cli.Options{Out: t.Output(), Err: t.Output(), Getenv: func(k string) string { return env[k] }}), lab: l}
 	w.Embedded = d
@@ -105,7 +103,7 @@ func startDemoWorld(t *testing.T, change func(*cli.Embedded)) *demoWorld {
 }
 
 func newDemoWorld(t *testing.T) *demoWorld {
-	w := startDemoWorld(t, func(*cli.Embedded) {})
+	w := startDemoWorld(t)
 
 	// Some actions apply only after others, or after trouble.
 	for _, wish := range []string{"changes.preview timeouts-test", "sandbox.extend eval-wang by=3d", "sandbox.done eval-tanaka"} {

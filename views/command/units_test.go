@@ -9,6 +9,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh/sshtest"
+	"ringside/backends/ssh/survey"
 	"ringside/views/cli"
 )
 
@@ -75,8 +76,11 @@ func TestRealUnitsAndSudo(t *testing.T) {
 	const yes, unit = " -y --reason test", " s003/swiftd -y --reason test"
 
 	plain.want(cli.ExitFailed, "units restart"+unit, "sudo: true")
-	in("echo 'workers = 8' >/etc/swiftd.conf")
-	sudo.want(0, "units reload"+unit)
+	sshtest.Until(t, "an old configuration", func() bool {
+		in("echo 'workers = 8' >/etc/swiftd.conf")
+		return strings.Contains(sudo.want(0, "hosts show s003"), "old configuration")
+	})
+	followCure(t, sudo.patient, "ssh///"+survey.KindStale, "units.reload")
 	if got := in("cat /run/swiftd.memory"); got != "workers = 8" {
 		t.Errorf("after a reload: %q", got)
 	}
@@ -88,7 +92,7 @@ func TestRealUnitsAndSudo(t *testing.T) {
 	in("echo crash >/etc/swiftd.conf")
 	patient.want(cli.ExitFailed, "units restart"+unit, "swiftd has failed (exit-code)")
 	in("echo >/etc/swiftd.conf")
-	sudo.want(0, "units start"+unit)
+	followCure(t, sudo.patient, "ssh///unit/", "units.start")
 	sudo.want(0, "hosts check", "HOSTS OK")
 
 	checkUnlistedUnits(t, sudo, in)

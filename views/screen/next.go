@@ -36,7 +36,6 @@ var cures = []struct{ problem, does, action string }{
 	{"docker/oom/", "raise limit", "container.limits"},
 	{"docker/exited/", "start", "container.start"},
 	{"registry/lag/", "sync", "sync.run"},
-	{"service/up/", "swap", "service.swap"},
 }
 
 // NextStep returns what one key does about a problem.

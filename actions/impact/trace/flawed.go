@@ -76,9 +76,7 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.
 			if len(w.Unread) > 0 {
 				p.Text += "; " + human.Count(len(w.Unread), "engine") + " not read"
 			}
-			if services := rebuildable(t); services != nil {
-				p.Advise("run %s, or open the trace", advice.Action("build.rebuild", services...))
-			}
+			t.adviseCure(&p, rebuildable(t))
 		case len(t.Unknown) > 0:
 			p.ID, p.Text = "images/unknown/"+b.Name, human.Count(len(t.Unknown), "container")+" may have this base"
 			p.Why, p.Do = t.Gap(), "recreate them from images that the engine has"
@@ -93,4 +91,22 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.
 		out = append(out, p)
 	}
 	return out
+}
+
+// adviseCure recommends a rebuild while users reach the flawed base. After that, only idle colours have it.
+func (t *Trace) adviseCure(p *impact.Problem, rebuildable []fleet.Target) {
+	isOnlyIdle := func(service fleet.Target) bool {
+		return !slices.ContainsFunc(t.Containers, func(c Container) bool { return c.Labels[fleet.LabelService] == service.Name && !c.Idle })
+	}
+
+	if live := slices.DeleteFunc(rebuildable, isOnlyIdle); len(live) > 0 {
+		p.Advise("run %s, or open the trace", advice.Action("build.rebuild", live...))
+		return
+	}
+	for _, s := range t.Services() {
+		if isOnlyIdle(s.Target()) {
+			p.Advise("once you no longer need to roll back, run %s", advice.Action("service.retire", s.Target()))
+			return
+		}
+	}
 }

@@ -137,6 +137,7 @@ type Container struct {
 	Service string // its blue-green service, its Compose service, or else its name
 	Colour  fleet.Colour
 	Live    bool // running, and not the idle colour of a service
+	Idle    bool // known to be that idle colour
 }
 
 // Trace traces the image that ref names. Given the checksum of a machine image, it traces
@@ -212,6 +213,7 @@ func (w *World) users(e fleet.Engine, img *docker.Image) (out []Container) {
 			Service: cmp.Or(c.Labels[fleet.LabelService], strings.Trim(c.Project+"/"+c.Service, "/"), c.Name), Live: c.State == docker.Running}
 		if Idle(w.Services, c) {
 			x.Live = false
+			x.Idle = true
 		}
 		out = append(out, x)
 	}
