@@ -382,7 +382,7 @@ var Table = []Binding{
 	{Mark, Installs, []string{"space"}, "mark", "mark or unmark a row", 30},
 	{Copy, Installs, []string{"c"}, "copy", "copy hosts, cause and console log", 50},
 
-	{Build, Builds, []string{"B"}, "build", "build, stamp and push", 10},
+	{Build, Builds, []string{"B"}, "build", "build, label and push", 10},
 	{DeployBuilt, Builds, []string{"d"}, "deploy newest", "deploy the newest image by digest", 11},
 	{BuildSwap, Builds, []string{"D"}, "build and swap", "build, deploy and swap in one run", 12},
 	{Open, Builds, []string{"enter"}, "last run", "open the latest run and its log", 13},
@@ -449,7 +449,7 @@ var Table = []Binding{
 	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 
 	{Acknowledge, HomeProblem, []string{"!"}, "ack", "acknowledge this problem", 32},
-	{FollowAdvice, HomeAdvice, []string{"J"}, "next", "plan its cure, or look closer", 15},
+	{FollowAdvice, HomeAdvice, []string{"J"}, "next step", "take the next step: fix or look", 15},
 
 	{Acts, HomeActs, []string{"a"}, "actions", "show actions for the selected item", 30},
 

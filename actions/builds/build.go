@@ -48,7 +48,7 @@ func (x Set) Actions() []actions.Action {
 	}
 	return []actions.Action{{
 		ID: RunID, Verb: "build", Title: "Build images", Takes: fleet.KindBuild, Many: true, Local: true, Build: x.build, Rebuild: x.rebuild,
-		Help: "Build an image with Packer or docker build, stamp it and push it.",
+		Help: "Build an image with Packer or docker build, label it and push it.",
 		Args: []actions.Arg{tag, flag("deploy", "then deploy it to its services and test it"), flag("swap", "then deploy it, and swap if the gate passes")},
 	}, {
 		ID: RebuildID, Verb: "rebuild", Title: "Rebuild, deploy and swap", Takes: fleet.KindService, Many: true, Local: true, Build: x.renew, Rebuild: x.rebuild,

@@ -20,7 +20,7 @@ const keyReturn = "return"
 const loginLimit = 10 * time.Second
 
 var waitArg = actions.Arg{Name: "wait", Check: func(text string) error { _, err := parseWait(text); return err },
-	Help: "succeed only if what each host carried is back within this time, such as 15m; 0: do not wait"}
+	Help: "succeed only if what ran on each host is back within this time, such as 15m; 0: do not wait"}
 
 func parseWait(text string) (time.Duration, error) {
 	d, err := duration(cmp.Or(text, "0"))

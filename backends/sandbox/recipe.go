@@ -185,9 +185,6 @@ func (s *Set) Check(ctx context.Context, t fleet.Template) (string, error) {
 		return "", Nowhere(t)
 	}
 	r, err := s.Recipe(ctx, &Lease{Name: "check", Template: t.Name})
-	if errors.Is(err, compose.ErrUnset) {
-		return "checked only when it is used: " + err.Error(), nil
-	}
 	return strings.Join(r.Makes, ", "), err
 }
 

@@ -3,10 +3,10 @@ package cli
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/backends/base/secrets"
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 )
 
@@ -18,7 +18,18 @@ func (w *Output) IsBrief() bool {
 // shortenPlan folds a plan's rows for people. If the output is brief, the checks that passed become one row.
 func (w *Output) shortenPlan(p *actions.Plan, rows []planRow) []planRow {
 	rows = foldWaves(p, rows)
-	if !w.IsBrief() || len(p.Checks) < 2 {
+	if !w.IsBrief() {
+		return rows
+	}
+
+	if isOneService := len(p.Targets) == 1 && p.Targets[0].Kind == fleet.KindService; isOneService && !p.Waves && w.Width() < roomForTargets {
+		for i, r := range rows {
+			if r.Type == "step" { // its text names what it acts on
+				rows[i].Target = ""
+			}
+		}
+	}
+	if len(p.Checks) < 2 {
 		return rows
 	}
 
@@ -47,9 +58,7 @@ type progressLine struct {
 func (l *progressLine) show(text string) {
 	if width := l.out.Width(); width > 1 && l.out.getenv("TERM") != "dumb" {
 		// Secrets are masked before the cut, which could leave the start of one.
-		var masked strings.Builder
-		fmt.Fprintln(&secrets.Writer{To: &masked}, text)
-		l.write(kit.Cut(strings.TrimSpace(masked.String()), width-1, l.out.Glyphs().Ellipsis))
+		l.write(kit.Cut(secrets.Mask(text), width-1, l.out.Glyphs().Ellipsis))
 	}
 }
 

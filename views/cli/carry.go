@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -119,7 +118,7 @@ func (a *App) reportEnd(ctx context.Context, j Job, rec actions.RunRecord, err e
 		a.Complain("run %s: %s", rec.ID, rec.Error)
 	}
 	for _, line := range lines {
-		fmt.Fprintln(a.Err, line)
+		a.tell(line)
 	}
 	a.suggest(rec)
 	a.offerBuilt(rec)

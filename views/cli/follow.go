@@ -100,7 +100,7 @@ func (f *follower) printProgress(rec actions.RunRecord, line string) {
 	sharesTerminal := oneoff.Is(rec.Kind) || slices.Contains(slices.Collect(maps.Values(custom.IDs)), rec.Kind)
 	switch {
 	case !f.out.IsBrief():
-		fmt.Fprintln(f.out.Err, line)
+		f.out.tell(line)
 	case !sharesTerminal:
 		f.progress.show(line)
 	}
@@ -145,7 +145,7 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 		}
 
 		f.progress.erase()
-		fmt.Fprintln(f.out.Err, line)
+		f.out.tell(line)
 		if rec.Kind == hosts.RunID || oneoff.Is(rec.Kind) || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
 			continue // the output is available from "ringside runs show"
 		}
@@ -156,7 +156,7 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 			continue
 		}
 		for _, o := range s.Output {
-			fmt.Fprintln(f.out.Err, "    "+o)
+			f.out.tell("    " + o)
 		}
 	}
 }

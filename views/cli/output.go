@@ -41,7 +41,7 @@ func (w *Output) Printf(format string, args ...any) { fmt.Fprintf(w.Out, format,
 func (w *Output) Complain(format string, args ...any) {
 	text := sanitize.Lines(fmt.Sprintf(format, args...))
 	w.Log.Warn(text)
-	fmt.Fprintln(w.Err, "ringside: "+text)
+	w.tell("ringside: " + text)
 }
 
 // Silence discards stderr so that completion does not write over the user's prompt.
@@ -137,8 +137,12 @@ func (w *Output) Width() int {
 	if w.pane != nil {
 		return w.pane.Width
 	}
-	f, ok := FileOf(w.Out)
-	if !ok || !w.IsTerminal(w.Out) {
+	return w.widthOf(w.Out)
+}
+
+func (w *Output) widthOf(stream any) int {
+	f, ok := FileOf(stream)
+	if !ok || !w.IsTerminal(stream) {
 		return 0
 	}
 	width, _, err := term.GetSize(f.Fd())

@@ -180,7 +180,7 @@ func asks(c actions.Confirm) string {
 
 // printPlan prints a plan to stderr; stdout is reserved for the result.
 func (w *Output) printPlan(j Job) {
-	fmt.Fprintf(w.Err, "%s\n", j.title())
+	w.tell(j.title())
 	g := w.Glyphs()
 	for _, r := range w.shortenPlan(j.Plan, planRows(j)) {
 		sign := map[string]string{"block": g.Bad, "warn": g.Warn, "note": g.Bullet}[r.Level]
@@ -201,7 +201,7 @@ func (w *Output) printPlan(j Job) {
 		} else if r.Final != "" {
 			what += " (cannot be undone: " + r.Final + ")"
 		}
-		fmt.Fprintf(w.Err, "  %s %s\n", sign, what)
+		w.tell("  " + sign + " " + what)
 	}
 }
 

@@ -60,7 +60,7 @@ func (w *Output) ProblemColumns() []Column[impact.Problem] {
 			return Cell{g.Warn + " warning", WarnStyle}
 		}},
 		{Title: "SUBJECT", Cell: TextCell(func(p impact.Problem) string { return p.Subject.String() })},
-		{Title: "WHAT", Flex: true, Cell: TextCell(func(p impact.Problem) string { return strings.TrimSuffix(p.Line()+"; "+p.Before, "; ") })},
+		{Title: "WHAT", Flex: true, Wrap: true, Cell: TextCell(func(p impact.Problem) string { return strings.TrimSuffix(p.Line()+"; "+p.Before, "; ") })},
 		{Title: "SINCE", Right: true, Cell: func(p impact.Problem) Cell { return Cell{screen.Since(p.Since, now), DimStyle} }},
 	}
 }

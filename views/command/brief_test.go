@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab/bmc"
 )
 
 // onTerminal returns all that a person sees of a command.
@@ -44,5 +47,19 @@ func TestHelpKeepsItsWordsAndExamplesWhole(t *testing.T) {
 		if got := wrapDescriptions(help, width); got != want {
 			t.Errorf("at width %d:\n%s", width, got)
 		}
+	}
+}
+
+func TestACheckShowsItsCaveats(t *testing.T) {
+	t.Parallel()
+	b := newBMCBench(t, bmc.Both)
+	b.change = func(f *fleet.Fleet) {
+		patientBMCs(f, "")
+		f.Hosts[1].BMC.TLS = nil
+	}
+
+	got := b.onTerminal(t, "check")
+	if !strings.Contains(got, "bmc sw002: ") || !strings.Contains(got, "checks passed") || strings.Contains(got, "sw001") {
+		t.Errorf("want a pass that names only sw002, got:\n%s", got)
 	}
 }

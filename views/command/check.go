@@ -35,6 +35,8 @@ type checkRow struct {
 	OK     bool    `json:"ok"`
 	Detail string  `json:"detail"`
 	Took   float64 `json:"took_seconds"`
+
+	hasCaveat bool
 }
 
 func checkCommand(a *cli.App) *cobra.Command {
@@ -92,13 +94,13 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) []checkRow {
 			if faults != nil {
 				return "", errors.Join(faults...)
 			}
-			return strings.Join(append([]string{fmt.Sprintf("%d customised", len(f.Keys))}, keys.Yielded()...), "; "), nil
+			return strings.Join(append([]string{fmt.Sprintf("%d customised", len(f.Keys))}, keys.Yielded()...), "; "), screen.CaveatIf(len(keys.Yielded()) > 0)
 		}},
 		{Kind: "ledger", Name: a.LedgerPath(), Do: func(ctx context.Context) (string, error) {
 			_, err := a.Stores.Ledger().Locks(ctx)
 			var alone *actions.AloneError
 			if errors.As(err, &alone) {
-				return "readable and writable; " + alone.Error(), nil
+				return "readable and writable; " + alone.Error(), screen.ErrCaveat
 			}
 			return "readable and writable", err
 		}},
@@ -125,16 +127,23 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) []checkRow {
 			}
 			ctx, cancel := a.Flags.WithReadLimit(ctx, cli.CheckLimit)
 			defer cancel()
-			began := time.Now()
-			detail, err := t.Do(ctx)
-			if err != nil {
-				detail = strings.ReplaceAll(fleet.Short(err), "\n", "; ") // joined errors span several lines
-			}
-			rows[i] = checkRow{t.Kind, t.Name, err == nil, sanitize.Line(detail), time.Since(began).Seconds()}
+			rows[i] = runCheck(ctx, t)
 		})
 	}
 	wg.Wait()
 	return rows
+}
+
+func runCheck(ctx context.Context, check screen.Check) checkRow {
+	began := time.Now()
+	detail, err := check.Do(ctx)
+
+	hasCaveat := errors.Is(err, screen.ErrCaveat)
+	passed := err == nil || hasCaveat
+	if !passed {
+		detail = strings.ReplaceAll(fleet.Short(err), "\n", "; ") // joined errors span several lines
+	}
+	return checkRow{Kind: check.Kind, Name: check.Name, OK: passed, Detail: sanitize.Line(detail), Took: time.Since(began).Seconds(), hasCaveat: hasCaveat}
 }
 
 // counts summarises the size of a fleet. It always includes engines and hosts.
@@ -221,6 +230,6 @@ func checkColumns(a *cli.App) []cli.Column[checkRow] {
 		{Title: "KIND", Cell: cli.TextCell(func(r checkRow) string { return r.Kind })},
 		{Title: "NAME", Cell: cli.TextCell(func(r checkRow) string { return r.Name })},
 		{Title: "TOOK", Right: true, Cell: cli.TextCell(func(r checkRow) string { return fmt.Sprintf("%.0fms", r.Took*1000) })},
-		{Title: "DETAIL", Flex: true, Cell: cli.TextCell(func(r checkRow) string { return r.Detail })},
+		{Title: "DETAIL", Flex: true, Wrap: true, Cell: cli.TextCell(func(r checkRow) string { return r.Detail })},
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"ringside/actions/setup"
-	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/views/cli"
@@ -79,29 +78,26 @@ func printChecks(a *cli.App, rows, drift []checkRow) error {
 		a.Printf("\n")
 	}
 	for _, d := range drift {
-		a.Printf("%s: %s: %s\n", d.Kind, d.Name, d.Detail)
+		a.Sayf("%s: %s: %s\n", d.Kind, d.Name, d.Detail)
 	}
 	return nil
 }
-
-// caveat matches the detail of a check that passed, but has something to say.
-var caveat = lazyregexp.New(`(?i); |\b(warning|no|not|cannot|without|insecure|unverified|plain)\b`)
 
 func printCheckTable(a *cli.App, rows []checkRow) error {
 	if !a.IsBrief() {
 		return cli.Emit(a.Output, foldChecks(rows), checkColumns(a))
 	}
 
-	notable := slices.DeleteFunc(slices.Clone(rows), func(r checkRow) bool { return r.OK && !caveat.MatchString(r.Detail) })
+	notable := slices.DeleteFunc(slices.Clone(rows), func(r checkRow) bool { return r.OK && !r.hasCaveat })
 	for _, r := range foldChecks(notable) {
 		sign := a.Glyphs().Bullet
 		if !r.OK {
 			sign = a.Theme().Bad.Paint(a.Glyphs().Bad + " failed:")
 		}
-		a.Printf("%s %s: %s\n", sign, strings.TrimSpace(r.Kind+" "+r.Name), r.Detail)
+		a.Sayf("%s %s: %s\n", sign, strings.TrimSpace(r.Kind+" "+r.Name), r.Detail)
 	}
 	if !slices.ContainsFunc(rows, func(r checkRow) bool { return !r.OK }) {
-		a.Printf("%s %d checks passed.\n", a.Glyphs().Good, len(rows))
+		a.Sayf("%s %d checks passed.\n", a.Glyphs().Good, len(rows))
 	}
 	return nil
 }

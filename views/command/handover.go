@@ -83,7 +83,7 @@ colours end soon.`,
 			return cli.Emit(a.Output, rows, nil)
 		}
 		if a.IsBrief() {
-			a.Printf("%s", briefHandover(rows, start, *back))
+			a.Sayf("%s", briefHandover(rows, start, *back))
 			return nil
 		}
 		a.Printf("%s", handoverNotes(rows, start, *back, *ahead))

@@ -30,7 +30,7 @@ func initCommand(a *cli.App) *cobra.Command {
 		Long: `Write ringside.yaml, or FILE, from what you have. No file is ever overwritten.
 
 With --inventory or --host, init lists the hosts and asks before it logs in. It reads
-what each carries, changes nothing there, and proposes environments, engines, Swift
+what runs on each, changes nothing there, and proposes environments, engines, Swift
 clusters and BMC addresses. --yes skips the question, and --dry-run prints the file.
 
 With --host and --domain, init sets up the Compose file here for a first deploy. If the
@@ -123,7 +123,7 @@ func initFromHere(ctx context.Context, a *cli.App, q initRequest) error {
 		return err
 	}
 	if config != "" {
-		a.Printf("To start from your Ansible hosts instead, remove %s and run: %s\n", q.path, advice.Command("init").With("inventory", config))
+		a.Sayf("To start from your Ansible hosts instead, remove %s and run: %s\n", q.path, advice.Command("init").With("inventory", config))
 	}
 	mentionCompose(a)
 	return nil
@@ -140,10 +140,10 @@ func writeStarter(a *cli.App, q initRequest) error {
 	}
 
 	if len(f.Engines)+len(f.Clusters)+len(f.Hosts) == 0 {
-		a.Printf("wrote %s with examples only: there is no Docker engine or Swift ring on this machine\n"+
+		a.Sayf("wrote %s with examples only: there is no Docker engine or Swift ring on this machine\n"+
 			"Add your hosts or engines to it, then run: %s\nTo look around first: ringside demo\n", q.path, checkAdvice(q.path))
 	} else {
-		a.Printf("wrote %s with %s; to test it: %s\n", q.path, human.Count(len(f.Engines), "engine"), checkAdvice(q.path))
+		a.Sayf("wrote %s with %s; to test it: %s\n", q.path, human.Count(len(f.Engines), "engine"), checkAdvice(q.path))
 	}
 	for _, n := range f.Notices {
 		a.Complain("%s", n)
@@ -177,6 +177,6 @@ func checkAdvice(path string) *advice.Advice {
 // mentionCompose points to the other use of init, which needs flags.
 func mentionCompose(a *cli.App) {
 	if file := compose.Find("."); file != "" && !a.Flags.DryRun {
-		a.Printf("To deploy %s instead, start without a %s and run: %s\n", file, fleet.FileName, advice.Command("init").Needing("host").Needing("domain"))
+		a.Sayf("To deploy %s instead, start without a %s and run: %s\n", file, fleet.FileName, advice.Command("init").Needing("host").Needing("domain"))
 	}
 }

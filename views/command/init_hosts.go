@@ -135,12 +135,12 @@ func writeProposal(ctx context.Context, a *cli.App, q initRequest, sources *setu
 }
 
 func printProposal(a *cli.App, p *setup.Proposal, path string) {
-	a.Printf("wrote %s\n", path)
+	a.Sayf("wrote %s\n", path)
 	for _, row := range p.Found() {
-		a.Printf("  %-10s %s\n", row[0], sanitize.Line(row[1]))
+		a.Sayf("  %-10s %s\n", row[0], sanitize.Line(row[1]))
 	}
 	if left := p.Left(); left != nil {
-		a.Printf("Left to fill in:\n  - %s\n", strings.Join(left, "\n  - "))
+		a.Sayf("Left to fill in:\n  - %s\n", strings.Join(left, "\n  - "))
 	}
-	a.Printf("To test it: %s\n", checkAdvice(path))
+	a.Sayf("To test it: %s\n", checkAdvice(path))
 }

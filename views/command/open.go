@@ -14,9 +14,9 @@ func openCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "open SUBJECT", Short: "Open the console at the host, container or run named in an alert", Args: cobra.MinimumNArgs(1),
 		Long: `Open the console at SUBJECT: a name, a DNS name or IP address with or without a
 port, a URL, a container ID, or the ID of a recent run. The first 6 characters of an
-ID are enough. If several things match, the palette lists them.
+ID are enough. If several things match, "Go to" lists them.
 
-A leading verb, as in "reboot sw017", offers that action in the palette. Nothing
+A leading verb, as in "reboot sw017", offers that action in "Go to". Nothing
 starts until you confirm its plan.`,
 		Example:           "  ringside open sw089.tyo.example:9100\n  ringside open 10.0.0.17\n  ringside open 3f9c2ab81d04\n  ringside open reboot sw017",
 		ValidArgsFunction: a.Complete.Holdable,

@@ -64,7 +64,7 @@ A run saves the last lines of the log of a build, and of a container that it rem
 			theme.Good, theme.Warn, theme.Bad, theme.Busy, theme.Dim, theme.Off, theme.Strong = cli.GoodStyle, cli.WarnStyle, cli.BadStyle, cli.WarnStyle, cli.DimStyle, cli.DimStyle, cli.BoldStyle
 		}
 		for _, line := range runs.Describe(theme, r, time.Now(), runs.Commands(r.ID)) {
-			a.Printf("%s\n", line)
+			a.Sayf("%s\n", line)
 		}
 		return nil
 	})

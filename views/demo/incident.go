@@ -41,7 +41,7 @@ func incident(p *player) {
 	p.pause()
 	p.send(tea.KeyPressMsg{Code: tea.KeyEscape})
 
-	p.say("J", "plans the cure of any problem, or shows where to look.")
+	p.say("J", "takes the next step on any problem: a fix, or the evidence.")
 	p.Console.Point(alert)
 	p.press("J")
 	p.follow(p.confirm(), actions.Succeeded)

@@ -53,7 +53,9 @@ func System(f *fleet.Fleet) screen.System {
 			if r.Level() == endpoint.Critical {
 				return "", errors.New(r.Findings[0].Text)
 			}
-			return endpoint.Tally{}.Add(r).String(), nil
+			legs := endpoint.Tally{}.Add(r)
+			allWork := legs[endpoint.Works] > 0 && legs[endpoint.Fails]+legs[endpoint.Unmeasured] == 0
+			return legs.String(), screen.CaveatIf(!allWork || r.Level() == endpoint.Warning)
 		}})
 	}
 	return y

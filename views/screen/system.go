@@ -2,6 +2,7 @@ package screen
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -85,6 +86,17 @@ type HomePane struct {
 type Check struct {
 	Kind, Name string
 	Do         func(context.Context) (detail string, err error)
+}
+
+// ErrCaveat is returned by a Check that has passed, but whose detail a person must read.
+var ErrCaveat = errors.New("passed with a caveat")
+
+// CaveatIf returns ErrCaveat or nil.
+func CaveatIf(mustBeRead bool) error {
+	if mustBeRead {
+		return ErrCaveat
+	}
+	return nil
 }
 
 // Title returns the title of the system's room.

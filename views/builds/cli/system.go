@@ -171,7 +171,7 @@ func buildsList(a *cli.App) *cobra.Command {
 }
 
 func buildsShow(a *cli.App) *cobra.Command {
-	return buildsCommand(a, &cobra.Command{Use: "show BUILD", Short: "Show a build's stamps, the end of its log and its earlier runs", Args: cobra.ExactArgs(1)},
+	return buildsCommand(a, &cobra.Command{Use: "show BUILD", Short: "Show a build's labels, the end of its log and its earlier runs", Args: cobra.ExactArgs(1)},
 		func(items []*builds.Item) error {
 			it := items[0]
 			var rows []buildRow

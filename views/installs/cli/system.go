@@ -2,6 +2,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -33,7 +34,7 @@ func System(a *cli.App) cli.System {
 			}
 			machines, _ := p.ReadMachines() // Check has read them
 			logs, err := p.DescribeLogs()
-			return human.Count(len(machines.MACs()), "machine") + "; " + logs, err
+			return human.Count(len(machines.MACs()), "machine") + "; " + logs, cmp.Or(err, screen.CaveatIf(len(p.Logs) > 0)) // only a person can tell whether enough lines are recognised
 		}})
 	}
 	return cli.System{

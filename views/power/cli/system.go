@@ -148,9 +148,9 @@ func bmcChecks(a *cli.App) (out []screen.Check) {
 				return "", err
 			}
 			if gap := c.CheckRedfish(ctx); gap != "" {
-				return describe(f) + "; health unknown: " + impact.DescribeGap(gap).String(), nil
+				return describe(f) + "; health unknown: " + impact.DescribeGap(gap).String(), screen.ErrCaveat
 			}
-			return describe(f), nil
+			return describe(f), screen.CaveatIf(f.Insecure != "")
 		}})
 	}
 	return out

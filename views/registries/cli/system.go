@@ -59,7 +59,7 @@ func registryChecks(a *cli.App) (out []screen.Check) {
 			if err := r.Ping(ctx); err != nil {
 				return "", err
 			}
-			return strings.TrimSuffix(r.Spec().Address+", "+r.Insecure(), ", "), nil
+			return strings.TrimSuffix(r.Spec().Address+", "+r.Insecure(), ", "), screen.CaveatIf(r.Insecure() != "")
 		}})
 	}
 	return out

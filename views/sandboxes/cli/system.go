@@ -15,6 +15,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/sandboxes"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
@@ -30,7 +31,11 @@ func System(a *cli.App) cli.System {
 	s.Actions, s.Guards = plans.Actions(func() *sandbox.Set { return a.Sandboxes }), plans.Guards()
 	for _, t := range fleet.Templates.Of(a.Fleet) {
 		s.Checks = append(s.Checks, screen.Check{Kind: fleet.KindTemplate, Name: t.Name, Do: func(ctx context.Context) (string, error) {
-			return a.Sandboxes.Check(ctx, t)
+			makes, err := a.Sandboxes.Check(ctx, t)
+			if errors.Is(err, compose.ErrUnset) {
+				return "checked only when it is used: " + err.Error(), screen.ErrCaveat
+			}
+			return makes, err
 		}})
 	}
 	choose := func(x actions.Action) cli.Chooser {

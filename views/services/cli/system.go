@@ -141,13 +141,13 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		detail = cmp.Or(st.Why, fmt.Sprintf("%s is live, no proxy", st.Live))
 	}
 	if st.Live == "" {
-		return detail + mend, joined(errs)
+		return detail + mend, cmp.Or(joined(errs), screen.ErrCaveat)
 	}
 	if st.Colour(st.Live).Empty() && st.Colour(st.Live.Other()).Empty() {
 		if s.FromCompose {
-			return "not deployed yet; run " + firstDeploy(a.SameFleet(), s.Name) + mend, joined(errs)
+			return "not deployed yet; run " + firstDeploy(a.SameFleet(), s.Name) + mend, cmp.Or(joined(errs), screen.ErrCaveat)
 		}
-		return fmt.Sprintf("not deployed yet; for the first release, run %s deploy %s TAG --swap", a.SameFleet(), s.Name) + mend, joined(errs)
+		return fmt.Sprintf("not deployed yet; for the first release, run %s deploy %s TAG --swap", a.SameFleet(), s.Name) + mend, cmp.Or(joined(errs), screen.ErrCaveat)
 	}
 	ways, blind := services.Ways(ctx, a, st.Service)
 	for _, x := range s.Traffic {
@@ -165,7 +165,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	if len(blind) > 0 {
 		detail += ", the gate cannot use " + services.Reasons(blind)
 	}
-	return detail + mend, joined(errs)
+	return detail + mend, cmp.Or(joined(errs), screen.CaveatIf(len(blind) > 0 || mend != ""))
 }
 
 // gaps returns the gaps in a proxy's view, and adds one if its access log is behind.

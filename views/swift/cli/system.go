@@ -59,7 +59,7 @@ func clusterChecks(a *cli.App) (out []screen.Check) {
 			if err != nil {
 				return "", err
 			}
-			return apiDetail(api), nil
+			return apiDetail(api), screen.CaveatIf(api.Insecure != "")
 		}})
 	}
 	return out
