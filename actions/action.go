@@ -104,6 +104,8 @@ type Env struct {
 
 	// EngineAddress resolves an engine's Docker context. If it is nil, only addresses count.
 	EngineAddress func(fleet.Engine) string
+	// SSHRoute applies ssh_config to a login. If it is nil, SSH addresses are taken for DNS names.
+	SSHRoute func(context.Context, fleet.SSH) fleet.Route
 }
 
 func (a Action) complete(args Args) (Args, error) {

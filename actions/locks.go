@@ -56,10 +56,16 @@ func TakenOverBy(taker RunRecord) TakenOver {
 
 // AloneError explains why locks and holds apply only to this account, rather than to all
 // accounts on the machine.
-type AloneError struct{ Why error }
+type AloneError struct {
+	Why    error
+	Unread bool // nor can this account read those of the others
+}
 
 func (e *AloneError) Error() string {
-	return fmt.Sprintf("locks apply to this account only: %v", e.Why)
+	if e.Unread {
+		return fmt.Sprintf("other accounts' locks and holds cannot be read, and they cannot see yours: %v", e.Why)
+	}
+	return fmt.Sprintf("other accounts cannot see your locks and holds: %v", e.Why)
 }
 
 func (e *AloneError) Unwrap() error { return e.Why }

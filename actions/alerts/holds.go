@@ -24,7 +24,7 @@ func SilencedByHolds(f *fleet.Fleet, holds []actions.Hold, now time.Time) map[st
 		}
 		for _, host := range f.Hosts {
 			t := fleet.Target{Kind: fleet.KindHost, Name: host.Name, Site: host.Site, Environment: host.Environment}
-			if identity.HoldApplies(env, h, t) {
+			if identity.HoldMeans(env, h, t) {
 				out[host.Name] = h.Why
 			}
 		}

@@ -115,6 +115,9 @@ const (
 func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 	f := env.Fleet
 	env.EngineAddress = docker.Address
+	if s.SSH != nil {
+		env.SSHRoute = s.SSH.Route
+	}
 	env.Read = func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State {
 		return s.reader.ReadAround(ctx, f, targets, known)
 	}

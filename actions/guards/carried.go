@@ -47,6 +47,10 @@ func checkCarriedHolds(ctx context.Context, env *actions.Env, p *actions.Plan) a
 		}
 	}
 
+	if mayMissHolds(ctx, env, p) {
+		return actions.FoundIfAny(found)
+	}
+
 	evidence := "nothing that runs there is on hold"
 	mayHideGuests := outage.Hosts != nil && impact.ExplainHiddenGuests(env.Fleet, env.State()) != ""
 	if mayHideGuests || impact.UnseenGuests(env.Fleet, env.State(), outage.Hosts...) != nil {

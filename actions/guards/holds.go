@@ -2,6 +2,7 @@ package guards
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -71,7 +72,22 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		}
 	}
 
-	return actions.Found(append(blocks, warnOfHeldUnits(env, rest, p.TargetsAhead())...)...).Or("hold/none", "no target is on hold", env.Now())
+	found := append(blocks, warnOfHeldUnits(env, rest, p.TargetsAhead())...)
+	if mayMissHolds(ctx, env, p) {
+		return actions.FoundIfAny(found)
+	}
+	return actions.Found(found...).Or("hold/none", "no target is on hold", env.Now())
+}
+
+// mayMissHolds reports whether a plan cannot claim that nothing is on hold, because other accounts'
+// holds are unreadable. checkLocks says so in a note.
+func mayMissHolds(ctx context.Context, env *actions.Env, p *actions.Plan) bool {
+	if p.Underway() { // only findings count from here on
+		return false
+	}
+	_, err := env.Ledger.Locks(ctx)
+	var alone *actions.AloneError
+	return errors.As(err, &alone) && alone.Unread
 }
 
 // Held returns a block for each hold on the targets, or for a failure to read the holds. It is for
@@ -93,16 +109,23 @@ func Held(ctx context.Context, env *actions.Env, targets []fleet.Target) (found 
 
 // describeHold returns the blocks that a hold puts on the targets.
 func describeHold(env *actions.Env, h actions.Hold, targets []fleet.Target) (found []actions.Finding) {
-	text := fmt.Sprintf("put on hold by %s %s: %s; skip it or remove the hold", h.By, describeEnd(h, env.Now()), h.Why)
+	text := fmt.Sprintf("put on hold by %s %s: %s", h.By, describeEnd(h, env.Now()), h.Why)
 	block := actions.NewFinding("hold/held", actions.Block, h.Target.String(), text).Affecting(h.Identity())
 
 	for _, t := range targets {
 		if !identity.HoldApplies(env, h, t) {
 			continue
 		}
+
+		block.Text = text
+		if why := identity.ExplainHold(env, h, t); why != "" {
+			block.Text += "; " + why
+		}
 		if h.Account == "" {
+			block.Text += "; skip it or remove the hold"
 			return []actions.Finding{block}
 		}
+		block.Text += "; skip it, or ask that account to remove the hold"
 		block.Subject = t.String() // the other account may use a different name
 		found = append(found, block)
 	}

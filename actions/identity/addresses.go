@@ -19,6 +19,8 @@ type address struct {
 	host string // name or IP address; empty if not needed
 	rest string // port, path, ID
 	part string // the part referred to; empty for the whole
+
+	login *fleet.SSH // set if ssh_config decides what host means
 }
 
 // addressesByKind defines what identifies each kind of target. Targets of unlisted kinds, and
@@ -74,10 +76,10 @@ func hostAddresses(env *actions.Env, t fleet.Target) (out []address) {
 	h, _ := env.Fleet.Host(t.Name)
 	if b := h.BMC; b != nil {
 		// One BMC serves both IPMI and Redfish, on different ports.
-		out = append(out, address{"bmc", b.Address, formatPort(b.Port, 623, 443, 80), b.System})
+		out = append(out, address{kind: "bmc", host: b.Address, rest: formatPort(b.Port, 623, 443, 80), part: b.System})
 	}
 	if s := h.SSH; s != nil {
-		a := address{kind: "ssh", host: s.Address, rest: formatPort(s.Port, 22)}
+		a := address{kind: "ssh", host: s.Address, rest: formatPort(s.Port, 22), login: s}
 		gateway := slices.ContainsFunc(env.Fleet.Hosts, func(o fleet.Host) bool {
 			return o.SSH != nil && o.SSH.Address == s.Address && o.SSH.Port == s.Port && o.SSH.User != s.User
 		})
@@ -117,7 +119,19 @@ func engineAddresses(env *actions.Env, t fleet.Target) (out []address) {
 	if u.Scheme == "ssh" {
 		path = cmp.Or(e.Socket, "/run/docker.sock")
 	}
-	return append(out, address{kind: "engine", host: u.Hostname(), rest: u.Port() + canonicalPath(path)})
+	return append(out, address{kind: "engine", host: u.Hostname(), rest: u.Port() + canonicalPath(path), login: engineLogin(e, u)})
+}
+
+// engineLogin returns the SSH login of the engine at u, or nil if it has none.
+func engineLogin(e fleet.Engine, u *url.URL) *fleet.SSH {
+	switch {
+	case u.Scheme != "ssh":
+		return nil
+	case e.Login != nil:
+		return e.Login.SSH
+	}
+	port, _ := strconv.Atoi(u.Port())
+	return &fleet.SSH{Address: u.Hostname(), User: u.User.Username(), Port: port}
 }
 
 func engineURL(env *actions.Env, e fleet.Engine) (*url.URL, error) {
@@ -148,7 +162,7 @@ func engineHost(env *actions.Env, e fleet.Engine) []address {
 	if u.Scheme == "ssh" {
 		p, _ = strconv.Atoi(u.Port())
 	}
-	return []address{{kind: "ssh", host: u.Hostname(), rest: formatPort(p, 22)}}
+	return []address{{kind: "ssh", host: u.Hostname(), rest: formatPort(p, 22), login: engineLogin(e, u)}}
 }
 
 func containerAddresses(env *actions.Env, t fleet.Target) []address {
@@ -184,7 +198,7 @@ func carrierAddresses(env *actions.Env, t fleet.Target) (out []address) {
 // nestedIn identifies a resource by its name and its parent's addresses.
 func nestedIn(in []address, kind, name string) (out []address) {
 	for _, a := range in {
-		out = append(out, address{kind: kind, host: a.host, rest: a.rest + "\x00" + name})
+		out = append(out, address{kind: kind, host: a.host, rest: a.rest + "\x00" + name, login: a.login})
 	}
 	return out
 }
@@ -224,6 +238,7 @@ func serviceAddresses(env *actions.Env, t fleet.Target) (out []address) {
 		}
 		if h, _ := env.Fleet.Host(x.SSH); h.SSH != nil {
 			out[len(out)-1].host = h.SSH.Address
+			out[len(out)-1].login = h.SSH
 		}
 	}
 	return out

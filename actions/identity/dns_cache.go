@@ -28,10 +28,12 @@ var dns = dnsCache{of: map[string]answer{}}
 // DNS lookup limits. A name that does not resolve in time is compared as text. Locks need
 // the result only when two configurations write the same address differently.
 const (
-	lookupLimit = time.Second
 	lookupAgain = 5 * time.Minute
 	lookupMost  = 32 // concurrent lookups
 )
+
+// lookupLimit bounds one round of lookups. Tests increase it.
+var lookupLimit = time.Second
 
 // addresses returns the cached IP addresses of host.
 func (n *dnsCache) addresses(host string) []string {

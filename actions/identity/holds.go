@@ -1,6 +1,8 @@
 package identity
 
 import (
+	"fmt"
+
 	"ringside/actions"
 	"ringside/backends/fleet"
 )
@@ -17,6 +19,32 @@ func LockApplies(env *actions.Env, l actions.Lock, t fleet.Target) bool {
 func HoldApplies(env *actions.Env, h actions.Hold, t fleet.Target) bool {
 	byName := h.Account == "" && coversByName(env.Fleet, h, t) && !namesAnother(env, h)
 	return byName || h.Keys.Meet(KeysOf(env, t)) || h.Keys.Meet(CarriersOf(env, t))
+}
+
+// HoldMeans is like HoldApplies, but leaves out a host that only shares an address with the held host
+// of the same fleet. That is enough to stop a plan, but not to hide a problem.
+func HoldMeans(env *actions.Env, h actions.Hold, host fleet.Target) bool {
+	if !HoldApplies(env, h, host) {
+		return false
+	}
+	isListed := h.Target.Kind == fleet.KindHost && Identified(env, h.Target) && !namesAnother(env, h)
+	return !isListed || h.Target.Name == host.Name
+}
+
+// ExplainHold says why a hold applies to t, or returns "" if the names show it.
+func ExplainHold(env *actions.Env, h actions.Hold, t fleet.Target) string {
+	if coversByName(env.Fleet, h, t) {
+		return ""
+	}
+
+	for _, configured := range append(addressesOf(env, t), carrierAddresses(env, t)...) {
+		for _, a := range configured.listSpellings() {
+			if a.host != "" && h.Keys.Meet(a.hash()) {
+				return fmt.Sprintf("%s shares the address %s with %s", t, a.host, h.Target)
+			}
+		}
+	}
+	return fmt.Sprintf("%s shares an ID or a socket with %s", t, h.Target)
 }
 
 // namesAnother reports whether this configuration uses the name of the hold's target for

@@ -43,12 +43,20 @@ func CarriersOf(env *actions.Env, targets ...fleet.Target) actions.Keys {
 }
 
 // Resolve looks up the host names in the targets' addresses, so that a name matches its IP
-// address. It takes at most a second.
+// address. It takes at most a second for ssh_config, and another for DNS.
 func Resolve(ctx context.Context, env *actions.Env, targets ...fleet.Target) {
-	var hosts []string
+	var all []address
 	for _, t := range targets {
-		for _, a := range append(addressesOf(env, t), carrierAddresses(env, t)...) {
-			hosts = append(hosts, a.host)
+		all = append(all, addressesOf(env, t)...)
+		all = append(all, carrierAddresses(env, t)...)
+	}
+	resolveRoutes(ctx, env, all)
+
+	var hosts []string
+	for _, a := range all {
+		hosts = append(hosts, a.host)
+		if route, known := cachedRoute(a.login); known && route.Via == "" {
+			hosts = append(hosts, route.Host)
 		}
 	}
 	dns.resolve(ctx, hosts)
@@ -56,22 +64,22 @@ func Resolve(ctx context.Context, env *actions.Env, targets ...fleet.Target) {
 
 func hashEach(all []address) actions.Keys {
 	var out actions.Keys
-	for _, a := range all {
-		hosts := []string{""}
-		if a.host != "" {
-			hosts = append(dns.addresses(a.host), canonicalHost(a.host))
-		}
-		for _, h := range hosts {
-			whole := actions.Hash(a.kind, h, a.rest)
-			if a.part == "" {
-				out = append(out, whole)
-			} else {
-				out = append(out, "~"+whole, actions.Hash(a.kind, h, a.rest, a.part))
-			}
+	for _, configured := range all {
+		for _, a := range configured.listSpellings() {
+			out = append(out, a.hash()...)
 		}
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
+}
+
+// hash returns the keys of one spelling of an address.
+func (a address) hash() actions.Keys {
+	whole := actions.Hash(a.kind, a.host, a.rest)
+	if a.part == "" {
+		return actions.Keys{whole}
+	}
+	return actions.Keys{actions.Hash(a.kind, a.host, a.rest, a.part), "~" + whole}
 }
 
 // HashAddresses hashes the targets' addresses as configured, so that another configuration cannot point

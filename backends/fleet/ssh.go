@@ -8,6 +8,14 @@ import (
 // NoSSHConfig is the SSH.Config value that disables ssh_config, like ssh -F none.
 const NoSSHConfig = "none"
 
+// Route is where a login leads once ssh_config is applied.
+type Route struct {
+	Host string
+	Port int
+	User string
+	Via  string // stands for the jump hosts or the ProxyCommand; "" for a direct connection
+}
+
 // Options returns all ssh flags except the address.
 func (s SSH) Options() (args []string) {
 	if s.Config != "" {

@@ -1,13 +1,17 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
 	"net"
+	"strconv"
 
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"ringside/backends/fleet"
 )
 
 // Endpoint returns the address and port that ssh_config makes of the host's address, or "".
@@ -17,6 +21,21 @@ func (h *Host) Endpoint(ctx context.Context) string {
 		return ""
 	}
 	return net.JoinHostPort(s.Host, s.Port)
+}
+
+// Route returns where a login leads, or the zero value if ssh_config cannot be read. It does not connect.
+func (p *Pool) Route(ctx context.Context, to fleet.SSH) fleet.Route {
+	s, err := p.config.settings(ctx, to)
+	if err != nil {
+		return fleet.Route{}
+	}
+
+	port, _ := strconv.Atoi(s.Port)
+	route := fleet.Route{Host: s.Host, Port: port, User: s.User}
+	if s.isProxied() {
+		route.Via = cmp.Or(s.Jump, s.Digest) // a ProxyCommand may choose the host by any setting
+	}
+	return route
 }
 
 // ForgetKeyCommand returns the command that removes the host's key from known_hosts, or "" if none

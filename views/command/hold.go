@@ -97,6 +97,14 @@ func holdList(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
+			if alone := findSharingFault(ctx, a); alone != nil && alone.Unread {
+				a.Complain("other accounts' holds are missing: %v", alone.Why)
+			}
+			if len(list) == 0 && a.IsBrief() {
+				a.Sayf("No holds found.\n")
+				return nil
+			}
 			return cli.Emit(a.Output, holdRows(list), holdColumns)
 		})}
 }
@@ -106,7 +114,7 @@ func holdAdd(a *cli.App) *cobra.Command {
 		Long: `Block plans for containers, engines, hosts, rack:RACK or site:SITE until the hold
 is removed or expires. A hold on an engine, host, rack or site covers everything
 on it. Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
-If an engine and a host share a name, use engine:NAME or host:NAME.
+A name shared by a host and its engine means the host; or use engine:NAME or host:NAME.
 Name a daemon from "units:" as HOST/UNIT, such as sw001/swiftd.
 Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node:22.
 
@@ -161,6 +169,9 @@ A hold also silences the target's alerts. For a change freeze, add --loud.`,
 		err = changeHolds(ctx, a, list, "", func(ctx context.Context, h actions.Hold) error { return a.Stores.Ledger().Hold(ctx, h) })
 		if err == nil || cli.CodeOf(err) == cli.ExitPlanned {
 			describeNewHolds(a, env, list, standing)
+			if alone := findSharingFault(ctx, a); alone != nil {
+				a.Complain("this hold does not stop other accounts: %v", alone.Why)
+			}
 			warnOfRunsInProgress(ctx, a, env, list)
 		}
 		return err
@@ -270,6 +281,7 @@ func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
 	}
 	_, isHost := known[arg]
 	switch {
+	case isHost && e.Host == arg: // a hold on the host covers its engine
 	case isEngine && isHost:
 		return nil, cli.Usagef("%q is both an engine and a host; use engine:%[1]s or host:%[1]s", arg)
 	case isEngine:

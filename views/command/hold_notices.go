@@ -2,7 +2,9 @@ package command
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 
 	"ringside/actions"
@@ -25,6 +27,19 @@ func readHoldsAndRole(ctx context.Context, a *cli.App) ([]actions.Hold, string, 
 	}
 	holds, err := a.Stores.Ledger().Holds(ctx)
 	return holds, team.Role, err
+}
+
+// findSharingFault returns why this account does not share holds with the machine's others, or nil.
+func findSharingFault(ctx context.Context, a *cli.App) (alone *actions.AloneError) {
+	if runtime.GOOS != "linux" { // holds are never shared there
+		return nil
+	}
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	defer cancel()
+
+	_, err := a.Stores.Ledger().Locks(ctx)
+	errors.As(err, &alone)
+	return alone
 }
 
 // describeNewHolds says which holds were there before, and what the new ones do to alerts.

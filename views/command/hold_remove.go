@@ -64,7 +64,8 @@ func findHolds(ctx context.Context, a *cli.App, all []actions.Hold, arg string) 
 	}
 	switch {
 	case len(found) == 0 && others != "":
-		return nil, cli.Usagef("the hold on %q belongs to %s, and only that account can remove it; to bypass it, add --override WHY to the blocked command", arg, others)
+		return nil, cli.Usagef("the hold on %q belongs to %s, and only that account can remove it; ask its owner, or remove it after sudo -iu ACCOUNT; "+
+			"to go ahead despite the hold, add --override WHY to the blocked command", arg, others)
 	case len(found) == 0:
 		return nil, cli.Usagef("there is no hold on %q; see %s", arg, advice.Command("hold list"))
 	case len(targets) > 1:

@@ -174,7 +174,7 @@ func (s *Screen) release(items []*item) tea.Cmd {
 	}
 	for i, it := range items {
 		if it.account != "" {
-			return screen.Error("only " + it.by + " can remove the hold on " + it.Target.String())
+			return screen.Error("only " + it.by + " can remove the hold on " + it.Target.String() + "; ask them, or override in the plan")
 		}
 		all = append(all, it.Release)
 		if i < listed {

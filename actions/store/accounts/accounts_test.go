@@ -87,7 +87,9 @@ func TestMain(m *testing.M) {
 	}
 	do, config, target := os.Args[1], os.Args[2], host(os.Args[3])
 	l, env, err := console(context.Background(), os.Getenv("RINGSIDE_TEST_PLACE"), os.Getenv("RINGSIDE_TEST_HOME"), config)
-	if run := record(env, target); err == nil && do != "hold" {
+	if run := record(env, target); err == nil && do == "read" {
+		err = expectOneHoldReadOnly(l)
+	} else if err == nil && do != "hold" {
 		run.Reason = "it smokes"
 		if do == "building" || do == "deploying" {
 			run = building(env, web)
@@ -315,7 +317,7 @@ func TestHoldOfAnotherAccount(t *testing.T) {
 	place := place(t)
 	l, env := here(t, place, "db")
 	as(t, mika, place, "hold", "sw", "sw001").Process.Kill()
-	want := "block hold db: put on hold by uid 61001 (mika) until removed: new disks; skip it or remove the hold"
+	want := "block hold db: put on hold by uid 61001 (mika) until removed: new disks; db shares the address 10.9.8.7 with sw001; skip it, or ask that account to remove the hold"
 	if got := findings(t, env, host("db")); len(got) != 1 || got[0] != want {
 		t.Errorf("%q", got)
 	}
@@ -595,8 +597,33 @@ func TestAlone(t *testing.T) {
 		if err := errors.Join(l.Begin(t.Context(), run), l.End(t.Context(), run.ID, actions.Succeeded, "", time.Now())); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if got := findings(t, env, host("sw001")); len(got) != 1 || !strings.HasPrefix(got[0], "note lock : locks apply to this account only: ") {
+		if got := findings(t, env, host("sw001")); len(got) != 1 || !strings.HasPrefix(got[0], "note lock : other accounts' locks and holds cannot be read") {
 			t.Errorf("%s: %q", name, got)
 		}
+
+		_, checks := actions.NewRegistry(guards.Common()...).Ask(t.Context(), env, &actions.Plan{Targets: run.Targets}, actions.AtPlanning)
+		if slices.ContainsFunc(checks, func(c actions.Check) bool { return c.Topic() == "holds" }) {
+			t.Errorf("%s: the plan claims to have checked holds: %v", name, checks)
+		}
 	}
+}
+
+func TestAccountThatCannotPostSeesHolds(t *testing.T) {
+	asRoot(t)
+	place := place(t)
+	as(t, mika, place, "hold", "sw", "sw001")
+	if err := os.Chmod(place, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	as(t, aoi, place, "read", "sw", "")
+}
+
+func expectOneHoldReadOnly(l *Ledger) error {
+	holds := must(l.Holds(context.Background()))
+	_, err := l.Locks(context.Background())
+	var alone *actions.AloneError
+	if len(holds) != 1 || !errors.As(err, &alone) || alone.Unread {
+		return fmt.Errorf("got %d holds and %w, want one hold and a note that posting fails", len(holds), err)
+	}
+	return nil
 }

@@ -68,8 +68,8 @@ func (b *board) do(ctx context.Context, f func() error) error {
 	}
 }
 
-// usable returns an error if this account cannot post. It has no side effects.
-func (b *board) usable() error {
+// checkTrust returns an error if the posts cannot be trusted.
+func (b *board) checkTrust() error {
 	fi, err := os.Stat(b.base)
 	if err != nil {
 		return err
@@ -77,11 +77,22 @@ func (b *board) usable() error {
 	if o := owner(fi); !fi.IsDir() || o != 0 && !o.ours() || fi.Mode().Perm()&0o022 != 0 && fi.Mode()&fs.ModeSticky == 0 {
 		return fmt.Errorf("other users could modify Ringside's files in %s: make it a sticky directory owned by root", b.base)
 	}
+	return nil
+}
+
+// usable returns an error if this account cannot post. It has no side effects.
+func (b *board) usable() error {
+	if err := b.checkTrust(); err != nil {
+		return err
+	}
 	if unix.Access(b.base, unix.W_OK|unix.X_OK) != nil && !ours(b.usual()) {
 		return fmt.Errorf("%s is not writable", b.base)
 	}
 	return nil
 }
+
+// checkPosting is usable with a timeout.
+func (b *board) checkPosting(ctx context.Context) error { return b.do(ctx, b.usable) }
 
 func (b *board) usual() string { return filepath.Join(b.base, prefix+strconv.Itoa(os.Getuid())) }
 
@@ -251,9 +262,13 @@ func (b *board) read(ctx context.Context, past bool) ([]post, error) {
 // scan calls visit with the directory of each account. After an error, visit may still be running.
 func (b *board) scan(ctx context.Context, visit func(dir *os.File, by account) error) error {
 	return b.do(ctx, func() error {
-		if err := b.usable(); err != nil {
+		if err := b.checkTrust(); err != nil {
 			return err
 		}
+		if err := unix.Access(b.base, unix.R_OK|unix.X_OK); err != nil { // without X_OK it would look empty
+			return fmt.Errorf("%s: %w", b.base, err)
+		}
+
 		base, err := os.Open(b.base)
 		if err != nil {
 			return err

@@ -14,6 +14,7 @@ func newBoard(string) *board { return &board{} }
 
 var errLinux = errors.New("sharing locks between accounts is supported only on Linux")
 
+func (*board) checkPosting(context.Context) error      { return errLinux }
 func (*board) put(context.Context, string, post) error { return errLinux }
 func (*board) remove(context.Context, string) error    { return errLinux }
 func (*board) all(context.Context) ([]post, error)     { return nil, errLinux }

@@ -175,6 +175,11 @@ func (l *Ledger) Locks(ctx context.Context) ([]actions.Lock, error) {
 			out = append(out, p.lock())
 		}
 	}
+	if err != nil {
+		return out, &actions.AloneError{Why: err, Unread: true}
+	}
+
+	err = l.board.checkPosting(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err = cmp.Or(err, l.trouble); err != nil {
