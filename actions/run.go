@@ -126,6 +126,7 @@ type StepRecord struct {
 	Effects []Effect     `json:"effects,omitempty"` // in the direction of the latest execution
 	Notes   Notes        `json:"-"`
 	Advice  []*Advice    `json:"-"` // what Error recommends; not stored
+	Remarks []string     `json:"-"` // Output without its details; not stored
 }
 
 // Notes are what a step found, for the program to read later. Output is only for people.

@@ -2,6 +2,7 @@ package actions
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"ringside/backends/fleet"
@@ -98,6 +99,8 @@ type Precondition struct {
 type Progress interface {
 	// Log adds a line of output, which is sanitized and recorded.
 	Log(format string, args ...any)
+	// Detail is Log for what is going as planned. If the step succeeds, people need not read it.
+	Detail(format string, args ...any)
 	// Note replaces the step's notes.
 	Note(Notes)
 	// Amount reports progress in the given unit ("bytes", "layers"). A total of 0 means
@@ -106,4 +109,15 @@ type Progress interface {
 	// SaveLog stores the tail of a log that the step is about to remove. It returns once the
 	// lines are on disk.
 	SaveLog(lines []string) error
+}
+
+// LogToolOutput records what a user's tool has printed. Apart from its warnings and errors, that is detail.
+func LogToolOutput(p Progress, text string) {
+	for line := range strings.Lines(text) {
+		if lower := strings.ToLower(line); strings.Contains(lower, "warn") || strings.Contains(lower, "error") {
+			p.Log("%s", line)
+		} else {
+			p.Detail("%s", line)
+		}
+	}
 }

@@ -107,7 +107,7 @@ func (j *job) tagged(ctx context.Context) (bool, error) {
 }
 
 func (j *job) sweep(ctx context.Context, pr actions.Progress, run string) {
-	waiting := func() { pr.Log("waiting for an earlier build to end and clean up") }
+	waiting := func() { pr.Detail("waiting for an earlier build to end and clean up") }
 	if err := j.store.Sweep(ctx, j.spec.Name, run, waiting); err != nil {
 		pr.Log("could not clean up after an earlier build: %v", err)
 	}
@@ -167,7 +167,7 @@ func (j *job) attempt(ctx context.Context, pr actions.Progress, withBase bool) e
 		return j.store.Put(r)
 	}
 	if errors.Is(err, errOtherBase) && ctx.Err() == nil {
-		pr.Log("building again, without the labels of that base")
+		pr.Detail("building again, without the labels of that base")
 		return j.attempt(ctx, pr, false)
 	}
 	switch r.State, r.Ended = build.Failed, j.env.Now(); {
@@ -193,12 +193,12 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 			return fmt.Errorf("cannot get its base image: %w", err)
 		}
 		r.Base = sources.Base
-		pr.Log("base %s is sha256 %s", r.Base, services.Short(r.BaseDigest))
+		pr.Detail("base %s is sha256 %s", r.Base, services.Short(r.BaseDigest))
 		pr.Amount(0, 0, "")
 	}
 	labels := map[string]string{fleet.LabelBuild: r.Build, fleet.LabelBuildRun: r.Run, fleet.LabelEnvironment: r.Environment,
 		fleet.LabelRevision: r.Revision, fleet.LabelBaseName: r.Base, fleet.LabelBaseDigest: r.BaseDigest}
-	if err := a.Run(ctx, labels, func(lines []string) { pr.Log("%s", strings.Join(lines, "\n")) }); err != nil {
+	if err := a.Run(ctx, labels, func(lines []string) { actions.LogToolOutput(pr, strings.Join(lines, "\n")) }); err != nil {
 		return err
 	}
 	result, err := a.Result(ctx)
@@ -240,7 +240,7 @@ func (j *job) pullBase(ctx context.Context, pr actions.Progress, base string) (i
 	if img, err := j.engine.ImageOf(ctx, base); err == nil && len(img.Digests) == 0 {
 		return img.ID, img.ID, nil
 	}
-	pr.Log("pulling the base, %s", base)
+	pr.Detail("pulling the base, %s", base)
 	if digest, err = j.engine.Pull(ctx, base, docker.Summed(pr.Amount)); err != nil {
 		// A name without a registry says nothing about where the image came from.
 		absent := docker.ShortImage(base) == base || docker.IsUnknownImage(err) && !docker.IsDenied(err)

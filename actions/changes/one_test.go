@@ -52,4 +52,5 @@ func TestOneReportsAFailureThatNobodyWatched(t *testing.T) {
 
 type quiet struct{ silent }
 
-func (quiet) Log(string, ...any) {}
+func (quiet) Detail(string, ...any) {}
+func (quiet) Log(string, ...any)    {}

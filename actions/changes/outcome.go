@@ -105,7 +105,7 @@ func (o outcome) log(progress actions.Progress, down []string) {
 	for _, unit := range o.held {
 		progress.Log("%s keeps the old configuration while it is on hold", unit)
 	}
-	progress.Log("checked the units")
+	progress.Detail("checked the units")
 	for _, unit := range o.started {
 		progress.Log("started despite its hold: %s", unit)
 	}

@@ -153,7 +153,7 @@ func (w *wave) applyLocally(ctx context.Context, progress actions.Progress) erro
 
 func logEffects(progress actions.Progress, effects []change.Effect) {
 	for _, e := range effects {
-		progress.Log("%s: %s", e.Verb(), e.Label())
+		progress.Detail("%s: %s", e.Verb(), e.Label())
 	}
 }
 

@@ -150,7 +150,7 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 		return err // the record stays open
 	}
 	if len(job.Output) > 0 && len(x.was.Output) == 0 {
-		progress.Log("%s", strings.TrimSpace(sanitize.Lines(string(job.Output))))
+		actions.LogToolOutput(progress, strings.TrimSpace(sanitize.Lines(string(job.Output))))
 	}
 	made, failed := x.run.Result(ctx, job, x.store.Units[x.name()])
 	if errors.Is(failed, change.ErrRolledBack) {

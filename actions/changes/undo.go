@@ -126,7 +126,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 		return actions.Alone(errors.New(why(err)))
 	}
 	for _, path := range paths {
-		progress.Log("restored %s", path)
+		progress.Detail("restored %s", path)
 	}
 	if began && paths == nil && x.run.Keep != nil {
 		progress.Log("no previewed file differs from before")
@@ -227,7 +227,7 @@ func (x *hostStep) restoreDelegates(ctx context.Context, progress actions.Progre
 		}
 		x.set.restoring.Unlock()
 		for _, path := range paths {
-			progress.Log("on %s, restored %s", d.name(), path)
+			progress.Detail("on %s, restored %s", d.name(), path)
 		}
 		var o outcome
 		if err == nil && paths != nil {

@@ -134,7 +134,7 @@ func decideAtOnce(step *actions.Step, e *docker.Engine, s seen) {
 			return nil // Done keeps looking
 		}
 
-		pr.Log("%s", describe(now))
+		pr.Detail("%s", describe(now))
 		retries := s.Job && now.State == docker.Restarting
 		crashed = now.State != docker.Running && now.ExitCode != 0 && !retries
 		if came = !crashed; came {

@@ -164,10 +164,10 @@ func pullStep(e *docker.Engine, img fleet.Target) actions.Step {
 				return err
 			}
 			if pulled = true; digest != "" {
-				pr.Log("digest %s", digest)
+				pr.Detail("digest %s", digest)
 			}
 			if id, _, err := e.Image(ctx, img.Name); err == nil {
-				pr.Log("image %s", id)
+				pr.Detail("image %s", id)
 			} else if !docker.IsNotFound(err) {
 				return errors.Join(errors.New("pulled, but the engine does not list the image"), err)
 			}

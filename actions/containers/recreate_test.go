@@ -139,6 +139,7 @@ func TestRecreateResumesAfterEveryStep(t *testing.T) {
 
 type quiet struct{}
 
+func (quiet) Detail(string, ...any)       {}
 func (quiet) Log(string, ...any)          {}
 func (quiet) Amount(int64, int64, string) {}
 func (quiet) Note(actions.Notes)          {}

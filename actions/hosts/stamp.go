@@ -39,7 +39,7 @@ var stamp = kind{
 				if err := p.checkMarker(ctx, h); err != nil {
 					return err
 				}
-				progress.Log("%s", after)
+				progress.Detail("%s", after)
 				return plain(h.SetMarker(ctx, after))
 			},
 			Undo: func(ctx context.Context, _ actions.Progress) error {

@@ -112,7 +112,7 @@ func (it item) imageStep(e *docker.Engine) actions.Step {
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			for _, d := range it.Digests {
 				if d == it.Copy {
-					pr.Log("to restore it, pull %s", d)
+					pr.Detail("to restore it, pull %s", d)
 				} else {
 					pr.Log("it was known as %s, which no registry has confirmed", d)
 				}

@@ -204,7 +204,7 @@ func (j *job) save() error {
 	case slices.Contains(r.Skipped, last):
 		j.progress.Log("skipped %s", last)
 	case last >= j.saved.Stage:
-		j.progress.Log("%s", strings.TrimSuffix(fmt.Sprintf("passed %s: %s", last, r.Proof), ": "))
+		j.progress.Detail("%s", strings.TrimSuffix(fmt.Sprintf("passed %s: %s", last, r.Proof), ": "))
 	}
 	if j.savedAt.IsZero() || j.record.Stage != j.saved.Stage { // Amount writes to the ledger
 		j.progress.Amount(int64(j.record.Stage), int64(install.Done), "stages")

@@ -65,7 +65,7 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 			if err != nil {
 				return err
 			}
-			return m.await(ctx, v, p.Log)
+			return m.await(ctx, v, p.Detail)
 		}}
 	if v == cloud.Delete {
 		s.Requires = m.deletable()
@@ -78,7 +78,7 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 			if err := m.ask(ctx, back); err != nil {
 				return err
 			}
-			return m.await(ctx, back, p.Log)
+			return m.await(ctx, back, p.Detail)
 		}
 		s.Undone = func(ctx context.Context) (bool, error) { return m.is(ctx, back.Goal()) }
 	}
@@ -172,7 +172,7 @@ func (m machine) rebootStep(v cloud.Verb, asked time.Time) actions.Step {
 		if err := m.ask(ctx, v); err != nil {
 			return err
 		}
-		return m.awaitReboot(ctx, v, p.Log)
+		return m.awaitReboot(ctx, v, p.Detail)
 	}
 	s.Begun = func(ctx context.Context) (bool, error) {
 		events, err := m.cloud.History(ctx, m.id)

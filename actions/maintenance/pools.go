@@ -205,7 +205,7 @@ func (h *host) disable(ctx context.Context, pr actions.Progress, proxies []strin
 			return errors.Join(fmt.Errorf("proxy %s does not report itself disabled: check that %s is the disable_path of its healthcheck", address, h.DisablePath), h.setFlag(ctx, false))
 		}
 	}
-	pr.Log("waiting %s for the load balancer and for open transfers", human.Span(h.Drain))
+	pr.Detail("waiting %s for the load balancer and for open transfers", human.Span(h.Drain))
 	if !retry.Rest(ctx, h.Drain, nil) {
 		return errStopped
 	}

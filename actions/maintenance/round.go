@@ -159,7 +159,7 @@ func (r *round) turn(ctx context.Context, pr actions.Progress, wave []string) er
 			r.going = append(r.going, h)
 		}
 	}
-	pr.Log("wave %d: %s", cmp.Or(r.records[wave[0]].wave(), r.number), fleet.Fold(wave))
+	pr.Detail("wave %d: %s", cmp.Or(r.records[wave[0]].wave(), r.number), fleet.Fold(wave))
 	steps, stopped := actions.Turn(ctx, targets)
 	r.records = lanesOf(steps)
 	failed := slices.DeleteFunc(slices.Clone(wave), func(h string) bool { return r.records[h].done() })
@@ -312,7 +312,7 @@ func await(ctx context.Context, pr actions.Progress, limit time.Duration, check 
 			return fmt.Errorf("%w after %s for %s", errLate, human.Span(limit), waiting)
 		case waiting != said:
 			said = waiting
-			pr.Log("waiting for %s", waiting)
+			pr.Detail("waiting for %s", waiting)
 		}
 
 		notes := actions.Notes{noteWaiting: {waiting}}

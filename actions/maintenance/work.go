@@ -86,7 +86,7 @@ func (h *host) command(ctx context.Context, pr actions.Progress) error {
 	if state, err = hosts.Follow(ctx, job, command, state, pr); err != nil {
 		return err
 	}
-	pr.Log("%s", state.Output)
+	actions.LogToolOutput(pr, string(state.Output))
 	switch {
 	case state.Phase == ssh.Vanished:
 		err = errors.New("finished without an exit code: it was killed, or the host restarted")
@@ -169,7 +169,7 @@ func (h *host) ask(ctx context.Context, pr actions.Progress, boot string) error 
 	if refused, err := h.shells[h.name()].Reboot(ctx, boot, h.sudo()); refused && ctx.Err() == nil { // a cancelled request may have arrived
 		return fmt.Errorf("it refused to reboot: %s", fleet.Reason(err))
 	}
-	pr.Log("asked to reboot")
+	pr.Detail("asked to reboot")
 	return nil
 }
 

@@ -146,8 +146,8 @@ func (j *job) setBoot(ctx context.Context, want bmc.Boot) error {
 		return err
 	}
 	j.sent = time.Now()
-	j.pr.Log("requested: %s", Words(want))
-	j.pr.Log("read back: %s", Words(got))
+	j.pr.Detail("requested: %s", Words(want))
+	j.pr.Detail("read back: %s", Words(got))
 	if got.Device == want.Device && got.EFIKnown && want.EFIKnown && got.EFI != want.EFI {
 		return errors.New("the BMC still reports " + Words(got) + ": the mode is set in the host's BIOS")
 	}

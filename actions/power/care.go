@@ -139,7 +139,7 @@ func (j *job) setPolicy(ctx context.Context, p bmc.Policy) error {
 	if err := j.SetPolicy(ctx, p); err != nil {
 		return err
 	}
-	j.pr.Log("requested: %s", p)
+	j.pr.Detail("requested: %s", p)
 	return nil
 }
 
@@ -176,7 +176,7 @@ var resetBMC = act{
 			return err
 		}
 		j.sent = time.Now()
-		j.pr.Log("requested: restart the BMC")
+		j.pr.Detail("requested: restart the BMC")
 		return nil
 	},
 	once: true, final: "its open sessions end",

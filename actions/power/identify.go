@@ -59,6 +59,6 @@ func (j *job) light(ctx context.Context, on bool) error {
 		return err
 	}
 	j.sent, j.lit = time.Now(), on
-	j.pr.Log("requested: %s", map[bool]string{true: "light on", false: "light off"}[on])
+	j.pr.Detail("requested: %s", map[bool]string{true: "light on", false: "light off"}[on])
 	return nil
 }

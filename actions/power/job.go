@@ -93,7 +93,7 @@ func (j *job) power(ctx context.Context) (bmc.Power, error) {
 		return bmc.Unknown, errUnknown
 	}
 	if j.pr != nil && f.Power != j.last {
-		j.pr.Log("observed: %s", saw(f.Power))
+		j.pr.Detail("observed: %s", saw(f.Power))
 	}
 	j.last = f.Power
 	return f.Power, nil
@@ -129,7 +129,7 @@ func (j *job) send(ctx context.Context, v bmc.Verb) error {
 		return err
 	}
 	j.sent = time.Now()
-	j.pr.Log("requested: %s", asked[v])
+	j.pr.Detail("requested: %s", asked[v])
 	return nil
 }
 
@@ -199,7 +199,7 @@ func restarted(ctx context.Context, j *job) (bool, error) {
 	case err != nil:
 		return false, err
 	case now.Since(j.was):
-		j.pr.Log("observed: restarted")
+		j.pr.Detail("observed: restarted")
 		return true, saw(p)
 	case j.hasNewBootID(ctx):
 		return true, saw(p)
@@ -208,7 +208,7 @@ func restarted(ctx context.Context, j *job) (bool, error) {
 	case time.Since(j.sent) < settle:
 		return false, saw(p)
 	case j.seen.Carried != nil && (j.bootID != "" || j.seen.Silent):
-		j.pr.Log("the BMC does not report restarts: the next step looks for proof")
+		j.pr.Detail("the BMC does not report restarts: the next step looks for proof")
 		return true, saw(p)
 	}
 	return true, actions.Unconfirmed("the BMC accepted it but does not report restarts: check the host")

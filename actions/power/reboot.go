@@ -82,7 +82,7 @@ func (j *job) rebootStep() actions.Step {
 		inhibited, refusal := j.askToReboot(ctx)
 		switch {
 		case refusal == nil:
-			pr.Log("requested: reboot")
+			pr.Detail("requested: reboot")
 			return nil
 		case inhibited, j.seen.Ways == nil:
 			return actions.NothingDone(refusal)

@@ -131,7 +131,7 @@ func (j *job) nmiStep() actions.Step {
 			_, _ = stopListening()
 			return advice.Errorf("%w; to continue without a dump: %s", err, advice.Action(RecoverID, j.seen.Target))
 		}
-		pr.Log("requested: NMI")
+		pr.Detail("requested: NMI")
 		j.awaitDump(ctx)
 
 		sent = ctx.Err() == nil

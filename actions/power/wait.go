@@ -101,7 +101,7 @@ func (j *job) awaitReturn(ctx context.Context, pr actions.Progress) (seen, err e
 	last := "no answer from it"
 	result, err := actions.AwaitHealth(ctx, actions.Awaiting{OldBoot: cmp.Or(j.bootID, j.seen.Carried.BootID), Waiting: func(what string) {
 		if what != last {
-			pr.Log("waiting: %s", what)
+			pr.Detail("waiting: %s", what)
 		}
 		last = what
 	}})

@@ -92,13 +92,13 @@ func bytesOf(pr actions.Progress) func(registry.Transfer) {
 
 // logWaits makes a step log what it is waiting for.
 func logWaits(ctx context.Context, pr actions.Progress) context.Context {
-	return registry.OnWait(ctx, func(text string) { pr.Log("%s", text) })
+	return registry.OnWait(ctx, func(text string) { pr.Detail("%s", text) })
 }
 
 // tell logs the result of a copy.
 func tell(pr actions.Progress, r registry.Result) {
 	if r.Equal && r.Manifests == 0 {
-		pr.Log("the target already has it: %s", registry.Short(r.Digest))
+		pr.Detail("the target already has it: %s", registry.Short(r.Digest))
 		return
 	}
 	line := fmt.Sprintf("%s: %s sent in %s", registry.Short(r.Digest), megabytes(r.Sent), human.Count(r.Blobs, "blob"))
@@ -108,7 +108,7 @@ func tell(pr actions.Progress, r registry.Result) {
 	if r.Present > 0 {
 		line += fmt.Sprintf(", %s already there", megabytes(r.PresentBytes))
 	}
-	pr.Log("%s; %d + %d requests", line, r.SourceRequests, r.TargetRequests)
+	pr.Detail("%s; %d + %d requests", line, r.SourceRequests, r.TargetRequests)
 	if r.Retries > 0 {
 		pr.Log("%s retried, %s sent twice", human.Count(r.Retries, "transfer"), megabytes(r.Wasted))
 	}

@@ -30,10 +30,21 @@ const (
 func (p *progress) Log(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	p.change(func(s *actions.StepRecord) {
-		for line := range strings.Lines(text) {
-			s.Output = appendLine(s.Output, strings.TrimSuffix(line, "\n"))
-		}
+		s.Output = appendLines(s.Output, text)
+		s.Remarks = appendLines(s.Remarks, text)
 	})
+}
+
+func (p *progress) Detail(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	p.change(func(s *actions.StepRecord) { s.Output = appendLines(s.Output, text) })
+}
+
+func appendLines(lines []string, text string) []string {
+	for line := range strings.Lines(text) {
+		lines = appendLine(lines, strings.TrimSuffix(line, "\n"))
+	}
+	return lines
 }
 
 // Note implements Progress.

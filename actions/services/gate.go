@@ -130,11 +130,9 @@ func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 	starting, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
 	defer cancel()
 	for _, x := range proxies {
-		checked, err := g.ready(starting, x)
-		if err != nil {
+		if err := g.ready(starting, p, x); err != nil {
 			return err
 		}
-		p.Log("%s: %s", x.Spec().Name, checked)
 	}
 	if len(g.Ways) == 0 {
 		p.Log("responses from %s not checked", g.Colour)
@@ -148,7 +146,7 @@ func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 }
 
 // ready waits until a proxy reports the colour as up.
-func (g Gate) ready(ctx context.Context, x *traffic.Proxy) (checked string, err error) {
+func (g Gate) ready(ctx context.Context, p actions.Progress, x *traffic.Proxy) error {
 	why := "not checked"
 	var side traffic.Side
 	for {
@@ -158,18 +156,21 @@ func (g Gate) ready(ctx context.Context, x *traffic.Proxy) (checked string, err 
 			ok, reason := side.Ready()
 			switch {
 			case ok && side.Checked():
-				return fmt.Sprintf("its health checks report %s up", g.Colour), nil
+				p.Detail("%s: its health checks report %s up", x.Spec().Name, g.Colour)
+				return nil
 			case ok:
-				return fmt.Sprintf("it has no health check for %s", g.Colour), nil
+				p.Detail("%s: it has no health check for %s", x.Spec().Name, g.Colour)
+				return nil
 			case g.Partial && side.Serves():
-				return fmt.Sprintf("it reports %s partly up: %s", g.Colour, reason), nil
+				p.Log("%s: it reports %s partly up: %s", x.Spec().Name, g.Colour, reason)
+				return nil
 			}
 			why = reason
 		} else if ctx.Err() == nil {
 			why = err.Error()
 		}
 		if !retry.Rest(ctx, gatePace, nil) {
-			return "", fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.elsewhere(ctx, side), slowStart))
+			return fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.elsewhere(ctx, side), slowStart))
 		}
 	}
 }
@@ -230,7 +231,7 @@ func local(ctx context.Context, p actions.Progress, argv []string, input io.Read
 	if _, long := out.All(); long != nil {
 		p.Log("%s %v", argv[0], long)
 	} else if said != "" {
-		p.Log("%s", said)
+		actions.LogToolOutput(p, said)
 	}
 	return err
 }

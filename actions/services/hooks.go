@@ -67,7 +67,7 @@ func (e Event) OnUndo(s fleet.Service, ready func(context.Context) error) action
 			if err := ready(ctx); err != nil {
 				return actions.NothingDone(fmt.Errorf("the hook was not called: %w", err))
 			}
-			pr.Log("calling the hook")
+			pr.Detail("calling the hook")
 			called = true
 			return e.call(ctx, pr, s, hookLimitUndo)
 		}}

@@ -53,7 +53,7 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 		}
 	}
 	if d := g.Service.Gate.Warmup; d > 0 && g.Fresh {
-		p.Log("warming up for %s", human.Span(d))
+		p.Detail("warming up for %s", human.Span(d))
 		warming, cancel := context.WithTimeout(ctx, d)
 		defer cancel()
 		_ = g.onAll(func(i int, _ Way) error {
@@ -67,7 +67,7 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 	return g.onAll(func(i int, way Way) error {
 		slowest, err := g.count(ctx, askers[i], func() { p.Amount(good.Add(1), int64(len(g.Ways)*g.size()), "requests") })
 		if err == nil {
-			p.Log("%s %s: %s, slowest %s", g.Colour, way, human.Count(g.size(), "good test request"), human.Span(slowest))
+			p.Detail("%s %s: %s, slowest %s", g.Colour, way, human.Count(g.size(), "good test request"), human.Span(slowest))
 		}
 		return err
 	})

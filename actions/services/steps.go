@@ -80,7 +80,7 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 				err = SetPolicy(ctx, e, t, policy)
 			}
 			if docker.IsNotFound(err) {
-				pr.Log("already removed")
+				pr.Detail("already removed")
 				return nil
 			}
 			return err

@@ -228,7 +228,7 @@ func (t Workers) Start(ctx context.Context, pr actions.Progress, kind fleet.Role
 			err = m.engine.Start(ctx, m.ID)
 		}
 		if err == nil {
-			pr.Log("started %s", m)
+			pr.Detail("started %s", m)
 		}
 		return err
 	}))
@@ -274,7 +274,7 @@ func (t Workers) StopOthers(ctx context.Context, pr actions.Progress, kind fleet
 	return errors.Join(unread, onEach(all, func(m member) error {
 		err := halt(ctx, m.engine, m.ID)
 		if err == nil {
-			pr.Log("stopped %s", m)
+			pr.Detail("stopped %s", m)
 		}
 		return err
 	}))

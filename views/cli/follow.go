@@ -139,26 +139,40 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 		if s.Error != "" {
 			line += ": " + s.Why()
 		}
-		if isRoutine := sign != g.Warn && s.Error == "" && len(s.Output) == 0; isRoutine {
+
+		output := f.outputToShow(rec, s)
+		if isRoutine := sign != g.Warn && s.Error == "" && len(output) == 0; isRoutine {
 			f.printProgress(rec, line)
 			continue
 		}
 
 		f.progress.erase()
 		f.out.tell(line)
-		if rec.Kind == hosts.RunID || oneoff.Is(rec.Kind) || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
-			continue // the output is available from "ringside runs show"
-		}
-		if s.Target.Kind == fleet.KindBuild { // the build's log was shown while it ran
-			s.Output = s.Output[max(0, len(s.Output)-5):]
-		}
-		if s.Undoing && s.Final != "" { // its output is that of the execution that acted
-			continue
-		}
-		for _, o := range s.Output {
+		for _, o := range output {
 			f.out.tell("    " + o)
 		}
 	}
+}
+
+// outputToShow returns the lines to print under a finished step. "ringside runs show" has them all.
+func (f *follower) outputToShow(rec actions.RunRecord, s actions.StepRecord) []string {
+	isShownElsewhere := rec.Kind == hosts.RunID || oneoff.Is(rec.Kind)
+	isFromEarlier := s.Undoing && s.Final != "" // from the execution that acted
+	if isShownElsewhere || isFromEarlier {
+		return nil
+	}
+
+	output := s.Output
+	knowsRemarks := f.runner != nil
+	isCrowded := len(rec.Steps) > actions.ManyTargets && !f.out.flags.Verbose
+	if s.Status != actions.Failed && (isCrowded || f.out.IsBrief() && knowsRemarks) {
+		output = s.Remarks
+	}
+
+	if s.Target.Kind == fleet.KindBuild { // its log was shown while it ran
+		return output[max(0, len(output)-5):]
+	}
+	return output
 }
 
 // printBuilds prints the last output line of each running build, if it is new, with the

@@ -7,6 +7,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/labtest"
 )
 
 // onTerminal returns all that a person sees of a command.
@@ -61,5 +62,29 @@ func TestACheckShowsItsCaveats(t *testing.T) {
 	got := b.onTerminal(t, "check")
 	if !strings.Contains(got, "bmc sw002: ") || !strings.Contains(got, "checks passed") || strings.Contains(got, "sw001") {
 		t.Errorf("want a pass that names only sw002, got:\n%s", got)
+	}
+}
+
+func TestHelpReflowsItsProse(t *testing.T) {
+	const example = "\n\nUsage:\n  ringside deploy SERVICE [IMAGE]\n"
+	if got, want := reflowProse("Deploy a release, and test it\nfirst."+example, 20), "Deploy a release,\nand test it first."+example; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestASuccessKeepsOnlyItsRemarks(t *testing.T) {
+	labtest.Slow(t)
+	t.Parallel()
+	b := newServices(t)
+	b.change = func(f *fleet.Fleet) {
+		f.Services[0].Gate.Command = []string{"sh", "-c", "echo 3 passed; echo Warning: $((1+1)) skipped"}
+	}
+
+	brief := b.onTerminal(t, strings.Fields("deploy web 2 --swap --yes --reason test")...)
+	if !strings.Contains(brief, "Warning: 2 skipped") || strings.Contains(brief, "    3 passed") || strings.Contains(brief, "kept for rollback") {
+		t.Errorf("want the gate's warning, and no detail:\n%s", brief)
+	}
+	if whole := b.onTerminal(t, strings.Fields("swap web --yes --reason test --verbose")...); !strings.Contains(whole, "kept for rollback") {
+		t.Errorf("--verbose printed:\n%s", whole)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/views/cli"
+	"ringside/views/kit"
 )
 
 // jobs are the headings of --help, the everyday ones first.
@@ -45,9 +46,22 @@ func fitHelp(root *cobra.Command, a *cli.App) {
 		c.SetOut(&text)
 		help(c, args)
 		c.SetOut(out)
-		fmt.Fprint(out, wrapDescriptions(text.String(), a.Width()))
+		fmt.Fprint(out, wrapDescriptions(reflowProse(text.String(), a.Width()), a.Width()))
 	})
 }
+
+// reflowProse wraps each paragraph anew that is too wide. Indented lines are lists or examples, and stay.
+func reflowProse(help string, width int) string {
+	return paragraph.ReplaceAllStringFunc(help, func(text string) string {
+		lines := strings.Split(text, "\n")
+		if width == 0 || !slices.ContainsFunc(lines, func(line string) bool { return kit.Width(line) > width }) {
+			return text
+		}
+		return strings.Join(cli.WrapWords(strings.Join(lines, " "), width), "\n")
+	})
+}
+
+var paragraph = lazyregexp.New(`(?m)^\S.*(\n\S.*)*`)
 
 // describedName matches a command or a flag in a list, up to its description. Examples do not match.
 var describedName = lazyregexp.New(`^  +(-.*?|[a-z-]+)  +`)

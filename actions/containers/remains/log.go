@@ -51,5 +51,5 @@ func SaveLog(ctx context.Context, pr actions.Progress, e *docker.Engine, id stri
 		pr.Log("could not save its last log lines: %v", err)
 		return
 	}
-	pr.Log("its last log lines are saved with this run")
+	pr.Detail("its last log lines are saved with this run")
 }

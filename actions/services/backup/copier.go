@@ -53,7 +53,7 @@ func (c copier) save(ctx context.Context, pr actions.Progress, found *survey, di
 			return m, fmt.Errorf("%s: %w", source, err)
 		}
 
-		pr.Log("%s: %s", source, human.Size(d.meter.done-before))
+		pr.Detail("%s: %s", source, human.Size(d.meter.done-before))
 		m.Items = append(m.Items, it)
 		for _, file := range it.Without {
 			m.LeftOut = append(m.LeftOut, fmt.Sprintf("the database %s, which cannot be copied while %s runs", sanitize.Line(it.Path+strings.TrimPrefix(file, volumeDir)), it.Part))

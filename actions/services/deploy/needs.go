@@ -259,7 +259,7 @@ func (n need) define(ctx context.Context, e *docker.Engine, w wish, run string) 
 // provide gets the image and the networks that a part needs.
 func provide(ctx context.Context, pr actions.Progress, e *docker.Engine, in compose.Container) (err error) {
 	if in.Build != nil {
-		pr.Log("building %s", in.Image)
+		pr.Detail("building %s", in.Image)
 		err = e.BuildImage(ctx, *in.Build, in.Image)
 	} else if _, err = e.ImageOf(ctx, in.Image); docker.IsNotFound(err) {
 		_, err = e.PullFor(ctx, in.Image, in.Platform, docker.Summed(pr.Amount))

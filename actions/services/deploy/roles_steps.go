@@ -236,7 +236,7 @@ func (o on) output(ctx context.Context, pr actions.Progress) {
 	defer cancel()
 	lines, err := o.LastLog(ctx, o.name(), jobLines, 64<<10)
 	for _, l := range lines {
-		pr.Log("%s", l.Text)
+		actions.LogToolOutput(pr, l.Text)
 	}
 	if err != nil {
 		pr.Log("cannot read its output: %v", err)

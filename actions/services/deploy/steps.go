@@ -208,7 +208,7 @@ func (o on) create() actions.Step {
 
 			made, err := o.MakeNetworks(ctx, spec)
 			for _, n := range made {
-				pr.Log("created network %s", n)
+				pr.Detail("created network %s", n)
 			}
 			if err != nil {
 				return err

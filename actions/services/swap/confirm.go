@@ -59,13 +59,13 @@ func confirm(ctx context.Context, pr actions.Progress, what string, stops func(e
 			return fmt.Errorf("%s: %s", what, strings.Join(confirmed, "; "))
 		}
 		if len(seen) == 0 {
-			pr.Log("%s: %s, none lost", what, endpoint.Tally{}.Add(o.is))
+			pr.Detail("%s: %s, none lost", what, endpoint.Tally{}.Add(o.is))
 			for _, d := range o.differences {
 				pr.Log("%s: %s: %s", min(d.Level, endpoint.Warning), what, d)
 			}
 			return nil
 		}
-		pr.Log("%s: %s; checking again", what, o.differences[slices.IndexFunc(o.differences, stops)])
+		pr.Detail("%s: %s; checking again", what, o.differences[slices.IndexFunc(o.differences, stops)])
 	}
 	pr.Log("warning: %s: not compared: the results kept changing, or this machine is too busy", what)
 	return nil

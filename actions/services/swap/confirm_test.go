@@ -18,6 +18,8 @@ type logged struct {
 	text string
 }
 
+func (l *logged) Detail(format string, args ...any) { l.Log(format, args...) }
+
 func (l *logged) Log(format string, args ...any) { l.text += fmt.Sprintf(format+"\n", args...) }
 
 // Promise (gate): A slow answer or a busy machine is not a lost leg: a swap stops only if the same leg fails three times in a row, with more time for each try.

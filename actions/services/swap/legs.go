@@ -115,7 +115,7 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 		}
 	}
 	l.was[i] = was
-	pr.Log("%s on %s: %s", t.Name, l.p.From, endpoint.Tally{}.Add(was))
+	pr.Detail("%s on %s: %s", t.Name, l.p.From, endpoint.Tally{}.Add(was))
 	refuses := func(d endpoint.Difference) bool { return d.Level == endpoint.Critical }
 	if !t.Passthrough {
 		err = confirm(ctx, pr, fmt.Sprintf("%s, preview of %s", t.Name, l.p.To), refuses, l.preview(t, was))

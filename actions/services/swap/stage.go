@@ -67,10 +67,10 @@ func (s *stage) run(ctx context.Context, pr actions.Progress) error {
 		case short:
 			return fmt.Errorf("%s failed: only %s", s.p.To, isAsked.comparedWith(wasAsked))
 		case raised:
-			pr.Log("promoted: %s", both)
+			pr.Detail("promoted: %s", both)
 			return nil
 		case whole && !undecided && now.Requests >= c.Responses && past >= s.p.Verify:
-			pr.Log("%s", both)
+			pr.Detail("%s", both)
 			return nil
 		case past >= c.Timeout:
 			return services.Inconclusive(fmt.Errorf("too little traffic to judge %s: %d of %d responses in %s; start with a larger share, or raise canary.timeout", s.p.To, now.Requests, c.Responses, human.Span(c.Timeout)))

@@ -159,7 +159,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 				}
 			}
 			if written = err == nil; written {
-				pr.Log("%s kept for rollback until %s", p.From, now.Add(p.Hold).Local().Format(time.DateTime))
+				pr.Detail("%s kept for rollback until %s", p.From, now.Add(p.Hold).Local().Format(time.DateTime))
 			}
 			return err
 		},

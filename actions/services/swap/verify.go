@@ -96,7 +96,7 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 			pause = verifyPace
 		} else if over {
 			summary := v.summary(ctx)
-			pr.Log("%s", summary)
+			pr.Detail("%s", summary)
 			pr.Note(actions.Notes{actions.NoteVerdict: {"Watch: " + summary + "."}})
 			return nil
 		}
