@@ -237,8 +237,8 @@ func TestTwoConsolesStopOne(t *testing.T) {
 			err error
 		}
 		answers := make(chan answer)
-		for _, runner := range []*runnertest.Runner{r.Runner, two} {
-			p := r.build(t, "container.stop", actions.Args{"timeout": "2"}, web)
+		plan := func() *actions.Plan { return r.build(t, "container.stop", actions.Args{"timeout": "2"}, web) }
+		for runner, p := range map[*runnertest.Runner]*actions.Plan{r.Runner: plan(), two: plan()} { // both see it running
 			go func() {
 				id, err := runner.Start(t.Context(), p, confirmed)
 				answers <- answer{runner, id, err}

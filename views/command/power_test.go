@@ -161,8 +161,8 @@ func TestChooseHosts(t *testing.T) {
 		for _, row := range decode(t, r.out) {
 			got = append(got, row["host"].(string))
 		}
-		if text := b.line(t, "power status "+args).out; !strings.Contains(text, want+" ") || len(got) == 0 || !slices.IsSorted(got) {
-			t.Errorf("%q: %v, %s; want %s", args, got, text, want)
+		if fleet.Fold(got) != want || !slices.IsSorted(got) || len(slices.Compact(slices.Clone(got))) != len(got) {
+			t.Errorf("%q: got %v, want %s", args, got, want)
 		}
 	}
 	for args, says := range map[string]string{
