@@ -42,6 +42,12 @@ var limits = act{
 		}
 		return "set the CPU and memory limits of " + targets + " to " + FormatCPUs(*p.NanoCPUs) + " and " + FormatMemory(*p.Memory)
 	},
+	notes: func(c *docker.Container, _ params) []actions.Finding {
+		if c.Project == "" {
+			return nil
+		}
+		return []actions.Finding{leadingNote("compose/outdated", "", "change the Compose file of "+c.Project+" too, or Compose will bring the old limits back")}
+	},
 	there: never, cannot: not(removing),
 	same: func(c *docker.Container, p params) string {
 		if limitIs(c.NanoCPUs, p.NanoCPUs, c.NanoCPUs, 0) && limitIs(c.MemLimit, p.Memory, c.MemLimit, 0) && !p.startsAfter(c.State) {

@@ -87,7 +87,8 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 		}
 		if a.notes != nil {
 			for _, f := range a.notes(c, *p) {
-				tell(f.ID(), f.Level, f.Text)
+				f.Subject = t.String()
+				findings = append(findings, f)
 			}
 		}
 		planned = append(planned, c)

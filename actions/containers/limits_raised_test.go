@@ -1,0 +1,41 @@
+package containers
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+)
+
+func TestMoreMemoryEndsTheWarningOfAKill(t *testing.T) {
+	at := func(minute int) time.Time { return time.Date(2026, 1, 1, 0, minute, 0, 0, time.UTC) }
+	for name, c := range map[string]struct {
+		api               string
+		started, finished int
+		memory            int64
+		stays             bool
+	}{
+		"raised while it ran":          {"1.47", 1, 2, 64, false},
+		"an old engine keeps the mark": {"1.41", 3, 2, 64, false},
+		"a new engine sets it anew":    {"1.47", 3, 2, 64, true},
+		"killed again":                 {"1.41", 5, 4, 64, true},
+		"lowered again":                {"1.41", 1, 2, 32, true},
+	} {
+		now := &docker.Container{Engine: "e", ID: "1", Name: "app", State: docker.Running, Started: at(c.started), Finished: at(c.finished), MemLimit: c.memory}
+		target := impact.ContainerTarget(now)
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "docker/e", At: at(9), Facts: &docker.Facts{API: c.api, Containers: []*docker.Container{now}}})
+
+		raw, _ := json.Marshal(params{Targets: []seen{{Target: target, Started: at(1), Finished: at(2), MemLimit: 32}}})
+		runs := []actions.RunRecord{{Kind: "container.limits", Status: actions.Succeeded, Params: raw}}
+		left := DropCuredKills([]impact.Problem{{ID: "docker/oom/1", Subject: target}}, runs, store.State())
+		if stays := len(left) == 1; stays != c.stays {
+			t.Errorf("%s: the warning stays: %v, want %v", name, stays, c.stays)
+		}
+	}
+}
