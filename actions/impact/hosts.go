@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/bmc"
@@ -83,6 +84,16 @@ func onHold(host string, findings []survey.Finding, quiet map[string]string) []s
 	}
 	slices.SortStableFunc(findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
 	return findings
+}
+
+// FailedEarlier names the units that are no problem only because they were never seen to work.
+func (r *HostReport) FailedEarlier() (units []string) {
+	for _, f := range r.Findings {
+		if unit, found := strings.CutSuffix(f.Key, "/failed-before"); found {
+			units = append(units, r.Name+"/"+unit)
+		}
+	}
+	return units
 }
 
 // StartedOnHold adds a finding for each unit that has started since it was put on hold, and

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/fleet"
@@ -42,14 +43,29 @@ answer. Other problems do not affect it.`,
 			if err := printStatus(a, snap, sections); err != nil {
 				return err
 			}
-			if unwatched := f.Unwatched(); unwatched != nil && a.Flags.Output == "table" && a.IsTerminal(a.Err) { // cron would mail it
-				a.Complain("not read, since their ssh: lacks watch: true: %s", fleet.Fold(unwatched))
+			if a.Flags.Output == "table" && a.IsTerminal(a.Err) { // cron would mail it
+				mentionLeftOut(a, snap)
 			}
 			if slices.ContainsFunc(sections, func(s cli.Section) bool { return s.Partial }) {
 				return cli.ExitQuietly(cli.ExitFailed)
 			}
 			return nil
 		})}
+}
+
+// mentionLeftOut names what may be broken without being listed as a problem.
+func mentionLeftOut(a *cli.App, snap *screen.Snapshot) {
+	if unwatched := a.Fleet.Unwatched(); unwatched != nil {
+		a.Complain("not read, since their ssh: lacks watch: true: %s", fleet.Fold(unwatched))
+	}
+
+	var units []string
+	for _, r := range impact.HostReports(a.Survey.Watched(), snap.State, snap.Quiet, snap.Now) {
+		units = append(units, r.FailedEarlier()...)
+	}
+	if units != nil {
+		a.Complain("failed, but never seen to work, so not counted as a problem: %s", cli.SomeNames(units))
+	}
 }
 
 // printStatus gives people the problems, and then only the systems that were not read completely.

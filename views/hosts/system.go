@@ -4,7 +4,6 @@ package hosts
 
 import (
 	"fmt"
-	"strings"
 
 	"ringside/actions/alerts"
 	"ringside/actions/impact"
@@ -66,11 +65,7 @@ func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summ
 	troubled, failedBefore, worst := 0, 0, summary.Warn
 	for _, h := range reportsOf(watched, s) {
 		c.Add(h.Entry, s.Now)
-		for _, f := range h.Findings {
-			if strings.HasSuffix(f.Key, "/failed-before") {
-				failedBefore++
-			}
-		}
+		failedBefore += len(h.FailedEarlier())
 		if h.Level() >= survey.Warning {
 			troubled++
 		}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"ringside/backends/fleet"
 )
@@ -79,6 +80,25 @@ func TestOnlyALaterFailureIsAProblem(t *testing.T) {
 
 	if want := "[note note critical]"; fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
+func TestADaemonThatHasJustDiedIsAProblemAtFirstSight(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		started, ended time.Duration
+		want           Level
+	}{{time.Minute, 9*day + time.Hour, Critical}, {time.Minute, day, Note}, {0, 10 * day, Note}, {10*day - time.Second, 10 * day, Note}} {
+		var seen Carried
+		seen.Services.Known = true
+		seen.Services.Items = parseServices(fmt.Sprintf("Id=app.service\nActiveState=failed\nActiveEnterTimestampMonotonic=%d\nStateChangeTimestampMonotonic=%d",
+			c.started.Microseconds(), c.ended.Microseconds()), 10*day)
+
+		h := fleet.Host{Name: "web1", SSH: &fleet.SSH{}}
+		(&memory{}).learn(h, "", &seen)
+		if got := seen.Services.Items[0].findings(h)[0].Level; got != c.want {
+			t.Errorf("up from %v to %v: got %v, want %v", c.started, c.ended, got, c.want)
+		}
 	}
 }
 

@@ -30,7 +30,8 @@ type Service struct {
 	Changed time.Duration `json:"-"` // when it last started, stopped or reloaded, after the boot
 	Age     time.Duration `json:"-"` // since it started
 
-	transient bool // made for one command, connection or login
+	transient    bool // made for one command, connection or login
+	workedLately bool // it ran for a while, and ended within the last day
 }
 
 // Nature says whether a service is meant to keep running.
@@ -86,6 +87,7 @@ func parseServices(text string, uptime time.Duration) (services []Service) {
 			AtBoot: sd.get("UnitFileState") == "enabled" || sd.get("WantedBy")+sd.get("RequiredBy") != "",
 			PID:    sd.number("MainPID"), Restarts: sd.number("NRestarts"), Queued: sd.number("Job") != 0,
 			Changed: sd.sinceBoot("StateChange"), Age: max(0, uptime-sd.sinceBoot("ActiveEnter")), transient: sd.transient(),
+			workedLately: sd.workedLately(uptime),
 		})
 	}
 	slices.SortFunc(services, func(a, b Service) int { return strings.Compare(a.Name, b.Name) })
@@ -97,6 +99,14 @@ var perVisit = lazyregexp.New(`^(user|user-runtime-dir|autovt|(serial-|container
 
 func (sd systemd) transient() bool {
 	return sd.get("Transient") == "yes" || perVisit.MatchString(sd.get("Id"))
+}
+
+// workedLately tells a daemon that has died from one that never got going, or that nobody misses.
+func (sd systemd) workedLately(uptime time.Duration) bool {
+	const leastLife, lately = 10 * time.Second, 24 * time.Hour
+
+	started, ended := sd.sinceBoot("ActiveEnter"), sd.sinceBoot("StateChange")
+	return started > 0 && ended-started >= leastLife && uptime-ended < lately
 }
 
 func (sd systemd) nature() Nature {
