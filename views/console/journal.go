@@ -2,10 +2,11 @@ package console
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
-	"charm.land/bubbletea/v2"
+	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -19,14 +20,16 @@ import (
 const (
 	journalLines = 20_000
 	journalBytes = 16 << 20
+	journalTail  = 1000 // the lines that it opens with
 )
 
 // journalDialog shows the output of "units logs" in the log viewer.
 type journalDialog struct {
 	*outputDialog
-	words []string
-	log   lists.Log
-	again screen.Command // replaces this dialog, with older lines
+	words  []string
+	log    lists.Log
+	oldest time.Time      // of the lines that are loaded
+	again  screen.Command // replaces this dialog, with older lines
 }
 
 func isJournal(words []string) bool {
@@ -34,7 +37,9 @@ func isJournal(words []string) bool {
 }
 
 func newJournalDialog(output *outputDialog, words []string) *journalDialog {
-	return &journalDialog{outputDialog: output, words: words, log: lists.Log{Pane: kit.NewLogPane(journalLines, journalBytes)}}
+	pane := kit.NewLogPane(journalLines, journalBytes)
+	pane.SetTimes(kit.TimesClock)
+	return &journalDialog{outputDialog: output, words: words, log: lists.Log{Pane: pane}}
 }
 
 func (d *journalDialog) Typing() bool { return d.log.Prompt.Typing() }
@@ -71,10 +76,10 @@ func (d *journalDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool)
 }
 
 func (d *journalDialog) append(msg outputMsg) tea.Cmd {
-	var lines []kit.LogLine
 	fresh := min(msg.total-d.latest.total, len(msg.lines))
-	for _, text := range msg.lines[len(msg.lines)-fresh:] {
-		lines = append(lines, kit.LogLine{At: time.Now(), Text: sanitize.Line(text)})
+	lines := parseJournal(msg.lines[len(msg.lines)-fresh:], time.Now())
+	if len(lines) > 0 && (d.oldest.IsZero() || lines[0].At.Before(d.oldest)) {
+		d.oldest = lines[0].At
 	}
 	d.log.Pane.Append(lines)
 
@@ -82,6 +87,33 @@ func (d *journalDialog) append(msg outputMsg) tea.Cmd {
 		return nil
 	}
 	return d.out.await
+}
+
+// parseJournal takes the time off each line, and merges the lines of several hosts by it. A line
+// without a time, such as the rest of a message, stays with the one before.
+func parseJournal(texts []string, now time.Time) (lines []kit.LogLine) {
+	at := now
+	for _, text := range texts {
+		stamp, rest, _ := strings.Cut(text, " ")
+		for _, layout := range []string{"2006-01-02T15:04:05-0700", time.RFC3339} {
+			if parsed, err := time.Parse(layout, stamp); err == nil {
+				at = parsed
+				text = rest
+			}
+		}
+		lines = append(lines, kit.LogLine{At: at, Text: sanitize.Line(text)})
+	}
+
+	slices.SortStableFunc(lines, func(a, b kit.LogLine) int { return a.At.Compare(b.At) })
+	return lines
+}
+
+// describeRange says how far back a search reaches.
+func (d *journalDialog) describeRange() string {
+	if d.oldest.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("from %s; %s loads more", d.oldest.Local().Format("2 Jan 15:04"), d.keyOf(keymap.Earlier))
 }
 
 func (d *journalDialog) press(key tea.KeyPressMsg) (cmd tea.Cmd, done bool) {
@@ -99,10 +131,10 @@ func (d *journalDialog) press(key tea.KeyPressMsg) (cmd tea.Cmd, done bool) {
 	case keymap.Save:
 		return d.log.Save(time.Now().Format("journal-20060102-150405.log")), false
 	case keymap.Earlier:
-		d.readAgain(fmt.Sprint("--tail=", min(journalLines/2, d.log.Pane.Len()+500)))
+		d.readAgain(fmt.Sprint("--tail=", min(journalLines/2, d.log.Pane.Len()+journalTail)))
 	case keymap.Since:
 		d.log.Prompt.Open(d.theme, kit.PromptOptions{Title: "since", Hint: "10m, 2h", Enter: d.goBack})
-	case keymap.Times, keymap.Streams: // the lines have their own times, and one stream
+	case keymap.Streams: // there is only one
 	default:
 		d.log.Do(d.theme, id)
 	}
@@ -133,12 +165,14 @@ func (d *journalDialog) readAgain(flags ...string) {
 func (d *journalDialog) View(w, h int) string {
 	width, pane := max(10, w-4), d.log.Pane
 	pane.Resize(width, max(1, h-4))
-	body := append(strings.Split(pane.View(), "\n"), d.log.Prompt.Line(d.theme, width, d.theme.Dim.Paint(kit.Fit(pane.Status(), width, false, ""))))
+	pane.Now = time.Now()
+	status := kit.Join(pane.Status(), d.describeRange(), width, d.theme.Glyph.Ellipsis)
+	body := append(strings.Split(pane.View(), "\n"), d.log.Prompt.Line(d.theme, width, d.theme.Dim.Paint(status)))
 	d.rows = len(body)
 
 	key := d.keyOf
 	return d.theme.Dialog(d.title, d.status(), body, w, h, key(keymap.Back), "close", key(keymap.Follow), "follow", key(keymap.Search), "search",
-		key(keymap.Filter), "only", key(keymap.Wrap), "wrap", key(keymap.Since), "since", key(keymap.Save), "save")
+		key(keymap.Filter), "only", key(keymap.Wrap), "wrap", key(keymap.Since), "since", key(keymap.Times), "times", key(keymap.Save), "save")
 }
 
 // keyOf returns the key that an action has in a log, which may differ from its key in lists.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"slices"
 
 	tea "charm.land/bubbletea/v2"
@@ -22,7 +23,7 @@ func (tc *typedCommands) showLogs(targets []fleet.Target) tea.Cmd {
 	case targets[0].Kind == fleet.KindHost && !tc.hasLogin(targets):
 		return tc.run(advice.Advice{Command: "power sel", Targets: targets}.Argv())
 	case targets[0].Kind == fleet.KindHost, targets[0].Kind == fleet.KindUnit:
-		return tc.run(advice.Advice{Command: "units logs", Targets: targets}.WithFlag("follow").Argv())
+		return tc.run(advice.Advice{Command: "units logs", Targets: targets}.With("tail", fmt.Sprint(journalTail)).WithFlag("follow").Argv())
 	}
 
 	page := tc.o.Systems.Locate(targets[0])

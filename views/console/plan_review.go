@@ -102,7 +102,7 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 			stop = fmt.Sprintf("stops after %d failures", p.StopAt)
 		}
 		at := "     one at a time"
-		if p.Parallel > 1 {
+		if p.Parallel > 1 && slices.ContainsFunc(p.Steps, func(s actions.Step) bool { return s.Target != p.Steps[0].Target }) {
 			at = fmt.Sprintf("     up to %d at a time", p.Parallel)
 		}
 		if p.Waves && p.Pause > 0 && p.Steps[len(p.Steps)-1].Stage > 0 {

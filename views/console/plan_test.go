@@ -104,6 +104,7 @@ func TestPlanDialogTellsOfWaves(t *testing.T) {
 	d.plan.Waves, d.plan.Pause, d.plan.Parallel = true, 10*time.Second, 20
 	d.plan.Steps = append(d.plan.Steps, d.plan.Steps[0])
 	d.plan.Steps[1].Stage = 1
+	d.plan.Steps[1].Target.Name = "db"
 	if v := r.View().Content; !strings.Contains(v, "up to 20 at a time, 10 s between waves; stops at the first failure") {
 		t.Errorf("the pace is not told:\n%s", v)
 	}

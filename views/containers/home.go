@@ -8,15 +8,13 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
-	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/summary"
 )
 
-// atHome is the home screen pane: the engines with their containers, followed by the
-// containers with problems.
+// atHome is the home screen pane: the engines with their containers.
 var atHome = screen.HomePane{
 	Pane: summary.Pane{Heading: true, Why: true, Half: true, Good: 6,
 		Columns: []kit.Column{
@@ -25,7 +23,7 @@ var atHome = screen.HomePane{
 			{Title: "SIZE", Min: 11, Want: 11, Priority: 4}, {Title: "AGE", Min: 4, Want: 4, Right: true, Priority: 1}}},
 	Read: func(s screen.Snapshot) summary.Content {
 		rows, n := engines(s)
-		c := summary.Content{Rows: rows, More: worst(s), Census: engineCensus(s, n)}
+		c := summary.Content{Rows: rows, Census: engineCensus(s, n)}
 		c.None = len(s.Fleet.Engines) == 0
 		up := fmt.Sprintf("%d of %d up", n.up, n.all)
 		if n.unknown > 0 {
@@ -134,7 +132,7 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 			}
 			total.up, total.all, total.unhealthy, total.unknown = total.up+n.up, total.all+n.all, total.unhealthy+n.unhealthy, total.unknown+n.unknown
 			r.Drawn = summary.Drawn{At: 4, Text: n.strip.text}
-			version = facts.Version
+			version, _, _ = strings.Cut(facts.Version, "+") // without the suffix of a distribution
 			if facts.CPUs > 0 {
 				size = fmt.Sprintf("%d cpu %s", facts.CPUs, bytes(facts.Memory))
 			}
@@ -165,44 +163,6 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 		out = append(out, r)
 	}
 	return out, total
-}
-
-// worstMost is the maximum number of problem containers listed below the engines.
-const worstMost = 5
-
-// worst lists the containers that have problems, in the same order as the problems. The
-// list has a heading and uses the same columns as the engines.
-func worst(s screen.Snapshot) []summary.Row {
-	byID := map[string]*docker.Container{}
-	var out []summary.Row
-	for _, p := range s.Problems {
-		if p.Subject.Kind != fleet.KindContainer {
-			continue
-		}
-		if len(out) == 0 {
-			out = append(out, summary.Row{Key: "worst", Group: "problems"})
-			for _, f := range watch.Latest[*docker.Facts](s.State) {
-				for _, c := range f.Containers {
-					byID[c.ID] = c
-				}
-			}
-		}
-		c := byID[p.Subject.ID]
-		if c == nil || len(out) > worstMost {
-			continue
-		}
-		r := summary.Row{Key: p.Subject.Key(), Target: p.Subject, Sign: screen.SignOf(p), Why: p.Text}
-		state := string(c.State)
-		if c.State == docker.Running && c.Health == docker.Unhealthy {
-			state = string(docker.Unhealthy)
-		}
-		if troubleOf(p).loop {
-			state = looping
-		}
-		r.Cells = []string{p.Subject.String(), c.Site, "", state, "", c.Tag, "", screen.Since(p.Since, s.Now)}
-		out = append(out, r)
-	}
-	return out
 }
 
 // latest returns when an engine was last read or, if it never was, when it first failed.

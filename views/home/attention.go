@@ -79,7 +79,6 @@ var remedies = []struct {
 	{"docker/restart", readLogs},
 	{"images/base/", summary.Remedy{Key: keymap.Open, Does: "trace"}},
 	{"registry/lag/", summary.Remedy{Key: keymap.ActSync, Does: "sync"}},
-	{"service/up/", summary.Remedy{Key: keymap.ActSwap, Does: "swap"}},
 }
 
 var readLogs = summary.Remedy{Key: keymap.ShowLogs, Does: "logs"}

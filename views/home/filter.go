@@ -28,7 +28,7 @@ func (s *Screen) fill() {
 			all := append(c.Rows[:len(c.Rows):len(c.Rows)], c.More...)
 			c.Rows, c.More, c.Chart, c.Notes = nil, nil, nil, nil
 			for _, r := range all {
-				if r.Group == "" && f.Match(&r) {
+				if f.Match(&r) {
 					c.Rows = append(c.Rows, r)
 				}
 			}

@@ -33,15 +33,12 @@ func newPane(name string, s *screen.HomePane) *pane {
 }
 
 // Len, Key, Heading and At supply the table's rows.
-func (p *pane) Len() int           { return len(p.shown) }
-func (p *pane) Key(i int) string   { return p.shown[i].Key }
-func (p *pane) Heading(i int) bool { return p.shown[i].Group != "" }
+func (p *pane) Len() int         { return len(p.shown) }
+func (p *pane) Key(i int) string { return p.shown[i].Key }
+func (p *pane) Heading(int) bool { return false }
 
 func (p *pane) At(i int) kit.Row {
 	r := &p.shown[i]
-	if r.Group != "" {
-		return kit.Row{Group: r.Group}
-	}
 	if p.folded(i) {
 		return kit.Row{Line: p.effects(r.Effects)}
 	}
@@ -137,7 +134,7 @@ func (p *pane) set(c summary.Content) {
 // selected returns the row under the cursor, or nil.
 func (p *pane) selected() *summary.Row {
 	i := p.table.Cursor()
-	if i < 0 || i >= len(p.shown) || p.shown[i].Group != "" || p.listHeight() < 1 {
+	if i < 0 || i >= len(p.shown) || p.listHeight() < 1 {
 		return nil
 	}
 	return &p.shown[i]

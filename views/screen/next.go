@@ -86,13 +86,14 @@ func (all Systems) evidenceFor(f *fleet.Fleet, p impact.Problem) (NextStep, bool
 	id := membersOf(p)[0].ID
 	switch disk := fullDisk.FindStringSubmatch(id); {
 	case disk != nil:
-		measure := []string{"du", "-xh", "-d", "3", disk[2]}
+		measure := []string{"du", "-xah", "-d", "4", disk[2]}
 		if disk[1] == "inodes" {
 			measure = append(measure, "--inodes")
 		}
 		command := advice.Advice{Command: "hosts run", Targets: Concerned(f, p)}.Argv()
 		return NextStep{"what fills it", Command(append(command, "--", advice.Quote(measure)+" | sort -rh | head -n 20"))}, true
 	case strings.HasPrefix(id, "ssh///"+survey.KindMarker+"/"), // the marker may be right, and the configuration wrong
+		strings.HasPrefix(id, "docker/rejected-image/"), // its advice would bring the bad image back
 		strings.HasPrefix(id, "bmc/") && p.Advice != nil && p.Advice.Command == "check":
 		return NextStep{Looks, all.Inspect(p)}, true
 	}

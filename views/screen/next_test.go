@@ -31,8 +31,8 @@ func TestEvidenceComesFirst(t *testing.T) {
 	host := fleet.Target{Kind: impact.KindHosts, Name: "web1"}
 	for want, p := range map[string]impact.Problem{
 		"logs [app]": {ID: "docker/loop/e1/app", Subject: fleet.Target{Kind: fleet.KindContainer, Name: "app"}},
-		"what fills it [hosts run web1 -- du -xh -d 3 / | sort -rh | head -n 20]":               {ID: "ssh///disk/full//web1", Subject: host},
-		"what fills it [hosts run web1 -- du -xh -d 3 '/a;b' --inodes | sort -rh | head -n 20]": {ID: "ssh///disk/inodes/a;b/web1", Subject: host},
+		"what fills it [hosts run web1 -- du -xah -d 4 / | sort -rh | head -n 20]":               {ID: "ssh///disk/full//web1", Subject: host},
+		"what fills it [hosts run web1 -- du -xah -d 4 '/a;b' --inodes | sort -rh | head -n 20]": {ID: "ssh///disk/inodes/a;b/web1", Subject: host},
 	} {
 		next := Systems{}.NextStep(f, p)
 		if got := fmt.Sprint(next.Does, " ", next.Msg); got != want {

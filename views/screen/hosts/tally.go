@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/views/kit"
 )
@@ -82,6 +83,10 @@ func (t Tally) Legend(theme *kit.Theme, w int) string {
 }
 
 func (t Tally) join(theme *kit.Theme, between string, text func(int, kit.HeatSign, string) string) string {
+	if n := t.Kinds[NoBMC]; n > 0 && t.Kinds == [kinds]int{NoBMC: n} {
+		return human.Count(n, "host")
+	}
+
 	var parts []string
 	add := func(n int, sign kit.HeatSign, word string) {
 		if n > 0 {

@@ -51,7 +51,6 @@ type Chart interface {
 // Row is one line of a pane and the target it links to.
 type Row struct {
 	Key     string
-	Group   string // if set, the row is only a heading
 	Target  fleet.Target
 	Run     string // ID of the run that enter opens; "" opens Target
 	Problem string // ID of the problem that the row shows, if any
