@@ -45,7 +45,7 @@ func (w *Output) itemColumns(name string) []Column[itemRow] {
 			glyph, _ := r.sign.Look(theme)
 			return Cell{glyph + " " + r.State, styles[r.sign]}
 		}},
-		{Title: "DETAIL", Flex: true, Cell: TextCell(func(r itemRow) string { return r.Says })},
+		{Title: "DETAIL", Flex: true, Wrap: true, Cell: TextCell(func(r itemRow) string { return r.Says })},
 		{Title: "READ", Right: true, Cell: func(r itemRow) Cell {
 			if r.Read == nil {
 				return Cell{"never", DimStyle}

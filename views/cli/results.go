@@ -35,7 +35,7 @@ var resultColumns = []Column[resultRow]{
 	{Title: "TARGET", Cell: TextCell(func(r resultRow) string { return r.Target })},
 	{Title: "STATUS", Cell: func(r resultRow) Cell { return Cell{r.Status, resultStyle(r.Status)} }},
 	{Title: "RUN", Cell: TextCell(func(r resultRow) string { return r.Run })},
-	{Title: "ERROR", Flex: true, Cell: TextCell(func(r resultRow) string { return r.Error })},
+	{Title: "ERROR", Flex: true, Wrap: true, Cell: TextCell(func(r resultRow) string { return r.Error })},
 }
 
 // resultRows returns one row per target with the worst status of its steps, followed by the

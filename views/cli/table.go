@@ -20,6 +20,9 @@ const gap = 2
 // table lays out rows by display width. It truncates, wraps and colours only when writing to a
 // terminal.
 func (w *Output) table(heads []Head, rows [][]Cell) string {
+	if w.IsBrief() && len(rows) > 0 {
+		heads, rows = dropEmptyColumns(heads, rows)
+	}
 	widths := Fit(heads, rows, w.Width())
 
 	titles := make([]Cell, len(heads))
@@ -37,13 +40,28 @@ func (w *Output) table(heads []Head, rows [][]Cell) string {
 	return b.String()
 }
 
+func dropEmptyColumns(heads []Head, rows [][]Cell) (keptHeads []Head, keptRows [][]Cell) {
+	keptRows = make([][]Cell, len(rows))
+	for column, head := range heads {
+		if !slices.ContainsFunc(rows, func(row []Cell) bool { return row[column].Text != "" }) {
+			continue
+		}
+
+		keptHeads = append(keptHeads, head)
+		for i, row := range rows {
+			keptRows[i] = append(keptRows[i], row[column])
+		}
+	}
+	return keptHeads, keptRows
+}
+
 // wrapRow splits a row into lines. There is only one, unless a column that wraps is too narrow.
 func wrapRow(heads []Head, widths []int, row []Cell) [][]Cell {
 	lines := [][]Cell{make([]Cell, len(row))}
 
 	for column, cell := range row {
 		parts := []string{cell.Text}
-		if heads[column].wrap && kit.Width(cell.Text) > widths[column] {
+		if heads[column].wrap && widths[column] > 0 && kit.Width(cell.Text) > widths[column] {
 			parts = WrapWords(cell.Text, widths[column])
 		}
 
@@ -114,6 +132,17 @@ func FoldTargets[T any](w *Output, columns []Column[T]) []Column[T] {
 // least is the minimum width of a flexible column.
 const least = 16
 
+// slack is what a column of this width gives up before other columns are hidden.
+func (h Head) slack(width int) int {
+	switch {
+	case h.wrap:
+		return max(0, width-2*least) // narrower sentences are hard to read
+	case h.Flex:
+		return max(0, width-least)
+	}
+	return 0
+}
+
 // Fit returns each column's width, or -1 for a hidden column. If room is 0, the width is
 // unlimited.
 func Fit(heads []Head, rows [][]Cell, room int) []int {
@@ -131,18 +160,14 @@ func Fit(heads []Head, rows [][]Cell, room int) []int {
 	}
 	spare := 0
 	for i, h := range heads {
-		if h.Flex {
-			spare += max(0, widths[i]-least)
-		}
+		spare += h.slack(widths[i])
 	}
 	for drop := 9; drop > 0 && over > spare; drop-- {
 		for i, h := range heads {
 			if h.Drop != drop {
 				continue
 			}
-			if h.Flex {
-				spare -= max(0, widths[i]-least)
-			}
+			spare -= h.slack(widths[i])
 			over -= widths[i] + gap
 			widths[i] = -1
 		}

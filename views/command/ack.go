@@ -37,7 +37,7 @@ func printAcks(a *cli.App, list []actions.Ack) error {
 	}
 	return cli.Emit(a.Output, rows, []cli.Column[ackRow]{
 		{Title: "SUBJECT", Cell: cli.TextCell(func(r ackRow) string { return r.Subject })},
-		{Title: "PROBLEM", Flex: true, Cell: cli.TextCell(func(r ackRow) string { return r.Text })},
+		{Title: "PROBLEM", Flex: true, Wrap: true, Cell: cli.TextCell(func(r ackRow) string { return r.Text })},
 		{Title: "BY", Drop: 1, Cell: cli.TextCell(func(r ackRow) string { return r.By })},
 		{Title: "NOTE", Flex: true, Drop: 2, Cell: cli.TextCell(func(r ackRow) string { return r.Note })},
 		{Title: "UNTIL", Cell: cli.TextCell(func(r ackRow) string { return cli.Stamp(&r.Until) })},

@@ -82,7 +82,7 @@ func checkWritable(a *cli.App, path string) error {
 	}
 
 	if _, err := os.Lstat(path); err == nil {
-		return cli.Usagef("%s exists; it was not changed. Name another file, or print the proposal with --dry-run", path)
+		return cli.Usagef("%s exists; it was not changed. To add to it, print the entries with --dry-run and copy them in; or name another file", path)
 	}
 	return checkOtherName(path)
 }

@@ -128,7 +128,7 @@ var buildColumns = []cli.Column[buildRow]{
 	{Title: "ENVIRONMENT", Drop: 1, Cell: cli.TextCell(func(r buildRow) string { return r.Environment })},
 	{Title: "STATE", Cell: cli.TextCell(func(r buildRow) string { return string(r.State) })},
 	{Title: "AGE", Right: true, Cell: cli.TextCell(func(r buildRow) string { return screen.Since(r.Began, time.Now()) })},
-	{Title: "RESULT", Flex: true, Cell: cli.TextCell(func(r buildRow) string { return r.says })},
+	{Title: "RESULT", Flex: true, Wrap: true, Cell: cli.TextCell(func(r buildRow) string { return r.says })},
 }
 
 func buildRows(items []*builds.Item) (out []buildRow) {

@@ -59,7 +59,7 @@ var unitColumns = []cli.Column[unitRow]{
 		}
 		return screen.Since(*r.Started, time.Now())
 	})},
-	{Title: "ERROR", Flex: true, Cell: cli.TextCell(func(r unitRow) string { return r.Error })},
+	{Title: "ERROR", Flex: true, Wrap: true, Cell: cli.TextCell(func(r unitRow) string { return r.Error })},
 }
 
 func unitsList(a *cli.App) *cobra.Command {

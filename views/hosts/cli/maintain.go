@@ -93,7 +93,7 @@ var waveColumns = []cli.Column[hostsInState]{
 	{Title: "WAVE", Right: true, Cell: cli.TextCell(func(r hostsInState) string { return r.wave })},
 	{Title: "HOSTS", Cell: cli.TextCell(func(r hostsInState) string { return fleet.Fold(r.hosts) })},
 	{Title: "STATE", Cell: cli.TextCell(func(r hostsInState) string { return string(r.state) })},
-	{Title: "DETAIL", Flex: true, Cell: cli.TextCell(func(r hostsInState) string { return r.detail })},
+	{Title: "DETAIL", Flex: true, Wrap: true, Cell: cli.TextCell(func(r hostsInState) string { return r.detail })},
 }
 
 // hostsInState is the hosts of a wave that have got equally far.

@@ -191,7 +191,7 @@ changed or installed there. The exit code is 3 if a host does not answer.`}
 		brief("UP", 2, func(b hosts.Brief) string { return b.Up }),
 		brief("LINKS", 4, func(b hosts.Brief) string { return b.Links }),
 		brief("DISK", 3, func(b hosts.Brief) string { return b.Disk }),
-		{Title: "STATUS", Flex: true, Cell: func(r hostFacts) cli.Cell {
+		{Title: "STATUS", Flex: true, Wrap: true, Cell: func(r hostFacts) cli.Cell {
 			var says []string
 			for _, f := range r.Findings {
 				says = append(says, f.Text)

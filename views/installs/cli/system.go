@@ -120,7 +120,7 @@ var installColumns = []cli.Column[installRow]{
 	{Title: "COUNT", Right: true, Drop: 2, Cell: cli.NumberCell(func(r installRow) int { return r.Count })},
 	{Title: "PROFILE", Drop: 1, Cell: cli.TextCell(func(r installRow) string { return r.Profile })},
 	{Title: "INSTALL", Cell: cli.TextCell(func(r installRow) string { return r.Says })},
-	{Title: "CAUSE", Flex: true, Cell: cli.TextCell(func(r installRow) string { return r.Cause })},
+	{Title: "CAUSE", Flex: true, Wrap: true, Cell: cli.TextCell(func(r installRow) string { return r.Cause })},
 }
 
 func installRows(hosts []plans.Host) (out []installRow) {

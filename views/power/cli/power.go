@@ -222,7 +222,7 @@ func foldedColumns(a *cli.App) []cli.Column[bunch] {
 		})},
 		{Title: "POWER", Cell: func(x bunch) cli.Cell { return powerCell(a, x.Row) }},
 		{Title: "HEALTH", Drop: 1, Cell: func(x bunch) cli.Cell { return healthCell(x.Row) }},
-		{Title: "REMARK", Flex: true, Cell: cli.TextCell(func(x bunch) string { return remark(x.Row, len(x.hosts) == 1) })},
+		{Title: "REMARK", Flex: true, Wrap: true, Cell: cli.TextCell(func(x bunch) string { return remark(x.Row, len(x.hosts) == 1) })},
 	}
 }
 
@@ -234,7 +234,7 @@ func hostColumns(a *cli.App) []cli.Column[view.Row] {
 		{Title: "SITE", Drop: 2, Cell: cli.TextCell(func(r view.Row) string { return r.Site })},
 		{Title: "RACK", Drop: 3, Cell: cli.TextCell(func(r view.Row) string { return r.Rack })},
 		{Title: "DRIVER", Drop: 4, Cell: cli.TextCell(func(r view.Row) string { return r.Driver })},
-		{Title: "REMARK", Flex: true, Cell: cli.TextCell(func(r view.Row) string {
+		{Title: "REMARK", Flex: true, Wrap: true, Cell: cli.TextCell(func(r view.Row) string {
 			if r.HealthUnread != "" {
 				return strings.TrimPrefix(remark(r, true)+"; health not fully read: "+r.HealthUnread, "; ")
 			}

@@ -247,7 +247,7 @@ func syncTagColumns(a *cli.App) []cli.Column[syncTagRow] {
 		{Title: "STATE", Cell: func(r syncTagRow) cli.Cell { return cli.Cell{Text: r.State, Style: tagStyles[r.State]} }},
 		{Title: "SOURCE", Drop: 1, Cell: cli.TextCell(func(r syncTagRow) string { return registry.Short(r.Source) })},
 		{Title: "TARGET", Drop: 1, Cell: cli.TextCell(func(r syncTagRow) string { return registry.Short(r.Target) })},
-		{Title: "ERROR", Flex: true, Drop: 3, Cell: cli.TextCell(func(r syncTagRow) string { return r.Error })},
+		{Title: "ERROR", Flex: true, Wrap: true, Drop: 3, Cell: cli.TextCell(func(r syncTagRow) string { return r.Error })},
 	}
 }
 

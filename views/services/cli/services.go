@@ -421,7 +421,7 @@ func proxyColumns(a *cli.App) []cli.Column[view.Part] {
 		}},
 		{Title: "BLUE", Right: true, Cell: cli.TextCell(func(p view.Part) string { return orNothing(p.Blue) })},
 		{Title: "GREEN", Right: true, Cell: cli.TextCell(func(p view.Part) string { return orNothing(p.Green) })},
-		{Title: "NOTES", Flex: true, Drop: 1, Cell: cli.TextCell(func(p view.Part) string { return p.Notes })},
+		{Title: "NOTES", Flex: true, Wrap: true, Drop: 1, Cell: cli.TextCell(func(p view.Part) string { return p.Notes })},
 	}
 }
 
@@ -475,6 +475,6 @@ func historyColumns(a *cli.App) []cli.Column[view.Event] {
 		{Title: "TO", Cell: cli.TextCell(func(e view.Event) string { return strings.TrimSpace(e.To + " " + orDigest(e.Version, e.Digest)) })},
 		{Title: "WHO", Cell: cli.TextCell(func(e view.Event) string { return e.User })},
 		{Title: "AGE", Right: true, Cell: cli.TextCell(func(e view.Event) string { return screen.Since(e.Created, now) })},
-		{Title: "ERROR", Flex: true, Drop: 1, Cell: cli.TextCell(func(e view.Event) string { return e.Error })},
+		{Title: "ERROR", Flex: true, Wrap: true, Drop: 1, Cell: cli.TextCell(func(e view.Event) string { return e.Error })},
 	}
 }

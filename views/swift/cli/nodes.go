@@ -130,7 +130,7 @@ func nodeColumns(*cli.App) []cli.Column[nodeRow] {
 		{Title: "PENDING", Right: true, Drop: 2, Cell: cli.TextCell(func(r nodeRow) string { return orUnknown(r.AsyncPending, number64) })},
 		{Title: "QUARANTINED", Right: true, Drop: 1, Cell: cli.TextCell(func(r nodeRow) string { return orUnknown(r.Quarantined, number64) })},
 		{Title: "VERSION", Drop: 3, Cell: cli.TextCell(func(r nodeRow) string { return orUnknown(r.Version, func(s string) string { return s }) })},
-		{Title: "REMARK", Flex: true, Cell: func(r nodeRow) cli.Cell {
+		{Title: "REMARK", Flex: true, Wrap: true, Cell: func(r nodeRow) cli.Cell {
 			var out []string
 			if r.Why != "" {
 				out = append(out, r.Why)
@@ -212,7 +212,7 @@ func deviceColumns(*cli.App) []cli.Column[deviceRow] {
 		})},
 		{Title: "WEIGHT", Right: true, Cell: cli.TextCell(func(r deviceRow) string { return fmt.Sprintf("%g", r.Weight) })},
 		counted("REPLICAS", func(r deviceRow) int { return r.Replicas }, nil),
-		{Title: "REMARK", Flex: true, Cell: func(r deviceRow) cli.Cell {
+		{Title: "REMARK", Flex: true, Wrap: true, Cell: func(r deviceRow) cli.Cell {
 			switch {
 			case r.Why != "":
 				return cli.Cell{Text: r.Why, Style: cli.WarnStyle}

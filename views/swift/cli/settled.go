@@ -99,7 +99,7 @@ func settledColumns(*cli.App) []cli.Column[settledRow] {
 		{Title: "PUSHED", Right: true, Drop: 1, Cell: cli.TextCell(func(r settledRow) string {
 			return orUnknown(r.Pushed, func(at time.Time) string { return kit.Age(time.Since(at)) })
 		})},
-		{Title: "WHY", Flex: true, Cell: cli.TextCell(func(r settledRow) string {
+		{Title: "WHY", Flex: true, Wrap: true, Cell: cli.TextCell(func(r settledRow) string {
 			if r.Because == nil {
 				return strings.TrimSuffix(r.age+"; "+r.Unchecked, "; ")
 			}
