@@ -89,6 +89,8 @@ type RunRecord struct {
 	// Keys identify what another account's run changed, since its steps are private. Keys is
 	// nil for our own runs, and for runs in progress unless they have taken over from another.
 	Keys Keys `json:"-"`
+	// Outcome is how that account says that its run ended, or "". It is only for display.
+	Outcome Status `json:"-"`
 
 	Terms   Terms    `json:"-"` // set by the runner, for Ledger.Begin
 	Request *Request `json:"-"` // set if this stands for a request, and not for a run

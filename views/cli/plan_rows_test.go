@@ -61,3 +61,14 @@ func TestANarrowTerminalNamesATargetOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestNameInAnAsideIsNotTheSubject(t *testing.T) {
+	columns := FoldTargets(&Output{pane: &Pane{Width: 80}}, []Column[string]{
+		{Cell: TextCell(func(string) string { return "e/web" })},
+		{Wrap: true, Cell: TextCell(func(text string) string { return text })},
+	})
+	const text = "not updated (2 s earlier: update e/web to web:2)"
+	if got, want := columns[0].Cell(text).Text, "e/web: "+text; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

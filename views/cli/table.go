@@ -120,7 +120,8 @@ func FoldTargets[T any](w *Output, columns []Column[T]) []Column[T] {
 	folded := slices.Concat(columns[:at], columns[at+1:])
 	folded[at].Cell = func(row T) Cell {
 		target, sentence := columns[at].Cell(row).Text, columns[at+1].Cell(row)
-		words := strings.FieldsFunc(sentence.Text, func(r rune) bool { return strings.ContainsRune(" ,:;", r) })
+		statement, _, _ := strings.Cut(sentence.Text, " (") // a name in an aside is not its subject
+		words := strings.FieldsFunc(statement, func(r rune) bool { return strings.ContainsRune(" ,:;", r) })
 		if target != "" && !slices.Contains(words, target) {
 			sentence.Text = target + ": " + sentence.Text
 		}

@@ -100,28 +100,6 @@ func handoverNotes(rows []handoverRow, now time.Time, back, ahead time.Duration)
 	return fmt.Sprintf("# Handover, %s\n\nCovers the last %s and the next %s.\n%s", now.Format("Mon 2 Jan 2006 15:04 MST"), human.Span(back), human.Span(ahead), handoverMarkdown(rows, now))
 }
 
-// briefHandover leaves out empty sections, and only counts what is over and went well.
-func briefHandover(rows []handoverRow, now time.Time, back time.Duration) string {
-	var b strings.Builder
-	over := map[string]int{}
-	for _, s := range handoverSections {
-		title := "## " + s.title + "\n"
-		for _, r := range rows {
-			wasAlarm := r.Status == impact.Critical.String() || r.Status == impact.Warning.String() || r.Status == "gap"
-			switch {
-			case r.Section != s.name:
-			case r.Kind == "event" && !wasAlarm, r.Kind == "run" && r.Status == string(actions.Succeeded) && !strings.Contains(r.Note, "override: "):
-				over[r.Kind]++
-			default:
-				fmt.Fprintf(&b, "%s- %s\n", title, r.markdown(now))
-				title = ""
-			}
-		}
-	}
-	return fmt.Sprintf("%sThe last %s also had %s and %s; --verbose lists them.\n", cmp.Or(b.String(), "Nothing is open.\n"),
-		human.Span(back), human.Count(over["run"], "successful run"), human.Count(over["event"], "other event"))
-}
-
 // readShift returns the timeline since the given time, and gives snap its runs and any older unfinished ones.
 // Unlike a snapshot, it fails if the ledger is unreadable, because "no holds" would be
 // misleading.
@@ -185,8 +163,8 @@ func runNotes(list []actions.RunRecord, entries []timeline.Entry) (out []handove
 		}
 		r.Note = strings.Join(notes, "; ")
 		switch {
-		case run.Keys != nil: // another account's run: we know only that it ended
-			r.Status = "ended"
+		case run.Keys != nil: // another account's run: we know at most how it ended
+			r.Status = cmp.Or(string(run.Outcome), "ended")
 		case len(run.Paused()) > 0:
 			r.Section, r.Status = "unfinished", "paused"
 		case run.Unfinished():

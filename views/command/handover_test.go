@@ -87,3 +87,33 @@ func TestHandover(t *testing.T) {
 		t.Errorf("with narrower windows: %v", rows)
 	}
 }
+
+func TestBriefHandoverShowsHowTroubleEnded(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 11, 23, 18, 0, 0, 0, time.Local)
+	start := func(id string, outcome actions.Status) []handoverRow {
+		return runNotes([]actions.RunRecord{{ID: id, Title: "start mailq", Actor: actions.Actor{User: "aoi"}, Keys: actions.Keys{id}, Outcome: outcome}}, nil)
+	}
+	rows := slices.Concat(start("r1", actions.Failed), start("r2", actions.Succeeded), []handoverRow{
+		{Section: "events", Kind: "event", Text: "mailq is stopped", Status: "critical", Since: &now},
+		{Section: "events", Kind: "event", Text: "mailq is stopped", Status: "cleared", Since: &now},
+		{Section: "ending", Kind: "hold", Subject: "s002", Text: "disk", By: "aoi", Until: &now},
+	})
+	want := `## Runs
+- 18:00 aoi: start mailq, **failed** (run r1)
+- 18:00 aoi: start mailq, **done** (run r2)
+## What else happened
+- 18:00 **critical** mailq is stopped
+- 18:00 **cleared** mailq is stopped
+## Still on hold
+- **until 18:00** hold, s002: disk (aoi)
+`
+	if got := briefHandover(rows, now, shift); got != want {
+		t.Errorf("got:\n%swant:\n%s", got, want)
+	}
+
+	want += "The last 12 h also had 1 successful run; --verbose lists them.\n"
+	if got := briefHandover(append(rows, start("r3", actions.Succeeded)...), now, shift); got != want {
+		t.Errorf("got:\n%swant:\n%s", got, want)
+	}
+}

@@ -96,6 +96,12 @@ func readTimeline(ctx context.Context, a *cli.App, q timeline.Query) (timeline.A
 	if r := team.Restore; r != nil && len(r.Missing) > 0 {
 		answer.Partial = append(answer.Partial, "the team's database went back in time; "+r.Lacks())
 	}
+
+	for i, e := range answer.Entries {
+		if e.Kind == timeline.Gap && a.Stores.TeamLedger == nil { // other accounts' consoles write to their own timelines
+			answer.Entries[i].Text = strings.Replace(e.Text, "nobody", "nobody on this account", 1)
+		}
+	}
 	return answer, err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/store/ledger"
+	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 )
@@ -37,5 +38,15 @@ func TestPageShowsOneTargetOrTheFleet(t *testing.T) {
 	s.Update(s.Show("")())
 	if view := s.View(); !strings.Contains(view, "new disks") || !strings.Contains(view, "nobody has been monitoring") {
 		t.Errorf("want all events, and the gap:\n%s", view)
+	}
+}
+
+func TestSelectedRowIsShownWhole(t *testing.T) {
+	s := New(nil, nil)
+	s.Resize(80, 20)
+	long := timeline.Event{Text: strings.Repeat("word ", 30) + "END", Targets: []fleet.Target{{Name: "a-host-with-a-name-wider-than-its-column"}}}
+	s.load(answer{Answer: timeline.Answer{Entries: []timeline.Entry{{Event: long}}}})
+	if view := s.View(); !strings.Contains(view, "END") || !strings.Contains(view, long.Targets[0].Name) {
+		t.Errorf("want the whole target and text:\n%s", view)
 	}
 }

@@ -44,8 +44,13 @@ var kind = lists.Kind[*Screen, *row]{
 		},
 	},
 	Foot: func(s *Screen, r *row) (string, kit.Style) {
-		return strings.TrimPrefix(r.By+": "+r.Says(), ": "), s.theme.Dim
+		text := strings.TrimPrefix(r.names+": "+r.Says(), ": ")
+		if r.By != "" {
+			text += ", by " + r.By
+		}
+		return text, s.theme.Dim
 	},
+	FootLines: 3,
 	Warnings:  func(s *Screen) []string { return s.warnings },
 	Counts:    describeQuestion,
 	PlainText: true,

@@ -627,3 +627,19 @@ func expectOneHoldReadOnly(l *Ledger) error {
 	}
 	return nil
 }
+
+func TestOthersLearnHowARunEnded(t *testing.T) {
+	for _, want := range []actions.Status{actions.Succeeded, actions.Failed, actions.RolledBack} {
+		place := place(t)
+		a, env := here(t, place, "sw")
+		b, _ := here(t, place, "sw")
+		run := record(env, host("sw001"))
+		run.Steps[0].Status = want
+		if err := errors.Join(a.Begin(t.Context(), run), a.End(t.Context(), run.ID, want, "", time.Now())); err != nil {
+			t.Fatal(err)
+		}
+		if got := must(b.Runs(t.Context(), actions.RunQuery{Since: run.Created})); len(got) != 1 || got[0].Outcome != want {
+			t.Errorf("got %+v, want one run that is %s", got, want)
+		}
+	}
+}

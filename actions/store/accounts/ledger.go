@@ -148,7 +148,7 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 	return err
 }
 
-// tell posts what a run changed, to warn accounts that resume or roll back an older run.
+// tell posts how a run ended and what it changed, to warn accounts that resume or roll back an older run.
 func (l *Ledger) tell(ctx context.Context, id string) {
 	run, err := l.Ledger.Run(ctx, id)
 	changed, tookOver := run.Changed(), run.FirstTerms().Takes().TakenOver
@@ -156,9 +156,17 @@ func (l *Ledger) tell(ctx context.Context, id string) {
 		changed = run.Targets
 	}
 
-	if err == nil && len(changed) > 0 {
+	if changed == nil && run.Back && run.Status == actions.Failed { // what it changed before still stands
+		changed = run.Targets
+	}
+
+	if err == nil && (len(changed) > 0 || run.Status != actions.Succeeded) {
 		env := l.env()
-		l.failed(l.board.put(ctx, ended+id, post{Run: id, TakesOver: tookOver, Text: run.Title, Reason: run.Reason, Person: run.Actor.Person, Console: run.Actor.Console, Since: env.Now(), Keys: identity.KeysOf(env, changed...)}))
+		keys := identity.KeysOf(env, changed...)
+		if keys == nil { // a post needs a key, and this one matches no target
+			keys = actions.Keys{actions.Hash(ended, id)}
+		}
+		l.failed(l.board.put(ctx, ended+id, post{Run: id, TakesOver: tookOver, Text: run.Title, Reason: run.Reason, Person: run.Actor.Person, Console: run.Actor.Console, Since: env.Now(), Keys: keys, Outcome: run.Status}))
 	}
 }
 
@@ -210,6 +218,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 		r := actions.RunRecord{ID: p.Run, Title: p.Text, Reason: p.Reason, Actor: p.lock().Actor, Status: actions.Running, Alive: true, Created: p.Since}
 		if p.state == gone {
 			r.Alive, r.Keys = false, p.Keys
+			r.Outcome = p.Outcome
 		}
 		for _, id := range p.TakesOver {
 			r.Keys = p.Keys

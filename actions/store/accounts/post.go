@@ -22,20 +22,21 @@ import (
 // post is a run or hold as published to other accounts. It contains only enough for them to
 // avoid a conflict and to know whom to contact.
 type post struct {
-	Run     string       `json:"run,omitempty"`     // run ID; empty for a hold
-	Text    string       `json:"text"`              // run title, or reason for the hold
-	Reason  string       `json:"reason,omitempty"`  // set for a finished run
-	Purpose string       `json:"purpose,omitempty"` // of a hold
-	Hold    string       `json:"hold,omitempty"`    // its ID
-	Loud    bool         `json:"loud,omitempty"`    // likewise
-	Person  string       `json:"person,omitempty"`
-	Console string       `json:"console,omitempty"`
-	PID     int          `json:"pid,omitempty"`
-	Since   time.Time    `json:"since"`
-	Until   time.Time    `json:"until,omitzero"`
-	Target  fleet.Target `json:"target,omitzero"` // a hold's target, as named by its account
-	Keys    actions.Keys `json:"keys"`
-	On      actions.Keys `json:"on,omitempty"`
+	Run     string         `json:"run,omitempty"`     // run ID; empty for a hold
+	Text    string         `json:"text"`              // run title, or reason for the hold
+	Reason  string         `json:"reason,omitempty"`  // set for a finished run
+	Outcome actions.Status `json:"outcome,omitempty"` // likewise
+	Purpose string         `json:"purpose,omitempty"` // of a hold
+	Hold    string         `json:"hold,omitempty"`    // its ID
+	Loud    bool           `json:"loud,omitempty"`    // likewise
+	Person  string         `json:"person,omitempty"`
+	Console string         `json:"console,omitempty"`
+	PID     int            `json:"pid,omitempty"`
+	Since   time.Time      `json:"since"`
+	Until   time.Time      `json:"until,omitzero"`
+	Target  fleet.Target   `json:"target,omitzero"` // a hold's target, as named by its account
+	Keys    actions.Keys   `json:"keys"`
+	On      actions.Keys   `json:"on,omitempty"`
 
 	Kind      string       `json:"kind,omitempty"`       // the run's action
 	Down      actions.Keys `json:"down,omitempty"`       // what it takes down
@@ -102,7 +103,7 @@ func parse(r io.Reader, now time.Time) (p post, err error) {
 // texts returns pointers to a post's free-text fields.
 func (p *post) texts() []*string {
 	t := &p.Target
-	return []*string{&p.Kind, &p.Text, &p.Reason, &p.Purpose, &p.Hold, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
+	return []*string{(*string)(&p.Outcome), &p.Kind, &p.Text, &p.Reason, &p.Purpose, &p.Hold, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
 }
 
 func short(s string) string {

@@ -27,6 +27,7 @@ const (
 )
 
 // Fold turns events, oldest first, into entries. Of flapping it keeps the first and the last event.
+// A run on the target ends a series: attempts at repair are not flapping.
 func Fold(events []Event) []Entry { return foldTargets(foldFlapping(events)) }
 
 func foldFlapping(events []Event) []Entry {
@@ -47,15 +48,22 @@ func foldFlapping(events []Event) []Entry {
 		first.Text += fmt.Sprintf(" (flapping: %d more changes)", len(between))
 	}
 
-	open := map[string][]int{} // the latest series of each key
+	open := map[string][]int{}  // the latest series of each key
+	lastRun := map[string]int{} // by subject
 	for i, e := range events {
 		entries[i] = Entry{e, 1, e.At}
+		if e.Kind == Run {
+			for _, subject := range SubjectsOf(e.Targets) {
+				lastRun[subject] = i
+			}
+		}
 		if e.Key == "" {
 			continue
 		}
 
 		series := open[e.Key]
-		if series != nil && !continuesFlapping(events, series, e) {
+		followsRun := series != nil && len(e.Targets) > 0 && lastRun[Subject(e.Targets[0])] > series[len(series)-1]
+		if followsRun || series != nil && !continuesFlapping(events, series, e) {
 			fold(series)
 			series = nil
 		}

@@ -38,6 +38,7 @@ type Kind[S any, T Keyed] struct {
 	Language  selector.Language[T]
 	Old       func(S, T) bool                           // reports whether an item is stale; optional
 	Foot      func(S, T) (text string, style kit.Style) // footer for the item under the cursor; optional
+	FootLines int                                       // wrap the footer over this many lines; 0 cuts it to one
 	Warnings  func(S) []string                          // lines to show above the table; optional
 	Shown     func(S)                                   // called when the shown items change; optional
 

@@ -48,7 +48,21 @@ func (l *List[S, T]) feet() int {
 	if l.kind.Foot == nil {
 		return 0
 	}
-	return 1
+	return max(1, l.kind.FootLines)
+}
+
+// wrapFoot returns the footer's lines. The last one takes all that is left.
+func (l *List[S, T]) wrapFoot(text string) []string {
+	if l.feet() == 1 {
+		return []string{text}
+	}
+
+	lines := make([]string, l.feet())
+	for i, line := range kit.Wrap(text, max(1, l.w-2)) {
+		at := min(i, len(lines)-1)
+		lines[at] = strings.TrimSpace(lines[at] + " " + line)
+	}
+	return lines
 }
 
 // warnings returns the filter's errors and the screen's own warnings.
@@ -83,7 +97,9 @@ func (l *List[S, T]) ViewBelow(lines ...string) string {
 		if it, ok := l.Current(); ok {
 			text, style = l.kind.Foot(l.s, it)
 		}
-		lines = append(lines, style.Paint(kit.Fit("  "+text, l.w, false, t.Glyph.Ellipsis)))
+		for _, line := range l.wrapFoot(text) {
+			lines = append(lines, style.Paint(kit.Fit("  "+line, l.w, false, t.Glyph.Ellipsis)))
+		}
 	}
 	out := strings.Join(lines, "\n")
 	if small { // too short for the minimum layout

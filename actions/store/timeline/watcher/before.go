@@ -68,7 +68,12 @@ func (m *Memory) SetBefore(now alerts.Moment) {
 		return
 	}
 	for i, p := range now.Problems {
-		now.Problems[i].Before = cmp.Or(m.describeBefore(now, p, p.Since, m.changes), m.open[problemKey(p.Singles()[0])].Before)
+		stored, isOpen := m.open[problemKey(p.Singles()[0])]
+		began := p.Since
+		if isOpen && stored.Since.IsZero() && began.Equal(stored.At) { // that is only when it was noticed
+			began = time.Time{}
+		}
+		now.Problems[i].Before = cmp.Or(m.describeBefore(now, p, began, m.changes), stored.Before)
 	}
 }
 

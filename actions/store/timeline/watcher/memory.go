@@ -73,8 +73,16 @@ func recallProblem(e timeline.Event) impact.Problem {
 	}
 
 	p := impact.Recall(e.Problem, e.Detail, severity, subject, e.Text)
-	p.Since = e.Since
+	p.Since = knownSince(e)
 	return p
+}
+
+// knownSince returns when a stored problem began or, if nobody saw that, when it was first seen.
+func knownSince(e timeline.Event) time.Time {
+	if e.Since.IsZero() {
+		return e.At
+	}
+	return e.Since
 }
 
 // Complete adds the open problems that the readings no longer show, although nothing says that they have
@@ -93,7 +101,7 @@ func (m *Memory) Complete(problems []impact.Problem, state *watch.State, quiet m
 			if p.Members == nil && quiet[p.Subject.Name] == "" {
 				keepUnreadFaults(p, state, m.open[key])
 			}
-			if since := m.open[key].Since; !since.IsZero() && (p.Since.IsZero() || since.Before(p.Since)) {
+			if since := knownSince(m.open[key]); !since.IsZero() && (p.Since.IsZero() || since.Before(p.Since)) {
 				p.Since = since
 			}
 		}

@@ -3,6 +3,7 @@ package watcher
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -70,9 +71,10 @@ func (w *Watcher) see(key, value string, now time.Time) (s *sighting, due bool) 
 		s.improved = 0
 	}
 	if value != s.value {
+		wasHeldBack := s.improved > flapLimit && !s.differs.IsZero()
 		if value < s.value {
 			s.improved++
-		} else if value == stored && !s.differs.IsZero() {
+		} else if value == stored && wasHeldBack {
 			s.skipped++
 		}
 		s.value, s.changed, s.differs = value, now, now
@@ -129,7 +131,8 @@ func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (ev
 		}
 	}
 
-	events = append(events, w.closeProblems(m, listed)...)
+	events = append(w.closeProblems(m, listed), events...)
+	w.dateAfterClearings(events)
 	for key, s := range w.problems {
 		if !listed[key] && w.stored[key].Value == "" {
 			if w.see(key, "", m.Now); s.improved == 0 {
@@ -138,6 +141,33 @@ func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (ev
 		}
 	}
 	return events
+}
+
+// dateAfterClearings keeps a container's new problem from being dated before the clearing of its last
+// one. Otherwise "cleared" would be the last word on a container that was replaced and died again.
+func (w *Watcher) dateAfterClearings(events []timeline.Event) {
+	if len(events) == 0 {
+		return
+	}
+
+	cleared := map[string]time.Time{}
+	for _, e := range slices.AppendSeq(slices.Clone(events), maps.Values(w.stored)) {
+		if e.Verb != timeline.Closed || len(e.Targets) == 0 || e.Targets[0].Kind != fleet.KindContainer {
+			continue
+		}
+		if subject := timeline.Subject(e.Targets[0]); e.At.After(cleared[subject]) {
+			cleared[subject] = e.At
+		}
+	}
+
+	for i, e := range events {
+		if !isOpenProblem(e) {
+			continue
+		}
+		if at := cleared[timeline.Subject(e.Targets[0])]; at.After(e.At) {
+			events[i].At = at
+		}
+	}
 }
 
 func (w *Watcher) describeProblem(m alerts.Moment, p impact.Problem) timeline.Event {
@@ -161,9 +191,9 @@ func (w *Watcher) describeProblem(m alerts.Moment, p impact.Problem) timeline.Ev
 			e.Since = m.Now
 		}
 	case e.Value > was.Value:
-		e.Verb, e.Since = timeline.Grew, was.Since
+		e.Verb, e.Since = timeline.Grew, knownSince(was)
 	default:
-		e.Verb, e.Since = timeline.Eased, was.Since
+		e.Verb, e.Since = timeline.Eased, knownSince(was)
 	}
 	return e
 }

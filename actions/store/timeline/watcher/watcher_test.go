@@ -370,3 +370,42 @@ func TestAFaultStaysUntilItsSourceIsReadAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashLoopKeepsItsAgeInANewConsole(t *testing.T) {
+	w := newWorld(t, 1)
+	listed := w.app
+	listed.Known = false
+	w.app.State, w.app.Restarts = docker.Restarting, 5
+	w.expectStatus(0, "docker/loop/a1")
+	firstSeen := w.now
+	w.boot = "second"
+	w.expectStatus(time.Minute, "docker/loop/a1")
+
+	console := w.start(watcher.Console)
+	for _, w.app = range []docker.Container{listed, w.app} {
+		if p := console(time.Second)[0]; !p.Since.Equal(firstSeen) || p.Before != "" {
+			t.Errorf("since %v, after %q; want since %v, after nothing", p.Since, p.Before, firstSeen)
+		}
+	}
+}
+
+func TestSeeingAProblemLateIsNotFlapping(t *testing.T) {
+	w := newWorld(t, 1)
+	console := w.start(watcher.Console)
+	console(0)
+	w.app.Health = docker.Unhealthy
+	w.expectStatus(5*time.Minute, "docker/unhealthy/a1")
+	for _, w.app.Health = range []docker.Health{"", docker.Unhealthy, ""} { // the first reading is an old one
+		console(time.Second)
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "critical e/app unhealthy", "cleared e/app unhealthy")
+}
+
+func TestClearedIsNotTheLastWordOnADeadReplacement(t *testing.T) {
+	w := newWorld(t, 1)
+	w.app.OOM, w.app.Started = true, w.now
+	w.expectStatus(time.Second, "docker/oom/a1")
+	w.app.ID, w.app.State, w.app.Finished = "a2", docker.Exited, w.now.Add(time.Second)
+	w.expectStatus(time.Minute, "docker/oom/a2")
+	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "warning e/app was OOM-killed; up again", "cleared e/app was OOM-killed; up again", "critical e/app OOM-killed")
+}
