@@ -28,6 +28,8 @@ type Action struct {
 	Completes bool
 	// Local marks an action whose runs depend on files of the bastion that started them.
 	Local bool
+	// ForwardOnly says why no rollback may even close one of its runs.
+	ForwardOnly string
 
 	// TakesOver lists the actions whose runs give way to a new run of this one on the same target.
 	// They stop at once, and undo nothing there.

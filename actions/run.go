@@ -154,6 +154,20 @@ const (
 // Why returns the step's error without its name.
 func (s StepRecord) Why() string { return strings.TrimPrefix(s.Error, s.Name+": ") }
 
+// StepPaused is shown for a step that has paused its run. It is stored as Running, with this word as its error.
+const StepPaused Status = "paused"
+
+// HasPaused reports whether the step has paused its run in the middle of its work.
+func (s StepRecord) HasPaused() bool { return s.Status == Running && s.Why() == string(StepPaused) }
+
+// Shown returns the step as people and scripts see it.
+func (s StepRecord) Shown() StepRecord {
+	if s.HasPaused() {
+		s.Status, s.Error = StepPaused, ""
+	}
+	return s
+}
+
 // usualAbsence stands in for the deadlines that earlier releases did not record.
 const usualAbsence = 20 * time.Minute
 
@@ -274,6 +288,11 @@ func (r *RunRecord) Again(back bool) error {
 // CanUndo reports whether any step that ran can be undone.
 func (r *RunRecord) CanUndo() bool {
 	return slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Ran() && s.Final == "" })
+}
+
+// IsIrreversible reports whether none of the run's steps could ever be undone.
+func (r *RunRecord) IsIrreversible() bool {
+	return len(r.Steps) > 0 && !slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Final == "" })
 }
 
 // Renumber sets the Index of each step to its position.

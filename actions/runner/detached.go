@@ -53,5 +53,5 @@ func (x *run) pauseWithin(i int, why error) bool {
 	x.mu.Unlock()
 
 	x.change(i, func(r *actions.StepRecord) { r.Advice = advice.Of(why) })
-	return x.leave(i, "paused")
+	return x.leave(i, string(actions.StepPaused))
 }

@@ -16,6 +16,7 @@ type Tally struct {
 	RolledBack int // forward only: undone automatically because other steps failed
 	Stays      int // rollback only: cannot be undone
 	Running    int
+	Paused     int
 	NotStarted int // includes pending steps
 
 	back bool
@@ -42,6 +43,8 @@ func CountSteps(r *actions.RunRecord) Tally {
 			t.Sent++
 		case s.Status == actions.Failed:
 			t.Failed++
+		case s.HasPaused():
+			t.Paused++
 		case s.Status == actions.Running:
 			t.Running++
 		default:
@@ -57,7 +60,7 @@ func (t Tally) String() string {
 	for _, x := range []struct {
 		n    int
 		what string
-	}{{t.Sent, string(actions.Sent)}, {t.Failed, "failed"}, {t.RolledBack, "rolled back"}, {t.Stays, "cannot be undone"}, {t.Running, "running"}, {t.NotStarted, "not started"}} {
+	}{{t.Sent, string(actions.Sent)}, {t.Failed, "failed"}, {t.RolledBack, "rolled back"}, {t.Stays, "cannot be undone"}, {t.Running, "running"}, {t.Paused, "paused"}, {t.NotStarted, "not started"}} {
 		if x.n > 0 {
 			text += fmt.Sprintf(", %d %s", x.n, x.what)
 		}

@@ -177,7 +177,7 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitCancelled, "run %s was %s", rec.ID, rec.Error)
 	case rec.Paused() != nil:
 		return pausedError(rec)
-	case rec.Status == actions.Interrupted && !slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Final == "" }):
+	case rec.Status == actions.Interrupted && rec.IsIrreversible():
 		return Exitf(ExitCancelled, "run %s was interrupted and cannot be undone; to continue: %s", rec.ID, advice.Command("runs resume", rec.ID))
 	case rec.Status == actions.Interrupted:
 		return Exitf(ExitCancelled, "run %s was interrupted; to continue: %s; to undo it: %s", rec.ID, advice.Command("runs resume", rec.ID), advice.Command("runs rollback", rec.ID))
@@ -193,6 +193,11 @@ func RunVerdict(rec actions.RunRecord) error {
 
 // pausedError says what changed, and how to go on.
 func pausedError(rec actions.RunRecord) error {
+	if slices.ContainsFunc(rec.Steps, actions.StepRecord.HasPaused) {
+		return Exitf(ExitFailed, "run %s paused:\n  %s\nto continue once that is fixed: %s\nto end it here: %s",
+			rec.ID, strings.Join(rec.Paused(), "\n  "), advice.Command("runs resume", rec.ID), advice.Command("runs dismiss", rec.ID))
+	}
+
 	why, ways := "new since the plan was made", "to review that and continue: "
 	if rec.PausedForLosses() {
 		why, ways = "this no longer works", "to continue once it is fixed, or to accept it: "

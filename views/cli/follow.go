@@ -235,7 +235,7 @@ func (a *App) Follow(ctx context.Context, rec actions.RunRecord) error {
 	if rec.Unfinished() {
 		rec.Status = actions.Interrupted
 		for i, s := range rec.Steps {
-			if s.Status == actions.Running { // its process was killed
+			if s.Status == actions.Running && !s.HasPaused() { // its process was killed
 				rec.Steps[i].Status = actions.Interrupted
 			}
 		}

@@ -44,7 +44,7 @@ func resultRows(j Job, rec actions.RunRecord) []resultRow {
 	var out []resultRow
 	at := map[string]int{}
 	for _, i := range rec.Order() {
-		s := rec.Steps[i]
+		s := rec.Steps[i].Shown()
 		key := s.Target.Key()
 		i, known := at[key]
 		if !known {
@@ -61,6 +61,8 @@ func resultRows(j Job, rec actions.RunRecord) []resultRow {
 		if s.Error != "" && !strings.HasSuffix(out[i].Error, s.Error) {
 			out[i].Error = strings.TrimPrefix(out[i].Error+"; "+s.Error, "; ")
 			out[i].why = strings.TrimPrefix(out[i].why+"; "+s.Why(), "; ")
+			out[i].Advice = append(out[i].Advice, s.Advice...)
+		} else if s.Status == actions.StepPaused {
 			out[i].Advice = append(out[i].Advice, s.Advice...)
 		}
 	}
@@ -182,7 +184,7 @@ func resultStyle(status string) kit.Style {
 		return GoodStyle
 	case actions.Failed, leftOut:
 		return BadStyle
-	case actions.Cancelled, actions.Interrupted, actions.Sent, actions.NotStarted:
+	case actions.Cancelled, actions.Interrupted, actions.StepPaused, actions.Sent, actions.NotStarted:
 		return WarnStyle
 	}
 	return DimStyle

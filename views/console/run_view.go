@@ -25,7 +25,7 @@ func (d *planDialog) stepLines(w int) []string {
 	}
 	var out []string
 	for _, i := range d.record.Order() {
-		s := d.record.Steps[i]
+		s := d.record.Steps[i].Shown()
 		g, style := screen.StatusLook(t, s.Status)
 		right := string(s.Status)
 		switch {

@@ -251,6 +251,9 @@ func (d *unfinishedDialog) View(w, h int) string {
 		lines = append(lines, t.Dim.Paint(fmt.Sprintf("  %s %d more", t.Glyph.Ellipsis, n)))
 	}
 	keys := []string{"u", "resume", "b", "roll back", "d", "dismiss", "esc", "later"}
+	if len(d.runs) > 0 && d.runs[d.at].IsIrreversible() {
+		keys = []string{"u", "resume", "d", "dismiss", "esc", "later"}
+	}
 	if d.question.Early {
 		keys = nil
 	}

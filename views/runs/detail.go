@@ -63,6 +63,8 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 		left := " The process that ran it is gone. " + how.resume + " resumes it, " + how.rollback + " rolls it back."
 		if r.Back {
 			left = " The process that was rolling it back is gone. " + how.rollback + " continues the rollback, " + how.resume + " reruns its steps."
+		} else if r.IsIrreversible() {
+			left = " The process that ran it is gone. " + how.resume + " resumes it."
 		}
 		out = append(out, "", t.Warn.Paint(t.Glyph.Warn+left))
 	}
@@ -74,7 +76,7 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 	}
 	out = append(out, "", t.Strong.Paint("Steps"))
 	for i, s := range Steps(r, now) {
-		out = append(out, step(t, s, r.Steps[i])...)
+		out = append(out, step(t, s, r.Steps[i].Shown())...)
 	}
 	return out
 }

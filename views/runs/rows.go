@@ -133,6 +133,7 @@ func engine(t fleet.Target) string {
 func Steps(r actions.RunRecord, now time.Time) []Step {
 	out := make([]Step, len(r.Steps))
 	for i, s := range r.Steps {
+		s = s.Shown()
 		out[i] = Step{
 			Run: r.ID, Index: s.Index + 1, Stage: s.Stage, Key: s.Key, Name: s.Name, Target: s.Target.String(), Engine: engine(s.Target),
 			Status: string(s.Status), Error: s.Error, Started: moment(s.Started), Ended: moment(s.Ended), Final: s.Final,

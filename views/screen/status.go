@@ -16,6 +16,8 @@ func StatusLook(t *kit.Theme, s actions.Status) (string, kit.Style) {
 		return t.Glyph.Bad, t.Bad
 	case actions.Cancelled, actions.Interrupted, actions.Sent:
 		return t.Glyph.Warn, t.Warn
+	case actions.StepPaused:
+		return t.Glyph.Paused, t.Warn
 	case actions.RolledBack:
 		return t.Glyph.Paused, t.Busy
 	}
