@@ -25,3 +25,10 @@ func TestReplacedWithoutSerialNumber(t *testing.T) {
 		}
 	}
 }
+
+func TestADeadDiskOfANearlyEmptyClusterIsReplacedOnceMounted(t *testing.T) {
+	d := &swift.DeviceView{State: swift.DeviceOK, Expected: 8, Usage: &swift.Usage{Mounted: true, Size: 1000}}
+	if !(World{}).replaced(t.Context(), params{Down: true}, d) {
+		t.Error("the run would wait for ever for the new disk")
+	}
+}

@@ -160,6 +160,9 @@ func (w World) await(ctx context.Context, env *actions.Env, p params, progress a
 				return nil
 			}
 			state = describeDisk(d)
+			if p.Down && mounted(d) && d.Data == swift.Up && d.Awaited == 0 {
+				state += "; it looks like the old disk, with all its data; to keep it, cancel this run and roll it back"
+			}
 		}
 		if state != said && ctx.Err() == nil {
 			progress.Log("%s", state)
@@ -186,13 +189,15 @@ func describeDisk(d *swift.DeviceView) string {
 
 func mounted(d *swift.DeviceView) bool { return d.State == swift.DeviceOK && d.Usage != nil }
 
+const nearlyEmpty = 0.05 // of a disk's size
+
 // replaced reports whether the disk is new, rather than the old one remounted.
 func (w World) replaced(ctx context.Context, p params, d *swift.DeviceView) bool {
 	if d.Usage.Used < p.Used/2 || p.Down && p.Used == 0 && d.Filling() {
 		return true
 	}
-	if p.Serial == "" {
-		return false
+	if p.Serial == "" { // in a nearly empty cluster, no disk ever looks as if it were filling
+		return p.Down && float64(max(d.Expected, d.Usage.Used)) < nearlyEmpty*float64(d.Usage.Size)
 	}
 	serial, err := w.serial(ctx, p)
 	return err == nil && serial != p.Serial
