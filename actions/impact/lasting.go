@@ -113,6 +113,9 @@ func isSuperseded(run actions.RunRecord, later []actions.RunRecord) bool {
 	redone := map[string]bool{}
 	for _, r := range later {
 		related := r.Kind == run.Kind || system == "service" && strings.HasPrefix(r.Kind, "service.")
+		if system == "rings" { // their target is the cluster, whichever disks they change
+			related = r.Title == run.Title
+		}
 		if related && r.Status == actions.Succeeded {
 			for _, t := range r.Targets {
 				redone[t.Key()] = true

@@ -86,7 +86,7 @@ func (p Push) explainWait(o *swift.Overview) string {
 	if obstacles := p.listObstacles(); obstacles != nil {
 		return joinObstacles(obstacles)
 	}
-	if failure := describeFailingReplication(o, p.Policy); failure != "" {
+	if failure := DescribeFailingReplication(o, p.Policy); failure != "" {
 		return failure
 	}
 	if p.StuckDisks() != nil && p.Dead != nil && p.Policy.Ring.Quorum().Erasure() {

@@ -10,16 +10,20 @@ import (
 // JudgeProposal says whether one proposed ring is safe to push now. Unlike Pushes, it knows what
 // would move, so it allows the push that removes a dead disk or node.
 func JudgeProposal(l *swift.Outlook, ringName string) Push {
+	v, _ := l.Now.Policy(ringName)
+	return JudgeEffect(l, v, l.EffectOn(v))
+}
+
+// JudgeEffect is JudgeProposal for a caller that has accepted a part of the effect.
+func JudgeEffect(l *swift.Outlook, v *swift.PolicyView, effect swift.PushEffect) Push {
 	o := l.Now
-	v, _ := o.Policy(ringName)
 	p := Push{Policy: v, Pushed: v.Changed, Safe: Yes, Settling: o.Settling(v)}
 	for _, n := range o.Nodes {
-		if after, stays := l.After.Node(n.Name); n.State == swift.Down && (!stays || !after.InRing(ringName)) {
+		if after, stays := l.After.Node(n.Name); n.State == swift.Down && (!stays || !after.InRing(v.Ring.Name)) {
 			p.exempt = append(p.exempt, n.Label())
 		}
 	}
 
-	effect := l.EffectOn(v)
 	sameEverywhere(o, &p)
 	if p.Safe == No {
 		p.say(No, "compare with the ring that the nodes have, or finish its push first")
@@ -28,7 +32,7 @@ func JudgeProposal(l *swift.Outlook, ringName string) Push {
 
 	p.checkRemainingCopies(effect)
 	p.checkReceivers(effect)
-	if failure := describeFailingReplication(o, v); failure != "" && effect.Live > 0 {
+	if failure := DescribeFailingReplication(o, v); failure != "" && effect.Live > 0 {
 		p.say(No, "%s", failure)
 	}
 	checkReading(o, &p)
@@ -89,8 +93,8 @@ func (p *Push) checkReceivers(e swift.PushEffect) {
 	}
 }
 
-// describeFailingReplication returns "" if replication works, apart from transfers to disks with a known obstacle.
-func describeFailingReplication(o *swift.Overview, v *swift.PolicyView) string {
+// DescribeFailingReplication returns "" if replication works, apart from transfers to disks with a known obstacle.
+func DescribeFailingReplication(o *swift.Overview, v *swift.PolicyView) string {
 	isObstructed := func(n *swift.NodeView) bool {
 		return slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool { return !d.Dead() && Obstacle(d) != "" })
 	}

@@ -233,6 +233,20 @@ func TestRemovingTheLastCopiesIsNotSafeEvenIfTheyAreDown(t *testing.T) {
 	expectVerdict(t, Verdicts.Diff(m.propose(), "object"), "no: the last copies of 1 partition")
 }
 
+func TestADiskThatDiesInAMoveCanGoIfTheFormerPrimaryWorks(t *testing.T) {
+	for want, sourceDies := range map[string]bool{"yes": false, "no: the last copies of 1 partition": true} {
+		m := settledModel(t, 2, 3)
+		m.assign(0, 0, 8)
+		m.push()
+		m.look()
+
+		m.disks[0].dead = sourceDies
+		m.disks[1].dead = true
+		m.swap(1, 9)
+		expectVerdict(t, Verdicts.Diff(m.propose(), "object"), want)
+	}
+}
+
 func TestADiskOfRootIsUnwritableUnlessSwiftIsRoot(t *testing.T) {
 	for _, swiftIsRoot := range []bool{false, true} {
 		got := findUnwritable(map[string]diskAccess{"old": {used: true, rootOnly: swiftIsRoot}, "new": {rootOnly: true}})

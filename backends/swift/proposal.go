@@ -185,7 +185,7 @@ func (e *PushEffect) addMove(v *PolicyView, record *RingPlacement, part int, lea
 	e.Moved++
 	unreadable := v.Held().Part(part, off, v.Ring.Quorum()).Unreadable()
 	if working == 0 {
-		if unreadable && down > 0 {
+		if unreadable && down > 0 && !record.recoversWithout(off, v, part) {
 			e.Abandoned++
 		}
 		return
@@ -200,4 +200,24 @@ func (e *PushEffect) addMove(v *PolicyView, record *RingPlacement, part int, lea
 	case whole > 0 && record.Late.Has(part):
 		e.Overtaken++
 	}
+}
+
+// recoversWithout reports whether a partition will be readable without some primaries once its move
+// has ended: for each replica on its way, a working former primary was seen to have the data still.
+func (r *RingPlacement) recoversWithout(off ring.Off, v *PolicyView, part int) bool {
+	if r.Stranded[part] != nil || v.Ring.Part(part, off, v.Ring.Quorum()).Unreadable() {
+		return false
+	}
+
+	awaited := 0
+	for i, d := range v.Ring.Primaries(part) {
+		if !off.Has(d.ID) && r.Absent.Has(v.Ring.Slot(part, i)) {
+			awaited++
+		}
+	}
+
+	// After several moves, a former primary may itself have had only a part of the data.
+	sources := r.Sources[part]
+	hasNone := func(disk string) bool { return !slices.Contains(r.Senders[part], disk) }
+	return len(sources) >= max(1, awaited) && !slices.ContainsFunc(sources, hasNone)
 }

@@ -97,8 +97,7 @@ sum() { md5sum <"$1" | cut -c1-32; }
 dir=$1 tolerated=$2 backup=$3
 shift 3
 command -v md5sum >/dev/null && command -v tar >/dev/null || fail "md5sum or tar is missing"
-cd -- "$dir"
-[ -w . ] || fail "cannot write to $dir: use another login, or set sudo: true"
+cd -- "$dir" && [ -w . ] || fail "cannot write to $dir: use another login, or set sudo: true"
 check() {
 	for file; do
 		name=${file%%:*}
@@ -111,11 +110,14 @@ check() {
 	done
 }
 check "$@"
+if [ "$(id -u)" != 0 ] && [ -n "$(find ./*.ring.gz ! -user "$(id -u)" ! -user 0 ! -perm -004 2>/dev/null)" ]; then
+	fail "the rings in $dir would lose their owner, and Swift could not read them: set sudo: true"
+fi
 echo ringside:
 `
 
 // replaceFiles renames nothing until all files are whole. Each keeps its owner and mode, and gets the new
-// modification time that makes Swift load it.
+// modification time that makes Swift load it. A file without any backup gets one first, from which others learn what moves.
 const replaceFiles = checkFiles + `stage=$(mktemp -d .ringside.XXXXXX)
 trap 'rm -rf "$stage"' EXIT
 trap 'exit 1' HUP INT TERM PIPE
@@ -132,7 +134,8 @@ for file; do
 	[ "$(sum "$stage/$name.new")" = "$new" ] || fail "$name arrived damaged"
 	sync "$stage/$name.new"
 	if [ -n "$backup" ]; then
-		mkdir -p backups
+		[ -d backups ] || { mkdir backups; chown --reference=. backups 2>/dev/null || true; }
+		ls backups/*."$name" >/dev/null 2>&1 || cp -p "$name" "backups/$((backup - 1)).$name"
 		cp -p "$stage/$name.new" "backups/$backup.$name"
 	fi
 	changed="$changed $name"

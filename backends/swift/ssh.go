@@ -151,11 +151,22 @@ func (r *remote) missing() error {
 	return &reason{Trouble: BadFile, Why: r.path + " is missing or inaccessible on the remote host", Hint: `check the cluster's "rings" setting`}
 }
 
+// addSudo makes a command run as root if the login cannot read the files, and sudo allows it.
+func (r *remote) addSudo(command string) string {
+	const isReadable = `readable() { for f; do [ -r "$f" ] || { [ ! -e "$f" ] && [ -x "${f%/*}" ]; } || return 1; done; }; `
+	files := quote(r.path) + "/*.ring.gz " + quote(r.path) + "/*.builder " + quote(r.confPath())
+	script := isReadable + "readable " + files + ` || ! sudo -n sh -c : 2>/dev/null || exec sudo -n sh -c "$1"; eval "$1"`
+	return "sh -c " + quote(script) + " sh " + quote(command)
+}
+
 // run runs a command on the host and returns up to limit bytes of output. RINGSIDE_SSH
 // overrides the ssh program.
 func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, error) {
 	if strings.HasPrefix(r.ssh.Address, "-") || strings.HasPrefix(r.ssh.User, "-") {
 		return nil, &reason{Trouble: Other, Why: "the ssh target could be misread as an option", Hint: "remove the leading dash"}
+	}
+	if r.ssh.Sudo {
+		command = r.addSudo(command)
 	}
 	if r.host != nil {
 		return r.runShared(ctx, command, limit)

@@ -1,10 +1,13 @@
 package swift
 
 import (
+	"slices"
+
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions/swift/rings"
 	"ringside/backends/fleet"
+	"ringside/backends/swift"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -14,16 +17,7 @@ func (s *Screen) ringsMenu() tea.Cmd {
 	if s.o == nil {
 		return nil
 	}
-	var selected []string
-	if s.onDisks() {
-		for _, d := range s.disks.Items() {
-			selected = append(selected, d.label)
-		}
-	} else {
-		for _, n := range s.selected() {
-			selected = append(selected, n.Label())
-		}
-	}
+	selected, disks := s.listSelectedMembers()
 
 	var items []kit.Item
 	offers, cluster := map[string]screen.Act{}, s.o.Cluster
@@ -37,10 +31,18 @@ func (s *Screen) ringsMenu() tea.Cmd {
 		items = append(items, kit.Item{ID: title, Title: title, Note: note})
 	}
 
-	if selected != nil {
-		offer(rings.Add, "Add", "up to the full weight", selected...)
+	isStray := func(d *swift.DeviceView) bool { return len(d.In) == 0 }
+	isInUse := func(d *swift.DeviceView) bool { return d.Parts > 0 && !d.Dead() && d.Node.State != swift.Down }
+	switch { // the likeliest comes first
+	case selected == nil:
+	case slices.ContainsFunc(disks, isStray):
+		offer(rings.Add, "Add", "as a new disk", selected...)
+	case slices.ContainsFunc(disks, isInUse):
 		offer(rings.Drain, "Drain", "and then remove", selected...)
-		offer(rings.Remove, "Remove", "if dead or empty", selected...)
+		offer(rings.Add, "Add", "new disks, or more weight", selected...)
+	default:
+		offer(rings.Remove, "Remove", "dead or empty", selected...)
+		offer(rings.Add, "Add", "up to the full weight", selected...)
 	}
 	for _, h := range s.snap.Fleet.Hosts {
 		if h.SSH != nil && len(s.o.NodesOf(h.Name)) == 0 {
@@ -55,4 +57,21 @@ func (s *Screen) ringsMenu() tea.Cmd {
 		}
 		return nil
 	}})
+}
+
+// listSelectedMembers returns the names of the selected nodes or disks, and all their disks.
+func (s *Screen) listSelectedMembers() (names []string, disks []*swift.DeviceView) {
+	if s.onDisks() {
+		for _, d := range s.disks.Items() {
+			names = append(names, d.label)
+			disks = append(disks, d.DeviceView)
+		}
+		return names, disks
+	}
+
+	for _, n := range s.selected() {
+		names = append(names, n.Label())
+		disks = append(disks, n.Devices...)
+	}
+	return names, disks
 }

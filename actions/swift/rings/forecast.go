@@ -18,7 +18,13 @@ import (
 // checkLayout checks that what remains has enough disks, zones and room. The builder accepts too few zones.
 func (g goal) checkLayout(o *swift.Overview) (findings []actions.Finding) {
 	for _, v := range g.listRings(o) {
-		findings = append(findings, g.checkSpread(v.Ring)...)
+		for _, f := range g.checkSpread(v.Ring) {
+			if i := slices.IndexFunc(findings, func(other actions.Finding) bool { return other.Text == f.Text }); i >= 0 {
+				findings[i].Subject += "," + f.Subject
+			} else {
+				findings = append(findings, f)
+			}
+		}
 	}
 
 	if f := g.forecast(o); f.fullness >= impact.FullLimit && g.Action != Add && g.holdsReplicas(o) {
@@ -56,7 +62,8 @@ func (g goal) checkSpread(r ring.Named) []actions.Finding {
 		}
 
 		if math.Ceil(r.Replicas()/float64(len(after))) > math.Ceil(r.Replicas()/float64(len(before))) {
-			f := block(tier.noun+"s", "too few %ss left: %s would keep its %g replicas in %s; add others first", tier.noun, r.Name, r.Replicas(), human.Count(len(after), tier.noun))
+			f := block(tier.noun+"s", "too few %ss left: %g replicas would share %s; add others first", tier.noun, r.Replicas(), human.Count(len(after), tier.noun))
+			f.Subject = r.Name
 			f.Firm = tier.noun == "disk"
 			return []actions.Finding{f}
 		}
@@ -170,6 +177,8 @@ func (p *params) describe(l *swift.Outlook) []actions.Finding {
 	if p.Action != Add {
 		p.Rounds++
 		course = append(course, "removal")
+	} else if p.Replaced != nil {
+		course[0] += " at once, in place of the dead disks"
 	}
 
 	duration := "takes as long as replication needs; min_part_hours adds no wait"

@@ -1,11 +1,9 @@
 package rings
 
 import (
-	"fmt"
+	"maps"
 	"math"
-	"net"
 	"slices"
-	"strconv"
 
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -16,6 +14,9 @@ type goal struct {
 	Action string                   `json:"action"`
 	Disks  map[string][]ring.Device `json:"disks"` // by ring; with their full weight
 	Step   float64                  `json:"step"`  // in percent of that weight
+
+	// Replaced are the dead disks that an addition removes in its first round, by ring.
+	Replaced map[string][]ring.Device `json:"replaced,omitempty"`
 }
 
 func chooseLeaving(o *swift.Overview, names []string) (map[string][]ring.Device, error) {
@@ -25,15 +26,46 @@ func chooseLeaving(o *swift.Overview, names []string) (map[string][]ring.Device,
 		}
 	}
 
+	return collectDevices(o.Policies, func(d *swift.DeviceView) bool { return o.NamesDisk(names, d.ID()) }), nil
+}
+
+func collectDevices(rings []*swift.PolicyView, chosen func(*swift.DeviceView) bool) map[string][]ring.Device {
 	disks := map[string][]ring.Device{}
-	for _, v := range o.Policies {
+	for _, v := range rings {
 		for id, d := range v.At {
-			if d != nil && o.NamesDisk(names, d.ID()) {
+			if d != nil && chosen(d) {
 				disks[v.Ring.Name] = append(disks[v.Ring.Name], *v.Ring.Device(id))
 			}
 		}
 	}
-	return disks, nil
+	return disks
+}
+
+// keepPresent returns the goal without the disks that are not in its rings, and their labels.
+func (g goal) keepPresent(o *swift.Overview) (_ goal, gone []string) {
+	g.Disks = maps.Clone(g.Disks)
+	for _, v := range g.listRings(o) {
+		present := []ring.Device{} // not nil: the ring's data must still arrive
+		for _, d := range g.Disks[v.Ring.Name] {
+			if v.Ring.FindDisk(d.IP, d.Name) != nil {
+				present = append(present, d)
+			} else if label := o.LabelDisk(diskID(d)); !slices.Contains(gone, label) {
+				gone = append(gone, label)
+			}
+		}
+		g.Disks[v.Ring.Name] = present
+	}
+	return g, gone
+}
+
+func diskID(d ring.Device) string { return ring.Canonical(d.IP) + "/" + d.Name }
+
+// leaving returns the part of the goal that takes disks out.
+func (g goal) leaving() goal {
+	if g.Action == Add {
+		return goal{Action: Remove, Disks: g.Replaced}
+	}
+	return g
 }
 
 // listRings returns the rings that change.
@@ -65,9 +97,9 @@ func (g goal) findDevices(r ring.Named) (devices []*ring.Device) {
 // takesOut reports whether all disks of a node leave.
 func (g goal) takesOut(n *swift.NodeView) bool {
 	stays := func(d *swift.DeviceView) bool {
-		return !slices.ContainsFunc(g.Disks[d.In[0].Ring], func(x ring.Device) bool { return x.Name == d.Name && ring.Canonical(x.IP) == n.Name })
+		return !slices.ContainsFunc(g.leaving().Disks[d.In[0].Ring], func(x ring.Device) bool { return diskID(x) == d.ID() })
 	}
-	return g.Action != Add && !slices.ContainsFunc(n.Devices, stays)
+	return !slices.ContainsFunc(n.Devices, stays)
 }
 
 // finalWeights returns them by device ID.
@@ -79,9 +111,10 @@ func (g goal) finalWeights(r ring.Named) map[int]float64 {
 	for _, wanted := range g.Disks[r.Name] {
 		if d := r.FindDisk(wanted.IP, wanted.Name); d != nil && g.Action == Add {
 			weights[d.ID] = max(d.Weight, wanted.Weight)
-		} else if d != nil {
-			weights[d.ID] = 0
 		}
+	}
+	for _, d := range g.leaving().findDevices(r) {
+		weights[d.ID] = 0
 	}
 	return weights
 }
@@ -93,34 +126,6 @@ func (g goal) stepWeight(now, full float64) float64 {
 		return max(now, min(full, (math.Round(100*now)+step)/100))
 	}
 	return max(0, (math.Round(100*now)-step)/100)
-}
-
-// listEdits returns the builder's commands for the next step of weight.
-func (g goal) listEdits(r ring.Named) (commands [][]string) {
-	var added, weighted []string
-	for _, wanted := range g.Disks[r.Name] {
-		switch d := r.FindDisk(wanted.IP, wanted.Name); {
-		case d == nil && g.Action == Add:
-			added = append(added, formatDevice(wanted), formatWeight(g.stepWeight(0, wanted.Weight)))
-		case d != nil && g.stepWeight(d.Weight, wanted.Weight) != d.Weight:
-			weighted = append(weighted, fmt.Sprint("d", d.ID), formatWeight(g.stepWeight(d.Weight, wanted.Weight)))
-		}
-	}
-
-	if weighted != nil {
-		commands = append(commands, append([]string{"set_weight"}, weighted...))
-	}
-	if added != nil {
-		commands = append(commands, append([]string{"add"}, added...))
-	}
-	return commands
-}
-
-func formatWeight(w float64) string { return strconv.FormatFloat(w, 'f', -1, 64) }
-
-func formatDevice(d ring.Device) string {
-	return fmt.Sprintf("r%dz%d-%sR%s/%s", d.Region, d.Zone,
-		net.JoinHostPort(d.IP, strconv.Itoa(d.Port)), net.JoinHostPort(d.ReplicationIP, strconv.Itoa(d.ReplicationPort)), d.Name)
 }
 
 // nearlyFilled is the part of their share at which new disks count as added. A builder hardly ever stands still.
@@ -144,35 +149,15 @@ func (g goal) needsRebalance(v *swift.PolicyView) bool {
 	return g.Action != Remove && (g.listEdits(v.Ring) != nil || g.countOwed(v.Ring) > 0)
 }
 
-// removesNext reports whether only the removal of the disks is left.
+// removesNext reports whether the next round removes disks. That of a drain is its last.
 func (g goal) removesNext(o *swift.Overview) bool {
-	return g.Action != Add && !slices.ContainsFunc(o.Policies, g.needsRebalance) && g.listDisks(o) != nil
+	leaving := g.leaving()
+	return !slices.ContainsFunc(o.Policies, leaving.needsRebalance) && leaving.listDisks(o) != nil
 }
+
+// removesAtOnce reports whether that round waits for nothing: an earlier move may be waiting for these very disks.
+func (g goal) removesAtOnce(o *swift.Overview) bool { return g.Action != Drain && g.removesNext(o) }
 
 func (g goal) isReached(o *swift.Overview) bool {
 	return !slices.ContainsFunc(o.Policies, g.needsRebalance) && !g.removesNext(o)
-}
-
-// frozenHours is more than a builder can count, so it moves only the replicas of removed disks.
-const frozenHours = "256"
-
-// listCommands returns all of the builder's commands for a ring's next round, or nil.
-func (g goal) listCommands(o *swift.Overview, v *swift.PolicyView) [][]string {
-	rebalance := []string{"rebalance", "--force"} // saves a small change too; min_part_hours still holds
-	if format := v.Ring.File().Format; format > 1 {
-		rebalance = append(rebalance, "--format-version", strconv.Itoa(format))
-	}
-	if g.needsRebalance(v) {
-		return append(g.listEdits(v.Ring), rebalance)
-	}
-
-	leaving := g.findDevices(v.Ring)
-	if leaving == nil || !g.removesNext(o) {
-		return nil
-	}
-	remove := []string{"remove", "--yes"}
-	for _, d := range leaving {
-		remove = append(remove, fmt.Sprint("d", d.ID))
-	}
-	return [][]string{remove, {"set_min_part_hours", frozenHours}, rebalance, {"set_min_part_hours", strconv.Itoa(v.Builder.MinPartHours)}}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -53,7 +54,7 @@ func TestCommandsOfARound(t *testing.T) {
 	expectText(t, goalFor(Add, fresh).listWeights(v.Ring), "[2.19 4.38 6.57 7.28]")
 	expectText(t, goalFor(Drain, old).listCommands(o, v), "[[set_weight d2 70] [rebalance --force]]")
 	expectText(t, goalFor(Drain, old).listWeights(v.Ring), "[70 40 10 0]")
-	expectText(t, goalFor(Remove, old).listCommands(o, v), "[[remove --yes d2] [set_min_part_hours 256] [rebalance --force] [set_min_part_hours 24]]")
+	expectText(t, goalFor(Remove, old).listCommands(o, v), "[[remove --yes d2] [set_min_part_hours 256] [rebalance --force --seed 1] [set_min_part_hours 24]]")
 
 	v.Ring.Device(2).Weight = 0
 	expectText(t, goalFor(Drain, old).listCommands(o, v), "[[rebalance --force]]")
@@ -89,16 +90,33 @@ func TestAdviceNamesANodeOnlyForAllItsDisks(t *testing.T) {
 	expectText(t, nameTargets(v.At[1:3]), "[192.0.2.0/d2 192.0.2.2/d1]")
 }
 
-func TestOnlyARefusedRemovalOfDeadDisksOffersThePushByHand(t *testing.T) {
-	o, v := newOverview(t, 1, 2, 3, 4)
-	v.At[0].State = swift.Unmounted
-	because := []string{"last copies"}
-
-	expectText(t, goalFor(Remove, *v.Ring.Device(0)).explainUnsafe(o, "object", because), "push the rings yourself")
-	for _, g := range []goal{goalFor(Drain, *v.Ring.Device(0)), goalFor(Remove, *v.Ring.Device(1))} {
-		if err := g.explainUnsafe(o, "object", because); err.Error() != "object: last copies" {
-			t.Errorf("%s: got %q, want only the cause", g.Action, err)
+func TestAnAdditionReplacesOnlyTheDeadDisksThatCannotGoFirst(t *testing.T) {
+	fresh := ring.Device{Zone: 1, IP: "192.0.2.9", Name: "d1", Weight: 100}
+	for _, zone := range []int{3, 4} {
+		o, v := newOverview(t, 1, 2, 3, zone)
+		v.Builder = &ring.Builder{}
+		for _, d := range v.At {
+			d.Usage.Used = 100
 		}
+		v.At[0].State = swift.Unmounted
+
+		g := goalFor(Add, fresh)
+		if g.replaceDead(o); zone == 4 {
+			expectText(t, g.checkDead(o), "remove it first")
+			continue
+		}
+		expectText(t, g.checkDead(o), "<nil>")
+		expectText(t, g.listCommands(o, v), "/d1 100] [remove --yes d0] [set_min_part_hours 256]")
+	}
+}
+
+func TestARemovedDiskIsNotAddedAgain(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	g, gone := goalFor(Add, ring.Device{IP: "192.0.2.9", Name: "d1", Weight: 100}).keepPresent(o)
+
+	expectText(t, gone, "[192.0.2.9/d1]")
+	if !g.isReached(o) || len(g.listRings(o)) != 1 {
+		t.Errorf("got the edits %v for %d rings, want none and the ring still watched", g.listEdits(v.Ring), len(g.listRings(o)))
 	}
 }
 
@@ -142,4 +160,12 @@ func TestAChangeExcludesWorkOnlyInItsCluster(t *testing.T) {
 			t.Errorf("%s on %v: excluded is %v, want %v", c.kind, c.target, got, c.want)
 		}
 	}
+}
+
+func TestTheSlowestRingGivesTheTimeLeft(t *testing.T) {
+	move := func(perHour float64) impact.Push {
+		return impact.Push{Policy: &swift.PolicyView{}, Settling: swift.Settling{Rebalance: swift.Rebalance{Waiting: 60, PerHour: perHour}}}
+	}
+	expectText(t, describeTimeLeft([]impact.Push{move(10), move(60)}), "about 6 h left")
+	expectText(t, describeTimeLeft([]impact.Push{move(10), move(0)}), "at least 6 h left")
 }

@@ -23,6 +23,7 @@ type joiner struct {
 	cluster *swift.Cluster
 	fleet   *fleet.Fleet
 	now     *swift.Overview
+	earlier earlierRuns
 	args    actions.Args
 }
 
@@ -199,12 +200,21 @@ func (j joiner) describeDevice(r ring.Named, address, name string) (ring.Device,
 	return d, nil
 }
 
-// chooseWeight goes by the median weight per byte of the other disks. It returns 0 if a size is unknown.
+// chooseWeight prefers --weight, and then the weight that the disk had.
 func (j joiner) chooseWeight(v *swift.PolicyView, joining []ring.Device, d ring.Device) float64 {
 	if given, err := strconv.ParseFloat(j.args["weight"], 64); err == nil {
 		return given
 	}
 
+	present, _ := j.now.Policy(v.Ring.Name)
+	if earlier := j.earlier.recallWeight(v.Ring.Name, d); earlier > 0 && present.Ring.FindDisk(d.IP, d.Name) != nil {
+		return earlier
+	}
+	return weighBySize(v, joining, d)
+}
+
+// weighBySize goes by the median weight per byte of the other disks. It returns 0 if a size is unknown.
+func weighBySize(v *swift.PolicyView, joining []ring.Device, d ring.Device) float64 {
 	var perByte []float64
 	for _, peer := range v.Ring.Devices() {
 		joins := slices.ContainsFunc(joining, func(x ring.Device) bool { return x.IP == peer.IP && x.Name == peer.Name })

@@ -32,6 +32,7 @@ type site interface {
 // status is what stands between a cluster and the next round.
 type status struct {
 	overview *swift.Overview
+	reached  bool // the rings need no further round
 
 	awaited        string // "" if the data is in place
 	arrived, moved int    // partitions
@@ -46,8 +47,10 @@ const (
 	longestNap = time.Minute
 )
 
-// foreignChange is an error that no waiting mends.
-type foreignChange struct{ error }
+// lastingFault is an error that no waiting mends.
+type lastingFault struct{ error }
+
+func (f lastingFault) Unwrap() error { return f.error }
 
 // loop carries out the rounds.
 type loop struct {
@@ -74,8 +77,6 @@ func (l *loop) run(ctx context.Context) (err error) {
 		return fmt.Errorf("stopped in round %d; resume the run to finish it: %w", l.last.Number, ctx.Err())
 	case err != nil:
 		return runner.Pause{Why: err}
-	case l.last != nil:
-		l.progress.Note(actions.Notes{actions.NoteVerdict: {fmt.Sprintf("The builders, rings and proofs of %s are in %s", human.Count(l.last.Number, "round"), l.journal)}})
 	}
 	return nil
 }
@@ -154,7 +155,7 @@ func (l *loop) prepareRound(ctx context.Context) (*round, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.countRounds() < l.expected {
+	if !s.reached {
 		l.say(l.countRounds()+1, "building")
 	}
 	next, err := l.site.build(ctx, l.files, s)
@@ -166,7 +167,8 @@ func (l *loop) prepareRound(ctx context.Context) (*round, error) {
 	l.say(next.Number, "built; checking the copies that stay")
 	for began := time.Now(); ; {
 		err := cmp.Or(l.site.gate(ctx, next), ctx.Err())
-		worthWaiting := l.last != nil && !errors.Is(err, actions.ErrPaused) && time.Since(began) < l.stall
+		needsPerson := errors.Is(err, actions.ErrPaused) || errors.As(err, new(lastingFault))
+		worthWaiting := l.last != nil && !needsPerson && time.Since(began) < l.stall
 		if err == nil || !worthWaiting {
 			return next, err
 		}
@@ -202,7 +204,7 @@ func (l *loop) awaitTurn(ctx context.Context) (status, error) {
 		switch {
 		case err != nil:
 			pauseAt := sound.Add(min(faultGrace, l.stall))
-			if errors.As(err, new(foreignChange)) || l.last == nil || !time.Now().Before(pauseAt) {
+			if errors.As(err, new(lastingFault)) || l.last == nil || !time.Now().Before(pauseAt) {
 				return s, err
 			}
 			l.say(l.countRounds(), fmt.Sprintf("will pause and unlock the cluster after %s if this lasts: %v", pauseAt.Local().Format("15:04"), err))

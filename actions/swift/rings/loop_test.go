@@ -150,9 +150,10 @@ func TestTroublePausesUntilItIsMended(t *testing.T) {
 		after time.Duration
 	}{
 		"stall":        {func(m *model) { m.moveTakes = 4 * time.Hour }, 3 * time.Hour},
-		"foreign ring": {func(m *model) { m.fault = foreignChange{cause} }, 0},
+		"foreign ring": {func(m *model) { m.fault = lastingFault{cause} }, 0},
 		"dead disk":    {func(m *model) { m.fault = cause }, faultGrace},
 		"unsafe round": {func(m *model) { m.unsafe = cause }, 5 * time.Hour},
+		"too few left": {func(m *model) { m.unsafe = lastingFault{cause} }, 2 * time.Hour},
 		"half a push":  {func(m *model) { m.unreachable = cause }, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {

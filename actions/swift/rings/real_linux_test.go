@@ -1,259 +1,11 @@
 package rings
 
 import (
-	"bytes"
 	"crypto/md5"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
-
-	"ringside/backends/base/records"
-	"ringside/backends/swift/ring"
 )
-
-var (
-	realRings    = []string{"account", "container", "object", "object-1", "object-2"}
-	realPolicies = []string{"gold", "ec42", "silver2x"}
-)
-
-// trial runs the program against a real Swift of its own, in which n4 is spare.
-type trial struct {
-	*testing.T
-	dir, net, token string
-	written         atomic.Int64 // objects of each policy
-}
-
-func startTrial(t *testing.T) *trial {
-	if os.Getenv("RINGSIDE_TEST_SWIFT_RIG") == "" || os.Getenv("RINGSIDE_TEST_ALL") == "" {
-		t.Skip("takes minutes on real Swift: run .ci/swift up, and set RINGSIDE_TEST_ALL=1")
-	}
-	t.Parallel()
-	x := &trial{T: t, dir: filepath.Join(t.TempDir(), "rig")}
-	x.startRig()
-	x.run("go", "build", "-o", x.dir+"/ringside", "ringside")
-
-	x.run("sed", "-i", `s/^account_autocreate.*/&\nwrite_affinity = r1z2, r1z3/`, x.dir+"/etc/proxy/proxy-server.conf")
-	x.rig("spare", "n4")
-	x.rig("ssh")
-	var state struct{ Net string }
-	if err := json.Unmarshal([]byte(x.run("cat", x.dir+"/rig.json")), &state); err != nil {
-		t.Fatal(err)
-	}
-	x.net = state.Net
-
-	header, _ := x.request("GET", "/auth/v1.0", "", "X-Auth-User", "admin:admin", "X-Auth-Key", "admin")
-	x.token = header.Get("X-Auth-Token")
-	for _, policy := range realPolicies {
-		x.request("PUT", "/v1/AUTH_admin/"+policy, "", "X-Storage-Policy", policy)
-	}
-	for range 20 {
-		x.write()
-	}
-	return x
-}
-
-// starting keeps two rigs from choosing the same addresses.
-var starting sync.Mutex
-
-func (x *trial) startRig() {
-	starting.Lock()
-	defer starting.Unlock()
-	x.rig("up")
-	x.Cleanup(func() { x.rig("down") })
-}
-
-func (x *trial) run(program string, args ...string) string {
-	x.Helper()
-	out, err := exec.Command(program, args...).CombinedOutput()
-	if err != nil {
-		x.Fatalf("%s %q: %v: %s", program, args, err, out)
-	}
-	return string(out)
-}
-
-func (x *trial) rig(command string, args ...string) string {
-	x.Helper()
-	return x.run(os.Getenv("RINGSIDE_TEST_SWIFT_RIG"), append([]string{command, x.dir}, args...)...)
-}
-
-func (x *trial) shell(node, script string) string { return x.rig("in", node, "sh", "-ec", script) }
-
-func (x *trial) command(line string) *exec.Cmd {
-	cmd := exec.Command(x.dir+"/ringside", strings.Fields(line+" --yes --reason trial")...)
-	cmd.Dir = x.dir
-	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+x.dir+"/state", "RINGSIDE_CONFIG="+x.dir+"/ringside.yaml")
-	return cmd
-}
-
-func (x *trial) ringside(line string) (string, error) {
-	x.Logf("%s ringside %s", time.Now().Format(time.TimeOnly), line)
-	var out bytes.Buffer
-	cmd := x.command(line)
-	cmd.Stdout = io.MultiWriter(&out, x.Output())
-	cmd.Stderr = cmd.Stdout
-	err := cmd.Run()
-	return out.String(), err
-}
-
-func (x *trial) succeeds(line string) {
-	x.Helper()
-	if _, err := x.ringside(line); err != nil {
-		x.Fatalf("%s: %v", line, err)
-	}
-}
-
-func (x *trial) stops(line, cause string) {
-	x.Helper()
-	if out, err := x.ringside(line); err == nil || !strings.Contains(out, cause) {
-		x.Errorf("%s: got %v, want it to stop with %q", line, err, cause)
-	}
-}
-
-func (x *trial) refuses(line, cause string) {
-	x.Helper()
-	sums := func() string { return x.run("sh", "-c", `cd "$0"; md5sum rings/*.* etc/*/*.gz`, x.dir) }
-	before := sums()
-	if x.stops(line, cause); sums() != before {
-		x.Fatalf("%s changed a ring or a builder", line)
-	}
-}
-
-func (x *trial) lastRun() string {
-	var runs []struct{ ID string }
-	out, _ := x.command("runs list -o json").Output()
-	err := json.Unmarshal(out, &runs)
-	for _, run := range runs {
-		if shown, _ := x.command("runs show " + run.ID).Output(); bytes.Contains(shown, []byte("prove each round")) { // the list has the other trial's runs too
-			return run.ID
-		}
-	}
-	x.Fatalf("no run of ours in %s: %v", out, err)
-	return ""
-}
-
-func (x *trial) request(method, path, body string, headers ...string) (http.Header, string) {
-	request, _ := http.NewRequest(method, "http://"+x.net+".10:8080"+path, strings.NewReader(body))
-	request.Header.Set("X-Auth-Token", x.token)
-	for i := 0; i < len(headers); i += 2 {
-		request.Header.Set(headers[i], headers[i+1])
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		x.Error(err)
-		return nil, ""
-	}
-	defer response.Body.Close()
-
-	text, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode >= 300 {
-		x.Errorf("%s %s: %s, %v", method, path, response.Status, err)
-	}
-	return response.Header, string(text)
-}
-
-func objectPath(policy string, n int64) string {
-	return fmt.Sprintf("/v1/AUTH_admin/%s/o%d", policy, n)
-}
-
-func (x *trial) write() {
-	for _, policy := range realPolicies {
-		path := objectPath(policy, x.written.Load())
-		x.request("PUT", path, path)
-	}
-	x.written.Add(1)
-}
-
-func (x *trial) readAll() {
-	for n := range x.written.Load() {
-		for _, policy := range realPolicies {
-			if _, got := x.request("GET", objectPath(policy, n), ""); got != objectPath(policy, n) {
-				x.Errorf("%s holds %q", objectPath(policy, n), got)
-			}
-		}
-	}
-	x.Logf("read %d objects of each policy", x.written.Load())
-}
-
-// keepBusy writes all the time, and reads everything at the end of each round.
-func (x *trial) keepBusy() (stop func()) {
-	var stopped atomic.Bool
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		seen := map[string]bool{}
-		for tick := 0; !stopped.Load(); tick++ {
-			if time.Sleep(time.Second); tick%15 == 0 {
-				x.write()
-			}
-			rounds, _ := filepath.Glob(x.dir + "/state/ringside/rings/*/*/" + recordName)
-			for _, path := range rounds {
-				var r round
-				if records.Load(path, &r) == nil && r.Proof != "" && !seen[path] {
-					seen[path] = true
-					x.readAll()
-				}
-			}
-		}
-		if len(seen) == 0 {
-			x.Error("no round was seen to end")
-		}
-	})
-	return func() { stopped.Store(true); wg.Wait() }
-}
-
-// killInPush kills a command when the new node has the rings, and n2 and the proxy do not.
-func (x *trial) killInPush(line string) {
-	x.shell("n2", `printf '#!/bin/sh\ntouch /etc/swift/pushing; sleep 60; exit 1\n' >/etc/swift/tar; chmod +x /etc/swift/tar; mount --bind /etc/swift/tar /usr/bin/tar`)
-	defer x.shell("n2", "umount -l /usr/bin/tar")
-
-	cmd := x.command(line)
-	cmd.Stderr = x.Output()
-	if err := cmd.Start(); err != nil {
-		x.Fatal(err)
-	}
-	ended := make(chan error)
-	go func() { ended <- cmd.Wait() }()
-
-	for {
-		select {
-		case err := <-ended:
-			x.Fatalf("%s ended before its push: %v", line, err)
-		case <-time.After(50 * time.Millisecond):
-		}
-		if _, err := os.Stat(x.dir + "/etc/n2/pushing"); err == nil {
-			_ = cmd.Process.Kill()
-			<-ended
-			return
-		}
-	}
-}
-
-// expectRings checks the weight of some disks, such as "4/d1". A negative one means that the disk is gone.
-func (x *trial) expectRings(weights map[string]float64) {
-	for _, name := range realRings {
-		x.run("swift-ring-builder", x.dir+"/rings/"+name+builderSuffix, "validate")
-		file := "/" + name + ringSuffix
-		x.run("cmp", x.dir+"/rings"+file, x.dir+"/etc/proxy"+file)
-
-		r, err := ring.Load(x.dir + "/rings" + file)
-		if err != nil {
-			x.Fatal(err)
-		}
-		for disk, want := range weights {
-			if got, there := weighDisks(ring.Named{Ring: r})[x.net+"."+disk]; there != (want >= 0) || there && got != want {
-				x.Errorf("%s has %s: %v, with the weight %g; want %g", name, disk, there, got, want)
-			}
-		}
-	}
-}
 
 func TestRealNodeIsAddedAndAnotherDrained(t *testing.T) {
 	x := startTrial(t)
@@ -268,6 +20,10 @@ func TestRealNodeIsAddedAndAnotherDrained(t *testing.T) {
 
 	x.killInPush("swift rings add n4 --zone r1z4 --step 100")
 	x.readAll()
+	x.refuses("swift rings add n4", "ringside runs resume "+x.lastRun())
+	x.person = "second"
+	x.refuses("swift rings add n4", "finish its push first")
+	x.person = ""
 	x.succeeds("runs resume " + x.lastRun())
 	x.succeeds("swift rings drain n1 --step 100")
 
@@ -283,6 +39,7 @@ func TestRealNodeIsAddedAndAnotherDrained(t *testing.T) {
 func TestRealObstacles(t *testing.T) {
 	x := startTrial(t)
 	x.run("sed", "-i", `s/rings: \([^,]*\)/rings: {ssh: proxy, path: \1}/`, x.dir+"/ringside.yaml")
+	x.useSudo()
 	const add = "swift rings add n4 --zone r1z4 --step 100"
 
 	x.rig("unmount", "n4", "d1")
@@ -293,22 +50,125 @@ func TestRealObstacles(t *testing.T) {
 	x.shell("n4", "rm /srv/node/d1/big; mount -o remount,ro /srv/node/d1")
 	x.refuses(add, "n4/d1 is mounted read-only")
 	x.shell("n4", "mount -o remount,rw /srv/node/d1")
+	chownOldNodes := func(user string) {
+		for _, node := range []string{"n1", "n2", "n3"} {
+			x.shell(node, "chown -R "+user+" /srv/node")
+		}
+	}
+	chownOldNodes("swift")
+	x.refuses(add, "n4/d1 belongs to root")
+	chownOldNodes("root")
+
 	x.rig("stop", "n4", "rsync")
 	x.refuses(add, "cannot reach rsyncd")
 	x.rig("start", "n4", "rsync")
 	x.refuses("swift rings drain n1", "too few zones")
 	x.refuses("swift rings remove n1/d1", "neither dead nor seen empty")
 
-	x.rig("once", "all", "object-replicator")
+	x.shell("proxy", "mount --bind /dev/null /usr/bin/swift-ring-builder")
+	x.refuses(add, "install the package swift")
+	x.shell("proxy", "umount /usr/bin/swift-ring-builder")
+
+	builder := x.dir + "/rings/object.builder"
+	x.run("cp", builder, x.dir+"/saved")
+	for edit, cause := range map[string]string{"set_weight d0 50": "object.builder does not match", "prepare_increase_partition_power": "partition power of object"} {
+		x.run("swift-ring-builder", append([]string{builder}, strings.Fields(edit)...)...)
+		x.refuses(add, cause)
+		x.run("cp", x.dir+"/saved", builder)
+	}
+
+	x.replicateOnce()
 	x.stops(add+" --stall 1s", "no progress for")
 	paused := x.lastRun()
-	x.rig("once", "all", "object-replicator")
-	x.rig("unmount", "n2", "d1")
-	x.stops("runs resume "+paused, "ringside swift rings remove rig/n2/d1")
+	x.says("status", "paused run: add n4")
+	x.stops("runs rollback --dry-run "+paused, "only goes forward")
+	x.says("swift rings drain n1/d1 --dry-run", "waits for an earlier move")
 
+	// An old disk and a new one die while nothing has arrived.
+	x.rig("unmount", "n2", "d1")
+	x.rig("unmount", "n4", "d2")
+	const remove = "swift rings remove rig/n2/d1 rig/n4/d2"
+	x.stops("runs resume "+paused, remove)
+	x.says(remove+" --dry-run", "partitions of object-2 may be on the dead") // both primaries, so writes since the push
+	finish := x.start(remove+" --override unwritten", "first: partition")
 	x.rig("replicate")
-	x.succeeds("swift rings remove rig/n2/d1")
+	expectText(t, finish(), "proofs of 1 round")
+
+	x.says("runs resume "+paused, "removed from the rings meanwhile: n4/d2")
+	x.readAll()
+	x.expectRings(map[string]float64{"4/d1": 100, "4/d2": -1, "2/d1": -1, "2/d2": 100})
+}
+
+func TestRealPausedChange(t *testing.T) {
+	x := startTrial(t)
+	x.replicateOnce()
+	finish := x.start("swift rings add n4 --zone r1z4 --step 100 --weight 70 --ring gold", "first: partition")
+	paused := x.lastRun()
+	x.stops("swift replace n2/d1 --dry-run", "too many copies could be away")
+
+	x.rig("rebalance", "object-2")
+	expectText(t, finish(), "somebody else has changed the ring object-2")
+	x.says("status", "paused run: add n4")
+
+	x.replicateOnce()
+	x.rig("unmount", "n2", "d1")
+	finish = x.start("swift replace n2/d1 --every 2s", "disk state")
+	x.stops("runs resume "+paused, "too many copies could be away")
+	x.rig("plug", "n2", "d1")
+	x.rig("replicate")
+	finish()
+	x.succeeds("runs resume " + paused)
+
+	// A drain stalls, and is reversed.
+	for _, node := range []string{"n1", "n2", "n3", "n4"} {
+		x.rig("stop", node, "daemons")
+	}
+	x.replicateOnce()
+	x.stops("swift rings drain n4 --step 50 --stall 1s", "no progress for")
+	x.succeeds("runs dismiss " + x.lastRun())
+	x.says("swift rings add n4 --step 100 --dry-run", "weight 70")
+	x.readAll()
+}
+
+func TestRealDeadNodeOfASmallClusterIsReplaced(t *testing.T) {
+	x := startTrial(t)
+	x.replicateOnce()
+	x.rig("replicate")
+	x.killNode("n1")
+
+	x.refuses("swift rings remove n1", "too few disks")
+	x.succeeds("swift rings add n4 --zone r1z4")
+	x.readAll()
+	x.expectRings(map[string]float64{"4/d1": 100, "4/d2": 100, "1/d1": -1, "1/d2": -1})
+
+	// Two more disks take both replicas of some partitions with them.
+	for _, node := range []string{"n2", "n3"} {
+		x.rig("unmount", node, "d1")
+		x.rig("plug", node, "d3")
+	}
+	x.refuses("swift rings add n2/d3 n3/d3", "data may be lost for good")
+	x.says("swift rings add n2/d3 n3/d3 --override gone", "Given up")
+	x.expectRings(map[string]float64{"2/d3": 100, "2/d1": -1})
+}
+
+func TestRealNodeDiesInAPush(t *testing.T) {
+	x := startTrial(t)
+	x.replicateOnce()
+	x.killInPush("swift rings add n4 --zone r1z4 --step 50")
+	paused := x.lastRun()
+	x.killNode("n2")
+
+	const remove = "swift rings remove rig/n2"
+	x.stops("runs resume "+paused, remove)
+	x.person = "second"
+	finish := x.start(remove, "first: partition")
+	x.rig("replicate")
+	x.killNode("n2")
+	expectText(t, finish(), "proofs of 1 round")
+	x.readAll()
+
+	x.person = ""
 	x.succeeds("runs resume " + paused)
 	x.readAll()
-	x.expectRings(map[string]float64{"4/d1": 100, "2/d1": -1, "2/d2": 100})
+	x.expectRings(map[string]float64{"4/d1": 100, "2/d1": -1, "2/d2": -1})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -37,26 +38,60 @@ func refuse(key string, err error) []actions.Finding {
 	return []actions.Finding{f}
 }
 
-// review returns the findings of a new plan, and notes in p what the run needs of them.
-func (p *params) review(ctx context.Context, c *swift.Cluster, l *swift.Outlook) []actions.Finding {
-	findings := slices.Concat(refuse("builders", p.checkBuilders(l.Now)), refuse("deployed", checkDeployed(l.Now)),
-		refuse("dead", p.checkDead(l.Now)), p.checkDestinations(l), p.checkLayout(l.After))
-	if p.Action == Remove {
-		findings = append(findings, refuse("in-use", p.checkRemovable(l.After))...)
-		if dead := slices.DeleteFunc(p.listDisks(l.After), func(d *swift.DeviceView) bool { return !isDead(d) }); len(dead) > 0 {
-			findings = append(findings, actions.NewFinding("rings/given-up", actions.Warn, "", "gives up the copies on "+labelDisks(dead)+"; Swift makes new ones from the others"))
-		}
+func hasRefusal(findings []actions.Finding) bool {
+	return slices.ContainsFunc(findings, func(f actions.Finding) bool { return f.Firm })
+}
+
+// review returns the findings of a new plan, and notes in the params what the run needs of them. The
+// slower checks come later, and only if nothing is refused so far.
+func (s *liveSite) review(ctx context.Context, l *swift.Outlook) []actions.Finding {
+	findings := slices.Concat(refuse("builders", s.checkBuilders(l.Now)), refuse("deployed", checkDeployed(l.Now)),
+		refuse("dead", s.checkDead(l.Now)), s.checkDestinations(l), s.checkLayout(l.After))
+	if s.Action == Remove {
+		findings = append(findings, refuse("in-use", s.checkRemovable(l.After))...)
 	}
-	if !slices.ContainsFunc(findings, func(f actions.Finding) bool { return f.Firm }) {
-		findings = slices.Concat(findings, refuse("tool", c.FindBuilder(ctx)), p.checkRsync(ctx, c, l), p.checkDelivery(ctx, c, l), p.describe(l))
+	if hasRefusal(findings) {
+		return findings
+	}
+
+	findings = slices.Concat(findings, refuse("tool", s.cluster.FindBuilder(ctx)), s.checkRsync(ctx, s.cluster, l), s.checkDelivery(ctx, s.cluster, l), s.describe(l))
+	switch {
+	case hasRefusal(findings), actions.WantsOnlyBlocks(ctx): // the gate reads the copies again
+		return findings
+	case s.removesAtOnce(l.Now):
+		findings = append(findings, s.reviewRemoval(ctx, l.Now)...)
+	default:
+		findings = append(findings, s.describeFirstWait(ctx)...)
 	}
 
 	for _, f := range findings {
 		if f.Level == actions.Block {
-			p.Overridden = append(p.Overridden, f.ID())
+			s.Overridden = append(s.Overridden, f.ID())
 		}
 	}
 	return findings
+}
+
+// firstReading is how long a plan looks for an earlier move. The run continues that reading.
+const firstReading = 10 * time.Second
+
+// describeFirstWait does not run the builder, which takes minutes for a large ring.
+func (s *liveSite) describeFirstWait(ctx context.Context) []actions.Finding {
+	o, err := s.readData(ctx, swift.Question{Depth: swift.Fresh, Patience: firstReading})
+	if err != nil {
+		return refuse("copies", err)
+	}
+
+	st := status{overview: o}
+	s.judgeArrival(&st)
+	s.awaitReplication(&st)
+	switch {
+	case st.arrived < st.moved:
+		return []actions.Finding{note("waits", "the first round waits for an earlier move: %s", st.awaited)}
+	case st.awaited != "":
+		return []actions.Finding{note("waits", "the first round waits: %s", st.awaited)}
+	}
+	return nil
 }
 
 func (g goal) checkBuilders(o *swift.Overview) error {
@@ -74,7 +109,7 @@ func (g goal) checkBuilders(o *swift.Overview) error {
 		case v.Composite:
 			return fmt.Errorf("%s is a composite ring: change its components with swift-ring-builder", name)
 		case v.Builder == nil:
-			return fmt.Errorf("%s has no %s.builder: set the cluster's rings to the directory of the builders", o.Rings.From, name)
+			return fmt.Errorf("%s has no %s.builder: set the cluster's rings to the directory of the builders; a composite ring cannot be changed", o.Rings.From, name)
 		case v.Ring.NextPartPower() > 0 || v.Builder.NextPartPower > 0:
 			return fmt.Errorf("the partition power of %s is changing: finish that first", name)
 		case v.Builder.Hints(v.Ring.Ring, o.Now).Obsolete:
@@ -101,10 +136,6 @@ func checkDeployed(o *swift.Overview) error {
 	return nil
 }
 
-func isDead(d *swift.DeviceView) bool { return d.Dead() || d.Node.State == swift.Down }
-
-func isEmpty(d *swift.DeviceView) bool { return d.Parts == 0 && d.RemainsKnown && len(d.Remains) == 0 }
-
 func labelDisks(disks []*swift.DeviceView) string {
 	var labels []string
 	for _, d := range disks {
@@ -113,67 +144,13 @@ func labelDisks(disks []*swift.DeviceView) string {
 	return human.Few(labels, 4)
 }
 
-// nameTargets names a node instead of its disks if all of them are meant. A node may have ninety.
-func nameTargets(disks []*swift.DeviceView) (names []string) {
-	isLeftOut := func(d *swift.DeviceView) bool { return !slices.Contains(disks, d) }
-	for _, d := range disks {
-		name := d.Label()
-		if len(d.Node.Devices) > 1 && !slices.ContainsFunc(d.Node.Devices, isLeftOut) {
-			name = d.Node.Label()
-		}
-		if !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-func adviseOn(action string, o *swift.Overview, disks []*swift.DeviceView) *advice.Advice {
-	var targets []fleet.Target
-	for _, name := range nameTargets(disks) {
-		targets = append(targets, fleet.Target{Kind: fleet.KindDevice, Scope: o.Cluster.Name, Name: name, Site: o.Cluster.Site, Environment: o.Cluster.Environment})
-	}
-	return advice.Action(action, targets...)
-}
-
-// checkDead fails for dead disks that stay: the builder would move replicas onto them, and drained disks would never empty.
-func (g goal) checkDead(o *swift.Overview) error {
-	own := g.listDisks(o)
-	var dead []*swift.DeviceView
-	for _, d := range o.Devices {
-		matters := slices.ContainsFunc(d.In, func(m swift.Member) bool { return g.Disks[m.Ring] != nil && (m.Weight > 0 || m.Parts > 0) })
-		if slices.Contains(own, d) {
-			matters = g.Action != Remove
-		}
-		if matters && isDead(d) {
-			dead = append(dead, d)
-		}
-	}
-
-	switch {
-	case dead == nil:
-		return nil
-	case g.Action == Remove:
-		return advice.Errorf("data would move to the dead %s: bring it back, or remove it too: %s", labelDisks(dead), adviseOn(Remove, o, append(own, dead...)))
-	}
-	return advice.Errorf("data cannot move to or from the dead %s: bring it back, or remove it first: %s", labelDisks(dead), adviseOn(Remove, o, dead))
-}
-
-func (g goal) checkRemovable(o *swift.Overview) error {
-	inUse := slices.DeleteFunc(g.listDisks(o), func(d *swift.DeviceView) bool { return isEmpty(d) || g.Action == Remove && isDead(d) })
-	if len(inUse) > 0 {
-		return advice.Errorf("neither dead nor seen empty: %s; move the data off first: %s", labelDisks(inUse), adviseOn(Drain, o, inUse))
-	}
-	return nil
-}
-
 // checkDestinations looks at the disks that are meant to gain data. Each round's gate looks at those that do.
 func (g goal) checkDestinations(l *swift.Outlook) (findings []actions.Finding) {
 	own := g.listDisks(l.After)
 	sendsData := g.Action != Add && g.holdsReplicas(l.After)
 
 	for _, d := range l.After.Devices {
-		isNew := !slices.ContainsFunc(l.Now.Devices, func(old *swift.DeviceView) bool { return old.ID() == d.ID() })
+		isNew := !hasDisk(l.Now, d)
 		gains := sendsData && slices.ContainsFunc(d.In, func(m swift.Member) bool { return g.Disks[m.Ring] != nil && m.Weight > 0 })
 		if slices.Contains(own, d) {
 			gains = g.Action == Add

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"path/filepath"
 	"slices"
@@ -15,7 +16,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -47,7 +47,12 @@ type params struct {
 	Rounds     int           `json:"rounds"`
 	Stall      time.Duration `json:"stall"`
 	Overridden []string      `json:"overridden"` // the IDs of the plan's blocks
+
+	// AcceptedLoss counts, by ring, the partitions whose last copies may be on the dead disks that leave.
+	AcceptedLoss map[string]int `json:"accepted_loss,omitempty"`
 }
+
+const whyForwardOnly = "older rings would hide what was written since"
 
 // Actions returns add, drain and remove.
 func Actions(w World) []actions.Action {
@@ -75,6 +80,7 @@ func Actions(w World) []actions.Action {
 		a := &all[i]
 		a.Takes = fleet.KindDevice
 		a.Many, a.Local = true, true
+		a.ForwardOnly = whyForwardOnly
 		a.Rebuild = w.rebuild
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return w.build(ctx, env, *a, targets, args)
@@ -96,54 +102,6 @@ func usagef(format string, args ...any) error {
 	return &actions.ArgumentError{Err: fmt.Errorf(format, args...)}
 }
 
-const planLimit = 5 * time.Minute
-
-// build does not run the builder, which takes minutes for a large ring.
-func (w World) build(ctx context.Context, env *actions.Env, a actions.Action, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, planLimit)
-	defer cancel()
-
-	c, ok := w.Cluster(targets[0].Scope)
-	switch {
-	case !ok || slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Scope != targets[0].Scope }):
-		return nil, usagef("name nodes or disks of one cluster")
-	case c.Spec().NodesBy == "port":
-		return nil, usagef("%s has nodes_by: port; change its rings with swift-ring-builder", c.Spec().Name)
-	}
-	var names []string
-	for _, t := range targets {
-		names = append(names, t.Name)
-	}
-
-	p := params{goal: goal{Action: a.ID}, ID: actions.NewID(env.Now()), Cluster: impact.ClusterTarget(c.Spec()),
-		Title: fmt.Sprintf("%s %s in the rings of %s", a.Verb, human.Few(names, 4), c.Spec().Name)}
-	p.Step, _ = strconv.ParseFloat(args["step"], 64) // remove has none
-	p.Stall, _ = human.ParseSpan(args["stall"])
-
-	outlook, err := c.Survey(ctx, nil)
-	if err != nil {
-		return nil, err
-	}
-	if a.ID == Add {
-		p.Disks, outlook, err = joiner{c, env.Fleet, outlook.Now, args}.chooseDisks(ctx, names)
-	} else {
-		p.Disks, err = chooseLeaving(outlook.Now, names)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if p.isReached(outlook.Now) {
-		return nil, fmt.Errorf("%w: the rings have %s already", actions.ErrNothingToDo, human.Few(names, 4))
-	}
-
-	findings := p.review(ctx, c, outlook)
-	plan, err := w.plan(env, c, p)
-	if err == nil {
-		plan.Findings = findings
-	}
-	return plan, err
-}
-
 func (w World) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 	var p params
 	if err := json.Unmarshal(raw, &p); err != nil {
@@ -159,18 +117,34 @@ func (w World) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage)
 // plan has one step, since only the builder knows how many rounds it takes.
 func (w World) plan(env *actions.Env, c *swift.Cluster, p params) (*actions.Plan, error) {
 	step := actions.Step{Key: "rounds", Target: p.Cluster, Name: "build, push and prove each round", Detached: true, Timeout: 365 * 24 * time.Hour,
-		Final:   "older rings would hide what was written since",
+		Final:   whyForwardOnly,
 		Effects: actions.Changes.On(p.Cluster),
 		Done:    func(context.Context) (bool, error) { return false, nil },
 		Do: func(ctx context.Context, progress actions.Progress) error {
-			if w.StateDir() == "" {
-				return actions.NothingDone(errors.New("there is no state directory to keep the rounds in"))
-			}
-			l := loop{site: &liveSite{env, c, p}, journal: journal(filepath.Join(w.StateDir(), "rings", filepath.Base(p.ID))),
-				progress: progress, stall: p.Stall, expected: p.Rounds}
-			return l.run(ctx)
+			return w.carryOut(ctx, &liveSite{env: env, cluster: c, params: p}, progress)
 		}}
 
 	raw, err := json.Marshal(p)
 	return &actions.Plan{Kind: p.Action, Title: p.Title, Params: raw, Targets: []fleet.Target{p.Cluster}, Steps: []actions.Step{step}}, err
+}
+
+func (w World) carryOut(ctx context.Context, s *liveSite, progress actions.Progress) error {
+	if w.StateDir() == "" {
+		return actions.NothingDone(errors.New("there is no state directory to keep the rounds in"))
+	}
+	l := loop{site: s, journal: journal(filepath.Join(w.StateDir(), "rings", filepath.Base(s.ID))), progress: progress, stall: s.Stall, expected: s.Rounds}
+	if err := l.run(ctx); err != nil || l.last == nil {
+		return err
+	}
+
+	var verdict []string
+	if s.dropped != nil {
+		verdict = append(verdict, "Not added, because removed from the rings meanwhile: "+human.Few(s.dropped, 4))
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.AcceptedLoss)) {
+		verdict = append(verdict, fmt.Sprintf("Given up: what only the dead disks had of %s of %s", human.Count(s.AcceptedLoss[name], "partition"), name))
+	}
+	verdict = append(verdict, fmt.Sprintf("The builders, rings and proofs of %s are in %s", human.Count(l.last.Number, "round"), l.journal))
+	progress.Note(actions.Notes{actions.NoteVerdict: verdict})
+	return nil
 }

@@ -1,0 +1,108 @@
+package rings
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/base/human"
+	"ringside/backends/swift"
+)
+
+func (s *liveSite) gate(ctx context.Context, r *round) error {
+	outlook, err := s.readOutlook(ctx, r)
+	if err != nil {
+		return err
+	}
+	destinations := outlook
+	isNew := func(d *swift.DeviceView) bool { return !hasDisk(outlook.Now, d) }
+	if slices.ContainsFunc(outlook.After.Devices, isNew) { // only a survey says whether new disks are empty
+		if destinations, err = s.cluster.Survey(ctx, s.Disks); err != nil {
+			return err
+		}
+	}
+
+	if err := cmp.Or(checkUnchanged(outlook.Now, r.Old), s.recheckPlan(outlook.Now, destinations), s.checkCopies(outlook, r)); err != nil {
+		return err
+	}
+	if r.To, err = s.cluster.ListRecipients(outlook, s.takesOut); err != nil {
+		return err
+	}
+	if err := s.cluster.CheckShipment(ctx, r.Shipment); err != nil {
+		return err
+	}
+	return actions.Admit(ctx) // somebody may have placed a hold since the last round
+}
+
+func hasDisk(o *swift.Overview, d *swift.DeviceView) bool {
+	return slices.ContainsFunc(o.Devices, func(other *swift.DeviceView) bool { return other.ID() == d.ID() })
+}
+
+func (s *liveSite) readOutlook(ctx context.Context, r *round) (*swift.Outlook, error) {
+	rings, err := parseRings(r.New, r.Rings)
+	if err != nil {
+		return nil, err
+	}
+
+	var proposals []swift.Proposal
+	for _, name := range r.Rings {
+		proposals = append(proposals, swift.Proposal{Name: name, Ring: rings[name]})
+	}
+	return s.cluster.ReadOutlook(ctx, proposals, nil)
+}
+
+// recheckPlan fails for whatever would block a new plan, unless it was overridden in this one.
+func (p params) recheckPlan(o *swift.Overview, destinations *swift.Outlook) error {
+	if err := p.checkDead(o); err != nil {
+		return err
+	}
+	if p.removesNext(o) {
+		if err := p.leaving().checkRemovable(o); err != nil {
+			return err
+		}
+	}
+
+	if p.Action == Add { // the layout includes the new disks
+		o = destinations.After
+	}
+	if err := p.findBlock(p.checkLayout(o)); err != nil {
+		return lastingFault{err} // adding disks needs the cluster's lock
+	}
+	return p.findBlock(p.checkDestinations(destinations))
+}
+
+func (p params) findBlock(blocks []actions.Finding) error {
+	for _, f := range blocks {
+		if f.Firm || !slices.Contains(p.Overridden, f.ID()) {
+			return errors.New(f.Line())
+		}
+	}
+	return nil
+}
+
+// checkCopies judges a round as "swift diff --cluster" does, apart from the loss that was accepted.
+func (p params) checkCopies(l *swift.Outlook, r *round) error {
+	for _, name := range r.Rings {
+		v, _ := l.Now.Policy(name)
+		effect := l.EffectOn(v)
+		if p.removesAtOnce(l.Now) {
+			if lost := p.countLost(l.Now, v, effect); lost > p.AcceptedLoss[name] {
+				return fmt.Errorf("%s: the dead disks may have the last copies of %s, which the plan did not show; bring them back, or plan it again on the command line", name, human.Count(lost, "partition"))
+			}
+			effect.Abandoned = 0
+		}
+
+		switch push := impact.JudgeEffect(l, v, effect); {
+		case push.Safe != impact.Yes:
+			return fmt.Errorf("%s: %s", name, strings.Join(push.Because, "; "))
+		case !push.Seen:
+			return fmt.Errorf("%s: the disks must be read over SSH: %s", name, push.Unread)
+		}
+	}
+	return nil
+}
