@@ -63,9 +63,12 @@ func (n neighbourhood) judge(how interruption, c *docker.Container) (found []act
 
 	if users := n.namesOf(needing.Declared, func(o *docker.Container) []string { return []string{o.Service} }); users != nil {
 		who := fmt.Sprintf("%s is needed by %s in project %s", c.Service, strings.Join(users, ", "), c.Project)
-		if replicas > 0 {
+		switch {
+		case replicas > 0:
 			tell("dependents", actions.Note, fmt.Sprintf("%s; still running after this: %d", who, replicas), users)
-		} else {
+		case how.alone:
+			tell("dependents", actions.Note, fmt.Sprintf("%s, which may fail while this container %s", who, what), users)
+		default:
 			tell("dependents", actions.Warn, fmt.Sprintf("%s, which stays up while this container %s: include it, or expect errors", who, what), users)
 		}
 	}
