@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
@@ -85,6 +86,11 @@ func FindEngine(w World, name string) (*docker.Engine, error) {
 	return e, nil
 }
 
+// MountsAny reports whether a container mounts one of the volumes.
+func MountsAny(c *docker.Container, volumes ...string) bool {
+	return slices.ContainsFunc(c.Storage, func(m docker.Storage) bool { return slices.Contains(volumes, m.Volume) })
+}
+
 // IsOutsideRelease reports whether a part of the Compose file is neither the web role nor deployed with it.
 func IsOutsideRelease(s fleet.Service, part string) bool {
 	role, declared := s.Role(part)
@@ -118,14 +124,12 @@ func FindLongLived(ctx context.Context, w World, st impact.Service, part string)
 // ErrNoPart means that no engine has a container of a part.
 var ErrNoPart = errors.New("no container of")
 
-// LockedBy returns the run of a kind that has locked the service, alive or not, or "".
-func (e Estate) LockedBy(kind string) string {
-	for _, on := range e.Engines {
-		if c := on.Picture.Named(Lock{Service: e.Service}.name()); c != nil && c.Labels[lockKind] == kind {
-			return c.Labels[fleet.LabelRun]
-		}
+// UnfinishedRestore blocks a plan that would use the data that a restore has left halfway.
+func (t *Tell) UnfinishedRestore(s fleet.Service, h record.History) {
+	if h.Restore.Unfinished {
+		t.Add("restore/unfinished", actions.Block, s.Name, "its data may be incomplete: the restore in run %s has not finished. "+
+			"Roll that back, or restore again. If the data is right, make a backup with --override", h.Restore.Run)
 	}
-	return ""
 }
 
 // DescribeBackup returns the age of a service's last backup, or "none".

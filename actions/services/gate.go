@@ -105,7 +105,7 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 		}
 		for _, c := range list {
 			if before, seen := restarts[c.ID]; seen && c.Restarts > before {
-				return &endedError{fmt.Sprintf("%s/%s exited and was restarted%s", name, c.Name, lastWords(ctx, e, c.ID))}
+				return &endedError{fmt.Sprintf("%s/%s exited and was restarted%s", name, c.Name, LastWords(ctx, e, c.ID))}
 			}
 			restarts[c.ID] = c.Restarts
 		}
@@ -116,7 +116,7 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 			return strings.Compare(a.Labels[fleet.LabelRun], b.Labels[fleet.LabelRun])
 		})
 		if c.State == docker.Exited || c.State == docker.Dead {
-			return &endedError{fmt.Sprintf("%s/%s exited with code %d%s", name, c.Name, c.ExitCode, lastWords(ctx, e, c.ID))}
+			return &endedError{fmt.Sprintf("%s/%s exited with code %d%s", name, c.Name, c.ExitCode, LastWords(ctx, e, c.ID))}
 		}
 	}
 	return nil
@@ -261,9 +261,9 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 		case err != nil:
 			why = err.Error()
 		case c.State == docker.Exited || c.State == docker.Dead || c.State == docker.Restarting && c.Restarts > first.Restarts:
-			return fmt.Errorf("%s exited with code %d%s", name, c.ExitCode, lastWords(ctx, e, name))
+			return fmt.Errorf("%s exited with code %d%s", name, c.ExitCode, LastWords(ctx, e, name))
 		case c.Restarts > first.Restarts:
-			return fmt.Errorf("%s exited and was restarted%s", name, lastWords(ctx, e, name))
+			return fmt.Errorf("%s exited and was restarted%s", name, LastWords(ctx, e, name))
 		case c.State == docker.Restarting:
 			why, more = fmt.Sprintf("it exited with code %d and is restarting", c.ExitCode), true
 		case c.State != docker.Running:
@@ -286,7 +286,7 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 		}
 		if !retry.Rest(ctx, gatePace, nil) {
 			if more {
-				why += probeSaid(ctx, e, name) + lastWords(ctx, e, name)
+				why += probeSaid(ctx, e, name) + LastWords(ctx, e, name)
 			}
 			return fmt.Errorf("%s is not healthy after %s: %s%s", name, human.Span(within), why, slowStart)
 		}
@@ -300,8 +300,8 @@ const (
 	steadyAgain = 10 * time.Second
 )
 
-// lastWords returns the last lines of a container's log.
-func lastWords(ctx context.Context, e *docker.Engine, name string) string {
+// LastWords returns the last lines of a container's log.
+func LastWords(ctx context.Context, e *docker.Engine, name string) string {
 	const lines = 4
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
 	defer cancel()

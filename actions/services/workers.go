@@ -397,7 +397,7 @@ func (t Workers) Failing(ctx context.Context, first map[string]*docker.Container
 			why += probeSaid(ctx, m.engine, m.ID) + "; if the image's check is meant for the web role, give this one its own healthcheck"
 		}
 		if why != "" {
-			return fmt.Errorf("the %s %s %s%s", m.Kind(), m, why, lastWords(ctx, m.engine, m.ID))
+			return fmt.Errorf("the %s %s %s%s", m.Kind(), m, why, LastWords(ctx, m.engine, m.ID))
 		}
 	}
 	return nil

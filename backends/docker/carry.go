@@ -128,7 +128,7 @@ func (s *Spec) Inherit(volumes map[string]string, declared []string) {
 
 // serverFiles names a file in the data directory of each database that allows only one process.
 var serverFiles = map[string]string{
-	"PG_VERSION": "PostgreSQL", "ibdata1": "MySQL", "WiredTiger": "MongoDB", "dump.rdb": "Redis", "appendonlydir": "Redis",
+	"PG_VERSION": "PostgreSQL", "ibdata1": "MySQL or MariaDB", "WiredTiger": "MongoDB", "dump.rdb": "Redis", "appendonlydir": "Redis",
 }
 
 // ServerDatabaseAt returns the database server whose data directory is at a path of a container, or "".

@@ -53,7 +53,7 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "auto_retire", shape: &shape{kind: kindBool, doc: "Whether ringside serve retires the old colour once \"hold\" is over."}},
 	{name: "hold", shape: span("How long to keep the old colour running for rollback. Default: 30m.")},
 	{name: "assets", shape: &shape{kind: kindText, max: 4096, doc: "Directory of hashed assets in the image. Each colour gets the files that only the other has."}},
-	{name: "keep_images", shape: &shape{kind: kindNumber, min: 2, max: 100, doc: "A deploy removes the images of all but this many releases. Default: all stay."}},
+	{name: "keep_images", shape: &shape{kind: kindNumber, min: 2, max: 50, doc: "A deploy removes the images of all but this many releases. The last four still have containers, so theirs stay. Default: all stay."}},
 	{name: "log_limit_mb", shape: &shape{kind: kindNumber, min: 2, max: 1e6, doc: "Megabytes of log for each new container that has no logging: in the Compose file. It gets the driver json-file."}},
 	{name: "backups", shape: &shape{kind: kindObject, doc: "Backups of the service's databases and volumes.", fields: []field{
 		{name: "directory", shape: &shape{kind: kindText, max: 4096, doc: "Where they go on this machine. Default: ~/ringside-backups."}},

@@ -37,6 +37,7 @@ type saving struct {
 	Project string `json:"project,omitempty"` // Compose's, if no deploy has recorded it
 	Dir     string `json:"dir"`
 	Verify  bool   `json:"verify,omitempty"`
+	Despite string `json:"despite,omitempty"` // the run of an unfinished restore, whose data an override has accepted
 }
 
 // ProjectFinder returns the Compose project of a service whose record names none, as before its adoption.
@@ -59,6 +60,7 @@ func Actions(w services.World, findProject ProjectFinder) []actions.Action {
 			{Name: "backup", Required: true, More: listBackups, Help: "the backup's directory"},
 			{Name: "from", Help: "accept a backup of this other service, or of another environment"},
 			{Name: "without-saving", Flag: true, Default: "false", Help: "do not save the present data; needs --override"},
+			{Name: "without-verifying", Flag: true, Default: "false", Help: "do not first try its databases in throwaway containers"},
 		},
 		Why: services.Always, Build: services.Building(w, buildRestore), Rebuild: services.Rebuilding(w, restoring.plan),
 	}}
@@ -122,6 +124,10 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 	}
 
 	var t services.Tell
+	t.UnfinishedRestore(s, found.History)
+	if found.History.Restore.Unfinished {
+		p.Despite = found.History.Restore.Run
+	}
 	t.Add("backup/sources", actions.Note, s.Name, "saves %s in %s", describeSources(found.sources), p.Dir)
 	for _, text := range found.leftOut {
 		t.Add("backup/left-out", actions.Note, s.Name, "leaves out %s", text)
@@ -138,7 +144,7 @@ func describeLeftOut(leftOut []string) (lines []string) {
 
 func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
 	s.Compose.Project = cmp.Or(p.Project, s.Compose.Project)
-	save := Step(env, w, s, p.Dir)
+	save := p.saveStep(copier{w, env, s})
 	save.Target = dataOf(s)
 	steps := []actions.Step{save}
 	if p.Verify {
@@ -155,29 +161,47 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 
 // Step returns the step that saves whatever data the service has when it runs. A rollback keeps the backup.
 func Step(env *actions.Env, w services.World, s fleet.Service, dir string) actions.Step {
-	return services.Stays(actions.Step{Key: "backup", Target: s.Target(), Name: "back up " + s.Name, Timeout: copyLimit,
-		Done: func(context.Context) (bool, error) { return exists(dir), nil },
+	return saving{Dir: dir}.saveStep(copier{w, env, s})
+}
+
+func (p saving) saveStep(c copier) actions.Step {
+	return services.Stays(actions.Step{Key: "backup", Target: c.service.Target(), Name: "back up " + c.service.Name, Timeout: copyLimit,
+		Done: func(context.Context) (bool, error) { return exists(p.Dir), nil },
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			found, err := takeSurvey(ctx, w, s)
-			if err == nil && found.sources == nil {
-				err = errors.New("it has no database or named volume that can be saved")
-			}
-			if err != nil {
-				return actions.NothingDone(err)
-			}
-			if run := found.LockedBy(RestoreID); run != "" {
-				return actions.NothingDone(fmt.Errorf("its data is incomplete until the restore in run %s has finished, or is rolled back", run))
-			}
-
-			m, err := copier{w, env, s}.save(ctx, pr, found, dir)
-			if err != nil {
+			if err := p.saveAndRecord(ctx, pr, c); err != nil {
 				return actions.NothingDone(fmt.Errorf("no backup was made: %w", err))
-			}
-
-			pr.Note(actions.Notes{actions.NoteVerdict: append([]string{"Backup: " + dir}, describeLeftOut(m.LeftOut)...)})
-			if err := services.Amend(ctx, found.Engines[0].Engine, s.Name, func(h *record.History) { h.BackedUp = m.Began }); err != nil {
-				pr.Log("warning: the service's page will not show this backup: %v", err)
 			}
 			return nil
 		}})
+}
+
+func (p saving) saveAndRecord(ctx context.Context, pr actions.Progress, c copier) error {
+	found, err := takeSurvey(ctx, c.world, c.service)
+	if err != nil {
+		return err
+	}
+	if found.sources == nil {
+		return errors.New("it has no database or named volume that can be saved")
+	}
+	if restore := found.History.Restore; restore.Unfinished && restore.Run != p.Despite {
+		return fmt.Errorf("its data may be incomplete: the restore in run %s has not finished", restore.Run)
+	}
+
+	m, err := c.save(ctx, pr, found, p.Dir)
+	if err != nil {
+		return err
+	}
+	pr.Note(actions.Notes{actions.NoteVerdict: append([]string{"Backup: " + p.Dir}, describeLeftOut(m.LeftOut)...)})
+
+	err = c.amendRecord(ctx, func(h *record.History) {
+		h.BackedUp = m.Began
+		h.Unsaved = found.findUnsaved(m)
+		if h.Restore.Run == p.Despite {
+			h.Restore = record.Restore{Run: p.Despite}
+		}
+	})
+	if err != nil {
+		pr.Log("warning: the service's page will not show this backup: %v", err)
+	}
+	return nil
 }

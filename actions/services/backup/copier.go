@@ -17,6 +17,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -55,11 +56,24 @@ func (c copier) save(ctx context.Context, pr actions.Progress, found *survey, di
 
 		pr.Detail("%s: %s", source, human.Size(d.meter.done-before))
 		m.Items = append(m.Items, it)
-		for _, file := range it.Without {
-			m.LeftOut = append(m.LeftOut, fmt.Sprintf("the database %s, which cannot be copied while %s runs", sanitize.Line(it.Path+strings.TrimPrefix(file, volumeDir)), it.Part))
-		}
+		m.LeftOut = append(m.LeftOut, it.describeOmissions()...)
+	}
+
+	if err := c.checkNoRestoreSince(ctx, found); err != nil {
+		return m, err
 	}
 	return m, d.finish(m, dir)
+}
+
+func (it Item) describeOmissions() (texts []string) {
+	for _, name := range it.Without {
+		text := fmt.Sprintf("the database %s, which cannot be copied while %s runs", it.Path+strings.TrimPrefix(name, volumeDir), it.Part)
+		if it.isServer() {
+			text = fmt.Sprintf("the database %s in %s, which needs root's password in the container's variables", name, it.Part)
+		}
+		texts = append(texts, sanitize.Line(text))
+	}
+	return texts
 }
 
 func (c copier) fileName(s Source, name string) string {
@@ -72,6 +86,9 @@ func (c copier) fileName(s Source, name string) string {
 func (c copier) saveServer(ctx context.Context, e *docker.Engine, d *draft, it *Item) (err error) {
 	server := dump.Server{Engine: e, Container: it.Container, Kind: it.Kind}
 	if it.Catalog, err = server.List(ctx); err != nil {
+		return err
+	}
+	if it.Without, err = server.FindHidden(ctx, it.Catalog); err != nil {
 		return err
 	}
 
@@ -131,9 +148,8 @@ func loadServer(ctx context.Context, pr actions.Progress, from *folder, it Item,
 	}
 
 	for _, database := range present.Databases {
-		isSaved := slices.ContainsFunc(it.Catalog.Databases, func(d dump.Database) bool { return d.Name == database.Name })
 		isRenamed := database.Name == present.Main && it.Catalog.HasOtherMain(present)
-		if !isSaved && !isRenamed {
+		if !it.Catalog.Has(database.Name) && !isRenamed {
 			pr.Log("the database %s is not in the backup, and stays as it is", database.Name)
 		}
 	}
@@ -170,20 +186,31 @@ func (c copier) verify(ctx context.Context, pr actions.Progress, dir string) err
 	}
 
 	for _, it := range from.Items {
-		verify := c.verifyVolume
-		if it.isServer() {
-			verify = c.verifyServer
-		}
-		e, err := services.FindEngine(c.world, it.Engine)
-		if err == nil {
-			err = verify(ctx, pr, e, from, it)
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", it.Source, err)
+		if err := c.verifyItem(ctx, pr, from, it); err != nil {
+			return err
 		}
 	}
 	return nil
 }
+
+func (c copier) verifyItem(ctx context.Context, pr actions.Progress, from *folder, it Item) error {
+	e, err := services.FindEngine(c.world, it.Engine)
+	if err != nil {
+		return err
+	}
+
+	verify := c.verifyVolume
+	if it.isServer() {
+		verify = c.verifyServer
+	}
+	if err := verify(ctx, pr, e, from, it); err != nil {
+		return fmt.Errorf("%s: %w", it.Source, err)
+	}
+	return nil
+}
+
+// settingsPath matches where a server's image looks for configuration, secrets and scripts that set it up.
+var settingsPath = lazyregexp.New(`^/(etc/|run/secrets(/|$)|docker-entrypoint-initdb\.d(/|$))`)
 
 func (c copier) verifyServer(ctx context.Context, pr actions.Progress, e *docker.Engine, from *folder, it Item) error {
 	live, err := e.Get(ctx, it.Container)
@@ -195,15 +222,14 @@ func (c copier) verifyServer(ctx context.Context, pr actions.Progress, e *docker
 		return err
 	}
 
-	// It gets the server's settings and secrets, but none of its volumes.
+	// It gets the server's settings and secrets, but none of its data.
 	spec := docker.Spec{Config: original.Settings().Config}
 	spec.Config.Image = live.ImageID
 	spec.Config.Labels = nil
 	spec.Host.ShmSize = original.Settings().Host.ShmSize
 	for _, m := range live.Storage {
-		isSetting := !m.Written || strings.HasPrefix(m.Path, "/etc/")
-		if m.OnHost != "" && isSetting {
-			spec.Host.Binds = append(spec.Host.Binds, m.OnHost+":"+m.Path+":ro")
+		if !m.Written || settingsPath.MatchString(m.Path) {
+			spec.Host.Binds = append(spec.Host.Binds, m.Source()+":"+m.Path+":ro")
 		}
 	}
 
@@ -214,7 +240,12 @@ func (c copier) verifyServer(ctx context.Context, pr actions.Progress, e *docker
 		if err := e.Start(ctx, id); err != nil {
 			return err
 		}
-		return loadServer(ctx, pr, from, it, dump.Server{Engine: e, Container: id, Kind: it.Kind})
+
+		err := loadServer(ctx, pr, from, it, dump.Server{Engine: e, Container: id, Kind: it.Kind})
+		if docker.IsConflict(err) { // it is not running
+			return fmt.Errorf("the throwaway container has stopped%s", services.LastWords(ctx, e, id))
+		}
+		return err
 	})
 }
 
@@ -226,7 +257,7 @@ func copySettings(ctx context.Context, e *docker.Engine, from, to string) error 
 	}
 
 	for _, change := range left.Changes {
-		isSetting := strings.HasPrefix(change.Path, "/etc/") || change.Path == "/run/secrets"
+		isSetting := settingsPath.MatchString(change.Path)
 		hasMount := slices.ContainsFunc(left.Mounts, func(m string) bool { return strings.HasPrefix(m+"/", change.Path+"/") })
 		hasNewParent := slices.Contains(left.Changes, docker.Change{Path: path.Dir(change.Path), Added: true})
 		if isSetting && !hasMount && !hasNewParent {

@@ -40,7 +40,7 @@ type Item struct {
 	Catalog dump.Catalog `json:"catalog,omitzero"`
 	Files   []string     `json:"files"`             // one for each database, or the volume's archive
 	Roles   string       `json:"roles,omitempty"`   // the file with PostgreSQL's
-	Without []string     `json:"without,omitempty"` // databases in the volume that were in use
+	Without []string     `json:"without,omitempty"` // databases that were in use in the volume, or hidden in the server
 }
 
 const (

@@ -28,6 +28,8 @@ type restoring struct {
 	Writers  []fleet.Target `json:"writers,omitempty"` // the containers that are stopped meanwhile
 	Safety   string         `json:"safety,omitempty"`  // where the present data is saved; "" if it is not
 	Takeover []string       `json:"takeover,omitempty"`
+	Verify   bool           `json:"verify,omitempty"`
+	Earlier  record.Restore `json:"earlier,omitzero"` // the restore before this one
 }
 
 // load says what an item of the backup replaces.
@@ -54,12 +56,14 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 	}
 
 	var t services.Tell
-	p := restoring{Run: actions.NewID(env.Now()), Service: s.Name, Dir: from.dir, Sum: from.sums[manifestFile]}
+	p := restoring{Run: actions.NewID(env.Now()), Service: s.Name, Dir: from.dir, Sum: from.sums[manifestFile], Earlier: found.History.Restore}
 	judgeOrigin(&t, from, s, args["from"])
 	if p.matchItems(ctx, &t, from, found); p.Loads == nil {
 		return nil, fmt.Errorf("restore: %s has none of the backup's databases and volumes; first deploy it, with --swap --start-missing", s.Name)
 	}
 	p.chooseWriters(&t, env.Fleet, found)
+	p.inheritWriters(&t, found)
+	p.Verify = args["without-verifying"] != "true" && slices.ContainsFunc(p.places(), Source.isServer)
 
 	t.Add("restore/replaces", actions.Warn, s.Name, "is down while the backup of %s (%s) replaces %s",
 		from.Began.Local().Format("2006-01-02 15:04"), human.Relative(from.Began, env.Now()), describeSources(p.places()))
@@ -117,7 +121,7 @@ func (p *restoring) matchItems(ctx context.Context, t *services.Tell, from *fold
 	for i, it := range from.Items {
 		to, ok := found.findPlaceFor(it.Source, from.Manifest)
 		if !ok || slices.ContainsFunc(p.places(), to.isSame) {
-			t.Add("restore/no-place", actions.Block, p.Service, "has no place for the backup's %s, or a database runs on it; an override restores the rest", sanitize.Line(it.Source.String()))
+			t.Add("restore/no-place", actions.Block, p.Service, "has no place for the backup's %s; an override restores the rest", sanitize.Line(it.Source.String()))
 			continue
 		}
 
@@ -147,7 +151,7 @@ func (v *survey) findUsers(places []Source) (users []*docker.Container) {
 			needy := on.Picture.DependentsOf(server)
 			users = slices.Concat(users, needy.Declared, needy.Callers)
 		} else if !place.isServer() {
-			users = append(users, findWriters(on, place.Volume)...)
+			users = slices.Concat(users, findWriters(on, place.Volume), findReleasesOn(on, place.Volume))
 		}
 	}
 	for _, on := range v.Engines {
@@ -164,6 +168,13 @@ func (v *survey) findUsers(places []Source) (users []*docker.Container) {
 	})
 }
 
+// findReleasesOn returns the containers of any service that mount a volume, even if they only read it.
+func findReleasesOn(on services.EngineEstate, volume string) []*docker.Container {
+	return on.Picture.Where(func(c *docker.Container) bool {
+		return c.Labels[fleet.LabelService] != "" && services.MountsAny(c, volume)
+	})
+}
+
 // chooseWriters lists the containers to stop, and blocks if the data is also somebody else's.
 func (p *restoring) chooseWriters(t *services.Tell, f *fleet.Fleet, found *survey) {
 	for _, c := range found.findUsers(p.places()) {
@@ -177,6 +188,22 @@ func (p *restoring) chooseWriters(t *services.Tell, f *fleet.Fleet, found *surve
 			t.Refuse("restore/job", target.String(), "is still working, and could not be started again; wait for it, or stop it")
 		case !isSameApplication && !record.OfProject(c, found.Project):
 			t.Add("restore/shared", actions.Block, target.String(), "is not part of %s, but uses the data that is replaced; an override stops it meanwhile", p.Service)
+		}
+	}
+}
+
+// inheritWriters adds the containers that an unfinished restore has stopped, so that this one starts them.
+func (p *restoring) inheritWriters(t *services.Tell, found *survey) {
+	if !p.Earlier.Unfinished {
+		return
+	}
+	t.Add("restore/again", actions.Note, p.Service, "its present data may be incomplete: the restore in run %s has not finished", p.Earlier.Run)
+
+	for _, on := range found.Engines {
+		for _, c := range on.Picture.Containers {
+			if slices.Contains(p.Earlier.Stopped, c.ID) && !services.IsActive(c) {
+				p.Writers = append(p.Writers, services.ContainerTarget(found.Service, c.Engine, c.ID, c.Name))
+			}
 		}
 	}
 }

@@ -29,6 +29,7 @@ type restorer struct {
 
 	checked    *folder         // the saved data
 	halfLoaded map[string]bool // by step; the application must not start on such data
+	loaded     map[string]bool // by step
 }
 
 // plan puts everything from the stop to the start into one group, so a failure brings the present data back.
@@ -42,22 +43,29 @@ func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 	raw, err := json.Marshal(p)
 	plan := &actions.Plan{ID: p.Run, Kind: RestoreID, Title: "restore " + s.Name + " from " + sanitize.Line(filepath.Base(p.Dir)), Params: raw,
 		Targets: []fleet.Target{s.Target()}, Parallel: 1, Mutex: services.Lock{World: w, Service: s, Takeover: p.Takeover}}
-	r := &restorer{restoring: p, copier: copier{w, env, s}, plan: plan, halfLoaded: map[string]bool{}}
+	r := &restorer{restoring: p, copier: copier{w, env, s}, plan: plan, halfLoaded: map[string]bool{}, loaded: map[string]bool{}}
 
-	group := []actions.Step{r.stopStep()}
+	group := []actions.Step{r.beginStep(), r.stopStep()}
 	if p.Safety != "" {
 		plan.Restored = s.Name + " runs with the data that it had."
 		group = append(group, r.saveStep())
 	}
+	if p.Earlier.Unfinished {
+		plan.Restored = s.Name + " stays stopped, since an earlier restore has not finished."
+	}
 	for _, l := range p.Loads {
 		group = append(group, r.loadStep(l))
 	}
-	group = append(group, r.startStep())
+	group = append(group, r.endStep(), r.startStep())
 	for i := range group {
 		group[i].Together = "restore"
 	}
 
-	plan.Steps = slices.Concat([]actions.Step{r.checkStep()}, group, []actions.Step{r.healthStep()})
+	checks := []actions.Step{r.checkStep()}
+	if p.Verify {
+		checks = append(checks, r.verifyStep())
+	}
+	plan.Steps = slices.Concat(checks, group, []actions.Step{r.healthStep()})
 	for i := range plan.Steps {
 		plan.Steps[i].Target = s.Target()
 		plan.Steps[i].Timeout = copyLimit
@@ -81,6 +89,29 @@ func (r *restorer) checkStep() actions.Step {
 			return err
 		}
 		return from.check(ctx, pr)
+	})
+}
+
+// verifyStep finds a dump that does not load while the service still runs. Later would be too late:
+// the dump of the present data often fails for the same reason.
+func (r *restorer) verifyStep() actions.Step {
+	return services.Check(actions.Step{Key: "verify", Name: "try its databases in throwaway containers"}, func(ctx context.Context, pr actions.Progress) error {
+		from, err := r.open()
+		if err != nil {
+			return err
+		}
+
+		for _, l := range r.Loads {
+			if !l.To.isServer() || r.wasLoaded(l) {
+				continue
+			}
+			it := from.Items[l.Item]
+			it.Source = l.To
+			if err := r.verifyItem(ctx, pr, from, it); err != nil {
+				return fmt.Errorf("%w. If only the throwaway container is at fault, add --without-verifying", err)
+			}
+		}
+		return nil
 	})
 }
 
@@ -111,8 +142,8 @@ func (r *restorer) stopWriters(ctx context.Context, _ actions.Progress) error {
 }
 
 func (r *restorer) startWriters(ctx context.Context, _ actions.Progress) error {
-	if len(r.halfLoaded) > 0 {
-		return errors.New("they stay stopped, since the data is incomplete")
+	if r.isIncomplete() {
+		return fmt.Errorf("they stay stopped: %w", errIncomplete)
 	}
 	return r.eachWriter(ctx, func(ctx context.Context, e *docker.Engine, c *docker.Container) error { return e.Start(ctx, c.ID) })
 }
@@ -138,10 +169,25 @@ func (r *restorer) wasLoaded(l load) bool {
 	})
 }
 
+func (r *restorer) isLoaded(l load) bool { return r.loaded[l.key()] || r.wasLoaded(l) }
+
+// isIncomplete reports whether the data is neither all of the backup's, nor all as it was.
+func (r *restorer) isIncomplete() bool {
+	if r.Safety != "" {
+		return len(r.halfLoaded) > 0
+	}
+
+	// No load can be undone.
+	first, last := r.Loads[0], r.Loads[len(r.Loads)-1]
+	begunEarlier := slices.ContainsFunc(r.plan.Recorded, func(s actions.StepRecord) bool { return s.Key == first.key() && s.Acted })
+	hasBegun := begunEarlier || len(r.halfLoaded) > 0 || r.isLoaded(first)
+	return hasBegun && !r.isLoaded(last)
+}
+
 func (l load) key() string { return fmt.Sprint("load/", l.Item) }
 
 func (r *restorer) stopStep() actions.Step {
-	return actions.Step{Key: "stop", Name: "stop " + human.Count(len(r.Writers), "container"), ShowsWithin: time.Minute,
+	step := actions.Step{Key: "stop", Name: "stop " + human.Count(len(r.Writers), "container"), ShowsWithin: time.Minute,
 		Done: func(ctx context.Context) (bool, error) {
 			if r.wasLoaded(r.Loads[len(r.Loads)-1]) {
 				return true, nil
@@ -154,7 +200,12 @@ func (r *restorer) stopStep() actions.Step {
 			}
 			return nil
 		}}},
-		Do: r.stopWriters, Undo: r.startWriters, Undone: r.areRunning}
+		Do: r.stopWriters, Undo: r.startWriters, Undone: r.areRunning, UndoRequires: []actions.Precondition{r.isLatest()}}
+
+	if r.Earlier.Unfinished { // an undo brings back incomplete data
+		return services.Stays(step)
+	}
+	return step
 }
 
 // noWriterBut is a precondition that nothing uses the data, except for some containers.
@@ -200,7 +251,6 @@ func (r *restorer) saveStep() actions.Step {
 }
 
 func (r *restorer) loadStep(l load) actions.Step {
-	var loaded, undone bool // used by a single lane, so no race
 	replace := func(ctx context.Context, pr actions.Progress, from *folder, it Item) error {
 		r.halfLoaded[l.key()] = true
 		if err := r.load(ctx, pr, from, it, l.To); err != nil {
@@ -212,13 +262,13 @@ func (r *restorer) loadStep(l load) actions.Step {
 
 	step := actions.Step{Key: l.key(), Name: "restore " + l.To.String(), Requires: []actions.Precondition{r.noWriterBut(nil)},
 		Effects: []actions.Effect{{Verb: actions.Destroys, Target: dataOf(r.service), Manner: actions.ByReplacement}}, Final: "the present data is not saved",
-		Done: func(context.Context) (bool, error) { return loaded || r.wasLoaded(l), nil },
+		Done: func(context.Context) (bool, error) { return r.isLoaded(l), nil },
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			from, err := r.open()
 			if err == nil {
 				err = replace(ctx, pr, from, from.Items[l.Item])
 			}
-			loaded = err == nil
+			r.loaded[l.key()] = err == nil
 			return err
 		}}
 	if r.Safety == "" {
@@ -226,22 +276,23 @@ func (r *restorer) loadStep(l load) actions.Step {
 	}
 
 	step.Effects = actions.Changes.On(dataOf(r.service))
-	step.Undone = func(context.Context) (bool, error) { return undone, nil }
-	step.Undo = func(ctx context.Context, pr actions.Progress) error {
+	return withUndo(step, func(ctx context.Context, pr actions.Progress) error {
 		r.halfLoaded[l.key()] = true
 		saved, err := r.openSafety(ctx, pr)
+		if err == nil {
+			err = r.isLatest().Holds(ctx)
+		}
 		if err == nil {
 			err = r.noWriterBut(nil).Holds(ctx)
 		}
 		if err == nil {
 			err = replace(ctx, pr, saved, saved.Items[slices.IndexFunc(saved.Items, func(it Item) bool { return it.isSame(l.To) })])
 		}
-		if undone = err == nil; !undone {
+		if err != nil {
 			return fmt.Errorf("the earlier data is in %s: %w", r.Safety, err)
 		}
 		return nil
-	}
-	return step
+	})
 }
 
 // openSafety returns the saved data, once it is known to be whole.
@@ -272,12 +323,17 @@ func (r *restorer) startStep() actions.Step {
 		return step
 	}
 
-	stopped := false
 	step.UndoRequires = []actions.Precondition{r.noWriterBut(r.Writers)}
-	step.Undone = func(context.Context) (bool, error) { return stopped, nil }
+	return withUndo(step, r.prepareRollback)
+}
+
+// withUndo gives a step an undo that can be repeated, and counts as undone once that has succeeded.
+func withUndo(step actions.Step, undo func(context.Context, actions.Progress) error) actions.Step {
+	undone := false // used by a single lane, so no race
+	step.Undone = func(context.Context) (bool, error) { return undone, nil }
 	step.Undo = func(ctx context.Context, pr actions.Progress) error {
-		err := r.prepareRollback(ctx, pr)
-		stopped = err == nil
+		err := undo(ctx, pr)
+		undone = err == nil
 		return err
 	}
 	return step
@@ -308,6 +364,9 @@ func (r *restorer) healthStep() actions.Step {
 		lines := []string{"Restored: " + describeSources(r.places()) + "."}
 		if r.Safety != "" {
 			lines = append(lines, "The data from before is in "+r.Safety)
+		}
+		if from, err := r.open(); err == nil {
+			lines = append(lines, describeLeftOut(from.LeftOut)...)
 		}
 		if r.service.Has(fleet.Job) {
 			lines = append(lines, fmt.Sprintf("If the backup is older than the last migration, run: %s", impact.CatchUp(r.service)))

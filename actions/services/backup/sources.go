@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions/services"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 	"ringside/backends/docker/sharing"
@@ -22,21 +23,23 @@ type Source struct {
 	Engine string `json:"engine"`
 	Part   string `json:"part"` // of the Compose file
 
-	Kind      string `json:"kind,omitempty"` // of a server; "" for a volume
+	Kind      string `json:"kind,omitempty"`    // of a server; "" for a volume
+	Product   string `json:"product,omitempty"` // its name, if that is not its kind: MariaDB
 	Container string `json:"container,omitempty"`
 
 	Volume string `json:"volume,omitempty"`
 	Path   string `json:"path,omitempty"`  // where the part mounts it
 	Image  string `json:"image,omitempty"` // for a container that reaches the volume
 
-	inUse bool // a running container writes to the volume
+	inUse   bool     // a running container writes to the volume
+	volumes []string // those with a server's data
 }
 
 func (s Source) isServer() bool { return s.Kind != "" }
 
 func (s Source) String() string {
 	if s.isServer() {
-		return s.Kind + " in " + s.Part
+		return cmp.Or(s.Product, s.Kind) + " in " + s.Part
 	}
 	return "volume " + s.Volume
 }
@@ -46,6 +49,8 @@ type survey struct {
 	services.Estate
 	sources []Source
 	leftOut []string // each names something that no backup can hold, and why
+	busy    []Source // volumes of running databases; a restore stops those, so it can fill them
+	unsaved []string // the volumes that are left out
 }
 
 // surveyLimit bounds the search for databases in all of a service's volumes.
@@ -80,6 +85,7 @@ func takeSurvey(ctx context.Context, w services.World, s fleet.Service) (*survey
 				return nil, err
 			}
 		}
+		found.addReadOnly(on, seen)
 	}
 
 	for _, role := range s.Roles {
@@ -90,53 +96,112 @@ func takeSurvey(ctx context.Context, w services.World, s fleet.Service) (*survey
 	return found, nil
 }
 
+// otherDatabases matches the images of servers that ServerOf does not know, and whose files a copy would tear.
+var otherDatabases = lazyregexp.New(`(?:^|/)(arangodb|cassandra|clickhouse|cockroach|couchdb|elasticsearch|etcd|influxdb|kafka|` +
+	`meilisearch|mssql|neo4j|opensearch|qdrant|rabbitmq|scylla|solr|typesense)(?:[-/]server)?$`)
+
 // addServer adds a long-lived container if it is a database server, and marks its data as seen.
 func (v *survey) addServer(ctx context.Context, on services.EngineEstate, c *docker.Container, seen map[string]bool) error {
 	kind, data, err := sharing.ServerOf(ctx, on.Engine, c)
-	isDown := c.State != docker.Running
-	switch {
-	case err != nil || kind == "":
+	if err != nil {
 		return err
-	case dump.Knows(kind) && isDown:
-		return advice.Errorf("%s is %s, so its databases cannot be read; to start it: %s", c.Service, c.State, advice.Command("containers start", c.Engine+"/"+c.Name))
-	case dump.Knows(kind):
-		v.sources = append(v.sources, Source{Engine: c.Engine, Part: c.Service, Kind: kind, Container: c.Name})
-	case isDown: // its files can be copied
-		return nil
-	default:
-		v.leaveOut("%s in %s, which cannot be copied while it runs", kind, c.Service)
+	}
+	if other := otherDatabases.FindStringSubmatch(c.Image); kind == "" && other != nil {
+		kind = other[1]
+		data = v.findPrivateMounts(on, c)
 	}
 
-	for _, m := range data {
-		seen[m.Source()] = true
+	switch {
+	case dump.Knows(kind) && c.State == docker.Restarting:
+		return advice.Errorf("%s keeps crashing, so its databases cannot be read; see why: %s", c.Service, advice.Command("containers logs", c.Engine+"/"+c.Name))
+	case dump.Knows(kind) && c.State != docker.Running:
+		return advice.Errorf("%s is %s, so its databases cannot be read; to start it: %s", c.Service, c.State, advice.Command("containers start", c.Engine+"/"+c.Name))
+	case dump.Knows(kind):
+		v.addDumped(on, c, kind, data, seen)
+	case kind != "" && services.IsActive(c): // otherwise its files can be copied
+		v.leaveOut("", "%s in %s, which cannot be copied while it runs", kind, c.Service)
+		for _, m := range data {
+			seen[m.Source()] = true
+			v.unsaved = append(v.unsaved, m.Volume)
+			if isNamedVolume(m) {
+				v.busy = append(v.busy, v.volumeSource(on, c, m))
+			}
+		}
 	}
 	return nil
 }
 
-func (v *survey) addVolumes(ctx context.Context, on services.EngineEstate, c *docker.Container, seen map[string]bool) error {
-	part := cmp.Or(c.Labels[fleet.LabelRole], v.Compose.Service)
-	if c.Labels[fleet.LabelService] == "" {
-		part = c.Service
+// socketDirectory matches where a server shares its socket with other containers.
+var socketDirectory = lazyregexp.New(`^(/var)?/run(/|$)`)
+
+// addDumped adds a server that runs during a backup and a restore. So neither may touch its other
+// volumes, which may have its write-ahead log or a tablespace.
+func (v *survey) addDumped(on services.EngineEstate, c *docker.Container, kind string, data []docker.Storage, seen map[string]bool) {
+	server := Source{Engine: c.Engine, Part: c.Service, Kind: kind, Container: c.Name}
+	if sharing.Runs(c, "mariadbd") || sharing.Runs(c, "mariadb") {
+		server.Product = "MariaDB"
 	}
 
+	private := v.findPrivateMounts(on, c)
+	for _, m := range c.Storage {
+		switch {
+		case slices.Contains(data, m):
+			server.volumes = append(server.volumes, m.Volume)
+		case socketDirectory.MatchString(m.Path), !isNamedVolume(m) && settingsPath.MatchString(m.Path): // no data
+		case isNamedVolume(m) && slices.Contains(private, m):
+			v.leaveOut(m.Volume, "the files in volume %s, which %s writes to while it runs", m.Volume, c.Service)
+		default:
+			continue
+		}
+		seen[m.Source()] = true
+	}
+	v.sources = append(v.sources, server)
+}
+
+// findPrivateMounts returns those that a long-lived part writes to, and the application does not.
+func (v *survey) findPrivateMounts(on services.EngineEstate, c *docker.Container) []docker.Storage {
+	return slices.DeleteFunc(slices.Clone(c.Storage), func(m docker.Storage) bool {
+		return !m.Written || slices.ContainsFunc(slices.Concat(on.Releases, on.LongLived), func(o *docker.Container) bool {
+			return !services.IsOutsideRelease(v.Service, v.partOf(o)) && on.Picture.WritesTo(o, m)
+		})
+	})
+}
+
+// partOf returns a container's name in the Compose file.
+func (v *survey) partOf(c *docker.Container) string {
+	if c.Labels[fleet.LabelService] == "" {
+		return c.Service
+	}
+	return cmp.Or(c.Labels[fleet.LabelRole], v.Compose.Service)
+}
+
+func isNamedVolume(m docker.Storage) bool { return m.Volume != "" && !m.Unnamed }
+
+func (v *survey) volumeSource(on services.EngineEstate, c *docker.Container, m docker.Storage) Source {
+	return Source{Engine: c.Engine, Part: v.partOf(c), Volume: m.Volume, Path: m.Path, Image: c.ImageID, inUse: findWriters(on, m.Volume) != nil}
+}
+
+// addVolumes adds what a container writes to.
+func (v *survey) addVolumes(ctx context.Context, on services.EngineEstate, c *docker.Container, seen map[string]bool) error {
 	for _, m := range c.Storage {
 		if seen[m.Source()] || len(on.Picture.WrittenThrough(m)) == 0 {
 			continue
 		}
 		seen[m.Source()] = true
-		if m.Volume == "" || m.Unnamed {
-			v.leaveOut("%s of %s, which is not a named volume", m.Path, part)
+		if !isNamedVolume(m) {
+			v.leaveOut(m.Volume, "%s of %s, which is not a named volume", m.Path, v.partOf(c))
 			continue
 		}
 
-		source := Source{Engine: c.Engine, Part: part, Volume: m.Volume, Path: m.Path, Image: c.ImageID, inUse: findWriters(on, m.Volume) != nil}
+		source := v.volumeSource(on, c, m)
 		if source.inUse {
 			kind, err := on.Engine.ServerDatabaseAt(ctx, c.ID, m.Path)
 			if err != nil {
 				return err
 			}
 			if kind != "" {
-				v.leaveOut("%s in volume %s, which cannot be copied while %s runs", kind, m.Volume, part)
+				v.leaveOut(m.Volume, "%s in volume %s, which cannot be copied while %s runs", kind, m.Volume, source.Part)
+				v.busy = append(v.busy, source)
 				continue
 			}
 		}
@@ -145,10 +210,42 @@ func (v *survey) addVolumes(ctx context.Context, on services.EngineEstate, c *do
 	return nil
 }
 
-func (v *survey) leaveOut(format string, args ...any) {
+// addReadOnly adds the named volumes that the service only reads, unless they are somebody else's.
+func (v *survey) addReadOnly(on services.EngineEstate, seen map[string]bool) {
+	for _, c := range slices.Concat(on.Releases, on.LongLived) {
+		for _, m := range c.Storage {
+			if seen[m.Source()] || !isNamedVolume(m) {
+				continue
+			}
+			seen[m.Source()] = true
+
+			source := v.volumeSource(on, c, m)
+			if isOwn := strings.HasPrefix(m.Volume, v.Project+"_") && !source.inUse; isOwn {
+				v.sources = append(v.sources, source)
+			} else {
+				v.leaveOut(m.Volume, "volume %s, which %s only reads", m.Volume, source.Part)
+			}
+		}
+	}
+}
+
+// leaveOut names something that the backup lacks. volume is "" if it is in none.
+func (v *survey) leaveOut(volume, format string, args ...any) {
+	v.unsaved = append(v.unsaved, volume)
 	if text := fmt.Sprintf(format, args...); !slices.Contains(v.leftOut, text) {
 		v.leftOut = append(v.leftOut, text)
 	}
+}
+
+// findUnsaved returns the volumes that a backup lacks, wholly or in part.
+func (v *survey) findUnsaved(m Manifest) []string {
+	volumes := slices.Clone(v.unsaved)
+	for _, it := range m.Items {
+		if it.Without != nil {
+			volumes = append(append(volumes, it.Volume), it.volumes...)
+		}
+	}
+	return slices.DeleteFunc(volumes, func(name string) bool { return name == "" })
 }
 
 // findWriters returns the running containers that write to a volume.
@@ -166,7 +263,7 @@ func (v *survey) on(engine string) services.EngineEstate {
 // engines may be others, so it goes by the part and its path too.
 func (v *survey) findPlaceFor(saved Source, from Manifest) (Source, bool) {
 	fitting := func(fits func(Source) bool) []Source {
-		return slices.DeleteFunc(slices.Clone(v.sources), func(s Source) bool { return s.Kind != saved.Kind || !fits(s) })
+		return slices.DeleteFunc(slices.Concat(v.sources, v.busy), func(s Source) bool { return s.Kind != saved.Kind || !fits(s) })
 	}
 	candidates := fitting(func(s Source) bool {
 		return s.Volume != "" && strings.TrimPrefix(s.Volume, v.Project+"_") == strings.TrimPrefix(saved.Volume, from.Project+"_")

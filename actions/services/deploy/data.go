@@ -177,3 +177,21 @@ func checkOnlyServer(ctx context.Context, e *docker.Engine, c *docker.Container)
 	}
 	return err
 }
+
+// FindExternalVolumes returns the volumes that a service uses, but does not own. It asks the record
+// too, since the Compose file may be gone.
+func FindExternalVolumes(ctx context.Context, s fleet.Service, h record.History) (volumes []string) {
+	for _, r := range h.Releases {
+		for _, part := range r.Parts {
+			sealed, _ := part.Sealed()
+			volumes = append(volumes, sealed.External...)
+		}
+	}
+
+	w := leadWish(s, s.Engines[0], fleet.Blue)
+	for _, w.role = range append([]fleet.Role{w.role}, s.Roles...) {
+		in, _ := w.read(ctx)
+		volumes = append(volumes, in.External...)
+	}
+	return volumes
+}

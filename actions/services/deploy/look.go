@@ -200,6 +200,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		l.BeforeContract(l.st, l.p.Release, actions.Warn)
 	}
 	l.p.Ways = l.Gate(ctx, services.Without{World: d.World, Silent: now.Silent}, l.st, actions.Warn)
+	l.UnfinishedRestore(s, l.st.History)
 	l.p.Takeover = l.Locks(ctx, env, d.World, s)
 	if err := cmp.Or(l.replaced(ctx), l.planUpkeep()); err != nil {
 		return nil, err

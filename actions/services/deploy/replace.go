@@ -6,14 +6,19 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/containers"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
 
@@ -68,7 +73,9 @@ func buildReplace(ctx context.Context, env *actions.Env, w services.World, s fle
 
 	l := &look{s: s}
 	l.judgeNotes(in.Notes)
-	l.judgeKeptData(old, in)
+	if err := cmp.Or(l.judgeKeptData(ctx, e, old, in), l.judgeDataDirectory(ctx, e, old, in)); err != nil {
+		return nil, fmt.Errorf("replace: %w", err)
+	}
 	if err := checkMajorVersion(ctx, e, old, in.Image); err != nil {
 		l.Refuse("replace/major", s.Name+"/"+n.Service, "%v", err)
 	}
@@ -107,14 +114,59 @@ func findPart(ctx context.Context, w services.World, s fleet.Service, name strin
 }
 
 // judgeKeptData blocks a definition that no longer mounts the data where it is now.
-func (l *look) judgeKeptData(old *docker.Container, in compose.Container) {
+func (l *look) judgeKeptData(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+	_, database, err := sharing.ServerOf(ctx, e, old)
+
 	for _, m := range old.Storage {
 		source, _ := in.SourceAt(m.Path)
+		if in.Copies(m.Path) && slices.Contains(database, m) {
+			source = "a new copy from this machine"
+		}
+
 		isKept := source == m.Source() || m.Unnamed && source == ""
 		if !isKept && (m.Unnamed || holdsData(m)) {
 			l.Add("replace/data", actions.Block, l.s.Name+"/"+old.Service, "would leave its data behind: %s is %.24s now, and %s in the Compose file", m.Path, m.Source(), cmp.Or(source, "not mounted"))
 		}
 	}
+	return err
+}
+
+// judgeDataDirectory blocks a definition that makes a server look for its files elsewhere. Its image
+// would set an empty database up there.
+func (l *look) judgeDataDirectory(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+	original, err := e.Original(ctx, old.ID)
+	if err != nil {
+		return err
+	}
+	image, err := e.ImageOf(ctx, in.Image)
+	if docker.IsNotFound(err) { // it is not pulled yet
+		image, err = e.ImageOf(ctx, old.ImageID)
+	}
+	if err != nil && !docker.IsNotFound(err) {
+		return err
+	}
+
+	had := original.Settings().Config
+	was, will := findDataDirectory(had.Env, had.Cmd), findDataDirectory(image.Env, in.Spec.Config.Env, in.Spec.Config.Cmd)
+	if was != will {
+		l.Add("replace/data", actions.Block, l.s.Name+"/"+old.Service, "would leave its data behind: its data directory is %s now, and %s in the Compose file", was, will)
+	}
+	return nil
+}
+
+// findDataDirectory returns the last one that variables or arguments name.
+func findDataDirectory(settings ...[]string) string {
+	directory := "the default"
+	for _, setting := range slices.Concat(settings...) {
+		if name, value, _ := strings.Cut(setting, "="); name == "PGDATA" || name == "--datadir" {
+			directory = sanitize.Line(path.Clean(value))
+		}
+	}
+	return directory
 }
 
 func (p replacing) wish(s fleet.Service, e *docker.Engine) wish {

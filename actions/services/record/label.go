@@ -73,6 +73,7 @@ func parseOnce(label string) History {
 
 // shownTexts returns everything that may end up on a screen.
 func (h History) shownTexts() (texts []string) {
+	texts = append(texts, h.Restore.Run)
 	for _, r := range h.Releases {
 		texts = append(texts, r.Run, string(r.Colour), r.Image, r.Version, r.Digest, r.By)
 		texts = append(append(texts, r.Without...), r.LeftOut...)

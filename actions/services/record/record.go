@@ -25,6 +25,8 @@ type History struct {
 	Adoption *Adoption `json:"adoption,omitempty"`
 	Takeover Takeover  `json:"takeover,omitzero"`  // the latest
 	BackedUp time.Time `json:"backed_up,omitzero"` // when the latest backup began
+	Unsaved  []string  `json:"unsaved,omitempty"`  // the volumes that it lacks, wholly or in part
+	Restore  Restore   `json:"restore,omitzero"`   // the latest
 	Left     []string  `json:"left,omitempty"`     // the volumes that a removal has kept
 
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
@@ -35,6 +37,13 @@ type History struct {
 type Takeover struct {
 	From string `json:"from"` // run IDs
 	By   string `json:"by"`
+}
+
+// Restore tells other runs, on any machine, that a run replaces the service's data.
+type Restore struct {
+	Run        string   `json:"run"`
+	Unfinished bool     `json:"unfinished,omitempty"` // the data may be incomplete
+	Stopped    []string `json:"stopped,omitempty"`    // IDs of the containers that wait for its end
 }
 
 // Release is one deploy, as far as it concerns one engine.
@@ -115,6 +124,10 @@ func Merge(histories ...History) (all History) {
 		}
 		if h.BackedUp.After(all.BackedUp) {
 			all.BackedUp = h.BackedUp
+			all.Unsaved = h.Unsaved
+		}
+		if all.Restore.Run == "" {
+			all.Restore = h.Restore
 		}
 		if all.Left == nil {
 			all.Left = h.Left

@@ -11,6 +11,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/services"
+	"ringside/actions/services/deploy"
+	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -84,13 +86,15 @@ func build(ctx context.Context, env *actions.Env, w services.World, s fleet.Serv
 		return nil, fmt.Errorf("remove: %w: %s has no containers", actions.ErrNothingToDo, s.Name)
 	}
 
-	p.describe(&t, estate.History.BackedUp, env.Now())
+	p.describe(&t, estate.History, env.Now())
 	p.Takeover = t.Locks(ctx, env, w, s)
 	return t.Into(p.plan(env, w, s))
 }
 
 func (p *params) keep(format string, args ...any) {
-	p.Remains = append(p.Remains, fmt.Sprintf(format, args...))
+	if text := fmt.Sprintf(format, args...); !slices.Contains(p.Remains, text) {
+		p.Remains = append(p.Remains, text)
+	}
 }
 
 func (p *params) addEngine(ctx context.Context, t *services.Tell, estate services.Estate, on services.EngineEstate) error {
@@ -111,10 +115,15 @@ func (p *params) addEngine(ctx context.Context, t *services.Tell, estate service
 	for i, c := range going {
 		d := doomed{Target: services.ContainerTarget(s, c.Engine, c.ID, c.Name), Running: services.IsActive(c), LongLived: i >= len(on.Releases)}
 		for _, m := range c.Storage {
-			if m.Unnamed {
+			switch {
+			case m.Unnamed && !p.DeleteData && !d.LongLived:
+				p.keep("the unnamed volume %.12s, which was at %s", m.Volume, m.Path)
+			case m.Unnamed:
 				volumes = append(volumes, m.Volume)
-			} else if m.Volume != "" {
+			case m.Volume != "":
 				named = append(named, m.Volume)
+			case len(on.Picture.WrittenThrough(m)) > 0:
+				p.keep("%s on %s", m.OnHost, c.Engine)
 			}
 		}
 		if d.Stays = d.LongLived && !p.DeleteData && hasLooseData(ctx, on.Engine, c); d.Stays {
@@ -133,14 +142,15 @@ func (p *params) addEngine(ctx context.Context, t *services.Tell, estate service
 	if err != nil {
 		return err
 	}
+	external := deploy.FindExternalVolumes(ctx, s, estate.History)
 	for _, name := range named {
-		users := on.Picture.Where(func(c *docker.Container) bool {
-			return !c.IsScratch() && slices.ContainsFunc(c.Storage, func(m docker.Storage) bool { return m.Volume == name })
-		})
+		users := on.Picture.Where(func(c *docker.Container) bool { return !c.IsScratch() && services.MountsAny(c, name) })
 		switch {
 		case p.Project == "", slices.Contains(missing, name):
 		case slices.ContainsFunc(users, isOther):
 			p.keep("volume %s, which other containers use", name)
+		case slices.Contains(external, name):
+			p.keep("volume %s, which the Compose file calls external", name)
 		case !strings.HasPrefix(name, p.Project+"_"):
 			p.keep("volume %s, which is not named after the project", name)
 		case !p.DeleteData:
@@ -154,6 +164,11 @@ func (p *params) addEngine(ctx context.Context, t *services.Tell, estate service
 	if p.DeleteData {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(volumes))) {
 			p.Volumes = append(p.Volumes, fleet.Target{Kind: fleet.KindVolume, Scope: on.Engine.Spec().Name, Name: name, Environment: s.Environment})
+		}
+
+		// A backup or restore that was killed leaves a container on the volume.
+		for _, c := range on.Picture.Where(func(c *docker.Container) bool { return c.IsScratch() && services.MountsAny(c, volumes...) }) {
+			p.Containers = append(p.Containers, doomed{Target: services.ContainerTarget(s, c.Engine, c.ID, c.Name), Running: services.IsActive(c)})
 		}
 	}
 	return nil
@@ -180,7 +195,7 @@ func (p *params) addRoutes(ctx context.Context, t *services.Tell, w services.Wor
 	}
 }
 
-func (p params) describe(t *services.Tell, backedUp, now time.Time) {
+func (p params) describe(t *services.Tell, h record.History, now time.Time) {
 	if p.Containers != nil {
 		t.Add("remove/down", actions.Warn, p.Service, "goes down for good, with %s", human.Count(len(p.Containers), "container"))
 	}
@@ -189,7 +204,12 @@ func (p params) describe(t *services.Tell, backedUp, now time.Time) {
 		for _, v := range p.Volumes {
 			names = append(names, v.Name)
 		}
-		t.Add("remove/data", actions.Warn, p.Service, "its data is deleted: %s; last backup: %s", strings.Join(names, ", "), services.DescribeBackup(backedUp, now))
+		t.Add("remove/data", actions.Warn, p.Service, "its data is deleted: %s; last backup: %s", strings.Join(names, ", "), services.DescribeBackup(h.BackedUp, now))
+
+		unsaved := slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(h.Unsaved, name) })
+		if len(unsaved) > 0 {
+			t.Add("remove/unsaved", actions.Warn, p.Service, "loses data that the last backup has left out, in %s", strings.Join(unsaved, ", "))
+		}
 	}
 	for _, text := range p.Remains {
 		t.Add("remove/remains", actions.Note, p.Service, "leaves %s", text)

@@ -216,6 +216,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
 		p.Survey(ctx, env, &t)
 	}
+	t.UnfinishedRestore(s, st.History)
 	p.Takeover = t.Locks(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, st.Service.Service)
 	plan, err := a.plan(env, s, p)
 	if err == nil {

@@ -17,7 +17,7 @@ import (
 	"ringside/backends/docker"
 )
 
-// The kinds of server, as docker.DatabaseOfFile names them. MariaDB counts as MySQL.
+// The kinds of server, as sharing.ServerOf names them. MariaDB counts as MySQL.
 const (
 	PostgreSQL = "PostgreSQL"
 	MySQL      = "MySQL"
@@ -61,6 +61,25 @@ func (s Server) List(ctx context.Context) (Catalog, error) {
 	return c, c.Check()
 }
 
+// FindHidden returns the databases that the catalog lacks, because MySQL shows an account only its own.
+// That account is all there is if root's password is random.
+func (s Server) FindHidden(ctx context.Context, c Catalog) ([]string, error) {
+	if s.Kind != MySQL {
+		return nil, nil
+	}
+	directories, err := s.readLines(ctx, listDirectories)
+	directories = slices.DeleteFunc(directories, func(name string) bool { return name == "" })
+	if err != nil || len(directories) <= len(c.Databases) { // the count decides, since a directory's name may be encoded
+		return nil, err
+	}
+	return slices.DeleteFunc(directories, c.Has), nil
+}
+
+// Has reports whether the catalog lists a database.
+func (c Catalog) Has(name string) bool {
+	return slices.ContainsFunc(c.Databases, func(d Database) bool { return d.Name == name })
+}
+
 var (
 	usableName      = lazyregexp.New(`^[\pL\pN_][\pL\pN_ .@$+-]*$`)
 	usableCollation = lazyregexp.New(`^\w*$`)
@@ -78,8 +97,7 @@ func (c Catalog) Check() error {
 
 // HasOtherMain reports whether the catalog's main database has another name than that of the present server.
 func (c Catalog) HasOtherMain(present Catalog) bool {
-	exists := slices.ContainsFunc(c.Databases, func(d Database) bool { return d.Name == c.Main })
-	return exists && c.Main != present.Main && usableName.MatchString(present.Main)
+	return c.Has(c.Main) && c.Main != present.Main && usableName.MatchString(present.Main)
 }
 
 // Extension returns the ending of a dump's file name.
@@ -145,7 +163,7 @@ func RunScript(ctx context.Context, e *docker.Engine, container, script string, 
 	body := &withoutTrailer{to: out}
 	argv := append([]string{"sh", "-ec", script + "\nprintf %s '" + trailer + "'", "sh"}, args...)
 	code, err := e.Pipe(ctx, container, argv, docker.Streams{In: in, Out: body, Line: func(l docker.LogLine) {
-		complaints = append(complaints[max(0, len(complaints)-2):], fmt.Sprintf("%.300s", redact.Text(l.Text)))
+		complaints = addComplaint(complaints, fmt.Sprintf("%.300s", redact.Text(l.Text)))
 	}})
 
 	switch {
@@ -157,6 +175,17 @@ func RunScript(ctx context.Context, e *docker.Engine, container, script string, 
 		return errors.New("the connection was cut before the end")
 	}
 	return nil
+}
+
+// addComplaint keeps three lines: from the first that says "error", or else the last ones.
+func addComplaint(lines []string, line string) []string {
+	switch {
+	case len(lines) < 3:
+		return append(lines, line)
+	case strings.Contains(strings.ToLower(lines[0]), "error"):
+		return lines
+	}
+	return append(lines[1:], line)
 }
 
 // withoutTrailer holds back as many bytes as the trailer has.

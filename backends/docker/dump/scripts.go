@@ -20,6 +20,18 @@ const setting = `setting() {
 }
 `
 
+// listDirectories prints the directory of each MySQL database, unless root is logged in.
+const listDirectories = `if [ "$user" != root ]; then
+	data=$(sql -e 'SELECT @@datadir')
+	cd "$data"
+	for name in */; do
+		case ${name%/} in
+		mysql | sys | performance_schema | lost+found | '#'*) ;;
+		*) echo "${name%/}" | sed s/@002d/-/g ;;
+		esac
+	done
+fi`
+
 // While an official image sets a server up, that listens only on its socket. Both lists wait for TCP.
 var scripts = map[string]tools{
 	PostgreSQL: {
@@ -27,7 +39,8 @@ var scripts = map[string]tools{
 		login: setting + `unset PGHOST PGHOSTADDR PGDATABASE
 user=$(setting POSTGRES_USER POSTGRESQL_USERNAME PGUSER)
 PGUSER=${user:-postgres} PGPASSWORD=$(setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD PGPASSWORD)
-export PGUSER PGPASSWORD
+export PGUSER PGPASSWORD PGOPTIONS='-c statement_timeout=0 -c lock_timeout=0'
+if port=$(sed -n 4p "$PGDATA/postmaster.pid" 2>/dev/null); then export PGPORT="$port"; fi
 sql() { psql -XqAtw -v ON_ERROR_STOP=1 -d template1 "$@"; }
 `,
 		list: `pg_isready -h 127.0.0.1 -d template1 >&2
@@ -35,15 +48,21 @@ main=$(setting POSTGRES_DB POSTGRESQL_DATABASE)
 printf '%s\n' "$PGUSER" "${main:-$PGUSER}"
 sql -c 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1'`,
 		save: `pg_dump -w -Fc -Z0 --lock-wait-timeout=600000 -d "$1"`,
+
+		// TimescaleDB must be told of a restore, and of its end. Other servers ignore the setting.
 		load: `$3 || owners='--no-owner --no-acl'
+restore() { PGOPTIONS='-c timescaledb.restoring=on' pg_restore -w --exit-on-error $owners "$@"; }
+owner=$(sql -c "SELECT datdba::regrole FROM pg_database WHERE datname = '$2'" </dev/null)
 sql -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '$2'" -c "DROP DATABASE IF EXISTS \"$2\"" </dev/null
 if [ "$1" = "$2" ]; then
-	pg_restore -w --exit-on-error $owners --create -d template1
+	restore --create -d template1
 else
-	sql -c "CREATE DATABASE \"$2\" TEMPLATE template0" </dev/null
-	pg_restore -w --exit-on-error $owners -d "$2"
+	sql -c "CREATE DATABASE \"$2\" TEMPLATE template0 OWNER ${owner:-DEFAULT}" </dev/null
+	restore -d "$2"
 fi
 cat >/dev/null
+timescale=$(sql -d "$2" -c "SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'timescaledb'")
+[ -z "$timescale" ] || sql -d "$2" -c "SELECT $timescale.timescaledb_post_restore()"
 sql -d "$2" -c ANALYZE`,
 	},
 
@@ -69,13 +88,16 @@ sql -e "SELECT schema_name, default_collation_name FROM information_schema.schem
 		save: `dump=$(command -v mariadb-dump || echo mysqldump) how=--single-transaction
 others=$(sql -e "SELECT count(*) FROM information_schema.tables WHERE table_schema = '$1' AND engine <> 'InnoDB'")
 [ "$others" = 0 ] || how=--lock-tables
-case $("$dump" --help) in *set-gtid-purged*) how="$how --set-gtid-purged=OFF" ;; esac
+case $("$dump" --help) in
+*set-gtid-purged*) how="$how --set-gtid-purged=OFF" ;;
+*dump-history*) how="$how --dump-history" ;;
+esac
 "$dump" -u"$user" $how --default-character-set=utf8mb4 --max-allowed-packet=1G --routines --events --hex-blob --no-tablespaces "$1"`,
 
-		// Views and triggers would fail if their definer does not exist on this server.
+		// Views and triggers would fail if their definer does not exist on this server, and only root may name another.
 		load: `for id in $(sql -e "SELECT id FROM information_schema.processlist WHERE db = '$2'"); do sql -e "KILL $id" || true; done
 sql -e "SET sql_mode = ANSI_QUOTES, foreign_key_checks = 0; DROP DATABASE IF EXISTS \"$2\"; CREATE DATABASE \"$2\" COLLATE $4"
-if $3; then
+if $3 && [ "$user" = root ]; then
 	sql --binary-mode "$2"
 else
 	{ LC_ALL=C sed -E '/^(\/\*!|CREATE )/s/DEFINER=[^ *]+@[^ *]+//' || echo 'sed has failed;'; } | sql --binary-mode "$2"

@@ -29,13 +29,15 @@ func ServerOf(ctx context.Context, e *docker.Engine, c *docker.Container) (kind 
 	}
 
 	for _, m := range c.Storage {
-		isData := dataDirectory.MatchString(m.Path)
+		// Only Redis and MongoDB use /data by default. Another server may have the application's files there.
+		isUsual := kind == "Redis" || kind == "MongoDB" || !strings.HasPrefix(m.Path, "/data")
+		isData := isUsual && dataDirectory.MatchString(m.Path)
 		if !isData && m.Written {
 			found, err := e.DatabaseIn(ctx, c.ID, m.Path)
 			if err != nil && !errors.Is(err, docker.ErrTooLarge) {
 				return "", nil, err
 			}
-			isData = found == kind
+			isData = strings.HasPrefix(found, kind)
 		}
 		if isData {
 			data = append(data, m)

@@ -1,0 +1,101 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+)
+
+// amendRecord changes the service's record on each of its engines.
+func (c copier) amendRecord(ctx context.Context, change func(*record.History)) error {
+	for _, name := range c.service.Engines {
+		e, err := services.FindEngine(c.world, name)
+		if err == nil {
+			err = services.Amend(ctx, e, c.service.Name, change)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNoRestoreSince fails if a restore has begun or ended since a survey. One from another machine
+// does not know of a running backup.
+func (c copier) checkNoRestoreSince(ctx context.Context, found *survey) error {
+	estate, err := services.ReadEstate(ctx, c.world, c.service)
+	if err != nil {
+		return err
+	}
+
+	was, is := found.History.Restore, estate.History.Restore
+	if is.Run != was.Run || is.Unfinished != was.Unfinished {
+		return fmt.Errorf("the restore in run %s has changed the data meanwhile", is.Run)
+	}
+	return nil
+}
+
+var errIncomplete = errors.New("the data is incomplete")
+
+func (r *restorer) recordUnfinished(ctx context.Context, _ actions.Progress) error {
+	restore := record.Restore{Run: r.Run, Unfinished: true}
+	for _, writer := range r.Writers {
+		restore.Stopped = append(restore.Stopped, writer.ID)
+	}
+	return r.amendRecord(ctx, func(h *record.History) { h.Restore = restore })
+}
+
+func (r *restorer) recordFinished(ctx context.Context, _ actions.Progress) error {
+	return r.amendRecord(ctx, func(h *record.History) { h.Restore = record.Restore{Run: r.Run} })
+}
+
+// recordUndone leaves the record to a later restore, if there is one.
+func (r *restorer) recordUndone(ctx context.Context, _ actions.Progress) error {
+	if r.isIncomplete() {
+		return errIncomplete
+	}
+
+	return r.amendRecord(ctx, func(h *record.History) {
+		switch {
+		case h.Restore.Run != r.Run:
+		case r.Earlier.Unfinished:
+			h.Restore = r.Earlier
+		default:
+			h.Restore = record.Restore{Run: r.Run}
+		}
+	})
+}
+
+// isLatest is a precondition that no other restore has come in between. This run would resume or undo
+// only some of the databases and volumes, and so mix two backups.
+func (r *restorer) isLatest() actions.Precondition {
+	return actions.Precondition{Text: "no other restore has run since", Holds: func(ctx context.Context) error {
+		estate, err := services.ReadEstate(ctx, r.world, r.service)
+		if err != nil {
+			return err
+		}
+		if latest := estate.History.Restore.Run; !slices.Contains([]string{"", r.Run, r.Earlier.Run}, latest) {
+			return fmt.Errorf("the latest restore is run %s; start a new one", latest)
+		}
+		return nil
+	}}
+}
+
+func (r *restorer) beginStep() actions.Step {
+	step := services.Repeatable(r.service, "begin", "record that the data is being replaced", r.recordUnfinished)
+	step.Requires = []actions.Precondition{r.isLatest()}
+	return withUndo(step, r.recordUndone)
+}
+
+func (r *restorer) endStep() actions.Step {
+	step := services.Repeatable(r.service, "end", "record that the data is whole", r.recordFinished)
+	if r.Safety == "" {
+		return step
+	}
+	return withUndo(step, r.recordUnfinished)
+}
