@@ -2,9 +2,12 @@ package command
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"ringside/backends/lab/labtest"
 )
 
 // application is a shop with two databases, uploads and a migration.
@@ -63,11 +66,16 @@ func (b bareServers) expectData(count string, each int) {
 	}
 }
 
+// addImage passes its last arguments to .ci/database-image.
+func (b bareServers) addImage(name string, program ...string) {
+	const script = `"$0" "${@:2}" | docker import -c 'ENTRYPOINT ["/start"]' -c "CMD [\"$2\"]" - $1`
+	maker := filepath.Join(filepath.Dir(b.script), "database-image")
+	b.run("in", append([]string{"server", "bash", "-o", "pipefail", "-c", script, maker, name}, program...)...)
+}
+
 func (b bareServers) addDatabaseImages() {
-	for program, name := range map[string]string{"postgres": "postgres:15", "mariadbd": "mariadb:10.11"} {
-		b.run("in", "server", "bash", "-o", "pipefail", "-c", `"$0" $1 | docker import -c 'ENTRYPOINT ["/start"]' -c "CMD [\"$1\"]" - $2`,
-			filepath.Join(filepath.Dir(b.script), "database-image"), program, name)
-	}
+	b.addImage("postgres:15", "postgres")
+	b.addImage("mariadb:10.11", "mariadbd")
 }
 
 func startApplication(t testing.TB) bareServers {
@@ -95,7 +103,7 @@ func TestRealApplication(t *testing.T) {
 	b.run("up")
 	b.addDatabaseImages()
 	b.shell("ringside deploy shop --swap --start-missing --yes")
-	b.shell("ringside services restore shop " + backup + acceptRestore)
+	b.expect("ringside services restore shop "+backup+acceptRestore, "MariaDB in wiki")
 	b.expectData("count '<= 3'", 3)
 	b.expect("curl -sS https://shop.example/uploads/2", "2")
 
@@ -121,6 +129,7 @@ func TestRealApplicationIsSavedBeforeItsAdoption(t *testing.T) {
 	b.shell("head -c 2000000 /dev/zero >www/assets/app-2.js && ringside deploy shop --swap --start-missing --yes")
 	b.expect("ls ../backups | wc -l", "2") // one was made before the migration
 	b.expect("ringside retire shop --dry-run | cat", "2 MB of assets")
+	b.shell("ringside services replace shop db --yes") // a warning about the adopted container would fail it
 
 	b.withData("pg 'DROP TABLE t'; pg 'CREATE DATABASE later'")
 	b.expect("ringside services restore shop "+backup+acceptRestore, "later is not in the backup")
@@ -129,7 +138,10 @@ func TestRealApplicationIsSavedBeforeItsAdoption(t *testing.T) {
 	}
 }
 
-const acceptRestore = " --yes --accept restore/replaces"
+const (
+	acceptRestore = " --yes --accept restore/replaces"
+	quickRestore  = acceptRestore + " --without-verifying"
+)
 
 func (b bareServers) passExactPipes() {
 	b.shell(`head -c 3000000 /dev/urandom >../bytes && ringside services exec shop --role db --yes -- cat <../bytes >../copy && cmp ../bytes ../copy`)
@@ -142,32 +154,41 @@ func (b bareServers) surviveAccidents(backup string) {
 
 	b.shell("mkdir ../full && mount -t tmpfs -o size=8k full ../full && sed s,/backups,/full, ringside.yaml >full.yaml")
 	b.expect("! ringside services backup shop --to ../full --yes", "no space left")
-	b.expect("! ringside --config full.yaml services restore shop "+backup+acceptRestore, "--without-saving")
+	b.expect("! ringside --config full.yaml services restore shop "+backup+quickRestore, "--without-saving")
 	if left := b.shell("ls -A ../full && umount ../full"); left != "" {
 		b.Errorf("a failed backup left %s", left)
 	}
 	b.expect("curl -fsS --retry 30 --retry-delay 1 https://shop.example/uploads/9000", "9000")
 
+	run := b.killRestore(backup)
+	b.expect("! ringside services backup shop --yes", "its data may be incomplete")
+	b.shell("ringside runs rollback " + run + " --yes --reason test")
+	b.expectData("count '>= 9000'", 1)
+}
+
+// killRestore kills a restore between its two database servers, and returns its run.
+func (b bareServers) killRestore(arguments string) string {
 	// A table that is locked for reading can be saved, but not dropped. So the restore waits halfway.
 	b.withData(`docker exec -d shop-wiki-1 mariadb -phunter2 -e 'LOCK TABLES wiki.t READ; DO SLEEP(600)'
 until my 'SHOW PROCESSLIST' | grep -q SLEEP; do sleep 0.1; done`)
-	pid := b.shell("ringside services restore shop " + backup + acceptRestore + " >../killed 2>&1 & echo $!")
+	pid := b.shell("ringside services restore shop " + arguments + quickRestore + " >../killed 2>&1 & echo $!")
 	b.withData(`until docker exec shop-wiki-1 mariadb -phunter2 -e 'SHOW PROCESSLIST' | grep -q 'DROP DATABASE'; do [ $SECONDS -lt 180 ] || { cat ../killed; exit 1; }; sleep 0.2; done`)
 	b.shell("kill -9 " + pid)
-	b.withData("docker restart shop-wiki-1")
+	b.withData("docker restart shop-wiki-1; until docker exec shop-wiki-1 mariadb -phunter2 -e 'DO 1'; do [ $SECONDS -lt 180 ]; sleep 0.2; done")
 
-	b.expect("! ringside services backup shop --yes", "its data is incomplete")
 	run := b.shell(`ssh ops@server docker ps -a --format '{{.Names}},{{.Labels}}' | grep service.restore | grep -o 'ringside[.a-z]*run=[^,]*'`)
 	_, run, _ = strings.Cut(run, "=")
-	b.shell("ringside runs rollback " + run + " --yes --reason test")
-	b.expectData("count '>= 9000'", 1)
+	return run
 }
 
 func (b bareServers) replaceParts() {
 	b.shell("sed -i s/postgres:15/postgres:16/ compose.yaml")
 	b.expect("! ringside services replace shop db --yes --reason test | cat; ringside services replace shop db --dry-run -o json | cat", "PostgreSQL 15 becomes PostgreSQL 16")
 
-	b.shell("sed -i 's/postgres:16/postgres:15/; s/max_connections=20/max_connections=30/' compose.yaml")
+	b.shell("sed -i 's/postgres:16/postgres:15/; s,POSTGRES_USER,PGDATA: /else\\, &,' compose.yaml")
+	b.expect("! ringside services replace shop db --yes --reason test", "would leave its data behind")
+
+	b.shell("sed -i 's|PGDATA: /else, ||; s/max_connections=20/max_connections=30/' compose.yaml")
 	b.shell("ringside services replace shop db --yes --reason test")
 	if got := b.withData("pg 'SHOW max_connections'"); got != "30" {
 		b.Errorf("max_connections is %s, want 30", got)
@@ -195,7 +216,7 @@ func (b bareServers) fillAndRemoveStaging(backup string) {
 	b.shell(staging + "init --host ops@server --domain stage.example --environment staging --yes && " + applicationSettings + "staging.yaml")
 	b.shell(staging + "deploy stage --swap --start-missing --yes")
 	b.expect("! "+staging+"services restore stage "+backup+acceptRestore, "--from")
-	b.shell(staging + "services restore stage " + backup + " --from shop" + acceptRestore)
+	b.shell(staging + "services restore stage " + backup + " --from shop" + quickRestore)
 	b.expectData("P=stage; count '<= 3'", 3)
 
 	b.shell(staging + "services remove stage --yes --accept remove/down")
@@ -206,21 +227,34 @@ func (b bareServers) fillAndRemoveStaging(backup string) {
 }
 
 // BenchmarkBackup compares a backup of 1 GB with pg_dump through ssh. Both end with the data on disk.
+// It needs GNU time.
 func BenchmarkBackup(t *testing.B) {
 	b := startApplication(t)
+	program, err := labtest.BuildProgram(t.TempDir()) // a test binary collects garbage less often
+	if err != nil {
+		t.Fatal(err)
+	}
 	b.withData(`pg 'CREATE UNLOGGED TABLE t AS SELECT n, repeat(md5(n::text), 31) FROM generate_series(1, 1000000) n'; pg VACUUM; pg CHECKPOINT`)
-	measure := func(line string) (seconds, megabytes float64) {
-		said := b.shell("rm -rf ../backups ../dump; sync; busybox time -o ../used -f '%e %M' sh -c '" + line + "' >/dev/null 2>&1 && cat ../used")
-		if _, err := fmt.Sscan(said, &seconds, &megabytes); err != nil {
+
+	measure := func(line string) (seconds, kibibytes float64) {
+		said := b.shell("rm -rf ../backups ../dump; sync; env time -o ../used -f '%e %M' sh -c '" + line + "' >../said 2>&1 && cat ../used || cat ../said")
+		if _, err := fmt.Sscan(said, &seconds, &kibibytes); err != nil {
 			t.Fatal(said, err)
 		}
-		return seconds, megabytes / 1024
+		return seconds, kibibytes
 	}
 
+	var plainTotal, ourTotal, peak float64
 	for t.Loop() {
 		plain, _ := measure("ssh ops@server docker exec -e PGPASSWORD=hunter2 shop-db-1 pg_dump -U shop >../dump && sync ../dump")
-		ours, memory := measure("ringside services backup shop --yes")
-		t.Logf("pg_dump %.1f s; Ringside %.1f s, %.0f MB", plain, ours, memory)
-		t.ReportMetric(ours/plain, "times")
+		ours, memory := measure(program + " services backup shop --yes")
+		load, _ := os.ReadFile("/proc/loadavg")
+		t.Logf("pg_dump %.1f s; Ringside %.1f s; load %.4s", plain, ours, load)
+
+		plainTotal += plain
+		ourTotal += ours
+		peak = max(peak, memory)
 	}
+	t.ReportMetric(ourTotal/plainTotal, "times")
+	t.ReportMetric(peak*1024/1e6, "peak-MB")
 }
