@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"bufio"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -43,6 +44,7 @@ func splitFrames(r io.Reader, stamped bool, exact io.Writer, emit func(LogLine))
 	buf := make([]byte, 8<<10)
 	if exact != nil {
 		buf = make([]byte, 64<<10)
+		r = bufio.NewReaderSize(r, len(buf)) // a dump comes in small frames, and over SSH each read switches goroutines
 	}
 	for {
 		if _, err := io.ReadFull(r, head[:]); err != nil {

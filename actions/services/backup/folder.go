@@ -99,12 +99,15 @@ func (d *draft) write(name string, fill func(io.Writer) error) error {
 	}
 	defer f.Close()
 
+	disk := &writeBehind{file: f}
+	defer disk.syncing.Wait()
+
 	sum := sha256.New()
-	out := bufio.NewWriterSize(io.MultiWriter(f, sum, &d.meter), 256<<10)
+	out := bufio.NewWriterSize(io.MultiWriter(disk, sum, &d.meter), 256<<10)
 	if err := fill(out); err != nil {
 		return err
 	}
-	if err := cmp.Or(out.Flush(), f.Sync(), f.Close()); err != nil {
+	if err := cmp.Or(out.Flush(), disk.Sync(), f.Close()); err != nil {
 		return err
 	}
 	fmt.Fprintf(&d.sums, "%x  %s\n", sum.Sum(nil), name)
