@@ -67,4 +67,10 @@ func TestAbandonedRuns(t *testing.T) {
 	if got := AbandonedRuns([]actions.RunRecord{repeated, killed}); got != nil {
 		t.Errorf("after the work was done again: got %+v, want no problem", got)
 	}
+
+	killed.Kind, killed.Title = "rings.add", "add n5"
+	repeated.Kind, repeated.Title = "rings.add", "add n6"
+	if got := AbandonedRuns([]actions.RunRecord{repeated, killed}); len(got) != 1 {
+		t.Errorf("after another node was added to the cluster: got %+v, want one problem", got)
+	}
 }

@@ -66,6 +66,7 @@ func TestPlansShowTheirCommand(t *testing.T) {
 
 func TestHostsRunPipelines(t *testing.T) {
 	b := newSSHBench(t, 2)
+	b.env["RINGSIDE_SHARED"] = t.TempDir() // without it, no plan says that it has checked the holds
 	b.want(0, "hosts run all !h2 --read-only -- echo abc | tr b x", "1 host", "axc")
 	b.want(0, "hosts run h1 --yes -- echo abc | tr b x", "axc", "Checked:")
 	b.want(cli.ExitPlanned, "hosts run h1 --dry-run -- echo abc | tee ran", "runs: echo abc | tee ran")

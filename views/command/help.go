@@ -50,7 +50,7 @@ func fitHelp(root *cobra.Command, a *cli.App) {
 	})
 }
 
-// reflowProse wraps each paragraph anew that is too wide. Indented lines are lists or examples, and stay.
+// reflowProse refills each paragraph that is too wide. Indented lines are lists or examples, and stay.
 func reflowProse(help string, width int) string {
 	return paragraph.ReplaceAllStringFunc(help, func(text string) string {
 		lines := strings.Split(text, "\n")

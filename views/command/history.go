@@ -98,7 +98,7 @@ func readTimeline(ctx context.Context, a *cli.App, q timeline.Query) (timeline.A
 	}
 
 	for i, e := range answer.Entries {
-		if e.Kind == timeline.Gap && a.Stores.TeamLedger == nil { // other accounts' consoles write to their own timelines
+		if e.Kind == timeline.Gap && a.Stores.TeamLedger == nil && a.IsBrief() { // other accounts' consoles write to their own timelines
 			answer.Entries[i].Text = strings.Replace(e.Text, "nobody", "nobody on this account", 1)
 		}
 	}

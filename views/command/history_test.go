@@ -47,7 +47,10 @@ func TestHistoryKeepsEachPersonAndReason(t *testing.T) {
 		b.expectLine(t, cli.ExitDone, "containers pause --yes many/"+name)
 	}
 
-	b.expectLine(t, cli.ExitDone, "history db --around 1s", "noisy", "aoi", "roll back", "needed", "ren", "nobody on this account has been monitoring")
+	b.expectLine(t, cli.ExitDone, "history db --around 1s", "noisy", "aoi", "roll back", "needed", "ren", "nobody has been monitoring")
+	if got := b.onTerminal(t, "history"); !strings.Contains(got, "nobody on this account") {
+		t.Errorf("the gap speaks for other accounts too:\n%s", got)
+	}
 	b.expectLine(t, cli.ExitDone, "history engine:dev --limit 1 -o json", "rolled back", "partial", "3 earlier events")
 	b.expectLine(t, cli.ExitDone, "history nothing", "no event in this period names nothing")
 	b.expectLine(t, cli.ExitUsage, "history --around noon", "not a time")

@@ -40,7 +40,7 @@ func TestKeys(t *testing.T) {
 	if got := r.Press("enter").Last(); got != (screen.Go{Screen: "power", Subject: "host//sw089"}) {
 		t.Errorf("enter: %+v", got)
 	}
-	if got := r.Press("down", "x").Last(); got != (screen.Toast{Bad: true, Text: "only ken can remove the hold on sw042"}) {
+	if got := r.Press("down", "x").Last(); got != (screen.Toast{Bad: true, Text: "only ken can remove the hold on sw042; ask them, or override in the plan"}) {
 		t.Errorf("releasing another account's hold: %+v", got)
 	}
 	ask := r.Press("down", "x").Last().(screen.Overlay)
