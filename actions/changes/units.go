@@ -93,7 +93,7 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 	all := env.Fleet.UnitsByHost()
 	var names []string
 	var settle time.Duration
-	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, _ actions.StepRecord) actions.Step {
+	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, was actions.StepRecord) actions.Step {
 		name := h.Spec().Name
 		var unchecked string
 		var units []fleet.Unit
@@ -117,7 +117,8 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10*time.Minute + settlingOf(units), Final: v.final, Effects: effects,
 			Unchecked: unchecked, Expects: actions.Expectation{Stirs: true},
 			Do: func(ctx context.Context, progress actions.Progress) error {
-				err := v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress)
+				tried := attempts{first: ssh.Job{Host: h, ID: p.ID}, hasFailed: was.Status == actions.Failed}
+				err := v.do(ctx, s, tried, units, progress)
 				if err != nil && canary && v != stop {
 					return actions.Halt(err)
 				}
@@ -152,8 +153,8 @@ func (v unitVerb) effectOn(unit fleet.Target) actions.Effect {
 }
 
 // do starts the command and waits for it to take effect.
-func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress) error {
-	spec := job.Host.Spec()
+func (v unitVerb) do(ctx context.Context, s *Set, tried attempts, units []fleet.Unit, progress actions.Progress) error {
+	spec := tried.first.Host.Spec()
 	facts, err := s.readUnits(ctx, spec.Name, units)
 	if err != nil {
 		return actions.NothingDone(errors.New(why(err)))
@@ -162,7 +163,7 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 		return actions.NothingDone(errors.New("left alone: its " + conflict))
 	}
 
-	now, err := state(ctx, job)
+	job, now, err := tried.chooseJob(ctx, v, statesOf(facts, units))
 	if err != nil {
 		return err
 	}

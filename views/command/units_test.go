@@ -56,6 +56,28 @@ func TestUnitsWithAnInitScript(t *testing.T) {
 	}
 }
 
+func TestAResumeRetriesAFailedStart(t *testing.T) {
+	labtest.Slow(t)
+	b := newDaemonBench(t)
+	const yes = " -y --reason test"
+	working := b.Read("h1", "bin/d")
+	b.Script("h1", "d", "cd; echo refused >>log; exit 1")
+
+	b.want(cli.ExitFailed, "units start h1/d"+yes)
+	resume := "runs resume " + b.lastRun() + yes
+	b.want(cli.ExitFailed, resume)
+
+	b.Script("h1", "d", working)
+	b.want(0, "hold add h1/d --reason repair")
+	b.want(cli.ExitBlocked, resume)
+	b.want(0, "hold remove h1/d")
+	b.want(0, resume)
+	b.want(0, "units stop h1/d"+yes)
+	if got, want := b.Read("h1", "log"), "refused\nrefused\nstart\nstop"; got != want {
+		t.Errorf("the init script saw %q, want %q", got, want)
+	}
+}
+
 func TestRealUnitsAndSudo(t *testing.T) {
 	t.Parallel()
 	rig := sshtest.Systemd(t)
@@ -93,6 +115,12 @@ func TestRealUnitsAndSudo(t *testing.T) {
 	patient.want(cli.ExitFailed, "units restart"+unit, "swiftd has failed (exit-code)")
 	in("echo >/etc/swiftd.conf")
 	followCure(t, sudo.patient, "ssh///unit/", "units.start")
+
+	in("echo crash >/etc/swiftd.conf")
+	patient.want(cli.ExitFailed, "units restart"+unit)
+	in("echo >/etc/swiftd.conf; systemctl reset-failed")
+	patient.env["RINGSIDE_CONFIG"] = sudo.env["RINGSIDE_CONFIG"] // with the short wait
+	patient.want(0, "runs resume "+patient.lastRun()+yes)
 	sudo.want(0, "hosts check", "HOSTS OK")
 
 	checkUnlistedUnits(t, sudo, in)
