@@ -17,11 +17,12 @@ import (
 // clearsOOMFrom is an API version whose engines are known to forget an OOM kill at the next start.
 const clearsOOMFrom = "1.45"
 
-// DropCuredKills removes the warnings of running containers that have got more memory since they
-// ran out of it. An engine goes on reporting the kill.
+// DropCuredKills removes the problems of containers that have kept running since they got more
+// memory. An engine goes on reporting the kill and the restarts.
 func DropCuredKills(problems []impact.Problem, runs []actions.RunRecord, state *watch.State) []impact.Problem {
 	return slices.DeleteFunc(problems, func(p impact.Problem) bool {
-		if !strings.HasPrefix(p.ID, "docker/oom/") {
+		hasRestarted := strings.HasPrefix(p.ID, "docker/loop/") || strings.HasPrefix(p.ID, "docker/restarts/")
+		if !p.LacksMemory && !hasRestarted {
 			return false
 		}
 		entry, _ := state.Entry("docker/" + p.Subject.Scope)
@@ -37,7 +38,8 @@ func DropCuredKills(problems []impact.Problem, runs []actions.RunRecord, state *
 		return slices.ContainsFunc(runs, func(run actions.RunRecord) bool {
 			was, isRaised := raisedMemoryOf(run, c)
 			isSameLife := was.Started.Equal(c.Started)
-			isSameExit := was.Finished.Equal(c.Finished) && versions.LessThan(facts.API, clearsOOMFrom)
+			isKilledAgain := c.OOM && !versions.LessThan(facts.API, clearsOOMFrom)
+			isSameExit := was.Finished.Equal(c.Finished) && !isKilledAgain
 			return isRaised && (isSameLife || isSameExit)
 		})
 	})

@@ -2,6 +2,7 @@ package containers
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,16 +27,38 @@ func TestMoreMemoryEndsTheWarningOfAKill(t *testing.T) {
 		"killed again":                 {"1.41", 5, 4, 64, true},
 		"lowered again":                {"1.41", 1, 2, 32, true},
 	} {
-		now := &docker.Container{Engine: "e", ID: "1", Name: "app", State: docker.Running, Started: at(c.started), Finished: at(c.finished), MemLimit: c.memory}
+		now := &docker.Container{Engine: "e", ID: "1", Name: "app", State: docker.Running, Started: at(c.started), Finished: at(c.finished), MemLimit: c.memory, OOM: true}
 		target := impact.ContainerTarget(now)
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "docker/e", At: at(9), Facts: &docker.Facts{API: c.api, Containers: []*docker.Container{now}}})
 
 		raw, _ := json.Marshal(params{Targets: []seen{{Target: target, Started: at(1), Finished: at(2), MemLimit: 32}}})
 		runs := []actions.RunRecord{{Kind: "container.limits", Status: actions.Succeeded, Params: raw}}
-		left := DropCuredKills([]impact.Problem{{ID: "docker/oom/1", Subject: target}}, runs, store.State())
+		left := DropCuredKills([]impact.Problem{{ID: "docker/oom/1", Subject: target, LacksMemory: true}}, runs, store.State())
 		if stays := len(left) == 1; stays != c.stays {
 			t.Errorf("%s: the warning stays: %v, want %v", name, stays, c.stays)
 		}
+	}
+}
+
+func TestMoreMemoryEndsACrashLoop(t *testing.T) {
+	now := time.Now()
+	f := &fleet.Fleet{Engines: []fleet.Engine{{Name: "e"}}}
+	listProblems := func(c docker.Container, runs ...actions.RunRecord) []impact.Problem {
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "docker/e", At: now, Facts: &docker.Facts{Engine: "e", API: "1.47", Containers: []*docker.Container{&c}}})
+		return DropCuredKills(new(impact.DockerMemo).Problems(f, store.State(), now), runs, store.State())
+	}
+
+	c := docker.Container{Engine: "e", ID: "1", Name: "app", Known: true, State: docker.Restarting, Restarts: 8, OOM: true, MemLimit: 32, Finished: now}
+	if got := listProblems(c); len(got) != 1 || !got[0].LacksMemory || !strings.Contains(got[0].Text, "out of memory") {
+		t.Fatalf("got %+v, want a crash loop for lack of memory", got)
+	}
+
+	raw, _ := json.Marshal(params{Targets: []seen{{Target: impact.ContainerTarget(&c), Finished: now, MemLimit: 32}}})
+	raised := actions.RunRecord{Kind: "container.limits", Status: actions.Succeeded, Params: raw}
+	c.State, c.Started, c.OOM, c.MemLimit = docker.Running, now, false, 64
+	if before, after := listProblems(c), listProblems(c, raised); len(before) != 1 || len(after) != 0 {
+		t.Errorf("got %+v without the run and %+v with it, want the loop only without", before, after)
 	}
 }

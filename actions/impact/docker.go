@@ -209,8 +209,14 @@ func container(c *docker.Container, now time.Time) (Problem, bool) {
 	}
 	for _, r := range rules {
 		if r.holds(c, now) {
-			return Problem{ID: "docker/" + r.name + "/" + c.ID, Severity: r.severity, System: "docker",
-				Subject: ContainerTarget(c), Text: r.text(c), Why: r.why, Do: r.do, Since: r.since(c)}, true
+			p := Problem{ID: "docker/" + r.name + "/" + c.ID, Severity: r.severity, System: "docker",
+				Subject: ContainerTarget(c), Text: r.text(c), Why: r.why, Do: r.do, Since: r.since(c), LacksMemory: c.OOM && (r.name == "oom" || r.name == "loop")}
+			if r.name == "loop" && c.OOM {
+				p.Why = "it was OOM-killed" + limit(c)
+				p.Text = fmt.Sprintf("crash loop: out of memory, %d restarts", c.Restarts)
+				p.Do = "raise its memory limit"
+			}
+			return p, true
 		}
 	}
 	return Problem{}, false

@@ -45,6 +45,8 @@ type Problem struct {
 	Affects []string
 	// Faults counts the faulty parts in a problem of a host's health.
 	Faults int
+	// LacksMemory is set if a container's problem comes from an OOM kill.
+	LacksMemory bool
 
 	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
 	Recalled bool   // it comes from the timeline, since this process cannot see it

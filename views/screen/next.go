@@ -33,7 +33,6 @@ var failedDisk = regexp.MustCompile(`^swift/([^/]+)/disk/([^/]+)/`)
 var cures = []struct{ problem, does, action string }{
 	{"docker/dead/", "remove", "container.remove"},
 	{"docker/unhealthy/", "restart", "container.restart"},
-	{"docker/oom/", "raise limit", "container.limits"},
 	{"docker/exited/", "start", "container.start"},
 	{"registry/lag/", "sync", "sync.run"},
 }
@@ -73,6 +72,8 @@ func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
 		device := p.Subject
 		device.Kind, device.Scope, device.Name, device.ID = fleet.KindDevice, disk[1], p.Subject.Name+"/"+disk[2], ""
 		return NextStep{"replace", Act{Action: "swift.replace", Targets: []fleet.Target{device}}}
+	case p.LacksMemory:
+		return NextStep{"raise limit", Act{Action: "container.limits", Targets: []fleet.Target{p.Subject}}}
 	case p.Subject.Kind == fleet.KindContainer:
 		return NextStep{"logs", Logs{p.Subject}}
 	}
