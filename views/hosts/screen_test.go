@@ -151,7 +151,7 @@ sw[101-114]: 14 hosts in rack t06 lost the same link: check its switch`; strings
 	})
 }
 
-func TestHomeCountsUnitsThatHadFailedBefore(t *testing.T) {
+func TestHomeNamesUnitsThatHadFailedBefore(t *testing.T) {
 	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "web1", SSH: &fleet.SSH{}}}}
 	pool := ssh.NewPool(f.Hosts, "")
 	defer pool.Close()
@@ -160,7 +160,7 @@ func TestHomeCountsUnitsThatHadFailedBefore(t *testing.T) {
 	store.Put(fleet.Reading{Source: watched[0].Source, At: now, Facts: &survey.Facts{Findings: []survey.Finding{legacy}}})
 
 	row, _, _ := homeLine(watched, &screen.Snapshot{Fleet: f, State: store.State(), Now: now})
-	if want := "ssh  1 unit failed earlier"; row.Line != want {
+	if want := "ssh  failed: web1/legacy"; row.Line != want {
 		t.Errorf("got %q, want %q", row.Line, want)
 	}
 }

@@ -62,10 +62,11 @@ var BriefOf, Says, Sheet = hosts.BriefOf, hosts.Says, hosts.Sheet
 // homeLine summarises the watched hosts for the room's pane on Home.
 func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
 	c = summary.Census{Counted: human.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
-	troubled, failedBefore, worst := 0, 0, summary.Warn
+	var failedBefore []string
+	troubled, worst := 0, summary.Warn
 	for _, h := range reportsOf(watched, s) {
 		c.Add(h.Entry, s.Now)
-		failedBefore += len(h.FailedEarlier())
+		failedBefore = append(failedBefore, h.FailedEarlier()...)
 		if h.Level() >= survey.Warning {
 			troubled++
 		}
@@ -79,8 +80,8 @@ func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summ
 		r.Sign, r.Line = worst, fmt.Sprintf("ssh  problems on %d of %d hosts", troubled, c.All)
 	case c.Unread > 0:
 		r.Sign, r.Line = summary.Off, fmt.Sprintf("ssh  %d of %d hosts read", c.All-c.Unread, c.All)
-	case failedBefore > 0:
-		r.Line = "ssh  " + human.Count(failedBefore, "unit") + " failed earlier"
+	case failedBefore != nil:
+		r.Sign, r.Line = summary.Warn, "ssh  failed: "+human.Few(failedBefore, 2)
 	}
 	return r, c, c.All > 0
 }
