@@ -39,8 +39,8 @@ func DropCuredKills(problems []impact.Problem, runs []actions.RunRecord, state *
 			was, isRaised := raisedMemoryOf(run, c)
 			isSameLife := was.Started.Equal(c.Started)
 			isKilledAgain := c.OOM && !versions.LessThan(facts.API, clearsOOMFrom)
-			isSameExit := was.Finished.Equal(c.Finished) && !isKilledAgain
-			return isRaised && (isSameLife || isSameExit)
+			exitedBefore := was.Finished.Equal(c.Finished) || c.Finished.Before(run.Ended) // a loop goes on while its plan is read
+			return isRaised && (isSameLife || exitedBefore && !isKilledAgain)
 		})
 	})
 }

@@ -55,8 +55,8 @@ func TestMoreMemoryEndsACrashLoop(t *testing.T) {
 		t.Fatalf("got %+v, want a crash loop for lack of memory", got)
 	}
 
-	raw, _ := json.Marshal(params{Targets: []seen{{Target: impact.ContainerTarget(&c), Finished: now, MemLimit: 32}}})
-	raised := actions.RunRecord{Kind: "container.limits", Status: actions.Succeeded, Params: raw}
+	raw, _ := json.Marshal(params{Targets: []seen{{Target: impact.ContainerTarget(&c), Finished: now.Add(-time.Minute), MemLimit: 32}}})
+	raised := actions.RunRecord{Kind: "container.limits", Status: actions.Succeeded, Params: raw, Ended: now.Add(time.Second)}
 	c.State, c.Started, c.OOM, c.MemLimit = docker.Running, now, false, 64
 	if before, after := listProblems(c), listProblems(c, raised); len(before) != 1 || len(after) != 0 {
 		t.Errorf("got %+v without the run and %+v with it, want the loop only without", before, after)

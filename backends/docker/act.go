@@ -9,6 +9,7 @@ import (
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 )
@@ -154,6 +155,10 @@ func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings
 			return nil // nothing would change
 		}
 		out, err := cl.ContainerUpdate(ctx, id, client.ContainerUpdateOptions{Resources: &r})
+		isExiting := err != nil && says("cannot update a stopped container")(err) // it works once the engine has noticed the exit
+		if isExiting && retry.Rest(ctx, 500*time.Millisecond, nil) {
+			out, err = cl.ContainerUpdate(ctx, id, client.ContainerUpdateOptions{Resources: &r})
+		}
 		warnings = append(warnings, sanitize.All(out.Warnings)...)
 		return err
 	})

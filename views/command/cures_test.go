@@ -162,6 +162,7 @@ func TestCuresOfContainers(t *testing.T) {
 	followCure(t, b.patient, "docker/exited/", "container.start")
 	followCure(t, b.patient, "docker/dead/", "container.remove")
 	followCure(t, b.patient, "docker/unhealthy/", "container.restart")
+	b.lab.Engine("e").Refuse("POST /containers/*/update", 500, "cannot update a stopped container: unknown", 1) // as in the moment of an exit
 	followCure(t, b.patient, "docker/oom/", "container.limits")
 	b.wantContainers(t, "crashed running, ill running healthy, starved running")
 }
