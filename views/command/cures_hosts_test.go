@@ -67,7 +67,10 @@ func TestCureOfAHungHost(t *testing.T) {
 	before := countBoots()
 	farm.SetDown("sw001", true)
 	b.lab.Engine("e").Stop()
-	once(t, func() bool { return countBoots() > before }, func() { farm.SetDown("sw001", false) })
+
+	// A simulated host finishes its boot, and starts its engine, only when something looks at it.
+	hasRebooted := func() bool { return countBoots() > before && b.lab.BMC("sw001").Running() }
+	once(t, hasRebooted, func() { farm.SetDown("sw001", false) })
 
 	followCure(t, b.patient, impact.HungProblem, "hosts.recover")
 	b.wantContainers(t, "web running")
