@@ -40,11 +40,11 @@ func IsActive(c *docker.Container) bool {
 
 // Stop returns a step that drains a colour and then stops its container for good. It turns
 // the restart policy off, because at boot an engine starts stopped containers too, and they
-// would race for the colour's port. Undo restores policy and starts the container again. If
-// policy is "", the step leaves the container's policy alone.
+// would race for the colour's port. Undo restores policy, starts the container again and waits for
+// its health check. If policy is "", the step leaves the container's policy alone.
 func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Target, policy, name string) actions.Step {
 	return actions.Step{
-		Target: t, Key: StepStop, Name: name, Timeout: stopLimit + s.Drain,
+		Target: t, Key: StepStop, Name: name, Timeout: stopLimit + max(s.Drain, s.Gate.Within),
 		Effects: []actions.Effect{{Verb: actions.TakesDown, Target: t, Manner: actions.WhileIdle, DespiteHold: true}},
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := FindContainer(ctx, e, t)
@@ -83,12 +83,33 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 				pr.Detail("already removed")
 				return nil
 			}
+			if err == nil {
+				awaitHealthCheck(ctx, pr, e, t, s.Gate.Within)
+			}
 			return err
 		},
 		Undone: func(ctx context.Context) (bool, error) {
 			c, err := FindContainer(ctx, e, t)
 			return err == nil && (c == nil || IsActive(c) && hasPolicy(c, policy)), err
 		},
+	}
+}
+
+// awaitHealthCheck waits for the first result of a restored container's health check, since users
+// cannot be sent back to it before. A bad result is only reported: it must not block the way back.
+func awaitHealthCheck(ctx context.Context, pr actions.Progress, e *docker.Engine, t fleet.Target, within time.Duration) {
+	waiting, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+
+	for {
+		c, err := FindContainer(ctx, e, t)
+		if err != nil || c == nil || c.Health == "" || c.Health == docker.Healthy {
+			return
+		}
+		if c.Health != docker.Starting || !retry.Rest(waiting, gatePace, nil) {
+			pr.Log("%s runs again, but its health check has not passed", t)
+			return
+		}
 	}
 }
 

@@ -140,6 +140,7 @@ type shape struct {
 	rate        float64
 	gate        fleet.Gate
 	verify      time.Duration
+	checkEvery  time.Duration // the first release's health check
 	releases    map[string]lab.Release
 	compose     string
 }
@@ -158,7 +159,7 @@ func (s shape) options() lab.Options {
 	}
 	blue := func() []lab.ContainerSpec {
 		return []lab.ContainerSpec{{Name: "web-blue-1", Image: "team/web:1", Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue", fleet.LabelRun: "1", fleet.LabelImage: "team/web:1"}, Policy: "unless-stopped",
-			Health: &lab.HealthSpec{Test: []string{"CMD", "true"}, Interval: 30 * time.Millisecond}}}
+			Health: &lab.HealthSpec{Test: []string{"CMD", "true"}, Interval: cmp.Or(s.checkEvery, 30*time.Millisecond)}}}
 	}
 	return lab.Options{Releases: releases,
 		Engines: []lab.EngineOptions{
