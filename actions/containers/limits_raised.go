@@ -2,7 +2,6 @@ package containers
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 
 	"github.com/moby/moby/client/pkg/versions"
@@ -11,38 +10,79 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
-// clearsOOMFrom is an API version whose engines are known to forget an OOM kill at the next start.
-const clearsOOMFrom = "1.45"
+// marksAtOnceFrom is the API version of Docker 24. From then on, an engine marks a container as soon as
+// any of its processes is OOM-killed, and until its next start. Older ones say why it last exited.
+const marksAtOnceFrom = "1.43"
 
-// DropCuredKills removes the problems of containers that have kept running since they got more
+// AllowForRaisedLimits corrects the problems of containers that have kept running since they got more
 // memory. An engine goes on reporting the kill and the restarts.
-func DropCuredKills(problems []impact.Problem, runs []actions.RunRecord, state *watch.State) []impact.Problem {
-	return slices.DeleteFunc(problems, func(p impact.Problem) bool {
-		hasRestarted := strings.HasPrefix(p.ID, "docker/loop/") || strings.HasPrefix(p.ID, "docker/restarts/")
-		if !p.LacksMemory && !hasRestarted {
-			return false
-		}
-		entry, _ := state.Entry("docker/" + p.Subject.Scope)
-		facts, _ := entry.Facts.(*docker.Facts)
-		if facts == nil {
-			return false
-		}
-		c := sharing.Of(facts).Named(p.Subject.Name)
-		if c == nil || c.State != docker.Running {
-			return false
+func AllowForRaisedLimits(problems []impact.Problem, runs []actions.RunRecord, state *watch.State) []impact.Problem {
+	left := problems[:0]
+	for _, p := range problems {
+		c, api := findSurvivor(p, state)
+		was, hasRunSince := findRaise(runs, c)
+		if !hasRunSince {
+			left = append(left, p)
+			continue
 		}
 
-		return slices.ContainsFunc(runs, func(run actions.RunRecord) bool {
-			was, isRaised := raisedMemoryOf(run, c)
-			isSameLife := was.Started.Equal(c.Started)
-			isKilledAgain := c.OOM && !versions.LessThan(facts.API, clearsOOMFrom)
-			exitedBefore := was.Finished.Equal(c.Finished) || c.Finished.Before(run.Ended) // a loop goes on while its plan is read
-			return isRaised && (isSameLife || exitedBefore && !isKilledAgain)
-		})
-	})
+		hasLostAProcess := c.OOM && !versions.LessThan(api, marksAtOnceFrom)
+		switch {
+		case hasLostAProcess && was.Started.Equal(c.Started):
+			left = append(left, askForRestart(p))
+		case hasLostAProcess:
+			left = append(left, p)
+		}
+	}
+	return left
+}
+
+// askForRestart rewrites the problem of a container that was already marked when it got more memory.
+func askForRestart(p impact.Problem) impact.Problem {
+	p.LacksMemory = false
+	p.Text = "lost a process at its old memory limit"
+	p.Why = "that process may still be missing, and Docker would not show another kill"
+	p.Advise("restart it: %s", advice.Action("container.restart", p.Subject))
+	return p
+}
+
+// findSurvivor returns the running container of a problem that more memory may cure, and its engine's
+// API version. For any other problem, it returns nil.
+func findSurvivor(p impact.Problem, state *watch.State) (c *docker.Container, api string) {
+	hasRestarted := strings.HasPrefix(p.ID, "docker/loop/") || strings.HasPrefix(p.ID, "docker/restarts/")
+	if !p.LacksMemory && !hasRestarted {
+		return nil, ""
+	}
+
+	entry, _ := state.Entry("docker/" + p.Subject.Scope)
+	facts, _ := entry.Facts.(*docker.Facts)
+	if facts == nil {
+		return nil, ""
+	}
+	if c = sharing.Of(facts).Named(p.Subject.Name); c == nil || c.State != docker.Running {
+		return nil, ""
+	}
+	return c, facts.API
+}
+
+// findRaise returns a container as it was before it got more memory, unless it has exited since. c may be nil.
+func findRaise(runs []actions.RunRecord, c *docker.Container) (seen, bool) {
+	if c == nil {
+		return seen{}, false
+	}
+
+	for _, run := range runs {
+		was, isRaised := raisedMemoryOf(run, c)
+		exitedBefore := was.Finished.Equal(c.Finished) || c.Finished.Before(run.Ended) // a loop goes on while its plan is read
+		if isRaised && (exitedBefore || was.Started.Equal(c.Started)) {
+			return was, true
+		}
+	}
+	return seen{}, false
 }
 
 // raisedMemoryOf returns a container as it was before a run gave it more memory.

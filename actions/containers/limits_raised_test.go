@@ -19,13 +19,14 @@ func TestMoreMemoryEndsTheWarningOfAKill(t *testing.T) {
 		api               string
 		started, finished int
 		memory            int64
-		stays             bool
+		cure              string // "" if the warning is gone
 	}{
-		"raised while it ran":          {"1.47", 1, 2, 64, false},
-		"an old engine keeps the mark": {"1.41", 3, 2, 64, false},
-		"a new engine sets it anew":    {"1.47", 3, 2, 64, true},
-		"killed again":                 {"1.41", 5, 4, 64, true},
-		"lowered again":                {"1.41", 1, 2, 32, true},
+		"a worker was killed":          {"1.43", 1, 2, 64, "container.restart"},
+		"raised after it came back":    {"1.42", 1, 2, 64, ""},
+		"an old engine keeps the mark": {"1.41", 3, 2, 64, ""},
+		"a new engine sets it anew":    {"1.47", 3, 2, 64, "more memory"},
+		"killed again":                 {"1.41", 5, 4, 64, "more memory"},
+		"lowered again":                {"1.41", 1, 2, 32, "more memory"},
 	} {
 		now := &docker.Container{Engine: "e", ID: "1", Name: "app", State: docker.Running, Started: at(c.started), Finished: at(c.finished), MemLimit: c.memory, OOM: true}
 		target := impact.ContainerTarget(now)
@@ -34,9 +35,15 @@ func TestMoreMemoryEndsTheWarningOfAKill(t *testing.T) {
 
 		raw, _ := json.Marshal(params{Targets: []seen{{Target: target, Started: at(1), Finished: at(2), MemLimit: 32}}})
 		runs := []actions.RunRecord{{Kind: "container.limits", Status: actions.Succeeded, Params: raw}}
-		left := DropCuredKills([]impact.Problem{{ID: "docker/oom/1", Subject: target, LacksMemory: true}}, runs, store.State())
-		if stays := len(left) == 1; stays != c.stays {
-			t.Errorf("%s: the warning stays: %v, want %v", name, stays, c.stays)
+		left := AllowForRaisedLimits([]impact.Problem{{ID: "docker/oom/1", Subject: target, LacksMemory: true}}, runs, store.State())
+		cure := ""
+		for _, p := range left {
+			if cure = "more memory"; !p.LacksMemory {
+				cure = p.Advice.Action
+			}
+		}
+		if cure != c.cure {
+			t.Errorf("%s: the cure is %q, want %q", name, cure, c.cure)
 		}
 	}
 }
@@ -47,7 +54,7 @@ func TestMoreMemoryEndsACrashLoop(t *testing.T) {
 	listProblems := func(c docker.Container, runs ...actions.RunRecord) []impact.Problem {
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "docker/e", At: now, Facts: &docker.Facts{Engine: "e", API: "1.47", Containers: []*docker.Container{&c}}})
-		return DropCuredKills(new(impact.DockerMemo).Problems(f, store.State(), now), runs, store.State())
+		return AllowForRaisedLimits(new(impact.DockerMemo).Problems(f, store.State(), now), runs, store.State())
 	}
 
 	c := docker.Container{Engine: "e", ID: "1", Name: "app", Known: true, State: docker.Restarting, Restarts: 8, OOM: true, MemLimit: 32, Finished: now}

@@ -197,7 +197,7 @@ var rules = []rule{
 			return c.OOM && c.State == docker.Running && recent(c.Started, now)
 		},
 		func(c *docker.Container) string { return "was OOM-killed" + limit(c) + "; up again" },
-		"it ran out of memory before its last restart", "raise its memory limit", started},
+		"one of its processes ran out of memory", "raise its memory limit", started},
 	{"exited", Warning, ended,
 		func(c *docker.Container) string { return "exited with code " + exit(c) },
 		"nothing has started it again", "check its log, then start it", finished},

@@ -27,7 +27,7 @@ func System(engines *docker.Set, readOnly bool) screen.System {
 		Details: []string{fleet.KindContainer},
 		Problems: func(s *screen.Snapshot) []impact.Problem {
 			all := slices.Concat(memo.Problems(s.Fleet, s.State, s.Now), plans.RejectedImages(s.Runs, s.State))
-			return plans.DropCuredKills(all, s.Runs, s.State)
+			return plans.AllowForRaisedLimits(all, s.Runs, s.State)
 		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, f := range watch.Latest[*docker.Facts](s.State) {
