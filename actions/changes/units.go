@@ -117,7 +117,7 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10*time.Minute + settlingOf(units), Final: v.final, Effects: effects,
 			Unchecked: unchecked, Expects: actions.Expectation{Stirs: true},
 			Do: func(ctx context.Context, progress actions.Progress) error {
-				tried := attempts{first: ssh.Job{Host: h, ID: p.ID}, hasFailed: was.Status == actions.Failed}
+				tried := attempts{first: ssh.Job{Host: h, ID: p.ID}, hasFailed: was.Status == actions.Failed, age: env.Now().Sub(was.Started)}
 				err := v.do(ctx, s, tried, units, progress)
 				if err != nil && canary && v != stop {
 					return actions.Halt(err)
@@ -167,7 +167,7 @@ func (v unitVerb) do(ctx context.Context, s *Set, tried attempts, units []fleet.
 	if err != nil {
 		return err
 	}
-	command := v.command(units, facts, s.usesSudo(spec))
+	command := v.command(tried.pickRemaining(v, units, facts.Units), facts, s.usesSudo(spec))
 	firstAttempt := now.Phase == ssh.Absent
 	if firstAttempt {
 		if err := v.possible(statesOf(facts, units)); err != nil {

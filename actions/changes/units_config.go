@@ -45,7 +45,7 @@ func testConfigurations(ctx context.Context, _ *actions.Env, p *actions.Plan) ac
 	all := actions.Join("configuration", answers...)
 	all.Checks = all.Checks[:min(1, len(all.Checks))]
 	if reloadable != nil {
-		note := actions.NewFinding("configuration/reload", actions.Note, "", "a reload would not stop it")
+		note := actions.NewFinding("configuration/reload", actions.Note, "", "to read the configuration without an outage")
 		all.Findings = append(all.Findings, note.Advise(": ", advice.Action(reloadID, reloadable...)))
 	}
 	return all

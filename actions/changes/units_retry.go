@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
+	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 )
@@ -13,7 +15,8 @@ import (
 // a command that is still running, or that has worked.
 type attempts struct {
 	first     ssh.Job
-	hasFailed bool // the step's last execution
+	hasFailed bool          // the step's last execution
+	age       time.Duration // how long ago that began
 }
 
 // chooseJob returns the latest job, or a new one if that has ended without its effect.
@@ -39,4 +42,22 @@ func (a attempts) chooseJob(ctx context.Context, v unitVerb, units []survey.Unit
 		return next, ssh.JobState{Phase: ssh.Absent}, nil
 	}
 	return latest, last, nil
+}
+
+// pickRemaining leaves out the units that came up again before a restart of several failed.
+func (a attempts) pickRemaining(v unitVerb, units []fleet.Unit, states []survey.Unit) []fleet.Unit {
+	if !a.hasFailed || v != restart {
+		return units
+	}
+
+	remaining := slices.DeleteFunc(slices.Clone(units), func(unit fleet.Unit) bool {
+		return slices.ContainsFunc(states, func(u survey.Unit) bool {
+			hasRestarted := !u.Started.IsZero() && u.Age < a.age && u.Restarts == 0
+			return u.Name == unit.Name && hasRestarted && v.reached(u)
+		})
+	})
+	if len(remaining) == 0 { // nothing shows which one has failed
+		return units
+	}
+	return remaining
 }

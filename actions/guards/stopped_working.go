@@ -44,8 +44,13 @@ func checkStoppedWorking(ctx context.Context, env *actions.Env, p *actions.Plan)
 	}
 
 	for i, c := range env.Comparer.Glance(ctx, env, p, broken) {
+		outlook := "; resuming accepts that"
+		if slices.ContainsFunc(broken[i].Steps, func(step int) bool { return p.Recorded[step].Status == actions.Failed }) {
+			outlook = "; unless the failed step now mends it, resuming accepts that"
+		}
+
 		for _, f := range c.Lost {
-			if f.Text += "; resuming accepts that"; f.About != nil {
+			if f.Text += outlook; f.About != nil {
 				f.Text += " on all hosts of this run"
 			}
 			if slices.Contains(notesOf(broken[i])[actions.NoteLost], f.Affects[0]) {

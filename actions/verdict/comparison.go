@@ -18,7 +18,7 @@ func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompare
 	}
 
 	var topics []string
-	asked := map[string][]string{}
+	asked, unstarted := map[string][]string{}, map[string][]string{}
 	lost, remarks, unknown := map[string][]string{}, map[string][]string{}, map[string][]string{}
 	for _, s := range r.Steps {
 		topics = append(topics, s.Notes[actions.NoteCompared]...)
@@ -26,7 +26,14 @@ func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompare
 		if s.Target.Kind != fleet.KindHost {
 			where = cmp.Or(s.Target.Scope, where)
 		}
-		for key, places := range map[string]map[string][]string{actions.NoteLost: lost, actions.NoteRemarks: remarks, actions.NoteUncompared: unknown} {
+		for _, thing := range s.Notes[actions.NoteLost] {
+			if wasToStart(s, thing) {
+				unstarted[thing] = append(unstarted[thing], where)
+			} else {
+				lost[thing] = append(lost[thing], where)
+			}
+		}
+		for key, places := range map[string]map[string][]string{actions.NoteRemarks: remarks, actions.NoteUncompared: unknown} {
 			for _, text := range s.Notes[key] {
 				places[text] = append(places[text], where)
 			}
@@ -43,6 +50,9 @@ func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompare
 	if len(lost) > 0 {
 		lines = append(lines, "Stopped working: "+human.Few(sayWhere(lost), 4)+".")
 	}
+	if len(unstarted) > 0 {
+		lines = append(lines, "Does not stay up: "+human.Few(sayWhere(unstarted), 4)+".")
+	}
 	if len(remarks) > 0 {
 		lines = append(lines, "Different from before: "+human.Few(sayWhere(remarks), 6)+".")
 	}
@@ -53,6 +63,13 @@ func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompare
 		lines = append(lines, "Asked as a user: "+human.Few(sayWhere(asked), 3)+".")
 	}
 	return lines, sayWhere(unknown)
+}
+
+// wasToStart reports whether a step only tried to start a thing, such as "unit app".
+func wasToStart(s actions.StepRecord, thing string) bool {
+	isIt := func(e actions.Effect) bool { return e.Target.Kind+" "+e.Target.Name == thing }
+	i := slices.IndexFunc(s.Effects, isIt)
+	return i >= 0 && s.Effects[i].Verb == actions.Starts
 }
 
 func sayWhere(places map[string][]string) (texts []string) {

@@ -33,6 +33,10 @@ func TestVerdict(t *testing.T) {
 		"Unfinished: h1. Rolled back: h2.": {
 			Steps: steps{step("h1", actions.Succeeded, actions.TakesDown), step("h1", actions.Pending, actions.Starts), step("h2", actions.RolledBack, actions.TakesDown), step("h2", actions.Pending, actions.Starts)},
 		},
+		"Failed: h1. Stopped working: unit db (h1). Does not stay up: unit app (h1).": {
+			Steps: steps{{Target: fleet.Target{Kind: fleet.KindHost, Name: "h1"}, Status: actions.Failed, Notes: actions.Notes{actions.NoteLost: {"unit app", "unit db"}},
+				Effects: actions.Starts.On(fleet.Target{Kind: fleet.KindUnit, Scope: "h1", Name: "app"})}},
+		},
 		"Not confirmed: h1.": {Steps: steps{step("h1", actions.Sent, actions.TakesDown)}},
 		"Done: h1. Not checked: what the command did to h1.": {Steps: steps{step("h1", actions.Succeeded, actions.RunsCommand)}},
 		"Done: web. Users of web are on green 2.": {
