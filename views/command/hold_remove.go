@@ -54,7 +54,7 @@ ringside hold list --output json.`}
 // findHolds returns the holds that this account can remove on the one target that arg names.
 func findHolds(ctx context.Context, a *cli.App, all []actions.Hold, arg string) ([]actions.Hold, error) {
 	found, others := named(all, arg)
-	if len(found) == 0 && others == "" {
+	if len(found) == 0 && others.Account == "" {
 		found, others = holdsOn(ctx, a, all, arg)
 	}
 
@@ -63,9 +63,9 @@ func findHolds(ctx context.Context, a *cli.App, all []actions.Hold, arg string) 
 		targets[h.Target.Key()] = h.Target.String()
 	}
 	switch {
-	case len(found) == 0 && others != "":
-		return nil, cli.Usagef("the hold on %q belongs to %s, and only that account can remove it; ask its owner, or remove it after sudo -iu ACCOUNT; "+
-			"to go ahead despite the hold, add --override WHY to the blocked command", arg, others)
+	case len(found) == 0 && others.Account != "":
+		return nil, cli.Usagef("the hold on %q belongs to %s, and only that account can remove it; ask its owner, or remove it after sudo -iu %s; "+
+			"to go ahead despite the hold, add --override WHY to the blocked command", arg, others.By, advice.Quote([]string{strings.Replace(others.Account, "uid ", "#", 1)}))
 	case len(found) == 0:
 		return nil, cli.Usagef("there is no hold on %q; see %s", arg, advice.Command("hold list"))
 	case len(targets) > 1:
@@ -117,8 +117,8 @@ func warnIfStillHeld(ctx context.Context, a *cli.App, released []actions.Hold) {
 }
 
 // named finds holds by the name their creator used. It returns our own holds and, if
-// another account has a matching hold, its owner.
-func named(all []actions.Hold, name string) (ours []actions.Hold, others string) {
+// another account has a matching hold, that one.
+func named(all []actions.Hold, name string) (ours []actions.Hold, others actions.Hold) {
 	for _, h := range all {
 		bare := strings.TrimPrefix(name, h.Target.Kind+":")
 		byName := name == h.Target.String() || name == h.Target.Name || bare == h.Target.String() || bare == h.Target.Name
@@ -126,7 +126,7 @@ func named(all []actions.Hold, name string) (ours []actions.Hold, others string)
 		switch {
 		case !byName && !byKey:
 		case h.Account != "":
-			others = h.By
+			others = h
 		default:
 			ours = append(ours, h)
 		}
@@ -135,20 +135,20 @@ func named(all []actions.Hold, name string) (ours []actions.Hold, others string)
 }
 
 // holdsOn is like named, but resolves the name using this configuration.
-func holdsOn(ctx context.Context, a *cli.App, all []actions.Hold, name string) (ours []actions.Hold, others string) {
+func holdsOn(ctx context.Context, a *cli.App, all []actions.Hold, name string) (ours []actions.Hold, others actions.Hold) {
 	if len(all) == 0 {
-		return nil, ""
+		return nil, others
 	}
 	targets, err := holdTargets(ctx, a, []string{name})
 	if err != nil {
-		return nil, "" // the caller reports that there is no such hold
+		return nil, others // the caller reports that there is no such hold
 	}
 	keys := identity.KeysOf(a.Env(a.Fleet, func() *watch.State { return &watch.State{} }, "command"), targets...)
 	for _, h := range all {
 		if !h.Keys.Meet(keys) {
 			continue
 		} else if h.Account != "" {
-			others = h.By
+			others = h
 		} else {
 			ours = append(ours, h)
 		}

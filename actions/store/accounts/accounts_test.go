@@ -511,6 +511,11 @@ func TestOtherHome(t *testing.T) {
 	if err := runnertest.ReleaseAll(t.Context(), b, host("sw002")); err != nil || len(must(b.Holds(t.Context()))) > 0 {
 		t.Errorf("an account cannot release its own hold: %v", err)
 	}
+	for i, l := range []actions.Ledger{a, a.Ledger, b} {
+		if holds := must(l.Holds(t.Context())); len(holds) > 0 {
+			t.Errorf("ledger %d still has %+v, want the released hold gone", i, holds)
+		}
+	}
 }
 
 // A cancelled caller does not wait for its post to be written, which happens in about half of the tries.

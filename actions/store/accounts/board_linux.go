@@ -259,6 +259,24 @@ func (b *board) read(ctx context.Context, past bool) ([]post, error) {
 	return found, nil
 }
 
+// readOwn returns this account's post with the given name, if it can be read.
+func (b *board) readOwn(ctx context.Context, name string) (post, bool) {
+	var found []post
+	err := b.scan(ctx, func(dir *os.File, by account) error {
+		if !by.ours() {
+			return nil
+		}
+		if p, err := readFile(dir, name, by, map[account]int64{}); err == nil {
+			found = append(found, p)
+		}
+		return nil
+	})
+	if err != nil || found == nil {
+		return post{}, false
+	}
+	return found[0], true
+}
+
 // scan calls visit with the directory of each account. After an error, visit may still be running.
 func (b *board) scan(ctx context.Context, visit func(dir *os.File, by account) error) error {
 	return b.do(ctx, func() error {

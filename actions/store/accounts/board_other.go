@@ -14,11 +14,12 @@ func newBoard(string) *board { return &board{} }
 
 var errLinux = errors.New("sharing locks between accounts is supported only on Linux")
 
-func (*board) checkPosting(context.Context) error      { return errLinux }
-func (*board) put(context.Context, string, post) error { return errLinux }
-func (*board) remove(context.Context, string) error    { return errLinux }
-func (*board) all(context.Context) ([]post, error)     { return nil, errLinux }
-func (*board) past(context.Context) ([]post, error)    { return nil, errLinux }
+func (*board) checkPosting(context.Context) error           { return errLinux }
+func (*board) put(context.Context, string, post) error      { return errLinux }
+func (*board) remove(context.Context, string) error         { return errLinux }
+func (*board) all(context.Context) ([]post, error)          { return nil, errLinux }
+func (*board) past(context.Context) ([]post, error)         { return nil, errLinux }
+func (*board) readOwn(context.Context, string) (post, bool) { return post{}, false }
 func (*board) take(context.Context, post, func(post) bool) (func(), error) {
 	return nil, errLinux
 }

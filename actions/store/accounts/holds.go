@@ -78,11 +78,28 @@ func (l *Ledger) unpost(ctx context.Context, names []string) {
 // Release implements actions.Ledger. It cannot release another account's hold.
 func (l *Ledger) Release(ctx context.Context, h actions.Hold, by string) error {
 	posts := l.postsOf(ctx, h)
-	err := l.Ledger.Release(ctx, h, by)
-	if err == nil {
-		l.unpost(ctx, posts)
+	if err := l.Ledger.Release(ctx, h, by); err != nil {
+		return err
 	}
-	return err
+
+	if h.Posted { // it is in a colleague's ledger, which would post it again
+		for _, name := range posts {
+			l.failed(l.board.put(ctx, ended+name, post{Text: by, Since: h.Since, Until: h.Until, Keys: h.Keys}))
+		}
+	}
+	l.unpost(ctx, posts)
+	return nil
+}
+
+// followRelease reports whether a colleague on this account has released one of our holds, and if so
+// ends it in our ledger too.
+func (l *Ledger) followRelease(ctx context.Context, h actions.Hold) bool {
+	name := ended + postName(h)
+	release, found := l.board.readOwn(ctx, name)
+	if found && l.Ledger.Release(ctx, h, release.Text) == nil { // otherwise the next reading tries again
+		l.unpost(ctx, []string{name})
+	}
+	return found
 }
 
 // Holds implements actions.Ledger. Errors reading other accounts' holds are reported by
@@ -93,6 +110,11 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 		return nil, err
 	}
 	all, err := l.board.all(ctx)
+	out = slices.DeleteFunc(out, func(h actions.Hold) bool {
+		hasLostItsPost := err == nil && !slices.ContainsFunc(all, func(p post) bool { return p.Since.Equal(h.Since) && p.announces(h) })
+		return hasLostItsPost && l.followRelease(ctx, h)
+	})
+
 	own := len(out)
 	for _, p := range all {
 		if p.Run != "" {

@@ -23,7 +23,7 @@ import (
 // avoid a conflict and to know whom to contact.
 type post struct {
 	Run     string         `json:"run,omitempty"`     // run ID; empty for a hold
-	Text    string         `json:"text"`              // run title, or reason for the hold
+	Text    string         `json:"text"`              // run title, reason for the hold, or who has released it
 	Reason  string         `json:"reason,omitempty"`  // set for a finished run
 	Outcome actions.Status `json:"outcome,omitempty"` // likewise
 	Purpose string         `json:"purpose,omitempty"` // of a hold
