@@ -148,6 +148,7 @@ const (
 	NoteVerdict   = "verdict"     // lines that a successful step adds to the verdict
 	NoteGaveWay   = "gave-way"    // a takeover has cut the step short
 	NoteDeadline  = "deadline"    // until when the step's target may be down without an alert
+	NoteRemarked  = "remarked"    // its output is more than detail
 	NoteDismissed = "dismissed"   // of the first step: the number of the execution that only ended the run
 )
 

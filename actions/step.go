@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
 
@@ -111,10 +112,13 @@ type Progress interface {
 	SaveLog(lines []string) error
 }
 
+// complaint matches what tools say about trouble. apt begins such lines with "W:" or "E:".
+var complaint = lazyregexp.New(`^[WE]: |(?i:warn|error|fail|fatal|critical|deprecat|denied|cannot|could not|unable|reboot required)`)
+
 // LogToolOutput records what a user's tool has printed. Apart from its warnings and errors, that is detail.
 func LogToolOutput(p Progress, text string) {
 	for line := range strings.Lines(text) {
-		if lower := strings.ToLower(line); strings.Contains(lower, "warn") || strings.Contains(lower, "error") {
+		if complaint.MatchString(line) {
 			p.Log("%s", line)
 		} else {
 			p.Detail("%s", line)

@@ -32,6 +32,9 @@ func (p *progress) Log(format string, args ...any) {
 	p.change(func(s *actions.StepRecord) {
 		s.Output = appendLines(s.Output, text)
 		s.Remarks = appendLines(s.Remarks, text)
+		if s.Notes[actions.NoteRemarked] == nil {
+			s.Notes = s.Notes.With(actions.NoteRemarked, "yes")
+		}
 	})
 }
 
@@ -50,10 +53,12 @@ func appendLines(lines []string, text string) []string {
 // Note implements Progress.
 func (p *progress) Note(n actions.Notes) {
 	p.change(func(s *actions.StepRecord) {
-		deadline := s.Notes[actions.NoteDeadline]
-		s.Notes = n.WithComparisonOf(s.Notes)
-		if deadline != nil && n[actions.NoteDeadline] == nil {
-			s.Notes = s.Notes.With(actions.NoteDeadline, deadline...)
+		earlier := s.Notes
+		s.Notes = n.WithComparisonOf(earlier)
+		for _, lasting := range []string{actions.NoteDeadline, actions.NoteRemarked} {
+			if earlier[lasting] != nil && n[lasting] == nil {
+				s.Notes = s.Notes.With(lasting, earlier[lasting]...)
+			}
 		}
 	})
 }

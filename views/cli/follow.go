@@ -163,9 +163,9 @@ func (f *follower) outputToShow(rec actions.RunRecord, s actions.StepRecord) []s
 	}
 
 	output := s.Output
-	knowsRemarks := f.runner != nil
 	isCrowded := len(rec.Steps) > actions.ManyTargets && !f.out.flags.Verbose
-	if s.Status != actions.Failed && (isCrowded || f.out.IsBrief() && knowsRemarks) {
+	hasUnknownRemarks := f.runner == nil && (!isCrowded || s.Notes[actions.NoteRemarked] != nil) // only the run's process has them apart
+	if (isCrowded || f.out.IsBrief()) && s.Status != actions.Failed && !hasUnknownRemarks {
 		output = s.Remarks
 	}
 
