@@ -67,7 +67,8 @@ func History(runs []actions.RunRecord) (out []Event) {
 		_ = json.Unmarshal(r.Params, &p) // a run from another version may lack details
 		e.Service = p.Service
 		var rec recorded
-		if verb != "retire" && json.Unmarshal(r.Params, &rec) == nil {
+		if verb != "retire" {
+			_ = json.Unmarshal(r.Params, &rec) // in a swap, "release" lists holds; the other fields are still read
 			e.fill(rec)
 		}
 		out = append(out, e)
