@@ -86,11 +86,11 @@ func onHold(host string, findings []survey.Finding, quiet map[string]string) []s
 	return findings
 }
 
-// FailedEarlier names the units that are no problem only because they were never seen to work.
-func (r *HostReport) FailedEarlier() (units []string) {
+// FailedEarlier returns the units that are no problem only because they were never seen to work.
+func (r *HostReport) FailedEarlier() (units []fleet.Target) {
 	for _, f := range r.Findings {
 		if unit, found := strings.CutSuffix(f.Key, "/failed-before"); found {
-			units = append(units, r.Name+"/"+unit)
+			units = append(units, survey.Unit{Name: unit}.Target(r.Host))
 		}
 	}
 	return units

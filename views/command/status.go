@@ -61,7 +61,9 @@ func mentionLeftOut(a *cli.App, snap *screen.Snapshot) {
 
 	var units []string
 	for _, r := range impact.HostReports(a.Survey.Watched(), snap.State, snap.Quiet, snap.Now) {
-		units = append(units, r.FailedEarlier()...)
+		for _, unit := range r.FailedEarlier() {
+			units = append(units, unit.String())
+		}
 	}
 	if units != nil {
 		a.Complain("failed, but never seen to work, so not counted as a problem: %s", cli.SomeNames(units))

@@ -139,7 +139,7 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	if d.record.PausedForLosses() {
 		var report []string
 		for _, line := range d.record.Paused() {
-			report = append(report, kit.Fit(line, w, false, t.Glyph.Ellipsis))
+			report = append(report, kit.Wrap(line, w)...)
 		}
 		return slices.Concat(report, []string{""}, d.stepLines(w)), fixed, elapsed
 	}

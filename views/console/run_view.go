@@ -40,9 +40,13 @@ func (d *planDialog) stepLines(w int) []string {
 		case !s.Ended.IsZero() && !s.Started.IsZero():
 			right += " " + took(s.Ended.Sub(s.Started))
 		}
-		out = append(out, style.Paint(g)+" "+kit.Join(s.Name, " "+right, w-2, t.Glyph.Ellipsis))
+		name := s.Name
+		if d.record.Back {
+			name = "undo: " + name
+		}
+		out = append(out, style.Paint(g)+" "+kit.Join(name, " "+right, w-2, t.Glyph.Ellipsis))
 		if s.Error != "" {
-			for _, l := range kit.Wrap(s.Error, w-4) {
+			for _, l := range kit.Wrap(s.Why(), w-4) {
 				out = append(out, "    "+t.Bad.Paint(l))
 			}
 		}
@@ -52,7 +56,13 @@ func (d *planDialog) stepLines(w int) []string {
 			}
 		} else if s.Status == actions.Running || s.Status == actions.Failed {
 			for _, l := range s.Output[max(0, len(s.Output)-lastLines):] {
-				out = append(out, "    "+t.Dim.Paint(kit.Cut(l, w-4, t.Glyph.Ellipsis)))
+				parts := []string{kit.Cut(l, w-4, t.Glyph.Ellipsis)}
+				if s.Status == actions.Failed { // the cause is often at the end of a line
+					parts = kit.Wrap(l, w-4)
+				}
+				for _, part := range parts {
+					out = append(out, "    "+t.Dim.Paint(part))
+				}
 			}
 		}
 	}

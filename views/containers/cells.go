@@ -18,22 +18,24 @@ import (
 var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "state", Title: "STATE", Min: 12, Want: 12}, Cell: stateCell},
 	{Column: kit.Column{Key: "name", Title: "NAME", Min: 13, Want: 22, Flex: true, Middle: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Name} }},
-	{Column: kit.Column{Key: "project", Title: "PROJECT/SERVICE", Min: 15, Want: 22, Priority: 4}, Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: projectService(it.c)} }},
-	{Column: kit.Column{Key: "site", Title: "SITE", Min: 8, Want: 9, Priority: 3}, Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Site} }},
+	{Column: kit.Column{Key: "project", Title: "PROJECT/SERVICE", Min: 15, Want: 22, Priority: 4}, Fills: func(it *item) bool { return projectService(it.c) != "" },
+		Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: projectService(it.c)} }},
+	{Column: kit.Column{Key: "site", Title: "SITE", Min: 8, Want: 9, Priority: 3}, Fills: func(it *item) bool { return it.c.Site != "" },
+		Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Site} }},
 	{Column: kit.Column{Key: "engine", Title: "ENGINE", Min: engineWidth, Want: engineWidth, Priority: 1}, Cell: func(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: kit.Middle(it.src.spec.Name, engineWidth, s.look.Theme.Glyph.Ellipsis)} // shanghai-1, shanghai-2
 	}},
 	{Column: kit.Column{Key: "image", Title: "TAG", Min: 7, Want: 9, Priority: 1}, Cell: markedTagCell},
-	{Column: kit.Column{Title: "DIGEST", Min: 12, Want: 12, Priority: 5}, Cell: func(s *Screen, it *item) kit.Cell {
+	{Column: kit.Column{Title: "DIGEST", Min: 12, Want: 12, Priority: 5}, Fills: func(it *item) bool { return it.c.Digest != "" }, Cell: func(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: shortID(it.c.Digest), Style: s.look.Theme.Dim}
 	}},
-	{Column: kit.Column{Key: "health", Title: "HEALTH", Min: 9, Want: 9, Priority: 1}, Cell: healthCell},
+	{Column: kit.Column{Key: "health", Title: "HEALTH", Min: 9, Want: 9, Priority: 1}, Cell: healthCell}, // also the age of a stale row
 	{Column: kit.Column{Key: "uptime", Title: "UPTIME", Min: 7, Want: 7, Priority: 1, Right: true}, Cell: uptimeCell},
 	{Column: kit.Column{Key: "restarts", Title: "RST", Min: 4, Want: 4, Priority: 4, Right: true}, Cell: restartsCell},
 	{Column: kit.Column{Key: "cpu", Title: "CPU%", Min: 4, Want: 5, Priority: 2, Right: true}, Cell: cpuCell},
 	{Column: kit.Column{Key: "memory", Title: "MEM", Min: 4, Want: 5, Priority: 2, Right: true}, Cell: memoryCell},
-	{Column: kit.Column{Title: "OF LIMIT", Min: 10, Want: 10, Priority: 6}, Cell: limitCell},
-	{Column: kit.Column{Title: "PORTS", Min: 12, Want: 30, Priority: 7}, Cell: func(s *Screen, it *item) kit.Cell {
+	{Column: kit.Column{Title: "OF LIMIT", Min: 10, Want: 10, Priority: 6}, Cell: limitCell, Fills: func(it *item) bool { return it.c.MemLimit > 0 }},
+	{Column: kit.Column{Title: "PORTS", Min: 12, Want: 30, Priority: 7}, Fills: func(it *item) bool { return len(it.c.Ports) > 0 }, Cell: func(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: portList(it.c.Ports), Style: s.look.Theme.Dim}
 	}},
 }

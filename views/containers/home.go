@@ -121,7 +121,8 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 		version, size, up := "", "", ""
 		if facts != nil {
 			for _, c := range facts.Containers {
-				if !c.IsLease() {
+				_, isKept := c.Replaced()
+				if isSpare := c.IsLease() || isKept && c.State != docker.Running; !isSpare {
 					n.add(c, mine[c.ID])
 				}
 			}

@@ -29,7 +29,7 @@ func activity(s screen.Snapshot) []summary.Row {
 			status, look = "paused", summary.Warn
 		case r.Unfinished():
 			status, look = "unfinished", summary.Warn
-		case r.Alive && !r.Status.Final():
+		case r.Alive && !r.Status.Final() && len(r.Steps) > 0: // another account's run has none
 			count := verdict.CountSteps(&r)
 			status, look = fmt.Sprintf("%d of %d", count.Good, count.All), summary.Busy
 		}

@@ -2,6 +2,7 @@ package home
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,17 @@ const (
 	graphLeast = 7  // minimum height, including the title
 	graphWidth = 60 // minimum width
 )
+
+// roomForGraphs returns the most lines that graphs may take. The events alone need few.
+func (s *Screen) roomForGraphs() int {
+	switch {
+	case s.w < 2*graphWidth || s.filtered():
+		return 0
+	case slices.ContainsFunc(s.contents, func(c summary.Content) bool { return len(c.Graphs) > 0 }):
+		return s.h
+	}
+	return graphLeast
+}
 
 // graphs draws as many graphs as fit in w×h. The events graph comes last: beside the others,
 // or below them if there is room for two rows.

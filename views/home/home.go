@@ -200,7 +200,7 @@ func (s *Screen) arrange() {
 	if s.filtered() {
 		h--
 	}
-	s.shelves, s.panes, s.drawn = arrange(shelve(have, s.w), max(1, h-1), s.w >= 2*graphWidth && !s.filtered()), nil, nil
+	s.shelves, s.panes, s.drawn = arrange(shelve(have, s.w), max(1, h-1), s.roomForGraphs()), nil, nil
 	s.focus = 0
 	for _, sh := range s.shelves {
 		for i, p := range sh.panes {

@@ -63,9 +63,9 @@ func (s *shelf) measure(w int) {
 // shelf, which holds the problems, gets the height it needs, up to two fifths of h. Spare
 // shelves are dropped so that the others can reach their preferred height. The other
 // shelves shrink to their minimum height before any of them is dropped, and the last is
-// dropped first. Remaining lines are assigned in order. If graphs is set, any surplus is
-// left free for graphs.
-func arrange(shelves []shelf, h int, graphs bool) []shelf {
+// dropped first. Remaining lines are assigned in order. Of any surplus, up to forGraphs
+// lines are left free.
+func arrange(shelves []shelf, h, forGraphs int) []shelf {
 	if len(shelves) == 0 {
 		return nil
 	}
@@ -91,9 +91,10 @@ func arrange(shelves []shelf, h int, graphs bool) []shelf {
 			left -= more
 		}
 	}
-	if !graphs || left < graphLeast {
-		shelves[len(shelves)-1].height += left
+	if free := min(left, forGraphs); free >= graphLeast {
+		left -= free
 	}
+	shelves[len(shelves)-1].height += left
 	return shelves
 }
 

@@ -26,6 +26,7 @@ type pane struct {
 	shown   []summary.Row // Rows, plus as many rows from More as fit
 	picture []string      // the cached chart
 	cells   []kit.Cell
+	unused  []bool // by cell: no row fills that column, so it is hidden
 }
 
 func newPane(name string, s *screen.HomePane) *pane {
@@ -45,6 +46,10 @@ func (p *pane) At(i int) kit.Row {
 	glyph, style := r.Sign.Look(p.theme)
 	p.cells = append(p.cells[:0], kit.Cell{Text: glyph, Style: style})
 	for n, c := range r.Cells {
+		if n < len(p.unused) && p.unused[n] {
+			continue
+		}
+
 		cell := kit.Cell{Text: c}
 		switch {
 		case n == r.Drawn.At && r.Drawn.Text != nil:
@@ -125,6 +130,7 @@ func (p *pane) set(c summary.Content) {
 	}
 	c.Rows = unfold(c.Rows)
 	p.Content, p.picture = c, nil
+	p.chooseColumns()
 	p.fit()
 	if r := p.selected(); open != "" && r != nil && r.Problem == open && r.Dim {
 		p.move(func(t *kit.Table) { t.Move(at - t.Cursor()) })
@@ -253,7 +259,7 @@ func (p *pane) view() cell {
 			}
 		}
 	case p.Chart == nil:
-		lines = []string{"  " + p.theme.Dim.Paint(kit.Cut(cmp.Or(p.Empty, nothingKnown), p.w-4, p.theme.Glyph.Ellipsis))}
+		lines = []string{"  " + p.theme.Dim.Paint(shortenList(cmp.Or(p.Empty, nothingKnown), p.w-4, p.theme.Glyph.Ellipsis))}
 	}
 	return cell{title, p.note(), p.focus, p.w, kit.Lines(strings.Join(lines, "\n"), p.w-1, max(0, p.h-2))}
 }

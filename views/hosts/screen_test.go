@@ -19,6 +19,7 @@ import (
 	"ringside/views/power"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
+	"ringside/views/screen/summary"
 )
 
 type robot struct {
@@ -162,5 +163,8 @@ func TestHomeNamesUnitsThatHadFailedBefore(t *testing.T) {
 	row, _, _ := homeLine(watched, &screen.Snapshot{Fleet: f, State: store.State(), Now: now})
 	if want := "ssh  failed: web1/legacy"; row.Line != want {
 		t.Errorf("got %q, want %q", row.Line, want)
+	}
+	if row.Sign != summary.Off || len(row.Targets) != 1 || row.Targets[0].Kind != fleet.KindUnit {
+		t.Errorf("got sign %v and targets %v, want no alarm, and the keys of the unit", row.Sign, row.Targets)
 	}
 }

@@ -62,7 +62,7 @@ var BriefOf, Says, Sheet = hosts.BriefOf, hosts.Says, hosts.Sheet
 // homeLine summarises the watched hosts for the room's pane on Home.
 func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
 	c = summary.Census{Counted: human.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
-	var failedBefore []string
+	var failedBefore []fleet.Target
 	troubled, worst := 0, summary.Warn
 	for _, h := range reportsOf(watched, s) {
 		c.Add(h.Entry, s.Now)
@@ -81,7 +81,12 @@ func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summ
 	case c.Unread > 0:
 		r.Sign, r.Line = summary.Off, fmt.Sprintf("ssh  %d of %d hosts read", c.All-c.Unread, c.All)
 	case failedBefore != nil:
-		r.Sign, r.Line = summary.Warn, "ssh  failed: "+human.Few(failedBefore, 2)
+		var names []string
+		for _, unit := range failedBefore {
+			names = append(names, unit.String())
+		}
+		r.Sign, r.Targets = summary.Off, failedBefore
+		r.Line, r.Why = "ssh  failed: "+human.Few(names, 2), "never seen to work, so no alert"
 	}
 	return r, c, c.All > 0
 }

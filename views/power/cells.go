@@ -21,12 +21,14 @@ var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "host", Title: "HOST", Min: hostWidth, Want: 20, Flex: true}, Cell: func(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: it.Spec.Name}
 	}},
-	{Column: kit.Column{Key: "site", Title: "SITE", Min: 8, Want: 9, Priority: 2}, Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: it.Spec.Site} }},
-	{Column: kit.Column{Key: "rack", Title: "RACK", Min: 5, Want: 6, Priority: 3}, Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: it.Spec.Rack} }},
+	{Column: kit.Column{Key: "site", Title: "SITE", Min: 8, Want: 9, Priority: 2}, Fills: func(it *item) bool { return it.Spec.Site != "" },
+		Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: it.Spec.Site} }},
+	{Column: kit.Column{Key: "rack", Title: "RACK", Min: 5, Want: 6, Priority: 3}, Fills: func(it *item) bool { return it.Spec.Rack != "" },
+		Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: it.Spec.Rack} }},
 	{Column: kit.Column{Key: "health", Title: "HEALTH", Min: 8, Want: 8, Priority: 1}, Cell: healthCell},
 	{Column: kit.Column{Key: "change", Title: "POWER EVENT", Min: 20, Want: 24, Priority: 1}, Cell: changeCell},
 	{Column: kit.Column{Key: "read", Title: "READ", Min: 4, Want: 5, Priority: 2, Right: true}, Cell: readCell},
-	{Column: kit.Column{Key: "tags", Title: "TAGS", Min: 8, Want: 16, Priority: 5}, Cell: func(s *Screen, it *item) kit.Cell {
+	{Column: kit.Column{Key: "tags", Title: "TAGS", Min: 8, Want: 16, Priority: 5}, Fills: func(it *item) bool { return len(it.Spec.Tags) > 0 }, Cell: func(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: strings.Join(it.Spec.Tags, " "), Style: s.look.Theme.Dim}
 	}},
 	{Column: kit.Column{Key: "driver", Title: "DRIVER", Min: 9, Want: 9, Priority: 4}, Cell: driverCell},

@@ -39,8 +39,8 @@ const meterCells = 4
 func meterColumns(priority int) (out []lists.Column[*Screen, *item]) {
 	for _, m := range meters {
 		column := kit.Column{Key: m.key, Title: m.title, Min: meterCells + 5, Want: meterCells + 6, Priority: priority}
-		out = append(out, lists.Column[*Screen, *item]{Column: column, Cell: func(s *Screen, it *item) kit.Cell {
-			if it.report == nil || it.report.Facts == nil {
+		out = append(out, lists.Column[*Screen, *item]{Column: column, Fills: (*item).isReadOverSSH, Cell: func(s *Screen, it *item) kit.Cell {
+			if !it.isReadOverSSH() {
 				return kit.Cell{}
 			}
 			percent := m.read(it.report.Facts)

@@ -73,6 +73,8 @@ func (it *item) level() survey.Level {
 	return it.finding.Level
 }
 
+func (it *item) isReadOverSSH() bool { return it.report != nil && it.report.Facts != nil }
+
 func (it *item) brief() hosts.Brief {
 	if it.report == nil {
 		return hosts.Brief{}
@@ -129,6 +131,10 @@ func findingCell(s *Screen, it *item) kit.Cell {
 	case it.finding != nil:
 		glyph, style := hosts.Sign(t, it.finding.Finding)
 		return kit.Cell{Text: glyph + " " + hosts.Says(it.report), Style: style}
+	case it.report.Facts == nil && it.Status.Kind == hosts.Off:
+		return kit.Cell{Text: none, Style: t.Dim}
+	case it.report.Facts == nil && it.Status.Readable() && healthWord(it) == string(bmc.OK):
+		return kit.Cell{Text: "hardware ok"}
 	case it.report.Facts == nil:
 		return kit.Cell{Text: "not read over SSH", Style: t.Dim}
 	}
@@ -137,13 +143,6 @@ func findingCell(s *Screen, it *item) kit.Cell {
 
 // columns returns the columns for a fleet that has BMCs, SSH addresses or both.
 func (l *list) columns() []lists.Column[*Screen, *item] {
-	columns := slices.DeleteFunc(slices.Clone(columns), func(c lists.Column[*Screen, *item]) bool {
-		fills := func(h fleet.Host) bool {
-			return (c.Key != "site" || h.Site != "") && (c.Key != "rack" || h.Rack != "") && (c.Key != "tags" || len(h.Tags) > 0)
-		}
-		all := l.s.snap.Fleet.Hosts
-		return len(all) > 0 && !slices.ContainsFunc(all, fills)
-	})
 	if len(l.s.snap.Reports) == 0 {
 		return columns
 	}
@@ -152,7 +151,7 @@ func (l *list) columns() []lists.Column[*Screen, *item] {
 		name = max(name, kit.Width(h.Name))
 	}
 	brief := func(c kit.Column, text func(hosts.Brief) string) lists.Column[*Screen, *item] {
-		return lists.Column[*Screen, *item]{Column: c, Cell: func(s *Screen, it *item) kit.Cell {
+		return lists.Column[*Screen, *item]{Column: c, Fills: (*item).isReadOverSSH, Cell: func(s *Screen, it *item) kit.Cell {
 			if it.report != nil && it.report.Entry.Err != nil { // last known
 				return kit.Cell{Text: text(it.brief()), Style: s.look.Theme.Dim}
 			}
@@ -169,6 +168,7 @@ func (l *list) columns() []lists.Column[*Screen, *item] {
 			out = append(out, c)
 		case c.Key == "change" && l.powered:
 			c.Min = 18
+			c.Fills = func(it *item) bool { return it.changed || it.Facts != nil && !it.Status.Readable() }
 			out = append(out, c)
 		case c.Key == "site", c.Key == "rack":
 			c.Priority = 3
@@ -178,13 +178,27 @@ func (l *list) columns() []lists.Column[*Screen, *item] {
 		}
 	}
 	priority := 1
-	if l.powered { // most such hosts are not read over SSH
-		priority = 2
+	if l.powered && !isMostlyMonitored(l.s.snap.Fleet) { // most meters would be empty
+		priority = 3
 	}
+
+	links := brief(kit.Column{Title: "LINKS", Min: 10, Want: 12, Priority: 6}, func(b hosts.Brief) string { return b.Links })
+	links.Fills = func(it *item) bool { return it.isReadOverSSH() && len(it.report.Facts.Bonds) > 0 }
 	return append(append(out, meterColumns(priority)...),
 		brief(kit.Column{Key: "kernel", Title: "KERNEL", Min: 14, Want: 20, Priority: 4}, func(b hosts.Brief) string { return b.Kernel }),
 		brief(kit.Column{Title: "UP", Min: 4, Want: 4, Right: true, Priority: 4}, func(b hosts.Brief) string { return b.Up }),
-		brief(kit.Column{Title: "LINKS", Min: 10, Want: 12, Priority: 6}, func(b hosts.Brief) string { return b.Links }))
+		links)
+}
+
+// isMostlyMonitored reports whether most hosts are polled over SSH.
+func isMostlyMonitored(f *fleet.Fleet) bool {
+	units, monitored := f.UnitsByHost(), 0
+	for _, h := range f.Hosts {
+		if h.SSH != nil && (h.SSH.Watch || units[h.Name] != nil) {
+			monitored++
+		}
+	}
+	return 2*monitored > len(f.Hosts)
 }
 
 // system is the tab with what the host reports over SSH.

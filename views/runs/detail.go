@@ -23,7 +23,7 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 		}
 	}
 	status := style.Paint(text)
-	if r.Error == "" && r.Request == nil { // the error message already starts with the count
+	if r.Error == "" && r.Request == nil && len(r.Steps) > 0 { // the error message already starts with the count
 		status += t.Dim.Paint("  " + verdict.CountSteps(&r).String())
 	}
 	say("status", status)

@@ -25,7 +25,8 @@ type Keyed interface {
 // Column is a table column and the function that renders its cells. S is the screen.
 type Column[S any, T Keyed] struct {
 	kit.Column
-	Cell func(S, T) kit.Cell
+	Cell  func(S, T) kit.Cell
+	Fills func(T) bool // if set, the column is hidden unless an item fills it
 }
 
 // Kind describes a list's items and how to display them.
@@ -54,7 +55,8 @@ type Kind[S any, T Keyed] struct {
 // List is a list widget. It also supplies the rows of its table.
 type List[S any, T Keyed] struct {
 	kind    *Kind[S, T]
-	columns []Column[S, T]
+	offered []Column[S, T]
+	columns []Column[S, T] // those of offered that are in use
 	s       S
 	theme   *kit.Theme
 	table   kit.Table
@@ -95,16 +97,6 @@ func New[S any, T Keyed](s S, k *Kind[S, T]) *List[S, T] {
 	l.table.Sort, l.table.Reverse = l.order.ID, l.descending()
 	l.SetColumns(k.Columns)
 	return l
-}
-
-// SetColumns replaces the columns, for lists whose columns depend on the data.
-func (l *List[S, T]) SetColumns(columns []Column[S, T]) {
-	l.columns = columns
-	plain := make([]kit.Column, len(columns))
-	for i, c := range columns {
-		plain[i] = c.Column
-	}
-	l.table.SetColumns(plain)
 }
 
 // SetEmpty replaces the text shown when the list is empty.

@@ -163,3 +163,17 @@ func TestDrawsWhatIsSeen(t *testing.T) {
 		t.Errorf("%d cells were made for a frame", p.drawn)
 	}
 }
+
+func TestAColumnShowsWhileItIsFilled(t *testing.T) {
+	l := list(t, &place{})
+	l.SetColumns(append(kinds().Columns, Column[*place, *thing]{Column: kit.Column{Title: "COUNT", Min: 5},
+		Fills: func(t *thing) bool { return t.n > 0 },
+		Cell:  func(_ *place, t *thing) kit.Cell { return kit.Cell{Text: fmt.Sprint(t.n)} }}))
+
+	for round, count := range []float64{0, 2, 0} {
+		l.Load([]*thing{{"a", 0}, {"b", count}})
+		if got, want := strings.Contains(l.View(), "COUNT"), count > 0; got != want {
+			t.Errorf("in round %d, the column is shown: %v, want %v", round, got, want)
+		}
+	}
+}

@@ -78,6 +78,7 @@ func (l *List[S, T]) Merge(parts ...*Part[T]) {
 		p.fresh = false
 	}
 	l.sorted()
+	l.showFilledColumns()
 }
 
 // enter builds the part's entries and appends them to the given slice.
