@@ -33,6 +33,8 @@ type handoverRow struct {
 	Since   *time.Time `json:"since"` // null: unknown
 	Until   *time.Time `json:"until"`
 	Targets string     `json:"targets"` // of a run
+
+	action string // likewise
 }
 
 // handoverSections lists the sections of the notes, in order. An empty section is omitted
@@ -86,7 +88,7 @@ colours end soon.`,
 			a.Sayf("%s", briefHandover(rows, start, *back))
 			return nil
 		}
-		a.Printf("%s", handoverNotes(rows, start, *back, *ahead))
+		a.Sayf("%s", handoverNotes(rows, start, *back, *ahead))
 		return nil
 	})
 	return c
@@ -154,7 +156,7 @@ func runNotes(list []actions.RunRecord, entries []timeline.Entry) (out []handove
 	}
 
 	for _, run := range list {
-		r := handoverRow{Section: "changes", Kind: "run", Subject: run.ID, Text: run.Title, Status: string(run.Status), By: run.Actor.User, Since: timeOrNil(run.Created), Targets: timeline.Names(run.Targets)}
+		r := handoverRow{Section: "changes", Kind: "run", Subject: run.ID, Text: run.Title, Status: string(run.Status), By: run.Actor.User, Since: timeOrNil(run.Created), Targets: timeline.Names(run.Targets), action: run.Kind}
 		var notes []string
 		for _, n := range [][2]string{{"reason", run.Reason}, {"override", run.Override}, {"error", run.Error}} {
 			if n[1] != "" {

@@ -33,6 +33,9 @@ func briefHandover(rows []handoverRow, now time.Time, back time.Duration) string
 			notes += "## " + s.title + "\n" + lines[s.name]
 		}
 	}
+	if notes != "" && lines["problems"] == "" {
+		notes = "No open problems.\n" + notes
+	}
 	notes = cmp.Or(notes, "Nothing is open.\n")
 
 	var counts []string
@@ -53,7 +56,8 @@ func (r handoverRow) isRoutine(earlier []handoverRow) bool {
 	if r.Kind == "event" {
 		return !slices.Contains([]string{impact.Critical.String(), impact.Warning.String(), "cleared", "gap"}, r.Status)
 	}
-	if r.Kind != "run" || r.Status != string(actions.Succeeded) || strings.Contains(r.Note, "override: ") {
+	isRemarkable := r.action == "service.rollback" || strings.Contains(r.Note, "override: ")
+	if r.Kind != "run" || r.Status != string(actions.Succeeded) || isRemarkable {
 		return false
 	}
 

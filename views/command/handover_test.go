@@ -99,7 +99,8 @@ func TestBriefHandoverShowsHowTroubleEnded(t *testing.T) {
 		{Section: "events", Kind: "event", Text: "mailq is stopped", Status: "cleared", Since: &now},
 		{Section: "ending", Kind: "hold", Subject: "s002", Text: "disk", By: "aoi", Until: &now},
 	})
-	want := `## Runs
+	want := `No open problems.
+## Runs
 - 18:00 aoi: start mailq, **failed** (run r1)
 - 18:00 aoi: start mailq, **done** (run r2)
 ## What else happened
@@ -115,5 +116,12 @@ func TestBriefHandoverShowsHowTroubleEnded(t *testing.T) {
 	want += "The last 12 h also had 1 successful run; --verbose lists them.\n"
 	if got := briefHandover(append(rows, start("r3", actions.Succeeded)...), now, shift); got != want {
 		t.Errorf("got:\n%swant:\n%s", got, want)
+	}
+}
+
+func TestABriefHandoverKeepsARollback(t *testing.T) {
+	rows := runNotes([]actions.RunRecord{{ID: "r1", Kind: "service.rollback", Title: "roll back web", Status: actions.Succeeded}}, nil)
+	if got := briefHandover(rows, time.Now(), shift); !strings.HasPrefix(got, "No open problems.") || !strings.Contains(got, "roll back web") {
+		t.Errorf("got %q, want the all-clear and the rollback", got)
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
 	"ringside/views/kit"
 )
@@ -76,27 +75,13 @@ or 2026-03-01T03:12. If the answer is partial, stderr says why.`,
 		for _, why := range answer.Partial {
 			a.Complain("this answer is partial: %s", why)
 		}
-		mentionOtherAccounts(ctx, a, q.Since)
-		if len(args) > 0 && !slices.ContainsFunc(answer.Entries, func(e timeline.Entry) bool { return len(e.Targets) > 0 }) {
+		answer.Entries = addOtherAccounts(ctx, a, q, args, answer.Entries)
+		if len(args) > 0 && !slices.ContainsFunc(answer.Entries, func(e timeline.Entry) bool { return len(e.Targets) > 0 || e.Run != "" }) {
 			a.Complain("no event in this period names %s; check the name, or widen --since", sanitize.Line(strings.Join(args, " or ")))
 		}
 		return printEntries(a, answer.Entries)
 	})
 	return c
-}
-
-// mentionOtherAccounts points to the runs that are in the timelines of the machine's other accounts.
-func mentionOtherAccounts(ctx context.Context, a *cli.App, since time.Time) {
-	if a.Stores.TeamLedger != nil {
-		return
-	}
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
-	defer cancel()
-
-	runs, _ := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Since: since}) // the timeline has reported an unreadable ledger
-	if slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.Keys != nil }) {
-		a.Complain("other accounts' runs are not shown; %s lists them", advice.Command("handover").WithFlag("verbose"))
-	}
 }
 
 func readTimeline(ctx context.Context, a *cli.App, q timeline.Query) (timeline.Answer, error) {

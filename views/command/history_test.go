@@ -1,6 +1,11 @@
 package command
 
 import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -60,4 +65,40 @@ func TestHistoryKeepsEachPersonAndReason(t *testing.T) {
 		b.expectLine(t, cli.ExitDone, "runs list --limit 1 "+filter, id)
 	}
 	b.expectLine(t, cli.ExitDone, "runs list --limit 1", "n02", "partial")
+}
+
+func TestHistoryShowsOtherAccountsToPeople(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("accounts share their runs only on Linux")
+	}
+	t.Parallel()
+	b, dir := newBench(t), t.TempDir()
+	dev, _ := b.lab.Fleet().Engine("dev")
+	b.env["RINGSIDE_SHARED"], b.env["RINGSIDE_CONFIG"] = dir, filepath.Join(dir, "ringside.yaml")
+	if err := os.WriteFile(b.env["RINGSIDE_CONFIG"], fmt.Appendf(nil, "engines: [{name: dev, address: %q}]", dev.Address), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	runAs := func(person, line string) string {
+		var out, errOut bytes.Buffer
+		b.env["XDG_STATE_HOME"] = filepath.Join(dir, person)
+		a := b.app(&out, &errOut, "", strings.Fields(line+" --read-timeout 1m")...)
+		a.Embedded, a.IsTerminal = nil, func(any) bool { return true }
+		execute(t, a)
+		return errOut.String() + out.String()
+	}
+	runAs("aoi", "containers stop dev/db --yes --reason noisy")
+
+	for line, want := range map[string]string{"history": "noisy", "history db": "noisy", "history web": "leaves out 1 run", "runs list": "leaves out 1 run"} {
+		if got := runAs("ren", line); !strings.Contains(got, want) {
+			t.Errorf("%s printed:\n%s\nwant %q", line, got, want)
+		}
+	}
+	if got := runAs("ren", "history -o json"); strings.Contains(got, "noisy") {
+		t.Errorf("a script gets an event without an ID or targets:\n%s", got)
+	}
+
+	b.env["RINGSIDE_SHARED"] = os.DevNull
+	if got := runAs("ren", "history"); !strings.Contains(got, "runs are unknown") {
+		t.Errorf("without the shared directory, history printed:\n%s", got)
+	}
 }

@@ -56,6 +56,9 @@ func runsList(a *cli.App) *cobra.Command {
 		}
 		a.Stores.WarnIfAlone(actions.TeamState{Err: cmp.Or(team.Err, partial)}, "other bastions' runs are missing")
 
+		if !*unfinished && a.IsTerminal(a.Err) {
+			mentionOtherAccounts(a, len(readOtherAccounts(ctx, a, cmp.Or(q.Since, time.Now().Add(-shift)))))
+		}
 		if !*unfinished {
 			list = approval.WithRequests(list, slices.DeleteFunc(slices.Clone(team.Requests), func(r actions.Request) bool { return r.Run.Created.Before(q.Since) || misses(approval.AsRun(r)) }))
 		}
