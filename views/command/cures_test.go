@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/runner"
+	"ringside/actions/store/team/teamtest"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/sandbox"
@@ -204,3 +205,18 @@ func TestCureOfAnOverdueSandbox(t *testing.T) {
 type lateClock struct{ behind atomic.Int64 }
 
 func (c *lateClock) now() time.Time { return time.Now().Add(-time.Duration(c.behind.Load())) }
+
+func TestCuresOfARequestForApproval(t *testing.T) {
+	t.Parallel()
+	d := teamtest.Empty(t)
+	owner := startBench(t, lab.Options{Engines: []lab.EngineOptions{engine("e", "production", lab.ContainerSpec{Name: "app", State: "exited"})}})
+	aoi, ren := owner.asMember(t, d, "aoi", d.Pooled), owner.asMember(t, d, "ren", d.Pooled)
+	owner.asMember(t, d, "postgres", d.Pooled).says(t, cli.ExitDone, "team init")
+	d.Member("aoi", true)
+	d.Member("ren", true)
+	aoi.says(t, cli.ExitBlocked, "containers start app --yes --reason test", "waits for a colleague")
+
+	followCure(t, ren.patient, "team/", "runs approve")
+	followCure(t, aoi.patient, "team/", "runs start")
+	owner.wantContainers(t, "app running")
+}

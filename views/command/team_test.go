@@ -9,17 +9,20 @@ import (
 	"ringside/views/cli"
 )
 
+// asMember returns a bench on the same lab, in a team that requires approvals in production.
+func (b *bench) asMember(t *testing.T, d *teamtest.Database, role, address string) *bench {
+	dir := t.TempDir()
+	return &bench{lab: b.lab, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) {
+		d.Join(f, role, address).Team.Approvals = []fleet.ApprovalRule{{Environments: []string{"production"}}}
+	}}
+}
+
 // Two people release a service under an approval rule, and roll it back with the database gone.
 func TestATeamReleasesAService(t *testing.T) {
 	t.Parallel()
 	d := teamtest.Empty(t)
 	owner, link := newServices(t), teamtest.NewLink(t, d.Pooled, 0)
-	as := func(role string) *bench {
-		dir := t.TempDir()
-		return &bench{lab: owner.lab, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) {
-			d.Join(f, role, link.Address).Team.Approvals = []fleet.ApprovalRule{{Environments: []string{"production"}}}
-		}}
-	}
+	as := func(role string) *bench { return owner.asMember(t, d, role, link.Address) }
 	aoi, ren := as("aoi"), as("ren")
 	expect := func(b *bench, code int, says, line string) result {
 		t.Helper()

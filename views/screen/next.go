@@ -95,6 +95,7 @@ func (all Systems) evidenceFor(f *fleet.Fleet, p impact.Problem) (NextStep, bool
 		return NextStep{"what fills it", Command(append(command, "--", advice.Quote(measure)+" | sort -rh | head -n 20"))}, true
 	case strings.HasPrefix(id, "ssh///"+survey.KindMarker+"/"), // the marker may be right, and the configuration wrong
 		strings.HasPrefix(id, "docker/rejected-image/"), // its advice would bring the bad image back
+		strings.HasPrefix(id, "team/restored/"),         // its advice is for other bastions
 		strings.HasPrefix(id, "bmc/") && p.Advice != nil && p.Advice.Command == "check":
 		return NextStep{Looks, all.Inspect(p)}, true
 	}
