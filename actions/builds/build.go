@@ -205,7 +205,7 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *services.Tell, kind
 		return err
 	}
 	if last, ok := build.Newest(records); ok {
-		t.Add("build/duration", actions.Note, b.Name, "took %s last time", human.Span(last.Ended.Sub(last.Began)))
+		t.Add("build/duration", actions.Note, b.Name, "the build took %s last time", human.Span(last.Ended.Sub(last.Began)))
 	}
 	if strings.HasSuffix(sources.Revision, "-dirty") {
 		level := actions.Note

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -46,7 +47,22 @@ func (w *Output) shortenPlan(p *actions.Plan, rows []planRow) []planRow {
 // isPlainSuccess reports whether a table of results would only repeat the verdict.
 func isPlainSuccess(rec actions.RunRecord, rows []resultRow) bool {
 	wentWell := rec.Status == actions.Succeeded || rec.Back && rec.Status == actions.RolledBack
-	return wentWell && !slices.ContainsFunc(rows, func(r resultRow) bool { return r.Error != "" })
+	return wentWell && !slices.ContainsFunc(rows, func(r resultRow) bool { return r.Error != "" && !r.neededNoStep() })
+}
+
+// neededNoStep reports whether the plan left a target out with only a note, as for one that is already stopped.
+func (r resultRow) neededNoStep() bool {
+	return r.Status == string(actions.Skipped) && r.Error != "" && r.why == ""
+}
+
+// describeSkipped returns a line for each target that needed no step.
+func describeSkipped(rows []resultRow) (lines []string) {
+	for _, r := range foldResults(rows) {
+		if r.neededNoStep() {
+			lines = append(lines, sanitize.Line("Skipped "+r.Target+": "+r.Error+"."))
+		}
+	}
+	return lines
 }
 
 // progressLine is the last line of a terminal, which each piece of news replaces.

@@ -111,6 +111,7 @@ func (a *App) reportEnd(ctx context.Context, j Job, rec actions.RunRecord, err e
 		out = a.PrintOutcomes(outcomes)
 	} else if rows := resultRows(j, rec); a.IsBrief() && isPlainSuccess(rec, rows) && len(lines) > 0 {
 		lines[0] += " Run " + rec.ID + "."
+		lines = append(lines, describeSkipped(rows)...)
 	} else {
 		out = a.PrintResults(rows)
 	}

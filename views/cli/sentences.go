@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
@@ -10,8 +11,11 @@ import (
 )
 
 // Sayf is Printf for whole lines of prose: a terminal breaks them only between words.
-func (w *Output) Sayf(format string, args ...any) {
-	fmt.Fprint(w.Out, w.keepWordsWhole(w.Out, fmt.Sprintf(format, args...)))
+func (w *Output) Sayf(format string, args ...any) { w.SayTof(w.Out, format, args...) }
+
+// SayTof is Sayf for either stream.
+func (w *Output) SayTof(stream io.Writer, format string, args ...any) {
+	fmt.Fprint(stream, w.keepWordsWhole(stream, fmt.Sprintf(format, args...)))
 }
 
 // tell writes a line of prose to stderr.

@@ -24,6 +24,10 @@ func (w *Output) table(heads []Head, rows [][]Cell) string {
 		heads, rows = dropEmptyColumns(heads, rows)
 	}
 	widths := Fit(heads, rows, w.Width())
+	below := findSqueezedColumn(heads, widths, rows)
+	if below >= 0 {
+		widths[below] = -1
+	}
 
 	titles := make([]Cell, len(heads))
 	for i, h := range heads {
@@ -32,12 +36,27 @@ func (w *Output) table(heads []Head, rows [][]Cell) string {
 
 	var b strings.Builder
 	paint := w.Colours()
-	for _, row := range append([][]Cell{titles}, rows...) {
+	for i, row := range append([][]Cell{titles}, rows...) {
 		for _, cells := range wrapRow(heads, widths, row) {
 			b.WriteString(w.formatLine(heads, widths, cells, paint) + "\n")
 		}
+		if i > 0 && below >= 0 && row[below].Text != "" {
+			b.WriteString(w.keepWordsWhole(w.Out, "  "+row[below].Text) + "\n")
+		}
 	}
 	return b.String()
+}
+
+// findSqueezedColumn returns a column whose sentences would make narrow towers, or -1. They go below their rows.
+func findSqueezedColumn(heads []Head, widths []int, rows [][]Cell) int {
+	const tower = 3 // lines
+	for column, h := range heads {
+		isNarrow := h.wrap && widths[column] > 0 && widths[column] < 2*least
+		if isNarrow && slices.ContainsFunc(rows, func(row []Cell) bool { return kit.Width(row[column].Text) > tower*widths[column] }) {
+			return column
+		}
+	}
+	return -1
 }
 
 func dropEmptyColumns(heads []Head, rows [][]Cell) (keptHeads []Head, keptRows [][]Cell) {

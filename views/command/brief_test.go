@@ -89,3 +89,14 @@ func TestASuccessKeepsOnlyItsRemarks(t *testing.T) {
 		t.Errorf("--verbose printed:\n%s", whole)
 	}
 }
+
+func TestASkippedTargetNeedsNoTable(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.onTerminal(t, "containers", "stop", "dev/web", "--yes")
+
+	got := b.onTerminal(t, "containers", "stop", "dev/web", "dev/db", "--yes")
+	if !strings.Contains(got, "Skipped dev/web: is already stopped.") || strings.Contains(got, "STATUS") {
+		t.Errorf("want a line for the skipped container, and no table:\n%s", got)
+	}
+}

@@ -43,9 +43,9 @@ type holdRow struct {
 }
 
 var holdColumns = []cli.Column[holdRow]{
-	{Title: "TARGET", Cell: cli.TextCell(func(r holdRow) string { return r.Target })},
+	{Title: "TARGET", Flex: true, Cell: cli.TextCell(func(r holdRow) string { return r.Target })},
 	{Title: "BY", Cell: cli.TextCell(func(r holdRow) string { return r.By })},
-	{Title: "WHY", Flex: true, Cell: cli.TextCell(func(r holdRow) string {
+	{Title: "WHY", Flex: true, Wrap: true, Cell: cli.TextCell(func(r holdRow) string {
 		if r.Loud {
 			return "[loud] " + r.Why
 		}
@@ -57,7 +57,7 @@ var holdColumns = []cli.Column[holdRow]{
 		}
 		return cli.Stamp(r.Until)
 	})},
-	{Title: "AGE", Right: true, Cell: cli.TextCell(func(r holdRow) string { return screen.Since(r.Since, time.Now()) })},
+	{Title: "AGE", Right: true, Drop: 1, Cell: cli.TextCell(func(r holdRow) string { return screen.Since(r.Since, time.Now()) })},
 }
 
 func holdRows(list []actions.Hold) []holdRow {

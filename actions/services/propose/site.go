@@ -88,9 +88,14 @@ func (s *Site) leaveOwnedProject() {
 
 func (s *Site) checkServers() error {
 	first := s.Servers[0]
-	if strings.Contains(first.Routes, "`"+s.Domain+"`") || strings.Contains(first.Routes, strconv.Quote(s.Name)+":") {
-		return fmt.Errorf("%s already has a route for %s or %s, in ~/%s: use the configuration that made it, or another --name and --domain", first.Name, s.Name, s.Domain, routesDir)
+	const taken = "%s already has a route for %s, in ~/%s: use the configuration that made it, or another %s"
+	switch {
+	case strings.Contains(first.Routes, "`"+s.Domain+"`"):
+		return fmt.Errorf(taken, first.Name, s.Domain, routesDir, "--domain")
+	case strings.Contains(first.Routes, strconv.Quote(s.Name)+":"):
+		return fmt.Errorf(taken, first.Name, s.Name, routesDir, "--name")
 	}
+
 	for _, server := range s.Servers {
 		if slices.ContainsFunc(server.Containers, func(c *docker.Container) bool { return c.Labels[fleet.LabelService] == s.Name }) {
 			return fmt.Errorf("%s already has a service named %s: use the configuration that deployed it, or another --name", server.Name, s.Name)

@@ -2,6 +2,7 @@ package swap
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ type outcome struct {
 // a later round.
 var roundLimits = []time.Duration{3 * time.Second, 6 * time.Second, 12 * time.Second, 12 * time.Second, 12 * time.Second}
 
+var errComparedLater = errors.New("test requests do not reach it, so it is compared after the switch")
+
 // confirm returns an error only if the same blocking difference appears on the same leg in
 // three consecutive rounds. A round in which this machine stalled does not count. All other
 // differences are logged, as is any comparison that could not be made.
@@ -37,6 +40,10 @@ func confirm(ctx context.Context, pr actions.Progress, what string, stops func(e
 			retry.Rest(ctx, verifyPace, nil)
 		}
 		o, err := try(ctx, limit)
+		if errors.Is(err, errComparedLater) {
+			pr.Detail("%s: %v", what, err)
+			return nil
+		}
 		if err != nil {
 			pr.Log("%s: not compared: %s", what, fleet.Reason(err))
 			return nil

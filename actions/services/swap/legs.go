@@ -200,7 +200,7 @@ func (l *legs) preview(t endpoint.Target, was *endpoint.Report) round {
 				return o, nil
 			}
 		}
-		return o, errors.New("test requests do not reach it, so its legs are compared after the switch")
+		return o, errComparedLater
 	}
 }
 

@@ -33,7 +33,7 @@ func writeSite(ctx context.Context, a *cli.App, config string, site *propose.Sit
 		if site.NewProxy {
 			fmt.Fprintf(a.Err, "\n# %s\n%s\n", propose.TraefikFile, site.TraefikCompose())
 		}
-		describeSite(ctx, a.Err, site, parsed.Services[0])
+		describeSite(ctx, a, a.Err, site, parsed.Services[0])
 		return cli.ExitQuietly(cli.ExitPlanned)
 	}
 
@@ -50,7 +50,7 @@ func writeSite(ctx context.Context, a *cli.App, config string, site *propose.Sit
 	}
 
 	a.Printf("wrote %s\n\n", written)
-	describeSite(ctx, a.Out, site, parsed.Services[0])
+	describeSite(ctx, a, a.Out, site, parsed.Services[0])
 	flag := ""
 	if config != fleet.FileName {
 		flag = " --config " + config
@@ -59,9 +59,9 @@ func writeSite(ctx context.Context, a *cli.App, config string, site *propose.Sit
 	return nil
 }
 
-func describeSite(ctx context.Context, w io.Writer, site *propose.Site, service fleet.Service) {
+func describeSite(ctx context.Context, a *cli.App, w io.Writer, site *propose.Site, service fleet.Service) {
 	row := func(name, format string, args ...any) {
-		fmt.Fprintf(w, "  %-12s %s\n", name, sanitize.Line(fmt.Sprintf(format, args...)))
+		a.SayTof(w, "  %-12s %s\n", name, sanitize.Line(fmt.Sprintf(format, args...)))
 	}
 	first := site.Servers[0].Name
 	row(site.Web.Name, "gets the users on its port %d; tested with GET %s", site.Port, site.Health)
@@ -93,12 +93,12 @@ func describeSite(ctx context.Context, w io.Writer, site *propose.Site, service 
 		if i == 0 {
 			fmt.Fprintln(w, "\nBefore you deploy:")
 		}
-		fmt.Fprintf(w, "  - %s\n", sanitize.Line(note))
+		a.SayTof(w, "  - %s\n", sanitize.Line(note))
 	}
 
 	additions := site.Additions(service)
 	if additions != nil {
-		fmt.Fprintf(w, "\n%s\n", site.Instructions())
+		a.SayTof(w, "\n%s\n", site.Instructions())
 	}
 	for _, x := range additions {
 		fmt.Fprintf(w, "\n# %s (%s)\n%s", x.File, x.Place, x.Lines)

@@ -471,8 +471,8 @@ func historyColumns(a *cli.App) []cli.Column[view.Event] {
 		{Title: "STATUS", Cell: func(e view.Event) cli.Cell {
 			return cli.Cell{Text: a.StatusGlyph(e.Status) + " " + e.Status, Style: cli.StatusStyle(e.Status)}
 		}},
-		{Title: "FROM", Cell: cli.TextCell(func(e view.Event) string { return strings.TrimSpace(e.From + " " + e.Was) })},
-		{Title: "TO", Cell: cli.TextCell(func(e view.Event) string { return strings.TrimSpace(e.To + " " + orDigest(e.Version, e.Digest)) })},
+		{Title: "FROM", Drop: 2, Cell: cli.TextCell(func(e view.Event) string { return strings.TrimSpace(e.From + " " + e.Was) })},
+		{Title: "TO", Flex: true, Wrap: true, Cell: cli.TextCell(func(e view.Event) string { return strings.TrimSpace(e.To + " " + orDigest(e.Version, e.Digest)) })},
 		{Title: "WHO", Cell: cli.TextCell(func(e view.Event) string { return e.User })},
 		{Title: "AGE", Right: true, Cell: cli.TextCell(func(e view.Event) string { return screen.Since(e.Created, now) })},
 		{Title: "ERROR", Flex: true, Wrap: true, Drop: 1, Cell: cli.TextCell(func(e view.Event) string { return e.Error })},
