@@ -22,7 +22,7 @@ jobs:
         with:
           go-version-file: go.mod
       - run: make lint
-      - run: go test ./...
+      - run: RINGSIDE_TEST_SLOW=1 go test ./...
 
   govulncheck:
     runs-on: ubuntu-latest

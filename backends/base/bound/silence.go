@@ -9,9 +9,13 @@ import (
 // silenceFactor is how many times its limit of silence a reading may take in all.
 const silenceFactor = 6
 
+// LeastSilence raises every shorter limit of silence. Only tests set it, before they start.
+var LeastSilence time.Duration
+
 // Silence is like context.WithTimeout, but each Progress starts the time again, up to six times
 // the limit in all. So a distant server gets the time that its round trips take, and a dead one does not.
 func Silence(parent context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	limit = max(limit, LeastSilence)
 	whole, cancel := context.WithTimeout(parent, silenceFactor*limit)
 	s := &silence{Context: whole, limit: limit, done: make(chan struct{})}
 	s.outer = silenceOf(parent)

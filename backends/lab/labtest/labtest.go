@@ -21,7 +21,7 @@ func init() { os.Setenv("AWS_EC2_METADATA_DISABLED", "true") }
 func Run(m *testing.M) int {
 	flag.Parse()
 	together := "16"
-	if testing.Short() { // -short is used with the race detector, which makes tests CPU-bound
+	if DetectsRaces || isQuickSuite() { // these tests wait less, and compete for the cores
 		together = "8"
 	}
 	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {
@@ -33,18 +33,22 @@ func Run(m *testing.M) int {
 	return m.Run()
 }
 
+const apartVariable = "RINGSIDE_TEST_APART"
+
 // Apart runs a top-level test in a process of its own, in parallel with the other tests, and
 // returns true. In that process it returns false. It is for tests that count goroutines or
 // set variables, which would otherwise make all other tests wait.
 func Apart(t *testing.T) bool {
 	t.Helper()
-	const name = "RINGSIDE_TEST_APART"
-	if os.Getenv(name) == t.Name() {
+	if os.Getenv(apartVariable) == t.Name() {
 		return false
 	}
 	t.Parallel()
 	c := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.short=", testing.Short()), "-test.timeout=10m")
-	c.Env = append(os.Environ(), name+"="+t.Name())
+	c.Env = append(os.Environ(), apartVariable+"="+t.Name())
+	if !isQuickSuite() {
+		c.Env = append(c.Env, slowSwitch+"=1")
+	}
 	out, err := c.CombinedOutput()
 	text := strings.ReplaceAll("\n"+string(out), "\n", "\n| ") // so that it is not read as this process's results
 	switch {
