@@ -3,10 +3,13 @@ package guards
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/present"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
 )
 
 // nameDaemons says what runs on the hosts that a plan takes down. Every host runs something, so it
@@ -29,6 +32,36 @@ func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 		}
 		if reading.Err != nil {
 			found = append(found, actions.NewFinding("daemons/unread", actions.Note, host, "what runs there now is unknown: it gave no answer over SSH"))
+		}
+	}
+	return actions.FoundIfAny(found)
+}
+
+// checkRestarts warns of a command that restarts a daemon on so many hosts at once that users notice.
+// Each is back in a moment, so one host at a time is no finding.
+func checkRestarts(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	var restarts []impact.Restart
+	var hosts []fleet.Target
+	for _, e := range p.EffectsAhead() {
+		if r, ok := e.Detail.(*impact.Restart); ok && r.Units != nil {
+			restarts = append(restarts, *r)
+			hosts = append(hosts, r.Host)
+		}
+	}
+	if len(restarts) < 2 || p.Parallel < 2 {
+		return actions.DoesNotApply
+	}
+
+	read := sync.OnceValue(func() *watch.State {
+		if env.Read == nil {
+			return env.State()
+		}
+		return env.State().With(env.Read(ctx, hosts, env.State()))
+	})
+	var found []actions.Finding
+	for together := range slices.Chunk(restarts, p.Parallel) {
+		for _, l := range impact.RestartLoss(env.Fleet, read, together, env.Now()) {
+			found = keepWorst(found, l.Finding())
 		}
 	}
 	return actions.FoundIfAny(found)

@@ -33,6 +33,7 @@ func Common() []actions.Guard {
 		{Name: "carried", Check: checkCarriedHolds, Asked: actions.EveryStep},
 		{Name: "compare", Check: checkStoppedWorking, Asked: actions.AtPlanning},
 		{Name: "daemons", Check: nameDaemons, Asked: actions.AtPlanning},
+		{Name: "restart", Check: checkRestarts, Asked: actions.AtPlanning},
 		{Name: "approval", Check: checkApproval, Last: true},
 	}
 }

@@ -97,10 +97,16 @@ func (c *commandEffects) readSimpleCommand(words []string) {
 		c.powersOff = true
 	case program == "systemctl stop", disables && has("--now"):
 		c.stops = append(c.stops, operands...)
-	case program == "systemctl restart":
+	case program == "systemctl restart", program == "systemctl try-restart":
 		c.restarts = append(c.restarts, operands...)
 	case program == "service" && len(operands) == 2 && operands[1] == "stop":
 		c.stops = append(c.stops, operands[0])
+	case program == "service" && len(operands) == 2 && operands[1] == "restart":
+		c.restarts = append(c.restarts, operands[0])
+	case program == "swift-init" && slices.Contains(operands, "restart"):
+		for _, server := range slices.DeleteFunc(operands, func(word string) bool { return word == "restart" }) {
+			c.restarts = append(c.restarts, "swift-"+server)
+		}
 	default:
 		c.unknown = true
 	}
@@ -135,16 +141,18 @@ func (c commandEffects) effectsOn(host fleet.Target, listed []fleet.Unit) (effec
 	for _, name := range c.stops {
 		takeDown(name, "")
 	}
+	restart := &impact.Restart{Host: host}
 	for _, name := range c.restarts {
-		if impact.IsEngineUnit(name) { // it takes its containers along; other daemons are back in a moment
+		if impact.IsEngineUnit(name) { // it takes its containers along
 			takeDown(name, actions.ByRestart)
 		} else {
 			unknown = true
+			restart.Units = append(restart.Units, strings.TrimSuffix(name, ".service"))
 		}
 	}
 
 	if unknown {
-		effects = append(effects, actions.RunsCommand.On(host)...)
+		effects = append(effects, actions.Effect{Verb: actions.RunsCommand, Target: host, Detail: restart})
 	}
 	return effects
 }
