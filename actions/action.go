@@ -79,7 +79,7 @@ type Arg struct {
 	More func(ctx context.Context, env *Env, targets []fleet.Target) []Choice
 	// Failed, if non-nil, returns the values that failed when they were last tried, each with
 	// a note. The console never preselects them. runs is sorted newest first.
-	Failed func(runs []RunRecord, targets []fleet.Target) map[string]string
+	Failed func(env *Env, runs []RunRecord, targets []fleet.Target) map[string]string
 }
 
 // Choice is a suggested value for an argument, with a short description.

@@ -49,6 +49,7 @@ type recreation struct {
 	OldRef   string        `json:"old_ref,omitempty"`   // the old container's image, as it was named
 	OldImage string        `json:"old_image,omitempty"` // and its ID
 	Offered  string        `json:"offered,omitempty"`   // the new image's digest, or its ID if it is local; "" if the image stays
+	Retries  bool          `json:"retries,omitempty"`   // that image has been rejected before
 	Settings []string      `json:"settings,omitempty"`  // files that the new container gets from the old one
 	Retain   time.Duration `json:"retain,omitempty"`    // how long the old container is kept; 0 for ever
 	Frees    []expired     `json:"frees,omitempty"`     // unless it is part of an update
@@ -200,9 +201,6 @@ func (b *recreateBuilder) buildOne(ctx context.Context, t fleet.Target) (*action
 		return nil, err
 	}
 	d.tell("rollback/kept", actions.Note, "the old container is kept as "+d.aside()+" for a rollback, for "+human.Span(d.Retain))
-	if bad, found := b.history.rejected()[d.Offered]; found {
-		b.findings = append(b.findings, leadingNote("image/rejected", t.String(), "tries an image again that "+bad.fate()))
-	}
 
 	reaches, err := readReach(ctx, b.env, b.engines, []*docker.Container{c})
 	if err != nil {
@@ -268,6 +266,7 @@ func (b *recreateBuilder) finishDraft(ctx context.Context, d *draft) error {
 	if d.ImageID != d.c.ImageID {
 		d.Offered = cmp.Or(d.image.Digest, d.ImageID)
 	}
+	b.judgeRetry(ctx, d)
 
 	behind := remains.Behind(ctx, d.e, d.c)
 	d.Settings = behind.Settings

@@ -107,9 +107,9 @@ func (x recreating) phases(group string) (s phases) {
 
 	switch {
 	case x.Reruns:
-		add(&s.start, blamingImage(x.runJob(), x.e))
+		add(&s.start, blamingImage(x.acceptingImage(x.runJob()), x.e))
 	case x.Running:
-		add(&s.start, blamingImage(x.start(), x.e))
+		add(&s.start, blamingImage(x.acceptingImage(x.start()), x.e))
 	}
 	if x.Hides {
 		add(&s.tidy, x.hide())
@@ -251,6 +251,7 @@ func (x recreating) create() actions.Step {
 			if c == nil {
 				return nil
 			}
+			x.rejectImage(ctx, pr, c)
 			return remains.Remove(ctx, pr, x.e, c.ID, true, false)
 		},
 		Undone: is(x.fresh, func(c *docker.Container) bool { return c == nil })}

@@ -91,14 +91,14 @@ func (s *sweep) skipOwnersOf(c *docker.Container) {
 }
 
 func (s *sweep) skipUnwanted(ctx context.Context, affected []*docker.Container) {
-	rejected := s.history.rejected()
 	for _, c := range affected {
 		if label := optOutOf(c); label != "" {
 			s.skip(c, "update/opted-out", "has the label "+label)
 			s.skipOwnersOf(c)
 		}
 		image := s.outdated[c]
-		if bad, found := rejected[cmp.Or(image.Digest, image.ImageID)]; found && s.args["image"] == "" {
+		bad, found, _ := s.findRejection(ctx, c.Engine, cmp.Or(image.Digest, image.ImageID)) // its draft reports an error
+		if found && s.args["image"] == "" {
 			s.skip(c, "image/rejected", "has a new image that "+bad.fate())
 		}
 

@@ -58,6 +58,26 @@ func TestABadImageIsTriedOnce(t *testing.T) {
 	r.carryOut(t, r.build(t, containers.RecreateID, sweeping, api), actions.Succeeded)
 }
 
+func TestARollbackBindsOtherAccounts(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	other := newRig(t, r.specs)
+	api, twin := r.add(lab.ContainerSpec{Name: "api"}), r.add(lab.ContainerSpec{Name: "twin"})
+	l.Push(image)
+	run := r.carryOut(t, r.build(t, containers.RecreateID, atOnce, api), actions.Succeeded)
+	r.rollBack(t, run)
+
+	other.wantSkipped(t, api, "was rolled back in run "+run.ID)
+	other.wantSkipped(t, twin, "was rolled back")
+	retry := other.build(t, containers.RecreateID, atOnce, api)
+	if !slices.ContainsFunc(retry.Findings, func(f actions.Finding) bool { return f.ID() == "image/rejected" && f.Level == actions.Warn }) {
+		t.Errorf("got %s, want a warning of the rollback", said(retry.Findings))
+	}
+
+	other.carryOut(t, retry, actions.Succeeded)
+	other.carryOut(t, other.build(t, containers.RecreateID, sweeping, twin), actions.Succeeded)
+}
+
 func TestAnUpdateSkipsHoldsAndOptOuts(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t)

@@ -31,7 +31,7 @@ func leftovers(s *Service) (out []Problem) {
 		name := strings.TrimSpace(string(idle.Colour) + " " + r.Version)
 		const twice = "; any scheduler or worker in it runs as well"
 		if idle.Lingers.Failed {
-			add("refused", idle.Lingers.Since, name+" failed its "+string(cmp.Or(idle.Failed, record.Gate))+" and is still running: "+retire, "it gets no users"+twice, retire+" removes it, or deploy another release")
+			add("refused", idle.Lingers.Since, name+" "+cmp.Or(idle.Failed, record.Gate).Verdict()+" and is still running: "+retire, "it gets no users"+twice, retire+" removes it, or deploy another release")
 		} else {
 			add("overdue", idle.Lingers.Since, "idle "+name+" is still running: "+retire,
 				fmt.Sprintf("its %s for a rollback are over", human.Span(s.Hold))+twice, retire+" removes it; after that you cannot roll back")

@@ -25,6 +25,7 @@ type Service struct {
 	Green   ColourState
 	Proxies []ProxyState   // in switch order
 	History record.History // from all engines, and from the ledger once it is marked
+	Stopped []StoppedPart  // known only from the readings of whole engines
 
 	Running    bool   // according to the ledger, a run is at work on it
 	Moving     bool   // a run is moving its work from one colour to the other
@@ -45,7 +46,7 @@ func (s *Service) Colour(c fleet.Colour) *ColourState {
 // polled.
 func (s *Service) Ready(c fleet.Colour) (bool, string) {
 	if s.Colour(c).Failed != "" {
-		return false, "it failed its " + string(s.Colour(c).Failed)
+		return false, "it " + s.Colour(c).Failed.Verdict()
 	}
 	if up, why := s.Colour(c).Up(); !up {
 		return false, why
@@ -406,7 +407,9 @@ func (m *ServiceMemo) Services(f *fleet.Fleet, s *watch.State) []Service {
 				proxies[t.Name] = Reading[*traffic.Facts]{Facts: facts, Err: entry.Err, At: entry.At}
 			}
 		}
-		out = append(out, ServiceOf(svc, engines, proxies))
+		state := ServiceOf(svc, engines, proxies)
+		state.findStoppedParts(engines)
+		out = append(out, state)
 	}
 	m.gathered = next
 	return out
@@ -445,6 +448,7 @@ func ServiceProblems(list []Service) (out []Problem) {
 		if p, ok := canaryProblem(svc); ok {
 			out = append(out, p)
 		}
+		out = append(out, stoppedPartProblems(svc)...)
 		if read < len(svc.Proxies) {
 			continue
 		}

@@ -41,8 +41,13 @@ func trialOf(s actions.StepRecord) record.Trial {
 // HistoryIn returns what runs show of a service's releases and their trials.
 func HistoryIn(runs []actions.RunRecord, s fleet.Service) (h record.History) {
 	for i := range runs {
+		if !concerns(runs[i], s) {
+			continue
+		}
+		h.Outcomes = append(h.Outcomes, rollbacksIn(Part(&runs[i], s.Name))...)
+
 		tests := runs[i].Kind == "service.deploy" || runs[i].Kind == "service.swap" || Builds(&runs[i])
-		if !tests || !concerns(runs[i], s) {
+		if !tests {
 			continue
 		}
 
@@ -79,6 +84,11 @@ func concerns(r actions.RunRecord, s fleet.Service) bool {
 func (t *Tell) FailedBefore(st impact.Service, runs []actions.RunRecord, r impact.Release) {
 	failure := st.History.Failure(r.Run, r.Digest)
 	if failure == nil {
+		return
+	}
+
+	if failure.Trial == record.Rollback {
+		t.RolledBackBefore(st, r, actions.Warn)
 		return
 	}
 

@@ -89,10 +89,18 @@ func revision(ctx context.Context, dir string) string {
 	if err != nil {
 		return ""
 	}
-	if changes, err := output(ctx, nil, "git", "--no-optional-locks", "-C", dir, "status", "--porcelain", "--", "."); changes != "" || err != nil {
+	if !Checkout(dir).IsClean(ctx) {
 		commit += "-dirty"
 	}
 	return commit
+}
+
+// IsClean reports whether the directory is known to have no uncommitted changes.
+func (c Checkout) IsClean(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	changes, err := output(ctx, nil, "git", "--no-optional-locks", "-C", string(c), "status", "--porcelain", "--", ".")
+	return changes == "" && err == nil
 }
 
 // output runs a short command with extra environment variables and returns what it printed.

@@ -117,7 +117,7 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 	name := arg.Name
 	var failed map[string]string
 	if arg.Failed != nil {
-		failed = arg.Failed(pl.overview.snap.Runs, targets)
+		failed = arg.Failed(pl.o.Env, pl.overview.snap.Runs, targets)
 	}
 	items := offers(arg.Choices(pl.o.Env, targets), failed)
 	var others []string

@@ -60,7 +60,7 @@ func deploying(planned *actions.Args) func(*Options) {
 				return []actions.Choice{{Value: "1.9.3", Note: "in tokyo"}, {Value: "1.9.2", Note: "live"}}
 			}, More: func(context.Context, *actions.Env, []fleet.Target) []actions.Choice {
 				return []actions.Choice{{Value: "1.9.3", Note: "in tokyo"}, {Value: "1.8", Note: "in shanghai"}}
-			}, Failed: func(runs []actions.RunRecord, _ []fleet.Target) map[string]string {
+			}, Failed: func(_ *actions.Env, runs []actions.RunRecord, _ []fleet.Target) map[string]string {
 				failed := map[string]string{}
 				for _, r := range runs {
 					failed[r.Title] = "failed last time"

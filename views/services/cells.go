@@ -164,7 +164,7 @@ func otherCell(s *Screen, it *item) kit.Cell {
 		style = t.Dim
 	case "unknown":
 		sign, style = t.Glyph.Unknown, t.Unknown
-	case "not ready", "gate failed", "canary failed", "watch failed", "canary":
+	case "not ready", "gate failed", "canary failed", "watch failed", "rolled back", "canary":
 		sign, style = t.Glyph.Warn, t.Warn
 	}
 	return kit.Cell{Text: sign + " " + text, Style: style}

@@ -121,6 +121,11 @@ func WithReleases(events []Event, service string, h releases.History) []Event {
 			if o.Run != r.Run {
 				continue
 			}
+			if o.Trial == releases.Rollback && o.Failed {
+				e.What, e.From = "deploy and swap", string(r.Colour.Other())
+				e.Status = string(actions.RolledBack)
+				break
+			}
 			if o.Trial != releases.Gate {
 				e.What, e.From = "deploy and swap", string(r.Colour.Other())
 			}

@@ -126,7 +126,7 @@ func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
 	case other.Empty():
 		return name + " empty"
 	case other.Failed != "":
-		return name + " " + string(other.Failed) + " failed"
+		return name + " " + other.Failed.State()
 	case !ready:
 		return name + " not ready"
 	}

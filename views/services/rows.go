@@ -39,7 +39,7 @@ type Row struct {
 	Share       *int       `json:"share"` // of users, in percent; below 100 during a canary
 
 	Other         string     `json:"other"`       // the idle colour
-	OtherState    string     `json:"other_state"` // empty, ready, canary, held (for a rollback), gate failed, canary failed, watch failed, not ready, unknown
+	OtherState    string     `json:"other_state"` // empty, ready, canary, held (for a rollback), gate failed, canary failed, watch failed, rolled back, not ready, unknown
 	OtherVersion  string     `json:"other_version"`
 	OtherDigest   string     `json:"other_digest"`
 	OtherHealth   string     `json:"other_health"`
@@ -116,7 +116,7 @@ func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
 	case other.Empty():
 		r.OtherState = "empty"
 	case other.Failed != "":
-		r.OtherState = string(other.Failed) + " failed"
+		r.OtherState = other.Failed.State()
 	case !ready:
 		r.OtherState = "not ready"
 	case r.HeldBy != "":

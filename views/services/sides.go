@@ -77,6 +77,12 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 	})
 	release("deployed", func(r impact.Release) string { return strings.TrimSpace(screen.Since(r.At, now) + " ago " + r.By) })
 	release("run", func(r impact.Release) string { return r.Run })
+	for _, c := range []*impact.ColourState{blue, green} {
+		r, _ := c.Release()
+		if o := it.svc.History.RolledBack(r.Run); o != nil {
+			told(sheet, w, "", t.Warn, t.Glyph.Warn+" "+string(c.Colour)+" "+services.DescribeRollback(*o))
+		}
+	}
 	if it.svc.Headless() {
 		d.roles(s)
 		return

@@ -150,7 +150,7 @@ func Volumes(f *docker.Volumes, held Held) []*Item {
 			it.keep("sandbox "+name, false)
 		}
 		if v.Labels[docker.LabelRecord] != "" {
-			it.keep("releases of "+v.Labels[fleet.LabelService], false)
+			it.keep("releases of "+cmp.Or(v.Labels[fleet.LabelService], "containers"), false)
 		}
 		if v.External {
 			it.keep("external storage", false)

@@ -176,6 +176,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.judgeUnapplied(ctx, whole)
 	l.judgeVolumes(ctx)
 	l.judgeDifferences(ctx)
+	l.judgeRepeat(ctx)
 	l.judgeEngines(ctx, whole)
 	l.judgeWithout(whole)
 	SharedNames(ctx, &l.Tell, s)

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
@@ -93,6 +94,13 @@ func (l *look) judgeNeeds(ctx context.Context, start bool) error {
 		}
 		if err != nil {
 			return fmt.Errorf("deploy: %w", err)
+		}
+	}
+
+	for _, part := range l.longLived {
+		part.Condition = isCompleted
+		if isTask := n.seen[part]; !isTask {
+			l.p.Origin.Needs = append(l.p.Origin.Needs, record.Need{Engine: part.Engine, Part: part.Service})
 		}
 	}
 	return nil

@@ -81,6 +81,9 @@ func (h History) shownTexts() (texts []string) {
 		for _, s := range r.Stores {
 			texts = append(texts, s.Engine, s.Part, s.Source)
 		}
+		for _, n := range r.Needs {
+			texts = append(texts, n.Engine, n.Part)
+		}
 		for _, s := range r.TakenOut {
 			texts = append(texts, s.Engine, s.Proxy, s.Name)
 		}
@@ -89,7 +92,7 @@ func (h History) shownTexts() (texts []string) {
 		}
 	}
 	for _, o := range h.Outcomes {
-		texts = append(texts, o.Run, string(o.Trial))
+		texts = append(texts, o.Run, string(o.Trial), o.By, o.Why)
 	}
 	if a := h.Adoption; a != nil {
 		texts = append(texts, a.Project, a.Run, string(a.Colour))
@@ -115,6 +118,7 @@ type Holdings struct {
 	History    History
 	Moving     bool                // its lock is held by a recent run that moves users
 	Composed   []*docker.Container // all that Compose runs, until the service is first deployed
+	Project    []*docker.Container // the members of its Compose project, if Gather was given them
 }
 
 // Gather picks a service's containers and records from those of an engine. A record that cannot be
@@ -149,6 +153,12 @@ func Gather(service string, containers []*docker.Container, records []docker.Rec
 	}
 	out.History = Merge(histories...)
 	out.Adopt(service, containers)
+	project := out.History.ComposeProject()
+	for _, c := range containers {
+		if OfProject(c, project) && c.IsProjectMember() {
+			out.Project = append(out.Project, c)
+		}
+	}
 	if out.Containers == nil && out.History.Releases == nil {
 		for _, c := range containers {
 			if OfProject(c, c.Project) && c.State == docker.Running {

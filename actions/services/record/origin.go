@@ -20,6 +20,17 @@ type Origin struct {
 	Committed time.Time `json:"committed,omitzero"`
 	Engines   []string  `json:"engines,omitempty"`
 	Stores    []Store   `json:"stores,omitempty"`
+	Needs     []Need    `json:"needs,omitempty"`
+
+	Local   string `json:"local,omitempty"`   // the ID of an image that has no digest
+	Clean   bool   `json:"clean,omitempty"`   // its run built it from Commit, and nothing was uncommitted
+	Repeats string `json:"repeats,omitempty"` // the rolled back release that had the same image and settings
+}
+
+// Need is a long-lived part that has to run for as long as the release is live.
+type Need struct {
+	Engine string `json:"engine"`
+	Part   string `json:"part"`
 }
 
 // Store is where a long-lived part keeps data.

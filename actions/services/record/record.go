@@ -59,6 +59,9 @@ type Release struct {
 	Parts    []Part       `json:"parts,omitempty"`
 	Origin
 
+	// Sums outlasts the Parts of a release that was rolled back; see Definitions.
+	Sums map[string]string `json:"sums,omitempty"`
+
 	// Kept is set from the end of its jobs until it is retired. Only then can it come back once
 	// all its containers are gone.
 	Kept bool `json:"kept,omitempty"`
@@ -168,6 +171,18 @@ func (r *Release) Describes(c *docker.Container) bool {
 	})
 }
 
+// Definitions returns the checksum of each role's definition in the Compose file, as far as it is known.
+func (r *Release) Definitions() map[string]string {
+	sums := map[string]string{}
+	maps.Copy(sums, r.Sums)
+	for _, p := range r.Parts {
+		if p.Sum != "" && p.Nth <= 1 {
+			sums[p.Role] = p.Sum
+		}
+	}
+	return sums
+}
+
 // Finished reports whether one of the release's jobs has succeeded.
 func (r *Release) Finished(job string) bool {
 	return r != nil && slices.ContainsFunc(r.Parts, func(p Part) bool { return p.Role == job && p.Done })
@@ -208,6 +223,9 @@ func (r *Release) addParts(parts []Part) {
 	}
 }
 
+// recentReleases keep their Sums in any case: the rollback of a run is recorded after its containers are gone.
+const recentReleases = 3
+
 // Trimmed returns the newest n releases, their outcomes, and the newest contract migration. Only the
 // releases that whole accepts keep their containers.
 func (h History) Trimmed(n int, whole func(Release) bool) History {
@@ -220,7 +238,10 @@ func (h History) Trimmed(n int, whole func(Release) bool) History {
 			if i >= n && contract != &h.Releases[i] {
 				continue
 			}
-			r.Stores, r.Engines = nil, nil
+			if r.Sums = r.Definitions(); i >= recentReleases && h.RolledBack(r.Run) == nil {
+				r.Sums = nil
+			}
+			r.Stores, r.Engines, r.Needs = nil, nil, nil
 			r.Kept, r.Parts = false, slices.DeleteFunc(slices.Clone(r.Parts), func(p Part) bool { return p.Kind != fleet.Job })
 		}
 		out.Releases = append(out.Releases, r)

@@ -64,6 +64,7 @@ func (m move) checkWayBack(ctx context.Context) actions.Answer {
 	}
 	judge(ctx, m.world, &t, st, Params{Back: true})
 	contractOnRecord(ctx, m.env, &t, st, m.Contract)
+	t.RolledBackBefore(st.Service, m.Was, actions.Warn)
 	return actions.Found(unblocked(t.Findings)...)
 }
 

@@ -16,6 +16,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/record"
 	"ringside/actions/services/removal"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -360,7 +361,7 @@ func partColumns(a *cli.App, now time.Time) []cli.Column[view.Part] {
 			case p.Live:
 				return cli.Cell{Text: g.Good + " " + p.Colour + " live", Style: cli.BoldStyle}
 			case p.Failed != "":
-				return cli.Cell{Text: g.Off + " " + p.Colour + " " + p.Failed + " failed"}
+				return cli.Cell{Text: g.Off + " " + p.Colour + " " + record.Trial(p.Failed).State()}
 			case p.Replaced:
 				return cli.Cell{Text: g.Off + " " + p.Colour + " replaced", Style: cli.DimStyle}
 			}

@@ -1,0 +1,96 @@
+package services
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services/record"
+	"ringside/backends/base/redact"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
+)
+
+// rollbacksIn returns a person's verdicts on releases, if the run has taken users back at their request.
+func rollbacksIn(r *actions.RunRecord) (verdicts []record.Outcome) {
+	isRollback := r.Kind == "service.rollback"
+	if !isRollback && !r.Back {
+		return nil
+	}
+	movedAt := findMove(r)
+	var p struct{ Was, Will impact.Release }
+	if movedAt.IsZero() || json.Unmarshal(r.Params, &p) != nil {
+		return nil
+	}
+
+	var rejected, accepted string
+	switch {
+	case isRollback && r.Back:
+		accepted = p.Was.Run
+	case isRollback:
+		rejected = p.Was.Run
+		accepted = p.Will.Run
+	case wasWatched(r):
+		rejected = deployedBy(r)
+	}
+
+	verdict := record.Outcome{Release: accepted, Run: r.ID, Trial: record.Rollback, At: movedAt.UnixMilli()}
+	if accepted != "" {
+		verdicts = append(verdicts, verdict)
+	}
+	if rejected != "" {
+		verdict.Release = rejected
+		verdict.Failed = true
+		verdict.By = sanitize.Line(r.Actor.User)
+		verdict.Why = fmt.Sprintf("%.120s", sanitize.Line(secrets.Mask(redact.Command(r.Reason))))
+		verdicts = append(verdicts, verdict)
+	}
+	return verdicts
+}
+
+// findMove returns when a run's latest execution moved users or, without a proxy, the work. It is zero if it did not.
+func findMove(r *actions.RunRecord) time.Time {
+	key := StepRoles
+	if slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Key == StepSwitch }) {
+		key = StepSwitch
+	}
+
+	for _, s := range r.Steps {
+		moved := s.Acted && (s.Status == actions.Succeeded || s.Status == actions.Skipped)
+		if r.Back {
+			moved = s.Status == actions.RolledBack
+		}
+		if s.Key == key && moved {
+			return s.Ended
+		}
+	}
+	return time.Time{}
+}
+
+// wasWatched reports whether a run had given its release all users, and did not take them back by itself.
+// Rolling any other run back only tidies up.
+func wasWatched(r *actions.RunRecord) bool {
+	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
+		return s.Key == StepWatch && !s.Started.IsZero() && s.Status != actions.Failed
+	})
+}
+
+// RolledBackBefore adds a finding if a person has rolled the release back.
+func (t *Tell) RolledBackBefore(st impact.Service, r impact.Release, level actions.Level) {
+	if o := st.History.RolledBack(r.Run); o != nil {
+		t.Add("rollback/repeated", level, st.Name, "release %s %s", cmp.Or(r.Version, Short(r.Digest)), DescribeRollback(*o))
+	}
+}
+
+// DescribeRollback says who rolled a release back, when and why.
+func DescribeRollback(o record.Outcome) string {
+	text := fmt.Sprintf("was rolled back by %s at %s, in run %s", cmp.Or(o.By, "somebody"), time.UnixMilli(o.At).Local().Format(time.DateTime), o.Run)
+	if o.Why != "" {
+		text += ": " + o.Why
+	}
+	return text
+}
