@@ -102,6 +102,7 @@ type Env struct {
 	Read func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State
 
 	Comparer Comparer  // nil compares nothing
+	Arbiter  Arbiter   // nil lets all runs go ahead
 	Actions  *Registry // set while a guard is asked
 
 	// EngineAddress resolves an engine's Docker context. If it is nil, only addresses count.

@@ -20,3 +20,11 @@ func (n Next) Advice() *Advice {
 	}
 	return a
 }
+
+// Continuation returns the command that takes a stopped run further in its direction.
+func (r *RunRecord) Continuation() *Advice {
+	if r.Back {
+		return advice.Command("runs rollback", r.ID)
+	}
+	return advice.Command("runs resume", r.ID)
+}

@@ -45,6 +45,9 @@ const (
 	SendsUsers  Verb = "sends users to"
 	Changes     Verb = "changes"
 	RunsCommand Verb = "runs a command" // with effects that Ringside cannot know
+	Uses        Verb = "uses"           // needs it undisturbed; this silences nothing, and no hold forbids it
+	Drains      Verb = "drains"         // takes a host out of its load balancers
+	PutsBack    Verb = "puts back"      // into its load balancers
 )
 
 // Manner qualifies a verb. Manners are stored, so they never change.
@@ -56,8 +59,9 @@ const (
 	ByPause       Manner = "pause"
 	BySignal      Manner = "signal" // which it may survive
 	ByRemoval     Manner = "removal"
-	ByReplacement Manner = "replacement" // also of Destroys: something else takes its place
-	WhileIdle     Manner = "idle"        // the step proves that it has no users
+	ByReplacement Manner = "replacement"      // also of Destroys: something else takes its place
+	WhileIdle     Manner = "idle"             // the step proves that it has no users
+	WithService   Manner = "with its service" // also of Starts: the plan itself says that the whole service goes down
 )
 
 // Manners of Destroys and Changes.
@@ -65,13 +69,24 @@ const (
 	WithVolumes Manner = "with volumes" // a container's anonymous volumes go too
 	Recoverably Manner = "recoverably"  // a rollback brings it back
 	ByRename    Manner = "rename"
+	ByOverwrite Manner = "overwrite" // other data takes the place of its own
+	ByRebalance Manner = "rebalance" // a cluster moves its data; also of Uses, for its hosts
 )
 
+// ToMigrate is the manner of Uses for a job that may alter the data.
+const ToMigrate Manner = "migration"
+
+// ByCommand is the manner of Drains and PutsBack for a user's command, whose result no reading shows.
+const ByCommand Manner = "command"
+
 // On returns the plain effect of a verb on each target.
-func (v Verb) On(targets ...fleet.Target) []Effect {
+func (v Verb) On(targets ...fleet.Target) []Effect { return v.InManner("", targets...) }
+
+// InManner is like On, with a manner.
+func (v Verb) InManner(manner Manner, targets ...fleet.Target) []Effect {
 	effects := make([]Effect, len(targets))
 	for i, t := range targets {
-		effects[i] = Effect{Verb: v, Target: t}
+		effects[i] = Effect{Verb: v, Target: t, Manner: manner}
 	}
 	return effects
 }
@@ -82,8 +97,24 @@ func (e Effect) Is(verb Verb, kind string) bool { return e.Verb == verb && e.Tar
 // LosesData reports whether the effect deletes data for good.
 func (e Effect) LosesData() bool { return e.Verb == Destroys && e.Manner != Recoverably }
 
-// Interrupts reports whether the effect takes down something that may be in use.
-func (e Effect) Interrupts() bool { return e.Verb == TakesDown && e.Manner != WhileIdle }
+// Interrupts reports whether the effect takes down something whose users the guards must look for.
+func (e Effect) Interrupts() bool {
+	return e.Verb == TakesDown && e.Manner != WhileIdle && e.Manner != WithService
+}
+
+// Restarts reports whether the effect takes down something that is meant to return.
+func (e Effect) Restarts() bool {
+	return e.Verb == TakesDown && (e.Manner == ByRestart || e.Manner == ByReplacement)
+}
+
+// BringsUp reports whether the target is meant to run after the effect.
+func (e Effect) BringsUp() bool { return e.Verb == Starts || e.Restarts() }
+
+// IsForbiddenBy reports whether a hold forbids the effect, provided that it applies to the target.
+func (e Effect) IsForbiddenBy(h Hold) bool {
+	endsBothColours := e.Manner == WithService && h.KeepsColour()
+	return e.Verb != Uses && !e.DespiteHold && !endsBothColours
+}
 
 // Boots reports whether the effect makes a host boot.
 func (e Effect) Boots() bool {
@@ -142,7 +173,8 @@ func (s Step) effects(undo bool) []Effect {
 // recordedEffects returns the effects that other runs, a resume and the verdict need.
 func (s Step) recordedEffects(undo bool) (recorded []Effect) {
 	for _, e := range s.effects(undo) {
-		if e.Verb != Changes || e.Identity != "" {
+		movesData := e.Manner == ByOverwrite || e.Manner == ByRebalance
+		if e.Verb != Changes || e.Identity != "" || movesData {
 			e.DespiteHold, e.Detail = false, nil
 			recorded = append(recorded, e)
 		}

@@ -60,6 +60,10 @@ type RunQuery struct {
 	Kind       string
 	Since      time.Time // started or ended since this time, including other accounts' runs
 
+	// Lasting asks for the runs that LeftByRuns needs, however old they are. Only Except goes with it.
+	Lasting bool
+	Except  string // a run's ID
+
 	// Partial, if set, is called with the reason if runs may be missing from the answer.
 	Partial func(why error)
 }

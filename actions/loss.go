@@ -48,7 +48,7 @@ func (r *RunRecord) LossAt(step int) Loss {
 	return Loss{Run: r.ID, Kind: r.Kind, Title: r.Title, Things: notes[NoteLost], Good: strings.Join(notes[NoteWorked], "")}
 }
 
-// ReadLosses returns the StandingLosses of the unfinished runs and the recent ones.
+// ReadLosses returns the StandingLosses of all runs.
 func ReadLosses(ctx context.Context, l Ledger) (map[string][]Loss, error) {
 	if l == nil {
 		return nil, nil
@@ -60,13 +60,7 @@ func ReadLosses(ctx context.Context, l Ledger) (map[string][]Loss, error) {
 		return StandingLosses(runs), err
 	}
 
-	unfinished, err := l.Runs(ctx, RunQuery{Unfinished: true})
-	for _, old := range slices.Backward(unfinished) {
-		if old.PausedForLosses() && old.Created.Before(runs[recent-1].Created) { // any run since may have mended it
-			runs, err = l.Runs(ctx, RunQuery{Since: old.Created})
-			break
-		}
-	}
+	runs, err = AddLastingRuns(ctx, l, runs)
 	return StandingLosses(runs), err
 }
 

@@ -1,6 +1,7 @@
 package actions
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -13,6 +14,10 @@ type OtherRun struct {
 	// Locks stand in for Effects if the run is private to another account, or of a release that
 	// recorded none.
 	Locks []Lock
+
+	// These are set if it holds a lock.
+	Kind, Holder string
+	Steps        []StepRecord // all of them, unless they are private
 }
 
 type otherRunsKey struct{}
@@ -39,8 +44,10 @@ func readLockingRuns(ctx context.Context, env *Env, except string) (runs []Other
 	}
 
 	for _, id := range slices.Sorted(maps.Keys(byRun)) {
-		other := OtherRun{ID: id, Title: byRun[id][0].Title}
-		if record, err := env.Ledger.Run(ctx, id); err == nil && record.Consent.Given() {
+		lock := byRun[id][0]
+		record, err := env.Ledger.Run(ctx, id)
+		other := OtherRun{ID: id, Title: lock.Title, Kind: cmp.Or(record.Kind, lock.Kind), Holder: lock.Holder(), Steps: record.Steps}
+		if err == nil && record.Consent.Given() {
 			other.Effects = record.ImminentEffects()
 		} else {
 			other.Locks = byRun[id]

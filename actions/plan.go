@@ -38,8 +38,10 @@ type Plan struct {
 	// It reports whether a later step may still run.
 	Unaffected func(failed, later int) bool
 
-	// Compare is set if the plan expects its targets to work afterwards. A rollback is never compared.
-	Compare *Comparing
+	// Compare says how the targets are judged afterwards. A plan whose effects bring something up gets
+	// a default, unless WhyUncompared gives a reason.
+	Compare       *Comparing
+	WhyUncompared string
 
 	// Waiting means that the steps mostly wait and pace themselves, so the runner's limit on
 	// lanes does not apply. Each calls Admit when its turn has come.
@@ -144,4 +146,21 @@ func (p *Plan) PendingSteps() []StepRecord {
 		}
 	}
 	return out
+}
+
+// defaultSettle is how long something must stay up, if its plan does not say.
+const defaultSettle = 2 * time.Second
+
+// DeriveComparison makes sure that a plan is judged if it starts a host, a daemon or a container.
+func (p *Plan) DeriveComparison() {
+	if p.Compare != nil || p.WhyUncompared != "" {
+		return
+	}
+
+	startsSoftware := func(e Effect) bool {
+		return e.BringsUp() && slices.Contains([]string{fleet.KindHost, fleet.KindUnit, fleet.KindContainer}, e.Target.Kind)
+	}
+	if slices.ContainsFunc(p.Steps, func(s Step) bool { return slices.ContainsFunc(s.Effects, startsSoftware) }) {
+		p.Compare = &Comparing{Settle: defaultSettle}
+	}
 }

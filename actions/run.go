@@ -136,20 +136,23 @@ type Notes map[string][]string
 
 // Keys of Notes. They are stored, so they never change.
 const (
-	NoteExitCode  = "exit-code"   // of a command that failed
-	NoteStarted   = "started"     // units that run despite a hold
-	NoteOwed      = "owed"        // units that still use their old configuration
-	NoteDown      = "down"        // units that a rollback found stopped
-	NoteTakenOver = "taken-over"  // why the step's target is no longer the run's
-	NotePaused    = "paused"      // what had changed when the run paused before the step
-	NoteBroke     = "broke"       // the run paused because something no longer works
-	NoteReload    = "owed-reload" // those of NoteOwed for which a reload is enough
-	NoteUnsure    = "unsure"      // the step was not repeated, since it may have worked
-	NoteVerdict   = "verdict"     // lines that a successful step adds to the verdict
-	NoteGaveWay   = "gave-way"    // a takeover has cut the step short
-	NoteDeadline  = "deadline"    // until when the step's target may be down without an alert
-	NoteRemarked  = "remarked"    // its output is more than detail
-	NoteDismissed = "dismissed"   // of the first step: the number of the execution that only ended the run
+	NoteExitCode   = "exit-code"   // of a command that failed
+	NoteStarted    = "started"     // units that run despite a hold
+	NoteOwed       = "owed"        // units that still use their old configuration
+	NoteDown       = "down"        // units that a rollback found stopped
+	NoteTakenOver  = "taken-over"  // why the step's target is no longer the run's
+	NotePaused     = "paused"      // what had changed when the run paused before the step
+	NoteBroke      = "broke"       // the run paused because something no longer works
+	NoteReload     = "owed-reload" // those of NoteOwed for which a reload is enough
+	NoteUnsure     = "unsure"      // the step was not repeated, since it may have worked
+	NoteVerdict    = "verdict"     // lines that a successful step adds to the verdict
+	NoteGaveWay    = "gave-way"    // a takeover has cut the step short
+	NoteDeadline   = "deadline"    // until when the step's target may be down without an alert
+	NoteRemarked   = "remarked"    // its output is more than detail
+	NoteDismissed  = "dismissed"   // of the first step: the number of the execution that only ended the run
+	NoteWaitsFor   = "waits-for"   // the Rival that goes first
+	NoteMissedTurn = "missed-turn" // the number of the execution that gave up waiting
+	NoteLasting    = "lasting"     // of the first step; see MarkIfLasting
 )
 
 // Why returns the step's error without its name.
@@ -187,6 +190,13 @@ func (n Notes) With(key string, values ...string) Notes {
 	maps.Copy(more, n)
 	more[key] = values
 	return more
+}
+
+// Without returns a copy of the notes with one less.
+func (n Notes) Without(key string) Notes {
+	fewer := maps.Clone(n)
+	delete(fewer, key)
+	return fewer
 }
 
 // WithDeadline returns a copy of the notes with a NoteDeadline.

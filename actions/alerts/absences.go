@@ -24,12 +24,14 @@ const (
 	pollTime = 2 * time.Minute
 	// bootTime is the deadline for a boot that no step waits for.
 	bootTime = 20 * time.Minute
+	// stopTime is how long a service that a run has stopped stays quiet.
+	stopTime = time.Hour
 	// offTime is how long a host that a run has switched off stays quiet without a hold.
 	offTime = 24 * time.Hour
 )
 
 func (p *Planner) findAbsences(m Moment) []absence {
-	all := slices.Concat(findSteps(m.Runs), findTurns(m.Holds, m.Runs), p.findBoots(m))
+	all := slices.Concat(findSteps(m.Runs), findStoppedServices(m.Runs), findTurns(m.Holds, m.Runs), p.findBoots(m))
 	return slices.DeleteFunc(all, func(a absence) bool { return !m.Now.Before(a.deadline) })
 }
 
@@ -38,8 +40,49 @@ func findSteps(runs []actions.RunRecord) (out []absence) {
 	for _, r := range runs {
 		for _, s := range r.Steps {
 			isActing := s.Status == actions.Running && s.Acted && !r.Status.Final()
-			if isActing && slices.Contains([]string{fleet.KindContainer, fleet.KindUnit, fleet.KindInstance}, s.Target.Kind) {
-				out = append(out, absence{s.Target, r.ID, s.Deadline()})
+			if !isActing {
+				continue
+			}
+			for _, t := range findDisturbed(s) {
+				out = append(out, absence{t, r.ID, s.Deadline()})
+			}
+		}
+	}
+	return out
+}
+
+// findDisturbed returns what a step takes down, and its own target unless it only uses that. Hosts and
+// whole services have absences of their own.
+func findDisturbed(s actions.StepRecord) []fleet.Target {
+	targets := actions.TargetsOf(s.Effects, actions.Effect.Interrupts)
+	onlyUses := slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return e.Verb == actions.Uses && e.Target == s.Target })
+	if !onlyUses && !slices.Contains(targets, s.Target) {
+		targets = append(targets, s.Target)
+	}
+
+	return slices.DeleteFunc(targets, func(t fleet.Target) bool {
+		return !slices.Contains([]string{fleet.KindContainer, fleet.KindUnit, fleet.KindInstance}, t.Kind)
+	})
+}
+
+// findStoppedServices returns the services that a run has stopped on purpose, with their containers.
+// Nothing else would start them, so these absences end with the run's process.
+func findStoppedServices(runs []actions.RunRecord) (out []absence) {
+	for _, r := range runs {
+		if !r.Alive || r.Status.Final() {
+			continue
+		}
+
+		for _, s := range r.Steps {
+			stopped := actions.TargetsOf(s.Effects, func(e actions.Effect) bool { return e.Manner == actions.WithService })
+			hasBegun := s.Acted && s.Undoing == r.Back
+			if stopped == nil || !hasBegun {
+				continue
+			}
+			for _, t := range slices.Concat(stopped, r.Targets) {
+				if !slices.ContainsFunc(out, func(a absence) bool { return a.target == t && a.run == r.ID }) {
+					out = append(out, absence{t, r.ID, s.Started.Add(stopTime)})
+				}
 			}
 		}
 	}

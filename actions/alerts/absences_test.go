@@ -86,14 +86,14 @@ func TestASilenceEndsWithItsReason(t *testing.T) {
 func TestAnAbandonedRunNamesWhatItLeft(t *testing.T) {
 	host := fleet.Target{Kind: fleet.KindHost, Name: "h", Environment: "production"}
 	run := actions.RunRecord{ID: "r", Kind: "hosts.maintain", Title: "reboot h", Status: actions.Running, Targets: []fleet.Target{host}, Steps: []actions.StepRecord{
-		{Key: impact.StepDepool, Target: host, Status: actions.Succeeded, Acted: true},
+		{Key: actions.StepDepool, Target: host, Status: actions.Succeeded, Acted: true},
 		{Target: host, Status: actions.Running, Acted: true, Effects: []actions.Effect{{Verb: actions.TakesDown, Target: host, Manner: actions.ByRestart}}},
 	}}
 
 	for _, sources := range []string{"SSH", "BMC", "SSH and BMC"} {
 		for up, want := range map[bool]string{true: "warning abandoned run left h drained: reboot h", false: "critical abandoned run left h drained and down: reboot h"} {
 			problems := impact.AbandonedRuns([]actions.RunRecord{run})
-			impact.RateLeftovers(&fleet.Fleet{}, readHost(sources, up, time.Now()), problems, nil)
+			problems = impact.RateLeftovers(impact.World{Fleet: &fleet.Fleet{}, State: readHost(sources, up, time.Now())}, problems, nil)
 			if got := problems[0].Severity.String() + " " + problems[0].Text; got != want {
 				t.Errorf("with %s: got %q, want %q", sources, got, want)
 			}
@@ -115,6 +115,38 @@ func TestAPausedMaintenanceIsAProblemWithoutADrain(t *testing.T) {
 		run.Steps[0].Notes[actions.NoteDismissed] = []string{"0"}
 		if got := impact.AbandonedRuns([]actions.RunRecord{run}); got != nil {
 			t.Errorf("once dismissed: got %+v, want no problem", got)
+		}
+	}
+}
+
+func TestSilencesFollowEffects(t *testing.T) {
+	now := time.Now()
+	shop := fleet.Target{Kind: fleet.KindService, Name: "shop"}
+	db := fleet.Target{Kind: fleet.KindContainer, Scope: "e", Name: "db"}
+	stops := actions.TakesDown.InManner(actions.WithService, db)
+
+	for name, c := range map[string]struct {
+		target  fleet.Target
+		effects []actions.Effect
+		killed  bool
+		age     time.Duration
+		want    string
+	}{
+		"a use":                {target: db, effects: actions.Uses.On(db)},
+		"a restart of a part":  {target: shop, effects: actions.TakesDown.InManner(actions.ByRestart, db), want: "e/db"},
+		"a restore":            {target: shop, effects: stops, want: "e/db shop"},
+		"a killed restore":     {target: shop, effects: stops, killed: true},
+		"a restore that hangs": {target: shop, effects: stops, age: 2 * time.Hour},
+	} {
+		step := actions.StepRecord{Target: c.target, Effects: c.effects, Status: actions.Running, Acted: true, Started: now.Add(-c.age)}
+		run := actions.RunRecord{ID: "r", Status: actions.Running, Alive: !c.killed, Targets: []fleet.Target{shop}, Steps: []actions.StepRecord{step}}
+
+		var quiet []string
+		for _, q := range new(Planner).Silences(Moment{Fleet: &fleet.Fleet{}, Runs: []actions.RunRecord{run}, Now: now}) {
+			quiet = append(quiet, q.Labels["subject"])
+		}
+		if got := strings.Join(quiet, " "); got != c.want {
+			t.Errorf("%s silences %q, want %q", name, got, c.want)
 		}
 	}
 }

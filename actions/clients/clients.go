@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/arbiter"
 	"ringside/actions/changes"
 	"ringside/actions/health"
 	plans "ringside/actions/installs"
@@ -137,6 +138,7 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 		return s.reader.ReadCarried(ctx, f, targets)
 	}
 	env.Comparer = comparer
+	env.Arbiter = arbiter.Arbiter{Engines: s.Docker}
 }
 
 // Close closes every connection.

@@ -132,9 +132,6 @@ func (a act) action(engines Engines) actions.Action {
 // ten-second stop timeouts, but not so many that they overload an engine.
 const parallel = 8
 
-// settling is how long a container must stay up after its start.
-const settling = 2 * time.Second
-
 // plan builds the plan from its parameters alone.
 func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
@@ -159,9 +156,6 @@ func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 		}
 	}
 	a.addFollowing(plan, engines, p)
-	if a.starts() || p.Start {
-		plan.Compare = &actions.Comparing{Settle: settling}
-	}
 
 	plan.Title = a.describe(subject(plan.Targets, "container")+inProject(p.Project), p)
 	return plan, nil

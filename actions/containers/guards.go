@@ -10,7 +10,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/guards"
-	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/backends/docker"
@@ -51,18 +50,12 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		}
 	}
 	found := guards.Held(ctx, env, made)
-	if env.Ledger != nil {
-		locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
-		for _, t := range made {
-			if i := slices.IndexFunc(locks, func(l actions.Lock) bool { return l.Run != p.ID && identity.LockApplies(env, l, t) }); i >= 0 {
-				found = append(found, actions.NewFinding("lock/successor", actions.Block, t.String(), fmt.Sprintf("locked by %q: %s; wait for that run", locks[i].Title, locks[i].Holder())))
-			}
+	for _, t := range made {
+		if l, isLocked := guards.LockOn(ctx, env, p, t); isLocked {
+			found = append(found, actions.NewFinding("lock/successor", actions.Block, t.String(), fmt.Sprintf("locked by %q: %s; wait for that run", l.Title, l.Holder())))
 		}
 	}
-	if found != nil {
-		return actions.Found(found...)
-	}
-	return actions.DoesNotApply
+	return actions.FoundIfAny(found)
 }
 
 // beingRecreated blocks a plan on a container that a running recreate has made. That run's lock is on
@@ -81,11 +74,8 @@ func beingRecreated(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 			if old.Name != docker.KeptName(t.Name, old.ID) && t.Name != stagedName(old.Name, old.ID) {
 				continue
 			}
-			locks, _ := env.Ledger.Locks(ctx) // the lock guard reports an error
-			if i := slices.IndexFunc(locks, func(l actions.Lock) bool {
-				return l.Run != p.ID && identity.LockApplies(env, l, impact.ContainerTarget(old))
-			}); i >= 0 {
-				out = append(out, actions.NewFinding("lock/recreating", actions.Block, t.String(), "is still being recreated by "+locks[i].Holder()+"; wait for that run"))
+			if l, isLocked := guards.LockOn(ctx, env, p, impact.ContainerTarget(old)); isLocked {
+				out = append(out, actions.NewFinding("lock/recreating", actions.Block, t.String(), "is still being recreated by "+l.Holder()+"; wait for that run"))
 			}
 		}
 	}
@@ -116,6 +106,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 
 	targets := actions.TargetsOf(ahead, actions.Effect.Interrupts)
 	replaced := actions.TargetsOf(slices.Concat(p.EffectsBehind(), ahead), replacesContainer)
+	isForService := slices.ContainsFunc(p.EffectsAhead(), func(e actions.Effect) bool { return e.Is(actions.Changes, fleet.KindService) })
 	out, at := impact.EnginesUnseen(env, "dependents", impact.EnginesOf(targets))
 	evidence := "no dependency, variable, route or service there names them; files were not read"
 	for _, facts := range watch.Latest[*docker.Facts](env.State()) {
@@ -128,7 +119,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 		on := neighbourhood{Picture: sharing.Of(facts), fleet: cmp.Or(env.Fleet, &fleet.Fleet{}), planned: planned}
 		told := map[string]bool{} // once for all replicas
 		for _, c := range on.Where(func(c *docker.Container) bool { return planned[c.ID] }) {
-			how := interruption{manner: manners[c.ID], undo: p.Undo, alone: p.Kind == "service.replace"}
+			how := interruption{manner: manners[c.ID], undo: p.Undo, alone: isForService}
 			out = slices.Concat(out, guests(how, facts, c, planned), linkers(how, facts, c, planned))
 			if !told[serviceOf(c)] {
 				out = append(out, on.judge(how, c)...)

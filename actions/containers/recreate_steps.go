@@ -40,7 +40,7 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 		return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", r.Old.Scope, r.Old.Name)
 	}
 	p := &actions.Plan{Kind: RecreateID, Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
-		Restored: "The old container was restored as " + r.Old.Name + ".", Compare: &actions.Comparing{Settle: settling}}
+		Restored: "The old container was restored as " + r.Old.Name + "."}
 	if !r.Running {
 		p.Restored = r.leftStopped()
 	}

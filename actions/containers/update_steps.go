@@ -43,7 +43,7 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &actions.Plan{Kind: RecreateID, Params: raw, Parallel: 1, Compare: &actions.Comparing{Settle: settling}, ProductionLast: true,
+	p := &actions.Plan{Kind: RecreateID, Params: raw, Parallel: 1, ProductionLast: true,
 		Restored: "That container and those stopped with it are as before. The tag still names the new image, so `docker compose up` would install it."}
 	if len(u.Groups) > 1 {
 		p.Restored += " Any others that were updated stay so until you roll back the run."
@@ -94,7 +94,7 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 	}
 	p.Title = "recreate " + subject(replaced, "container") + inProject(u.Project)
 	if replaced == nil {
-		p.Title, p.Compare = "remove what earlier updates kept", nil
+		p.Title = "remove what earlier updates kept"
 	}
 
 	removals := addFreeing(p, engines, u.Expired)

@@ -30,10 +30,13 @@ func Common() []actions.Guard {
 		{Name: "overridden", Check: checkOverriders, Asked: actions.BeforeWave},
 		{Name: "runs there", Check: checkLosses},
 		{Name: "together", Check: checkJointLosses},
+		{Name: "left", Check: checkLeftByRuns},
 		{Name: "carried", Check: checkCarriedHolds, Asked: actions.EveryStep},
 		{Name: "compare", Check: checkStoppedWorking, Asked: actions.AtPlanning},
+		{Name: "turn", Check: announceWait, Asked: actions.AtPlanning},
 		{Name: "daemons", Check: nameDaemons, Asked: actions.AtPlanning},
 		{Name: "restart", Check: checkRestarts, Asked: actions.AtPlanning},
+		{Name: "paused", Check: namePausedRuns, Last: true},
 		{Name: "approval", Check: checkApproval, Last: true},
 	}
 }

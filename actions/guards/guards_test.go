@@ -21,6 +21,8 @@ type noted struct {
 	err   error
 }
 
+func (noted) Runs(context.Context, actions.RunQuery) ([]actions.RunRecord, error) { return nil, nil }
+
 func (n noted) Holds(context.Context) ([]actions.Hold, error) { return n.holds, n.err }
 func (n noted) Locks(context.Context) ([]actions.Lock, error) { return n.locks, n.err }
 

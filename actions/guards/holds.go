@@ -56,7 +56,8 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 	if p.Continues() && p.HoldPurpose != "" {
 		holds = slices.DeleteFunc(holds, func(h actions.Hold) bool { return h.Purpose == p.HoldPurpose })
 	}
-	touched := actions.TargetsOf(slices.Concat(actions.Changes.On(p.TargetsAhead()...), p.EffectsAhead()), func(e actions.Effect) bool { return !e.DespiteHold })
+	effects := slices.Concat(actions.Changes.On(p.TargetsAhead()...), p.EffectsAhead())
+	touched := actions.TargetsOf(effects, func(e actions.Effect) bool { return e.IsForbiddenBy(actions.Hold{}) })
 
 	// A hold that blocks the plan needs no warning as well.
 	var blocks []actions.Finding
@@ -65,7 +66,11 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		identity.Resolve(ctx, env, touched...)
 	}
 	for _, h := range holds {
-		if found := describeHold(env, h, touched); found != nil {
+		forbidden := touched
+		if h.KeepsColour() {
+			forbidden = actions.TargetsOf(effects, func(e actions.Effect) bool { return e.IsForbiddenBy(h) })
+		}
+		if found := describeHold(env, h, forbidden); found != nil {
 			blocks = append(blocks, found...)
 		} else {
 			rest = append(rest, h)

@@ -46,6 +46,21 @@ func checkLocks(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 	return actions.Found(found...).Or("lock/none", "no other run has locked a target", env.Now())
 }
 
+// LockOn returns another run's lock on an object that a plan's effects cannot name in advance.
+func LockOn(ctx context.Context, env *actions.Env, p *actions.Plan, t fleet.Target) (_ actions.Lock, isLocked bool) {
+	if env.Ledger == nil {
+		return actions.Lock{}, false
+	}
+
+	locks, _ := env.Ledger.Locks(ctx) // checkLocks reports an error
+	for _, l := range locks {
+		if l.Run != p.ID && identity.LockApplies(env, l, t) {
+			return l, true
+		}
+	}
+	return actions.Lock{}, false
+}
+
 // checkOverriders stops a run once a later one has overridden its lock. Only a run in the same ledger,
 // or in the team's, can take the lock away; that of another account on the machine works beside it.
 func checkOverriders(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {

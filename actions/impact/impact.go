@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -47,13 +48,15 @@ type Problem struct {
 	Faults int
 	// LacksMemory is set if a container's problem comes from an OOM kill.
 	LacksMemory bool
+	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see RateLeftovers.
+	OnlyIfLeft bool
 
 	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
 	Recalled bool   // it comes from the timeline, since this process cannot see it
 
-	dark   []string // hosts that this problem leaves without power
-	left   []Left   // by the run that is its subject
-	former string   // the ID that earlier releases stored in acknowledgements, if it differs
+	dark   []string       // hosts that this problem leaves without power
+	left   []actions.Left // by the run that is its subject
+	former string         // the ID that earlier releases stored in acknowledgements, if it differs
 }
 
 // Is reports whether a stored ID means this problem.

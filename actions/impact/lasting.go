@@ -10,7 +10,6 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -42,59 +41,89 @@ func StillDead(s *watch.State, t fleet.Target) (Problem, bool) {
 	return Problem{}, false
 }
 
-// AbandonedRuns reports the runs that stopped partway and wait for a person. It leaves out those whose
-// targets have all had a later successful run of its kind. runs are newest first.
+// AbandonedRuns reports the runs that have left something, and those that wait for a person, unless all
+// their targets have had a later successful run of their kind. runs are newest first.
 func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
-	brokenBy := map[string][]string{}
-	for host, losses := range actions.StandingLosses(runs) {
-		for _, l := range losses {
-			brokenBy[l.Run] = append(brokenBy[l.Run], host+": "+human.Few(l.Things, 3))
-		}
+	leftBy := map[string][]actions.Left{}
+	for _, l := range actions.LeftByRuns(runs) {
+		leftBy[l.Run.ID] = append(leftBy[l.Run.ID], l)
 	}
 
 	for i, run := range runs {
-		if run.Dismissed() && run.Status.Final() {
+		if run.Kind == "" || run.Alive {
 			continue
 		}
-		if broken := brokenBy[run.ID]; broken != nil && run.Status.Final() && !run.Back { // a change reports the restarts that its rollback needs
-			slices.Sort(broken)
-			p := Problem{ID: "runs/broke/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
-				Text: "left something broken: " + run.Title, Why: human.Few(broken, 3)}
-			p.Advise("once it is fixed, or to accept it: %s", advice.Command("runs resume", run.ID))
+
+		left := leftBy[run.ID]
+		if run.Status.Final() {
+			var broken []actions.Left
+			broken, left = splitOffBroken(left)
+			if broken != nil && !run.Back { // a change reports the restarts that its rollback needs
+				out = append(out, brokenProblem(run, broken))
+			}
+		}
+
+		waits := IsPaused(run) && !IsSuperseded(run, runs[:i])
+		if !waits { // only hosts have their losses followed up by later runs
+			left = slices.DeleteFunc(left, func(l actions.Left) bool { return l.Broken != nil && l.Target.Kind != fleet.KindHost })
+		}
+		if waits || len(left) > 0 {
+			p := abandonedProblem(run)
+			p.left = left
+			p.OnlyIfLeft = !waits
 			out = append(out, p)
 		}
-
-		takenOver := run.Status == actions.Interrupted && run.Ended.IsZero()
-		if !AwaitsDecision(run) || run.Kind == "" || takenOver {
-			continue
-		}
-		if !slices.ContainsFunc(run.Steps, actions.StepRecord.Ran) || isSuperseded(run, runs[:i]) {
-			continue
-		}
-
-		p := Problem{ID: "runs/abandoned/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
-			Text: "abandoned run: " + run.Title, Why: "the process of " + run.Actor.User + " on " + run.Actor.Host + " ended before the run did"}
-		if changes := run.Paused(); len(changes) > 0 {
-			p.Text, p.Why = "paused run: "+run.Title, changes[0]
-		}
-		if run.Status.Final() {
-			p.Text, p.Why = string(run.Status)+" run: "+run.Title, run.Error
-		}
-		if isPausedAtHost(run) {
-			p.Text = "paused run: " + run.Title
-		}
-		p.left = LeftBy(run)
-
-		if run.Back {
-			p.Advise("finish the rollback: %s", advice.Command("runs rollback", run.ID))
-		} else if !run.CanUndo() {
-			p.Advise("dismiss it, or continue: %s", advice.Command("runs resume", run.ID))
-		} else {
-			p.Advise("roll it back, or continue: %s", advice.Command("runs resume", run.ID))
-		}
-		out = append(out, p)
 	}
 	return out
+}
+
+func splitOffBroken(left []actions.Left) (broken, rest []actions.Left) {
+	for _, l := range left {
+		if l.Broken != nil {
+			broken = append(broken, actions.Left{Run: l.Run, Target: l.Target, Broken: l.Broken})
+		}
+		if l.Broken = nil; !l.IsOver() {
+			rest = append(rest, l)
+		}
+	}
+	return broken, rest
+}
+
+func brokenProblem(run actions.RunRecord, broken []actions.Left) Problem {
+	var lines []string
+	for _, l := range broken {
+		lines = append(lines, l.Target.Name+": "+human.Few(l.Broken, 3))
+	}
+	slices.Sort(lines)
+
+	p := Problem{ID: "runs/broke/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
+		Text: "left something broken: " + run.Title, Why: human.Few(lines, 3), OnlyIfLeft: true, left: broken}
+	p.Advise("once it is fixed, or to accept it: %s", run.Continuation())
+	return p
+}
+
+func abandonedProblem(run actions.RunRecord) Problem {
+	p := Problem{ID: "runs/abandoned/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
+		Text: "abandoned run: " + run.Title, Why: "the process of " + run.Actor.User + " on " + run.Actor.Host + " ended before the run did"}
+	if changes := run.Paused(); len(changes) > 0 {
+		p.Text, p.Why = "paused run: "+run.Title, changes[0]
+	}
+	if run.Status.Final() {
+		p.Text, p.Why = string(run.Status)+" run: "+run.Title, run.Error
+	}
+	if isPausedAtHost(run) {
+		p.Text = "paused run: " + run.Title
+	}
+
+	switch {
+	case run.Back:
+		p.Advise("finish the rollback: %s", run.Continuation())
+	case run.CanUndo():
+		p.Advise("roll it back, or continue: %s", run.Continuation())
+	default:
+		p.Advise("dismiss it, or continue: %s", run.Continuation())
+	}
+	return p
 }
 
 // RunTarget returns a run as a subject. It is in production if any of its targets is.
@@ -108,7 +137,8 @@ func RunTarget(run actions.RunRecord) fleet.Target {
 	return t
 }
 
-func isSuperseded(run actions.RunRecord, later []actions.RunRecord) bool {
+// IsSuperseded reports whether later runs have done a run's work on all of its targets.
+func IsSuperseded(run actions.RunRecord, later []actions.RunRecord) bool {
 	system, _, _ := strings.Cut(run.Kind, ".")
 	redone := map[string]bool{}
 	for _, r := range later {

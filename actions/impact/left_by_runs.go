@@ -1,76 +1,22 @@
 package impact
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
 	"ringside/actions"
-	"ringside/backends/bmc"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/ssh/survey"
-	"ringside/backends/watch"
-)
-
-// Keys of the steps that take a host out of its load balancers.
-const (
-	StepDrain  = "drain"
-	StepDepool = "depool"
 )
 
 // NoteWavesAhead, on a maintenance's first step, lists the wave in progress and those after it.
 const NoteWavesAhead = "ahead"
 
-// Left is something that a run has taken away, and has not brought back.
-type Left struct {
-	Target        fleet.Target
-	Down, Drained bool
-}
-
-// LeftBy returns what a run that stopped partway has left down or drained, by its record.
-func LeftBy(run actions.RunRecord) (out []Left) {
-	owed := map[string]bool{} // the targets of the steps that have not finished
-	for _, s := range run.Steps {
-		if !slices.Contains([]actions.Status{actions.Succeeded, actions.Skipped, actions.Sent}, s.Status) {
-			owed[s.Target.String()] = true
-		}
-	}
-
-	position := map[string]int{}
-	for _, s := range run.Steps {
-		name := s.Target.String()
-		if !s.Ran() || !owed[name] {
-			continue
-		}
-
-		drains := s.Target.Kind == fleet.KindHost && (s.Key == StepDrain || s.Key == StepDepool)
-		takesDown := slices.ContainsFunc(s.Effects, func(e actions.Effect) bool {
-			shouldReturn := e.Manner == actions.ByRestart || e.Manner == actions.ByReplacement
-			return e.Verb == actions.TakesDown && shouldReturn
-		})
-		if !drains && !takesDown {
-			continue
-		}
-
-		if _, known := position[name]; !known {
-			position[name] = len(out)
-			out = append(out, Left{Target: s.Target})
-		}
-		l := &out[position[name]]
-		l.Down = l.Down || takesDown
-		l.Drained = l.Drained || drains
-	}
-	return out
-}
-
-// AwaitsDecision reports whether somebody must resume a run, roll it back or dismiss it. No reading
-// shows a host that a user's command has depooled, so that also holds for a run that has failed.
-func AwaitsDecision(run actions.RunRecord) bool {
-	gaveUp := (run.Status == actions.Failed || run.Status == actions.Cancelled) && !run.Dismissed()
-	if !gaveUp {
-		return run.Unfinished()
-	}
-	return isPausedAtHost(run) || slices.ContainsFunc(LeftBy(run), func(l Left) bool { return l.Drained })
+// IsPaused reports whether a run has stopped partway, and somebody must resume it, roll it back or dismiss it.
+func IsPaused(run actions.RunRecord) bool {
+	takenOver := run.Status == actions.Interrupted && run.Ended.IsZero()
+	awaitsDecision := (run.Unfinished() && !takenOver) || (isPausedAtHost(run) && !run.Dismissed())
+	return awaitsDecision && slices.ContainsFunc(run.Steps, actions.StepRecord.Ran)
 }
 
 // isPausedAtHost reports whether a maintenance has paused, which it records as a failure during a wave.
@@ -80,73 +26,119 @@ func isPausedAtHost(run actions.RunRecord) bool {
 }
 
 // DescribeLeft returns words such as "web1 down, web[2-3] drained", or "".
-func DescribeLeft(left []Left) string {
-	names := map[Left][]string{}
+func DescribeLeft(left []actions.Left) string {
+	names := map[string][]string{}
 	for _, l := range left {
-		state := Left{Down: l.Down, Drained: l.Drained}
+		state := "broken"
+		switch {
+		case l.IsOver():
+			continue
+		case l.Down && l.IsOutOfPool():
+			state = "drained and down"
+		case l.Down:
+			state = "down"
+		case l.IsOutOfPool():
+			state = "drained"
+		}
 		names[state] = append(names[state], l.Target.String())
 	}
 
 	var parts []string
-	add := func(state Left, words string) {
-		if names[state] != nil {
-			parts = append(parts, fleet.Fold(names[state])+" "+words)
-		}
+	for _, state := range slices.Sorted(maps.Keys(names)) {
+		parts = append(parts, fleet.Fold(names[state])+" "+state)
 	}
-	add(Left{Down: true, Drained: true}, "drained and down")
-	add(Left{Down: true}, "down")
-	add(Left{Drained: true}, "drained")
 	return strings.Join(parts, ", ")
 }
 
-// RateLeftovers makes each abandoned run name what is still drained or down, with the severity of that loss.
-func RateLeftovers(f *fleet.Fleet, s *watch.State, problems []Problem, quiet map[string]string) {
+// RateLeftovers makes the problem of each run name what it has still left, with the severity of that harm.
+// It drops those that the world shows mended.
+func RateLeftovers(w World, problems []Problem, quiet map[string]string) []Problem {
+	out := map[string]bool{} // of their pools
 	for i := range problems {
 		p := &problems[i]
-		for j := range p.left {
-			l := &p.left[j]
-			l.Down = l.Down && isSeenDown(f, s, l.Target)
-			if l.Down && quiet[l.Target.Name] == "" {
+		p.left = findStillLeft(w, *p, problems)
+		for _, l := range p.left {
+			out[l.Target.Name] = out[l.Target.Name] || (l.IsOutOfPool() && !l.NeedsProof)
+		}
+	}
+
+	for i := range problems {
+		p := &problems[i]
+		for _, l := range p.left {
+			harmsUsers := l.Down || w.showsBroken(l) || (out[l.Target.Name] && FindEmptiedRole(w.Fleet, l.Target.Name, out) != nil)
+			if harmsUsers && quiet[l.Target.Name] == "" {
 				p.Severity = max(p.Severity, rateLoss(l.Target, problems))
 			}
 		}
 
-		if left := DescribeLeft(p.left); left != "" {
-			p.Text = strings.Replace(p.Text, ": ", " left "+left+": ", 1)
+		away := slices.DeleteFunc(slices.Clone(p.left), func(l actions.Left) bool { return !l.Down && !l.IsOutOfPool() }) // Why says what is broken
+		if len(away) > 0 {
+			p.Text = strings.Replace(p.Text, ": ", " left "+DescribeLeft(away)+": ", 1)
 		}
 	}
+	return slices.DeleteFunc(problems, func(p Problem) bool { return p.OnlyIfLeft && p.left == nil })
+}
+
+// findStillLeft returns what the world leaves standing of a problem's leftovers.
+func findStillLeft(w World, p Problem, all []Problem) (standing []actions.Left) {
+	for _, l := range p.left {
+		still := StillLeft(w, l)
+		if !p.OnlyIfLeft { // the run is a problem anyway, so its record need not be proven
+			still.Depooled = l.Depooled
+		} else if still.Down && !still.IsOutOfPool() {
+			still.Down = w.showsStoppedByRun(l) && rateProblemsOf(l.Target, all) == 0 // one cause is one line
+		}
+
+		if !still.IsOver() {
+			standing = append(standing, still)
+		}
+	}
+	return standing
+}
+
+// FindEmptiedRole returns the hosts that do one host's job at its site, if they are several and all out.
+// A role with one host at each site spans the sites.
+func FindEmptiedRole(f *fleet.Fleet, host string, out map[string]bool) (pool []string) {
+	own, _ := f.Host(host)
+	if own.Role == "" {
+		return nil
+	}
+
+	var everywhere []string
+	for _, h := range f.Hosts {
+		if h.Role != own.Role || h.Environment != own.Environment {
+			continue
+		}
+		everywhere = append(everywhere, h.Name)
+		if h.Site == own.Site {
+			pool = append(pool, h.Name)
+		}
+	}
+	if len(pool) < 2 {
+		pool = everywhere
+	}
+
+	if len(pool) < 2 || slices.ContainsFunc(pool, func(name string) bool { return !out[name] }) {
+		return nil
+	}
+	return pool
 }
 
 func rateLoss(t fleet.Target, problems []Problem) Severity {
 	if fleet.IsProduction(t.Environment) {
 		return Critical
 	}
+	return max(Warning, rateProblemsOf(t, problems))
+}
 
-	severity := Warning
+// rateProblemsOf returns the severity of a target's worst problem, or 0.
+func rateProblemsOf(t fleet.Target, problems []Problem) (worst Severity) {
 	for _, group := range problems {
 		for _, p := range group.Singles() {
 			if p.Subject.String() == t.String() {
-				severity = max(severity, p.Severity)
+				worst = max(worst, p.Severity)
 			}
 		}
 	}
-	return severity
-}
-
-func isSeenDown(f *fleet.Fleet, s *watch.State, t fleet.Target) bool {
-	switch t.Kind {
-	case fleet.KindHost:
-		entry, _ := s.Entry("bmc/" + t.Name)
-		power, _ := entry.Facts.(*bmc.Facts)
-		return power != nil && power.Power == bmc.Off || LifeOf(f, s, nil, t.Name).Silent != nil
-	case fleet.KindContainer:
-		entry, _ := s.Entry("docker/" + t.Scope)
-		facts, read := entry.Facts.(*docker.Facts)
-		return read && !slices.ContainsFunc(facts.Containers, func(c *docker.Container) bool { return c.Name == t.Name && c.State == docker.Running })
-	case fleet.KindUnit:
-		entry, _ := s.Entry(survey.Name + "/" + t.Scope)
-		facts, read := entry.Facts.(*survey.Facts)
-		return read && slices.ContainsFunc(facts.AllUnits(), func(u survey.Unit) bool { return u.Name == t.Name && u.Life() == 0 })
-	}
-	return false
+	return worst
 }

@@ -91,7 +91,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 		b.say("rule", actions.Warn, "", "%s", offer)
 	}
 	if len(s.later) > 0 {
-		b.say("waits", actions.Warn, "", "the run will pause for %s%s%s", s.later, now.down(), b.offerDeadDisks(now, s))
+		b.say("waits", actions.Warn, "", "the run will pause for %s%s%s", s.later, now.down()+o.describeDrained(now), b.offerDeadDisks(now, s))
 	}
 	r.Waves = s.Waves
 	b.describe(now, s)

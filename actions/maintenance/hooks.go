@@ -31,7 +31,7 @@ func (h *host) runHook(ctx context.Context, flag, command string) error {
 
 func (h *host) depool(ctx context.Context, pr actions.Progress) error {
 	if err := h.mayGo(ctx, pr, h.name(), false); err != nil {
-		return err
+		return actions.NothingDone(err)
 	}
 	return h.runHook(ctx, "depool", h.Depool)
 }

@@ -138,7 +138,7 @@ func (h *host) look(ctx context.Context, s server) (*traffic.Proxy, traffic.Serv
 
 func (h *host) drain(ctx context.Context, pr actions.Progress) error {
 	if err := h.mayGo(ctx, pr, h.name(), false); err != nil {
-		return err
+		return actions.NothingDone(err)
 	}
 	return h.takeOut(ctx, pr)
 }

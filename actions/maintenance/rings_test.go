@@ -6,12 +6,14 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/swift/rings"
+	"ringside/backends/fleet"
 )
 
 func TestMaintenanceKeepsOutAChangeOfTheRings(t *testing.T) {
 	r := newRig(t, storage())
 	isBlocked := func(host string) bool {
-		change := &actions.Plan{Kind: rings.Drain, Params: []byte(`{"id":"1","hosts":["` + host + `"]}`)}
+		node := fleet.Target{Kind: fleet.KindHost, Name: host}
+		change := &actions.Plan{Steps: []actions.Step{{Effects: actions.Uses.InManner(actions.ByRebalance, node)}}}
 		return actions.HasFinding(rings.Guard().Check(t.Context(), r.env, change).Findings, "rings/moving")
 	}
 

@@ -221,7 +221,7 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 			return nil, left, "", nil
 		case len(s.Waves) == 0:
 			r.followData(ctx)
-			return nil, left, s.later.String() + now.down() + r.describeAbsent(), nil
+			return nil, left, s.later.String() + now.down() + r.describeAbsent() + o.describeDrained(now), nil
 		}
 		before := len(silent)
 		_, errs := r.factsOf(ctx, s.Waves[0])
@@ -267,7 +267,7 @@ func (r *round) mayGo(ctx context.Context, pr actions.Progress, host string, goi
 		defer r.mu.Unlock()
 		r.going = slices.DeleteFunc(r.going, func(h string) bool { return h == host })
 		v := &r.verdict
-		if v.of != now || !slices.Contains(v.among, host) || len(o.busy)+len(o.down) > 0 {
+		if v.of != now || !slices.Contains(v.among, host) || len(o.busy)+len(o.down)+len(o.left) > 0 {
 			v.of, v.among = now, slices.DeleteFunc(slices.Clone(r.wave), func(h string) bool { return slices.Contains(r.going, h) })
 			v.schedule = r.schedule(now, o, v.among, slices.Concat(r.going, r.aside), r.wave, false)
 		}

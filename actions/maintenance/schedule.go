@@ -35,6 +35,7 @@ type others struct {
 	held reasons // hosts of the run that are on somebody else's hold
 	busy reasons // hosts that another run may take down, or whose service it changes
 	down []string
+	left []actions.Left // by other runs
 }
 
 // others reads the ledger.
@@ -86,7 +87,31 @@ func (r *round) others(ctx context.Context) (others, error) {
 			}
 		}
 	}
+
+	runs, err := r.env.Ledger.Runs(ctx, actions.RunQuery{Lasting: true})
+	if err != nil {
+		return o, fmt.Errorf("cannot read what earlier runs have left: %w", err)
+	}
+	o.left = slices.DeleteFunc(actions.LeftByRuns(runs), func(l actions.Left) bool { return l.Run.ID == r.ID || !l.IsOutOfPool() })
 	return o, nil
+}
+
+// findDrained returns the hosts that other runs have left out of their load balancers.
+func (o others) findDrained(now *picture) (hosts []string) {
+	world := impact.World{Fleet: now.Fleet, State: now.State, Services: now.Services, Clusters: now.Clusters}
+	for _, l := range o.left {
+		if impact.StillLeft(world, l).IsOutOfPool() {
+			hosts = append(hosts, l.Target.Name)
+		}
+	}
+	return hosts
+}
+
+func (o others) describeDrained(now *picture) string {
+	if hosts := o.findDrained(now); hosts != nil {
+		return "; left drained by another run: " + fleet.Fold(hosts)
+	}
+	return ""
 }
 
 func engineOf(t fleet.Target) string {
@@ -111,7 +136,7 @@ type schedule struct {
 // Those in out have been taken out of their load balancers by this run.
 func (r *round) schedule(now *picture, o others, hosts, down, out []string, singleFirst bool) schedule {
 	s := schedule{never: reasons{}, later: reasons{}}
-	in := waves.Input{Down: slices.Concat(down, o.down, r.avoided()), Rule: r.Rule, PerWave: r.PerWave, PerRack: r.PerRack, SingleFirst: singleFirst, Rack: map[string]string{}}
+	in := waves.Input{Down: slices.Concat(down, o.down, o.findDrained(now), r.avoided()), Rule: r.Rule, PerWave: r.PerWave, PerRack: r.PerRack, SingleFirst: singleFirst, Rack: map[string]string{}}
 	for _, h := range hosts {
 		if why := r.onlyCopy(now, h); why != "" {
 			s.never[h] = why

@@ -23,8 +23,8 @@ import (
 const (
 	keyWaves     = "waves"
 	keyHold      = "hold"
-	keyDrain     = impact.StepDrain
-	keyDepool    = impact.StepDepool
+	keyDrain     = actions.StepDrain
+	keyDepool    = actions.StepDepool
 	keyChange    = "change"
 	keyCommand   = "command"
 	keyHandOver  = "hand-over"
@@ -152,9 +152,28 @@ func (h *host) steps() (out []actions.Step) {
 	spec, _ := h.env.Fleet.Host(h.name())
 	goesDown := []actions.Effect{{Verb: actions.TakesDown, Target: h.member.Target, Manner: actions.ByRestart, Awaited: true, Unproven: h.ByHand, Identity: actions.ViaSSH(spec)}}
 
+	var repools []actions.Effect
+	if h.Repool != "" {
+		repools = actions.PutsBack.InManner(actions.ByCommand, h.member.Target)
+	}
+
 	add(true, actions.Step{Key: keyHold, Name: "hold %s and note what runs", Do: h.note, Undo: h.release})
-	add(h.member.Balanced, actions.Step{Key: keyDrain, Name: "drain %s", Do: h.drain, Undo: h.undrain})
-	add(h.Depool != "", actions.Step{Key: keyDepool, Name: "depool %s", Do: h.depool, Undo: h.repool, Effects: actions.RunsCommand.On(h.member.Target)})
+	add(h.member.Balanced, actions.Step{
+		Key:         keyDrain,
+		Name:        "drain %s",
+		Do:          h.drain,
+		Undo:        h.undrain,
+		Effects:     actions.Drains.On(h.member.Target),
+		UndoEffects: actions.PutsBack.On(h.member.Target),
+	})
+	add(h.Depool != "", actions.Step{
+		Key:         keyDepool,
+		Name:        "depool %s",
+		Do:          h.depool,
+		Undo:        h.repool,
+		Effects:     slices.Concat(actions.RunsCommand.On(h.member.Target), actions.Drains.InManner(actions.ByCommand, h.member.Target)),
+		UndoEffects: repools,
+	})
 	add(h.Change != "", actions.Step{Key: keyChange, Name: "apply the change on %s", Do: h.apply, Final: "the change stays"})
 	add(h.Command != "", actions.Step{Key: keyCommand, Name: "run the command on %s", Do: h.command, Effects: actions.RunsCommand.On(h.member.Target), Final: "its effects are unknown"})
 	add(h.ByHand, actions.Step{Key: keyHandOver, Name: "check that %s may go down", Do: h.lastCheck})
@@ -162,7 +181,7 @@ func (h *host) steps() (out []actions.Step) {
 	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Effects: goesDown, Final: "the host restarts"})
 	add(true, actions.Step{Key: keyProve, Name: "check %s", Do: h.prove})
 	add(h.member.Storage, actions.Step{Key: keyReplicate, Name: "wait for Swift to catch up on %s", Do: h.replicate})
-	add(true, actions.Step{Key: keyReturn, Name: "put %s back", Do: h.putBack})
+	add(true, actions.Step{Key: keyReturn, Name: "put %s back", Do: h.putBack, Effects: repools})
 	return out
 }
 

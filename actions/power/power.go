@@ -237,6 +237,8 @@ func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool
 
 	if p.Wait > 0 {
 		plan.Compare = &actions.Comparing{Settle: settle, Patience: p.Wait, Tolerant: p.Tolerant}
+	} else {
+		plan.WhyUncompared = "the user has not asked to wait for the boot"
 	}
 
 	plan.Title = a.does + " " + subject(plan.Targets)

@@ -19,6 +19,7 @@ func Dismiss(ctx context.Context, env *actions.Env, run actions.RunRecord, reaso
 		}
 		steps := slices.Clone(run.Steps)
 		steps[0].Notes = steps[0].Notes.With(actions.NoteDismissed, strconv.Itoa(len(run.Earlier)+1))
+		actions.RunRecord{Steps: steps, Back: run.Back, Earlier: append(slices.Clip(run.Earlier), run.Actor)}.MarkIfLasting()
 		return steps, nil
 	}
 	if _, err := env.Ledger.Adopt(ctx, run.ID, env.Actor, actions.Approval{Reason: reason, Consent: run.Consent, Match: mark}, run.Back); err != nil {

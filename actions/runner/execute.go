@@ -25,6 +25,7 @@ type run struct {
 	stopStarting context.CancelFunc
 
 	began         time.Time
+	overridden    bool // this execution has an override
 	owns          ownerships
 	earlierTakers []actions.RunRecord // they took over from an earlier execution
 
@@ -37,23 +38,24 @@ type run struct {
 
 	mu sync.Mutex
 	admission
-	rec      actions.RunRecord  // Steps are modified in place, under mu
-	pic      *actions.RunRecord // immutable copy of rec; nil if stale
-	stop     actions.Status     // why no new steps start: Failed, Cancelled, Interrupted, or ""
-	failures int
-	unsure   int      // failures that do not count towards StopAt, such as unknown outcomes
-	waits    bool     // a step was abandoned while waiting for its effect
-	handled  int      // steps processed by this execution
-	returned bool     // steps were rolled back automatically (Step.Together)
-	acts     int      // steps whose Do or Undo this execution called
-	stuck    []string // steps that cannot be undone and remain in effect
-	broken   error    // the ledger error that ended the run
-	refused  error    // why the execution did not start
-	lost     error    // why an urgent run is not, or is no longer, being recorded
-	stale    bool     // a step found the plan out of date
-	absent   bool     // the run was never written to the ledger
-	standing []string // steps whose automatic rollback failed
-	deferred []int    // steps to record later, so that an automatic rollback does not wait for them
+	rec        actions.RunRecord  // Steps are modified in place, under mu
+	pic        *actions.RunRecord // immutable copy of rec; nil if stale
+	stop       actions.Status     // why no new steps start: Failed, Cancelled, Interrupted, or ""
+	failures   int
+	unsure     int      // failures that do not count towards StopAt, such as unknown outcomes
+	waits      bool     // a step was abandoned while waiting for its effect
+	handled    int      // steps processed by this execution
+	returned   bool     // steps were rolled back automatically (Step.Together)
+	acts       int      // steps whose Do or Undo this execution called
+	stuck      []string // steps that cannot be undone and remain in effect
+	broken     error    // the ledger error that ended the run
+	refused    error    // why the execution did not start
+	missedTurn error    // why it gave up waiting for other runs
+	lost       error    // why an urgent run is not, or is no longer, being recorded
+	stale      bool     // a step found the plan out of date
+	absent     bool     // the run was never written to the ledger
+	standing   []string // steps whose automatic rollback failed
+	deferred   []int    // steps to record later, so that an automatic rollback does not wait for them
 }
 
 // newRun creates a run from its ledger record. Steps that an earlier execution rolled back
@@ -72,6 +74,7 @@ func newRun(r *Runner, a actions.Approval, rec actions.RunRecord) *run {
 
 	x := &run{r: r, id: rec.ID, plan: a.Plan, undo: undo, rec: rec, done: make(chan struct{}),
 		began: r.env.Now(), owns: newOwnerships(a.Plan.Targets), admission: newAdmission(a)}
+	x.overridden = a.Override != ""
 	x.ctx, x.cancel = context.WithCancel(context.Background())
 	x.starting, x.stopStarting = context.WithCancel(x.ctx)
 	if a.Plan.Continues() && x.mayBeTakenOver() {
@@ -92,13 +95,17 @@ func (x *run) execute() {
 	if x.plan.TakesTurns() && !x.undo {
 		stages = [][][]int{{{0}}}
 	}
+
+	turn := runTurn{run: x}
+	turn.prepareFor(stages)
 	if !x.plan.Waves {
 		x.noteBefore(todo)
 	}
-	for _, stage := range stages {
+	for n, stage := range stages {
 		if acts > 0 {
 			x.rest()
 		}
+		turn.prepareFor(stages[n:])
 		if x.stopped() {
 			break
 		}
@@ -130,6 +137,7 @@ func (x *run) execute() {
 	if !x.undo && x.stopped() {
 		x.takeBack()
 	}
+	turn.end()
 	stopWatching()
 	x.finish(len(todo))
 }
@@ -241,7 +249,7 @@ func (x *run) lane(steps []int) {
 
 	for _, i := range steps {
 		heldBack := x.isPaused() && !x.mustGoOn(i)
-		if heldBack || x.dropped[i] || x.stopped() || !x.step(i) {
+		if heldBack || x.dropped[i] || x.stopped() || !x.stepInTurn(i) {
 			return
 		}
 	}

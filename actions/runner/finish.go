@@ -38,6 +38,8 @@ func (x *run) finish(todo int) {
 			s.Status, why = actions.Cancelled, "not started: the run was cancelled"
 		case x.gaveWay():
 			why = "not started: another run took over"
+		case x.missedTurn != nil:
+			why = "not started: the run did not get its turn"
 		case x.undo:
 			why = "not started: the run was rolled back"
 		}
@@ -45,6 +47,9 @@ func (x *run) finish(todo int) {
 			s.Error = why
 		}
 		rest = append(rest, *s)
+	}
+	if x.rec.MarkIfLasting() {
+		rest = append(rest, x.rec.Steps[0])
 	}
 	x.mu.Unlock()
 
@@ -101,6 +106,10 @@ func (x *run) outcome(todo int) ending {
 		end.status, end.message = actions.Interrupted, "not continued: "+x.refused.Error()
 	case x.refused != nil:
 		end.status, end.message = actions.Failed, "not started: "+x.refused.Error()
+	case x.missedTurn != nil && x.acts == 0 && !x.plan.Continues():
+		end.status, end.message = actions.Failed, "not started: "+x.missedTurn.Error()
+	case x.missedTurn != nil:
+		end.status, end.message = actions.Interrupted, fmt.Sprintf("Paused; %v. %s", x.missedTurn, so)
 	case x.gaveWay():
 		end.status, end.message = actions.Failed, "stopped: "+x.takenOver().Error()
 		if count.NotStarted > 0 && x.plan.Waves {

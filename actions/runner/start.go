@@ -148,6 +148,7 @@ func (r *Runner) launch(ctx context.Context, a actions.Approval, record func() (
 		return "", err
 	}
 
+	a.Plan.DeriveComparison()
 	x := newRun(r, a, rec)
 	x.lost, x.absent = err, runsUnrecorded
 	r.mu.Lock()

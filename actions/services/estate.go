@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
@@ -123,14 +122,6 @@ func FindLongLived(ctx context.Context, w World, st impact.Service, part string)
 
 // ErrNoPart means that no engine has a container of a part.
 var ErrNoPart = errors.New("no container of")
-
-// UnfinishedRestore blocks a plan that would use the data that a restore has left halfway.
-func (t *Tell) UnfinishedRestore(s fleet.Service, h record.History) {
-	if h.Restore.Unfinished {
-		t.Add("restore/unfinished", actions.Block, s.Name, "its data may be incomplete: the restore in run %s has not finished. "+
-			"Roll that back, or restore again. If the data is right, make a backup with --override", h.Restore.Run)
-	}
-}
 
 // DescribeBackup returns the age of a service's last backup, or "none".
 func DescribeBackup(began, now time.Time) string {

@@ -65,6 +65,11 @@ func ContainerTarget(s fleet.Service, engine string, id, name string) fleet.Targ
 	return fleet.Target{Kind: fleet.KindContainer, Scope: engine, ID: id, Name: name, Environment: s.Environment}
 }
 
+// VolumeTarget returns the target for one of a service's volumes.
+func VolumeTarget(s fleet.Service, engine, name string) fleet.Target {
+	return fleet.Target{Kind: fleet.KindVolume, Scope: engine, Name: name, Environment: s.Environment}
+}
+
 // Tell collects findings while a plan is being built.
 type Tell struct {
 	Findings []actions.Finding

@@ -146,7 +146,7 @@ func standingAfter(r *actions.RunRecord, s actions.StepRecord) standing {
 // standingAfterEffect returns how the effect of a successful step leaves its target.
 func standingAfterEffect(e actions.Effect) standing {
 	switch {
-	case e.Unproven, e.Manner == actions.BySignal, e.Manner == actions.ByReplacement, e.Manner == actions.WhileIdle:
+	case e.Unproven, e.Manner == actions.BySignal, e.Manner == actions.ByReplacement, e.Manner == actions.WhileIdle, e.Manner == actions.WithService:
 		return changed
 	case e.Verb == actions.Destroys, e.Manner == actions.ByRemoval:
 		return deleted

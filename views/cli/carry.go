@@ -176,6 +176,10 @@ func RunVerdict(rec actions.RunRecord) error {
 	switch {
 	case rec.Dismissed():
 		return Exitf(ExitCancelled, "run %s was %s", rec.ID, rec.Error)
+	case rec.MissedItsTurn() && rec.Status == actions.Failed:
+		return Exitf(ExitBlocked, "run %s was %s", rec.ID, rec.Error)
+	case rec.MissedItsTurn():
+		return Exitf(ExitBlocked, "run %s paused: %s\nto continue: %s", rec.ID, strings.Join(rec.Paused(), "; "), rec.Continuation())
 	case rec.Paused() != nil:
 		return pausedError(rec)
 	case rec.Status == actions.Interrupted && rec.IsIrreversible():

@@ -17,6 +17,7 @@ import (
 	"ringside/actions/present"
 	"ringside/actions/runner"
 	"ringside/actions/services/oneoff"
+	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -34,6 +35,7 @@ type follower struct {
 	stepEnds   map[int]time.Time
 	buildLines map[int]string
 	comparing  string
+	rival      string
 	nextWave   time.Time
 	waits      WaitLines
 	progress   progressLine
@@ -109,6 +111,12 @@ func (f *follower) printProgress(rec actions.RunRecord, line string) {
 func (f *follower) printNews(rec actions.RunRecord) {
 	f.printSteps(rec)
 	f.printBuilds(rec)
+
+	if rival := rec.WaitsFor(); rival != "" && rival != f.rival {
+		f.rival = rival
+		f.progress.erase()
+		f.out.tell(fmt.Sprintf("%s waiting up to %s for %s; --override skips the wait", f.out.Glyphs().Paused, human.Span(actions.LongestWait), rival))
+	}
 
 	if rec.Comparing != "" && rec.Comparing != f.comparing {
 		f.printProgress(rec, fmt.Sprintf("%s comparing %s with before", f.out.Glyphs().Busy, rec.Comparing))

@@ -26,6 +26,10 @@ type WaitLines struct{ told time.Time }
 
 // Next returns a line about the step that has run longest, or "" if none is due.
 func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
+	if rival := rec.WaitsFor(); rival != "" {
+		return w.repeatRival(rival, now)
+	}
+
 	var oldest *actions.StepRecord
 	running := 0
 	for i := range rec.Steps {
@@ -61,6 +65,18 @@ func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
 		line += ": " + oldest.Saw
 	}
 	return line
+}
+
+func (w *WaitLines) repeatRival(rival string, now time.Time) string {
+	if w.told.IsZero() { // the follower has just named it
+		w.told = now
+	}
+	if now.Sub(w.told) < nextWait {
+		return ""
+	}
+
+	w.told = now
+	return "still waiting for " + rival
 }
 
 // TellWaits returns a context in which a long wait for a registry is printed.

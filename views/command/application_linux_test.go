@@ -108,6 +108,8 @@ func TestRealApplication(t *testing.T) {
 	b.expect("curl -sS https://shop.example/uploads/2", "2")
 
 	b.withData("write 9000")
+	b.respectHolds(backup)
+	b.takeTurns()
 	b.surviveAccidents(backup)
 	b.replaceParts()
 	b.keepAssets()
@@ -148,6 +150,30 @@ func (b bareServers) passExactPipes() {
 	b.expect("ringside services logs shop --role db", "ready to accept connections")
 }
 
+func (b bareServers) respectHolds(backup string) {
+	for _, held := range []string{"server/shop-db-1", "volume:server/shop_rows", "volume:server/shop_uploads"} {
+		b.shell("ringside hold add " + held + " --reason audit")
+		b.expect("! ringside services restore shop "+backup+quickRestore, "audit")
+		b.shell("ringside services backup shop --dry-run || [ $? = 1 ]")
+		b.shell("ringside hold remove " + held)
+	}
+}
+
+// takeTurns holds a backup at a locked table, while a colleague on another machine restarts the database.
+func (b bareServers) takeTurns() {
+	const await = `await() { until [ "$(pg "SELECT count(*) FROM pg_locks WHERE relation = 't'::regclass")" = $1 ]; do [ $SECONDS -lt 120 ]; sleep 0.1; done; }; `
+	b.withData(await + `pg 'BEGIN; LOCK t; SELECT pg_sleep(600)' >/dev/null 2>&1 & await 1`)
+	b.shell(`(ringside services backup shop --to ../turns --yes && echo saved; echo ended) >../first 2>&1 &`)
+	b.withData(await + "await 2")
+
+	b.shell(`(XDG_STATE_HOME=$PWD/../other ringside containers restart server/shop-db-1 --yes --reason test && echo restarted; echo ended) >../second 2>&1 &`)
+	b.expect(`timeout 120 sh -c 'until grep -qE "waiting|^ended" ../second; do sleep 0.1; done'; cat ../second`, "(back up shop)")
+
+	b.withData(`pg "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"`)
+	b.expect(`timeout 180 sh -c 'until grep -q ^ended ../second; do sleep 0.1; done'; cat ../second`, "restarted\nended")
+	b.expect("cat ../first", "saved\nended")
+}
+
 func (b bareServers) surviveAccidents(backup string) {
 	b.shell("cp -r " + backup + " ../damaged && echo >>../damaged/wiki.wiki.sql")
 	b.expect("! ringside services restore shop ../damaged"+acceptRestore, "wiki.wiki.sql is damaged")
@@ -162,7 +188,14 @@ func (b bareServers) surviveAccidents(backup string) {
 
 	run := b.killRestore(backup)
 	b.expect("! ringside services backup shop --yes", "its data may be incomplete")
+	web := b.withData("docker ps -af volume=shop_uploads -f label=ringside.colour --format '{{.Names}}'")
+	b.expect("! ringside containers restart "+web+" --yes --reason test", "its data may be incomplete")
+	b.expect("ringside status -o json | cat", "service/half-restored/shop")
+
+	b.withData("docker start " + web + " && echo meanwhile >$(uploads)/0")
 	b.shell("ringside runs rollback " + run + " --yes --reason test")
+	b.expect("tar -xOf ../backups/*-before-rollback/shop_uploads.tar volume/0 && rm -r ../backups/*-before-rollback", "meanwhile")
+	b.withData("rm -f $(uploads)/0")
 	b.expectData("count '>= 9000'", 1)
 }
 

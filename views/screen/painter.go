@@ -56,17 +56,16 @@ func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error
 		return runs, err
 	}
 
-	unfinished, err := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Unfinished: true})
-	updates, unread := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Kind: "container.recreate"})
-	older := append(unfinished, slices.DeleteFunc(updates, func(r actions.RunRecord) bool { return r.Status != actions.Failed && r.Status != actions.RolledBack })...)
-	slices.SortStableFunc(older, func(a, b actions.RunRecord) int { return b.Created.Compare(a.Created) })
-
 	oldest := runs[len(runs)-1].Created
-	for _, run := range older {
-		if run.Created.Before(oldest) {
+	updates, unread := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Kind: "container.recreate"})
+	for _, run := range updates {
+		wentWrong := run.Status == actions.Failed || run.Status == actions.RolledBack
+		if wentWrong && run.Created.Before(oldest) {
 			runs = append(runs, run)
 		}
 	}
+
+	runs, err = actions.AddLastingRuns(ctx, l, runs)
 	return runs, cmp.Or(err, unread)
 }
 
@@ -93,6 +92,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		y.Read(&s, func(scope string) { read[scope] = true })
 	}
 	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), l.Memory.AbandonedRuns(l.Runs), maintenance.Overdue(l.Runs, now), l.Own)
+	s.Problems = impact.AddRestores(s.Problems, s.Services, state, l.Runs, now)
 	p.onset.Fill(s.Problems, read, now)
 	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
 
@@ -102,7 +102,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = impact.Absent(p.fleet, state, s.Problems, now)
 	s.Problems = impact.Hung(p.fleet, state, s.Clusters, s.Problems, s.Asked, s.Quiet, now)
 	s.Problems = impact.CutOff(p.fleet, state, s.Problems)
-	impact.RateLeftovers(p.fleet, state, s.Problems, s.Quiet)
+	s.Problems = impact.RateLeftovers(impact.World{Fleet: p.fleet, State: state, Services: s.Services, Clusters: s.Clusters}, s.Problems, s.Quiet)
 	s.acknowledge()
 	l.Memory.SetBefore(s.Moment())
 	return s

@@ -18,6 +18,7 @@ import (
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -38,6 +39,8 @@ type saving struct {
 	Dir     string `json:"dir"`
 	Verify  bool   `json:"verify,omitempty"`
 	Despite string `json:"despite,omitempty"` // the run of an unfinished restore, whose data an override has accepted
+
+	Uses []fleet.Target `json:"uses,omitempty"` // the containers and volumes with its data
 }
 
 // ProjectFinder returns the Compose project of a service whose record names none, as before its adoption.
@@ -97,7 +100,7 @@ func listBackups(_ context.Context, env *actions.Env, targets []fleet.Target) (c
 	return choices
 }
 
-// dataOf is the target that a backup locks. With the service's own, it would hold up a rollback.
+// dataOf is the target of a backup, whose lock keeps two of them apart. With the service's own, it would hold up a rollback.
 func dataOf(s fleet.Service) fleet.Target {
 	return fleet.Target{Kind: "data", Name: s.Name, Environment: s.Environment}
 }
@@ -111,10 +114,12 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 			found, err = takeSurvey(ctx, w, s)
 		}
 	}
-	if err != nil {
+	if err == nil {
+		p.Uses = targetsOf(s, found.sources...)
+	} else if found, p.Uses = findDataInOtherRun(ctx, w, s); found == nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
-	if found.sources == nil {
+	if p.Uses == nil {
 		return nil, fmt.Errorf("backup: %s has no database or named volume that can be saved. %s", s.Name, strings.Join(describeLeftOut(found.leftOut), " "))
 	}
 
@@ -128,11 +133,42 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 	if found.History.Restore.Unfinished {
 		p.Despite = found.History.Restore.Run
 	}
-	t.Add("backup/sources", actions.Note, s.Name, "saves %s in %s", describeSources(found.sources), p.Dir)
+	t.Add("backup/sources", actions.Note, s.Name, "saves %s in %s", cmp.Or(describeSources(found.sources), "its data"), p.Dir)
 	for _, text := range found.leftOut {
 		t.Add("backup/left-out", actions.Note, s.Name, "leaves out %s", text)
 	}
 	return t.Into(p.plan(env, w, s))
+}
+
+// findDataInOtherRun returns a service's long-lived parts if another run has claimed one, as for a
+// restart. That is then why they cannot be surveyed, and the backup waits for its turn.
+func findDataInOtherRun(ctx context.Context, w services.World, s fleet.Service) (*survey, []fleet.Target) {
+	estate, err := services.ReadEstate(ctx, w, s)
+	if err != nil {
+		return nil, nil
+	}
+
+	var data []fleet.Target
+	for _, on := range estate.Engines {
+		for _, claim := range record.Claims(on.Picture.Records) { // a replacement leaves no such container for a moment
+			for _, a := range claim.Accesses {
+				isPart := slices.ContainsFunc(on.LongLived, func(c *docker.Container) bool { return c.Name == a.Target.Name })
+				if a.Target.Kind == fleet.KindContainer && (isPart || on.Picture.Named(a.Target.Name) == nil) {
+					data = append(data, services.ContainerTarget(s, on.Engine.Spec().Name, "", sanitize.Line(a.Target.Name)))
+				}
+			}
+		}
+	}
+	if data == nil {
+		return nil, nil
+	}
+
+	for _, on := range estate.Engines {
+		for _, c := range on.LongLived {
+			data = append(data, services.ContainerTarget(s, c.Engine, "", c.Name))
+		}
+	}
+	return &survey{Estate: estate}, data
 }
 
 func describeLeftOut(leftOut []string) (lines []string) {
@@ -153,6 +189,9 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 			pr.Note(actions.Notes{actions.NoteVerdict: {"Verified: it restores."}})
 			return copier{w, env, s}.verify(ctx, pr, p.Dir)
 		}))
+	}
+	for i := range steps {
+		steps[i].Effects = actions.Uses.On(p.Uses...)
 	}
 
 	raw, err := json.Marshal(p)

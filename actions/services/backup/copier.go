@@ -85,7 +85,7 @@ func (c copier) fileName(s Source, name string) string {
 
 func (c copier) saveServer(ctx context.Context, e *docker.Engine, d *draft, it *Item) (err error) {
 	server := dump.Server{Engine: e, Container: it.Container, Kind: it.Kind}
-	if it.Catalog, err = server.List(ctx); err != nil {
+	if it.Catalog, err = awaitServer(ctx, server, restartLimit-max(0, time.Since(it.started))); err != nil {
 		return err
 	}
 	if it.Without, err = server.FindHidden(ctx, it.Catalog); err != nil {
@@ -121,7 +121,7 @@ func (c copier) load(ctx context.Context, pr actions.Progress, from *folder, it 
 }
 
 func loadServer(ctx context.Context, pr actions.Progress, from *folder, it Item, server dump.Server) error {
-	present, err := awaitServer(ctx, server)
+	present, err := awaitServer(ctx, server, startLimit)
 	if err != nil {
 		return err
 	}
@@ -159,8 +159,11 @@ func loadServer(ctx context.Context, pr actions.Progress, from *folder, it Item,
 // startLimit is how long a server may take to set itself up, or to recover.
 const startLimit = 3 * time.Minute
 
-func awaitServer(ctx context.Context, server dump.Server) (dump.Catalog, error) {
-	for giveUp := time.Now().Add(startLimit); ; {
+// restartLimit is how long after its start a backup waits for a server. It may have waited for that restart.
+const restartLimit = 30 * time.Second
+
+func awaitServer(ctx context.Context, server dump.Server, limit time.Duration) (dump.Catalog, error) {
+	for giveUp := time.Now().Add(limit); ; {
 		catalog, err := server.List(ctx)
 		_, isOfEngine := errors.AsType[*fleet.Error](err)
 		if err == nil || isOfEngine || time.Now().After(giveUp) || retry.Sleep(ctx, time.Second/2) != nil {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/identity"
+	"ringside/actions/guards"
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
@@ -26,6 +26,7 @@ type restoring struct {
 	Sum      string         `json:"sum"` // of its manifest
 	Loads    []load         `json:"loads"`
 	Writers  []fleet.Target `json:"writers,omitempty"` // the containers that are stopped meanwhile
+	Always   []string       `json:"always,omitempty"`  // IDs of those that a boot would start again
 	Safety   string         `json:"safety,omitempty"`  // where the present data is saved; "" if it is not
 	Takeover []string       `json:"takeover,omitempty"`
 	Verify   bool           `json:"verify,omitempty"`
@@ -36,6 +37,8 @@ type restoring struct {
 type load struct {
 	Item int    `json:"item"`
 	To   Source `json:"to"`
+
+	Objects []fleet.Target `json:"objects,omitempty"` // the container and volumes of To
 }
 
 func (p restoring) places() (sources []Source) {
@@ -82,14 +85,17 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		t.Add("restore/saved", actions.Note, s.Name, "its present data is saved first, in %s", p.Safety)
 	}
 
-	locks, _ := env.Ledger.Locks(ctx) // the guard of locks reports an error
-	for _, l := range locks {
-		if identity.LockApplies(env, l, dataOf(s)) {
-			t.Refuse("restore/backing-up", s.Name, "is being backed up by run %s; wait for it, or cancel it", l.Run)
-		}
-	}
 	p.Takeover = t.Locks(ctx, env, w, s)
-	return t.Into(p.plan(env, w, s))
+	plan, err := p.plan(env, w, s)
+	if err != nil {
+		return nil, err
+	}
+
+	// Scripts rely on this refusal. For the backup of another machine, the run waits.
+	if l, isLocked := guards.LockOn(ctx, env, plan, dataOf(s)); isLocked {
+		t.Refuse("restore/backing-up", s.Name, "is being backed up by run %s; wait for it, or cancel it", l.Run)
+	}
+	return t.Into(plan, nil)
 }
 
 // findBackup takes a path, or the name of a backup in the service's directory.
@@ -134,7 +140,7 @@ func (p *restoring) matchItems(ctx context.Context, t *services.Tell, from *fold
 				t.Refuse("restore/no-shell", to.Engine, "needs an image with a shell to empty %s; run there: docker create busybox", to)
 			}
 		}
-		p.Loads = append(p.Loads, load{i, to})
+		p.Loads = append(p.Loads, load{i, to, targetsOf(found.Service, to)})
 	}
 }
 
@@ -180,6 +186,9 @@ func (p *restoring) chooseWriters(t *services.Tell, f *fleet.Fleet, found *surve
 	for _, c := range found.findUsers(p.places()) {
 		target := services.ContainerTarget(found.Service, c.Engine, c.ID, c.Name)
 		p.Writers = append(p.Writers, target)
+		if c.Policy == restartAlways {
+			p.Always = append(p.Always, c.ID)
+		}
 
 		owner, isKnown := f.Service(c.Labels[fleet.LabelService])
 		isSameApplication := isKnown && owner.Environment == found.Environment && owner.Compose.File == found.Compose.File
@@ -198,6 +207,7 @@ func (p *restoring) inheritWriters(t *services.Tell, found *survey) {
 		return
 	}
 	t.Add("restore/again", actions.Note, p.Service, "its present data may be incomplete: the restore in run %s has not finished", p.Earlier.Run)
+	p.Always = append(p.Always, p.Earlier.Always...)
 
 	for _, on := range found.Engines {
 		for _, c := range on.Picture.Containers {

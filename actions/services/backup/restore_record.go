@@ -25,8 +25,8 @@ func (c copier) amendRecord(ctx context.Context, change func(*record.History)) e
 	return nil
 }
 
-// checkNoRestoreSince fails if a restore has begun or ended since a survey. One from another machine
-// does not know of a running backup.
+// checkNoRestoreSince fails if a restore has begun or ended since a survey. One with an override
+// does not wait for a running backup.
 func (c copier) checkNoRestoreSince(ctx context.Context, found *survey) error {
 	estate, err := services.ReadEstate(ctx, c.world, c.service)
 	if err != nil {
@@ -43,7 +43,14 @@ func (c copier) checkNoRestoreSince(ctx context.Context, found *survey) error {
 var errIncomplete = errors.New("the data is incomplete")
 
 func (r *restorer) recordUnfinished(ctx context.Context, _ actions.Progress) error {
-	restore := record.Restore{Run: r.Run, Unfinished: true}
+	restore := record.Restore{Run: r.Run, Unfinished: true, Always: r.Always}
+	for _, place := range r.places() {
+		if place.isServer() {
+			restore.Servers = append(restore.Servers, place.Container)
+		} else {
+			restore.Volumes = append(restore.Volumes, place.Volume)
+		}
+	}
 	for _, writer := range r.Writers {
 		restore.Stopped = append(restore.Stopped, writer.ID)
 	}

@@ -15,7 +15,6 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
-	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -27,9 +26,10 @@ type restorer struct {
 	copier
 	plan *actions.Plan
 
-	checked    *folder         // the saved data
-	halfLoaded map[string]bool // by step; the application must not start on such data
-	loaded     map[string]bool // by step
+	isPresentSaved bool            // by this execution
+	checked        *folder         // the saved data
+	halfLoaded     map[string]bool // by step; the application must not start on such data
+	loaded         map[string]bool // by step
 }
 
 // plan puts everything from the stop to the start into one group, so a failure brings the present data back.
@@ -115,53 +115,6 @@ func (r *restorer) verifyStep() actions.Step {
 	})
 }
 
-// writerLimit is the timeout for one container, whose own grace period applies.
-const writerLimit = 10 * time.Minute
-
-// eachWriter calls do for the writers that still exist, all at once.
-func (r *restorer) eachWriter(ctx context.Context, do func(context.Context, *docker.Engine, *docker.Container) error) error {
-	ctx, cancel := context.WithTimeout(ctx, writerLimit)
-	defer cancel()
-
-	errs := make([]error, len(r.Writers))
-	safe.Each("a writer of "+r.Service, r.Writers, safe.AllAtOnce, func(i int, t fleet.Target) {
-		e, err := services.FindEngine(r.world, t.Scope)
-		var c *docker.Container
-		if err == nil {
-			c, err = services.FindContainer(ctx, e, t)
-		}
-		if errs[i] = err; c != nil {
-			errs[i] = do(ctx, e, c)
-		}
-	})
-	return cmp.Or(errs...)
-}
-
-func (r *restorer) stopWriters(ctx context.Context, _ actions.Progress) error {
-	return r.eachWriter(ctx, func(ctx context.Context, e *docker.Engine, c *docker.Container) error { return e.Stop(ctx, c.ID, nil) })
-}
-
-func (r *restorer) startWriters(ctx context.Context, _ actions.Progress) error {
-	if r.isIncomplete() {
-		return fmt.Errorf("they stay stopped: %w", errIncomplete)
-	}
-	return r.eachWriter(ctx, func(ctx context.Context, e *docker.Engine, c *docker.Container) error { return e.Start(ctx, c.ID) })
-}
-
-func (r *restorer) areAll(ctx context.Context, wanted func(*docker.Container) bool) (bool, error) {
-	err := r.eachWriter(ctx, func(_ context.Context, _ *docker.Engine, c *docker.Container) error {
-		if !wanted(c) {
-			return actions.Observed(fmt.Sprintf("%s is %s", c.Name, c.State))
-		}
-		return nil
-	})
-	return err == nil, err
-}
-
-func (r *restorer) areRunning(ctx context.Context) (bool, error) {
-	return r.areAll(ctx, services.IsActive)
-}
-
 // wasLoaded reports whether an earlier execution has finished a load. The data itself does not show it.
 func (r *restorer) wasLoaded(l load) bool {
 	return slices.ContainsFunc(r.plan.Recorded, func(s actions.StepRecord) bool {
@@ -201,10 +154,12 @@ func (r *restorer) stopStep() actions.Step {
 			return nil
 		}}},
 		Do: r.stopWriters, Undo: r.startWriters, Undone: r.areRunning, UndoRequires: []actions.Precondition{r.isLatest()}}
+	step.Effects = actions.TakesDown.InManner(actions.WithService, r.Writers...)
 
 	if r.Earlier.Unfinished { // an undo brings back incomplete data
 		return services.Stays(step)
 	}
+	step.UndoEffects = actions.Starts.InManner(actions.WithService, r.Writers...)
 	return step
 }
 
@@ -236,6 +191,7 @@ func (r *restorer) savePresent(ctx context.Context, pr actions.Progress, dir str
 		found.sources[i].inUse = false
 	}
 	_, err = r.save(ctx, pr, found, dir)
+	r.isPresentSaved = err == nil
 	return err
 }
 
@@ -260,11 +216,24 @@ func (r *restorer) loadStep(l load) actions.Step {
 		return nil
 	}
 
-	step := actions.Step{Key: l.key(), Name: "restore " + l.To.String(), Requires: []actions.Precondition{r.noWriterBut(nil)},
-		Effects: []actions.Effect{{Verb: actions.Destroys, Target: dataOf(r.service), Manner: actions.ByReplacement}}, Final: "the present data is not saved",
-		Done: func(context.Context) (bool, error) { return r.isLoaded(l), nil },
+	objects := l.Objects
+	if objects == nil { // the run is an earlier release's
+		objects = targetsOf(r.service, l.To)
+	}
+	overwrites := actions.Changes.InManner(actions.ByOverwrite, objects...)
+
+	step := actions.Step{
+		Key:      l.key(),
+		Name:     "restore " + l.To.String(),
+		Requires: []actions.Precondition{r.noWriterBut(nil)},
+		Effects:  overwrites,
+		Final:    "the present data is not saved",
+		Done:     func(context.Context) (bool, error) { return r.isLoaded(l), nil },
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			from, err := r.open()
+			if err == nil {
+				err = r.saveLaterWrites(ctx, pr)
+			}
 			if err == nil {
 				err = replace(ctx, pr, from, from.Items[l.Item])
 			}
@@ -272,15 +241,19 @@ func (r *restorer) loadStep(l load) actions.Step {
 			return err
 		}}
 	if r.Safety == "" {
+		step.Effects = append(step.Effects, actions.Destroys.InManner(actions.ByReplacement, dataOf(r.service))...)
 		return step
 	}
 
-	step.Effects = actions.Changes.On(dataOf(r.service))
+	step.UndoEffects = overwrites
 	return withUndo(step, func(ctx context.Context, pr actions.Progress) error {
 		r.halfLoaded[l.key()] = true
 		saved, err := r.openSafety(ctx, pr)
 		if err == nil {
 			err = r.isLatest().Holds(ctx)
+		}
+		if err == nil {
+			err = r.saveLaterWrites(ctx, pr)
 		}
 		if err == nil {
 			err = r.noWriterBut(nil).Holds(ctx)
@@ -319,10 +292,12 @@ func (r *restorer) openSafety(ctx context.Context, pr actions.Progress) (*folder
 
 func (r *restorer) startStep() actions.Step {
 	step := services.Repeatable(r.service, "start", "start "+human.Count(len(r.Writers), "container"), r.startWriters)
+	step.Effects = actions.Starts.InManner(actions.WithService, r.Writers...)
 	if r.Safety == "" {
 		return step
 	}
 
+	step.UndoEffects = actions.TakesDown.InManner(actions.WithService, r.Writers...)
 	step.UndoRequires = []actions.Precondition{r.noWriterBut(r.Writers)}
 	return withUndo(step, r.prepareRollback)
 }
@@ -348,14 +323,9 @@ func (r *restorer) prepareRollback(ctx context.Context, pr actions.Progress) err
 		return err
 	}
 
-	dir, err := NewDir(r.service, r.Run, r.env.Now())
-	if dir += "-before-rollback"; err == nil {
-		err = r.savePresent(ctx, pr, dir)
+	if err := r.saveBeforeOverwriting(ctx, pr); err != nil {
+		return errors.Join(err, r.startWriters(ctx, pr))
 	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("cannot save the present data; to go back all the same, restore %s with --without-saving: %w", r.Safety, err), r.startWriters(ctx, pr))
-	}
-	pr.Log("what was written since the restore is in %s", dir)
 	return nil
 }
 

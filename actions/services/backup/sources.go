@@ -31,8 +31,10 @@ type Source struct {
 	Path   string `json:"path,omitempty"`  // where the part mounts it
 	Image  string `json:"image,omitempty"` // for a container that reaches the volume
 
-	inUse   bool     // a running container writes to the volume
-	volumes []string // those with a server's data
+	id      string    // of a server's container
+	started time.Time // likewise
+	inUse   bool      // a running container writes to the volume
+	volumes []string  // those with a server's data
 }
 
 func (s Source) isServer() bool { return s.Kind != "" }
@@ -42,6 +44,21 @@ func (s Source) String() string {
 		return cmp.Or(s.Product, s.Kind) + " in " + s.Part
 	}
 	return "volume " + s.Volume
+}
+
+// targetsOf returns the containers and volumes that hold the data of sources.
+func targetsOf(service fleet.Service, sources ...Source) (targets []fleet.Target) {
+	for _, s := range sources {
+		if s.isServer() {
+			targets = append(targets, services.ContainerTarget(service, s.Engine, s.id, s.Container))
+		}
+		for _, name := range append([]string{s.Volume}, s.volumes...) {
+			if name != "" {
+				targets = append(targets, services.VolumeTarget(service, s.Engine, name))
+			}
+		}
+	}
+	return targets
 }
 
 // survey is the data of a service, as it is now.
@@ -137,7 +154,7 @@ var socketDirectory = lazyregexp.New(`^(/var)?/run(/|$)`)
 // addDumped adds a server that runs during a backup and a restore. So neither may touch its other
 // volumes, which may have its write-ahead log or a tablespace.
 func (v *survey) addDumped(on services.EngineEstate, c *docker.Container, kind string, data []docker.Storage, seen map[string]bool) {
-	server := Source{Engine: c.Engine, Part: c.Service, Kind: kind, Container: c.Name}
+	server := Source{Engine: c.Engine, Part: c.Service, Kind: kind, Container: c.Name, id: c.ID, started: c.Started}
 	if sharing.Runs(c, "mariadbd") || sharing.Runs(c, "mariadb") {
 		server.Product = "MariaDB"
 	}

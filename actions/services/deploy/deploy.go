@@ -41,6 +41,7 @@ type params struct {
 	Headless bool           `json:"headless,omitempty"` // there are none
 	Roles    []place        `json:"roles,omitempty"`    // containers of jobs, workers and singletons
 	Needs    []need         `json:"needs,omitempty"`    // long-lived parts to start, in order
+	Stores   []fleet.Target `json:"stores,omitempty"`   // the long-lived containers and the volumes that jobs use
 	Hooks    []fleet.Hook   `json:"hooks,omitempty"`
 	Was      impact.Release `json:"was,omitzero"` // the live release
 	Origin   record.Origin  `json:"origin,omitzero"`

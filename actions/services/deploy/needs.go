@@ -12,6 +12,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -106,6 +107,13 @@ func (l *look) judgeNeeds(ctx context.Context, start bool) error {
 	return nil
 }
 
+// addStore notes something with data that the release's jobs use.
+func (l *look) addStore(t fleet.Target) {
+	if l.s.Has(fleet.Job) && !slices.Contains(l.p.Stores, t) {
+		l.p.Stores = append(l.p.Stores, t)
+	}
+}
+
 // check judges one dependency of a container on the given engine.
 func (l needing) check(ctx context.Context, engine string, d docker.Need, f found) error {
 	role, declared := l.s.Role(d.Service)
@@ -131,6 +139,12 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 		l.Unseen("depends_on/unread", actions.Block, engine, "cannot tell whether %s runs: %v", n, err)
 		return nil
 	}
+	for _, c := range list {
+		if n.Condition != isCompleted && sharing.KeepsData(c) {
+			l.addStore(services.ContainerTarget(l.s, engine, c.ID, c.Name))
+		}
+	}
+
 	ownBuild := d.Built && (!l.s.FromCompose || slices.Contains(f.twins, d.Service))
 	if n.Condition == isCompleted && (ownBuild || l.ours(d.Image, f)) {
 		if !slices.ContainsFunc(list, func(c *docker.Container) bool { return n.met(c) && c.Digest != "" && c.Digest == l.p.Release.Digest }) {

@@ -89,6 +89,11 @@ func (l *look) judgeRoles(ctx context.Context, args actions.Args) error {
 					continue
 				}
 				jobs = append(jobs, role.Name)
+				for _, written := range in.Spec.Outlets() {
+					if written.Kind == docker.NamedVolume {
+						l.addStore(services.VolumeTarget(l.s, l.engines[i], written.Name))
+					}
+				}
 			}
 			for n := range in.Scale {
 				l.p.Roles = append(l.p.Roles, place{Role: role, Nth: n + 1, Engine: l.engines[i], Repository: l.repository(l.engines[i]),

@@ -152,6 +152,7 @@ func (o on) job() actions.Step {
 	limit := cmp.Or(o.place.Role.Timeout, time.Hour)
 	st := actions.Step{Target: o.target(), Key: jobKey(o.place.Role), Detached: true, Timeout: limit + time.Minute,
 		Name:     fmt.Sprintf("run the job %s on %s", o.place.Role.Name, o.place.Engine),
+		Effects:  actions.Uses.InManner(actions.ToMigrate, o.p.Stores...),
 		Requires: []actions.Precondition{{Text: "no other release's job is running", Holds: o.onlyJob}},
 		Done:     func(context.Context) (bool, error) { return false, nil },
 		Do: func(ctx context.Context, pr actions.Progress) error {

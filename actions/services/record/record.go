@@ -44,6 +44,9 @@ type Restore struct {
 	Run        string   `json:"run"`
 	Unfinished bool     `json:"unfinished,omitempty"` // the data may be incomplete
 	Stopped    []string `json:"stopped,omitempty"`    // IDs of the containers that wait for its end
+	Always     []string `json:"always,omitempty"`     // those of them that get the restart policy "always" back
+	Volumes    []string `json:"volumes,omitempty"`    // that it fills
+	Servers    []string `json:"servers,omitempty"`    // names of the containers that it loads dumps into
 }
 
 // Release is one deploy, as far as it concerns one engine.

@@ -163,7 +163,7 @@ func (p *params) addEngine(ctx context.Context, t *services.Tell, estate service
 
 	if p.DeleteData {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(volumes))) {
-			p.Volumes = append(p.Volumes, fleet.Target{Kind: fleet.KindVolume, Scope: on.Engine.Spec().Name, Name: name, Environment: s.Environment})
+			p.Volumes = append(p.Volumes, services.VolumeTarget(s, on.Engine.Spec().Name, name))
 		}
 
 		// A backup or restore that was killed leaves a container on the volume.

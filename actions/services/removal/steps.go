@@ -57,7 +57,9 @@ func (p params) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 			add(stageStopReleases, c.stop(e))
 		}
 		if !c.Stays {
-			add(stageRemove, services.Remove(e, c.Target, "remove "+c.String()))
+			remove := services.Remove(e, c.Target, "remove "+c.String())
+			remove.Effects = actions.Destroys.InManner(actions.WithService, c.Target)
+			add(stageRemove, remove)
 		}
 	}
 	for _, v := range p.Volumes {
@@ -86,7 +88,8 @@ func removeRoute(s fleet.Service, proxy *traffic.Proxy) actions.Step {
 
 func (c doomed) stop(e *docker.Engine) actions.Step {
 	return actions.Step{Key: services.StepStop, Target: c.Target, Name: "stop " + c.String(), Timeout: services.GraceLimit,
-		Effects: []actions.Effect{{Verb: actions.TakesDown, Target: c.Target, Manner: actions.WhileIdle, DespiteHold: !c.LongLived}},
+		Effects:     actions.TakesDown.InManner(actions.WithService, c.Target),
+		UndoEffects: actions.Starts.InManner(actions.WithService, c.Target),
 		Done: func(ctx context.Context) (bool, error) {
 			now, err := services.FindContainer(ctx, e, c.Target)
 			return err == nil && !services.IsActive(now), err

@@ -648,3 +648,29 @@ func TestOthersLearnHowARunEnded(t *testing.T) {
 		}
 	}
 }
+
+func TestADepooledHostCountsInOtherLedgers(t *testing.T) {
+	shared := place(t)
+	first, env := here(t, shared, "sw")
+	second, _ := here(t, shared, "sw")
+
+	for _, c := range []struct {
+		step actions.StepRecord
+		want int
+	}{
+		{actions.StepRecord{Key: actions.StepDepool, Status: actions.Failed, Effects: actions.Drains.InManner(actions.ByCommand, host("sw001"))}, 1},
+		{actions.StepRecord{Key: "return", Status: actions.Succeeded, Effects: actions.PutsBack.InManner(actions.ByCommand, host("sw001"))}, 0},
+	} {
+		run := record(env, host("sw001"))
+		run.Steps[0].Key = c.step.Key
+		run.Steps[0].Status = c.step.Status
+		run.Steps[0].Effects = c.step.Effects
+		if err := errors.Join(first.Begin(t.Context(), run), first.End(t.Context(), run.ID, c.step.Status, "", time.Now())); err != nil {
+			t.Fatal(err)
+		}
+
+		if left := actions.LeftByRuns(must(second.Runs(t.Context(), actions.RunQuery{Lasting: true}))); len(left) != c.want {
+			t.Errorf("after %s: got %+v, want %d left", c.step.Key, left, c.want)
+		}
+	}
+}

@@ -166,7 +166,20 @@ func (l *Ledger) tell(ctx context.Context, id string) {
 		if keys == nil { // a post needs a key, and this one matches no target
 			keys = actions.Keys{actions.Hash(ended, id)}
 		}
-		l.failed(l.board.put(ctx, ended+id, post{Run: id, TakesOver: tookOver, Text: run.Title, Reason: run.Reason, Person: run.Actor.Person, Console: run.Actor.Console, Since: env.Now(), Keys: keys, Outcome: run.Status}))
+
+		p := post{
+			Run:       id,
+			TakesOver: tookOver,
+			Text:      run.Title,
+			Reason:    run.Reason,
+			Person:    run.Actor.Person,
+			Console:   run.Actor.Console,
+			Since:     env.Now(),
+			Keys:      keys,
+			Outcome:   run.Status,
+			Pools:     findPoolChanges(env, &run),
+		}
+		l.failed(l.postEnd(ctx, p))
 	}
 }
 
@@ -203,6 +216,10 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 	if err != nil || q.Unfinished || q.Target != "" || q.Kind != "" {
 		return out, err
 	}
+	if q.Lasting {
+		return append(out, l.readPoolChanges(ctx)...), nil
+	}
+
 	all, _ := l.board.all(ctx) // read errors are reported by Locks
 	if !q.Since.IsZero() {
 		past, _ := l.board.past(ctx)

@@ -43,6 +43,8 @@ type post struct {
 	TakesOver []string     `json:"takes_over,omitempty"` // the runs that must give way to it
 	Building  bool         `json:"building,omitempty"`   // the run yields to a rollback
 
+	Pools *poolChanges `json:"pools,omitempty"` // of a finished run
+
 	account account // the file's owner, regardless of its contents
 	file    string  // its name
 	state   state

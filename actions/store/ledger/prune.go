@@ -9,7 +9,7 @@ import (
 )
 
 // Retention limits, by age and by count. Unfinished runs are kept until someone resumes
-// them or rolls them back.
+// them or rolls them back. The count does not apply to those that have left or mended something.
 const (
 	keepFor    = 400 * 24 * time.Hour // a year, plus time to review it
 	keepRuns   = 10_000
@@ -18,13 +18,15 @@ const (
 
 // prune deletes one batch of the oldest expired runs.
 func (l *Ledger) prune(ctx context.Context, now time.Time) error {
+	expiry := now.Add(-keepFor).UnixNano()
 	var old string // JSON list of IDs
 	err := l.read.QueryRowContext(ctx, `SELECT json_group_array(id) FROM (
 		SELECT id FROM runs
 		WHERE created < max(?, coalesce((SELECT created FROM runs ORDER BY created DESC LIMIT 1 OFFSET ?), 0))
 			AND status NOT IN (?, ?, ?) AND id NOT IN (SELECT run FROM locks)
+			AND (created < ? OR NOT `+isMarkedLasting+`)
 		ORDER BY created LIMIT ?)`,
-		now.Add(-keepFor).UnixNano(), keepRuns-1, actions.Pending, actions.Running, actions.Interrupted, pruneBatch).Scan(&old)
+		expiry, keepRuns-1, actions.Pending, actions.Running, actions.Interrupted, expiry, pruneBatch).Scan(&old)
 	if err != nil || old == "[]" {
 		return l.wrap("find old runs", err)
 	}

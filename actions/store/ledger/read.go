@@ -47,6 +47,16 @@ func (l *Ledger) logs(ctx context.Context, r *actions.RunRecord) error {
 	}, "SELECT idx, lines FROM logs WHERE run = ?", r.ID)
 }
 
+// lastingRuns selects the IDs for RunQuery.Lasting. A run that has succeeded can only have mended
+// something, so it matters only after one that has not. Earlier releases marked no run, but only their
+// maintenance left hosts drained.
+const lastingRuns = `WITH troubled AS MATERIALIZED (SELECT id, created FROM runs WHERE status <> 'done'
+		AND (status IN ('pending', 'running', 'interrupted') OR kind = 'hosts.maintain' OR ` + isMarkedLasting + `))
+	SELECT id FROM troubled UNION
+	SELECT id FROM runs WHERE ended >= (SELECT min(created) FROM troubled) AND ` + isMarkedLasting
+
+const isMarkedLasting = `EXISTS (SELECT 1 FROM steps WHERE run = runs.id AND idx = 0 AND instr(notes, '"` + actions.NoteLasting + `":'))`
+
 // Runs returns runs, newest first, without saved logs.
 func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRecord, error) {
 	var where []string
@@ -58,6 +68,9 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 	}
 	if q.Target != "" {
 		add("id IN (SELECT run FROM run_targets WHERE target = ?)", q.Target)
+	}
+	if q.Lasting {
+		add("id IN ("+lastingRuns+") AND id <> ?", q.Except)
 	}
 	limit := -1
 	if q.Unfinished { // SQL cannot tell whether a process is alive, so apply the limit later

@@ -46,7 +46,11 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 	if err != nil {
 		return nil, err
 	}
-	theirs := l.teamRuns(ctx, q, own)
+	readTeam := l.teamRuns
+	if q.Lasting {
+		readTeam = l.lastingTeamRuns
+	}
+	theirs := readTeam(ctx, q, own)
 	var out []actions.RunRecord
 	for _, ours := range own {
 		r, shared := theirs[ours.ID]
@@ -88,6 +92,25 @@ func (l *Ledger) follow(ctx context.Context, run actions.RunRecord) {
 	if run, _, err := l.find(ctx, run.ID); err == nil && !run.Alive { // with its logs
 		_ = journal.Import(ctx, run) // the next list tries again
 	}
+}
+
+// lastingTeamRuns is teamRuns for RunQuery.Lasting. The database cannot search notes, so it is asked for
+// the unfinished runs, the latest ones, and those of maintenance, whose drains no reading may show.
+func (l *Ledger) lastingTeamRuns(ctx context.Context, q actions.RunQuery, own []actions.RunRecord) map[string]actions.RunRecord {
+	const latest = 50
+	var unread error
+	found := l.teamRuns(ctx, actions.RunQuery{Unfinished: true, Partial: func(why error) { unread = why }}, own)
+	if unread == nil { // otherwise it has all that this process knows
+		maps.Copy(found, l.teamRuns(ctx, actions.RunQuery{Kind: "hosts.maintain", Limit: maxKnown / 2}, nil))
+		maps.Copy(found, l.teamRuns(ctx, actions.RunQuery{Limit: latest}, nil))
+	}
+
+	maps.DeleteFunc(found, func(id string, run actions.RunRecord) bool {
+		updatesOwn := slices.ContainsFunc(own, func(r actions.RunRecord) bool { return r.ID == id })
+		matters := !run.Status.Final() || run.IsMarkedLasting() || updatesOwn
+		return id == q.Except || !matters
+	})
+	return found
 }
 
 // teamRuns returns the team's runs that match, and its records of our own, by ID.

@@ -144,20 +144,27 @@ func TestMinPartHoursCountFromThePush(t *testing.T) {
 }
 
 func TestAChangeExcludesWorkOnlyInItsCluster(t *testing.T) {
-	change := actions.RunRecord{Kind: Drain, Params: []byte(`{"id":"1","cluster":{"name":"objects"},"hosts":["sw1"]}`)}
-	for _, c := range []struct {
-		kind   string
-		target fleet.Target
-		want   bool
+	var p params
+	p.Cluster = fleet.Target{Kind: fleet.KindCluster, Name: "objects"}
+	p.Hosts = []string{"sw1"}
+	change := footprintOf([]actions.StepRecord{{Effects: p.effects()}})
+
+	waves := actions.StepRecord{Target: actions.Turns}
+	reboot := func(host string) actions.StepRecord {
+		return actions.StepRecord{Effects: actions.TakesDown.On(fleet.Target{Kind: fleet.KindHost, Name: host})}
+	}
+	for name, c := range map[string]struct {
+		steps []actions.StepRecord
+		want  bool
 	}{
-		{"hosts.maintain", fleet.Target{Name: "sw1"}, true},
-		{"hosts.maintain", fleet.Target{Name: "web1"}, false},
-		{"hosts.run", fleet.Target{Name: "sw1"}, false},
-		{"swift.replace", fleet.Target{Kind: fleet.KindDevice, Scope: "objects"}, true},
-		{"swift.replace", fleet.Target{Kind: fleet.KindDevice, Scope: "archive"}, false},
+		"maintenance of a node":  {[]actions.StepRecord{waves, reboot("sw1")}, true},
+		"maintenance elsewhere":  {[]actions.StepRecord{waves, reboot("web1")}, false},
+		"a command on a node":    {[]actions.StepRecord{reboot("sw1")}, false},
+		"one of its disks":       {[]actions.StepRecord{{Target: fleet.Target{Kind: fleet.KindDevice, Scope: "objects"}}}, true},
+		"another cluster's disk": {[]actions.StepRecord{{Target: fleet.Target{Kind: fleet.KindDevice, Scope: "archive"}}}, false},
 	} {
-		if got := excludes(change, actions.RunRecord{Kind: c.kind, Targets: []fleet.Target{c.target}}); got != c.want {
-			t.Errorf("%s on %v: excluded is %v, want %v", c.kind, c.target, got, c.want)
+		if got := change.isDisturbedBy(footprintOf(c.steps)); got != c.want {
+			t.Errorf("%s: excluded is %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -118,7 +118,7 @@ func (w World) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage)
 func (w World) plan(env *actions.Env, c *swift.Cluster, p params) (*actions.Plan, error) {
 	step := actions.Step{Key: "rounds", Target: p.Cluster, Name: "build, push and prove each round", Detached: true, Timeout: 365 * 24 * time.Hour,
 		Final:   whyForwardOnly,
-		Effects: actions.Changes.On(p.Cluster),
+		Effects: p.effects(),
 		Done:    func(context.Context) (bool, error) { return false, nil },
 		Do: func(ctx context.Context, progress actions.Progress) error {
 			return w.carryOut(ctx, &liveSite{env: env, cluster: c, params: p}, progress)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"path"
+	"slices"
 	"strings"
 
 	"ringside/backends/docker"
@@ -44,4 +45,10 @@ func ServerOf(ctx context.Context, e *docker.Engine, c *docker.Container) (kind 
 		}
 	}
 	return kind, data, nil
+}
+
+// KeepsData reports whether a container is a database server, or writes to a volume. It asks nothing.
+func KeepsData(c *docker.Container) bool {
+	writesVolume := func(m docker.Storage) bool { return m.Written && (m.Volume != "" || dataDirectory.MatchString(m.Path)) }
+	return serverIn(c) != "" || slices.ContainsFunc(c.Storage, writesVolume)
 }

@@ -250,6 +250,9 @@ func (c *Carried) Systems() (names []string) {
 // plumbing matches the daemons that nearly every host has, and that serve only that host.
 var plumbing = lazyregexp.New(`^(systemd-.*|dbus.*|sshd?|dropbear|crond?|atd|rsyslog|auditd|polkit|chronyd?|irqbalance|NetworkManager|containerd|unattended-upgrades|qemu-guest-agent)$`)
 
+// IsPlumbing reports whether a daemon is one that any host has, whatever it is there for.
+func IsPlumbing(name string) bool { return plumbing.MatchString(name) }
+
 // Daemons names what the host is there for: those that listen on a port first.
 func (c *Carried) Daemons() (names []string) {
 	add := func(name string) {

@@ -37,7 +37,9 @@ func System(a *cli.App) cli.System {
 	deploys := deploy.Actions(a, a)
 	deploys[0] = builder.BuildingFirst(deploys[0])
 	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a, deploy.FindProject), []actions.Action{deploy.Replace(a), removal.Action(a)})
-	s.Guards, s.Checks = append(deploy.Guards(a), swap.Guards(a)...), serviceChecks(a)
+	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
+	s.Guards = append(s.Guards, services.RestoreGuard(a))
+	s.Checks = serviceChecks(a)
 	return cli.System{
 		System:   s,
 		Jobs:     swap.Jobs(cmp.Or(a.Fleet, &fleet.Fleet{})),

@@ -173,12 +173,17 @@ func isUnitStillFailed(state *watch.State, p impact.Problem) bool {
 // RecentRuns is how many of the newest runs a process reads.
 const RecentRuns = 100
 
-// AbandonedRuns returns the problems of runs, which are newest first. What came after an older run is
-// out of sight, so that run counts only while its problem is open.
+// AbandonedRuns returns the problems of runs, which are newest first. An older run may have been done
+// again since, so it is a problem only if it is open as one, or for what it has left.
 func (m *Memory) AbandonedRuns(runs []actions.RunRecord) []impact.Problem {
 	recent := runs[:min(len(runs), RecentRuns)]
-	return slices.DeleteFunc(impact.AbandonedRuns(runs), func(p impact.Problem) bool {
+	problems := impact.AbandonedRuns(runs)
+	for i, p := range problems {
 		isOpen := m != nil && m.open[problemKey(p)].Value != ""
-		return !isOpen && !slices.ContainsFunc(recent, func(r actions.RunRecord) bool { return r.ID == p.Subject.ID })
-	})
+		isRecent := slices.ContainsFunc(recent, func(r actions.RunRecord) bool { return r.ID == p.Subject.ID })
+		if !isOpen && !isRecent {
+			problems[i].OnlyIfLeft = true
+		}
+	}
+	return problems
 }

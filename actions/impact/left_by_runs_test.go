@@ -1,0 +1,90 @@
+package impact
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/traffic"
+	"ringside/backends/watch"
+)
+
+func TestTheWorldDecidesWhetherADrainCounts(t *testing.T) {
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "h"}}, Engines: []fleet.Engine{{Name: "e", Host: "h"}}}
+	for name, c := range map[string]struct {
+		left   actions.Left
+		server traffic.State // "" if the proxy does not answer
+		want   bool
+	}{
+		"still out":                     {actions.Left{Drained: true}, traffic.Off, true},
+		"put back by hand":              {actions.Left{Drained: true}, traffic.Unchecked, false},
+		"unread":                        {actions.Left{Drained: true}, "", true},
+		"by a command":                  {actions.Left{Depooled: true}, traffic.Unchecked, true},
+		"an earlier release, still out": {actions.Left{Drained: true, NeedsProof: true}, traffic.Off, true},
+		"an earlier release, unread":    {actions.Left{Drained: true, NeedsProof: true}, "", false},
+		"an earlier release's command":  {actions.Left{Depooled: true, NeedsProof: true}, "", false},
+	} {
+		s := Service{Service: fleet.Service{Engines: []string{"e"}}, Live: fleet.Blue, Proxies: make([]ProxyState, 1)}
+		if c.server != "" {
+			s.Proxies[0].View = &traffic.View{Blue: traffic.Side{Servers: []traffic.Server{{State: c.server}}}}
+		}
+
+		c.left.Target = HostTarget(f.Hosts[0])
+		if got := StillLeft(World{Fleet: f, Services: []Service{s}}, c.left).IsOutOfPool(); got != c.want {
+			t.Errorf("%s: it counts: %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestAFailedRestartIsAProblemUntilItsContainerRuns(t *testing.T) {
+	ended := time.Now().Add(-time.Hour)
+	web := fleet.Target{Kind: fleet.KindContainer, Scope: "e", Name: "web", Environment: "production"}
+	run := actions.RunRecord{ID: "r", Kind: "container.restart", Title: "restart", Status: actions.Failed, Ended: ended, Steps: []actions.StepRecord{
+		{Target: web, Status: actions.Failed, Acted: true, Effects: actions.TakesDown.InManner(actions.ByRestart, web)},
+	}}
+
+	for name, c := range map[string]struct {
+		container docker.Container
+		want      string
+	}{
+		"still stopped":       {docker.Container{Name: "web", Known: true, State: docker.Exited}, "critical failed run left e/web down: restart"},
+		"running":             {docker.Container{Name: "web", Known: true, State: docker.Running}, ""},
+		"stopped again later": {docker.Container{Name: "web", Known: true, State: docker.Exited, Started: time.Now()}, ""},
+		"removed":             {docker.Container{Name: "other"}, ""},
+	} {
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "docker/e", At: time.Now(), Facts: &docker.Facts{Containers: []*docker.Container{&c.container}}})
+
+		var got string
+		for _, p := range RateLeftovers(World{Fleet: &fleet.Fleet{}, State: store.State()}, AbandonedRuns([]actions.RunRecord{run}), nil) {
+			got += p.Severity.String() + " " + p.Text
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestNoProblemRecommendsAStartOnHalfRestoredData(t *testing.T) {
+	shop := Service{Service: fleet.Service{Name: "shop"}, History: record.History{Restore: record.Restore{Run: "r", Unfinished: true}}}
+	for _, c := range []struct {
+		runs        []actions.RunRecord
+		id, command string
+	}{
+		{[]actions.RunRecord{{ID: "r", Alive: true}}, "service/restoring/shop", ""},
+		{[]actions.RunRecord{{ID: "r"}}, "service/half-restored/shop", "runs rollback"},
+		{nil, "service/half-restored/shop", ""}, // on a colleague's machine
+	} {
+		down := Problem{Subject: shop.Target(), Advice: advice.Command("containers restart")}
+		got := AddRestores([]Problem{down}, []Service{shop}, nil, c.runs, time.Now())
+
+		if len(got) != 2 || got[1].ID != c.id || cmp.Or(got[0].Advice, &advice.Advice{}).Command != c.command {
+			t.Errorf("got %+v, want %s, and the advice %q", got, c.id, c.command)
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package impact
+
+import (
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services/record"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/watch"
+)
+
+// AddRestores reports the services whose data a restore has begun to replace. Their other problems
+// follow from that, and must not recommend a start.
+func AddRestores(problems []Problem, services []Service, state *watch.State, runs []actions.RunRecord, now time.Time) []Problem {
+	for i := range services {
+		s := &services[i]
+		if !s.History.Restore.Unfinished {
+			continue
+		}
+
+		cause := restoreProblem(s, state, runs, now)
+		for k, p := range problems {
+			isStopped := p.Subject.Kind == fleet.KindContainer && slices.Contains(s.History.Restore.Stopped, p.Subject.ID)
+			if isStopped || p.Subject.Key() == cause.Subject.Key() {
+				problems[k].Cause = cause.ID
+				problems[k].Do = cause.Do
+				problems[k].Advice = cause.Advice
+			}
+		}
+		problems = append(problems, cause)
+	}
+	return problems
+}
+
+func restoreProblem(s *Service, state *watch.State, runs []actions.RunRecord, now time.Time) Problem {
+	id := sanitize.Line(s.History.Restore.Run)
+	at := slices.IndexFunc(runs, func(r actions.RunRecord) bool { return r.ID == id })
+	p := Problem{System: "services", Subject: s.Target()}
+
+	if (at >= 0 && runs[at].Alive) || (at < 0 && hasFreshClaim(s, state, id, now)) {
+		p.ID = "service/restoring/" + s.Name
+		p.Severity = Warning
+		p.Text = "down while its data is restored"
+		p.Why = "run " + id + " is in progress"
+		p.Do = "wait for that run"
+		return p
+	}
+
+	p.ID = "service/half-restored/" + s.Name
+	p.Severity = Critical
+	p.Text = "its data is half restored"
+	p.Why = "the restore in run " + id + " has not finished"
+	p.Do = "restore again, or roll that run back on the machine that started it"
+
+	switch {
+	case at < 0 || runs[at].Elsewhere != "":
+	case hasSavedWhatItOverwrites(runs[at]):
+		p.Advise("resume that run, or bring the earlier data back: %s", advice.Command("runs rollback", id))
+	default:
+		p.Advise("restore again, or continue: %s", advice.Command("runs resume", id))
+	}
+	return p
+}
+
+func hasSavedWhatItOverwrites(run actions.RunRecord) bool {
+	return !slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Ran() && s.Final != "" })
+}
+
+// hasFreshClaim reports whether a run of another machine has lately shown that it is alive.
+func hasFreshClaim(s *Service, state *watch.State, run string, now time.Time) bool {
+	const readingAge = time.Minute
+	isFresh := func(c record.Claim) bool { return c.Run == run && now.Sub(c.At) < record.ClaimLife+readingAge }
+
+	return slices.ContainsFunc(s.Engines, func(engine string) bool {
+		entry, _ := state.Entry("docker/" + engine)
+		facts, isRead := entry.Facts.(*docker.Facts)
+		return isRead && slices.ContainsFunc(record.Claims(facts.Records), isFresh)
+	})
+}

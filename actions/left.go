@@ -1,0 +1,193 @@
+package actions
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Left is what one run has done to a target and has not put right, going by the records alone.
+// impact.StillLeft compares it with the world.
+type Left struct {
+	Run    *RunRecord
+	Target fleet.Target
+
+	Down     bool
+	Drained  bool     // out of load balancers that Ringside reads
+	Depooled bool     // by a user's command
+	Broken   []string // such as "unit app"
+
+	// NeedsProof marks the drain of an earlier release. It counts only where a reading confirms it.
+	NeedsProof bool
+}
+
+// IsOutOfPool reports whether the target gets no users, although it may work.
+func (l Left) IsOutOfPool() bool { return l.Drained || l.Depooled }
+
+// IsOver reports whether nothing is left.
+func (l Left) IsOver() bool { return !l.Down && !l.IsOutOfPool() && len(l.Broken) == 0 }
+
+// Keys of the steps that take a host out of its load balancers. Earlier releases gave them no effects.
+const (
+	StepDrain  = "drain"
+	StepDepool = "depool"
+)
+
+// LeftBy returns what one run has left, whatever came after it.
+func LeftBy(run *RunRecord) (out []Left) {
+	owed := map[string]bool{} // the targets of the steps that have not finished
+	for i := range run.Steps {
+		if s := &run.Steps[i]; !slices.Contains([]Status{Succeeded, Skipped, Sent}, s.Status) {
+			owed[s.Target.String()] = true
+		}
+	}
+
+	position := map[string]int{}
+	on := func(t fleet.Target) *Left {
+		if _, known := position[t.String()]; !known {
+			position[t.String()] = len(out)
+			out = append(out, Left{Run: run, Target: t})
+		}
+		return &out[position[t.String()]]
+	}
+
+	for i := range run.Steps {
+		s := &run.Steps[i]
+		if lost := s.Notes[NoteLost]; lost != nil && !run.Alive {
+			l := on(s.Target)
+			l.Broken = slices.Concat(l.Broken, lost)
+		}
+		if !s.Ran() || !owed[s.Target.String()] {
+			continue
+		}
+
+		for _, e := range s.Effects {
+			if e.Restarts() && !run.Alive {
+				on(e.Target).Down = true
+			}
+		}
+
+		drains := s.Target.Kind == fleet.KindHost && (s.Key == StepDrain || s.Key == StepDepool)
+		mayStillWait := run.Alive && s.Status == Running
+		if drains && !mayStillWait {
+			l := on(s.Target)
+			l.Drained = l.Drained || s.Key == StepDrain
+			l.Depooled = l.Depooled || s.Key == StepDepool
+			l.NeedsProof = !slices.ContainsFunc(s.Effects, func(e Effect) bool { return e.Verb == Drains || e.Verb == PutsBack })
+		}
+	}
+	return out
+}
+
+// Repooled returns when the run's commands have put hosts back.
+func (r *RunRecord) Repooled() map[fleet.Target]time.Time {
+	var at map[fleet.Target]time.Time
+	for i := range r.Steps {
+		s := &r.Steps[i]
+		tookEffect := (s.Status == Succeeded && !r.Back) || (s.Status == RolledBack && r.Back)
+		for _, e := range s.Effects {
+			if !tookEffect || e.Verb != PutsBack || e.Manner != ByCommand {
+				continue
+			}
+			if at == nil {
+				at = map[fleet.Target]time.Time{}
+			}
+			at[e.Target] = s.Ended
+		}
+	}
+	return at
+}
+
+// depooledAt returns when the run last began to depool a host.
+func (r *RunRecord) depooledAt(host string) time.Time {
+	return ByTarget(r.Steps, StepDepool)[host].Started
+}
+
+// LeftByRuns is the one reading of what runs have left. It leaves out what a person has dismissed, and
+// what a later run has put right.
+func LeftByRuns(runs []RunRecord) (out []Left) {
+	repooled := map[string]time.Time{}
+	for i := range runs {
+		for host, at := range runs[i].Repooled() {
+			if at.After(repooled[host.Name]) {
+				repooled[host.Name] = at
+			}
+		}
+	}
+	losses := StandingLosses(runs)
+
+	for i := range runs {
+		run := &runs[i]
+		if run.Status == Succeeded || run.Dismissed() {
+			continue
+		}
+
+		for _, l := range LeftBy(run) {
+			if l.Depooled && repooled[l.Target.Name].After(run.depooledAt(l.Target.Name)) {
+				l.Depooled = false
+			}
+
+			lossStands := run.PausedForLosses()
+			if l.Target.Kind == fleet.KindHost {
+				lossStands = slices.ContainsFunc(losses[l.Target.Name], func(loss Loss) bool { return loss.Run == run.ID })
+			}
+			if !lossStands {
+				l.Broken = nil
+			}
+
+			if !l.IsOver() {
+				out = append(out, l)
+			}
+		}
+	}
+	return out
+}
+
+// MarkIfLasting notes in the first step of a run that is ending whether it leaves something, or has put
+// right what another left. The ledger finds it by that, however many runs follow. The result says whether
+// the step has changed.
+func (r RunRecord) MarkIfLasting() (changed bool) {
+	if len(r.Steps) == 0 {
+		return false
+	}
+
+	r.Alive = false
+	leaves := !r.Dismissed() && LeftBy(&r) != nil
+	mends := r.Repooled() != nil || slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.Notes[NoteMended] != nil })
+
+	switch first := &r.Steps[0]; {
+	case (leaves || mends) == r.IsMarkedLasting():
+		return false
+	case leaves || mends:
+		first.Notes = first.Notes.With(NoteLasting, "yes")
+	default:
+		first.Notes = first.Notes.Without(NoteLasting)
+	}
+	return true
+}
+
+// IsMarkedLasting reports what MarkIfLasting has found.
+func (r RunRecord) IsMarkedLasting() bool {
+	return len(r.Steps) > 0 && r.Steps[0].Notes[NoteLasting] != nil
+}
+
+// AddLastingRuns returns the runs together with those of RunQuery.Lasting, newest first. Other accounts'
+// are private, and stay out.
+func AddLastingRuns(ctx context.Context, l Ledger, runs []RunRecord) ([]RunRecord, error) {
+	listed := map[string]bool{}
+	for _, run := range runs {
+		listed[run.ID] = true
+	}
+
+	lasting, err := l.Runs(ctx, RunQuery{Lasting: true})
+	for _, run := range lasting {
+		if !listed[run.ID] && run.Kind != "" {
+			runs = append(runs, run)
+		}
+	}
+
+	slices.SortStableFunc(runs, func(a, b RunRecord) int { return b.Created.Compare(a.Created) })
+	return runs, err
+}
