@@ -69,7 +69,8 @@ func knows(s *surface, scenario string) bool {
 	for len(words) > 0 && s.has(subject+" "+words[0]) {
 		subject, words = subject+" "+words[0], words[1:]
 	}
-	if len(words) > 0 && slices.ContainsFunc(s.subjects(), func(other string) bool { return strings.HasPrefix(other, subject+" ") }) {
+	namesSubcommand := len(words) > 0 && !strings.HasPrefix(words[0], "--")
+	if namesSubcommand && slices.ContainsFunc(s.subjects(), func(other string) bool { return strings.HasPrefix(other, subject+" ") }) {
 		return words[0] == "nonsense"
 	}
 	flags := strings.Join(sampleFlags(s, global, subject), " ")

@@ -37,7 +37,7 @@ type engineObject struct {
 	State      struct{ Running bool }
 }
 
-// callEngine sends a request to the engine e, and decodes the answer into out unless that is nil.
+// callEngine sends a request to the world's engine, and decodes the answer into out unless that is nil.
 func (w *world) callEngine(method, path string, in, out any) {
 	w.t.Helper()
 	var body bytes.Buffer
@@ -49,6 +49,9 @@ func (w *world) callEngine(method, path string, in, out any) {
 	request.Header.Set("Content-Type", "application/json")
 
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		if w.engineSocket != "" {
+			return net.Dial("unix", w.engineSocket)
+		}
 		return net.Dial("unix", strings.TrimPrefix(w.lab.Engine("e").Address(), "unix://"))
 	}}
 	response, err := transport.RoundTrip(request)
@@ -89,13 +92,8 @@ func (w *world) saveEngine() {
 	w.callEngine("GET", "/volumes", nil, &list)
 	objects := append(list.Volumes, w.inspectWeb()...)
 
-	for i, o := range objects {
-		if label := o.Labels[recordLabel]; label != "" {
-			unpacked, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(label)))
-			w.must(err)
-			w.must(json.NewDecoder(unpacked).Decode(&objects[i].Record))
-			delete(o.Labels, recordLabel)
-		}
+	for i := range objects {
+		w.unpackRecord(&objects[i])
 	}
 
 	text, err := json.Marshal(objects)
@@ -126,6 +124,15 @@ func (w *world) loadEngine() {
 	}
 }
 
+func (w *world) unpackRecord(o *engineObject) {
+	if label := o.Labels[recordLabel]; label != "" {
+		unpacked, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(label)))
+		w.must(err)
+		w.must(json.NewDecoder(unpacked).Decode(&o.Record))
+		delete(o.Labels, recordLabel)
+	}
+}
+
 func packRecord(record []byte) string {
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
@@ -141,14 +148,16 @@ func (w *world) runContainer(o engineObject) {
 	w.callEngine("POST", "/containers/"+o.Name+"/start", nil, nil)
 }
 
-// pulledRoles is roles, with the images of deployThreeReleases. It names the ports as a record has them.
-func pulledRoles(w *world) {
-	roles(w)
-	for _, tag := range []string{"2", "3"} {
-		w.callEngine("POST", "/images/create?"+url.Values{"fromImage": {"team/web"}, "tag": {tag}}.Encode(), nil, nil)
-	}
-	for _, c := range fleet.Colours {
-		w.names[fmt.Sprint("port of ", c)] = fmt.Sprintf(`"HostPort":"%d"`, w.fleet.Services[0].Ports.On("e").Port(c))
+// pulled adds the images of web's releases 2 and 3. It names the ports as a record has them.
+func pulled(shape func(*world)) func(*world) {
+	return func(w *world) {
+		shape(w)
+		for _, tag := range []string{"2", "3"} {
+			w.callEngine("POST", "/images/create?"+url.Values{"fromImage": {"team/web"}, "tag": {tag}}.Encode(), nil, nil)
+		}
+		for _, c := range fleet.Colours {
+			w.names[fmt.Sprint("port of ", c)] = fmt.Sprintf(`"HostPort":"%d"`, w.fleet.Services[0].Ports.On("e").Port(c))
+		}
 	}
 }
 

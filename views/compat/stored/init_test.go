@@ -5,8 +5,6 @@ package stored
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 
 	"ringside/actions/services/deploy"
@@ -73,19 +71,9 @@ func initSite(w *world) {
 	w.write(initDir+"compose.yaml", siteCompose)
 	w.write(initDir+"Dockerfile", "FROM busybox\nCMD httpd -f -p 8000\n")
 
-	script, err := filepath.Abs("../../../.ci/server")
-	w.must(err)
-	rig := func(verb string, args ...string) {
-		c := exec.Command(script, append([]string{verb, w.path("rig")}, args...)...)
-		c.Dir = w.path(initDir)
-		if out, err := c.CombinedOutput(); err != nil {
-			w.t.Fatalf("%s %q: %v\n%s", verb, args, err, out)
-		}
-	}
-
-	rig("up")
-	defer rig("down")
-	rig("desk", append([]string{*binary}, strings.Fields("init --host ops@server --domain shop.example --role clock=singleton --yes")...)...)
+	w.rig("server", "up")
+	defer w.rig("server", "down")
+	w.rig("server", "desk", append([]string{"env", "-C", initDir, *binary}, strings.Fields("init --host ops@server --domain shop.example --role clock=singleton --yes")...)...)
 }
 
 // understandsSite only reads the files, since their server is gone.

@@ -31,7 +31,11 @@ func tested(t *testing.T) []string {
 func TestKilledRuns(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	sample := labtest.OneIn(11)
+	finishKilled(t, kinds, 11)
+}
+
+func finishKilled(t *testing.T, kinds []killed, oneIn int) {
+	sample := labtest.OneIn(oneIn)
 	for _, release := range tested(t) {
 		for _, k := range kinds {
 			if k.since > slices.Index(releases, release) {
@@ -47,8 +51,8 @@ func TestKilledRuns(t *testing.T) {
 					k.resume(k.live(t))
 					return
 				}
-				// The lab is as it was before the run, so the rollback must leave it so, and the
-				// resume must repeat what the release did.
+				// Without a snapshot, the lab is as it was before the run. So the rollback must leave
+				// it so, and the resume must repeat what the release did.
 				w := k.prepare(t, "")
 				s := w.recordedState(release, k.name())
 				for _, finish := range []func(*world){k.rollBack, k.resume} {
@@ -89,6 +93,9 @@ func (w *world) elsewhere(f func()) {
 // live returns a world in which the release has just left its run unfinished.
 func (k killed) live(t *testing.T) *world {
 	w := k.prepare(t, *binary)
+	if k.history != nil {
+		k.history(w)
+	}
 	if k.pausedBy != nil {
 		k.runUntilPaused(w)
 	} else {
@@ -132,7 +139,7 @@ func (k killed) killInStep(w *world) {
 	if k.killWhen != nil {
 		sshtest.Until(t, "the moment to kill", func() bool { return k.killWhen(w) })
 	}
-	w.must(c.Process.Kill())
+	w.must(c.Cancel())
 	<-ended
 	w.exec(db, "DROP TRIGGER stall; DROP VIEW forever")
 	w.must(db.Close())
@@ -180,6 +187,9 @@ func (k killed) undo(w *world, id string) {
 		w.t.Fatalf("rollback: %+v", r)
 	case !k.final && k.done != nil && k.done(w):
 		w.t.Fatalf("the rollback left the effect in place: %+v", r)
+	}
+	if k.undone != nil && !k.undone(w) {
+		w.t.Fatalf("the rollback did not bring the earlier state back: %+v", r)
 	}
 }
 

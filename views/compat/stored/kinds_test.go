@@ -16,8 +16,9 @@ type killed struct {
 	kind, variant string
 	since         int // the first release that has it, as an index into releases
 	shape         func(*world)
-	setup         []string // commands that run to their end first
-	learn         string   // a listing whose IDs the run records
+	setup         []string     // commands that run to their end first
+	history       func(*world) // what the release does first; a new lab gets it from the snapshot
+	learn         string       // a listing whose IDs the run records
 	line          string
 	at            string            // the step in which it is killed, by a word of its name; default the first
 	killWhen      func(*world) bool // how far that step must get first
@@ -26,8 +27,9 @@ type killed struct {
 	left          func(*world)      // does to a new lab what the release did, and a resume must not repeat
 	meanwhile     func(*world)      // happens before the resume
 
-	done  func(*world) bool // whether the lab shows the run's effect; nil if it leaves none
-	final bool              // a rollback leaves the effect in place
+	done   func(*world) bool // whether the lab shows the run's effect; nil if it leaves none
+	undone func(*world) bool // whether all works as before the run; may be nil
+	final  bool              // a rollback leaves the effect in place
 	// unsure is set if nothing shows whether the step took place, so a resume must not repeat it.
 	unsure bool
 }
@@ -132,9 +134,9 @@ var (
 	stuck = []string{"install run storage sw121"}
 )
 
-// kinds has every kind of run that a release can start from its command line. The console
-// alone starts image.pull, which has the parameters and steps of container.pull. service.promote
-// needs a second run that is alive, and has the parameters of service.abort.
+// kinds has every kind of run that a release can start from its command line, except for siteKinds
+// and ringChange. The console alone starts image.pull, which has the parameters and steps of
+// container.pull. service.promote needs a second run that is alive, and has the parameters of service.abort.
 var kinds = []killed{
 	{kind: "container.start", shape: engines, learn: containers, line: "containers start off", done: container("name=off", "state=running")},
 	{kind: "container.stop", shape: engines, learn: containers, line: "containers stop app", done: container("name=app", "state=exited")},
@@ -176,6 +178,7 @@ var kinds = []killed{
 			from, _ := w.lab.BMC("sw001").Booted()
 			return from == "cdrom"
 		}},
+	{kind: "power.pin", since: 4, shape: factoryCertificate, line: "power pin sw001", done: isTrusted},
 	{kind: "power.reset-bmc", since: 1, shape: bmcs, line: "power reset-bmc sw001", unsure: true, final: true},
 
 	{kind: "service.deploy", shape: services, learn: containers, line: "deploy web 2", at: "stop", done: lists("services show web", "colour=green", "version=2", "state=running")},

@@ -226,9 +226,13 @@ func cluster(w *world) {
 	c := &w.fleet.Clusters[0]
 	c.Recon.Timeout = 8 * time.Second
 	w.names["nodes"] = strings.TrimSuffix(w.fleet.Hosts[0].IPs[0], "1")
+	w.names["cluster's file"] = clusterFile(c.Name, c.Rings.Path)
+}
+
+func clusterFile(name, rings string) string {
 	h := fnv.New32a()
-	fmt.Fprint(h, ":", c.Rings.Path)
-	w.names["cluster's file"] = fmt.Sprintf("swift-objects-%08x", h.Sum32())
+	fmt.Fprint(h, ":", rings)
+	return fmt.Sprintf("swift-%s-%08x", name, h.Sum32())
 }
 
 // brokenDisk has a failed disk in a server whose BMC can light its slot.

@@ -60,6 +60,10 @@ func (w *world) exec(db *sql.DB, query string, args ...any) {
 // capture returns the state directory. The runs in it lose the name of the machine, and
 // count as silent for long enough that no other machine takes them to be alive.
 func (w *world) capture() state {
+	if w.beforeCapture != nil {
+		w.beforeCapture()
+	}
+
 	db := w.openLedger()
 	if w.ledgerSchema() >= 11 {
 		for _, body := range w.column(db, "SELECT body FROM events") {
@@ -93,29 +97,43 @@ func (w *world) hideMachine(data []byte) []byte {
 
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)`)
 
-// restore replaces the state directory by s, with this lab's names. It also moves all
-// times, as if the release had just run, and returns by how much.
-func (w *world) restore(s state) time.Duration {
-	var pairs []string
-	for what, was := range s.Names {
+// pairNames returns each recorded name, followed by that in this lab.
+func (w *world) pairNames(recorded map[string]string) (pairs []string) {
+	for what, was := range recorded {
 		if w.names[what] == "" {
 			w.t.Fatalf("this lab has no %s", what)
 		}
 		pairs = append(pairs, was, w.names[what])
 	}
+	return pairs
+}
+
+func moveText(text string, pairs []string, later time.Duration) string {
+	text = timestamp.ReplaceAllStringFunc(text, func(text string) string {
+		if at, err := time.Parse(time.RFC3339, text); err == nil && at.Year() > epoch.Year() && !slices.Contains(pairs, text) {
+			return at.Add(later).Format(time.RFC3339Nano)
+		}
+		return text
+	})
+	return strings.NewReplacer(pairs...).Replace(text)
+}
+
+// verbatim matches the files that are no text, or have a checksum.
+var verbatim = regexp.MustCompile(`^backups/|\.(db|builder|gz)$`)
+
+// restore replaces the state directory by s, with this lab's names. It also moves all
+// times, as if the release had just run, and returns by how much.
+func (w *world) restore(s state) time.Duration {
 	later := time.Since(s.At).Truncate(time.Second)
-	move := func(text string) string {
-		text = timestamp.ReplaceAllStringFunc(text, func(text string) string {
-			if at, err := time.Parse(time.RFC3339, text); err == nil && at.Year() > epoch.Year() && !slices.Contains(pairs, text) {
-				return at.Add(later).Format(time.RFC3339Nano)
-			}
-			return text
-		})
-		return strings.NewReplacer(pairs...).Replace(text)
+	if s.files[snapshotFile] != nil {
+		w.loadSnapshot(s, later)
 	}
+	pairs := w.pairNames(s.Names)
+	move := func(text string) string { return moveText(text, pairs, later) }
+
 	w.must(os.RemoveAll(w.stateDir()))
 	for name, data := range s.files {
-		if name != "ledger.db" {
+		if !verbatim.MatchString(name) {
 			data = []byte(move(string(data)))
 		}
 		path := filepath.Join(w.stateDir(), move(name))
@@ -145,6 +163,10 @@ func (w *world) restore(s state) time.Duration {
 	for _, c := range times {
 		table, column, _ := strings.Cut(c, ".")
 		w.exec(db, fmt.Sprintf("UPDATE %s SET %s = %[2]s + ? WHERE %[2]s > 0", table, column), later)
+	}
+
+	if w.afterRestore != nil {
+		w.afterRestore()
 	}
 	return later
 }

@@ -28,7 +28,7 @@ type store struct {
 }
 
 var stores = []store{
-	{name: "ledger", shape: services, file: "ledger.db",
+	{name: "ledger", shape: pulled(services), file: "ledger.db", leaves: (*world).saveSnapshot,
 		writes: []string{"swap web", "containers stop api-green", "hold add e/api-blue", "deploy web 2"},
 		reads:  []string{"runs list", "runs show RUN", "hold list", "services history web"}},
 	{name: "logs", since: 1, shape: engines, file: "ledger.db", writes: []string{"containers remove app --force"}, reads: []string{"runs show RUN"}},
@@ -46,13 +46,17 @@ var stores = []store{
 	{name: "timeline", since: 3, shape: func(w *world) { engines(w); silentEngine(w) }, file: "ledger.db",
 		writes: []string{"containers stop e/app", "hold add e/off --loud", "hold add e/off --for 2d --reason second", "ack gone --for 2d"},
 		reads:  []string{"history", "history e/app", "hold list", "runs list --target e/app"}},
-	{name: "record", since: 3, shape: pulledRoles, file: "engine.json", leaves: deployThreeReleases, opens: usesRecord},
+	{name: "record", since: 3, shape: pulled(roles), file: "engine.json", leaves: deployThreeReleases, opens: usesRecord},
 	{name: "init", since: 3, shape: localEngine, file: "init/ringside.yaml", writes: []string{"init " + initFile}, opens: reachesEngine},
 	{name: "init-hosts", since: 3, shape: unconfiguredHosts, file: "baseline-*.json", opens: noticesNewBMC,
 		writes: []string{"init " + initFile + " --host h[1-2] --environment staging --ssh-config ssh_config"}},
 	{name: "init-inventory", since: 3, shape: ansibleHosts, file: "baseline-*.json", opens: noticesNewBMC,
 		writes: []string{"init " + initFile + " --inventory " + initDir + "staging --ssh-config ssh_config"}, reads: []string{"hosts inventory" + initConfig}},
 	{name: "init-site", since: 3, shape: silentEngine, file: "init/traefik.compose.yaml", leaves: initSite, opens: understandsSite},
+	{name: "update", since: 4, shape: updatable, file: snapshotFile, writes: []string{updateShop}, leaves: (*world).saveSnapshot, opens: rollsUpdateBack},
+	{name: "update-expiry", since: 4, shape: updatable, file: snapshotFile, writes: []string{updateShop}, leaves: (*world).saveSnapshot, opens: expiresKept},
+	{name: "pins", since: 4, shape: factoryCertificate, file: "bmc-pins/*", writes: []string{"power pin sw001"}, opens: trustsOnlyThePin},
+	{name: "faults", since: 4, shape: bothProtocols, file: "ledger.db", leaves: seeFaults, opens: remembersFaults, reads: []string{"ack list"}},
 }
 
 // knowsMachine checks that this version finds and reads a host's identity: it would otherwise store it anew.
@@ -106,7 +110,11 @@ func keepsBaseline(w *world) {
 func TestStores(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	sample := labtest.OneIn(4)
+	openStores(t, stores, 4)
+}
+
+func openStores(t *testing.T, stores []store, oneIn int) {
+	sample := labtest.OneIn(oneIn)
 	for _, release := range tested(t) {
 		for _, st := range stores {
 			if st.since > slices.Index(releases, release) {

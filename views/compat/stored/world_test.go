@@ -35,6 +35,11 @@ type world struct {
 
 	onSession func() // is called before each SSH session of rebooting; may be nil
 
+	// These are for real systems.
+	wrapper                     []string // the command that runs ringside
+	engineSocket                string
+	beforeCapture, afterRestore func() // copy files to the state directory, and back
+
 	// names holds what differs between two labs of one shape, such as ports and IDs.
 	names map[string]string
 }
@@ -117,9 +122,14 @@ func (w *world) command(binary, line string) *exec.Cmd {
 	if dash {
 		args = append(args, "--", last)
 	}
-	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(w.t.Context(), 5*time.Minute)
 	w.t.Cleanup(cancel)
-	c := exec.CommandContext(ctx, binary, args...)
+	args = slices.Concat(w.wrapper, []string{binary}, args)
+	c := exec.CommandContext(ctx, args[0], args[1:]...)
+	if w.wrapper != nil {
+		c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
+	}
 	c.Dir, c.Env, c.WaitDelay = w.dir, w.env, time.Second
 	return c
 }

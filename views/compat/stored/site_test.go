@@ -1,0 +1,220 @@
+//go:build linux
+
+package stored
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The lab's volumes hold no data, so these run on the bare server of .ci/server. The shop's row and
+// its upload say "saved" in the release's backup, and "later" after it.
+var siteKinds = []killed{
+	{kind: "service.backup", since: 4, shape: bareServer, history: deployShop, line: "services backup shop --verify",
+		left: fillShop("later", "later"), done: hasSecondBackup, undone: shopHas("later"), final: true},
+	{kind: "service.restore", since: 4, shape: bareServer, history: deployShop, line: restoreShop, at: "restore volume",
+		left: fillShop("saved", "torn"), meanwhile: refusesHalfData, done: shopHas("saved"), undone: shopHas("later")},
+	{kind: "service.replace", since: 4, shape: bareServer, history: raiseConnections, line: "services replace shop db", at: "start the new",
+		done: allowsConnections("30"), undone: allowsConnections("20")},
+	{kind: "service.remove", since: 4, shape: bareServer, history: deployShop, line: "services remove shop --delete-data", at: "stop%shop-db",
+		done: isShopGone, undone: allowsConnections("20"), final: true},
+}
+
+var siteStores = []store{
+	{name: "backups", since: 4, shape: withMariaDB, file: "backups/first/wiki.wiki.sql", leaves: deployShopWithWiki, opens: restoresBackup},
+}
+
+func TestRealSite(t *testing.T) {
+	if os.Getenv("RINGSIDE_REQUIRE_SERVER") == "" {
+		t.Skip("needs root and what .ci/server lists: run .ci/run site")
+	}
+	t.Parallel()
+	finishKilled(t, siteKinds, 1)
+	openStores(t, siteStores, 1)
+}
+
+const (
+	// deskDir is the world's directory as the desk sees it. Checksums depend on paths, so it is the same in every lab.
+	deskDir     = "/mnt/"
+	backupsDir  = "state/ringside/backups/"
+	restoreShop = "services restore shop first --without-verifying"
+)
+
+const shopCompose = `name: shop
+volumes: {uploads: , rows: , pages: }
+services:
+  web:
+    image: busybox:latest
+    pull_policy: never
+    command: sh -c 'echo shop >/www/index.html; exec httpd -f -p 8000 -h /www'
+    expose: [8000]
+    restart: unless-stopped
+    stop_signal: SIGKILL
+    volumes: ["uploads:/www/uploads"]
+    depends_on: [db]
+  db:
+    image: postgres:15
+    restart: always
+    stop_signal: SIGINT
+    command: postgres -c max_connections=20
+    environment: {POSTGRES_USER: shop, POSTGRES_PASSWORD: hunter2}
+    healthcheck: {test: pg_isready, interval: 2s, retries: 90}
+    volumes: ["rows:/var/lib/postgresql/data"]
+`
+
+const wikiCompose = `  wiki:
+    image: mariadb:10.11
+    restart: always
+    environment: {MARIADB_DATABASE: wiki, MARIADB_ROOT_PASSWORD: hunter2}
+    healthcheck: {test: mariadb -phunter2 -e 'DO 1', interval: 2s, retries: 90}
+    volumes: ["pages:/var/lib/mysql"]
+`
+
+// dataTools defines shell functions that wait for the shop's databases, and reach its data without Ringside.
+const dataTools = `await() { until "$@" >/dev/null 2>&1; do [ $SECONDS -lt 120 ]; sleep 0.3; done; }
+pg() { await docker exec shop-db-1 pg_isready; docker exec -e PGPASSWORD=hunter2 shop-db-1 psql -qAt -U shop -c "$1"; }
+my() { await docker exec shop-wiki-1 mariadb -phunter2 -e 'DO 1'; docker exec shop-wiki-1 mariadb -phunter2 -NB wiki -e "$1"; }
+upload() { echo "$(docker volume inspect -f '{{.Mountpoint}}' shop_uploads)/file"; }
+`
+
+func (w *world) ciScript(name string) string {
+	path, err := filepath.Abs("../../../.ci/" + name)
+	w.must(err)
+	return path
+}
+
+// rig runs a command of one of the scripts in .ci.
+func (w *world) rig(script, verb string, args ...string) string {
+	w.t.Helper()
+	c := exec.Command(w.ciScript(script), append([]string{verb, w.path("rig")}, args...)...)
+	c.Dir = w.dir
+	out, err := c.CombinedOutput()
+	if err != nil {
+		w.t.Fatalf("%s %s %q: %v\n%s", script, verb, args, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func (w *world) onServer(script string) string {
+	w.t.Helper()
+	return w.rig("server", "in", "server", "bash", "-e", "-o", "pipefail", "-c", dataTools+script)
+}
+
+// bareServer has the shop's images, and runs all commands at its desk.
+func bareServer(w *world) {
+	w.rig("server", "up")
+	w.t.Cleanup(func() { w.rig("server", "down") })
+	w.must(os.MkdirAll(w.path(initDir), 0o700))
+	w.rig("server", "desk", "mount", "--bind", w.dir, deskDir)
+	w.wrapper = []string{w.ciScript("server"), "desk", w.path("rig"), "env", "-C", deskDir + initDir, "-u", "RINGSIDE_CONFIG", "XDG_STATE_HOME=" + deskDir + "state"}
+
+	pid, err := os.ReadFile(w.path("rig/server/pid"))
+	w.must(err)
+	w.engineSocket = "/proc/" + strings.TrimSpace(string(pid)) + "/root/run/docker.sock"
+	w.names["engine"] = w.onServer("docker info -f '{{.ID}}'")
+
+	w.addDatabaseImage("postgres:15", "postgres")
+	w.onServer("tar -c -T /dev/null | docker import - ringside-lock:1")
+	for _, image := range []string{"busybox", "traefik:v3.7"} {
+		w.names[image] = w.onServer("docker inspect -f '{{.Id}}' " + image)
+	}
+
+	routes, savedRoutes := "/srv/ops/ringside-traefik", w.stateDir()+"/routes"
+	w.beforeCapture = func() {
+		w.saveSnapshot()
+		w.onServer("cp -r " + routes + " " + savedRoutes)
+	}
+	w.afterRestore = func() {
+		w.onServer("find " + routes + " -mindepth 1 -delete; cp -r " + savedRoutes + "/. " + routes + "; chown -R ops " + routes)
+	}
+	w.onServer("install -d -o ops " + routes)
+}
+
+func withMariaDB(w *world) {
+	bareServer(w)
+	w.addDatabaseImage("mariadb:10.11", "mariadbd")
+}
+
+func (w *world) addDatabaseImage(name, program string) {
+	w.names[name] = w.onServer(w.ciScript("database-image") + " " + program + ` | docker import -c 'ENTRYPOINT ["/start"]' -c 'CMD ["` + program + `"]' - ` + name)
+}
+
+func (w *world) deployCompose(compose string) {
+	w.write(initDir+"compose.yaml", compose)
+	w.succeed(*binary, "init --host ops@server --domain shop.example")
+	w.onServer(`printf '    %s\n' 'verify: 1s' 'drain: 1s' 'backups: {directory: ../backups}' >>` + initFile)
+	w.succeed(*binary, "deploy shop --swap --start-missing")
+}
+
+func (w *world) makeFirstBackup() {
+	fillShop("saved", "saved")(w)
+	w.succeed(*binary, "services backup shop")
+	w.onServer("mv " + backupsDir + "shop-* " + backupsDir + "first")
+	fillShop("later", "later")(w)
+}
+
+func deployShop(w *world) {
+	w.deployCompose(shopCompose)
+	w.makeFirstBackup()
+}
+
+func deployShopWithWiki(w *world) {
+	w.deployCompose(strings.Replace(shopCompose, "[db]", "[db, wiki]", 1) + wikiCompose)
+	w.onServer(`my "CREATE TABLE t AS SELECT 'saved' AS v"`)
+	w.makeFirstBackup()
+}
+
+func raiseConnections(w *world) {
+	deployShop(w)
+	w.write(initDir+"compose.yaml", strings.Replace(shopCompose, "connections=20", "connections=30", 1))
+}
+
+func fillShop(row, upload string) func(*world) {
+	return func(w *world) {
+		w.onServer(`pg "DROP TABLE IF EXISTS t; CREATE TABLE t AS SELECT '` + row + `' AS v"; echo ` + upload + ` >$(upload)`)
+	}
+}
+
+// fetch returns a page as a user gets it.
+func (w *world) fetch(path string) string {
+	return w.rig("server", "desk", "curl", "-kfs", "--retry", "60", "--retry-delay", "1", "--retry-all-errors", "https://shop.example"+path)
+}
+
+func shopHas(text string) func(*world) bool {
+	return func(w *world) bool { return w.onServer("pg 'TABLE t'") == text && w.fetch("/uploads/file") == text }
+}
+
+func allowsConnections(count string) func(*world) bool {
+	return func(w *world) bool { return w.onServer("pg 'SHOW max_connections'") == count && w.fetch("/") == "shop" }
+}
+
+func hasSecondBackup(w *world) bool {
+	return w.onServer("cd "+backupsDir+"shop-*; sha256sum --quiet -c SHA256SUMS; tar -xOf shop_uploads.tar") == "later"
+}
+
+func isShopGone(w *world) bool {
+	return !strings.Contains(w.onServer("docker ps -a --format '{{.Names}}'; docker volume ls -q"), "shop")
+}
+
+// refusesHalfData checks that the record on the engine still tells of the unfinished restore.
+func refusesHalfData(w *world) {
+	if r := w.run("", "services backup shop --dry-run --output json"); !strings.Contains(r.out, "restore/unfinished") {
+		w.t.Errorf("a backup: %+v, want the finding restore/unfinished", r)
+	}
+}
+
+func restoresBackup(w *world) {
+	fillShop("later", "later")(w)
+	w.onServer("my 'DO 1'")
+	if r := w.run("", "services show shop"); !strings.Contains(r.err, "Last backup: ") || strings.Contains(r.err, "Last backup: none") {
+		w.t.Errorf("got %+v, want the time of the backup", r)
+	}
+
+	r := w.succeed("", restoreShop)
+	if !shopHas("saved")(w) || w.onServer("my 'SELECT v FROM t'") != "saved" {
+		w.t.Errorf("the restore: %+v, want both databases and the upload as they were saved", r)
+	}
+}
