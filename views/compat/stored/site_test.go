@@ -18,7 +18,7 @@ var siteKinds = []killed{
 	{kind: "service.restore", since: 4, shape: bareServer, history: deployShop, line: restoreShop, at: "restore volume",
 		left: fillShop("saved", "torn"), meanwhile: refusesHalfData, done: shopHas("saved"), undone: shopHas("later")},
 	{kind: "service.replace", since: 4, shape: bareServer, history: raiseConnections, line: "services replace shop db", at: "start the new",
-		done: allowsConnections("30"), undone: allowsConnections("20")},
+		left: fillShop("later", "later"), done: allowsConnections("30"), undone: allowsConnections("20")},
 	{kind: "service.remove", since: 4, shape: bareServer, history: deployShop, line: "services remove shop --delete-data", at: "stop%shop-db",
 		done: isShopGone, undone: allowsConnections("20"), final: true},
 }
