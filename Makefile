@@ -14,8 +14,9 @@ build: ## build ./ringside
 check: lint ## lint, then run the quick suite; do this before a commit
 	go test -vet=off -p 3 ./...
 
-lint: ## check the format, and run vet and staticcheck
+lint: ## check the format and go.mod, and run vet and staticcheck
 	@files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "not formatted; run gofmt -w" $$files; exit 1; }
+	go mod tidy -diff
 	go vet ./...
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 
