@@ -7,8 +7,22 @@ import (
 	"testing"
 )
 
-func TestRealNodeIsAddedAndAnotherDrained(t *testing.T) {
+// Once the drain has ended, the disk can be pulled.
+func TestRealDiskIsDrained(t *testing.T) {
 	x := startTrial(t)
+	x.rig("replicate")
+	x.succeeds("swift rings drain n1/d1 --step 100")
+
+	if left := x.shell("n1", "find /srv/node/d1 -name '*.data' -o -name '*.db'"); left != "" {
+		t.Errorf("n1/d1 still has %s", left)
+	}
+	x.rig("unmount", "n1", "d1")
+	x.readAll()
+	x.expectRings(map[string]float64{"1/d1": -1, "1/d2": 100})
+}
+
+func TestRealNodeIsAddedAndAnotherDrained(t *testing.T) {
+	x := startLongTrial(t)
 	x.request("PUT", "/v1/AUTH_admin/ec42/orphan", "orphan")
 	hash := fmt.Sprintf("%x", md5.Sum([]byte("rigprefix/AUTH_admin/ec42/orphanrigsuffix")))
 	for node, disk := range map[string]string{"n1": "d2", "n2": "*", "n3": "*"} {
@@ -37,7 +51,7 @@ func TestRealNodeIsAddedAndAnotherDrained(t *testing.T) {
 }
 
 func TestRealObstacles(t *testing.T) {
-	x := startTrial(t)
+	x := startLongTrial(t)
 	x.run("sed", "-i", `s/rings: \([^,]*\)/rings: {ssh: proxy, path: \1}/`, x.dir+"/ringside.yaml")
 	x.useSudo()
 	const add = "swift rings add n4 --zone r1z4 --step 100"
@@ -100,7 +114,7 @@ func TestRealObstacles(t *testing.T) {
 }
 
 func TestRealPausedChange(t *testing.T) {
-	x := startTrial(t)
+	x := startLongTrial(t)
 	x.replicateOnce()
 	finish := x.start("swift rings add n4 --zone r1z4 --step 100 --weight 70 --ring gold", "first: partition")
 	paused := x.lastRun()
@@ -131,7 +145,7 @@ func TestRealPausedChange(t *testing.T) {
 }
 
 func TestRealDeadNodeOfASmallClusterIsReplaced(t *testing.T) {
-	x := startTrial(t)
+	x := startLongTrial(t)
 	x.replicateOnce()
 	x.rig("replicate")
 	x.killNode("n1")
@@ -152,7 +166,7 @@ func TestRealDeadNodeOfASmallClusterIsReplaced(t *testing.T) {
 }
 
 func TestRealNodeDiesInAPush(t *testing.T) {
-	x := startTrial(t)
+	x := startLongTrial(t)
 	x.replicateOnce()
 	x.killInPush("swift rings add n4 --zone r1z4 --step 50")
 	paused := x.lastRun()

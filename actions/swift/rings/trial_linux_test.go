@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ringside/backends/base/records"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/swift/ring"
 )
 
@@ -25,7 +26,7 @@ var (
 	realPolicies = []string{"gold", "ec42", "silver2x"}
 )
 
-// trial runs the program against a real Swift of its own, in which n4 is spare.
+// trial runs the program against a real Swift of its own.
 type trial struct {
 	*testing.T
 	dir, net, token string
@@ -33,18 +34,28 @@ type trial struct {
 	written         atomic.Int64 // objects of each policy
 }
 
-func startTrial(t *testing.T) *trial {
-	if os.Getenv("RINGSIDE_TEST_SWIFT_RIG") == "" || os.Getenv("RINGSIDE_TEST_ALL") == "" {
-		t.Skip("takes minutes on real Swift: run .ci/swift up, and set RINGSIDE_TEST_ALL=1")
+// startLongTrial starts a Swift in which n4 is spare.
+func startLongTrial(t *testing.T) *trial {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("takes minutes: set RINGSIDE_TEST_ALL=1")
+	}
+	return startTrial(t, "n4")
+}
+
+func startTrial(t *testing.T, spareNodes ...string) *trial {
+	if os.Getenv("RINGSIDE_TEST_SWIFT_RIG") == "" {
+		t.Skip("needs root and what .ci/swift lists: run .ci/run swift")
 	}
 	t.Parallel()
 	x := &trial{T: t, dir: filepath.Join(t.TempDir(), "rig")}
 	x.startRig()
 	x.run("mkdir", "-m", "1777", x.dir+"/shared")
-	x.run("go", "build", "-o", x.dir+"/ringside", "ringside")
+	if _, err := labtest.BuildProgram(x.dir); err != nil {
+		t.Fatal(err)
+	}
 
 	x.run("sed", "-i", `s/^account_autocreate.*/&\nwrite_affinity = r1z2, r1z3/`, x.dir+"/etc/proxy/proxy-server.conf")
-	x.rig("spare", "n4")
+	x.rig("spare", spareNodes...)
 	x.rig("ssh")
 	var state struct{ Net string }
 	if err := json.Unmarshal([]byte(x.run("cat", x.dir+"/rig.json")), &state); err != nil {
