@@ -11,5 +11,5 @@ import (
 // Every run waits for its containers to settle. More tests at once would crowd the real engine.
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "5")
-	os.Exit(labtest.Run(m))
+	os.Exit(labtest.RunPatiently(m))
 }

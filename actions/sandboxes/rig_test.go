@@ -31,7 +31,7 @@ import (
 
 func TestMain(m *testing.M) {
 	sandbox.ReadLimit = time.Minute
-	os.Exit(labtest.Run(m))
+	os.Exit(labtest.RunPatiently(m))
 }
 
 const (

@@ -227,6 +227,7 @@ func BenchmarkSilent(b *testing.B) {
 
 // A thousand watched BMCs use little memory and one goroutine each.
 func TestThousand(t *testing.T) {
+	labtest.Slow(t)
 	if testing.Short() {
 		t.Skip("starts 1000 BMCs")
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"ringside/backends/lab/labtest"
 	"ringside/backends/swift/ring"
 )
 
@@ -29,6 +30,7 @@ func fourPlusTwo() ring.Quorum {
 
 // Promise (data): If partitions are no larger than the sample, a ring push that Ringside calls safe makes no object unreadable.
 func TestPushingWhenSafeLosesNothing(t *testing.T) {
+	labtest.Slow(t)
 	seeds := 12
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
 		seeds = 200

@@ -138,6 +138,7 @@ func TestApplyKilledAtEveryPoint(t *testing.T) {
 }
 
 func TestApplyCatchesUpAfterKill(t *testing.T) {
+	labtest.Slow(t)
 	b := scriptBench(t, 3, "")
 	b.write("files/run", countedRun)
 	b.killAt("before running: apply on h2", applyAll)

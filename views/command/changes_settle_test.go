@@ -22,6 +22,7 @@ func TestUnitMustStayUp(t *testing.T) {
 }
 
 func TestHealthCheck(t *testing.T) {
+	labtest.Slow(t)
 	b := scriptBench(t, 2, `, health: "cd; ! grep 16 etc/swiftd.conf"`)
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
 	b.want(0, "apply c -y --reason test")

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 	"ringside/views/demo"
 )
@@ -349,6 +350,7 @@ func TestGuardsSee(t *testing.T) {
 }
 
 func TestSilentEngine(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newBench(t)
 	b.lab.Engine("test").Hang(true)

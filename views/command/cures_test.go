@@ -16,6 +16,7 @@ import (
 	"ringside/actions/store/team/teamtest"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/sandbox"
 	"ringside/backends/ssh/sshtest"
 	"ringside/backends/watch"
@@ -153,6 +154,7 @@ func (b *bench) wantContainers(t *testing.T, want string) {
 }
 
 func TestCuresOfContainers(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := startBench(t, lab.Options{Seed: 1, Speed: 20, Engines: []lab.EngineOptions{engine("e", "production",
 		lab.ContainerSpec{Name: "crashed", State: "exited", ExitCode: 1, Policy: "on-failure:3"},
@@ -169,6 +171,7 @@ func TestCuresOfContainers(t *testing.T) {
 }
 
 func TestCuresOfRegistriesAndClouds(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := startBench(t, lab.Options{Seed: 1, Sites: true, Engines: []lab.EngineOptions{}})
 	f := b.lab.Fleet()

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 	"ringside/keymap"
 	"ringside/views/cli"
 )
@@ -78,6 +79,7 @@ func TestHelp(t *testing.T) {
 }
 
 func TestCompletions(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newBench(t)
 	for args, want := range map[string]string{

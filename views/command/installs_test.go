@@ -34,6 +34,13 @@ func installBench(t *testing.T) *bench {
 	}}
 }
 
+func TestInstallOfOneHost(t *testing.T) {
+	t.Parallel()
+	b := installBench(t)
+	b.prints(t, "install run storage sw121 --yes --reason x", cli.ExitDone)
+	b.prints(t, "install show sw121 -o json", cli.ExitDone, `"state":"tested"`)
+}
+
 // Promise (data): No override lets an install erase a host with disks in a ring, containers or a live service.
 func TestInstall(t *testing.T) {
 	slowChange(t)

@@ -10,6 +10,7 @@ import (
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
 	"ringside/backends/lab/cloud"
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 )
 
@@ -29,6 +30,7 @@ func newBMCBench(t *testing.T, protocol bmc.Protocol) *bench {
 }
 
 func TestFactoryCertificatesAreNamedAndPinned(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newBMCBench(t, bmc.Both)
 	b.change = func(f *fleet.Fleet) {
@@ -88,6 +90,7 @@ func TestComputeNodesKnowTheirGuests(t *testing.T) {
 }
 
 func TestInstanceActionsEndAsTheLogSays(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newBench(t)
 	nova := cloudBench(t, b, cloud.Options{Name: "os", Kind: cloud.OpenStack, Machines: []cloud.Machine{{Name: "a"}, {Name: "broken", Fault: "no disk"}}})[0]

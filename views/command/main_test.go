@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	// Jobs on hosts start sessions of their own, and Linux gives each session as much time as this
 	// whole process. With more of them at once, its simulated servers miss their deadlines.
 	_ = flag.Set("test.parallel", "6")
-	code := labtest.Run(m)
+	code := labtest.RunPatiently(m)
 	os.RemoveAll(home)
 	os.Exit(code)
 }

@@ -318,6 +318,7 @@ func ids(p *actions.Plan) (out []string) {
 //
 // Promise (data): A silent, outdated or incomplete source never makes a plan look safer.
 func TestMonotony(t *testing.T) {
+	labtest.Slow(t)
 	if testing.Short() {
 		t.Skip("it builds the same plans again with other data")
 	}

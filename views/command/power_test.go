@@ -74,6 +74,7 @@ func (b *bench) powers(t *testing.T, n int) (on int) {
 }
 
 func TestPowerStatus(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
 	b.lab.BMC("sw007").Set(bmc.FanFault, true)
@@ -113,6 +114,7 @@ func TestPowerStatus(t *testing.T) {
 }
 
 func TestPowerDetails(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
 	for title, args := range map[string]string{"power sensors": "sw001 sw040", "power sel": "--site shanghai --max 3", "power info": "tag:odd --rack tokyo/r1"} {
@@ -137,6 +139,7 @@ func TestPowerDetails(t *testing.T) {
 }
 
 func TestChooseHosts(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
 	for args, want := range map[string]string{
@@ -270,6 +273,7 @@ func TestPowerStops(t *testing.T) {
 }
 
 func TestPowerOther(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
 	b.line(t, "hold list") // creates the ledger
@@ -306,6 +310,7 @@ func TestPowerOther(t *testing.T) {
 
 // Before a host goes down, the plan reports what runs on it and who put it on hold.
 func TestHostGuards(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
 	f := b.lab.Fleet()

@@ -8,12 +8,14 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 )
 
 // The demo's sandboxes are written by hand, so this also checks them against the real
 // labels.
 func TestSandboxesOfTheDemo(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	var dev lab.EngineOptions
 	for _, e := range lab.Demo() {

@@ -117,6 +117,7 @@ func TestReleases(t *testing.T) {
 }
 
 func TestIncompleteRollbackIsNoSuccess(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newServicesBehind(t, 2)
 	if r := b.line(t, "deploy web 2 --swap --yes --reason x"); r.code != cli.ExitDone {
@@ -131,6 +132,7 @@ func TestIncompleteRollbackIsNoSuccess(t *testing.T) {
 
 // --wait waits for any other run on the service.
 func TestWaits(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newServices(t)
 	pulling, release := b.lab.Engine("prod").Hold("POST /images/create")

@@ -48,6 +48,7 @@ func (w *demoWorld) stepsOf(t *testing.T, act screen.Act) (steps []string, err e
 var unrepeatable = regexp.MustCompile(`\b1[0-9a-z]{12}\b|\d{8}-\d+|\d\d:\d\d(:\d\d)?|\b[A-Z2-7]{26}\b`)
 
 func TestConsoleSpeaksTheCommandLine(t *testing.T) {
+	labtest.Slow(t)
 	if testing.Short() {
 		t.Skip("it reads the demo's fleet for every action")
 	}

@@ -268,6 +268,7 @@ func TestBothChecksReportANodeWithoutAHost(t *testing.T) {
 }
 
 func TestWhatIfOnAConfiguredCluster(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	b := newStore(t)
 	for line, want := range map[string]float64{"sw001": 3, "objects sw001 sw002": 6, "sw[001-003]:d1": 3, "--cluster objects --down sw001/d1": 1, "objects": 0} {

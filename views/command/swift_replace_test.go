@@ -60,6 +60,7 @@ func othersToo(t *testing.T, b *bench, on bool) {
 
 // Promise (data): Ringside refuses to replace a disk while one of its partitions has no other good copy, even if the disk has already failed.
 func TestReplaceDiskChecks(t *testing.T) {
+	labtest.Slow(t)
 	b, farm := newDiskBench(t)
 	plan := func(disk string, code int, want string) {
 		t.Helper()

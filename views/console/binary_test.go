@@ -69,7 +69,7 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 
-	code := labtest.Run(m)
+	code := labtest.RunPatiently(m)
 	os.RemoveAll(binaryDir)
 	os.Exit(code)
 }

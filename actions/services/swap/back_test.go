@@ -135,6 +135,7 @@ func TestRollbackToTheSick(t *testing.T) {
 
 // If a proxy comes back before the run ends, the run switches it.
 func TestProxyReturnsInTime(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	var away atomic.Bool
 	l, r := hooked(t, shape{proxies: 2}, func(l *lab.Lab, r *rig, point string, i int) {
@@ -168,6 +169,7 @@ func unreadable(p *lab.Proxy) {
 // A swap to a colour with a dead engine is blocked, and the finding gives the actual cause.
 // With an override, the swap does not wait for the dead engine.
 func TestSwapWithDeadHost(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := newLab(t, shape{proxies: 2})
 	r.done(t, "service.deploy", actions.Args{"image": "2"})
@@ -253,6 +255,7 @@ func (b broken) Locks(ctx context.Context) ([]actions.Lock, error) {
 //
 // Promise (way back): A full disk or a damaged ledger never keeps users from going back.
 func TestRollbackWithoutLedger(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for name, reads := range map[string]bool{"disk is full": false, "file is gone": true} {
 		t.Run(name, func(t *testing.T) {
@@ -323,6 +326,7 @@ func TestLateProxyFollows(t *testing.T) {
 // The console automatically corrects a proxy that comes back. One that was restarted serves
 // the right colour from its first request.
 func TestTend(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := newLab(t, shape{proxies: 2})
 	r.done(t, "service.deploy", argsOf("service.deploy"))

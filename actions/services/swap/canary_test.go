@@ -13,6 +13,7 @@ import (
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/traffic"
 )
 
@@ -72,6 +73,7 @@ func failsWith(t *testing.T, rec actions.RunRecord, text string) {
 }
 
 func TestCanaryGoesOn(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	_, r := canaryLab(t, fleet.Canary{Shares: []int{25, 50}, Responses: 20})
 	stop := r.load(t)
@@ -92,6 +94,7 @@ func TestCanaryGoesOn(t *testing.T) {
 
 // Promise (gate): A canary that gets too little traffic is rolled back, never promoted.
 func TestCanaryTimesOut(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	_, r := canaryLab(t, fleet.Canary{Shares: []int{5}, Timeout: time.Second})
 	failsWith(t, r.act(t, "service.swap", nil), "too little traffic to judge green: 0 of 100 responses")
@@ -122,6 +125,7 @@ func TestCanaryIsSteered(t *testing.T) {
 }
 
 func TestCanaryLeftBehind(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := canaryLab(t, fleet.Canary{})
 	r.leave(t, 5)

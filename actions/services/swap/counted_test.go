@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 )
 
 // Errors counted for a colour before its current release, such as failed test requests, do
@@ -16,6 +17,7 @@ import (
 //
 // Promise (gate): Errors of earlier releases and of previews never make a bad release look acceptable.
 func TestOldErrorsExcuseNothing(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := newLab(t, shape{verify: patience, releases: map[string]lab.Release{"team/web:3": {Errors: 30}}})
 	var wg sync.WaitGroup

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 )
 
 const withData = `    volumes: ["media:/media", "seed:/seed"]
@@ -40,6 +41,7 @@ func (r *rig) inFolder(t *testing.T, name string, change func(*fleet.Service)) *
 
 // Promise (data): A service keeps its database and volumes from any folder, and shares them only if its configuration says so.
 func TestAServiceOwnsItsData(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	_, base := newLab(t, shape{compose: withData})
 	base.editCompose(t, "name: web\n", "")

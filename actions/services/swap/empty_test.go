@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/lab/labtest"
 )
 
 // If the live colour has no containers, the plan reports it as empty, and requests through
@@ -30,6 +31,7 @@ func TestLiveColourIsEmpty(t *testing.T) {
 
 // An engine that hangs during a stop is reported long before the stop times out.
 func TestStopOnAHungEngine(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := newLab(t, shape{})
 	e, _ := r.world.Engine("tokyo-1")

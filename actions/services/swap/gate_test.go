@@ -12,6 +12,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/traffic/traffictest"
 )
 
@@ -20,6 +21,7 @@ import (
 //
 // Promise (gate): A preview counts only when the new release itself answered; one that reached the live colour does not.
 func TestGateAsksTheReleaseItself(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		release lab.Release
@@ -88,6 +90,7 @@ func TestLiveReleaseCannotSwitchTheGateOff(t *testing.T) {
 //
 // Promise (gate): Open streams that cannot be seen are never called 0.
 func TestStreamsThatCannotBeSeen(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := newLab(t, shape{})
 	r.done(t, "service.deploy", actions.Args{"image": "2"})

@@ -10,9 +10,11 @@ import (
 	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 )
 
 func TestAnImageThatOnlyTheEnginesHave(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for _, followsCompose := range []bool{true, false} {
 		l, r := newLabOf(t, shape{}, func(f *fleet.Fleet) { f.Services[0].FromCompose = followsCompose })

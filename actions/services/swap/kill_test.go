@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	if labtest.DetectsRaces {
 		_ = flag.Set("test.parallel", "4")
 	}
-	os.Exit(labtest.Run(m))
+	os.Exit(labtest.RunPatiently(m))
 }
 
 // die runs an action, or rolls back or resumes the last run, until it reaches the given point.
@@ -347,6 +347,7 @@ func TestRollbackAfterKilledSwap(t *testing.T) {
 //
 // Promise (way back): A rollback takes users back past a swap that hangs, and what hung changes nothing when it wakes up.
 func TestRollbackPastAHungSwap(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	dir, r := setLab(t)
 	r.done(t, "service.deploy", actions.Args{"image": "2"})

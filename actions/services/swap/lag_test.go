@@ -49,6 +49,7 @@ func has(l *lab.Lab, site, tag string) string {
 // If the image is missing from a site's registry, the plan names the sync that copies it
 // and, if requested, runs that sync first.
 func TestRegistryLag(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l := newSites(t, shape{})
 	_, r := stage(t, l.Fleet())

@@ -7,6 +7,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/runner"
 	"ringside/backends/fleet"
+	"ringside/backends/lab/labtest"
 )
 
 const (
@@ -111,6 +112,7 @@ func (r *rig) saved(t *testing.T, run, want string) {
 
 // A deploy replaces the colour's container, and a rollback restores it.
 func TestDeployReplaces(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	l, r := newLab(t, shape{})
 	r.done(t, "service.deploy", actions.Args{"image": "2"})

@@ -178,6 +178,7 @@ func TestGoesWrong(t *testing.T) {
 
 // Predictable problems block the plan or add a warning, with a suggested fix.
 func TestFindings(t *testing.T) {
+	labtest.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		shape  shape

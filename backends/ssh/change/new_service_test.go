@@ -7,9 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringside/backends/lab/labtest"
 )
 
 func TestRealPreviewGoesPastANewService(t *testing.T) {
+	labtest.Slow(t)
 	if _, err := exec.LookPath("ansible-playbook"); err != nil || testing.Short() {
 		t.Skip("needs ansible-playbook, and no -short")
 	}
