@@ -4,12 +4,16 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/network"
 )
 
 const scratchPrefix = "ringside-scratch-"
+
+// scratchLimit bounds the set-up of such a container. Its use may take hours, so the caller's deadline is no help.
+const scratchLimit = 5 * time.Minute
 
 // IsScratch reports whether WithScratch has made the container.
 func (c *Container) IsScratch() bool { return strings.HasPrefix(c.Name, scratchPrefix) }
@@ -18,14 +22,16 @@ func (c *Container) IsScratch() bool { return strings.HasPrefix(c.Name, scratchP
 // volumes. One of the same name that a killed process has left goes first.
 func (e *Engine) WithScratch(ctx context.Context, name string, s Spec, use func(id string) error) error {
 	name = scratchPrefix + name
-	if err := e.Remove(ctx, name, true, true); err != nil && !IsNotFound(err) {
+	preparing, cancel := context.WithTimeout(ctx, scratchLimit)
+	defer cancel()
+	if err := e.Remove(preparing, name, true, true); err != nil && !IsNotFound(err) {
 		return err
 	}
 
 	s.Config.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
 	s.Host.NetworkMode = network.NetworkNone
 	s.HideFromCompose()
-	id, _, err := e.Create(ctx, name, s)
+	id, _, err := e.Create(preparing, name, s)
 	if err != nil {
 		return err
 	}
@@ -36,6 +42,13 @@ func (e *Engine) WithScratch(ctx context.Context, name string, s Spec, use func(
 		_ = e.Remove(ctx, id, true, true) // or the next call does
 	}()
 	return use(id)
+}
+
+// StartScratch is Start for a container of WithScratch.
+func (e *Engine) StartScratch(ctx context.Context, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, scratchLimit)
+	defer cancel()
+	return e.Start(ctx, id)
 }
 
 // Idle returns the spec of a container that does nothing, as root. It can start only if its image has sh.

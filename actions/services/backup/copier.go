@@ -240,7 +240,7 @@ func (c copier) verifyServer(ctx context.Context, pr actions.Progress, e *docker
 		if err := copySettings(ctx, e, live.ID, id); err != nil {
 			return err
 		}
-		if err := e.Start(ctx, id); err != nil {
+		if err := e.StartScratch(ctx, id); err != nil {
 			return err
 		}
 

@@ -91,7 +91,7 @@ if [ $# -eq 0 ] && find /volume -mindepth 1 -delete 2>/dev/null; then :; else em
 
 func (c copier) loadVolume(ctx context.Context, pr actions.Progress, e *docker.Engine, from *folder, it Item, to Source) error {
 	return c.withVolume(ctx, e, to, func(id string) error {
-		if err := e.Start(ctx, id); err != nil {
+		if err := e.StartScratch(ctx, id); err != nil {
 			return err
 		}
 		if err := dump.RunScript(ctx, e, id, emptyScript, nil, io.Discard, it.omittedFiles()...); err != nil {

@@ -32,6 +32,7 @@ func Guards(w services.World) []actions.Guard {
 		forEachMove("resume", move.checkDestination),
 		forEachMove("marker", move.checkMarkers),
 		{Name: "engine", Check: checkRetiredEngines},
+		{Name: "whole service", Check: checkStopForRollback, Asked: actions.AtPlanning},
 		{Name: "idle holds", Check: checkIdleHolds, Asked: actions.EveryStep},
 	}
 }
@@ -173,6 +174,15 @@ func (m move) checkMarkers(ctx context.Context) actions.Answer {
 		return actions.DoesNotApply
 	}
 	return actions.Found(t.Findings...).Or("marker/agrees", "no proxy's host has a marker that contradicts the configuration", time.Now())
+}
+
+// checkStopForRollback warns of a rollback that stops a whole service, as that of a finished restore does.
+func checkStopForRollback(_ context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
+	stopsService := func(e actions.Effect) bool { return e.Verb == actions.TakesDown && e.Manner == actions.WithService }
+	if !plan.Undo || !slices.ContainsFunc(plan.EffectsAhead(), stopsService) {
+		return actions.DoesNotApply
+	}
+	return actions.Found(actions.NewFinding("restore/replaces", actions.Warn, plan.Targets[0].Name, "is down while its earlier data comes back"))
 }
 
 // checkIdleHolds warns of people's holds on the idle containers that a plan stops or removes. The
