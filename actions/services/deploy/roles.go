@@ -89,9 +89,9 @@ func (l *look) judgeRoles(ctx context.Context, args actions.Args) error {
 					continue
 				}
 				jobs = append(jobs, role.Name)
-				for _, written := range in.Spec.Outlets() {
-					if written.Kind == docker.NamedVolume {
-						l.addStore(services.VolumeTarget(l.s, l.engines[i], written.Name))
+				for _, m := range in.Storage() {
+					if m.Written && m.Volume != "" {
+						l.addStore(services.VolumeTarget(l.s, l.engines[i], m.Volume))
 					}
 				}
 			}
