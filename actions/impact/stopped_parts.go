@@ -12,6 +12,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/watch"
 )
 
 // StoppedPart is a long-lived part, such as a database, that the live release needs and that does not run.
@@ -75,14 +76,14 @@ func (s *Service) guessNeeds(live *ColourState, engines map[string]Reading[recor
 
 // ExcuseStoppedParts drops those that are on hold, or that a run is at work on. A hold on the service
 // excuses none: it freezes releases, while users still come.
-func ExcuseStoppedParts(f *fleet.Fleet, list []Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) {
+func ExcuseStoppedParts(f *fleet.Fleet, state *watch.State, list []Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) {
 	for i := range list {
 		s := &list[i]
 		s.Stopped = slices.DeleteFunc(s.Stopped, func(p StoppedPart) bool {
 			isHeld := slices.ContainsFunc(holds, func(h actions.Hold) bool {
 				return h.Stands(now) && identity.HoldApplies(&actions.Env{Fleet: f}, h, p.target())
 			})
-			return isHeld || slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return p.isWorkOf(f, r) })
+			return isHeld || p.isClaimed(state, now) || slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return p.isWorkOf(f, r) })
 		})
 	}
 }
@@ -94,14 +95,35 @@ func (p StoppedPart) target() fleet.Target {
 	return ContainerTarget(p.Container)
 }
 
+// mayBe also accepts a container that is being replaced: its successor's name begins with its own.
+func (p StoppedPart) mayBe(container fleet.Target) bool {
+	if p.Container == nil {
+		return strings.Contains(container.Name, p.Part)
+	}
+	return strings.HasPrefix(p.Container.Name, container.Name)
+}
+
+// isClaimed reports whether a run, perhaps of another machine, says on the engine that it stops the part.
+func (p StoppedPart) isClaimed(state *watch.State, now time.Time) bool {
+	entry, _ := state.Entry("docker/" + p.Engine)
+	facts, read := entry.Facts.(*docker.Facts)
+	stopsIt := func(a actions.Access) bool {
+		return a.Mode == actions.Stopping && a.Target.Kind == fleet.KindContainer && p.mayBe(a.Target)
+	}
+	return read && slices.ContainsFunc(record.Claims(facts.Records), func(c record.Claim) bool {
+		return now.Sub(c.At) < record.ClaimLife && slices.ContainsFunc(c.Accesses, stopsIt)
+	})
+}
+
 func (p StoppedPart) isWorkOf(f *fleet.Fleet, r actions.RunRecord) bool {
 	if !r.Alive || r.Status.Final() {
 		return false
 	}
 
+	takesDown := func(e actions.Effect) bool { return e.Verb == actions.TakesDown }
 	touched := slices.DeleteFunc(slices.Clone(r.Targets), func(t fleet.Target) bool { return t.Kind != fleet.KindContainer })
 	for _, step := range r.Steps {
-		touched = append(touched, actions.TargetsOf(step.Effects, actions.Effect.Interrupts)...)
+		touched = append(touched, actions.TargetsOf(step.Effects, takesDown)...)
 	}
 
 	host := HostOf(f, p.target())
@@ -111,8 +133,8 @@ func (p StoppedPart) isWorkOf(f *fleet.Fleet, r actions.RunRecord) bool {
 			return t.Name == host
 		case fleet.KindUnit:
 			return t.Scope == host && IsEngineUnit(t.Name)
-		case fleet.KindContainer: // a successor's name begins with that of the old container
-			return t.Scope == p.Engine && (p.Container == nil || strings.HasPrefix(p.Container.Name, t.Name))
+		case fleet.KindContainer:
+			return t.Scope == p.Engine && p.mayBe(t)
 		}
 		return false
 	})

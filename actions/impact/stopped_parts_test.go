@@ -9,6 +9,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
+	"ringside/backends/watch"
 )
 
 func TestStoppedParts(t *testing.T) {
@@ -24,6 +25,7 @@ func TestStoppedParts(t *testing.T) {
 		unrecorded bool
 		held       fleet.Target
 		run        actions.RunRecord
+		claimed    time.Time
 		want       string
 	}{
 		"stopped":                 {want: "its db on a has stopped"},
@@ -33,6 +35,7 @@ func TestStoppedParts(t *testing.T) {
 		"held":                    {held: ContainerTarget(&stopped)},
 		"of a frozen service":     {held: s.Target(), want: "its db on a has stopped"},
 		"in a run":                {run: actions.RunRecord{Alive: true, Steps: restart}},
+		"in a run elsewhere":      {claimed: now},
 		"in a run that has died":  {run: actions.RunRecord{Steps: restart}, want: "its db on a has stopped"},
 		"of an older record":      {unrecorded: true, want: "its db on a has stopped"},
 		"a task in an old record": {unrecorded: true, change: func(c *docker.Container) { c.Finished = c.Started }},
@@ -51,7 +54,10 @@ func TestStoppedParts(t *testing.T) {
 		engines := map[string]Reading[record.Holdings]{"a": {At: now, Facts: record.Gather("web", []*docker.Container{web, &db}, nil)}}
 		list := []Service{ServiceOf(s, engines, proxies)}
 		list[0].findStoppedParts(engines)
-		ExcuseStoppedParts(&fleet.Fleet{}, list, []actions.Hold{{Target: c.held}}, []actions.RunRecord{c.run}, now)
+		claim := record.Claim{At: c.claimed, Accesses: []actions.Access{{Mode: actions.Stopping, Target: ContainerTarget(&db)}}}
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "docker/a", At: now, Facts: &docker.Facts{Records: []docker.Record{claim.Record()}}})
+		ExcuseStoppedParts(&fleet.Fleet{}, store.State(), list, []actions.Hold{{Target: c.held}}, []actions.RunRecord{c.run}, now)
 
 		got := ""
 		for _, p := range ServiceProblems(list) {

@@ -85,7 +85,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Services = p.services.Services(p.fleet, state)
 	services.Mark(s.Services, l.Missed, l.Runs)
 	services.Linger(s.Services, l.Holds, l.Runs, now)
-	impact.ExcuseStoppedParts(p.fleet, s.Services, l.Holds, l.Runs, now)
+	impact.ExcuseStoppedParts(p.fleet, state, s.Services, l.Holds, l.Runs, now)
 	read := map[string]bool{}
 	for _, y := range p.systems {
 		s.Problems = append(s.Problems, y.Problems(&s)...)
