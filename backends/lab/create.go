@@ -96,6 +96,11 @@ func specOf(name string, req container.CreateRequest) *ContainerSpec {
 			}
 			s.Ports = append(s.Ports, p)
 		}
+		for _, bind := range h.Binds {
+			if parts := strings.Split(bind, ":"); len(parts) > 1 && !path.IsAbs(bind) {
+				s.Mounts = append(s.Mounts, MountSpec{Name: parts[0], Target: parts[1], ReadOnly: strings.HasSuffix(bind, ":ro")})
+			}
+		}
 		for _, m := range h.Mounts {
 			if m.Type == "volume" && m.Source == "" {
 				m.Source = digestOf("volume", name, m.Target)[7:]

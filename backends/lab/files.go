@@ -50,6 +50,11 @@ func (e *Engine) unpack(a *answer, r *http.Request, c *instance) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	c.keep(files)
+	for file, size := range files {
+		if v, within := e.volumeAt(c, file); v != nil {
+			v.files[within] = size
+		}
+	}
 	if c.copied == nil {
 		c.copied = map[string]time.Time{}
 	}
@@ -57,7 +62,7 @@ func (e *Engine) unpack(a *answer, r *http.Request, c *instance) {
 	a.WriteHeader(http.StatusOK)
 }
 
-// pack sends files of the writable layer, filled with zeros.
+// pack sends files of the writable layer or a whole volume, filled with zeros.
 func (e *Engine) pack(a *answer, r *http.Request, c *instance) {
 	asked := path.Clean(r.URL.Query().Get("path"))
 	e.mu.Lock()
@@ -65,8 +70,16 @@ func (e *Engine) pack(a *answer, r *http.Request, c *instance) {
 	maps.DeleteFunc(files, func(file string, _ int64) bool {
 		return c.mountOf(file) != nil || !strings.HasPrefix(file+"/", asked+"/")
 	})
+	v, within := e.volumeAt(c, asked)
+	isVolume := v != nil && within == ""
+	if isVolume {
+		files = map[string]int64{}
+		for file, size := range v.files {
+			files[asked+file] = size
+		}
+	}
 	e.mu.Unlock()
-	if len(files) == 0 {
+	if len(files) == 0 && !isVolume {
 		a.fail(http.StatusNotFound, "Could not find the file "+asked+" in container "+c.id)
 		return
 	}

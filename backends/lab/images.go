@@ -267,3 +267,13 @@ func (e *Engine) tagImage(a *answer, r *http.Request, ref string) {
 	e.imageEvent("tag", img.id, name)
 	a.WriteHeader(http.StatusCreated)
 }
+
+// ImageID returns the ID of the image that a name or an ID stands for, or "".
+func (e *Engine) ImageID(ref string) string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if img := e.images.find(ref); img != nil {
+		return img.id
+	}
+	return ""
+}

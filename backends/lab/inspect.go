@@ -220,3 +220,16 @@ func restartPolicy(s string) container.RestartPolicy {
 	p.Name = container.RestartPolicyMode(name)
 	return p
 }
+
+// Describe returns the container with the given name or ID, under its present name. id is "" if there is none.
+func (e *Engine) Describe(ref string) (id string, spec ContainerSpec) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c := e.find(ref)
+	if c == nil {
+		return "", spec
+	}
+	spec = *c.spec
+	spec.Name = c.name
+	return c.id, spec
+}

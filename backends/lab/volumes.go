@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/moby/moby/api/types/volume"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // VolumeSpec describes a volume. Only Name is required.
@@ -25,7 +28,8 @@ type VolumeSpec struct {
 // storedVolume is a volume on an engine. It outlives the containers that mount it.
 type storedVolume struct {
 	VolumeSpec
-	made time.Time
+	made  time.Time
+	files map[string]int64 // sizes by path; see Store
 }
 
 // AddVolume creates a volume or, if it exists, sets its size.
@@ -44,9 +48,56 @@ func (e *Engine) volume(spec VolumeSpec) *storedVolume {
 		if len(spec.Name) == 64 && spec.Labels == nil && e.api >= 42 {
 			spec.Labels = map[string]string{"com.docker.volume.anonymous": ""}
 		}
-		e.volumes[spec.Name] = &storedVolume{spec, e.now().Add(-spec.Age)}
+		e.volumes[spec.Name] = &storedVolume{spec, e.now().Add(-spec.Age), map[string]int64{}}
 	}
 	return e.volumes[spec.Name]
+}
+
+// Store puts a file into a volume, if that exists. An archive of the volume has these files, and those that
+// were copied into it.
+func (e *Engine) Store(volume, file string, size int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if v := e.volumes[volume]; v != nil {
+		v.files[path.Join("/", file)] = size
+	}
+}
+
+// Stored returns the paths of those files, in order.
+func (e *Engine) Stored(volume string) (files []string, exists bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if v := e.volumes[volume]; v != nil {
+		return slices.Sorted(maps.Keys(v.files)), true
+	}
+	return nil, false
+}
+
+// volumeAt returns the volume that has a container's file, or nil, and the path within it.
+func (e *Engine) volumeAt(c *instance, file string) (_ *storedVolume, within string) {
+	if m := c.mountOf(file); m != nil {
+		return e.volumes[m.Name], strings.TrimPrefix(file, m.Target)
+	}
+	return nil, ""
+}
+
+// emptyingScript matches the script with which a restore empties a volume, which is beyond the toy shell.
+var emptyingScript = lazyregexp.New(`(?s)find (\S+) -mindepth 1 -delete.*printf %s '([^']*)'`)
+
+// emptyVolume reports whether the script is that one, and carries it out.
+func (s *shell) emptyVolume(script string) bool {
+	found := emptyingScript.FindStringSubmatch(script)
+	if found == nil {
+		return false
+	}
+
+	s.engine.mu.Lock()
+	if v, _ := s.engine.volumeAt(s.exec.container, found[1]); v != nil {
+		clear(v.files)
+	}
+	s.engine.mu.Unlock()
+	fmt.Fprint(s.out, found[2])
+	return true
 }
 
 // volumeMounts returns the container's volume mounts.

@@ -119,6 +119,7 @@ func (c *canaries) repair() {
 
 // Chance seldom steers a canary while it runs.
 func TestCanaries(t *testing.T) {
+	labtest.Slow(t)
 	const running = "add canary\naoi$ ringside swap web # meanwhile 1\nwait 4s\n"
 	sample := labtest.OneIn(3)
 	for _, text := range []string{

@@ -346,6 +346,11 @@ var found = map[string]string{
 		it succeeded
 		aoi$ ringside runs rollback LAST
 		it says older is running; stop it`,
+	"a restore gets no answer about its scratch container, while the service is down": `
+		add data
+		aoi$ ringside services backup web
+		aoi$ ringside services restore web BACKUP # unanswered 13
+		it says runs with the data that it had`,
 	"two runs create and rename containers on a slow engine": `
 		add stock
 		slow e1
@@ -357,6 +362,7 @@ var found = map[string]string{
 }
 
 func TestFound(t *testing.T) {
+	labtest.Slow(t)
 	for name, events := range labtest.SampleOf(8, found) {
 		t.Run(name, func(t *testing.T) {
 			if o := play(t, lines(events)); len(o.broken) > 0 {

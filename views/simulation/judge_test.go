@@ -22,6 +22,7 @@ type judge struct {
 	things    map[string]*thing      // by engine, kind and ID
 	suspects  map[string][]*process  // who changed an engine since the judge last looked
 	touches   map[string][]*process  // who changed a container, a host's power or a proxy; nil for an accident
+	creators  map[string]*process    // of containers, by ID and by engine and first name
 	holds     map[string]time.Time   // by host, engine or container ID
 	leases    map[string]time.Time   // sandboxes must live at least so long
 	booting   map[string]boot        // by host
@@ -67,7 +68,7 @@ type boot struct {
 func newJudge() judge {
 	return judge{things: map[string]*thing{}, suspects: map[string][]*process{}, touches: map[string][]*process{}, holds: map[string]time.Time{}, leases: map[string]time.Time{},
 		booting: map[string]boot{}, used: map[string]bool{"old": true}, armed: map[string]bool{}, powered: map[string]bool{}, live: map[string]string{},
-		erased: map[string]int{}, stops: map[*process]time.Time{}, looked: map[string]time.Time{}}
+		creators: map[string]*process{}, erased: map[string]int{}, stops: map[*process]time.Time{}, looked: map[string]time.Time{}}
 }
 
 // began notes that a process has recorded or adopted a run.
@@ -160,7 +161,8 @@ func (w *world) requested(p *process, server, request string) {
 		return !since.IsZero() && (since.Before(p.confirmed) || isHost && first && p.family() == "install" && w.booting[server].run() != p.run && time.Since(since) > queued && p.run.first == p)
 	}
 	keepsRecords := p.run != nil && (p.run.kind == "service.settle" || p.run.kind == "sandbox.extend")
-	if locks || keepsRecords { // on an engine, they change only Ringside's own records
+	onlyReads := p.run != nil && p.run.kind == "service.backup"
+	if locks || keepsRecords || onlyReads { // on an engine, they change only Ringside's own records
 		covers = nil
 	}
 	for _, held := range covers {
@@ -321,7 +323,7 @@ func (w *world) compare(engine string, now map[string]*thing) {
 			continue
 		}
 		delete(w.things, key)
-		if strings.HasPrefix(t.Name, "ringside-lock-") || strings.HasPrefix(t.Name, "ringside-record-") || t.Labels["ringside.sandbox.serial"] != "" { // Ringside's own records
+		if strings.HasPrefix(t.Name, "ringside-") || t.Labels["ringside.sandbox.serial"] != "" { // Ringside's own records and scratch containers
 			continue
 		}
 		if !slices.ContainsFunc(suspects, func(p *process) bool { return w.mayDestroy(p, t) }) {
@@ -396,13 +398,18 @@ func (w *world) users() {
 		}
 		for _, cause := range causes {
 			if all := w.touches[cause]; len(all) > 0 {
-				if p := all[len(all)-1]; p != nil && !p.overrides() && !p.warned(`\bweb\b`) && !w.overtaken(p, was != live || slices.Contains(hosts, cause)) {
+				if p := all[len(all)-1]; p != nil && !p.overrides() && !p.warnedOfOutage() && !w.overtaken(p, was != live || slices.Contains(hosts, cause)) {
 					w.fail("outage", "%v left the users of %s without a server, and did not warn of it", p, name)
 				}
 			}
 		}
 	}
 	w.serving = serving
+}
+
+// warnedOfOutage also counts the first plan of a run that is meant to stop the whole service, until that has succeeded.
+func (p *process) warnedOfOutage() bool {
+	return p.warned(`\bweb\b`) || p.run.warned(`web.*(is down while|goes down for good)`) && p.run.first.code != 0
 }
 
 // overtaken reports whether something else may be to blame: a colour or a host was going down

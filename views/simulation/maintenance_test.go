@@ -189,6 +189,7 @@ func (r *rolling) succeeded(p *process, claim func(bool, string, ...any)) bool {
 }
 
 func TestMaintenanceSurvivesAKillAtAnyMoment(t *testing.T) {
+	labtest.Slow(t)
 	step := 7
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
 		step = 1
@@ -206,6 +207,7 @@ func TestMaintenanceSurvivesAKillAtAnyMoment(t *testing.T) {
 }
 
 func TestMaintenancePausesAtANodeWithoutItsDisk(t *testing.T) {
+	labtest.Slow(t)
 	o := play(t, []string{"add maintenance", "loses-disk m1", "aoi$ ringside " + maintain, "mount-disks", "aoi$ ringside runs resume LAST", "it succeeded"})
 	if log := strings.Join(o.log, "\n"); len(o.broken) > 0 || !strings.Contains(log, "disk m1/d1, which is unmounted") {
 		t.Fatalf("%v\n%s", o.broken, log)

@@ -56,12 +56,15 @@ func watchForStall(events []string) (stop func()) {
 }
 
 // play lets a sequence of events happen to a new fleet, and then ends all faults and tidies up.
-func play(t *testing.T, events []string) (o outcome) {
+func play(t *testing.T, events []string, adjust ...func(*world)) (o outcome) {
 	defer watchForStall(events)()
 	synctest.Test(t, func(*testing.T) {
 		time.Sleep(time.Until(firstDay))
 		w := newWorld()
 		defer w.close()
+		for _, f := range adjust {
+			f(w)
+		}
 		w.pass(0)
 		for _, event := range events {
 			if !w.failed() {
@@ -100,7 +103,7 @@ func (w *world) until(done func() bool) {
 				w.note("    %s: exit %d", filepath.Base(p.link), p.code)
 				w.restored = append(w.restored, w.reported(p))
 			}
-			if !p.dead.Load() && p.run != nil && p.family() == "service" {
+			if !p.dead.Load() && p.run != nil && p.family() == "service" && !slices.Contains(dataActions, p.run.kind) {
 				pause = 100 * time.Millisecond
 			}
 			if !p.dead.Load() && p.run != nil && p.run.kind == maintenance.ID && time.Since(p.confirmed) > 75*time.Second {
@@ -179,11 +182,16 @@ func (w *world) happen(event string) {
 		w.annexes = append(w.annexes, annexes[object](w))
 		w.configure()
 		w.pass(0)
-	case "it": // "it succeeded" or "it says TEXT", in written sequences only
+		if d, ok := w.annexes[len(w.annexes)-1].(*serviceData); ok {
+			d.deploy()
+		}
+	case "it": // "it succeeded", "it says TEXT" or "it omits TEXT", in written sequences only
 		p := w.processes[len(w.processes)-1]
-		if text, says := strings.CutPrefix(object, "says "); says && !strings.Contains(p.output.String(), text) {
+		if text, omits := strings.CutPrefix(object, "omits "); omits && strings.Contains(p.output.String(), text) {
+			w.fail("untrue", "%v said %q", p, text)
+		} else if text, says := strings.CutPrefix(object, "says "); says && !strings.Contains(p.output.String(), text) {
 			w.fail("untrue", "%v did not say %q", p, text)
-		} else if !says && p.code != 0 {
+		} else if !says && !omits && p.code != 0 {
 			w.fail("stuck", "%v ended with exit code %d", p, p.code)
 		}
 	case "confirm":
@@ -237,10 +245,13 @@ func (w *world) accident(verb, object string) {
 		delete(w.booting, object)
 		w.bmcs[object].Press()
 		w.stops[nil] = time.Now()
+	case "set-variable":
+		w.editCompose("environment: {", "environment: {"+object+": x, ")
 	case "clocks-jump":
 		w.skew.Add(int64(2 * time.Hour))
 	case "swap-addresses":
 		w.swapped = !w.swapped
+		w.miswired = true
 		w.configure()
 	case "untag":
 		if w.untagged[object].IsZero() {
@@ -282,6 +293,8 @@ func (w *world) resolve(account, word string) string {
 			return mine[i].id
 		}
 		return ""
+	case word == "BACKUP":
+		return w.firstBackup()
 	case word == "ADVICE":
 		for _, p := range slices.Backward(w.processes) {
 			if found := advice.FindStringSubmatch(p.output.String()); found != nil && p.account == account {
@@ -356,7 +369,7 @@ func (w *world) foresee(args []string) {
 		return
 	}
 	switch args[0] + " " + args[1] {
-	case "hold remove":
+	case "hold release", "hold remove":
 		maps.DeleteFunc(w.holds, func(held string, _ time.Time) bool {
 			return held == args[2] || "instance:"+held == args[2] || len(held) == 64 && strings.Contains(args[2], "/")
 		})

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -52,6 +53,7 @@ type process struct {
 	plan      string    // all that it showed and recorded before it started
 	confirmed time.Time // zero if it has not asked
 	run       *run
+	effects   []actions.Effect           // of its plans, in both directions
 	steps     map[int]actions.StepRecord // those that it has announced, by index
 	committed time.Time                  // when it began an all-or-nothing group
 	session   string
@@ -119,6 +121,7 @@ func (p *process) attach(a *cli.App, _ func(*cli.App) *cobra.Command) *cobra.Com
 	stdout := a.Out // "exec" replaces it
 	a.IsTerminal = func(stream any) bool { return stream != any(stdout) }
 	a.Stores.SharedLedger = frailLedger{a.Stores.Ledger(), p}
+	p.followPlans(a)
 	if p.w.prepare != nil {
 		p.w.prepare(p, a)
 	}
@@ -256,6 +259,7 @@ var change = regexp.MustCompile(`^((?:POST|PUT|PATCH|DELETE) \S+|set map)`)
 // connect makes a connection the process's own, so that it is watched and can fail.
 func (p *process) connect(c *conn, server string) {
 	w := p.w
+	var awaitsBody string
 	c.tap = func(data []byte) func() {
 		trouble := w.troubleOf(server)
 		// Docker's client holds a sync.Mutex during its first ping, so that must take no time.
@@ -279,8 +283,15 @@ func (p *process) connect(c *conn, server string) {
 				time.Sleep(lag)
 			}
 		}
-		request := string(change.Find(data))
+		request := cmp.Or(awaitsBody, string(change.Find(data)))
+		if awaitsBody = ""; strings.HasSuffix(request, "/volumes/create") && bytes.HasSuffix(data, []byte("\r\n\r\n")) {
+			awaitsBody = request // which has the volume's name
+			return nil
+		}
 		if request == "" || strings.Contains(request, "/Sessions") || strings.Contains(request, "/auth/tokens") {
+			return nil
+		}
+		if bytes.Contains(data, []byte("ringside-claim-")) { // claims are renewed by the clock, so they would shift the moments
 			return nil
 		}
 		fault := p.moment(true)
@@ -292,6 +303,10 @@ func (p *process) connect(c *conn, server string) {
 			return nil
 		}
 		w.requested(p, server, request)
+		isTransfer := strings.Contains(request, "/archive") || strings.Contains(request, "/exec")
+		if fault == "unanswered" && isTransfer && p.run != nil && slices.Contains(dataActions, p.run.kind) {
+			fault = "disconnect" // a transfer may take hours while its engine answers; only TCP would end it
+		}
 		cut := map[string]func(){"kill-after": p.kill, "disconnect": func() { c.Close() }, "unanswered": func() {}}[fault]
 		if cut != nil {
 			c.in.silence()

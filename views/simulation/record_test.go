@@ -20,6 +20,7 @@ func (w *world) recordRequest(p *process, server, text string) {
 	}
 	w.note("    %s: %s %.100s", sender, server, text)
 	w.record = append(w.record, request{p, server + " " + text})
+	w.checkDeclared(p, server, text)
 }
 
 // readingScripts change nothing that a host runs or serves.

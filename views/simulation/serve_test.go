@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ringside/backends/alertmanager"
+	"ringside/backends/lab/labtest"
 )
 
 // pager is an Alertmanager, and the person whom it notifies.
@@ -177,6 +178,7 @@ func TestPowerLossIsOneAlert(t *testing.T) {
 }
 
 func TestAnUnreadableSourceResolvesNothing(t *testing.T) {
+	labtest.Slow(t)
 	serving(t, nil, func(s *served) {
 		s.serve("aoi")
 		s.happen("crash e1/BLUE")
@@ -194,6 +196,7 @@ func TestAnUnreadableSourceResolvesNothing(t *testing.T) {
 
 // A planned reboot notifies nobody, and its silence ends when the host is back.
 func TestPlannedWorkIsSilent(t *testing.T) {
+	labtest.Slow(t)
 	for host, annexed := range map[string][]string{"h2": nil, "s3": {"storage"}} {
 		serving(t, annexed, func(s *served) {
 			s.serve("aoi")
@@ -224,6 +227,7 @@ func TestHoldsAreSilences(t *testing.T) {
 }
 
 func TestTwoCopiesDoEachJobOnce(t *testing.T) {
+	labtest.Slow(t)
 	serving(t, []string{"registries"}, func(s *served) {
 		s.edit("repositories: [team/app]", "repositories: [team/app], every: 1m")
 		s.edit("    drain: 2s\n", "    drain: 2s\n    hold: 2m\n    auto_retire: true\n")
@@ -265,6 +269,7 @@ func TestTwoCopiesDoEachJobOnce(t *testing.T) {
 }
 
 func TestPowerLossDuringARestartAlerts(t *testing.T) {
+	labtest.Slow(t)
 	serving(t, nil, func(s *served) {
 		s.serve("aoi")
 		s.stop()
@@ -280,6 +285,7 @@ func TestPowerLossDuringARestartAlerts(t *testing.T) {
 }
 
 func TestHangUpReloads(t *testing.T) {
+	labtest.Slow(t)
 	serving(t, nil, func(s *served) {
 		reload := func(old, new string) {
 			s.edit(old, new)

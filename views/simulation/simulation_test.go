@@ -31,6 +31,7 @@ var (
 	duration = flag.Duration("for", 0, "draw sequences from fresh seeds for this long")
 	seed     = flag.Int("seed", 0, "play this seed and show all that happens; with -for or -seeds, the first seed")
 	count    = flag.Int("seeds", 0, "play this many seeds")
+	only     = flag.String("annex", "", "with -seeds, play only the sequences that add this annex")
 	script   = flag.String("play", "", "play the events in this `file` and show all that happens")
 )
 
@@ -67,6 +68,9 @@ func try(t *testing.T, first, n int) {
 	runs := map[string]int{}
 	for seed := first; seed < first+n; seed++ {
 		events := sequences.Example(seed)
+		if *only != "" && events[0] != "add "+*only {
+			continue
+		}
 		o := play(t, events)
 		if len(o.broken) > 0 {
 			t.Errorf("seed %d: %s", seed, o.broken[0])

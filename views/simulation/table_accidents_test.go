@@ -39,6 +39,7 @@ var accidents = map[string]accident{
 }
 
 func TestTableOfAccidents(t *testing.T) {
+	labtest.Slow(t)
 	sample := labtest.OneIn(7)
 	for _, action := range slices.Sorted(maps.Keys(rollingLines)) {
 		for _, name := range slices.Sorted(maps.Keys(accidents)) {

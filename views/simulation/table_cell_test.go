@@ -125,6 +125,9 @@ func (c *cell) launch(account, line, fault string, flags ...string) *process {
 	args := withFlags(strings.Fields(line), flags...)
 	for i, word := range args {
 		args[i] = strings.ReplaceAll(word, "+", " ")
+		if word == "BACKUP" {
+			args[i] = c.firstBackup()
+		}
 	}
 	c.note("%s$ ringside %s", account, strings.Join(args, " "))
 	time.Sleep(time.Millisecond)

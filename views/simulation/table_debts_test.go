@@ -62,6 +62,7 @@ var debts = map[string]debt{
 }
 
 func TestDebts(t *testing.T) {
+	labtest.Slow(t)
 	for name, d := range labtest.SampleOf(4, debts) {
 		if d.hold != "" {
 			t.Run(name+"/"+newHold, func(t *testing.T) { playDebt(t, name, newHold) })

@@ -136,6 +136,12 @@ func onService(line, firstWave string) row {
 		unblocked(wayBack, "rollback/neighbour")
 }
 
+// onData acts on a service with a volume. The hold is on the container that has it, and not on the service.
+func onData(command string) row {
+	return row{setup: []string{"add data"}, line: "services " + command,
+		hold: "e1/" + store, replace: "container e1/" + store, rival: "deploy web 4"}.gentle()
+}
+
 func onCanary(verb string) row {
 	return row{setup: []string{"add canary", "ben$ ringside swap web # meanwhile 1", "wait 4s"}, line: "services " + verb + " web",
 		hold: "e2", neighbour: "stop-engine e2"}.
@@ -295,10 +301,11 @@ var rows = map[string]row{
 	"service.abort":   onCanary("abort").unblocked(wayBack, newHold, failedNeighbour).without(onlyRecords, atRollback).without(noApproval, atApproval),
 	"service.exec":    onContainer("", "").with(row{line: "services exec web -- echo hello"}).gentle().final().without(onlyOnce, atApproval, atResume),
 
-	"service.backup":  row{}.without("the simulated service has no data of its own; see TestRealApplication", gaps...),
-	"service.restore": row{}.without("the simulated service has no data of its own; see TestRealApplication", gaps...),
-	"service.replace": row{}.without("the simulated service has no data of its own; see TestRealApplication", gaps...),
-	"service.remove":  row{}.without("the simulated service has no data of its own; see TestRealApplication", gaps...),
+	"service.backup": onData("backup web").inOneWave().without(onlyRecords, atRollback).with(row{rival: "services backup web"}).
+		unblocked("it only uses the data, which no hold forbids", newHold),
+	"service.restore": onData("restore web BACKUP").after("aoi$ ringside services backup web").inOneWave(),
+	"service.replace": onData("replace web store").inOneWave().with(row{rival: "containers restart e1/" + store}),
+	"service.remove":  onData("remove web --delete-data").with(row{firstWave: "stop"}).without("its containers are gone for good", atRollback),
 
 	"build.run": row{setup: []string{"builds"}, line: "build web --tag 9", firstWave: "build", hold: "e1"}.gentle().
 		unblocked("a hold on an engine does not cover the builds that run there", newHold).

@@ -59,6 +59,7 @@ const (
 )
 
 func TestTable(t *testing.T) {
+	labtest.Slow(t)
 	whole := os.Getenv("RINGSIDE_TEST_ALL") != ""
 	sample := labtest.OneIn(11)
 	counts := map[string]int{}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
@@ -59,11 +60,14 @@ type world struct {
 	unjudged   bool                     // the judge of sequences does not look at the engines
 	prepare    func(*process, *cli.App) // adjusts each command; may be nil
 
+	tamper func(*cli.App, *actions.Plan) // makes each plan misbehave, to test the judge; may be nil
+
 	mu        sync.Mutex // guards the rest, and the processes; never held while time passes
 	processes []*process
 	trouble   map[string]string // by server: silent or slow
 	troubled  bool              // a server has been silent or slow
 	swapped   bool              // the configuration has the BMC addresses of n1 and old the wrong way round
+	miswired  bool              // it has had them so
 	untagged  map[string]time.Time
 	record    []request
 	judge
@@ -153,6 +157,13 @@ func (w *world) write(name, text string) {
 	must(os.WriteFile(w.file("new"), []byte(text), 0o600))
 	must(os.Chtimes(w.file("new"), time.Now(), time.Now()))
 	must(os.Rename(w.file("new"), w.file(name)))
+}
+
+// editCompose replaces a text in the Compose file of web.
+func (w *world) editCompose(old, with string) {
+	text, err := os.ReadFile(w.file("web.compose.yaml"))
+	must(err)
+	w.write("web.compose.yaml", strings.Replace(string(text), old, with, 1))
 }
 
 // configure writes ringside.yaml. Its paths are relative, so that a killed process loses them.
