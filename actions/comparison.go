@@ -118,6 +118,7 @@ func UnreadBefore(host, why string) Finding {
 const (
 	NoteWorked     = "compare-before" // Place.Before, until the run has succeeded
 	NotePassed     = "compare-passed"
+	NoteJudgedBack = "compare-back"   // the notes are about the rollback
 	NoteUnread     = "compare-unread" // Place.Unread, if the run paused for it
 	NoteLost       = "compare-lost"
 	NoteMended     = "compare-mended"
@@ -130,7 +131,7 @@ const (
 // WithComparisonOf returns the notes with those about a comparison taken from others.
 func (n Notes) WithComparisonOf(others Notes) (merged Notes) {
 	merged = maps.Clone(n)
-	for _, key := range []string{NoteWorked, NotePassed, NoteUnread, NoteLost, NoteMended, NoteCompared, NoteAsked, NoteRemarks, NoteUncompared} {
+	for _, key := range []string{NoteWorked, NotePassed, NoteJudgedBack, NoteUnread, NoteLost, NoteMended, NoteCompared, NoteAsked, NoteRemarks, NoteUncompared} {
 		delete(merged, key)
 		if len(others[key]) == 0 {
 			continue

@@ -2,6 +2,7 @@ package actions
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -12,8 +13,9 @@ import (
 // is rolled back and leaves nothing to restart.
 type Loss struct {
 	Run, Kind, Title string
-	Things           []string // such as "unit app"; nil for all that worked
-	Good             string   // the host's last good reading
+	Params           json.RawMessage // of the run
+	Things           []string        // such as "unit app"; nil for all that worked
+	Good             string          // the host's last good reading
 }
 
 // StandingLosses returns the losses by host.
@@ -45,7 +47,7 @@ func StandingLosses(runs []RunRecord) map[string][]Loss {
 // LossAt returns what the notes of a step say is lost.
 func (r *RunRecord) LossAt(step int) Loss {
 	notes := r.Steps[step].Notes
-	return Loss{Run: r.ID, Kind: r.Kind, Title: r.Title, Things: notes[NoteLost], Good: strings.Join(notes[NoteWorked], "")}
+	return Loss{Run: r.ID, Kind: r.Kind, Title: r.Title, Params: r.Params, Things: notes[NoteLost], Good: strings.Join(notes[NoteWorked], "")}
 }
 
 // ReadLosses returns the StandingLosses of all runs.

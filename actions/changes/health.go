@@ -2,6 +2,7 @@ package changes
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -124,7 +125,9 @@ func readLosses(ctx context.Context, env *actions.Env, host string, r change.Rec
 // has broken the host.
 func withColleaguesLoss(r change.Record, name string, losses []actions.Loss) change.Record {
 	for _, loss := range losses {
-		if loss.Kind == ApplyID && strings.HasPrefix(loss.Title, "apply "+name+" ") && loss.Run > r.Run {
+		var p params
+		isLaterApply := loss.Kind == ApplyID && loss.Run > r.Run && json.Unmarshal(loss.Params, &p) == nil
+		if isLaterApply && p.Change.Name == name {
 			r.Run, r.Lost, r.Tried = loss.Run, strings.Join(loss.Things, ", "), nil
 		}
 	}

@@ -69,6 +69,9 @@ func (x *hostStep) step() actions.Step {
 		Done:        func(context.Context) (bool, error) { return x.was.Status == actions.Succeeded, nil },
 		Effects:     x.set.declareEffects(x.store, host.Name, x.ownEffects()),
 		UndoEffects: []actions.Effect{{Verb: actions.Changes, Target: target, Detail: x}}}
+	for _, u := range x.reloadedUnits() {
+		step.UndoEffects = append(step.UndoEffects, actions.Effect{Verb: actions.Changes, Target: UnitTarget(host, u.Name), DespiteHold: true})
+	}
 	step.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: target, Identity: actions.ViaSSH(host)})
 	return step
 }

@@ -45,6 +45,7 @@ func checkRestore(ctx context.Context, _ *actions.Env, plan *actions.Plan) actio
 	for _, host := range slices.Sorted(maps.Keys(last)) {
 		x := last[host]
 		found = append(found, lastingFindings(host, lasting(x.store, host, x.run.ID, x.effects), x.store.Units[host])...)
+		found = append(found, x.describeReloads()...)
 		for _, y := range append(x.delegatesOf(x.effects), x) {
 			runs[fmt.Sprint(y.name(), " ", y.run.Become)] = y.run // root has backups of its own
 		}
@@ -139,6 +140,9 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	for _, name := range slices.Concat(files, others) {
 		progress.Log("not undone: %s", name)
 	}
+	if began && files == nil {
+		left = cmp.Or(left, x.reloadRestored(ctx, progress))
+	}
 	if err := x.checkRestored(ctx, progress, paths, files == nil); err != nil {
 		return actions.Alone(fmt.Errorf("its files are restored, but its units could not be checked: %s; retry the rollback", why(err)))
 	}
@@ -191,7 +195,7 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 	if r.Run == x.run.ID {
 		x.running = r.Running
 	}
-	unloaded := unitFiles{}
+	unloaded := unitFiles(r.Unloaded).only(r.Owed) // an earlier attempt has restored their files
 	if restored != nil {
 		made := slices.Concat(x.effects, lasting(x.store, x.name(), x.run.ID, nil))
 		unloaded = findUnlisted(made, x.store.Units[x.name()])
@@ -231,6 +235,7 @@ func (x *hostStep) restoreDelegates(ctx context.Context, progress actions.Progre
 		}
 		var o outcome
 		if err == nil && paths != nil {
+			failed = cmp.Or(failed, d.reloadRestored(ctx, progress))
 			o, err = d.inspect(ctx, nil, d.unlisted())
 		}
 		if o.stale != nil {

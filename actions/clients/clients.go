@@ -21,6 +21,7 @@ import (
 	"ringside/backends/build"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/backends/sandbox"
@@ -103,6 +104,11 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 // Reader returns what reads the fleet through these clients.
 func (s *Set) Reader() present.Reader { return s.reader }
 
+// Endpoints returns a fleet's endpoints, which remember whether they have answered well.
+func (s *Set) Endpoints(f *fleet.Fleet) []endpoint.Target {
+	return endpoint.Remembering(s.records, endpoint.Of(f))
+}
+
 // Machines says whether a fleet exists. A simulated one settles at once, and its ports are not its own.
 type Machines int
 
@@ -123,19 +129,27 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 		return s.reader.ReadAround(ctx, f, targets, known)
 	}
 
-	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH}
+	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH, Proxies: s.Traffic, Memory: &health.Memory{Dir: s.records}, Monitored: map[string]bool{}}
 	if machines == Simulated {
 		comparer.Asked = nil
 		comparer.LongestSettle = 200 * time.Millisecond
 	}
 
 	hosts := s.Survey
+	if hosts != nil {
+		for _, h := range hosts.Watched() {
+			comparer.Monitored[h.Spec().Name] = true
+		}
+	}
 	comparer.Host = func(name string) (health.Host, bool) {
 		h := hosts.Host(name)
 		return h, h != nil
 	}
 	comparer.ReadCarried = func(ctx context.Context, targets []fleet.Target) *watch.State {
 		return s.reader.ReadCarried(ctx, f, targets)
+	}
+	comparer.ReadGuests = func(ctx context.Context, targets []fleet.Target) *watch.State {
+		return s.reader.ReadGuests(ctx, f, targets)
 	}
 	env.Comparer = comparer
 	env.Arbiter = arbiter.Arbiter{Engines: s.Docker}

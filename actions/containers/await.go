@@ -2,12 +2,12 @@ package containers
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/retry"
+	"ringside/actions/health"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -23,57 +23,22 @@ func (c condition) String() string {
 	return c.Name + " is healthy"
 }
 
-// metBy returns an error if the container can no longer meet the condition.
-func (c condition) metBy(now *docker.Container) (bool, error) {
-	fail := func(what string) (bool, error) {
-		return false, advice.Errorf("%s %s; see %s", c.Name, what, advice.Command("containers logs", now.Engine+"/"+now.Name))
-	}
-
-	isJob := c.When == docker.WhenCompleted
-	switch {
-	case isJob && completed(now):
-		return true, nil
-	case isJob && now.State == docker.Restarting && strings.HasPrefix(now.Policy, "on-failure"):
-		return false, nil // its policy asks for another try
-	case now.State == docker.Exited, now.State == docker.Restarting:
-		return fail(fmt.Sprint("exited with code ", now.ExitCode))
-	case now.State != docker.Running:
-		return fail("is " + string(now.State))
-	case isJob:
-		return false, nil
-	case now.Health == docker.Unhealthy:
-		return fail("is unhealthy")
-	}
-	return now.Health != docker.Starting, nil
-}
-
 func completed(c *docker.Container) bool {
 	return c != nil && c.State == docker.Exited && c.ExitCode == 0
 }
 
 // await returns once all conditions are met, or one cannot be.
 func await(ctx context.Context, e *docker.Engine, conditions ...condition) error {
-	for len(conditions) > 0 {
-		var open []condition
-		for _, c := range conditions {
-			now, err := e.Get(ctx, c.Name)
-			if err != nil {
-				return err
-			}
-			met, err := c.metBy(now)
-			if err != nil {
-				return err
-			}
-			if !met {
-				open = append(open, c)
-			}
-		}
-
-		if conditions = open; open != nil && !retry.Rest(ctx, watchPace, nil) {
-			return ctx.Err()
-		}
+	var starts []health.Start
+	for _, c := range conditions {
+		starts = append(starts, health.Start{Container: c.Name, IsJob: c.When == docker.WhenCompleted})
 	}
-	return nil
+
+	err := health.AwaitStarts(ctx, e, starts...)
+	if failure, isJudged := errors.AsType[*health.StartError](err); isJudged && !failure.TimedOut {
+		return advice.Errorf("%w; see %s", err, advice.Command("containers logs", failure.Container.Engine+"/"+failure.Container.Name))
+	}
+	return err
 }
 
 func awaitStep(e *docker.Engine, key string, t fleet.Target, conditions ...condition) actions.Step {

@@ -12,8 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/health"
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet/advice"
 )
@@ -356,7 +356,9 @@ func (x recreating) start() actions.Step {
 			if err := x.e.Start(ctx, c.ID); err != nil {
 				return err
 			}
-			return x.neighbours.followDuring(ctx, pr, x.p, func() error { return x.verify(ctx, c) })
+			return x.neighbours.followDuring(ctx, pr, x.p, func() error {
+				return x.explainStart(ctx, health.AwaitStarts(ctx, x.e, health.Start{Container: c.ID, IsNew: true, Watch: x.Watch}))
+			})
 		}),
 		Undo: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
 			if x.p.Undo { // on request, a container that works is not given up for one that cannot start
@@ -369,23 +371,16 @@ func (x recreating) start() actions.Step {
 		Undone: is(x.fresh, func(c *docker.Container) bool { return !lives(c) })}
 }
 
-// verify returns once the new container has stayed up for long enough, and is healthy.
-func (x recreating) verify(ctx context.Context, c *docker.Container) error {
-	for until := time.Now().Add(x.Watch); ; {
-		now, err := x.e.Get(ctx, c.ID)
-		switch {
-		case err != nil:
-			return err
-		case now.State != docker.Running || now.Restarts > 0:
-			return errors.New("the new container " + x.describeCrash(ctx, now))
-		case now.Health == docker.Unhealthy:
-			return errors.New("the new container is unhealthy")
-		case fit(now) && !time.Now().Before(until):
-			return nil
-		case !retry.Rest(ctx, watchPace, nil):
-			return ctx.Err()
-		}
+// explainStart words a failed start without the new container's name, which the old one is about to get back.
+func (x recreating) explainStart(ctx context.Context, err error) error {
+	failure, isJudged := errors.AsType[*health.StartError](err)
+	switch {
+	case !isJudged:
+		return err
+	case failure.Container.State != docker.Running || failure.Container.Restarts > 0:
+		return errors.New("the new container " + x.describeCrash(ctx, failure.Container))
 	}
+	return errors.New("the new container " + failure.How)
 }
 
 // describeCrash quotes the last line of the log, which usually has the cause.

@@ -50,11 +50,7 @@ func readColleagues(ctx context.Context, env *actions.Env, p *actions.Plan, watc
 	return c
 }
 
-func leavesDown(e actions.Effect) bool { return e.Verb == actions.TakesDown && !bringsUp(e) }
-
-func bringsUp(e actions.Effect) bool {
-	return e.Verb == actions.Starts || e.Manner == actions.ByRestart || e.Manner == actions.ByReplacement
-}
+func leavesDown(e actions.Effect) bool { return e.Verb == actions.TakesDown && !e.BringsUp() }
 
 // covers reports whether a target is a thing at a place, or what that belongs to.
 func covers(target, place fleet.Target, t thing) bool {
@@ -70,8 +66,11 @@ func covers(target, place fleet.Target, t thing) bool {
 		}
 		onEngine := slices.Contains(t.Needs, kindAccess+" engine "+target.Scope)
 		return t.Kind == kindContainer && onEngine && path.Base(t.Name) == target.Name
+	case fleet.KindInstance:
+		return t.Kind == kindGuest && t.Name == target.Name
 	case fleet.KindService, fleet.KindSandbox:
-		return (t.Kind == kindContainer && t.Alias == target.Name) || (t.Kind == kindService && strings.HasPrefix(t.Name, target.Name+" "))
+		isPart := t.Kind == kindContainer || t.Kind == kindPage
+		return (isPart && t.Alias == target.Name) || (t.Kind == kindService && strings.HasPrefix(t.Name, target.Name+" "))
 	}
 	return false
 }

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -23,6 +24,7 @@ type dependents struct {
 	hostAt    map[string]string
 	clusters  []*swift.Overview
 	services  []impact.Service
+	clouds    *watch.State // nil if they were not read
 	endpoints []endpoint.Target
 	reports   []*endpoint.Report // nil for one that could not be probed
 }
@@ -44,7 +46,7 @@ func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actio
 	}
 
 	d.endpoints = slices.DeleteFunc(endpoint.Of(env.Fleet), func(e endpoint.Target) bool {
-		return !slices.ContainsFunc(watches, func(w *placeWatch) bool { return d.mayServe(w, e) })
+		return !slices.ContainsFunc(watches, func(w *placeWatch) bool { return d.mayServe(w, e) && !w.before.isDeniedBy(e) })
 	})
 	d.reports = make([]*endpoint.Report, len(d.endpoints))
 	var wg safe.Group
@@ -56,6 +58,10 @@ func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actio
 			e.Skip = func(_ netip.AddrPort, p endpoint.Protocol) bool { return p != endpoint.HTTP1 }
 			d.reports[i], _ = endpoint.Probe(ctx, e) // addEndpoints reports a missing one
 		})
+	}
+
+	if c.ReadGuests != nil && len(fleet.Clouds.Of(env.Fleet)) > 0 {
+		wg.Go("read the guests", func() { d.clouds = c.ReadGuests(ctx, targets) })
 	}
 
 	configured := len(env.Fleet.Clusters)+len(env.Fleet.Services) > 0
@@ -94,7 +100,7 @@ func (d *dependents) runsService(place fleet.Target, s fleet.Service) bool {
 // anything in its environment and site.
 func (d *dependents) mayServe(w *placeWatch, e endpoint.Target) bool {
 	if service, named := d.fleet.Service(e.Service); named || w.place.Kind == fleet.KindService {
-		return d.runsService(w.place, service)
+		return d.runsService(w.place, service) || w.startsWhole(service.Name)
 	}
 
 	where := w.place
@@ -107,6 +113,7 @@ func (d *dependents) mayServe(w *placeWatch, e endpoint.Target) bool {
 func (d *dependents) addTo(s *snapshot, w *placeWatch) {
 	if w.place.Kind == fleet.KindHost {
 		d.addSwift(s, w.place.Name)
+		d.addGuests(s, &w.before, w.place.Name)
 	}
 	d.addServices(s, w.place)
 	d.addEndpoints(s, w)
@@ -170,9 +177,16 @@ func (d *dependents) addServices(s *snapshot, place fleet.Target) {
 
 // addEndpoints judges each as a whole, and at the place's own addresses.
 func (d *dependents) addEndpoints(s *snapshot, w *placeWatch) {
+	for _, t := range w.before.Things {
+		if t.Kind == kindEndpoint && t.State == unread {
+			s.add(t)
+			s.markRead(kindEndpoint)
+		}
+	}
+
 	for i, e := range d.endpoints {
 		report := d.reports[i]
-		if !d.mayServe(w, e) {
+		if !d.mayServe(w, e) || w.before.isDeniedBy(e) {
 			continue
 		}
 		if report == nil {
@@ -189,6 +203,7 @@ func (d *dependents) addEndpoints(s *snapshot, w *placeWatch) {
 			}
 			if whole.State != works || t.Full {
 				whole.State, whole.Full, whole.Says = t.State, t.Full, t.Says
+				whole.Answer = t.Answer
 			}
 		}
 		s.add(whole)
@@ -197,14 +212,29 @@ func (d *dependents) addEndpoints(s *snapshot, w *placeWatch) {
 }
 
 func legThing(leg endpoint.Leg) thing {
-	t := thing{Kind: kindEndpoint, Says: fmt.Sprint("answers ", leg.Status)}
+	t := thing{Kind: kindEndpoint, Says: fmt.Sprint("answers ", leg.Status), Answer: answers.Answer{Status: leg.Status}}
 	switch {
 	case leg.Status == 0:
 		t.State, t.Says = missing, "does not answer: "+leg.Why
 	case leg.Status >= 500:
 		t.State = missing
+	case leg.EndsBadly:
+		t.State, t.Says = missing, leg.Why
 	default:
 		t.Full = leg.Status < 400
 	}
 	return t
+}
+
+// setAsideDenials keeps the endpoints that deny requests from being asked again.
+func (s *snapshot) setAsideDenials() {
+	for _, t := range s.sorted(func(t thing) bool { return t.Kind == kindEndpoint && t.Answer.IsDenial() }) {
+		t.State = unread
+		s.add(t)
+		s.Unknown = append(s.Unknown, t.key()+": it only "+t.Says)
+	}
+}
+
+func (s *snapshot) isDeniedBy(e endpoint.Target) bool {
+	return s.Things[kindEndpoint+" "+e.Name].State == unread
 }

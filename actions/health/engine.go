@@ -113,6 +113,7 @@ const (
 func containerThing(c *docker.Container) thing {
 	t := thing{
 		Kind: kindContainer, Name: c.Name, Engine: c.Engine, ID: c.ID, Stays: stayingOf(c), Restarts: c.Restarts,
+		Failures: c.Failures(), Recycles: c.Restarts > 0 && c.Failures() == 0,
 		Life:  strconv.FormatInt(c.Started.UnixMilli(), 36),
 		Alias: sanitize.Line(cmp.Or(c.Labels[fleet.LabelService], c.Labels[docker.LabelSandbox])),
 		Needs: []string{kindUnit + " docker", kindAccess + " engine " + c.Engine},
@@ -147,7 +148,7 @@ func stayingOf(c *docker.Container) staying {
 	switch {
 	case c.Labels["com.docker.compose.oneoff"] == "True", c.Fleeting && len(c.Ports) == 0:
 		return briefly
-	case keepsRestarting(c.Restarts, age):
+	case c.IsInCrashLoop(time.Now()):
 		return unsteady
 	case c.Policy == "always", c.Policy == "unless-stopped":
 		return always

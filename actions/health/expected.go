@@ -66,8 +66,8 @@ func (w *placeWatch) isStarted(t thing) bool {
 	}
 
 	for _, e := range slices.Backward(w.effects) { // a playbook may restart a unit, and then stop it
-		if covers(e.Target, w.place, t) && (bringsUp(e) || (t.Kind == kindUnit && leavesDown(e))) {
-			return bringsUp(e)
+		if covers(e.Target, w.place, t) && (e.BringsUp() || (t.Kind == kindUnit && leavesDown(e))) {
+			return e.BringsUp()
 		}
 	}
 	return false
@@ -92,6 +92,8 @@ func (w *placeWatch) pardon(was thing, is *thing, r ruling) ruling {
 		is.Says += ", as intended"
 	case w.isAccepted(*is):
 		is.Says += ", which was accepted"
+	case w.back && !was.Owed && w.isUndone(*is):
+		is.Says += " after the rollback"
 	case was.Left && !w.isStarted(was):
 		is.Says += " since an earlier run"
 		w.unmended = true
@@ -105,6 +107,13 @@ func (w *placeWatch) pardon(was thing, is *thing, r ruling) ruling {
 		return r
 	}
 	return remarked
+}
+
+// isUndone reports whether a rollback may be meant to end a thing. It takes away what its run has added.
+func (w *placeWatch) isUndone(is thing) bool {
+	onlyStops := slices.ContainsFunc(w.effects, leavesDown) && !slices.ContainsFunc(w.effects, actions.Effect.BringsUp)
+	mayBeOld := w.before.Blind && is.Kind != kindAccess
+	return onlyStops || ((is.mayBeIntended() || mayBeOld) && !w.isStarted(is))
 }
 
 // isIntended reports whether the step has declared that a thing goes, or removes its package.

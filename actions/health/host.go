@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions/impact"
+	"ringside/backends/base/exits"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -132,6 +133,7 @@ func serviceThing(s survey.Service, uptime time.Duration) thing {
 	t := thing{
 		Kind: kindUnit, Name: cmp.Or(s.Listed, s.Name), Alias: s.Name, Journal: s.Name + ".service", Restarts: s.Restarts,
 		Vital: s.Listed != "", AtBoot: s.AtBoot,
+		Failures: s.Failures, Recycles: s.Restarts > 0 && s.Failures == 0 && !s.Failed(),
 		Life: strconv.FormatInt(s.Changed.Microseconds(), 36), Age: uptime - s.Changed, Full: s.Runs(), Says: "has no process left",
 	}
 
@@ -150,7 +152,7 @@ func serviceThing(s survey.Service, uptime time.Duration) thing {
 	switch {
 	case s.Nature == survey.Job:
 		t.Stays = briefly
-	case keepsRestarting(s.Restarts, s.Age):
+	case exits.IsLoop(s.Failures, s.Age):
 		t.Stays = unsteady
 	case s.Nature == survey.OnDemand && s.Listed == "", s.Sub == "exited":
 		t.Stays = onDemand

@@ -17,7 +17,6 @@ const (
 	sitePatience    = 30 * time.Second // at least, since an application may have to warm up
 	pidFilePatience = 4 * time.Second  // a daemon may write its pid file after its script has ended
 	startPatience   = 2 * time.Minute  // for what says that it is starting, unless the plan has a limit
-	crashLoop       = 3                // automatic restarts
 )
 
 // placeWatch follows one place after a wave, reading by reading.
@@ -34,12 +33,19 @@ type placeWatch struct {
 	again    bool              // the place has passed, and this is a later look
 	midway   bool              // its ports and sites are not asked
 	isCanary bool
+	back     bool    // the run has been rolled back
+	visits   *visits // to the place, in this run
 
-	began    time.Time
-	lastBusy time.Time // when something was last seen starting
-	lives    map[string]*life
-	cameUp   []thing // the daemons that the wave has started, once they were seen to work
-	asking   asking
+	clients []*placeWatch // they are judged once the place itself has passed
+	server  *placeWatch   // set for a client
+
+	began     time.Time
+	lastBusy  time.Time // when something was last seen starting
+	lives     map[string]*life
+	cameUp    []thing // the daemons that the wave has started, once they were seen to work
+	asking    asking
+	services  servicePages
+	inquiries map[string]*inquiry // by key
 
 	// The result of the latest reading.
 	now        snapshot
@@ -52,14 +58,6 @@ type placeWatch struct {
 	doubts     []string
 	remarks    []string
 	uncompared []string
-}
-
-// life is a start or reload that the watch has seen.
-type life struct {
-	id       string
-	since    time.Time
-	restarts int // the thing's count when it was first seen
-	changes  int // of its id, which is all that a daemon with a pid file shows
 }
 
 // ruling is what one reading says about one thing.
@@ -112,20 +110,22 @@ func (w *placeWatch) judgeThing(was thing, down map[string]ruling) {
 		is = was.absent()
 	}
 	r := w.rule(was, &is)
-	if r == lost || (r == settling && is.State != works) {
+	if r == lost || (r == settling && is.State != works && is.State != pending) {
 		r = w.pardon(was, &is, r)
 	}
 	if r >= excused || is.State != works {
 		down[was.key()] = r
 	}
 
-	switch says := is.key() + " " + is.Says; r {
+	switch says := w.nameOf(is) + " " + is.Says; r {
 	case settling:
 		if is.State == works {
-			says = is.key() + " must keep working"
+			says = w.nameOf(is) + " must keep working"
 		}
 		w.waitsFor = cmp.Or(w.waitsFor, says)
-		w.owed = append(w.owed, was)
+		if is.State != pending {
+			w.owed = append(w.owed, was)
+		}
 	case remarked:
 		w.remarks = append(w.remarks, says)
 	case doubted:
@@ -149,6 +149,23 @@ func (w *placeWatch) isTooEarly() bool {
 	}
 }
 
+// hasSettled reports whether the waits that the place has in any case are over.
+func (w *placeWatch) hasSettled(now time.Time) bool {
+	if w.again || w.glancing {
+		return true
+	}
+
+	for _, l := range w.lives {
+		if l.changes == 0 && now.Sub(l.since) < w.Settle {
+			return false
+		}
+	}
+	if w.expects.Stirs {
+		return now.Sub(w.began) >= w.Settle
+	}
+	return now.Sub(w.began) >= min(quietTime, w.Settle)
+}
+
 // rule compares a thing with itself. It may put what it finds into is.
 func (w *placeWatch) rule(was thing, is *thing) ruling {
 	if was.Full && !is.Full && is.State == works {
@@ -160,20 +177,25 @@ func (w *placeWatch) rule(was thing, is *thing) ruling {
 	}
 
 	_, wasKnown := w.before.Things[was.key()]
+	isBetweenLives := is.Kind == kindUnit && is.State == missing && was.Recycles && is.Recycles
 	rebooted := w.now.Boot != w.before.Boot
 	switch {
 	case is.State == unread:
-		w.uncompared = append(w.uncompared, is.key()+", which "+is.Says)
+		w.uncompared = append(w.uncompared, w.nameOf(*is)+", which "+is.Says)
 		return excused
-	case is.State == works && w.asking.owed[is.key()] > 0 && !w.glancing:
+	case is.State == pending:
+		return settling
+	case is.State == works && w.asking.owes(*is) && !w.glancing:
 		return settling
 	case was.Stays == unsteady && !w.isStarted(was) && is.State != failed && is.State != stopped:
-		w.uncompared = append(w.uncompared, was.key()+", which kept restarting before")
+		w.uncompared = append(w.uncompared, w.nameOf(was)+", which kept restarting before the run")
 		return excused
 	case is.State == works:
 		return w.ruleOnLife(was, is)
-	case is.State == stopped && was.Stays == onDemand:
+	case is.State == stopped && was.Stays == onDemand, isBetweenLives:
 		return excused
+	case is.Kind == kindGuest && isOwnersDoing(*is, rebooted):
+		return remarked
 	case is.State == starting:
 		return w.ruleOnStart(*is)
 	case w.before.Blind && !wasKnown && !was.Vital && !w.isStarted(was):
@@ -240,49 +262,6 @@ func (w *placeWatch) endedWithEngine(is thing) bool {
 	return is.Kind == kindContainer && is.ID != "" && was.Life != now.Life
 }
 
-// ruleOnLife has whatever was started or reloaded stay up for the time to settle.
-func (w *placeWatch) ruleOnLife(was thing, is *thing) ruling {
-	if is.Life == was.Life && w.now.Boot == w.before.Boot || is.Life == "" {
-		return fine
-	}
-
-	l := w.lives[is.key()]
-	if l == nil {
-		l = &life{id: is.Life, since: w.now.At, restarts: is.Restarts}
-		if plausible := is.Age > 0 && is.Age < w.now.At.Sub(w.before.At); plausible { // a host's two clocks can disagree
-			l.since = l.since.Add(-is.Age)
-		}
-		w.lives[is.key()] = l
-	} else if l.id != is.Life {
-		l.id, l.since = is.Life, w.now.At
-		l.changes++
-	}
-
-	is.Says = "does not stay up"
-	switch {
-	case w.now.At.Sub(l.since) >= w.Settle, w.glancing && is.Restarts == 0:
-		return fine
-	case w.keepsCrashing(is):
-		return lost
-	case l.changes == 0 && !w.glancing: // it may have come up just in time
-		return settling
-	}
-	return w.wait(thing{})
-}
-
-func (w *placeWatch) keepsCrashing(is *thing) bool {
-	if w.lives[is.key()] == nil && is.Restarts > 0 {
-		w.lives[is.key()] = &life{restarts: is.Restarts}
-	}
-
-	l := w.lives[is.key()]
-	if l == nil || max(is.Restarts-l.restarts, l.changes-1) < crashLoop {
-		return false
-	}
-	is.Says = "keeps restarting"
-	return true
-}
-
 // ruleOnStart waits for what says that it is starting. A health check may be set to begin much later.
 func (w *placeWatch) ruleOnStart(is thing) ruling {
 	switch overdue := w.glancing || w.now.At.Sub(w.began) >= cmp.Or(w.Patience, startPatience); {
@@ -298,9 +277,20 @@ func (w *placeWatch) ruleOnStart(is thing) ruling {
 	return lost
 }
 
-// wait gives a thing time to come back. What a boot should start has the plan's whole patience. For
-// anything else, the time counts from when the place last had something starting.
+// wait gives a thing time to come back.
 func (w *placeWatch) wait(was thing) ruling {
+	if w.boots() && was.Kind == kindAccess {
+		w.lastBusy = w.now.At
+	}
+	if w.glancing || !w.now.At.Before(w.deadlineOf(was)) {
+		return lost
+	}
+	return settling
+}
+
+// deadlineOf gives what a boot should start the plan's whole patience. For anything else, the time
+// counts from when the place last had something starting.
+func (w *placeWatch) deadlineOf(was thing) time.Time {
 	from := w.began
 	if w.lastBusy.After(from) {
 		from = w.lastBusy
@@ -310,15 +300,8 @@ func (w *placeWatch) wait(was thing) ruling {
 	switch {
 	case w.boots() && (was.Vital || was.AtBoot || was.Kind == kindAccess):
 		deadline = w.began.Add(w.Patience)
-		if was.Kind == kindAccess {
-			w.lastBusy = w.now.At
-		}
 	case was.Kind == kindSite && deadline.Sub(from) < sitePatience:
 		deadline = from.Add(sitePatience)
 	}
-
-	if w.glancing || !w.now.At.Before(deadline) {
-		return lost
-	}
-	return settling
+	return deadline
 }

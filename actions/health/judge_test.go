@@ -49,6 +49,12 @@ func (h *host) restartAppAt(second int) {
 	h.app().Changed = time.Hour + time.Duration(second)*time.Second
 }
 
+func (h *host) crashAppEvery(seconds int) {
+	h.restartAppAt(h.second / seconds * seconds)
+	h.app().Restarts = h.second/seconds + 1
+	h.app().Failures = h.app().Restarts
+}
+
 func (h *host) snapshot(began time.Time) snapshot {
 	s := snapshot{At: began.Add(time.Duration(h.second) * time.Second), Things: map[string]thing{}}
 	s.addAnswer(kindAccess, "SSH", true, "")
@@ -112,13 +118,24 @@ func TestWhatCountsAsLost(t *testing.T) {
 			h.restartAppAt(h.second)
 			h.app().Restarts = h.second
 		}},
-		"no process":       {want: "LOST unit app has no process left", change: func(h *host) { h.app().Sub = "exited" }},
-		"no port":          {want: "LOST port 80 is no longer bound by app", change: func(h *host) { h.Ports.Items = nil }},
-		"a local port":     {want: "LOST port 80 is now bound only to localhost", change: func(h *host) { h.Ports.Items[0].Local = true }},
-		"no mount":         {want: "LOST mount /srv is no longer mounted", change: func(h *host) { h.Mounts = h.Mounts[:1] }},
-		"read-only":        {want: "LOST mount /srv has become read-only", change: func(h *host) { h.Mounts[1].ReadOnly = true }},
-		"no container":     {want: "LOST container cache is gone", change: func(h *host) { h.Containers.Items = h.Containers.Items[1:] }},
-		"unreadable ports": {want: "ports, since ss is missing or failed", change: func(h *host) { h.Ports.Known = false }},
+		"a slow crash loop": {watch: placeWatch{again: true, before: snapshot{Since: time.Now().Add(-20 * time.Second)}}, want: "LOST unit app keeps restarting",
+			change: func(h *host) { h.crashAppEvery(20) }},
+		"one late crash": {watch: placeWatch{again: true}, want: "unit app crashed, and runs again", change: func(h *host) { h.crashAppEvery(1000) }},
+		"a client exits until its server is back": {watch: placeWatch{again: true, server: &placeWatch{}}, want: "unit app on its client web1 crashed, and runs again",
+			change: func(h *host) {
+				h.restartAppAt(min(h.second, 6))
+				h.app().Restarts = min(h.second, 6) + 1
+				h.app().Failures = h.app().Restarts
+			}},
+		"a rollback ends it":   {watch: placeWatch{back: true}, want: "unit app is stopped after the rollback", change: (*host).stopApp},
+		"a rollback breaks it": {watch: placeWatch{back: true}, want: "LOST unit app has failed (exit-code)", change: (*host).failApp},
+		"no process":           {want: "LOST unit app has no process left", change: func(h *host) { h.app().Sub = "exited" }},
+		"no port":              {want: "LOST port 80 is no longer bound by app", change: func(h *host) { h.Ports.Items = nil }},
+		"a local port":         {want: "LOST port 80 is now bound only to localhost", change: func(h *host) { h.Ports.Items[0].Local = true }},
+		"no mount":             {want: "LOST mount /srv is no longer mounted", change: func(h *host) { h.Mounts = h.Mounts[:1] }},
+		"read-only":            {want: "LOST mount /srv has become read-only", change: func(h *host) { h.Mounts[1].ReadOnly = true }},
+		"no container":         {want: "LOST container cache is gone", change: func(h *host) { h.Containers.Items = h.Containers.Items[1:] }},
+		"unreadable ports":     {want: "ports, since ss is missing or failed", change: func(h *host) { h.Ports.Known = false }},
 
 		"a container finishes": {want: "container by-hand has exited with code 0", change: func(h *host) { h.Containers.Items[2].State = "exited" }},
 		"Docker's restart ends it": {want: "LOST container by-hand has exited with code 0", change: func(h *host) {

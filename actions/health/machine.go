@@ -30,9 +30,11 @@ type machine struct {
 	address string // where users reach it from here; "" if they cannot
 	inside  func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 
-	ports   map[int]string // those for other machines, each with the key of what has bound it
-	sites   []answers.Site
-	unknown []string
+	ports     map[int]string // those for other machines, each with the key of what has bound it
+	sites     []answers.Site
+	upstreams []string
+	logs      []string
+	unknown   []string
 }
 
 // findMachine returns nil if the place has nothing that could be asked.
@@ -162,11 +164,13 @@ func (m *machine) addServer(ctx context.Context, server answers.Server, s *snaps
 	}
 
 	server.Labels = s.runningLabels()
-	sites, err := server.Sites(ctx)
+	setup, err := server.ReadSetup(ctx)
 	if err != nil {
 		m.unknown = append(m.unknown, "the sites of "+cmp.Or(server.Container, server.Program)+": "+fleet.Reason(err))
 	}
-	m.sites = append(m.sites, sites...)
+	m.sites = append(m.sites, setup.Sites...)
+	m.upstreams = append(m.upstreams, setup.Upstreams...)
+	m.logs = append(m.logs, setup.Logs...)
 }
 
 func (s *snapshot) runningLabels() (labels []map[string]string) {
@@ -186,9 +190,10 @@ func (s *snapshot) runningLabels() (labels []map[string]string) {
 }
 
 // visitor returns one for a round of requests, in which a dead port is dialled only once.
-func (m *machine) visitor(isInside func(answers.Site) bool) answers.Visitor {
+func (m *machine) visitor(v *visits, isInside func(answers.Site) bool) answers.Visitor {
 	dead := map[int]error{}
 	return answers.Visitor{Address: cmp.Or(m.address, "localhost"), Sites: m.sites, Dial: func(ctx context.Context, site answers.Site) (conn net.Conn, _ error) {
+		v.requests.Add(1)
 		switch bind, _ := netip.ParseAddr(cmp.Or(site.Bind, "0.0.0.0")); {
 		case dead[site.Port] != nil:
 		case m.address == "" || isInside(site):

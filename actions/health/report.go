@@ -1,8 +1,9 @@
 package health
 
 import (
+	"cmp"
 	"context"
-	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -42,6 +43,10 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 			lines = append(lines, "  | "+sanitize.Line(strings.ToValidUTF8(line[:min(len(line), 300)], "")))
 		}
 	}
+
+	for _, client := range w.clients {
+		lines = append(lines, c.report(ctx, client)...)
+	}
 	return lines
 }
 
@@ -64,10 +69,9 @@ func (c Comparer) lastLines(ctx context.Context, place fleet.Target, t thing) (l
 }
 
 func (w *placeWatch) result() actions.Comparison {
-	c := actions.Comparison{Remarks: w.remarks, Doubts: w.doubts, Asked: w.describeAsked(), Good: w.lastGood().encode(),
-		Uncompared: slices.Concat(w.uncompared, w.before.Unknown, w.now.Unknown)}
-	slices.Sort(c.Uncompared)
-	c.Uncompared = slices.Compact(c.Uncompared)
+	asked, unreached := w.describeAsked()
+	c := actions.Comparison{Remarks: w.remarks, Doubts: w.doubts, Asked: asked, Good: w.lastGood().encode(),
+		Uncompared: slices.Concat(w.uncompared, unreached, w.describeBrokenPages(), w.before.Unknown, w.now.Unknown)}
 
 	if w.lost == nil && !w.unmended {
 		c.Mended = w.before.Mends
@@ -77,42 +81,75 @@ func (w *placeWatch) result() actions.Comparison {
 	}
 	for _, kind := range w.before.Read {
 		switch topic := strings.Replace(kind+"s", "Swifts", "Swift", 1); {
-		case kind == kindAccess, kind == kindAddress, kind == kindConnection, kind == kindSite:
+		case slices.Contains([]string{kindAccess, kindAddress, kindConnection, kindSite, kindPage, kindTraffic, kindWork}, kind):
 		case w.now.hasRead(kind):
 			c.Compared = append(c.Compared, topic)
 		case w.now.Unknown == nil:
 			c.Uncompared = append(c.Uncompared, topic+", which could not be read afterwards")
 		}
 	}
+	if !w.again && w.now.sorted(func(t thing) bool { return t.Kind == kindTraffic && t.State == works }) != nil {
+		c.Compared = append(c.Compared, "visitors' requests")
+	}
+
+	for _, client := range w.clients {
+		client.addClientResult(&c)
+	}
+	slices.Sort(c.Uncompared)
+	c.Uncompared = slices.Compact(c.Uncompared)
 	return c
 }
 
-// describeAsked names the sites and ports that were asked.
-func (w *placeWatch) describeAsked() (names []string) {
-	for _, kind := range []string{kindSite, kindConnection} {
-		for _, t := range w.asking.things {
-			if t.Kind == kind && t.State != unread {
+// describeAsked names the sites and ports that were asked, and the sites that gave no page.
+func (w *placeWatch) describeAsked() (names, unreached []string) {
+	for _, kind := range []string{kindPage, kindSite, kindConnection} {
+		for _, t := range w.now.sorted(func(t thing) bool { return t.Kind == kind && t.State != unread }) {
+			switch {
+			case kind == kindConnection, t.State != works, t.Answer.IsPage():
 				names = append(names, strings.Replace(t.Name, "on port", "the site on port", 1))
+			case t.Answer.Status < http.StatusBadRequest:
+				unreached = append(unreached, w.nameOf(t)+", which only redirects")
+			default:
+				unreached = append(unreached, w.nameOf(t)+", which only "+t.Answer.String())
 			}
 		}
 	}
-	return names
+	return names, unreached
 }
 
 // lastGood returns what the next look, or the next attempt, compares with.
 func (w *placeWatch) lastGood() *snapshot {
+	for _, client := range w.clients {
+		good := client.lastGood()
+		good.reduceToClient()
+		w.before.Clients[client.place.Name] = good
+	}
+
 	if w.lost != nil || w.silent {
 		for _, t := range w.owed {
 			t.Owed = true
+			if q := w.inquiries[t.key()]; q != nil {
+				t.Evidence = q.is.Evidence
+			}
 			w.before.add(t)
 		}
 		return &w.before
 	}
 
 	good := w.now
-	good.Things = maps.Clone(good.Things)
+	good.Things = map[string]thing{}
 	good.Unknown = nil
-	maps.DeleteFunc(good.Things, func(_ string, t thing) bool { return t.isAsked() && t.State != works })
+	good.Since = cmp.Or(w.before.Since, w.before.At)
+	good.Clients = w.before.Clients
+	for _, t := range w.now.Things {
+		t.Owed = false
+		if t.isEvidence() && t.State == unread { // the next look may have enough
+			t.State = works
+		}
+		if isRead := !t.isAsked() && !t.isEvidence(); isRead || t.State == works {
+			good.add(w.keepHistory(t))
+		}
+	}
 	if w.midway {
 		good.takeAnswers(w.before)
 	}
@@ -120,7 +157,7 @@ func (w *placeWatch) lastGood() *snapshot {
 }
 
 func (w *placeWatch) findingOf(t thing) actions.Finding {
-	f := actions.NewFinding("compare/lost", actions.Warn, w.place.Name, sanitize.Line(t.key()+" "+t.Says)).Affecting(t.key())
+	f := actions.NewFinding("compare/lost", actions.Warn, cmp.Or(w.server, w).place.Name, sanitize.Line(w.nameOf(t)+" "+t.Says)).Affecting(w.nameOf(t))
 	if w.isCanary && t.mayBeIntended() {
 		f.About = allPlaces
 	}

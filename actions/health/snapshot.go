@@ -2,6 +2,7 @@ package health
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
@@ -21,6 +22,9 @@ type snapshot struct {
 	Blind bool     `json:"blind,omitempty"` // the host did not answer, so Things are at most its last known ones
 	Mends []string `json:"mends,omitempty"` // the runs whose losses it has inherited
 
+	Since   time.Time            `json:"since,omitzero"`    // when the place was first noted, if that was before At
+	Clients map[string]*snapshot `json:"clients,omitempty"` // by host: those that connect or proxy to it
+
 	// What the reading found, for asking the place.
 	facts      *survey.Facts
 	containers []*docker.Container
@@ -36,12 +40,16 @@ const (
 	kindPort       = "port"
 	kindConnection = "connection to" // a port, from outside
 	kindSite       = "site"
+	kindTraffic    = "traffic in" // an access log
+	kindWork       = "work of"    // a unit that holds connections
+	kindGuest      = "guest"
 	kindSwift      = "Swift"
 	kindService    = "service"
+	kindPage       = "page" // of a service, through its proxy
 	kindEndpoint   = "endpoint"
 )
 
-var kinds = []string{kindAccess, kindMount, kindAddress, kindUnit, kindContainer, kindPort, kindConnection, kindSite, kindSwift, kindService, kindEndpoint}
+var kinds = []string{kindAccess, kindMount, kindAddress, kindUnit, kindContainer, kindPort, kindConnection, kindSite, kindTraffic, kindWork, kindGuest, kindSwift, kindService, kindPage, kindEndpoint}
 
 // thing is something that works or does not.
 type thing struct {
@@ -55,6 +63,8 @@ type thing struct {
 	Full     bool   `json:"full,omitempty"`
 	Life     string `json:"life,omitempty"` // changes when it restarts or reloads
 	Restarts int    `json:"restarts,omitempty"`
+	Recycles bool   `json:"recycles,omitempty"` // it ends cleanly now and then, and is started again
+	Relapsed bool   `json:"relapsed,omitempty"` // it has crashed since its place passed
 
 	Needs   []string `json:"needs,omitempty"`   // keys of the things whose absence explains its own
 	Alias   string   `json:"alias,omitempty"`   // a unit's other name; a container's service or sandbox
@@ -69,17 +79,24 @@ type thing struct {
 	Site   answers.Site   `json:"site,omitzero"`
 	Answer answers.Answer `json:"answer,omitzero"`
 	Inside bool           `json:"inside,omitempty"` // it is asked through SSH or its engine
+	Turns  int            `json:"turns,omitempty"`  // how many requests in a row reach all servers behind it
+
+	Evidence evidence `json:"evidence,omitzero"` // of traffic and work
 
 	Says       string        `json:"-"` // how it is, unless it works fully: "has failed"
 	Age        time.Duration `json:"-"` // of its life, by the host's clock
+	Failures   int           `json:"-"` // see exits.CountFailures
 	Engine, ID string        `json:"-"` // of a container
 	Altered    bool          `json:"-"` // it is different in a way that somebody may intend, and has not crashed
+	Rented     bool          `json:"-"` // a guest of OpenStack
 	GaveUp     bool          `json:"-"` // a container outside any project has ended by itself, as a failing job does
 }
 
 func (t thing) key() string { return t.Kind + " " + t.Name }
 
 func (t thing) isAsked() bool { return t.Kind == kindConnection || t.Kind == kindSite }
+
+func (t thing) isEvidence() bool { return t.Kind == kindTraffic || t.Kind == kindWork }
 
 type condition string
 
@@ -89,6 +106,7 @@ const (
 	stopped  condition = "stopped" // cleanly
 	failed   condition = "failed"
 	unread   condition = "unread"
+	pending  condition = "pending" // the evidence is not in yet
 	missing  condition = "missing" // with no sign of why, so it may be only a moment away
 )
 
@@ -101,7 +119,7 @@ const (
 	perhaps   staying = "perhaps"    // it may be a job: its end is a remark, and only a kill is a loss
 	onDemand  staying = "on demand"  // it may stop, but not fail
 	briefly   staying = "briefly"    // a job
-	unsteady  staying = "unsteady"   // it kept restarting before
+	unsteady  staying = "unsteady"   // it was in a crash loop before the run
 )
 
 func newSnapshot() snapshot { return snapshot{At: time.Now(), Things: map[string]thing{}} }
@@ -150,7 +168,7 @@ func (t thing) absent() thing {
 	switch t.Kind {
 	case kindUnit:
 		t.State, t.Says = stopped, "is stopped"
-	case kindContainer:
+	case kindContainer, kindGuest:
 		t.State, t.Says = stopped, "is gone"
 	case kindMount:
 		t.State, t.Says = failed, "is no longer mounted"
@@ -165,8 +183,15 @@ func (t thing) absent() thing {
 	return t
 }
 
-// keepsRestarting reports whether something is so often away that its absence says nothing.
-func keepsRestarting(restarts int, age time.Duration) bool { return restarts > 1 && age < time.Minute }
+// sorted returns the things that match, by key.
+func (s *snapshot) sorted(matches func(thing) bool) (things []thing) {
+	for _, key := range slices.Sorted(maps.Keys(s.Things)) {
+		if matches(s.Things[key]) {
+			things = append(things, s.Things[key])
+		}
+	}
+	return things
+}
 
 func (s *snapshot) setVital(key string, vital bool) {
 	t := s.Things[key]

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/exits"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -132,10 +133,8 @@ func engine(out []Problem, e fleet.Engine, entry watch.Entry, facts *docker.Fact
 
 // Thresholds for reporting a container's restarts and exits.
 const (
-	loopRestarts = 3                // this many restarts count as a crash loop
-	loopUp       = time.Minute      // a shorter uptime still counts as part of the loop
-	loopWindow   = 10 * time.Minute // a shorter uptime still triggers a warning
-	endedWindow  = 24 * time.Hour   // how long an unexpected exit is reported
+	loopWindow  = 10 * time.Minute // a shorter uptime still triggers a warning
+	endedWindow = 24 * time.Hour   // how long an unexpected exit is reported
 )
 
 // rule detects one kind of container problem. Rules are ordered by importance, and only the
@@ -155,9 +154,7 @@ var rules = []rule{
 		func(*docker.Container) string { return "dead: the engine could not remove it" },
 		"state dead", "remove it; if that fails, check the engine's log", finished},
 	{"loop", Critical,
-		func(c *docker.Container, now time.Time) bool {
-			return c.Restarts >= loopRestarts && (c.State == docker.Restarting || upFor(c, now, loopUp))
-		},
+		(*docker.Container).IsInCrashLoop,
 		func(c *docker.Container) string {
 			if c.State == docker.Running {
 				return fmt.Sprintf("crash loop: %d restarts, up now", c.Restarts)
@@ -181,12 +178,12 @@ var rules = []rule{
 		func(c *docker.Container) string { return "OOM-killed" + limit(c) },
 		"it ran out of memory", "raise its memory limit, then start it", finished},
 	{"restarting", Warning,
-		func(c *docker.Container, _ time.Time) bool { return c.State == docker.Restarting },
+		func(c *docker.Container, _ time.Time) bool { return c.State == docker.Restarting && !c.Recycles() },
 		func(c *docker.Container) string { return "restarting after exit " + exit(c) },
 		"state restarting", "check its log to see why it exited", finished},
 	{"restarts", Warning,
 		func(c *docker.Container, now time.Time) bool {
-			return c.Restarts >= loopRestarts && upFor(c, now, loopWindow)
+			return c.Failures() >= exits.InLoop && upFor(c, now, loopWindow)
 		},
 		func(c *docker.Container) string {
 			return fmt.Sprintf("restarted %d times", c.Restarts)

@@ -148,6 +148,9 @@ func guestsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Time
 		}
 		names := nameGuests(guests)
 		text := fmt.Sprintf("runs %s of %s: %s", human.Count(len(names), "instance"), strings.Join(owners, " and "), some(names))
+		if manual := slices.DeleteFunc(slices.Clone(guests), func(g Guest) bool { return !g.StaysOff }); len(manual) > 0 {
+			text += "; autostart is off for " + some(nameGuests(manual))
+		}
 		out = append(out, loss("instances/running", "warn", guests[0].On, text).affecting(names))
 	}
 	return append(out, UnseenGuests(f, s, slices.Sorted(maps.Keys(hosts))...)...)

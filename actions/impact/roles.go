@@ -36,14 +36,6 @@ func (r Role) RanAgain(others []Role) bool {
 	return slices.ContainsFunc(others, func(o Role) bool { return o.Called() == r.Called() && o.Started.After(r.Started) })
 }
 
-// ShortestLife is how long a worker must have run for a clean exit to be no crash.
-const ShortestLife = time.Second
-
-// Recycles reports whether it has ended cleanly after some work, and is about to be restarted.
-func (r Role) Recycles() bool {
-	return r.State == docker.Restarting && r.ExitCode == 0 && r.Finished.Sub(r.Started) >= ShortestLife
-}
-
 // Trouble says why a worker or singleton is not doing its work, or returns "".
 func (r Role) Trouble() string {
 	switch {

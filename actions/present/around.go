@@ -101,6 +101,13 @@ func (r Reader) ReadCarried(ctx context.Context, f *fleet.Fleet, targets []fleet
 	return store.State()
 }
 
+// ReadGuests reads the clouds that may have guests on the hosts among the targets.
+func (r Reader) ReadGuests(ctx context.Context, f *fleet.Fleet, targets []fleet.Target) *watch.State {
+	store := watch.NewStore()
+	r.readClouds(ctx, f, targets, nil, store)
+	return store.State()
+}
+
 // readServicesAround reads the targets' engines and services. Hosts carry all the services of their
 // engines; a container says whether it belongs to one.
 func (r Reader) readServicesAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, known *watch.State, store *watch.Store) {

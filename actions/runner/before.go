@@ -17,6 +17,7 @@ import (
 // say. An earlier execution's note stays if it has acted there, since the present would already include
 // its damage.
 func (x *run) noteBefore(steps []int) {
+	x.noteBeforeRollback(steps)
 	if !x.compares() || x.isPaused() || x.stopped() {
 		return
 	}

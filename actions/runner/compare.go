@@ -13,7 +13,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// compares reports whether this execution is compared. The way back never waits for that.
+// compares reports whether this execution is compared as it goes. For a rollback, see judgeRollback.
 func (x *run) compares() bool {
 	return x.plan.Compare != nil && x.r.env.Comparer != nil && !x.undo && !x.plan.Urgent
 }

@@ -151,3 +151,18 @@ func TestLookingAgainIsLinear(t *testing.T) {
 		t.Error("ten times the hosts cost over twelve times the reads")
 	}
 }
+
+func TestARollbackFailsWhileItsLossStands(t *testing.T) {
+	c, d := newBreaking(t)
+	id := c.run(t, c.plan()).ID
+	c.at = func(string, int) {}
+
+	for _, want := range []actions.Status{actions.Failed, actions.RolledBack} {
+		rec := c.continueRun(t, id, true)
+		losses := actions.StandingLosses([]actions.RunRecord{rec})
+		if rec.Status != want || (len(losses) > 0) != (want == actions.Failed) {
+			t.Errorf("the rollback is %s with the losses %v, want %s", rec.Status, losses, want)
+		}
+		d.broken.Clear()
+	}
+}

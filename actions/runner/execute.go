@@ -130,6 +130,7 @@ func (x *run) execute() {
 		x.compareWave(todo)
 	}
 	x.lookAgainAtAll()
+	x.judgeRollback(todo)
 
 	if x.stopped() {
 		x.noticeTakeovers()

@@ -9,9 +9,11 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/health"
 	"ringside/actions/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -42,6 +44,8 @@ type Gate struct {
 	Ways    []Way // if empty, responses are not checked, and the plan warns about it
 	Partial bool  // an engine is unreachable, and the user agreed to use only the others
 	Fresh   bool  // the release has just started, so it gets the configured warm-up
+
+	limits *sync.Map // its keys are lines for the verdict
 }
 
 // Step returns the gate as a read-only step.
@@ -70,10 +74,12 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 			}
 		}
 	})
+	g.limits = new(sync.Map)
 	err := g.answers(ctx, p)
 	fail(nil)
 	<-watched
 	if err == nil {
+		g.noteLimits(p)
 		return nil
 	}
 	last, cancel := bound.Silence(outer, present.AnswerLimit)
@@ -83,6 +89,29 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 		return fmt.Errorf("%s failed the gate: %w", g.Colour, over)
 	}
 	return err
+}
+
+func (g Gate) noteLimits(p actions.Progress) {
+	var lines []string
+	for line := range g.limits.Range {
+		lines = append(lines, line.(string))
+	}
+	if slices.Sort(lines); lines != nil {
+		p.Note(actions.Notes{actions.NoteVerdict: lines})
+	}
+}
+
+// describeElsewhere says what was tested of a proxy whose domain leads elsewhere.
+func describeElsewhere(x *traffic.Proxy, l traffic.Location) string {
+	host := x.Spec().SSH
+	text := fmt.Sprintf("%s leads to %s, not to %s. ", x.Domain(), l.Elsewhere, host)
+	switch {
+	case !l.Direct:
+		return text + "Not checked: the proxy on " + host + ", which takes no direct request."
+	case !l.Certified:
+		return text + "The proxy on " + host + " was tested directly, and has no valid certificate. If you point DNS at it, restart it to get one."
+	}
+	return text + "The proxy on " + host + " was tested directly."
 }
 
 // endedError reports a container that exited during the gate.
@@ -132,6 +161,9 @@ func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 	for _, x := range proxies {
 		if err := g.ready(starting, p, x); err != nil {
 			return err
+		}
+		if l := x.Locate(ctx); l.Elsewhere != "" {
+			g.limits.Store(describeElsewhere(x, l), true)
 		}
 	}
 	if len(g.Ways) == 0 {
@@ -236,61 +268,25 @@ func local(ctx context.Context, p actions.Progress, argv []string, input io.Read
 	return err
 }
 
-// Healthy waits until a container is running and healthy. Restarts from before the call are
-// ignored. If the container exits, Healthy fails immediately; if it is unhealthy, it has
-// until the timeout to recover. Errors include the health check output and the last log
-// lines.
+// Healthy waits until package health finds that a container works. It adds the health check's output and
+// the last log lines to a failure.
 func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	why, more := "not checked", false
-	var first *docker.Container // state at the first poll
-	var up, started time.Time
-	for {
-		c, err := e.Get(ctx, name)
-		if err == nil && first == nil {
-			first = c
-		}
-		if err == nil && (c.State != docker.Running || !c.Started.Equal(started)) {
-			up, started = time.Now(), c.Started
-		}
-		switch {
-		case docker.IsNotFound(err):
-			return fmt.Errorf("%s is gone", name)
-		case err != nil && ctx.Err() != nil: // timed out; report the previous observation
-		case err != nil:
-			why = err.Error()
-		case c.State == docker.Exited || c.State == docker.Dead || c.State == docker.Restarting && c.Restarts > first.Restarts:
-			return fmt.Errorf("%s exited with code %d%s", name, c.ExitCode, LastWords(ctx, e, name))
-		case c.Restarts > first.Restarts:
-			return fmt.Errorf("%s exited and was restarted%s", name, LastWords(ctx, e, name))
-		case c.State == docker.Restarting:
-			why, more = fmt.Sprintf("it exited with code %d and is restarting", c.ExitCode), true
-		case c.State != docker.Running:
-			why = fmt.Sprintf("%s is %s", name, c.State)
-		case c.Health == docker.Healthy:
-			return nil
-		case c.Health == docker.Unhealthy:
-			why, more = "it is unhealthy", true
-		case c.Health == docker.Starting:
-			why, more = "its health check has not passed yet", true
-		default: // without a health check, staying up for a while is enough
-			steady := steadyFor
-			if c.Restarts > 0 {
-				steady = min(steadyAgain, within/2)
-			}
-			if time.Since(up) >= steady {
-				return nil
-			}
-			why = "it has been up for less than " + human.Span(steady)
-		}
-		if !retry.Rest(ctx, gatePace, nil) {
-			if more {
-				why += probeSaid(ctx, e, name) + LastWords(ctx, e, name)
-			}
-			return fmt.Errorf("%s is not healthy after %s: %s%s", name, human.Span(within), why, slowStart)
-		}
+	err := health.AwaitStarts(ctx, e, health.Start{Container: name, Patient: true, Steady: steadyFor, SteadyAgain: min(steadyAgain, within/2)})
+
+	switch failure, isJudged := errors.AsType[*health.StartError](err); {
+	case err == nil:
+		return nil
+	case docker.IsNotFound(err):
+		return fmt.Errorf("%s is gone", name)
+	case !isJudged:
+		return fmt.Errorf("the health of %s is unknown: %w", name, err)
+	case failure.TimedOut:
+		why := failure.How + probeSaid(ctx, e, name) + LastWords(ctx, e, name)
+		return fmt.Errorf("%s is not healthy after %s: it %s%s", name, human.Span(within), why, slowStart)
 	}
+	return fmt.Errorf("%w%s", err, LastWords(ctx, e, name))
 }
 
 // Minimum uptime for a container without a health check. One that has restarted before

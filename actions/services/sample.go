@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -34,6 +35,8 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 			}
 		}
 	}()
+	throughProxy := slices.ContainsFunc(g.Ways, func(w Way) bool { return w.Proxy != "" })
+
 	// A proxy spreads its requests over all engines, so they warm up first.
 	for _, proxies := range []bool{false, true} {
 		err := g.onAll(func(i int, way Way) (err error) {
@@ -42,6 +45,9 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 			}
 			if askers[i], err = way.open(starting, g.World, g.Service, g.Colour); err != nil {
 				return Inconclusive(fmt.Errorf("cannot send test requests: %w", err))
+			}
+			if !proxies && throughProxy { // a container may redirect all but its proxy
+				askers[i].visit = nil
 			}
 			if proxies { // some engines may be reachable only this way
 				return g.warm(starting, askers[i], len(g.Service.EnginesOf(g.Colour))*g.Service.Ports.Replicas())
@@ -122,6 +128,9 @@ func (g Gate) warm(ctx context.Context, x asker, need int) error {
 	for row := 0; row < need; {
 		a, err := x.ask(ctx)
 		why := judgeAnswer(g.Service.Gate, a, err)
+		if why == "" {
+			why = g.reachPage(ctx, x, a)
+		}
 		if row++; why == "" {
 			continue
 		}
@@ -133,6 +142,31 @@ func (g Gate) warm(ctx context.Context, x asker, need int) error {
 		}
 	}
 	return nil
+}
+
+// reachPage follows a redirect that the gate accepts, and returns what is wrong at its end, or "".
+func (g Gate) reachPage(ctx context.Context, x asker, first traffic.Answer) (why string) {
+	if x.visit == nil || first.Status < http.StatusMultipleChoices {
+		return ""
+	}
+
+	last, path := first, g.Service.Gate.Path
+	if first.Status < http.StatusBadRequest {
+		var err error
+		switch last, err = x.visit(ctx); {
+		case errors.Is(err, traffic.ErrLoop):
+			return fmt.Sprintf("GET %s %v", path, err)
+		case err != nil:
+			return fmt.Sprintf("GET %s redirects to a page that fails: %v", path, err)
+		case last.Status >= http.StatusInternalServerError:
+			return fmt.Sprintf("GET %s redirects to a page that returned %d", path, last.Status)
+		}
+	}
+
+	if last.Status >= http.StatusMultipleChoices {
+		g.limits.Store(fmt.Sprintf("Not checked: the pages of %s, since GET %s only returns %d.", g.Service.Name, path, last.Status), true)
+	}
+	return ""
 }
 
 // slowStart is the advice for a release that ran out of time.

@@ -48,6 +48,9 @@ type asker struct {
 	close  func()
 	inside uint16       // the container's port, if the requests go straight to a published one
 	ahead  *aheadDialer // nil unless connecting is slow
+
+	// visit is like ask, but follows the redirects within the site.
+	visit func(context.Context) (traffic.Answer, error)
 }
 
 // open returns an asker for w.
@@ -58,7 +61,7 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 			return asker{}, fmt.Errorf("%s is no longer in the configuration", w.Proxy)
 		}
 		x := world.Proxies(s.Name)[i]
-		return asker{func(ctx context.Context) (traffic.Answer, error) {
+		ask := func(ctx context.Context) (traffic.Answer, error) {
 			a, err := x.Preview(ctx, c, s.Gate.Path)
 			if err == nil && a.By == "" && a.Status >= 500 {
 				return a, fmt.Errorf("GET %s returned %d; the container may be missing", s.Gate.Path, a.Status)
@@ -67,7 +70,9 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 				err = fmt.Errorf("the test request was answered by %s, not by %s", cmp.Or(string(a.By), "an unknown server"), c)
 			}
 			return a, err
-		}, func() {}, 0, nil}, nil
+		}
+		visit := func(ctx context.Context) (traffic.Answer, error) { return x.Visit(ctx, c, s.Gate.Path) }
+		return asker{ask: ask, visit: visit, close: func() {}}, nil
 	}
 	e, ok := world.Engine(w.Engine)
 	if !ok {
@@ -95,8 +100,18 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 		ahead = newAheadDialer(route.Dial)
 		route.Dial = ahead.dial
 	}
-	ask := traffic.At(route.Dial, cmp.Or(s.Gate.Host, userHost(s, at.String())), header)
-	return asker{func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }, route.Close, inside, ahead}, nil
+
+	host := cmp.Or(s.Gate.Host, userHost(s, at.String()))
+	ask := traffic.At(route.Dial, host, header)
+	x := asker{close: route.Close, inside: inside, ahead: ahead}
+	x.ask = func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }
+	x.visit = func(ctx context.Context) (traffic.Answer, error) {
+		site := cmp.Or(header.Get("X-Forwarded-Proto"), "http") + "://" + host
+		return traffic.Follow(site, s.Gate.Path, func(path, cookie string) (traffic.Answer, error) {
+			return traffic.At(route.Dial, host, traffic.WithCookie(header, cookie))(ctx, path)
+		})
+	}
+	return x, nil
 }
 
 // owns checks that the address belongs to one of the colour's containers, since a response
@@ -263,6 +278,8 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error 
 	if !x.Asks() {
 		return errors.New("it has no url, so no test requests can go through it")
 	}
+	x.Locate(ctx)
+
 	preview := func() (answeredBy fleet.Colour) {
 		ctx, cancel := bound.Silence(ctx, readLimit)
 		defer cancel()

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services/record"
+	"ringside/backends/base/exits"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -411,7 +412,7 @@ func (m member) crashedSince(ctx context.Context, was *docker.Container) bool {
 		return !m.Recycles()
 	case restarts <= 0:
 		return false
-	case m.Started.Sub(was.Started) < time.Duration(restarts)*impact.ShortestLife:
+	case m.Started.Sub(was.Started) < time.Duration(restarts)*exits.ShortestLife:
 		return true
 	}
 

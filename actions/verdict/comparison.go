@@ -13,14 +13,14 @@ import (
 
 // describeComparison returns the verdict's lines about the comparisons, and what they did not cover.
 func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompared []string) {
-	if r.Back {
-		return nil, nil
-	}
-
 	var topics []string
 	asked, unstarted := map[string][]string{}, map[string][]string{}
 	lost, remarks, unknown := map[string][]string{}, map[string][]string{}, map[string][]string{}
 	for _, s := range r.Steps {
+		if r.Back != (s.Notes[actions.NoteJudgedBack] != nil) {
+			continue
+		}
+
 		topics = append(topics, s.Notes[actions.NoteCompared]...)
 		where := s.Target.Name
 		if s.Target.Kind != fleet.KindHost {

@@ -213,7 +213,9 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 // describeUnproven lists what the run's steps did not wait to see.
 func describeUnproven(r *actions.RunRecord) (unproven []string) {
 	var cameUp, wentDown, commanded []string
-	watched := !r.Back && slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Notes[actions.NoteCompared] != nil })
+	watched := slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
+		return s.Notes[actions.NoteCompared] != nil && r.Back == (s.Notes[actions.NoteJudgedBack] != nil)
+	})
 	for _, s := range r.Steps {
 		tookEffect := s.Status == actions.Succeeded || s.Status == actions.Sent
 		if r.Back {

@@ -19,7 +19,9 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/network"
+	"ringside/backends/base/redirects"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -27,10 +29,9 @@ import (
 
 // Limits on asking.
 const (
-	connectLimit  = 2 * time.Second
-	requestLimit  = 8 * time.Second
-	mostRedirects = 5
-	pageBytes     = 256 << 10
+	connectLimit = 2 * time.Second
+	requestLimit = 8 * time.Second
+	pageBytes    = 256 << 10
 
 	// Pause is the time between two requests to a site, which an ordinary rate limit lets pass.
 	Pause = 2 * time.Second
@@ -51,7 +52,8 @@ func ConnectQuietly(ctx context.Context, address string, port int) error {
 type Answer struct {
 	Status      int          `json:"status,omitempty"` // 0 for silence or a loop
 	Redirected  bool         `json:"redirected,omitempty"`
-	Page        string       `json:"page,omitempty"` // a digest, if the front page itself has content
+	Page        string       `json:"page,omitempty"`  // a digest, if the front page itself has content
+	Stock       bool         `json:"stock,omitempty"` // the page is one that comes with a web server
 	Certificate *Certificate `json:"certificate,omitempty"`
 
 	Why     string `json:"-"` // there is no status
@@ -77,29 +79,40 @@ func DialOutside(ctx context.Context, address string, port int) (net.Conn, error
 	return (&network.Dialer{Timeout: connectLimit}).DialContext(ctx, "tcp", net.JoinHostPort(address, strconv.Itoa(port)))
 }
 
-// Ask gets a site's front page. A redirect to another machine's site is a good answer.
+// Ask gets a site's front page. It does not follow a redirect to another machine.
 func (v Visitor) Ask(ctx context.Context, site Site) Answer {
-	page := site.frontPage(v.Address)
-	first, next := v.getPatiently(ctx, site, page)
+	trail := redirects.From(site.frontPage(v.Address))
+	first, header := v.getPatiently(ctx, site, trail)
 
 	last := first
-	for redirects := 0; next != nil; redirects++ {
-		target, isHere := v.siteOf(next, site)
-		if !isHere {
-			break
-		}
-		if redirects == mostRedirects {
-			return Answer{Why: "redirects in a loop", Certificate: first.Certificate}
+	for from := trail.Page; trail.Follow(last.Status, header); from = trail.Page {
+		next, isHere := v.siteOf(trail.Page, site)
+		switch {
+		case isHere:
+			site = next
+		case !site.awaitsBalancer(from, trail.Page):
+			return last
 		}
 
-		last, next = v.getPatiently(ctx, target, next)
+		last, header = v.getPatiently(ctx, site, trail)
 		last = Answer{Status: last.Status, Why: last.Why, Redirected: true, Certificate: first.Certificate}
+	}
+
+	mayDistrustUs := !site.TLS && trail.Page.Scheme == "https" // it believes only its own balancer
+	if trail.Loops && !mayDistrustUs {
+		return Answer{Why: "redirects in a loop", Certificate: first.Certificate}
 	}
 	return last
 }
 
+// awaitsBalancer reports whether a plain site redirects to its own name over HTTPS, as one does behind a
+// balancer that ends TLS. It is then asked with the header that the balancer would add.
+func (s Site) awaitsBalancer(from, to *url.URL) bool {
+	return !s.TLS && to.Scheme == "https" && strings.EqualFold(from.Hostname(), to.Hostname())
+}
+
 func (v Visitor) siteOf(page *url.URL, from Site) (Site, bool) {
-	port := cmp.Or(page.Port(), usualPorts[page.Scheme])
+	port := redirects.Port(page)
 	for _, s := range append([]Site{from}, v.Sites...) {
 		own := s.frontPage(v.Address)
 		if own.Scheme == page.Scheme && strconv.Itoa(s.Port) == port && strings.EqualFold(own.Hostname(), page.Hostname()) {
@@ -110,16 +123,17 @@ func (v Visitor) siteOf(page *url.URL, from Site) (Site, bool) {
 }
 
 // getPatiently repeats a request once if a rate limit may have refused it.
-func (v Visitor) getPatiently(ctx context.Context, site Site, page *url.URL) (_ Answer, redirect *url.URL) {
-	answer, redirect := v.get(ctx, site, page)
+func (v Visitor) getPatiently(ctx context.Context, site Site, trail *redirects.Trail) (Answer, http.Header) {
+	answer, header := v.get(ctx, site, trail)
 	mayBeLimited := answer.Status == http.StatusTooManyRequests || answer.Status == http.StatusServiceUnavailable
 	if mayBeLimited && retry.Sleep(ctx, Pause) == nil {
-		return v.get(ctx, site, page)
+		return v.get(ctx, site, trail)
 	}
-	return answer, redirect
+	return answer, header
 }
 
-func (v Visitor) get(ctx context.Context, site Site, page *url.URL) (answer Answer, redirect *url.URL) {
+func (v Visitor) get(ctx context.Context, site Site, trail *redirects.Trail) (answer Answer, _ http.Header) {
+	page := trail.Page
 	ctx, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
 	socket, err := v.Dial(ctx, site)
@@ -140,6 +154,12 @@ func (v Visitor) get(ctx context.Context, site Site, page *url.URL) (answer Answ
 	}
 
 	request := &http.Request{URL: page, Close: true, Header: http.Header{"User-Agent": {"ringside"}, "Accept": {"*/*"}}}
+	if cookie := trail.Cookie(); cookie != "" {
+		request.Header.Set("Cookie", cookie)
+	}
+	if page.Scheme == "https" && !site.TLS {
+		request.Header.Set("X-Forwarded-Proto", "https")
+	}
 	if err := request.Write(conn); err != nil {
 		return silence(err), nil
 	}
@@ -148,16 +168,17 @@ func (v Visitor) get(ctx context.Context, site Site, page *url.URL) (answer Answ
 		return silence(err), nil
 	}
 
-	switch answer.Status = response.StatusCode; answer.Status / 100 {
-	case 2:
+	answer.Status = response.StatusCode
+	if answer.IsPage() {
 		if body := bound.Start(response.Body, pageBytes); len(body) > 0 {
 			answer.Page = fmt.Sprintf("%.8x", sha256.Sum256(body))
+			answer.Stock = stockPage.MatchString(string(body[:min(len(body), 2<<10)]))
 		}
-	case 3:
-		redirect, _ = response.Location() // without one, the answer stands
 	}
-	return answer, redirect
+	return answer, response.Header
 }
+
+var stockPage = lazyregexp.New(`(?i)<(title|h1)>\s*(Welcome to (nginx|OpenResty)|Apache2 \w+ Default Page|It works!|Caddy works!|Test Page for the|HTTP Server Test Page)`)
 
 // readFinalResponse passes over early hints.
 func readFinalResponse(from *bufio.Reader, request *http.Request) (*http.Response, error) {

@@ -94,3 +94,21 @@ func TestADaemonDoesNotSeeAQuietConnect(t *testing.T) {
 	}
 	t.Errorf("the daemon saw at least %d of %d connects", connects/2, connects)
 }
+
+func TestASiteBehindABalancerIsReached(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Forwarded-Proto") != "https" || r.Host == "strict.test" {
+			http.Redirect(w, r, "https://"+r.Host, http.StatusMovedPermanently)
+		} else {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	}))
+	defer server.Close()
+
+	visitor := Visitor{Dial: func(context.Context, Site) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }}
+	for name, want := range map[string]int{"shop.test": 502, "strict.test": 301} {
+		if got := visitor.Ask(t.Context(), Site{Name: name, Port: 80}); got.Status != want {
+			t.Errorf("%s %v, want %d", name, got, want)
+		}
+	}
+}

@@ -53,9 +53,22 @@ func ProgramIn(command, image string) string {
 	return ""
 }
 
-// Sites returns what the server's configuration says that it serves. With an error, some may be missing.
-func (s Server) Sites(ctx context.Context) (sites []Site, _ error) {
+// Setup is what a server's configuration says.
+type Setup struct {
+	Sites     []Site
+	Upstreams []string // the names and addresses that it may pass requests to
+	Logs      []string // where its access logs may be; none for a container
+}
+
+// ReadSetup reads the server's configuration. With an error, parts may be missing.
+func (s Server) ReadSetup(ctx context.Context) (Setup, error) {
 	c := &config{Server: s, ctx: ctx, known: map[string][]string{}}
+	sites, err := c.findSites()
+	return Setup{Sites: sites, Upstreams: c.findUpstreams(), Logs: c.findLogs()}, err
+}
+
+func (c *config) findSites() (sites []Site, _ error) {
+	s := c.Server
 	for _, site := range readers[s.Program](c) {
 		site.Container = s.Container
 		if s.Published != nil {

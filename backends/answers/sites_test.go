@@ -68,7 +68,8 @@ func TestSitesOfEachServer(t *testing.T) {
 		}
 
 		for _, files := range []map[string]string{c.files, fromWindows} {
-			sites, err := serverWith(c.command, filesOf(files)).Sites(t.Context())
+			setup, err := serverWith(c.command, filesOf(files)).ReadSetup(t.Context())
+			sites := setup.Sites
 			if got := fmt.Sprint(sites); got != c.want || err != nil {
 				t.Errorf("%s: got %s, %v; want %s", c.command, got, err, c.want)
 			}
@@ -78,7 +79,7 @@ func TestSitesOfEachServer(t *testing.T) {
 
 func TestAMissingConfigurationIsNoEmptyOne(t *testing.T) {
 	for program := range readers {
-		if _, err := serverWith(program, filesOf(nil)).Sites(t.Context()); err == nil {
+		if _, err := serverWith(program, filesOf(nil)).ReadSetup(t.Context()); err == nil {
 			t.Errorf("%s: got no error", program)
 		}
 	}
@@ -99,7 +100,7 @@ func TestSitesOfAContainer(t *testing.T) {
 	s.Published = parsePublished("127.0.0.1:8080-8081->80-81/tcp, 9000/tcp")
 
 	want := []Site{{Name: "a.test", Port: 8081, Bind: "127.0.0.1"}}
-	if got, err := s.Sites(t.Context()); !slices.Equal(got, want) || err != nil {
+	if got, err := s.ReadSetup(t.Context()); !slices.Equal(got.Sites, want) || err != nil {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 }
@@ -114,7 +115,8 @@ func FuzzConfigurations(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, text string) {
 		for program := range readers {
-			sites, _ := serverWith(program+" -f /x", func(context.Context, string) ([]string, error) { return []string{text}, nil }).Sites(t.Context())
+			setup, _ := serverWith(program+" -f /x", func(context.Context, string) ([]string, error) { return []string{text}, nil }).ReadSetup(t.Context())
+			sites := setup.Sites
 			for _, s := range sites {
 				if s.Port == 0 || strings.ContainsAny(s.Name, " \r\n\x1b/") {
 					t.Errorf("%s: got the site %#v", program, s)

@@ -3,6 +3,7 @@ package answers
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strconv"
 )
 
@@ -25,6 +26,24 @@ func (a Answer) grade() int {
 
 // IsBroken reports a server's error, a loop or silence.
 func (a Answer) IsBroken() bool { return a.grade() == broken }
+
+// IsPage reports whether the site itself has answered. A redirect or a refusal may come from a proxy
+// whose application is dead.
+func (a Answer) IsPage() bool { return a.Status/100 == 2 }
+
+// IsDenial reports an answer that fail2ban may count against this machine.
+func (a Answer) IsDenial() bool {
+	return a.Status == http.StatusUnauthorized || a.Status == http.StatusForbidden
+}
+
+// IsFromCatchAll reports whether the answer is that of a server's default for unknown names, beside
+// named sites.
+func (a Answer) IsFromCatchAll(site Site, all []Site) bool {
+	return site.Name == "" && slices.ContainsFunc(all, func(other Site) bool {
+		turnsAway := other.Port == site.Port && a.grade() != good
+		return other.Name != "" && (a.Stock || turnsAway)
+	})
+}
 
 // ProvesNothing reports whether the site has only refused to be asked so often.
 func (a Answer) ProvesNothing() bool { return a.Status == http.StatusTooManyRequests }
@@ -50,6 +69,8 @@ func (a Answer) WorseThan(was Answer) string {
 		return a.String()
 	case opened:
 		return "no longer asks for a password"
+	case a.Stock && !was.Stock && a.Page != was.Page:
+		return "serves the web server's stock page"
 	case is == nil || had == nil:
 	case had.Current && !is.Current:
 		return "has a certificate that has expired or is not valid yet"

@@ -80,6 +80,8 @@ type Instance struct {
 
 	Host string `json:"host,omitempty"` // its compute node, if OpenStack shows that to the login
 
+	StaysOff bool `json:"-"` // libvirt does not start it when its host boots
+
 	task     string   // what nova is doing with it
 	borrowed []string // EC2's public addresses that are not elastic
 	stub     bool     // the cloud knows only that it exists

@@ -261,7 +261,7 @@ func TestRefreshSendsOneRequestForEachPage(t *testing.T) {
 		list(t, r.Client)
 		r.requests()
 		all := list(t, r.Client)
-		if got, want := r.requests(), map[string]int{OpenStack: 3, EC2: 3, KVM: 2}[kind]; len(all) != 25 || len(got) != want {
+		if got, want := r.requests(), map[string]int{OpenStack: 3, EC2: 3, KVM: 3}[kind]; len(all) != 25 || len(got) != want {
 			t.Errorf("%d instances with the requests %q, want %d requests", len(all), got, want)
 		}
 	})

@@ -184,12 +184,16 @@ func (l *libvirt) instances(ctx context.Context, name string) ([]Instance, error
 		in, err := l.read(ctx, c, x.domain(), true)
 		return []Instance{in}, err
 	}
-	const pausedOrOther = 32 | 128
+	const pausedOrOther, noAutostart = 32 | 128, 2048
 	all, err := domains(ctx, c, 0)
 	if err != nil {
 		return nil, err
 	}
 	unusual, err := domains(ctx, c, pausedOrOther)
+	if err != nil {
+		return nil, err
+	}
+	manual, err := domains(ctx, c, noAutostart)
 	if err != nil {
 		return nil, err
 	}
@@ -201,6 +205,7 @@ func (l *libvirt) instances(ctx context.Context, name string) ([]Instance, error
 		if out[i], err = l.read(ctx, c, all[i], slices.Contains(unusual, all[i])); is(err, NotFound) {
 			return nil // deleted in the meantime
 		}
+		out[i].StaysOff = slices.Contains(manual, all[i])
 		return err
 	})
 	return slices.DeleteFunc(out, func(in Instance) bool { return in.ID == "" }), err

@@ -193,22 +193,22 @@ func cleanMap(m map[string]string) map[string]string {
 
 // known holds the container fields that are available only from an inspect request.
 type known struct {
-	state             State
-	health            Health
-	started, finished time.Time
-	exitCode          int
-	oom               bool
-	restarts          int
-	policy            string
-	fleeting, tty     bool
-	pinned            bool
-	nanoCPUs, memory  int64
-	grace             time.Duration
-	pid, ipc          string
-	links             []string
-	routes            []routes.Route
-	mentions          routes.Mentions
-	image, tag        string // as given when the container was created
+	state              State
+	health             Health
+	started, finished  time.Time
+	exitCode           int
+	oom                bool
+	restarts, recycled int
+	policy             string
+	fleeting, tty      bool
+	pinned             bool
+	nanoCPUs, memory   int64
+	grace              time.Duration
+	pid, ipc           string
+	links              []string
+	routes             []routes.Route
+	mentions           routes.Mentions
+	image, tag         string // as given when the container was created
 }
 
 func knownOf(in *container.InspectResponse) known {
@@ -251,6 +251,7 @@ func (k *known) put(c *Container) {
 	c.Started, c.Finished, c.ExitCode, c.OOM = k.started, k.finished, k.exitCode, k.oom
 	c.Fleeting, c.Grace, c.Joins.PID, c.Joins.IPC = k.fleeting, k.grace, k.pid, k.ipc
 	c.Restarts, c.Policy, c.TTY, c.NanoCPUs, c.MemLimit = k.restarts, k.policy, k.tty, k.nanoCPUs, k.memory
+	c.Recycled = k.recycled
 	if k.image != "" && isImageID(c.Image, c.ImageID) {
 		c.Image, c.Tag = k.image, k.tag
 	}

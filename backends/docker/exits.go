@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/exits"
+	"ringside/backends/base/safe"
 )
 
 // ExitCodes returns the codes with which a container has exited between two times on its engine's
@@ -39,6 +42,61 @@ func (e *Engine) ExitCodes(ctx context.Context, id string, since, until time.Tim
 			return nil, e.fail("read past events", err)
 		}
 	}
+}
+
+// findCleanExits tells the workers that end by design from the containers that crash. It asks only about
+// a few that were restarted lately.
+func (e *Engine) findCleanExits(ctx context.Context, knowns map[string]known) {
+	const most, lately, limit = 16, 10 * time.Minute, 2 * time.Second
+
+	var ids []string
+	for id, k := range knowns {
+		restartsAfterAnyExit := k.policy == "always" || k.policy == "unless-stopped"
+		wasRestarted := k.state == Running && k.restarts > 0 && time.Since(k.started) < lately
+		if restartsAfterAnyExit && wasRestarted {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	codes := make([][]int, min(len(ids), most))
+	safe.Each("read exit codes", ids[:len(codes)], inspectLanes, func(i int, id string) {
+		started := knowns[id].started
+		codes[i], _ = e.ExitCodes(ctx, id, started.Add(-lately), started) // an unknown exit counts as a failure
+	})
+
+	for i, latest := range codes {
+		slices.Reverse(latest)
+		if failures := slices.Index(latest, 0); failures >= 0 {
+			k := knowns[ids[i]]
+			k.recycled = max(0, k.restarts-failures)
+			knowns[ids[i]] = k
+		}
+	}
+}
+
+// Recycles reports whether it has ended cleanly after some work, and is about to be restarted.
+func (c *Container) Recycles() bool {
+	endedCleanly := c.ExitCode == 0 && !c.OOM
+	return c.State == Restarting && endedCleanly && c.Finished.Sub(c.Started) >= exits.ShortestLife
+}
+
+// Failures returns how many failing exits in a row have led to a restart.
+func (c *Container) Failures() int {
+	if c.Recycles() {
+		return 0
+	}
+	return c.Restarts - c.Recycled
+}
+
+// IsInCrashLoop applies exits.IsLoop.
+func (c *Container) IsInCrashLoop(now time.Time) bool {
+	if c.State == Restarting {
+		return exits.IsLoop(c.Failures(), 0)
+	}
+	return c.State == Running && exits.IsLoop(c.Failures(), now.Sub(c.Started))
 }
 
 // IsExiting reports whether an engine refused to update a container because that has just exited.

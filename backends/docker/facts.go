@@ -92,6 +92,7 @@ type Container struct {
 	ExitCode int           // code from the last exit
 	OOM      bool          // the last exit was an OOM kill
 	Restarts int           // restarts triggered by the restart policy since creation
+	Recycled int           `json:"-"` // those of them up to its last clean exit, as far as the engine remembers
 	Policy   string        // restart policy: "no", "always", "unless-stopped", "on-failure:3"
 	Fleeting bool          // started with --rm, so it is removed when it stops
 	Grace    time.Duration // its own stop timeout; 0 for the engine's default, negative for no limit

@@ -189,7 +189,10 @@ func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string
 	}
 	close(jobs)
 	wg.Wait()
-	return out, e.fail("inspect containers", cmp.Or(over, ctx.Err()))
+
+	failed := cmp.Or(over, ctx.Err())
+	e.findCleanExits(ctx, out)
+	return out, e.fail("inspect containers", failed)
 }
 
 // plainID matches valid container names and IDs. Anything else could redirect the request

@@ -50,7 +50,7 @@ type Finding struct {
 // text may contain "{on}", a placeholder for the addresses that share the finding.
 type rule func(*Report, *Address) Finding
 
-var rules = []rule{dead, badCertificate, expiring, serverError, unexpectedAnswer, otherAnswer, worksAlone, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, clientError, slow, unmeasured}
+var rules = []rule{dead, badCertificate, expiring, serverError, unexpectedAnswer, otherAnswer, worksAlone, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, clientError, unfollowedRedirect, slow, unmeasured}
 
 // judge sets the state of each leg and fills in the findings.
 func (r *Report) judge() {

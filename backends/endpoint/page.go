@@ -46,6 +46,9 @@ func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, be
 	defer res.Body.Close()
 	l.Status, l.FirstByte = res.StatusCode, since(began)
 	l.RoundTrips++
+	if l.Status/100 == 3 {
+		l.header = res.Header
+	}
 	l.Colour, l.server = sanitize.Line(cmp.Or(res.Header.Get(fleet.ColourHeader), res.Header.Get(p.Tells))), strings.ToLower(res.Header.Get("Server"))
 	l.altSvc = altPorts(strings.Join(res.Header.Values("Alt-Svc"), ","), p.url.Hostname())
 

@@ -55,6 +55,8 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 	if busy {
 		r.excuse()
 	}
+	r.gate = t.gate
+	r.wasServed = t.hasServed(r)
 	r.doubt()
 	r.judge()
 	return r, nil

@@ -9,10 +9,13 @@ import (
 	"crypto/tls"
 	"fmt"
 	"iter"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
+
+	"ringside/backends/fleet"
 )
 
 // Protocol is an HTTP version.
@@ -105,6 +108,8 @@ type Report struct {
 	Findings  []Finding  `json:"findings"` // worst first
 	Stalled   bool       `json:"stalled"`  // this machine was too busy to measure some legs
 
+	gate      *fleet.Gate  // see Target
+	wasServed bool         // see Target.hasServed
 	plain     bool         // the URL has no TLS
 	pinned    bool         // the addresses are not from DNS
 	proxied   bool         // this machine is set up to reach it through a proxy
@@ -150,10 +155,14 @@ type Leg struct {
 	FirstByte   Millis       `json:"first_byte_ms,omitempty"`
 	Colour      string       `json:"colour,omitempty"` // from fleet.ColourHeader or Target.Tells
 
-	fault    string // how its response differs from the expected one
-	expected bool   // the configuration asks for its status
-	first    string // how it failed beside the other legs, if it works alone
-	ready    bool   // the connection was ready for the request
+	EndsBadly bool `json:"-"` // its redirects lead to a loop or a server error
+
+	header     http.Header // of a redirect
+	unfollowed bool        // its redirects lead to no page at this address
+	fault      string      // how its response differs from the expected one
+	expected   bool        // the configuration asks for its status
+	first      string      // how it failed beside the other legs, if it works alone
+	ready      bool        // the connection was ready for the request
 
 	page   page
 	steady bool // a second request returned the same page

@@ -123,9 +123,13 @@ func unexpectedAnswer(_ *Report, a *Address) Finding {
 }
 
 // clientError reports an HTTP status indicating that the leg works but the URL may be
-// mistyped.
-func clientError(_ *Report, a *Address) Finding {
+// mistyped, or that a page has gone.
+func clientError(r *Report, a *Address) Finding {
 	for _, l := range a.Legs {
+		if r.isTurnedAway(l) && !l.expected && l.State == Works {
+			return Finding{Kind: "turned-away", Level: Critical, Text: fmt.Sprintf("now returns status %d{on}", l.Status), Users: "visitors get an error page",
+				Fix: "check the proxy's routes and the service; if that is intended, set expect_status on an endpoint for it"}
+		}
 		if l.Status/100 == 4 && !l.expected && l.State == Works {
 			return Finding{Kind: "status-4xx", Text: fmt.Sprintf("returns status %d{on}", l.Status), Fix: "if that is not expected, check the URL's path"}
 		}

@@ -40,7 +40,9 @@ type Target struct {
 	// Skip, if set, selects the legs that should not be measured.
 	Skip func(netip.AddrPort, Protocol) bool
 
-	proxied bool // HTTPS_PROXY applies to it
+	proxied bool        // HTTPS_PROXY applies to it
+	memory  string      // the file for hasServed, or ""
+	gate    *fleet.Gate // whose statuses it must have, or nil
 }
 
 // usualLimit keeps a whole probe under 4 s when packets are dropped.
@@ -87,6 +89,9 @@ func Of(f *fleet.Fleet) (out []Target) {
 				continue
 			}
 			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, CA: x.CA}, Server: kindOf(x)}
+			if asksLikeGate(s.Gate) {
+				t.gate = &s.Gate
+			}
 			if len(s.Traffic) > 1 || named[t.Name] {
 				t.Name += "/" + x.Name
 			}

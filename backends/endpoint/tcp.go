@@ -46,6 +46,9 @@ func (p *prober) overTCP(ctx context.Context, at netip.AddrPort, l *Leg) {
 		l.fail(err)
 		return
 	}
+	if l.Protocol == HTTP1 && l.header != nil && l.fault == "" {
+		p.followRedirects(ctx, at, l)
+	}
 	if p.isPlain() {
 		return
 	}

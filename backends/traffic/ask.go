@@ -37,13 +37,13 @@ func (p *Proxy) Asks() bool { return p.spec.URL != "" }
 // Preview sends a test request to colour c through the proxy, regardless of which colour is
 // live. Only Answer.By shows whether the proxy honoured the preview header.
 func (p *Proxy) Preview(ctx context.Context, c fleet.Colour, path string) (Answer, error) {
-	a, err := p.test(ctx, path, c)
+	a, err := p.test(ctx, path, c, "")
 	return a, p.fail(fmt.Sprintf("test request to %s", c), err)
 }
 
 // Probe sends a test request the way a user would send a real one.
 func (p *Proxy) Probe(ctx context.Context, path string) (Answer, error) {
-	a, err := p.test(ctx, path, "")
+	a, err := p.test(ctx, path, "", "")
 	return a, p.fail("probe", err)
 }
 
@@ -57,7 +57,7 @@ const agent = "ringside"
 func (p *Proxy) hostHeader() string { return cmp.Or(p.spec.Host, p.gate.Host) }
 
 // test sends a request with the gate's headers, and with the preview header unless c is "".
-func (p *Proxy) test(ctx context.Context, path string, c fleet.Colour) (Answer, error) {
+func (p *Proxy) test(ctx context.Context, path string, c fleet.Colour, cookie string) (Answer, error) {
 	header, err := p.headers.get(ctx, p.gate)
 	if err != nil {
 		return Answer{}, &reason{why: err.Error()}
@@ -65,7 +65,7 @@ func (p *Proxy) test(ctx context.Context, path string, c fleet.Colour) (Answer, 
 	if c != "" {
 		header.Set(p.spec.Preview, string(c))
 	}
-	return p.ask(ctx, path, header)
+	return p.ask(ctx, path, WithCookie(header, cookie))
 }
 
 func (p *Proxy) ask(ctx context.Context, path string, header http.Header) (Answer, error) {
@@ -77,6 +77,9 @@ func (p *Proxy) ask(ctx context.Context, path string, header http.Header) (Answe
 		return Answer{}, err
 	}
 	q := question{url: strings.TrimSuffix(p.spec.URL, "/") + path, host: p.hostHeader(), header: header, tls: conf}
+	if p.bypassesDNS.Load() {
+		q = p.onItsHost(q)
+	}
 	a, err := q.ask(ctx)
 	a.By = p.signed(ctx, a.Header)
 	if n := p.spec.Nginx; n != nil && a.By == "" && a.Status == http.StatusBadGateway { // $upstream_addr is then the upstream's name

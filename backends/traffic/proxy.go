@@ -64,7 +64,8 @@ type Proxy struct {
 	idle    atomic.Bool // not on screen
 	rates   rates
 
-	fromInit bool // init has described it, so "ssh" names the host that it runs on
+	fromInit    bool        // init has described it, so "ssh" names the host that it runs on
+	bypassesDNS atomic.Bool // see Locate
 
 	mu sync.Mutex // serialises switches
 }

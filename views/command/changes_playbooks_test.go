@@ -242,3 +242,12 @@ func TestEmptyDryRunIsNoProof(t *testing.T) {
 	b.want(0, "apply c h1 -y", "3 tasks that a dry run cannot see", "? hidden")
 	b.has("h1", "log", "ran variable fact")
 }
+
+func TestRollbackRemovesWhatTheDryRunFailedOn(t *testing.T) {
+	b := playbookBench(t, `- {hosts: h1, tasks: [copy: {content: site, dest: "{{ farm }}/h1/available"},
+  {file: {src: "{{ farm }}/h1/available", dest: "{{ farm }}/h1/enabled", state: link}, ignore_errors: "{{ ansible_check_mode }}"}]}`)
+	b.want(0, "apply c h1 -y")
+	b.in("h1", "test -h enabled")
+	b.want(0, "runs rollback "+b.lastRun()+anyway)
+	b.in("h1", "test ! -h enabled")
+}

@@ -79,7 +79,7 @@ func TestRollbackWithoutItsRestartKeepsTheLoss(t *testing.T) {
 	b := scriptBench(t, 2, "")
 	b.write("files/run", shellChange(8, "kick", "etc/init.d/swiftd stop; true"))
 	b.want(cli.ExitFailed, "apply c"+anyway)
-	b.want(0, "runs rollback "+b.lastRun()+anyway, "still stopped: swiftd")
+	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+anyway, "still stopped: swiftd")
 	b.want(cli.ExitFailed, "apply c"+anyway, "h1: unit swiftd is stopped")
 	b.is("h2", "workers = 4 running")
 }
@@ -94,16 +94,27 @@ func TestRollbackOfAScriptRestoresWhatItNamed(t *testing.T) {
 	b.in("h1", "grep good motd")
 }
 
-func TestRollbackOffersToStartWhatDied(t *testing.T) {
+func TestRollbackRestartsWhatItsRunBroke(t *testing.T) {
 	labtest.Slow(t)
 	b := scriptBench(t, 1, "")
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd stop; exit 1"))
 	b.want(cli.ExitFailed, "apply c"+anyway)
-	b.want(0, "runs rollback "+b.lastRun()+" -y --reason test", "still stopped: swiftd", "ringside units restart h1/swiftd")
+	b.want(0, "runs rollback "+b.lastRun()+anyway)
+	b.is("h1", "workers = 4 running")
+}
+
+func TestRollbackOffersToStartWhatDied(t *testing.T) {
+	labtest.Slow(t)
+	b := scriptBench(t, 1, "")
+	b.write("files/run", shellChange(8, "kick", "etc/init.d/swiftd stop; exit 1"))
+	b.want(cli.ExitFailed, "apply c"+anyway)
+	run := b.lastRun()
+	b.want(cli.ExitFailed, "runs rollback "+run+" -y --reason test", "still stopped: swiftd", "ringside units restart h1/swiftd")
 	b.want(0, "changes show c", "swiftd did not come back after the rollback")
 	b.want(0, "units restart h1/swiftd -y --reason test")
 	b.is("h1", "workers = 4 running")
 	b.want(0, "changes show c", "not previewed")
+	b.want(0, "runs rollback "+run+anyway)
 }
 
 func TestScriptThatCannotBeExecuted(t *testing.T) {
@@ -123,6 +134,7 @@ func quietFailures(t *testing.T) {
 	if out := b.want(cli.ExitFailed, "apply c s004"+anyway, "did not accept its files", "runs rollback"); strings.Contains(out, "units restart") {
 		t.Errorf("a restart would load the files that were rejected:\n%s", out)
 	}
+	b.want(0, "runs rollback "+b.lastRun()+anyway, "reloaded swiftd")
 
 	b.in("s005", `systemctl stop swiftd; cat >etc/systemd/system/swiftd.service <<'END'
 [Service]
@@ -136,5 +148,5 @@ systemctl daemon-reload; systemctl start swiftd`)
 	b.want(cli.ExitFailed, "apply c s005"+anyway, "swiftd has no process left")
 	run := b.lastRun()
 	b.want(cli.ExitFailed, "apply c s005"+anyway, "s005  failed: unit swiftd")
-	b.want(0, "runs rollback "+run+" -y --reason test", "still stopped: swiftd")
+	b.want(0, "runs rollback "+run+" -y --reason test", "restarted swiftd")
 }

@@ -20,8 +20,7 @@ import (
 const name = "endpoints"
 
 // System returns the system for a fleet's endpoints.
-func System(f *fleet.Fleet) screen.System {
-	targets := endpoint.Of(f)
+func System(targets []endpoint.Target) screen.System {
 	y := screen.System{
 		Name: name, Room: "services", Kinds: []string{fleet.KindEndpoint},
 		Sources:  watch.Sources(endpoint.Sources(targets)),

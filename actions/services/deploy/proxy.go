@@ -160,6 +160,12 @@ func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
 
 // judgeSetups adds the set-up of proxies to the plan.
 func (l *look) judgeSetups(ctx context.Context, setups []proxySetup) {
+	for _, x := range l.World.Proxies(l.s.Name) {
+		if at := x.Locate(ctx).Elsewhere; at != "" {
+			l.Add("proxy/elsewhere", actions.Note, x.Domain(), "leads to %s, not to %s; users get this release only if that passes requests on, as a CDN does", at, x.Spec().SSH)
+		}
+	}
+
 	l.p.Setups = setups
 	for _, x := range setups {
 		x.findObstacles(ctx, &l.Tell)
@@ -236,6 +242,10 @@ func (x proxySetup) awaitRoutes(s fleet.Service) actions.Step {
 func (x proxySetup) awaitCertificate(s fleet.Service) actions.Step {
 	step := actions.Step{Target: x.client.Target(s.Environment), Key: services.StepCertificate, Name: x.client.Domain() + " has a certificate", Timeout: 2 * certificateLimit}
 	return services.Check(step, func(ctx context.Context, _ actions.Progress) error {
+		if l := x.client.Locate(ctx); l.Elsewhere != "" && !l.Certified { // it may get none until DNS is changed
+			return actions.LeftOut(fmt.Errorf("not awaited, since the domain leads to %s", l.Elsewhere))
+		}
+
 		err := tryFor(ctx, certificateLimit, func() error {
 			_, err := x.client.Probe(ctx, s.Gate.Path)
 			return err

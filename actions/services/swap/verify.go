@@ -76,6 +76,7 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	}
 	for _, x := range v.proxies {
 		v.meters[x.Spec().Name] = &meter{}
+		x.Locate(ctx) // a rollback has had no gate
 	}
 	began := time.Now() // monotonic, so clock changes have no effect
 	v.seen = began

@@ -89,7 +89,7 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 	switch name {
 	case "facts":
 		return h.facts(args), 0
-	case "web-servers", "web-containers": // it has none
+	case "web-servers", "web-containers", "connections": // it has none
 		out = "ringside:answers\n"
 	case "services":
 		out = daemon + ".service enabled\nssh.service enabled\n"

@@ -123,6 +123,9 @@ func (e event) effect() (x Effect, ok bool) {
 		x.Kind, x.Diff = Command, nil
 	case e.Blind && !e.Changed:
 		x.Blind = true
+		if e.namesOneFile() { // so that it is backed up
+			x.Kind, x.Name = File, e.Path
+		}
 	case !e.Changed, e.Module == "group_by", e.Module == "add_host":
 		return x, false
 	case serviceStates[e.State] != "" && slices.Contains([]string{"service", "systemd", "systemd_service", "sysvinit"}, e.Module):
@@ -140,6 +143,14 @@ func (e event) effect() (x Effect, ok bool) {
 	}
 	x.Reboot = e.Reboots
 	return x, true
+}
+
+// namesOneFile reports whether a task's arguments alone say which file it writes. Those of a task that was
+// skipped are not filled in.
+func (e event) namesOneFile() bool {
+	writes := slices.Contains([]string{"file", "copy", "template", "lineinfile", "blockinfile", "replace", "ini_file"}, e.Module)
+	isSpelledOut := path.IsAbs(e.Path) && !strings.Contains(e.Path, "{")
+	return writes && isSpelledOut && !e.Tree && e.State != "directory"
 }
 
 var removedByApt = lazyregexp.New(`will be REMOVED:((?:\n +.*)+)`)

@@ -70,12 +70,12 @@ func Compare(previewed, made []Effect) (d Difference) {
 		return p.Kind == File && m.Kind == File && p.Host == m.Host && (p.Name == m.Name || strings.HasPrefix(m.Name, strings.TrimSuffix(p.Name, "/")+"/"))
 	}
 	d.Missing = labels(previewed, func(p Effect) bool {
-		return p.Kind == File && !slices.ContainsFunc(made, func(m Effect) bool { return same(p, m) })
+		return p.Kind == File && !p.Blind && !slices.ContainsFunc(made, func(m Effect) bool { return same(p, m) })
 	})
 	d.Extra = labels(made, func(m Effect) bool {
 		return m.Kind == File && !slices.ContainsFunc(previewed, func(p Effect) bool { return same(p, m) })
 	})
-	d.Nothing = len(made) == 0 && slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind == File && p.Host == "" })
-	d.Surprise = d.Extra != nil && d.Missing == nil && !slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind != File && p.Kind != Restart || p.Lost })
+	d.Nothing = len(made) == 0 && slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind == File && p.Host == "" && !p.Blind })
+	d.Surprise = d.Extra != nil && d.Missing == nil && !slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind != File && p.Kind != Restart || p.Lost || p.Blind })
 	return d
 }

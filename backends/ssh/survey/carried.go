@@ -102,6 +102,7 @@ func parseCarried(out string, host values) (c Carried) {
 	s := splitSections(out)
 	uptime := seconds(host.one("proc/uptime"))
 	c.Services = listSection(s, "services", func(text string) []Service { return parseServices(text, uptime) })
+	countFailures(c.Services.Items, s.text["exits"])
 	c.Ports = listSection(s, "ports", func(text string) []Port {
 		return parsePorts(text, fields(s.text["owners"]), host.one("proc/sys/net/ipv4/ip_local_port_range"))
 	})

@@ -8,8 +8,18 @@ briefly() { if has timeout; then timeout 10 "$@"; else "$@"; fi; }
 
 services() {
 	echo carries:services
-	briefly systemctl show -p Id,Type,ActiveState,SubState,Result,UnitFileState,WantedBy,RequiredBy,TriggeredBy,Transient,BusName,Job,MainPID,NRestarts,CanReload,ActiveEnterTimestampMonotonic,StateChangeTimestampMonotonic '*.service' ||
-		echo carries:unread
+	all=$(briefly systemctl show -p Id,Type,ActiveState,SubState,Result,UnitFileState,WantedBy,RequiredBy,TriggeredBy,Transient,BusName,Job,MainPID,NRestarts,CanReload,ActiveEnterTimestampMonotonic,StateChangeTimestampMonotonic '*.service') ||
+		{ echo carries:unread; return; }
+	printf '%s\n' "$all"
+	case $all in *NRestarts=[1-9]*) exits ;; esac
+}
+
+# A restart erases how a unit had ended. These two messages say that it failed, and that it is restarted.
+exits() {
+	set -- $(systemctl --version)
+	[ "${2%%[!0-9]*}" -ge 240 ] || return # an older one has no ID for the first
+	echo carries:exits
+	briefly journalctl -q -b -n 500 -o short-monotonic _PID=1 MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c MESSAGE_ID=5eb03494b6584870a536b337290809b3
 }
 
 # A recent ss names a socket's unit to any user. Otherwise it has to search all processes, and

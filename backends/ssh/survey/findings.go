@@ -168,14 +168,14 @@ func (u Unit) down(h fleet.Host) Finding {
 	return f
 }
 
-// crashes reports automatic restarts. They are a problem while they are repeated and recent.
+// crashes reports automatic restarts. They are a problem while they follow failures, repeated and recent.
 func (u Unit) crashes() []Finding {
 	if u.Restarts == 0 || u.Life() == 0 {
 		return nil
 	}
 	f := Finding{Kind: KindUnit, Key: u.Name + "/restarted", Level: Note, Text: u.Name + " was restarted by systemd",
 		Detail: human.Count(u.Restarts, "restart") + ", the last one " + human.Span(max(u.Age.Truncate(time.Second), time.Second)) + " ago"}
-	if u.Restarts > 1 && u.Age < recentCrash {
+	if u.Restarts-u.recycled > 1 && u.Age < recentCrash {
 		f.Key, f.Level, f.Text, f.Do = u.Name+"/crashing", Warning, u.Name+" keeps restarting", "see why with journalctl -u on the host"
 	}
 	return []Finding{f}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/exits"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -26,9 +27,10 @@ type Service struct {
 	Listed       string `json:"listed,omitempty"`        // its name under "units:"
 	FailedBefore bool   `json:"failed_before,omitempty"` // it has not worked since the host was first read
 
-	Queued  bool          `json:"-"` // systemd has a job for it
-	Changed time.Duration `json:"-"` // when it last started, stopped or reloaded, after the boot
-	Age     time.Duration `json:"-"` // since it started
+	Failures int           `json:"-"` // see exits.CountFailures
+	Queued   bool          `json:"-"` // systemd has a job for it
+	Changed  time.Duration `json:"-"` // when it last started, stopped or reloaded, after the boot
+	Age      time.Duration `json:"-"` // since it started
 
 	transient    bool // made for one command, connection or login
 	workedLately bool // it ran for a while, and ended within the last day
@@ -57,7 +59,7 @@ func (s Service) Failed() bool {
 
 // Unit returns the service as if "units:" listed it without files.
 func (s Service) Unit() Unit {
-	u := Unit{Name: s.Name, State: Stopped, Active: s.Active, Sub: s.Sub, Result: s.Result, Restarts: s.Restarts}
+	u := Unit{Name: s.Name, State: Stopped, Active: s.Active, Sub: s.Sub, Result: s.Result, Restarts: s.Restarts, recycled: s.Restarts - s.Failures}
 	if s.Up() {
 		u.State, u.PID, u.Age = Running, s.PID, s.Age
 	}
@@ -130,6 +132,7 @@ func (f *Facts) markListed(units []fleet.Unit) {
 			samePID := s.PID != 0 && s.PID == f.Units[k].PID
 			if samePID || u.Is(s.Name) {
 				f.Services.Items[i].Listed = u.Name
+				f.Units[k].recycled = s.Restarts - s.Failures
 			}
 		}
 	}
@@ -157,9 +160,8 @@ func (s Service) findings(h fleet.Host) []Finding {
 	return []Finding{f}
 }
 
-// isInCrashLoop leaves out a worker that ends and starts again now and then, as many are meant to.
 func (s Service) isInCrashLoop() bool {
-	return s.Nature == Daemon && s.Runs() && !s.FailedBefore && s.Restarts > 2 && s.Age < 10*time.Second
+	return s.Nature == Daemon && s.Runs() && !s.FailedBefore && exits.IsLoop(s.Failures, s.Age)
 }
 
 func readJournalAdvice(h fleet.Host, unit string) *advice.Advice {

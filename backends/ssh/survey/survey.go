@@ -69,6 +69,7 @@ type Unit struct {
 	Rejected bool `json:"-"`
 
 	canReload  bool
+	recycled   int    // the restarts up to its last clean exit
 	activation int    // stands in for the PID of a unit without a main process
 	denied     bool   // it is Unknown for lack of permission
 	emptied    string // a directory modified more recently than any of the unit's files in it

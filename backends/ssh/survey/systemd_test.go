@@ -64,8 +64,8 @@ func TestRealSystemd(t *testing.T) {
 		{unit: "once", do: "systemctl restart once", life: other},
 		{unit: "forks", do: "systemctl start forks", life: other},
 		{unit: "again", do: "systemctl start again", life: other},
-		{unit: "again", do: "systemctl kill again", want: "was restarted by systemd", life: other},
-		{unit: "again", do: "systemctl kill again", want: "keeps restarting", life: other},
+		{unit: "again", do: "systemctl kill -s KILL again", want: "was restarted by systemd", life: other},
+		{unit: "again", do: "systemctl kill -s KILL again", want: "keeps restarting", life: other},
 		{unit: "waits", do: "systemctl start waits", want: "waits to be restarted", life: none},
 		{unit: "swfitd", want: "is not found", life: none},
 	} {

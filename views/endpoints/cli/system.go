@@ -21,7 +21,7 @@ import (
 
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
-	system := endpoints.System(a.Fleet)
+	system := endpoints.System(a.Endpoints(a.Fleet))
 	for i, check := range system.Checks {
 		system.Checks[i].Do = func(ctx context.Context) (string, error) {
 			if awaitsFirstDeploy(ctx, a, check.Name) {
@@ -141,7 +141,7 @@ func endpointTargets(a *cli.App, args []string) (out []endpoint.Target, err erro
 	if err != nil {
 		return nil, err
 	}
-	known := endpoint.Of(f)
+	known := a.Endpoints(f)
 	if len(args) == 0 && len(known) == 0 {
 		return nil, cli.Usagef("no endpoints are configured: name a URL, or add one under endpoints: in ringside.yaml")
 	} else if len(args) == 0 {

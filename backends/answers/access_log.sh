@@ -1,0 +1,77 @@
+# Counts the requests in access logs. It only reads, and prints no path and no address.
+# Arguments, for each log: its file, then the inode and size before the run, then those from which to count.
+# For each, it prints its inode, its size and the fields of Requests; or "missing", or "denied".
+export LC_ALL=C
+most=1000000
+
+# marked FILE INODE SIZE finds the file that a mark is in. It may have been renamed, or copied and emptied.
+marked() {
+	for old in "$1" "$1".[01] "$1"-*[0-9]; do
+		[ "$(stat -Lc %i "$old")" = "$2" ] && [ "$(stat -Lc %s "$old")" -ge "$3" ] && return
+	done
+	old=$1.1
+	[ "$(stat -Lc %s "$old")" -ge "$3" ]
+}
+
+# between FILE FROM TO prints the end of a range of bytes.
+between() {
+	from=$(($3 - $2 > most ? $3 - most : $2))
+	tail -c "+$((from + 1))" "$1" | head -c "$(($3 - from))"
+}
+
+# A page has worked if it still has credit: a good answer gives that, and each failure uses some up.
+# The earlier share is that of the last minute, or of 30 requests. 503 is what rate limits send.
+count() {
+	awk '
+	function found(pattern) {
+		if (!match($0, pattern)) return 0
+		hit = substr($0, RSTART, RLENGTH)
+		return 1
+	}
+	$0 == "after" { after = 1; next }
+	/["{|]ringside["}|]/ { next }
+	{
+		json = "\"(status|status_code|response_status)\": *\"?"
+		common = "HTTP/[0-9.]+\" (status=)?"
+		haproxy = " [0-9-]+/[0-9-]+/[0-9-]+/[0-9-]+/[0-9+]+ "
+		if (!found("(" json "|" common "|" haproxy ")[1-5][0-9][0-9]")) next
+		status = substr(hit, length(hit) - 2) + 0
+		if (status == 503 || (status >= 400 && status < 500)) next
+
+		if (!found("\"[A-Z]+ [^ ?\"]+") && !found("\"(uri|request_uri|path|url)\": *\"[^?\"]+")) next
+		page = hit
+		gsub(/[0-9a-f-]*[0-9][0-9a-f-]*/, "0", page)
+		failed = status >= 500
+	}
+	!after {
+		n++; pages[n] = page; failures[n] = failed
+		if (found("\"ts\":[0-9]+")) seconds[n] = substr(hit, 6) % 86400
+		else if (found("[:T ][0-9][0-9]:[0-9][0-9]:[0-9][0-9]")) seconds[n] = substr(hit, 2, 2) * 3600 + substr(hit, 5, 2) * 60 + substr(hit, 8, 2)
+		if (!failed) credit[page] = credit[page] > 0 ? 3 : 1
+		else credit[page]--
+		next
+	}
+	credit[page] > 0 { total++; errors += failed; since = failed ? 0 : since + 1 }
+	END {
+		for (i = n; i > 0 && (earlier < 30 || (seconds[n] - seconds[i] + 86410) % 86400 <= 70); i--)
+			if (credit[pages[i]] > 0) { earlier++; earlierErrors += failures[i] }
+		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0
+	}'
+}
+
+while [ $# -ge 5 ]; do
+	if [ -f "$1" ] && [ -r "$1" ] && end=$(stat -Lc '%i %s' "$1"); then
+		printf '%s ' "$end"
+		if [ "$2" != 0 ]; then
+			! marked "$1" "$2" "$3" || between "$old" 0 "$3"
+			printf '\nafter\n'
+			if marked "$1" "$4" "$5"; then between "$old" "$5" "$(stat -Lc %s "$old")"; fi
+			[ "$old" = "$1" ] || between "$1" 0 "${end#* }"
+		fi | count
+	elif [ -f "$1" ] || { [ -d "${1%/*}" ] && [ ! -x "${1%/*}" ]; }; then
+		echo denied
+	else
+		echo missing
+	fi
+	shift 5
+done 2>/dev/null

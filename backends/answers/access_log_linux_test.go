@@ -1,0 +1,72 @@
+package answers
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+// thisMachine is a Shell that keeps what its scripts have printed.
+type thisMachine struct{ printed string }
+
+func (*thisMachine) Spec() fleet.Host { return fleet.Host{SSH: &fleet.SSH{}} }
+
+func (m *thisMachine) Output(ctx context.Context, s ssh.Script) ([]byte, error) {
+	out, err := exec.CommandContext(ctx, "sh", append([]string{"-c", s.Text, s.Name}, s.Args...)...).Output()
+	m.printed += string(out)
+	return out, err
+}
+
+var logFormats = map[string]string{
+	"combined": `192.0.2.7 - - [10/Mar/2026:10:00:01 +0000] "GET %s HTTP/1.1" %d 500 "-" "%s"`,
+	"HAProxy":  `Mar 10 10:00:01 lb haproxy[7]: 192.0.2.7:5000 [10/Mar/2026:10:00:01.123] in app/a 0/0/1/2/3 %[2]d 500 - - ---- 1/1/0/0/0 0/0 {%[3]s} "GET %[1]s HTTP/1.1"`,
+	"Caddy":    `{"ts":1773136801.5,"request":{"remote_ip":"192.0.2.7","uri":"%[1]s","headers":{"User-Agent":["%[3]s"]}},"size":500,"status":%[2]d}`,
+}
+
+func TestOnlyPagesThatWorkedAreCounted(t *testing.T) {
+	for name, format := range logFormats {
+		for _, rotate := range []string{":", `mv "$1" "$1.1"`, `cp "$1" "$1.1"; : >"$1"`} {
+			host, file := &thisMachine{}, filepath.Join(t.TempDir(), "access log")
+			run := func(script, text string) {
+				if _, err := host.Output(t.Context(), ssh.Script{Text: script, Args: []string{file, text}}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			visit := func(times int, page string, status int, agent string) {
+				run(`printf %s "$2" >>"$1"`, strings.Repeat(fmt.Sprintf(format+"\n", page, status, agent), times))
+			}
+			read := func(mark Mark) LogReading {
+				readings, err := ReadLogs(t.Context(), host, []LogQuery{{file, mark, mark}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				return readings[0]
+			}
+
+			visit(40, "/item/1?token=secret", 200, "curl")
+			visit(1, "/item/2", 500, "curl")
+			visit(3, "/export", 500, "curl")
+			mark := read(Mark{}).End
+			visit(4, "/item/37?token=other", 502, "curl")
+			run(rotate, "")
+			visit(3, "/export", 500, "curl")
+			visit(3, "/item/4", 503, "curl")
+			visit(3, "/item/4", 500, "ringside")
+			visit(2, "/item/5", 200, "curl")
+
+			want := Requests{Earlier: 41, EarlierErrors: 1, Total: 6, Errors: 4, SinceError: 2}
+			if got := read(mark).Requests; got != want {
+				t.Errorf("%s after %s: got %+v, want %+v", name, rotate, got, want)
+			}
+			if rest := strings.Trim(strings.ReplaceAll(host.printed, "ringside:answers", ""), "0123456789 \n"); rest != "" {
+				t.Errorf("%s: more than counts has left the host: %s", name, rest)
+			}
+		}
+	}
+}
