@@ -44,7 +44,7 @@ func TestTheWorldDecidesWhetherADrainCounts(t *testing.T) {
 func TestAFailedRestartIsAProblemUntilItsContainerRuns(t *testing.T) {
 	ended := time.Now().Add(-time.Hour)
 	web := fleet.Target{Kind: fleet.KindContainer, Scope: "e", Name: "web", Environment: "production"}
-	run := actions.RunRecord{ID: "r", Kind: "container.restart", Title: "restart", Status: actions.Failed, Ended: ended, Steps: []actions.StepRecord{
+	run := actions.RunRecord{ID: "r", Kind: "container.restart", Title: "restart", Status: actions.Failed, Created: ended, Ended: ended, Steps: []actions.StepRecord{
 		{Target: web, Status: actions.Failed, Acted: true, Effects: actions.TakesDown.InManner(actions.ByRestart, web)},
 	}}
 
@@ -52,9 +52,10 @@ func TestAFailedRestartIsAProblemUntilItsContainerRuns(t *testing.T) {
 		container docker.Container
 		want      string
 	}{
-		"still stopped":       {docker.Container{Name: "web", Known: true, State: docker.Exited}, "critical failed run left e/web down: restart"},
+		"still stopped":       {docker.Container{Name: "web", Known: true, State: docker.Exited, Finished: ended}, "critical failed run left e/web down: restart"},
 		"running":             {docker.Container{Name: "web", Known: true, State: docker.Running}, ""},
-		"stopped again later": {docker.Container{Name: "web", Known: true, State: docker.Exited, Started: time.Now()}, ""},
+		"stopped again later": {docker.Container{Name: "web", Known: true, State: docker.Exited, Finished: time.Now()}, ""},
+		"stopped long before": {docker.Container{Name: "web", Known: true, State: docker.Exited, Finished: ended.Add(-time.Hour)}, ""},
 		"removed":             {docker.Container{Name: "other"}, ""},
 	} {
 		store := watch.NewStore()

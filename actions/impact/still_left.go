@@ -65,9 +65,9 @@ func (w World) showsBroken(l actions.Left) bool {
 	})
 }
 
-// showsStoppedByRun reports whether a container has not run since the run took it down.
+// showsStoppedByRun reports whether a container last stopped during the run.
 func (w World) showsStoppedByRun(l actions.Left) bool {
-	const clockDoubt = time.Minute
+	const clockDoubt = 10 * time.Second
 	end := l.Run.Ended
 	for _, s := range l.Run.Steps {
 		if s.Started.After(end) {
@@ -76,7 +76,7 @@ func (w World) showsStoppedByRun(l actions.Left) bool {
 	}
 
 	c, _ := w.findContainer(l.Target)
-	return c != nil && c.Known && c.Started.Before(end.Add(clockDoubt))
+	return c != nil && c.Finished.After(l.Run.Created.Add(-clockDoubt)) && c.Finished.Before(end.Add(clockDoubt))
 }
 
 func (w World) findContainer(t fleet.Target) (_ *docker.Container, isRead bool) {

@@ -88,12 +88,19 @@ func (r *round) others(ctx context.Context) (others, error) {
 		}
 	}
 
-	runs, err := r.env.Ledger.Runs(ctx, actions.RunQuery{Lasting: true})
-	if err != nil {
-		return o, fmt.Errorf("cannot read what earlier runs have left: %w", err)
+	// This run's own record may be large, and matters only if there is a host that it could have put back.
+	if o.left, err = r.readLeftDrained(ctx, r.ID); len(o.left) > 0 {
+		o.left, err = r.readLeftDrained(ctx, "")
 	}
-	o.left = slices.DeleteFunc(actions.LeftByRuns(runs), func(l actions.Left) bool { return l.Run.ID == r.ID || !l.IsOutOfPool() })
-	return o, nil
+	return o, err
+}
+
+func (r *round) readLeftDrained(ctx context.Context, exceptRun string) ([]actions.Left, error) {
+	runs, err := r.env.Ledger.Runs(ctx, actions.RunQuery{Lasting: true, Except: exceptRun})
+	if err != nil {
+		return nil, fmt.Errorf("cannot read what earlier runs have left: %w", err)
+	}
+	return slices.DeleteFunc(actions.LeftByRuns(runs), func(l actions.Left) bool { return l.Run.ID == r.ID || !l.IsOutOfPool() }), nil
 }
 
 // findDrained returns the hosts that other runs have left out of their load balancers.

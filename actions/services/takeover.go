@@ -107,16 +107,25 @@ type yielding struct {
 // Yield makes a run's steps stop, and undo nothing, once a rollback has taken over.
 func (l Lock) Yield(run string, steps []actions.Step) {
 	y := &yielding{lock: l, run: run, since: actions.NewID(time.Now())}
+
+	// A rollback may have come and gone while a deploy with a job waited for its turn.
+	var mayHaveWaited atomic.Bool
+	mayHaveWaited.Store(slices.ContainsFunc(steps, func(s actions.Step) bool {
+		return slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return e.Verb == actions.Uses })
+	}))
+
 	for i := range steps {
 		s := &steps[i]
 		racesWithRollback := !s.Looks && (s.Unbroken != "" || s.Key == StepStop || s.Key == StepStart)
-		if do := y.untilTaken(s.Do); racesWithRollback {
-			s.Do = func(ctx context.Context, pr actions.Progress) error {
+		do := y.untilTaken(s.Do)
+		s.Do = func(ctx context.Context, pr actions.Progress) error {
+			if mayHaveWaited.Load() {
+				y.look(ctx, present.AnswerLimit)
+				mayHaveWaited.Store(false)
+			} else if racesWithRollback {
 				y.look(ctx, yieldPace)
-				return do(ctx, pr)
 			}
-		} else {
-			s.Do = do
+			return do(ctx, pr)
 		}
 		if s.Undo != nil {
 			s.Undo = y.untilTaken(s.Undo)

@@ -51,7 +51,7 @@ func (l *Ledger) logs(ctx context.Context, r *actions.RunRecord) error {
 // something, so it matters only after one that has not. Earlier releases marked no run, but only their
 // maintenance left hosts drained.
 const lastingRuns = `WITH troubled AS MATERIALIZED (SELECT id, created FROM runs WHERE status <> 'done'
-		AND (status IN ('pending', 'running', 'interrupted') OR kind = 'hosts.maintain' OR ` + isMarkedLasting + `))
+		AND (status IN ('pending', 'running', 'interrupted') OR (kind = 'hosts.maintain' AND status = 'failed') OR ` + isMarkedLasting + `))
 	SELECT id FROM troubled UNION
 	SELECT id FROM runs WHERE ended >= (SELECT min(created) FROM troubled) AND ` + isMarkedLasting
 
