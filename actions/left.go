@@ -19,7 +19,7 @@ type Left struct {
 	Depooled bool     // by a user's command
 	Broken   []string // such as "unit app"
 
-	// NeedsProof marks the drain of an earlier release. It counts only where a reading confirms it.
+	// NeedsProof marks a doubtful record: the drain of an earlier release, or a loss that may be mended.
 	NeedsProof bool
 }
 

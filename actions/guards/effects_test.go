@@ -94,3 +94,14 @@ func TestARunSeesThatItsLockWasOverridden(t *testing.T) {
 	plan := &actions.Plan{ID: "1", Targets: []fleet.Target{host}, Steps: []actions.Step{{Target: host}}}
 	wantFinding(t, env, plan.AtPhases([]actions.Phase{actions.Ahead}, make([]actions.StepRecord, 1)), actions.BeforeWave, `locked by "the later run"`)
 }
+
+func TestAMigrationNamesTheHoldOnItsDatabase(t *testing.T) {
+	db := fleet.Target{Kind: fleet.KindContainer, Scope: "e", Name: "db"}
+	env := &actions.Env{Fleet: &fleet.Fleet{}, Ledger: noted{holds: []actions.Hold{{Target: db, Why: "audit"}}}, Now: time.Now}
+	plan := &actions.Plan{Steps: []actions.Step{{Effects: actions.Uses.InManner(actions.ToMigrate, db)}}}
+
+	got, _ := actions.NewRegistry(guards.Common()...).Ask(t.Context(), env, plan, actions.AtPlanning)
+	if len(got) != 1 || got[0].ID() != "hold/used" || got[0].Level != actions.Note {
+		t.Errorf("got %+v, want only the note hold/used", got)
+	}
+}

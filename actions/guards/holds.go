@@ -77,7 +77,7 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		}
 	}
 
-	found := append(blocks, warnOfHeldUnits(env, rest, p.TargetsAhead())...)
+	found := slices.Concat(blocks, warnOfHeldUnits(env, rest, p.TargetsAhead()), nameHeldStores(env, rest, effects))
 	if mayMissHolds(ctx, env, p) {
 		return actions.FoundIfAny(found)
 	}
@@ -133,6 +133,23 @@ func describeHold(env *actions.Env, h actions.Hold, targets []fleet.Target) (fou
 		block.Text += "; skip it, or ask that account to remove the hold"
 		block.Subject = t.String() // the other account may use a different name
 		found = append(found, block)
+	}
+	return found
+}
+
+// nameHeldStores says that a job will run on data that is on hold. No hold forbids that use.
+func nameHeldStores(env *actions.Env, holds []actions.Hold, effects []actions.Effect) (found []actions.Finding) {
+	for _, t := range actions.TargetsOf(effects, func(e actions.Effect) bool { return e.Manner == actions.ToMigrate }) {
+		for _, h := range holds {
+			if !identity.HoldApplies(env, h, t) {
+				continue
+			}
+
+			text := fmt.Sprintf("a job may change its data, though %s put it on hold: %s; only a hold on the service stops deploys", h.By, h.Why)
+			note := actions.NewFinding("hold/used", actions.Note, t.String(), text)
+			note.Leads = true
+			found = append(found, note)
+		}
 	}
 	return found
 }

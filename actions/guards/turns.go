@@ -21,5 +21,7 @@ func announceWait(ctx context.Context, env *actions.Env, p *actions.Plan) action
 	}
 
 	text := fmt.Sprintf("first waits up to %s for %s; an override skips the wait", human.Span(actions.LongestWait), rivals[0])
-	return actions.Found(actions.NewFinding("turn/waits", actions.Note, "", text))
+	note := actions.NewFinding("turn/waits", actions.Note, "", text)
+	note.Leads = true
+	return actions.Found(note)
 }

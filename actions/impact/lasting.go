@@ -58,23 +58,57 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 		if run.Status.Final() {
 			var broken []actions.Left
 			broken, left = splitOffBroken(left)
-			if broken != nil && !run.Back { // a change reports the restarts that its rollback needs
+			wasJudged := !run.Back || slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Notes[actions.NoteJudgedBack] != nil })
+			if broken != nil && wasJudged && run.Status != actions.RolledBack { // a change reports the restarts that its rollback needs
 				out = append(out, brokenProblem(run, broken))
 			}
 		}
 
 		waits := IsPaused(run) && !IsSuperseded(run, runs[:i])
-		if !waits { // only hosts have their losses followed up by later runs
-			left = slices.DeleteFunc(left, func(l actions.Left) bool { return l.Broken != nil && l.Target.Kind != fleet.KindHost })
+		if !waits {
+			left = followUpLosses(left, runs[:i])
 		}
 		if waits || len(left) > 0 {
 			p := abandonedProblem(run)
 			p.left = left
 			p.OnlyIfLeft = !waits
+			if !waits && run.PausedForLosses() {
+				p.Advise("if it works again, dismiss the run; to check it: %s", run.Continuation())
+			}
 			out = append(out, p)
 		}
 	}
 	return out
+}
+
+// followUpLosses returns what stands once later runs have worked on a run's containers or service. Their
+// success mends a site only if they have asked it. The judge follows up the losses of hosts.
+func followUpLosses(left []actions.Left, later []actions.RunRecord) (standing []actions.Left) {
+	isSettled := func(thing string) bool {
+		_, name, _ := strings.Cut(thing, " ")
+		asksIt := func(s actions.StepRecord) bool {
+			isDoubted := slices.ContainsFunc(s.Notes[actions.NoteUncompared], func(note string) bool { return strings.HasPrefix(note, thing) })
+			return slices.Contains(s.Notes[actions.NoteAsked], name) && !isDoubted
+		}
+		foundItWorking := func(r actions.RunRecord) bool {
+			return r.Status == actions.Succeeded && slices.ContainsFunc(r.Steps, asksIt)
+		}
+		return !isSeenByUsers(thing) || slices.ContainsFunc(later, foundItWorking)
+	}
+
+	for _, l := range left {
+		if l.Broken != nil && l.Target.Kind != fleet.KindHost {
+			l.Broken = slices.DeleteFunc(slices.Clone(l.Broken), isSettled)
+			l.NeedsProof = true
+			if !l.Run.IsMarkedLasting() { // it is an earlier release's
+				l.Broken = nil
+			}
+		}
+		if !l.IsOver() {
+			standing = append(standing, l)
+		}
+	}
+	return standing
 }
 
 func splitOffBroken(left []actions.Left) (broken, rest []actions.Left) {

@@ -89,3 +89,24 @@ func TestNoProblemRecommendsAStartOnHalfRestoredData(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterRunMendsAPageOnlyIfItHasAskedIt(t *testing.T) {
+	shop := fleet.Target{Kind: fleet.KindService, Name: "shop", Environment: "production"}
+	runWith := func(status actions.Status, notes actions.Notes) actions.RunRecord {
+		step := actions.StepRecord{Target: shop, Status: actions.Succeeded, Acted: true, Notes: notes}
+		return actions.RunRecord{ID: string(status), Kind: "service.restore", Status: status, Ended: time.Now(), Targets: []fleet.Target{shop}, Steps: []actions.StepRecord{step}}
+	}
+	paused := runWith(actions.Interrupted, actions.Notes{actions.NotePaused: {"500"}, actions.NoteLost: {"page / of shop"}})
+	paused.MarkIfLasting()
+
+	for want, later := range map[Severity][]actions.RunRecord{
+		Critical: nil,
+		Warning:  {runWith(actions.Succeeded, nil)},
+		0:        {runWith(actions.Succeeded, actions.Notes{actions.NoteAsked: {"/ of shop"}})},
+	} {
+		problems := RateLeftovers(World{Fleet: &fleet.Fleet{}}, AbandonedRuns(append(later, paused)), nil)
+		if got := rateProblemsOf(RunTarget(paused), problems); got != want {
+			t.Errorf("after %+v: got %q, want %q", later, got, want)
+		}
+	}
+}

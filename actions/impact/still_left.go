@@ -59,10 +59,15 @@ func StillLeft(w World, l actions.Left) actions.Left {
 // whether that was a site, which only a run asks.
 func (w World) showsBroken(l actions.Left) bool {
 	return slices.ContainsFunc(l.Broken, func(thing string) bool {
-		kind, _, _ := strings.Cut(thing, " ")
-		isSite := kind == "site" || kind == "page"
-		return (isSite && l.Run.IsMarkedLasting()) || w.seeThing(l, thing) == seenHarmed
+		isUnchallenged := l.Run.IsMarkedLasting() && !l.NeedsProof
+		return (isSeenByUsers(thing) && isUnchallenged) || w.seeThing(l, thing) == seenHarmed
 	})
+}
+
+// isSeenByUsers reports whether a lost thing is a site, one of its pages, or its visitors' requests.
+func isSeenByUsers(thing string) bool {
+	kind, _, _ := strings.Cut(thing, " ")
+	return kind == "site" || kind == "page" || kind == "traffic"
 }
 
 // showsStoppedByRun reports whether a container last stopped during the run.

@@ -81,7 +81,7 @@ func ExcuseStoppedParts(f *fleet.Fleet, state *watch.State, list []Service, hold
 		s := &list[i]
 		s.Stopped = slices.DeleteFunc(s.Stopped, func(p StoppedPart) bool {
 			isHeld := slices.ContainsFunc(holds, func(h actions.Hold) bool {
-				return h.Stands(now) && identity.HoldApplies(&actions.Env{Fleet: f}, h, p.target())
+				return h.Stands(now) && !h.Loud && identity.HoldApplies(&actions.Env{Fleet: f}, h, p.target())
 			})
 			return isHeld || p.isClaimed(state, now) || slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return p.isWorkOf(f, r) })
 		})

@@ -24,6 +24,7 @@ func TestStoppedParts(t *testing.T) {
 		change     func(*docker.Container)
 		unrecorded bool
 		held       fleet.Target
+		loud       bool
 		run        actions.RunRecord
 		claimed    time.Time
 		want       string
@@ -33,6 +34,7 @@ func TestStoppedParts(t *testing.T) {
 		"another project's":       {change: func(c *docker.Container) { c.Project = "blog" }, want: "its db on a has no container"},
 		"running":                 {change: func(c *docker.Container) { c.State = docker.Running }},
 		"held":                    {held: ContainerTarget(&stopped)},
+		"under a loud hold":       {held: ContainerTarget(&stopped), loud: true, want: "its db on a has stopped"},
 		"of a frozen service":     {held: s.Target(), want: "its db on a has stopped"},
 		"in a run":                {run: actions.RunRecord{Alive: true, Steps: restart}},
 		"in a run elsewhere":      {claimed: now},
@@ -57,7 +59,7 @@ func TestStoppedParts(t *testing.T) {
 		claim := record.Claim{At: c.claimed, Accesses: []actions.Access{{Mode: actions.Stopping, Target: ContainerTarget(&db)}}}
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "docker/a", At: now, Facts: &docker.Facts{Records: []docker.Record{claim.Record()}}})
-		ExcuseStoppedParts(&fleet.Fleet{}, store.State(), list, []actions.Hold{{Target: c.held}}, []actions.RunRecord{c.run}, now)
+		ExcuseStoppedParts(&fleet.Fleet{}, store.State(), list, []actions.Hold{{Target: c.held, Loud: c.loud}}, []actions.RunRecord{c.run}, now)
 
 		got := ""
 		for _, p := range ServiceProblems(list) {

@@ -13,14 +13,16 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // UnfinishedRestore blocks a plan that would use the data that a restore has left halfway. A new plan for
 // a service has read the record anyway; RestoreGuard reads it for all others.
 func (t *Tell) UnfinishedRestore(s fleet.Service, h record.History) {
 	if h.Restore.Unfinished {
+		run := sanitize.Line(h.Restore.Run)
 		t.Add("restore/unfinished", actions.Block, s.Name, "its data may be incomplete: the restore in run %s has not finished. "+
-			"Wait for it, roll it back, or restore again. If the data is right, make a backup with --override", sanitize.Line(h.Restore.Run))
+			"If the data is right, make a backup with --override. Otherwise restore again, or where that run began: %s", run, advice.Command("runs rollback", run))
 	}
 }
 

@@ -194,6 +194,8 @@ func (d *detail) sentence() string {
 	on := "Users are on " + d.release(live) + "."
 	r, e := d.run()
 	switch {
+	case r != nil && r.WaitsFor() != "":
+		return t.Warn.Paint("Waiting for " + r.WaitsFor() + ".")
 	case it.svc.Share().Percent > 0:
 		return d.canarySentence()
 	case r != nil && r.Alive && !r.Status.Final() && e.To == it.Live && e.What != "rollback" && watched(r):

@@ -59,6 +59,7 @@ func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 	group = append(group, r.endStep(), r.startStep())
 	for i := range group {
 		group[i].Together = "restore"
+		r.skipOnceRestored(&group[i])
 	}
 
 	checks := []actions.Step{r.checkStep()}
@@ -72,6 +73,25 @@ func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 	}
 	swap.DeclareWorkOn(env, s, plan.Steps)
 	return plan, err
+}
+
+// hasSucceeded reports whether an earlier execution has finished a step, and has not undone it.
+func (r *restorer) hasSucceeded(key string) bool {
+	return slices.ContainsFunc(r.plan.Recorded, func(s actions.StepRecord) bool {
+		return s.Key == key && s.Status == actions.Succeeded && !s.Undoing
+	})
+}
+
+// skipOnceRestored leaves only the checks to a resume, if the service has already run on the restored data.
+// A deploy may have replaced its containers since, and a failed start would bring the old data back.
+func (r *restorer) skipOnceRestored(step *actions.Step) {
+	isDone := step.Done
+	step.Done = func(ctx context.Context) (bool, error) {
+		if r.hasSucceeded("start") {
+			return true, nil
+		}
+		return isDone(ctx)
+	}
 }
 
 func (r *restorer) open() (*folder, error) {
@@ -116,11 +136,7 @@ func (r *restorer) verifyStep() actions.Step {
 }
 
 // wasLoaded reports whether an earlier execution has finished a load. The data itself does not show it.
-func (r *restorer) wasLoaded(l load) bool {
-	return slices.ContainsFunc(r.plan.Recorded, func(s actions.StepRecord) bool {
-		return s.Key == l.key() && s.Status == actions.Succeeded && !s.Undoing
-	})
-}
+func (r *restorer) wasLoaded(l load) bool { return r.hasSucceeded(l.key()) }
 
 func (r *restorer) isLoaded(l load) bool { return r.loaded[l.key()] || r.wasLoaded(l) }
 
@@ -342,6 +358,10 @@ func (r *restorer) healthStep() actions.Step {
 			lines = append(lines, fmt.Sprintf("If the backup is older than the last migration, run: %s", impact.CatchUp(r.service)))
 		}
 		pr.Note(actions.Notes{actions.NoteVerdict: lines})
+
+		if r.hasSucceeded("healthy") { // the run has paused for its pages, which the runner asks again
+			return nil
+		}
 
 		live := services.Look(ctx, r.world, r.service).Live
 		return r.eachWriter(ctx, func(ctx context.Context, e *docker.Engine, c *docker.Container) error {
