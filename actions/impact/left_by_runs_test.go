@@ -110,3 +110,15 @@ func TestALaterRunMendsAPageOnlyIfItHasAskedIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherMachinesRestoreEndsAKilledOne(t *testing.T) {
+	for latest, want := range map[string]int{"1": 1, "3": 0} {
+		shop := Service{Service: fleet.Service{Name: "shop"}, History: record.History{Restore: record.Restore{Run: latest}}}
+		load := actions.StepRecord{Status: actions.Running, Acted: true, Effects: actions.Changes.InManner(actions.ByOverwrite, fleet.Target{})}
+		runs := []actions.RunRecord{{ID: "2", Kind: "service.restore", Status: actions.Running, Targets: []fleet.Target{shop.Target()}, Steps: []actions.StepRecord{load}}}
+
+		if got := AddRestores(AbandonedRuns(runs), []Service{shop}, nil, runs, time.Now()); len(got) != want {
+			t.Errorf("if the latest restore is run %s: got %+v, want %d problems", latest, got, want)
+		}
+	}
+}

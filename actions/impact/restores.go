@@ -19,6 +19,7 @@ func AddRestores(problems []Problem, services []Service, state *watch.State, run
 	for i := range services {
 		s := &services[i]
 		if !s.History.Restore.Unfinished {
+			problems = dropEarlierRestores(problems, s, runs)
 			continue
 		}
 
@@ -34,6 +35,27 @@ func AddRestores(problems []Problem, services []Service, state *watch.State, run
 		problems = append(problems, cause)
 	}
 	return problems
+}
+
+// dropEarlierRestores ends the problems of the killed restores whose data a later one has replaced. That
+// one may be another machine's.
+func dropEarlierRestores(problems []Problem, s *Service, runs []actions.RunRecord) []Problem {
+	for _, run := range runs {
+		isOvertaken := run.ID < s.History.Restore.Run && run.Unfinished() && slices.Contains(run.Targets, s.Target())
+		if isOvertaken && StoppedWhileOverwriting(run) {
+			problems = slices.DeleteFunc(problems, func(p Problem) bool { return p.Subject == RunTarget(run) })
+		}
+	}
+	return problems
+}
+
+// StoppedWhileOverwriting reports whether a run has stopped before it had replaced all of its data.
+func StoppedWhileOverwriting(run actions.RunRecord) bool {
+	hasBegun := slices.ContainsFunc(run.Steps, actions.StepRecord.Ran)
+	return hasBegun && slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
+		overwrites := slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return e.Manner == actions.ByOverwrite })
+		return overwrites && s.Status != actions.Succeeded
+	})
 }
 
 func restoreProblem(s *Service, state *watch.State, runs []actions.RunRecord, now time.Time) Problem {

@@ -49,8 +49,8 @@ Nothing changes on its targets: what it has drained or stopped stays so.`,
 
 func dismissRun(ctx context.Context, a *cli.App, rec actions.RunRecord) (actions.RunRecord, error) {
 	left := impact.DescribeLeft(actions.LeftBy(&rec))
-	if overwritesData(rec) {
-		a.Complain("half-restored data stays blocked, and stays a problem; to accept it, back the service up with --override")
+	if impact.StoppedWhileOverwriting(rec) {
+		a.Complain("if its data is still half restored, starts stay blocked; to accept that data, back the service up with --override")
 	}
 	if left != "" {
 		a.Complain("run %s may have left %s; dismissing it brings nothing back", rec.ID, left)
@@ -76,12 +76,4 @@ func dismissRun(ctx context.Context, a *cli.App, rec actions.RunRecord) (actions
 		return rec, err
 	}
 	return a.Stores.Ledger().Run(ctx, rec.ID)
-}
-
-// overwritesData reports whether a run has stopped in the middle of replacing data.
-func overwritesData(rec actions.RunRecord) bool {
-	return slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool {
-		overwrites := slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return e.Manner == actions.ByOverwrite })
-		return overwrites && s.Ran() && s.Status != actions.Succeeded
-	})
 }

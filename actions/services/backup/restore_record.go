@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
+	"ringside/backends/fleet/advice"
 )
 
 // amendRecord changes the service's record on each of its engines.
@@ -87,7 +88,7 @@ func (r *restorer) isLatest() actions.Precondition {
 			return err
 		}
 		if latest := estate.History.Restore.Run; !slices.Contains([]string{"", r.Run, r.Earlier.Run}, latest) {
-			return fmt.Errorf("the latest restore is run %s; start a new one", latest)
+			return actions.Stale(advice.Errorf("the latest restore is run %s, so this one has nothing left to do; to end it: %s", latest, advice.Command("runs dismiss", r.Run)))
 		}
 		return nil
 	}}
