@@ -137,7 +137,7 @@ func describeHold(env *actions.Env, h actions.Hold, targets []fleet.Target) (fou
 	return found
 }
 
-// nameHeldStores says that a job will run on data that is on hold. No hold forbids that use.
+// nameHeldStores says that a deploy may migrate data that is on hold. No hold forbids that use.
 func nameHeldStores(env *actions.Env, holds []actions.Hold, effects []actions.Effect) (found []actions.Finding) {
 	for _, t := range actions.TargetsOf(effects, func(e actions.Effect) bool { return e.Manner == actions.ToMigrate }) {
 		for _, h := range holds {
@@ -145,7 +145,7 @@ func nameHeldStores(env *actions.Env, holds []actions.Hold, effects []actions.Ef
 				continue
 			}
 
-			text := fmt.Sprintf("a job may change its data, though %s put it on hold: %s; only a hold on the service stops deploys", h.By, h.Why)
+			text := fmt.Sprintf("the deploy may migrate its data, though %s put it on hold: %s; only a hold on the service stops deploys", h.By, h.Why)
 			note := actions.NewFinding("hold/used", actions.Note, t.String(), text)
 			note.Leads = true
 			found = append(found, note)

@@ -81,6 +81,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	b.acceptFlaws(now)
 
 	s := r.schedule(now, o, r.names(), nil, nil, r.SingleFirst)
+	b.scheduleAfterRepool(now, o, &s)
 	offer := b.offer(s)
 	b.leaveOut(s.never)
 	if len(r.Hosts) == 0 {
@@ -105,6 +106,23 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 		plan.Findings = append(actions.Fold(b.findings), b.held...)
 	}
 	return plan, err
+}
+
+// scheduleAfterRepool adds the waves that become possible once the first ones have put back the hosts that
+// an earlier run left depooled.
+func (b *builder) scheduleAfterRepool(now *picture, o others, s *schedule) {
+	scheduled := slices.Concat(s.Waves...)
+	isPutBack := func(l actions.Left) bool {
+		return b.Repool != "" && !l.Drained && slices.Contains(scheduled, l.Target.Name)
+	}
+	if len(s.later) == 0 || !slices.ContainsFunc(o.left, isPutBack) {
+		return
+	}
+
+	o.left = slices.DeleteFunc(slices.Clone(o.left), isPutBack)
+	rest := b.schedule(now, o, slices.Sorted(maps.Keys(s.later)), nil, nil, false)
+	s.Waves = append(s.Waves, rest.Waves...)
+	s.later = rest.later
 }
 
 // classify sets the members' flags.

@@ -74,6 +74,9 @@ func TestARepeatedMaintenanceBeginsWithTheDepooledHost(t *testing.T) {
 	r, paused := pauseWithOneDepooled(t)
 	p, err := r.build("sw001 sw002" + pooling)
 	r.must(err)
+	if got := finding(p, "maintenance/waits"); got != "" {
+		t.Errorf("got %q, want no warning of a pause", got)
+	}
 	if got := finding(p, "left/paused"); !strings.Contains(got, "runs resume "+paused.ID) {
 		t.Errorf("got %+v, want a note that recommends the resume", p.Findings)
 	}

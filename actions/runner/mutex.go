@@ -24,7 +24,8 @@ func (x *run) lock(ctx context.Context) error {
 // unlock releases the mutex. An interrupted run keeps it, so that no other run can intervene
 // before it is resumed. One that has paused has left nothing half done.
 func (x *run) unlock(end *ending) {
-	keeps := end.status == actions.Interrupted && !x.isPaused()
+	neverActed := x.begun() == 0 && !x.plan.Continues()
+	keeps := end.status == actions.Interrupted && !x.isPaused() && !neverActed
 	if x.plan.Mutex == nil || x.refused != nil || keeps {
 		return
 	}

@@ -2,6 +2,7 @@ package runner_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -121,4 +122,28 @@ func TestWhateverStartsSomethingIsCompared(t *testing.T) {
 			t.Errorf("%s is compared by %v, want a comparison: %t", name, p.Compare, c.want)
 		}
 	}
+}
+
+// heldFlag is a Mutex that is true while it is held.
+type heldFlag bool
+
+func (f *heldFlag) Lock(context.Context, actions.RunRecord) error   { *f = true; return nil }
+func (f *heldFlag) Unlock(context.Context, actions.RunRecord) error { *f = false; return nil }
+
+func TestARunThatIsStoppedWhileItWaitsLeavesNoLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, r := newWorld(t, 1, 1)
+		r.env.Arbiter = &busyUntil{end: time.Now().Add(time.Hour)}
+
+		var held heldFlag
+		w.mutex = &held
+		p := w.plan()
+		p.Steps[0].Effects = actions.Uses.On(database)
+		id, err := r.Start(t.Context(), p, confirmed)
+
+		synctest.Wait()
+		if rec := r.ended(t, id, errors.Join(err, r.Interrupt(t.Context()))); rec.Status != actions.Interrupted || held {
+			t.Errorf("it is %s, and has its lock: %t; want it interrupted, without the lock", rec.Status, held)
+		}
+	})
 }

@@ -41,7 +41,7 @@ type params struct {
 	Headless bool           `json:"headless,omitempty"` // there are none
 	Roles    []place        `json:"roles,omitempty"`    // containers of jobs, workers and singletons
 	Needs    []need         `json:"needs,omitempty"`    // long-lived parts to start, in order
-	Stores   []fleet.Target `json:"stores,omitempty"`   // the long-lived containers and the volumes that jobs use
+	Stores   []fleet.Target `json:"stores,omitempty"`   // the long-lived containers and the volumes that it may migrate
 	Hooks    []fleet.Hook   `json:"hooks,omitempty"`
 	Was      impact.Release `json:"was,omitzero"` // the live release
 	Origin   record.Origin  `json:"origin,omitzero"`
@@ -196,6 +196,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	if !p.Headless {
 		plan.Steps = append(plan.Steps, gate.Step(stageGate))
 	}
+	p.declareMigrationAtStart(s, plan.Steps)
 	next, err := d.addRoles(env, s, p, plan)
 	if err != nil {
 		return nil, err

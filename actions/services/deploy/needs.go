@@ -107,9 +107,29 @@ func (l *look) judgeNeeds(ctx context.Context, start bool) error {
 	return nil
 }
 
-// addStore notes something with data that the release's jobs use.
+// mayMigrate reports whether a deploy may alter the data of a long-lived part. A service without a job can
+// only migrate its SQL database as it starts, and many frameworks do.
+func (l *look) mayMigrate(c *docker.Container) bool {
+	isSQL := slices.ContainsFunc([]string{"postgres", "mysqld", "mariadbd", "mysql", "mariadb"}, func(program string) bool { return sharing.Runs(c, program) })
+	return sharing.KeepsData(c) && (isSQL || l.s.Has(fleet.Job))
+}
+
+// declareMigrationAtStart makes the new release of a service without a job use its databases until it has
+// passed the gate.
+func (p params) declareMigrationAtStart(s fleet.Service, steps []actions.Step) {
+	if s.Has(fleet.Job) {
+		return
+	}
+	for i, step := range steps {
+		if step.Key == services.StepStart || step.Key == services.StepGate {
+			steps[i].Effects = slices.Concat(step.Effects, actions.Uses.InManner(actions.ToMigrate, p.Stores...))
+		}
+	}
+}
+
+// addStore notes something with data that the deploy may migrate.
 func (l *look) addStore(t fleet.Target) {
-	if l.s.Has(fleet.Job) && !slices.Contains(l.p.Stores, t) {
+	if !slices.Contains(l.p.Stores, t) {
 		l.p.Stores = append(l.p.Stores, t)
 	}
 }
@@ -140,7 +160,7 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 		return nil
 	}
 	for _, c := range list {
-		if n.Condition != isCompleted && sharing.KeepsData(c) {
+		if n.Condition != isCompleted && l.mayMigrate(c) {
 			l.addStore(services.ContainerTarget(l.s, engine, c.ID, c.Name))
 		}
 	}
