@@ -31,6 +31,11 @@ func (p *process) followPlans(a *cli.App) {
 				p.effects = append(p.effects, actions.Changes.On(step.Target)...)
 			}
 		}
+		for i, e := range p.effects { // a tag names the image that it has when the plan is made
+			if e.Is(actions.Destroys, fleet.KindImage) && e.Identity == "" {
+				p.effects[i].Identity = p.w.lab.Engine(e.Target.Scope).ImageID(e.Target.Name)
+			}
+		}
 		if p.w.tamper != nil {
 			p.w.tamper(a, plan)
 		}
@@ -128,7 +133,8 @@ func (w *world) findUndeclaredOnEngine(p *process, engine, request string) strin
 	case collection == "images" && method == "DELETE":
 		idOf := w.lab.Engine(engine).ImageID
 		named := p.declares(fleet.KindImage, func(t fleet.Target) bool { return t.Scope == engine && idOf(t.Name) == idOf(ref) })
-		return unless(named || idOf(ref) == "", "the image "+ref)
+		planned := slices.ContainsFunc(p.effects, func(e actions.Effect) bool { return e.Target.Scope == engine && e.Identity == idOf(ref) })
+		return unless(named || planned || idOf(ref) == "", "the image "+ref)
 	}
 	return ""
 }
