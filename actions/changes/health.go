@@ -62,9 +62,9 @@ func (x *hostStep) expects() actions.Expectation {
 
 // awaitHealth waits for the judge. Only a nested step passes and gets a last good reading: the runner
 // keeps those of the others.
-func (x *hostStep) awaitHealth(ctx context.Context, worked string) (lastGood string, _ error) {
+func (x *hostStep) awaitHealth(ctx context.Context, worked string, a actions.Awaiting) (lastGood string, _ error) {
 	if !x.nested {
-		_, err := actions.AwaitHealth(ctx, actions.Awaiting{})
+		_, err := actions.AwaitHealth(ctx, a)
 		return "", err
 	}
 	if x.env.Comparer == nil || worked == "" {
@@ -77,6 +77,19 @@ func (x *hostStep) awaitHealth(ctx context.Context, worked string) (lastGood str
 		return worked, ctx.Err()
 	}
 	return results[0].Good, results[0].Err()
+}
+
+// explainLongWait says once why the judge takes longer than the time to settle.
+func explainLongWait(progress actions.Progress, settle time.Duration) actions.Awaiting {
+	due := time.Now().Add(settle + 8*time.Second)
+	hasSaid := false
+	return actions.Awaiting{Waiting: func(what string) {
+		if !hasSaid && time.Now().After(due) {
+			hasSaid = true
+			progress.Amount(0, 0, "readings") // in place of the tool's bytes
+			progress.Detail("still watching: %s", what)
+		}
+	}}
 }
 
 // noteWhatWorks is for a step that the runner does not see.
@@ -150,7 +163,7 @@ func (s *Set) checkRecovered(ctx context.Context, env *actions.Env, b *change.St
 		if err := env.Comparer.Glance(ctx, env, plan, places)[0].Err(); err != nil {
 			return err
 		}
-		if _, err := x.awaitHealth(ctx, worked); err != nil { // a daemon that keeps crashing runs most of the time
+		if _, err := x.awaitHealth(ctx, worked, actions.Awaiting{}); err != nil { // a daemon that keeps crashing runs most of the time
 			return err
 		}
 	}

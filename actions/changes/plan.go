@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/health"
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -49,8 +50,9 @@ type params struct {
 	Plays   []string       `json:"plays,omitempty"`  // their names
 	Shares  bool           `json:"shares,omitempty"` // hosts may read what others have gathered or set
 
-	broken []string // the hosts that earlier runs have broken
-	nested bool     // the steps run within a step of another run, so the runner does not judge them
+	broken      []string // the hosts that earlier runs have broken
+	brokeClient bool     // an earlier execution of the run has
+	nested      bool     // the steps run within a step of another run, so the runner does not judge them
 }
 
 // foreseen is the preview result for a group of hosts, without diffs.
@@ -85,6 +87,7 @@ func Actions(set func() *Set) []actions.Action {
 			if err != nil {
 				return nil, err
 			}
+			p.brokeClient = health.HasBrokenAClient(rec)
 			return set().plan(env, &p, rec.Steps)
 		},
 		Next: next,

@@ -338,7 +338,7 @@ func (w *wave) look(ctx context.Context, d *hostStep, order change.Order) error 
 		w.looks[d.name()] = sync.OnceValue(func() error {
 			if w.steps[d.name()] == nil {
 				_ = d.run.Trim(ctx) // the look reports a host that does not answer
-				if _, err := d.awaitHealth(ctx, order.Worked[d.name()]); isBreakage(err) {
+				if _, err := d.awaitHealth(ctx, order.Worked[d.name()], actions.Awaiting{}); isBreakage(err) {
 					return &actions.BrokenError{Why: "on " + d.name() + ", " + err.Error()}
 				}
 			}

@@ -30,9 +30,10 @@ type hostStep struct {
 	canary  bool
 	was     actions.StepRecord // the step's record before the run was resumed
 
-	settle time.Duration
-	nested bool // see params
-	strict bool // the result must agree with the preview
+	settle      time.Duration
+	nested      bool // see params
+	brokeClient bool // likewise
+	strict      bool // the result must agree with the preview
 
 	// These are only for a playbook.
 	wave       *wave
@@ -56,7 +57,7 @@ func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host str
 
 	run := NewRun(b, h.Host, p.Revision, p.ID, p.effects(host)) // the first play may touch the files of any
 	run.Change = p.Change
-	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, nested: p.nested, restored: new(atomic.Bool)}, nil
+	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, nested: p.nested, brokeClient: p.brokeClient, restored: new(atomic.Bool)}, nil
 }
 
 // step returns x as the runner sees it.

@@ -28,11 +28,12 @@ func (x *hostStep) reloadedUnits() (reloaded []fleet.Unit) {
 	return reloaded
 }
 
-// hasBroken reports whether the run has broken something on the host. Only there does a rollback restart a
-// daemon that runs: it does not wait between its waves, so restarts elsewhere could take a whole pool down.
+// hasBroken reports whether the run has broken something on the host, or on a client, which any of its
+// hosts may have caused. Only then does a rollback restart a daemon: it does not wait between its waves, so
+// restarts elsewhere could take a whole pool down.
 func (x *hostStep) hasBroken() bool {
 	r, err := x.store.Record(x.name())
-	return err == nil && r.Run == x.run.ID && r.Lost != ""
+	return err == nil && r.Run == x.run.ID && (r.Lost != "" || x.brokeClient)
 }
 
 func (x *hostStep) describeReloads() []actions.Finding {

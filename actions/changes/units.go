@@ -182,7 +182,7 @@ func (v unitVerb) do(ctx context.Context, s *Set, tried attempts, units []fleet.
 	}
 	after, err := v.await(ctx, s, spec.Name, units)
 	if err == nil {
-		_, err = actions.AwaitHealth(ctx, actions.Awaiting{})
+		_, err = actions.AwaitHealth(ctx, explainLongWait(progress, settlingOf(units)))
 	}
 	if err == nil && v == reload && firstAttempt {
 		err = s.checkWorkersReplaced(ctx, spec.Name, units, facts.Units)

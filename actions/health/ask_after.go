@@ -75,7 +75,7 @@ func (w *placeWatch) isDue(was thing, now time.Time) bool {
 	switch {
 	case h == nil && was.Answer.IsDenial() && !was.Owed: // only to see that it still asks for its password
 		denialsLeft, _ := w.visits.recall(was.Site)
-		isWorthIt := was.Answer.Status == http.StatusUnauthorized && denialsLeft > 0
+		isWorthIt := was.Answer.Status == http.StatusUnauthorized && denialsLeft > spareDenials
 		return isWorthIt && !w.again && w.hasSettled(now)
 	case h == nil:
 		isRoutine := was.Kind == kindSite && cmp.Or(w.server, w).again && !was.Owed
@@ -92,7 +92,10 @@ func (w *placeWatch) isDue(was thing, now time.Time) bool {
 		if denialsLeft <= 0 {
 			return false
 		}
-		pause = sitePatience
+		pause = sitePatience / time.Duration(denialsLeft)
+		if h.at.Sub(w.began) >= sitePatience/mostDenials { // one early try is enough
+			pause = sitePatience
+		}
 	}
 	deadline := w.deadlineOf(was)
 	if !now.Before(deadline) {
@@ -204,7 +207,7 @@ func (w *placeWatch) visit(ctx context.Context, visitor answers.Visitor, t thing
 		t.Altered = true
 	case why != "":
 		t.State, t.Says = unread, why
-	case t.Answer.IsDenial() && !t.Owed && denialsLeft <= 0:
+	case t.Answer.IsDenial() && !t.Owed && denialsLeft <= spareDenials:
 	default:
 		answer = w.visits.askInTurn(ctx, visitor, t)
 		if t.judgeAnswer(answer, earlier); t.State == works {
@@ -239,5 +242,7 @@ func (t *thing) judgeAnswer(is answers.Answer, others []thing) {
 		t.State, t.Says = unread, "limits its requests"
 	case owner >= 0 && t.Answer.Status < http.StatusMultipleChoices && !t.Answer.Redirected:
 		t.fail("serves the page of " + others[owner].key())
+	case t.Answer.IsPage() && !is.IsPage():
+		t.Remark = "served a page, and now only redirects"
 	}
 }

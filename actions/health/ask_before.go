@@ -115,7 +115,7 @@ func (v firstVisit) askOnce(ctx context.Context, site answers.Site) (_ answers.A
 	switch denialsLeft, latest := v.visits.recall(site); {
 	case v.visits.isSpent():
 		return latest, "this run has used up its requests to the host"
-	case latest.IsDenial() && denialsLeft <= mostDenials/2:
+	case latest.IsDenial() && denialsLeft < mostDenials:
 		return latest, ""
 	case latest.Status == 0 && denialsLeft <= 0:
 		return latest, "more denied requests could get this machine banned"

@@ -22,6 +22,7 @@ const (
 // By default, fail2ban bans an address at its fifth denial within ten minutes.
 const (
 	mostDenials  = 4
+	spareDenials = 1 // kept for a site that a change breaks
 	denialWindow = 10 * time.Minute
 )
 

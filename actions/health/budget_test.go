@@ -50,7 +50,7 @@ func TestThreeRunsStayUnderABan(t *testing.T) {
 			t.Errorf("lost %v, asked %q, not checked %q; want the shop asked, and two sites not checked", got.Lost, got.Asked, got.Uncompared)
 		}
 	}
-	if denied.Load() > mostDenials || served.Load() != 12 {
-		t.Errorf("%d requests were denied and %d served, want at most %d and 12", denied.Load(), served.Load(), mostDenials)
+	if denied.Load() >= mostDenials || served.Load() != 12 {
+		t.Errorf("%d requests were denied and %d served, want under %d and 12", denied.Load(), served.Load(), mostDenials)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -132,7 +133,17 @@ func (w *placeWatch) nameOf(t thing) string {
 	if w.server == nil {
 		return t.key()
 	}
-	return t.key() + " on its client " + w.place.Name
+	return t.key() + onClient + w.place.Name
+}
+
+// onClient is a part of keys that runs store.
+const onClient = " on its client "
+
+// HasBrokenAClient reports whether a run has lost something on a host that only uses its targets.
+func HasBrokenAClient(run actions.RunRecord) bool {
+	return slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
+		return slices.ContainsFunc(s.Notes[actions.NoteLost], func(key string) bool { return strings.Contains(key, onClient) })
+	})
 }
 
 // addClientResult adds what was found on a client to the result of its server.

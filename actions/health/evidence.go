@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -42,6 +43,8 @@ type inquiry struct {
 	read     time.Time
 	deciding time.Time        // when the seconds began that decide
 	sockets  []answers.Socket // at the previous reading
+
+	hasVisitors bool
 }
 
 // noteEvidence adds a host's access logs, and the units that hold connections.
@@ -181,6 +184,9 @@ func (w *placeWatch) readTraffic(ctx context.Context, h answers.Shell, due []*in
 func (w *placeWatch) judgeTraffic(q *inquiry, r answers.LogReading) {
 	is := &q.is
 	is.Says = fmt.Sprintf("has server errors: %d of %s for pages that worked before", r.Errors, human.Count(r.Total, "request"))
+	if r.AreOftenRefused() {
+		is.Remark = "has many answers with 403, 404 or 503 for pages that worked before"
+	}
 	isDeciding := !q.deciding.IsZero()
 
 	switch {
@@ -189,22 +195,47 @@ func (w *placeWatch) judgeTraffic(q *inquiry, r answers.LogReading) {
 	case isDeciding && q.read.Sub(q.deciding) < verdictTime:
 	case isDeciding && r.AreWorse(), w.glancing && r.AreSuspect():
 		is.State = failed
-	case !isDeciding && r.AreSuspect():
+	case isDeciding && r.AreSuspect():
+		is.State, is.Says = unread, is.Says+", too few to judge"
+		is.Evidence.From = r.End
+	case r.AreSuspect():
 		if w.isBurstOver(q) {
 			q.deciding = q.read
 			is.Evidence.From = r.End
 		}
+	case w.awaitsRotation(q, r):
+		is.Says = "must reach " + w.server.place.Name + " again"
+		if q.read.Sub(q.opened) < shunTime {
+			is.Evidence.From = r.End
+		}
 	case !r.AreTooFew():
 		is.State = works
-		is.Evidence.From = r.End
-	case r.Errors > 0:
-		is.State, is.Says = unread, is.Says+", too few to judge"
 		is.Evidence.From = r.End
 	case cmp.Or(w.server, w).again: // the first look has said whether there is traffic
 		is.State = works
 	default:
 		is.State, is.Says = unread, "has too few requests"
 	}
+}
+
+// shunTime is how long nginx, by default, passes over a server that has refused one connection.
+const shunTime = 11 * time.Second
+
+// awaitsRotation reports whether a front's good requests may all have gone to other servers, since the
+// canary has just been restarted.
+func (w *placeWatch) awaitsRotation(q *inquiry, r answers.LogReading) bool {
+	const soonest, latest, enough = shunTime + 1500*time.Millisecond, shunTime + 5*time.Second, 20
+
+	if w.server == nil || w.server.again || w.glancing {
+		return false
+	}
+	wasRestarted := w.server.isCanary && slices.ContainsFunc(w.server.effects, actions.Effect.Restarts)
+	balances := w.before.sorted(func(t thing) bool { return t.Turns > 1 }) != nil
+	q.hasVisitors = q.hasVisitors || r.Total > 0
+
+	waited := q.read.Sub(q.opened)
+	isEarly := waited < soonest || (waited < latest && r.Total < enough)
+	return wasRestarted && balances && q.hasVisitors && isEarly
 }
 
 func (w *placeWatch) readWork(ctx context.Context, h answers.Shell, due []*inquiry) {

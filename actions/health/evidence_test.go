@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/answers"
 )
 
@@ -33,7 +34,7 @@ func TestOnlyLastingErrorsOfVisitorsAreALoss(t *testing.T) {
 		"a restart":       {360, 0, func(n int) bool { return n < 12 }, "works at 10"},
 		"a slow start":    {360, 0, func(n int) bool { return n < 115 }, "works at 40"},
 		"as bad as ever":  {360, 120, func(n int) bool { return n%3 == 0 }, "works at 10"},
-		"within chance":   {60, 6, func(n int) bool { return n%5 == 0 }, "works at 40"},
+		"within chance":   {60, 6, func(n int) bool { return n%5 == 0 }, "unread at 40"},
 		"one page of six": {360, 4, func(n int) bool { return n%6 == 0 }, "failed at 40"},
 		"a quiet outage":  {30, 0, func(int) bool { return true }, "failed at 40"},
 		"too quiet":       {6, 0, func(int) bool { return true }, "unread at 40"},
@@ -88,6 +89,24 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 		})
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAFrontClearsACanaryOnlyOnceItIsUsedAgain(t *testing.T) {
+	canary := &placeWatch{isCanary: true, effects: []actions.Effect{{Verb: actions.TakesDown, Manner: actions.ByRestart}}}
+	front := &placeWatch{server: canary, before: newSnapshot()}
+	front.before.add(thing{Kind: kindSite, Turns: 2})
+
+	for errorsPerSecond, want := range map[int]string{0: "works at 14", 2: "failed at 40"} {
+		q := &inquiry{}
+		got := inquire(q, func(second int) {
+			from := int(q.is.Evidence.From.Size)
+			counts := answers.Requests{Earlier: 480, Total: 8 * (second - from), Errors: errorsPerSecond * max(0, second-max(from, 11))}
+			front.judgeTraffic(q, answers.LogReading{End: answers.Mark{Inode: 1, Size: int64(second)}, Requests: counts})
+		})
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -109,6 +109,9 @@ func (w *placeWatch) judgeThing(was thing, down map[string]ruling) {
 	if !listed {
 		is = was.absent()
 	}
+	if is.Remark != "" {
+		w.remarks = append(w.remarks, w.nameOf(is)+" "+is.Remark)
+	}
 	r := w.rule(was, &is)
 	if r == lost || (r == settling && is.State != works && is.State != pending) {
 		r = w.pardon(was, &is, r)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -39,6 +40,9 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 		if err != nil {
 			log = []string{"its log cannot be read: " + fleet.Reason(err)}
 		}
+		if t.Kind == kindSite {
+			log = withoutVisitors(log)
+		}
 		for _, line := range log[max(0, len(log)-logLines):] {
 			lines = append(lines, "  | "+sanitize.Line(strings.ToValidUTF8(line[:min(len(line), 300)], "")))
 		}
@@ -48,6 +52,17 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 		lines = append(lines, c.report(ctx, client)...)
 	}
 	return lines
+}
+
+// aboutVisitor matches what nginx and Apache add to an error about the request that met it.
+var aboutVisitor = lazyregexp.New(`^[\d/]+ [\d:]+ |\d+#\d+: \*\d+ |, client: .*|\[client \S+\] |, referer: .*`)
+
+// withoutVisitors also folds the lines that are then the same.
+func withoutVisitors(log []string) (lines []string) {
+	for _, line := range log {
+		lines = append(lines, aboutVisitor.ReplaceAllString(line, ""))
+	}
+	return slices.Compact(lines)
 }
 
 func (c Comparer) lastLines(ctx context.Context, place fleet.Target, t thing) (lines []string, err error) {
@@ -88,7 +103,7 @@ func (w *placeWatch) result() actions.Comparison {
 			c.Uncompared = append(c.Uncompared, topic+", which could not be read afterwards")
 		}
 	}
-	if !w.again && w.now.sorted(func(t thing) bool { return t.Kind == kindTraffic && t.State == works }) != nil {
+	if !w.again && (w.hasJudgedTraffic() || slices.ContainsFunc(w.clients, (*placeWatch).hasJudgedTraffic)) {
 		c.Compared = append(c.Compared, "visitors' requests")
 	}
 
@@ -98,6 +113,10 @@ func (w *placeWatch) result() actions.Comparison {
 	slices.Sort(c.Uncompared)
 	c.Uncompared = slices.Compact(c.Uncompared)
 	return c
+}
+
+func (w *placeWatch) hasJudgedTraffic() bool {
+	return w.now.sorted(func(t thing) bool { return t.Kind == kindTraffic && (t.State == works || t.State == failed) }) != nil
 }
 
 // describeAsked names the sites and ports that were asked, and the sites that gave no page.

@@ -88,6 +88,7 @@ type thing struct {
 	Failures   int           `json:"-"` // see exits.CountFailures
 	Engine, ID string        `json:"-"` // of a container
 	Altered    bool          `json:"-"` // it is different in a way that somebody may intend, and has not crashed
+	Remark     string        `json:"-"` // a difference that is no loss
 	Rented     bool          `json:"-"` // a guest of OpenStack
 	GaveUp     bool          `json:"-"` // a container outside any project has ended by itself, as a failing job does
 }

@@ -35,6 +35,7 @@ type Requests struct {
 	Earlier, EarlierErrors int
 	Total, Errors          int
 	SinceError             int // the good ones at the end
+	Refused                int // with 403, 404 or 503, on pages where that was rare; they are not in Total
 }
 
 //go:embed access_log.sh
@@ -50,7 +51,7 @@ func ReadLogs(ctx context.Context, h Shell, queries []LogQuery) (readings []LogR
 
 	for line := range strings.Lines(out) {
 		var r LogReading
-		if _, err := fmt.Sscan(line, &r.End.Inode, &r.End.Size, &r.Earlier, &r.EarlierErrors, &r.Total, &r.Errors, &r.SinceError); err != nil {
+		if _, err := fmt.Sscan(line, &r.End.Inode, &r.End.Size, &r.Earlier, &r.EarlierErrors, &r.Total, &r.Errors, &r.SinceError, &r.Refused); err != nil {
 			r = LogReading{Denied: line == "denied\n"}
 		}
 		readings = append(readings, r)
@@ -76,6 +77,9 @@ func (r Requests) AreSuspect() bool {
 	hasEnded := r.SinceError >= fewest && float64(r.SinceError)*r.share() >= 5
 	return hasRisen && !hasEnded
 }
+
+// AreOftenRefused is worth a remark, but no pause: crawlers and rate limits cause it too.
+func (r Requests) AreOftenRefused() bool { return r.Refused >= 5 && r.Refused*4 >= r.Total }
 
 // AreWorse reports whether that rise is beyond chance.
 func (r Requests) AreWorse() bool {

@@ -36,15 +36,19 @@ count() {
 		haproxy = " [0-9-]+/[0-9-]+/[0-9-]+/[0-9-]+/[0-9+]+ "
 		if (!found("(" json "|" common "|" haproxy ")[1-5][0-9][0-9]")) next
 		status = substr(hit, length(hit) - 2) + 0
-		if (status == 503 || (status >= 400 && status < 500)) next
 
 		if (!found("\"[A-Z]+ [^ ?\"]+") && !found("\"(uri|request_uri|path|url)\": *\"[^?\"]+")) next
 		page = hit
 		gsub(/[0-9a-f-]*[0-9][0-9a-f-]*/, "0", page)
 		failed = status >= 500
 	}
+	status == 503 || (status >= 400 && status < 500) {
+		if (!after) refusals[page]++
+		else if (status ~ /403|404|503/ && credit[page] > 0 && refusals[page] * 5 < served[page]) refused++
+		next
+	}
 	!after {
-		n++; pages[n] = page; failures[n] = failed
+		n++; served[page]++; pages[n] = page; failures[n] = failed
 		if (found("\"ts\":[0-9]+")) seconds[n] = substr(hit, 6) % 86400
 		else if (found("[:T ][0-9][0-9]:[0-9][0-9]:[0-9][0-9]")) seconds[n] = substr(hit, 2, 2) * 3600 + substr(hit, 5, 2) * 60 + substr(hit, 8, 2)
 		if (!failed) credit[page] = credit[page] > 0 ? 3 : 1
@@ -54,8 +58,9 @@ count() {
 	credit[page] > 0 { total++; errors += failed; since = failed ? 0 : since + 1 }
 	END {
 		for (i = n; i > 0 && (earlier < 30 || (seconds[n] - seconds[i] + 86410) % 86400 <= 70); i--)
-			if (credit[pages[i]] > 0) { earlier++; earlierErrors += failures[i] }
-		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0
+			if (credit[pages[i]] > 0) { earlier++; earlierErrors += failures[i]; if (!earlierErrors) clean++ }
+		if (earlierErrors * 4 > earlier && clean >= 12) { earlier = clean; earlierErrors = 0 } # an outage that had ended
+		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0, refused + 0
 	}'
 }
 

@@ -60,7 +60,7 @@ func TestOnlyPagesThatWorkedAreCounted(t *testing.T) {
 			visit(3, "/item/4", 500, "ringside")
 			visit(2, "/item/5", 200, "curl")
 
-			want := Requests{Earlier: 41, EarlierErrors: 1, Total: 6, Errors: 4, SinceError: 2}
+			want := Requests{Earlier: 41, EarlierErrors: 1, Total: 6, Errors: 4, SinceError: 2, Refused: 3}
 			if got := read(mark).Requests; got != want {
 				t.Errorf("%s after %s: got %+v, want %+v", name, rotate, got, want)
 			}

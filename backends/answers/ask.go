@@ -52,11 +52,13 @@ func ConnectQuietly(ctx context.Context, address string, port int) error {
 type Answer struct {
 	Status      int          `json:"status,omitempty"` // 0 for silence or a loop
 	Redirected  bool         `json:"redirected,omitempty"`
-	Page        string       `json:"page,omitempty"`  // a digest, if the front page itself has content
-	Stock       bool         `json:"stock,omitempty"` // the page is one that comes with a web server
+	Forwarded   bool         `json:"forwarded,omitempty"` // it was asked with a balancer's header
+	Page        string       `json:"page,omitempty"`      // a digest, if the front page itself has content
+	Stock       bool         `json:"stock,omitempty"`     // the page is one that comes with a web server
 	Certificate *Certificate `json:"certificate,omitempty"`
 
 	Why     string `json:"-"` // there is no status
+	bounces bool   // it redirects to itself in spite of that header
 	DialErr error  `json:"-"` // set if the site itself could not be reached
 }
 
@@ -96,10 +98,11 @@ func (v Visitor) Ask(ctx context.Context, site Site) Answer {
 
 		last, header = v.getPatiently(ctx, site, trail)
 		last = Answer{Status: last.Status, Why: last.Why, Redirected: true, Certificate: first.Certificate}
+		last.Forwarded = !isHere
 	}
 
-	mayDistrustUs := !site.TLS && trail.Page.Scheme == "https" // it believes only its own balancer
-	if trail.Loops && !mayDistrustUs {
+	last.bounces = trail.Loops && last.Forwarded // it may believe only its own balancer
+	if trail.Loops && !last.bounces {
 		return Answer{Why: "redirects in a loop", Certificate: first.Certificate}
 	}
 	return last

@@ -17,6 +17,7 @@ func TestWhichAnswersAreWorse(t *testing.T) {
 	}{
 		{Answer{Status: 200, Page: "a"}, Answer{Status: 200, Page: "b"}, ""},
 		{Answer{Status: 200}, Answer{Status: 301}, ""},
+		{Answer{Status: 200, Forwarded: true}, Answer{Status: 301, bounces: true}, "redirects in a loop"},
 		{Answer{Status: 200}, Answer{Status: 429}, ""},
 		{Answer{Status: 404}, Answer{Status: 200}, ""},
 		{Answer{Status: 401}, Answer{Status: 200, Redirected: true}, ""},

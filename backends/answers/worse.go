@@ -67,6 +67,8 @@ func (a Answer) WorseThan(was Answer) string {
 	switch is, had := a.Certificate, was.Certificate; {
 	case a.grade() < was.grade() && !a.ProvesNothing():
 		return a.String()
+	case a.bounces && was.Forwarded && was.IsPage():
+		return "redirects in a loop"
 	case opened:
 		return "no longer asks for a password"
 	case a.Stock && !was.Stock && a.Page != was.Page:
