@@ -44,7 +44,8 @@ type inquiry struct {
 	deciding time.Time        // when the seconds began that decide
 	sockets  []answers.Socket // at the previous reading
 
-	hasVisitors bool
+	hasVisitors  bool
+	keepsLogging bool // errors, at the previous reading
 }
 
 // noteEvidence adds a host's access logs, and the units that hold connections.
@@ -261,6 +262,9 @@ func (w *placeWatch) judgeWork(q *inquiry, sockets []answers.Socket, countErrors
 	peer := q.findLostPeer(sockets)
 	if peer == "" {
 		q.is.State = works
+		if q.keepsLogging {
+			q.is.Remark = "has connected again, but logs more errors than before"
+		}
 		return nil
 	}
 	q.is.Says = "fails: it has lost its connection to " + peer + ", and keeps logging errors"
@@ -289,6 +293,8 @@ func (w *placeWatch) judgeWork(q *inquiry, sockets []answers.Socket, countErrors
 		q.is.State = works
 	case isDeciding, w.glancing:
 		q.is.State = failed
+	default:
+		q.keepsLogging = errorsNow >= leastErrors
 	}
 	return err
 }

@@ -68,7 +68,7 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 	}{
 		"a wrong password":   {nil, ever, "failed at 40"},
 		"it keeps trying":    {func(second int) int { return second }, ever, "failed at 40"},
-		"it has reconnected": {func(int) int { return 2 }, ever, "works at 12"},
+		"it has reconnected": {func(int) int { return 2 }, ever, "works at 12, with a remark"},
 		"it is idle":         {nil, func(second int) bool { return second == 0 }, "works at 10"},
 		"it always logs":     {nil, func(int) bool { return true }, "works at 10"},
 	} {
@@ -87,6 +87,9 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 				return count, nil
 			})
 		})
+		if q.is.Remark != "" {
+			got += ", with a remark"
+		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
