@@ -47,12 +47,22 @@ func newBastion(t *testing.T) *bastion {
 }
 
 func (b *bastion) plan(kind string) *actions.Plan {
-	raw, _ := json.Marshal(params{ID: "1", Cluster: targetOf[Drain], Hosts: []string{"sw1"}})
-	p := &actions.Plan{Kind: kind, Title: kind, Params: raw, Targets: []fleet.Target{targetOf[kind]}, Steps: []actions.Step{{
+	change := params{ID: "1", Cluster: targetOf[Drain], Hosts: []string{"sw1"}}
+	step := actions.Step{
 		Key: "work", Name: "work", Target: targetOf[kind], Detached: true, Final: whyForwardOnly, Effects: actions.Changes.On(targetOf[kind]),
 		Done: func(context.Context) (bool, error) { return false, nil },
 		Do:   func(context.Context, actions.Progress) error { return <-b.outcome },
-	}}}
+	}
+	switch kind {
+	case Drain:
+		step.Effects = change.effects()
+	case "hosts.maintain":
+		step.Target = actions.Turns
+		step.Effects = actions.TakesDown.InManner(actions.ByRestart, targetOf[kind])
+	}
+
+	raw, _ := json.Marshal(change)
+	p := &actions.Plan{Kind: kind, Title: kind, Params: raw, Targets: []fleet.Target{targetOf[kind]}, Steps: []actions.Step{step}}
 	b.registry.Check(b.Context(), b.env, p)
 	return p
 }
