@@ -5,10 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"ringside/actions"
+	"ringside/actions/health"
 	"ringside/actions/hosts"
 	"ringside/backends/base/human"
+	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
@@ -64,6 +67,7 @@ func (x *hostStep) reloadRestored(ctx context.Context, progress actions.Progress
 		return err
 	}
 
+	awaitPeers := sync.OnceFunc(func() { x.awaitRestartedPeers(ctx, progress) })
 	for i, u := range units {
 		now := facts.Units[i]
 		isDown := now.State == survey.Stopped || now.Sub == "exited"
@@ -74,10 +78,22 @@ func (x *hostStep) reloadRestored(ctx context.Context, progress actions.Progress
 		case x.onlyReloads(u) && !isDown:
 			failed = cmp.Or(failed, x.load(ctx, progress, reload, u, facts))
 		case x.hasBroken() && (isDown || mayBeStale):
+			if !isDown {
+				awaitPeers()
+			}
 			failed = cmp.Or(failed, x.load(ctx, progress, restart, u, facts))
 		}
 	}
 	return failed
+}
+
+// awaitRestartedPeers keeps a host that has passed in service until a front uses again those that the
+// rollback restarted before it. Otherwise the front would have no server left.
+func (x *hostStep) awaitRestartedPeers(ctx context.Context, progress actions.Progress) {
+	if r, err := x.store.Record(x.name()); err == nil && r.Lost == "" {
+		progress.Detail("waiting %s, so that its fronts keep a server", human.Span(health.ShunTime))
+		_ = retry.Sleep(ctx, health.ShunTime) // the restart fails too
+	}
 }
 
 // ranBefore is false for a daemon that the run itself has first started, and whose files may be gone again.

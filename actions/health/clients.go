@@ -162,6 +162,9 @@ func (w *placeWatch) addClientResult(c *actions.Comparison) {
 	for _, name := range asked {
 		c.Asked = append(c.Asked, name+" on "+w.place.Name)
 	}
+	if w.balances() {
+		c.Uncompared = append(c.Uncompared, "errors that its front "+w.place.Name+" hides by trying another server")
+	}
 	c.Remarks = append(c.Remarks, w.remarks...)
 	c.Uncompared = slices.Concat(c.Uncompared, w.uncompared, unreached)
 	for _, what := range slices.Concat(w.before.Unknown, w.now.Unknown) {

@@ -206,7 +206,7 @@ func (w *placeWatch) judgeTraffic(q *inquiry, r answers.LogReading) {
 		}
 	case w.awaitsRotation(q, r):
 		is.Says = "must reach " + w.server.place.Name + " again"
-		if q.read.Sub(q.opened) < shunTime {
+		if w.sinceServerListens(q) < ShunTime {
 			is.Evidence.From = r.End
 		}
 	case !r.AreTooFew():
@@ -219,24 +219,35 @@ func (w *placeWatch) judgeTraffic(q *inquiry, r answers.LogReading) {
 	}
 }
 
-// shunTime is how long nginx, by default, passes over a server that has refused one connection.
-const shunTime = 11 * time.Second
+// ShunTime is how long nginx, by default, passes over a server that has refused one connection.
+const ShunTime = 11 * time.Second
 
-// awaitsRotation reports whether a front's good requests may all have gone to other servers, since the
-// canary has just been restarted.
+// awaitsRotation reports whether a front's good requests may all have gone to other servers, since this
+// one has just been restarted. That matters for a canary, for a rollback, and after a slow start, which
+// the time to settle has not covered.
 func (w *placeWatch) awaitsRotation(q *inquiry, r answers.LogReading) bool {
-	const soonest, latest, enough = shunTime + 1500*time.Millisecond, shunTime + 5*time.Second, 20
+	const soonest, latest, enough = ShunTime + 1500*time.Millisecond, ShunTime + 5*time.Second, 20
 
 	if w.server == nil || w.server.again || w.glancing {
 		return false
 	}
-	wasRestarted := w.server.isCanary && slices.ContainsFunc(w.server.effects, actions.Effect.Restarts)
-	balances := w.before.sorted(func(t thing) bool { return t.Turns > 1 }) != nil
+	wasRestarted := slices.ContainsFunc(w.server.effects, actions.Effect.Restarts)
+	startedSlowly := w.server.lastClosed.Sub(q.opened) > quietTime
+	matters := w.server.back || (wasRestarted && (w.server.isCanary || startedSlowly))
 	q.hasVisitors = q.hasVisitors || r.Total > 0
 
-	waited := q.read.Sub(q.opened)
+	waited := w.sinceServerListens(q)
 	isEarly := waited < soonest || (waited < latest && r.Total < enough)
-	return wasRestarted && balances && q.hasVisitors && isEarly
+	return matters && w.balances() && q.hasVisitors && isEarly
+}
+
+func (w *placeWatch) sinceServerListens(q *inquiry) time.Duration {
+	return min(q.read.Sub(q.opened), q.read.Sub(w.server.lastClosed))
+}
+
+// balances reports whether the place is a front with several servers behind it.
+func (w *placeWatch) balances() bool {
+	return w.before.sorted(func(t thing) bool { return t.Turns > 1 }) != nil
 }
 
 func (w *placeWatch) readWork(ctx context.Context, h answers.Shell, due []*inquiry) {

@@ -96,20 +96,31 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 	}
 }
 
-func TestAFrontClearsACanaryOnlyOnceItIsUsedAgain(t *testing.T) {
-	canary := &placeWatch{isCanary: true, effects: []actions.Effect{{Verb: actions.TakesDown, Manner: actions.ByRestart}}}
-	front := &placeWatch{server: canary, before: newSnapshot()}
-	front.before.add(thing{Kind: kindSite, Turns: 2})
+func TestAFrontClearsAServerOnlyOnceItIsUsedAgain(t *testing.T) {
+	restart := []actions.Effect{{Verb: actions.TakesDown, Manner: actions.ByRestart}}
+	for name, c := range map[string]struct {
+		server          *placeWatch
+		usedFrom        int
+		errorsPerSecond int
+		want            string
+	}{
+		"a good canary":       {&placeWatch{isCanary: true, effects: restart}, 11, 0, "works at 14"},
+		"a bad canary":        {&placeWatch{isCanary: true, effects: restart}, 11, 2, "failed at 40"},
+		"a later wave":        {&placeWatch{effects: restart}, 11, 0, "works at 10"},
+		"a slow start":        {&placeWatch{effects: restart, lastClosed: started.Add(10 * time.Second)}, 21, 2, "failed at 42"},
+		"a rollback, in vain": {&placeWatch{back: true}, 11, 2, "failed at 40"},
+	} {
+		front := &placeWatch{server: c.server, before: newSnapshot()}
+		front.before.add(thing{Kind: kindSite, Turns: 2})
 
-	for errorsPerSecond, want := range map[int]string{0: "works at 14", 2: "failed at 40"} {
 		q := &inquiry{}
 		got := inquire(q, func(second int) {
 			from := int(q.is.Evidence.From.Size)
-			counts := answers.Requests{Earlier: 480, Total: 8 * (second - from), Errors: errorsPerSecond * max(0, second-max(from, 11))}
+			counts := answers.Requests{Earlier: 480, Total: 8 * (second - from), Errors: c.errorsPerSecond * max(0, second-max(from, c.usedFrom))}
 			front.judgeTraffic(q, answers.LogReading{End: answers.Mark{Inode: 1, Size: int64(second)}, Requests: counts})
 		})
-		if got != want {
-			t.Errorf("got %q, want %q", got, want)
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

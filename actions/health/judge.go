@@ -39,13 +39,14 @@ type placeWatch struct {
 	clients []*placeWatch // they are judged once the place itself has passed
 	server  *placeWatch   // set for a client
 
-	began     time.Time
-	lastBusy  time.Time // when something was last seen starting
-	lives     map[string]*life
-	cameUp    []thing // the daemons that the wave has started, once they were seen to work
-	asking    asking
-	services  servicePages
-	inquiries map[string]*inquiry // by key
+	began      time.Time
+	lastBusy   time.Time // when something was last seen starting
+	lastClosed time.Time // when a port was last awaited
+	lives      map[string]*life
+	cameUp     []thing // the daemons that the wave has started, once they were seen to work
+	asking     asking
+	services   servicePages
+	inquiries  map[string]*inquiry // by key
 
 	// The result of the latest reading.
 	now        snapshot
@@ -102,6 +103,9 @@ func (w *placeWatch) judgeThing(was thing, down map[string]ruling) {
 		if down[was.key()] = cause; cause == settling || cause == lost {
 			w.owed = append(w.owed, was)
 		}
+		if cause == settling && was.Kind == kindPort { // its daemon is still starting
+			w.lastClosed = w.now.At
+		}
 		return
 	}
 
@@ -115,6 +119,9 @@ func (w *placeWatch) judgeThing(was thing, down map[string]ruling) {
 	r := w.rule(was, &is)
 	if r == lost || (r == settling && is.State != works && is.State != pending) {
 		r = w.pardon(was, &is, r)
+	}
+	if r == settling && is.Kind == kindPort && is.State != works {
+		w.lastClosed = w.now.At
 	}
 	if r >= excused || is.State != works {
 		down[was.key()] = r

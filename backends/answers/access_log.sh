@@ -59,7 +59,9 @@ count() {
 	END {
 		for (i = n; i > 0 && (earlier < 30 || (seconds[n] - seconds[i] + 86410) % 86400 <= 70); i--)
 			if (credit[pages[i]] > 0) { earlier++; earlierErrors += failures[i]; if (!earlierErrors) clean++ }
-		if (earlierErrors * 4 > earlier && clean >= 12) { earlier = clean; earlierErrors = 0 } # an outage that had ended
+		# An outage that had ended is no baseline: it was severe, or ten more errors were due since.
+		wasSevere = earlierErrors * 4 > earlier && clean >= 12
+		if (wasSevere || clean * earlierErrors > 10 * earlier) { earlier = clean; earlierErrors = 0 }
 		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0, refused + 0
 	}'
 }

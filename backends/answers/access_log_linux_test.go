@@ -3,6 +3,7 @@ package answers
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -67,6 +68,27 @@ func TestOnlyPagesThatWorkedAreCounted(t *testing.T) {
 			if rest := strings.Trim(strings.ReplaceAll(host.printed, "ringside:answers", ""), "0123456789 \n"); rest != "" {
 				t.Errorf("%s: more than counts has left the host: %s", name, rest)
 			}
+		}
+	}
+}
+
+func TestAnOutageThatHasEndedIsNoBaseline(t *testing.T) {
+	visits := func(times, status int) string {
+		return strings.Repeat(fmt.Sprintf(logFormats["combined"]+"\n", "/", status, "curl"), times)
+	}
+	for log, want := range map[string]Requests{
+		visits(100, 200) + visits(40, 500) + visits(200, 200): {Earlier: 200},
+		strings.Repeat(visits(1, 500)+visits(9, 200), 30):     {Earlier: 300, EarlierErrors: 30},
+	} {
+		file := filepath.Join(t.TempDir(), "access.log")
+		if err := os.WriteFile(file, []byte(log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		ends, _ := ReadLogs(t.Context(), &thisMachine{}, []LogQuery{{File: file}})
+		got, err := ReadLogs(t.Context(), &thisMachine{}, []LogQuery{{file, ends[0].End, ends[0].End}})
+		if err != nil || got[0].Requests != want {
+			t.Errorf("got %+v (%v), want %+v", got[0].Requests, err, want)
 		}
 	}
 }
