@@ -129,7 +129,7 @@ func LeftByRuns(runs []RunRecord) (out []Left) {
 				l.Depooled = false
 			}
 
-			lossStands := run.PausedForLosses()
+			lossStands := run.PausedForLosses() || (run.Back && run.Status == Failed)
 			if l.Target.Kind == fleet.KindHost {
 				lossStands = slices.ContainsFunc(losses[l.Target.Name], func(loss Loss) bool { return loss.Run == run.ID })
 			}

@@ -10,6 +10,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -58,8 +59,10 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 		if run.Status.Final() {
 			var broken []actions.Left
 			broken, left = splitOffBroken(left)
-			wasJudged := !run.Back || slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Notes[actions.NoteJudgedBack] != nil })
-			if broken != nil && wasJudged && run.Status != actions.RolledBack { // a change reports the restarts that its rollback needs
+			if run.Back {
+				broken = findBrokenAfterRollback(run, broken, runs[:i])
+			}
+			if len(broken) > 0 {
 				out = append(out, brokenProblem(run, broken))
 			}
 		}
@@ -79,6 +82,16 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 		}
 	}
 	return out
+}
+
+// findBrokenAfterRollback keeps the losses of hosts only if the rollback was judged, and has failed.
+// Otherwise the change itself reports the restarts that they need.
+func findBrokenAfterRollback(run actions.RunRecord, broken []actions.Left, later []actions.RunRecord) []actions.Left {
+	wasJudged := slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Notes[actions.NoteJudgedBack] != nil })
+	if !wasJudged || run.Status == actions.RolledBack {
+		broken = slices.DeleteFunc(broken, func(l actions.Left) bool { return l.Target.Kind == fleet.KindHost })
+	}
+	return followUpLosses(broken, later)
 }
 
 // followUpLosses returns what stands once later runs have worked on a run's containers or service. Their
@@ -132,7 +145,12 @@ func brokenProblem(run actions.RunRecord, broken []actions.Left) Problem {
 
 	p := Problem{ID: "runs/broke/" + run.ID, System: "runs", Severity: Warning, Subject: RunTarget(run), Since: run.Ended,
 		Text: "left something broken: " + run.Title, Why: human.Few(lines, 3), OnlyIfLeft: true, left: broken}
-	p.Advise("once it is fixed, or to accept it: %s", run.Continuation())
+
+	next := run.Continuation()
+	if broken[0].Target.Kind != fleet.KindHost { // its rollback has failed, perhaps because a later run is in the way
+		next = advice.Command("runs dismiss", run.ID)
+	}
+	p.Advise("once it is fixed, or to accept it: %s", next)
 	return p
 }
 

@@ -125,7 +125,7 @@ func FindEmptiedRole(f *fleet.Fleet, host string, out map[string]bool) (pool []s
 }
 
 func rateLoss(t fleet.Target, problems []Problem) Severity {
-	if fleet.IsProduction(t.Environment) {
+	if fleet.IsProduction(t.Environment) || t.Kind == fleet.KindService { // as for a service's own problems
 		return Critical
 	}
 	return max(Warning, rateProblemsOf(t, problems))

@@ -109,6 +109,12 @@ func TestALaterRunMendsAPageOnlyIfItHasAskedIt(t *testing.T) {
 			t.Errorf("after %+v: got %q, want %q", later, got, want)
 		}
 	}
+
+	paused.Back = true
+	paused.Status = actions.Failed
+	if got := RateLeftovers(World{Fleet: &fleet.Fleet{}}, AbandonedRuns([]actions.RunRecord{paused}), nil); len(got) != 1 {
+		t.Errorf("after a rollback that was refused: got %+v, want one problem", got)
+	}
 }
 
 func TestAnotherMachinesRestoreEndsAKilledOne(t *testing.T) {

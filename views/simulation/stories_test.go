@@ -75,6 +75,15 @@ var stories = map[string]string{
 		it omits quorum
 		aoi$ ringside hosts run s[1-6] --dry-run -- systemctl restart cron swift-object-auditor
 		it omits quorum`,
+	"a job runs again on restored data": `
+		add data
+		aoi$ ringside services backup web
+		aoi$ ringside deploy web 4 --swap
+		aoi$ ringside services restore web BACKUP
+		ben$ ringside deploy web 4 --swap
+		it says has restored the data since
+		ben$ ringside deploy web 4 --swap
+		it says does not run again`,
 	"the life of a volume": `
 		add data
 		aoi$ ringside services backup web --verify

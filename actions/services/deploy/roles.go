@@ -15,6 +15,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -169,6 +170,10 @@ func (l *look) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) 
 	}
 	if last.State != docker.Exited || last.ExitCode != 0 {
 		l.Add("job/again", actions.Warn, l.s.Name, "%s runs again: for this image it %s in run %s, and may be partly done", role.Name, last.Trouble(), last.Run())
+		return true
+	}
+	if restore := l.st.History.Restore.Run; restore > last.Run() {
+		l.Add("job/again", actions.Note, l.s.Name, "%s runs again for this image, because run %s has restored the data since", role.Name, sanitize.Line(restore))
 		return true
 	}
 	then, err := wish{s: l.s, engine: where, remote: services.Remote(l.found[i].engine), colour: last.Colour(), role: role, tag: l.want.tag}.read(ctx)
