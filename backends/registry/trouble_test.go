@@ -223,7 +223,7 @@ func TestTLS(t *testing.T) {
 	if _, err := New(s, nil).Digest(r.ctx, "team/web", "1"); err != nil || New(s, nil).Insecure() != "" {
 		t.Errorf("%v; insecure: %q", err, New(s, nil).Insecure())
 	}
-	if os.Chown(ca, 65534, 65534) == nil { // only root can chown
+	if os.Getuid() == 0 && os.Chown(ca, 65534, 65534) == nil { // only root can chown
 		if _, err := New(s, nil).Digest(r.ctx, "team/web", "1"); err == nil || !strings.Contains(err.Error(), "it is owned by ") {
 			t.Errorf("an authority that a stranger chose: %v", err)
 		}
