@@ -18,9 +18,12 @@ import (
 	"ringside/backends/fleet"
 )
 
+// adoptionCheck looks for what Compose runs of the service already.
+type adoptionCheck struct{ *look }
+
 // adopt finds what "docker compose up" runs of the service, and returns by engine how that becomes
 // part of the live colour.
-func (l *look) adopt(ctx context.Context) map[string]*record.Adoption {
+func (l adoptionCheck) adopt(ctx context.Context) map[string]*record.Adoption {
 	in, err := leadWish(l.s, l.engines[0], l.colour).read(ctx)
 	if err != nil {
 		return nil // reported with the rest of the file
@@ -46,7 +49,7 @@ func (l *look) adopt(ctx context.Context) map[string]*record.Adoption {
 	return adoptions
 }
 
-func (l *look) readProjects(ctx context.Context, project string) {
+func (l adoptionCheck) readProjects(ctx context.Context, project string) {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
@@ -68,7 +71,7 @@ func (l *look) readProjects(ctx context.Context, project string) {
 }
 
 // adoptOn fills in the adoption on one engine, and returns the names of the containers that are new to it.
-func (l *look) adoptOn(engine string, a *record.Adoption) (names []string) {
+func (l adoptionCheck) adoptOn(engine string, a *record.Adoption) (names []string) {
 	live, assigned := l.st.Colour(l.st.Live).On(engine)
 	if !assigned { // its workers still have to stop
 		a.Colour = l.colour
@@ -103,7 +106,7 @@ func (l *look) adoptOn(engine string, a *record.Adoption) (names []string) {
 }
 
 // getsUsers reports whether a container is where the proxies send the live colour's users.
-func (l *look) getsUsers(engine string, c *docker.Container) bool {
+func (l adoptionCheck) getsUsers(engine string, c *docker.Container) bool {
 	var addresses []string
 	for n := range l.s.Ports.Replicas() {
 		addresses = append(addresses, l.s.Ports.On(engine).Nth(n+1).Address(l.st.Live))
@@ -120,7 +123,7 @@ func (l *look) getsUsers(engine string, c *docker.Container) bool {
 }
 
 // isAdoptedByAnother reports whether the project's containers are a release of a service that shares it.
-func (l *look) isAdoptedByAnother(engine, project string) bool {
+func (l adoptionCheck) isAdoptedByAnother(engine, project string) bool {
 	on := l.tenants[engine]
 	return slices.ContainsFunc(record.Owners(project, on.Containers, on.Records), func(other string) bool {
 		return other != l.s.Name && slices.ContainsFunc(on.holdingsOf(other).Containers, func(c *docker.Container) bool {

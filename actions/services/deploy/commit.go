@@ -18,14 +18,14 @@ import (
 
 // judgeCommit records the release's commit, and warns if a checkout is older than what is live. Whoever
 // names a tag means that very release, however old it is.
-func (l *look) judgeCommit(ctx context.Context) {
+func (l differenceCheck) judgeCommit(ctx context.Context) {
 	own, live := &l.p.Origin, l.findLiveCommit()
 	checkout, fromCheckout := l.findCheckout()
 	if fromCheckout {
 		var err error
 		own.Commit, own.Committed, err = checkout.Head(ctx)
 		if err != nil && live.Commit != "" {
-			l.lead("differs/unknown-commit", l.s.Name, "cannot tell if this is older than the live commit %.8s: %v", live.Commit, err)
+			l.Lead("differs/unknown-commit", l.s.Name, "cannot tell if this is older than the live commit %.8s: %v", live.Commit, err)
 		}
 	} else {
 		own.Commit, own.Committed = l.findImageCommit()
@@ -52,12 +52,12 @@ func (l *look) judgeCommit(ctx context.Context) {
 	if fromCheckout && isOlder {
 		l.Add("differs/older-commit", actions.Warn, l.s.Name, "would undo newer work: %s; run git pull first", text)
 	} else {
-		l.lead("differs/commit", l.s.Name, "%s", text)
+		l.Lead("differs/commit", l.s.Name, "%s", text)
 	}
 }
 
 // findCheckout returns the directory that decides what is deployed, unless the user has named an image.
-func (l *look) findCheckout() (_ build.Checkout, decides bool) {
+func (l differenceCheck) findCheckout() (_ build.Checkout, decides bool) {
 	if l.want.unbuilt != nil && !l.s.FromCompose {
 		return build.Checkout(l.want.unbuilt.Dir), true
 	}
@@ -69,7 +69,7 @@ func (l *look) findCheckout() (_ build.Checkout, decides bool) {
 	return build.Checkout(dir), l.want.unbuilt != nil || l.args["image"] == ComposeImage
 }
 
-func (l *look) findLiveCommit() record.Origin {
+func (l differenceCheck) findLiveCommit() record.Origin {
 	live := l.st.Colour(l.st.Live)
 	origin := live.Record().Origin
 	for _, at := range live.Engines {
@@ -80,7 +80,7 @@ func (l *look) findLiveCommit() record.Origin {
 	return origin
 }
 
-func (l *look) findImageCommit() (commit string, made time.Time) {
+func (l differenceCheck) findImageCommit() (commit string, made time.Time) {
 	for _, r := range l.st.History.Releases {
 		if r.Commit != "" && r.Digest == l.p.Release.Digest {
 			return r.Commit, r.Committed

@@ -27,7 +27,7 @@ func (l *look) usesRegistry() bool {
 
 // fallBackOnEngines takes a tag that no registry supplies from an engine that has it, as Compose
 // would. It does so only for a service whose releases follow the Compose file.
-func (l *look) fallBackOnEngines(ctx context.Context) {
+func (l imageCheck) fallBackOnEngines(ctx context.Context) {
 	namedByTag := l.want.tag != "" && (l.want.digest == "" || l.want.live)
 	supplied := slices.ContainsFunc(l.found, func(f found) bool { return f.resolve == nil || f.bring != nil })
 	if !l.s.FromCompose || !namedByTag || supplied {
@@ -56,7 +56,7 @@ func (l *look) fallBackOnEngines(ctx context.Context) {
 }
 
 // findSource finds an engine to copy the image from, and checks that its tag means the same on all.
-func (l *look) findSource(ctx context.Context) error {
+func (l imageCheck) findSource(ctx context.Context) error {
 	if l.want.tag == "" {
 		return &actions.ArgumentError{Err: fmt.Errorf("deploy: %s is in no registry, so name a tag instead of a digest", l.s.Image)}
 	}
@@ -87,7 +87,7 @@ func (l *look) findSource(ctx context.Context) error {
 
 // findBuiltImage asks the engines that build the image, and then the service's. The first that has it
 // becomes the source.
-func (l *look) findBuiltImage(ctx context.Context) (docker.ImageFacts, error) {
+func (l imageCheck) findBuiltImage(ctx context.Context) (docker.ImageFacts, error) {
 	var builders []string
 	for _, b := range fleet.Builds.Of(l.env.Fleet) {
 		if b.Repository == l.s.Image && !slices.Contains(l.p.Without, b.Engine) {

@@ -18,6 +18,9 @@ import (
 	"ringside/backends/fleet"
 )
 
+// dataCheck makes sure that the release keeps the live data, and gets nobody else's.
+type dataCheck struct{ *look }
+
 // plumbing matches what a container mounts of its host, other than data.
 var plumbing = lazyregexp.New(`^/(dev|etc|proc|sys|run|var/run|usr/share)(/|$)|\.(sock|socket|conf|cfg|ini|ya?ml|toml|pem|crt|key|sh|sql|env)$`)
 
@@ -37,7 +40,7 @@ func (t tenancy) findUndeclaredWriters(f *fleet.Fleet, s fleet.Service, m docker
 }
 
 // judgeWriters blocks a container from becoming the second service that writes to its storage.
-func (l *look) judgeWriters(engine string, storage []docker.Storage) {
+func (l dataCheck) judgeWriters(engine string, storage []docker.Storage) {
 	on, declared := l.tenants[engine], l.st.Compose.Project
 	for _, m := range storage {
 		ofDeclaredProject := declared != "" && strings.HasPrefix(m.Volume, declared+"_")
@@ -45,7 +48,7 @@ func (l *look) judgeWriters(engine string, storage []docker.Storage) {
 			continue
 		}
 		if others := on.findUndeclaredWriters(l.env.Fleet, l.s, m); others != nil {
-			l.addOnce("data/second-writer", actions.Block, engine, "%s holds the data of %s, and %s would write to it too: give it its own, such as %[1]s-${RINGSIDE_SERVICE} in a copy of the file, or add \"shares: [%[1]s]\" to the service",
+			l.AddOnce("data/second-writer", actions.Block, engine, "%s holds the data of %s, and %s would write to it too: give it its own, such as %[1]s-${RINGSIDE_SERVICE} in a copy of the file, or add \"shares: [%[1]s]\" to the service",
 				m.Source(), human.Few(others, 3), l.s.Name)
 		}
 	}
@@ -53,7 +56,7 @@ func (l *look) judgeWriters(engine string, storage []docker.Storage) {
 
 // judgeStores records where the long-lived parts keep their data, and blocks a plan that leaves those
 // of the live release.
-func (l *look) judgeStores(ctx context.Context) {
+func (l dataCheck) judgeStores(ctx context.Context) {
 	var existing, fresh []record.Store
 	for _, n := range l.longLived {
 		on := l.tenants[n.Engine]
@@ -79,7 +82,7 @@ func (l *look) judgeStores(ctx context.Context) {
 		case slices.Contains(l.p.Without, old.Engine), slices.Contains(l.s.Engines, old.Engine) && l.st.EngineErr(old.Engine) != nil:
 			l.p.Origin.Stores = append(l.p.Origin.Stores, old)
 		default:
-			l.addOnce("data/left", actions.Block, old.Engine, "the live data of %s is in %.40s, and this release would not use it: keep that part's volume, project and engine, or move the data first", old.Part, old.Source)
+			l.AddOnce("data/left", actions.Block, old.Engine, "the live data of %s is in %.40s, and this release would not use it: keep that part's volume, project and engine, or move the data first", old.Part, old.Source)
 		}
 	}
 }
@@ -94,7 +97,7 @@ func storesIn(n need, storage []docker.Storage) (stores []record.Store) {
 }
 
 // findLiveStores goes by what runs, if the live release has not recorded them.
-func (l *look) findLiveStores(ctx context.Context) (stores []record.Store) {
+func (l dataCheck) findLiveStores(ctx context.Context) (stores []record.Store) {
 	live := l.st.Colour(l.st.Live).Record()
 	if live.Engines != nil {
 		return live.Stores
@@ -126,21 +129,21 @@ func (l *look) findLiveStores(ctx context.Context) (stores []record.Store) {
 
 // judgeMounts says how a part's mounts differ from the live one's, and blocks the plan if it leaves data
 // behind. inUse has all that the release mounts on the engine.
-func (l *look) judgeMounts(engine string, live, today docker.Spec, inUse []string) {
+func (l dataCheck) judgeMounts(engine string, live, today docker.Spec, inUse []string) {
 	for _, was := range live.Storage() {
 		source, readOnly := today.SourceAt(was.Path)
 		switch old := sanitize.Line(was.Source()); {
 		case was.Unnamed, path.Clean(source) == was.Source(), today.Copies(was.Path):
 		case holdsData(was) && !readOnly && !slices.Contains(inUse, was.Source()):
-			l.addOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount that again, or move the data first", was.Path, old, cmp.Or(source, "none"))
+			l.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount that again, or move the data first", was.Path, old, cmp.Or(source, "none"))
 		default:
-			l.lead("differs/mounts", l.s.Name, "%s was %s, and becomes %s", was.Path, old, cmp.Or(source, "part of the container"))
+			l.Lead("differs/mounts", l.s.Name, "%s was %s, and becomes %s", was.Path, old, cmp.Or(source, "part of the container"))
 		}
 	}
 
 	for _, m := range today.Storage() {
 		if source, _ := live.SourceAt(m.Path); source == "" {
-			l.lead("differs/mounts", l.s.Name, "mounts %s at %s", m.Source(), m.Path)
+			l.Lead("differs/mounts", l.s.Name, "mounts %s at %s", m.Source(), m.Path)
 		}
 	}
 }

@@ -53,9 +53,9 @@ type params struct {
 	TakeOut   []record.Server             `json:"take_out,omitempty"`  // their servers
 	PutBack   []record.Server             `json:"put_back,omitempty"`  // servers that an earlier deploy took out
 
-	Build  string       `json:"build,omitempty"`  // the build that makes the image, earlier in the run
-	Source string       `json:"source,omitempty"` // the engine that has an image which is in no registry
-	Setups []proxySetup `json:"setups,omitempty"`
+	Build  string      `json:"build,omitempty"`  // the build that makes the image, earlier in the run
+	Source string      `json:"source,omitempty"` // the engine that has an image which is in no registry
+	Setups ProxySetups `json:"setups,omitempty"`
 
 	Backup     string  `json:"backup,omitempty"` // the directory for the one before the jobs
 	Assets     *assets `json:"assets,omitempty"`
@@ -201,7 +201,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	if err != nil {
 		return nil, err
 	}
-	setups, err := d.setupSteps(s, p)
+	setups, err := p.Setups.Steps(d.World, s, p.Run)
 	if err != nil {
 		return nil, err
 	}

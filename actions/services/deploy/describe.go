@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -87,23 +86,6 @@ func (w wish) unchanged(ctx context.Context, run, sum string) (compose.Container
 		err = fmt.Errorf("%s, or a variable in it, has changed since the plan was made: roll the run back and deploy again", w.s.Compose.File)
 	}
 	return in, err
-}
-
-// judgeNotes reports what the deploy does differently from the Compose file, once for all engines.
-func (l *look) judgeNotes(notes []compose.Note) {
-	for _, n := range notes {
-		level := actions.Note
-		switch {
-		case n.Risk == compose.Harmful && fleet.IsProduction(l.s.Environment):
-			level = actions.Block
-		case n.Risk != compose.Harmless:
-			level = actions.Warn
-		}
-		if !slices.Contains(l.noted, n) {
-			l.noted = append(l.noted, n)
-			l.Add("compose/"+n.Key, level, l.s.Name, "%s", n.Text)
-		}
-	}
 }
 
 // Surprises returns what a deploy to another host would reject in a service's Compose file, or warn of.

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"ringside/actions"
@@ -15,40 +14,17 @@ import (
 	"ringside/backends/fleet"
 )
 
-// addOnce is like Add, for what several parts or engines may have in common.
-func (l *look) addOnce(id string, level actions.Level, subject, format string, args ...any) (added bool) {
-	text := fmt.Sprintf(format, args...)
-	if slices.ContainsFunc(l.Findings, func(f actions.Finding) bool { return f.Subject == subject && f.Text == text }) {
-		return false
-	}
-	l.Add(id, level, subject, format, args...)
-	return true
-}
-
-// lead adds one of the notes that the plan opens with.
-func (l *look) lead(id, subject, format string, args ...any) {
-	if l.addOnce(id, actions.Note, subject, format, args...) {
-		l.Findings[len(l.Findings)-1].Leads = true
-	}
-}
-
-func leadingFirst(findings []actions.Finding) (sorted []actions.Finding) {
-	var others []actions.Finding
-	for _, f := range findings {
-		if f.Leads {
-			sorted = append(sorted, f)
-		} else {
-			others = append(others, f)
-		}
-	}
-	return append(sorted, others...)
+// differenceCheck compares the release with the live one.
+type differenceCheck struct {
+	*look
+	data dataCheck
 }
 
 // judgeDifferences says how the release differs from the live one, besides its image.
-func (l *look) judgeDifferences(ctx context.Context) {
+func (l differenceCheck) judgeDifferences(ctx context.Context) {
 	before := len(l.Findings)
 	l.judgeCommit(ctx)
-	l.judgeStores(ctx)
+	l.data.judgeStores(ctx)
 
 	var variables record.Variables
 	var liveParts []string
@@ -67,15 +43,15 @@ func (l *look) judgeDifferences(ctx context.Context) {
 		l.Add("digest/same", actions.Note, l.s.Name, "%s already on this release", l.liveIs())
 	}
 	for i, f := range l.found {
-		l.judgeWriters(l.engines[i], f.spec.Storage())
+		l.data.judgeWriters(l.engines[i], f.spec.Storage())
 		for _, role := range f.roles {
-			l.judgeWriters(l.engines[i], role.Storage())
+			l.data.judgeWriters(l.engines[i], role.Storage())
 		}
 	}
 }
 
 // findLiveRecord makes one from what runs, if the live release has none on an engine.
-func (l *look) findLiveRecord(ctx context.Context, at impact.EngineColour) *record.Release {
+func (l differenceCheck) findLiveRecord(ctx context.Context, at impact.EngineColour) *record.Release {
 	e, ok := l.Engine(at.Engine)
 	switch {
 	case at.Err != nil, at.Behind, !ok:
@@ -99,7 +75,7 @@ func (l *look) findLiveRecord(ctx context.Context, at impact.EngineColour) *reco
 }
 
 // compareParts defines the live release again from today's files, so that its colour and tag make no difference.
-func (l *look) compareParts(ctx context.Context, engine string, live record.Release, variables *record.Variables) {
+func (l differenceCheck) compareParts(ctx context.Context, engine string, live record.Release, variables *record.Variables) {
 	e, _ := l.Engine(engine)
 	w := wish{s: l.s, engine: engine, remote: services.Remote(e), colour: live.Colour, tag: live.Version, digest: live.Digest}
 	parts, err := w.roles(ctx)
@@ -131,35 +107,35 @@ func (l *look) compareParts(ctx context.Context, engine string, live record.Rele
 			continue
 		}
 		spec, stays := today[p.Role]
-		if l.judgeMounts(engine, sealed, spec, inUse); stays {
+		if l.data.judgeMounts(engine, sealed, spec, inUse); stays {
 			variables.Compare(sealed, live.Run, spec)
 		}
 	}
 }
 
-func (l *look) describeVariables(v record.Variables) {
+func (l differenceCheck) describeVariables(v record.Variables) {
 	const shown = 12
 	if removed := distinct(v.Removed); removed != nil {
 		text := "loses variables that the live release has: " + human.Few(removed, shown) + "; check that your .env and your shell are up to date"
 		l.Findings = append(l.Findings, actions.NewFinding("differs/variables-removed", actions.Warn, l.s.Name, text).Affecting(removed...))
 	}
 	if v.Changed != nil {
-		l.lead("differs/variables-changed", l.s.Name, "changes the value of %s", human.Few(distinct(v.Changed), shown))
+		l.Lead("differs/variables-changed", l.s.Name, "changes the value of %s", human.Few(distinct(v.Changed), shown))
 	}
 	if v.Added != nil {
-		l.lead("differs/variables-added", l.s.Name, "sets %s for the first time", human.Few(distinct(v.Added), shown))
+		l.Lead("differs/variables-added", l.s.Name, "sets %s for the first time", human.Few(distinct(v.Added), shown))
 	}
 }
 
-func (l *look) describeParts(live []string) {
+func (l differenceCheck) describeParts(live []string) {
 	for _, name := range live {
 		if _, stays := l.s.Role(name); !stays && name != "" {
-			l.lead("differs/parts", l.s.Name, "no longer has the part %s", name)
+			l.Lead("differs/parts", l.s.Name, "no longer has the part %s", name)
 		}
 	}
 	for _, role := range l.s.Roles {
 		if live != nil && role.Kind.Lasts() && !slices.Contains(live, role.Name) {
-			l.lead("differs/parts", l.s.Name, "gains the %s %s", role.Kind, role.Name)
+			l.Lead("differs/parts", l.s.Name, "gains the %s %s", role.Kind, role.Name)
 		}
 	}
 }

@@ -17,6 +17,9 @@ import (
 	"ringside/backends/traffic"
 )
 
+// engineCheck covers the engines that join, leave or do not answer.
+type engineCheck struct{ *look }
+
 // enlistment gives the colour all its servers in a proxy's file.
 type enlistment struct {
 	Proxy string   `json:"proxy"`
@@ -24,7 +27,7 @@ type enlistment struct {
 }
 
 // judgeEngines says what follows from servers that have come or gone since the live release.
-func (l *look) judgeEngines(ctx context.Context, whole fleet.Service) {
+func (l engineCheck) judgeEngines(ctx context.Context, whole fleet.Service) {
 	grows := false
 	for i, x := range l.deployment.Proxies(l.s.Name) {
 		if v := l.st.Proxies[i].View; v != nil {
@@ -44,7 +47,7 @@ func (l *look) judgeEngines(ctx context.Context, whole fleet.Service) {
 	case grows:
 		l.Add("data/per-server", actions.Warn, l.s.Name, "%s", split)
 	default:
-		l.lead("data/per-server", l.s.Name, "%s", split)
+		l.Lead("data/per-server", l.s.Name, "%s", split)
 	}
 
 	for _, engine := range l.st.Colour(l.st.Live).Record().Engines {
@@ -54,7 +57,7 @@ func (l *look) judgeEngines(ctx context.Context, whole fleet.Service) {
 	}
 }
 
-func (l *look) judgeListed(x *traffic.Proxy, v *traffic.View) {
+func (l engineCheck) judgeListed(x *traffic.Proxy, v *traffic.View) {
 	spec, live, idle := x.Spec(), v.Side(l.st.Live), v.Side(l.colour)
 	subject := l.s.Name + "/" + spec.Name
 	if t := spec.Traefik; t != nil && t.Router == "" && len(t.Values(l.colour)) < len(l.engines) {
@@ -75,7 +78,7 @@ func (l *look) judgeListed(x *traffic.Proxy, v *traffic.View) {
 		l.p.Enlist = append(l.p.Enlist, enlistment{spec.Name, idle.Listed})
 	}
 	if live.Lacks != nil {
-		l.lead("differs/servers", subject, "sends users to %s too, from the swap on", strings.Join(live.Lacks, ", "))
+		l.Lead("differs/servers", subject, "sends users to %s too, from the swap on", strings.Join(live.Lacks, ", "))
 	}
 
 	gone := slices.DeleteFunc(slices.Clone(live.Listed), func(server string) bool { return slices.Contains(spec.Names(l.st.Live), server) })
@@ -85,12 +88,12 @@ func (l *look) judgeListed(x *traffic.Proxy, v *traffic.View) {
 }
 
 // judgeDeparted names what keeps running on an engine that the service no longer lists.
-func (l *look) judgeDeparted(ctx context.Context, engine string) {
+func (l engineCheck) judgeDeparted(ctx context.Context, engine string) {
 	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
 	defer cancel()
 	has, err := services.Holdings(ctx, l.World, engine, l.s.Name)
 	if err != nil {
-		l.lead("differs/engine-left", engine, "is no longer one of its engines: whatever runs there keeps running, and its volumes stay there")
+		l.Lead("differs/engine-left", engine, "is no longer one of its engines: whatever runs there keeps running, and its volumes stay there")
 	}
 
 	for _, c := range has.Containers {
@@ -100,7 +103,7 @@ func (l *look) judgeDeparted(ctx context.Context, engine string) {
 		case role.Kind() == fleet.Singleton:
 			l.Add("differs/singleton-left", actions.Block, engine, "is no longer one of its engines, so %s would run twice; first run: %s", role.Called(), stop)
 		default:
-			l.lead("differs/engine-left", engine, "is no longer one of its engines; after the swap, run: %s", stop)
+			l.Lead("differs/engine-left", engine, "is no longer one of its engines; after the swap, run: %s", stop)
 		}
 	}
 }

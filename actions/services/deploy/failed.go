@@ -13,6 +13,9 @@ import (
 	"ringside/backends/fleet"
 )
 
+// repeatCheck compares the release with those that were rolled back.
+type repeatCheck struct{ *look }
+
 // failed returns the versions whose latest deploy failed or was rolled back, whoever ran it.
 func failed(env *actions.Env, runs []actions.RunRecord, targets []fleet.Target) map[string]string {
 	notes := failedDeploys(runs, targets[0])
@@ -68,7 +71,7 @@ func versionTriedBy(r actions.RunRecord) string {
 }
 
 // judgeRepeat finds a rolled back release that this one repeats unchanged. It only warns a plan that moves users.
-func (l *look) judgeRepeat(ctx context.Context) {
+func (l repeatCheck) judgeRepeat(ctx context.Context) {
 	h := l.st.History
 	l.p.Origin.Local = l.p.Local[l.engines[0]]
 	if l.want.unbuilt != nil && l.p.Origin.Commit != "" {
@@ -94,7 +97,7 @@ func (l *look) judgeRepeat(ctx context.Context) {
 	l.RolledBackBefore(l.st, impact.Release{Run: earlier.Run, Version: earlier.Version, Digest: earlier.Digest}, level)
 }
 
-func (l *look) hasImageOf(r record.Release) bool {
+func (l repeatCheck) hasImageOf(r record.Release) bool {
 	switch own := l.p.Origin; {
 	case l.p.Release.Digest != "":
 		return r.Digest == l.p.Release.Digest
@@ -106,7 +109,7 @@ func (l *look) hasImageOf(r record.Release) bool {
 }
 
 // hasSettingsOf defines a release again from today's files. What no engine has on record counts as the same.
-func (l *look) hasSettingsOf(ctx context.Context, r record.Release) bool {
+func (l repeatCheck) hasSettingsOf(ctx context.Context, r record.Release) bool {
 	for _, at := range l.st.Colour(r.Colour).Engines {
 		e, known := l.Engine(at.Engine)
 		recorded := at.History.Release(r.Run)

@@ -149,7 +149,7 @@ func liveImage(st impact.Service) (wanted, error) {
 }
 
 // judgeLocalImage checks that every engine has a live image for which no digest is known.
-func (l *look) judgeLocalImage() error {
+func (l imageCheck) judgeLocalImage() error {
 	for i, f := range l.found {
 		if f.err == nil && !f.has {
 			return fmt.Errorf("deploy: nothing was changed: %s lacks the live image %s, which has no digest to pull it by; name the image to deploy", l.engines[i], l.want.name)

@@ -24,7 +24,7 @@ import (
 // askLimit is how long an engine may be silent during planning. Its registry may be far away.
 const askLimit = 20 * time.Second
 
-// look holds the results of the pre-deploy checks.
+// look holds what has been read for a blue-green deploy, and the plan so far. Each kind of check has its own type.
 type look struct {
 	services.Tell
 	*deployment
@@ -38,10 +38,8 @@ type look struct {
 	p        params
 	found    []found                        // indexed like engines
 	labels   map[string]string              // the image's labels, if no engine has the image
-	older    bool                           // the release came before the live one
 	unpushed bool                           // no registry supplies the image, but an engine has it
 	projects map[string][]*docker.Container // what "docker compose up" has made, by engine
-	noted    []compose.Note                 // already among the findings
 
 	tenants   tenants
 	longLived []need // all that the release depends on
@@ -110,7 +108,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	wg.Go("read the neighbours of "+s.Name, func() { around = readTenants(ctx, d.World, s) })
 	now := services.NowWithin(ctx, env, d.World, s, askLimit)
 	wg.Wait()
-	setups, err := presumeProxies(ctx, d.World, &now)
+	setups, err := PresumeProxies(ctx, d.World, &now)
 	if err != nil {
 		return nil, fmt.Errorf("deploy: %w", err)
 	}
@@ -127,7 +125,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.pinProject(ctx)
 	s.Compose, whole.Compose = l.s.Compose, l.s.Compose
 
-	adoptions := l.adopt(ctx)
+	adoptions := adoptionCheck{l}.adopt(ctx)
 	if len(adoptions) > 0 {
 		again := services.NowWithin(ctx, env, services.Adopting{World: d.World, Planned: adoptions}, s, askLimit)
 		now.Blue, now.Green = again.Blue, again.Green
@@ -155,30 +153,25 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p.Was, _ = now.Colour(now.Live).Release()
 
 	l.ask(ctx)
-	if l.usesRegistry() {
-		l.askSyncs(ctx)
-		l.askLabels(ctx)
-		l.fallBackOnEngines(ctx)
-	}
-	if l.copiesImage() && want.unbuilt == nil {
-		if err := l.findSource(ctx); err != nil {
-			return nil, err
-		}
-	}
-	if err := l.judge(args["sync"] == "true"); err != nil {
+	if err := (imageCheck{l}).locate(ctx); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(l.judgeRoles(ctx, args), l.judgeNeeds(ctx, args["start-missing"] == "true")); err != nil {
+	if err := l.planPlaces(); err != nil {
 		return nil, err
 	}
-	l.judgeSetups(ctx, setups)
+	roles := roleCheck{look: l}
+	if err := cmp.Or(roles.judgeRoles(ctx, args), l.judgeNeeds(ctx, args["start-missing"] == "true")); err != nil {
+		return nil, err
+	}
+	l.p.Setups = setups
+	setups.Judge(ctx, &l.Tell, d.World, s, run, args["start-missing"] == "true")
 	l.judgeSiblings()
 	l.judgeUnapplied(ctx, whole)
-	l.judgeVolumes(ctx)
-	l.judgeDifferences(ctx)
-	l.judgeRepeat(ctx)
-	l.judgeEngines(ctx, whole)
-	l.judgeWithout(whole)
+	volumeCheck{l}.judgeVolumes(ctx)
+	differenceCheck{l, dataCheck{l}}.judgeDifferences(ctx)
+	repeatCheck{l}.judgeRepeat(ctx)
+	engineCheck{l}.judgeEngines(ctx, whole)
+	engineCheck{l}.judgeWithout(whole)
 	SharedNames(ctx, &l.Tell, s)
 
 	sameImage := want.live || l.p.Was.Digest != "" && l.p.Was.Digest == l.p.Release.Digest
@@ -194,7 +187,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		}
 		sw.Survey(ctx, env, &l.Tell)
 		l.p.Swap = &sw
-		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !l.older || sameImage)
+		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !roles.older || sameImage)
 		l.BeforeContract(l.st, l.p.Release, actions.Block)
 		l.Costs(l.st)
 	} else {
@@ -208,7 +201,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	}
 	plan, err := d.plan(env, s, l.p)
 	if err == nil {
-		plan.Findings = leadingFirst(l.Findings)
+		plan.Findings = l.LeadingFirst()
 		if p := l.p; p.Swap == nil {
 			was, _ := l.st.Colour(l.st.Live).Release()
 			plan.Sides = services.Sides(services.Side{Title: "live now", Colour: l.st.Live, Release: was}, services.Side{Title: "to deploy", Colour: p.Colour, Release: p.Release})
@@ -314,13 +307,8 @@ func (l *look) repository(engine string) string {
 	return l.s.Repository(e)
 }
 
-// judge turns the query results into findings and fills in the plan's places.
-func (l *look) judge(sync bool) error {
-	if l.want.unbuilt != nil {
-		l.judgeUnbuilt(*l.want.unbuilt)
-	} else if err := l.judgeImage(sync); err != nil {
-		return err
-	}
+// planPlaces turns the engines' answers into findings, and fills in the plan's places.
+func (l *look) planPlaces() error {
 	for i, f := range l.found {
 		name := l.engines[i]
 		p := place{Engine: name, Repository: l.repository(name)}
@@ -332,9 +320,9 @@ func (l *look) judge(sync bool) error {
 		if l.s.Headless() && len(f.roles) > 0 {
 			p.Platform = f.roles[0].Platform
 		}
-		l.judgeNotes(f.notes)
+		l.ComposeNotes(l.s, f.notes)
 		if f.err != nil {
-			l.judgeSilent(name, f.err)
+			engineCheck{l}.judgeSilent(name, f.err)
 		}
 		for _, n := range f.networks {
 			if _, own := f.all().Own[n]; own {

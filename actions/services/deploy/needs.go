@@ -75,7 +75,7 @@ func (l *look) judgeNeeds(ctx context.Context, start bool) error {
 	for i, f := range l.found {
 		for _, d := range f.spec.Needs {
 			if r, _ := l.s.Role(d.Service); r.Kind.Lasts() {
-				l.judgeNotes([]compose.Note{{Key: "role-order", Risk: compose.Noticeable, Text: fmt.Sprintf("it does not wait for %s: a %s starts only once users have moved", r.Name, r.Kind)}})
+				l.ComposeNotes(l.s, []compose.Note{{Key: "role-order", Risk: compose.Noticeable, Text: fmt.Sprintf("it does not wait for %s: a %s starts only once users have moved", r.Name, r.Kind)}})
 			}
 		}
 		for _, d := range f.all().Needs {
@@ -210,10 +210,10 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 		for i := range in.Notes {
 			in.Notes[i].Text = n.Service + ": " + in.Notes[i].Text
 		}
-		l.judgeNotes(in.Notes)
+		l.ComposeNotes(l.s, in.Notes)
 		l.judgeRoomFor(n, in)
 		n.Sum = in.Sum(l.p.Run)
-		l.lead("depends_on/created", engine, "has no container of %s: it is created first, and a rollback leaves it running", n)
+		l.Lead("depends_on/created", engine, "has no container of %s: it is created first, and a rollback leaves it running", n)
 	}
 	l.p.Needs = append(l.p.Needs, n)
 	return nil

@@ -36,7 +36,7 @@ func (l *look) pinProject(ctx context.Context) {
 
 	project, why := l.tenants.chooseProject(ctx, l.env.Fleet, l.st)
 	if l.s.Compose.Project = project; why != "" {
-		l.lead("data/project", l.s.Name, "%s", why)
+		l.Lead("data/project", l.s.Name, "%s", why)
 	}
 }
 

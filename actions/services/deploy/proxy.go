@@ -30,6 +30,9 @@ const (
 	certificateLimit = 2 * time.Minute
 )
 
+// ProxySetups is the work that makes a service's proxies ready, in either strategy.
+type ProxySetups []proxySetup
+
 // proxySetup is what a proxy lacks before it can take a service's users.
 type proxySetup struct {
 	Proxy       string `json:"proxy"`
@@ -51,16 +54,16 @@ func CheckProxies(ctx context.Context, t *services.Tell, w services.World, now *
 	if !now.Blue.Empty() || !now.Green.Empty() {
 		return nil
 	}
-	setups, err := presumeProxies(ctx, w, now)
+	setups, err := PresumeProxies(ctx, w, now)
 	for _, x := range setups {
 		x.findObstacles(ctx, t)
 	}
 	return err
 }
 
-// presumeProxies finds the proxies that a deploy has to set up, and gives them in now the state that
+// PresumeProxies finds the proxies that a deploy has to set up, and gives them in now the state that
 // they will have then. That takes proof that they serve nobody: no file, or no running container.
-func presumeProxies(ctx context.Context, w services.World, now *services.Present) (setups []proxySetup, _ error) {
+func PresumeProxies(ctx context.Context, w services.World, now *services.Present) (setups ProxySetups, _ error) {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
@@ -158,38 +161,38 @@ func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
 	}
 }
 
-// judgeSetups adds the set-up of proxies to the plan.
-func (l *look) judgeSetups(ctx context.Context, setups []proxySetup) {
-	for _, x := range l.World.Proxies(l.s.Name) {
+// Judge adds the findings about the set-up, and notes what a run has to create.
+func (setups ProxySetups) Judge(ctx context.Context, t *services.Tell, w services.World, s fleet.Service, run string, mayStart bool) {
+	for _, x := range w.Proxies(s.Name) {
 		if at := x.Locate(ctx).Elsewhere; at != "" {
-			l.Add("proxy/elsewhere", actions.Note, x.Domain(), "leads to %s, not to %s; users get this release only if that passes requests on, as a CDN does", at, x.Spec().SSH)
+			t.Add("proxy/elsewhere", actions.Note, x.Domain(), "leads to %s, not to %s; users get this release only if that passes requests on, as a CDN does", at, x.Spec().SSH)
 		}
 	}
 
-	l.p.Setups = setups
 	for _, x := range setups {
-		x.findObstacles(ctx, &l.Tell)
+		x.findObstacles(ctx, t)
 		if x.Start == nil {
 			continue
 		}
 
-		subject := l.s.Name + "/" + x.Proxy
-		if l.args["start-missing"] == "true" {
-			l.Add("proxy/started", actions.Note, subject, "is started first, from %s; a rollback leaves it running", filepath.Base(x.Start.File))
+		subject := s.Name + "/" + x.Proxy
+		if mayStart {
+			t.Add("proxy/started", actions.Note, subject, "is started first, from %s; a rollback leaves it running", filepath.Base(x.Start.File))
 		} else {
-			l.Add("proxy/stopped", actions.Block, subject, "is not running; to start it, deploy with --start-missing")
+			t.Add("proxy/stopped", actions.Block, subject, "is not running; to start it, deploy with --start-missing")
 		}
 		if !x.exists {
-			x.Start.Sum = x.defined.Sum(l.p.Run)
-			l.judgeNotes(x.defined.Notes)
+			x.Start.Sum = x.defined.Sum(run)
+			t.ComposeNotes(s, x.defined.Notes)
 		}
 	}
 }
 
-// setupSteps returns the steps that make the proxies ready, in order. A rollback undoes none of them.
-func (d *deployment) setupSteps(s fleet.Service, p params) (steps []actions.Step, _ error) {
+// Steps returns the steps that make the proxies ready, in order. A rollback undoes none of them.
+func (setups ProxySetups) Steps(w services.World, s fleet.Service, run string) (steps []actions.Step, _ error) {
+	d := deployment{World: w}
 	proxies := d.Proxies(s.Name)
-	for _, x := range p.Setups {
+	for _, x := range setups {
 		i := slices.IndexFunc(proxies, func(y *traffic.Proxy) bool {
 			return y.Spec().Name == x.Proxy && (y.Spec().Traefik != nil || !x.pending())
 		})
@@ -202,7 +205,7 @@ func (d *deployment) setupSteps(s fleet.Service, p params) (steps []actions.Step
 			steps = append(steps, x.writeRoutes(s))
 		}
 		if x.Start != nil {
-			start, err := d.needStep(s, params{Run: p.Run, Colour: fleet.Blue}, *x.Start) // it belongs to no release
+			start, err := d.needStep(s, params{Run: run, Colour: fleet.Blue}, *x.Start) // it belongs to no release
 			if err != nil {
 				return nil, err
 			}

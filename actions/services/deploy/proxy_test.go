@@ -53,12 +53,12 @@ func TestFirstDeployAwaitsTheCertificateOfAnyProxy(t *testing.T) {
 	s := fleet.Service{Name: "shop", FromCompose: true}
 	w := smallWorld{proxies: []*traffic.Proxy{traffic.New(s, fleet.Traffic{URL: "https://shop.example", Caddy: &fleet.Caddy{}})}}
 	now := services.Present{Service: impact.Service{Service: s, Proxies: []impact.ProxyState{{View: &traffic.View{Live: fleet.Blue}}}}}
-	setups, err := presumeProxies(t.Context(), w, &now)
+	setups, err := PresumeProxies(t.Context(), w, &now)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	steps, err := (&deployment{World: w}).setupSteps(s, params{Setups: setups})
+	steps, err := setups.Steps(w, s, "")
 	if err != nil || len(steps) != 1 || steps[0].Key != services.StepCertificate {
 		t.Errorf("got %v, %v; want only the wait for a certificate", steps, err)
 	}

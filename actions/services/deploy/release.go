@@ -19,9 +19,32 @@ import (
 	"ringside/backends/registry"
 )
 
+// imageCheck finds the release's image, and how each engine gets it.
+type imageCheck struct{ *look }
+
+// locate asks the registries and the engines that may have the image.
+func (l imageCheck) locate(ctx context.Context) error {
+	if l.usesRegistry() {
+		l.askSyncs(ctx)
+		l.askLabels(ctx)
+		l.fallBackOnEngines(ctx)
+	}
+
+	if l.want.unbuilt != nil {
+		l.judgeUnbuilt(*l.want.unbuilt)
+		return nil
+	}
+	if l.copiesImage() {
+		if err := l.findSource(ctx); err != nil {
+			return err
+		}
+	}
+	return l.judgeImage(l.args["sync"] == "true")
+}
+
 // askSyncs checks, concurrently, whether a sync can copy the tag to the registries that lack
 // it. It does nothing if all registries agree.
-func (l *look) askSyncs(ctx context.Context) {
+func (l imageCheck) askSyncs(ctx context.Context) {
 	if l.want.tag == "" || !l.differ() {
 		return
 	}
@@ -51,7 +74,7 @@ func (l *look) askSyncs(ctx context.Context) {
 }
 
 // differ reports whether any registry lacks the image or has a different one.
-func (l *look) differ() bool {
+func (l imageCheck) differ() bool {
 	digest := ""
 	for _, f := range l.found {
 		switch {
@@ -68,7 +91,7 @@ func (l *look) differ() bool {
 // theDigest returns the digest to deploy on all engines, and its source. In order of
 // preference, that is the requested digest, the digest in an up-to-date registry, or the
 // digest that a sync would copy.
-func (l *look) theDigest() (digest, from string) {
+func (l imageCheck) theDigest() (digest, from string) {
 	if l.want.digest != "" {
 		return l.want.digest, ""
 	}
@@ -88,7 +111,7 @@ func (l *look) theDigest() (digest, from string) {
 // askLabels reads the image's labels from the first registry that has it, unless an engine
 // already has the image. An unreachable registry is not a finding, because the labels are
 // checked again after the pull.
-func (l *look) askLabels(ctx context.Context) {
+func (l imageCheck) askLabels(ctx context.Context) {
 	digest, _ := l.theDigest()
 	if slices.ContainsFunc(l.found, func(f found) bool { return f.has }) {
 		return
@@ -113,7 +136,7 @@ func (l *look) askLabels(ctx context.Context) {
 }
 
 // judgeStamp blocks an image labelled for a different environment.
-func (l *look) judgeStamp(labels map[string]string) {
+func (l imageCheck) judgeStamp(labels map[string]string) {
 	stamp := labels[fleet.LabelEnvironment]
 	if why := misplaced(stamp, l.s.Environment); stamp != "" && why != "" && l.p.Stamp != stamp { // report once, not per engine
 		l.Add("stamp/environment", actions.Block, l.p.Release.Image, "%s", why)
@@ -126,7 +149,7 @@ func (l *look) judgeStamp(labels map[string]string) {
 // judgeImage checks that every engine will get the same digest and that the image is
 // allowed in this environment. If sync is set, the image is first copied to registries that
 // lack it.
-func (l *look) judgeImage(sync bool) error {
+func (l imageCheck) judgeImage(sync bool) error {
 	if l.want.local != nil {
 		return l.judgeLocalImage()
 	}
@@ -162,13 +185,13 @@ func (l *look) judgeImage(sync bool) error {
 }
 
 // noteRelease says which release follows which.
-func (l *look) noteRelease() {
+func (l imageCheck) noteRelease() {
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.lead("digest/release", l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
+	l.Lead("digest/release", l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
 }
 
 // judgeRegistry checks that an engine's registry will serve the release.
-func (l *look) judgeRegistry(engine string, f found, from string, sync bool) {
+func (l imageCheck) judgeRegistry(engine string, f found, from string, sync bool) {
 	digest, ref := l.p.Release.Digest, l.want.ref(l.repository(engine))
 	var level actions.Level
 	var text string
@@ -200,7 +223,7 @@ func (l *look) judgeRegistry(engine string, f found, from string, sync bool) {
 func (f found) brings(digest string) bool { return f.bring != nil && f.bring.Digest == digest }
 
 // offer adds the sync as the first step if sync is set, and otherwise suggests it.
-func (l *look) offer(b *syncs.Bring, sync bool, lag string) (actions.Level, string) {
+func (l imageCheck) offer(b *syncs.Bring, sync bool, lag string) (actions.Level, string) {
 	if !sync {
 		return actions.Block, fmt.Sprintf("%s: sync %s can copy it first: deploy with sync (--sync)", lag, b.Sync.Name)
 	}

@@ -33,6 +33,12 @@ type replacing struct {
 	Recreation json.RawMessage `json:"recreation"`
 }
 
+// replaceCheck collects the findings of a replacement.
+type replaceCheck struct {
+	services.Tell
+	s fleet.Service
+}
+
 // Replace returns the action.
 func Replace(w services.World) actions.Action {
 	return actions.Action{
@@ -71,8 +77,8 @@ func buildReplace(ctx context.Context, env *actions.Env, w services.World, s fle
 	}
 	p.Part.Sum = in.Sum(p.Run)
 
-	l := &look{s: s}
-	l.judgeNotes(in.Notes)
+	l := &replaceCheck{s: s}
+	l.ComposeNotes(l.s, in.Notes)
 	if err := cmp.Or(l.judgeKeptData(ctx, e, old, in), l.judgeDataDirectory(ctx, e, old, in)); err != nil {
 		return nil, fmt.Errorf("replace: %w", err)
 	}
@@ -114,7 +120,7 @@ func findPart(ctx context.Context, w services.World, s fleet.Service, name strin
 }
 
 // judgeKeptData blocks a definition that no longer mounts the data where it is now.
-func (l *look) judgeKeptData(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
+func (l *replaceCheck) judgeKeptData(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 	_, database, err := sharing.ServerOf(ctx, e, old)
@@ -135,7 +141,7 @@ func (l *look) judgeKeptData(ctx context.Context, e *docker.Engine, old *docker.
 
 // judgeDataDirectory blocks a definition that makes a server look for its files elsewhere. Its image
 // would set an empty database up there.
-func (l *look) judgeDataDirectory(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
+func (l *replaceCheck) judgeDataDirectory(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 	original, err := e.Original(ctx, old.ID)

@@ -22,6 +22,12 @@ import (
 	"ringside/backends/fleet/advice"
 )
 
+// roleCheck plans the jobs, workers and singletons.
+type roleCheck struct {
+	*look
+	older bool // the release came before the live one
+}
+
 // part is a role as the Compose file defines it for one engine.
 type part struct {
 	role fleet.Role
@@ -73,7 +79,7 @@ func (l *look) ours(image string, f found) bool {
 }
 
 // judgeRoles adds the containers of the roles to the plan, with the findings about them.
-func (l *look) judgeRoles(ctx context.Context, args actions.Args) error {
+func (l *roleCheck) judgeRoles(ctx context.Context, args actions.Args) error {
 	l.Working(l.st, l.st.Colour(l.colour), l.worksInstead)
 	l.older = l.s.Has(fleet.Job) && l.cameBefore(ctx)
 	var jobs []string
@@ -84,7 +90,7 @@ func (l *look) judgeRoles(ctx context.Context, args actions.Args) error {
 				continue
 			}
 			in := f.roles[k]
-			l.judgeNotes(l.roleNotes(in, f))
+			l.ComposeNotes(l.s, l.roleNotes(in, f))
 			if role.Kind == fleet.Job {
 				if !l.judgeJob(ctx, role, i, args["skip-jobs"] == "true") {
 					continue
@@ -120,7 +126,7 @@ func (l *look) judgeRoles(ctx context.Context, args actions.Args) error {
 }
 
 // roleNotes returns how a role differs from its definition in the Compose file.
-func (l *look) roleNotes(in part, f found) []compose.Note {
+func (l *roleCheck) roleNotes(in part, f found) []compose.Note {
 	notes := slices.Clone(in.Notes)
 	add := func(key, format string, args ...any) {
 		notes = append(notes, compose.Note{Key: key, Risk: compose.Noticeable, Text: fmt.Sprintf(format, args...)})
@@ -142,7 +148,7 @@ func (l *look) roleNotes(in part, f found) []compose.Note {
 }
 
 // judgeJob reports whether the deploy runs a job on the ith engine.
-func (l *look) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) bool {
+func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) bool {
 	var last impact.Role // the job's latest start, in any release
 	var where string
 	for _, p := range slices.Concat(l.st.Blue.Engines, l.st.Green.Engines) {
@@ -186,7 +192,7 @@ func (l *look) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) 
 }
 
 // recordedJob returns the job's latest run as its container would show it, if the record says that it succeeded.
-func (l *look) recordedJob(role fleet.Role) (job impact.Role, ok bool) {
+func (l *roleCheck) recordedJob(role fleet.Role) (job impact.Role, ok bool) {
 	for _, r := range l.st.History.Releases {
 		if i := slices.IndexFunc(r.Parts, func(p record.Part) bool { return p.Role == role.Name }); i >= 0 {
 			labels := map[string]string{fleet.LabelRun: r.Run, fleet.LabelRoleColour: string(r.Colour), fleet.LabelRoleSum: r.Parts[i].Sum}
@@ -197,7 +203,7 @@ func (l *look) recordedJob(role fleet.Role) (job impact.Role, ok bool) {
 }
 
 // deploys calls f with each recorded deploy of the requested image, newest first.
-func (l *look) deploys(ctx context.Context, f func(actions.RunRecord)) {
+func (l *roleCheck) deploys(ctx context.Context, f func(actions.RunRecord)) {
 	if l.want.unbuilt != nil {
 		return
 	}
@@ -210,7 +216,7 @@ func (l *look) deploys(ctx context.Context, f func(actions.RunRecord)) {
 }
 
 // lost returns the latest run that started a job for the requested image, or "".
-func (l *look) lost(ctx context.Context, role fleet.Role) (run string) {
+func (l *roleCheck) lost(ctx context.Context, role fleet.Role) (run string) {
 	l.deploys(ctx, func(r actions.RunRecord) {
 		if slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Key == jobKey(role) && !s.Started.IsZero() }) {
 			run = max(run, r.ID)
@@ -221,7 +227,7 @@ func (l *look) lost(ctx context.Context, role fleet.Role) (run string) {
 
 // cameBefore reports whether the requested release is older than the live one, going by when it
 // was deployed or by its version.
-func (l *look) cameBefore(ctx context.Context) (older bool) {
+func (l *roleCheck) cameBefore(ctx context.Context) (older bool) {
 	live, _ := l.st.Colour(l.st.Live).Release()
 	if live.Run == "" || live.Digest == l.p.Release.Digest {
 		return false

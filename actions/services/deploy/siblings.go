@@ -11,7 +11,7 @@ import (
 // judgeSiblings reports what works after "docker compose up", but not between the parts of a release.
 func (l *look) judgeSiblings() {
 	note := func(key string, risk compose.Risk, format string, args ...any) {
-		l.judgeNotes([]compose.Note{{Key: key, Risk: risk, Text: fmt.Sprintf(format, args...)}})
+		l.ComposeNotes(l.s, []compose.Note{{Key: key, Risk: risk, Text: fmt.Sprintf(format, args...)}})
 	}
 	for i, f := range l.found {
 		parts := append([]part{{fleet.Role{Name: l.s.Compose.Service}, compose.Container{Twins: f.twins, Addresses: f.addresses}}}, f.roles...)

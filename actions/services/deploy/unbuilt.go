@@ -120,7 +120,7 @@ func late(s *actions.Step, find func() (actions.Step, error)) {
 
 // judgeUnbuilt checks that the image will be allowed in this environment and can be copied
 // to every engine's registry.
-func (l *look) judgeUnbuilt(image Unbuilt) {
+func (l imageCheck) judgeUnbuilt(image Unbuilt) {
 	l.judgeStamp(map[string]string{fleet.LabelEnvironment: image.Environment})
 	if l.p.Build = image.Build; l.copiesImage() {
 		l.p.Source = image.Engine
@@ -145,5 +145,5 @@ func (l *look) judgeUnbuilt(image Unbuilt) {
 		}
 	}
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.lead("digest/release", l.s.Name, "%s on %s; %s gets the new image, by digest", l.liveIs(), services.Holds(l.st.Live, was), l.colour)
+	l.Lead("digest/release", l.s.Name, "%s on %s; %s gets the new image, by digest", l.liveIs(), services.Holds(l.st.Live, was), l.colour)
 }

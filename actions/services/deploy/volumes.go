@@ -19,11 +19,14 @@ import (
 	"ringside/backends/fleet"
 )
 
+// volumeCheck decides which volumes the new containers inherit.
+type volumeCheck struct{ *look }
+
 // searchLimit is the timeout for looking into the volumes of one container.
 const searchLimit = time.Minute
 
 // judgeVolumes gives each new container the unnamed volumes of the one that it succeeds, as Compose does.
-func (l *look) judgeVolumes(ctx context.Context) {
+func (l volumeCheck) judgeVolumes(ctx context.Context) {
 	for i, f := range l.found {
 		if f.err != nil {
 			continue
@@ -45,7 +48,7 @@ func (l *look) judgeVolumes(ctx context.Context) {
 
 // predecessor returns the container that the nth of a role succeeds on an engine. If that has been
 // pruned, it returns its unnamed volumes instead.
-func (l *look) predecessor(engine, role string, nth int) (*docker.Container, map[string]string) {
+func (l volumeCheck) predecessor(engine, role string, nth int) (*docker.Container, map[string]string) {
 	for _, c := range []fleet.Colour{l.st.Live, l.colour} {
 		at, _ := l.st.Colour(c).On(engine)
 		own := at.Web()
@@ -81,7 +84,7 @@ func (l *look) predecessor(engine, role string, nth int) (*docker.Container, map
 
 // recallVolumes returns the unnamed volumes that the last deploy passed on, if the engine has lost
 // its record and all containers of the service.
-func (l *look) recallVolumes(ctx context.Context, pl place, nth int) map[string]string {
+func (l volumeCheck) recallVolumes(ctx context.Context, pl place, nth int) map[string]string {
 	if at, _ := l.st.Colour(l.colour).On(pl.Engine); at.History.Releases != nil {
 		return nil
 	}
@@ -109,7 +112,7 @@ func (l *look) recallVolumes(ctx context.Context, pl place, nth int) map[string]
 }
 
 // carry finds the volumes for one new container.
-func (l *look) carry(ctx context.Context, e *docker.Engine, pl *place, nth int, spec docker.Spec) {
+func (l volumeCheck) carry(ctx context.Context, e *docker.Engine, pl *place, nth int, spec docker.Spec) {
 	if pl.Volumes == nil {
 		pl.Volumes = map[int]map[string]string{}
 	}
@@ -162,7 +165,7 @@ func (l *look) carry(ctx context.Context, e *docker.Engine, pl *place, nth int, 
 }
 
 // mayShare reports whether both colours may write to an unnamed volume, and blocks the plan if not.
-func (l *look) mayShare(ctx context.Context, e *docker.Engine, old *docker.Container, m docker.Storage) bool {
+func (l volumeCheck) mayShare(ctx context.Context, e *docker.Engine, old *docker.Container, m docker.Storage) bool {
 	subject := e.Spec().Name + "/" + old.Name
 	kind, err := e.DatabaseIn(ctx, old.ID, m.Path)
 	if errors.Is(err, docker.ErrTooLarge) || docker.IsNotFound(err) {
@@ -179,7 +182,7 @@ func (l *look) mayShare(ctx context.Context, e *docker.Engine, old *docker.Conta
 }
 
 // judgeVolumesElsewhere warns of unnamed volumes on engines that only the live colour runs on.
-func (l *look) judgeVolumesElsewhere(ctx context.Context) {
+func (l volumeCheck) judgeVolumesElsewhere(ctx context.Context) {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 

@@ -35,7 +35,7 @@ func parseWithout(s fleet.Service, text string) (engines []string, err error) {
 }
 
 // judgeSilent blocks a deploy to an engine that does not answer.
-func (l *look) judgeSilent(engine string, why error) {
+func (l engineCheck) judgeSilent(engine string, why error) {
 	without := slices.Clone(l.p.Without)
 	for i, f := range l.found {
 		if f.err != nil {
@@ -61,7 +61,7 @@ func (l *look) judgeSilent(engine string, why error) {
 }
 
 // judgeWithout keeps users from the engines that are left out, and ends that for those that catch up.
-func (l *look) judgeWithout(whole fleet.Service) {
+func (l engineCheck) judgeWithout(whole fleet.Service) {
 	for _, server := range l.takenOut() {
 		if slices.Contains(l.engines, server.Engine) && !slices.Contains(l.p.Silent, server.Proxy) {
 			l.p.PutBack = append(l.p.PutBack, server)
@@ -90,7 +90,7 @@ func (l *look) judgeWithout(whole fleet.Service) {
 }
 
 // takenOut returns the colour's servers that were taken out since its last deploy to all engines.
-func (l *look) takenOut() (servers []record.Server) {
+func (l engineCheck) takenOut() (servers []record.Server) {
 	for _, r := range l.st.History.Releases {
 		if r.Colour != l.colour {
 			continue
@@ -108,7 +108,7 @@ func (l *look) takenOut() (servers []record.Server) {
 }
 
 // judgeServers finds the servers of one proxy that lead to an engine that is left out.
-func (l *look) judgeServers(whole fleet.Service, x *traffic.Proxy, v *traffic.View) {
+func (l engineCheck) judgeServers(whole fleet.Service, x *traffic.Proxy, v *traffic.View) {
 	const risk = "users would get an old release once the engine is back"
 	subject := l.s.Name + "/" + x.Spec().Name
 	if v == nil {
