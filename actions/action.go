@@ -38,6 +38,8 @@ type Action struct {
 	// Why returns the reason the action does not currently apply to the targets, or "" if it
 	// does. It uses only cached state.
 	Why func(env *Env, targets []fleet.Target) string
+	// Sweeps, if non-nil, reports whether the plan may go on without some targets; see Unattended.
+	Sweeps func(Args) bool
 	// Build reads the current state and fills in the plan's Title, Params and Steps.
 	Build func(ctx context.Context, env *Env, targets []fleet.Target, args Args) (*Plan, error)
 	// Rebuild recreates the plan from Params, for a resume or rollback.
@@ -96,6 +98,8 @@ type Env struct {
 	Team   Team // nil without a team
 	Actor  Actor
 	Now    func() time.Time
+
+	StateDir string // for what unattended work remembers; "" remembers nothing
 
 	// Read reads what runs on the targets and depends on them, except the sources that are in known.
 	// If it is nil, State is all that there is.

@@ -23,6 +23,9 @@ type Comparing struct {
 	// one failure, and does not pause the run.
 	Tolerant bool
 
+	// FindsSupervised also looks for web servers among the processes of containers, at a request for each.
+	FindsSupervised bool
+
 	// Judged, if set, gets the results that no step has waited for.
 	Judged func(place fleet.Target, result Comparison) error
 }

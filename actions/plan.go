@@ -38,6 +38,9 @@ type Plan struct {
 	// It reports whether a later step may still run.
 	Unaffected func(failed, later int) bool
 
+	// Recoveries holds, by the name of a Together group, what takes the place of its plain rollback.
+	Recoveries map[string]Recovery
+
 	// Compare says how the targets are judged afterwards. A plan whose effects bring something up gets
 	// a default, unless WhyUncompared gives a reason.
 	Compare       *Comparing

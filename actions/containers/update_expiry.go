@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
@@ -119,7 +118,7 @@ func (b *recreateBuilder) isDisposable(ctx context.Context, e *docker.Engine, c 
 
 // hasOwnTag reports whether somebody other than Ringside has given an image a name.
 func hasOwnTag(tags []string) bool {
-	return slices.ContainsFunc(tags, func(tag string) bool { return !strings.HasPrefix(tag, docker.KeptImages+":") })
+	return slices.ContainsFunc(tags, func(tag string) bool { return !docker.IsOwnTag(tag) })
 }
 
 // addFreeing puts the removals first, while the successors that they were compared with still have their

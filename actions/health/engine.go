@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/answers"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -47,6 +49,9 @@ func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, w *placeWatch
 		all := c.listEngine(ctx, w.place.Name, func(c *docker.Container) bool { return w.isTarget(c) || wasWatched(c) }, s)
 		for _, container := range withNeighbours(all, w.isTarget) {
 			s.add(containerThing(container))
+			if w.FindsSupervised {
+				container = c.withServerCommand(ctx, container)
+			}
 			s.containers = append(s.containers, container)
 		}
 		for _, container := range all { // those whose tie to a target has gone with it
@@ -70,6 +75,35 @@ func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, w *placeWatch
 		}
 		delete(s.Things, kindAccess+" engine "+engine)
 	}
+}
+
+// withServerCommand returns a container with the command of the web server that its script or supervisor runs.
+func (c Comparer) withServerCommand(ctx context.Context, container *docker.Container) *docker.Container {
+	isReachable := len(publishedPorts(container)) > 0 || slices.Contains(container.Networks, "host")
+	if !isReachable || container.State != docker.Running {
+		return container
+	}
+
+	ctx, cancel := bound.Silence(ctx, engineLimit)
+	defer cancel()
+	e, _ := c.Engines.Engine(container.Engine)
+	processes, err := e.Top(ctx, container.ID)
+	if err != nil {
+		return container
+	}
+
+	for _, row := range processes.Rows {
+		if len(row) == 0 {
+			continue
+		}
+		command := strings.TrimPrefix(row[len(row)-1], "nginx: master process ")
+		if program, _, _ := strings.Cut(command, " "); answers.ProgramIn(program, "") != "" {
+			server := *container
+			server.Command = command
+			return &server
+		}
+	}
+	return container
 }
 
 func (w *placeWatch) isTarget(c *docker.Container) bool {

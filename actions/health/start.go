@@ -24,6 +24,8 @@ type Start struct {
 	IsNew   bool // restarts from before the first reading count too
 	Patient bool // it may be down or unhealthy at first, until the time is up
 
+	MayMigrate bool // while it runs, it may be unhealthy for as long as Patience allows
+
 	Watch time.Duration // how long it must stay up
 
 	// Without a health check, it must stay up for at least Steady, or for SteadyAgain if it has crashed before.
@@ -73,8 +75,9 @@ func AwaitStarts(ctx context.Context, e *docker.Engine, starts ...Start) error {
 // startWatch follows one container, reading by reading.
 type startWatch struct {
 	Start
-	life *life
-	why  error // it does not work yet
+	life     *life
+	patience Patience
+	why      error // it does not work yet
 }
 
 func (w *startWatch) read(ctx context.Context, e *docker.Engine) ruling {
@@ -83,6 +86,11 @@ func (w *startWatch) read(ctx context.Context, e *docker.Engine) ruling {
 	case err == nil:
 		r, how := w.rule(c, time.Now())
 		w.why = &StartError{Container: c, How: how, TimedOut: r == settling}
+
+		isUnready := c.Health == docker.Starting || c.Health == docker.Unhealthy
+		if w.MayMigrate && isUnready && !w.patience.HasTime(ctx, e, c) {
+			return lost
+		}
 		return r
 	case ctx.Err() != nil: // the previous reading says more
 		return settling
@@ -128,6 +136,8 @@ func (w *startWatch) rule(c *docker.Container, now time.Time) (_ ruling, how str
 		return notYet, "is " + string(c.State)
 	case is.State == starting:
 		return settling, "has not passed its health check yet"
+	case is.State != works && w.MayMigrate:
+		return settling, is.Says
 	case is.State != works:
 		return notYet, is.Says
 	case now.Sub(w.life.since) < w.leastLife(c):

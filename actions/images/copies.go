@@ -54,10 +54,7 @@ func served(ctx context.Context, e *docker.Engine, name string) error {
 
 // mayBeMissed reports whether an image has a tag that Ringside did not give it.
 func mayBeMissed(it *stock.Item) bool {
-	ours := func(tag string) bool {
-		return tag == docker.LeaseImage || strings.HasPrefix(tag, docker.KeptImages+":")
-	}
-	onlyOurs := len(it.Image.Tags) == 1 && ours(it.Image.Tags[0])
+	onlyOurs := len(it.Image.Tags) == 1 && docker.IsOwnTag(it.Image.Tags[0])
 	return !it.Nameless && !onlyOurs
 }
 

@@ -23,7 +23,7 @@ func (x *run) containFailure(stage [][]int) {
 	x.takeBack()
 	x.mu.Lock()
 	undone := x.deferredSteps()
-	staysBroken := x.standing != nil || x.losses != nil
+	staysBroken := len(x.standing) > 0 || x.losses != nil
 	x.mu.Unlock()
 
 	if x.dropped == nil {

@@ -34,6 +34,8 @@ type run struct {
 	previousWave  []int
 	dropped       map[int]bool // the steps that a failure has ruled out
 
+	recovered map[string]string // by group: the text of its Recovery
+
 	writing chan error // a write that an automatic rollback did not wait for; used only by takeBack
 
 	mu sync.Mutex
@@ -130,6 +132,7 @@ func (x *run) execute() {
 		x.compareWave(todo)
 	}
 	x.lookAgainAtAll()
+	x.recoverFromRollback()
 	x.judgeRollback(todo)
 
 	if x.stopped() {

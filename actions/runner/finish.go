@@ -101,6 +101,8 @@ func (x *run) outcome(todo int) ending {
 		}
 		so = strings.TrimSpace("Rolled back automatically. " + restored)
 	}
+	so = x.describeRecoveries(so)
+
 	switch {
 	case errors.Is(x.refused, actions.ErrBlocked) && x.plan.Continues() && x.plan.Origin.Unfinished():
 		end.status, end.message = actions.Interrupted, "not continued: "+x.refused.Error()

@@ -17,14 +17,14 @@ import (
 // predate the run are left in place, and so is a group that another run has taken over.
 func (x *run) takeBack() {
 	for _, group := range x.halfDone() {
-		for i, s := range slices.Backward(x.plan.Steps) {
-			toUndo := s.Together == group && s.Undo != nil && x.rec.Steps[i].Ran()
-			if toUndo && x.ownsGroup(group) {
-				x.returned = true
-				x.stepBack(i)
-			}
+		if !x.runRecovery(group) {
+			_ = mover{x, group}.Back(func(actions.Step) bool { return true }) // the records have the errors
 		}
 	}
+	x.awaitWriting()
+}
+
+func (x *run) awaitWriting() {
 	if x.writing != nil {
 		<-x.writing // it must not overwrite the outcomes
 		x.writing = nil
@@ -54,7 +54,7 @@ func (x *run) halfDone() (out []string) {
 
 // stepBack undoes one step of a group. A failed step keeps its error, which explains why the
 // others were rolled back.
-func (x *run) stepBack(i int) {
+func (x *run) stepBack(i int) error {
 	s := x.plan.Steps[i]
 	base := context.WithoutCancel(x.ctx)
 	ctx, cancel := x.stepContext(base, i)
@@ -75,11 +75,7 @@ func (x *run) stepBack(i int) {
 		}
 	}
 	p.close()
-	if err != nil {
-		x.mu.Lock()
-		x.standing = append(x.standing, s.Name)
-		x.mu.Unlock()
-	}
+	x.noteStanding(s, err)
 	x.change(i, func(r *actions.StepRecord) {
 		r.Ended = x.r.env.Now()
 		switch {
@@ -91,6 +87,7 @@ func (x *run) stepBack(i int) {
 			r.Status = actions.RolledBack
 		}
 	})
+	return err
 }
 
 // recordLater leaves the recording of a step to the next undo or the end of the run.

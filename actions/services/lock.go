@@ -20,7 +20,7 @@ import (
 )
 
 // lockImage is the empty image from which lock containers are created.
-const lockImage = "ringside-lock:1"
+const lockImage = docker.LockImage
 
 // lockFor is how long a lock container is assumed to belong to a live run. A run that dies leaves
 // its lock container behind; after this time, other runs may take it over.

@@ -203,7 +203,7 @@ type known struct {
 	fleeting, tty      bool
 	pinned             bool
 	nanoCPUs, memory   int64
-	grace              time.Duration
+	grace, startPeriod time.Duration
 	pid, ipc           string
 	links              []string
 	routes             []routes.Route
@@ -236,6 +236,9 @@ func knownOf(in *container.InspectResponse) known {
 			k.routes = routes.Of(routes.Settings{Env: c.Env, Networks: n.Networks})
 		}
 		k.pinned = strings.Contains(c.Image, "@")
+		if c.Healthcheck != nil {
+			k.startPeriod = c.Healthcheck.StartPeriod
+		}
 		if c.StopTimeout != nil {
 			k.grace = time.Duration(*c.StopTimeout) * time.Second
 		}
@@ -252,6 +255,7 @@ func (k *known) put(c *Container) {
 	c.Fleeting, c.Grace, c.Joins.PID, c.Joins.IPC = k.fleeting, k.grace, k.pid, k.ipc
 	c.Restarts, c.Policy, c.TTY, c.NanoCPUs, c.MemLimit = k.restarts, k.policy, k.tty, k.nanoCPUs, k.memory
 	c.Recycled = k.recycled
+	c.StartPeriod = k.startPeriod
 	if k.image != "" && isImageID(c.Image, c.ImageID) {
 		c.Image, c.Tag = k.image, k.tag
 	}

@@ -5,6 +5,7 @@ package docker
 
 import (
 	"net/netip"
+	"strings"
 	"time"
 
 	"ringside/backends/docker/routes"
@@ -101,6 +102,8 @@ type Container struct {
 	MemLimit int64         // memory limit in bytes, 0 = none
 	Links    []string      // the containers that --link ties it to on the default bridge, by their present names
 
+	StartPeriod time.Duration `json:"-"` // of its health check
+
 	Routes   []routes.Route  `json:"-"` // from its variables and aliases; its labels may have more
 	Mentions routes.Mentions `json:"-"`
 }
@@ -110,6 +113,15 @@ const LabelSerial = LabelSandbox + ".serial"
 
 // LeaseImage is the empty image of the containers that hold leases.
 const LeaseImage = "ringside-lease:1"
+
+// LockImage is the empty image of the containers that hold the locks of services.
+const LockImage = "ringside-lock:1"
+
+// IsEmptyImage reports whether a tag names an image that Ringside makes whenever it needs it.
+func IsEmptyImage(tag string) bool { return tag == LeaseImage || tag == LockImage }
+
+// IsOwnTag reports whether Ringside has given an image that name, for its own use.
+func IsOwnTag(tag string) bool { return IsEmptyImage(tag) || strings.HasPrefix(tag, KeptImages+":") }
 
 // IsLease reports whether a container only holds a sandbox's lease, and never runs.
 func (c *Container) IsLease() bool { return c.State == Created && c.Labels[LabelSerial] != "" }

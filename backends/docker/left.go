@@ -17,6 +17,7 @@ import (
 type Left struct {
 	Written   int64             // bytes in its writable layer; -1 if unknown
 	Changes   []Change          // files in that layer; unknown if nil and Written > 0
+	Deleted   []string          // files of the image that it no longer has
 	Mounts    []string          // mount points
 	Anonymous map[string]string // anonymous volumes and their mount points
 }
@@ -61,14 +62,14 @@ func (e *Engine) Left(ctx context.Context, id string) (Left, error) {
 		}
 		out.Mounts = append(out.Mounts, "/sbin/docker-init", "/usr/sbin/docker-init")
 	}
-	if out.Written == 0 {
-		return out, nil
-	}
+
 	// The list may be too long to read, but the size is still useful without it.
 	if diff, err := cl.ContainerDiff(ctx, id, client.ContainerDiffOptions{}); err == nil {
 		out.Changes = make([]Change, 0, len(diff.Changes))
 		for _, c := range diff.Changes {
-			if c.Kind != container.ChangeDelete {
+			if c.Kind == container.ChangeDelete {
+				out.Deleted = append(out.Deleted, sanitize.Line(c.Path))
+			} else {
 				out.Changes = append(out.Changes, Change{sanitize.Line(c.Path), c.Kind == container.ChangeAdd})
 			}
 		}
@@ -95,6 +96,16 @@ func (e *Engine) Copied(ctx context.Context, c *Container, files []string) (out 
 		}
 	}
 	return out, nil
+}
+
+// ModifiedAt returns when a container's file was last written. Unlike an archive, it has fractions of a second.
+func (e *Engine) ModifiedAt(ctx context.Context, id, file string) (at time.Time, err error) {
+	err = e.act(id, "read the files of", func(cl *client.Client) error {
+		r, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: file})
+		at = r.Stat.Mtime
+		return err
+	})
+	return at, err
 }
 
 // VolumeSizes returns the size in bytes of each volume, by name. Volumes of unknown size are

@@ -118,7 +118,7 @@ func Images(f *docker.Images, held Held) []*Item {
 		if held.Alias(it) != "" {
 			it.keep("on hold", false)
 		}
-		if img.Size == 0 && strings.HasPrefix(img.Name(), "ringside-") {
+		if slices.ContainsFunc(img.Tags, docker.IsEmptyImage) {
 			it.keep("Ringside's own containers", false)
 		}
 		if out[i] = it; it.Use != Unused {
