@@ -129,6 +129,7 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 		return s.reader.ReadAround(ctx, f, targets, known)
 	}
 
+	env.StateDir = s.records
 	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH, Proxies: s.Traffic, Memory: &health.Memory{Dir: s.records}, Monitored: map[string]bool{}}
 	if machines == Simulated {
 		comparer.Asked = nil

@@ -1,5 +1,5 @@
 // Package containers implements the container actions: start, stop, restart, kill, pause,
-// unpause, remove, rename, limits, recreate and pull.
+// unpause, remove, rename, limits, recreate, rollback and pull.
 //
 // Each action is an entry in the table in acts.go. A plan is built in two phases: look reads
 // the current state of every target into Params, and plan derives the steps from Params
@@ -31,7 +31,7 @@ func Actions(engines Engines) []actions.Action {
 	for _, a := range acts {
 		out = append(out, a.action(engines))
 	}
-	return append(out, recreate(engines), pullOfContainers(engines), pullOnEngines(engines))
+	return append(out, recreate(engines), rollback(engines), pullOfContainers(engines), pullOnEngines(engines))
 }
 
 // act defines one container action. In functions that take both a seen and a params, seen

@@ -130,5 +130,8 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 			evidence = "no dependency, route or service there names them; variables and files were not read"
 		}
 	}
+	if actions.HasFinding(p.Findings, findingBehind) {
+		return actions.FoundIfAny(out)
+	}
 	return actions.Found(out...).Or("dependents/none", evidence, at)
 }

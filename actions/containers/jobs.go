@@ -64,7 +64,12 @@ func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Regis
 	}
 
 	slices.SortStableFunc(targets, func(a, b fleet.Target) int { return strings.Compare(a.String(), b.String()) })
-	p, err := reg.Build(context.WithValue(ctx, unattendedKey{}, true), env, RecreateID, targets, actions.Args{ArgSweep: "true"})
+	rule := &actions.Unattended{Accepted: map[string][]string{}}
+	for _, e := range due {
+		rule.Accepted[e.Spec().Name] = e.Spec().Updates.Accept
+	}
+
+	p, err := schedule.PlanAndRemember(ctx, env, reg, actions.Order{Action: RecreateID, Targets: targets, Args: actions.Args{ArgSweep: "true"}}, rule)
 	if err != nil || !p.Blocked() { // a lock may be gone soon, but asking registries all night would use up their limits
 		for _, e := range due {
 			n.planned[e] = opened
@@ -75,6 +80,3 @@ func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Regis
 	}
 	return p, err
 }
-
-// unattendedKey marks the context of a plan whose warnings nobody can accept.
-type unattendedKey struct{}

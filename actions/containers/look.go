@@ -26,7 +26,8 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 	var findings []actions.Finding
 	shown := watched(env, targets)
 	var reachOf func([]*docker.Container) (map[string]reach, error)
-	if a.starts() || a.verb == "stop" {
+	leavesDown := a.verb == "remove" || (a.ends != nil && a.ends(*p))
+	if a.starts() || leavesDown {
 		ahead, cancel := context.WithCancel(ctx)
 		defer cancel()
 		reachOf = readReachAhead(ahead, env, engines, shown)
@@ -107,7 +108,15 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 		}
 		for i, s := range p.Targets {
 			p.Targets[i].reach = reaches[s.ID]
+			if leavesDown {
+				findings = append(findings, reaches[s.ID].judgeStop(planned[i])...)
+			} else if a.verb == "restart" {
+				findings = append(findings, reaches[s.ID].judgeProxies(planned[i], planned)...)
+			}
 		}
+	}
+	if a.verb == "remove" { // it is not meant to start again
+		findings = slices.DeleteFunc(findings, func(f actions.Finding) bool { return f.ID() == findingUnloadable })
 	}
 	return findings, p.placeTargets(ctx, engines, planned, chosen)
 }

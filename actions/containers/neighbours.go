@@ -25,6 +25,8 @@ import (
 type reach struct {
 	Addresses map[string]string `json:"addresses,omitempty"` // by network
 	Fronts    []fleet.Target    `json:"fronts,omitempty"`    // the neighbours that may remember them
+
+	proxies []func() proxies.Examination // itself, or in front of it; only while the plan is made
 }
 
 // pictureOf returns the latest reading of an engine, or else a new one.
@@ -44,9 +46,7 @@ func pictureOf(ctx context.Context, env *actions.Env, e *docker.Engine) (sharing
 func readReach(ctx context.Context, env *actions.Env, engines Engines, containers []*docker.Container) (map[string]reach, error) {
 	byEngine := map[string][]*docker.Container{}
 	for _, c := range containers {
-		if slices.ContainsFunc(c.Networks, func(n string) bool { return n != "host" && n != "none" }) {
-			byEngine[c.Engine] = append(byEngine[c.Engine], c)
-		}
+		byEngine[c.Engine] = append(byEngine[c.Engine], c)
 	}
 
 	found := map[string]reach{}
@@ -63,9 +63,10 @@ func readReach(ctx context.Context, env *actions.Env, engines Engines, container
 		around := proxies.Around(ctx, e, all, own)
 		for _, c := range own {
 			if fronts := findFronts(ctx, env, c, all, around); fronts != nil {
-				found[c.ID] = reach{sharing.AddressesOf(c), fronts}
+				found[c.ID] = reach{Addresses: sharing.AddressesOf(c), Fronts: fronts}
 			}
 		}
+		addExaminations(ctx, found, around, own)
 	}
 	return found, nil
 }
@@ -97,7 +98,7 @@ func findFronts(ctx context.Context, env *actions.Env, c *docker.Container, all 
 	for _, p := range around {
 		// Only a hold is worth running a command while planning: it would block the plan.
 		t := impact.ContainerTarget(p.Container)
-		if proxies.CanName(p.Container, c) && (!isHeld(ctx, env, t) || p.MayPassTo(ctx, c)) {
+		if p.MayRemember(c) && (!isHeld(ctx, env, t) || p.MayPassTo(ctx, c)) {
 			fronts = append(fronts, t)
 		}
 	}
@@ -124,6 +125,7 @@ type following struct {
 	before proxies.Addresses
 	fronts []fleet.Target
 
+	isGated bool
 	reloads proxies.Reloads // nil if the steps may run in parallel
 }
 
@@ -254,7 +256,7 @@ func (f following) addTo(s *phases, p *actions.Plan, group string) {
 
 	f.afterUndoOf(p, &s.stop[first], func(_ actions.Progress, err error) error { return err })
 	for _, step := range f.steps(p, group) {
-		if s.tidy != nil { // the run must not pause while Compose can see the old containers
+		if s.tidy != nil || f.isGated { // the run must not pause before the gate, or while Compose can see the old containers
 			s.tidy = append(s.tidy, postponeFailure(&step))
 		}
 		s.start = append(s.start, step)

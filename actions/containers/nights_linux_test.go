@@ -69,6 +69,14 @@ func (s *server) must(script string) string {
 	return s.exits(0, script)
 }
 
+func (s *server) says(code int, script, want string) {
+	s.Helper()
+	out := s.exits(code, script)
+	if s.Log(out); !strings.Contains(out, want) {
+		s.Errorf("%s: want %q in that", script, want)
+	}
+}
+
 // prints allows for programs that are still starting.
 func (s *server) prints(script string, want any) {
 	s.Helper()
@@ -90,39 +98,44 @@ func TestSevenNights(t *testing.T) {
 	}
 	s.must("start_projects")
 
-	const badNight, fixedNight = 2, 6
-	blog := 0
-	for night := 1; night <= 7; night++ {
-		s.must(fmt.Sprintf("redis rpush rows %d; publish shop %[1]d; publish wiki %[1]d; free_an_address %[1]d", night))
-		if night%3 == 1 {
-			s.must(fmt.Sprint("publish db ", night))
-		}
-		code := 0
-		switch night {
-		case badNight:
-			s.must("publish blog bad 'echo tried >>/data/tries; echo FATAL: no such table; exit 1'")
-			code = 3
-		case 1, fixedNight:
-			s.must(fmt.Sprint("publish blog ", night))
-			blog = night
+	const nightly = "ringside containers recreate --all --verify 2s --keep 1s --yes --accept none --reason nightly"
+	for i, n := range []struct {
+		evening              string
+		code                 int
+		shop, blog, wiki, db int
+		skipped              string
+	}{
+		{`publish shop 1; publish blog 1; publish db 1; publish wiki 1 "$(migrating 0)"`, 0, 1, 1, 1, 1, ""},
+		{`publish shop 2; publish blog bad 'echo tried >>/data/tries; echo FATAL: no such table; exit 1'`, 3, 2, 1, 1, 1, "blog-web-1"},
+		{`publish db 3; publish shop 3 'echo only its supervisor runs'; publish wiki 3 "$(migrating 0)"`, 3, 2, 1, 3, 3, "blog-web-1 shop-web-1"},
+		{`publish shop 4; publish wiki 4 "$(migrating 45)"`, 0, 4, 1, 4, 3, "blog-web-1"},
+		{`publish edge 5; publish wiki 5 "$(migrating 0)"; compose blog stop`, 3, 4, 1, 4, 3, "blog-web-1 edge-web-1 wiki-web-1"},
+		{`publish blog 6`, 0, 4, 6, 5, 3, ""},
+		{`publish shop 7; publish db 7`, 0, 7, 6, 5, 7, ""},
+	} {
+		night := i + 1
+		s.must(fmt.Sprintf("redis rpush rows %d; free_an_address %[1]d; %s", night, n.evening))
+		t.Log("night", night, s.exits(n.code, nightly))
+		s.prints(`ringside status | grep 'not updated' | grep -oE 'e/[a-z]+-[a-z]+-1' | cut -c3- | sort -u | xargs`, n.skipped)
+
+		if strings.Contains(n.evening, "blog stop") {
+			s.exits(4, nightly) // nothing is left to expire
+			s.prints("page shop; page wiki", fmt.Sprintf("shop %d\nwiki %d", n.shop, n.wiki))
+			s.must("ringside projects start blog --yes --accept none --reason morning")
 		}
 
-		t.Log("night", night, s.exits(code, "ringside containers recreate --all --verify 2s --keep 1s --yes --accept none --reason nightly"))
 		check := func() {
-			s.prints("page shop; page blog; page wiki; page wiki secret", fmt.Sprintf("shop %d\nblog %d\nwiki %[1]d\n401", night, blog))
-			s.prints("redis llen rows", night)
+			s.prints("page shop; page blog; page wiki; page wiki secret", fmt.Sprintf("shop %d\nblog %d\nwiki %d\n401", n.shop, n.blog, n.wiki))
+			s.prints("docker exec shop-db-1 cat /www/release; redis llen rows", fmt.Sprintf("db %d\n%d", n.db, night))
 			s.prints("docker ps -q | wc -l", 5+7-night)
 		}
 		check()
-		if status, _ := s.try("ringside status"); strings.Contains(status, "not updated") != (night >= badNight && night < fixedNight) {
-			t.Errorf("night %d: want a problem just while the bad image is the newest, got:\n%s", night, status)
-		}
 		if images := strings.Fields(s.must("docker images -aq")); len(images) > 11 {
-			t.Errorf("night %d: got %d images, want at most 6 in use, 4 kept and the bad one", night, len(images))
+			t.Errorf("night %d: got %d images, want at most 6 in use, and 5 kept or bad ones", night, len(images))
 		}
 
 		s.must("for p in shop blog wiki edge; do compose $p restart; done")
-		if night == 3 || night == 4 {
+		if night == 2 || night == 3 {
 			s.must("docker system prune -f")
 		}
 		check()
@@ -149,10 +162,12 @@ func TestProxiesFollow(t *testing.T) {
 	s.prints(both+"; page wiki secret", "wiki 0\nwiki 0\n401")
 
 	// nginx refuses a configuration with an upstream that is not running.
-	out := s.exits(3, "compose blog stop; free_an_address 4; publish wiki 2; ringside projects recreate wiki --verify 1s"+yes)
-	if t.Log(out); !strings.Contains(out, "edge-web-1 may still send") {
-		t.Error("want a pause that names the proxy")
-	}
+	s.must("compose blog stop; free_an_address 4; publish wiki 2")
+	s.says(4, "ringside projects recreate wiki"+yes, "edge-web-1 cannot follow")
+	s.says(4, "ringside containers restart edge-web-1 --accept none"+yes, "would not start again")
+	s.says(1, "ringside containers stop shop-web-1 --dry-run", "serves shop.test")
+
+	s.says(3, "ringside projects recreate wiki --verify 1s --accept proxy/unloadable"+yes, "edge-web-1 may still send")
 	s.prints("docker ps -aq -f label=com.docker.compose.project=wiki | wc -l", 1)
 	s.must("compose blog start; ringside runs resume $(last_run)" + yes)
 	s.prints(both+"; page wiki secret", "wiki 2\nwiki 2\n401")
@@ -170,4 +185,48 @@ func TestProxiesFollowDuringTheWatch(t *testing.T) {
 	// The old container returns to its own address, which the proxy no longer has.
 	s.must("docker network disconnect front wiki-web-1; docker run -d --network front $registry/filler; docker kill wiki-web-1")
 	s.prints("page wiki", "wiki 0")
+}
+
+func TestTheOldImageRefusesTheData(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	const update, yes = "ringside projects recreate wiki --verify 2s", " --yes --accept none --reason test"
+	s.must(`start_projects; publish wiki 1 "$(migrating 0)"; ` + update + yes)
+
+	// A silent migration outlasts all patience.
+	s.says(3, `publish wiki 2 "$(migrating 999)"; `+update+yes, "returned to the new image, which works")
+	s.prints("page wiki; page wiki secret", "wiki 2\n401")
+
+	s.says(3, "ringside runs rollback $(last_run)"+yes, "returned to the new image, which works")
+	s.says(3, "ringside projects rollback wiki"+yes, "The new image is in place again")
+	s.prints("compose wiki up -d 2>/dev/null; page wiki; docker ps -aq -f label=com.docker.compose.project=wiki | wc -l", "wiki 2\n1")
+
+	s.says(0, "docker exec wiki-web-1 sh -c 'echo 1 >/data/version'; ringside projects rollback wiki"+yes, "wiki-web-1")
+	s.prints("page wiki; page wiki secret", "wiki 1\n401")
+}
+
+func TestFilesThatBothSidesChange(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	const update = "ringside containers recreate --all --verify 1s --yes --reason test"
+	const publish = `for c in fixed edited own; do echo $1 >root/$c/etc/conf; publish $c $1 "[ $c = own ] && echo started >>/etc/conf"; done`
+	s.must("for c in fixed edited own; do install_into $c; done; set 1; " + publish)
+	s.must(`for c in fixed edited own; do docker run -d --name $c --network none $registry/$c; done
+echo fix >conf; touch -d 2001-01-01 conf; docker cp conf fixed:/etc/conf; docker cp conf own:/etc/group
+docker exec edited sh -c 'echo edit >/etc/conf'
+docker exec own sh -c 'busybox mkdir -p /tmp/rows; echo row >/tmp/rows/0.log; busybox chown -R 7 /tmp/rows /www; : >/closed'`)
+
+	const confs = "for c in fixed edited own; do docker exec $c cat /etc/conf; done | xargs"
+	s.says(3, "set 2; "+publish+"; "+update, "would lose its own /etc/conf")
+	s.prints(confs, "fix edit 2 started")
+	s.prints("docker exec own sh -c 'cat /www/release /etc/group /tmp/rows/0.log /closed; busybox stat -c %u /tmp/rows' | xargs", "own 2 fix row 7")
+	s.prints("ringside status | grep -c 'not updated'", 2)
+
+	s.says(4, update, "data/conflict")
+	s.must(update + " --accept data/conflict")
+	s.prints(confs+"; ringside status | grep -c 'not updated'", "2 2 2 started\n0")
 }

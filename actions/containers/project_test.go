@@ -198,8 +198,8 @@ func TestUpdateComparesAnEngineBeforeTheNext(t *testing.T) {
 	}
 
 	r.carryOut(t, p, actions.Interrupted)
-	if r.named(t, first).ID == first.ID || r.named(t, second).ID != second.ID {
-		t.Error("want only the first engine updated")
+	if r.named(t, first).ID != first.ID || l.Engine("tokyo-2").Calls()["POST /containers/create"] > 0 {
+		t.Error("want the first engine rolled back, and the second untouched")
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
 	"ringside/actions/containers/updates"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -39,6 +38,7 @@ type recreation struct {
 	Compares bool      `json:"compares,omitempty"` // the run accepts only the changes in Shown
 	Shown    []string  `json:"shown,omitempty"`    // the changes that may move data
 
+	Links   []string          `json:"links,omitempty"`
 	Relinks map[string]string `json:"relinks,omitempty"` // the containers that it links to, and those that replaced them
 
 	NotBefore time.Time `json:"not_before,omitzero"` // the run refuses an older image, whose date the plan could not show
@@ -50,9 +50,19 @@ type recreation struct {
 	OldImage string        `json:"old_image,omitempty"` // and its ID
 	Offered  string        `json:"offered,omitempty"`   // the new image's digest, or its ID if it is local; "" if the image stays
 	Retries  bool          `json:"retries,omitempty"`   // that image has been rejected before
-	Settings []string      `json:"settings,omitempty"`  // files that the new container gets from the old one
+	Settings []string      `json:"settings,omitempty"`  // in runs of 0.5: the files that the new container gets
 	Retain   time.Duration `json:"retain,omitempty"`    // how long the old container is kept; 0 for ever
 	Frees    []expired     `json:"frees,omitempty"`     // unless it is part of an update
+
+	HandsOver bool     `json:"hands_over,omitempty"` // the new container gets the old one's files
+	HasFiles  bool     `json:"has_files,omitempty"`  // there were some when the plan was made
+	Yields    []string `json:"yields,omitempty"`     // those that it gives up for the new image's
+
+	Gated       bool          `json:"gated,omitempty"` // its group has a groupGate
+	WasHealthy  bool          `json:"was_healthy,omitempty"`
+	WasBroken   bool          `json:"was_broken,omitempty"` // it was unhealthy, or kept restarting
+	StartPeriod time.Duration `json:"start_period,omitempty"`
+	ProxiesLoad bool          `json:"proxies_load,omitempty"` // it has some, and none failed its test
 
 	definition *Definition // nil keeps the settings
 
@@ -91,6 +101,7 @@ func recreate(engines Engines) actions.Action {
 			}
 			return ""
 		},
+		Sweeps: func(args actions.Args) bool { return args[ArgSweep] == "true" },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			b := recreateBuilder{env: env, engines: engines, args: args, checker: updates.NewChecker(engines, env.Fleet)}
 			defer b.checker.Close()
@@ -102,7 +113,7 @@ func recreate(engines Engines) actions.Action {
 			}
 			return b.buildOne(ctx, targets[0])
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var r struct {
 				recreation
 				update
@@ -111,9 +122,9 @@ func recreate(engines Engines) actions.Action {
 				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			if r.Groups != nil || r.Expired != nil {
-				return r.update.plan(engines)
+				return r.update.plan(env, engines)
 			}
-			return r.recreation.plan(engines)
+			return r.recreation.plan(env, engines)
 		},
 	}
 }
@@ -206,10 +217,10 @@ func (b *recreateBuilder) buildOne(ctx context.Context, t fleet.Target) (*action
 	if err != nil {
 		return nil, err
 	}
-	d.reach = reaches[c.ID]
+	b.judgeReach(d, reaches[c.ID])
 	d.Frees = b.findExpired(ctx, []*docker.Container{c})
 
-	p, err := d.plan(b.engines)
+	p, err := d.plan(b.env, b.engines)
 	if err != nil {
 		return nil, err
 	}
@@ -242,6 +253,10 @@ func (b *recreateBuilder) beginDraft(ctx context.Context, t fleet.Target, c *doc
 	}
 	d.OldRef = sanitize.Line(d.old.Settings().Config.Image)
 	d.OldImage = c.ImageID
+	d.Links = c.Links
+	d.StartPeriod = c.StartPeriod
+	d.WasHealthy = c.Health == docker.Healthy
+	d.WasBroken = c.Health == docker.Unhealthy || c.State == docker.Restarting || c.IsInCrashLoop(b.env.Now())
 	d.Retain = b.retentionOn(d.e)
 	d.Keep = slices.DeleteFunc(b.keptVariables(), func(name string) bool { return !d.old.Has(name) })
 
@@ -268,10 +283,24 @@ func (b *recreateBuilder) finishDraft(ctx context.Context, d *draft) error {
 	}
 	b.judgeRetry(ctx, d)
 
-	behind := remains.Behind(ctx, d.e, d.c)
-	d.Settings = behind.Settings
-	b.findings = append(b.findings, behind.Findings...)
-	return d.planForCompose(ctx, behind, b.replaced)
+	// Whoever names a rejected image again may mean its site to differ, and gets a pause to accept that.
+	insists := d.Retries && b.args["image"] != ""
+	d.Gated = b.env.Comparer != nil && !insists
+	return b.planFiles(ctx, d)
+}
+
+// judgeReach blocks the replacement of a proxy that cannot start, since no rollback could start it either.
+func (b *recreateBuilder) judgeReach(d *draft, r reach) {
+	found := r.judgeProxies(d.c, nil)
+	d.reach = r
+	d.ProxiesLoad = r.proxies != nil && !actions.HasFinding(found, findingUnloadable)
+
+	for _, f := range found {
+		if f.Level == actions.Warn && actions.HasFinding(r.judgeStop(d.c), findingUnloadable) {
+			f.Level = actions.Block
+		}
+		b.findings = append(b.findings, f)
+	}
 }
 
 func hasDigest(repoDigests []string, digest string) bool {

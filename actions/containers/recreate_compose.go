@@ -163,7 +163,10 @@ func (x recreating) hide() actions.Step {
 			if errors.Is(err, actions.ErrNothingDone) {
 				return fmt.Errorf("%w; resume the run before you use Compose, which would start %s too", err, x.aside())
 			}
-			return err
+			if err != nil {
+				return err
+			}
+			return x.retagForCompose(ctx)
 		},
 		UndoRequires: []actions.Precondition{x.unclaimed()},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
@@ -179,6 +182,18 @@ func (x recreating) hide() actions.Step {
 			return is(x.old, func(c *docker.Container) bool { return !isHidden(c) })(ctx)
 		},
 	}
+}
+
+// retagForCompose gives the tag back to the new image, after a rollback that did not last.
+func (x recreating) retagForCompose(ctx context.Context) error {
+	if !x.p.Undo || !x.Compose {
+		return nil
+	}
+	c, err := x.fresh(ctx)
+	if c == nil || x.Offered == "" {
+		return err
+	}
+	return x.e.TagAs(ctx, c.ImageID, x.Ref)
 }
 
 // exchangeOld replaces the old container with its opposite, unless it is as wanted. It can be killed
@@ -233,7 +248,6 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	spec := original.Successor(old.ImageID, nil)
 	spec.SetLabel(docker.LabelCopyOf, x.Old.ID)
 	spec.SetLabel(labelCopies, strconv.Itoa(timesCopied(old)+1))
-	x.labelSettings(&spec)
 	if isHidden(old) {
 		if err := x.rejoinRestored(ctx, &spec); err != nil {
 			return err
@@ -265,18 +279,12 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	if err := x.e.Attach(ctx, made, spec); err != nil {
 		return err
 	}
-	return remains.CarryOver(ctx, x.e, old.ID, id)
+	return remains.CopyWhole(ctx, x.e, old.ID, id)
 }
 
 // namesID reports whether ref is an image's ID, or the beginning of it.
 func namesID(ref, id string) bool {
 	return len(ref) >= 12 && strings.HasPrefix(strings.TrimPrefix(id, "sha256:"), strings.TrimPrefix(ref, "sha256:"))
-}
-
-func (x recreating) labelSettings(spec *docker.Spec) {
-	if x.Settings != nil {
-		spec.SetLabel(remains.LabelSettings, strings.Join(x.Settings, ":"))
-	}
 }
 
 // carrySettings gives the new container the inline configs and secrets of the old one.
@@ -287,7 +295,7 @@ func (x recreating) carrySettings() actions.Step {
 		Do: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
 			old, err := x.old(ctx)
 			if err == nil {
-				err = remains.CarrySettings(ctx, x.e, old.ID, c.ID, x.Settings)
+				err = remains.CopyNamed(ctx, x.e, old.ID, c.ID, x.Settings)
 			}
 			carried = err == nil
 			return err

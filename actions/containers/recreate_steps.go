@@ -25,12 +25,12 @@ func (r recreation) staged() string { return stagedName(r.Old.Name, r.Old.ID) }
 
 func stagedName(name, id string) string { return fmt.Sprintf("%s-new-%.6s", name, id) }
 
-// healthLimit is how long a new container may take to become healthy.
+// healthLimit is how long a rollback waits for a dependency.
 const healthLimit = 5 * time.Minute
 
 // plan prepares as much as possible while the old container is still running. All steps
 // after the pull are in one group, so a failure immediately restores the old container.
-func (r recreation) plan(engines Engines) (*actions.Plan, error) {
+func (r recreation) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 	raw, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
@@ -46,18 +46,23 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	}
 	p.Targets = append(p.Targets, r.Old)
 
-	neighbours := newGroupFollowing()
-	s := recreating{recreation: r, e: e, p: p, neighbours: neighbours}.phases("recreate")
-	neighbours.add(e, r.Old, r.reach)
-	neighbours.addTo(&s, p, "recreate")
+	g := newGroupGate(env, engines, p, "recreate", []member{{Recreates: &r}})
+	x := recreating{recreation: r, e: e, p: p, neighbours: g.neighbours}
+	s := x.phases(g.name)
+	g.neighbours.add(e, r.Old, r.reach)
+	g.addTo(&s, []recreating{x})
 
-	p.Steps = slices.Concat(s.pull, s.create, s.stop, s.start, s.tidy)
+	p.Steps = s.inOrder()
 	addFreeing(p, engines, r.Frees)
 	return p, nil
 }
 
 // phases holds the steps for one container. An update interleaves those of several.
-type phases struct{ pull, create, stop, start, tidy []actions.Step }
+type phases struct{ pull, create, stop, start, prove, tidy []actions.Step }
+
+func (s phases) inOrder() []actions.Step {
+	return slices.Concat(s.pull, s.create, s.stop, s.start, s.prove, s.tidy)
+}
 
 func (x recreating) phases(group string) (s phases) {
 	add := func(phase *[]actions.Step, step actions.Step) {
@@ -68,7 +73,9 @@ func (x recreating) phases(group string) (s phases) {
 		if phase == &s.tidy { // a pause would leave the old container to Compose
 			step.Unbroken = group
 		}
-		step.AddEffectsBothWays(actions.Effect{Verb: actions.TakesDown, Target: x.Old, Manner: actions.ByReplacement})
+		if !step.Looks {
+			step.AddEffectsBothWays(actions.Effect{Verb: actions.TakesDown, Target: x.Old, Manner: actions.ByReplacement})
+		}
 		*phase = append(*phase, step)
 	}
 
@@ -92,6 +99,11 @@ func (x recreating) phases(group string) (s phases) {
 	if x.Settings != nil {
 		add(&s.create, x.carrySettings())
 	}
+	if x.HasFiles {
+		before, after := x.fileChecks()
+		add(&s.create, before)
+		add(&s.prove, after)
+	}
 
 	// With other policies, restarting the engine could start the old container again.
 	if x.Policy != "no" && x.Policy != "unless-stopped" {
@@ -103,7 +115,7 @@ func (x recreating) phases(group string) (s phases) {
 
 	name := func(c *docker.Container) string { return c.Name }
 	add(&s.stop, x.warnOfCompose(x.change("rename-old", "rename the old container to "+x.aside(), x.old, x.aside(), x.Old.Name, name, x.e.Rename)))
-	add(&s.stop, x.change("rename-new", "rename the new container to "+x.Old.Name, x.fresh, x.Old.Name, x.staged(), name, x.e.Rename))
+	add(&s.stop, x.handingOverFirst(x.change("rename-new", "rename the new container to "+x.Old.Name, x.fresh, x.Old.Name, x.staged(), name, x.e.Rename)))
 
 	switch {
 	case x.Reruns:
@@ -170,6 +182,9 @@ func is(find finder, test func(*docker.Container) bool) func(context.Context) (b
 		}
 		if c == nil {
 			return false, actions.Observed("there is no new container")
+		}
+		if c.State == docker.Created { // a step would show that for as long as it waits
+			return false, nil
 		}
 		return false, actions.Observed(describe(c))
 	}
@@ -299,7 +314,6 @@ func (x recreating) createStaged(ctx context.Context, pr actions.Progress, spec 
 	before := strings.Fields(fmt.Sprintf("%.12s %s", x.Old.ID, spec.Config.Labels[labelReplaces]))
 	spec.SetLabel(labelReplaces, strings.Join(before[:min(len(before), 20)], " "))
 	spec.SetLabel(labelRecreated, x.Token)
-	x.labelSettings(&spec)
 	for _, o := range x.Owners {
 		spec.Join(o.Kind, o.ID)
 		spec.SetLabel(labelJoins+o.Kind, o.Name)
@@ -350,14 +364,15 @@ func fit(c *docker.Container) bool {
 }
 
 func (x recreating) start() actions.Step {
-	return actions.Step{Key: "start", Name: "start the new container and check that it stays up", Timeout: max(healthLimit+x.Watch, stopLimit(params{}, x.Grace)),
-		Done: is(x.fresh, fit), Requires: []actions.Precondition{x.unrivalled(x.fresh, "resume or roll back this run")},
+	return actions.Step{Key: "start", Name: "start the new container and check that it stays up", Timeout: max(health.StartLimit(x.StartPeriod)+x.Watch, stopLimit(params{}, x.Grace)),
+		ShowsWithin: actions.DefaultStepTimeout,
+		Done:        is(x.fresh, fit), Requires: []actions.Precondition{x.unrivalled(x.fresh, "resume or roll back this run")},
 		Do: x.with(x.fresh, func(ctx context.Context, pr actions.Progress, c *docker.Container) error {
 			if err := x.e.Start(ctx, c.ID); err != nil {
 				return err
 			}
 			return x.neighbours.followDuring(ctx, pr, x.p, func() error {
-				return x.explainStart(ctx, health.AwaitStarts(ctx, x.e, health.Start{Container: c.ID, IsNew: true, Watch: x.Watch}))
+				return x.explainStart(ctx, health.AwaitStarts(ctx, x.e, health.Start{Container: c.ID, IsNew: true, MayMigrate: true, Watch: x.Watch}))
 			})
 		}),
 		Undo: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {

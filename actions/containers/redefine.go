@@ -51,8 +51,9 @@ func Redefine(ctx context.Context, env *actions.Env, engines Engines, t fleet.Ta
 		return nil, err
 	}
 	d.reach = reaches[d.c.ID]
+	b.findings = append(b.findings, d.judgeProxies(d.c, nil)...)
 
-	p, err := d.plan(engines)
+	p, err := d.plan(env, engines)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +67,7 @@ func RebuildRedefinition(engines Engines, raw json.RawMessage, with Definition) 
 	if err := json.Unmarshal(raw, &r); err != nil {
 		return nil, fmt.Errorf("cannot read its parameters: %w", err)
 	}
-	return r.plan(engines)
+	return r.plan(nil, engines) // it has no gate
 }
 
 // createFromDefinition is the Do of the step that creates the new container.

@@ -133,7 +133,7 @@ func (s *stopper) staysUp(ctx context.Context) error {
 		}
 		switch since = cmp.Or(since, c.Started); {
 		case !lives(c) || c.State == docker.Restarting || !c.Started.Equal(since):
-			return errors.New("it was started, but did not stay up")
+			return notWorking{errors.New("it was started, but did not stay up")}
 		case !time.Now().Before(until):
 			return nil
 		case !retry.Rest(ctx, watchPace, nil):

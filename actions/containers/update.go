@@ -39,7 +39,7 @@ func (b *recreateBuilder) buildUpdate(ctx context.Context, targets []fleet.Targe
 		return nil, nothing("recreate", actions.Fold(b.findings))
 	}
 
-	p, err := u.plan(b.engines)
+	p, err := u.plan(b.env, b.engines)
 	if err != nil {
 		return nil, err
 	}
@@ -61,18 +61,22 @@ func (s *sweep) draftGroups(ctx context.Context) (groups [][]member, _ error) {
 		var members []member
 		for _, c := range group {
 			image, replaced := outdated[c]
+			earlier := len(s.findings)
 			if !replaced {
+				s.findings = append(s.findings, s.reaches[c.ID].judgeProxies(c, nil)...)
+				if found := findObstacle(ctx, c, s.findings[earlier:], nil); found != nil {
+					return nil, found
+				}
 				members = append(members, member{Healthy: c.Health == docker.Healthy,
 					Restarts: &seen{Target: impact.ContainerTarget(c), position: positions[c], reach: s.reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}})
 				continue
 			}
 
-			earlier := len(s.findings)
-			r, err := s.prepareMember(ctx, c, image)
+			r, err := s.prepareMember(ctx, c, image, s.reaches[c.ID])
 			if found := findObstacle(ctx, c, s.findings[earlier:], err); found != nil {
 				return nil, found
 			}
-			r.position, r.reach = positions[c], s.reaches[c.ID]
+			r.position = positions[c]
 			r.Reruns = r.Job && (r.Running || slices.ContainsFunc(s.awaitingExit(c, s.chosen), lives))
 			members, kept = append(members, member{Recreates: r}), append(kept, r.Keep...)
 		}
@@ -89,6 +93,7 @@ func (b *recreateBuilder) readCandidates(ctx context.Context, targets []fleet.Ta
 	firstSeen := map[string]int{}
 	for i, r := range readAll(ctx, b.engines, targets) {
 		switch t := targets[i]; {
+		case docker.IsNotFound(r.err) && actions.UnattendedIn(ctx) != nil: // a job that has ended since it was listed
 		case r.err != nil:
 			b.findings = append(b.findings, r.trouble(t))
 		case !updates.Concerns(r.c), isSpare(r.c), r.c.IsOneOff():
@@ -126,7 +131,7 @@ func (b *recreateBuilder) findOutdated(ctx context.Context, chosen []*docker.Con
 		case r.Status == updates.Older:
 			b.tellerFor(t)("image/older", actions.Note, "keeps its image: "+r.Ref+" is older, "+r.Dates())
 		case r.Status == updates.Unknown:
-			b.findings = append(b.findings, actions.NotChecked("image/unknown", t.String(), "may have a newer image: "+fleet.Reason(r.Err)+"; skipped"))
+			b.leaveOut(ctx, t, actions.NotChecked("image/unknown", t.String(), "may have a newer image: "+fleet.Reason(r.Err)))
 		default:
 			unchanged[r.Status]++
 		}
@@ -215,7 +220,7 @@ func groupByDependency(g graph, planned []*docker.Container) (groups [][]*docker
 	return groups
 }
 
-func (b *recreateBuilder) prepareMember(ctx context.Context, c *docker.Container, image updates.Result) (*recreation, error) {
+func (b *recreateBuilder) prepareMember(ctx context.Context, c *docker.Container, image updates.Result, r reach) (*recreation, error) {
 	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
 	defer cancel()
 
@@ -235,5 +240,9 @@ func (b *recreateBuilder) prepareMember(ctx context.Context, c *docker.Container
 	d.tell("rollback/kept", actions.Note, "the old container is kept as NAME-old-ID for a rollback, for "+human.Span(d.Retain))
 	_, change := d.sides()
 	b.findings = append(b.findings, change)
-	return &d.recreation, b.finishDraft(ctx, d)
+	if err := b.finishDraft(ctx, d); err != nil {
+		return nil, err
+	}
+	b.judgeReach(d, r)
+	return &d.recreation, nil
 }

@@ -36,8 +36,10 @@ func (b *recreateBuilder) retentionOn(e *docker.Engine) time.Duration {
 // expired is a container or an image that an earlier update kept, and whose time is over.
 type expired struct {
 	fleet.Target
-	Successor string `json:"successor,omitempty"` // of a container, by name
-	Image     string `json:"image,omitempty"`     // the ID of an image
+	Successor  string `json:"successor,omitempty"`   // of a container, by name
+	HandedOver bool   `json:"handed_over,omitempty"` // that one got its files, and may have changed them since
+	Serves     bool   `json:"serves,omitempty"`      // that one must be working
+	Image      string `json:"image,omitempty"`       // the ID of an image
 }
 
 // findExpired returns what can go of the chosen containers' predecessors. Only a run that has stated a
@@ -46,7 +48,7 @@ func (b *recreateBuilder) findExpired(ctx context.Context, chosen []*docker.Cont
 	due, seen := map[string][]attempt{}, map[string]bool{}
 	for _, a := range slices.Backward(b.history) {
 		isChosen := slices.ContainsFunc(chosen, func(c *docker.Container) bool {
-			return c.Engine == a.Old.Scope && c.Name == a.Old.Name && !isHeld(ctx, b.env, impact.ContainerTarget(c))
+			return c.Engine == a.Old.Scope && c.Name == a.Old.Name && a.isOutlivedBy(c) && !isHeld(ctx, b.env, impact.ContainerTarget(c))
 		})
 		isOver := a.Retain > 0 && b.env.Now().Sub(a.ended) >= a.Retain
 		leftSomething := a.isRejected() || (a.outcome == installed && !seen[a.Old.ID])
@@ -67,6 +69,17 @@ func (b *recreateBuilder) findExpired(ctx context.Context, chosen []*docker.Cont
 	return found
 }
 
+// works reports whether a container is known to do its job.
+func works(c *docker.Container) bool {
+	isUnready := c.Health == docker.Unhealthy || c.Health == docker.Starting
+	return c.State == docker.Running && !isUnready && !c.IsInCrashLoop(time.Now())
+}
+
+// isOutlivedBy reports whether nobody needs the attempt's leftovers to get the container with its name working.
+func (a attempt) isOutlivedBy(c *docker.Container) bool {
+	return works(c) || a.isRejected() || a.Started.IsZero() || (!a.Running && completed(c))
+}
+
 func (b *recreateBuilder) findExpiredOn(ctx context.Context, e *docker.Engine, due []attempt) (found []expired, _ error) {
 	ctx, cancel := bound.Silence(ctx, prepareLimit)
 	defer cancel()
@@ -78,8 +91,8 @@ func (b *recreateBuilder) findExpiredOn(ctx context.Context, e *docker.Engine, d
 	for _, image := range slices.Concat(images.List, images.Gone) {
 		users := len(image.Users)
 		for _, c := range image.Users {
-			if successor, goes := b.isDisposable(ctx, e, c, due); goes {
-				found = append(found, expired{Target: impact.ContainerTarget(c), Successor: successor})
+			if x, goes := b.isDisposable(ctx, e, c, due); goes {
+				found = append(found, x)
 				users--
 			}
 		}
@@ -100,20 +113,37 @@ func (b *recreateBuilder) findExpiredOn(ctx context.Context, e *docker.Engine, d
 }
 
 // isDisposable reports whether c was kept by one of the attempts, and has nothing that would be missed.
-func (b *recreateBuilder) isDisposable(ctx context.Context, e *docker.Engine, c *docker.Container, due []attempt) (successor string, _ bool) {
+func (b *recreateBuilder) isDisposable(ctx context.Context, e *docker.Engine, c *docker.Container, due []attempt) (x expired, _ bool) {
 	t := impact.ContainerTarget(c)
 	i := slices.IndexFunc(due, func(a attempt) bool { return a.outcome == installed && standsFor(c, a.Old.ID) && c.Name == a.aside() })
 	if i < 0 || lives(c) || isHeld(ctx, b.env, t) {
-		return "", false
+		return x, false
 	}
 
-	successor = due[i].Old.Name
-	err := remains.CheckNothingLost(ctx, e, c.ID, successor)
+	a := due[i]
+	x = expired{Target: t, Successor: a.Old.Name, Serves: a.Running && !a.Job}
+	x.HandedOver = a.HandsOver && a.Yields == nil && c.Started.Before(a.ended)
+	err := x.checkUnneeded(ctx, e, c)
 	if err != nil {
 		f := leadingNote("expired/data", t.String(), "is kept past its time: "+err.Error())
 		b.findings = append(b.findings, f.Advise("; to delete it, run ", advice.Command("containers remove", t.String())))
 	}
-	return successor, err == nil
+	return x, err == nil
+}
+
+// checkUnneeded returns an error if the kept container c is the last that works, or has files of its own.
+func (x expired) checkUnneeded(ctx context.Context, e *docker.Engine, c *docker.Container) error {
+	successor, err := e.Get(ctx, x.Successor)
+	isHeir := err == nil && succeeds(successor, c) // one that Compose has made got no files
+	switch {
+	case err != nil:
+		return err
+	case x.Serves && !works(successor):
+		return errors.New(x.Successor + " does not work")
+	case x.HandedOver && isHeir:
+		return nil
+	}
+	return remains.CheckNothingLost(ctx, e, c.ID, successor.ID)
 }
 
 // hasOwnTag reports whether somebody other than Ringside has given an image a name.
@@ -169,7 +199,7 @@ func (x expired) removeContainer(e *docker.Engine) actions.Step {
 		if lives(c) || c.Name != x.Name {
 			return actions.LeftOut(errors.New("it is in use again"))
 		}
-		return leftOutIf(remains.CheckNothingLost(ctx, e, x.ID, x.Successor))
+		return leftOutIf(x.checkUnneeded(ctx, e, c))
 	}
 
 	return actions.Step{Name: "remove " + x.String() + " for good: its time for a rollback is over",

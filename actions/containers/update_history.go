@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet/advice"
@@ -58,6 +59,10 @@ type attempt struct {
 	outcome
 	run   string
 	ended time.Time
+
+	group      []member
+	conflicts  []string // see noteConflicts
+	wasDropped bool     // from an update of several that has failed
 }
 
 func (a attempt) isRejected() bool {
@@ -81,9 +86,13 @@ func (b *recreateBuilder) readHistory(ctx context.Context) error {
 	if b.env.Ledger == nil {
 		return nil
 	}
-	runs, err := b.env.Ledger.Runs(ctx, actions.RunQuery{Kind: RecreateID, Limit: rememberedRuns})
-	if err != nil {
-		return fmt.Errorf("cannot read which images have failed before: %w", err)
+	var runs []actions.RunRecord
+	for _, kind := range []string{RecreateID, rollbackID} {
+		some, err := b.env.Ledger.Runs(ctx, actions.RunQuery{Kind: kind, Limit: rememberedRuns})
+		if err != nil {
+			return fmt.Errorf("cannot read which images have failed before: %w", err)
+		}
+		runs = append(runs, some...)
 	}
 	b.history = historyOf(runs)
 	return nil
@@ -95,7 +104,7 @@ func historyOf(runs []actions.RunRecord) (h history) {
 			recreation
 			update
 		}
-		if run.Kind != RecreateID || json.Unmarshal(run.Params, &params) != nil { // another account's are private
+		if json.Unmarshal(run.Params, &params) != nil { // another account's are private
 			continue
 		}
 		if params.Old.ID != "" {
@@ -105,7 +114,7 @@ func historyOf(runs []actions.RunRecord) (h history) {
 		for _, group := range params.Groups {
 			for _, m := range group {
 				if m.Recreates != nil {
-					h = append(h, attempt{m.Recreates, outcomeOf(run, m, group), run.ID, cmp.Or(run.Ended, run.Created)})
+					h = append(h, attemptOf(run, m, group, params.Old.ID == ""))
 				}
 			}
 		}
@@ -114,17 +123,50 @@ func historyOf(runs []actions.RunRecord) (h history) {
 	return h
 }
 
-// outcomeOf also blames a new image if a dependent with its old image did not come up again.
-func outcomeOf(run actions.RunRecord, m member, group []member) outcome {
-	var last actions.StepRecord
+func attemptOf(run actions.RunRecord, m member, group []member, isOneOfSeveral bool) attempt {
+	a := attempt{recreation: m.Recreates, run: run.ID, ended: cmp.Or(run.Ended, run.Created)}
+	if run.Kind == rollbackID {
+		if run.Status == actions.Succeeded {
+			a.outcome = undone
+		}
+		return a
+	}
+
+	a.group = group
+	a.outcome = outcomeOf(run, m, group)
+	a.wasDropped = isOneOfSeveral && a.outcome == undecided && run.Status == actions.Failed && !run.Back
+	for _, s := range run.Steps {
+		if s.Target.ID == a.Old.ID {
+			a.conflicts = append(a.conflicts, s.Notes[noteConflicts]...)
+		}
+	}
+	return a
+}
+
+func lastStepOf(run actions.RunRecord, m member) (last actions.StepRecord) {
 	for _, s := range run.Steps {
 		if s.Target.ID == m.target().ID && (s.Key == "rename-new" || s.Key == "start") {
 			last = s
 		}
 	}
+	return last
+}
+
+// hasFailedGate blames the image whose rollback made the group work, and those that cannot be told from it.
+func hasFailedGate(run actions.RunRecord, m member, group []member) bool {
+	gateFailed := slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
+		return s.Status == actions.Failed && s.Notes[noteBadStart] != nil && stepsOf(group, keyGate)(actions.Step{Key: s.Key, Target: s.Target})
+	})
+	deepest := slices.IndexFunc(group, func(o member) bool { return o.hasNewImage() && lastStepOf(run, o).Status == actions.RolledBack })
+	return gateFailed && deepest >= 0 && m.movesWith(group[deepest])
+}
+
+// outcomeOf also blames a new image if a dependent with its old image did not come up again.
+func outcomeOf(run actions.RunRecord, m member, group []member) outcome {
+	last := lastStepOf(run, m)
 	failed := func(other member) bool {
 		return slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
-			return s.Target.ID == other.target().ID && s.Status == actions.Failed && s.Notes[noteBadStart] != nil
+			return s.Key != keyGate && s.Target.ID == other.target().ID && s.Status == actions.Failed && s.Notes[noteBadStart] != nil
 		})
 	}
 	brokeDependent := slices.ContainsFunc(group, func(other member) bool {
@@ -132,11 +174,11 @@ func outcomeOf(run actions.RunRecord, m member, group []member) outcome {
 	})
 
 	switch wasTakenBack := last.Status == actions.RolledBack; {
-	case failed(m), wasTakenBack && brokeDependent:
+	case failed(m), wasTakenBack && (brokeDependent || hasFailedGate(run, m, group)):
 		return failedToStart
 	case wasTakenBack && run.Back:
 		return undone
-	case last.Status == actions.Succeeded && run.Status.Final() && !run.Back:
+	case last.Status == actions.Succeeded && run.Status.Final() && !last.Undoing:
 		return installed
 	}
 	return undecided
@@ -155,11 +197,12 @@ func (h history) rejected() map[string]attempt {
 	return found
 }
 
-// RejectedImages reports the containers that stay on their image because the newer one was bad.
+// RejectedImages reports the containers that stay on their image because the newer one was bad, or
+// because a run could not get to them.
 func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []impact.Problem) {
 	var unsuccessful []actions.RunRecord
 	for i := range runs {
-		if runs[i].Kind == RecreateID && runs[i].Status != actions.Succeeded {
+		if runs[i].Kind == rollbackID || (runs[i].Kind == RecreateID && runs[i].Status != actions.Succeeded) {
 			unsuccessful = append(unsuccessful, runs[i])
 		}
 	}
@@ -168,7 +211,8 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []im
 	for _, a := range slices.Backward(historyOf(unsuccessful)) {
 		entry, _ := state.Entry("docker/" + a.Old.Scope)
 		facts, _ := entry.Facts.(*docker.Facts)
-		if facts == nil || !a.isRejected() || told[a.Old.String()] {
+		isBehind := a.isRejected() || (a.wasDropped && a.Offered != "")
+		if facts == nil || !isBehind || told[a.Old.String()] {
 			continue
 		}
 		told[a.Old.String()] = true
@@ -177,10 +221,51 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []im
 		if c == nil || c.ImageID != a.OldImage {
 			continue
 		}
+		if !a.isRejected() {
+			why := "run " + a.run + " failed before it was done with it"
+			if a.conflicts != nil {
+				why = describeConflicts(a.conflicts)
+			}
+			problems = append(problems, problemOfSkip(c, why, a.ended))
+			continue
+		}
+
 		p := impact.Problem{ID: "docker/rejected-image/" + a.Old.String(), Severity: impact.Warning, System: "docker", Subject: impact.ContainerTarget(c), Since: a.ended,
 			Text: "not updated: its new image " + a.fate(), Why: fmt.Sprintf("updates skip %s (%.19s)", docker.ShortImage(a.Ref), a.Offered)}
 		p.Advise("publish a fixed image, or try this one again: %s", advice.Command("containers recreate", a.Old.String(), "--image", a.Ref))
 		problems = append(problems, p)
 	}
 	return problems
+}
+
+// AddSkipped adds the containers that unattended updates leave out, until somebody replaces them.
+func AddSkipped(problems []impact.Problem, skips []actions.Skip, state *watch.State) []impact.Problem {
+	for _, s := range skips {
+		entry, _ := state.Entry("docker/" + s.Target.Scope)
+		facts, _ := entry.Facts.(*docker.Facts)
+		if facts == nil {
+			continue
+		}
+
+		if c := sharing.Of(facts).Named(s.Target.Name); c != nil && c.ID == s.Target.ID {
+			p := problemOfSkip(c, s.Finding.Text+" ["+actions.SpellKey(s.Finding.ID())+"]", s.Since)
+			problems = append(slices.DeleteFunc(problems, func(o impact.Problem) bool { return o.ID == p.ID }), p)
+		}
+	}
+	return problems
+}
+
+func problemOfSkip(c *docker.Container, why string, since time.Time) impact.Problem {
+	t := impact.ContainerTarget(c)
+	p := impact.Problem{
+		ID:       "docker/update-skipped/" + t.String(),
+		Severity: impact.Warning,
+		System:   "docker",
+		Subject:  t,
+		Since:    since,
+		Text:     "not updated",
+		Why:      sanitize.Line(why),
+	}
+	p.Advise("remove the cause, or review it: %s", advice.Command("containers recreate", t.String()))
+	return p
 }

@@ -64,10 +64,34 @@ func (s *sweep) planGroups(ctx context.Context) (_ [][]member, err error) {
 			return groups, err
 		}
 
-		s.findings = append(s.findings[:earlier], found.finding)
-		delete(s.outdated, found.c)
-		s.skipOwnersOf(found.c)
+		s.findings = s.findings[:earlier]
+		s.skipFor(ctx, found)
 	}
+}
+
+// leaveOut names a container that stays as it is although nobody meant it to, which is a problem.
+func (b *recreateBuilder) leaveOut(ctx context.Context, t fleet.Target, f actions.Finding) {
+	f = actions.UnattendedIn(ctx).Skip(t, f)
+	f.Text += "; skipped"
+	b.findings = append(b.findings, f)
+}
+
+// skipFor leaves out a container, those that must be of its release, and those that it could not stand.
+func (s *sweep) skipFor(ctx context.Context, o *obstacle) {
+	s.leaveOut(ctx, impact.ContainerTarget(o.c), o.finding)
+	_, wasOutdated := s.outdated[o.c]
+	delete(s.outdated, o.c)
+
+	mustStayUp := !wasOutdated || o.finding.ID() == findingUnloadable
+	for _, c := range s.chosen {
+		isSameRelease := c.Project != "" && c.Project == o.c.Project && c.Engine == o.c.Engine && c.ImageID == o.c.ImageID
+		wouldDisturb := slices.Contains(s.below(o.c), c) && (mustStayUp || sharing.IsTiedTo(o.c, c))
+		if _, isOutdated := s.outdated[c]; isOutdated && (isSameRelease || wouldDisturb) {
+			s.leaveOut(ctx, impact.ContainerTarget(c), leadingNote("update/tied", c.Engine+"/"+c.Name, "can only be updated with "+o.c.Name))
+			delete(s.outdated, c)
+		}
+	}
+	s.skipOwnersOf(o.c)
 }
 
 func (s *sweep) skip(c *docker.Container, id, why string) {
@@ -132,18 +156,27 @@ func (o *obstacle) Error() string { return o.finding.Line() }
 // findObstacle looks through what the draft of one container has found.
 func findObstacle(ctx context.Context, c *docker.Container, findings []actions.Finding, unread error) *obstacle {
 	if unread != nil {
-		return &obstacle{c, actions.NewFinding("state/skipped", actions.Warn, c.Engine+"/"+c.Name, unread.Error()+"; skipped")}
+		return &obstacle{c, actions.NewFinding("state/skipped", actions.Warn, c.Engine+"/"+c.Name, unread.Error())}
 	}
 
-	isUnattended := ctx.Value(unattendedKey{}) != nil
+	rule, t := actions.UnattendedIn(ctx), impact.ContainerTarget(c)
+	if f, found := rule.WhyRuledOut(t); found {
+		return &obstacle{c, f}
+	}
+
 	for _, f := range findings {
-		switch mayLoseSettings := f.Unchecked && f.Guard == "data"; {
+		mayLoseSettings := f.Unchecked && f.Guard == "data"
+		lacksItsKey := NeedsItsKey(f.ID()) && !rule.Names(t, f)
+		switch {
 		case f.ID() == findingVisible:
-			return &obstacle{c, leadingNote(f.ID(), f.Subject, f.Text+"; skipped")}
-		case mayLoseSettings, f.Level == actions.Block, f.Level == actions.Warn && isUnattended:
-			f.Level, f.Text = actions.Warn, f.Text+"; skipped"
+			return &obstacle{c, leadingNote(f.ID(), f.Subject, f.Text)}
+		case mayLoseSettings, lacksItsKey, f.Level == actions.Block, rule.Refuses(t, f):
+			f.Level = actions.Warn
 			return &obstacle{c, f}
 		}
 	}
 	return nil
 }
+
+// NeedsItsKey reports whether an update of several containers skips one with this warning even under --reason.
+func NeedsItsKey(id string) bool { return id == findingUnloadable || id == findingConflict }

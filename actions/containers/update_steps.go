@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/health"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -38,7 +39,7 @@ func (m member) target() fleet.Target {
 
 // plan stops each group from its dependents down, and starts it from its dependencies up. A rollback
 // runs backwards, and so has the same order.
-func (u update) plan(engines Engines) (*actions.Plan, error) {
+func (u update) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 	raw, err := json.Marshal(u)
 	if err != nil {
 		return nil, err
@@ -52,46 +53,22 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 	var replaced []fleet.Target
 	var groupOf []int // by step
 	for i, group := range u.Groups {
-		name := fmt.Sprint("recreate ", i+1)
-		var all phases
-		neighbours := newGroupFollowing()
-		var recreates []recreating
+		steps, err := newGroupGate(env, engines, p, fmt.Sprint("recreate ", i+1), group).planSteps()
+		if err != nil {
+			return nil, err
+		}
 		for _, m := range group {
-			t := m.target()
-			e, ok := engines.Engine(t.Scope)
-			if !ok {
-				return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", t.Scope, t.Name)
-			}
-			p.Targets = append(p.Targets, t)
-
-			if m.Recreates == nil {
-				neighbours.add(e, t, m.Restarts.reach)
-				all.add(m.restartPhases(p, e, name, neighbours))
-				continue
-			}
-			replaced = append(replaced, t)
-			neighbours.add(e, t, m.Recreates.reach)
-			x := recreating{recreation: *m.Recreates, e: e, p: p, peers: group, neighbours: neighbours}
-			recreates = append(recreates, x)
-			all.add(x.phases(name).naming(t))
-		}
-
-		neighbours.addTo(&all, p, name)
-		for _, steps := range [][]actions.Step{all.start, all.tidy} {
-			for i := range steps {
-				steps[i].UndoRequires = append(steps[i].UndoRequires, allCanReturn(p, recreates))
+			p.Targets = append(p.Targets, m.target())
+			if m.Recreates != nil {
+				replaced = append(replaced, m.target())
 			}
 		}
-		p.Steps = append(p.Steps, slices.Concat(all.pull, all.create, all.stop, all.start, all.tidy)...)
+
+		p.Steps = append(p.Steps, steps...)
 		groupOf = append(groupOf, slices.Repeat([]int{i}, len(p.Steps)-len(groupOf))...)
 	}
 
-	for i := 1; i < len(p.Steps); i++ { // a stage would gather each target's steps
-		p.Steps[i].Stage = p.Steps[i-1].Stage
-		if p.Steps[i].Target != p.Steps[i-1].Target {
-			p.Steps[i].Stage++
-		}
-	}
+	keepOrder(p.Steps)
 	p.Title = "recreate " + subject(replaced, "container") + inProject(u.Project)
 	if replaced == nil {
 		p.Title = "remove what earlier updates kept"
@@ -102,6 +79,46 @@ func (u update) plan(engines Engines) (*actions.Plan, error) {
 		return failed < removals || areUnrelated(u.Groups[groupOf[failed-removals]], u.Groups[groupOf[later-removals]])
 	}
 	return p, nil
+}
+
+// keepOrder begins a stage whenever the target changes, since a stage gathers each target's steps.
+func keepOrder(steps []actions.Step) {
+	for i := 1; i < len(steps); i++ {
+		steps[i].Stage = steps[i-1].Stage
+		if steps[i].Target != steps[i-1].Target {
+			steps[i].Stage++
+		}
+	}
+}
+
+// planSteps returns all steps of a group in an update.
+func (g *groupGate) planSteps() ([]actions.Step, error) {
+	if t := g.members[0].target(); g.e == nil {
+		return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", t.Scope, t.Name)
+	}
+
+	var all phases
+	var recreates []recreating
+	for _, m := range g.members {
+		if m.Recreates == nil {
+			g.neighbours.add(g.e, m.target(), m.Restarts.reach)
+			all.add(m.restartPhases(g.p, g.e, g.name, g.neighbours))
+			continue
+		}
+
+		g.neighbours.add(g.e, m.target(), m.Recreates.reach)
+		x := recreating{recreation: *m.Recreates, e: g.e, p: g.p, peers: g.members, neighbours: g.neighbours}
+		recreates = append(recreates, x)
+		all.add(x.phases(g.name).naming(m.target()))
+	}
+
+	g.addTo(&all, recreates)
+	for _, steps := range [][]actions.Step{all.start, all.tidy} {
+		for i := range steps {
+			steps[i].UndoRequires = append(steps[i].UndoRequires, allCanReturn(g.p, recreates))
+		}
+	}
+	return all.inOrder(), nil
 }
 
 // areUnrelated reports whether a group may be updated after another has failed: they have no image in
@@ -141,12 +158,13 @@ func (s *phases) add(next phases) {
 	s.create = append(s.create, next.create...)
 	s.stop = append(next.stop, s.stop...)
 	s.start = append(s.start, next.start...)
+	s.prove = append(s.prove, next.prove...)
 	s.tidy = append(next.tidy, s.tidy...)
 }
 
 // naming adapts the texts of a single recreate to a plan of several.
 func (s phases) naming(t fleet.Target) phases {
-	for _, steps := range [][]actions.Step{s.pull, s.create, s.stop, s.start, s.tidy} {
+	for _, steps := range [][]actions.Step{s.pull, s.create, s.stop, s.start, s.prove, s.tidy} {
 		for i := range steps {
 			steps[i].Name = t.String() + ": " + steps[i].Name
 			steps[i].RestoredIfSkipped, steps[i].RestoredIfUnreached = "", ""
@@ -176,7 +194,15 @@ func (m member) restartPhases(p *actions.Plan, e *docker.Engine, group string, n
 	steps := phases{stop: []actions.Step{stop}, start: []actions.Step{blamingImage(start, e)}}
 	if m.Healthy || s.Job {
 		wait := awaitStep(e, "await", s.Target, ready)
+		if !s.Job { // it may be unhealthy for as long as its dependency migrates
+			wait = checkStep(wait.Key, wait.Name, func(ctx context.Context, _ actions.Progress) error {
+				return health.AwaitStarts(ctx, e, health.Start{Container: s.ID, MayMigrate: true})
+			})
+			wait.Target = s.Target
+			wait.Timeout = jobLimit
+		}
 		wait.Together = group
+
 		untilReady := wait.Do
 		wait.Do = func(ctx context.Context, pr actions.Progress) error {
 			return neighbours.followDuring(ctx, pr, p, func() error { return untilReady(ctx, pr) })

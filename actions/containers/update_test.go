@@ -111,6 +111,8 @@ func TestKeptContainersExpireUnlessTheyHaveData(t *testing.T) {
 	later := *r.env
 	later.Now = func() time.Time { return time.Now().Add(8 * 24 * time.Hour) }
 	r.env = &later
+	l.Engine("tokyo-1").Remove("writer") // as Compose does; its next container lacks the file
+	r.addService("tokyo-1", "", lab.ContainerSpec{Name: "writer", Image: image})
 	r.wantSkipped(t, writer, "/srv/orders.db")
 	plain.ID = ""
 	r.carryOut(t, r.build(t, containers.RecreateID, sweeping, plain), actions.Succeeded)
@@ -127,7 +129,7 @@ func TestTheJobUpdatesOnceInItsWindow(t *testing.T) {
 	l, first := newLab(t)
 	first.add(lab.ContainerSpec{Name: "api"})
 	first.add(lab.ContainerSpec{Name: "uploads"})
-	l.Engine("tokyo-1").Write("uploads", "/srv/photos", 5<<20)
+	first.scatterFiles("uploads")
 	l.Push(image)
 
 	specs := slices.Clone(first.specs)

@@ -69,6 +69,9 @@ func RateLeftovers(w World, problems []Problem, quiet map[string]string) []Probl
 			if harmsUsers && quiet[l.Target.Name] == "" {
 				p.Severity = max(p.Severity, rateLoss(l.Target, problems))
 			}
+			if l.Target.Kind == fleet.KindContainer && w.showsBroken(l) && slices.ContainsFunc(l.Broken, isSeenByUsers) {
+				p.Severity = Critical
+			}
 		}
 
 		away := slices.DeleteFunc(slices.Clone(p.left), func(l actions.Left) bool { return !l.Down && !l.IsOutOfPool() }) // Why says what is broken

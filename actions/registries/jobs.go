@@ -19,7 +19,11 @@ func Jobs(syncs []*registry.Sync) (out []schedule.Job) {
 		}
 		out = append(out, schedule.Job{Name: "sync/" + s.Spec().Name, Reason: "its schedule", Duty: duties[0],
 			Plan: func(ctx context.Context, env *actions.Env, reg *actions.Registry, _ []impact.Service) (*actions.Plan, error) {
-				return reg.Build(ctx, env, "sync.run", []fleet.Target{impact.SyncTarget(env.Fleet, s.Spec())}, nil)
+				rule := &actions.Unattended{
+					Accepted: map[string][]string{"": s.Spec().Accept},
+					Passes:   func(id string) bool { return id != findingNewer },
+				}
+				return schedule.PlanAndRemember(ctx, env, reg, actions.Order{Action: "sync.run", Targets: []fleet.Target{impact.SyncTarget(env.Fleet, s.Spec())}}, rule)
 			}})
 	}
 	return out

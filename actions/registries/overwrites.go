@@ -13,6 +13,8 @@ import (
 	"ringside/backends/registry"
 )
 
+const findingNewer = "overwrite/newer"
+
 // overwrites reports whether the copy takes the tag from another image. Lists of referrers are merged.
 func (w wanted) overwrites() bool { return w.Was != "" && w.Was != w.Digest && !registry.Refers(w.Tag) }
 
@@ -46,5 +48,5 @@ func judgeOverwrite(ctx context.Context, s *registry.Sync, w wanted) []actions.F
 
 	source := s.From().Spec().Name
 	text := fmt.Sprintf("replaces a newer image that was not found in %s (built %s, against %s); to keep it, copy it to %[1]s first", source, updates.Date(*theirs.Created), updates.Date(*ours.Created))
-	return []actions.Finding{actions.NewFinding("overwrite/newer", actions.Warn, subject, text).Affecting(w.Was)}
+	return []actions.Finding{actions.NewFinding(findingNewer, actions.Warn, subject, text).Affecting(w.Was)}
 }

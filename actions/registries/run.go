@@ -35,8 +35,9 @@ type syncParams struct {
 type wanted struct {
 	Repository string `json:"repository"` // at the source
 	Tag        string `json:"tag"`
-	Digest     string `json:"digest"`        // at the source, or at the target for a delete
-	Was        string `json:"was,omitempty"` // the target's previous digest; empty if absent
+	Digest     string `json:"digest"`           // at the source, or at the target for a delete
+	Was        string `json:"was,omitempty"`    // the target's previous digest; empty if absent
+	Repair     bool   `json:"repair,omitempty"` // the target has the tag, but has lost parts of its image
 }
 
 func runAction(r Registries) actions.Action {
@@ -47,7 +48,7 @@ func runAction(r Registries) actions.Action {
 			{Name: "repository", Join: actions.JoinLines, Check: checkRepository, Help: "only these source repositories (name or wildcard); empty: all"},
 			{Name: "tag", Join: actions.JoinLines, Check: checkTag, Help: "only these tags (name, wildcard or version range); empty: all"},
 			{Name: "only", Join: actions.JoinWithCommas, Check: checkOnly, Help: "only these source tags: REPOSITORY:TAG, comma-separated; empty: all"},
-			{Name: "deep", Flag: true, Default: "false", Help: "also copy new signatures and other referrers of images that are already there"},
+			{Name: "deep", Flag: true, Default: "false", Help: "also check the images that are already there: repair lost parts, and copy new signatures and other referrers"},
 			{Name: "delete-extra", Flag: true, Default: "false", Help: "delete tags that the source no longer has, up to the sync's delete_extra limit"},
 		},
 		Why: func(env *actions.Env, targets []fleet.Target) string { return idle(env, r, targets) },
@@ -64,22 +65,18 @@ func runAction(r Registries) actions.Action {
 				if !ok {
 					return nil, fmt.Errorf("unknown sync %q", t.Name)
 				}
-				one, found, note, err := look(ctx, s, t, only, p.Deep, args["delete-extra"] == "true")
+				one, found, note, err := look(ctx, s, t, audit{env, args, only})
 				if err != nil {
 					return nil, err
 				}
-				findings = append(findings, found...)
+				findings = append(findings, one.skipRefused(actions.UnattendedIn(ctx), s, found)...)
 				notes = append(notes, note)
 				if len(one.Copy)+len(one.Delete) > 0 {
 					p.Syncs = append(p.Syncs, one)
 				}
 			}
-			switch {
-			case len(p.Syncs) > 0:
-			case len(findings) > 0:
-				return nil, fmt.Errorf("run: %s %s", findings[0].Subject, findings[0].Text)
-			default:
-				return nil, nothing("run", notes)
+			if len(p.Syncs) == 0 {
+				return nil, explainNoSteps(findings, notes)
 			}
 			plan, err := p.plan(r)
 			if err != nil {
@@ -96,6 +93,16 @@ func runAction(r Registries) actions.Action {
 			return p.plan(r)
 		},
 	}
+}
+
+func explainNoSteps(findings []actions.Finding, notes []string) error {
+	for _, f := range findings {
+		if f.Level > actions.Note {
+			return fmt.Errorf("run: %s %s", f.Subject, f.Text)
+		}
+		notes = append(notes, f.Line())
+	}
+	return nothing("run", notes)
 }
 
 // idle returns a reason if the cached state shows that there is nothing to do.
@@ -185,8 +192,12 @@ func checkRepository(s string) error {
 func checkTag(s string) error { _, err := match.ParseTags(strings.Split(s, "\n")); return err }
 
 // look compares the current state of both registries. note explains an empty result.
-func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, deep, extra bool) (p syncParams, findings []actions.Finding, note string, err error) {
+func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syncParams, findings []actions.Finding, note string, err error) {
 	p.Target = t
+	only := a.only
+	deep := a.args["deep"] == "true"
+	extra := a.args["delete-extra"] == "true"
+
 	ctx, cancel := context.WithTimeout(ctx, lookLimit)
 	defer cancel()
 	facts, err := s.Look(ctx, only.repository)
@@ -230,6 +241,11 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, de
 		tell("repository/read-only", actions.Warn, s.To().Spec().Name+"/"+repository, "does not accept pushes; skipped: "+fleet.Reason(refused[repository]))
 	}
 	findings = append(findings, judgeOverwrites(ctx, s, p.Copy)...)
+
+	repairs, unchecked := a.findRepairs(ctx, s, facts)
+	p.Copy = append(repairs, p.Copy...)
+	findings = append(findings, unchecked...)
+
 	switch most := s.Spec().DeleteExtra; {
 	case len(p.Delete) == 0:
 	case most == 0:
@@ -298,7 +314,11 @@ func (p runParams) plan(r Registries) (*actions.Plan, error) {
 			copier.Fresh(repository)
 		}
 		for _, w := range one.Copy {
-			plan.Steps = append(plan.Steps, copyStep(s, copier, one.Target, w, p.Deep))
+			if w.Repair {
+				plan.Steps = append(plan.Steps, repairStep(s, w))
+			} else {
+				plan.Steps = append(plan.Steps, copyStep(s, copier, one.Target, w, p.Deep))
+			}
 		}
 		for _, w := range one.Delete {
 			step := deleteStep(s.To(), tagTarget(s.To(), s.Spec().TargetName(w.Repository), w.Tag), s.Spec().TargetName(w.Repository), w.Tag, w.Digest)

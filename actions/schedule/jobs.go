@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/runner"
+	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 )
 
@@ -39,10 +40,11 @@ func (d *Duty) Turn() time.Duration { return max(d.every, time.Minute) }
 // first, the run stops at a safe point, for which it has the time of grace.
 func (j Job) Do(ctx context.Context, env *actions.Env, reg *actions.Registry, services []impact.Service, grace time.Duration) (rec actions.RunRecord, err error) {
 	plan, err := j.Plan(ctx, env, reg, services)
-	if errors.As(err, new(Idle)) {
+	isSkipped := errors.Is(err, ErrAllSkipped) // a problem, which no retry would help
+	if errors.As(err, new(Idle)) || isSkipped {
 		rec.Findings = []actions.Finding{{Level: actions.Note, Text: err.Error(), Leads: true}}
 	}
-	if errors.Is(err, actions.ErrNothingToDo) {
+	if errors.Is(err, actions.ErrNothingToDo) || isSkipped {
 		return rec, nil
 	} else if err != nil {
 		return rec, err
@@ -62,10 +64,24 @@ func (j Job) Do(ctx context.Context, env *actions.Env, reg *actions.Registry, se
 
 	rec.Findings = plan.Findings // the record does not say which notes lead
 	if rec.Status == actions.Failed {
-		return rec, fmt.Errorf("run %s failed: %s", rec.ID, rec.Error)
+		return rec, fmt.Errorf("run %s failed: %s%s", rec.ID, describeFailures(rec), rec.Error)
 	}
 	if rec.Paused() != nil {
 		return rec, fmt.Errorf("run %s: %s", rec.ID, rec.Error)
 	}
 	return rec, nil
+}
+
+// describeFailures returns a sentence with the targets and causes, since a log shows no table of steps.
+func describeFailures(rec actions.RunRecord) string {
+	var causes []string
+	for _, s := range rec.Steps {
+		if s.Status == actions.Failed {
+			causes = append(causes, s.Target.String()+": "+s.Why())
+		}
+	}
+	if causes == nil {
+		return ""
+	}
+	return human.Few(causes, 3) + ". "
 }

@@ -77,27 +77,6 @@ func (e *Engine) Left(ctx context.Context, id string) (Left, error) {
 	return out, nil
 }
 
-// Copied returns those of a container's files that were put there from outside, as Compose does
-// with inline configs and secrets. They arrive in a tar archive, which keeps whole seconds, and
-// unlike the files of a package they are no older than the container.
-func (e *Engine) Copied(ctx context.Context, c *Container, files []string) (out []string, err error) {
-	cl, err := e.open()
-	if err != nil {
-		return nil, err
-	}
-	for _, file := range files {
-		r, err := cl.ContainerStatPath(ctx, c.ID, client.ContainerStatPathOptions{Path: file})
-		switch at := r.Stat.Mtime; {
-		case IsNotFound(err):
-		case err != nil:
-			return nil, e.fail("read the files of container "+c.Name, err)
-		case r.Stat.Mode.IsRegular() && at.Nanosecond() == 0 && !at.Before(c.Created.Truncate(time.Second)):
-			out = append(out, file)
-		}
-	}
-	return out, nil
-}
-
 // ModifiedAt returns when a container's file was last written. Unlike an archive, it has fractions of a second.
 func (e *Engine) ModifiedAt(ctx context.Context, id, file string) (at time.Time, err error) {
 	err = e.act(id, "read the files of", func(cl *client.Client) error {

@@ -58,7 +58,7 @@ func (w *writer) sync(s Sync) {
 		}
 		w.fields(kv{"rename", raw(flow(names...))})
 	}
-	w.fields(kv{"platforms", s.Platforms})
+	w.fields(kv{"platforms", s.Platforms}, kv{"accept", s.Accept})
 	if s.DeleteExtra > 0 {
 		w.fields(kv{"delete_extra", raw(flow(kv{"max", s.DeleteExtra}))})
 	}

@@ -17,6 +17,7 @@ type Sync struct {
 	Repositories []string // patterns; see package match
 	Tags         []string // patterns; nil for all
 	Rename       []Rename
+	Accept       []string `json:"-"` // the keys of the warnings that serve passes
 	Platforms    []string // "linux/amd64"; nil for all
 	DeleteExtra  int      // maximum number of tags to delete at a time; 0 disables deletion
 	Every        time.Duration
@@ -80,7 +81,7 @@ func (d *decoder) syncs(v *value) {
 			Name: s.str("name"), From: d.registryRef(s.get("from")), To: d.registryRef(s.get("to")), Platforms: s.get("platforms").texts(),
 			Every: d.duration(s.get("every"), time.Minute, 31*24*time.Hour), Schedule: s.str("schedule"), Bandwidth: d.amount(s.get("bandwidth"), true),
 			DeleteExtra: s.get("delete_extra").number("max"), Referrers: s.get("referrers") == nil || s.true("referrers"),
-			Origin: d.origin(s.at), Where: s.at,
+			Accept: s.get("accept").texts(), Origin: d.origin(s.at), Where: s.at,
 		}
 		if first, twice := names[out.Name]; twice && out.Name != "" {
 			d.add(s.get("name").at, "", "sync %q is already defined on %s", out.Name, d.line(first))
@@ -174,6 +175,7 @@ var syncShape = &shape{kind: kindObject, doc: "Copies images from one registry t
 		doc: `Rename repositories at the target: {"team/*": "mirror/team/*"}.`}},
 	{name: "platforms", shape: &shape{kind: kindList, min: 1, of: &shape{kind: kindText, syntax: platformSyntax, doc: "Platform: os/architecture."},
 		doc: "Copy only these platforms of multi-platform images. The digest stays the same, so the target must accept incomplete indexes."}},
+	{name: "accept", shape: warningKeys("Warnings that serve accepts. Without overwrite/newer, it skips a tag whose image is newer at the target.")},
 	{name: "delete_extra", shape: &shape{kind: kindObject, doc: "Delete target tags that the source no longer has. Default: off.", fields: []field{
 		{name: "max", required: true, shape: &shape{kind: kindNumber, min: 1, max: 1000, doc: "Safety limit: if more tags than this would be deleted, none are."}},
 	}}},

@@ -9,10 +9,11 @@ import (
 type Updates struct {
 	Window string        // "02:00-05:00"; "" for no unattended updates
 	Keep   time.Duration // 0 for the default
+	Accept []string      // the keys of the warnings that they pass
 }
 
 func (d *decoder) updates(v *value) Updates {
-	u := Updates{Window: v.str("update_window"), Keep: d.span(v, "keep_replaced", 0)}
+	u := Updates{Window: v.str("update_window"), Keep: d.span(v, "keep_replaced", 0), Accept: v.get("update_accept").texts()}
 	if _, _, ok := u.parseWindow(); !ok && u.Window != "" {
 		d.add(v.get("update_window").at, "write it like 02:00-05:00", "update_window needs two different times of day")
 	}
@@ -43,4 +44,10 @@ func (u Updates) OpenedOn(now time.Time) string {
 		return now.AddDate(0, 0, -1).Format(time.DateOnly)
 	}
 	return ""
+}
+
+var warningKeySyntax = written(`^[a-z][a-z0-9-]*(/[a-z0-9-]+)?$`, "the key of a warning, such as change/volume")
+
+func warningKeys(doc string) *shape {
+	return &shape{kind: kindList, doc: doc, of: &shape{kind: kindText, syntax: warningKeySyntax, doc: "Key of a warning."}}
 }

@@ -100,6 +100,8 @@ type Job struct {
 	// Deep checks for signatures even if the image is already present, since they may be
 	// added later.
 	Deep bool
+	// Repair checks every part, even below a manifest that the target has.
+	Repair bool
 }
 
 // Result summarizes a copy.
@@ -198,7 +200,7 @@ func (r *run) copy(ctx context.Context) error {
 		return err
 	}
 	r.result.Digest = source
-	r.result.Equal = source == target
+	r.result.Equal = source == target && !r.Repair
 	if r.result.Equal && !(r.Deep && r.copier.options.Referrers) {
 		return nil
 	}

@@ -206,7 +206,7 @@ func (w *walk) children(ctx context.Context, n *node, index manifest.Indexer, de
 	var manifests []descriptor.Descriptor
 	for _, e := range entries {
 		switch {
-		case !w.wanted(e.Platform):
+		case !isWanted(w.copier.options.Platforms, e.Platform):
 			n.odd = partial
 		case isManifest(e.MediaType):
 			manifests = append(manifests, e)
@@ -251,12 +251,12 @@ func (r *run) refuses(what string, p *particular, err error) error {
 
 const manifestsAtOnce = 8
 
-// wanted reports whether a platform should be copied.
-func (w *walk) wanted(p *platform.Platform) bool {
-	if len(w.copier.options.Platforms) == 0 || p == nil {
+// isWanted reports whether a platform should be copied.
+func isWanted(platforms []string, p *platform.Platform) bool {
+	if len(platforms) == 0 || p == nil {
 		return true
 	}
-	for _, want := range w.copier.options.Platforms {
+	for _, want := range platforms {
 		if q, err := platform.Parse(want); err == nil && platform.Match(*p, q) {
 			return true
 		}
@@ -275,7 +275,7 @@ func (w *walk) checkSizes(n *node) error {
 
 // targetHas reports whether the target has a manifest.
 func (r *run) targetHas(ctx context.Context, digest string) (bool, error) {
-	if r.copier.fresh[r.TargetRepository] {
+	if r.Repair || r.copier.fresh[r.TargetRepository] {
 		return false, nil
 	}
 	_, err := r.to.digest(ctx, r.TargetRepository, digest, r.patient(&r.target))

@@ -32,13 +32,10 @@ func (f *AcceptFlag) Set(text string) error {
 }
 
 func (f *AcceptFlag) add(key string) {
-	if key = spellKey(key); key != "" && key != "none" && !slices.Contains(f.keys, key) {
+	if key = actions.SpellKey(key); key != "" && key != "none" && !slices.Contains(f.keys, key) {
 		f.keys = append(slices.Clip(f.keys), key)
 	}
 }
-
-// spellKey returns a finding's ID in a form that needs no quotes in a shell.
-func spellKey(id string) string { return strings.Join(strings.Fields(id), "-") }
 
 // IsStrict reports whether only --accept passes a warning.
 func (a *App) IsStrict() bool {
@@ -59,7 +56,7 @@ func (a *App) CheckAccepted(p *actions.Plan) error {
 
 	needed := a.Flags.Accept
 	for _, f := range p.Findings {
-		key := spellKey(f.ID())
+		key := actions.SpellKey(f.ID())
 		if f.Level == actions.Warn && !f.Accepted && !slices.Contains(a.Flags.Accept.keys, key) {
 			a.Complain("warn [%s]: %s", key, f.Line())
 			needed.add(key)

@@ -129,15 +129,25 @@ func (a *App) Act(ctx context.Context, x actions.Action, targets []fleet.Target,
 	if err := a.Stores.NeedLedger(ctx); err != nil && !x.Urgent {
 		return err
 	}
+
+	isScripted := a.Flags.Yes || (a.Flags.DryRun && a.IsStrict())
+	if isScripted && x.Sweeps != nil && x.Sweeps(values) {
+		return a.sweep(ctx, env, actions.Order{Action: x.ID, Targets: targets, Args: values})
+	}
 	plan, err := a.Actions.Build(a.TellWaits(ctx), env, x.ID, targets, values)
+	return a.carryOutIfAny(ctx, env, Job{Plan: plan, Asked: targets}, err)
+}
+
+// carryOutIfAny takes the result of building a plan.
+func (a *App) carryOutIfAny(ctx context.Context, env *actions.Env, j Job, err error) error {
 	if errors.Is(err, actions.ErrNothingToDo) {
 		a.Complain("%v", err)
-		return a.PrintResults(SkippedRows(targets))
+		return a.PrintResults(SkippedRows(j.Asked))
 	}
 	if err != nil {
 		return err
 	}
-	return a.CarryOut(ctx, env, Job{Plan: plan, Asked: targets})
+	return a.CarryOut(ctx, env, j)
 }
 
 // BeginPlanning notes the action of a new plan, before the fleet is loaded.

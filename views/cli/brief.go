@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/backends/base/sanitize"
@@ -19,6 +20,13 @@ func (w *Output) IsBrief() bool {
 // shortenPlan folds a plan's rows for people. If the output is brief, the checks that passed become one row.
 func (w *Output) shortenPlan(p *actions.Plan, rows []planRow) []planRow {
 	rows = foldWaves(p, rows)
+	for i, r := range rows {
+		const longestTarget = 60 // a longer list would widen every row
+		if r.Type == "finding" && len(r.Target) > longestTarget && strings.Contains(r.Target, ",") {
+			rows[i].Target = ""
+			rows[i].Text = r.Target + ": " + r.Text
+		}
+	}
 	if !w.IsBrief() {
 		return rows
 	}

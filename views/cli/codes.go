@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"ringside/actions"
+	"ringside/actions/schedule"
 	"ringside/backends/fleet/advice"
 	"ringside/views/console"
 )
@@ -19,6 +20,7 @@ var codes = []struct {
 	{actions.ErrBlocked, ExitBlocked},
 	{actions.ErrReadOnly, ExitBlocked},
 	{actions.ErrNotApproved, ExitBlocked},
+	{schedule.ErrAllSkipped, ExitBlocked},
 	{actions.ErrNoWay, ExitBlocked},
 	{actions.ErrNotConfirmed, ExitUsage},
 	{actions.ErrStopping, ExitCancelled},

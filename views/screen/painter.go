@@ -58,15 +58,16 @@ func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error
 
 	oldest := runs[len(runs)-1].Created
 	updates, unread := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Kind: "container.recreate"})
-	for _, run := range updates {
-		wentWrong := run.Status == actions.Failed || run.Status == actions.RolledBack
+	rollbacks, alsoUnread := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Kind: "container.rollback"})
+	for _, run := range slices.Concat(updates, rollbacks) {
+		wentWrong := run.Status == actions.Failed || run.Status == actions.RolledBack || run.Kind == "container.rollback"
 		if wentWrong && run.Created.Before(oldest) {
 			runs = append(runs, run)
 		}
 	}
 
 	runs, err = actions.AddLastingRuns(ctx, l, runs)
-	return runs, cmp.Or(err, unread)
+	return runs, cmp.Or(err, unread, alsoUnread)
 }
 
 // Paint builds a snapshot from the sources' readings and the ledger.

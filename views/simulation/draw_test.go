@@ -31,6 +31,7 @@ var commands = map[string]string{
 	"container.rename":    "containers rename e1/{db|cache|job} {db|cache|spare}",
 	"container.limits":    "containers limits e1/db --cpus {1|2}",
 	"container.recreate":  "containers recreate e1/{db|db|cache|job} --image {postgres:16.4|redis:8}",
+	"container.rollback":  "containers rollback e1/{db|db|cache}",
 	"container.pull":      "containers pull e1/db",
 	"image.pull":          "engines pull e1 --ref redis:8",
 	"engines.prune-cache": "engines prune-cache e1",

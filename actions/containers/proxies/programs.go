@@ -23,7 +23,9 @@ import (
 type program struct {
 	name         string
 	files        []string // of its configuration, unless test prints that
-	test, reload []string // nil if Ringside cannot reload it
+	test, reload []string // nil if Ringside cannot do that
+	argv         []string
+	resolves     bool // the exception: it looks them up for each connection
 }
 
 // programIn recognises one by the command lines of a container's processes.
@@ -41,18 +43,26 @@ func programIn(lines []string) (_ program, found bool) {
 			if directives := nginxDirectives.FindStringSubmatch(line); directives != nil {
 				call = append(call, "-g", directives[1])
 			}
-			return program{name: "nginx", test: slices.Concat(call, []string{"-T"}), reload: slices.Concat(call, []string{"-s", "reload"})}, true
+			return program{name: "nginx", argv: argv, test: slices.Concat(call, []string{"-T"}), reload: slices.Concat(call, []string{"-s", "reload"})}, true
 		case name == "haproxy":
-			p := program{name: "HAProxy", files: filesIn(argv)}
+			p := program{name: "HAProxy", argv: argv, files: filesIn(argv)}
+			p.test = append([]string{argv[0], "-c"}, optionsIn(argv, "-f")...)
 			if isFirstProcess := i == 0; isFirstProcess && slices.Contains(argv, "-W") {
-				p.test = append([]string{argv[0], "-c"}, optionsIn(argv, "-f")...)
 				p.reload = []string{"sh", "-c", "kill -USR2 1"} // Docker may take a signal of its own for a manual stop
 			}
 			return p, true
 		case name == "varnishd":
-			return program{name: "Varnish", files: append(filesIn(argv), "/etc/varnish")}, true
+			return program{name: "Varnish", argv: argv, files: append(filesIn(argv), "/etc/varnish")}, true
 		case (name == "httpd" || name == "apache2") && strings.Contains(line, "FOREGROUND"):
-			return program{name: "Apache", files: []string{"/usr/local/apache2/conf", "/etc/apache2", "/etc/httpd"}}, true
+			p := program{name: "Apache", argv: argv, files: []string{"/usr/local/apache2/conf", "/etc/apache2", "/etc/httpd"}}
+			p.test = append([]string{argv[0], "-t"}, optionsIn(argv, "-f", "-d")...)
+			if name == "apache2" {
+				p.test[0] = "apache2ctl" // it sets the variables that Debian's files use
+			}
+			return p, true
+		case name == "caddy" && optionsIn(argv, "--config") != nil:
+			test := append([]string{argv[0], "validate"}, optionsIn(argv, "--config", "--adapter", "--envfile")...)
+			return program{name: "Caddy", argv: argv, test: test, resolves: true}, true
 		}
 	}
 	return program{}, false
@@ -89,7 +99,7 @@ var comment = lazyregexp.New(`(?m)^\s*#.*`)
 // passesTo reports whether one of the hosts may be an upstream.
 func (c configuration) passesTo(hosts ...string) bool {
 	return slices.ContainsFunc(hosts, func(host string) bool {
-		const upstream = `(?i)(://|_pass\s+|\b(server|set)\s+(\S+\s+)?|\.host\s*=\s*)["']?`
+		const upstream = `(?i)(://|_(pass|proxy)\s+|\b(server|set)\s+(\S+\s+)?|\.host\s*=\s*)["']?`
 		return host != "" && regexp.MustCompile(upstream+regexp.QuoteMeta(host)+`([^\w.-]|$)`).MatchString(string(c))
 	})
 }
@@ -131,6 +141,17 @@ func (p Proxy) readFiles(ctx context.Context) (string, error) {
 	return text.String(), nil
 }
 
+// exitError is that of a command which ran.
+type exitError struct {
+	program   string
+	code      int
+	complaint string
+}
+
+func (e *exitError) Error() string {
+	return fmt.Sprintf("%s exited with code %d: %.200s", e.program, e.code, e.complaint)
+}
+
 // run returns a command's output.
 func (p Proxy) run(ctx context.Context, argv []string) (string, error) {
 	var output strings.Builder
@@ -148,7 +169,7 @@ func (p Proxy) run(ctx context.Context, argv []string) (string, error) {
 	case err != nil:
 		return "", err
 	case code != 0:
-		return "", fmt.Errorf("%s exited with code %d: %.200s", path.Base(argv[0]), code, complaint)
+		return "", &exitError{path.Base(argv[0]), code, complaint}
 	case output.Len() > configSize:
 		return "", errors.New("its configuration is too large to read")
 	}

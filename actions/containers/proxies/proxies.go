@@ -38,13 +38,13 @@ func CanName(c, other *docker.Container) bool {
 	return c.ID != other.ID && c.State == docker.Running && (sharing.NamesOn(other, c.Networks) != nil || slices.Contains(c.Links, other.Name))
 }
 
-// Around returns the proxies that share a network with one of the containers.
+// Around returns the proxies that are among the containers, or share a network with one of them.
 func Around(ctx context.Context, e *docker.Engine, all sharing.Picture, containers []*docker.Container) []Proxy {
 	ctx, cancel := bound.Silence(ctx, findLimit)
 	defer cancel()
 
 	neighbours := all.Where(func(n *docker.Container) bool {
-		return slices.ContainsFunc(containers, func(c *docker.Container) bool { return CanName(n, c) })
+		return slices.ContainsFunc(containers, func(c *docker.Container) bool { return CanName(n, c) || (n.ID == c.ID && n.State == docker.Running) })
 	})
 	found := make([]Proxy, len(neighbours))
 	safe.Each("list a container's processes", neighbours, atOnce, func(i int, n *docker.Container) {
@@ -56,6 +56,9 @@ func Around(ctx context.Context, e *docker.Engine, all sharing.Picture, containe
 	})
 	return slices.DeleteFunc(found, func(p Proxy) bool { return p.Container == nil })
 }
+
+// MayRemember reports whether the proxy could keep an address of c until its next reload.
+func (p Proxy) MayRemember(c *docker.Container) bool { return !p.resolves && CanName(p.Container, c) }
 
 // MayPassTo is true unless the proxy's configuration shows that c is no upstream.
 func (p Proxy) MayPassTo(ctx context.Context, c *docker.Container) bool {
@@ -112,8 +115,10 @@ func Follow(ctx context.Context, e *docker.Engine, before Before, log func(strin
 
 	moved := all.Where(before.hasMoved)
 	for _, p := range Around(ctx, e, all, moved) {
-		behind := slices.DeleteFunc(slices.Clone(moved), func(c *docker.Container) bool { return !CanName(p.Container, c) })
-		err = cmp.Or(err, p.follow(ctx, behind, before, log))
+		behind := slices.DeleteFunc(slices.Clone(moved), func(c *docker.Container) bool { return !p.MayRemember(c) })
+		if len(behind) > 0 {
+			err = cmp.Or(err, p.follow(ctx, behind, before, log))
+		}
 	}
 	return cmp.Or(err, before.checkSettings(all, moved))
 }

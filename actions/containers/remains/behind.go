@@ -1,80 +1,80 @@
 package remains
 
 import (
-	"cmp"
 	"context"
-	"path"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 )
 
-// statMost is the number of files whose origin Behind looks up.
-const statMost = 32
-
 // Legacy is what a container has outside volumes.
 type Legacy struct {
-	Settings   []string // the files that Compose or "docker cp" put there, which a successor needs too
 	Findings   []actions.Finding
-	Uncopyable error // why CarryOver would fail
+	Uncopyable error // why CopyWhole would fail
+
+	CanHandOver bool // a Handover can list its files
+	HasFiles    bool // other than logs and caches
 }
 
-// Behind reads the files of a container that is to be replaced.
-func Behind(ctx context.Context, e *docker.Engine, c *docker.Container) (l Legacy) {
-	subject := c.Engine + "/" + c.Name
-	left, err := e.Left(ctx, c.ID)
-	if err != nil || left.Written < 0 {
-		l.Findings = append(l.Findings, actions.NotChecked("data/layer-unknown", subject, "files that it wrote outside volumes stay in the old container; their size is unknown"))
-		return l
-	}
-	_, l.Uncopyable = listToCarry(left)
-
-	l.Settings, err = e.Copied(ctx, c, likelySettings(left))
-	for _, change := range left.Changes {
-		if slices.Contains(strings.Split(c.Labels[LabelSettings], ":"), change.Path) && !slices.Contains(l.Settings, change.Path) {
-			l.Settings = append(l.Settings, change.Path)
-		}
-	}
-
-	switch {
-	case err != nil || left.Changes == nil && left.Written > 0:
-		l.Findings = append(l.Findings, actions.NotChecked("data/copied-unknown", subject, "cannot tell whether settings were copied into it; the new container would lack them"))
-	case l.Settings != nil:
-		f := actions.NewFinding("data/copied", actions.Note, subject, "keeps "+human.Few(l.Settings, 3)+", which Compose or `docker cp` put in the old container")
+// Behind reads the files of a container whose successor does not get them.
+func Behind(ctx context.Context, e *docker.Engine, c *docker.Container) Legacy {
+	l, left := readLegacy(ctx, e, c)
+	if amount, where := written(left); amount != "" && l.Findings == nil {
+		f := actions.NewFinding("data/layer", grade(left.Written), c.Engine+"/"+c.Name, amount+" that it wrote outside volumes stays in the old container"+where)
 		f.Leads = true
 		l.Findings = append(l.Findings, f)
-		left.Mounts = append(left.Mounts, l.Settings...) // so that they are not named twice
-	}
-	if amount, where := written(left); amount != "" {
-		l.Findings = append(l.Findings, actions.NewFinding("data/layer", grade(left.Written), subject, amount+" that it wrote outside volumes stays in the old container"+where))
 	}
 	return l
 }
 
-// likelySettings returns the changed files that are most likely to be settings or secrets:
-// those in the usual places, then those nearest to the root.
-func likelySettings(left docker.Left) []string {
-	parent := map[string]bool{}
-	for _, c := range left.Changes {
-		parent[path.Dir(c.Path)] = true
+// PlanHandover reads the files of a container whose successor is to get them.
+func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Legacy {
+	l, left := readLegacy(ctx, e, c)
+	if l.Findings != nil {
+		return l
 	}
-	var files []string
-	for _, c := range left.Changes {
-		if !parent[c.Path] && !slices.Contains(left.Mounts, c.Path) && (secret(c.Path) || !disposable.MatchString(c.Path)) {
-			files = append(files, c.Path)
-		}
+	tell := func(id string, level actions.Level, text string) {
+		f := actions.NewFinding(id, level, c.Engine+"/"+c.Name, text)
+		f.Leads = true
+		l.Findings = append(l.Findings, f)
 	}
-	rank := func(file string) int {
-		if secret(file) || strings.HasPrefix(file, "/etc/") {
-			return 1
-		}
-		return strings.Count(file, "/")
+
+	own, err := selectFiles(left, isWorthHandingOver)
+	l.CanHandOver = err == nil
+	l.HasFiles = err == nil && own.roots != nil
+	switch {
+	case err != nil:
+		tell("data/layer", actions.Warn, "the new container would lack "+human.Few(own.roots, 3)+": "+err.Error())
+	case l.HasFiles:
+		tell("data/copied", actions.Note, "the new container gets its files outside volumes: "+human.Few(own.roots, 3))
 	}
-	slices.SortFunc(files, func(a, b string) int { return cmp.Or(rank(a)-rank(b), strings.Compare(a, b)) })
-	return files[:min(len(files), statMost)]
+
+	if deleted := slices.DeleteFunc(left.Deleted, func(name string) bool { return !isWorthHandingOver(name) }); len(deleted) > 0 {
+		tell("data/deleted", actions.Note, "files that were deleted in the old container come back with the image: "+human.Few(deleted, 3))
+	}
+	return l
 }
 
-func secret(file string) bool { return strings.HasPrefix(file, "/run/secrets/") }
+// OwnPlaces returns where a container has files outside volumes, other than logs and caches.
+func OwnPlaces(ctx context.Context, e *docker.Engine, id string) ([]string, error) {
+	own, err := readSelection(ctx, e, id, isWorthHandingOver)
+	return own.roots, err
+}
+
+// readLegacy has a finding if the files are unknown.
+func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l Legacy, _ docker.Left) {
+	subject := c.Engine + "/" + c.Name
+	left, err := e.Left(ctx, c.ID)
+	if err != nil || (left.Written < 0 && left.Changes == nil) {
+		l.Findings = append(l.Findings, actions.NotChecked("data/layer-unknown", subject, "files that it wrote outside volumes stay in the old container; their size is unknown"))
+		return l, left
+	}
+
+	_, l.Uncopyable = selectFiles(left, isWorthKeeping)
+	if left.Changes == nil && left.Written > 0 {
+		l.Findings = append(l.Findings, actions.NotChecked("data/copied-unknown", subject, "cannot tell whether settings were copied into it; the new container would lack them"))
+	}
+	return l, left
+}

@@ -1,68 +1,137 @@
 package remains
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path"
+	"maps"
 	"slices"
-	"strings"
+	"time"
 
+	"ringside/backends/base/human"
 	"ringside/backends/docker"
 )
 
-// carryMost is the number of files and directories that CarryOver copies one by one.
-const carryMost = 200
-
-// CarryOver copies what a stopped container has written outside volumes into another one of the same image.
-func CarryOver(ctx context.Context, e *docker.Engine, from, to string) error {
-	left, err := e.Left(ctx, from)
+// CopyWhole copies what a stopped container has written outside volumes into another one of the same image.
+func CopyWhole(ctx context.Context, e *docker.Engine, from, to string) error {
+	all, err := readSelection(ctx, e, from, isWorthKeeping)
 	if err != nil {
 		return err
 	}
-	names, err := listToCarry(left)
+	return all.copy(ctx, e, from, to)
+}
+
+// Handover is what a container of another image gets of its predecessor's files. A file that only the old
+// container has changed is copied, so that the new one finds it as after a restart. One that the new image
+// has changed is never overwritten.
+type Handover struct {
+	Conflicts   []string // both have changed them
+	Regenerated []string // likewise, but a start seems to write them; FindUnwritten proves that
+
+	files      selection
+	e          *docker.Engine
+	old, fresh *docker.Container
+}
+
+// ReadHandover compares the old container's files with those of both images. fresh must not have run.
+func ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *docker.Container) (h Handover, _ error) {
+	h = Handover{e: e, old: old, fresh: fresh}
+	own, err := readSelection(ctx, e, old.ID, isWorthHandingOver)
+	if err != nil || own.roots == nil {
+		return h, err
+	}
+
+	copied, err := readSelection(ctx, e, fresh.ID, isWorthHandingOver) // by an attempt that was cut short
+	if err != nil {
+		return h, err
+	}
+	open := own.only(func(name string) bool { _, isCopied := copied.added[name]; return !isCopied })
+
+	inNewImage, unread := open.readSums(ctx, e, fresh.ID)
+	inOldImage, err := h.readOldImage(ctx, open.only(func(name string) bool { return !own.added[name] }))
+	if err := cmp.Or(unread, err); err != nil {
+		return h, err
+	}
+
+	isNewRelease := func(name string) bool { return inNewImage[name] != inOldImage[name] }
+	h.files = own.only(func(name string) bool { return !isNewRelease(name) && inNewImage[name] != sumOfDirectory })
+
+	contested, err := open.only(isNewRelease).readSums(ctx, e, old.ID)
+	for _, name := range slices.Sorted(maps.Keys(contested)) {
+		switch sum := contested[name]; {
+		case sum == inNewImage[name], sum == inOldImage[name]: // at most its owner or mode has changed
+		case h.seemsWrittenByStart(ctx, name):
+			h.Regenerated = append(h.Regenerated, name)
+		default:
+			h.Conflicts = append(h.Conflicts, name)
+		}
+	}
+	return h, err
+}
+
+// readOldImage finds nothing if the image is gone, so that its files count as changed.
+func (h Handover) readOldImage(ctx context.Context, files selection) (sums map[string]string, _ error) {
+	if len(files.roots) == 0 {
+		return nil, nil
+	}
+
+	err := h.e.WithScratch(ctx, fmt.Sprintf("files-%.12s", h.old.ID), docker.Idle(h.old.ImageID), func(id string) (err error) {
+		sums, err = files.readSums(ctx, h.e, id)
+		return err
+	})
+	if docker.IsNotFound(err) {
+		return nil, nil
+	}
+	return sums, err
+}
+
+// seemsWrittenByStart only decides whether the new container is worth a try. A file from "docker cp" or
+// Compose has a time in whole seconds.
+func (h Handover) seemsWrittenByStart(ctx context.Context, name string) bool {
+	at, err := h.e.ModifiedAt(ctx, h.old.ID, name)
+	follows := func(start time.Time) bool { return at.Sub(start).Abs() < 2*time.Minute }
+	return err == nil && at.Nanosecond() != 0 && (follows(h.old.Started) || follows(h.old.Created))
+}
+
+// Copy needs the old container to be stopped.
+func (h Handover) Copy(ctx context.Context) error {
+	return h.files.copy(ctx, h.e, h.old.ID, h.fresh.ID)
+}
+
+// FindUnwritten returns those of some files that a container has as they are in its image.
+func FindUnwritten(ctx context.Context, e *docker.Engine, id string, names []string) ([]string, error) {
+	own, err := readSelection(ctx, e, id, isWorthHandingOver)
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, isWritten := own.added[name]; return isWritten }), err
+}
+
+// CheckNothingLost returns an error unless the successor has the very files that the old container
+// wrote outside volumes, apart from logs and caches.
+func CheckNothingLost(ctx context.Context, e *docker.Engine, old, successor string) error {
+	files, err := readSelection(ctx, e, old, isWorthHandingOver)
 	if err != nil {
 		return err
 	}
 
-	for _, name := range names {
-		if err := e.CopyBetween(ctx, from, to, name); err != nil {
-			return err
+	own, unread := files.readSums(ctx, e, old)
+	others, err := files.readSums(ctx, e, successor)
+	if err := cmp.Or(unread, err); err != nil {
+		return fmt.Errorf("it may be the only one that has %s: %w", human.Few(files.roots, 3), err)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		if own[name] != sumOfDirectory && own[name] != others[name] {
+			return errors.New("no other container has its " + name)
 		}
 	}
 	return nil
 }
 
-func listToCarry(left docker.Left) ([]string, error) {
-	if left.Written != 0 && left.Changes == nil {
-		return nil, errors.New("the engine does not list the files that it wrote")
+// CopyNamed copies single files, for the runs of releases that listed them in the plan.
+func CopyNamed(ctx context.Context, e *docker.Engine, from, to string, names []string) error {
+	files := selection{added: map[string]bool{}, roots: names}
+	for _, name := range names {
+		files.added[name] = true
 	}
-	names := worthCarrying(left)
-	if len(names) > carryMost {
-		return nil, fmt.Errorf("it wrote to more than %d places outside volumes", carryMost)
-	}
-	return names, nil
-}
-
-// worthCarrying returns the changed files and the new directories. None of them touches a mount,
-// since a copy would write to the volume that the container's successor is using.
-func worthCarrying(left docker.Left) (names []string) {
-	touchesMount := func(name string) bool {
-		return slices.ContainsFunc(left.Mounts, func(m string) bool {
-			return strings.HasPrefix(m+"/", name+"/") || strings.HasPrefix(name, m+"/")
-		})
-	}
-
-	added, parent := map[string]bool{}, map[string]bool{}
-	for _, c := range left.Changes {
-		parent[path.Dir(c.Path)] = true
-		added[c.Path] = c.Added && !touchesMount(c.Path)
-	}
-	for _, c := range left.Changes {
-		if !parent[c.Path] && !touchesMount(c.Path) && (secret(c.Path) || !disposable.MatchString(c.Path)) {
-			names = append(names, top(c.Path, added))
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return files.copy(ctx, e, from, to)
 }

@@ -6,6 +6,8 @@ registry=127.0.0.1:5000
 
 start_server() {
 	ip link set lo up
+	echo nameserver 127.0.0.1 >resolv.conf
+	mount --bind resolv.conf /etc/resolv.conf
 	mount -t tmpfs run /run
 	mkdir -m 1777 shared
 	echo '{"data-root": "/run/data", "storage-driver": "vfs", "iptables": false, "ip-forward": false, "bridge": "none"}' >daemon.json
@@ -40,6 +42,17 @@ publish() {
 	docker rmi "localhost:5000/$1"
 }
 
+# migrating SECONDS prints the script of an application that migrates at its start, and refuses newer data.
+migrating() {
+	cat <<-END
+		read name own </www/release; data=\$(cat /data/version || echo \$own)
+		[ \$data -gt \$own ] && { echo "FATAL: the data is of release \$data"; exit 1; }
+		echo \$own >/data/version
+		[ \$data -lt \$own ] && { sleep $1 & wait; }
+		httpd -h /www
+	END
+}
+
 compose() { "$RINGSIDE_TEST_COMPOSE" -p "$1" -f "$1.yaml" "${@:2}"; }
 last_run() { ringside runs list --output json | grep -oE '"id": ?"[0-9a-z]{13}"' | head -1 | cut -d'"' -f4; }
 redis() { docker exec shop-db-1 redis-cli "$@"; }
@@ -56,7 +69,7 @@ start_projects() {
 	{
 		echo 'user root; events {} http { server {'
 		for name in shop blog wiki; do echo "location /$name/ { proxy_pass http://$name-web-1/; }"; done
-		echo '} }'
+		echo '} server { server_name shop.test; location / { proxy_pass http://shop-web-1/release; } } }'
 	} >root/edge/nginx.conf
 	for name in shop blog wiki filler db edge; do publish $name 0; done
 
@@ -73,13 +86,13 @@ start_projects() {
 	echo "{services: {web: {image: $registry/blog, networks: [front], volumes: [/data]}}, $outer}" >blog.yaml
 	cat >wiki.yaml <<-END
 		services:
-		  web: {image: $registry/wiki, networks: [front], configs: [{source: rules, target: /etc/httpd.conf}]}
+		  web: {image: $registry/wiki, networks: [front], volumes: [/data], configs: [{source: rules, target: /etc/httpd.conf}]}
 		configs: {rules: {content: "/secret:admin:word"}}
 		$outer
 	END
 	cat >edge.yaml <<-END
 		services:
-		  web: {image: $registry/edge, command: "nginx -c /nginx.conf -g 'daemon off;'", networks: {front: {ipv4_address: 10.9.0.80}}}
+		  web: {image: $registry/edge, command: "nginx -c /nginx.conf -g 'daemon off;'", ports: ["80:80"], dns_opt: ["timeout:1", "attempts:1"], networks: {front: {ipv4_address: 10.9.0.80}}}
 		$outer
 	END
 	for name in shop blog wiki edge; do compose $name up -d; done

@@ -137,12 +137,13 @@ func (r *Registry) Unpush(name, tag string, b Built) {
 	}
 }
 
-// Lose removes a blob, simulating a badly timed garbage collection.
+// Lose removes a blob or a manifest, simulating a badly timed garbage collection.
 func (r *Registry) Lose(name, digest string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p := r.repositories[name]; p != nil {
 		delete(p.blobs, digest)
+		delete(p.manifests, digest)
 	}
 }
 

@@ -29,6 +29,7 @@ var projectVerbs = map[string]string{
 	"restart":  "Restart what runs of projects, in dependency order",
 	"pull":     "Pull the images of projects; their containers stay as they are",
 	"recreate": "Update the containers that have a newer image",
+	"rollback": "Undo the latest update of projects, and leave the rest of its run",
 }
 
 func projectsCommand(a *cli.App) *cobra.Command {

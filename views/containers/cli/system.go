@@ -12,6 +12,7 @@ import (
 	plans "ringside/actions/containers"
 	"ringside/actions/images"
 	"ringside/actions/impact"
+	"ringside/actions/schedule"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -24,6 +25,12 @@ import (
 func System(a *cli.App) cli.System {
 	s := containers.System(a.Docker, a.Flags.ReadOnly)
 	s.Actions, s.Guards, s.Checks = append(plans.Actions(a), oneoff.InContainer(a), images.PruneBuildCache(a)), plans.Guards(a), engineChecks(a)
+
+	ofReadings, skipped := s.Problems, &schedule.Skipped{Dir: a.StateDir(), Kind: fleet.KindContainer}
+	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
+		return plans.AddSkipped(ofReadings(snap), skipped.Read(), snap.State)
+	}
+
 	return cli.System{
 		System: s,
 		Jobs:   plans.Jobs(a.Docker.All()),

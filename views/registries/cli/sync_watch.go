@@ -24,7 +24,8 @@ func keepGoing(a *cli.App, c *cobra.Command) {
 With --watch it runs as a service, for example under systemd. Each sync runs at startup
 and then on its schedule. It cannot ask for confirmation, so it needs --yes, and
 --reason for production. Failed runs are reported and retried. A signal stops the
-current copy and exits with 0; the next start copies only what is missing.`
+current copy and exits with 0; the next start copies only what is missing. A tag
+with a warning that is not accepted is skipped, and becomes a problem.`
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if !*keep {
 			return once(c, args)
@@ -79,7 +80,11 @@ func onDuty(ctx context.Context, a *cli.App, x actions.Action, d *schedule.Duty,
 	if a.Flags.ReadOnly {
 		return cli.WithCode(actions.ErrReadOnly)
 	}
-	plan, err := a.Actions.Build(a.TellWaits(ctx), env, x.ID, targets, values)
+	plan, err := a.PlanUnattended(ctx, env, actions.Order{Action: x.ID, Targets: targets, Args: values}, a.UnattendedRule())
+	if errors.Is(err, schedule.ErrAllSkipped) {
+		a.Complain("sync %s: %v", d.Spec().Name, err)
+		return nil
+	}
 	if errors.Is(err, actions.ErrNothingToDo) {
 		a.Log.Info("nothing to do", "sync", d.Spec().Name)
 		return nil

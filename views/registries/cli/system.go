@@ -9,7 +9,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
+	"ringside/actions/impact"
 	plans "ringside/actions/registries"
+	"ringside/actions/schedule"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/views/cli"
@@ -25,6 +27,12 @@ func System(a *cli.App) cli.System {
 
 	s := registries.System(a.Registries)
 	s.Actions, s.Guards, s.Checks = plans.Actions(a), plans.Guards(a), registryChecks(a)
+
+	ofReadings, skipped := s.Problems, &schedule.Skipped{Dir: a.StateDir(), Kind: fleet.KindSync}
+	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
+		return plans.AddSkipped(ofReadings(snap), skipped.Read(), snap.State)
+	}
+
 	return cli.System{
 		System:   s,
 		Jobs:     plans.Jobs(a.Registries.Syncs()),

@@ -1,0 +1,160 @@
+package proxies
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/answers"
+	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+)
+
+// examineLimit allows for a test that waits for a name server.
+const examineLimit = 45 * time.Second
+
+// Examination is what a proxy's configuration is like now. The running process may have loaded another.
+type Examination struct {
+	Proxy
+	Refusal  string // why it would neither reload nor start again
+	Untested error  // why that is unknown
+
+	config configuration // "" if it could not be read
+	sites  []string
+}
+
+// Examine tests the configuration, and changes nothing.
+func (p Proxy) Examine(ctx context.Context) Examination {
+	ctx, cancel := context.WithTimeout(ctx, examineLimit)
+	defer cancel()
+
+	x := Examination{Proxy: p}
+	switch {
+	case p.unread != nil:
+		x.Untested = p.unread
+		return x
+	case p.test == nil:
+		x.Untested = errors.New("there is no test for " + p.name)
+		x.config, _ = p.readConfiguration(ctx)
+		return x
+	}
+
+	output, err := p.run(ctx, p.test)
+	if exit, ran := errors.AsType[*exitError](err); ran && exit.blamesConfiguration() {
+		x.Refusal = fmt.Sprintf("%.200s", logPrefix.ReplaceAllString(exit.complaint, ""))
+	} else {
+		x.Untested = err
+	}
+
+	if err != nil || p.name != "nginx" {
+		output = x.readSetup(ctx)
+	}
+	x.config = configuration(comment.ReplaceAllString(output, ""))
+	return x
+}
+
+var logPrefix = lazyregexp.New(`^.*\[emerg\] (\d+#\d+: )?`)
+
+// blamesConfiguration is false if the test is missing, was killed, or lacks the rights of the real process.
+func (e *exitError) blamesConfiguration() bool {
+	return e.code < 126 && !strings.Contains(strings.ToLower(e.complaint), "permission denied")
+}
+
+// readSetup notes the sites, and returns the text of all files, or "" if some are unknown.
+func (x *Examination) readSetup(ctx context.Context) string {
+	read := answers.FilesIn(func(ctx context.Context, file string, limit int64) ([]byte, error) {
+		return x.e.ReadArchive(ctx, x.ID, file, limit)
+	})
+
+	var all []string
+	server := answers.Server{Container: x.Name, Program: cmp.Or(answers.ProgramIn(x.argv[0], ""), "nginx"), Args: x.argv}
+	server.Files = func(ctx context.Context, pattern string) ([]string, error) {
+		texts, err := read(ctx, pattern)
+		all = append(all, texts...)
+		return texts, err
+	}
+
+	setup, err := server.ReadSetup(ctx)
+	for _, site := range setup.Sites {
+		x.sites = append(x.sites, site.Name)
+	}
+	if err != nil {
+		return ""
+	}
+	return strings.Join(all, "\n")
+}
+
+// MustLoadFor reports whether the proxy has to load its configuration if c is stopped and started.
+func (x Examination) MustLoadFor(c *docker.Container) bool {
+	mayBeUpstream := x.config == "" || x.config.mayPassTo(x.namesOf(c))
+	return c.ID == x.ID || (x.MayRemember(c) && mayBeUpstream)
+}
+
+// FailsFor reports whether the refusal names c, so that its start may be the cure.
+func (x Examination) FailsFor(c *docker.Container) bool {
+	words := strings.FieldsFunc(x.Refusal, func(r rune) bool { return strings.ContainsRune(` "':`, r) })
+	return slices.ContainsFunc(append(x.namesOf(c), c.Service), func(name string) bool { return slices.Contains(words, name) })
+}
+
+// DescribeSitesOf names the sites that need c, which is the proxy or an upstream. It is "" if there are none.
+func (x Examination) DescribeSitesOf(c *docker.Container) string {
+	isUpstream := CanName(x.Container, c) && x.config.passesTo(x.namesOf(c)...)
+	if x.config == "" || (c.ID != x.ID && !isUpstream) {
+		return ""
+	}
+
+	sites, share := x.sites, ""
+	switch {
+	case x.name == "nginx" && isUpstream:
+		sites = x.config.serversPassingTo(x.namesOf(c))
+	case x.name == "nginx":
+		sites = x.config.serverNames()
+	case isUpstream:
+		share = "one or more of "
+	}
+
+	sites = slices.Compact(slices.Sorted(slices.Values(sites)))
+	sites = slices.DeleteFunc(sites, func(name string) bool { return name == "" || name == "_" })
+	switch len(sites) {
+	case 0:
+		return "a site behind " + x.Name
+	case 1:
+		share = ""
+	}
+	return sanitize.Line(share + human.Few(sites, 8))
+}
+
+var (
+	blockStart = lazyregexp.New(`\b(server|upstream\s+[^\s{;]+)\s*\{`)
+	serverName = lazyregexp.New(`\bserver_name\s+([^;]+);`)
+)
+
+func (c configuration) serverNames() (names []string) {
+	for _, match := range serverName.FindAllStringSubmatch(string(c), -1) {
+		names = append(names, strings.Fields(match[1])...)
+	}
+	return names
+}
+
+// serversPassingTo returns the names of nginx's servers that use one of the hosts, also through an upstream block.
+func (c configuration) serversPassingTo(hosts []string) (names []string) {
+	blocks := strings.Split(blockStart.ReplaceAllString(string(c), "\x00$1 {"), "\x00")[1:]
+	for _, block := range blocks {
+		if words := strings.Fields(block); len(words) > 1 && words[0] == "upstream" && configuration(block).passesTo(hosts...) {
+			hosts = append(hosts, words[1])
+		}
+	}
+
+	for _, block := range blocks {
+		if configuration(block).passesTo(hosts...) {
+			names = append(names, configuration(block).serverNames()...)
+		}
+	}
+	return names
+}

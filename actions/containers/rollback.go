@@ -1,0 +1,304 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/containers/remains"
+	"ringside/actions/impact"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+const rollbackID = "container.rollback"
+
+// reversal holds the parameters of a rollback of some containers: their part of the updates that made them.
+type reversal struct {
+	Groups  [][]member              `json:"groups"`
+	Present map[string]fleet.Target `json:"present"` // by the ID that each member has in Groups
+	Run     string                  `json:"run"`     // its own ID, for the engine's record of rejected images
+}
+
+// rollback undoes the update of one application, and leaves the rest of that run.
+func rollback(engines Engines) actions.Action {
+	return actions.Action{
+		ID:    rollbackID,
+		Verb:  "rollback",
+		Title: "Roll back an update",
+		Takes: fleet.KindContainer,
+		Many:  true,
+		Help:  "Bring back the containers that their latest update replaced.",
+		Why: func(env *actions.Env, targets []fleet.Target) string {
+			for _, c := range watched(env, targets) {
+				if len(targets) == 1 && c.Labels[labelRecreated] == "" {
+					return c.Name + " was not updated by Ringside"
+				}
+			}
+			return ""
+		},
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
+			b := recreateBuilder{env: env, engines: engines}
+			if err := b.readHistory(ctx); err != nil {
+				return nil, err
+			}
+			return b.buildRollback(ctx, targets)
+		},
+		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var r reversal
+			if err := json.Unmarshal(raw, &r); err != nil {
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
+			}
+			return r.plan(env, engines)
+		},
+	}
+}
+
+func (b *recreateBuilder) buildRollback(ctx context.Context, targets []fleet.Target) (*actions.Plan, error) {
+	ctx, cancel := bound.Silence(ctx, prepareLimit)
+	defer cancel()
+	chosen, err := b.findLatestUpdates(ctx, targets)
+	if err != nil {
+		return nil, err
+	}
+
+	r := reversal{Present: map[string]fleet.Target{}, Run: actions.NewID(b.env.Now())}
+	for _, a := range chosen {
+		if _, isPlanned := r.Present[a.Old.ID]; isPlanned {
+			continue
+		}
+		if err := b.addToReversal(ctx, &r, a, chosen); err != nil {
+			return nil, err
+		}
+	}
+
+	p, err := r.plan(b.env, b.engines)
+	if err != nil {
+		return nil, err
+	}
+	p.Findings = append(b.findings, actions.NewFinding("rollback/data", actions.Note, "", "volumes keep their present data; if the old image refuses it, the new one runs again"))
+	return p, nil
+}
+
+// findLatestUpdates returns the attempts that made the targets. In a project, only its latest run counts.
+func (b *recreateBuilder) findLatestUpdates(ctx context.Context, targets []fleet.Target) (chosen []attempt, _ error) {
+	made := map[string]*docker.Container{}
+	for _, r := range readAll(ctx, b.engines, targets) {
+		if r.err != nil {
+			return nil, r.err
+		}
+		if !isSpare(r.c) {
+			made[r.c.Labels[labelRecreated]] = r.c
+		}
+	}
+
+	latest := map[string]string{}
+	for _, a := range slices.Backward(b.history) {
+		c := made[a.Token]
+		if c == nil || a.group == nil {
+			continue
+		}
+
+		application := c.Engine + "/" + cmp.Or(c.Project, c.ID)
+		if latest[application] = cmp.Or(latest[application], a.run); latest[application] == a.run {
+			chosen = append(chosen, a)
+		} else {
+			b.findings = append(b.findings, leadingNote("rollback/earlier", a.Old.String(), "stays as it is: it was updated earlier, in run "+a.run))
+		}
+	}
+
+	if chosen == nil {
+		return nil, fmt.Errorf("nothing to roll back; %w: no recorded update has made %s", actions.ErrNoWay, subject(targets, "container"))
+	}
+	return chosen, nil
+}
+
+// findReturning returns the chosen members of a group, and those that cannot stay without them.
+func findReturning(group []member, chosen []attempt) (returning []member) {
+	for before := -1; before != len(returning); {
+		before = len(returning)
+		for _, m := range group {
+			isChosen := slices.ContainsFunc(chosen, func(a attempt) bool { return a.recreation == m.Recreates })
+			if (isChosen || slices.ContainsFunc(returning, m.movesWith)) && !slices.Contains(returning, m) {
+				returning = append(returning, m)
+			}
+		}
+	}
+	return returning
+}
+
+// addToReversal adds what goes back of an attempt's group, and the running members that depend on that.
+func (b *recreateBuilder) addToReversal(ctx context.Context, r *reversal, a attempt, chosen []attempt) error {
+	returning := findReturning(a.group, chosen)
+	now := map[member]*docker.Container{}
+	for _, m := range a.group {
+		found := read(ctx, b.engines, fleet.Target{Scope: a.Old.Scope, Name: m.target().Name})
+		if found.err == nil {
+			now[m] = found.c
+		} else if !docker.IsNotFound(found.err) || slices.Contains(returning, m) {
+			return found.err
+		}
+	}
+
+	present := slices.Collect(maps.Values(now))
+	g, unread := readGraph(ctx, b.engines, present)
+	reaches, err := readReach(ctx, b.env, b.engines, present)
+	if err := cmp.Or(unread, err); err != nil {
+		return err
+	}
+
+	var members []member
+	for _, m := range a.group {
+		c := now[m]
+		isDependent := slices.ContainsFunc(returning, func(o member) bool { return slices.Contains(g.below(c), now[o]) })
+		switch {
+		case slices.Contains(returning, m):
+			if err := b.checkWayBack(ctx, m.Recreates, c); err != nil {
+				return fmt.Errorf("cannot roll back %s; %w: %w", m.target(), actions.ErrNoWay, err)
+			}
+			m.Recreates.reach = reaches[c.ID]
+			m.Recreates.Running = m.Recreates.Running || (lives(c) && !m.Recreates.Job)
+		case isDependent && c.State == docker.Running:
+			m = member{Restarts: &seen{Target: impact.ContainerTarget(c), position: g.positions(present, present)[c], reach: reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}}
+		default:
+			continue
+		}
+		members = append(members, m)
+		r.Present[m.target().ID] = impact.ContainerTarget(c)
+	}
+	r.Groups = append(r.Groups, members)
+	return nil
+}
+
+// checkWayBack also says what c, the present container, goes back to and what it loses.
+func (b *recreateBuilder) checkWayBack(ctx context.Context, r *recreation, c *docker.Container) error {
+	e, _ := b.engines.Engine(c.Engine)
+	if c.Labels[labelRecreated] != r.Token {
+		return errors.New("it has been replaced again since")
+	}
+	if _, err := (recreating{recreation: *r, e: e}).old(ctx); err != nil {
+		return err
+	}
+
+	b.tellerFor(r.Old)("digest/image", actions.Note, fmt.Sprintf("goes back to %s (%.19s); updates then skip its present image", docker.ShortImage(r.OldRef), r.OldImage))
+	if places, err := remains.OwnPlaces(ctx, e, c.ID); places != nil || err != nil {
+		text := "loses what it has written outside volumes since the update: " + cmp.Or(human.Few(places, 3), "unknown files")
+		b.findings = append(b.findings, leadingNote("data/layer", r.Old.String(), text))
+	}
+	return nil
+}
+
+// plan runs the update's steps backwards. Each group is all-or-nothing, so a failure brings the new image back.
+func (r reversal) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
+	raw, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	p := &actions.Plan{
+		ID:       r.Run,
+		Kind:     rollbackID,
+		Params:   raw,
+		Parallel: 1,
+		Restored: "The new image is in place again. If the old one refuses the data, stop the container, restore its data, and roll back again.",
+	}
+
+	var returning []fleet.Target
+	undoing := &actions.Plan{Undo: true, Origin: &actions.RunRecord{ID: r.Run}, Recorded: []actions.StepRecord{}}
+	for i, group := range r.Groups {
+		g := newGroupGate(env, engines, undoing, fmt.Sprint("rollback ", i+1), group)
+		steps, err := g.planSteps()
+		if err != nil {
+			return nil, err
+		}
+
+		for _, step := range slices.Backward(steps) {
+			if reversedNames[step.Key] != "" {
+				p.Steps = append(p.Steps, g.reverse(step, r.Present[step.Target.ID]))
+			}
+		}
+		for _, m := range group {
+			p.Targets = append(p.Targets, r.Present[m.target().ID])
+			if m.Recreates != nil {
+				returning = append(returning, m.target())
+			}
+		}
+	}
+
+	keepOrder(p.Steps)
+	p.Title = "roll back the update of " + subject(returning, "container")
+	return p, nil
+}
+
+// reversedNames has the steps of an update that a rollback must undo, by key.
+var reversedNames = map[string]string{
+	"hide":       "show the old container to Compose again",
+	"start":      "stop it",
+	"rename-new": "set the new container aside",
+	"rename-old": "give the old container its name",
+	"policy":     "turn on the restart policy of the old container",
+	"stop":       "start it, and check that it works",
+	"create":     "remove the new container",
+}
+
+// reverse returns the step that does the undo of another.
+func (g *groupGate) reverse(s actions.Step, t fleet.Target) actions.Step {
+	on := func(effects []actions.Effect) (moved []actions.Effect) {
+		for _, e := range effects {
+			e.Target = t
+			moved = append(moved, e)
+		}
+		return moved
+	}
+
+	back := actions.Step{
+		Key:          "undo-" + s.Key,
+		Name:         t.String() + ": " + reversedNames[s.Key],
+		Target:       t,
+		Timeout:      s.Timeout,
+		ShowsWithin:  actions.DefaultStepTimeout,
+		Together:     g.name,
+		Requires:     s.UndoRequires,
+		Done:         s.Undone,
+		Do:           s.Undo,
+		Effects:      on(s.UndoEffects),
+		UndoRequires: append(s.Requires, g.newContainersExist()),
+		Undone:       s.Done,
+		Undo:         s.Do,
+		UndoEffects:  on(s.Effects),
+	}
+	if s.Undone == nil {
+		back.Done = func(ctx context.Context) (bool, error) {
+			inEffect, err := s.Done(ctx)
+			if errors.As(err, new(actions.Observed)) {
+				err = nil
+			}
+			return !inEffect && err == nil, err
+		}
+	}
+	if s.Key == "create" {
+		back.Together = ""
+		back.Unbroken = g.name
+		back.Undo = nil
+		back.Final = "to get its image again, recreate it"
+	}
+	return back
+}
+
+func (g *groupGate) newContainersExist() actions.Precondition {
+	return actions.Precondition{Text: "the new containers still exist", Holds: func(ctx context.Context) error {
+		for _, x := range g.recreates {
+			if c, err := x.fresh(ctx); c == nil {
+				return cmp.Or(err, advice.Errorf("it has been removed; run %s", advice.Command("containers recreate", x.Old.String())))
+			}
+		}
+		return nil
+	}}
+}

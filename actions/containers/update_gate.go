@@ -1,0 +1,193 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/health"
+	"ringside/backends/answers"
+	"ringside/backends/base/retry"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+const keyGate = "gate"
+
+// noteLimit bounds the reading of what works before a group is stopped.
+const noteLimit = 2 * time.Minute
+
+// groupGate judges a group of containers by what its users get, against a reading from just before the
+// group's turn. That reading is not stored: after a resume in mid-group, the runner's own comparison
+// judges, and pauses for the person who is there.
+type groupGate struct {
+	env        *actions.Env
+	engines    Engines
+	e          *docker.Engine // nil if the fleet has lost it
+	p          *actions.Plan
+	name       string
+	members    []member
+	recreates  []recreating
+	neighbours *following
+
+	before    []actions.Place
+	listeners map[string]listeners // by container
+	newWorked bool                 // when a requested rollback began
+}
+
+func newGroupGate(env *actions.Env, engines Engines, p *actions.Plan, name string, members []member) *groupGate {
+	e, _ := engines.Engine(members[0].target().Scope)
+	return &groupGate{env: env, engines: engines, e: e, p: p, name: name, members: members, neighbours: newGroupFollowing()}
+}
+
+// addTo completes the steps of the group's members.
+func (g *groupGate) addTo(s *phases, recreates []recreating) {
+	g.recreates = recreates
+	firstStop := slices.IndexFunc(s.stop, func(step actions.Step) bool { return step.Key == "stop" })
+	isGated := firstStop >= 0 && len(recreates) > 0 && !slices.ContainsFunc(recreates, func(x recreating) bool { return !x.Gated })
+
+	g.neighbours.isGated = isGated || s.prove != nil
+	g.neighbours.addTo(s, g.p, g.name)
+	if !isGated {
+		return
+	}
+
+	g.noteBefore(&s.create[0])
+	g.judgeRequestedRollback(s.start, &s.stop[firstStop])
+	s.start = append(s.start, g.step())
+
+	if g.p.Recoveries == nil {
+		g.p.Recoveries = map[string]actions.Recovery{}
+	}
+	g.p.Recoveries[g.name] = g.recover
+}
+
+func (g *groupGate) noteBefore(first *actions.Step) {
+	hasTested := slices.ContainsFunc(g.recreates, func(x recreating) bool { return x.ProxiesLoad })
+	if hasTested {
+		first.Requires = append(first.Requires, g.proxiesStillLoad())
+	}
+
+	do := first.Do
+	first.Timeout = actions.DefaultStepTimeout + noteLimit
+	first.ShowsWithin = actions.DefaultStepTimeout
+	first.Do = func(ctx context.Context, pr actions.Progress) error {
+		limited, cancel := context.WithTimeout(ctx, noteLimit)
+		defer cancel()
+
+		g.before = []actions.Place{{Target: fleet.Target{Kind: fleet.KindEngine, Name: first.Target.Scope}, Steps: []int{0}}}
+		g.env.Comparer.Note(limited, g.env, g.asPlan(), g.before)
+		g.noteListeners(limited)
+		return do(ctx, pr)
+	}
+}
+
+// asPlan returns what the Comparer needs to know of the group. Each such plan has its own budget of requests.
+// Its effect is only a change, so that a container which did not work before need not work afterwards.
+func (g *groupGate) asPlan() *actions.Plan {
+	step := actions.Step{Target: g.members[0].target()}
+	for _, m := range g.members {
+		step.Effects = append(step.Effects, actions.Changes.On(m.target())...)
+	}
+	return &actions.Plan{ID: g.p.ID, Kind: g.p.Kind, Steps: []actions.Step{step}, Compare: &actions.Comparing{FindsSupervised: true}}
+}
+
+func (g *groupGate) startLimit() (limit time.Duration) {
+	for _, x := range g.recreates {
+		limit = max(limit, health.StartLimit(x.StartPeriod))
+	}
+	return limit
+}
+
+func (g *groupGate) step() actions.Step {
+	last := g.recreates[len(g.recreates)-1].Old
+	step := checkStep(keyGate, "check that the sites and ports around "+last.Name+" still answer", func(ctx context.Context, pr actions.Progress) error {
+		_, err := g.awaitUsers(ctx, sync.OnceFunc(func() { pr.Log("not all of them answer yet; waiting while it may still be starting") }))
+		return err
+	})
+	step.Target = last
+	step.Together = g.name
+	step.Timeout = g.startLimit()
+	return blamingImage(step, g.e)
+}
+
+// awaitUsers returns once everything answers as before, or no container can still be starting. Its error is
+// no *actions.BrokenError, which would pause the run.
+func (g *groupGate) awaitUsers(ctx context.Context, waiting func()) (last actions.Comparison, failure error) {
+	lives := map[string]*startingLife{}
+	for g.mayBeStarting(ctx, lives); ; waiting() {
+		now, err := g.compare(ctx, last)
+		if ctx.Err() != nil {
+			return last, cmp.Or(failure, ctx.Err())
+		}
+
+		last, failure = now, err
+		if failure == nil || !g.mayBeStarting(ctx, lives) || g.hasEnded(ctx, now) || !retry.Rest(ctx, answers.Pause, nil) {
+			return last, failure
+		}
+	}
+}
+
+// compare keeps an earlier loss that could not be asked about again.
+func (g *groupGate) compare(ctx context.Context, earlier actions.Comparison) (now actions.Comparison, _ error) {
+	if g.before != nil {
+		for _, result := range g.env.Comparer.Compare(ctx, g.env, g.asPlan(), g.before, actions.Consent{}) {
+			now = result
+		}
+	}
+	for _, f := range earlier.Lost {
+		if slices.ContainsFunc(now.Uncompared, func(what string) bool { return strings.HasPrefix(what, f.Affects[0]+",") }) {
+			now = earlier
+		}
+	}
+
+	if broken := now.Err(); broken != nil {
+		return now, errors.New(broken.Error())
+	}
+	return now, g.compareListeners(ctx)
+}
+
+// startingLife is a container that the gate waits for.
+type startingLife struct {
+	health.Patience
+	restarts int
+}
+
+// mayBeStarting reports whether none of the replaced containers has crashed, and one still has time.
+func (g *groupGate) mayBeStarting(ctx context.Context, lives map[string]*startingLife) (hasTime bool) {
+	for _, x := range g.recreates {
+		if !x.Running || x.Job {
+			continue
+		}
+		c, err := g.e.Get(ctx, x.Old.Name)
+		if err != nil || c.State != docker.Running {
+			return false
+		}
+
+		if lives[c.ID] == nil {
+			lives[c.ID] = &startingLife{restarts: c.Restarts}
+		}
+		if c.Restarts > lives[c.ID].restarts {
+			return false
+		}
+		hasTime = lives[c.ID].HasTime(ctx, g.e, c) || hasTime
+	}
+	return hasTime
+}
+
+// hasEnded reports whether a lost container is one that no waiting brings back.
+func (g *groupGate) hasEnded(ctx context.Context, result actions.Comparison) bool {
+	return slices.ContainsFunc(result.Lost, func(f actions.Finding) bool {
+		name, isContainer := strings.CutPrefix(f.Affects[0], "container ")
+		if !isContainer {
+			return false
+		}
+		c, err := g.e.Get(ctx, name)
+		return docker.IsNotFound(err) || (err == nil && !lives(c))
+	})
+}
