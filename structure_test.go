@@ -50,6 +50,8 @@ var readsWords = map[string]string{
 	"actions/changes/units_effect.go":        "systemctl's",
 	"actions/services/deploy/steps.go":       "the engine's",
 	"actions/containers/proxies/programs.go": "nginx's",
+	"actions/containers/proxies/examine.go":  "those of a proxy's test",
+	"actions/containers/update_listeners.go": "the kernel's",
 	"views/command/command.go":               "cobra's",
 	"views/console/find.go":                  "any: it is a search for people",
 }

@@ -25,6 +25,7 @@ func Guards(engines Engines) []actions.Guard {
 		{Name: "hold", Check: successors, Asked: actions.BeforeLocks | actions.AfterLocks},
 		{Name: "lock", Check: beingRecreated, Asked: actions.BeforeLocks | actions.AfterLocks},
 		storesGuard(engines),
+		proxiesGuard(engines),
 		remains.Guard(engines),
 	}
 }

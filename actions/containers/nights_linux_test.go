@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
 )
 
 // server runs the functions of testdata/server.sh, in namespaces of its own.
@@ -166,11 +169,25 @@ func TestProxiesFollow(t *testing.T) {
 	s.says(4, "ringside projects recreate wiki"+yes, "edge-web-1 cannot follow")
 	s.says(4, "ringside containers restart edge-web-1 --accept none"+yes, "would not start again")
 	s.says(1, "ringside containers stop shop-web-1 --dry-run", "serves shop.test")
+	s.must("docker update --restart always edge-web-1")
+	wantWarningOfAReboot(t)
 
 	s.says(3, "ringside projects recreate wiki --verify 1s --accept proxy/unloadable"+yes, "edge-web-1 may still send")
 	s.prints("docker ps -aq -f label=com.docker.compose.project=wiki | wc -l", 1)
 	s.must("compose blog start; ringside runs resume $(last_run)" + yes)
 	s.prints(both+"; page wiki secret", "wiki 2\nwiki 2\n401")
+}
+
+func wantWarningOfAReboot(t *testing.T) {
+	r := newRig(t, []fleet.Engine{{Name: "e", Host: "h", Address: "unix:///run/engine.sock"}})
+	r.env.Fleet = &fleet.Fleet{Engines: r.specs, Hosts: []fleet.Host{{Name: "h"}}}
+	r.look(t)
+
+	host := fleet.Target{Kind: fleet.KindHost, Name: "h"}
+	p := &actions.Plan{Targets: []fleet.Target{host}, Steps: []actions.Step{{Target: host, Effects: actions.TakesDown.InManner(actions.ByRestart, host)}}}
+	if r.reg.Check(t.Context(), r.env, p); !actions.HasFinding(p.Findings, "proxy/unloadable") {
+		t.Errorf("a reboot: got %q, want a warning of the proxy", said(p.Findings))
+	}
 }
 
 func TestProxiesFollowDuringTheWatch(t *testing.T) {

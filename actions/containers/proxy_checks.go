@@ -4,11 +4,16 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 
 	"ringside/actions"
 	"ringside/actions/containers/proxies"
+	"ringside/actions/impact"
+	"ringside/backends/answers"
+	"ringside/backends/base/safe"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -55,7 +60,7 @@ func (r reach) judgeProxies(c *docker.Container, started []*docker.Container) (f
 			f.NoMeans = true
 			found = append(found, f)
 		case x.Refusal != "" && x.ID == c.ID:
-			found = append(found, actions.NewFinding(findingUnloadable, actions.Warn, subject, "would not start again, since it cannot load its configuration: "+x.Refusal))
+			found = append(found, wouldNotStart(x))
 		case x.Refusal != "":
 			found = append(found, actions.NewFinding(findingUnloadable, actions.Warn, subject,
 				"may get a new address that "+x.Name+" cannot follow, since that cannot load its configuration: "+x.Refusal))
@@ -72,10 +77,59 @@ func (r reach) judgeStop(c *docker.Container) (found []actions.Finding) {
 			found = append(found, leadingNote(findingBehind, c.Engine+"/"+c.Name, "serves "+sites+", which may be down until this container runs again"))
 		}
 		if x.ID == c.ID && x.Refusal != "" {
-			found = append(found, reach{proxies: []func() proxies.Examination{examine}}.judgeProxies(c, nil)...)
+			found = append(found, wouldNotStart(x))
 		}
 	}
 	return found
+}
+
+// proxiesGuard tests the proxies that restart with their host or its Docker. It looks only at containers whose
+// image or command names one, and an engine that does not answer is left to the other guards.
+func proxiesGuard(engines Engines) actions.Guard {
+	return actions.Guard{Name: "proxy", Asked: actions.AtPlanning, Check: func(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+		restarts := map[string]bool{}
+		for _, e := range p.EffectsAhead() {
+			switch t := e.Target; {
+			case !e.Restarts(), p.Undo:
+			case t.Kind == fleet.KindHost:
+				restarts[t.Name] = true
+			case t.Kind == fleet.KindUnit && impact.IsEngineUnit(strings.TrimSuffix(t.Name, ".service")):
+				restarts[t.Scope] = true
+			}
+		}
+		if len(restarts) == 0 || env.Fleet == nil {
+			return actions.DoesNotApply
+		}
+
+		specs := env.Fleet.WithEnginesPlaced().Engines
+		found := make([][]actions.Finding, len(specs))
+		safe.Each("test an engine's proxies", specs, actions.DefaultParallel, func(i int, spec fleet.Engine) {
+			e, known := engines.Engine(spec.Name)
+			entry, _ := env.State().Entry("docker/" + spec.Name)
+			if facts, _ := entry.Facts.(*docker.Facts); known && restarts[spec.Host] && facts != nil && entry.Err == nil {
+				found[i] = judgeReturningProxies(ctx, e, sharing.Of(facts))
+			}
+		})
+		return actions.FoundIfAny(slices.Concat(found...))
+	}}
+}
+
+func judgeReturningProxies(ctx context.Context, e *docker.Engine, all sharing.Picture) (found []actions.Finding) {
+	servers := all.Where(func(c *docker.Container) bool {
+		return c.Policy != docker.NoRestart && answers.ProgramIn(c.Command, c.Image) != ""
+	})
+	for _, p := range proxies.Around(ctx, e, sharing.Picture{Containers: servers}, servers) {
+		x := p.Examine(ctx)
+		isCured := slices.ContainsFunc(all.Containers, func(c *docker.Container) bool { return c.StartsAtBoot() && x.FailsFor(c) })
+		if x.Refusal != "" && !isCured {
+			found = append(found, wouldNotStart(x))
+		}
+	}
+	return found
+}
+
+func wouldNotStart(x proxies.Examination) actions.Finding {
+	return actions.NewFinding(findingUnloadable, actions.Warn, x.Engine+"/"+x.Name, "would not start again, since it cannot load its configuration: "+x.Refusal)
 }
 
 // proxiesStillLoad repeats the plan's test just before a group is touched, which may be hours later.

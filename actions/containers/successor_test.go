@@ -13,7 +13,7 @@ import (
 	"ringside/backends/lab"
 )
 
-func TestRecreateNamesTheFilesLeftBehind(t *testing.T) {
+func TestRecreateNamesTheFilesThatItCarriesOver(t *testing.T) {
 	t.Parallel()
 	l, r, old := labWithOld(t)
 	l.Push(image)
@@ -27,14 +27,14 @@ func TestRecreateNamesTheFilesLeftBehind(t *testing.T) {
 	}
 	l.Engine("tokyo-1").Write("db", "/var/cache/pages", 0)
 	r.writeAt(t, old, time.Now().AddDate(-1, 0, 0), map[string]int{"/usr/lib/plugin": 2000})
-	if got := data(); !strings.HasPrefix(got, "note data: ") || !strings.HasSuffix(got, "stays in the old container: /usr/lib/plugin") {
+	if got := data(); !strings.HasPrefix(got, "note data: ") || !strings.HasSuffix(got, "outside volumes: /usr/lib/plugin") {
 		t.Errorf("a package's file: %s", got)
 	}
 	r.writeAt(t, old, time.Now(), map[string]int{"/etc/db.conf": 20, "/run/secrets/key": 20})
-	if got := data(); !strings.HasPrefix(got, "note data: keeps /etc/db.conf, /run/secrets/key, ") {
+	if got := data(); !strings.HasSuffix(got, ": /etc/db.conf, /run/secrets, /usr/lib/plugin") {
 		t.Errorf("a config and a secret: %s", got)
 	}
-	l.Engine("tokyo-1").Refuse("HEAD /containers/*/archive", http.StatusInternalServerError, "no", -1)
+	l.Engine("tokyo-1").Refuse("GET /containers/*/changes", http.StatusInternalServerError, "no", -1)
 	if p := r.build(t, "container.recreate", nil, old); !slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.Guard == "data" && f.Unchecked }) {
 		t.Errorf("unreadable files: %s", said(p.Findings))
 	}

@@ -36,6 +36,9 @@ func (b *recreateBuilder) buildUpdate(ctx context.Context, targets []fleet.Targe
 	}
 	u.Expired = b.findExpired(ctx, s.chosen)
 	if u.Groups == nil && u.Expired == nil {
+		if rule := actions.UnattendedIn(ctx); rule != nil && rule.Refusals() != nil {
+			return nil, actions.ErrNothingToDo // the rule has the reasons
+		}
 		return nil, nothing("recreate", actions.Fold(b.findings))
 	}
 

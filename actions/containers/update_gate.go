@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/health"
 	"ringside/backends/answers"
+	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -35,9 +36,10 @@ type groupGate struct {
 	recreates  []recreating
 	neighbours *following
 
-	before    []actions.Place
-	listeners map[string]listeners // by container
-	newWorked bool                 // when a requested rollback began
+	before      []actions.Place
+	listeners   map[string]listeners // by container
+	newWorked   bool                 // when a requested rollback began
+	isReturning bool                 // to the new image
 }
 
 func newGroupGate(env *actions.Env, engines Engines, p *actions.Plan, name string, members []member) *groupGate {
@@ -107,13 +109,31 @@ func (g *groupGate) startLimit() (limit time.Duration) {
 func (g *groupGate) step() actions.Step {
 	last := g.recreates[len(g.recreates)-1].Old
 	step := checkStep(keyGate, "check that the sites and ports around "+last.Name+" still answer", func(ctx context.Context, pr actions.Progress) error {
-		_, err := g.awaitUsers(ctx, sync.OnceFunc(func() { pr.Log("not all of them answer yet; waiting while it may still be starting") }))
+		if g.isReturning && g.neighbours.fronts != nil {
+			_ = g.neighbours.follow(ctx, pr, g.p) // the sites show whether that was needed
+		}
+		result, err := g.awaitUsers(ctx, sync.OnceFunc(func() { pr.Log("not all of them answer yet; waiting while it may still be starting") }))
+		g.tellUnasked(pr, result)
 		return err
 	})
 	step.Target = last
 	step.Together = g.name
 	step.Timeout = g.startLimit()
 	return blamingImage(step, g.e)
+}
+
+// tellUnasked adds to the verdict the upstreams of which the gate knows only that they run.
+func (g *groupGate) tellUnasked(pr actions.Progress, result actions.Comparison) {
+	var names []string
+	for _, x := range g.recreates {
+		hasEvidence := x.WasHealthy || g.listeners[x.Old.Name] != nil || result.Asked != nil
+		if g.before != nil && x.Running && x.Fronts != nil && !hasEvidence {
+			names = append(names, x.Old.String())
+		}
+	}
+	if names != nil {
+		pr.Note(actions.Notes{actions.NoteVerdict: {"Not checked: whether " + human.Few(names, 3) + " answers; give it a health check, or list its site as an endpoint."}})
+	}
 }
 
 // awaitUsers returns once everything answers as before, or no container can still be starting. Its error is
@@ -183,8 +203,8 @@ func (g *groupGate) mayBeStarting(ctx context.Context, lives map[string]*startin
 // hasEnded reports whether a lost container is one that no waiting brings back.
 func (g *groupGate) hasEnded(ctx context.Context, result actions.Comparison) bool {
 	return slices.ContainsFunc(result.Lost, func(f actions.Finding) bool {
-		name, isContainer := strings.CutPrefix(f.Affects[0], "container ")
-		if !isContainer {
+		name := health.LostContainer(f)
+		if name == "" {
 			return false
 		}
 		c, err := g.e.Get(ctx, name)

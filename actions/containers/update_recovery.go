@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -164,15 +163,16 @@ func (g *groupGate) awaitOld(ctx context.Context, limit time.Duration) (still ac
 // isBeyondTheGroup reports whether only other containers or the engine are lost, which says nothing about the data.
 func (g *groupGate) isBeyondTheGroup(result actions.Comparison) bool {
 	return result.Lost != nil && !slices.ContainsFunc(result.Lost, func(f actions.Finding) bool {
-		kind, name, _ := strings.Cut(f.Affects[0], " ")
+		name := health.LostContainer(f)
 		isMember := slices.ContainsFunc(g.members, func(m member) bool { return m.target().Name == name })
-		return isMember || (kind != "container" && kind != "access")
+		return isMember || (name == "" && !health.IsLostAccess(f))
 	})
 }
 
 // returnToNew leaves the group on the release that its data is of, whether that works at once or not.
 func (g *groupGate) returnToNew(ctx context.Context, m actions.Mover, refusal error) actions.Recovered {
 	text := fmt.Sprintf("The old image of %s no longer works (%v), and may refuse the new one's data. Ringside returned to the new image", namesOfNew(g.members), refusal)
+	g.isReturning = true
 	failure := m.Forward(func(actions.Step) bool { return true })
 	if failure == nil {
 		return actions.Recovered{Text: text + ", which works."}

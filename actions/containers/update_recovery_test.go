@@ -10,9 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gophercloud/gophercloud/v2/openstack/objectstorage/v1/containers"
-
 	"ringside/actions"
+	"ringside/actions/containers"
 	"ringside/actions/containers/remains"
 	"ringside/actions/schedule"
 	"ringside/backends/docker"

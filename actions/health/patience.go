@@ -10,7 +10,7 @@ import (
 
 // The time that a live container gets to start, on top of its start_period.
 const (
-	usualStart   = 2 * time.Minute // counted anew whenever its log shows progress
+	usualStart   = 2 * time.Minute // counted again whenever its log shows progress
 	longestStart = 15 * time.Minute
 	logPace      = 10 * time.Second
 )

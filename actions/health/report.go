@@ -182,3 +182,14 @@ func (w *placeWatch) findingOf(t thing) actions.Finding {
 	}
 	return f
 }
+
+// LostContainer returns the name of the container that a comparison's finding is about, or "".
+func LostContainer(f actions.Finding) string {
+	if name, isContainer := strings.CutPrefix(f.Affects[0], kindContainer+" "); isContainer {
+		return name
+	}
+	return ""
+}
+
+// IsLostAccess reports whether a comparison's finding is about Ringside's own way to a host or an engine.
+func IsLostAccess(f actions.Finding) bool { return strings.HasPrefix(f.Affects[0], kindAccess) }

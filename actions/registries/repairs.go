@@ -18,7 +18,7 @@ import (
 
 const (
 	auditEvery = 20 * time.Hour  // so that a daily sync never misses its turn
-	auditLimit = 5 * time.Minute // the next sync goes on with the other repositories
+	auditLimit = 5 * time.Minute // the next sync checks the other repositories
 )
 
 // audit looks for images that have their tag at the target, but have lost parts there. That takes a request

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/registries"
 	"ringside/actions/schedule"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/registry"
