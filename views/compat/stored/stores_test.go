@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ringside/backends/lab/labtest"
 )
@@ -25,6 +26,9 @@ type store struct {
 	file   string       // a pattern for the file that must result
 	reads  []string     // MONTH stands for that of the recording, and RUN for the newest run
 	opens  func(*world) // for a file that no command lists
+
+	keepsTimes bool                // its files are named after the month of the recording
+	compare    func(*world, state) // instead of compareListings
 }
 
 var stores = []store{
@@ -35,8 +39,10 @@ var stores = []store{
 	{name: "builds", since: 1, shape: builds, file: "builds/*/*", writes: []string{"build web --tag 7", "build storage-node"}, reads: []string{"builds list", "builds images"}},
 	{name: "changes", since: 1, shape: shells, file: "changes/c/*", writes: []string{"apply c h1"}, reads: []string{"changes list", "changes show c"}},
 	{name: "installs", since: 1, shape: installs, file: "installs/*", writes: []string{"install run storage sw121"}, reads: []string{"install show sw121"}},
-	{name: "bills", since: 1, shape: sandboxes, file: "sandboxes-*.jsonl", writes: []string{up[0], "sandbox drop box"}, reads: []string{"sandbox bill --each --month MONTH"}},
-	{name: "clouds", since: 1, shape: clouds, file: "clouds/*.json", writes: []string{"instances list", "instances delete off", "instances list"}, reads: []string{"cost --by instance --month MONTH"}},
+	{name: "bills", since: 1, shape: sandboxes, file: "sandboxes-*.jsonl", writes: []string{up[0], "sandbox drop box"},
+		reads: []string{"sandbox bill --each --month MONTH"}, keepsTimes: true},
+	{name: "clouds", since: 1, shape: clouds, file: "clouds/*.json", writes: []string{"instances list", "instances delete off", "instances list"},
+		reads: []string{costsOf + "MONTH"}, compare: (*world).compareCosts},
 	{name: "inventory", since: 1, shape: inventory, file: "inventory-*.json", writes: []string{"hosts inventory"}, opens: usesOldList},
 	{name: "swift", since: 1, shape: cluster, file: "swift-objects-*.json", writes: []string{"swift status"}, opens: keepsBaseline},
 	{name: "acks", since: 2, shape: silentEngine, file: "ledger.db", writes: []string{"ack gone --for 2d"}, reads: []string{"ack list"}},
@@ -164,11 +170,18 @@ func (st store) record(t *testing.T) state {
 // check compares what this version shows of a state with what the release showed.
 func (st store) check(t *testing.T, s state) {
 	w := newWorld(t, st.shape)
+	if st.keepsTimes {
+		s.At = time.Now()
+	}
 	w.restore(s)
+
 	if st.opens != nil {
 		st.opens(w)
 	}
-	w.compareListings(s)
+	if st.compare == nil {
+		st.compare = (*world).compareListings
+	}
+	st.compare(w, s)
 }
 
 // compareListings checks that this version shows all that the release showed.
