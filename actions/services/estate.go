@@ -11,7 +11,6 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
-	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
@@ -122,11 +121,3 @@ func FindLongLived(ctx context.Context, w World, st impact.Service, part string)
 
 // ErrNoPart means that no engine has a container of a part.
 var ErrNoPart = errors.New("no container of")
-
-// DescribeBackup returns the age of a service's last backup, or "none".
-func DescribeBackup(began, now time.Time) string {
-	if began.IsZero() {
-		return "none"
-	}
-	return human.Relative(began, now)
-}

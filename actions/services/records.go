@@ -243,6 +243,7 @@ func Carried(h record.History, s fleet.Service, runs ...string) string {
 		h.Releases[i].Kept = r.Kept && s.Headless()
 	}
 	h.Stopping = nil
+	h.Paused = nil
 	h.Restore = record.Restore{}
 	return h.Label()
 }

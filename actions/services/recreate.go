@@ -50,7 +50,7 @@ func defineToday(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 
 	s.Compose.Project = cmp.Or(r.ComposeProject(), s.Compose.Project)
 	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: cmp.Or(part.Role, s.Compose.Service), Role: part.Kind,
-		Port: s.Ports.Container, Remote: Remote(e), Vars: ComposeVars(s, e.Spec().Name, r.Colour, at, r.Version, r.Digest)})
+		Port: s.Ports.Container, Remote: Remote(e), Settings: s.Compose, Vars: ComposeVars(s, e.Spec().Name, r.Colour, at, r.Version, r.Digest)})
 	if err != nil {
 		return compose.Container{}, err
 	}

@@ -19,7 +19,12 @@ func resolveCompose(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (_ fl
 	}
 
 	file, _ := spec.Paths(f)
-	section, err := compose.ReadBuild(ctx, file, cmp.Or(spec.Service, spec.Name), compose.StandIns(spec.Name, cmp.Or(spec.Tag, "latest")))
+	settings := fleet.Compose{File: file, Service: cmp.Or(spec.Service, spec.Name)}
+	if s, isOfService := f.Service(spec.Name); isOfService {
+		settings.EnvFiles = s.Compose.EnvFiles
+	}
+
+	section, err := compose.ReadBuild(ctx, settings, compose.StandIns(spec.Name, cmp.Or(spec.Tag, "latest")))
 	switch {
 	case err != nil:
 		return spec, nil, err

@@ -224,3 +224,34 @@ func (s Spec) HasDriver(volume string) bool {
 		return m.Source == volume && m.VolumeOptions != nil && m.VolumeOptions.DriverConfig != nil
 	})
 }
+
+// Remount puts another volume or directory of the host at a path. "" stands for a new unnamed volume.
+// The options of the earlier volume are dropped, since they may lead to its very files.
+func (s *Spec) Remount(at, source string) {
+	earlier, _ := s.SourceAt(at)
+	s.External = slices.DeleteFunc(slices.Clone(s.External), func(name string) bool { return name == earlier })
+	s.Host.Mounts = slices.DeleteFunc(slices.Clone(s.Host.Mounts), func(m mount.Mount) bool { return path.Clean(m.Target) == at })
+
+	var options []string
+	s.Host.Binds = slices.DeleteFunc(slices.Clone(s.Host.Binds), func(bind string) bool {
+		parts := strings.Split(bind, ":")
+		isThere := len(parts) > 1 && path.Clean(parts[1]) == at
+		if isThere {
+			options = parts[2:]
+		}
+		return isThere
+	})
+
+	if path.IsAbs(source) {
+		s.Host.Binds = append(s.Host.Binds, strings.Join(append([]string{source, at}, options...), ":"))
+	} else {
+		s.Host.Mounts = append(s.Host.Mounts, mount.Mount{Type: mount.TypeVolume, Source: source, Target: at})
+	}
+}
+
+// HasCopyAt reports whether a path has the unnamed volume that a deploy fills from this machine.
+func (s Spec) HasCopyAt(at string) bool {
+	return slices.ContainsFunc(s.Host.Mounts, func(m mount.Mount) bool {
+		return path.Clean(m.Target) == at && m.Source == "" && m.VolumeOptions != nil && m.VolumeOptions.NoCopy
+	})
+}

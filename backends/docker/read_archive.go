@@ -2,10 +2,12 @@ package docker
 
 import (
 	"context"
+	"io/fs"
 
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/sanitize"
 )
 
 // ReadArchive returns a container's file or directory as a tar archive, or nothing if there is none.
@@ -29,4 +31,14 @@ func (e *Engine) ReadArchive(ctx context.Context, id, file string, limit int64) 
 		return nil, e.fail(op, err)
 	}
 	return archive, nil
+}
+
+// ModeOf returns the type and permissions of a container's file. If there is none, the error satisfies IsNotFound.
+func (e *Engine) ModeOf(ctx context.Context, id, file string) (fs.FileMode, error) {
+	cl, err := e.open()
+	if err != nil {
+		return 0, err
+	}
+	found, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: file})
+	return found.Stat.Mode, e.fail("look at "+sanitize.Line(file), err)
 }

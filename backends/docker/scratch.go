@@ -21,17 +21,16 @@ func (c *Container) IsScratch() bool { return strings.HasPrefix(c.Name, scratchP
 // WithScratch creates a container without a network, calls use, and removes it with its unnamed
 // volumes. One of the same name that a killed process has left goes first.
 func (e *Engine) WithScratch(ctx context.Context, name string, s Spec, use func(id string) error) error {
-	name = scratchPrefix + name
 	preparing, cancel := context.WithTimeout(ctx, scratchLimit)
 	defer cancel()
-	if err := e.Remove(preparing, name, true, true); err != nil && !IsNotFound(err) {
+	if err := e.RemoveScratch(preparing, name); err != nil {
 		return err
 	}
 
 	s.Config.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
 	s.Host.NetworkMode = network.NetworkNone
 	s.HideFromCompose()
-	id, _, err := e.Create(preparing, name, s)
+	id, _, err := e.Create(preparing, scratchPrefix+name, s)
 	if err != nil {
 		return err
 	}
@@ -42,6 +41,14 @@ func (e *Engine) WithScratch(ctx context.Context, name string, s Spec, use func(
 		_ = e.Remove(ctx, id, true, true) // or the next call does
 	}()
 	return use(id)
+}
+
+// RemoveScratch removes the container that a killed WithScratch has left, if there is one.
+func (e *Engine) RemoveScratch(ctx context.Context, name string) error {
+	if err := e.Remove(ctx, scratchPrefix+name, true, true); !IsNotFound(err) {
+		return err
+	}
+	return nil
 }
 
 // StartScratch is Start for a container of WithScratch.

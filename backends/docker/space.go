@@ -33,6 +33,6 @@ func (e *Engine) Space(ctx context.Context) (free int64, known bool, err error) 
 	if !strings.HasPrefix(e.spec.Address, "unix://") || sanitize.Line(r.Info.Name) != host {
 		return 0, false, nil
 	}
-	free, known = freeAt(r.Info.DockerRootDir)
+	free, known = FreeAt(r.Info.DockerRootDir)
 	return free, known, nil
 }

@@ -2,5 +2,5 @@
 
 package docker
 
-// freeAt is not implemented on this system.
-func freeAt(string) (int64, bool) { return 0, false }
+// FreeAt is not implemented on this system.
+func FreeAt(string) (int64, bool) { return 0, false }

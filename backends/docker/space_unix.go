@@ -4,8 +4,8 @@ package docker
 
 import sys "golang.org/x/sys/unix"
 
-// freeAt returns the bytes available to unprivileged users under dir.
-func freeAt(dir string) (int64, bool) {
+// FreeAt returns the bytes available to unprivileged users under dir.
+func FreeAt(dir string) (int64, bool) {
 	var s sys.Statfs_t
 	if err := sys.Statfs(dir, &s); err != nil {
 		return 0, false

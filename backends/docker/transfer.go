@@ -72,6 +72,9 @@ func (t *transfer) input(r io.Reader) io.Reader {
 	}))
 }
 
+// ErrArchiveCut means that an engine has given up on an archive.
+var ErrArchiveCut = errors.New("the archive ends early; a file may have shrunk while it was read")
+
 // Download calls visit for a container's directory and for everything in it. Names begin with that of the
 // directory. An error of visit is returned as it is.
 func (e *Engine) Download(ctx context.Context, id, dir string, visit func(*tar.Header, io.Reader) error) error {
@@ -93,7 +96,7 @@ func (e *Engine) Download(ctx context.Context, id, dir string, visit func(*tar.H
 	files := tar.NewReader(readerFunc(func(p []byte) (int, error) {
 		n, err := stream.Read(p)
 		if err == io.EOF {
-			err = errors.New("the archive ends early; a file may have shrunk while it was read")
+			err = ErrArchiveCut
 		}
 		return n, err
 	}))

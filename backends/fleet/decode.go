@@ -11,9 +11,12 @@ import (
 
 // Parse parses a configuration. file is used in messages and to resolve relative paths. The
 // error is a *ConfigError listing every problem.
-func Parse(file string, src []byte) (*Fleet, error) {
+func Parse(file string, src []byte) (*Fleet, error) { return parseWith(&decoder{}, file, src) }
+
+func parseWith(d *decoder, file string, src []byte) (*Fleet, error) {
 	ps := &problems{file: file, texts: map[string]string{}}
-	d := &decoder{problems: ps, fleet: &Fleet{File: file}}
+	d.problems = ps
+	d.fleet = &Fleet{File: file}
 	v := d.read("", src)
 	d.include(v)
 	if v != nil && !d.tooLarge && !d.unread {
@@ -47,6 +50,8 @@ func (d *decoder) read(included string, src []byte) *value {
 // places in the file: references, names, ranges and addresses.
 type decoder struct {
 	*problems
+	isForeign bool // the file is not the one in use, and must declare nothing for the process
+
 	fleet  *Fleet
 	sites  map[string]bool
 	hosts  map[string]int // name to index in fleet.Hosts

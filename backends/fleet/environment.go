@@ -152,7 +152,7 @@ func environmentNotice(name string) string {
 
 // environments decodes the declared environments.
 func (d *decoder) environments(v *value) {
-	if v == nil {
+	if v == nil || d.isForeign {
 		return
 	}
 	for i, k := range v.keys {

@@ -7,6 +7,7 @@ var (
 	imageSyntax   = written(`^([A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?/)?[a-z0-9][a-z0-9._-]*(/[a-z0-9][a-z0-9._-]*)*$`, "a repository without a tag or digest, such as registry.example:5000/team/web")
 	timeSyntax    = written(human.SpanPattern, human.SpanExample)
 	headerSyntax  = written(`^[A-Za-z0-9-]+$`, "a header name")
+	anyPathSyntax = written(`^.+$`, "the path of a file")
 	wordSyntax    = written(`^[!$-&(-:<-z|~]+$`, "a single word without quotes, braces or semicolons")
 )
 
@@ -17,6 +18,8 @@ func word(doc string) *shape { return &shape{kind: kindText, syntax: wordSyntax,
 func words(doc string) *shape {
 	return &shape{kind: kindTexts, syntax: wordSyntax, min: 1, max: 1024, doc: doc}
 }
+
+func dataNames(doc string) *shape { return &shape{kind: kindTexts, max: 4096, doc: doc} }
 
 var serviceName = &shape{kind: kindText, syntax: serviceSyntax, max: 40,
 	doc: "Name of the service; its containers are named NAME-COLOUR-RUN."}
@@ -40,6 +43,8 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 		{name: "file", required: true, shape: fileAt("Compose file, or its directory to merge the override file too.")},
 		{name: "service", shape: &shape{kind: kindText, max: 255, doc: "Service name in the Compose file. Default: the name of this service."}},
 		{name: "project", shape: word("Compose project. Services that name the same one share its database and volumes. Default: the one in the service's record.")},
+		{name: "env_files", shape: &shape{kind: kindDict, names: anyPathSyntax, of: fileAt("The file to read instead."), empty: true,
+			doc: "This environment's own files of variables, for interpolation and env_file alike: {.env: .env.staging}."}},
 	}}},
 	{name: "shares", shape: words("Volumes and paths on the host that another service writes to as well.")},
 	{name: "release", shape: &shape{kind: kindText, enum: []string{"compose"}, doc: "Lets a deploy leave out the image: it then builds or pulls what the Compose file says."}},
@@ -58,6 +63,9 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "backups", shape: &shape{kind: kindObject, doc: "Backups of the service's databases and volumes.", fields: []field{
 		{name: "directory", shape: &shape{kind: kindText, max: 4096, doc: "Where they go on this machine. Default: ~/ringside-backups."}},
 		{name: "before_migration", shape: &shape{kind: kindBool, doc: "Whether a deploy makes one before it runs the release's jobs."}},
+		{name: "except", shape: dataNames("Data that no backup needs, by its name in \"services show\".")},
+		{name: "include", shape: dataNames("Directories of the host to save even if they hold more than 2 GB.")},
+		{name: "pause", shape: dataNames("Data whose writers may be paused for more than a moment, while its database files are copied.")},
 	}}},
 	{name: "traffic", shape: traffic},
 }}

@@ -68,6 +68,10 @@ type Service struct {
 type Backups struct {
 	Directory       string // "" for the default
 	BeforeMigration bool
+
+	Except  []string // names of data that is disposable, or saved by other means
+	Include []string // directories of the host that are saved whatever their size
+	Pause   []string // data whose writers may be paused for as long as a copy takes
 }
 
 // EnginesOf returns the engines on which a colour runs.
@@ -83,6 +87,9 @@ type Compose struct {
 	File    string
 	Service string // service name in the file
 	Project string // "" leaves it to the service's record
+
+	// EnvFiles has this environment's files of variables, by the path of the one that each replaces.
+	EnvFiles map[string]string
 }
 
 // Ports holds the host addresses of both colours. The addresses are fixed, because after a

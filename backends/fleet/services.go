@@ -57,6 +57,7 @@ func (d *decoder) service(v *value, t *taken) {
 	if c := v.get("compose"); c != nil {
 		s.Compose.Service = cmp.Or(c.str("service"), s.Name)
 		s.Compose.Project = c.str("project")
+		s.Compose.EnvFiles = d.envFiles(c.get("env_files"))
 		if file := c.str("file"); file != "" {
 			s.Compose.File = d.path(file)
 		}
@@ -151,6 +152,20 @@ func (d *decoder) images(v *value, s *Service, engines []Engine) {
 			s.Images[k.name] = v.items[i].text
 		}
 	}
+}
+
+func (d *decoder) envFiles(v *value) map[string]string {
+	if v == nil || len(v.keys) == 0 {
+		return nil
+	}
+
+	files := map[string]string{}
+	for i, k := range v.keys {
+		if v.items[i] != nil {
+			files[d.path(k.name)] = d.path(v.items[i].text)
+		}
+	}
+	return files
 }
 
 func (d *decoder) ports(v *value, s *Service, t *taken) {
@@ -400,6 +415,9 @@ func (d *decoder) upkeep(v *value, s *Service) {
 		}
 	}
 
+	s.Backups.Except = v.get("backups").get("except").texts()
+	s.Backups.Include = v.get("backups").get("include").texts()
+	s.Backups.Pause = v.get("backups").get("pause").texts()
 	s.Backups.BeforeMigration = v.get("backups").true("before_migration")
 	if dir := v.get("backups").str("directory"); dir != "" {
 		s.Backups.Directory = d.path(dir)

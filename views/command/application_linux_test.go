@@ -91,7 +91,9 @@ func startApplication(t testing.TB) bareServers {
 func TestRealApplication(t *testing.T) {
 	b := startApplication(t)
 	b.withData(`pg 'CREATE TABLE t (n int, v text)'; my 'CREATE TABLE t (n int, v blob)'; for n in 1 2 3; do write $n; done`)
+	b.withData(`my "CREATE TABLE old ENGINE=MyISAM AS SELECT 7 n; CREATE USER reader IDENTIFIED BY 'r'; GRANT SELECT ON old TO reader"`)
 	b.passExactPipes()
+	b.expect("ringside services backup shop --dry-run -o json | cat", "writes to wiki.old wait for a moment")
 
 	b.withData(`(n=4; until [ -e ../stop ]; do write $((n++)); sleep 0.2; done; touch ../stopped) >/dev/null 2>&1 &`)
 	b.expect("ringside services backup shop --verify --yes", "Verified")
@@ -106,6 +108,7 @@ func TestRealApplication(t *testing.T) {
 	b.expect("ringside services restore shop "+backup+acceptRestore, "MariaDB in wiki")
 	b.expectData("count '<= 3'", 3)
 	b.expect("curl -sS https://shop.example/uploads/2", "2")
+	b.expectOnServer("docker exec shop-wiki-1 mariadb -ureader -pr -NBe 'SELECT n FROM wiki.old'", "7")
 
 	b.withData("write 9000")
 	b.respectHolds(backup)
@@ -215,10 +218,10 @@ until my 'SHOW PROCESSLIST' | grep -q SLEEP; do sleep 0.1; done`)
 }
 
 func (b bareServers) replaceParts() {
-	b.shell("sed -i s/postgres:15/postgres:16/ compose.yaml")
-	b.expect("! ringside services replace shop db --yes --reason test | cat; ringside services replace shop db --dry-run -o json | cat", "PostgreSQL 15 becomes PostgreSQL 16")
+	b.shell("sed -i s/postgres:15/postgres:14/ compose.yaml")
+	b.expect("! ringside services replace shop db --yes --reason test | cat; ringside services replace shop db --dry-run -o json | cat", "PostgreSQL 15 becomes PostgreSQL 14")
 
-	b.shell("sed -i 's/postgres:16/postgres:15/; s,POSTGRES_USER,PGDATA: /else\\, &,' compose.yaml")
+	b.shell("sed -i 's/postgres:14/postgres:15/; s,POSTGRES_USER,PGDATA: /else\\, &,' compose.yaml")
 	b.expect("! ringside services replace shop db --yes --reason test", "would leave its data behind")
 
 	b.shell("sed -i 's|PGDATA: /else, ||; s/max_connections=20/max_connections=30/' compose.yaml")
@@ -249,7 +252,9 @@ func (b bareServers) fillAndRemoveStaging(backup string) {
 	b.shell(staging + "init --host ops@server --domain stage.example --environment staging --yes && " + applicationSettings + "staging.yaml")
 	b.shell(staging + "deploy stage --swap --start-missing --yes")
 	b.expect("! "+staging+"services restore stage "+backup+acceptRestore, "--from")
+	b.withData(`P=stage; pg 'CREATE USER app; CREATE USER ro; CREATE TABLE t (); ALTER TABLE t OWNER TO app; GRANT SELECT ON t TO ro'`)
 	b.shell(staging + "services restore stage " + backup + " --from shop" + quickRestore)
+	b.expectOnServer(`P=stage; pg 'SET ROLE app; ALTER TABLE t ADD w int; SET ROLE ro; SELECT min(n) FROM t'; my "SELECT count(*) FROM mysql.user WHERE user = 'reader'"`, "1\n0")
 	b.expectData("P=stage; count '<= 3'", 3)
 
 	b.shell(staging + "services remove stage --yes --accept remove/down")

@@ -80,10 +80,8 @@ func TestRealApplicationWithUnusualVolumes(t *testing.T) {
   search: {image: meilisearch, command: sleep 9999, restart: always, stop_signal: SIGKILL, volumes: ["index:/index"]}
 volumes: {uploads: , maps: , socket: , wal: , index: , others: {external: true, name: shop_admin_files}}`)
 
-	b.expect("ringside services backup shop --to ../running --yes", "Not in the backup: meilisearch in search")
-	b.expectOnServer("cd ../running/*; echo *.tar", "shop_admin_files.tar shop_maps.tar shop_uploads.tar")
-	b.expect("! ringside services remove shop --delete-data --yes --accept remove/down --accept remove/data", "has left out, in shop_index, shop_wal")
-	b.expect("! ringside services replace shop db --yes --reason test", "a new copy from this machine")
+	b.expect("ringside services backup shop --to ../running --yes", "Not in the backup: the files in volume shop_wal")
+	b.expectOnServer("cd ../running/*; echo *.tar", "shop_admin_files.tar shop_index.tar shop_maps.tar shop_uploads.tar srv-files.tar")
 
 	b.withData("docker exec shop-search-1 touch /index/old; docker stop shop-search-1")
 	b.shell("ringside services backup shop --to ../stopped --yes")
@@ -121,8 +119,8 @@ secrets: {password: {file: password}}`)
 	}
 
 	b.withData(onBoth("INSERT INTO t VALUES (0xff00)"))
-	b.expect("ringside services backup shop --yes", "Not in the backup: the database extra in random")
-	b.expectOnServer("cd ../backups/*; echo *.sql", "known.extra.sql known.wiki.sql random.wiki.sql")
+	b.expect("! ringside services backup shop --yes", "Not in the backup: extra of MySQL in random")
+	b.expectOnServer("cd ../backups/*; echo *.*.sql", "known.extra.sql known.wiki.sql random.wiki.sql")
 
 	b.withData(onBoth("DELETE FROM t"))
 	b.expect("ringside services restore shop ../backups/*"+acceptRestore, "MySQL in known")

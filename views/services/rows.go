@@ -12,7 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -281,11 +281,11 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 // DescribeLastBackup returns the age of a service's last backup, or "" if it is unknown to need one.
 func DescribeLastBackup(s impact.Service, now time.Time) string {
 	switch {
-	case !s.History.BackedUp.IsZero():
+	case !s.History.LastBackup().Began.IsZero():
 	case !s.Has(fleet.LongLived):
 		return ""
 	case s.EngineErr(s.Engines[0]) != nil:
 		return "unknown"
 	}
-	return services.DescribeBackup(s.History.BackedUp, now)
+	return data.DescribeBackup(s.History.LastBackup(), now)
 }

@@ -1,10 +1,9 @@
-// Package backup saves a service's databases and volumes in a directory of ordinary files, and restores them.
+// Package backup saves a service's data in a directory of ordinary files, and restores them.
 package backup
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -15,10 +14,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -38,6 +37,7 @@ type saving struct {
 	Project string `json:"project,omitempty"` // Compose's, if no deploy has recorded it
 	Dir     string `json:"dir"`
 	Verify  bool   `json:"verify,omitempty"`
+	Judged  bool   `json:"judged,omitempty"`  // a last step fails if it is incomplete; earlier releases had none
 	Despite string `json:"despite,omitempty"` // the run of an unfinished restore, whose data an override has accepted
 
 	Uses []fleet.Target `json:"uses,omitempty"` // the containers and volumes with its data
@@ -50,7 +50,7 @@ type ProjectFinder func(context.Context, *fleet.Fleet, services.World, fleet.Ser
 func Actions(w services.World, findProject ProjectFinder) []actions.Action {
 	return []actions.Action{{
 		ID: BackupID, Verb: "backup", Title: "Back up", Takes: fleet.KindService, Local: true,
-		Help: "Save a service's databases and volumes on this machine, while it runs.",
+		Help: "Save a service's databases, volumes and directories on this machine, while it runs.",
 		Args: []actions.Arg{
 			{Name: "to", Help: "the directory in which backups are kept (default: backups.directory, or ~/ringside-backups)"},
 			{Name: "verify", Flag: true, Default: "false", Help: "then restore it into throwaway containers without a network"},
@@ -106,25 +106,28 @@ func dataOf(s fleet.Service) fleet.Target {
 }
 
 func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
-	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true"}
-	found, err := takeSurvey(ctx, w, s)
-	if errors.Is(err, errNotDeployed) {
+	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true", Judged: true}
+	found, err := data.Read(ctx, w, s)
+	if errors.Is(err, data.ErrNotDeployed) {
 		if p.Project, err = find(ctx, env.Fleet, w, s); err == nil {
 			s.Compose.Project = p.Project
-			found, err = takeSurvey(ctx, w, s)
+			found, err = data.Read(ctx, w, s)
 		}
 	}
-	if err == nil {
-		p.Uses = targetsOf(s, found.sources...)
-	} else if found, p.Uses = findDataInOtherRun(ctx, w, s); found == nil {
+	if err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
-	if p.Uses == nil {
-		return nil, fmt.Errorf("backup: %s has no database or named volume that can be saved. %s", s.Name, strings.Join(describeLeftOut(found.leftOut), " "))
+
+	p.Uses = slices.Concat(data.Targets(s, found.Wanted()...), findDataInOtherRun(found))
+	leftOut := listLeftOut(ctx, found)
+	if len(found.Wanted()) == 0 && len(p.Uses) == 0 {
+		nothing := fmt.Errorf("%s has no database, volume or directory that can be saved. %s", s.Name, strings.Join(describeLeftOut(leftOut), " "))
+		return nil, fmt.Errorf("backup: %w", cmp.Or(checkPartsExist(found), nothing))
 	}
 
-	s.Backups.Directory = cmp.Or(args["to"], s.Backups.Directory)
-	if p.Dir, err = NewDir(s, p.Run, env.Now()); err != nil {
+	to := s
+	to.Backups.Directory = cmp.Or(args["to"], s.Backups.Directory)
+	if p.Dir, err = NewDir(to, p.Run, env.Now()); err != nil {
 		return nil, err
 	}
 
@@ -133,42 +136,39 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 	if found.History.Restore.Unfinished {
 		p.Despite = found.History.Restore.Run
 	}
-	t.Add("backup/sources", actions.Note, s.Name, "saves %s in %s", cmp.Or(describeSources(found.sources), "its data"), p.Dir)
-	for _, text := range found.leftOut {
+	t.Add("backup/sources", actions.Note, s.Name, "saves %s in %s", cmp.Or(data.Describe(found.Wanted()), "its data"), p.Dir)
+	for _, text := range leftOut {
 		t.Add("backup/left-out", actions.Note, s.Name, "leaves out %s", text)
 	}
+	JudgeStalls(ctx, &t, found)
+	judgeGaps(ctx, &t, found, p.Dir)
 	return t.Into(p.plan(env, w, s))
 }
 
-// findDataInOtherRun returns a service's long-lived parts if another run has claimed one, as for a
-// restart. That is then why they cannot be surveyed, and the backup waits for its turn.
-func findDataInOtherRun(ctx context.Context, w services.World, s fleet.Service) (*survey, []fleet.Target) {
-	estate, err := services.ReadEstate(ctx, w, s)
-	if err != nil {
-		return nil, nil
+func checkPartsExist(found *data.List) error {
+	if found.Absent != nil {
+		return fmt.Errorf("%s has no container of %s; first deploy it, with --swap --start-missing", found.Name, found.Absent[0])
+	}
+	return nil
+}
+
+// findDataInOtherRun returns the absent containers that another run has claimed, as in the middle of a
+// replacement. The backup then waits for its turn.
+func findDataInOtherRun(found *data.List) (claimed []fleet.Target) {
+	if found.Absent == nil {
+		return nil
 	}
 
-	var data []fleet.Target
-	for _, on := range estate.Engines {
-		for _, claim := range record.Claims(on.Picture.Records) { // a replacement leaves no such container for a moment
+	for _, on := range found.Engines {
+		for _, claim := range record.Claims(on.Picture.Records) {
 			for _, a := range claim.Accesses {
-				isPart := slices.ContainsFunc(on.LongLived, func(c *docker.Container) bool { return c.Name == a.Target.Name })
-				if a.Target.Kind == fleet.KindContainer && (isPart || on.Picture.Named(a.Target.Name) == nil) {
-					data = append(data, services.ContainerTarget(s, on.Engine.Spec().Name, "", sanitize.Line(a.Target.Name)))
+				if a.Target.Kind == fleet.KindContainer && on.Picture.Named(a.Target.Name) == nil {
+					claimed = append(claimed, services.ContainerTarget(found.Service, on.Engine.Spec().Name, "", sanitize.Line(a.Target.Name)))
 				}
 			}
 		}
 	}
-	if data == nil {
-		return nil, nil
-	}
-
-	for _, on := range estate.Engines {
-		for _, c := range on.LongLived {
-			data = append(data, services.ContainerTarget(s, c.Engine, "", c.Name))
-		}
-	}
-	return &survey{Estate: estate}, data
+	return claimed
 }
 
 func describeLeftOut(leftOut []string) (lines []string) {
@@ -176,71 +176,4 @@ func describeLeftOut(leftOut []string) (lines []string) {
 		lines = append(lines, "Not in the backup: "+sanitize.Line(text)+".")
 	}
 	return lines
-}
-
-func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
-	s.Compose.Project = cmp.Or(p.Project, s.Compose.Project)
-	save := p.saveStep(copier{w, env, s})
-	save.Target = dataOf(s)
-	steps := []actions.Step{save}
-	if p.Verify {
-		verify := actions.Step{Key: "verify", Target: dataOf(s), Name: "restore it into throwaway containers", Timeout: copyLimit}
-		steps = append(steps, services.Check(verify, func(ctx context.Context, pr actions.Progress) error {
-			pr.Note(actions.Notes{actions.NoteVerdict: {"Verified: it restores."}})
-			return copier{w, env, s}.verify(ctx, pr, p.Dir)
-		}))
-	}
-	for i := range steps {
-		steps[i].Effects = actions.Uses.On(p.Uses...)
-	}
-
-	raw, err := json.Marshal(p)
-	return &actions.Plan{ID: p.Run, Kind: BackupID, Title: "back up " + s.Name, Params: raw, Targets: []fleet.Target{dataOf(s)}, Steps: steps, Parallel: 1, Harmless: true}, err
-}
-
-// Step returns the step that saves whatever data the service has when it runs. A rollback keeps the backup.
-func Step(env *actions.Env, w services.World, s fleet.Service, dir string) actions.Step {
-	return saving{Dir: dir}.saveStep(copier{w, env, s})
-}
-
-func (p saving) saveStep(c copier) actions.Step {
-	return services.Stays(actions.Step{Key: "backup", Target: c.service.Target(), Name: "back up " + c.service.Name, Timeout: copyLimit,
-		Done: func(context.Context) (bool, error) { return exists(p.Dir), nil },
-		Do: func(ctx context.Context, pr actions.Progress) error {
-			if err := p.saveAndRecord(ctx, pr, c); err != nil {
-				return actions.NothingDone(fmt.Errorf("no backup was made: %w", err))
-			}
-			return nil
-		}})
-}
-
-func (p saving) saveAndRecord(ctx context.Context, pr actions.Progress, c copier) error {
-	found, err := takeSurvey(ctx, c.world, c.service)
-	if err != nil {
-		return err
-	}
-	if found.sources == nil {
-		return errors.New("it has no database or named volume that can be saved")
-	}
-	if restore := found.History.Restore; restore.Unfinished && restore.Run != p.Despite {
-		return fmt.Errorf("its data may be incomplete: the restore in run %s has not finished", restore.Run)
-	}
-
-	m, err := c.save(ctx, pr, found, p.Dir)
-	if err != nil {
-		return err
-	}
-	pr.Note(actions.Notes{actions.NoteVerdict: append([]string{"Backup: " + p.Dir}, describeLeftOut(m.LeftOut)...)})
-
-	err = c.amendRecord(ctx, func(h *record.History) {
-		h.BackedUp = m.Began
-		h.Unsaved = found.findUnsaved(m)
-		if h.Restore.Run == p.Despite {
-			h.Restore = record.Restore{Run: p.Despite}
-		}
-	})
-	if err != nil {
-		pr.Log("warning: the service's page will not show this backup: %v", err)
-	}
-	return nil
 }

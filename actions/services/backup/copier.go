@@ -4,22 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/url"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/services"
-	"ringside/backends/base/bound"
-	"ringside/backends/base/human"
-	"ringside/backends/base/lazyregexp"
+	"ringside/actions/services/data"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 	"ringside/backends/fleet"
@@ -30,130 +23,6 @@ type copier struct {
 	world   services.World
 	env     *actions.Env
 	service fleet.Service
-}
-
-// save writes a backup of the surveyed sources, whole or not at all. Databases come first, so that
-// every file that they refer to is in the archives.
-func (c copier) save(ctx context.Context, pr actions.Progress, found *survey, dir string) (Manifest, error) {
-	m := Manifest{Format: format, Service: c.service.Name, Environment: c.service.Environment, Project: found.Project, Engines: c.service.Engines,
-		Began: c.env.Now().UTC(), LeftOut: found.leftOut}
-	d, err := beginDraft(dir, pr)
-	if err != nil {
-		return m, err
-	}
-	defer os.RemoveAll(d.dir)
-
-	serversFirst := func(a, b Source) int { return strings.Compare(b.Kind, a.Kind) }
-	for _, source := range slices.SortedStableFunc(slices.Values(found.sources), serversFirst) {
-		it, before := Item{Source: source}, d.meter.done
-		save := c.saveVolume
-		if source.isServer() {
-			save = c.saveServer
-		}
-		if err := save(ctx, found.on(source.Engine).Engine, d, &it); err != nil {
-			return m, fmt.Errorf("%s: %w", source, err)
-		}
-
-		pr.Detail("%s: %s", source, human.Size(d.meter.done-before))
-		m.Items = append(m.Items, it)
-		m.LeftOut = append(m.LeftOut, it.describeOmissions()...)
-	}
-
-	if err := c.checkNoRestoreSince(ctx, found); err != nil {
-		return m, err
-	}
-	return m, d.finish(m, dir)
-}
-
-func (it Item) describeOmissions() (texts []string) {
-	for _, name := range it.Without {
-		text := fmt.Sprintf("the database %s, which cannot be copied while %s runs", it.Path+strings.TrimPrefix(name, volumeDir), it.Part)
-		if it.isServer() {
-			text = fmt.Sprintf("the database %s in %s, which needs root's password in the container's variables", name, it.Part)
-		}
-		texts = append(texts, sanitize.Line(text))
-	}
-	return texts
-}
-
-func (c copier) fileName(s Source, name string) string {
-	if len(c.service.Engines) > 1 {
-		name = s.Engine + "." + name
-	}
-	return url.PathEscape(name)
-}
-
-func (c copier) saveServer(ctx context.Context, e *docker.Engine, d *draft, it *Item) (err error) {
-	server := dump.Server{Engine: e, Container: it.Container, Kind: it.Kind}
-	if it.Catalog, err = awaitServer(ctx, server, restartLimit-max(0, time.Since(it.started))); err != nil {
-		return err
-	}
-	if it.Without, err = server.FindHidden(ctx, it.Catalog); err != nil {
-		return err
-	}
-
-	if it.Kind == dump.PostgreSQL {
-		it.Roles = c.fileName(it.Source, it.Part+".roles.sql")
-		if err := d.write(it.Roles, func(w io.Writer) error { return server.SaveRoles(ctx, w) }); err != nil {
-			return err
-		}
-	}
-	for _, database := range it.Catalog.Databases {
-		name := c.fileName(it.Source, it.Part+"."+database.Name+dump.Extension(it.Kind))
-		if err := d.write(name, func(w io.Writer) error { return server.Save(ctx, database.Name, w) }); err != nil {
-			return err
-		}
-		it.Files = append(it.Files, name)
-	}
-	return nil
-}
-
-// load replaces the data of a source with a saved item.
-func (c copier) load(ctx context.Context, pr actions.Progress, from *folder, it Item, to Source) error {
-	e, err := services.FindEngine(c.world, to.Engine)
-	switch {
-	case err != nil:
-		return err
-	case to.isServer():
-		return loadServer(ctx, pr, from, it, dump.Server{Engine: e, Container: to.Container, Kind: to.Kind})
-	}
-	return c.loadVolume(ctx, pr, e, from, it, to)
-}
-
-func loadServer(ctx context.Context, pr actions.Progress, from *folder, it Item, server dump.Server) error {
-	present, err := awaitServer(ctx, server, startLimit)
-	if err != nil {
-		return err
-	}
-
-	if it.Roles != "" && present.User == it.Catalog.User {
-		roles, err := bound.File(filepath.Join(from.dir, it.Roles), 16<<20)
-		if err == nil {
-			err = server.LoadRoles(ctx, string(roles))
-		}
-		if err != nil {
-			return fmt.Errorf("roles: %w", err)
-		}
-	}
-
-	for i, database := range it.Catalog.Databases {
-		if givesWay := database.Name == present.Main && it.Catalog.HasOtherMain(present); givesWay {
-			pr.Log("the database %s of the backup is left out: %s takes that name", database.Name, it.Catalog.Main)
-			continue
-		}
-		err := from.read(it.Files[i], pr, func(r io.Reader) error { return server.Load(ctx, database, it.Catalog, present, r) })
-		if err != nil {
-			return fmt.Errorf("database %s: %w", database.Name, err)
-		}
-	}
-
-	for _, database := range present.Databases {
-		isRenamed := database.Name == present.Main && it.Catalog.HasOtherMain(present)
-		if !it.Catalog.Has(database.Name) && !isRenamed {
-			pr.Log("the database %s is not in the backup, and stays as it is", database.Name)
-		}
-	}
-	return nil
 }
 
 // startLimit is how long a server may take to set itself up, or to recover.
@@ -178,73 +47,78 @@ func (c copier) scratchName(purpose string) string {
 	return fmt.Sprintf("%s-%s-%.6s", c.service.Name, purpose, actions.Hash(c.env.Actor.User, c.env.Actor.Host))
 }
 
-// verify restores a backup into throwaway containers.
-func (c copier) verify(ctx context.Context, pr actions.Progress, dir string) error {
-	from, err := openFolder(dir)
-	if err != nil {
-		return err
-	}
+// verify restores a backup on trial.
+func (c copier) verify(ctx context.Context, pr actions.Progress, from *folder) error {
 	if err := from.check(ctx, pr); err != nil {
 		return err
 	}
 
 	for _, it := range from.Items {
-		if err := c.verifyItem(ctx, pr, from, it); err != nil {
-			return err
+		var err error
+		if it.IsServer() {
+			err = loader{c, from, pr, asItWas}.verifyServer(ctx, it)
+		} else {
+			err = verifyFiles(ctx, pr, from, it)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", it.Source, err)
 		}
 	}
 	return nil
 }
 
-func (c copier) verifyItem(ctx context.Context, pr actions.Progress, from *folder, it Item) error {
-	e, err := services.FindEngine(c.world, it.Engine)
+// verifyServer loads an item into a throwaway server, which has the real one's settings but none of its data.
+func (l loader) verifyServer(ctx context.Context, it Item) error {
+	e, err := services.FindEngine(l.world, it.Engine)
 	if err != nil {
 		return err
 	}
-
-	verify := c.verifyVolume
-	if it.isServer() {
-		verify = c.verifyServer
-	}
-	if err := verify(ctx, pr, e, from, it); err != nil {
-		return fmt.Errorf("%s: %w", it.Source, err)
-	}
-	return nil
-}
-
-// settingsPath matches where a server's image looks for configuration, secrets and scripts that set it up.
-var settingsPath = lazyregexp.New(`^/(etc/|run/secrets(/|$)|docker-entrypoint-initdb\.d(/|$))`)
-
-func (c copier) verifyServer(ctx context.Context, pr actions.Progress, e *docker.Engine, from *folder, it Item) error {
 	live, err := e.Get(ctx, it.Container)
 	if err != nil {
 		return err
 	}
-	original, err := e.Original(ctx, live.ID)
+
+	var settings []docker.Storage
+	for _, m := range live.Storage {
+		if !m.Written || data.IsSetting(m.Path) {
+			m.Written = false
+			settings = append(settings, m)
+		}
+	}
+	return withTwin(ctx, e, l.scratchName("verify"), live, settings, func(id string) error {
+		return l.loadServer(ctx, it, dump.Server{Engine: e, Container: id, Kind: it.Kind})
+	})
+}
+
+// withTwin runs a container's image with its variables and secrets, with the given mounts and no network.
+func withTwin(ctx context.Context, e *docker.Engine, name string, of *docker.Container, mounts []docker.Storage, use func(id string) error) error {
+	original, err := e.Original(ctx, of.ID)
 	if err != nil {
 		return err
 	}
 
-	// It gets the server's settings and secrets, but none of its data.
 	spec := docker.Spec{Config: original.Settings().Config}
-	spec.Config.Image = live.ImageID
+	spec.Config.Image = of.ImageID
 	spec.Config.Labels = nil
 	spec.Host.ShmSize = original.Settings().Host.ShmSize
-	for _, m := range live.Storage {
-		if !m.Written || settingsPath.MatchString(m.Path) {
-			spec.Host.Binds = append(spec.Host.Binds, m.Source()+":"+m.Path+":ro")
+	spec.Host.SecurityOpt = []string{"label=disable"} // as in withVolume
+	for _, m := range mounts {
+		bind := m.Source() + ":" + m.Path
+		if !m.Written {
+			bind += ":ro"
 		}
+		spec.Host.Binds = append(spec.Host.Binds, bind)
 	}
 
-	return e.WithScratch(ctx, c.scratchName("verify"), spec, func(id string) error {
-		if err := copySettings(ctx, e, live.ID, id); err != nil {
+	return e.WithScratch(ctx, name, spec, func(id string) error {
+		if err := copySettings(ctx, e, of.ID, id); err != nil {
 			return err
 		}
 		if err := e.StartScratch(ctx, id); err != nil {
 			return err
 		}
 
-		err := loadServer(ctx, pr, from, it, dump.Server{Engine: e, Container: id, Kind: it.Kind})
+		err := use(id)
 		if docker.IsConflict(err) { // it is not running
 			return fmt.Errorf("the throwaway container has stopped%s", services.LastWords(ctx, e, id))
 		}
@@ -260,7 +134,7 @@ func copySettings(ctx context.Context, e *docker.Engine, from, to string) error 
 	}
 
 	for _, change := range left.Changes {
-		isSetting := settingsPath.MatchString(change.Path)
+		isSetting := data.IsSetting(change.Path)
 		hasMount := slices.ContainsFunc(left.Mounts, func(m string) bool { return strings.HasPrefix(m+"/", change.Path+"/") })
 		hasNewParent := slices.Contains(left.Changes, docker.Change{Path: path.Dir(change.Path), Added: true})
 		if isSetting && !hasMount && !hasNewParent {

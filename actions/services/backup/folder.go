@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"archive/tar"
 	"bufio"
 	"cmp"
 	"context"
@@ -15,10 +16,12 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/services/data"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 )
 
@@ -31,20 +34,42 @@ type Manifest struct {
 	Engines     []string  `json:"engines"`
 	Began       time.Time `json:"began"`
 	Items       []Item    `json:"items"`
-	LeftOut     []string  `json:"left_out,omitempty"`
+	LeftOut     []string  `json:"left_out,omitempty"` // on purpose or not
+	Missing     []Gap     `json:"missing,omitempty"`  // with any, the backup is incomplete
+
+	Release Release           `json:"release,omitzero"` // the live one
+	Jobs    map[string]string `json:"jobs,omitempty"`   // see record.History.JobsOnData
 }
 
 // Item is a source as it was saved.
 type Item struct {
-	Source
-	Catalog dump.Catalog `json:"catalog,omitzero"`
-	Files   []string     `json:"files"`             // one for each database, or the volume's archive
-	Roles   string       `json:"roles,omitempty"`   // the file with PostgreSQL's
-	Without []string     `json:"without,omitempty"` // databases that were in use in the volume, or hidden in the server
+	data.Source
+	Catalog  dump.Catalog `json:"catalog,omitzero"`
+	Files    []string     `json:"files"`              // one for each database, or the volume's archive
+	Roles    string       `json:"roles,omitempty"`    // the file with PostgreSQL's
+	Accounts string       `json:"accounts,omitempty"` // the file with MySQL's
+	Without  []string     `json:"without,omitempty"`  // paths or databases that were not saved, and that a restore leaves alone
+
+	Embedded  []string `json:"embedded,omitempty"`  // paths of the databases that were in use among the files
+	Snapshots []string `json:"snapshots,omitempty"` // their archives
+
+	wanted          []string // if set, only these paths are to be saved
+	isDatabasesOnly bool
 }
 
+func (it Item) allFiles() []string {
+	names := slices.Concat(it.Files, it.Snapshots)
+	if file := cmp.Or(it.Roles, it.Accounts); file != "" {
+		names = append(names, file)
+	}
+	return names
+}
+
+// needsFormat2 reports whether a release that knows only format 1 would restore the item wrongly.
+func (it Item) needsFormat2() bool { return it.Snapshots != nil || it.Directory != "" || it.Unnamed }
+
 const (
-	format       = 1
+	newestFormat = 2
 	manifestFile = "backup.json"
 	sumsFile     = "SHA256SUMS" // as sha256sum writes it
 	draftEnding  = ".partial"
@@ -55,6 +80,9 @@ type draft struct {
 	dir   string
 	sums  strings.Builder
 	meter meter
+
+	reserve int64 // of the disk, which stays free for the manifest and for other programs
+	room    int64 // what may be written before the disk is asked again
 }
 
 func draftOf(dir string) string {
@@ -67,7 +95,48 @@ func beginDraft(dir string, pr actions.Progress) (*draft, error) {
 	if err := os.RemoveAll(d.dir); err != nil {
 		return nil, err
 	}
+
+	free, _ := findRoom(dir)
+	d.reserve = min(max(free/20, minReserve), maxReserve)
 	return d, os.MkdirAll(d.dir, 0o700)
+}
+
+const (
+	minReserve = 64 << 10
+	maxReserve = 256 << 20
+)
+
+// findRoom returns the free space for a directory, which need not exist yet.
+func findRoom(dir string) (free int64, isKnown bool) {
+	if free, isKnown = docker.FreeAt(dir); isKnown || filepath.Dir(dir) == dir {
+		return free, isKnown
+	}
+	return findRoom(filepath.Dir(dir))
+}
+
+func (d *draft) checkRoom(size int64) error {
+	free, isKnown := findRoom(d.dir)
+	if isKnown && size > free-d.reserve {
+		return fmt.Errorf("no space left for it in %s", filepath.Dir(d.dir))
+	}
+	d.room = min(free-d.reserve, syncEvery)
+	return nil
+}
+
+// Write counts what goes into the draft's files, and fails before the disk is full.
+func (d *draft) Write(p []byte) (int, error) {
+	if size := int64(len(p)); size > d.room {
+		if err := d.checkRoom(size); err != nil {
+			return 0, err
+		}
+	}
+	d.room -= int64(len(p))
+	return d.meter.Write(p)
+}
+
+func (d *draft) has(name string) bool {
+	_, err := os.Lstat(filepath.Join(d.dir, name))
+	return err == nil
 }
 
 var draftName = lazyregexp.New(`^\..+-\d{8}-\d{6}-\w{4}.*\.partial$`)
@@ -91,19 +160,24 @@ func removeDeadDrafts(parent string) {
 	}
 }
 
-// write adds a file, and returns once it is on disk.
-func (d *draft) write(name string, fill func(io.Writer) error) error {
+// write adds a file, and returns once it is on disk. After an error, there is none.
+func (d *draft) write(name string, fill func(io.Writer) error) (err error) {
 	f, err := os.OpenFile(filepath.Join(d.dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() {
+		f.Close()
+		if err != nil {
+			_ = os.Remove(f.Name()) // no manifest names it
+		}
+	}()
 
 	disk := &writeBehind{file: f}
 	defer disk.syncing.Wait()
 
 	sum := sha256.New()
-	out := bufio.NewWriterSize(io.MultiWriter(disk, sum, &d.meter), 256<<10)
+	out := bufio.NewWriterSize(io.MultiWriter(d, disk, sum), 256<<10)
 	if err := fill(out); err != nil {
 		return err
 	}
@@ -114,7 +188,23 @@ func (d *draft) write(name string, fill func(io.Writer) error) error {
 	return nil
 }
 
+func (d *draft) writeArchive(name string, fill func(*tar.Writer) error) error {
+	return d.write(name, func(w io.Writer) error {
+		archive := tar.NewWriter(w)
+		if err := fill(archive); err != nil {
+			return err
+		}
+		return archive.Close()
+	})
+}
+
 func (d *draft) finish(m Manifest, dir string) error {
+	m.Format = 1
+	if slices.ContainsFunc(m.Items, Item.needsFormat2) {
+		m.Format = 2
+	}
+
+	d.reserve = 0
 	err := d.write(manifestFile, func(w io.Writer) error {
 		e := json.NewEncoder(w)
 		e.SetIndent("", "  ")
@@ -176,7 +266,7 @@ func openFolder(dir string) (*folder, error) {
 		return nil, err
 	case fmt.Sprintf("%x", sha256.Sum256(text)) != f.sums[manifestFile], json.Unmarshal(text, &f.Manifest) != nil:
 		return nil, f.damaged(manifestFile)
-	case f.Format != format:
+	case f.Format < 1, f.Format > newestFormat:
 		return nil, fmt.Errorf("%s has format %d, which needs a newer Ringside", dir, f.Format)
 	case slices.ContainsFunc(f.Items, Item.isMalformed):
 		return nil, f.damaged(manifestFile)
@@ -185,10 +275,11 @@ func openFolder(dir string) (*folder, error) {
 }
 
 func (it Item) isMalformed() bool {
-	if it.isServer() {
+	if it.IsServer() {
 		return !dump.Knows(it.Kind) || it.Catalog.Check() != nil || len(it.Files) != len(it.Catalog.Databases)
 	}
-	return len(it.Files) != 1
+	strays := slices.ContainsFunc(it.Embedded, func(name string) bool { return !isInVolume(name) })
+	return strays || len(it.Files) > 1 || len(it.Files)+len(it.Snapshots) == 0
 }
 
 func (f *folder) damaged(name string) error {
@@ -213,15 +304,28 @@ func (f *folder) read(name string, pr actions.Progress, use func(io.Reader) erro
 	return use(io.TeeReader(file, &meter{pr: pr, total: info.Size()}))
 }
 
+// walk calls visit for each file of an archive.
+func (f *folder) walk(name string, pr actions.Progress, visit func(*tar.Header, io.Reader) error) error {
+	return f.read(name, pr, func(r io.Reader) error {
+		files := tar.NewReader(bufio.NewReaderSize(r, 256<<10))
+		for {
+			header, err := files.Next()
+			if err == nil {
+				err = visit(header, files)
+			} else if err == io.EOF {
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+		}
+	})
+}
+
 // check reads every file, and compares it with its checksum.
 func (f *folder) check(ctx context.Context, pr actions.Progress) error {
 	for _, it := range f.Items {
-		names := it.Files
-		if it.Roles != "" {
-			names = append(slices.Clip(names), it.Roles)
-		}
-
-		for _, name := range names {
+		for _, name := range it.allFiles() {
 			sum := sha256.New()
 			err := f.read(name, pr, func(r io.Reader) (err error) {
 				for err == nil && ctx.Err() == nil {

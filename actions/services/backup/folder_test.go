@@ -1,13 +1,9 @@
 package backup
 
 import (
-	"archive/tar"
-	"bufio"
-	"bytes"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -27,7 +23,7 @@ func writeBackup(t *testing.T) (dir string) {
 	if _, early := os.Stat(dir); err != nil || early == nil {
 		t.Fatalf("an unfinished backup has its name, or failed: %v", err)
 	}
-	if err := d.finish(Manifest{Format: format, Items: []Item{{Files: []string{"uploads.tar"}}}}, dir); err != nil {
+	if err := d.finish(Manifest{Items: []Item{{Files: []string{"uploads.tar"}}}}, dir); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -54,18 +50,6 @@ func TestAnyDamageIsFound(t *testing.T) {
 			if err := check(dir); err == nil || !strings.Contains(err.Error(), file) {
 				t.Errorf("%s was %s, and the check says: %v", file, how, err)
 			}
-		}
-	}
-}
-
-func TestSQLiteIsCopiedOnlyAtRest(t *testing.T) {
-	const content = "SQLite format 3\x00 and its pages"
-	for inUse, without := range map[bool][]string{true: {"volume/app.db"}, false: nil} {
-		var archive bytes.Buffer
-		it := Item{Source: Source{inUse: inUse}}
-		err := it.addFile(tar.NewWriter(&archive), &tar.Header{Name: "volume/app.db", Size: int64(len(content))}, bufio.NewReader(strings.NewReader(content)))
-		if isCopied := strings.Contains(archive.String(), content); err != nil || isCopied == inUse || !slices.Equal(it.Without, without) {
-			t.Errorf("in use: %v; copied: %v; left out: %q; %v", inUse, isCopied, it.Without, err)
 		}
 	}
 }

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/guards"
-	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -25,23 +25,28 @@ type restoring struct {
 	Dir      string         `json:"dir"`
 	Sum      string         `json:"sum"` // of its manifest
 	Loads    []load         `json:"loads"`
-	Writers  []fleet.Target `json:"writers,omitempty"` // the containers that are stopped meanwhile
-	Always   []string       `json:"always,omitempty"`  // IDs of those that a boot would start again
-	Safety   string         `json:"safety,omitempty"`  // where the present data is saved; "" if it is not
+	Safety   string         `json:"safety,omitempty"` // where the present data is saved; "" if it is not
 	Takeover []string       `json:"takeover,omitempty"`
 	Verify   bool           `json:"verify,omitempty"`
 	Earlier  record.Restore `json:"earlier,omitzero"` // the restore before this one
+	downtime
+
+	IsCopy bool              `json:"copy,omitempty"` // the backup is another service's or environment's
+	Fits   bool              `json:"fits,omitempty"` // the live release is known to fit it
+	Kept   []string          `json:"kept,omitempty"` // what the backup has and the restore leaves alone, and why
+	Jobs   map[string]string `json:"jobs,omitempty"` // those that have run on the backup's data
 }
 
 // load says what an item of the backup replaces.
 type load struct {
-	Item int    `json:"item"`
-	To   Source `json:"to"`
+	Item int         `json:"item"`
+	To   data.Source `json:"to"`
 
 	Objects []fleet.Target `json:"objects,omitempty"` // the container and volumes of To
+	Only    []string       `json:"only,omitempty"`    // the paths that it replaces, if the item has no other files
 }
 
-func (p restoring) places() (sources []Source) {
+func (p restoring) places() (sources []data.Source) {
 	for _, l := range p.Loads {
 		sources = append(sources, l.To)
 	}
@@ -53,24 +58,39 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 	if err != nil {
 		return nil, &actions.ArgumentError{Err: fmt.Errorf("restore: %w", err)}
 	}
-	found, err := takeSurvey(ctx, w, s)
+	found, err := data.Read(ctx, w, s)
+	if err == nil {
+		err = checkPartsExist(found)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
 	}
 
 	var t services.Tell
 	p := restoring{Run: actions.NewID(env.Now()), Service: s.Name, Dir: from.dir, Sum: from.sums[manifestFile], Earlier: found.History.Restore}
-	judgeOrigin(&t, from, s, args["from"])
-	if p.matchItems(ctx, &t, from, found); p.Loads == nil {
+	if from.Missing == nil {
+		p.Jobs = from.Jobs
+	}
+	p.judgeOrigin(&t, from, s, args["from"])
+	if err := p.matchItems(ctx, &t, from, found); err != nil {
+		return nil, fmt.Errorf("restore: %w", err)
+	}
+	if p.Loads == nil && p.Kept != nil {
+		return nil, fmt.Errorf("restore: %w: it leaves %s", actions.ErrNoWay, strings.Join(p.Kept, "; "))
+	}
+	if p.Loads == nil {
 		return nil, fmt.Errorf("restore: %s has none of the backup's databases and volumes; first deploy it, with --swap --start-missing", s.Name)
 	}
-	p.chooseWriters(&t, env.Fleet, found)
+
+	p.judgeFit(&t, s, readLiveRelease(ctx, w, s), from.Manifest)
+	p.refuseOtherEnvironments(&t, env.Fleet, found, from)
+	p.chooseWriters(&t, env.Fleet, found, p.places())
 	p.inheritWriters(&t, found)
-	p.Verify = args["without-verifying"] != "true" && slices.ContainsFunc(p.places(), Source.isServer)
+	p.Verify = args["without-verifying"] != "true" && slices.ContainsFunc(p.places(), data.Source.IsServer)
 
 	t.Add("restore/replaces", actions.Warn, s.Name, "is down while the backup of %s (%s) replaces %s",
-		from.Began.Local().Format("2006-01-02 15:04"), human.Relative(from.Began, env.Now()), describeSources(p.places()))
-	for _, text := range from.LeftOut {
+		from.Began.Local().Format("2006-01-02 15:04"), human.Relative(from.Began, env.Now()), data.Describe(p.places()))
+	for _, text := range slices.Concat(from.LeftOut, p.Kept) {
 		t.Add("restore/left-out", actions.Note, s.Name, "stays as it is: %s", sanitize.Line(text))
 	}
 
@@ -110,11 +130,15 @@ func findBackup(s fleet.Service, dir string) (*folder, error) {
 	return openFolder(dir)
 }
 
-func judgeOrigin(t *services.Tell, from *folder, s fleet.Service, accepted string) {
+func (p *restoring) judgeOrigin(t *services.Tell, from *folder, s fleet.Service, accepted string) {
 	origin := sanitize.Line(from.Service + " in " + cmp.Or(from.Environment, "no environment"))
 	sameEnvironment := from.Environment == s.Environment || fleet.SameEnvironment(from.Environment, s.Environment)
+	if p.IsCopy = from.Service != s.Name || !sameEnvironment; !p.IsCopy {
+		return
+	}
+
+	t.Lead("restore/copy", s.Name, "keeps its own passwords and queues; jobs that wait in the application's tables are copied, and will run")
 	switch {
-	case from.Service == s.Name && sameEnvironment:
 	case accepted != from.Service:
 		t.Refuse("restore/other", s.Name, "the backup is of %s; to fill this service from it, add --from %s", origin, sanitize.Line(from.Service))
 	case fleet.IsProduction(s.Environment) && !sameEnvironment:
@@ -122,87 +146,8 @@ func judgeOrigin(t *services.Tell, from *folder, s fleet.Service, accepted strin
 	}
 }
 
-// matchItems finds the place for each item of the backup.
-func (p *restoring) matchItems(ctx context.Context, t *services.Tell, from *folder, found *survey) {
-	for i, it := range from.Items {
-		to, ok := found.findPlaceFor(it.Source, from.Manifest)
-		if !ok || slices.ContainsFunc(p.places(), to.isSame) {
-			t.Add("restore/no-place", actions.Block, p.Service, "has no place for the backup's %s; an override restores the rest", sanitize.Line(it.Source.String()))
-			continue
-		}
-
-		if !to.isServer() {
-			on := found.on(to.Engine)
-			all := slices.Concat(on.LongLived, on.Releases, on.Picture.Containers)
-			if at := slices.IndexFunc(all, func(c *docker.Container) bool { return on.Engine.HasShell(ctx, c.ID) }); at >= 0 {
-				to.Image = all[at].ImageID
-			} else {
-				t.Refuse("restore/no-shell", to.Engine, "needs an image with a shell to empty %s; run there: docker create busybox", to)
-			}
-		}
-		p.Loads = append(p.Loads, load{i, to, targetsOf(found.Service, to)})
-	}
-}
-
-func (s Source) isSame(o Source) bool {
-	return s.Engine == o.Engine && s.Container == o.Container && s.Volume == o.Volume
-}
-
-// findUsers returns the running containers that may write to the places, except the servers themselves.
-func (v *survey) findUsers(places []Source) (users []*docker.Container) {
-	var releases []*docker.Container
-	for _, place := range places {
-		on := v.on(place.Engine)
-		if server := on.Picture.Named(place.Container); server != nil {
-			needy := on.Picture.DependentsOf(server)
-			users = slices.Concat(users, needy.Declared, needy.Callers)
-		} else if !place.isServer() {
-			users = slices.Concat(users, findWriters(on, place.Volume), findReleasesOn(on, place.Volume))
-		}
-	}
-	for _, on := range v.Engines {
-		ofCoOwners := on.Picture.Where(func(c *docker.Container) bool { return slices.Contains(on.CoOwners, c.Labels[fleet.LabelService]) })
-		releases = slices.Concat(releases, on.Releases, ofCoOwners)
-	}
-
-	users = append(users, releases...)
-	seen := map[string]bool{}
-	return slices.DeleteFunc(users, func(c *docker.Container) bool {
-		isRepeat := seen[c.ID]
-		seen[c.ID] = true
-		return isRepeat || !services.IsActive(c) || slices.ContainsFunc(v.sources, Source{Engine: c.Engine, Container: c.Name}.isSame)
-	})
-}
-
-// findReleasesOn returns the containers of any service that mount a volume, even if they only read it.
-func findReleasesOn(on services.EngineEstate, volume string) []*docker.Container {
-	return on.Picture.Where(func(c *docker.Container) bool {
-		return c.Labels[fleet.LabelService] != "" && services.MountsAny(c, volume)
-	})
-}
-
-// chooseWriters lists the containers to stop, and blocks if the data is also somebody else's.
-func (p *restoring) chooseWriters(t *services.Tell, f *fleet.Fleet, found *survey) {
-	for _, c := range found.findUsers(p.places()) {
-		target := services.ContainerTarget(found.Service, c.Engine, c.ID, c.Name)
-		p.Writers = append(p.Writers, target)
-		if c.Policy == restartAlways {
-			p.Always = append(p.Always, c.ID)
-		}
-
-		owner, isKnown := f.Service(c.Labels[fleet.LabelService])
-		isSameApplication := isKnown && owner.Environment == found.Environment && owner.Compose.File == found.Compose.File
-		switch {
-		case impact.Role{Container: c}.Kind() == fleet.Job, c.Fleeting:
-			t.Refuse("restore/job", target.String(), "is still working, and could not be started again; wait for it, or stop it")
-		case !isSameApplication && !record.OfProject(c, found.Project):
-			t.Add("restore/shared", actions.Block, target.String(), "is not part of %s, but uses the data that is replaced; an override stops it meanwhile", p.Service)
-		}
-	}
-}
-
 // inheritWriters adds the containers that an unfinished restore has stopped, so that this one starts them.
-func (p *restoring) inheritWriters(t *services.Tell, found *survey) {
+func (p *restoring) inheritWriters(t *services.Tell, found *data.List) {
 	if !p.Earlier.Unfinished {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/fleet/advice"
 )
@@ -28,7 +29,7 @@ func (c copier) amendRecord(ctx context.Context, change func(*record.History)) e
 
 // checkNoRestoreSince fails if a restore has begun or ended since a survey. One with an override
 // does not wait for a running backup.
-func (c copier) checkNoRestoreSince(ctx context.Context, found *survey) error {
+func (c copier) checkNoRestoreSince(ctx context.Context, found *data.List) error {
 	estate, err := services.ReadEstate(ctx, c.world, c.service)
 	if err != nil {
 		return err
@@ -44,22 +45,11 @@ func (c copier) checkNoRestoreSince(ctx context.Context, found *survey) error {
 var errIncomplete = errors.New("the data is incomplete")
 
 func (r *restorer) recordUnfinished(ctx context.Context, _ actions.Progress) error {
-	restore := record.Restore{Run: r.Run, Unfinished: true, Always: r.Always}
-	for _, place := range r.places() {
-		if place.isServer() {
-			restore.Servers = append(restore.Servers, place.Container)
-		} else {
-			restore.Volumes = append(restore.Volumes, place.Volume)
-		}
-	}
-	for _, writer := range r.Writers {
-		restore.Stopped = append(restore.Stopped, writer.ID)
-	}
-	return r.amendRecord(ctx, func(h *record.History) { h.Restore = restore })
+	return r.amendRecord(ctx, func(h *record.History) { h.Restore = r.unfinished(r.Run, r.places()) })
 }
 
 func (r *restorer) recordFinished(ctx context.Context, _ actions.Progress) error {
-	return r.amendRecord(ctx, func(h *record.History) { h.Restore = record.Restore{Run: r.Run} })
+	return r.amendRecord(ctx, func(h *record.History) { h.Restore = record.Restore{Run: r.Run, Jobs: r.Jobs} })
 }
 
 // recordUndone leaves the record to a later restore, if there is one.

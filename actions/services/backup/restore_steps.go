@@ -8,15 +8,16 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -24,7 +25,8 @@ import (
 type restorer struct {
 	restoring
 	copier
-	plan *actions.Plan
+	writers writerGroup
+	plan    *actions.Plan
 
 	isPresentSaved bool            // by this execution
 	checked        *folder         // the saved data
@@ -44,6 +46,7 @@ func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 	plan := &actions.Plan{ID: p.Run, Kind: RestoreID, Title: "restore " + s.Name + " from " + sanitize.Line(filepath.Base(p.Dir)), Params: raw,
 		Targets: []fleet.Target{s.Target()}, Parallel: 1, Mutex: services.Lock{World: w, Service: s, Takeover: p.Takeover}}
 	r := &restorer{restoring: p, copier: copier{w, env, s}, plan: plan, halfLoaded: map[string]bool{}, loaded: map[string]bool{}}
+	r.writers = writerGroup{p.downtime, r.copier}
 
 	group := []actions.Step{r.beginStep(), r.stopStep()}
 	if p.Safety != "" {
@@ -59,7 +62,10 @@ func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 	group = append(group, r.endStep(), r.startStep())
 	for i := range group {
 		group[i].Together = "restore"
-		r.skipOnceRestored(&group[i])
+
+		// Once the service has run on the restored data, a resume only checks. A deploy may have replaced
+		// its containers since, and a failed start would bring the old data back.
+		skipIf(&group[i], func() bool { return hasSucceeded(plan, "start") })
 	}
 
 	checks := []actions.Step{r.checkStep()}
@@ -76,22 +82,39 @@ func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 }
 
 // hasSucceeded reports whether an earlier execution has finished a step, and has not undone it.
-func (r *restorer) hasSucceeded(key string) bool {
-	return slices.ContainsFunc(r.plan.Recorded, func(s actions.StepRecord) bool {
+func hasSucceeded(plan *actions.Plan, key string) bool {
+	return slices.ContainsFunc(plan.Recorded, func(s actions.StepRecord) bool {
 		return s.Key == key && s.Status == actions.Succeeded && !s.Undoing
 	})
 }
 
-// skipOnceRestored leaves only the checks to a resume, if the service has already run on the restored data.
-// A deploy may have replaced its containers since, and a failed start would bring the old data back.
-func (r *restorer) skipOnceRestored(step *actions.Step) {
+// skipIf makes a step count as done whenever a condition holds.
+func skipIf(step *actions.Step, holds func() bool) {
 	isDone := step.Done
 	step.Done = func(ctx context.Context) (bool, error) {
-		if r.hasSucceeded("start") {
+		if holds() {
 			return true, nil
 		}
 		return isDone(ctx)
 	}
+
+	if step.Undone == nil { // which would be the opposite of the new Done
+		step.Undone = func(ctx context.Context) (bool, error) {
+			done, err := isDone(ctx)
+			if errors.As(err, new(actions.Observed)) {
+				err = nil
+			}
+			return !done && err == nil, err
+		}
+	}
+}
+
+// loaderOf returns that of the backup to be restored.
+func (r *restorer) loaderOf(from *folder, pr actions.Progress) loader {
+	if r.IsCopy {
+		return loader{r.copier, from, pr, asCopy}
+	}
+	return loader{r.copier, from, pr, asItWas}
 }
 
 func (r *restorer) open() (*folder, error) {
@@ -122,13 +145,13 @@ func (r *restorer) verifyStep() actions.Step {
 		}
 
 		for _, l := range r.Loads {
-			if !l.To.isServer() || r.wasLoaded(l) {
+			if !l.To.IsServer() || r.wasLoaded(l) {
 				continue
 			}
 			it := from.Items[l.Item]
 			it.Source = l.To
-			if err := r.verifyItem(ctx, pr, from, it); err != nil {
-				return fmt.Errorf("%w. If only the throwaway container is at fault, add --without-verifying", err)
+			if err := r.loaderOf(from, pr).verifyServer(ctx, it); err != nil {
+				return fmt.Errorf("%s: %w. If only the throwaway container is at fault, add --without-verifying", l.To, err)
 			}
 		}
 		return nil
@@ -136,7 +159,7 @@ func (r *restorer) verifyStep() actions.Step {
 }
 
 // wasLoaded reports whether an earlier execution has finished a load. The data itself does not show it.
-func (r *restorer) wasLoaded(l load) bool { return r.hasSucceeded(l.key()) }
+func (r *restorer) wasLoaded(l load) bool { return hasSucceeded(r.plan, l.key()) }
 
 func (r *restorer) isLoaded(l load) bool { return r.loaded[l.key()] || r.wasLoaded(l) }
 
@@ -161,7 +184,7 @@ func (r *restorer) stopStep() actions.Step {
 			if r.wasLoaded(r.Loads[len(r.Loads)-1]) {
 				return true, nil
 			}
-			return r.areAll(ctx, func(c *docker.Container) bool { return !services.IsActive(c) })
+			return r.writers.areStopped(ctx)
 		},
 		Requires: []actions.Precondition{{Text: "the present data can be saved", Holds: func(context.Context) error {
 			if r.Safety != "" && exists(r.Safety) {
@@ -169,7 +192,7 @@ func (r *restorer) stopStep() actions.Step {
 			}
 			return nil
 		}}},
-		Do: r.stopWriters, Undo: r.startWriters, Undone: r.areRunning, UndoRequires: []actions.Precondition{r.isLatest()}}
+		Do: r.writers.stop, Undo: r.startWriters, Undone: r.writers.areRunning, UndoRequires: []actions.Precondition{r.isLatest()}}
 	step.Effects = actions.TakesDown.InManner(actions.WithService, r.Writers...)
 
 	if r.Earlier.Unfinished { // an undo brings back incomplete data
@@ -182,11 +205,11 @@ func (r *restorer) stopStep() actions.Step {
 // noWriterBut is a precondition that nothing uses the data, except for some containers.
 func (r *restorer) noWriterBut(known []fleet.Target) actions.Precondition {
 	return actions.Precondition{Text: "nothing else writes to the data", Holds: func(ctx context.Context) error {
-		found, err := takeSurvey(ctx, r.world, r.service)
+		found, err := data.Read(ctx, r.world, r.service)
 		if err != nil {
 			return err
 		}
-		for _, c := range found.findUsers(r.places()) {
+		for _, c := range findUsers(found, r.places()) {
 			if !slices.ContainsFunc(known, func(t fleet.Target) bool { return t.ID == c.ID }) {
 				return fmt.Errorf("%s has started since; start a new restore. The earlier data is in %s", c.Name, cmp.Or(r.Safety, "no backup"))
 			}
@@ -197,16 +220,19 @@ func (r *restorer) noWriterBut(known []fleet.Target) actions.Precondition {
 
 // savePresent saves what the loads replace.
 func (r *restorer) savePresent(ctx context.Context, pr actions.Progress, dir string) error {
-	found, err := takeSurvey(ctx, r.world, r.service)
+	found, err := data.Read(ctx, r.world, r.service)
 	if err != nil {
 		return err
 	}
 
-	found.sources = r.places()
-	for i := range found.sources {
-		found.sources[i].inUse = false
+	var items []Item
+	for _, l := range r.Loads {
+		items = append(items, Item{Source: l.To, wanted: l.Only})
 	}
-	_, err = r.save(ctx, pr, found, dir)
+
+	isReplaced := func(gap Gap) bool { return !gap.isLasting || gap.Cure != byExcept } // a hidden database stays
+	whole := saver{copier: r.copier, found: found, pr: pr, isFatal: isReplaced, isAnySize: true}
+	_, err = whole.save(ctx, items, dir)
 	r.isPresentSaved = err == nil
 	return err
 }
@@ -223,9 +249,9 @@ func (r *restorer) saveStep() actions.Step {
 }
 
 func (r *restorer) loadStep(l load) actions.Step {
-	replace := func(ctx context.Context, pr actions.Progress, from *folder, it Item) error {
+	replace := func(ctx context.Context, from loader, it Item) error {
 		r.halfLoaded[l.key()] = true
-		if err := r.load(ctx, pr, from, it, l.To); err != nil {
+		if err := from.load(ctx, it, l.To); err != nil {
 			return err
 		}
 		delete(r.halfLoaded, l.key())
@@ -234,7 +260,7 @@ func (r *restorer) loadStep(l load) actions.Step {
 
 	objects := l.Objects
 	if objects == nil { // the run is an earlier release's
-		objects = targetsOf(r.service, l.To)
+		objects = data.Targets(r.service, l.To)
 	}
 	overwrites := actions.Changes.InManner(actions.ByOverwrite, objects...)
 
@@ -251,7 +277,7 @@ func (r *restorer) loadStep(l load) actions.Step {
 				err = r.saveLaterWrites(ctx, pr)
 			}
 			if err == nil {
-				err = replace(ctx, pr, from, from.Items[l.Item])
+				err = replace(ctx, r.loaderOf(from, pr), from.Items[l.Item])
 			}
 			r.loaded[l.key()] = err == nil
 			return err
@@ -275,7 +301,7 @@ func (r *restorer) loadStep(l load) actions.Step {
 			err = r.noWriterBut(nil).Holds(ctx)
 		}
 		if err == nil {
-			err = replace(ctx, pr, saved, saved.Items[slices.IndexFunc(saved.Items, func(it Item) bool { return it.isSame(l.To) })])
+			err = replace(ctx, loader{r.copier, saved, pr, asItWas}, saved.Items[slices.IndexFunc(saved.Items, func(it Item) bool { return it.Is(l.To) })])
 		}
 		if err != nil {
 			return fmt.Errorf("the earlier data is in %s: %w", r.Safety, err)
@@ -295,7 +321,7 @@ func (r *restorer) openSafety(ctx context.Context, pr actions.Progress) (*folder
 	}
 
 	for _, place := range r.places() {
-		if !slices.ContainsFunc(saved.Items, func(it Item) bool { return it.isSame(place) }) {
+		if !slices.ContainsFunc(saved.Items, func(it Item) bool { return it.Is(place) }) {
 			return nil, fmt.Errorf("%s lacks %s", r.Safety, place)
 		}
 	}
@@ -335,7 +361,7 @@ func (r *restorer) prepareRollback(ctx context.Context, pr actions.Progress) err
 	if _, err := r.openSafety(ctx, pr); err != nil {
 		return err
 	}
-	if err := r.stopWriters(ctx, pr); err != nil || !r.plan.Undo {
+	if err := r.writers.stop(ctx, pr); err != nil || !r.plan.Undo {
 		return err
 	}
 
@@ -347,28 +373,35 @@ func (r *restorer) prepareRollback(ctx context.Context, pr actions.Progress) err
 
 func (r *restorer) healthStep() actions.Step {
 	return services.Check(actions.Step{Key: "healthy", Name: "check that " + r.Service + " is up"}, func(ctx context.Context, pr actions.Progress) error {
-		lines := []string{"Restored: " + describeSources(r.places()) + "."}
-		if r.Safety != "" {
-			lines = append(lines, "The data from before is in "+r.Safety)
-		}
-		if from, err := r.open(); err == nil {
-			lines = append(lines, describeLeftOut(from.LeftOut)...)
-		}
-		if r.service.Has(fleet.Job) {
-			lines = append(lines, fmt.Sprintf("If the backup is older than the last migration, run: %s", impact.CatchUp(r.service)))
-		}
-		pr.Note(actions.Notes{actions.NoteVerdict: lines})
-
-		if r.hasSucceeded("healthy") { // the run has paused for its pages, which the runner asks again
-			return nil
-		}
-
-		live := services.Look(ctx, r.world, r.service).Live
-		return r.eachWriter(ctx, func(ctx context.Context, e *docker.Engine, c *docker.Container) error {
-			if isIdle := live != "" && c.Labels[fleet.LabelColour] == string(live.Other()); isIdle {
-				return nil
+		lines := r.describeResult()
+		if !hasSucceeded(r.plan, "healthy") { // otherwise the run has paused for its pages, which the runner asks again
+			unchecked, err := r.writers.checkSite(ctx)
+			if err != nil {
+				pr.Log("%s", strings.Join(lines, "\n"))
+				return fmt.Errorf("the data is restored, but %s does not work: %w", r.Service, err)
 			}
-			return services.Healthy(ctx, e, c.Name, r.service.Gate.Within)
-		})
+			lines = append(lines, unchecked...)
+		}
+
+		pr.Note(actions.Notes{actions.NoteVerdict: lines})
+		return nil
 	})
+}
+
+func (r *restorer) describeResult() []string {
+	lines := []string{"Restored: " + data.Describe(r.places()) + "."}
+	if r.Safety != "" {
+		lines = append(lines, "The data from before is in "+r.Safety)
+	}
+	if from, err := r.open(); err == nil {
+		lines = append(lines, describeLeftOut(from.LeftOut)...)
+	}
+	for _, text := range r.Kept {
+		lines = append(lines, "Not restored: "+text+".")
+	}
+
+	if r.service.Has(fleet.Job) && !r.Fits {
+		lines = append(lines, fmt.Sprintf("The data may lack the live release's migration. To run that: %s", impact.CatchUp(r.service)))
+	}
+	return lines
 }

@@ -11,11 +11,13 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 // adoptionCheck looks for what Compose runs of the service already.
@@ -29,6 +31,7 @@ func (l adoptionCheck) adopt(ctx context.Context) map[string]*record.Adoption {
 		return nil // reported with the rest of the file
 	}
 	l.readProjects(ctx, in.Project)
+	l.judgeStranger(ctx, in.Project)
 
 	since := l.env.Now().Add(-time.Second)
 	for _, c := range slices.Concat(slices.Collect(maps.Values(l.projects))...) {
@@ -47,6 +50,63 @@ func (l adoptionCheck) adopt(ctx context.Context) map[string]*record.Adoption {
 		}
 	}
 	return adoptions
+}
+
+// judgeStranger warns if a first deploy takes over a project that serves another site, and nobody has decided so.
+func (l adoptionCheck) judgeStranger(ctx context.Context, project string) {
+	isDecided := l.st.Compose.Project != "" || !l.st.Blue.Empty() || !l.st.Green.Empty()
+	if isDecided || l.s.Headless() {
+		return
+	}
+
+	var webs []*docker.Container
+	for _, members := range l.projects {
+		webs = append(webs, slices.DeleteFunc(slices.Clone(members), func(c *docker.Container) bool { return c.Service != l.s.Compose.Service })...)
+	}
+	if len(webs) > 0 && !slices.ContainsFunc(webs, func(c *docker.Container) bool { return l.servesThisSite(ctx, c) }) {
+		JudgeAdoptedData(ctx, &l.Tell, l.World, l.s, project)
+	}
+}
+
+// servesThisSite is like getsUsers, but a container on the host's network counts only if the live port answers.
+func (l adoptionCheck) servesThisSite(ctx context.Context, c *docker.Container) bool {
+	if !slices.Contains(c.Networks, "host") {
+		return l.getsUsers(c.Engine, c)
+	}
+
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+	e, _ := l.Engine(c.Engine)
+	return services.Taken(ctx, e, l.s, l.st.Live, 1) != nil || slices.ContainsFunc(l.World.Proxies(l.s.Name), func(x *traffic.Proxy) bool {
+		a, err := x.Probe(ctx, l.s.Gate.Path)
+		return err == nil && l.s.Gate.Accepts(a.Status)
+	})
+}
+
+// JudgeAdoptedData warns that a service would take over a Compose project, if that has any data.
+func JudgeAdoptedData(ctx context.Context, t *services.Tell, w services.World, s fleet.Service, project string) {
+	s.Compose.Project = project
+	found, err := data.Read(ctx, w, s)
+	var outside []data.Outside
+	if err == nil {
+		outside, err = found.ReadOutside(ctx)
+	}
+	if err != nil {
+		t.Unseen("data/unread", actions.Block, s.Name, "cannot tell which data the Compose project %s has: %v", project, err)
+		return
+	}
+
+	var names []string
+	for _, source := range found.Sources {
+		names = append(names, source.String())
+	}
+	for _, db := range outside {
+		names = append(names, "the database in "+db.Variable)
+	}
+	if names != nil {
+		t.Add("data/adopted", actions.Warn, s.Name, "takes over %s from the Compose project %s, which does not serve this site. "+
+			"If that is meant, add \"project: %[2]s\" under compose:; for a copy, name another project there", human.Few(names, 5), project)
+	}
 }
 
 func (l adoptionCheck) readProjects(ctx context.Context, project string) {

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
-	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
@@ -20,13 +20,6 @@ import (
 
 // dataCheck makes sure that the release keeps the live data, and gets nobody else's.
 type dataCheck struct{ *look }
-
-// plumbing matches what a container mounts of its host, other than data.
-var plumbing = lazyregexp.New(`^/(dev|etc|proc|sys|run|var/run|usr/share)(/|$)|\.(sock|socket|conf|cfg|ini|ya?ml|toml|pem|crt|key|sh|sql|env)$`)
-
-func holdsData(m docker.Storage) bool {
-	return m.Written && !scratch.MatchString(m.Path) && !plumbing.MatchString(m.OnHost)
-}
 
 // findUndeclaredWriters returns the other services that write to some storage, unless the configuration says so.
 func (t tenancy) findUndeclaredWriters(f *fleet.Fleet, s fleet.Service, m docker.Storage) []string {
@@ -44,7 +37,7 @@ func (l dataCheck) judgeWriters(engine string, storage []docker.Storage) {
 	on, declared := l.tenants[engine], l.st.Compose.Project
 	for _, m := range storage {
 		ofDeclaredProject := declared != "" && strings.HasPrefix(m.Volume, declared+"_")
-		if !holdsData(m) || ofDeclaredProject || slices.Contains(on.writersOf(m), l.s.Name) {
+		if !data.IsIn(m) || ofDeclaredProject || slices.Contains(on.writersOf(m), l.s.Name) {
 			continue
 		}
 		if others := on.findUndeclaredWriters(l.env.Fleet, l.s, m); others != nil {
@@ -67,12 +60,14 @@ func (l dataCheck) judgeStores(ctx context.Context) {
 
 		e, _ := l.Engine(n.Engine)
 		in, _ := n.wish(l.s, e, l.colour, l.want.tag).read(ctx) // judgeNeeds has blocked what it cannot create
+		_ = n.followUpgrade(l.st.History, &in)                  // likewise
 		fresh = append(fresh, storesIn(n, in.Storage())...)
 		l.judgeWriters(n.Engine, in.Storage())
 	}
 	l.p.Origin.Stores = slices.Concat(existing, fresh)
 
 	for _, old := range l.findLiveStores(ctx) {
+		old.Source = l.st.History.SourceNow(old.Engine, old.Source)
 		goesOn := slices.ContainsFunc(existing, func(s record.Store) bool { return s.Source == old.Source }) ||
 			slices.ContainsFunc(fresh, func(s record.Store) bool { return s.Source == old.Source && s.Engine == old.Engine })
 		isCreated := slices.ContainsFunc(l.p.Needs, func(n need) bool { return n.Service == old.Part && n.Sum != "" })
@@ -89,7 +84,7 @@ func (l dataCheck) judgeStores(ctx context.Context) {
 
 func storesIn(n need, storage []docker.Storage) (stores []record.Store) {
 	for _, m := range storage {
-		if holdsData(m) {
+		if data.IsIn(m) {
 			stores = append(stores, record.Store{Engine: n.Engine, Part: n.Service, Source: m.Source(), Unnamed: m.Unnamed})
 		}
 	}
@@ -134,7 +129,7 @@ func (l dataCheck) judgeMounts(engine string, live, today docker.Spec, inUse []s
 		source, readOnly := today.SourceAt(was.Path)
 		switch old := sanitize.Line(was.Source()); {
 		case was.Unnamed, path.Clean(source) == was.Source(), today.Copies(was.Path):
-		case holdsData(was) && !readOnly && !slices.Contains(inUse, was.Source()):
+		case data.IsIn(was) && !readOnly && !slices.Contains(inUse, was.Source()):
 			l.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount that again, or move the data first", was.Path, old, cmp.Or(source, "none"))
 		default:
 			l.Lead("differs/mounts", l.s.Name, "%s was %s, and becomes %s", was.Path, old, cmp.Or(source, "part of the container"))
@@ -153,7 +148,7 @@ func describeSplit(specs ...docker.Spec) string {
 	var split []string
 	for _, spec := range specs {
 		for _, m := range spec.Storage() {
-			if holdsData(m) && !spec.HasDriver(m.Volume) {
+			if data.IsIn(m) && !spec.HasDriver(m.Volume) {
 				split = append(split, m.Source())
 			}
 		}

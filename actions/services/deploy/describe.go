@@ -53,6 +53,7 @@ func (w wish) read(ctx context.Context) (compose.Container, error) {
 		at = at.Nth(w.nth)
 	}
 	src.Vars = services.ComposeVars(w.s, w.engine, w.colour, at, w.tag, cmp.Or(w.digest, services.AnyDigest))
+	src.Settings = w.s.Compose
 	in, err := compose.Read(ctx, src)
 	if err != nil {
 		return compose.Container{}, err

@@ -37,17 +37,25 @@ func (l differenceCheck) judgeDifferences(ctx context.Context) {
 		}
 	}
 	l.describeVariables(variables)
+	if variables.Changed != nil {
+		l.data.judgePasswords(ctx)
+	}
 	l.describeParts(distinct(liveParts))
 
 	if digest := l.p.Release.Digest; digest != "" && digest == l.p.Was.Digest && len(l.Findings) == before {
 		l.Add("digest/same", actions.Note, l.s.Name, "%s already on this release", l.liveIs())
 	}
+
+	var specs []docker.Spec
 	for i, f := range l.found {
+		specs = append(specs, f.spec)
 		l.data.judgeWriters(l.engines[i], f.spec.Storage())
 		for _, role := range f.roles {
+			specs = append(specs, role.Spec)
 			l.data.judgeWriters(l.engines[i], role.Storage())
 		}
 	}
+	outsideCheck{l.env.Fleet, l.World, l.s, l.tenants}.judge(ctx, &l.Tell, specs)
 }
 
 // findLiveRecord makes one from what runs, if the live release has none on an engine.

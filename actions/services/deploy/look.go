@@ -147,7 +147,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p = params{Run: run, Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
 		Release: impact.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
 	l.p.Release.Run, l.p.Silent, l.p.Behind = l.p.Run, now.Silent, now.Behind
-	l.p.Origin = record.Origin{Project: s.Compose.Project, Engines: whole.Engines}
+	l.p.Origin = record.Origin{Environment: s.Environment, Project: s.Compose.Project, Engines: whole.Engines}
 	l.p.Count, l.p.Headless = s.Ports.Count, s.Headless()
 	l.p.Hooks, l.p.Adoptions, l.p.Without = services.Hooks(s, fleet.BeforeDeploy, fleet.AfterDeploy), adoptions, without
 	l.p.Was, _ = now.Colour(now.Live).Release()
@@ -196,7 +196,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p.Ways = l.Gate(ctx, services.Without{World: d.World, Silent: now.Silent}, l.st, actions.Warn)
 	l.UnfinishedRestore(s, l.st.History)
 	l.p.Takeover = l.Locks(ctx, env, d.World, s)
-	if err := cmp.Or(l.replaced(ctx), l.planUpkeep()); err != nil {
+	if err := cmp.Or(l.replaced(ctx), l.planUpkeep(ctx)); err != nil {
 		return nil, err
 	}
 	plan, err := d.plan(env, s, l.p)

@@ -1,12 +1,20 @@
 package deploy
 
 import (
+	"archive/tar"
 	"context"
 	"fmt"
+	"io"
+	"io/fs"
 	"path"
+	"slices"
 	"strings"
+	"time"
 
+	"ringside/actions/services/data"
+	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/exits"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 )
@@ -47,7 +55,33 @@ func majorVersionOf(ref string, env []string) string {
 	return ""
 }
 
-// checkMajorVersion fails if an image could not read the container's data, or would convert it for good.
+// isNewer reports whether the second of two results of majorVersionOf is a later version of the same product.
+func isNewer(was, will string) bool {
+	product, old, _ := strings.Cut(was, " ")
+	number, isSame := strings.CutPrefix(will, product+" ")
+	return isSame && record.LowerVersion(old, number)
+}
+
+// versionChange is the error for an image that could not read a container's data, or would convert it for good.
+type versionChange struct{ part, was, will string }
+
+// isUpgrade reports whether a replacement can carry the data over.
+func (v versionChange) isUpgrade() bool {
+	return isNewer(v.was, v.will) && !strings.HasPrefix(v.was, "MongoDB")
+}
+
+func (v versionChange) Error() string {
+	change := v.was + " becomes " + v.will
+	switch {
+	case v.isUpgrade():
+		return change + ", which needs a dump: \"services replace\" for " + v.part + " moves the data"
+	case isNewer(v.was, v.will):
+		return change + ": follow MongoDB's own steps for an upgrade"
+	}
+	return change + ", which cannot read its data; name " + v.was + " in the Compose file"
+}
+
+// checkMajorVersion returns a versionChange, if there is one.
 func checkMajorVersion(ctx context.Context, e *docker.Engine, old *docker.Container, image string) error {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
@@ -60,12 +94,36 @@ func checkMajorVersion(ctx context.Context, e *docker.Engine, old *docker.Contai
 	}
 
 	was, will := majorVersionOf(old.Image+":"+old.Tag, had.Env), majorVersionOf(image, gets.Env)
-	switch {
-	case was == "" || will == "" || was == will:
+	if was == "" || will == "" || was == will || hasNeverStarted(ctx, e, old) || isReturnToFiles(ctx, e, old, will) {
 		return nil
-	case strings.HasPrefix(was, "MongoDB"):
-		return fmt.Errorf("%s becomes %s: follow MongoDB's own steps for an upgrade", was, will)
 	}
-	return fmt.Errorf("%s becomes %s, which needs a dump. While nobody writes, run in turn: services backup --verify; "+
-		"services remove --delete-data; deploy --swap --start-missing; services restore", was, will)
+	return versionChange{old.Service, was, will}
+}
+
+func isFailing(c *docker.Container) bool { return c.State != docker.Running || c.Restarts > 0 }
+
+// hasNeverStarted reports whether a container is down or crashing, and has not one file in its mounts.
+func hasNeverStarted(ctx context.Context, e *docker.Engine, c *docker.Container) bool {
+	hasRecovered := c.State == docker.Running && time.Since(c.Started) > exits.Recovery
+	if !isFailing(c) || hasRecovered {
+		return false
+	}
+
+	return !slices.ContainsFunc(c.Storage, func(m docker.Storage) bool {
+		return data.IsIn(m) && !data.IsSetting(m.Path) && e.Download(ctx, c.ID, m.Path, stopAtFile) != nil
+	})
+}
+
+func stopAtFile(file *tar.Header, _ io.Reader) error {
+	if file.Typeflag == tar.TypeReg {
+		return fs.ErrExist
+	}
+	return nil
+}
+
+// isReturnToFiles reports whether a PostgreSQL that does not start has the files of the given version.
+func isReturnToFiles(ctx context.Context, e *docker.Engine, c *docker.Container, version string) bool {
+	return isFailing(c) && slices.ContainsFunc(c.Storage, func(m docker.Storage) bool {
+		return version == "PostgreSQL "+strings.TrimSpace(readSmallFile(ctx, e, c.ID, m.Path+"/PG_VERSION"))
+	})
 }

@@ -32,6 +32,9 @@ type need struct {
 	Condition string `json:"condition"`
 	File      string `json:"file,omitempty"` // its Compose file, if that is not the service's
 	Sum       string `json:"sum,omitempty"`  // checksum of its spec, if its container has to be created
+
+	MovedAt string `json:"moved_at,omitempty"` // a path at which it mounts MovedTo; see followUpgrade
+	MovedTo string `json:"moved_to,omitempty"`
 }
 
 func (n need) String() string { return n.Project + "/" + n.Service }
@@ -213,6 +216,9 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 		l.ComposeNotes(l.s, in.Notes)
 		l.judgeRoomFor(n, in)
 		n.Sum = in.Sum(l.p.Run)
+		if err := n.followUpgrade(l.st.History, &in); err != nil {
+			l.Refuse("data/upgraded", l.s.Name+"/"+n.Service, "%v", err)
+		}
 		l.Lead("depends_on/created", engine, "has no container of %s: it is created first, and a rollback leaves it running", n)
 	}
 	l.p.Needs = append(l.p.Needs, n)
@@ -290,6 +296,9 @@ func (n need) define(ctx context.Context, e *docker.Engine, w wish, run string) 
 	}
 
 	in.Spec = in.Clone()
+	if n.MovedTo != "" {
+		in.Remount(n.MovedAt, n.MovedTo)
+	}
 	in.LimitLog(w.s.LogLimit)
 	if w.s.FromCompose {
 		definition, _ := n.fingerprint(ctx, w.s, e, run) // Unapplied reports an empty one

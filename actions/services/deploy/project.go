@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
@@ -83,7 +84,7 @@ func (t tenants) chooseProject(ctx context.Context, f *fleet.Fleet, st impact.Se
 	for t.findOtherOwners(ctx, f, s, project) != nil || t.isRunByCompose(project) {
 		project += "-2"
 	}
-	return project, fmt.Sprintf("gets the Compose project %s, with a database and volumes of its own: %s belongs to %s. To share them, add \"project: %[2]s\" under compose:",
+	return project, fmt.Sprintf("gets the Compose project %s, with volumes and long-lived parts of its own: %s belongs to %s. To share them, add \"project: %[2]s\" under compose:",
 		project, here.Project, human.Few(owners, 3))
 }
 
@@ -221,7 +222,7 @@ func CheckData(ctx context.Context, f *fleet.Fleet, w services.World, st impact.
 		on := t[engine]
 		for _, c := range on.Containers {
 			for _, m := range c.Storage {
-				if !holdsData(m) || strings.HasPrefix(m.Volume, project+"_") || !slices.Contains(on.ownersOf(c), s.Name) {
+				if !data.IsIn(m) || strings.HasPrefix(m.Volume, project+"_") || !slices.Contains(on.ownersOf(c), s.Name) {
 					continue
 				}
 				if others := on.findUndeclaredWriters(f, s, m); others != nil {

@@ -1,25 +1,22 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/actions/containers"
 	"ringside/actions/services"
-	"ringside/backends/base/bound"
+	"ringside/actions/services/backup"
 	"ringside/backends/base/human"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
-	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // ReplaceID is the ID of the action that replaces a long-lived part.
@@ -31,19 +28,17 @@ type replacing struct {
 	Service    string          `json:"service"`
 	Part       need            `json:"part"`
 	Recreation json.RawMessage `json:"recreation"`
-}
 
-// replaceCheck collects the findings of a replacement.
-type replaceCheck struct {
-	services.Tell
-	s fleet.Service
+	Upgrade   *backup.Upgrade `json:"upgrade,omitempty"`
+	Passwords string          `json:"passwords,omitempty"` // the kind of the server, if they change
+	IsEmpty   bool            `json:"empty,omitempty"`     // it has never started
 }
 
 // Replace returns the action.
 func Replace(w services.World) actions.Action {
 	return actions.Action{
 		ID: ReplaceID, Verb: "replace", Title: "Replace a long-lived part", Takes: fleet.KindService,
-		Help: "Give a database, another long-lived part or the proxy the settings in its Compose file. Its volumes stay.",
+		Help: "Give a database, another long-lived part or the proxy the settings in its Compose file. Its data stays, or moves to its next major version.",
 		Args: []actions.Arg{{Name: "part", Required: true, Choices: listReplaceable, Help: "its name in the Compose file, or traefik"}},
 		Why:  services.Always, Build: services.Building(w, buildReplace), Rebuild: services.Rebuilding(w, replacing.plan),
 	}
@@ -66,6 +61,11 @@ func listReplaceable(env *actions.Env, targets []fleet.Target) (choices []action
 
 func buildReplace(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
 	n, old, err := findPart(ctx, w, s, args["part"])
+	if errors.Is(err, services.ErrNoPart) && s.Compose.Project == "" { // a first deploy that fails early records none
+		if s.Compose.Project, err = FindProject(ctx, env.Fleet, w, s); err == nil {
+			n, old, err = findPart(ctx, w, s, args["part"])
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("replace: %w", err)
 	}
@@ -77,13 +77,10 @@ func buildReplace(ctx context.Context, env *actions.Env, w services.World, s fle
 	}
 	p.Part.Sum = in.Sum(p.Run)
 
-	l := &replaceCheck{s: s}
-	l.ComposeNotes(l.s, in.Notes)
-	if err := cmp.Or(l.judgeKeptData(ctx, e, old, in), l.judgeDataDirectory(ctx, e, old, in)); err != nil {
+	l := &replaceCheck{s: s, engine: e, old: old, in: in}
+	l.ComposeNotes(s, in.Notes)
+	if err := l.judge(ctx, env, w, &p); err != nil {
 		return nil, fmt.Errorf("replace: %w", err)
-	}
-	if err := checkMajorVersion(ctx, e, old, in.Image); err != nil {
-		l.Refuse("replace/major", s.Name+"/"+n.Service, "%v", err)
 	}
 
 	target := services.ContainerTarget(s, n.Engine, old.ID, old.Name)
@@ -92,7 +89,7 @@ func buildReplace(ctx context.Context, env *actions.Env, w services.World, s fle
 		return nil, fmt.Errorf("replace: %w", err)
 	}
 	p.Recreation = plan.Params
-	return l.Into(p.claim(plan, s))
+	return l.Into(p.claim(plan, env, w, s))
 }
 
 // findPart returns a long-lived part or the proxy, and its container.
@@ -105,74 +102,23 @@ func findPart(ctx context.Context, w services.World, s fleet.Service, name strin
 	case !services.IsOutsideRelease(s, name):
 		err = &actions.ArgumentError{Err: fmt.Errorf("%s is part of each release: deploy instead", name)}
 	default:
-		if found, err = services.FindLongLived(ctx, w, services.Look(ctx, w, s), name); err == nil {
+		st := services.Look(ctx, w, s)
+		if move := st.History.Restore; move.Unfinished && move.Upgrades == name {
+			return n, nil, advice.Errorf("run %s has not finished moving its data; roll that back, or: %s", move.Run, advice.Command("runs resume", move.Run))
+		}
+		if found, err = services.FindLongLived(ctx, w, st, name); err == nil {
 			n = need{Engine: found[0].Engine, Project: found[0].Project, Service: name, Condition: isStarted}
 		}
 	}
 
 	if err == nil && len(found) != 1 {
-		err = fmt.Errorf("%s has %s, and needs exactly one", name, human.Count(len(found), "container"))
+		err = fmt.Errorf("%s has %s, and needs exactly one; if a replacement was interrupted, resume it or roll it back: see %s",
+			name, human.Count(len(found), "container"), advice.Command("runs list"))
 	}
 	if err != nil {
 		return n, nil, err
 	}
 	return n, found[0], nil
-}
-
-// judgeKeptData blocks a definition that no longer mounts the data where it is now.
-func (l *replaceCheck) judgeKeptData(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
-	ctx, cancel := bound.Silence(ctx, askLimit)
-	defer cancel()
-	_, database, err := sharing.ServerOf(ctx, e, old)
-
-	for _, m := range old.Storage {
-		source, _ := in.SourceAt(m.Path)
-		if in.Copies(m.Path) && slices.Contains(database, m) {
-			source = "a new copy from this machine"
-		}
-
-		isKept := source == m.Source() || m.Unnamed && source == ""
-		if !isKept && (m.Unnamed || holdsData(m)) {
-			l.Add("replace/data", actions.Block, l.s.Name+"/"+old.Service, "would leave its data behind: %s is %.24s now, and %s in the Compose file", m.Path, m.Source(), cmp.Or(source, "not mounted"))
-		}
-	}
-	return err
-}
-
-// judgeDataDirectory blocks a definition that makes a server look for its files elsewhere. Its image
-// would set an empty database up there.
-func (l *replaceCheck) judgeDataDirectory(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
-	ctx, cancel := bound.Silence(ctx, askLimit)
-	defer cancel()
-	original, err := e.Original(ctx, old.ID)
-	if err != nil {
-		return err
-	}
-	image, err := e.ImageOf(ctx, in.Image)
-	if docker.IsNotFound(err) { // it is not pulled yet
-		image, err = e.ImageOf(ctx, old.ImageID)
-	}
-	if err != nil && !docker.IsNotFound(err) {
-		return err
-	}
-
-	had := original.Settings().Config
-	was, will := findDataDirectory(had.Env, had.Cmd), findDataDirectory(image.Env, in.Spec.Config.Env, in.Spec.Config.Cmd)
-	if was != will {
-		l.Add("replace/data", actions.Block, l.s.Name+"/"+old.Service, "would leave its data behind: its data directory is %s now, and %s in the Compose file", was, will)
-	}
-	return nil
-}
-
-// findDataDirectory returns the last one that variables or arguments name.
-func findDataDirectory(settings ...[]string) string {
-	directory := "the default"
-	for _, setting := range slices.Concat(settings...) {
-		if name, value, _ := strings.Cut(setting, "="); name == "PGDATA" || name == "--datadir" {
-			directory = sanitize.Line(path.Clean(value))
-		}
-	}
-	return directory
 }
 
 func (p replacing) wish(s fleet.Service, e *docker.Engine) wish {
@@ -194,10 +140,13 @@ func (p replacing) definition(s fleet.Service, e *docker.Engine) containers.Defi
 			if err == nil {
 				err = provide(ctx, pr, e, in)
 			}
-			if err == nil { // a tag may not have shown it
+			if err == nil && p.Upgrade == nil { // a tag may not have shown it
 				err = checkMajorVersion(ctx, e, old, in.Image)
 			}
-			if err != nil {
+			if err == nil && p.IsEmpty && !hasNeverStarted(ctx, e, old) {
+				err = errors.New("it has got data since; make a new plan")
+			}
+			if err != nil || p.Upgrade != nil || p.IsEmpty {
 				return in.Spec, err
 			}
 
@@ -208,7 +157,7 @@ func (p replacing) definition(s fleet.Service, e *docker.Engine) containers.Defi
 	}
 }
 
-func (p replacing) plan(_ *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
+func (p replacing) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
 	e, err := services.FindEngine(w, p.Part.Engine)
 	if err != nil {
 		return nil, err
@@ -217,11 +166,21 @@ func (p replacing) plan(_ *actions.Env, w services.World, s fleet.Service) (*act
 	if err != nil {
 		return nil, err
 	}
-	return p.claim(plan, s)
+	return p.claim(plan, env, w, s)
 }
 
 // claim makes a container's plan one of the service, so that a hold on the service stops it.
-func (p replacing) claim(plan *actions.Plan, s fleet.Service) (_ *actions.Plan, err error) {
+func (p replacing) claim(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) (_ *actions.Plan, err error) {
+	if p.Upgrade != nil {
+		if err := p.Upgrade.AddTo(plan, env, w, s); err != nil {
+			return nil, err
+		}
+	}
+	if p.Passwords != "" {
+		e, _ := w.Engine(p.Part.Engine)
+		p.addPasswordStep(plan, s, e)
+	}
+
 	plan.ID = p.Run
 	plan.Kind = ReplaceID
 	plan.Title = fmt.Sprintf("replace %s of %s", p.Part.Service, s.Name)

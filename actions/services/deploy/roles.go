@@ -81,7 +81,7 @@ func (l *look) ours(image string, f found) bool {
 // judgeRoles adds the containers of the roles to the plan, with the findings about them.
 func (l *roleCheck) judgeRoles(ctx context.Context, args actions.Args) error {
 	l.Working(l.st, l.st.Colour(l.colour), l.worksInstead)
-	l.older = l.s.Has(fleet.Job) && l.cameBefore(ctx)
+	l.older = l.s.Has(fleet.Job) && l.cameBefore(ctx) && !slices.ContainsFunc(l.s.Roles, func(r fleet.Role) bool { return l.isOnRestoredData(r.Name) })
 	var jobs []string
 	for _, role := range l.s.Roles {
 		for i, f := range l.found {
@@ -165,6 +165,10 @@ func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, skip b
 		l.Add("job/skipped", actions.Warn, l.s.Name, "the release starts without its job %s", role.Name)
 		return false
 	}
+	if restore := l.st.History.Restore.Run; l.isOnRestoredData(role.Name) && (last.Container == nil || last.Digest != l.p.Release.Digest && last.Run() < restore) {
+		l.Add("job/done", actions.Note, l.s.Name, "%s does not run again: it had succeeded with this image on the data that run %s has restored", role.Name, restore)
+		return false
+	}
 	if pruned, ok := l.recordedJob(role); ok && (last.Container == nil || last.Run() < pruned.Run()) && l.lost(ctx, role) <= pruned.Run() {
 		last, where = pruned, l.engines[i]
 	}
@@ -178,7 +182,7 @@ func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, skip b
 		l.Add("job/again", actions.Warn, l.s.Name, "%s runs again: for this image it %s in run %s, and may be partly done", role.Name, last.Trouble(), last.Run())
 		return true
 	}
-	if restore := l.st.History.Restore.Run; restore > last.Run() {
+	if restore := l.st.History.Restore.Run; restore > last.Run() && !l.isOnRestoredData(role.Name) {
 		l.Add("job/again", actions.Note, l.s.Name, "%s runs again for this image, because run %s has restored the data since", role.Name, sanitize.Line(restore))
 		return true
 	}
@@ -189,6 +193,12 @@ func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, skip b
 	}
 	l.Add("job/done", actions.Note, l.s.Name, "%s does not run again: it succeeded with this image and definition in run %s", role.Name, last.Run())
 	return false
+}
+
+// isOnRestoredData reports whether a restore has brought back data on which a job last ran with this image.
+func (l *roleCheck) isOnRestoredData(job string) bool {
+	h, digest := l.st.History, l.p.Release.Digest
+	return digest != "" && h.Restore.Jobs[job] == digest && h.JobsOnData()[job] == digest
 }
 
 // recordedJob returns the job's latest run as its container would show it, if the record says that it succeeded.

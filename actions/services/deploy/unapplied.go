@@ -55,7 +55,7 @@ func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Se
 	if !s.FromCompose {
 		return nil
 	}
-	file, err := compose.ReadOutline(ctx, s.Compose.File, compose.StandIns(s.Name, anyTag))
+	file, err := readOutline(ctx, s)
 	if err != nil {
 		return reported.describeUnchecked("every part of the Compose file is deployed as written", err)
 	}

@@ -8,12 +8,13 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
+	"ringside/actions/services/data"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
 // planUpkeep adds what the configuration asks of every deploy but the first.
-func (l *look) planUpkeep() (err error) {
+func (l *look) planUpkeep(ctx context.Context) (err error) {
 	live := l.st.Colour(l.st.Live)
 	if len(l.st.History.Releases) >= l.s.KeepImages {
 		l.p.KeepImages = l.s.KeepImages
@@ -33,6 +34,9 @@ func (l *look) planUpkeep() (err error) {
 	hasData := !live.Empty() || l.st.History.Releases != nil
 	if l.s.Backups.BeforeMigration && migrates && hasData {
 		l.p.Backup, err = backup.NewDir(l.s, l.p.Run, l.env.Now())
+		if found, unread := data.Read(ctx, l.World, l.s); unread == nil { // otherwise its step fails, and stalls nobody
+			backup.JudgeStalls(ctx, &l.Tell, found)
+		}
 	}
 	return err
 }

@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"
@@ -196,12 +196,9 @@ func (l volumeCheck) judgeVolumesElsewhere(ctx context.Context) {
 			l.Unseen("volume/unread", actions.Warn, at.Engine+"/"+at.Container.Name, "it may have files that are not carried over: %v", err)
 		}
 		for _, dir := range slices.Sorted(maps.Keys(volumes)) {
-			if !l.found[0].spec.Copies(dir) && !scratch.MatchString(dir) {
+			if !l.found[0].spec.Copies(dir) && !data.IsScratch(dir) {
 				l.Add("volume/elsewhere", actions.Warn, at.Engine+"/"+at.Container.Name, "the files in %s are not carried over: %s runs on other engines", dir, l.colour)
 			}
 		}
 	}
 }
-
-// scratch matches directories whose files no program expects to keep.
-var scratch = regexp.MustCompile(`^(/var)?/(tmp|run|cache|log)(/|$)`)

@@ -58,7 +58,7 @@ func (s *Site) Config() string {
 	}
 
 	t.line("services:\n  - name: %s\n    engines: %s\n    image: %s", quote(s.Name), quoteAll(engines), quote(image))
-	t.line("    compose: {file: %s, service: %s}", quote(s.File), quote(s.Web.Name))
+	t.line("    compose: {file: %s, service: %s%s}", quote(s.File), quote(s.Web.Name), s.describeProject())
 	t.line("    release: compose   # a deploy builds or pulls what that file says")
 	t.line("    keep_images: 5\n    log_limit_mb: 50   # for each container")
 	s.writeRoles(&t)

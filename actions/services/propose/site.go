@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -35,6 +34,8 @@ type Site struct {
 	File                      string // the Compose file, relative to the configuration
 	Servers                   []Server
 	Proxy                     string // its kind; Place finds it if it is ""
+	Existing                  string // Adopt, Copy, or "" if nobody has decided
+	EnvFiles                  []EnvFile
 
 	// Place sets the rest.
 	Blue, Green int
@@ -43,10 +44,13 @@ type Site struct {
 	API         int    // Traefik's port for it
 	Scheme      string
 	Notes       []string
+	IsCopy      bool // another site has its Compose project
 
 	local   string // where the proxy reaches its own host
 	traefik ownTraefik
 	adopts  bool // blue is what Compose already runs
+
+	namesProject bool
 }
 
 // Place finds the proxy, and chooses ports that are free on every server.
@@ -54,7 +58,7 @@ func (s *Site) Place() error {
 	if err := s.checkServers(); err != nil {
 		return err
 	}
-	s.leaveOwnedProject()
+	s.chooseProject()
 	if err := s.findProxy(); err != nil {
 		return err
 	}
@@ -73,17 +77,6 @@ func (s *Site) Place() error {
 
 func (s *Site) note(format string, args ...any) {
 	s.Notes = append(s.Notes, fmt.Sprintf(format, args...))
-}
-
-// leaveOwnedProject keeps a second site from taking the first one's containers for its own.
-func (s *Site) leaveOwnedProject() {
-	for _, server := range s.Servers {
-		if owners := record.Owners(s.Project, server.Containers, nil); owners != nil {
-			s.note("%s gets a database and volumes of its own: the Compose project %s belongs to %s", s.Name, s.Project, owners[0])
-			s.Project = s.Name
-			return
-		}
-	}
 }
 
 func (s *Site) checkServers() error {

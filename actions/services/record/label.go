@@ -73,11 +73,14 @@ func parseOnce(label string) History {
 
 // shownTexts returns everything that may end up on a screen.
 func (h History) shownTexts() (texts []string) {
-	texts = append(texts, h.Restore.Run)
+	texts = append(texts, h.Restore.Run, h.Backup.Machine, h.Backup.Dir)
+	for _, u := range h.Upgrades {
+		texts = append(texts, u.Run, u.Version, u.Kept, u.To)
+	}
 	for _, r := range h.Releases {
 		texts = append(texts, r.Run, string(r.Colour), r.Image, r.Version, r.Digest, r.By)
 		texts = append(append(texts, r.Without...), r.LeftOut...)
-		texts = append(append(texts, r.Project, r.Commit), r.Engines...)
+		texts = append(append(texts, r.Project, r.Commit, r.Environment), r.Engines...)
 		for _, s := range r.Stores {
 			texts = append(texts, s.Engine, s.Part, s.Source)
 		}

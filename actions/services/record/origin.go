@@ -22,6 +22,8 @@ type Origin struct {
 	Stores    []Store   `json:"stores,omitempty"`
 	Needs     []Need    `json:"needs,omitempty"`
 
+	Environment string `json:"environment,omitempty"` // for the services of other configurations
+
 	Local   string `json:"local,omitempty"`   // the ID of an image that has no digest
 	Clean   bool   `json:"clean,omitempty"`   // its run built it from Commit, and nothing was uncommitted
 	Repeats string `json:"repeats,omitempty"` // the rolled back release that had the same image and settings

@@ -24,10 +24,14 @@ type History struct {
 	Outcomes []Outcome `json:"outcomes,omitempty"` // newest first
 	Adoption *Adoption `json:"adoption,omitempty"`
 	Takeover Takeover  `json:"takeover,omitzero"`  // the latest
-	BackedUp time.Time `json:"backed_up,omitzero"` // when the latest backup began
+	BackedUp time.Time `json:"backed_up,omitzero"` // when the latest good backup began; see LastBackup
 	Unsaved  []string  `json:"unsaved,omitempty"`  // the volumes that it lacks, wholly or in part
 	Restore  Restore   `json:"restore,omitzero"`   // the latest
 	Left     []string  `json:"left,omitempty"`     // the volumes that a removal has kept
+
+	Backup   Backup    `json:"backup,omitzero"`    // the latest, good or not
+	Upgrades []Upgrade `json:"upgrades,omitempty"` // oldest first
+	Paused   []string  `json:"paused,omitempty"`   // IDs of the containers that a backup is holding still
 
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
 	Stopping map[string]time.Time `json:"stopping,omitempty"`
@@ -47,6 +51,10 @@ type Restore struct {
 	Always     []string `json:"always,omitempty"`     // those of them that get the restart policy "always" back
 	Volumes    []string `json:"volumes,omitempty"`    // that it fills
 	Servers    []string `json:"servers,omitempty"`    // names of the containers that it loads dumps into
+	Upgrades   string   `json:"upgrades,omitempty"`   // the part that it takes to another version, if it is such a run
+
+	// Jobs is what JobsOnData was when the restored data was saved.
+	Jobs map[string]string `json:"jobs,omitempty"`
 }
 
 // Release is one deploy, as far as it concerns one engine.
@@ -128,10 +136,7 @@ func Merge(histories ...History) (all History) {
 		if h.Takeover.By > all.Takeover.By {
 			all.Takeover = h.Takeover
 		}
-		if h.BackedUp.After(all.BackedUp) {
-			all.BackedUp = h.BackedUp
-			all.Unsaved = h.Unsaved
-		}
+		all.mergeData(h)
 		if all.Restore.Run == "" {
 			all.Restore = h.Restore
 		}

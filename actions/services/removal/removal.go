@@ -11,8 +11,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/deploy"
-	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -86,7 +86,10 @@ func build(ctx context.Context, env *actions.Env, w services.World, s fleet.Serv
 		return nil, fmt.Errorf("remove: %w: %s has no containers", actions.ErrNothingToDo, s.Name)
 	}
 
-	p.describe(&t, estate.History, env.Now())
+	p.describe(&t)
+	if err := p.judgeDeleted(ctx, &t, env, estate); err != nil {
+		return nil, fmt.Errorf("remove: %w", err)
+	}
 	p.Takeover = t.Locks(ctx, env, w, s)
 	return t.Into(p.plan(env, w, s))
 }
@@ -112,6 +115,9 @@ func (p *params) addEngine(ctx context.Context, t *services.Tell, estate service
 
 	var volumes []string
 	named := slices.Clone(estate.History.Left)
+	for _, u := range estate.History.Upgrades {
+		named = append(named, slices.DeleteFunc([]string{u.Kept, u.To}, func(source string) bool { return !strings.HasPrefix(source, p.Project+"_") })...)
+	}
 	for i, c := range going {
 		d := doomed{Target: services.ContainerTarget(s, c.Engine, c.ID, c.Name), Running: services.IsActive(c), LongLived: i >= len(on.Releases)}
 		for _, m := range c.Storage {
@@ -122,7 +128,7 @@ func (p *params) addEngine(ctx context.Context, t *services.Tell, estate service
 				volumes = append(volumes, m.Volume)
 			case m.Volume != "":
 				named = append(named, m.Volume)
-			case len(on.Picture.WrittenThrough(m)) > 0:
+			case data.IsIn(m):
 				p.keep("%s on %s", m.OnHost, c.Engine)
 			}
 		}
@@ -195,23 +201,45 @@ func (p *params) addRoutes(ctx context.Context, t *services.Tell, w services.Wor
 	}
 }
 
-func (p params) describe(t *services.Tell, h record.History, now time.Time) {
+func (p params) describe(t *services.Tell) {
 	if p.Containers != nil {
 		t.Add("remove/down", actions.Warn, p.Service, "goes down for good, with %s", human.Count(len(p.Containers), "container"))
-	}
-	if p.Volumes != nil {
-		var names []string
-		for _, v := range p.Volumes {
-			names = append(names, v.Name)
-		}
-		t.Add("remove/data", actions.Warn, p.Service, "its data is deleted: %s; last backup: %s", strings.Join(names, ", "), services.DescribeBackup(h.BackedUp, now))
-
-		unsaved := slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(h.Unsaved, name) })
-		if len(unsaved) > 0 {
-			t.Add("remove/unsaved", actions.Warn, p.Service, "loses data that the last backup has left out, in %s", strings.Join(unsaved, ", "))
-		}
 	}
 	for _, text := range p.Remains {
 		t.Add("remove/remains", actions.Note, p.Service, "leaves %s", text)
 	}
+}
+
+// judgeDeleted says which data goes, and warns again of whatever no good backup has.
+func (p params) judgeDeleted(ctx context.Context, t *services.Tell, env *actions.Env, estate services.Estate) error {
+	if p.Volumes == nil {
+		return nil
+	}
+	found, err := data.Survey(ctx, estate)
+	if err != nil {
+		return err
+	}
+
+	last := estate.History.LastBackup()
+	var names, unsaved []string
+	for _, v := range p.Volumes {
+		names = append(names, v.Name)
+		i := slices.IndexFunc(found.Sources, func(s data.Source) bool { return slices.Contains(data.Targets(estate.Service, s), v) })
+		isUnsaved := slices.Contains(estate.History.Left, v.Name) && (last.Incomplete || slices.Contains(estate.History.Unsaved, v.Name))
+		if i >= 0 {
+			isUnsaved = found.StateOf(found.Sources[i]) == data.Unsaved
+		}
+		if isUnsaved {
+			unsaved = append(unsaved, v.Name)
+		}
+	}
+
+	t.Add("remove/data", actions.Warn, p.Service, "its data is deleted: %s; last backup: %s%s", strings.Join(names, ", "), data.DescribeBackup(last, env.Now()), data.DescribePlace(last))
+	switch {
+	case last.IsDoubtful():
+		t.Add("remove/unsaved", actions.Warn, p.Service, "loses data whose last backup may not restore")
+	case unsaved != nil && !last.Began.IsZero():
+		t.Add("remove/unsaved", actions.Warn, p.Service, "loses data that the last backup has left out, in %s", strings.Join(unsaved, ", "))
+	}
+	return nil
 }

@@ -45,6 +45,8 @@ type Source struct {
 
 	Role   fleet.RoleKind // "" for the web role
 	Builds bool           // the caller runs the service's build section
+
+	Settings fleet.Compose // all that the configuration says about the project
 }
 
 // Container is one service's definition from a Compose file.
@@ -165,7 +167,10 @@ func readSmall(path string) ([]byte, error) {
 func environment(src Source, dir string) (types.Mapping, error) {
 	env := types.NewMapping(os.Environ())
 	delete(env, "COMPOSE_FILE") // the shell's is about the shell's directory
-	file := filepath.Join(dir, ".env")
+	file, isOwn := src.envFile(filepath.Join(dir, ".env"))
+	if _, err := os.Stat(file); err != nil && isOwn {
+		return nil, fmt.Errorf("cannot read the variables that env_files names: %w", err)
+	}
 	if err := ownfile.Check(file); err != nil {
 		return nil, err
 	}
@@ -232,6 +237,7 @@ func (r *reader) resolve(p *types.Project) (*types.Project, error) {
 			}
 			return err != nil
 		}
+		r.useOwnEnvFiles(s.EnvFiles)
 		s.EnvFiles = slices.DeleteFunc(s.EnvFiles, func(f types.EnvFile) bool { return skip("env_file", f.Path, bool(f.Required)) })
 		s.LabelFiles = slices.DeleteFunc(s.LabelFiles, func(f string) bool { return skip("label_file", f, true) })
 		p.Services[name] = s

@@ -107,13 +107,14 @@ func (c *conversion) local(i int, v types.ServiceVolumeConfig) string {
 // bring makes a file or directory of this machine appear in the container. It returns false
 // if a plain bind mount does that. If create is set, a missing source is an empty directory.
 func (c *conversion) bring(key, source, target string, readOnly, create bool) bool {
+	source, isOwn := c.envFile(source)
 	info, err := os.Stat(source)
 	missing := errors.Is(err, fs.ErrNotExist)
 	switch {
-	case missing && !create:
+	case missing && (!create || isOwn):
 		c.bad(key, "%s does not exist: create it", source)
 		return true
-	case !c.sandbox && !c.Remote:
+	case !c.sandbox && !c.Remote && !isOwn:
 		c.note("mount", Harmless, "%s is mounted from %s, which both colours share", target, source)
 		return false
 	case err != nil && !missing:

@@ -24,6 +24,10 @@ type Outline struct {
 	Project string
 	Parts   []Part // each comes after its dependencies
 	Notes   []Note
+
+	Hosts     []string   // the names by which its parts reach each other
+	EnvFiles  []string   // full paths of its files of variables
+	Variables [][]string // of each part
 }
 
 // Part is one service of an Outline.
@@ -55,7 +59,12 @@ func Find(dir string) string { return first(dir, usualNames) }
 
 // ReadOutline reads a file as Read does, but rejects nothing that Compose accepts.
 func ReadOutline(ctx context.Context, file string, vars map[string]string) (Outline, error) {
-	r, err := open(Source{File: file, Vars: vars}, false)
+	return ReadOutlineOf(ctx, fleet.Compose{File: file}, vars)
+}
+
+// ReadOutlineOf is ReadOutline for a service that is configured.
+func ReadOutlineOf(ctx context.Context, settings fleet.Compose, vars map[string]string) (Outline, error) {
+	r, err := open(Source{File: settings.File, Settings: settings, Vars: vars}, false)
 	if err != nil {
 		return Outline{}, err
 	}
@@ -66,6 +75,7 @@ func ReadOutline(ctx context.Context, file string, vars map[string]string) (Outl
 	p = r.enabled(p)
 
 	out := Outline{Project: p.Name, Notes: r.notes}
+	out.addVariables(r, p)
 	for _, name := range ordered(p, p.ServiceNames(), func(_ string, d types.ServiceDependency) bool { return d.Required }) {
 		out.Parts = append(out.Parts, outlinePart(p, p.Services[name]))
 	}
@@ -170,8 +180,9 @@ func (part *Part) readHealth(h *types.HealthCheckConfig, dockerfile string) {
 }
 
 // ReadBuild returns the build section of one service, as a command line.
-func ReadBuild(ctx context.Context, file, service string, vars map[string]string) (*docker.Build, error) {
-	r, err := open(Source{File: file, Service: service, Vars: vars}, false)
+func ReadBuild(ctx context.Context, settings fleet.Compose, vars map[string]string) (*docker.Build, error) {
+	service := settings.Service
+	r, err := open(Source{File: settings.File, Service: service, Settings: settings, Vars: vars}, false)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 )
 
@@ -21,6 +23,7 @@ import (
 const (
 	PostgreSQL = "PostgreSQL"
 	MySQL      = "MySQL"
+	Redis      = "Redis"
 )
 
 // Knows reports whether a kind of database can be dumped.
@@ -95,9 +98,21 @@ func (c Catalog) Check() error {
 	return nil
 }
 
-// HasOtherMain reports whether the catalog's main database has another name than that of the present server.
-func (c Catalog) HasOtherMain(present Catalog) bool {
-	return c.Has(c.Main) && c.Main != present.Main && usableName.MatchString(present.Main)
+// NameOn returns what another server calls one of the catalog's databases. The main ones take each
+// other's place. Any other keeps its name, unless that server has it under words of its own, such as
+// shop_staging for shop_production. words holds pairs of such words.
+func (c Catalog) NameOn(other Catalog, name string, words ...string) string {
+	if name == c.Main && c.Main != other.Main && usableName.MatchString(other.Main) {
+		return other.Main
+	}
+
+	for pair := range slices.Chunk(append([]string{c.Main, other.Main}, words...), 2) {
+		renamed := strings.Replace(name, pair[0], pair[1], 1)
+		if !other.Has(name) && other.Has(renamed) && !c.Has(renamed) {
+			return renamed
+		}
+	}
+	return name
 }
 
 // Extension returns the ending of a dump's file name.
@@ -108,40 +123,41 @@ func (s Server) Save(ctx context.Context, database string, to io.Writer) error {
 	return s.run(ctx, scripts[s.Kind].save, nil, to, database)
 }
 
-// Load replaces a database with a dump. If the two servers name their main databases differently, one
-// takes the other's place. If their users differ, this server's user owns everything.
-func (s Server) Load(ctx context.Context, d Database, saved, present Catalog, from io.Reader) error {
-	name := d.Name
-	if name == saved.Main && saved.HasOtherMain(present) {
-		name = present.Main
-	}
-	sameUser := strconv.FormatBool(saved.User == present.User)
-	return s.run(ctx, scripts[s.Kind].load, from, io.Discard, d.Name, name, sameUser, d.Collation)
+// Owners says whose a loaded database is.
+type Owners string
+
+// Either way, the server's accounts keep the rights that they had in the database that is replaced.
+const (
+	SavedOwners   Owners = "saved"
+	PresentOwners Owners = "present"
+)
+
+// Load replaces the database of the given name with a dump.
+func (s Server) Load(ctx context.Context, d Database, name string, owners Owners, from io.Reader) error {
+	return s.run(ctx, scripts[s.Kind].load, from, io.Discard, d.Name, name, strconv.FormatBool(owners == SavedOwners), d.Collation)
 }
 
-// SaveRoles writes PostgreSQL's roles as SQL.
-func (s Server) SaveRoles(ctx context.Context, to io.Writer) error {
-	return s.run(ctx, "pg_dumpall -w --roles-only", nil, to)
+// FindDirectory returns where the server keeps its files.
+func (s Server) FindDirectory(ctx context.Context) (string, error) {
+	lines, err := s.readLines(ctx, scripts[s.Kind].directory)
+	return path.Clean(sanitize.Line(lines[0])), err
 }
 
-// LoadRoles creates the roles that the server lacks. The others keep their passwords, which the
-// application's settings have.
-func (s Server) LoadRoles(ctx context.Context, saved string) error {
-	existing, err := s.readLines(ctx, `sql -c 'SELECT quote_ident(rolname) FROM pg_roles'`)
-	if err != nil {
-		return err
+// FindLocked returns the tables that take no writes while Save reads them, and their size.
+func (s Server) FindLocked(ctx context.Context) (tables []string, bytes int64, _ error) {
+	if s.Kind != MySQL {
+		return nil, 0, nil
 	}
 
-	var missing strings.Builder
-	for line := range strings.Lines(saved) {
-		isAbout := func(role string) bool {
-			return strings.HasPrefix(line, "CREATE ROLE "+role+";") || strings.HasPrefix(line, "ALTER ROLE "+role+" WITH ")
-		}
-		if !slices.ContainsFunc(existing, isAbout) {
-			missing.WriteString(line)
+	lines, err := s.readLines(ctx, listLocked)
+	for _, line := range lines {
+		if name, size, ok := strings.Cut(line, "\t"); ok {
+			n, _ := strconv.ParseInt(size, 10, 64) // NULL for a table that is stored elsewhere
+			bytes += n
+			tables = append(tables, sanitize.Line(name))
 		}
 	}
-	return s.run(ctx, "sql", strings.NewReader(missing.String()), io.Discard)
+	return tables, bytes, err
 }
 
 func (s Server) readLines(ctx context.Context, script string) ([]string, error) {

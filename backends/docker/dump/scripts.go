@@ -6,7 +6,9 @@ type tools struct {
 	login     string // defines the function sql
 	list      string // prints the user, the main database, and a line for each database
 	save      string // $1 is the database
-	load      string // takes the saved name, the new name, whether the users are the same, and the collation
+	load      string // takes the saved name, the new name, whether the saved owners stay, and the collation
+	directory string // prints where the files are
+	accounts  string // prints the SQL that creates them
 }
 
 // setting prints the first variable that has a value, or the contents of its NAME_FILE, as the
@@ -32,10 +34,15 @@ const listDirectories = `if [ "$user" != root ]; then
 	done
 fi`
 
+const listLocked = `sql -e "SELECT concat(table_schema, '.', table_name), data_length FROM information_schema.tables
+	WHERE engine <> 'InnoDB' AND table_schema NOT IN ('mysql', 'information_schema', 'performance_schema', 'sys') ORDER BY 2 DESC"`
+
 // While an official image sets a server up, that listens only on its socket. Both lists wait for TCP.
 var scripts = map[string]tools{
 	PostgreSQL: {
 		extension: ".pgdump",
+		directory: `sql -c 'SHOW data_directory'`,
+		accounts:  `pg_dumpall -w --roles-only`,
 		login: setting + `unset PGHOST PGHOSTADDR PGDATABASE
 user=$(setting POSTGRES_USER POSTGRESQL_USERNAME PGUSER)
 PGUSER=${user:-postgres} PGPASSWORD=$(setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD PGPASSWORD)
@@ -50,9 +57,15 @@ sql -c 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate
 		save: `pg_dump -w -Fc -Z0 --lock-wait-timeout=600000 -d "$1"`,
 
 		// TimescaleDB must be told of a restore, and of its end. Other servers ignore the setting.
-		load: `$3 || owners='--no-owner --no-acl'
+		// The file keeps the rights for the next attempt, in case this one ends without the database.
+		load: printRights + `$3 || owners='--no-owner --no-acl'
 restore() { PGOPTIONS='-c timescaledb.restoring=on' pg_restore -w --exit-on-error $owners "$@"; }
 owner=$(sql -c "SELECT datdba::regrole FROM pg_database WHERE datname = '$2'" </dev/null)
+noted=/tmp/ringside-rights-$2.sql
+if ! rights=$(cat "$noted" 2>/dev/null) && [ -n "$owner" ]; then
+	rights=$(print_rights "$2" "$3")
+	(printf '%s\n' "$rights" >"$noted") 2>/dev/null || true
+fi
 sql -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '$2'" -c "DROP DATABASE IF EXISTS \"$2\"" </dev/null
 if [ "$1" = "$2" ]; then
 	restore --create -d template1
@@ -61,6 +74,8 @@ else
 	restore -d "$2"
 fi
 cat >/dev/null
+printf '%s\n' "$rights" | grant_rights "$2"
+rm -f "$noted" || true
 timescale=$(sql -d "$2" -c "SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'timescaledb'")
 [ -z "$timescale" ] || sql -d "$2" -c "SELECT $timescale.timescaledb_post_restore()"
 sql -d "$2" -c ANALYZE`,
@@ -68,6 +83,8 @@ sql -d "$2" -c ANALYZE`,
 
 	MySQL: {
 		extension: ".sql",
+		directory: `sql -e 'SELECT @@datadir'`,
+		accounts:  printMySQLAccounts,
 		login: setting + `unset MYSQL_HOST MARIADB_HOST
 client=$(command -v mariadb || echo mysql)
 sql() { "$client" -u"$user" --default-character-set=utf8mb4 --max-allowed-packet=1G -NB "$@"; }
@@ -84,15 +101,26 @@ printf '%s\n' "${other:-root}" "$(setting MARIADB_DATABASE MYSQL_DATABASE)"
 sql -e "SELECT schema_name, default_collation_name FROM information_schema.schemata
 	WHERE schema_name NOT IN ('mysql', 'information_schema', 'performance_schema', 'sys') AND schema_name NOT LIKE '#%' ORDER BY 1"`,
 
-		// Only InnoDB has snapshots. With any other table, writers wait for the dump.
-		save: `dump=$(command -v mariadb-dump || echo mysqldump) how=--single-transaction
-others=$(sql -e "SELECT count(*) FROM information_schema.tables WHERE table_schema = '$1' AND engine <> 'InnoDB'")
-[ "$others" = 0 ] || how=--lock-tables
+		// Only InnoDB has snapshots. Other tables are locked, and go into a file so that no link delays their writers.
+		save: `dump=$(command -v mariadb-dump || echo mysqldump) database=$1
 case $("$dump" --help) in
-*set-gtid-purged*) how="$how --set-gtid-purged=OFF" ;;
-*dump-history*) how="$how --dump-history" ;;
+*set-gtid-purged*) how=--set-gtid-purged=OFF ;;
+*dump-history*) how=--dump-history ;;
 esac
-"$dump" -u"$user" $how --default-character-set=utf8mb4 --max-allowed-packet=1G --routines --events --hex-blob --no-tablespaces "$1"`,
+save() { "$dump" -u"$user" $how --default-character-set=utf8mb4 --max-allowed-packet=1G --hex-blob --no-tablespaces "$@"; }
+locked=$(sql -re "SELECT table_name FROM information_schema.tables WHERE table_schema = '$database' AND engine <> 'InnoDB'")
+IFS='
+'
+set -f
+shift
+if [ -n "$locked" ]; then
+	file=$(sql -e 'SELECT @@tmpdir')/ringside-$$.sql
+	trap 'rm -f "$file"' EXIT
+	(umask 077; save --lock-tables -- "$database" $locked >"$file")
+	cat "$file"
+	for table in $locked; do set -- "$@" "--ignore-table=$database.$table"; done
+fi
+save --single-transaction --routines --events "$@" "$database"`,
 
 		// Views and triggers would fail if their definer does not exist on this server, and only root may name another.
 		load: `for id in $(sql -e "SELECT id FROM information_schema.processlist WHERE db = '$2'"); do sql -e "KILL $id" || true; done

@@ -21,8 +21,8 @@ var serverImages = map[string]string{"postgres": "postgres", "mysql": "mysqld", 
 
 var dataDirectory = lazyregexp.New(`^/(var/lib/(postgresql(/data)?|mysql)|data(/db)?)$`)
 
-// serverIn returns the database that a container's command starts, or "".
-func serverIn(c *docker.Container) string {
+// ServerIn returns the database that a container's command starts, or "".
+func ServerIn(c *docker.Container) string {
 	words := strings.Fields(c.Command)
 	if len(words) > 1 && strings.Contains(words[0], "entrypoint") && strings.HasPrefix(words[1], "-") {
 		return servers[serverImages[path.Base(c.Image)]]
@@ -38,8 +38,8 @@ func serverIn(c *docker.Container) string {
 
 // runAlike tells a second server from a backup or an exporter, which may mount the same files.
 func runAlike(a, b *docker.Container) bool {
-	server := serverIn(a)
-	return server == serverIn(b) && (server != "" || a.Command == b.Command)
+	server := ServerIn(a)
+	return server == ServerIn(b) && (server != "" || a.Command == b.Command)
 }
 
 // SecondServer returns the first of others that would serve the same database files as c, or nil.
@@ -59,7 +59,7 @@ func SecondServer(ctx context.Context, e *docker.Engine, c *docker.Container, ot
 		if writers == nil {
 			continue
 		}
-		if serverIn(c) != "" && dataDirectory.MatchString(m.Path) {
+		if ServerIn(c) != "" && dataDirectory.MatchString(m.Path) {
 			return writers[0], nil
 		}
 

@@ -14,7 +14,7 @@ import (
 // ServerOf returns the database server that a container is, or "", and the mounts that hold its data.
 // A command that hides the server, such as a script, is found out by the processes.
 func ServerOf(ctx context.Context, e *docker.Engine, c *docker.Container) (kind string, data []docker.Storage, _ error) {
-	kind = serverIn(c)
+	kind = ServerIn(c)
 	if kind == "" && c.State == docker.Running {
 		running, err := e.Top(ctx, c.ID)
 		if err != nil {
@@ -50,5 +50,5 @@ func ServerOf(ctx context.Context, e *docker.Engine, c *docker.Container) (kind 
 // KeepsData reports whether a container is a database server, or writes to a volume. It asks nothing.
 func KeepsData(c *docker.Container) bool {
 	writesVolume := func(m docker.Storage) bool { return m.Written && (m.Volume != "" || dataDirectory.MatchString(m.Path)) }
-	return serverIn(c) != "" || slices.ContainsFunc(c.Storage, writesVolume)
+	return ServerIn(c) != "" || slices.ContainsFunc(c.Storage, writesVolume)
 }

@@ -28,6 +28,7 @@ const serverLimit = time.Minute
 // InitFlags holds the flags of init for a Compose file.
 type InitFlags struct {
 	domain, file, name, proxy string
+	existing                  string
 	answers                   propose.Answers
 	set                       *pflag.FlagSet
 }
@@ -44,11 +45,13 @@ func (o *InitFlags) Register(c *cobra.Command) {
 	o.set.StringToStringVar(&o.answers.Roles, "role", nil, "with --domain: how a part runs, as `PART=KIND`: "+strings.Join(propose.Kinds, ", "))
 	o.set.Lookup("role").DefValue = ""
 	o.set.StringVar(&o.proxy, "proxy", "", "with --domain: the proxy that the server already has: "+strings.Join(propose.Proxies, ", "))
+	o.set.StringVar(&o.existing, "existing", "", "with --domain: adopt the data of the project that Compose runs, or be a copy beside it")
 
 	c.Flags().AddFlagSet(o.set)
 	for _, name := range []string{"domain", "name", "web", "port", "health-path", "role"} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
 	}
+	_ = c.RegisterFlagCompletionFunc("existing", cobra.FixedCompletions([]string{propose.Adopt, propose.Copy}, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("proxy", cobra.FixedCompletions(propose.Proxies, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -80,6 +83,8 @@ func (o *InitFlags) complete() error {
 		return cli.Usagef("there is no Compose file here; name one with --compose FILE")
 	case o.proxy != "" && !slices.Contains(propose.Proxies, o.proxy):
 		return cli.Usagef("--proxy %q: must be one of %s", o.proxy, strings.Join(propose.Proxies, ", "))
+	case !slices.Contains([]string{"", propose.Adopt, propose.Copy}, o.existing):
+		return cli.Usagef("--existing %q: must be adopt or copy", o.existing)
 	case o.answers.Port < 0 || o.answers.Port > 65535:
 		return cli.Usagef("--port %d: must be from 1 to 65535", o.answers.Port)
 	case !healthSyntax.MatchString(o.answers.Health):
@@ -116,8 +121,16 @@ func Init(ctx context.Context, a *cli.App, config string, logins []string, envir
 	if site.Servers, err = readServers(ctx, a, hosts); err != nil {
 		return fmt.Errorf("nothing was written: %w", err)
 	}
+
+	site.Existing = o.existing
+	if err := decideExisting(ctx, a, site); err != nil {
+		return err
+	}
 	if err := site.Place(); err != nil {
 		return cli.Exitf(cli.ExitBlocked, "nothing was written: %w", err)
+	}
+	if err := separateCopy(config, site, outline); err != nil {
+		return err
 	}
 	return writeSite(ctx, a, config, site)
 }

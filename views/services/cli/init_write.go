@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/propose"
@@ -33,11 +34,16 @@ func writeSite(ctx context.Context, a *cli.App, config string, site *propose.Sit
 		if site.NewProxy {
 			fmt.Fprintf(a.Err, "\n# %s\n%s\n", propose.TraefikFile, site.TraefikCompose())
 		}
+		parsed.Services[0].Compose.EnvFiles = nil // they are not written
 		describeSite(ctx, a, a.Err, site, parsed.Services[0])
 		return cli.ExitQuietly(cli.ExitPlanned)
 	}
 
-	written := config
+	envFiles, err := writeEnvFiles(a, config, site)
+	if err != nil {
+		return err
+	}
+	written := strings.Join(append([]string{config}, envFiles...), ", ")
 	proxyFile, proxyText := filepath.Join(filepath.Dir(config), propose.TraefikFile), site.TraefikCompose()
 	if earlier, _ := bound.File(proxyFile, bound.Small); site.NewProxy && string(earlier) != proxyText {
 		if err := a.WriteNew(proxyFile, []byte(proxyText)); err != nil {

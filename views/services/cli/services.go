@@ -315,12 +315,17 @@ func perSecond(f *float64) string {
 }
 
 func servicesShow(a *cli.App) *cobra.Command {
-	return &cobra.Command{Use: "show SERVICE", Short: "Show the containers and proxies of a service", Args: cobra.ExactArgs(1), ValidArgsFunction: a.Completion(completeServices),
+	var onlyData bool
+	c := &cobra.Command{Use: "show SERVICE", Short: "Show a service's containers, proxies and data", Args: cobra.ExactArgs(1), ValidArgsFunction: a.Completion(completeServices),
 		RunE: a.Handle(func(ctx context.Context, args []string) error {
 			list, holds, err := readServices(ctx, a, args, false)
 			if err != nil {
 				return err
 			}
+			if onlyData {
+				return emitData(ctx, a, list[0])
+			}
+
 			now := time.Now()
 			if a.Flags.Output != "table" {
 				if err := cli.Emit[view.Part](a.Output, view.Parts(list[0], holds, now), nil); err != nil {
@@ -328,9 +333,12 @@ func servicesShow(a *cli.App) *cobra.Command {
 				}
 			} else {
 				printService(a, list[0], holds, now)
+				printData(ctx, a, list[0], now)
 			}
 			return incomplete(a, view.Rows(list, holds, now))
 		})}
+	c.Flags().BoolVar(&onlyData, "data", false, "list only its data, with the state of each one's backup")
+	return c
 }
 
 // printService prints containers and proxies as two tables.
@@ -347,9 +355,6 @@ func printService(a *cli.App, s impact.Service, holds []actions.Hold, now time.T
 	if !s.Headless() {
 		a.Printf("\n")
 		_ = cli.Emit(a.Output, proxies, proxyColumns(a))
-	}
-	if age := view.DescribeLastBackup(s, now); age != "" {
-		fmt.Fprintln(a.Err, "\nLast backup: "+age)
 	}
 }
 

@@ -38,7 +38,7 @@ func System(a *cli.App) cli.System {
 	deploys[0] = builder.BuildingFirst(deploys[0])
 	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a, deploy.FindProject), []actions.Action{deploy.Replace(a), removal.Action(a)})
 	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
-	s.Guards = append(s.Guards, services.RestoreGuard(a))
+	s.Guards = append(s.Guards, services.RestoreGuard(a), backup.UpgradeGuard())
 	s.Checks = serviceChecks(a)
 	return cli.System{
 		System:   s,

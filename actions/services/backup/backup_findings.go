@@ -1,0 +1,80 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/data"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/docker/dump"
+	"ringside/backends/fleet"
+)
+
+// planLimit is how long a plan spends on sizes. The run measures again.
+const planLimit = 20 * time.Second
+
+// momentTables is the size of tables that a dump reads in a moment.
+const momentTables = 50e6
+
+// JudgeStalls says in a plan what a backup's users will notice.
+func JudgeStalls(ctx context.Context, t *services.Tell, found *data.List) {
+	ctx, cancel := context.WithTimeout(ctx, planLimit)
+	defer cancel()
+
+	var writers []string
+	for _, s := range found.Wanted() {
+		if s.IsServer() && s.CheckReadable() == nil {
+			judgeLocks(ctx, t, found, s)
+		} else if !s.IsServer() && found.IsInUse(s) && !slices.Contains(writers, s.Part) {
+			writers = append(writers, s.Part)
+		}
+	}
+
+	switch pause := found.Backups.Pause; {
+	case writers == nil:
+	case pause != nil:
+		t.Add("backup/stalls", actions.Warn, found.Name, "users may wait for as long as %s is copied on the server", human.Few(pause, 3))
+	default:
+		t.Add("backup/pause", actions.Note, found.Name, "pauses %s for a moment if a database file keeps changing while it is copied", human.Few(writers, 3))
+	}
+}
+
+func judgeLocks(ctx context.Context, t *services.Tell, found *data.List, s data.Source) {
+	subject := found.Name + "/" + s.Part
+	tables, size, err := dump.Server{Engine: found.On(s.Engine).Engine, Container: s.Container, Kind: s.Kind}.FindLocked(ctx)
+	switch {
+	case err != nil: // a warning would cost the backup of all the rest
+		t.Add("backup/locks", actions.Note, subject, "not checked: whether the dump locks tables: %s", fleet.Reason(err))
+	case size > momentTables:
+		t.Add("backup/stalls", actions.Warn, subject, "writes to %s wait while %s are dumped; tables of InnoDB need no lock", human.Few(tables, 4), human.Size(size))
+	case tables != nil:
+		t.Add("backup/locks", actions.Note, subject, "writes to %s wait for a moment", human.Few(tables, 4))
+	}
+}
+
+// judgeGaps notes what the backup will lack, as far as a plan can tell. It warns of none, so that the rest is saved.
+func judgeGaps(ctx context.Context, t *services.Tell, found *data.List, dir string) {
+	ctx, cancel := context.WithTimeout(ctx, planLimit)
+	defer cancel()
+
+	free, isKnown := findRoom(dir)
+	for _, s := range found.Wanted() {
+		var size int64
+		if s.Directory != "" && s.Database == "" && s.Owner.State == docker.Running {
+			size = measure(ctx, found.On(s.Engine).Engine, s.Owner.ID, s.Path, s.Inner)
+		}
+
+		switch err := s.CheckReadable(); {
+		case err != nil:
+			t.Add("backup/incomplete", actions.Note, found.Name, "will be incomplete: %v", err)
+		case size > maxDirectory && isLimited(found, s):
+			t.Add("backup/incomplete", actions.Note, found.Name, "will be incomplete: %s holds %s, and is not under backups.include", s, human.Size(size))
+		case isKnown && size > free:
+			t.Add("backup/incomplete", actions.Note, found.Name, "will be incomplete: %s holds %s, and %s are free here", s, human.Size(size), human.Size(free))
+		}
+	}
+}

@@ -1,0 +1,199 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/data"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+)
+
+func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
+	s.Compose.Project = cmp.Or(p.Project, s.Compose.Project)
+	c := copier{w, env, s}
+
+	steps := []actions.Step{p.saveStep(c, p.saveOnRequest)}
+	if p.Verify {
+		steps = append(steps, p.verifyStep(c))
+	}
+	if p.Judged {
+		steps = append(steps, p.completeStep())
+	}
+	for i := range steps {
+		steps[i].Target = dataOf(s)
+		steps[i].Effects = actions.Uses.On(p.Uses...)
+	}
+
+	raw, err := json.Marshal(p)
+	return &actions.Plan{
+		ID:       p.Run,
+		Kind:     BackupID,
+		Title:    "back up " + s.Name,
+		Params:   raw,
+		Targets:  []fleet.Target{dataOf(s)},
+		Steps:    steps,
+		Parallel: 1,
+		Harmless: true,
+	}, err
+}
+
+// Step returns the step that saves a service's data before a migration. A rollback keeps the backup.
+func Step(env *actions.Env, w services.World, s fleet.Service, dir string) actions.Step {
+	p := saving{Dir: dir}
+	return p.saveStep(copier{w, env, s}, p.saveBeforeMigration)
+}
+
+func (p saving) saveStep(c copier, save func(context.Context, *saver) error) actions.Step {
+	step := services.Repeatable(c.service, "backup", "back up "+c.service.Name, func(ctx context.Context, pr actions.Progress) error {
+		if err := save(ctx, &saver{copier: c, pr: pr}); err != nil {
+			return actions.NothingDone(fmt.Errorf("no backup was made: %w", err))
+		}
+		return nil
+	})
+	step.Timeout = copyLimit
+	skipIf(&step, func() bool { return exists(p.Dir) })
+
+	return withUndo(step, func(ctx context.Context, pr actions.Progress) error {
+		estate, err := services.ReadEstate(ctx, c.world, c.service)
+		if err != nil { // which must not be in a rollback's way
+			pr.Log("not checked: whether the backup has left a container paused: %v", err)
+			return nil
+		}
+		return c.endEarlierPause(ctx, estate)
+	})
+}
+
+func (p saving) saveOnRequest(ctx context.Context, s *saver) error {
+	s.isFatal = func(Gap) bool { return false }
+	m, err := p.saveAndRecord(ctx, s)
+	if errors.Is(err, errNothingSaved) && m.Missing != nil {
+		return describeGaps(s.pr, s.service, m.Missing)
+	}
+	return err
+}
+
+// saveBeforeMigration fails only for a database that could be saved.
+func (p saving) saveBeforeMigration(ctx context.Context, s *saver) error {
+	s.isFatal = func(gap Gap) bool { return gap.isDatabase && !gap.isLasting }
+	m, err := p.saveAndRecord(ctx, s)
+	if errors.Is(err, errNothingSaved) {
+		s.pr.Note(actions.Notes{actions.NoteVerdict: append([]string{"No backup was made before the migration."}, describeLeftOut(m.LeftOut)...)})
+		return nil
+	}
+	return err
+}
+
+func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err error) {
+	if s.found, err = data.Read(ctx, s.world, s.service); err != nil {
+		return m, err
+	}
+	if restore := s.found.History.Restore; restore.Unfinished && restore.Run != p.Despite {
+		return m, fmt.Errorf("its data may be incomplete: the restore in run %s has not finished", restore.Run)
+	}
+	if err := s.endEarlierPause(ctx, s.found.Estate); err != nil {
+		return m, err
+	}
+
+	for _, part := range s.found.Absent {
+		if !slices.Contains(s.service.Backups.Except, part) {
+			s.gaps = append(s.gaps, Gap{Name: part, Text: "any data of " + part + ", which has no container", Cure: byExcept})
+		}
+	}
+	if m, err = s.save(ctx, itemsOf(s.found.Wanted()), p.Dir); err != nil {
+		return m, err
+	}
+
+	heading := "Backup: "
+	if m.Missing != nil {
+		heading = "Incomplete backup: "
+	}
+	lines := slices.Concat([]string{heading + p.Dir}, describeLeftOut(m.LeftOut), describeCures(s.service, m.Missing))
+	s.pr.Note(actions.Notes{actions.NoteVerdict: lines})
+
+	err = s.amendRecord(ctx, func(h *record.History) {
+		h.SetBackup(p.summarise(m, s.env.Actor.Host))
+		if p.Despite != "" && h.Restore.Run == p.Despite {
+			h.Restore = record.Restore{Run: p.Despite}
+		}
+	})
+	if err != nil {
+		s.pr.Log("warning: the service's page will not show this backup: %v", err)
+	}
+	return m, nil
+}
+
+// summarise returns what the service's record keeps of a backup.
+func (p saving) summarise(m Manifest, machine string) record.Backup {
+	b := record.Backup{Began: m.Began, Machine: sanitize.Line(machine), Dir: sanitize.Line(p.Dir), Incomplete: m.Missing != nil}
+	if p.Verify {
+		b.Verification = record.Verifying
+	}
+	for _, it := range m.Items {
+		if !slices.ContainsFunc(m.Missing, func(gap Gap) bool { return gap.Source == it.Key() }) {
+			b.Saved = append(b.Saved, it.Key())
+		}
+	}
+	return b
+}
+
+func (p saving) verifyStep(c copier) actions.Step {
+	step := actions.Step{Key: "verify", Name: "restore it into throwaway containers", Timeout: copyLimit}
+	return services.Check(step, func(ctx context.Context, pr actions.Progress) error {
+		from, err := openFolder(p.Dir)
+		if err != nil {
+			return err
+		}
+
+		summary := p.summarise(from.Manifest, c.env.Actor.Host)
+		summary.Verification = record.Verified
+		failure := c.verify(ctx, pr, from)
+		if failure != nil {
+			summary.Verification = record.Unloadable
+		}
+		if err := c.amendRecord(ctx, func(h *record.History) { h.SetBackup(summary) }); err != nil {
+			pr.Log("warning: the service's page will not show this result: %v", err)
+		}
+
+		if from.Missing == nil {
+			pr.Note(actions.Notes{actions.NoteVerdict: {"Verified: it restores."}})
+		}
+		return failure
+	})
+}
+
+func (p saving) completeStep() actions.Step {
+	return services.Check(actions.Step{Key: "complete", Name: "check that it has all the data"}, func(context.Context, actions.Progress) error {
+		from, err := openFolder(p.Dir)
+		if err != nil || from.Missing == nil {
+			return err
+		}
+
+		var names []string
+		for _, gap := range from.Missing {
+			names = append(names, gap.Name)
+		}
+		return actions.Stale(fmt.Errorf("the backup is incomplete: it lacks %s", human.Few(names, 3)))
+	})
+}
+
+// describeGaps returns the error for a backup that has nothing but gaps.
+func describeGaps(pr actions.Progress, s fleet.Service, gaps []Gap) error {
+	var texts []string
+	for _, gap := range gaps {
+		texts = append(texts, gap.Text)
+	}
+	for _, line := range describeCures(s, slices.DeleteFunc(gaps, func(gap Gap) bool { return !gap.isLasting })) {
+		pr.Log("%s", line)
+	}
+	return fmt.Errorf("it would be incomplete, and empty: %s", strings.Join(texts, "; "))
+}

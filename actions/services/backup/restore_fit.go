@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+)
+
+// Release identifies the code that ran on some data.
+type Release struct {
+	Version string `json:"version,omitempty"`
+	Digest  string `json:"digest,omitempty"`
+	Commit  string `json:"commit,omitempty"` // only if nothing else went into the image
+}
+
+func (r Release) String() string { return sanitize.Line(cmp.Or(r.Version, services.Short(r.Digest))) }
+
+func (r Release) is(other Release) bool {
+	sameCommit := r.Commit != "" && r.Commit == other.Commit
+	return sameCommit || r == other || (r.Digest != "" && r.Digest == other.Digest)
+}
+
+// readLiveRelease returns zero if that is unknown.
+func readLiveRelease(ctx context.Context, w services.World, s fleet.Service) (r Release) {
+	st := services.Look(ctx, w, s)
+	if st.Live == "" {
+		return r
+	}
+
+	live := st.Colour(st.Live)
+	running, _ := live.Release()
+	r = Release{Version: running.Version, Digest: running.Digest}
+	if recorded := live.Record(); recorded.Clean {
+		r.Commit = recorded.Commit
+	}
+	return r
+}
+
+// judgeFit says whether the live release is the one that wrote the backup's data, and what follows if not.
+func (p *restoring) judgeFit(t *services.Tell, s fleet.Service, live Release, from Manifest) {
+	isKnown := from.Release != Release{} && live != Release{}
+	hasItsJobs := !slices.ContainsFunc(slices.Collect(maps.Values(from.Jobs)), func(digest string) bool { return digest != from.Release.Digest })
+	if p.Fits = isKnown && live.is(from.Release) && hasItsJobs; p.Fits {
+		t.Add("restore/fits", actions.Note, s.Name, "the live release %s fits: the backup was made under it", live)
+		return
+	}
+
+	why := "it is unknown whether the live release fits the backup"
+	switch {
+	case isKnown && live.is(from.Release):
+		why = "another release than the live one has last migrated the backup's data"
+	case isKnown:
+		why = fmt.Sprintf("the backup was made under release %s, and %s is live", from.Release, live)
+	}
+
+	if s.Has(fleet.Job) {
+		t.Lead("restore/other-release", s.Name, "%s: pages may fail until you deploy the backup's release, or migrate with: %s", why, impact.CatchUp(s))
+	} else {
+		t.Lead("restore/other-release", s.Name, "%s: unless it can use or migrate that data as it starts, deploy the backup's release", why)
+	}
+}

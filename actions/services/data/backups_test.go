@@ -1,0 +1,46 @@
+package data
+
+import (
+	"testing"
+	"time"
+
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+)
+
+func TestOnlyAGoodBackupReassures(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	uploads := Source{Engine: "e", Volume: "shop_uploads"}
+	for _, c := range []struct {
+		backup record.Backup
+		want   State
+		isGood bool
+	}{
+		{record.Backup{Saved: []string{uploads.Key()}}, Saved, true},
+		{record.Backup{Saved: []string{uploads.Key()}, Verification: record.Verified}, Verified, true},
+		{record.Backup{Saved: []string{uploads.Key()}, Verification: record.Verifying}, Doubtful, false},
+		{record.Backup{Saved: []string{uploads.Key()}, Verification: record.Unloadable}, Doubtful, false},
+		{record.Backup{Incomplete: true, Verification: record.Verified}, Unsaved, false},
+	} {
+		var list List
+		c.backup.Began = began
+		c.backup.Dir = "/backups/shop"
+		list.History.SetBackup(c.backup)
+
+		isGood := list.History.BackedUp.Equal(began) // all that an earlier release reads
+		if got := list.StateOf(uploads); got != c.want || isGood != c.isGood {
+			t.Errorf("%+v: got %q and %t, want %q and %t", c.backup, got, isGood, c.want, c.isGood)
+		}
+	}
+}
+
+func TestTheSystemsDirectoriesAreNoData(t *testing.T) {
+	for onHost, want := range map[string]bool{
+		"/srv/photos": true, "/home/ops/app/data": true, "/var/lib/gitea": true, "/library": true,
+		"/": false, "/home": false, "/etc/ssl": false, "/var/run/docker.sock": false, "/var/lib/docker": false, "/srv/nginx.conf": false,
+	} {
+		if got := IsIn(docker.Storage{Path: "/data", OnHost: onHost, Written: true}); got != want {
+			t.Errorf("%s: got %t, want %t", onHost, got, want)
+		}
+	}
+}

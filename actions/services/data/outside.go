@@ -1,0 +1,145 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"ringside/actions/present"
+	"ringside/actions/services"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
+)
+
+// Outside is a database that a variable names.
+type Outside struct {
+	Variable string
+	Host     string
+	Port     string // "" for the usual one
+	Database string // "" if unknown
+}
+
+func (o Outside) String() string {
+	address := strings.TrimSuffix(o.Host+":"+o.Port, ":")
+	return sanitize.Line(strings.TrimSuffix(address+"/"+o.Database, "/"))
+}
+
+// Is reports whether two variables name the same database.
+func (o Outside) Is(other Outside) bool { return o.String() == other.String() }
+
+const (
+	products    = `postgres(?:ql)?|postgis|pgsql|psql|mysql2?|trilogy|mariadb|mongo(?:db)?|rediss?|valkey|sqlserver|mssql|clickhouse|cockroachdb|libsql|ecto|amqps?`
+	hostAndPort = `([\w.-]+|\[[\da-f:]+\])(?::(\d+))?`
+)
+
+var (
+	databaseURL  = lazyregexp.New(`(?i)^(?:jdbc:)?(?:` + products + `)(?:\+\w+)?://(?:[^?]*@)?` + hostAndPort + `(?:,[^/?;]*)?(?:/([^?;@]*))?(?:$|[?;])`)
+	driverDSN    = lazyregexp.New(`@tcp\(` + hostAndPort + `\)/([^?]*)`)
+	keyword      = lazyregexp.New(`(?i)(?:^|[;:\s])(host|server|data source|port|dbname|database|initial catalog)=(?:tcp:)?([\w.-]+)`)
+	hostVariable = lazyregexp.New(`(?i)^((?:.*_)?(?:db|database|sql|pg|` + products + `)(?:_\w*?)?)(?:host(?:name)?|server)$`)
+	plainHost    = lazyregexp.New(`^` + hostAndPort + `$`)
+
+	usualPorts = []string{"5432", "3306", "6379", "27017", "1433", "5672"}
+)
+
+// FindDatabases returns the databases that variables name on other hosts than the given ones.
+func FindDatabases(env, ownHosts []string) (found []Outside) {
+	values := map[string]string{}
+	for _, variable := range env {
+		name, value, _ := strings.Cut(variable, "=")
+		values[strings.ToUpper(name)] = value
+	}
+
+	for _, variable := range slices.Sorted(slices.Values(env)) {
+		name, value, _ := strings.Cut(variable, "=")
+		o := parseAddress(strings.ToUpper(name), value, values)
+		o.Variable = sanitize.Line(name)
+		o.Host = strings.ToLower(o.Host)
+		if slices.Contains(usualPorts, o.Port) {
+			o.Port = ""
+		}
+
+		isOwn := slices.ContainsFunc(ownHosts, func(host string) bool { return strings.EqualFold(host, o.Host) })
+		if o.Host != "" && !isOwn {
+			found = append(found, o)
+		}
+	}
+	return found
+}
+
+// parseAddress reads a URL, a driver's connection string, or a variable such as DB_HOST with its siblings.
+func parseAddress(name, value string, values map[string]string) Outside {
+	for _, form := range []*lazyregexp.Regexp{databaseURL, driverDSN} {
+		if m := form.FindStringSubmatch(value); m != nil {
+			return Outside{Host: m[1], Port: m[2], Database: m[3]}
+		}
+	}
+
+	words := map[string]string{}
+	for _, m := range keyword.FindAllStringSubmatch(value, -1) {
+		words[strings.ToLower(m[1])] = m[2]
+	}
+	if database := cmp.Or(words["dbname"], words["database"], words["initial catalog"]); database != "" {
+		return Outside{Host: cmp.Or(words["host"], words["server"], words["data source"]), Port: words["port"], Database: database}
+	}
+
+	variable, host := hostVariable.FindStringSubmatch(name), plainHost.FindStringSubmatch(value)
+	if variable == nil || host == nil || strings.HasSuffix(variable[1], "ROOT_") { // MYSQL_ROOT_HOST says who may log in
+		return Outside{}
+	}
+	sibling := func(ending string) string { return values[variable[1]+ending] }
+	return Outside{
+		Host:     host[1],
+		Port:     cmp.Or(host[2], sibling("PORT")),
+		Database: cmp.Or(sibling("NAME"), sibling("DATABASE"), sibling("DATABASE_NAME"), sibling("DBNAME"), sibling("DB")),
+	}
+}
+
+// Loopback has the hosts by which a container with a network of its own means itself.
+var Loopback = []string{"localhost", "127.0.0.1", "[::1]", "0.0.0.0"}
+
+// ReadOutside returns the databases that the service's running containers name, other than its own parts.
+func (l *List) ReadOutside(ctx context.Context) (found []Outside, _ error) {
+	ctx, cancel := bound.Silence(ctx, present.ReadLimit)
+	defer cancel()
+
+	for _, on := range l.Engines {
+		members := slices.Concat(on.Releases, on.LongLived)
+		var parts []string
+		for _, c := range members {
+			parts = append(append(parts, l.PartOf(c)), sharing.NamesOn(c, c.Networks)...)
+		}
+
+		for _, c := range members {
+			if !services.IsActive(c) || c.Mentions == nil {
+				continue
+			}
+			own := parts
+			if !slices.Contains(c.Networks, "host") || on.LongLived != nil {
+				own = slices.Concat(parts, Loopback)
+			}
+
+			named, err := ReadDatabases(ctx, on.Engine, c, own)
+			if err != nil {
+				return found, err
+			}
+			found = append(found, slices.DeleteFunc(named, func(o Outside) bool { return slices.ContainsFunc(found, o.Is) })...)
+		}
+	}
+	return found, nil
+}
+
+// ReadDatabases is FindDatabases for the variables of a container.
+func ReadDatabases(ctx context.Context, e *docker.Engine, c *docker.Container, ownHosts []string) ([]Outside, error) {
+	original, err := e.Original(ctx, c.ID)
+	if docker.IsNotFound(err) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return FindDatabases(original.Settings().Config.Env, ownHosts), nil
+}

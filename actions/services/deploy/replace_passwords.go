@@ -1,0 +1,187 @@
+package deploy
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/docker/dump"
+	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+// loginIn reads a server's variables. read returns a file of its container.
+func loginIn(kind string, env []string, read func(file string) string) dump.Login {
+	values := map[string]string{}
+	for _, variable := range env {
+		name, value, _ := strings.Cut(variable, "=")
+		values[name] = value
+	}
+
+	return dump.ReadLogin(kind, func(name string) string {
+		if file := values[name+"_FILE"]; file != "" && values[name] == "" {
+			return strings.TrimRight(read(file), "\n")
+		}
+		return values[name]
+	})
+}
+
+// readSmallFile returns "" for a file that cannot be read.
+func readSmallFile(ctx context.Context, e *docker.Engine, container, file string) string {
+	var text []byte
+	_ = e.Download(ctx, container, file, func(_ *tar.Header, content io.Reader) (err error) {
+		text, err = bound.All(content, bound.Small)
+		return err
+	})
+	return string(text)
+}
+
+// readLogin returns what a container's variables set up.
+func readLogin(ctx context.Context, e *docker.Engine, kind, container string) (dump.Login, error) {
+	original, err := e.Original(ctx, container)
+	if err != nil {
+		return dump.Login{}, err
+	}
+	return loginIn(kind, original.Settings().Config.Env, func(file string) string { return readSmallFile(ctx, e, container, file) }), nil
+}
+
+// readLogins returns that of a server's container, and that of its definition.
+func readLogins(ctx context.Context, e *docker.Engine, kind string, c *docker.Container, in compose.Container) (has, gets dump.Login, _ error) {
+	image, err := e.ImageOf(ctx, c.ImageID)
+	if err != nil && !docker.IsNotFound(err) {
+		return has, gets, err
+	}
+
+	gets = loginIn(kind, slices.Concat(image.Env, in.Config.Env), func(file string) string {
+		i := slices.IndexFunc(in.Files, func(f docker.File) bool { return f.Target == file })
+		if i < 0 {
+			return readSmallFile(ctx, e, c.ID, file)
+		}
+		text, _ := bound.File(in.Files[i].Source, bound.Small) // it has either
+		return cmp.Or(in.Files[i].Content, string(text))
+	})
+	has, err = readLogin(ctx, e, kind, c.ID)
+	return has, gets, err
+}
+
+// judgeLogin deals with the variables that an image reads only while its volume is empty.
+func (l *replaceCheck) judgeLogin(ctx context.Context, p *replacing) error {
+	if !l.server.IsServer() {
+		return nil
+	}
+	has, gets, err := readLogins(ctx, l.engine, l.server.Kind, l.old, l.in)
+
+	switch {
+	case err != nil:
+		return err
+	case has.User != gets.User && p.Upgrade != nil:
+		l.Refuse("replace/login", l.subject(), "its user %s would become %s; keep the user while the version changes", sanitize.Line(has.User), sanitize.Line(gets.User))
+	case has.User != gets.User || has.Database != gets.Database:
+		l.Add("replace/login", actions.Warn, l.subject(), "its variables name another user or database, which its image creates only in an empty volume; first create or rename them with SQL")
+	case !has.ChangesPassword(gets):
+	case p.Upgrade != nil:
+		l.Refuse("replace/login", l.subject(), "the live release would lose its password; change the version and the password one after the other")
+	case l.old.State != docker.Running:
+		l.Add("replace/login", actions.Warn, l.subject(), "keeps its old password, since it is %s; start it first", l.old.State)
+	default:
+		p.Passwords = l.server.Kind
+		l.Lead("replace/password", l.subject(), "gets the new password; a release that still has the old one cannot connect until you deploy")
+	}
+	return nil
+}
+
+// addPasswordStep changes the passwords in the old container, since the new one's health check may need them.
+func (p replacing) addPasswordStep(plan *actions.Plan, s fleet.Service, e *docker.Engine) {
+	at := slices.IndexFunc(plan.Steps, func(step actions.Step) bool { return step.Key == "stop" })
+	if at < 0 {
+		return
+	}
+	stop := plan.Steps[at]
+	server := dump.Server{Engine: e, Container: stop.Target.Name, Kind: p.Passwords}
+
+	const key = "passwords"
+	var isSet, isReset bool
+	plan.Steps = slices.Insert(plan.Steps, at, actions.Step{
+		Key:      key,
+		Name:     "set the new password in the database",
+		Target:   stop.Target,
+		Together: stop.Together,
+		Done: func(context.Context) (bool, error) {
+			wasSet := func(r actions.StepRecord) bool { return r.Key == key && r.Status == actions.Succeeded && !r.Undoing }
+			return isSet || slices.ContainsFunc(plan.Recorded, wasSet), nil
+		},
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			old, fresh, err := p.readBothLogins(ctx, server)
+			if err == nil {
+				err = server.SetPasswords(ctx, old, fresh)
+			}
+			isSet = err == nil
+			pr.Note(actions.Notes{actions.NoteVerdict: {fmt.Sprintf("If the live release still has the old password, run: %s", impact.CatchUp(s))}})
+			return err
+		},
+		Undone: func(context.Context) (bool, error) { return isReset, nil },
+		Undo: func(ctx context.Context, _ actions.Progress) error {
+			old, fresh, err := p.readBothLogins(ctx, server)
+			if err != nil {
+				return err
+			}
+			for { // the server has only just started again
+				err := server.SetPasswords(ctx, fresh, old)
+				if isReset = err == nil; isReset || retry.Sleep(ctx, time.Second) != nil {
+					return err
+				}
+			}
+		},
+	})
+}
+
+// readBothLogins returns those of the server, and of the container that is to take its name.
+func (p replacing) readBothLogins(ctx context.Context, server dump.Server) (old, fresh dump.Login, _ error) {
+	both, err := p.Part.containers(ctx, server.Engine)
+	i := slices.IndexFunc(both, func(c *docker.Container) bool { return c.Name != server.Container && !c.IsOneOff() })
+	if i < 0 {
+		return old, fresh, cmp.Or(err, errors.New("the new container has been removed"))
+	}
+
+	if old, err = readLogin(ctx, server.Engine, server.Kind, server.Container); err == nil {
+		fresh, err = readLogin(ctx, server.Engine, server.Kind, both[i].ID)
+	}
+	return old, fresh, err
+}
+
+// judgePasswords warns if a release whose variables change would get a password that its database lacks.
+func (l dataCheck) judgePasswords(ctx context.Context) {
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+
+	for _, n := range l.longLived {
+		c := l.tenants[n.Engine].find(n.Project, n.Service)
+		if c == nil || !dump.Knows(sharing.ServerIn(c)) {
+			continue
+		}
+		e, _ := l.Engine(n.Engine)
+		in, err := n.wish(l.s, e, l.colour, l.want.tag).read(ctx)
+		if err != nil {
+			continue // judgeUnapplied says what cannot be read
+		}
+
+		if has, gets, err := readLogins(ctx, e, sharing.ServerIn(c), c, in); err == nil && has.ChangesPassword(gets) {
+			l.Add("data/password", actions.Warn, l.s.Name, "%s still has its old password, and may refuse this release; to set the new one, first run: %s",
+				n.Service, advice.Command("services replace", l.s.Name, n.Service))
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package propose
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+)
+
+func TestACopyGetsNoneOfTheOriginalsSecrets(t *testing.T) {
+	const original = `export POSTGRES_PASSWORD="hunter2"
+DATABASE_URL=postgres://shop:${POSTGRES_PASSWORD}@db/shop
+REPORTS_URL=postgres://reader@managed.example/reports
+# STRIPE_SECRET_KEY=hunter2-old
+STRIPE_SECRET_KEY = 'hunter2
+and more'
+COMPOSE_PROJECT_NAME=shop
+TZ=Asia/Tokyo # of the shop
+`
+	for _, text := range []string{original, "\ufeff" + strings.ReplaceAll(original, "\n", "\r\n")} {
+		dir := t.TempDir()
+		write := func(name, text string) string {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			return filepath.Join(dir, name)
+		}
+		env := write(".env", text)
+		file := write("compose.yaml", `services: {db: {image: a, env_file: .env, environment: {FILLED_IN: "${POSTGRES_PASSWORD}"}}}`)
+
+		site := Site{Name: "stage", Environment: "staging"}
+		outline, err := compose.ReadOutline(t.Context(), file, nil)
+		if err := cmp.Or(err, site.SeparateVariables(dir, outline)); err != nil {
+			t.Fatal(err)
+		}
+		own := site.EnvFiles[0]
+		if strings.Contains(own.Text, "hunter2") || own.Path != ".env.staging" {
+			t.Errorf("got %+v, want .env.staging without the secrets", own)
+		}
+
+		outline, err = compose.ReadOutlineOf(t.Context(), fleet.Compose{File: file, EnvFiles: map[string]string{env: write(own.Path, own.Text)}}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := slices.Sorted(slices.Values(outline.Variables[0]))
+		password := strings.TrimPrefix(got[1], "FILLED_IN=")
+		want := []string{"DATABASE_URL=postgres://shop:" + password + "@db/shop", "FILLED_IN=" + password, "POSTGRES_PASSWORD=" + password,
+			"REPORTS_URL=", "STRIPE_SECRET_KEY=", "TZ=Asia/Tokyo"}
+		if !slices.Equal(got, want) || len(password) < 20 {
+			t.Errorf("the copy has %q, want %q with a new password", got, want)
+		}
+	}
+}

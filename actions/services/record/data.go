@@ -1,0 +1,127 @@
+package record
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Backup says where a backup is, and how far it can be trusted. Of an earlier release's, only Began is known.
+type Backup struct {
+	Began        time.Time    `json:"began"`
+	Machine      string       `json:"machine,omitempty"`
+	Dir          string       `json:"dir,omitempty"`
+	Saved        []string     `json:"saved,omitempty"` // the data that it has whole, each as ENGINE/NAME
+	Incomplete   bool         `json:"incomplete,omitempty"`
+	Verification Verification `json:"verification,omitempty"`
+}
+
+// Verification is the result of restoring a backup on trial. It is "" if nobody has asked for that.
+type Verification string
+
+// Verifications are stored, so they never change.
+const (
+	Verifying  Verification = "begun"
+	Verified   Verification = "passed"
+	Unloadable Verification = "failed"
+)
+
+// IsDoubtful reports whether a verification was asked for, and has not passed.
+func (b Backup) IsDoubtful() bool { return b.Verification != "" && b.Verification != Verified }
+
+// LastBackup returns the latest backup, whichever release has made it.
+func (h History) LastBackup() Backup {
+	if h.BackedUp.After(h.Backup.Began) {
+		return Backup{Began: h.BackedUp}
+	}
+	return h.Backup
+}
+
+// SetBackup records a backup, unless there is a later one.
+func (h *History) SetBackup(b Backup) {
+	if h.LastBackup().Began.After(b.Began) {
+		return
+	}
+
+	h.Backup = b
+	if !b.Incomplete && !b.IsDoubtful() {
+		h.BackedUp = b.Began
+		h.Unsaved = nil
+	}
+}
+
+// JobsOnData returns the digest of the image with which each job has last succeeded on the present data.
+func (h History) JobsOnData() map[string]string {
+	jobs := map[string]string{}
+	maps.Copy(jobs, h.Restore.Jobs)
+	for _, r := range slices.Backward(h.Releases) {
+		for _, p := range r.Parts {
+			if p.Done && r.Run > h.Restore.Run {
+				jobs[p.Role] = r.Digest
+			}
+		}
+	}
+	return jobs
+}
+
+// Upgrade is the move of a database to another major version, in another volume or directory.
+type Upgrade struct {
+	Run     string `json:"run"`
+	Engine  string `json:"engine"`
+	Part    string `json:"part"`
+	Version string `json:"version"`         // such as "PostgreSQL 18"
+	Kept    string `json:"kept"`            // has the old version's files
+	Named   string `json:"named,omitempty"` // what the Compose file mounted at Path
+	Path    string `json:"path"`
+	To      string `json:"to"`
+	Undone  bool   `json:"undone,omitempty"`
+}
+
+// SetUpgrade adds an upgrade, or changes that of the same run.
+func (h *History) SetUpgrade(u Upgrade) {
+	h.Upgrades = append(slices.DeleteFunc(h.Upgrades, func(known Upgrade) bool { return known.Run == u.Run }), u)
+}
+
+// LastUpgrade returns the one that is in effect for a part, or nil.
+func (h History) LastUpgrade(engine, part string) *Upgrade {
+	for _, u := range slices.Backward(h.Upgrades) {
+		if u.Engine == engine && u.Part == part && !u.Undone {
+			return &u
+		}
+	}
+	return nil
+}
+
+// SourceNow returns the volume or directory that upgrades have put in the place of another one.
+func (h History) SourceNow(engine, source string) string {
+	for _, u := range h.Upgrades {
+		switch {
+		case u.Engine != engine, source == "":
+		case u.Undone && source == u.To:
+			source = u.Kept
+		case !u.Undone && (source == u.Kept || source == u.Named):
+			source = u.To
+		}
+	}
+	return source
+}
+
+// mergeData adds what another copy of the history knows of the service's data.
+func (h *History) mergeData(other History) {
+	if other.BackedUp.After(h.BackedUp) {
+		h.BackedUp = other.BackedUp
+		h.Unsaved = other.Unsaved
+	}
+	if other.Backup.Began.After(h.Backup.Began) {
+		h.Backup = other.Backup
+	}
+	h.Paused = slices.Concat(h.Paused, other.Paused)
+
+	for _, u := range other.Upgrades {
+		if !slices.ContainsFunc(h.Upgrades, func(known Upgrade) bool { return known.Run == u.Run }) {
+			h.Upgrades = append(h.Upgrades, u)
+		}
+	}
+	slices.SortFunc(h.Upgrades, func(a, b Upgrade) int { return cmp.Compare(a.Run, b.Run) })
+}

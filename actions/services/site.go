@@ -1,0 +1,62 @@
+package services
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"ringside/backends/base/retry"
+	"ringside/backends/fleet"
+	"ringside/backends/traffic"
+)
+
+// AwaitSite waits until the live release answers as its gate demands. If no request reaches it, that is no
+// error, and the result says why.
+func AwaitSite(ctx context.Context, w World, s fleet.Service, live fleet.Colour) (unchecked string, _ error) {
+	giveUp := time.Now().Add(s.Gate.Within)
+	for {
+		fault, unreached := askSite(ctx, w, s, live)
+		switch {
+		case unreached != nil:
+			return fleet.Reason(unreached), nil
+		case fault == "":
+			return "", nil
+		case time.Now().After(giveUp):
+			return "", errors.New(fault)
+		}
+		if err := retry.Sleep(ctx, endedPace); err != nil {
+			return "", err
+		}
+	}
+}
+
+// askSite asks through the proxies. If they give no answer of the application's, as behind a login, it asks that itself.
+func askSite(ctx context.Context, w World, s fleet.Service, live fleet.Colour) (fault string, unreached error) {
+	ctx, cancel := context.WithTimeout(ctx, 3*traffic.AskLimit)
+	defer cancel()
+
+	s.Gate.Latency = 0
+	for _, x := range w.Proxies(s.Name) {
+		if !x.Asks() {
+			continue
+		}
+		x.Locate(ctx)
+		a, err := x.Probe(ctx, s.Gate.Path)
+		if fault := judgeAnswer(s.Gate, a, err); fault == "" || a.Status >= http.StatusInternalServerError {
+			return fault, nil
+		}
+	}
+
+	direct, err := Way{Engine: s.EnginesOf(live)[0]}.open(ctx, w, s, live)
+	if err != nil {
+		return "", err
+	}
+	defer direct.close()
+
+	a, err := direct.ask(ctx)
+	if err != nil {
+		return "", err
+	}
+	return judgeAnswer(s.Gate, a, nil), nil
+}

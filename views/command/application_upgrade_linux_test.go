@@ -1,0 +1,59 @@
+package command
+
+import (
+	"os"
+	"testing"
+)
+
+const replaceDB = "ringside services replace shop db --yes --reason test"
+
+// Promise (data): A database reaches its next major version with every row, and no later deploy takes it back.
+func TestRealApplicationUpgradesItsDatabase(t *testing.T) {
+	newer := os.Getenv("RINGSIDE_TEST_POSTGRES_18")
+	if newer == "" {
+		t.Skip("set RINGSIDE_TEST_POSTGRES_18 to a directory with conda-forge's postgresql 18, or run .ci/run site")
+	}
+	b := startBareServers(t, 1)
+	b.addImage("postgres:15", "postgres")
+	b.addImage("postgres:18", "postgres", newer)
+	b.shell(application + "\nsed -i '/^  wiki:/,/pages:/d; s/, wiki]/]/; s/postgres:15/postgres:18/' compose.yaml")
+	b.shell("ringside init --host ops@server --domain shop.example --yes && " + applicationSettings + "ringside.yaml")
+
+	// With its volume at the old place it never starts, so anything may take its place.
+	b.shell("! ringside deploy shop --swap --start-missing --yes")
+	b.shell("sed -i s/postgres:18/postgres:15/ compose.yaml && cp compose.yaml ../old.yaml && " + replaceDB)
+	b.shell("ringside deploy shop --swap --start-missing --yes")
+	b.withData(`pg "CREATE TABLE t AS SELECT 1 n; CREATE USER app PASSWORD 'a'; GRANT ALL ON t TO app"`)
+
+	b.shell("sed -i s/postgres:15/postgres:18/ compose.yaml")
+	b.expect("! "+replaceDB, "mount the volume at /var/lib/postgresql instead")
+	b.shell("sed -i s,postgresql/data,postgresql, compose.yaml")
+
+	run := b.killUpgrade()
+	b.expect("! "+replaceDB, "runs resume "+run)
+	b.expect("ringside runs resume "+run+" --yes --reason test", "The old files stay in shop_rows")
+	const versionAndRows = `docker exec -e PGPASSWORD=a shop-db-1 psql -At -U app shop -c "SELECT substr(version(), 12, 2), count(*) FROM t"`
+	b.expectOnServer("pg 'INSERT INTO t VALUES (2)'; "+versionAndRows, "18|2")
+	b.expect("curl -fsS https://shop.example", "first release")
+
+	b.expect("! ringside runs rollback "+run+" --yes --reason test", "stays behind")
+	b.expect("ringside runs rollback "+run+" --yes --reason test --override test", "stay in shop_rows-18")
+	b.expectOnServer("pg 'INSERT INTO t VALUES (3), (4)'; "+versionAndRows, "15|3")
+	b.shell(replaceDB)
+
+	b.withData("docker rm -f shop-db-1")
+	b.shell("cp compose.yaml ../new.yaml; cp ../old.yaml compose.yaml")
+	b.expect("! ringside deploy shop --swap --start-missing --yes --reason test --override test", "has moved its data to PostgreSQL 18")
+	b.shell("cp ../new.yaml compose.yaml && ringside deploy shop --swap --start-missing --yes")
+	b.expectOnServer(versionAndRows, "18|3")
+
+	b.shell(`sed -i "s/hunter2/it's-new/" compose.yaml && ` + replaceDB)
+	b.expectOnServer(`docker exec -e "PGPASSWORD=it's-new" shop-db-1 psql -At -U shop -c 'SELECT count(*) FROM t'`, "3")
+}
+
+// killUpgrade kills an upgrade once it has begun its dump, and returns its run.
+func (b bareServers) killUpgrade() string {
+	b.shell(replaceDB + ` >../killed 2>&1 &
+until ls -a ../backups 2>/dev/null | grep -q before-upgrade; do kill -0 $! || { cat ../killed; exit 1; }; sleep 0.02; done; kill -9 $!`)
+	return b.shell(`ssh ops@server docker ps -a --format '{{.Labels}}' | grep service.replace | grep -o 'ringside[.a-z]*run=[^,]*' | cut -d= -f2`)
+}
