@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -222,7 +223,7 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []im
 			continue
 		}
 		if !a.isRejected() {
-			why := "run " + a.run + " failed before it was done with it"
+			why := "run " + a.run + " failed before its update was complete"
 			if a.conflicts != nil {
 				why = describeConflicts(a.conflicts)
 			}
@@ -257,13 +258,14 @@ func AddSkipped(problems []impact.Problem, skips []actions.Skip, state *watch.St
 
 func problemOfSkip(c *docker.Container, why string, since time.Time) impact.Problem {
 	t := impact.ContainerTarget(c)
+	consequence, _, _ := strings.Cut(why, ", ")
 	p := impact.Problem{
 		ID:       "docker/update-skipped/" + t.String(),
 		Severity: impact.Warning,
 		System:   "docker",
 		Subject:  t,
 		Since:    since,
-		Text:     "not updated",
+		Text:     sanitize.Line(fmt.Sprintf("not updated: %.100s", consequence)),
 		Why:      sanitize.Line(why),
 	}
 	p.Advise("remove the cause, or review it: %s", advice.Command("containers recreate", t.String()))

@@ -50,7 +50,7 @@ var wishes = []string{
 	"container.remove tokyo-1/shop-web-green-1 force=true", "container.remove shanghai-dev/eval-tanaka-db-1 force=true",
 	"container.rename tokyo-1/shop-db-1 name=db", "container.limits tokyo-1/shop-db-1 cpus=1",
 	"container.recreate tokyo-test/shop-cache-1 image=redis:7.4.1-alpine", "container.pull tokyo-1/shop-api-1", "container.exec tokyo-1/shop-api-1 command=true",
-	"engines.prune-cache tokyo-1",
+	"container.rollback tokyo-test/shop-cache-1", "engines.prune-cache tokyo-1",
 	"image.pull tokyo-1 ref=redis:7.4.1-alpine", "image.remove shanghai-dev/debian:12.5", "image.prune *",
 	"volume.remove shanghai-dev/b7a09998b34c*", "volume.prune * named=true", "build.run web tag=2.0.0", "build.rebuild web tag=2.0.0",
 	"sandbox.up eval name=trial", "sandbox.extend eval-wang", "sandbox.done eval-wang", "sandbox.sleep eval-tanaka", "sandbox.wake eval-wang",
@@ -106,7 +106,8 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	w := startDemoWorld(t)
 
 	// Some actions apply only after others, or after trouble.
-	for _, wish := range []string{"changes.preview timeouts-test", "sandbox.extend eval-wang by=3d", "sandbox.done eval-tanaka"} {
+	for _, wish := range []string{"changes.preview timeouts-test", "sandbox.extend eval-wang by=3d", "sandbox.done eval-tanaka",
+		"container.recreate tokyo-test/shop-cache-1 image=redis:7.4.2-alpine watch=0"} {
 		w.run(t, wish)
 	}
 	faults := w.lab.Faults()
