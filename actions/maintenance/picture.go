@@ -97,8 +97,8 @@ func (r *round) facts(ctx context.Context, host string) (f *survey.Facts, err er
 	f, err = h.Facts(ctx, survey.Detail{Containers: true})
 	var trouble *fleet.Error
 	switch {
-	case errors.Is(err, ssh.ErrAgentGone):
-		return nil, ssh.ErrAgentGone
+	case ssh.EndedCredential(err) != nil:
+		return nil, ssh.EndedCredential(err)
 	case errors.As(err, &trouble): // its hint is for a host that should be up
 		return nil, problem("no answer over SSH: " + trouble.Why)
 	case err != nil:

@@ -116,7 +116,7 @@ func (h *host) prove(ctx context.Context, pr actions.Progress) error {
 func (h *host) missing(ctx context.Context, was *before, after time.Time) (string, error) {
 	f, err := h.facts(ctx, h.name())
 	switch {
-	case errors.Is(err, ssh.ErrAgentGone):
+	case ssh.EndedCredential(err) != nil:
 		return "", err
 	case err != nil:
 		return "the host: " + err.Error(), nil

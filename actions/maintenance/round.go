@@ -226,7 +226,7 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 		before := len(silent)
 		_, errs := r.factsOf(ctx, s.Waves[0])
 		for i, h := range s.Waves[0] {
-			if errors.Is(errs[i], ssh.ErrAgentGone) {
+			if ssh.EndedCredential(errs[i]) != nil {
 				return nil, nil, "", errs[i]
 			}
 			if errs[i] != nil {
@@ -243,7 +243,7 @@ func (r *round) pick(ctx context.Context, after time.Time) (ahead [][]string, le
 // was planned: after a slow command, or when the run is resumed. If going is set, the host counts as
 // down from then on.
 func (r *round) mayGo(ctx context.Context, pr actions.Progress, host string, going bool) error {
-	if err := r.SSH.CheckAgent(ctx); err != nil {
+	if err := r.SSH.CheckCredentials(ctx); err != nil {
 		return actions.NothingDone(err)
 	}
 

@@ -131,7 +131,7 @@ func (h *host) reboot(ctx context.Context, pr actions.Progress) error {
 	check := func(time.Time) (string, error) {
 		f, err := h.facts(ctx, h.name())
 		switch {
-		case errors.Is(err, ssh.ErrAgentGone):
+		case ssh.EndedCredential(err) != nil:
 			return "", err
 		case err != nil:
 			return "its boot: " + err.Error(), nil

@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"net"
@@ -147,16 +148,17 @@ func TestTunnelArguments(t *testing.T) {
 			}
 			continue
 		}
-		tn, err := newTunnel(u, "")
+		login, socket, err := parseSSHAddress(u, "")
+		args := append(login.Options(), "--", login.Address, cmp.Or(socket, remoteSocket))
 		switch {
 		case want == "" && err == nil:
-			t.Errorf("%s is taken: %q", address, tn.args)
+			t.Errorf("%s is taken: %q", address, args)
 		case want == "":
 			if strings.Contains(err.Error(), "secret") {
 				t.Errorf("the password is in the message: %v", err)
 			}
-		case err != nil || strings.Join(tn.args, " ") != want:
-			t.Errorf("%s: %v, %v", address, tn, err)
+		case err != nil || strings.Join(args, " ") != want:
+			t.Errorf("%s: %v, %v", address, args, err)
 		}
 	}
 }

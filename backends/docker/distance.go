@@ -15,10 +15,10 @@ import (
 )
 
 // isDistant reports whether round trips cost more than requests. That is so on a shared SSH
-// connection, unless sudo needs a session for each request in flight.
+// connection, unless each request in flight needs a session.
 func (e *Engine) isDistant() bool {
 	r := e.routeOverSSH()
-	return r != nil && r.shared.Load()
+	return r != nil && r.isForwarded()
 }
 
 // together makes independent requests: at once to a distant engine, otherwise in order until one
@@ -46,7 +46,7 @@ const distantLanes = 8
 func (e *Engine) openForReading(ctx context.Context) (*client.Client, error) {
 	cl, err := e.open()
 	r := e.routeOverSSH()
-	if err != nil || r == nil || r.host == nil {
+	if err != nil || r == nil || !r.host.IsShared() {
 		return cl, err
 	}
 	if e.negotiated.Load() == cl {
@@ -68,8 +68,9 @@ func (e *Engine) openForReading(ctx context.Context) (*client.Client, error) {
 
 	var wg safe.Group
 	defer wg.Wait()
-	for i := 1; i < distantLanes && !r.maySudo; i++ {
-		wg.Go("docker ping", func() { _, _ = cl.Ping(ctx, client.PingOptions{}) })
+	optional := context.WithValue(ctx, onlyForwarded{}, true)
+	for i := 1; i < distantLanes; i++ {
+		wg.Go("docker ping", func() { _, _ = cl.Ping(optional, client.PingOptions{}) })
 	}
 	return cl, e.ping(ctx, cl)
 }

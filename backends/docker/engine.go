@@ -60,7 +60,12 @@ func (e *Engine) Spec() fleet.Engine { return e.spec }
 func (e *Engine) Name() string { return "docker/" + e.spec.Name }
 
 // Refresh requests an immediate full listing, or a reconnect if the engine is unreachable.
-func (e *Engine) Refresh() { token(e.refresh) }
+func (e *Engine) Refresh() {
+	if r := e.routeOverSSH(); r != nil {
+		r.host.AllowRetry()
+	}
+	token(e.refresh)
+}
 
 // Look sets the IDs of the containers on screen. Only these containers are polled for
 // stats, and they are inspected first.

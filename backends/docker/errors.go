@@ -117,8 +117,7 @@ func broken(err error) bool {
 // because the API client rewrites errors that it recognises.
 type reason struct {
 	why, hint string
-	lasting   bool // retrying soon will not help: bad key, unknown host key
-	noSocket  bool // the SSH login works
+	lasting   bool // retrying soon will not help: bad certificate, unknown host key
 	barred    bool // sshd does not allow forwarding
 	way       ssh.Way
 }

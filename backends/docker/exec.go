@@ -51,7 +51,7 @@ func (e *Engine) Pipe(ctx context.Context, id string, argv []string, s Streams) 
 	defer context.AfterFunc(ctx, at.Close)()
 
 	hasDropped := func() bool { return false }
-	if r := e.routeOverSSH(); r != nil && r.host != nil && (s.In != nil || s.Out != nil) {
+	if r := e.routeOverSSH(); r != nil && (s.In != nil || s.Out != nil) {
 		hasDropped = r.host.WatchForDrop()
 	}
 	safe.Go("input of "+id, func() {

@@ -137,7 +137,7 @@ func (l *link) close() error {
 	if l.ssh == nil {
 		return nil
 	}
-	return l.ssh.tunnel.close()
+	return l.ssh.close()
 }
 
 func netDial(kind, address string) func(context.Context) (net.Conn, error) {

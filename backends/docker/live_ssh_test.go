@@ -68,8 +68,6 @@ func TestLiveSSH(t *testing.T) {
 func TestLiveSSHRefused(t *testing.T) {
 	spec := sshSpec(t)
 	real := liveEnv(t, "RINGSIDE_SSH")
-	defer func(d time.Duration) { saysWithin = d }(saysWithin)
-	saysWithin = patience
 	program := func(t *testing.T, options string) {
 		f := filepath.Join(t.TempDir(), "ssh")
 		must(t, os.WriteFile(f, fmt.Appendf(nil, "#!/bin/sh\nexec %s %s \"$@\"\n", real, options), 0o755))
@@ -84,9 +82,9 @@ func TestLiveSSHRefused(t *testing.T) {
 		name, options, socket, want string
 		lasting                     bool
 	}{
-		{"unknown host", "-o UserKnownHostsFile=/dev/null", spec.Socket, "unknown host key for 127.0.0.1", true},
-		{"changed host", "-o UserKnownHostsFile=" + other, spec.Socket, "host key of 127.0.0.1 has changed", true},
-		{"no key", "-o IdentityFile=/dev/null -o IdentityAgent=none -F none -o UserKnownHostsFile=" + filepath.Join(filepath.Dir(real), "ssh/known_hosts"), spec.Socket, "refused the login", true},
+		{"unknown host", "-o UserKnownHostsFile=/dev/null", spec.Socket, "127.0.0.1: host key is unknown", true},
+		{"changed host", "-o UserKnownHostsFile=" + other, spec.Socket, "127.0.0.1: host key has changed", true},
+		{"no key", "-o IdentityFile=/dev/null -o IdentityAgent=none -F none -o UserKnownHostsFile=" + filepath.Join(filepath.Dir(real), "ssh/known_hosts"), spec.Socket, "login refused", false},
 		{"no socket", "", "/nonexistent.sock", "socket on 127.0.0.1 cannot be opened", false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

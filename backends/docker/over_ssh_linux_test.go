@@ -124,6 +124,7 @@ func TestAnEngineNamesItsDeadJumpHost(t *testing.T) {
 func TestSudoSharesTheLogin(t *testing.T) {
 	far := startFarEngine(t, "")
 	far.spec.Socket, far.spec.Sudo = "/root/docker.sock", true
+	far.farm.Script("h1", "docker", "exit 1")
 	far.farm.Script("h1", "sudo", "echo a password is required >&2")
 	if _, _, err := far.Ping(soon(t)); err == nil || !strings.Contains(err.Error(), "even with sudo: a password is required") {
 		t.Errorf("got %v, want sudo's complaint", err)
@@ -132,6 +133,33 @@ func TestSudoSharesTheLogin(t *testing.T) {
 	far.farm.Script("h1", "sudo", `read -r request; printf 'HTTP/1.0 200 OK\r\n\r\n{"Version": "%s"}' "$6"`)
 	if version, _, err := far.Ping(soon(t)); version != "dial-stdio" || far.relay.Connections.Load() != 1 {
 		t.Errorf("got %q, %v after %d logins; want the command's answer after one", version, err, far.relay.Connections.Load())
+	}
+}
+
+func TestEnginesWithoutForwarding(t *testing.T) {
+	for _, program := range []string{"", "ssh"} {
+		for socket, want := range map[string]string{"": "system dial-stdio", "/my engine.sock": "-H unix:///my engine.sock system dial-stdio"} {
+			far := startFarEngine(t, "")
+			t.Setenv("RINGSIDE_SSH", program)
+			far.spec.Socket = socket
+			far.farm.Script("h1", "docker", `read -r request && printf 'HTTP/1.0 200 OK\r\n\r\n{"Version": "%s"}' "$*"`)
+
+			if got, _, err := far.Ping(soon(t)); got != want {
+				t.Errorf("RINGSIDE_SSH=%s: got %q, %v; want the answer of docker %s", program, got, err, want)
+			}
+			if logins := far.relay.Connections.Load(); program == "" && logins != 1 {
+				t.Errorf("got %d logins, want 1", logins)
+			}
+		}
+	}
+}
+
+func TestRootlessEngineIsFound(t *testing.T) {
+	far := startFarEngine(t, "")
+	far.farm.Script("h1", "docker", `[ "$1" = context ] && echo unix://`+far.spec.Socket)
+	far.spec.Socket = ""
+	if _, err := far.List(soon(t)); err != nil || !far.isDistant() {
+		t.Errorf("got %v, forwarded: %t; want the socket of the user's context", err, far.isDistant())
 	}
 }
 

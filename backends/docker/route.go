@@ -41,8 +41,12 @@ func (e *Engine) RouteTo(address netip.AddrPort) (Route, error) {
 	}
 	to = net.JoinHostPort(to, strconv.Itoa(int(address.Port())))
 	if l.ssh != nil {
-		r := l.ssh.to(to)
-		return Route{Dial: r.dial, Close: func() { _ = r.tunnel.close() }, Distant: e.isDistant()}, nil
+		host := l.ssh.host.Branch()
+		dial := func(ctx context.Context) (net.Conn, error) {
+			c, err := host.Dial(ctx, "tcp", to)
+			return c, l.ssh.explain(err)
+		}
+		return Route{Dial: dial, Close: host.Close, Distant: e.isDistant()}, nil
 	}
 	return Route{Dial: netDial("tcp", to), Close: func() {}}, nil
 }

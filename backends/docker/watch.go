@@ -50,7 +50,7 @@ func (e *Engine) Watch(ctx context.Context, report func(fleet.Reading)) {
 		}
 		report(fleet.Reading{Source: e.Name(), At: time.Now(), Err: err})
 		wait := back.Next()
-		if lasting(err) { // sshd counts failed logins
+		if lasting(err) {
 			wait = slow.Next()
 		}
 		if !retry.Rest(ctx, wait, e.refresh) {

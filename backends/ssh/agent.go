@@ -2,11 +2,9 @@ package ssh
 
 import (
 	"context"
-	"errors"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,18 +14,9 @@ import (
 	"ringside/backends/base/lazyregexp"
 )
 
-// ErrAgentGone means that a login needs a key of an SSH agent that no longer offers any.
-var ErrAgentGone = errors.New("the SSH agent is gone, and logins need it; resume the run from a session that has one")
-
-var errNoAgent = &reason{Trouble: Denied, Why: "login refused: the SSH agent is gone", Hint: "start again from a session that has one; ssh-add -l shows its keys", Err: ErrAgentGone}
-
-const (
-	// agentLimit is how long an agent may take to list its keys. One that is forwarded over a dead
-	// link still accepts connections.
-	agentLimit = 5 * time.Second
-	// agentPause is how often a login is tried without the agent that it has needed.
-	agentPause = 5 * time.Minute
-)
+// agentLimit is how long an agent may take to list its keys. One that is forwarded over a dead
+// link still accepts connections.
+const agentLimit = 5 * time.Second
 
 // agentConn counts the requests to an agent.
 type agentConn struct {
@@ -42,6 +31,12 @@ func (c *agentConn) Write(p []byte) (int, error) {
 
 // hasSigned reports whether the agent was asked for more than its list of keys.
 func (c *agentConn) hasSigned() bool { return c != nil && c.requests.Load() > 0 }
+
+func (c *agentConn) hangUp() {
+	if c != nil {
+		c.Close()
+	}
+}
 
 // listAgent returns the keys of an agent, or none if it cannot be asked. They can sign until ctx is done.
 func listAgent(ctx context.Context, socket string) ([]gossh.Signer, *agentConn) {
@@ -68,58 +63,15 @@ func (p *Pool) agentHasKeys(socket string) bool {
 	return len(keys) > 0
 }
 
-// dialUnlessAgentIsGone is dial, but does not repeat a login that was refused for lack of the agent.
-// Such attempts would get this machine banned.
-func (l *link) dialUnlessAgentIsGone(attempt *login) (*conn, error) {
-	socket := l.settings.agent()
-	if at := l.lostAgentAt.Load(); at != nil && time.Since(*at) < agentPause && !l.pool.agentHasKeys(socket) {
-		return nil, errNoAgent
-	}
-
-	c, err := l.dial(attempt)
-	_, isJumps := errors.AsType[*jumpError](err)
-	isDenied := reasonOf(err).Trouble == Denied && !isJumps
-	switch {
-	case err == nil && c.isMaster, errors.Is(err, ErrUnshared): // ssh does not say which key it has used
-		l.needsAgent.Store(l.pool.agentHasKeys(socket))
-	case isDenied && l.pool.linksByAgent()[socket] != nil && !l.pool.agentHasKeys(socket):
-		l.lostAgentAt.Store(new(time.Now()))
-		return nil, errNoAgent
-	}
-	return c, err
-}
-
-// linksByAgent returns the links whose last login has used an agent, by its socket.
-func (p *Pool) linksByAgent() map[string][]*link {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	links := map[string][]*link{}
-	for _, l := range p.links {
+// agentsInUse returns the sockets of the agents that logins have used.
+func (p *Pool) agentsInUse() map[string]bool {
+	sockets := map[string]bool{}
+	for _, l := range p.allLinks() {
 		if l.needsAgent.Load() {
-			links[l.settings.agent()] = append(links[l.settings.agent()], l)
+			sockets[l.settings.agent()] = true
 		}
 	}
-	return links
-}
-
-// CheckAgent returns ErrAgentGone if an open connection could not be made again, as after a reboot.
-func (p *Pool) CheckAgent(ctx context.Context) error {
-	for socket, links := range p.linksByAgent() {
-		if p.agentHasKeys(socket) {
-			continue
-		}
-		if slices.ContainsFunc(links, func(l *link) bool { return l.lostAgentAt.Load() != nil }) {
-			return ErrAgentGone
-		}
-
-		for _, l := range links { // a key file may work too
-			if err := l.connect(ctx, func() bool { return false }); errors.Is(err, ErrAgentGone) {
-				return ErrAgentGone
-			}
-		}
-	}
-	return nil
+	return sockets
 }
 
 // forwardedAgent matches the sockets that sshd makes. Before OpenSSH 10.1, those of ssh-agent look
@@ -132,7 +84,7 @@ func (p *Pool) NeedsForwardedAgent() bool {
 		return false
 	}
 
-	for socket := range p.linksByAgent() {
+	for socket := range p.agentsInUse() {
 		if path, err := filepath.EvalSymlinks(socket); err == nil && forwardedAgent.MatchString(path) {
 			return true
 		}

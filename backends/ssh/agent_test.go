@@ -38,15 +38,15 @@ func TestALostAgentIsNamedAndNotHammered(t *testing.T) {
 
 	config := farm.Config(fmt.Sprintf("IdentityAgent %s\nIdentitiesOnly no\nGSSAPIAuthentication no\nPort %d\n", socket, relay.Port))
 	h := connect(t, fleet.Host{Name: "h1", SSH: &fleet.SSH{Address: "h1", Config: config}})
-	if err := errors.Join(h.Connect(t.Context()), h.pool.CheckAgent(t.Context())); err != nil {
+	if err := errors.Join(h.Connect(t.Context()), h.pool.CheckCredentials(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 
 	ring.RemoveAll()
 	for range 5 {
-		for _, err := range []error{h.pool.CheckAgent(t.Context()), h.Verify(t.Context(), 0)} {
-			if !errors.Is(err, ErrAgentGone) {
-				t.Fatalf("got %v, want ErrAgentGone", err)
+		for _, err := range []error{h.pool.CheckCredentials(t.Context()), h.Verify(t.Context(), 0)} {
+			if !errors.Is(err, errAgentGone) {
+				t.Fatalf("got %v, want errAgentGone", err)
 			}
 		}
 	}
@@ -55,7 +55,7 @@ func TestALostAgentIsNamedAndNotHammered(t *testing.T) {
 	}
 
 	ring.Add(agent.AddedKey{PrivateKey: key})
-	if err := errors.Join(h.pool.CheckAgent(t.Context()), h.Verify(t.Context(), 0)); err != nil {
+	if err := errors.Join(h.pool.CheckCredentials(t.Context()), h.Verify(t.Context(), 0)); err != nil {
 		t.Errorf("with the agent back: %v", err)
 	}
 }

@@ -71,7 +71,7 @@ func (c *conn) open(ctx context.Context, kind string, payload []byte) (*channel,
 			c.retire()
 			return nil, lost(err)
 		}
-		if kind == "session" && c.abandoned.Load() > 0 { // those have taken its place
+		if kind == "session" && c.abandoned.Load()+c.streams.Load() > 0 { // those have taken its place, and keep this connection
 			c.retire()
 		}
 		return nil, err

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +30,7 @@ type settings struct {
 	Host, Port, User string
 	KeyAlias         string
 	Jump             string // ProxyJump, or the host of a ProxyCommand that means the same
+	JumpConfig       string // the file that such a ProxyCommand gives to -F
 	ProxyDigest      string // stands for the ProxyCommand, which may hold a secret
 	ControlPath      string
 	Family           string // "4", "6" or ""
@@ -40,13 +40,15 @@ type settings struct {
 	Digest           string   // equal for the logins that ssh treats alike
 	KnownHosts       []string
 	Identities       []string
+	Certificates     []string // CertificateFile
 	IdentitiesOnly   bool
 	Agent            string
 	Timeout          time.Duration
 
 	HaveProgram    bool // ssh is installed and was queried
 	NeedsProgram   bool // the host needs the system's ssh, e.g. for BindAddress
-	OtherLogins    bool // ssh has authentication methods that this client lacks
+	OtherLogins    bool // ssh has a smart card, or logs in with this machine's own key
+	Kerberos       bool // ssh uses a ticket if there is one
 	AcceptsNewKeys bool
 
 	// Used to invalidate the cache.
@@ -108,7 +110,7 @@ func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error
 	}
 }
 
-// isCurrent reports whether cached settings can be used. Those of earlier releases have no digest.
+// isCurrent reports whether cached settings can be used.
 func (s *settings) isCurrent() bool {
 	return s.Digest != "" && time.Since(s.At).Abs() < cacheLimit && s.Stamp == stamp(s.Files)
 }
@@ -208,7 +210,8 @@ func parseSettings(text string) *settings {
 	s := &settings{Host: get("hostname"), Port: get("port"), User: get("user"), KeyAlias: get("hostkeyalias"), Agent: get("identityagent"),
 		IdentitiesOnly: set("identitiesonly"), Timeout: time.Duration(seconds) * time.Second, HaveProgram: true,
 		NeedsProgram:   slices.ContainsFunc(programOnly, set) || get("hostname") == "" || get("pubkeyauthentication") == "false",
-		OtherLogins:    runtime.GOOS == "windows" || slices.ContainsFunc([]string{"gssapiauthentication", "hostbasedauthentication", "pkcs11provider", "certificatefile", "controlpath"}, set),
+		OtherLogins:    set("hostbasedauthentication") || set("pkcs11provider"),
+		Kerberos:       set("gssapiauthentication"),
 		AcceptsNewKeys: !set("stricthostkeychecking") || get("stricthostkeychecking") == "accept-new"}
 
 	s.Family = map[string]string{"inet": "4", "inet6": "6"}[get("addressfamily")]
@@ -220,9 +223,7 @@ func parseSettings(text string) *settings {
 		s.Jump = get("proxyjump")
 	} else if set("proxycommand") {
 		s.ProxyDigest = digest(get("proxycommand"))
-		if m := plainJump.FindStringSubmatch(get("proxycommand")); m != nil {
-			s.Jump = m[1] + m[2]
-		}
+		s.Jump, s.JumpConfig = parseProxyCommand(get("proxycommand"))
 	}
 
 	delete(values, "host") // the alias
@@ -232,6 +233,9 @@ func parseSettings(text string) *settings {
 		if f != "none" {
 			s.KnownHosts = append(s.KnownHosts, expandHome(f))
 		}
+	}
+	for _, f := range values["certificatefile"] {
+		s.Certificates = append(s.Certificates, expandHome(f))
 	}
 	for _, f := range values["identityfile"] {
 		s.Identities = append(s.Identities, expandHome(f))
@@ -283,7 +287,8 @@ func expandHome(path string) string {
 	return path
 }
 
-func (r *resolver) file() string { return filepath.Join(r.dir, "ssh-settings.json") }
+// file gets a new name whenever settings changes its meaning, since other releases share the directory.
+func (r *resolver) file() string { return filepath.Join(r.dir, "ssh-settings-2.json") }
 
 func (r *resolver) cached(key string) *settings {
 	r.mu.Lock()

@@ -29,6 +29,7 @@ type conn struct {
 	isMaster bool // the system's ssh holds the connection
 
 	forwards     atomic.Int32 // open forwarded connections and streams
+	streams      atomic.Int32 // sessions that stay open
 	abandoned    atomic.Int32 // sessions that nobody waits for
 	runsCommands atomic.Bool  // the server is known to accept them
 

@@ -5,9 +5,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"net"
-	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,10 +15,10 @@ import (
 	"ringside/backends/base/network"
 )
 
-// errProgram means that the system's ssh might succeed where the built-in client cannot.
+// errProgram means that the server has an algorithm or a host certificate that only the system's ssh may know.
 var errProgram = errors.New("the built-in client cannot log in")
 
-// dial logs in with the first client that can.
+// dial logs in with the client that suits the host's settings and the user's keys.
 func (l *link) dial(attempt *login) (*conn, error) {
 	if l.jump != nil {
 		if err := l.jump.ensure(l.pool.ctx); err != nil && !errors.Is(err, ErrUnshared) {
@@ -27,34 +26,57 @@ func (l *link) dial(attempt *login) (*conn, error) {
 		}
 	}
 
-	c, err := l.dialBuiltIn(attempt)
-	if !errors.Is(err, errProgram) {
-		return c, err
-	}
-
-	c, err = l.dialMaster()
-	l.usesProgram.Store(true)
-	l.unshared.Store(errors.Is(err, ErrUnshared))
-	if err != nil && attempt.heard.Load() > 0 && isSilence(reasonOf(err)) {
-		return nil, errStalled
-	}
-	return c, err
-}
-
-// dialBuiltIn connects and logs in. Behind a jump host it awaits the greeting even if ssh must
-// do the login, because ssh does not say which of the two hosts is silent.
-func (l *link) dialBuiltIn(attempt *login) (*conn, error) {
-	s := l.settings
-	needsProgram := s.NeedsProgram || l.usesProgram.Load()
-	if (needsProgram || s.isProxied()) && !l.sharesJump() {
-		return nil, errProgram
-	}
-
 	done, err := l.pool.logins.wait(l.pool.ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
+	signing, stop := context.WithCancel(l.pool.ctx)
+	defer stop()
+	keys := l.pool.readKeyring(signing, l.settings)
+
+	needsProgram, hasUnshared := l.needsProgram(keys), l.hasUnsharedLogin(keys)
+	hasNoKey := len(keys.signers) == 0 && !needsProgram
+	if hasUnshared && (hasNoKey || l.pool.config.hasRefusedKeys(l.settings)) {
+		return nil, l.leaveToProgram()
+	}
+
+	var c *conn
+	if !needsProgram {
+		c, err = l.dialBuiltIn(attempt, keys)
+	}
+	if needsProgram || errors.Is(err, errProgram) {
+		done()
+		c, err = l.dialMaster(attempt)
+	}
+
+	switch {
+	case err == nil:
+		l.noteCredentials(c, keys)
+	case errors.Is(err, ErrUnshared):
+		l.noteCredentials(nil, keys)
+		l.usesProgram.Store(true)
+		l.unshared.Store(true)
+	case isOwnDenial(err) && hasUnshared:
+		l.pool.config.rememberRefusedKeys(l.settings)
+		err = l.leaveToProgram()
+	case isOwnDenial(err):
+		err = l.explainDenial(err, keys)
+	}
+	return c, err
+}
+
+// leaveToProgram is for a host that takes none of the keys. Each call then starts ssh.
+func (l *link) leaveToProgram() error {
+	l.needsUsersMaster.Store(l.settings.hasUsersMaster())
+	l.usesProgram.Store(true)
+	l.unshared.Store(true)
+	return ErrUnshared
+}
+
+// dialBuiltIn connects and logs in.
+func (l *link) dialBuiltIn(attempt *login, keys *keyring) (*conn, error) {
+	s := l.settings
 	ctx, cancel := context.WithTimeout(l.pool.ctx, cmp.Or(s.Timeout, loginLimit))
 	defer cancel()
 
@@ -74,12 +96,8 @@ func (l *link) dialBuiltIn(attempt *login) (*conn, error) {
 	})()
 	stop := context.AfterFunc(whole, func() { tcp.SetDeadline(time.Unix(1, 0)) })
 
-	var c *conn
-	if server := (listened{tcp, &attempt.heard}); needsProgram {
-		err = cmp.Or(awaitGreeting(server), errProgram)
-	} else {
-		c, err = l.shakeHands(whole, server)
-	}
+	defer context.AfterFunc(whole, keys.agent.hangUp)() // it may be waiting for the user
+	c, err := l.shakeHands(listened{tcp, &attempt.heard}, keys)
 	if !stop() {
 		err = attempt.silence()
 	}
@@ -103,51 +121,43 @@ func (l *link) dialPort(ctx context.Context) (net.Conn, error) {
 	return tcp, nil
 }
 
-func awaitGreeting(server net.Conn) error {
-	_, _ = io.WriteString(server, "SSH-2.0-Go\r\n") // the read fails too
-	if _, err := server.Read(make([]byte, 1)); err != nil {
-		return lost(err)
-	}
-	return nil
-}
-
 // shakeHands checks the host's key, and logs in.
-func (l *link) shakeHands(ctx context.Context, server listened) (*conn, error) {
+func (l *link) shakeHands(server listened, keys *keyring) (*conn, error) {
 	s := l.settings
 	known, err := l.pool.known.get(s.KnownHosts, readKnownHosts)
-	if err != nil && s.HaveProgram {
-		return nil, errProgram // the system's ssh skips lines that it cannot parse
-	} else if err != nil {
+	if err != nil {
 		return nil, &reason{Trouble: Misconfigured, Why: "cannot read known_hosts: " + err.Error(), Err: err}
 	}
 
-	name := net.JoinHostPort(s.Host, s.Port)
-	if s.KeyAlias != "" {
-		name = net.JoinHostPort(s.KeyAlias, "22")
-	}
-	keys := l.pool.signers(ctx, s)
+	name, wantsMore := s.keyName(), false
 	config := &gossh.ClientConfig{
 		User:              s.User,
 		Auth:              []gossh.AuthMethod{gossh.PublicKeys(keys.signers...)},
 		HostKeyCallback:   func(_ string, at net.Addr, key gossh.PublicKey) error { return known.check(name, at, key) },
 		HostKeyAlgorithms: known.algorithms(name),
+		AuthCallback: func(state *gossh.ClientAuthContext) (gossh.AuthMethod, error) {
+			wantsMore = len(state.AllowedMethods) > 0 && !slices.Contains(state.AllowedMethods, "publickey")
+			return nil, nil
+		},
 	}
 	if !s.restrict(config) {
 		return nil, errProgram
 	}
 
 	client, channels, requests, err := gossh.NewClientConn(server, name, config)
+	if err != nil && wantsMore {
+		return nil, errWantsPassword
+	}
 	if err != nil {
 		return nil, s.explainHandshake(err, known, keys)
 	}
-	l.needsAgent.Store(keys.agent.hasSigned())
 
 	c := &conn{Client: gossh.NewClient(client, channels, requests), link: l, heard: server.heard, hangUp: func() { client.Close() }}
 	c.runsCommands.Store(bytes.Contains(client.ServerVersion(), []byte("OpenSSH")))
 	return c, nil
 }
 
-func (s *settings) explainHandshake(err error, known *knownHosts, keys keyring) error {
+func (s *settings) explainHandshake(err error, known *knownHosts, keys *keyring) error {
 	var key *reason
 	switch {
 	case errors.As(err, &key):
@@ -157,10 +167,6 @@ func (s *settings) explainHandshake(err error, known *knownHosts, keys keyring) 
 		}
 		return key
 	case strings.Contains(err.Error(), "unable to authenticate"), strings.Contains(err.Error(), "authentication failures"):
-		inKeychain := keys.locked && runtime.GOOS == "darwin"
-		if s.HaveProgram && (s.OtherLogins || keys.unusable || inKeychain) {
-			return errProgram
-		}
 		return denied(len(keys.signers), keys.locked)
 	case s.HaveProgram && strings.Contains(err.Error(), "no common algorithm"):
 		return errProgram

@@ -3,12 +3,9 @@ package ssh
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
-	"errors"
 	"net"
 	"strconv"
 
-	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"ringside/backends/fleet"
@@ -50,15 +47,9 @@ func (h *Host) ForgetKeyCommand(ctx context.Context) string {
 		return ""
 	}
 
-	name := net.JoinHostPort(s.Host, s.Port)
-	if s.KeyAlias != "" {
-		name = net.JoinHostPort(s.KeyAlias, "22")
-	}
-
-	nobody, _ := gossh.NewPublicKey(make(ed25519.PublicKey, ed25519.PublicKeySize))
-	var mismatch *knownhosts.KeyError
-	if !errors.As(known.lookUp(name, &net.TCPAddr{}, nobody), &mismatch) || len(mismatch.Want) == 0 {
+	keys := known.keysOf(s.keyName())
+	if len(keys) == 0 {
 		return ""
 	}
-	return Quote("ssh-keygen", "-R", knownhosts.Normalize(name), "-f", mismatch.Want[0].Filename)
+	return Quote("ssh-keygen", "-R", knownhosts.Normalize(s.keyName()), "-f", keys[0].Filename)
 }

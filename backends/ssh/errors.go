@@ -32,14 +32,16 @@ const (
 type reason = fleet.Cause[Host]
 
 var (
-	errUnknownKey   = &reason{Trouble: UnknownKey, Why: "host key is unknown", Hint: "log in once by hand and check the fingerprint: ssh HOST"}
-	errRefused      = &reason{Trouble: Refused, Why: "connection refused", Hint: "the host is up: check that sshd is running"}
-	errNoJump       = &reason{Trouble: Unreachable, Why: "its jump host or proxy reports a refused connection", Hint: "check the jump host; try: ssh HOST"}
-	errStalled      = &reason{Trouble: Mute, Why: "sshd greets, but the login does not finish", Hint: "the host or this machine may be overloaded: check their load", Err: context.DeadlineExceeded}
-	errSilentWay    = &reason{Trouble: Unreachable, Why: "no answer through its jump host or proxy", Hint: "check that first, then the host; try: ssh HOST", Err: context.DeadlineExceeded}
-	errSilentSocket = &reason{Trouble: Failed, Why: "logged in, but the forwarded connection gets no answer", Err: context.DeadlineExceeded}
-	errNoName       = &reason{Trouble: Unreachable, Why: "host name does not resolve", Hint: "check the address HOST"}
-	errNoRoute      = &reason{Trouble: Unreachable, Why: "no route to the host", Hint: "check the host and the network"}
+	errUnknownKey    = &reason{Trouble: UnknownKey, Why: "host key is unknown", Hint: "log in once by hand and check the fingerprint: ssh HOST"}
+	errRefused       = &reason{Trouble: Refused, Why: "connection refused", Hint: "the host is up: check that sshd is running"}
+	errNoJump        = &reason{Trouble: Unreachable, Why: "its jump host or proxy reports a refused connection", Hint: "check the jump host; try: ssh HOST"}
+	errStalled       = &reason{Trouble: Mute, Why: "sshd greets, but the login does not finish", Hint: "the host or this machine may be overloaded: check their load", Err: context.DeadlineExceeded}
+	errSilentWay     = &reason{Trouble: Unreachable, Why: "no answer through its jump host or proxy", Hint: "check that first, then the host; try: ssh HOST", Err: context.DeadlineExceeded}
+	errSilentSocket  = &reason{Trouble: Failed, Why: "logged in, but the forwarded connection gets no answer", Err: context.DeadlineExceeded}
+	errNoName        = &reason{Trouble: Unreachable, Why: "host name does not resolve", Hint: "check the address HOST"}
+	errWantsPassword = &reason{Trouble: Denied, Why: "login refused: the server wants a password or a second factor", Hint: "set ControlMaster auto and a ControlPath in your ssh_config, and keep a login open: ssh HOST"}
+	errProxyDenied   = &reason{Trouble: Denied, Why: "login refused", Hint: "try the ProxyCommand or the jump host by hand; if it asks for a password, keep a ControlMaster open to it"}
+	errNoRoute       = &reason{Trouble: Unreachable, Why: "no route to the host", Hint: "check the host and the network"}
 )
 
 // changedKey explains how to remove a host's old key. name is the host's name in
@@ -94,6 +96,12 @@ func dialFailure(err error) error {
 
 // IsStalled reports whether the host has greeted, and then did not finish the login or the script.
 func IsStalled(err error) bool { return errors.Is(err, errStalled) || fleet.TroubleOf(err) == Slow }
+
+// isOwnDenial reports whether the host itself has refused a login, rather than its jump host.
+func isOwnDenial(err error) bool {
+	_, isJumps := errors.AsType[*jumpError](err)
+	return reasonOf(err).Trouble == Denied && !isJumps
+}
 
 // isSilence reports whether a broken path could have caused the failure.
 func isSilence(r *reason) bool {

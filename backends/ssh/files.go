@@ -86,7 +86,7 @@ trap 'rm -f "$part"' EXIT; trap 'exit 1' HUP PIPE TERM
 umask 077
 `
 
-// sameOwner checks the result of cp -p, which is silent if it may not set the owner or group.
+// sameOwner checks the result of a copy, which is silent if it may not set the owner or group.
 const sameOwner = `owner() { ls -lnd "$1" | awk '{ print $3 ":" $4 }'; }
 same_owner() {
 [ "$(owner "$f")" = "$(owner "$part")" ] && return
@@ -95,20 +95,25 @@ exit 1
 }
 `
 
-const putFile = sha256Of + stage + sameOwner + `if [ -e "$f" ]; then cp -p "$f" "$part" && same_owner; else true >"$part" && chmod "$3" "$part"; fi || exit
+// CopyWhole defines the shell function "copy FROM TO", for one file or link. Unlike cp -p, it keeps
+// extended attributes such as an SELinux label, wherever the host's cp and file system can.
+const CopyWhole = `copy() { cp -a "$1" "$2" 2>/dev/null || cp -pPf "$1" "$2"; }
+`
+
+const putFile = CopyWhole + sha256Of + stage + sameOwner + `if [ -e "$f" ]; then copy "$f" "$part" && same_owner; else true >"$part" && chmod "$3" "$part"; fi || exit
 if [ -w "$part" ]; then cat >"$part"; else chmod u+w "$part" && cat >"$part" && chmod u-w "$part"; fi || exit
 have=$(sum "$part") || exit
 [ "$have" = "$2" ] || { echo "the copy has the wrong checksum; $f was not changed" >&2; exit 1; }
 d=$HOME/.ringside/jobs/$4
 if [ -n "$4" ] && [ ! -e "$d/kept" ]; then
-mkdir -p "$d" && { [ ! -e "$f" ] || cp -p "$f" "$d/before"; } && true >"$d/kept" || exit
+mkdir -p "$d" && { [ ! -e "$f" ] || copy "$f" "$d/before"; } && true >"$d/kept" || exit
 fi
 sync "$part" 2>/dev/null
 mv -f "$part" "$f"`
 
-const restoreFile = stage + `d=$HOME/.ringside/jobs/$2
+const restoreFile = CopyWhole + stage + `d=$HOME/.ringside/jobs/$2
 [ -e "$d/kept" ] || { echo "the old $f was not kept" >&2; exit 1; }
-if [ -e "$d/before" ]; then cp -p "$d/before" "$part" && mv -f "$part" "$f"; else rm -f "$f"; fi`
+if [ -e "$d/before" ]; then copy "$d/before" "$part" && mv -f "$part" "$f"; else rm -f "$f"; fi`
 
 // WriteFile replaces a file atomically: it writes a temporary file in the same directory,
 // verifies the checksum, and renames it.

@@ -21,6 +21,8 @@ var ErrNoSocket = errors.New("the socket cannot be opened")
 // ErrNoForwarding is an ErrNoSocket that says nothing about the socket.
 var ErrNoForwarding = fmt.Errorf("%w: forwarding is not allowed", ErrNoSocket)
 
+const forwardingHint = `set "AllowTcpForwarding local" in its sshd_config; DisableForwarding, PermitOpen and a key's "restrict" can forbid it too`
+
 // Dial opens a connection from the host to a socket. network is "tcp" or "unix".
 func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	l, err := h.currentLink(ctx)
@@ -35,12 +37,14 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 		err = &reason{Trouble: Misconfigured, Why: "cannot reach its sockets, because ssh cannot share a connection to it", Hint: "that needs OpenSSH 7.4 or later on Linux or macOS, a login without a prompt, and no RINGSIDE_SSH", Err: err}
 	case rejected != nil && rejected.Reason == gossh.UnknownChannelType:
 		err = &reason{Trouble: Misconfigured, Why: "its SSH server cannot forward to " + address, Hint: "dropbear forwards only TCP: make the proxy listen on 127.0.0.1 too, and use that address", Err: ErrNoSocket}
+	case rejected != nil && rejected.Reason == gossh.Prohibited:
+		err = &reason{Trouble: Failed, Why: "cannot connect to " + address + " there: sshd does not allow forwarding", Hint: forwardingHint, Err: ErrNoForwarding}
 	case rejected != nil:
-		cause := ErrNoSocket
-		if rejected.Reason == gossh.Prohibited {
-			cause = ErrNoForwarding
+		hint := "check that it is listening"
+		if network == "unix" { // sshd gives one answer for all of these
+			hint += ", that your user can access it, and that neither AllowTcpForwarding nor AllowStreamLocalForwarding is off in sshd_config"
 		}
-		err = &reason{Trouble: Failed, Why: "cannot connect to " + address + " there: " + rejected.Message, Hint: "check that it is listening, that your user can access it, and that sshd allows forwarding", Err: cause}
+		err = &reason{Trouble: Failed, Why: "cannot connect to " + address + " there: " + rejected.Message, Hint: hint, Err: ErrNoSocket}
 	}
 	return c, h.fail("connect", err)
 }
@@ -87,6 +91,13 @@ func (h *Host) DialCommand(ctx context.Context, command string, stderr io.Writer
 		return nil, h.fail("connect", err)
 	}
 
+	if err := l.ensure(ctx); errors.Is(err, ErrUnshared) {
+		c, err := l.dialProgram(ctx, stderr, nil, command)
+		return c, h.fail("connect", err)
+	} else if err != nil {
+		return nil, h.fail("connect", err)
+	}
+
 	l = l.takeStream()
 	select {
 	case l.sessions <- struct{}{}:
@@ -104,7 +115,11 @@ func (h *Host) DialCommand(ctx context.Context, command string, stderr io.Writer
 		free()
 		return nil, h.fail("connect", err)
 	}
-	c := ch.asConn(stderr, free)
+	ch.conn.streams.Add(1)
+	c := ch.asConn(stderr, func() {
+		ch.conn.streams.Add(-1)
+		free()
+	})
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	if err := ch.exec(command); err != nil {
 		c.Close()

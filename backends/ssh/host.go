@@ -22,6 +22,9 @@ type Host struct {
 // ErrUnshared means that the host has no shared connection: each call must start the system's ssh.
 var ErrUnshared = errors.New("needs the ssh program")
 
+// OpLogIn is the Op of the error of a login.
+const OpLogIn = "log in"
+
 // Spec returns the host's fleet configuration.
 func (h *Host) Spec() fleet.Host { return h.spec }
 
@@ -55,7 +58,7 @@ func (h *Host) ExplainSilence() error {
 		safe.Go("ssh check", func() { c.check() }) // for the next call
 		return nil
 	case attempt != nil:
-		return h.fail("log in", attempt.silence())
+		return h.fail(OpLogIn, attempt.silence())
 	}
 	return h.fail("connect", lost(nil))
 }
@@ -74,7 +77,7 @@ func (h *Host) WatchForDrop() (hasDropped func() bool) {
 func (h *Host) resolve(ctx context.Context) (*link, error) {
 	l, err := h.pool.linkTo(ctx, *h.spec.SSH, maxJumps)
 	if err == nil {
-		if h.bulk {
+		if h.bulk && !l.unshared.Load() {
 			l = l.spare()
 		}
 		h.link.Store(l)
@@ -94,15 +97,19 @@ func (h *Host) currentLink(ctx context.Context) (*link, error) {
 
 // Verify logs in again unless a login has worked within maxAge. An old connection keeps working
 // after sshd dies, the host key changes or the login is revoked, so it would hide those problems.
-// If the new login fails, the old connection stays in use. A maxAge of 0 skips the pause after a refusal.
+// If the new login fails, the old connection stays in use. A maxAge of 0 shortens the pause after a refusal.
 func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {
 	if l := h.link.Load(); l != nil && l.isVerified(maxAge) {
 		return nil
 	}
 
 	l, err := h.resolve(ctx)
-	if err == nil && maxAge > 0 {
-		err = l.recentRefusal()
+	if err == nil {
+		u := routine
+		if maxAge == 0 {
+			u = urgent
+		}
+		err = l.refusals.check(l.describeCredentials, u)
 	}
 	if err == nil {
 		err = l.connect(ctx, func() bool { return l.loggedInWithin(maxAge) })
@@ -110,7 +117,17 @@ func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {
 	if errors.Is(err, ErrUnshared) {
 		return nil
 	}
-	return h.fail("log in", err)
+	return h.fail(OpLogIn, err)
+}
+
+// IsConnected reports whether the host has a shared connection that answers now.
+func (h *Host) IsConnected() bool {
+	l := h.link.Load()
+	if l == nil {
+		return false
+	}
+	c := l.current()
+	return c != nil && c.check()
 }
 
 // Connect logs in unless there is already a connection. Unlike Verify, it accepts an old
@@ -123,7 +140,7 @@ func (h *Host) Connect(ctx context.Context) error {
 	if errors.Is(err, ErrUnshared) {
 		return nil
 	}
-	return h.fail("log in", err)
+	return h.fail(OpLogIn, err)
 }
 
 // Resolved returns the name or address that ssh_config makes of the host's address, or "".

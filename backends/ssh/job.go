@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"bytes"
 	"context"
 	_ "embed"
 	"errors"
@@ -61,12 +62,25 @@ if [ -d /proc/self ]; then tr -d '\000' 2>/dev/null <"/proc/$pid/cmdline" | grep
 }
 `
 
+// receiveInput opens the job's $3 bytes of input as descriptor 3, once all have arrived. Their file has
+// no name by the time it is written, so nothing stays on the host.
+const receiveInput = `exec 3</dev/null
+if [ "$3" -gt 0 ]; then
+input=$(mktemp) || exit
+exec 3<"$input" 4>"$input" 5<"$input"
+rm -f "$input"
+cat >&4 && [ $(wc -c <&5) -eq "$3" ] || { echo "not started: its input did not arrive whole; is ${input%/*} full?" >&2; exit 1; }
+exec 4>&- 5<&-
+fi
+`
+
 // startJob keeps only the first 4 MB and the last 64 KB of the output, so that a chatty
 // command cannot fill the disk.
-const startJob = findJob + `[ -z "$d" ] && create "$2" || exit 0
+const startJob = findJob + `[ -z "$d" ] || exit 0
+` + receiveInput + `create "$2" || exit 0
 detach=nohup; command -v setsid >/dev/null && detach=setsid
 $detach sh -c 'echo $$ >"$0/pid"
-{ sh "$0/command" </dev/null 2>&1; echo $? >"$0/code.part"; mv "$0/code.part" "$0/code"; } |
+{ sh "$0/command" <&3 3<&- 2>&1; echo $? >"$0/code.part"; mv "$0/code.part" "$0/code"; } |
 { dd bs=512 count=8192 of="$0/output"; tail -c 65536 >"$0/tail"; }
 : >"$0/closed"' "$d" </dev/null >/dev/null 2>&1 &
 find "$home" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -r {} + 2>/dev/null
@@ -96,8 +110,8 @@ const grace = 5 * time.Second
 func (j Job) name() string { return j.ID + "." + j.Host.spec.Name }
 
 // Start starts the job unless it has already been started. It is safe to call again.
-func (j Job) Start(ctx context.Context, command string) error {
-	_, err := j.Host.Output(ctx, Script{Name: "start", Text: startJob, Args: []string{j.name(), command}})
+func (j Job) Start(ctx context.Context, command string, input ...byte) error {
+	_, err := j.Host.Output(ctx, Script{Name: "start", Text: startJob, Args: []string{j.name(), command, strconv.Itoa(len(input))}, Input: bytes.NewReader(input)})
 	return err
 }
 

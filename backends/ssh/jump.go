@@ -53,7 +53,7 @@ func (h *Host) Way() Way {
 	case l.jump != nil:
 		return Way{Via: sanitize.Line(l.jump.to.Address), Unproven: !l.sharesJump()}
 	}
-	return Way{Via: sanitize.Line(cmp.Or(l.settings.Jump, "ProxyCommand "+l.settings.ProxyDigest)), Unproven: true}
+	return Way{Via: l.settings.proxyName(), Unproven: true}
 }
 
 func (l *link) sharesJump() bool {
@@ -120,14 +120,39 @@ func (l *link) dialThroughJump(ctx context.Context, address string) (net.Conn, e
 	case strings.Contains(rejected.Message, "No route to host"), strings.Contains(rejected.Message, "Host is"):
 		return nil, errNoRoute
 	}
-	return nil, l.jump.failAsJump(&reason{Trouble: Failed, Why: "does not forward the connection: " + lastLine(rejected.Message),
-		Hint: "check that HOST can resolve and reach the address, and that its sshd allows forwarding"})
+
+	// The jump host has answered, so it is alive. Its refusal is no sign that the host is silent, either.
+	via := sanitize.Line(l.jump.to.Address)
+	hint := "check that " + via + " can resolve and reach the address of HOST"
+	if rejected.Reason == gossh.Prohibited {
+		hint = "check AllowTcpForwarding and PermitOpen in the sshd_config of " + via
+	}
+	return nil, &reason{Trouble: Failed, Why: via + " does not forward the connection: " + lastLine(rejected.Message), Hint: hint}
 }
 
 func (s *settings) isProxied() bool { return s.Jump != "" || s.ProxyDigest != "" }
 
+func (s *settings) proxyName() string {
+	return sanitize.Line(cmp.Or(s.Jump, "ProxyCommand "+s.ProxyDigest))
+}
+
 // plainJump matches the ProxyCommand that means the same as ProxyJump: "ssh -W %h:%p gate".
 var plainJump = lazyregexp.New(`^ssh(?: -q)?(?: -W %h:%p(?: -q)? (\w[\w.@-]*)| (\w[\w.@-]*)(?: -q)? -W %h:%p)$`)
+
+// configOption matches a -F whose file needs no shell.
+var configOption = lazyregexp.New(` -F ((?:~/)?[\w./-]+)`)
+
+// parseProxyCommand returns the jump host and its ssh_config, if the command means the same as ProxyJump.
+func parseProxyCommand(command string) (jump, config string) {
+	if m := configOption.FindStringSubmatch(command); m != nil {
+		config = expandHome(m[1])
+		command = strings.Replace(command, m[0], "", 1)
+	}
+	if m := plainJump.FindStringSubmatch(command); m != nil {
+		return m[1] + m[2], config
+	}
+	return "", ""
+}
 
 // lastJump returns the login that ssh would use for the last jump host before a host.
 func (s *settings) lastJump(to fleet.SSH) (jump fleet.SSH, ok bool) {
@@ -140,6 +165,7 @@ func (s *settings) lastJump(to fleet.SSH) (jump fleet.SSH, ok bool) {
 	if comma >= 0 {
 		jump.Extra = "ProxyJump=" + s.Jump[:comma]
 	}
+	jump.Config = s.JumpConfig
 	if s.ProxyDigest == "" { // ssh passes -F on only for ProxyJump
 		jump.Config = to.Config
 	}
@@ -172,7 +198,7 @@ func (h *Host) Jumps(ctx context.Context) (out []string, err error) {
 		if name == "" {
 			continue
 		}
-		via, err := h.pool.config.settings(ctx, fleet.SSH{Address: name, Config: h.spec.SSH.Config})
+		via, err := h.pool.config.settings(ctx, fleet.SSH{Address: name, Config: cmp.Or(s.JumpConfig, h.spec.SSH.Config)})
 		if err != nil {
 			return nil, h.fail("read ssh_config", err)
 		}

@@ -2,11 +2,9 @@ package ssh
 
 import (
 	"bytes"
-	"context"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"os"
 	"slices"
@@ -65,6 +63,7 @@ func (c *fileCache[T]) get(files []string, parse func([]string) (T, error)) (T, 
 type knownHosts struct {
 	lookUp      gossh.HostKeyCallback
 	authorities bool // has @cert-authority lines, which only the system's ssh fully supports
+	revocations bool // has @revoked lines
 	capitals    bool // has host names with capital letters, which only the system's ssh matches
 }
 
@@ -82,6 +81,7 @@ func readKnownHosts(files []string) (k *knownHosts, err error) {
 			return nil, err
 		}
 		k.authorities = k.authorities || bytes.Contains(text, []byte("@cert-authority"))
+		k.revocations = k.revocations || bytes.Contains(text, []byte("@revoked"))
 		k.capitals = k.capitals || capitalName.Match(text)
 		present = append(present, f)
 	}
@@ -106,7 +106,33 @@ func (k *knownHosts) check(address string, at net.Addr, key gossh.PublicKey) err
 	if host, _, _ := net.SplitHostPort(address); k.lookUp(net.JoinHostPort(host, "22"), at, key) == nil {
 		return nil
 	}
+	if certificate, ok := key.(*gossh.Certificate); ok && !k.revocations { // of another authority; ssh then judges the plain key too
+		return k.check(address, at, certificate.Key)
+	}
 	return errUnknownKey
+}
+
+// keysOf returns the keys that are on record for an address.
+func (k *knownHosts) keysOf(address string) []knownhosts.KnownKey {
+	nobody, _ := gossh.NewPublicKey(make(ed25519.PublicKey, ed25519.PublicKeySize))
+	if mismatch, ok := errors.AsType[*knownhosts.KeyError](k.lookUp(address, &net.TCPAddr{}, nobody)); ok {
+		return mismatch.Want
+	}
+	return nil
+}
+
+// lists reports whether a key or an authority is on record for an address, with or without its port.
+func (k *knownHosts) lists(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return len(k.keysOf(address)) > 0 || len(k.keysOf(net.JoinHostPort(host, "22"))) > 0
+}
+
+// keyName returns the address under which known_hosts has the host.
+func (s *settings) keyName() string {
+	if s.KeyAlias != "" {
+		return net.JoinHostPort(s.KeyAlias, "22")
+	}
+	return net.JoinHostPort(s.Host, s.Port)
 }
 
 // algorithms lists the host key types to request, starting with those on record. Otherwise
@@ -117,15 +143,11 @@ func (k *knownHosts) algorithms(address string) (out []string) {
 	if k.authorities {
 		out = slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !isCert(name) })
 	}
-	nobody, _ := gossh.NewPublicKey(make(ed25519.PublicKey, ed25519.PublicKeySize))
-	var mismatch *knownhosts.KeyError
-	if errors.As(k.lookUp(address, &net.TCPAddr{}, nobody), &mismatch) {
-		for _, want := range mismatch.Want {
-			if t := want.Key.Type(); t == gossh.KeyAlgoRSA {
-				out = append(out, gossh.KeyAlgoRSASHA512, gossh.KeyAlgoRSASHA256)
-			} else if slices.Contains(all, t) {
-				out = append(out, t)
-			}
+	for _, want := range k.keysOf(address) {
+		if t := want.Key.Type(); t == gossh.KeyAlgoRSA {
+			out = append(out, gossh.KeyAlgoRSASHA512, gossh.KeyAlgoRSASHA256)
+		} else if slices.Contains(all, t) {
+			out = append(out, t)
 		}
 	}
 	for _, name := range append([]string{gossh.KeyAlgoED25519}, all...) {
@@ -155,49 +177,8 @@ func readIdentity(files []string) (id identity, err error) {
 		id.public = id.signer.PublicKey()
 	} else if errors.As(err, &locked) && locked.PublicKey != nil {
 		id.public = locked.PublicKey
+	} else if id.public == nil { // a public key chooses one of the agent's
+		id.public, _, _, _, _ = gossh.ParseAuthorizedKey(text)
 	}
 	return id, err
-}
-
-// keyring holds the keys available for one login.
-type keyring struct {
-	signers  []gossh.Signer
-	agent    *agentConn // nil if there is none
-	locked   bool       // a key file needs a passphrase and is not in the agent
-	unusable bool       // a key needs the system's ssh (FIDO or a certificate)
-}
-
-// signers collects the configured keys, then the agent's remaining keys. The connection to
-// the agent closes when ctx is done.
-func (p *Pool) signers(ctx context.Context, s *settings) (k keyring) {
-	var held []gossh.Signer
-	held, k.agent = listAgent(ctx, s.agent()) // without the agent, the key files may still work
-	for _, file := range s.Identities {
-		id, err := p.keys.get([]string{file, file + ".pub"}, readIdentity)
-		i := slices.IndexFunc(held, func(s gossh.Signer) bool {
-			return id.public != nil && bytes.Equal(s.PublicKey().Marshal(), id.public.Marshal())
-		})
-		if i >= 0 {
-			if id.signer == nil {
-				id.signer = held[i]
-			}
-			held = slices.Delete(held, i, i+1)
-		}
-		var locked *gossh.PassphraseMissingError
-		switch {
-		case id.signer != nil:
-			k.signers = append(k.signers, id.signer)
-		case errors.As(err, &locked):
-			k.locked = true
-		case !errors.Is(err, fs.ErrNotExist), strings.ContainsAny(file, "%$"):
-			k.unusable = true
-		}
-		if _, err := os.Stat(file + "-cert.pub"); err == nil {
-			k.unusable = true
-		}
-	}
-	if !s.IdentitiesOnly {
-		k.signers = append(k.signers, held...)
-	}
-	return k
 }

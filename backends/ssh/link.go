@@ -3,7 +3,6 @@ package ssh
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,20 +28,29 @@ type link struct {
 	fewSessions atomic.Bool // the server has refused one
 	unshared    atomic.Bool // see ErrUnshared
 
-	needsAgent  atomic.Bool               // the last login that worked has used one
-	lostAgentAt atomic.Pointer[time.Time] // when a login was refused without it
+	refusals *backoff // shared with the spare
+
+	// What the last login that worked has depended on.
+	hasLoggedIn      atomic.Bool
+	needsAgent       atomic.Bool
+	needsUsersMaster atomic.Bool
+	certificateEnd   atomic.Pointer[time.Time] // nil if it used no certificate that expires
 
 	mu       sync.Mutex
 	conn     *conn     // nil if not connected
 	login    *login    // in progress; nil if none
 	verified time.Time // when the latest login worked; zero if it failed
-	refusal  refusal
 }
 
 func (p *Pool) newLink(to fleet.SSH, s *settings, jump *link, streams int) *link {
 	l := &link{pool: p, to: to, settings: s, jump: jump, sessions: make(chan struct{}, maxSessions), streams: make(chan struct{}, streams)}
 	l.ready = make(chan *channel)
-	l.spare = sync.OnceValue(func() *link { return p.newLink(to, s, jump, maxSessions) })
+	l.refusals = &backoff{}
+	l.spare = sync.OnceValue(func() *link {
+		spare := p.newLink(to, s, jump, maxSessions)
+		spare.refusals = l.refusals
+		return spare
+	})
 	return l
 }
 
@@ -68,6 +76,7 @@ func (p *Pool) linkTo(ctx context.Context, to fleet.SSH, jumps int) (*link, erro
 			return nil, err
 		}
 		if key.jump.settings.hasUsersMaster() { // it may have taken a password, or a second factor
+			key.jump.needsUsersMaster.Store(true)
 			key.jump = nil
 		}
 	}
@@ -102,7 +111,7 @@ func (l *link) ensure(ctx context.Context) error {
 	if l.current() != nil {
 		return nil
 	}
-	if err := l.recentRefusal(); err != nil {
+	if err := l.refusals.check(l.describeCredentials, routine); err != nil {
 		return err
 	}
 	return l.connect(ctx, func() bool { return l.conn != nil })
@@ -215,19 +224,20 @@ func (l *link) logIn(attempt *login) {
 	if old != nil && old.forwards.Load() > 0 {
 		oldAnswer = old.ping()
 	}
-	c, err := l.dialUnlessAgentIsGone(attempt)
+	c, err := l.dial(attempt)
+	if _, isJumps := errors.AsType[*jumpError](err); !isJumps { // a jump host has its own back-off
+		l.refusals.note(err, l.describeCredentials)
+	}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.login = nil
 	l.verified = time.Time{}
-	l.refusal.note(err)
 	if attempt.err = err; err != nil {
 		return
 	}
 
 	l.verified = time.Now()
-	l.lostAgentAt.Store(nil)
 	if l.conn == old && oldAnswer.answered.Load() {
 		c.hangUp()
 		return
@@ -237,37 +247,4 @@ func (l *link) logIn(attempt *login) {
 	}
 	l.conn = c
 	c.start()
-}
-
-// Bounds of the pause after a refusal. "ufw limit" rejects the sixth connection within 30 s, and
-// counts those that it has rejected.
-const (
-	minPause = 250 * time.Millisecond
-	maxPause = 8 * time.Second
-)
-
-// refusal is a series of logins that the server turned away.
-type refusal struct {
-	err   error
-	pause time.Duration
-	at    time.Time
-}
-
-func (r *refusal) note(err error) {
-	_, isJumps := errors.AsType[*jumpError](err) // the jump host has its own pause
-	if isJumps || !slices.Contains([]fleet.Trouble{Refused, Denied, Lost}, reasonOf(err).Trouble) {
-		*r = refusal{}
-		return
-	}
-	*r = refusal{err: err, pause: min(max(2*r.pause, minPause), maxPause), at: time.Now()}
-}
-
-// recentRefusal returns the error of the last login, if it is too early for another.
-func (l *link) recentRefusal() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if time.Since(l.refusal.at) < l.refusal.pause {
-		return l.refusal.err
-	}
-	return nil
 }

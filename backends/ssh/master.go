@@ -1,13 +1,16 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -29,16 +32,17 @@ var cannotShare = lazyregexp.New(`(?i)ControlPath|ControlMaster|ControlPersist|u
 
 // dialMaster has the system's ssh log in, and opens channels through its control socket. The
 // socket is removed once Ringside is connected, so no other process can use the login.
-func (l *link) dialMaster() (*conn, error) {
-	if HasOwnProgram() || runtime.GOOS == "windows" || l.settings.Host == "" {
+func (l *link) dialMaster(attempt *login) (c *conn, err error) {
+	if !canShare() || l.settings.Host == "" {
 		return nil, ErrUnshared
 	}
+	l.usesProgram.Store(true)
 
 	done, err := l.awaitProgramTurn(l.pool.ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer done()
+	defer func() { done(err) }()
 
 	dir, err := SocketDir()
 	if err != nil {
@@ -46,10 +50,24 @@ func (l *link) dialMaster() (*conn, error) {
 	}
 	defer os.RemoveAll(dir)
 
-	m := l.startMaster(filepath.Join(dir, "s"))
-	c, err := m.connect()
-	if err != nil {
+	var through net.Conn
+	if l.sharesJump() {
+		ctx, cancel := context.WithTimeout(l.pool.ctx, cmp.Or(l.settings.Timeout, loginLimit))
+		defer cancel()
+		tcp, err := l.dialPort(ctx)
+		if err != nil {
+			return nil, err
+		}
+		attempt.accepted.Store(true)
+		through = listened{tcp, &attempt.heard}
+	}
+
+	m := l.startMaster(filepath.Join(dir, "s"), through)
+	if c, err = m.connect(); err != nil {
 		m.stop()
+	}
+	if attempt.heard.Load() > 0 && isSilence(reasonOf(err)) {
+		return nil, errStalled
 	}
 	return c, err
 }
@@ -63,12 +81,18 @@ type master struct {
 	kill    func()
 }
 
-func (l *link) startMaster(socket string) *master {
+// startMaster starts ssh. Unless through is nil, ssh takes that connection instead of making its own.
+func (l *link) startMaster(socket string, through net.Conn) *master {
 	wanted, kill := context.WithCancel(l.pool.ctx)
 	running, exited := context.WithCancel(context.Background())
 	m := &master{link: l, socket: socket, stderr: bound.NewOutput(16 << 10), running: running, kill: kill}
 
 	cmd := m.command(wanted, "-N", "-o", "ControlMaster=yes", "-o", "ControlPersist=no")
+	if through != nil {
+		cmd.Args = slices.Insert(cmd.Args, 1, "-o", "ProxyCommand=-") // standard input and output
+		plugIn(cmd, through)
+		context.AfterFunc(wanted, func() { through.Close() })
+	}
 	cmd.Stderr = m.stderr
 	proc.Leash(cmd)
 
@@ -77,10 +101,27 @@ func (l *link) startMaster(socket string) *master {
 		runtime.LockOSThread() // see proc.Leash
 		defer runtime.UnlockOSThread()
 		defer exited()
+		defer kill()
 		defer l.pool.masters.Add(-1)
 		_ = cmd.Run() // stderr says why
 	})
 	return m
+}
+
+// plugIn makes a connection the input and output of a command. Unlike with cmd.Stdin, Wait does not
+// wait for more input.
+func plugIn(cmd *exec.Cmd, c io.ReadWriter) {
+	input, err := cmd.StdinPipe()
+	if err != nil {
+		cmd.Err = err
+		return
+	}
+
+	cmd.Stdout = c
+	safe.Go("ssh input", func() {
+		defer input.Close()
+		_, _ = io.Copy(input, c) // ssh reports an early end
+	})
 }
 
 func (m *master) command(ctx context.Context, options ...string) *exec.Cmd {
@@ -107,12 +148,10 @@ func (m *master) connect() (*conn, error) {
 	}
 
 	said := m.stderr.String()
-	err := programFailure(said)
-	needsUsersMaster := reasonOf(err).Trouble == Denied && m.link.settings.hasUsersMaster()
-	if needsUsersMaster || cannotShare.MatchString(said) {
+	if cannotShare.MatchString(said) {
 		return nil, ErrUnshared
 	}
-	return nil, err
+	return nil, m.link.explainProgram(said)
 }
 
 func (m *master) attach(ctx context.Context, socket net.Conn) (*conn, error) {

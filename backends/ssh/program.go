@@ -7,8 +7,10 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
@@ -48,30 +50,112 @@ func (w *loginWatcher) Write(p []byte) (int, error) {
 	return w.to.Write(p)
 }
 
-// command returns ssh for the link's login, with more options and perhaps a remote command.
+// command returns ssh for the link's login, with options that overrule the usual ones and perhaps a remote command.
 func (l *link) command(ctx context.Context, options []string, remote ...string) *exec.Cmd {
-	cmd := proc.Command(ctx, program(), slices.Concat(batch, options, l.to.Options(), []string{"--", l.to.Address}, remote)...)
+	cmd := proc.Command(ctx, program(), slices.Concat(options, batch, l.to.Options(), []string{"--", l.to.Address}, remote)...)
 	proc.OwnSession(cmd) // the ssh that ProxyJump starts ignores BatchMode, and would prompt on the terminal
 	cmd.Cancel = func() error { return proc.SignalGroup(cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
 }
 
-// awaitProgramTurn paces the logins of the system's ssh. Each also logs in to its jump host, so a
-// slow one keeps its turn.
-func (l *link) awaitProgramTurn(ctx context.Context) (done func(), err error) {
-	if l.settings.isProxied() {
-		return bound.Turn(ctx, l.pool.proxied, loginLimit/2)
+// proxy is a hop that only ssh can use, so that each login through it is also one to it.
+type proxy struct {
+	first       chan struct{} // taken by the first login; the others wait for its outcome
+	tried       chan struct{} // closed once they may go
+	admitOthers func()
+	refusals    backoff
+}
+
+func (p *Pool) proxyOf(s *settings) *proxy {
+	fresh := &proxy{first: make(chan struct{}, 1), tried: make(chan struct{})}
+	fresh.admitOthers = sync.OnceFunc(func() { close(fresh.tried) })
+	known, _ := p.proxies.LoadOrStore(s.proxyName(), fresh)
+	return known.(*proxy)
+}
+
+// awaitProgramTurn paces the logins of the system's ssh. The first call of done says how the login ended.
+func (l *link) awaitProgramTurn(ctx context.Context) (done func(error), err error) {
+	if !l.settings.isProxied() || l.sharesJump() {
+		free, err := l.pool.programs.wait(ctx)
+		return func(error) { free() }, err
 	}
-	return l.pool.programs.wait(ctx)
+
+	hop := l.pool.proxyOf(l.settings)
+	select {
+	case hop.first <- struct{}{}:
+		time.AfterFunc(loginLimit/2, hop.admitOthers) // a silent host must not hold up the others
+	case <-hop.tried:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	free, err := bound.Turn(ctx, l.pool.proxied, loginLimit/2)
+	if err != nil {
+		return nil, err
+	}
+	if err := hop.refusals.check(l.describeCredentials, routine); err != nil {
+		free()
+		return nil, err
+	}
+
+	var once sync.Once
+	return func(outcome error) {
+		once.Do(func() {
+			if outcome == nil || errors.Is(outcome, errProxyDenied) {
+				hop.refusals.note(outcome, l.describeCredentials)
+			}
+			hop.admitOthers()
+			free()
+		})
+	}, nil
+}
+
+// beginUnsharedLogin is like awaitProgramTurn, and also keeps to the host's own back-off.
+func (l *link) beginUnsharedLogin(ctx context.Context) (done func(error), err error) {
+	ended, err := l.awaitProgramTurn(ctx)
+	if err != nil && ctx.Err() != nil {
+		return nil, noAnswer(false)
+	} else if err != nil {
+		return nil, err
+	}
+	if err := l.refusals.check(l.describeCredentials, routine); err != nil {
+		ended(err)
+		return nil, err
+	}
+
+	return func(outcome error) {
+		if outcome == nil || isOwnDenial(outcome) {
+			l.refusals.note(outcome, l.describeCredentials)
+		}
+		ended(outcome)
+	}, nil
+}
+
+// explainProgram says why ssh could not log in.
+func (l *link) explainProgram(stderr string) error {
+	err := programFailure(stderr)
+	switch {
+	case !isOwnDenial(err):
+		return err
+	case l.settings.isProxied() && !l.sharesJump() && proxyEnded.MatchString(stderr):
+		return &jumpError{l.settings.proxyName(), errProxyDenied}
+	case l.hasLostUsersMaster():
+		return errNoMaster
+	}
+	return err
+}
+
+func cannotStart(err error) error {
+	return &reason{Trouble: Misconfigured, Why: "cannot start ssh: " + err.Error(), Hint: "check that an OpenSSH client is installed", Err: err}
 }
 
 // runProgram runs a script through the system's ssh.
 func (l *link) runProgram(ctx context.Context, s Script, out *capture, stderr *bound.Output) (r Result, err error) {
-	started, err := l.awaitProgramTurn(ctx)
+	done, err := l.beginUnsharedLogin(ctx)
 	if err != nil {
-		return r, noAnswer(false)
+		return r, err
 	}
-	defer started()
+	defer func() { done(err) }()
+
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
 	safe.Go("ssh program", func() {
@@ -83,7 +167,7 @@ func (l *link) runProgram(ctx context.Context, s Script, out *capture, stderr *b
 		cancel()
 	})
 	s.Text = "echo '" + strings.TrimSpace(loggedIn) + "' >&2\n" + s.Text
-	login := &loginWatcher{to: stderr, then: started}
+	login := &loginWatcher{to: stderr, then: func() { done(nil) }}
 	cmd := l.command(running, nil, s.command())
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.stdin(), out, login
 	cmd.WaitDelay = pipeLimit
@@ -94,11 +178,11 @@ func (l *link) runProgram(ctx context.Context, s Script, out *capture, stderr *b
 	case running.Err() != nil:
 		return r, running.Err()
 	case cmd.ProcessState == nil:
-		return r, &reason{Trouble: Misconfigured, Why: "cannot start ssh: " + err.Error(), Hint: "check that an OpenSSH client is installed", Err: err}
+		return r, cannotStart(err)
 	}
 	switch r.Code = cmd.ProcessState.ExitCode(); {
 	case r.Code == 255 && !login.seen.Load():
-		return r, programFailure(stderr.String())
+		return r, l.explainProgram(stderr.String())
 	case r.Code < 0, r.Code == 255 && slices.ContainsFunc(hungUp, func(text string) bool { return strings.Contains(stderr.String(), text) }):
 		return r, lost(err)
 	}
@@ -117,6 +201,7 @@ var programSays = []struct {
 	{"Host key verification failed", errUnknownKey},
 	{"Permission denied (", denied(1, false)},
 	{"Too many authentication failures", denied(1, false)},
+	{"Bad owner or permissions", &reason{Trouble: Misconfigured, Why: "ssh rejects its configuration: bad owner or permissions", Hint: "fix the mode of ~/.ssh/config"}},
 	{"Could not resolve hostname", errNoName},
 	{"Connection refused", errRefused},
 	{"No route to host", errNoRoute},

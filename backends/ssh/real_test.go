@@ -74,6 +74,7 @@ func TestRealJumpHost(t *testing.T) {
 func TestRealFaults(t *testing.T) {
 	t.Parallel()
 	rig := sshtest.Real(t)
+	rig.ExpectsFailedLogins = true
 	const hup = "; kill -HUP $(cat /run/sshd.pid)"
 	for want, fault := range map[fleet.Trouble]string{
 		ChangedKey: "cd /etc/ssh; rm key; ssh-keygen -q -t ed25519 -N '' -f key" + hup,

@@ -77,10 +77,15 @@ func (s Script) inline() string {
 
 const sudo = "sudo -n -H "
 
-// AsRoot wraps a job's command in sudo. The command is not passed as an argument, because
-// sudo logs those and a command may contain a password.
+// AsRoot wraps a job's command in sudo. The command goes ahead of the job's input, and not in an
+// argument, because sudo logs those and a command may contain a password.
 func AsRoot(command string) string {
-	return "printf %s " + Quote(command) + " | " + sudo + `sh -c 'eval "$(cat)"'`
+	return "{ printf %s " + Quote(asLine(command)) + "; cat; } 2>/dev/null | " + Script{Name: "job", Sudo: true}.command()
+}
+
+// asLine encodes a script for the command that reads it.
+func asLine(script string) string {
+	return strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(script) + "\n"
 }
 
 func (s Script) withArgs() string {
@@ -92,7 +97,7 @@ func (s Script) withArgs() string {
 }
 
 func (s Script) stdin() io.Reader {
-	text := strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(s.withArgs()) + "\n"
+	text := asLine(s.withArgs())
 	if s.Input == nil {
 		return strings.NewReader(text)
 	}

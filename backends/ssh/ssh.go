@@ -45,10 +45,17 @@ type Pool struct {
 	links   map[linkKey]*link
 	open    map[*conn]bool
 	masters atomic.Int32
+	proxies sync.Map // *proxy by name
+	tunnels sync.Map // the *tunnel that run, as keys
 
 	config resolver
 	keys   fileCache[identity]
 	known  fileCache[*knownHosts]
+	ticket struct {
+		sync.Mutex
+		asked  time.Time
+		exists bool
+	}
 
 	logins   pacer
 	programs pacer
@@ -99,6 +106,10 @@ func (p *Pool) Close() error {
 		c.close()
 	}
 
+	for t := range p.tunnels.Range {
+		t.(*tunnel).stop()
+	}
+
 	p.config.save()
 	return nil
 }
@@ -115,6 +126,12 @@ func (p *Pool) remove(c *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.open, c)
+}
+
+func (p *Pool) allLinks() []*link {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Collect(maps.Values(p.links))
 }
 
 func (p *Pool) countOpen() int {

@@ -19,13 +19,13 @@ state() { if [ -h "$1" ]; then readlink "$1"; elif [ -e "$1" ]; then owner "$1";
 
 // keepFile saves a file as N and its path as N.path. If the file does not exist yet, it
 // writes only N.path. A file that a run has saved before keeps its first backup.
-const keepFile = `n=0
+const keepFile = ssh.CopyWhole + `n=0
 keep() {
 [ ! -h "$1" ] || { to=$(readlink -f "$1") && keep "$to"; }
 [ -f "$1" ] || [ -h "$1" ] || [ ! -e "$1" ] || return 0
 ! grep -qsxF -e "$1" "$out"/*.path || return 0
 n=$((n + 1)); while [ -e "$out/$n.path" ]; do n=$((n + 1)); done
-{ [ ! -e "$1" ] && [ ! -h "$1" ] || cp -pP "$1" "$out/$n"; } && printf '%s\n' "$1" >"$out/$n.path" || exit
+{ [ ! -e "$1" ] && [ ! -h "$1" ] || copy "$1" "$out/$n"; } && printf '%s\n' "$1" >"$out/$n.path" || exit
 }
 `
 
@@ -159,15 +159,15 @@ const KeptDir = ".ringside/kept"
 // Restore restores the files that the run replaced and removes those it created. It first copies
 // each to KeptDir. It returns a line for each file.
 func (r Run) Restore(ctx context.Context) ([]string, error) {
-	return r.answers(ctx, "revert", eachToRestore+`[ ! -d "$f" ] || [ -h "$f" ] || { echo "$f is a directory now; move it away, then retry the rollback" >&2; exit 1; }
+	return r.answers(ctx, "revert", ssh.CopyWhole+eachToRestore+`[ ! -d "$f" ] || [ -h "$f" ] || { echo "$f is a directory now; move it away, then retry the rollback" >&2; exit 1; }
 kept=
 if there "$f"; then
 kept=$HOME/`+KeptDir+`/${out##*/}$f
 while there "$kept"; do kept=$kept~; done
-(umask 077; mkdir -p "${kept%/*}") && cp -pP "$f" "$kept" || exit
+(umask 077; mkdir -p "${kept%/*}") && copy "$f" "$kept" || exit
 fi
 if there "$old"; then
-{ [ -d "${f%/*}/" ] || mkdir -p "${f%/*}"; } && cp -pP "$old" "$f.ringside" && { [ ! -d "$f" ] || rm -f "$f"; } && mv -f "$f.ringside" "$f" || exit
+{ [ -d "${f%/*}/" ] || mkdir -p "${f%/*}"; } && copy "$old" "$f.ringside" && { [ ! -d "$f" ] || rm -f "$f"; } && mv -f "$f.ringside" "$f" || exit
 else
 rm -f "$f" || exit
 fi

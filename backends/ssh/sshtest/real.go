@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"sync"
 	"testing"
 
 	"ringside/backends/fleet"
@@ -16,6 +18,10 @@ import (
 type Rig struct {
 	Dir string
 	t   testing.TB
+
+	// ExpectsFailedLogins must be set by a test that causes one.
+	ExpectsFailedLogins bool
+	watched             sync.Map // the hosts whose logs are checked
 }
 
 // Real returns the rig, and skips the test if it is not up.
@@ -28,7 +34,7 @@ func Real(t testing.TB) *Rig {
 	if dir == "" {
 		t.Skip("needs real hosts: .ci/hosts up DIR; . DIR/env")
 	}
-	return &Rig{dir, t}
+	return &Rig{Dir: dir, t: t}
 }
 
 // Systemd is like Real, for a test that needs the hosts s001 to s006, which boot systemd:
@@ -60,8 +66,9 @@ func (r *Rig) As(user, name string) fleet.Host {
 	return h
 }
 
-// Host returns the fleet.Host for one of the rig's hosts.
+// Host returns the fleet.Host for one of the rig's hosts. The test fails if its sshd refuses a login.
 func (r *Rig) Host(name string) fleet.Host {
+	r.watchLog(name)
 	return fleet.Host{Name: name, Environment: "production", SSH: &fleet.SSH{Address: name, Config: filepath.Join(r.Dir, "config")}}
 }
 
@@ -75,6 +82,7 @@ func (r *Rig) In(host, script string) string {
 func (r *Rig) Reset(host string) {
 	r.t.Helper()
 	r.rig("reset", host)
+	r.watchLog(host)
 }
 
 // Command returns the argument prefix that runs a command on a host.
@@ -89,4 +97,26 @@ func (r *Rig) rig(verb string, args ...string) string {
 		r.t.Fatalf("%s %q: %v\n%s", verb, args, err, out)
 	}
 	return string(out)
+}
+
+func (r *Rig) watchLog(host string) {
+	if _, known := r.watched.LoadOrStore(host, nil); known {
+		return
+	}
+	read := func() string {
+		pid, _ := os.ReadFile(filepath.Join(r.Dir, host, "pid"))
+		log, _ := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/root/dev/shm/sshd.log") // dropbear has none
+		return string(log)
+	}
+
+	before := read()
+	r.t.Cleanup(func() {
+		// These hosts take the first key. A closed connection proves nothing, since tests kill Ringside.
+		for line := range strings.Lines(strings.TrimPrefix(read(), before)) {
+			failed := strings.HasPrefix(line, "Failed ") || strings.HasPrefix(line, "Invalid user")
+			if failed && !r.ExpectsFailedLogins {
+				r.t.Errorf("sshd on %s logged a failed login: %s", host, line)
+			}
+		}
+	})
 }

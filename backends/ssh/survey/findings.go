@@ -26,6 +26,7 @@ func (l Level) String() string { return [...]string{"ok", "note", "warning", "cr
 // Kinds of findings.
 const (
 	KindSSH      = "ssh"
+	KindLogin    = "login"
 	KindSlow     = "slow"
 	KindMarker   = "marker"
 	KindNoMarker = "no marker"

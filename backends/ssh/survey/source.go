@@ -1,7 +1,9 @@
 package survey
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -29,7 +31,7 @@ const firstWait = 500 * time.Millisecond
 // retryAfter overrides Every after certain kinds of failure.
 var retryAfter = map[fleet.Trouble]time.Duration{
 	ssh.Unreachable: Interval / 3, ssh.Refused: Interval / 3, ssh.Lost: Interval / 3, // it may be booting
-	ssh.Denied: 15 * time.Minute, // refused logins can lock out an account or address
+	ssh.Denied: Interval / 3, // the connection's back-off decides whether that is a new login
 }
 
 // Source reads the hosts of a fleet, each on its own schedule. It is a watch.Source.
@@ -127,6 +129,32 @@ func (h *Host) reading(ctx context.Context, d Detail) fleet.Reading {
 	if r.Err = h.Verify(ctx, loginAge); r.Err != nil {
 		return r
 	}
+	return h.readInto(ctx, r, d)
+}
+
+// readDespite is for a poll whose new login has failed. If the old connection still works, the failure
+// becomes one finding of a whole reading.
+func (h *Host) readDespite(ctx context.Context, failed fleet.Reading, d Detail) fleet.Reading {
+	cause, ok := errors.AsType[*fleet.Error](failed.Err)
+	if !ok || cause.Op != ssh.OpLogIn || !h.IsConnected() {
+		return failed
+	}
+
+	ctx, cancel := bound.WithinSilence(ctx, ReadLimit)
+	defer cancel()
+	r := h.readInto(ctx, fleet.Reading{Source: h.Source, At: time.Now()}, d)
+	f, ok := r.Facts.(*Facts)
+	if !ok {
+		return failed
+	}
+
+	finding := Finding{Kind: KindLogin, Key: "fails", Level: Warning, Text: "new logins fail: " + cause.Why, Detail: "read over a connection that is still open", Do: cause.Hint}
+	f.Findings = append(f.Findings, finding)
+	slices.SortStableFunc(f.Findings, func(a, b Finding) int { return cmp.Compare(b.Level, a.Level) })
+	return r
+}
+
+func (h *Host) readInto(ctx context.Context, r fleet.Reading, d Detail) fleet.Reading {
 	f, err := h.read(ctx, d)
 	if r.Took, r.Err = time.Since(r.At), err; err == nil {
 		if r.Facts = f; h.of.Learn != nil {
@@ -176,7 +204,11 @@ func (s *Source) poll(ctx context.Context, h *Host, report func(fleet.Reading)) 
 			wait = 24 * time.Hour
 		case h.asked.Swap(false), wait <= 0, s.visible.Load() && !detailed:
 			onScreen := s.visible.Load()
-			r := h.reading(ctx, Detail{Containers: onScreen, Processes: onScreen})
+			d := Detail{Containers: onScreen, Processes: onScreen}
+			r := h.reading(ctx, d)
+			if r.Err != nil {
+				r = h.readDespite(ctx, r, d)
+			}
 			if ctx.Err() != nil {
 				return
 			}
@@ -208,6 +240,7 @@ func (s *Source) Look(subjects []string) {
 // Refresh implements watch.Refresher.
 func (s *Source) Refresh() {
 	for _, h := range s.Hosts {
+		h.AllowRetry()
 		h.asked.Store(true)
 		signal(h.wake)
 	}
