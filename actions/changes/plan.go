@@ -405,6 +405,7 @@ func NewRun(b *change.Store, h *ssh.Host, revision, id string, effects []change.
 		if unsavable := e.Lost && b.Change.Script != ""; e.Kind == change.File && e.Host == "" && !unsavable {
 			r.Keep = append(r.Keep, e.Name)
 		}
+		r.Keep = append(r.Keep, e.Readings...)
 	}
 	for _, u := range b.Fed(h.Spec().Name) {
 		r.Patterns = append(r.Patterns, u.Files...)

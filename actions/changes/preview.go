@@ -202,6 +202,7 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 			case err != nil:
 				p.Error, p.Partial = why(err), errors.As(err, new(change.Stopped))
 			}
+			p.Ran = change.TasksThatRan(p.Effects)
 			if err != nil && !p.Partial {
 				p.Effects = nil
 			}

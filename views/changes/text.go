@@ -46,6 +46,9 @@ func diff(t *kit.Theme, effects []change.Effect) (lines []string) {
 		if e.Blind {
 			lines[len(lines)-1] = "? " + e.Label() + t.Dim.Paint(" (a dry run cannot see its effect)")
 		}
+		if e.RanAs != "" {
+			lines[len(lines)-1] += t.Warn.Paint(" (done by the preview, with no backup)")
+		}
 		if e.Once {
 			lines[len(lines)-1] += t.Dim.Paint(" (once for its batch)")
 		}

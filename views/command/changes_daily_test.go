@@ -84,3 +84,17 @@ changes: [{name: c, hosts: web, environment: development, directory: files, scri
 	b.write("list", "broken")
 	b.want(cli.ExitPlanned, "hosts stamp all:!web --dry-run", "host=h1", "environment from group dev", "whether these are still the right hosts")
 }
+
+func TestRollbackOfPathsWithSpaces(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.in("h1", `mkdir My 'My Site (2)'; echo old | tee 'My Site (2)/a' 'wired 1' >plain`)
+	b.write("files/run", `#!/bin/sh
+cd
+[ "$1" != -n ] || exec printf '%s\n' "write $PWD/My Site (2)/a now" "$PWD/wired 1" "$PWD/plain would change" "create $PWD/new file"
+echo new | tee 'My Site (2)/a' 'wired 1' 'new file' >plain`)
+
+	b.want(0, "apply c -y --reason test", "~ "+b.Path("h1", "My Site (2)/a"))
+	b.want(0, "runs rollback "+b.lastRun()+anyway)
+	b.has("h1", "My*/a wired* plain", "old old old")
+	b.in("h1", "test ! -e 'new file'")
+}

@@ -251,3 +251,36 @@ func TestRollbackRemovesWhatTheDryRunFailedOn(t *testing.T) {
 	b.want(0, "runs rollback "+b.lastRun()+anyway)
 	b.in("h1", "test ! -h enabled")
 }
+
+func TestPlaybookBacksUpFilesUnderAnyAlias(t *testing.T) {
+	b := playbookBench(t, `- {hosts: h1, tasks: [{lineinfile: {name: "{{ farm }}/h1/{{ item }}", line: new}, loop: [my conf]},
+  {replace: {name: "{{ farm }}/h1/secret", regexp: old, replace: new}, no_log: true}]}`)
+	b.in("h1", "echo old | tee 'my conf' >secret")
+	b.want(0, "apply c h1 -y")
+	b.has("h1", "my?conf secret", "old new new")
+	b.want(0, "runs rollback "+b.lastRun()+anyway)
+	b.has("h1", "my?conf secret", "old old")
+}
+
+func TestPreviewNamesWhatItReallyRan(t *testing.T) {
+	b := playbookBench(t, `- {hosts: h1, tasks: [{name: warm, LOG(warm), check_mode: false},
+  {name: look, raw: "true", check_mode: false, changed_when: false}, {name: later, LOG(later)}]}`)
+	b.want(cli.ExitPlanned, "apply c h1 --dry-run", "the preview really ran warm (check_mode: false)")
+	b.has("h1", "log", "warm")
+}
+
+func TestPlaybookNeedsAnsiblesPrivateNames(t *testing.T) {
+	b := playbookBench(t, `- {hosts: h1, tasks: [{LOG(ran), check_mode: false}]}`)
+	b.want(0, "check --read-timeout 2m", "ansible-core 2.")
+
+	// A plugin that loads first stands in for a version without the name.
+	b.write("future/first.py", "from ansible.plugins.callback import CallbackBase\ndel CallbackBase._get_diff\n")
+	b.Script("h1", "future", "ANSIBLE_CALLBACK_PLUGINS="+b.dir+`/future:$ANSIBLE_CALLBACK_PLUGINS exec ansible-playbook "$@"`)
+	config, _ := os.ReadFile(b.env["RINGSIDE_CONFIG"])
+	b.write("ringside.yaml", strings.Replace(string(config), "playbook:", "program: "+b.Path("h1", "bin/future")+", playbook:", 1))
+
+	b.want(cli.ExitFailed, "check --read-timeout 2m", "lacks CallbackBase._get_diff")
+	if r := b.run("apply", "c", "h1", "-y"); r.code == 0 || b.Read("h1", "log") != "" {
+		t.Errorf("got %+v and the log %q, want a refusal before any task", r, b.Read("h1", "log"))
+	}
+}

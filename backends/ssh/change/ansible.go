@@ -82,6 +82,7 @@ type event struct {
 	Changed, Unchecked, Failed, Unreachable        bool
 	Packages                                       string // as the task names them
 	Reboots                                        bool   // it does if it runs
+	Ran                                            bool   // it has really changed something, in a dry run
 	Tree, Once, Become                             bool
 	Blind, New                                     bool // see Effect
 	Step                                           int  // the task's number
@@ -97,6 +98,7 @@ type event struct {
 	Reached, Marked string // a machine whose marker was read, and the host that the marker names
 	Root            string // a machine on which Ansible logged in as root, or became another user
 
+	Version      string   // of ansible-core, with End
 	End, Verdict bool     // Verdict is absent from the reports of older versions
 	Bad          []string // the hosts that Ansible counts as failed
 	Early        bool     // their failure ended the playbook for all
@@ -142,6 +144,9 @@ func (e event) effect() (x Effect, ok bool) {
 		x.Removes = e.removes()
 	}
 	x.Reboot = e.Reboots
+	if e.Ran {
+		x.RanAs = clip(e.Task)
+	}
 	return x, true
 }
 

@@ -96,6 +96,11 @@ func (r Run) MarkUnsavable(ctx context.Context, effects []Effect) ([]Effect, err
 		test += ` || [ -d "$1" -a ! -h "$1" ] || [ -n "$(find -L "$1" -prune -size +524288 2>/dev/null)" ]`
 	}
 
+	effects, err := r.chooseReadings(ctx, effects)
+	if err != nil {
+		return effects, err
+	}
+
 	r.Patterns = nil
 	unsavable, err := r.answers(ctx, "savable", restorable+`try() { if `+test+`; then echo "ringside:$1"; fi; }`+"\n"+r.keeping("try"))
 

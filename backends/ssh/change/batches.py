@@ -2,6 +2,7 @@
 
 # The rest describes each play in a preview. In a run, it gives each play the batches that were
 # planned, and waits before each of them until Ringside writes its gate.
+import importlib
 import sys
 import time
 
@@ -20,6 +21,10 @@ WRITERS = ("copy", "template", "lineinfile", "blockinfile", "assemble")
 def stop(why):
     write(refused=why)
     sys.exit(4)  # Ansible would go on after an exception in a callback
+
+
+def unfit(why):
+    return "backups, markers and holds do not work under ansible-core %s (%s); choose another version with program:" % (VERSION, why)
 
 
 def check_strategy(play):
@@ -202,14 +207,14 @@ class Pace:
             write(play=self.play, tie=what)
 
     def note_task(self, task):
-        self.produced.update([str(task.register)] if task.register else [], task.args if module_of(task) == "set_fact" else [])
+        self.produced.update(registered_by(task), task.args if module_of(task) == "set_fact" else [])
         if tie_of(task):
             self.tie(tie_of(task))
 
         # A dry run may skip the task, and never evaluate what it reads.
         text = str(task.get_ds())
         if not self.split and re.search(r"hostvars(?!\[\s*inventory_hostname\s*\])", text):
-            own = set(task.args).union([str(task.register)])
+            own = set(task.args).union(registered_by(task))
             if self.produced.difference(own).intersection(words_in(text)):
                 self.tie("hostvars")
 
@@ -273,23 +278,60 @@ def watch_variable(self, name):
     return variable_of(self, name)
 
 
+# The private names that this plugin leans on: wherever Ansible runs, and only on the control machine.
+PRIVATE_NAMES = {
+    "plugins.action.ActionBase": "_execute_module _task",
+    "plugins.callback.CallbackBase": "_get_diff",
+    "playbook.task.Task": "_uuid _parent",
+    "playbook.play.Play": "_uuid",
+}
+PRIVATE_NAMES_OF_CONTROL = {
+    "plugins.action.ActionBase": "_low_level_execute_command _connection _play_context",
+    "playbook.play.Play": "_removed_hosts",
+    "executor.playbook_executor.PlaybookExecutor": "_get_serialized_batches _inventory _tqm",
+    "executor.task_queue_manager.TaskQueueManager": "_stats _failed_hosts",
+    "vars.manager.VariableManager": "_get_magic_variables _inventory",
+}
+
+
+def require(private_names):
+    """Raises an error unless each class has its names, or a constructor that mentions them."""
+    for path, names in private_names.items():
+        module, _, title = path.rpartition(".")
+        owner = getattr(importlib.import_module("ansible." + module), title)
+        constructors = [inspect.unwrap(base.__init__) for base in owner.__mro__]
+        known = set(dir(owner)).union(*(made.__code__.co_names for made in constructors if inspect.isfunction(made)))
+        for name in names.split():
+            if name not in known:
+                raise AttributeError("it lacks %s.%s" % (title, name))
+
+
 def wrap(owner, method, wrapper):
     original = getattr(owner, method)
     setattr(owner, method, wrapper)
     return original
 
 
-pace, current, local_play = Pace(), {}, False
+pace, current, upcoming, local_play = Pace(), {}, {}, False
 if OURS:
     try:
         from ansible.executor.playbook_executor import PlaybookExecutor
+        from ansible.executor.process.worker import WorkerProcess
         from ansible.executor.task_executor import TaskExecutor
         from ansible.vars.hostvars import HostVars, HostVarsVars
         from ansible.vars.manager import VariableManager
 
+        # Since ansible-core 2.21, a result has its arguments, with their aliases resolved, only on request.
+        os.environ["ANSIBLE_INJECT_INVOCATION"] = "1"
+
+        require(PRIVATE_NAMES)
         run = wrap(ActionBase, "run", guarded_run)
         execute_module = wrap(ActionBase, "_execute_module", foresee_new_service)
         if not RULES.get("on_host"):
+            require(PRIVATE_NAMES_OF_CONTROL)
+            if not {"task", "task_vars"}.issubset(inspect.signature(WorkerProcess.__init__).parameters):
+                raise AttributeError("its WorkerProcess takes no task and task_vars")
+            new_worker = wrap(WorkerProcess, "__init__", note_worker)
             execute = wrap(ActionBase, "_low_level_execute_command", guarded_execute)
             start = wrap(TaskExecutor, "run", remember)
             batches = wrap(PlaybookExecutor, "_get_serialized_batches", lambda self, play: pace.batches_of(self, play))
@@ -297,4 +339,4 @@ if OURS:
             variables_of = wrap(HostVars, "__getitem__", label_variables)
             variable_of = wrap(HostVarsVars, "__getitem__", watch_variable)
     except (AttributeError, ImportError) as lack:
-        stop("markers and holds cannot be checked under ansible-core %s (%s); choose another version with program:" % (VERSION, lack))
+        stop(unfit(lack))

@@ -1,16 +1,19 @@
 # An Ansible callback plugin that writes one line of JSON per result to the file "report" in
 # $RINGSIDE_OUT. guard.py and batches.py are appended to it.
+import functools
 import hashlib
 import json
 import os
 import re
 
+from ansible import context
 from ansible.plugins.callback import CallbackBase
 
 OUT = os.environ["RINGSIDE_OUT"]
 # A playbook may start another Ansible, which inherits this plugin and is none of its business.
 OURS = os.environ.setdefault("RINGSIDE_OWNER", str(os.getpid())) == str(os.getpid())
 TREES = ("unarchive", "synchronize", "git", "subversion")
+NAMED_FILES = ("file", "lineinfile", "blockinfile", "replace")  # "name" is an alias of "path"
 REPORTERS = ("debug", "assert", "fail")
 PACKAGES = ("apt", "package", "apk", "pacman", "zypper", "apt_rpm", "opkg", "xbps")
 REBOOT = re.compile(r"(^|[;&|\n])\s*(sudo\s+)?(/\S+/)?((systemctl\s+)?reboot|shutdown\s+-r)(\s|;|$)")
@@ -47,6 +50,29 @@ def module_of(task):
     return task.action.split(".")[-1]
 
 
+def registered_by(task):
+    """Since ansible-core 2.21, register is a mapping with any number of variables."""
+    return set(map(str, task.register if isinstance(task.register, dict) else filter(None, [task.register])))
+
+
+def parts_of(result):
+    """Returns the host's name, the task and the values of a result. They are public since ansible-core 2.19."""
+    host, task, values = (getattr(result, name if hasattr(result, name) else "_" + name) for name in ("host", "task", "result"))
+    return host.get_name(), task, values
+
+
+def needed(method):
+    """Ends the playbook if a callback fails. Ansible would only warn, and go on without backups or gates."""
+    @functools.wraps(method)
+    def guarded(*args, **more):
+        try:
+            return method(*args, **more)
+        except Exception as fault:
+            if OURS:
+                stop(unfit("%s: %s" % (type(fault).__name__, fault)))
+    return guarded
+
+
 def service_of(args):
     return args.get("name") or args.get("service") or args.get("unit") or ""
 
@@ -63,7 +89,7 @@ def reboots(task):
 
 def written(module, args, r):
     """Returns the path that a task writes, and whether it may write any file beneath it."""
-    path = str(r.get("dest") or args.get("dest") or args.get("path") or args.get("destfile") or "")
+    path = str(r.get("dest") or args.get("dest") or args.get("path") or args.get("destfile") or module in NAMED_FILES and args.get("name") or "")
     diffs = r.get("diff") or []
     diffs = [d for d in (diffs if isinstance(diffs, list) else [diffs]) if isinstance(d, dict)]
     if module in TREES or module == "copy" and r.get("src") and not diffs and "checksum" not in r:
@@ -140,13 +166,17 @@ class CallbackModule(CallbackBase):
             return host in self.unrefreshed and upgrades or refreshes and not any(args.get(key) for key in ("name", "package", "pkg", "deb"))
         return module_of(task) in COMMANDS and "would have run" in str(r.get("msg"))
 
+    @needed
     def turn(self, result):
-        self.turns.setdefault((result._host.get_name(), result._task._uuid), []).append((result._task, dict(result._result)))
+        host, task, values = parts_of(result)
+        self.turns.setdefault((host, task._uuid), []).append((task, dict(values)))
 
     v2_runner_item_on_ok = v2_runner_item_on_failed = v2_runner_item_on_skipped = turn
 
+    @needed
     def result(self, result, failed=False, skipped=False, ignored=False):
-        host, whole, items = result._host.get_name(), result._task, result._result.get("results")
+        host, whole, values = parts_of(result)
+        items = values.get("results")
         loops = whole.loop or whole.loop_with
         items = items if loops and isinstance(items, list) else []
         # The result of a loop has its task as written, with "{{ item }}". Each turn has it filled in.
@@ -154,7 +184,7 @@ class CallbackModule(CallbackBase):
         if items and len(items) == len(turns):
             turns, loops = [(task, r) for (task, _), r in zip(turns, items)], False
         elif items or not turns:
-            turns = [(whole, r) for r in items or [result._result]]
+            turns = [(whole, r) for r in items or [values]]
         else:  # no_log hides the items
             loops = False
         for task, r in turns:
@@ -162,13 +192,13 @@ class CallbackModule(CallbackBase):
             if not args or module_of(task) in ("copy", "template") and not loops:
                 args = task.args
             if "censored" in r:  # of a secret task, only what it acts on is told
-                args = {} if loops else {k: v for k, v in task.args.items() if k in ("dest", "path", "state") or k in ("name", "service", "unit") and module_of(task) in SERVICES}
+                args = {} if loops else {k: v for k, v in task.args.items() if k in ("dest", "destfile", "path", "state") or k in ("name", "service", "unit") and module_of(task) in SERVICES + NAMED_FILES}
             path, tree = written(module_of(task), args, r)
             delegated = r.get("_ansible_delegated_vars") or {}
             unchecked = bool(r.get("skipped", skipped) and "skip_reason" not in r and "skipped_reason" not in r and ("censored" not in r or os.path.exists(begun(host, whole))))
             passed_over = bool(r.get("skipped", skipped)) and not unchecked
-            if unchecked and whole.register:
-                pace.unseen.add(str(whole.register))
+            if unchecked:
+                pace.unseen.update(registered_by(whole))
             step, picks, excused = self.steps.get(whole._uuid, (0, False, False))
             on = str(delegated.get("ansible_delegated_host") or task.delegate_to or ("localhost" if task.connection == "local" else ""))
             starts_again = not passed_over and self.starts_again(on or host, task, args)
@@ -181,6 +211,7 @@ class CallbackModule(CallbackBase):
                 task=task.get_name(),
                 module=module_of(task),
                 changed=bool(r.get("changed") or starts_again),
+                ran=bool(r.get("changed") and context.CLIARGS.get("check") and not task.check_mode),
                 unchecked=unchecked,
                 blind=bool(ignored and excused or self.is_blind(host, task, args, r, passed_over)),
                 new=bool(r.get("new_service")),
@@ -210,13 +241,15 @@ class CallbackModule(CallbackBase):
         self.result(result, not ignore_errors, ignored=ignore_errors)
 
     def v2_runner_on_unreachable(self, result):
-        write(host=result._host.get_name(), task=result._task.get_name(), unreachable=True, message=str(result._result.get("msg", "")))
+        host, task, values = parts_of(result)
+        write(host=host, task=task.get_name(), unreachable=True, message=str(values.get("msg", "")))
 
     def v2_playbook_on_start(self, playbook):
         self.plays += tuple(playbook.get_plays())
         for play in self.plays if OURS else ():
             check_strategy(play)
 
+    @needed
     def v2_playbook_on_task_start(self, task, is_conditional=False):
         self.steps.setdefault(task._uuid, (len(self.steps) + 1, pace.picks_hosts(task), "ansible_check_mode" in str(task.ignore_errors)))
         if pace.executor:
@@ -227,11 +260,12 @@ class CallbackModule(CallbackBase):
     def v2_playbook_on_handler_task_start(self, task):
         self.v2_playbook_on_task_start(task)
 
+    @needed
     def v2_playbook_on_play_start(self, play):
         if play._uuid not in self.started:
             self.started += (play._uuid,)
         if OURS and not RULES.get("on_host") and pace.play != len(self.started):
-            stop("batches cannot be paused under ansible-core %s; choose another version with program:" % VERSION)
+            stop(unfit("its batches cannot be paused"))
         pace.begin_batch()
 
     def v2_playbook_on_no_hosts_remaining(self):
@@ -244,4 +278,4 @@ class CallbackModule(CallbackBase):
         bad = failed_hosts(stats)
         early = bool(bad and (self.early or pace.was_cut_short(bad) or len(self.started) < len(self.plays)))
         pace.describe_rest(self.plays)
-        write(end=True, verdict=True, bad=bad, early=early)
+        write(end=True, version=VERSION, verdict=True, bad=bad, early=early)

@@ -70,12 +70,25 @@ func Compare(previewed, made []Effect) (d Difference) {
 		return p.Kind == File && m.Kind == File && p.Host == m.Host && (p.Name == m.Name || strings.HasPrefix(m.Name, strings.TrimSuffix(p.Name, "/")+"/"))
 	}
 	d.Missing = labels(previewed, func(p Effect) bool {
-		return p.Kind == File && !p.Blind && !slices.ContainsFunc(made, func(m Effect) bool { return same(p, m) })
+		return p.Kind == File && p.isAhead() && !slices.ContainsFunc(made, func(m Effect) bool { return same(p, m) })
 	})
 	d.Extra = labels(made, func(m Effect) bool {
 		return m.Kind == File && !slices.ContainsFunc(previewed, func(p Effect) bool { return same(p, m) })
 	})
-	d.Nothing = len(made) == 0 && slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind == File && p.Host == "" && !p.Blind })
+	d.Nothing = len(made) == 0 && slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind == File && p.Host == "" && p.isAhead() })
 	d.Surprise = d.Extra != nil && d.Missing == nil && !slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind != File && p.Kind != Restart || p.Lost || p.Blind })
 	return d
+}
+
+// isAhead reports whether a previewed effect is known to be still to come.
+func (e Effect) isAhead() bool { return !e.Blind && e.RanAs == "" }
+
+// TasksThatRan names the tasks that have really changed something in a dry run.
+func TasksThatRan(effects []Effect) (tasks []string) {
+	for _, e := range effects {
+		if e.RanAs != "" && !slices.Contains(tasks, e.RanAs) {
+			tasks = append(tasks, e.RanAs)
+		}
+	}
+	return tasks
 }

@@ -4,6 +4,7 @@
 # acts, so it wraps the methods that all of them pass through. Ringside plans a change only for
 # hosts on which the preview shows that this worked.
 import fcntl
+import inspect
 
 from ansible.errors import AnsibleConnectionFailure
 from ansible.inventory.manager import split_host_pattern
@@ -131,13 +132,20 @@ def foresee_new_service(self, *args, **more):
     return result
 
 
+def note_worker(self, *args, **more):
+    """Keeps the task and the variables of the worker that is about to be forked."""
+    global upcoming
+    upcoming = inspect.signature(new_worker).bind(self, *args, **more).arguments
+    return new_worker(self, *args, **more)
+
+
 def remember(self, *args, **more):
     # Each task runs in a process of its own. Some plugins run commands without calling
     # ActionBase.run first.
     global current
-    current = self._job_vars
-    if pace.admitted is None and pace.hangs_on_check_mode(self._task, current):
-        open(hidden(current.get("inventory_hostname"), self._task), "w").close()
+    current, task = upcoming["task_vars"], upcoming["task"]
+    if pace.admitted is None and pace.hangs_on_check_mode(task, current):
+        open(hidden(current.get("inventory_hostname"), task), "w").close()
     if os.getpgrp() != os.getpid():
         return start(self, *args, **more)
     # Since Ansible 2.19 it has left the job's process group, so it says where to find it.

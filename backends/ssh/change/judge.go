@@ -209,6 +209,9 @@ func (b *Store) judge(f *Facts, host string, s Situation) Group {
 	default:
 		g.State, g.Says = Due, "not previewed yet"
 	}
+	if valid && p.Ran != nil {
+		g.Says += "; the preview really ran " + human.Few(p.Ran, 10) + " (check_mode: false)"
+	}
 	if unsent := f.Files.UnsentData; unsent != nil && valid && p.Refused == "" {
 		g.Warnings = append(g.Warnings, "not sent, because Git ignores them: "+human.Few(unsent, 3)+"; list them under include or exclude")
 	}

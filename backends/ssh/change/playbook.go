@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -218,16 +217,9 @@ func (p Play) rules(o Order) rules {
 
 // launch writes the job's files, each as it is or as JSON, and starts it.
 func (p Play) launch(allowed rules, facts bool, args []string, files map[string]any) error {
-	dir, err := filepath.Abs(p.store.Dir)
+	dir, program, err := p.store.findAnsible(p.change)
 	if err != nil {
 		return err
-	}
-	program := cmp.Or(p.change.Program, "ansible-playbook")
-	if strings.Contains(program, "/") && !filepath.IsAbs(program) {
-		program = filepath.Join(dir, program)
-	}
-	if _, err := exec.LookPath(program); err != nil {
-		return fmt.Errorf("%s is not installed on this machine", program)
 	}
 	config := ansiblecfg.Active(dir)
 	if info, err := os.Stat(dir); err == nil && info.Mode()&0o002 != 0 && config.Dir == dir && os.Getenv("ANSIBLE_CONFIG") == "" {

@@ -30,6 +30,9 @@ type Effect struct {
 	New    bool   `json:"new,omitempty"`           // the change itself installs the service
 	Play   int    `json:"play,omitempty"`          // counted from 1; 0 if it may be any
 
+	RanAs    string   `json:"ran_in_preview,omitempty"` // the task by which the dry run has really made this change
+	Readings []string `json:"other_readings,omitempty"` // what else a script's line may name, if the path has spaces
+
 	Removes   []string `json:"removes,omitempty"` // packages, or whatever else it names as going away
 	Reboot    bool     `json:"reboot,omitempty"`
 	MayReboot bool     `json:"may_reboot,omitempty"` // a reboot follows, under a condition that the dry run did not meet
@@ -111,12 +114,26 @@ func complaint(job ssh.JobState) error {
 	output := strings.TrimSpace(sanitize.Lines(string(job.Output))) // a tool may insist on colour
 	why := output[strings.LastIndexByte(output, '\n')+1:]
 	for _, m := range errorLine.FindAllStringSubmatch(output, -1) {
+		if strings.HasPrefix(m[1], "Traceback") {
+			why = cmp.Or(lastException(output), why)
+			break
+		}
 		if !strings.HasPrefix(m[1], "Facter:") { // Facter errors do not stop a run
 			why = m[1]
 			break
 		}
 	}
 	return errors.New(cmp.Or(why, fmt.Sprint("exit code ", job.Code)))
+}
+
+var exceptionLine = lazyregexp.New(`(?m)^[\w.]+(?:Error|Exception)\b.*`)
+
+// lastException returns the last line of a Python traceback, which has its cause.
+func lastException(output string) (line string) {
+	if lines := exceptionLine.FindAllString(output, -1); lines != nil {
+		line = lines[len(lines)-1]
+	}
+	return line
 }
 
 // tidy makes a tool's effects and error safe to keep and to show.

@@ -2,16 +2,20 @@ package change
 
 import (
 	"cmp"
+	"context"
 	"path"
 	"slices"
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 var (
 	scriptWords = lazyregexp.New(`[^\s'"<>;|&()]+`)
+	// pathWords is like scriptWords, but keeps a path together whose spaces are quoted or escaped.
+	pathWords   = lazyregexp.New(`'/(?:[^' ]| [^'/>|&-])*'|"/(?:[^" ]| [^"/>|&-])*"|(?:\\ |[^\s'"<>;|&()])+`)
 	scriptVerbs = map[string]Kind{"start": Start, "restart": Restart, "reload": Restart, "stop": Stop}
 
 	verbThenService = lazyregexp.New(`(?:^|^would |^(?:would )?sudo |\bsystemctl )(start|restart|reload|stop) (\w[\w@.-]*)$`)
@@ -41,21 +45,65 @@ func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
 }
 
 func filesIn(line string, units []fleet.Unit) (files []Effect) {
-	words := scriptWords.FindAllString(line, -1)
-	for i, word := range words {
+	words, rest := pathWords.FindAllString(line, -1), line
+	for i, written := range words {
+		_, rest, _ = strings.Cut(rest, written)
+		word := strings.ReplaceAll(strings.Trim(written, `'"`), `\ `, " ")
 		e := Effect{Kind: File, Name: strings.TrimRight(word, ".,:")}
 		if line != word {
 			e.Diff = []string{line}
 		}
 
 		isListed := slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, File) })
-		isCalled := i+1 < len(words) && (systemProgram.MatchString(word) || scriptVerbs[words[i+1]] != "")
+		hasMore := i+1 < len(words)
+		isProgram := systemProgram.MatchString(word) && (hasMore || strings.Contains(word, " "))
+		isCalled := isProgram || hasMore && scriptVerbs[words[i+1]] != ""
 		if isListed || (path.IsAbs(word) && !notOnDisk.MatchString(e.Name) && !isCalled && !rebootLine.MatchString(line)) {
 			e.Lost = !isListed && strings.ContainsAny(word, "*?[{$") // which files that will be is unknown
+			if word == written && !isListed {
+				e.Readings = longerReadings(word, rest)
+			}
 			files = append(files, e)
 		}
 	}
 	return files
+}
+
+// longerReadings returns the paths that a word may be the start of, shortest first. Nothing in the line
+// "write /srv/My Site/app.conf now" says where the path ends, so all of them are backed up.
+func longerReadings(word, rest string) (paths []string) {
+	rest, _, _ = strings.Cut(rest, " /")
+	for part := range strings.SplitAfterSeq(rest, " ") {
+		word += part
+		name := strings.TrimRight(word, ` .,:;'"`)
+		if strings.Trim(part, ` .,:;'"`) != "" && name == clip(name) {
+			paths = append(paths, name)
+		}
+	}
+	return paths
+}
+
+// chooseReadings names each of a script's files by the longest reading that exists on the host.
+func (r Run) chooseReadings(ctx context.Context, effects []Effect) ([]Effect, error) {
+	var readings []string
+	for _, e := range effects {
+		readings = append(readings, e.Readings...)
+	}
+	if readings == nil {
+		return effects, nil
+	}
+	existing, err := r.answers(ctx, "savable", "for f in "+ssh.Quote(readings...)+`; do if [ -e "$f" ] || [ -h "$f" ]; then printf 'ringside:%s\n' "$f"; fi; done`+"\n")
+
+	effects = slices.Clone(effects)
+	for i, e := range effects {
+		for k, reading := range e.Readings {
+			if len(reading) > len(effects[i].Name) && slices.Contains(existing, reading) {
+				effects[i].Name = reading
+				effects[i].Readings = slices.Delete(slices.Clone(e.Readings), k, k+1)
+			}
+		}
+	}
+	return effects, err
 }
 
 // servicesIn knows a listed unit anywhere beside a verb, and any other in the usual commands.

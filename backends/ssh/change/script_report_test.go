@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"ringside/backends/ssh"
 )
 
 func describeEffect(e Effect) string {
@@ -28,6 +30,9 @@ func TestScriptLinesWithoutListedUnits(t *testing.T) {
 		"/etc/init.d/app restart":               "restart app",
 		"apt-get purge -y memcached":            "other apt-get purge -y memcached removes [memcached]",
 		"stop redis, and start it again":        "other stop redis, and start it again",
+		`write '/srv/My Site/a' and "/srv/b c"`: "file /srv/My Site/a; file /srv/b c",
+		`cp new /srv/My\ Site/a`:                "file /srv/My Site/a",
+		`sh -c '/bin/rm /etc/a'`:                "file /etc/a",
 		"/sbin/reboot":                          "other /sbin/reboot (reboots)",
 		"no reboot is needed":                   "other no reboot is needed",
 	} {
@@ -51,5 +56,12 @@ func TestPreviewNamesPackages(t *testing.T) {
 	removal.Diff = "The following packages will be REMOVED:\n  redis* worker\n0 upgraded, 2 to remove\n"
 	if e, _ := removal.effect(); len(e.Diff) != 3 || fmt.Sprint(e.Removes) != "[redis worker]" {
 		t.Errorf("with apt's own words: %+v", e)
+	}
+}
+
+func TestATracebackIsReportedByItsCause(t *testing.T) {
+	const output = "[ERROR]: Traceback (most recent call last):\n  File x\nAttributeError: no name\n\n[ERROR]: A worker was found in a dead state\n"
+	if got := complaint(ssh.JobState{Output: []byte(output)}); got.Error() != "AttributeError: no name" {
+		t.Errorf("got %q, want the exception", got)
 	}
 }

@@ -62,6 +62,7 @@ type Preview struct {
 	Hold     string                      `json:"hold,omitempty"`     // see Run.AgentHold; it is also the Refused
 	Unmarked bool                        `json:"unmarked,omitempty"` // it is Refused only because it has no marker, and has Effects
 	Boot     string                      `json:"boot,omitempty"`
+	Ran      []string                    `json:"ran,omitempty"`    // see TasksThatRan
 	Unread   []string                    `json:"unread,omitempty"` // other hosts, whose facts are missing
 }
 

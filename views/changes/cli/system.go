@@ -34,7 +34,8 @@ func System(a *cli.App) cli.System {
 			if err != nil {
 				return "", err
 			}
-			return "revision " + change.Short(f.Revision), nil
+			remark, err := checkAnsible(ctx, b)
+			return "revision " + change.Short(f.Revision) + remark, err
 		}})
 	}
 	return cli.System{
@@ -356,4 +357,22 @@ func suggestUnits(a *cli.App, x chosenChange) {
 			a.Complain("to fix this:\n  %s", advice.Action("units."+verb, units[verb]...).Line(a.SameFleet()))
 		}
 	}
+}
+
+// checkAnsible fails only if a playbook's Ansible is known not to work. A machine that only monitors needs none.
+func checkAnsible(ctx context.Context, b *change.Store) (remark string, _ error) {
+	if b.Change.Playbook == "" {
+		return "", nil
+	}
+
+	version, err := b.TryAnsible(ctx)
+	switch {
+	case errors.As(err, new(change.Declined)):
+		return "", err
+	case err != nil:
+		return "; Ansible not checked: " + err.Error(), screen.ErrCaveat
+	case !change.IsTestedAnsible(version):
+		return "; ansible-core " + version + " is untested, but has what Ringside needs", screen.ErrCaveat
+	}
+	return ", ansible-core " + version, nil
 }
