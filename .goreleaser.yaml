@@ -104,6 +104,7 @@ nfpms:
       - {src: build/release/completions/_ringside, dst: /usr/share/zsh/vendor-completions/_ringside, packager: deb, file_info: *file}
       - {src: build/release/completions/_ringside, dst: /usr/share/zsh/site-functions/_ringside, packager: rpm, file_info: *file}
       - {src: "build/release/{{ .Os }}_{{ .Arch }}/NOTICES", dst: /usr/share/doc/ringside/NOTICES, file_info: *file}
+      - {src: scripts/ringside.tmpfiles, dst: /usr/lib/tmpfiles.d/ringside.conf, file_info: *file}
       - {src: scripts/ringside.service, dst: /usr/lib/systemd/system/ringside.service, file_info: *file}
       - {src: README.md, dst: /usr/share/doc/ringside/README.md, file_info: *file}
       - {src: CHANGELOG.md, dst: /usr/share/doc/ringside/CHANGELOG.md, file_info: *file}

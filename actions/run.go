@@ -48,7 +48,12 @@ type Actor struct {
 
 	Person string `json:"person,omitempty"` // the person using a shared login, if known
 	From   string `json:"from,omitempty"`   // remote address of the login
+
+	Machine string `json:"machine,omitempty"` // unlike Host, it stays when the machine is renamed
 }
+
+// SharesMachine reports whether two processes are known to run on one machine.
+func (a Actor) SharesMachine(other Actor) bool { return a.Machine != "" && a.Machine == other.Machine }
 
 // Named formats an account and the person using it: "ops (mika)". People choose their own
 // names, so the name is sanitized and truncated.

@@ -19,6 +19,12 @@ func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 		return actions.DoesNotApply
 	}
 
+	ifLeftDown := actions.Note
+	restarts := slices.ContainsFunc(p.EffectsAhead(), func(e actions.Effect) bool { return e.Manner == actions.ByRestart })
+	if restarts && !p.Undo && !p.Urgent { // the user expects everything back
+		ifLeftDown = actions.Warn
+	}
+
 	silent := actions.DetailsOf[impact.FoundSilent](p)
 	var found []actions.Finding
 	for _, host := range impact.OutageOf(p.EffectsAhead()).Hosts {
@@ -29,6 +35,7 @@ func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 		reading := present.Host(env.Fleet, env.State(), host)
 		if reading.Facts != nil {
 			found = append(found, impact.DescribeDaemons(host, reading.Facts)...)
+			found = append(found, impact.JudgeEngineAtBoot(host, reading.Facts, ifLeftDown)...)
 		}
 		if reading.Err != nil {
 			found = append(found, actions.NewFinding("daemons/unread", actions.Note, host, "what runs there now is unknown: it gave no answer over SSH"))

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"ringside/actions"
@@ -42,12 +43,16 @@ type params struct {
 	StopAt   int                     `json:"stop_at,omitempty"`
 	Sudo     []string                `json:"sudo,omitempty"` // the hosts on which it acts as root
 
-	Command string        `json:"command,omitempty"` // with its secrets masked
-	Timeout time.Duration `json:"timeout,omitempty"`
-	File    *file         `json:"file,omitempty"`
+	Command   string        `json:"command,omitempty"` // with its secrets masked
+	Timeout   time.Duration `json:"timeout,omitempty"`
+	InputSize int           `json:"input_bytes,omitempty"`
+	File      *file         `json:"file,omitempty"`
 
 	typed   string   // the unmasked command; "" in a rebuilt plan
 	secrets []string // the secrets masked in Command
+
+	input     []byte        // nil in a rebuilt plan
+	inputText func() string // as an output would show it
 }
 
 // kind holds the parts that differ between the actions.
@@ -138,6 +143,9 @@ func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets 
 	p := &params{ID: actions.NewID(env.Now()), Created: env.Now(), Markers: map[string]fleet.Marker{}}
 	p.Parallel, _ = strconv.Atoi(args["parallel"])
 	p.StopAt, _ = strconv.Atoi(args["max-failures"])
+	p.input = inputOf(ctx)
+	p.InputSize = len(p.input)
+	p.inputText = sync.OnceValue(func() string { return cleanOutput(p.input) })
 	if k.parse != nil {
 		if err := k.parse(args, p); err != nil {
 			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s: %w", k.Verb, err)}
@@ -219,7 +227,7 @@ func (k kind) plan(env *actions.Env, hosts Hosts, p *params, earlier map[string]
 	if k.ID == StampID && earlier == nil {
 		plan.Findings = append(plan.Findings, describeMarkers(env.Fleet, p, list)...)
 	}
-	plan.Findings = append(actions.Fold(plan.Findings), p.secretFindings()...)
+	plan.Findings = slices.Concat(actions.Fold(plan.Findings), p.secretFindings(), p.inputFindings())
 	if p.Command != "" {
 		plan.Findings = append(plan.Findings, actions.ShowCommand(visible(p.Command)))
 	}

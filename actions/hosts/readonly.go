@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"strconv"
@@ -47,7 +48,7 @@ func Ask(ctx context.Context, hosts []*ssh.Host, command string, sudo bool, limi
 	safe.Each("ask a host", hosts, parallel, func(i int, h *ssh.Host) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		r, err := h.Run(ctx, ssh.Script{Name: "command", Text: ask, Sudo: sudo || h.Spec().SSH.Sudo, Args: []string{command, strconv.Itoa(int(limit.Seconds()) + 5)}})
+		r, err := h.Run(ctx, ssh.Script{Name: "command", Text: ask, Input: bytes.NewReader(inputOf(ctx)), Sudo: sudo || h.Spec().SSH.Sudo, Args: []string{command, strconv.Itoa(int(limit.Seconds()) + 5)}})
 		o := exited(h.Spec().Name, r.Code, cleanOutput(r.Out))
 		switch trouble := fleet.TroubleOf(err); {
 		case r.Cut:

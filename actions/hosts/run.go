@@ -24,6 +24,9 @@ import (
 // contactLimit is how long to keep polling a job when its host does not answer.
 const contactLimit = 2 * time.Minute
 
+// slowestUpload is in bytes per second. Many hosts may share one link.
+const slowestUpload = 16 << 10
+
 var run = kind{
 	Action: actions.Action{ID: RunID, Verb: "run", Title: "Run a command", Help: "Run a shell command on hosts.", Next: retryFailed,
 		Args: append([]actions.Arg{
@@ -85,15 +88,18 @@ func runStep(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step {
 				if p.script(p.sudoOn(h)) == "" {
 					return actions.NothingDone(errors.New("not started: the command's password was not recorded"))
 				}
+				if p.lacksInput() {
+					return actions.NothingDone(errInputGone)
+				}
 				if err := p.checkMarker(ctx, h); err != nil {
 					return err
 				}
 			}
-			if s, err = follow(ctx, job, p.script(p.sudoOn(h)), s, progress); err != nil {
+			if s, err = follow(ctx, job, p.script(p.sudoOn(h)), p.input, s, progress); err != nil {
 				return err
 			}
 			if len(earlier.Output) == 0 && len(s.Output) > 0 {
-				progress.Log("%s", p.hide(cleanOutput(s.Output)))
+				progress.Log("%s", p.hide(p.hideInput(cleanOutput(s.Output))))
 			}
 			switch {
 			case s.Phase == ssh.Vanished:
@@ -115,12 +121,12 @@ func state(ctx context.Context, job ssh.Job) (ssh.JobState, error) {
 }
 
 // follow starts a job if it is absent and waits for it to finish, reconnecting as needed.
-func follow(ctx context.Context, job ssh.Job, command string, s ssh.JobState, progress actions.Progress) (ssh.JobState, error) {
+func follow(ctx context.Context, job ssh.Job, command string, input []byte, s ssh.JobState, progress actions.Progress) (ssh.JobState, error) {
 	pause, heard := retry.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}, time.Now()
 	for started := s.Phase != ssh.Absent; s.Phase == ssh.Absent || s.Phase == ssh.Running; {
 		if !started {
-			limited, cancel := context.WithTimeout(ctx, callLimit)
-			err := job.Start(limited, command)
+			limited, cancel := context.WithTimeout(ctx, callLimit+time.Duration(len(input)/slowestUpload)*time.Second)
+			err := job.Start(limited, command, input)
 			cancel()
 			if fleet.TroubleOf(err) == ssh.Failed && ctx.Err() == nil { // the host refused to start it
 				return s, actions.NothingDone(plain(err))
@@ -162,6 +168,9 @@ func abandon(ctx context.Context, job ssh.Job) error {
 func retryFailed(rec actions.RunRecord) (actions.Next, bool) {
 	var p params
 	if rec.Back || json.Unmarshal(rec.Params, &p) != nil {
+		return actions.Next{}, false
+	}
+	if p.InputSize > 0 { // without it, tee would empty its file
 		return actions.Next{}, false
 	}
 	next := actions.Next{Action: RunID, Args: actions.Args{"command": p.Command}}

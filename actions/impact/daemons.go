@@ -1,6 +1,8 @@
 package impact
 
 import (
+	"slices"
+
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/ssh/survey"
@@ -24,7 +26,8 @@ func DescribeDaemons(host string, f *survey.Facts) (notes []actions.Finding) {
 
 	var byHand []string
 	for _, s := range f.Services.Items {
-		if s.Runs() && s.Nature == survey.Daemon && !s.AtBoot {
+		hasOwnFinding := IsEngineUnit(s.Name) && f.Readiness.Boot == survey.BootLeavesDown
+		if s.Runs() && s.IsStartedByHand() && !hasOwnFinding {
 			byHand = append(byHand, s.Name)
 		}
 	}
@@ -32,4 +35,23 @@ func DescribeDaemons(host string, f *survey.Facts) (notes []actions.Finding) {
 		notes = append(notes, actions.NewFinding("daemons/not-enabled", actions.Note, host, "not enabled, so a boot may not start: "+human.Few(byHand, 8)))
 	}
 	return notes
+}
+
+// JudgeEngineAtBoot says whether a host's containers come back with it. A restart policy counts only if a
+// boot starts whatever enforces it. level is that of the finding if containers would stay down.
+func JudgeEngineAtBoot(host string, f *survey.Facts, level actions.Level) (found []actions.Finding) {
+	r := f.Readiness
+	if f.Containers.Known {
+		r.Busy = slices.ContainsFunc(f.Containers.Items, func(c survey.Container) bool { return c.Lasts() && survey.RestartsAtBoot(c.Policy) })
+	}
+
+	for _, gap := range r.Gaps() {
+		switch {
+		case gap.Key == survey.GapBoot && r.Busy:
+			found = append(found, actions.NewFinding("daemons/engine-not-enabled", level, host, gap.Text))
+		case gap.Key == survey.GapBoot, gap.Key == survey.GapBootUnknown && r.Busy:
+			found = append(found, actions.NewFinding("daemons/engine-at-boot", actions.Note, host, gap.Text))
+		}
+	}
+	return found
 }

@@ -352,6 +352,7 @@ func (b *builder) checkBoot(ctx context.Context, now *picture) {
 			b.say("kernel", actions.Warn, m.Name, "may fail its check after the reboot: kernel %s is neither the one that runs nor the newest installed", b.Kernel)
 		}
 		b.findings = append(b.findings, impact.DescribeDaemons(m.Name, b.facts[m.Name])...)
+		b.findings = append(b.findings, impact.JudgeEngineAtBoot(m.Name, b.facts[m.Name], actions.Warn)...)
 		for _, unit := range slices.Sorted(maps.Keys(held)) {
 			name, isHere := strings.CutPrefix(unit, m.Name+"/")
 			if isHere && !slices.ContainsFunc(b.facts[m.Name].AllUnits(), func(u survey.Unit) bool { return u.Name == name && u.Life() != 0 }) {

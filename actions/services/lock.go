@@ -310,8 +310,10 @@ func inLedger(ctx context.Context, env *actions.Env, run string) bool {
 // judge returns the finding level and advice for a lock container. The ledger knows whether local
 // runs and the team's are alive; for other machines, only the lock container's age is known.
 func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level, string) {
-	if env.Ledger != nil && (l.Actor.Host == env.Actor.Host || env.Team != nil) {
-		if run, err := env.Ledger.Run(ctx, l.Run); err == nil && run.ID == l.Run {
+	if env.Ledger != nil {
+		run, err := env.Ledger.Run(ctx, l.Run)
+		isKnown := l.Actor.Host == env.Actor.Host || env.Team != nil || run.Actor.SharesMachine(env.Actor)
+		if err == nil && run.ID == l.Run && isKnown {
 			if run.Alive && !run.Status.Final() {
 				return actions.Block, "wait, stop that process, or override"
 			}

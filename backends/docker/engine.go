@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/system"
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/bound"
@@ -28,6 +31,7 @@ type Engine struct {
 	lookStats chan struct{} // the same for the stats poller
 	looked    atomic.Pointer[[]string]
 	latest    atomic.Pointer[Facts] // from the running Watch; nil while unreachable
+	isPodman  atomic.Bool
 	stock     stock
 	logins    map[string]fleet.Credential // by registry host
 	pool      *ssh.Pool                   // nil if it shares no SSH connection
@@ -104,8 +108,12 @@ func (e *Engine) Ping(ctx context.Context) (version, api string, err error) {
 	if err != nil {
 		return "", "", e.fail("read version", err)
 	}
+	e.isPodman.Store(slices.ContainsFunc(v.Components, func(c system.ComponentVersion) bool { return strings.HasPrefix(c.Name, "Podman") }))
 	return sanitize.Line(v.Version), cl.ClientVersion(), nil
 }
+
+// IsPodman reports whether the last Ping was answered by Podman.
+func (e *Engine) IsPodman() bool { return e.isPodman.Load() }
 
 // Close closes idle connections and the tunnel. Later calls fail.
 func (e *Engine) Close() error {

@@ -51,6 +51,15 @@ func (e *Engine) routeOverSSH() *sshRoute {
 	return e.link.ssh
 }
 
+// SSHHost returns the login to the engine's host, or nil if the engine is not reached over SSH.
+func (e *Engine) SSHHost() *ssh.Host {
+	_, _ = e.open() // any request reports what is wrong
+	if r := e.routeOverSSH(); r != nil {
+		return r.host.Host
+	}
+	return nil
+}
+
 // sshTrouble returns the fault of the way that explains a broken or silent connection, or nil.
 func (e *Engine) sshTrouble(err error) *reason {
 	r := e.routeOverSSH()

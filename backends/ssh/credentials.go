@@ -102,7 +102,12 @@ func (p *Pool) CheckCredentials(ctx context.Context) error {
 		}
 
 		// Another key may work too, or ssh_config may renew the certificate.
-		if ended := EndedCredential(p.Reach(l.to).Verify(ctx, 0)); ended != nil {
+		h := p.Reach(l.to)
+		err := h.Verify(ctx, 0)
+		if l.unshared.Load() { // only a call logs in
+			_, err = h.Run(ctx, Script{Name: "login"})
+		}
+		if ended := EndedCredential(err); ended != nil {
 			return ended
 		}
 	}

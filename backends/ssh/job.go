@@ -110,7 +110,7 @@ const grace = 5 * time.Second
 func (j Job) name() string { return j.ID + "." + j.Host.spec.Name }
 
 // Start starts the job unless it has already been started. It is safe to call again.
-func (j Job) Start(ctx context.Context, command string, input ...byte) error {
+func (j Job) Start(ctx context.Context, command string, input []byte) error {
 	_, err := j.Host.Output(ctx, Script{Name: "start", Text: startJob, Args: []string{j.name(), command, strconv.Itoa(len(input))}, Input: bytes.NewReader(input)})
 	return err
 }

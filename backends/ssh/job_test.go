@@ -45,7 +45,7 @@ func testJobs(t *testing.T, spec fleet.Host) {
 	var wg sync.WaitGroup
 	for range 3 {
 		wg.Go(func() {
-			if err := (Job{h, id}).Start(t.Context(), "cd "+dir+"; echo once >>count; echo out; until [ -e go ]; do sleep 0.02; done; echo err >&2; exit 3"); err != nil {
+			if err := (Job{h, id}).Start(t.Context(), "cd "+dir+"; echo once >>count; echo out; until [ -e go ]; do sleep 0.02; done; echo err >&2; exit 3", nil); err != nil {
 				t.Error(err)
 			}
 		})
@@ -61,7 +61,7 @@ func testJobs(t *testing.T, spec fleet.Host) {
 	}
 
 	chatty := Job{h, id + "chatty"}
-	chatty.Start(t.Context(), "head -c 6000000 /dev/zero; echo the end")
+	chatty.Start(t.Context(), "head -c 6000000 /dev/zero; echo the end", nil)
 	if s := await(t, chatty, Exited); len(s.Output) != 64<<10 || !strings.HasSuffix(string(s.Output), "the end\n") {
 		t.Errorf("%d bytes", len(s.Output))
 	}
@@ -86,7 +86,7 @@ sh -c 'trap "" HUP; trap "true >cleaned; exit" TERM; echo $$ >polite; sleep 600 
 wait
 END`)
 	job = Job{h, dir[len(dir)-6:]}
-	if err := job.Start(t.Context(), "cd "+dir+"; "+command+"; touch continued"); err != nil {
+	if err := job.Start(t.Context(), "cd "+dir+"; "+command+"; touch continued", nil); err != nil {
 		t.Fatal(err)
 	}
 	sshtest.Until(t, "the job's processes", func() bool {

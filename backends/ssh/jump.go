@@ -140,7 +140,7 @@ func (s *settings) proxyName() string {
 var plainJump = lazyregexp.New(`^ssh(?: -q)?(?: -W %h:%p(?: -q)? (\w[\w.@-]*)| (\w[\w.@-]*)(?: -q)? -W %h:%p)$`)
 
 // configOption matches a -F whose file needs no shell.
-var configOption = lazyregexp.New(` -F ((?:~/)?[\w./-]+)`)
+var configOption = lazyregexp.New(` -F ((?:~/)?[\w./][\w./#@+-]*)`)
 
 // parseProxyCommand returns the jump host and its ssh_config, if the command means the same as ProxyJump.
 func parseProxyCommand(command string) (jump, config string) {

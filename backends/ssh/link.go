@@ -28,7 +28,8 @@ type link struct {
 	fewSessions atomic.Bool // the server has refused one
 	unshared    atomic.Bool // see ErrUnshared
 
-	refusals *backoff // shared with the spare
+	refusals *backoff     // shared with the spare
+	waits    atomic.Int64 // see awaitTrial
 
 	// What the last login that worked has depended on.
 	hasLoggedIn      atomic.Bool
@@ -208,7 +209,7 @@ func (l *link) loginProgress() (n int64) {
 	for ; l != nil; l = l.jump {
 		l.mu.Lock()
 		if l.login != nil {
-			n += l.login.heard.Load()
+			n += l.login.heard.Load() + l.waits.Load()
 		}
 		l.mu.Unlock()
 	}

@@ -22,7 +22,7 @@ func TestNoLoginFails(t *testing.T) {
 		"CertificateFile":            {signOther + "; mv other-cert.pub signed", "IdentityFile DIR/other\nCertificateFile DIR/signed", "built-in client"},
 		"key named by a token":       {"cp id 127.0.0.1", "IdentityFile DIR/other\nIdentityFile DIR/%h", "system ssh"},
 		"new host key":               {": >known", "IdentityFile DIR/id\nStrictHostKeyChecking accept-new", "system ssh"},
-		"odd known_hosts":            {"echo nonsense >>known", "IdentityFile DIR/id", "system ssh"},
+		"odd known_hosts":            {"echo other ssh-unknown AAAA >>known", "IdentityFile DIR/id", "built-in client"},
 		"host certificate":           {`echo "@cert-authority server $(cat ca.pub)" >known`, "IdentityFile DIR/id", "built-in client"},
 		"authority of other hosts":   {`echo "@cert-authority *.example $(cat other.pub)" >>known`, "IdentityFile DIR/id", "built-in client"},
 	} {
@@ -154,4 +154,26 @@ func TestBackoffGoesInSteps(t *testing.T) {
 			t.Error("the user cannot ask for a new try")
 		}
 	})
+}
+
+func TestTheEndOfTheMasterToAJumpHostIsNamed(t *testing.T) {
+	server := sshtest.StartOpenSSH(t)
+	server.ExpectedFailures = 1
+	sockets, err := SocketDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(sockets)
+	h := sharingPool(t, server.Config("Host gate\nIdentityFile DIR/other\nControlPath "+sockets+"/s\nHost h1\nIdentityFile DIR/id\nProxyJump gate"))("h1")
+	server.Shell("ssh -F config -i id -MNf gate >/dev/null 2>&1")
+	testRun(t, h)
+
+	server.Shell("ssh -F config -O exit gate; rm -f " + sockets + "/s")
+	for range 3 {
+		for _, err := range []error{h.pool.CheckCredentials(t.Context()), h.Verify(t.Context(), 0)} {
+			if EndedCredential(err) != errMasterGone {
+				t.Errorf("got %v, want %v", err, errMasterGone)
+			}
+		}
+	}
 }

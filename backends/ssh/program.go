@@ -7,10 +7,8 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
@@ -58,21 +56,6 @@ func (l *link) command(ctx context.Context, options []string, remote ...string) 
 	return cmd
 }
 
-// proxy is a hop that only ssh can use, so that each login through it is also one to it.
-type proxy struct {
-	first       chan struct{} // taken by the first login; the others wait for its outcome
-	tried       chan struct{} // closed once they may go
-	admitOthers func()
-	refusals    backoff
-}
-
-func (p *Pool) proxyOf(s *settings) *proxy {
-	fresh := &proxy{first: make(chan struct{}, 1), tried: make(chan struct{})}
-	fresh.admitOthers = sync.OnceFunc(func() { close(fresh.tried) })
-	known, _ := p.proxies.LoadOrStore(s.proxyName(), fresh)
-	return known.(*proxy)
-}
-
 // awaitProgramTurn paces the logins of the system's ssh. The first call of done says how the login ended.
 func (l *link) awaitProgramTurn(ctx context.Context) (done func(error), err error) {
 	if !l.settings.isProxied() || l.sharesJump() {
@@ -80,33 +63,7 @@ func (l *link) awaitProgramTurn(ctx context.Context) (done func(error), err erro
 		return func(error) { free() }, err
 	}
 
-	hop := l.pool.proxyOf(l.settings)
-	select {
-	case hop.first <- struct{}{}:
-		time.AfterFunc(loginLimit/2, hop.admitOthers) // a silent host must not hold up the others
-	case <-hop.tried:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	free, err := bound.Turn(ctx, l.pool.proxied, loginLimit/2)
-	if err != nil {
-		return nil, err
-	}
-	if err := hop.refusals.check(l.describeCredentials, routine); err != nil {
-		free()
-		return nil, err
-	}
-
-	var once sync.Once
-	return func(outcome error) {
-		once.Do(func() {
-			if outcome == nil || errors.Is(outcome, errProxyDenied) {
-				hop.refusals.note(outcome, l.describeCredentials)
-			}
-			hop.admitOthers()
-			free()
-		})
-	}, nil
+	return l.awaitProxyTurn(ctx)
 }
 
 // beginUnsharedLogin is like awaitProgramTurn, and also keeps to the host's own back-off.

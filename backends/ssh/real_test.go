@@ -98,7 +98,7 @@ func TestRealFaults(t *testing.T) {
 	rig.Reset("h002")
 	rig.In("h002", "cat /dev/zero >/var/log/big 2>/dev/null || true")
 	job := Job{connect(t, rig.Host("h002")), "full"}
-	if err := job.Start(t.Context(), "rm /var/log/big && echo removed"); err != nil {
+	if err := job.Start(t.Context(), "rm /var/log/big && echo removed", nil); err != nil {
 		t.Fatalf("on a full disk: %v", err)
 	}
 	if s := await(t, job, Exited); string(s.Output) != "removed\n" {

@@ -32,7 +32,7 @@ The command waits until the run has ended. You can then resume it or roll it bac
 			switch {
 			case !rec.Alive:
 				a.Complain("run %s is not in progress; nothing to do", rec.ID)
-			case who.Host != self.Host || account(who) != account(self):
+			case !ledger.IsHere(who) || account(who) != account(self):
 				return cli.Exitf(cli.ExitBlocked, "run %s was not cancelled: only %s on %s can cancel it", rec.ID, who.User, who.Host)
 			case a.Flags.DryRun:
 				err = cli.ExitQuietly(cli.ExitPlanned)

@@ -103,6 +103,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = impact.Absent(p.fleet, state, s.Problems, now)
 	s.Problems = impact.Hung(p.fleet, state, s.Clusters, s.Problems, s.Asked, s.Quiet, now)
 	s.Problems = impact.CutOff(p.fleet, state, s.Problems)
+	s.Problems = impact.Unseen(p.fleet, state, s.Problems, s.Quiet, now)
 	s.Problems = impact.RateLeftovers(impact.World{Fleet: p.fleet, State: state, Services: s.Services, Clusters: s.Clusters}, s.Problems, s.Quiet)
 	s.acknowledge()
 	l.Memory.SetBefore(s.Moment())

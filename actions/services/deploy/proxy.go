@@ -140,8 +140,11 @@ func findProxyContainers(ctx context.Context, w services.World, s fleet.Service,
 
 var entryPoint = regexp.MustCompile(`(?i)^--entrypoints\.[^.]+\.address=([\d.]*):(\d+)(/tcp)?$`)
 
-// findObstacles adds a finding for each port that is taken, and for a domain that does not exist.
+// findObstacles adds a finding for what the server lacks, for each port that is taken, and
+// for a domain that does not exist.
 func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
+	x.judgeServer(ctx, t)
+
 	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
 	defer cancel()
 

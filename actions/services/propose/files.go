@@ -211,7 +211,7 @@ volumes:
 // TraefikCompose returns the text of TraefikFile.
 func (s *Site) TraefikCompose() string {
 	dir := strings.ReplaceAll(s.RoutesDir, "$", "$$")
-	return fmt.Sprintf(traefikCompose, s.API, quote(dir+":/routes:ro"), labelRoutes, quote(dir))
+	return fmt.Sprintf(traefikCompose, s.API, quote(dir+":/routes"+s.Servers[0].readOnlyMount()), labelRoutes, quote(dir))
 }
 
 // Addition is something to add to a file of the user's proxy.

@@ -3,6 +3,7 @@ package propose
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -32,7 +33,8 @@ type Server struct {
 	Caddy       Caddy          // if it is among Programs
 	AdminSocket string         // of HAProxy, if its configuration names one
 	Proxy       *docker.Detail // the container of the user's own proxy, or nil
-	NoForward   error          // why its sockets cannot be reached
+	Ready       survey.Readiness
+	NoForward   error // why its sockets cannot be reached
 }
 
 // routesDir is the directory of Traefik's files, in the SSH user's home.
@@ -93,8 +95,12 @@ func ReadServer(ctx context.Context, host fleet.Host) (Server, error) {
 
 	if conn, err := shell.Dial(ctx, "tcp", "127.0.0.1:80"); err == nil {
 		conn.Close()
-	} else if fleet.TroubleOf(err) == ssh.Misconfigured {
+	} else if fleet.TroubleOf(err) == ssh.Misconfigured || errors.Is(err, ssh.ErrNoForwarding) {
 		s.NoForward = err
+	}
+
+	if s.Ready, err = survey.ReadReadiness(ctx, shell.Host, 80, 443); err != nil {
+		return s, err
 	}
 
 	engine := docker.NewSet([]fleet.Engine{{Name: host.Name, Address: s.EngineAddress()}}).WithSSH(pool).All()[0]

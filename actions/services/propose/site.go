@@ -69,6 +69,7 @@ func (s *Site) Place() error {
 	s.Blue = s.findFreePorts(firstColourPort, 2)
 	s.Green = s.Blue + 1
 	s.adoptPort()
+	s.noteReadiness()
 	for i, server := range s.Servers[1:] {
 		s.note("%s serves plain HTTP on %s, ports %d and %d; let only %s reach them", server.Name, s.IP(i+1), s.Blue, s.Green, s.Servers[0].Name)
 	}

@@ -195,7 +195,7 @@ func (s *Site) placeTraefikFile(has, wanted map[string]string) string {
 	if has["providers.file.directory"] != "" {
 		s.note("the new mount hides what Traefik has in %s; first copy that to %s", dir, onHost)
 	}
-	return fmt.Sprintf("volumes:\n  - %s\n", quote(onHost+":"+path.Join("/", dir)+":ro"))
+	return fmt.Sprintf("volumes:\n  - %s\n", quote(onHost+":"+path.Join("/", dir)+first.readOnlyMount()))
 }
 
 // chooseTraefikTLS gives the router the certificates that the other sites get. Without tls, it would

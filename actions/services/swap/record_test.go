@@ -66,6 +66,7 @@ func (r *rig) pruneVolumes(t *testing.T) {
 func (r *rig) elsewhere(t *testing.T) *rig {
 	t.Helper()
 	_, other := stage(t, r.fleet)
+	other.env.Actor.Machine = "another"
 	other.env.Actor.Host = "another-bastion"
 	return other
 }

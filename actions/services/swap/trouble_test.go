@@ -348,6 +348,7 @@ func TestTwoOperators(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer elsewhere.close()
+	elsewhere.env.Actor.Machine = "another"
 	elsewhere.env.Actor.Host, elsewhere.env.Actor.User = "ops-2", "ren"
 
 	mine, theirs := one.build(t, "service.swap", nil), elsewhere.build(t, "service.swap", nil)
@@ -411,6 +412,7 @@ func TestDeadLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The view from another machine.
+	r.env.Actor.Machine = "another"
 	r.env.Actor.Host = "ops-2"
 	q := r.build(t, "service.deploy", actions.Args{"image": "3"})
 	if !q.Blocked() || !strings.Contains(said(q.Findings), "ask them, or override to take over the lock") {

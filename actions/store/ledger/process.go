@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"os/user"
@@ -18,7 +19,7 @@ import (
 func SelfAs(face, name string) actions.Actor {
 	started, _ := process(os.Getpid())
 	a := actions.Actor{
-		Host: hostname(), PID: os.Getpid(), Started: started, Session: rand.Text(), Console: face,
+		Host: hostname(), PID: os.Getpid(), Started: started, Session: rand.Text(), Machine: machine(), Console: face,
 		Person: cmp.Or(name, behind()), From: from(os.Getenv),
 	}
 	a.User = actions.Named(account(), a.Person)
@@ -42,16 +43,30 @@ var hostname = sync.OnceValue(func() string {
 	return sanitize.Line(h)
 })
 
+// machine is equal for the processes that can look each other up by their IDs. /etc/machine-id would
+// not do: clones and containers share it, and would take each other's runs for dead.
+var machine = sync.OnceValue(func() string {
+	id := processTableID()
+	if id == "" {
+		return ""
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(id)))
+})
+
+// IsHere reports whether an actor is a process of this machine, whose name may have changed since.
+func IsHere(a actions.Actor) bool {
+	return a.Host == hostname() || a.SharesMachine(actions.Actor{Machine: machine()})
+}
+
 // liveness caches, for the duration of one query, which processes are alive.
 type liveness map[actions.Actor]bool
 
 // elsewhere is how long a run on another host counts as alive after its last write, since
-// its process cannot be checked. This applies when the state directory is shared or the host
-// was renamed.
+// its process cannot be checked. This applies when the state directory is shared.
 const elsewhere = time.Hour
 
 func (l liveness) of(a actions.Actor, touched time.Time) bool {
-	if a.Host != hostname() {
+	if !IsHere(a) {
 		return time.Since(touched) < elsewhere
 	}
 	alive, known := l[a]

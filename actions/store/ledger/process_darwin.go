@@ -20,3 +20,9 @@ func process(pid int) (started int64, alive bool) {
 	t := p.Proc.P_starttime
 	return t.Sec*1e6 + int64(t.Usec), p.Proc.P_stat != zombie
 }
+
+// processTableID identifies the table in which process looks. It is "" if that is unknown.
+func processTableID() string {
+	id, _ := unix.Sysctl("kern.bootsessionuuid")
+	return id
+}

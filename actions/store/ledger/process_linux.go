@@ -3,6 +3,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -25,4 +26,14 @@ func process(pid int) (started int64, alive bool) {
 	}
 	started, _ = strconv.ParseInt(fields[19], 10, 64)
 	return started, fields[0] != "Z" && fields[0] != "X"
+}
+
+// processTableID identifies the table in which process looks. It is "" if that is unknown.
+func processTableID() string {
+	boot, unread := bound.File("/proc/sys/kernel/random/boot_id", bound.Small)
+	namespace, err := os.Readlink("/proc/self/ns/pid")
+	if unread != nil || err != nil {
+		return ""
+	}
+	return string(boot) + namespace
 }

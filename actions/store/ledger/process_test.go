@@ -134,3 +134,17 @@ func TestConsolesFightForATarget(t *testing.T) {
 		t.Errorf("unfinished runs: %+v, %v", left, err)
 	}
 }
+
+func TestARenamedMachineKnowsItsRuns(t *testing.T) {
+	if machine() == "" {
+		t.Skip("this system has no ID for its processes")
+	}
+	living := SelfAs("command", "")
+	living.Host = "its-old-name"
+	dead := living
+	dead.Started++
+
+	if !Alive(living, time.Time{}) || Alive(dead, time.Now()) {
+		t.Errorf("got alive: %t and %t, want only the process that exists", Alive(living, time.Time{}), Alive(dead, time.Now()))
+	}
+}

@@ -25,3 +25,6 @@ func process(pid int) (started int64, alive bool) {
 	}
 	return created.Nanoseconds(), true
 }
+
+// processTableID is not needed on Windows, where a new name takes a reboot.
+func processTableID() string { return "" }

@@ -21,6 +21,7 @@ type Carried struct {
 	Mounts     []Mount            `json:"mounts"`
 	Addresses  []string           `json:"addresses"`
 	Engine     bool               `json:"engine"` // Docker runs there
+	Readiness  Readiness          `json:"-"`      // only with Detail.Containers
 
 	Load            []float64 `json:"load"` // over 1, 5 and 15 minutes
 	CPUs            int       `json:"-"`    // 0 if unknown
@@ -108,6 +109,8 @@ func parseCarried(out string, host values) (c Carried) {
 	})
 	c.Containers = listSection(s, "containers", parseContainers)
 	_, c.Engine = s.text["engine"]
+	c.Readiness = parseReadiness(s.text["readiness"])
+	markDisabledSockets(c.Services.Items, s.text["sockets"])
 	c.Mounts = parseMounts(host["proc/mounts"])
 	c.Addresses = parseAddresses(s.text["addresses"])
 	c.Busiest = parseTop(s.text["processes"])

@@ -1,10 +1,8 @@
 # Prints what a host carries, in sections that each begin with "carries:NAME". It only reads. A
 # section is missing if the host lacks its program, and ends with "carries:unread" if that fails.
-# It continues facts.sh. $containers and $processes ask for the two sections that take longest.
+# It continues facts.sh and readiness.sh.
+# $containers and $processes ask for the two sections that take longest.
 PATH=$PATH:/usr/sbin:/sbin
-has() { command -v "$1" >/dev/null; }
-# briefly is for the daemons that hang when a host is in trouble.
-briefly() { if has timeout; then timeout 10 "$@"; else "$@"; fi; }
 
 services() {
 	echo carries:services
@@ -12,6 +10,7 @@ services() {
 		{ echo carries:unread; return; }
 	printf '%s\n' "$all"
 	case $all in *NRestarts=[1-9]*) exits ;; esac
+	[ -z "$containers" ] || { echo carries:sockets; briefly systemctl show -p Id,UnitFileState,WantedBy '*.socket'; }
 }
 
 # A restart erases how a unit had ended. These two messages say that it failed, and that it is restarted.
@@ -59,4 +58,5 @@ if [ -z "${RINGSIDE_ROOT-}" ]; then
 	fi
 	[ -z "$processes" ] || ! has top || { echo carries:processes; HOME=/nonexistent COLUMNS=120 top -bn 1 | head -n 14; }
 fi 2>/dev/null
+[ -z "$containers" ] || { echo carries:readiness; readiness; }
 echo end:

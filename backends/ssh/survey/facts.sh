@@ -15,6 +15,8 @@ if [ -e etc/ringside/marker ] && [ ! -r etc/ringside/marker ] || { [ -d etc/ring
 fi
 for f in boot/vmlinu[xz]-[0-9]*; do [ ! -e "$f" ] || echo "installed:${f#*-}"; done
 [ ! -e run/reboot-required ] || echo "reboot:$(sort -u run/reboot-required.pkgs 2>/dev/null | tr '\n' ' ')"
+# Only Debian and its descendants write that file.
+[ -e etc/debian_version ] || [ ! -e etc/os-release ] || echo silent-packages:yes
 # Only physical ports have a device. A bond gives its own address to its legs, and types 1
 # and 3 are addresses that are random or were set by hand.
 for f in sys/class/net/*/device; do

@@ -32,6 +32,7 @@ func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 		f.MACs = append(f.MACs, short(mac))
 	}
 	f.Installed = short(newestKernel(host["installed"], f.Kernel))
+	f.MayNeedReboot = host["silent-packages"] != nil
 	f.rebootAsked, f.rebootFor = host["reboot"] != nil, host.one("reboot")
 	if len(parts) != 1+len(units) {
 		return nil, false

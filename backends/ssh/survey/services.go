@@ -32,8 +32,10 @@ type Service struct {
 	Changed  time.Duration `json:"-"` // when it last started, stopped or reloaded, after the boot
 	Age      time.Duration `json:"-"` // since it started
 
-	transient    bool // made for one command, connection or login
-	workedLately bool // it ran for a while, and ended within the last day
+	triggers     string // the units that start it
+	socketsOff   bool   // those are sockets that a boot does not open
+	transient    bool   // made for one command, connection or login
+	workedLately bool   // it ran for a while, and ended within the last day
 }
 
 // Nature says whether a service is meant to keep running.
@@ -86,14 +88,37 @@ func parseServices(text string, uptime time.Duration) (services []Service) {
 
 		services = append(services, Service{
 			Name: name, Nature: sd.nature(), Active: sd.get("ActiveState"), Sub: sd.get("SubState"), Result: sd.get("Result"),
-			AtBoot: sd.get("UnitFileState") == "enabled" || sd.get("WantedBy")+sd.get("RequiredBy") != "",
-			PID:    sd.number("MainPID"), Restarts: sd.number("NRestarts"), Queued: sd.number("Job") != 0,
+			AtBoot: sd.startsAtBoot(), triggers: sd.get("TriggeredBy"),
+			PID: sd.number("MainPID"), Restarts: sd.number("NRestarts"), Queued: sd.number("Job") != 0,
 			Changed: sd.sinceBoot("StateChange"), Age: max(0, uptime-sd.sinceBoot("ActiveEnter")), transient: sd.transient(),
 			workedLately: sd.workedLately(uptime),
 		})
 	}
 	slices.SortFunc(services, func(a, b Service) int { return strings.Compare(a.Name, b.Name) })
 	return services
+}
+
+func (sd systemd) startsAtBoot() bool {
+	return sd.get("UnitFileState") == "enabled" || sd.get("WantedBy")+sd.get("RequiredBy") != ""
+}
+
+// markDisabledSockets reads the output of "systemctl show" for sockets.
+func markDisabledSockets(services []Service, text string) {
+	disabled := map[string]bool{}
+	for block := range strings.SplitSeq(text, "\n\n") {
+		sd := parseSystemd(strings.Split(block, "\n"))
+		disabled[sd.get("Id")] = sd.get("UnitFileState") == "disabled" && !strings.Contains(sd.get("WantedBy"), ".target")
+	}
+
+	for i, s := range services {
+		mayStart := slices.ContainsFunc(strings.Fields(s.triggers), func(unit string) bool { return !disabled[unit] })
+		services[i].socketsOff = s.triggers != "" && !mayStart
+	}
+}
+
+// IsStartedByHand reports whether the service is meant to run, but neither a boot nor a socket will start it.
+func (s Service) IsStartedByHand() bool {
+	return !s.AtBoot && (s.Nature == Daemon || s.Nature == OnDemand && s.socketsOff)
 }
 
 // perVisit matches the units of a login, and those of one connection to a socket.

@@ -7,12 +7,12 @@ import (
 	"context"
 	_ "embed"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -34,6 +34,8 @@ type Facts struct {
 	Way       ssh.Way  `json:"-"`
 	Findings  []Finding
 	Carried
+
+	MayNeedReboot bool `json:"-"` // it is unknown whether its packages ask for one
 
 	markerUnreadable bool
 	rebootAsked      bool   // /run/reboot-required exists
@@ -143,11 +145,12 @@ var source string
 //go:embed carried.sh
 var carriedSource string
 
-// script is both files with comments and indentation removed, because the host reads it byte
-// by byte.
-var script = sync.OnceValue(func() string {
-	return regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(source+carriedSource, "")
-})
+var script = sync.OnceValue(func() string { return compact(source + readinessSource + carriedSource) })
+
+var commentOrIndentation = lazyregexp.New(`(?m)^\t*(#.*\n)?`)
+
+// compact shortens a script, because the host reads it byte by byte.
+func compact(script string) string { return commentOrIndentation.ReplaceAllString(script, "") }
 
 // Detail asks a reading for more than the usual.
 type Detail struct {

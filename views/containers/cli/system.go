@@ -104,8 +104,7 @@ func countCell(count func(cli.EngineRow) int) func(cli.EngineRow) cli.Cell {
 func engineChecks(a *cli.App) (out []screen.Check) {
 	for _, e := range a.Docker.All() {
 		out = append(out, screen.Check{Kind: "engine", Name: e.Spec().Name, Do: func(ctx context.Context) (string, error) {
-			version, api, err := e.Ping(ctx)
-			return fmt.Sprintf("Docker %s, API %s, %s", version, api, address(e.Spec())), err
+			return checkEngine(ctx, a, e)
 		}})
 	}
 	return out

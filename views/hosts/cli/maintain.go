@@ -52,8 +52,13 @@ progress. The exit code is 3 unless every host was done.`}
 			return err
 		}
 		if *due {
-			if picked = selectRebootDue(ctx, a, picked); len(picked) == 0 {
+			var unknown []string
+			if picked, unknown = selectRebootDue(ctx, a, picked); unknown != nil {
+				a.Complain("left out: %s. No newer kernel is in /boot, but it is unknown whether other packages need a reboot there; ask needs-restarting -r", fleet.Fold(unknown))
+			} else if len(picked) == 0 {
 				a.Complain("no reboot is due")
+			}
+			if len(picked) == 0 {
 				return ctx.Err()
 			}
 		}
@@ -68,13 +73,15 @@ progress. The exit code is 3 unless every host was done.`}
 }
 
 // selectRebootDue keeps the hosts that do not answer too, so that the plan names them.
-func selectRebootDue(ctx context.Context, a *cli.App, hosts []fleet.Host) (due []fleet.Host) {
+func selectRebootDue(ctx context.Context, a *cli.App, hosts []fleet.Host) (due []fleet.Host, unknown []string) {
+	unsure := make([]bool, len(hosts))
 	upToDate := make([]bool, len(hosts))
 	var wg safe.Group
 	for i, spec := range hosts {
 		if h := a.Survey.Host(spec.Name); h != nil {
 			wg.Go("read "+spec.Name, func() {
 				f, err := h.Facts(ctx, survey.Detail{})
+				unsure[i] = err == nil && f.MayNeedReboot
 				upToDate[i] = err == nil && !slices.ContainsFunc(f.Findings, func(x survey.Finding) bool { return x.Kind == survey.KindKernel })
 			})
 		}
@@ -84,9 +91,11 @@ func selectRebootDue(ctx context.Context, a *cli.App, hosts []fleet.Host) (due [
 	for i, spec := range hosts {
 		if !upToDate[i] {
 			due = append(due, spec)
+		} else if unsure[i] {
+			unknown = append(unknown, spec.Name)
 		}
 	}
-	return due
+	return due, unknown
 }
 
 var waveColumns = []cli.Column[hostsInState]{

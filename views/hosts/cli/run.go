@@ -61,6 +61,13 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 		if err != nil {
 			return err
 		}
+		if id == plans.RunID {
+			input, err := takeInput(ctx, a, c, values["command"])
+			if err != nil {
+				return err
+			}
+			ctx = plans.WithInput(ctx, input)
+		}
 		if direct != nil {
 			if done, err := direct(ctx, picked, values); done {
 				return err
@@ -102,9 +109,13 @@ Commands that only read, such as df and "ps aux | grep x", run immediately. Any 
 becomes a plan that you must confirm. It runs detached on the hosts, so it survives a
 lost connection, and "ringside runs resume" reconnects to it without running it twice.
 
+With "<FILE", every host gets that file as its input; a pipe needs --stdin. The input
+may have up to ` + inputLimit + `, and is not recorded.
+
 Passwords that Ringside recognises in the command are neither shown nor recorded.
 
 The exit code is 3 unless the command succeeded on every host.`}
+	c.Flags().Bool("stdin", false, "read standard input to its end, and send it to the command on every host")
 	return hostAction(a, c, plans.RunID, func(args []string, values actions.Args) []string {
 		if n := c.ArgsLenAtDash(); n >= 0 {
 			values["command"], args = strings.TrimSpace(strings.Join(args[n:], " ")), args[:n]

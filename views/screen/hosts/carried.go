@@ -49,7 +49,7 @@ func addServices(s *kit.Sheet, f *survey.Facts) {
 		}
 
 		about := []string{service.Name}
-		if service.Nature == survey.Daemon && !service.AtBoot {
+		if service.IsStartedByHand() {
 			about = append(about, "not enabled")
 		}
 		if service.Restarts > 0 {

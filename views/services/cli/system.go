@@ -24,6 +24,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/traffic"
 	"ringside/views/cli"
 	"ringside/views/screen"
@@ -115,6 +116,12 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		}
 	}
 	mend := ""
+	for _, f := range t.Findings {
+		isEngines := f.Key == survey.GapBoot || f.Key == survey.GapEngine // its own check says that
+		if f.Guard == deploy.ReadinessGuard && !isEngines {
+			mend += fmt.Sprintf(". %s: %s", f.Subject, f.Text)
+		}
+	}
 	var shared []string
 	s.Compose.Project, shared = deploy.CheckData(ctx, a.Fleet, services.Without{World: a, Deaf: st.Deaf}, st.Service)
 	for _, text := range append(shared, deploy.Unapplied(ctx, a.Fleet, a, s, deploy.Reported{Engines: st.Deaf, Errors: errs})...) {
