@@ -129,7 +129,7 @@ func (r *reason) Way() ssh.Way { return r.way }
 
 // Error avoids the words for which the API client would put in a message of its own.
 func (r *reason) Error() string {
-	return strings.ReplaceAll(r.why, "connection refused", "the connection was refused")
+	return strings.NewReplacer("connection refused", "the connection was refused", "dial unix", "connect to").Replace(r.why)
 }
 
 // dialFailed explains a failure to reach address.

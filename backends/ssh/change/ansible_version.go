@@ -15,6 +15,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/proc"
+	"ringside/backends/base/records"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -64,7 +65,7 @@ func runEmptyPlay(ctx context.Context, dir, program string) (version string, _ e
 		"ansible.cfg": "",
 		"empty.yml":   "[{hosts: localhost, gather_facts: false}]",
 	} {
-		if err := os.WriteFile(filepath.Join(out, name), []byte(text), 0o600); err != nil {
+		if err := records.Save(filepath.Join(out, name), records.Text(text)); err != nil {
 			return "", err
 		}
 	}
