@@ -45,12 +45,17 @@ func Guard(engines Engines) actions.Guard {
 		if len(removed) == 0 {
 			return actions.DoesNotApply
 		}
-		return actions.Found(lost(ctx, engines, removed, assetsOf(env, p), p.Undo)...).Or("data/none", "the removed containers hold no data", time.Now())
+		return actions.Found(lost(ctx, engines, removed, assetsOf(env, p), p)...).Or("data/none", "the removed containers hold no data", time.Now())
 	}}
 }
 
 // lost inspects the containers concurrently.
-func lost(ctx context.Context, engines Engines, removed []actions.Effect, assets []string, undo bool) []actions.Finding {
+func lost(ctx context.Context, engines Engines, removed []actions.Effect, assets []string, p *actions.Plan) []actions.Finding {
+	deleted := actions.TargetsOf(p.EffectsAhead(), func(e actions.Effect) bool { return e.Is(actions.Destroys, fleet.KindVolume) })
+	hasOwnStep := func(volume string) bool {
+		return slices.ContainsFunc(deleted, func(t fleet.Target) bool { return t.Name == volume })
+	}
+
 	ctx, cancel := bound.Silence(ctx, ReadLimit)
 	defer cancel()
 	sizes := map[string]func() map[string]int64{} // volume sizes by engine, read lazily
@@ -73,12 +78,12 @@ func lost(ctx context.Context, engines Engines, removed []actions.Effect, assets
 		case docker.IsNotFound(err):
 		case err != nil:
 			level := actions.Warn
-			if undo {
+			if p.Undo {
 				level = actions.Note // keep rollbacks easy to confirm
 			}
 			found[i] = []actions.Finding{{Key: "layer-unknown", Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
 		default:
-			maps.DeleteFunc(left.Anonymous, func(name, _ string) bool { return shared(ctx, e, name, removed) })
+			maps.DeleteFunc(left.Anonymous, func(name, _ string) bool { return hasOwnStep(name) || shared(ctx, e, name, removed) })
 			found[i] = append(layer(left, assets), volumes(left, r.Manner == actions.WithVolumes, sizes[r.Target.Scope])...)
 		}
 		for n := range found[i] {
