@@ -126,6 +126,9 @@ func TestRealApplicationIsSavedBeforeItsAdoption(t *testing.T) {
 	b.addDatabaseImages()
 	b.shell(application + "\nsed -i '/^  wiki:/,/pages:/d; s/, wiki]/]/; s/expose: .*/ports: [\"127.0.0.1:8000:8000\"]/' compose.yaml")
 	b.withData("docker build -q -t shop-web -t shop-migrate . && docker-compose up -d --wait db && docker-compose up -d && pg 'CREATE TABLE t AS SELECT 7'")
+	b.shell("ringside --config copy.yaml init --host ops@server --domain stage.example --yes && grep 'project: stage' copy.yaml && sed -i 's/, project: stage//' copy.yaml")
+	b.expect("! ringside --config copy.yaml deploy stage --swap --start-missing --yes --accept none", "takes over PostgreSQL in db, volume shop_uploads")
+
 	b.shell("ringside init --host ops@server --domain shop.example --yes && " + applicationSettings + "ringside.yaml")
 	b.expect("ringside services backup shop --yes", "PostgreSQL in db")
 	backup := b.shell("ls -d ../backups/*")

@@ -15,6 +15,7 @@ import (
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -60,7 +61,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 	}
 	found, err := data.Read(ctx, w, s)
 	if err == nil {
-		err = checkPartsExist(found)
+		err = cmp.Or(checkDeployed(found), checkPartsExist(found))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
@@ -161,4 +162,16 @@ func (p *restoring) inheritWriters(t *services.Tell, found *data.List) {
 			}
 		}
 	}
+}
+
+// checkDeployed fails for a project that only Compose has run so far, since its writers are no release.
+func checkDeployed(found *data.List) error {
+	hasRelease := func(on services.EngineEstate) bool { return len(on.Releases) > 0 }
+	runsItself := func(on services.EngineEstate) bool {
+		return slices.ContainsFunc(on.LongLived, func(c *docker.Container) bool { return c.Service == found.Compose.Service })
+	}
+	if !slices.ContainsFunc(found.Engines, hasRelease) && slices.ContainsFunc(found.Engines, runsItself) {
+		return fmt.Errorf("%s %w", found.Name, data.ErrNotDeployed)
+	}
+	return nil
 }

@@ -234,11 +234,13 @@ func (d *deployment) needStep(s fleet.Service, p params, n need) (actions.Step, 
 	if !ok {
 		return actions.Step{}, fmt.Errorf("engine %s is not in the fleet any more", n.Engine)
 	}
+
+	hasFailed := false // a container in a crash loop runs for moments
 	return services.Stays(actions.Step{Target: services.ContainerTarget(s, n.Engine, "", n.Project+"-"+n.Service), Key: services.StepNeed,
 		Name: fmt.Sprintf("start %s on %s", n, n.Engine), Timeout: pullLimit,
 		Done: func(ctx context.Context) (bool, error) {
 			list, err := n.containers(ctx, e)
-			return slices.ContainsFunc(list, n.met), err
+			return !hasFailed && slices.ContainsFunc(list, n.met), err
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			list, err := n.containers(ctx, e)
@@ -263,6 +265,8 @@ func (d *deployment) needStep(s fleet.Service, p params, n need) (actions.Step, 
 				return n.awaitExit(ctx, e, list[0].ID)
 			}
 			if err := services.Healthy(ctx, e, list[0].Name, s.Gate.Within); err != nil {
+				c, _ := e.Get(ctx, list[0].ID)
+				hasFailed = c != nil && c.Restarts > 0
 				return err
 			}
 			if c, err := e.Get(ctx, list[0].ID); err != nil || n.met(c) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"ringside/backends/fleet"
@@ -72,6 +73,35 @@ func TestAServiceOwnsItsData(t *testing.T) {
 		got := said(other.build(t, "service.deploy", release("2", "start-missing")).Findings)
 		if !regexp.MustCompile(c.want).MatchString(got) || (c.unsaid != "" && regexp.MustCompile(c.unsaid).MatchString(got)) {
 			t.Errorf("%s: want %q and no %q in\n%s", name, c.want, c.unsaid, got)
+		}
+	}
+}
+
+func TestACopyWarnsOfTheOriginalsOutsideDatabase(t *testing.T) {
+	t.Parallel()
+	_, r := newLab(t, shape{})
+	r.editCompose(t, "{COLOUR:", `{DATABASE_URL: "postgres://shop:hunter2@managed.example/orders", COLOUR:`)
+	r.done(t, "service.deploy", release("2"))
+
+	staging := func(s *fleet.Service) {
+		s.Name = "trial"
+		s.Environment = "qa"
+	}
+	for name, c := range map[string]struct {
+		change   func(*fleet.Service)
+		database string
+		warns    bool
+	}{
+		"the next release":   {nil, "/orders", false},
+		"a copy":             {staging, "/orders", true},
+		"with the port":      {staging, ":5432/orders", true},
+		"on the same server": {staging, "/trial", false},
+	} {
+		other := r.inFolder(t, "shop", c.change)
+		other.editCompose(t, "/orders", c.database)
+		got := said(other.build(t, "service.deploy", release("2")).Findings)
+		if warns := strings.Contains(got, "DATABASE_URL names the database of web"); warns != c.warns || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: want a warning: %t, and no password, in\n%s", name, c.warns, got)
 		}
 	}
 }
