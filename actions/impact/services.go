@@ -27,6 +27,8 @@ type Service struct {
 	History record.History // from all engines, and from the ledger once it is marked
 	Stopped []StoppedPart  // known only from the readings of whole engines
 
+	Members []*docker.Container // in place, the containers besides the web part
+
 	Running    bool   // according to the ledger, a run is at work on it
 	Moving     bool   // a run is moving its work from one colour to the other
 	Unfinished string // according to the ledger, its newest interrupted run, or ""
@@ -274,6 +276,9 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 	if out.Live, out.Why = Live(out.Proxies); s.Headless() {
 		out.Live, out.Why = out.working()
 	}
+	if s.InPlace {
+		out.readInPlace(engines[s.Engines[0]])
+	}
 	return out
 }
 
@@ -356,7 +361,7 @@ func Live(proxies []ProxyState) (fleet.Colour, string) {
 // LiveWhereRead is like Live but ignores unreachable proxies. It returns "" if the rest disagree or
 // none is reachable.
 func (s *Service) LiveWhereRead() fleet.Colour {
-	if s.Headless() {
+	if s.Headless() || s.OwnProxy.Part != "" {
 		return s.Live
 	}
 	live, _ := Live(slices.DeleteFunc(slices.Clone(s.Proxies), func(p ProxyState) bool { return p.View == nil }))
@@ -448,6 +453,10 @@ func ServiceProblems(list []Service) (out []Problem) {
 		if p, ok := canaryProblem(svc); ok {
 			out = append(out, p)
 		}
+		if svc.InPlace && svc.History.Change.IsUnfinished() {
+			out = append(out, unfinishedChangeProblems(svc)...)
+			continue
+		}
 		out = append(out, stoppedPartProblems(svc)...)
 		if read < len(svc.Proxies) {
 			continue
@@ -456,7 +465,8 @@ func ServiceProblems(list []Service) (out []Problem) {
 			unsettled("live", "the live colour is unknown", svc.Why, settle.String()+" reloads the proxy")
 			continue
 		}
-		if svc.Headless() && (svc.Live == "" || svc.Colour(svc.Live).Empty()) {
+		lacksRelease := svc.Colour(svc.Live).Empty() && (svc.Headless() || svc.History.Releases == nil)
+		if isProxyless := svc.Headless() || svc.OwnProxy.Part != ""; isProxyless && (svc.Live == "" || lacksRelease) {
 			continue // an engine problem, or no release yet
 		}
 		if svc.Live == "" {

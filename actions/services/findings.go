@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
@@ -50,5 +52,22 @@ func (t *Tell) ComposeNotes(s fleet.Service, notes []compose.Note) {
 			level = actions.Warn
 		}
 		t.AddOnce("compose/"+n.Key, level, s.Name, "%s", n.Text)
+	}
+}
+
+// ChangedVariables says how those of a release differ from the live one's.
+func (t *Tell) ChangedVariables(s fleet.Service, v record.Variables) {
+	const shown = 12
+	distinct := func(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+	if removed := distinct(v.Removed); removed != nil {
+		text := "loses variables that the live release has: " + human.Few(removed, shown) + "; check that your .env and your shell are up to date"
+		t.Findings = append(t.Findings, actions.NewFinding("differs/variables-removed", actions.Warn, s.Name, text).Affecting(removed...))
+	}
+	if v.Changed != nil {
+		t.Lead("differs/variables-changed", s.Name, "changes the value of %s", human.Few(distinct(v.Changed), shown))
+	}
+	if v.Added != nil {
+		t.Lead("differs/variables-added", s.Name, "sets %s for the first time", human.Few(distinct(v.Added), shown))
 	}
 }

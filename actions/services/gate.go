@@ -153,7 +153,7 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 
 func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 	proxies := g.World.Proxies(g.Service.Name)
-	if len(proxies) == 0 {
+	if len(proxies) == 0 && !g.Service.InPlace {
 		return errors.New("the service no longer has a proxy configured")
 	}
 	starting, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)

@@ -59,6 +59,9 @@ const (
 	StepAdopt           = "adopt"
 	StepAssets          = "assets"
 	StepPruneImages     = "prune-images"
+	StepCarry           = "carry" // what the old colour has written to its copies
+	StepCarryRest       = "carry-rest"
+	StepWake            = "wake" // start a colour that stop_old has stopped
 	StepExec            = "exec"
 )
 

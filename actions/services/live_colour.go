@@ -54,7 +54,7 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 		}
 	}
 	switch {
-	case s.Headless():
+	case len(s.Traffic) == 0:
 		p.Meant = p.Live
 	case len(sure) > 0:
 		p.Live, p.Why = impact.Live(sure)

@@ -65,7 +65,10 @@ func Holdings(ctx context.Context, w World, engine, service string) (record.Hold
 		}
 		has.Adopt(service, project)
 	}
-	return has, nil
+	if slices.ContainsFunc(has.History.Releases, func(r record.Release) bool { return r.Layout != nil }) {
+		has.Project, err = Project(ctx, e, has.History.ComposeProject())
+	}
+	return has, err
 }
 
 // Project returns the containers that "docker compose up" has made for a project.
@@ -244,6 +247,7 @@ func Carried(h record.History, s fleet.Service, runs ...string) string {
 	}
 	h.Stopping = nil
 	h.Paused = nil
+	h.Change = record.Change{}
 	h.Restore = record.Restore{}
 	return h.Label()
 }

@@ -48,6 +48,7 @@ func defineToday(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 		at = at.Nth(part.Nth)
 	}
 
+	s.Compose.CopiesAll = !r.Lasting
 	s.Compose.Project = cmp.Or(r.ComposeProject(), s.Compose.Project)
 	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: cmp.Or(part.Role, s.Compose.Service), Role: part.Kind,
 		Port: s.Ports.Container, Remote: Remote(e), Settings: s.Compose, Vars: ComposeVars(s, e.Spec().Name, r.Colour, at, r.Version, r.Digest)})

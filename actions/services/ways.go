@@ -101,7 +101,7 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 		route.Dial = ahead.dial
 	}
 
-	host := cmp.Or(s.Gate.Host, userHost(s, at.String()))
+	host := cmp.Or(s.Gate.Host, UserHost(s, at.String()))
 	ask := traffic.At(route.Dial, host, header)
 	x := asker{close: route.Close, inside: inside, ahead: ahead}
 	x.ask = func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }
@@ -138,12 +138,15 @@ func owns(ctx context.Context, w World, engine string, s fleet.Service, c fleet.
 	return 0, fmt.Errorf("no %s container has the address %s", c, at)
 }
 
-// userHost returns the host name that users request.
-func userHost(s fleet.Service, otherwise string) string {
+// UserHost returns the host name that users request.
+func UserHost(s fleet.Service, otherwise string) string {
 	for _, t := range s.Traffic {
 		if u, err := url.Parse(t.URL); t.Host != "" || err == nil && u.Host != "" {
 			return cmp.Or(t.Host, u.Host)
 		}
+	}
+	if u, err := url.Parse(s.OwnProxy.URL); err == nil && u.Host != "" {
+		return u.Host
 	}
 	return otherwise
 }

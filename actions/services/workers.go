@@ -182,6 +182,9 @@ func (t Workers) RecreateWeb(ctx context.Context, pr actions.Progress) error {
 // proxyless is a World in which no proxy is asked.
 type proxyless struct{ World }
 
+// WithoutProxies returns such a World.
+func WithoutProxies(w World) World { return proxyless{w} }
+
 // Proxies implements World.
 func (proxyless) Proxies(string) []*traffic.Proxy { return nil }
 
@@ -215,7 +218,7 @@ func (t Workers) Start(ctx context.Context, pr actions.Progress, kind fleet.Role
 
 		if m.stopping {
 			pr.Log("%s was asked to stop; it starts again once it has finished", m)
-			if err := halt(ctx, m.engine, m.ID); err != nil {
+			if err := Halt(ctx, m.engine, m.ID); err != nil {
 				return err
 			}
 		}
@@ -273,7 +276,7 @@ func (t Workers) StopOthers(ctx context.Context, pr actions.Progress, kind fleet
 	}
 
 	return errors.Join(unread, onEach(all, func(m member) error {
-		err := halt(ctx, m.engine, m.ID)
+		err := Halt(ctx, m.engine, m.ID)
 		if err == nil {
 			pr.Detail("stopped %s", m)
 		}
@@ -325,8 +328,8 @@ func changePolicy(ctx context.Context, e *docker.Engine, id, policy string) (err
 	return err
 }
 
-// halt stops a container for good, within its own grace period.
-func halt(ctx context.Context, e *docker.Engine, id string) error {
+// Halt stops a container for good, within its own grace period.
+func Halt(ctx context.Context, e *docker.Engine, id string) error {
 	limited, cancel := context.WithTimeout(ctx, roleLimit)
 	defer cancel()
 	err := changePolicy(limited, e, id, docker.NoRestart)
@@ -372,7 +375,7 @@ func StopRole(e *docker.Engine, t fleet.Target) actions.Step {
 			c, err := FindContainer(ctx, e, t)
 			return err == nil && !IsActive(c), err
 		},
-		Do: func(ctx context.Context, _ actions.Progress) error { return halt(ctx, e, t.ID) }})
+		Do: func(ctx context.Context, _ actions.Progress) error { return Halt(ctx, e, t.ID) }})
 }
 
 // Failing returns an error if one of the release's containers is gone, has crashed or is unhealthy.

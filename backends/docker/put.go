@@ -2,6 +2,7 @@ package docker
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -92,7 +93,7 @@ func archive(w io.Writer, files []File) error {
 				return archiveOne(t, name, d, path.Join(h.Name, filepath.ToSlash(rel)))
 			})
 		case f.Directory:
-			h.Typeflag, h.Mode = tar.TypeDir, 0o755
+			h.Typeflag, h.Mode = tar.TypeDir, cmp.Or(f.Mode, 0o755)
 			err = t.WriteHeader(h)
 		default:
 			h.Size = int64(len(f.Content))

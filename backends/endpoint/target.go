@@ -83,6 +83,13 @@ func Of(f *fleet.Fleet) (out []Target) {
 		if slices.ContainsFunc(out, func(t Target) bool { return t.Service == s.Name }) {
 			continue
 		}
+		if own := s.OwnProxy.URL; strings.HasPrefix(own, "https:") {
+			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, URL: own + s.Gate.Path}, proxied: proxied(own)}
+			if asksLikeGate(s.Gate) {
+				t.gate = &s.Gate
+			}
+			out = append(out, t)
+		}
 		for _, x := range s.Traffic {
 			u, port, err := fleet.ParseEndpointURL(strings.TrimSuffix(x.URL, "/") + s.Gate.Path)
 			if err != nil || u.Scheme != "https" {

@@ -37,7 +37,7 @@ type Build struct {
 	Environment string        `key:"environment"`
 	Packer      string        `key:"packer" doc:"Packer template, relative to the main file: a file, or a directory of .pkr.hcl files. It needs the manifest post-processor."`
 	Dockerfile  string        `key:"dockerfile" doc:"Dockerfile, relative to the main file."`
-	Compose     string        `key:"compose" doc:"Compose file whose build section is run, relative to the main file."`
+	Compose     string        `key:"compose" doc:"Compose file whose build section is run, relative to the main file. Join several as in COMPOSE_FILE."`
 	Service     string        `key:"service" doc:"Service in that Compose file (default: the name of the build)."`
 	Directory   string        `key:"directory" doc:"The files that the build uses (default: the directory of the template or Dockerfile). Packer runs in a copy of it."`
 	Manifest    string        `key:"manifest" doc:"The file that the manifest post-processor writes. Default: packer-manifest.json."`
@@ -68,6 +68,13 @@ func (b Build) Paths(f *Fleet) (file, dir string) {
 		}
 		return filepath.Clean(path)
 	}
+	if list := filepath.SplitList(b.Compose); len(list) > 1 {
+		for i := range list {
+			list[i] = abs(list[i])
+		}
+		return JoinFiles(list), filepath.Dir(list[0])
+	}
+
 	file = abs(cmp.Or(b.Packer, b.Dockerfile, b.Compose))
 	if info, err := os.Stat(file); err == nil && info.IsDir() && b.Packer != "" {
 		return file, abs(cmp.Or(b.Directory, file))

@@ -45,7 +45,7 @@ const (
 var hooks = []Hook{BeforeDeploy, AfterDeploy, BeforeSwap, AfterSwap, BeforeRollback, AfterRollback}
 
 // Headless reports whether the service has no web role, and so no ports and no proxy.
-func (s Service) Headless() bool { return len(s.Traffic) == 0 && len(s.Roles) > 0 }
+func (s Service) Headless() bool { return len(s.Traffic) == 0 && len(s.Roles) > 0 && !s.InPlace }
 
 // Has reports whether the service has a role of the given kind.
 func (s Service) Has(kind RoleKind) bool {
@@ -94,7 +94,7 @@ func hooksShape() *shape {
 // roles decodes a service's roles and hooks, and checks that it has something to run.
 func (d *decoder) roles(v *value, s *Service) {
 	all := v.get("roles")
-	web := v.get("ports") != nil || v.get("traffic") != nil
+	web := v.get("ports") != nil || v.get("traffic") != nil || s.InPlace
 	for i, item := range all.list() {
 		if item == nil {
 			continue
@@ -117,7 +117,7 @@ func (d *decoder) roles(v *value, s *Service) {
 		s.Roles = append(s.Roles, r)
 	}
 	for _, name := range []string{"ports", "traffic"} {
-		if !slices.ContainsFunc(v.keys, func(k key) bool { return k.name == name }) && (web || all == nil) {
+		if !slices.ContainsFunc(v.keys, func(k key) bool { return k.name == name }) && (web || all == nil) && v.get("own_proxy") == nil {
 			d.add(v.at, "", "a service needs a value for %q", name)
 		}
 	}

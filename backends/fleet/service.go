@@ -34,7 +34,7 @@ func (c Colour) Other() Colour {
 	return ""
 }
 
-// Service is a blue-green service. Its proxies decide which colour receives traffic.
+// Service is an application with releases. Its proxies decide which colour receives traffic.
 type Service struct {
 	Name        string
 	Environment string
@@ -45,6 +45,10 @@ type Service struct {
 	Compose     Compose
 	Shares      []string // volumes and paths of a host that other services write to as well
 	FromCompose bool     // a deploy that names no image takes the Compose file's
+	InPlace     bool     // Compose replaces its containers, so only one colour exists at a time
+	OwnProxy    OwnProxy
+	Routes      []FurtherRoute
+	StopOld     bool // the old colour stops after the watch
 	Ports       Ports
 	Gate        Gate
 	Canary      Canary
@@ -84,12 +88,16 @@ func (s Service) EnginesOf(c Colour) []string {
 
 // Compose identifies the Compose file entry that defines a service's container.
 type Compose struct {
-	File    string
+	File    string // or several, joined as in COMPOSE_FILE
 	Service string // service name in the file
 	Project string // "" leaves it to the service's record
 
 	// EnvFiles has this environment's files of variables, by the path of the one that each replaces.
 	EnvFiles map[string]string
+	Directory  string   // where relative paths lead on the server; "" for the default
+	Data       []string // the directories of this machine that are never shipped
+	Disposable []string // volumes, by their names in the file, that each release fills from its image
+	CopiesAll  bool     // every relative directory is a copy, as in the runs that 0.5 has planned
 }
 
 // Ports holds the host addresses of both colours. The addresses are fixed, because after a

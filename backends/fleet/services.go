@@ -58,9 +58,7 @@ func (d *decoder) service(v *value, t *taken) {
 		s.Compose.Service = cmp.Or(c.str("service"), s.Name)
 		s.Compose.Project = c.str("project")
 		s.Compose.EnvFiles = d.envFiles(c.get("env_files"))
-		if file := c.str("file"); file != "" {
-			s.Compose.File = d.path(file)
-		}
+		d.composePaths(c, &s.Compose)
 	}
 	d.ports(v.get("ports"), &s, t)
 	for _, p := range v.get("traffic").list() {
@@ -69,6 +67,7 @@ func (d *decoder) service(v *value, t *taken) {
 		}
 	}
 	d.gate(v.get("gate"), &s)
+	d.strategy(v, &s)
 	d.roles(v, &s)
 	d.canary(v.get("canary"), &s)
 	d.fleet.Services = append(d.fleet.Services, s)

@@ -1,11 +1,13 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
+	"strconv"
 	"strings"
 
 	"ringside/backends/base/sanitize"
@@ -109,11 +111,33 @@ func (p *Proxy) OwnsFile() bool { return p.spec.Traefik != nil && p.spec.Traefik
 // RemoveFile undoes CreateFile. The file is kept under a name that Traefik ignores, with any edits.
 func (p *Proxy) RemoveFile(ctx context.Context) error {
 	file := p.spec.Traefik.File
-	return p.fail("remove "+file, p.changeFiles(ctx, `mv -f "$1" "$1.removed"`, file))
+	return p.fail("remove "+file, p.changeFiles(ctx, `[ ! -e "$2" ] || mv -f "$2" "$2.removed"; mv -f "$1" "$1.removed"`, file, p.furtherFile()))
 }
 
 // RestoreFile undoes RemoveFile.
 func (p *Proxy) RestoreFile(ctx context.Context) error {
 	file := p.spec.Traefik.File
-	return p.fail("restore "+file, p.changeFiles(ctx, `ln "$1.removed" "$1" && rm "$1.removed"`, file))
+	return p.fail("restore "+file, p.changeFiles(ctx, `[ ! -e "$2.removed" ] || mv "$2.removed" "$2"; ln "$1.removed" "$1" && rm "$1.removed"`, file, p.furtherFile()))
+}
+
+func (p *Proxy) furtherFile() string {
+	return strings.TrimSuffix(p.spec.Traefik.File, ".yaml") + ".further.yaml"
+}
+
+// SetFurtherRoutes replaces the service's further routes in a Traefik whose file it owns. Their rules are
+// longer than the site's, so they go first. ip is where their ports are published.
+func (p *Proxy) SetFurtherRoutes(ctx context.Context, ip string, routes []fleet.FurtherRoute) error {
+	if routes == nil {
+		return p.fail("remove "+p.furtherFile(), p.changeFiles(ctx, `rm -f "$1"`, p.furtherFile()))
+	}
+
+	var routers, services string
+	for _, r := range routes {
+		name := fmt.Sprint(p.service, "-port-", r.Publish)
+		rule := fmt.Sprintf("Host(`%s`) && PathPrefix(`%s`)", cmp.Or(r.Host, p.Domain()), cmp.Or(r.Path, "/"))
+		routers += fmt.Sprintf("    %q: {rule: %q, service: %[1]q}\n", name, rule)
+		services += fmt.Sprintf("    %q: {loadBalancer: {servers: [{url: %q}]}}\n", name, "http://"+net.JoinHostPort(ip, strconv.Itoa(r.Publish)))
+	}
+	text := "http:\n  routers:\n" + routers + "  services:\n" + services
+	return p.fail("write "+p.furtherFile(), p.changeFiles(ctx, `printf %s "$2" >"$1.new" && mv "$1.new" "$1"`, p.furtherFile(), text))
 }

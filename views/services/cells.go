@@ -21,7 +21,7 @@ var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "health", Title: "HEALTH", Min: 9, Want: 9}, Cell: healthCell},
 	{Column: kit.Column{Title: "IDLE", Min: 25, Want: 42, Flex: true}, Cell: otherCell},
 	{Column: kit.Column{Key: "sessions", Title: "OPEN", Min: 4, Want: 5, Right: true, Priority: 3}, Cell: func(s *Screen, it *item) kit.Cell {
-		if it.svc.Headless() {
+		if len(it.svc.Traffic) == 0 {
 			return kit.Cell{Text: none}
 		}
 		if it.Sessions == nil {
@@ -70,7 +70,7 @@ func (s *Screen) unknown() kit.Cell {
 // rate formats a per-second rate, using style if it is above zero.
 func (s *Screen) rate(it *item, n *float64, style kit.Style) kit.Cell {
 	switch {
-	case it.svc.Headless():
+	case len(it.svc.Traffic) == 0:
 		return kit.Cell{Text: none}
 	case n == nil:
 		return s.unknown()
@@ -156,6 +156,9 @@ func otherCell(s *Screen, it *item) kit.Cell {
 	}
 	if it.Other == "" {
 		return s.unknown()
+	}
+	if it.svc.InPlace {
+		return kit.Cell{Text: "none: in place", Style: t.Dim}
 	}
 	text, style := otherText(it, s.snap.Now), kit.Style("")
 	sign := t.Glyph.Off

@@ -103,7 +103,7 @@ const wordsHigh = 18
 // stageHeight returns the stage's height, or 0 if only the text is shown.
 func (d *detail) stageHeight() int {
 	switch {
-	case d.words, d.it.svc.Headless(), d.h-2 < stageLeast, d.w < 60:
+	case d.words, d.it.svc.Headless(), d.it.svc.InPlace, d.h-2 < stageLeast, d.w < 60:
 		return 0
 	case d.h >= bothHigh:
 		return max(d.h*11/20, d.h-2-wordsHigh)
@@ -124,7 +124,11 @@ func (d *detail) fill() {
 	if d.it.going != nil {
 		s.Lines = append(runLines(t, d.it.going, d.s.snap.Now, d.pageWidth()), "")
 	}
-	d.colours(&s, d.pageWidth())
+	if d.it.svc.InPlace {
+		d.inPlace(&s, d.pageWidth())
+	} else {
+		d.colours(&s, d.pageWidth())
+	}
 	d.proxies(&s, d.pageWidth())
 	past := kit.Sheet{Theme: t}
 	if d.wide() {

@@ -22,7 +22,7 @@ type RoleRow struct {
 func roleRows(s *impact.Service, c *impact.ColourState) (out []RoleRow) {
 	worse := []string{"missing", "done", "running", "waiting", "stopped", "failing", "failed", "unknown"}
 	for _, role := range s.Roles {
-		if role.Kind == fleet.LongLived {
+		if role.Kind == fleet.LongLived || s.InPlace {
 			continue
 		}
 		row := RoleRow{Name: role.Name, Kind: string(role.Kind), State: "missing"}

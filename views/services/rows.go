@@ -48,6 +48,8 @@ type Row struct {
 	HeldUntil     *time.Time `json:"held_until"` // kept for rollback until this time
 	HeldBy        string     `json:"held_by"`
 
+	Strategy string `json:"strategy,omitempty"` // in-place, or "" for blue-green
+
 	Roles []RoleRow `json:"roles,omitempty"` // of the live release
 
 	Engines []string `json:"engines"`
@@ -66,6 +68,9 @@ func Rows(list []impact.Service, holds []actions.Hold, now time.Time) []Row {
 
 func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
 	r := Row{Service: s.Name, Environment: s.Environment, Live: string(s.Live), Settled: s.Settled(), Engines: s.Engines, Error: trouble(s)}
+	if s.InPlace {
+		r.Strategy = fleet.InPlace
+	}
 	for _, p := range s.Proxies {
 		if p.View == nil {
 			continue
@@ -245,6 +250,9 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 				replaced := i > len(p.More)
 				r := Part{Type: "container", Service: s.Name, Colour: string(c.Colour), Live: s.Live == c.Colour && !replaced, Engine: p.Engine, Name: x.Name, ID: x.ID,
 					Address: s.Ports.On(p.Engine).Nth(impact.Replica(x)).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: replaced}
+				if s.Ports.Blue == 0 {
+					r.Address = ""
+				}
 				if !replaced {
 					r.Failed = string(c.Failed)
 				}
@@ -261,6 +269,7 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 			}
 		}
 	}
+	out = append(out, memberParts(&s)...)
 	for _, p := range s.Proxies {
 		r := Part{Type: "proxy", Service: s.Name, Name: p.Name, Kind: p.Kind}
 		if v := p.View; v != nil {
@@ -282,7 +291,7 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 func DescribeLastBackup(s impact.Service, now time.Time) string {
 	switch {
 	case !s.History.LastBackup().Began.IsZero():
-	case !s.Has(fleet.LongLived):
+	case !s.Has(fleet.LongLived) && !s.InPlace:
 		return ""
 	case s.EngineErr(s.Engines[0]) != nil:
 		return "unknown"

@@ -278,7 +278,7 @@ func rateAt(past []traffic.Sample, c fleet.Colour, at time.Time, of func(traffic
 // proxies shows each proxy's live colour, its saved config and the cost of a switch.
 func (d *detail) proxies(s *kit.Sheet, w int) {
 	t, now := s.Theme, d.s.snap.Now
-	if d.it.svc.Headless() {
+	if d.it.svc.Headless() || d.it.svc.OwnProxy.Part != "" {
 		return
 	}
 	s.Head("Proxies, in switch order")

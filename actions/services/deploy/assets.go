@@ -4,13 +4,10 @@ import (
 	"archive/tar"
 	"cmp"
 	"context"
-	"io"
-	"path"
 	"strings"
 
 	"ringside/actions"
 	"ringside/actions/services"
-	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -72,35 +69,7 @@ func (d *deployment) shareAssets(ctx context.Context, s fleet.Service, dir strin
 
 // copyMissing leaves out hidden files: with two of Rails' .sprockets-manifest-*, either may be read.
 func copyMissing(ctx context.Context, dir string, source *docker.Engine, from string, target *docker.Engine, to string) error {
-	has := map[string]bool{}
-	err := target.Download(ctx, to, dir+"/.", func(file *tar.Header, _ io.Reader) error {
-		has[path.Clean(file.Name)] = true
-		return nil
+	return services.CopyFiles(ctx, dir, source, from, target, to, func(name string, _, there *tar.Header) bool {
+		return there == nil && !strings.Contains("/"+name, "/.")
 	})
-	if err != nil {
-		return err
-	}
-
-	r, w := io.Pipe()
-	var wg safe.Group
-	defer wg.Wait()
-	defer r.Close()
-	wg.Go("read the assets", func() {
-		missing := tar.NewWriter(w)
-		err := source.Download(ctx, from, dir+"/.", func(file *tar.Header, content io.Reader) error {
-			if name := path.Clean(file.Name); has[name] || strings.Contains("/"+name, "/.") {
-				return nil
-			}
-			if err := missing.WriteHeader(file); err != nil {
-				return err
-			}
-			_, err := io.Copy(missing, content)
-			return err
-		})
-		if err == nil {
-			err = missing.Close()
-		}
-		w.CloseWithError(err)
-	})
-	return target.Upload(ctx, to, dir, r)
 }

@@ -62,7 +62,7 @@ func (l differenceCheck) findCheckout() (_ build.Checkout, decides bool) {
 		return build.Checkout(l.want.unbuilt.Dir), true
 	}
 
-	dir := l.s.Compose.File
+	dir := fleet.SplitFiles(l.s.Compose.File)[0]
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		dir = filepath.Dir(dir)
 	}

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
@@ -124,11 +125,12 @@ func (l dataCheck) findLiveStores(ctx context.Context) (stores []record.Store) {
 
 // judgeMounts says how a part's mounts differ from the live one's, and blocks the plan if it leaves data
 // behind. inUse has all that the release mounts on the engine.
-func (l dataCheck) judgeMounts(engine string, live, today docker.Spec, inUse []string) {
+func (l dataCheck) judgeMounts(engine string, live docker.Spec, today compose.Container, inUse []string) {
 	for _, was := range live.Storage() {
 		source, readOnly := today.SourceAt(was.Path)
 		switch old := sanitize.Line(was.Source()); {
 		case was.Unnamed, path.Clean(source) == was.Source(), today.Copies(was.Path):
+		case was.OnHost != "" && isLasting(today.Relatives, was.Path):
 		case data.IsIn(was) && !readOnly && !slices.Contains(inUse, was.Source()):
 			l.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount that again, or move the data first", was.Path, old, cmp.Or(source, "none"))
 		default:
@@ -137,7 +139,7 @@ func (l dataCheck) judgeMounts(engine string, live, today docker.Spec, inUse []s
 	}
 
 	for _, m := range today.Storage() {
-		if source, _ := live.SourceAt(m.Path); source == "" {
+		if source, _ := live.SourceAt(m.Path); source == "" && !live.Copies(m.Path) {
 			l.Lead("differs/mounts", l.s.Name, "mounts %s at %s", m.Source(), m.Path)
 		}
 	}

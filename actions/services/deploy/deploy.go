@@ -57,6 +57,8 @@ type params struct {
 	Source string      `json:"source,omitempty"` // the engine that has an image which is in no registry
 	Setups ProxySetups `json:"setups,omitempty"`
 
+	Carries bool `json:"carries,omitempty"` // the web containers have copies that they write to
+
 	Backup     string  `json:"backup,omitempty"` // the directory for the one before the jobs
 	Assets     *assets `json:"assets,omitempty"`
 	KeepImages int     `json:"keep_images,omitempty"`
@@ -86,6 +88,10 @@ type place struct {
 	Files    bool              `json:"files,omitempty"`    // files are copied into the new container
 
 	Volumes map[int]map[string]string `json:"volumes,omitempty"` // unnamed volumes to carry over, by Nth and path
+	Lasting map[string]string         `json:"lasting,omitempty"` // where its relative directories have their data, by path
+
+	OwnImage bool   `json:"own_image,omitempty"` // a job that does not run the release's image
+	FilesSum string `json:"files_sum,omitempty"` // of a job
 }
 
 // Actions returns the deploy action. It uses r to copy the release to registries that lack
@@ -140,6 +146,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	}
 	s = services.Narrowed(s, p.Without)
 	s.Compose.Project = p.Origin.Project
+	s.Compose.CopiesAll = !p.Origin.Lasting
 	p.drafts = map[string]*record.History{}
 	for _, pl := range p.Places {
 		p.drafts[pl.Engine] = &record.History{}

@@ -42,18 +42,23 @@ type wish struct {
 	role        fleet.Role // zero for the web role
 	nth         int
 	tag, digest string
+	ownImage    bool // a job's build is run
 }
 
 // read returns the container, and how it differs from that of "docker compose up".
 func (w wish) read(ctx context.Context) (compose.Container, error) {
 	src := compose.Source{File: w.s.Compose.File, Service: cmp.Or(w.role.Name, w.s.Compose.Service), Role: w.role.Kind, Port: w.s.Ports.Container, Remote: w.remote}
-	src.Builds = w.s.FromCompose && w.role.Kind == fleet.LongLived
+	src.Builds = w.s.FromCompose && w.role.Kind == fleet.LongLived || w.ownImage
 	at := w.s.Ports.On(w.engine)
 	if src.Role == "" {
 		at = at.Nth(w.nth)
 	}
 	src.Vars = services.ComposeVars(w.s, w.engine, w.colour, at, w.tag, cmp.Or(w.digest, services.AnyDigest))
 	src.Settings = w.s.Compose
+	if w.s.InPlace && src.Role == "" { // Compose takes keys that a colour cannot have, and only the project is asked for
+		project, err := compose.ReadProjectName(ctx, src)
+		return compose.Container{Project: project}, err
+	}
 	in, err := compose.Read(ctx, src)
 	if err != nil {
 		return compose.Container{}, err
@@ -83,6 +88,10 @@ func (w wish) read(ctx context.Context) (compose.Container, error) {
 // unchanged is like read, but fails if the container no longer has the checksum that a run recorded.
 func (w wish) unchanged(ctx context.Context, run, sum string) (compose.Container, error) {
 	in, err := w.read(ctx)
+	if err == nil && in.Sum(run) != sum && in.Relatives != nil { // 0.5 may have planned it
+		w.s.Compose.CopiesAll = true
+		in, err = w.read(ctx)
+	}
 	if err == nil && in.Sum(run) != sum {
 		err = fmt.Errorf("%s, or a variable in it, has changed since the plan was made: roll the run back and deploy again", w.s.Compose.File)
 	}

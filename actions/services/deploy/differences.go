@@ -1,5 +1,6 @@
 package deploy
 
+
 import (
 	"context"
 	"slices"
@@ -9,9 +10,9 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
-	"ringside/backends/base/human"
-	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/docker"
 )
 
 // differenceCheck compares the release with the live one.
@@ -36,7 +37,7 @@ func (l differenceCheck) judgeDifferences(ctx context.Context) {
 			}
 		}
 	}
-	l.describeVariables(variables)
+	l.ChangedVariables(l.s, variables)
 	if variables.Changed != nil {
 		l.data.judgePasswords(ctx)
 	}
@@ -101,9 +102,9 @@ func (l differenceCheck) compareParts(ctx context.Context, engine string, live r
 	for _, store := range l.p.Origin.Stores {
 		inUse = append(inUse, store.Source)
 	}
-	today := map[string]docker.Spec{}
+	today := map[string]compose.Container{}
 	for _, p := range parts {
-		today[p.role.Name] = p.Spec
+		today[p.role.Name] = p.Container
 		for _, m := range p.Storage() {
 			inUse = append(inUse, m.Source())
 		}
@@ -116,22 +117,8 @@ func (l differenceCheck) compareParts(ctx context.Context, engine string, live r
 		}
 		spec, stays := today[p.Role]
 		if l.data.judgeMounts(engine, sealed, spec, inUse); stays {
-			variables.Compare(sealed, live.Run, spec)
+			variables.Compare(sealed, live.Run, spec.Spec)
 		}
-	}
-}
-
-func (l differenceCheck) describeVariables(v record.Variables) {
-	const shown = 12
-	if removed := distinct(v.Removed); removed != nil {
-		text := "loses variables that the live release has: " + human.Few(removed, shown) + "; check that your .env and your shell are up to date"
-		l.Findings = append(l.Findings, actions.NewFinding("differs/variables-removed", actions.Warn, l.s.Name, text).Affecting(removed...))
-	}
-	if v.Changed != nil {
-		l.Lead("differs/variables-changed", l.s.Name, "changes the value of %s", human.Few(distinct(v.Changed), shown))
-	}
-	if v.Added != nil {
-		l.Lead("differs/variables-added", l.s.Name, "sets %s for the first time", human.Few(distinct(v.Added), shown))
 	}
 }
 

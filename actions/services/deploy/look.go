@@ -19,6 +19,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // askLimit is how long an engine may be silent during planning. Its registry may be far away.
@@ -66,6 +67,7 @@ type found struct {
 	image            string      // as the file names it
 	twins, addresses []string    // see compose.Container
 	notes            []compose.Note
+	relatives        []compose.Relative
 	hostname         string // replaces that of spec
 	compose          error
 }
@@ -95,6 +97,9 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Service, want wanted, run string, args actions.Args) (*actions.Plan, error) {
 	if shares, _ := fleet.ParseShares(args[swap.CanaryArg.Name]); shares != nil && args["swap"] != "true" {
 		return nil, &actions.ArgumentError{Err: errors.New("deploy: a canary moves users; add --swap")}
+	}
+	if s.InPlace {
+		return nil, advice.Errorf("%s is deployed in place, which builds its images itself: run %s", s.Name, advice.Command("deploy", s.Name))
 	}
 	without, err := parseWithout(s, args["without"])
 	if err != nil {
@@ -147,7 +152,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.p = params{Run: run, Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
 		Release: impact.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
 	l.p.Release.Run, l.p.Silent, l.p.Behind = l.p.Run, now.Silent, now.Behind
-	l.p.Origin = record.Origin{Environment: s.Environment, Project: s.Compose.Project, Engines: whole.Engines}
+	l.p.Origin = record.Origin{Environment: s.Environment, Project: s.Compose.Project, Engines: whole.Engines, Lasting: true}
 	l.p.Count, l.p.Headless = s.Ports.Count, s.Headless()
 	l.p.Hooks, l.p.Adoptions, l.p.Without = services.Hooks(s, fleet.BeforeDeploy, fleet.AfterDeploy), adoptions, without
 	l.p.Was, _ = now.Colour(now.Live).Release()
@@ -185,6 +190,8 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		if err := sw.AddCanary(&l.Tell, now, args[swap.CanaryArg.Name]); err != nil {
 			return nil, err
 		}
+		sw.Carries = l.p.Carries
+		sw.NoteOverlap(&l.Tell, s)
 		sw.Survey(ctx, env, &l.Tell)
 		l.p.Swap = &sw
 		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !roles.older || sameImage)
@@ -239,6 +246,7 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 		web, err := w.read(ctx)
 		f.spec, f.notes, f.image, f.compose = web.Spec, web.Notes, web.Image, err
 		f.twins, f.addresses = web.Twins, web.Addresses
+		f.relatives = web.Relatives
 	}
 	if f.compose == nil {
 		f.roles, f.compose = w.roles(ctx)
@@ -315,6 +323,7 @@ func (l *look) planPlaces() error {
 		if f.compose != nil {
 			return fmt.Errorf("deploy: %w", f.compose)
 		}
+		l.p.Carries = listCopies(f.relatives) != nil && l.p.Was.Run != ""
 		p.Sum, p.Restart = f.spec.Sum(l.p.Run), f.spec.Policy()
 		p.Platform, p.Files, p.Hostname = f.spec.Platform, f.spec.Files != nil, f.hostname
 		if l.s.Headless() && len(f.roles) > 0 {

@@ -14,7 +14,7 @@ import (
 // SharedNames adds a finding for each way in which the idle colour would be reached under the
 // same name as the live one, past the proxy and the gate.
 func SharedNames(ctx context.Context, t *services.Tell, s fleet.Service) {
-	if s.Headless() {
+	if s.Headless() || s.InPlace {
 		return
 	}
 	for _, engine := range s.Engines {

@@ -178,6 +178,8 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 	if slices.ContainsFunc(list, n.met) {
 		if n.Condition == isCompleted && d.Built { // it may be a migration, from another stage of the Dockerfile
 			l.Add("depends_on/not-again", actions.Warn, engine, "%s does not run for this release: it has an image of its own; to build and run it again, remove the container %s, and deploy with --start-missing", n, list[0].Name)
+		} else if n.Condition == isCompleted && n.isOutdated(ctx, l.s, e, list[0]) {
+			l.Add("depends_on/not-again", actions.Warn, engine, "%s has changed, but does not run for this release: add roles: {%s: job} to the service in ringside.yaml", n, n.Service)
 		}
 		return nil
 	}
@@ -214,6 +216,9 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 			in.Notes[i].Text = n.Service + ": " + in.Notes[i].Text
 		}
 		l.ComposeNotes(l.s, in.Notes)
+		if web := l.s.Compose.Service; slices.Contains(in.Addresses, web) && !l.s.Headless() {
+			l.Add("compose/unreachable", actions.Warn, l.s.Name, "%s cannot reach the host %s: the containers of a release have names of their own; use the proxy, or strategy: in-place", n.Service, web)
+		}
 		l.judgeRoomFor(n, in)
 		n.Sum = in.Sum(l.p.Run)
 		if err := n.followUpgrade(l.st.History, &in); err != nil {
@@ -307,6 +312,7 @@ func (n need) define(ctx context.Context, e *docker.Engine, w wish, run string) 
 	if w.s.FromCompose {
 		definition, _ := n.fingerprint(ctx, w.s, e, run) // Unapplied reports an empty one
 		in.SetLabel(labelDefinition, definition)
+		in.SetLabel(labelFiles, in.SumFiles())
 	}
 	return in, nil
 }
@@ -344,6 +350,9 @@ func (n need) create(ctx context.Context, pr actions.Progress, e *docker.Engine,
 	c, err := e.Get(ctx, in.Called)
 	if err == nil {
 		err = e.Attach(ctx, c, in.Spec)
+	}
+	if err == nil {
+		err = services.PrepareRelatives(ctx, e, c.ID, in)
 	}
 	if err == nil && in.Files != nil {
 		err = e.Put(ctx, c.ID, in.Files)

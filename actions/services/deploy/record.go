@@ -29,7 +29,7 @@ func (o on) parts() (all []on) {
 }
 
 func (o on) part() record.Part {
-	return record.Part{Name: o.name(), Role: o.place.Role.Name, Kind: o.place.Role.Kind, Nth: o.place.Nth, Sum: o.place.Sum, Volumes: o.place.Volumes[o.place.Nth]}
+	return record.Part{Name: o.name(), Role: o.place.Role.Name, Kind: o.place.Role.Kind, Nth: o.place.Nth, Sum: o.place.Sum, Files: o.place.FilesSum, Volumes: o.place.Volumes[o.place.Nth]}
 }
 
 // draft returns the engine's history with the new release in it. It is made once: the steps on one

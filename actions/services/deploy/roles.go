@@ -90,9 +90,18 @@ func (l *roleCheck) judgeRoles(ctx context.Context, args actions.Args) error {
 				continue
 			}
 			in := f.roles[k]
+			ownImage, err := l.readOwnImage(ctx, &in, i)
+			if err != nil {
+				return fmt.Errorf("deploy: %w", err)
+			}
 			l.ComposeNotes(l.s, l.roleNotes(in, f))
+
+			filesSum := ""
 			if role.Kind == fleet.Job {
-				if !l.judgeJob(ctx, role, i, args["skip-jobs"] == "true") {
+				if filesSum = in.SumFiles(); ownImage {
+					filesSum += " " + in.Image
+				}
+				if !l.judgeJob(ctx, role, i, filesSum) {
 					continue
 				}
 				jobs = append(jobs, role.Name)
@@ -104,7 +113,7 @@ func (l *roleCheck) judgeRoles(ctx context.Context, args actions.Args) error {
 			}
 			for n := range in.Scale {
 				l.p.Roles = append(l.p.Roles, place{Role: role, Nth: n + 1, Engine: l.engines[i], Repository: l.repository(l.engines[i]),
-					Sum: in.Sum(l.p.Run), Platform: in.Platform, Files: in.Files != nil})
+					Sum: in.Sum(l.p.Run), Platform: in.Platform, Files: in.Files != nil, OwnImage: ownImage, FilesSum: filesSum})
 			}
 		}
 	}
@@ -125,13 +134,35 @@ func (l *roleCheck) judgeRoles(ctx context.Context, args actions.Args) error {
 	return nil
 }
 
+func (l *roleCheck) namesOtherImage(in part, f found) bool {
+	return !l.ours(in.Image, f) && !slices.Contains(f.twins, in.role.Name)
+}
+
+// keepsImage reports whether a role is a job with an image of its own, such as Flyway. Only a service whose
+// releases follow the Compose file has its builds run.
+func (l *roleCheck) keepsImage(in part, f found) bool {
+	isBuilt := in.Image == "" || slices.ContainsFunc(in.Notes, func(n compose.Note) bool { return n.Key == "image" })
+	isTwinOfWorker := slices.ContainsFunc(f.roles, func(p part) bool { return p.role.Kind.Lasts() && slices.Contains(p.Twins, in.role.Name) })
+	return in.role.Kind == fleet.Job && l.namesOtherImage(in, f) && !isTwinOfWorker && (l.s.FromCompose || !isBuilt)
+}
+
+// readOwnImage reads such a job on the ith engine again, with its build.
+func (l *roleCheck) readOwnImage(ctx context.Context, in *part, i int) (hasOne bool, err error) {
+	if !l.keepsImage(*in, l.found[i]) {
+		return false, nil
+	}
+	w := wish{s: l.s, engine: l.engines[i], remote: services.Remote(l.found[i].engine), colour: l.colour, role: in.role, tag: l.want.tag, ownImage: true}
+	in.Container, err = w.read(ctx)
+	return true, err
+}
+
 // roleNotes returns how a role differs from its definition in the Compose file.
 func (l *roleCheck) roleNotes(in part, f found) []compose.Note {
 	notes := slices.Clone(in.Notes)
 	add := func(key, format string, args ...any) {
 		notes = append(notes, compose.Note{Key: key, Risk: compose.Noticeable, Text: fmt.Sprintf(format, args...)})
 	}
-	if in.Image != "" && !l.ours(in.Image, f) && !slices.Contains(f.twins, in.role.Name) {
+	if in.Image != "" && l.namesOtherImage(in, f) && !l.keepsImage(in, f) {
 		add("role-image", "it runs the image that you deploy, not %s", repositoryOf(in.Image))
 	}
 	for _, n := range in.Needs {
@@ -148,7 +179,7 @@ func (l *roleCheck) roleNotes(in part, f found) []compose.Note {
 }
 
 // judgeJob reports whether the deploy runs a job on the ith engine.
-func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, skip bool) bool {
+func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, filesSum string) bool {
 	var last impact.Role // the job's latest start, in any release
 	var where string
 	for _, p := range slices.Concat(l.st.Blue.Engines, l.st.Green.Engines) {
@@ -161,7 +192,7 @@ func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, skip b
 			}
 		}
 	}
-	if skip {
+	if l.args["skip-jobs"] == "true" {
 		l.Add("job/skipped", actions.Warn, l.s.Name, "the release starts without its job %s", role.Name)
 		return false
 	}
@@ -189,6 +220,11 @@ func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, skip b
 	then, err := wish{s: l.s, engine: where, remote: services.Remote(l.found[i].engine), colour: last.Colour(), role: role, tag: l.want.tag}.read(ctx)
 	if err != nil || then.Sum(last.Run()) != last.Labels[fleet.LabelRoleSum] {
 		l.Add("job/again", actions.Note, l.s.Name, "%s runs again for this image, because its definition has changed", role.Name)
+		return true
+	}
+	hadOtherFiles := func(p record.Part) bool { return p.Role == role.Name && p.Files != filesSum }
+	if r := l.st.History.Release(last.Run()); r != nil && slices.ContainsFunc(r.Parts, hadOtherFiles) {
+		l.Add("job/again", actions.Note, l.s.Name, "%s runs again for this release, because its files or its own image have changed", role.Name)
 		return true
 	}
 	l.Add("job/done", actions.Note, l.s.Name, "%s does not run again: it succeeded with this image and definition in run %s", role.Name, last.Run())

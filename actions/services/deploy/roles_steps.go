@@ -13,6 +13,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
+	"ringside/actions/services/swap"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -35,7 +36,7 @@ func (d *deployment) addRoles(env *actions.Env, s fleet.Service, p params, plan 
 		if steps[0].UndoRequires = append(steps[0].UndoRequires, actions.Precondition{Text: "it is not working", Holds: o.resting}); pl.Role.Kind == fleet.Job {
 			steps[0] = o.createJob()
 		}
-		if !slices.ContainsFunc(p.Places, func(web place) bool { return web.Engine == pl.Engine && web.Platform == pl.Platform }) {
+		if !pl.OwnImage && !slices.ContainsFunc(p.Places, func(web place) bool { return web.Engine == pl.Engine && web.Platform == pl.Platform }) {
 			steps = slices.Insert(steps, 0, o.pull())
 		}
 		for i := range steps {
@@ -62,6 +63,9 @@ func (d *deployment) addRoles(env *actions.Env, s fleet.Service, p params, plan 
 	}
 	if p.Backup != "" {
 		jobs = slices.Insert(jobs, 0, backup.Step(env, d.World, s, p.Backup))
+	}
+	if p.Carries {
+		making = append(making, swap.CarryStep(d.World, s, services.StepCarry, p.Was.Run, p.Run))
 	}
 	if p.Assets != nil {
 		making = append(making, d.assetsStep(s, p))
@@ -113,6 +117,9 @@ func jobKey(r fleet.Role) string { return services.StepJob + "/" + r.Name }
 func (o on) createJob() actions.Step {
 	st := o.create()
 	st.Key = services.StepCreateJob
+	if o.place.OwnImage {
+		st.Timeout = pullLimit
+	}
 	create := st.Do
 	st.Do = func(ctx context.Context, pr actions.Progress) error {
 		run, err := o.env.Ledger.Run(ctx, o.p.Run)

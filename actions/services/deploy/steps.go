@@ -206,6 +206,12 @@ func (o on) create() actions.Step {
 				return err
 			}
 
+			if o.place.OwnImage {
+				if err := provide(ctx, pr, o.Engine, in); err != nil {
+					return actions.NothingDone(err)
+				}
+			}
+
 			made, err := o.MakeNetworks(ctx, spec)
 			for _, n := range made {
 				pr.Detail("created network %s", n)
@@ -226,6 +232,9 @@ func (o on) create() actions.Step {
 			}
 			if o.p.Headless && o.place.Role.Kind.Lasts() {
 				o.keep(ctx, pr)
+			}
+			if err := services.PrepareRelatives(ctx, o.Engine, c.ID, in); err != nil {
+				return err
 			}
 			return o.Attach(ctx, c, spec)
 		},
@@ -285,7 +294,7 @@ func (o on) mine(ctx context.Context) (*docker.Container, error) {
 }
 
 func (o on) wish() wish {
-	return wish{s: o.s, engine: o.place.Engine, remote: services.Remote(o.Engine), colour: o.p.Colour, role: o.place.Role, tag: o.p.Release.Version}
+	return wish{s: o.s, engine: o.place.Engine, remote: services.Remote(o.Engine), colour: o.p.Colour, role: o.place.Role, tag: o.p.Release.Version, ownImage: o.place.OwnImage}
 }
 
 // define returns the container from the Compose file, plus this run's image and labels.
@@ -321,6 +330,14 @@ func (o on) define(ctx context.Context) (compose.Container, error) {
 	if o.p.Migration {
 		spec.SetLabel(fleet.LabelMigration, fleet.MigrationContract)
 	}
+	if o.place.OwnImage {
+		spec.Config.Image = in.Image
+		spec.SetLabel(fleet.LabelDigest, o.p.Release.Digest)
+	}
+	if copies := listCopies(in.Relatives); copies != nil {
+		spec.SetLabel(services.LabelCopies, strings.Join(copies, ":"))
+	}
+	o.place.mountLasting(&spec)
 	in.Spec = spec
 	return in, nil
 }

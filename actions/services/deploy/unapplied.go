@@ -47,12 +47,13 @@ func (l *look) judgeUnapplied(ctx context.Context, whole fleet.Service) {
 	for _, text := range l.p.Unapplied {
 		l.Add("compose/unapplied", actions.Note, whole.Name, "%s", text)
 	}
+	l.judgeLeftBehind(ctx)
 }
 
 // Unapplied returns what the Compose file says and a deploy does not do, for a service whose releases
 // follow that file. It also says what it could not check.
 func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Service, reported Reported) (list []string) {
-	if !s.FromCompose {
+	if !s.FromCompose || s.InPlace {
 		return nil
 	}
 	file, err := readOutline(ctx, s)
@@ -130,10 +131,45 @@ func (n need) hasChanged(ctx context.Context, s fleet.Service, e *docker.Engine,
 
 // fingerprint is the same for every release and checkout.
 func (n need) fingerprint(ctx context.Context, s fleet.Service, e *docker.Engine, run string) (string, error) {
+	s.Compose.CopiesAll = true // as in the labels of 0.5
 	in, err := n.wish(s, e, fleet.Blue, anyTag).read(ctx)
 	if err != nil {
 		return "", err
 	}
 	in.Files = nil
 	return run + ":" + in.Sum(run), nil
+}
+
+// labelFiles has the checksum of the files that such a part was created or built from.
+const labelFiles = "ringside.files"
+
+// isOutdated reports whether a container is known to have another image, or other settings or files, than it would get now.
+func (n need) isOutdated(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) bool {
+	changed, _ := n.hasChanged(ctx, s, e, c) // Unapplied says what cannot be read
+	return changed || n.hasOtherFiles(ctx, s, e, c)
+}
+
+func (n need) hasOtherFiles(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) bool {
+	in, err := n.wish(s, e, fleet.Blue, anyTag).read(ctx)
+	return err == nil && c.Labels[labelFiles] != "" && c.Labels[labelFiles] != in.SumFiles()
+}
+
+// judgeLeftBehind warns of a long-lived part that was to move with the release: its source has changed, or the
+// version that it shares with the web part.
+func (l *look) judgeLeftBehind(ctx context.Context) {
+	for _, n := range l.longLived {
+		c := l.tenants[n.Engine].find(n.Project, n.Service)
+		e, ok := l.Engine(n.Engine)
+		if !l.s.FromCompose || !ok || c == nil || stopped(c) {
+			continue
+		}
+		in, _ := n.wish(l.s, e, fleet.Blue, l.want.tag).read(ctx) // judgeUnapplied has said so
+
+		running := c.Image + ":" + c.Tag
+		movesTogether := compose.SharesVersion(l.p.Was.Image, running) || compose.SharesVersion(l.p.Release.Image, in.Image)
+		hasOldVersion := movesTogether && c.Tag != "" && c.Tag != l.want.tag
+		if hasOldVersion || in.Build != nil && n.hasOtherFiles(ctx, l.s, e, c) {
+			l.Add("compose/left-behind", actions.Warn, l.s.Name, "%s keeps its old code, since a release in blue-green is one image; to move all parts together, set strategy: in-place in ringside.yaml", n.Service)
+		}
+	}
 }

@@ -32,6 +32,7 @@ func (l volumeCheck) judgeVolumes(ctx context.Context) {
 			continue
 		}
 		if !l.s.Headless() {
+			l.judgeRelatives(ctx, f.engine, &l.p.Places[i], f.relatives)
 			for n := range l.s.Ports.Replicas() {
 				l.carry(ctx, f.engine, &l.p.Places[i], n+1, f.spec)
 			}
@@ -39,6 +40,7 @@ func (l volumeCheck) judgeVolumes(ctx context.Context) {
 
 		for k, pl := range l.p.Roles {
 			if at := slices.IndexFunc(f.roles, func(p part) bool { return p.role == pl.Role }); at >= 0 && pl.Engine == l.engines[i] {
+				l.judgeRelatives(ctx, f.engine, &l.p.Roles[k], f.roles[at].Relatives)
 				l.carry(ctx, f.engine, &l.p.Roles[k], pl.Nth, f.roles[at].Spec)
 			}
 		}
@@ -143,7 +145,7 @@ func (l volumeCheck) carry(ctx context.Context, e *docker.Engine, pl *place, nth
 		shared := source != "" && (source == m.Volume || m.Volume == "")
 
 		switch {
-		case spec.Copies(m.Path):
+		case spec.Copies(m.Path), pl.Lasting[m.Path] != "":
 		case shared && twoWriters:
 			if kind, err := e.ServerDatabaseAt(ctx, old.ID, m.Path); err != nil {
 				l.Unseen("volume/unread", actions.Block, subject, "cannot tell whether %s holds a database, which would get a second writer: %v", m.Path, err)

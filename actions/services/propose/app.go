@@ -32,6 +32,13 @@ type Answers struct {
 	Port   int
 	Health string
 	Roles  map[string]string
+
+	Strategy    string
+	Routes      []string          // as in /cable=cable:28080
+	Directories map[string]string // Data or Ship, by path
+
+	// WhyNotInPlace says what the servers lack for that strategy, or returns "". If it is nil, they lack nothing.
+	WhyNotInPlace func() string
 }
 
 // Question is something that the Compose file does not say.
@@ -40,6 +47,7 @@ type Question struct {
 	Flag       string   // answers it, with the answer appended
 	Choices    []string // nil asks for a port
 	Proposal   string   // "" if there is none
+	Optional   bool     // without a terminal, the proposal stands
 }
 
 // Accepts reports whether an answer is valid.
@@ -64,6 +72,13 @@ type App struct {
 	Health     string
 	Within     time.Duration // how long the slowest part may take to turn healthy
 	Roles      []Role
+
+	InPlace  bool
+	Reason   string // for the strategy
+	Obstacle string // why it is not in place, though it should be
+	OwnProxy compose.Part
+	Routes   []fleet.FurtherRoute
+	Data     []string // directories of this machine
 }
 
 // Role is a part besides the one that gets the users.
@@ -77,15 +92,18 @@ func ChooseApp(file compose.Outline, given Answers, ask Asker) (app App, err err
 	if err := given.check(file.Parts); err != nil {
 		return app, err
 	}
-	if app.Web, err = chooseWeb(file.Parts, given, ask); err != nil {
+	if err := app.chooseStrategy(file.Parts, given, ask); err != nil {
 		return app, err
 	}
-	if app.Port, err = choosePort(app.Web, given.Port, ask); err != nil {
+	if err := app.chooseEntrance(file.Parts, given, ask); err != nil {
+		return app, err
+	}
+	if err := app.addRoutes(file.Parts, given.Routes); err != nil {
 		return app, err
 	}
 
 	app.Project, app.Health = file.Project, "/"
-	if port, target := findHealthURL(app.Web.HealthTest); port == app.Port {
+	if port, target := findHealthURL(app.Web.HealthTest); port == app.Port && app.OwnProxy.Name == "" {
 		app.Health = target
 	}
 	app.Health = cmp.Or(given.Health, app.Health)
@@ -93,6 +111,10 @@ func ChooseApp(file compose.Outline, given Answers, ask Asker) (app App, err err
 	for _, part := range file.Parts {
 		app.Within = max(app.Within, part.HealthTime)
 		if part.Name == app.Web.Name {
+			continue
+		}
+		if app.InPlace {
+			app.Roles = append(app.Roles, Role{part, cmp.Or(fleet.RoleKind(given.Roles[part.Name]), fleet.LongLived)})
 			continue
 		}
 		kind, err := chooseKind(part, app.Web, given, ask)
@@ -131,13 +153,13 @@ func namesOf(parts []compose.Part) (names []string) {
 
 // Well-known images that are not the site, and the usual words for each kind of part.
 var (
-	backingImage = regexp.MustCompile(`(^|/)(postgres(ql)?|postgis|pgvector|mysql|mariadb|mongo(db)?|redis(mod)?|valkey|memcached|rabbitmq|elasticsearch|opensearch|azure-sql-edge|adminer|phpmyadmin|pgadmin4|mailhog|mailpit)([:@]|$)`)
-	edgeImage    = regexp.MustCompile(`(^|/)(traefik|nginx-proxy|caddy-docker-proxy|acme-companion|certbot)([:@]|$)`)
+	toolImage = regexp.MustCompile(`(^|/)(adminer|phpmyadmin|pgadmin4|mailhog|mailpit)([:@]|$)`)
+	edgeImage = regexp.MustCompile(`(^|/)(traefik|nginx-proxy|caddy-docker-proxy|acme-companion|certbot)([:@]|$)`)
 
 	webWords    = regexp.MustCompile(`(?i)^(web|www|app|front|site|server)`)
 	timerWords  = regexp.MustCompile(`(?i)schedul|cron|beat|clock`)
 	workerWords = regexp.MustCompile(`(?i)work|sidekiq|queue|consum|horizon`)
-	jobWords    = regexp.MustCompile(`(?i)migrat|db:prepare|collectstatic`)
+	jobWords    = regexp.MustCompile(`(?i)migrat|db:prepare|collectstatic|flyway|dbmate|liquibase`)
 )
 
 func chooseWeb(parts []compose.Part, given Answers, ask Asker) (_ compose.Part, err error) {
@@ -153,9 +175,9 @@ func chooseWeb(parts []compose.Part, given Answers, ask Asker) (_ compose.Part, 
 	}
 
 	prefer(func(p compose.Part) bool {
-		return !backingImage.MatchString(p.Image) && !edgeImage.MatchString(p.Image) && !p.Awaited
+		return !isBacking(p) && !edgeImage.MatchString(p.Base) && !p.Awaited
 	})
-	prefer(func(p compose.Part) bool { return p.Ports != nil })
+	prefer(func(p compose.Part) bool { return p.Ports != nil || p.Routed != 0 })
 	prefer(func(p compose.Part) bool { return p.Published != nil })
 	inDoubt := len(candidates) > 1
 
@@ -181,8 +203,8 @@ func choosePort(web compose.Part, given int, ask Asker) (int, error) {
 		return given, nil
 	case len(web.Ports) == 1, len(usual) == 1:
 		return web.Ports[0], nil
-	case web.Ports == nil && tested != 0:
-		return tested, nil
+	case web.Ports == nil && cmp.Or(web.Routed, tested) != 0:
+		return cmp.Or(web.Routed, tested), nil
 	}
 
 	q := Question{Text: "On which port does " + web.Name + " speak HTTP?", Flag: "--port "}
@@ -201,7 +223,7 @@ var localURL = regexp.MustCompile(`(?:http://|\s)((?:localhost|127\.0\.0\.1|0\.0
 // findHealthURL returns what a container's own health check requests, or the port 0. A query or a
 // login may hold a secret, so such a check is not copied.
 func findHealthURL(test string) (port int, target string) {
-	m := localURL.FindStringSubmatch(test)
+	m := localURL.FindStringSubmatch(strings.ReplaceAll(test, "--noproxy ", "--noproxy="))
 	if m == nil || strings.ContainsAny(m[1], "?$") || !strings.ContainsAny(m[0], ":/") {
 		return 0, ""
 	}
@@ -222,10 +244,12 @@ const kindsHelp = `  job         runs to its end once for each release, as a mig
 func chooseKind(part, web compose.Part, given Answers, ask Asker) (fleet.RoleKind, error) {
 	kind, ofRelease := fleet.RoleKind(given.Roles[part.Name]), slices.Contains(web.Twins, part.Name)
 	switch {
-	case !ofRelease && (kind == fleet.Job || kind.Lasts()):
-		return "", fmt.Errorf("%s cannot be a %s: it would run the image of %s instead of its own; make it long-lived", part.Name, kind, web.Name)
+	case !ofRelease && kind.Lasts():
+		return "", fmt.Errorf("%s cannot be a %s: it would run the image of %s instead of its own; make it long-lived, or use --strategy in-place", part.Name, kind, web.Name)
 	case kind != "":
 		return kind, nil
+	case part.Awaited && slices.Contains(web.Needs, part.Name) && jobWords.MatchString(part.Name+" "+part.Image+" "+part.Command):
+		return fleet.Job, nil
 	case part.Scale == 0, edgeImage.MatchString(part.Image), part.Awaited && !ofRelease:
 		return NoRole, nil
 	case !ofRelease:
@@ -249,8 +273,19 @@ func guessKind(part compose.Part) fleet.RoleKind {
 		return fleet.Worker
 	case jobWords.MatchString(words) && !part.Restarts:
 		return fleet.Job
+	case isTemplate(part):
+		return NoRole
 	}
 	return fleet.Singleton
+}
+
+// isTemplate reports whether a part only exists for others to inherit from.
+func isTemplate(part compose.Part) bool {
+	return part.Command == "" && !part.Restarts && slices.Contains([]string{"base", "common", "defaults"}, part.Name)
+}
+
+func isBacking(p compose.Part) bool {
+	return compose.IsDatabaseImage(p.Base) || toolImage.MatchString(p.Base)
 }
 
 func (app *App) findImage(parts []compose.Part) error {
@@ -276,23 +311,27 @@ func (app App) Remarks() (remarks []string) {
 		stayDown = append(stayDown, app.Web.Name)
 	}
 	for _, r := range app.Roles {
-		if !r.Restarts && r.Kind != fleet.Job && r.Kind != NoRole {
+		if !r.Restarts && r.Kind != fleet.Job && r.Kind != NoRole && !r.Awaited && !isTemplate(r.Part) {
 			stayDown = append(stayDown, r.Name)
 		}
 		if r.Kind != fleet.LongLived {
 			continue
 		}
 
-		if r.Built {
+		if r.Built && !app.InPlace {
 			remarks = append(remarks, fmt.Sprintf("%s is built once, and later deploys do not update it: a release has one image, that of %s", r.Name, app.Web.Name))
 		}
 		for _, port := range r.Published {
-			if !port.Local {
+			if !port.Local && (!app.InPlace || isBacking(r.Part)) {
 				remarks = append(remarks, fmt.Sprintf("%s opens port %d to everyone who can reach the server; remove it, or put 127.0.0.1: before it", r.Name, port.Number))
 			}
 		}
 	}
 
+	remarks = append(remarks, app.describeUnrouted()...)
+	if app.Obstacle != "" {
+		remarks = append(remarks, app.Obstacle)
+	}
 	if stayDown != nil {
 		remarks = append(remarks, fmt.Sprintf("a reboot leaves %s stopped; add restart: unless-stopped in the Compose file", strings.Join(stayDown, ", ")))
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
@@ -52,20 +53,54 @@ func (s *Site) Config() string {
 	engines := s.writeServers(&t)
 
 	image := cmp.Or(s.Repository, fleet.EngineOnly+s.Name)
-	if s.BuiltFrom != "" {
+	if s.BuiltFrom != "" && !s.InPlace {
 		t.line("builds:\n  - name: %s\n    compose: %s\n    service: %s", quote(s.Name), quote(s.File), quote(s.BuiltFrom))
 		t.line("    engine: %s\n    repository: %s   # in no registry", quote(engines[0]), image)
 	}
 
 	t.line("services:\n  - name: %s\n    engines: %s\n    image: %s", quote(s.Name), quoteAll(engines), quote(image))
-	t.line("    compose: {file: %s, service: %s%s}", quote(s.File), quote(s.Web.Name), s.describeProject())
-	t.line("    release: compose   # a deploy builds or pulls what that file says")
+	s.writeCompose(&t)
+	s.writeStrategy(&t)
 	t.line("    keep_images: 5\n    log_limit_mb: 50   # for each container")
 	s.writeRoles(&t)
 	s.writePorts(&t)
 	s.writeGate(&t)
 	s.writeTraffic(&t)
 	return t.String()
+}
+
+func (s *Site) writeCompose(t *text) {
+	file, data := quote(s.File), ""
+	if list := fleet.SplitFiles(s.File); len(list) > 1 {
+		file = quoteAll(list)
+	}
+	if s.Data != nil {
+		data = ", data: " + quoteAll(s.Data)
+	}
+	t.line("    compose: {file: %s, service: %s%s}", file, quote(s.Web.Name), s.describeProject()+data)
+	t.line("    release: compose   # a deploy builds or pulls what that file says")
+}
+
+func (s *Site) writeStrategy(t *text) {
+	if s.InPlace {
+		t.line("    strategy: in-place   # %s", sanitize.Line(s.Reason))
+	} else if s.BuiltFrom == "" {
+		t.line("    stop_old: true   # after the watch, so that its timers do not run twice")
+	}
+
+	for i, r := range s.Routes {
+		if i == 0 {
+			t.line("    routes:")
+		}
+		match := ""
+		if r.Host != "" {
+			match = "host: " + quote(r.Host) + ", "
+		}
+		if r.Path != "" {
+			match += "path: " + quote(r.Path) + ", "
+		}
+		t.line("      - {%spart: %s, port: %d, publish: %d}", match, quote(r.Part), r.Port, r.Publish)
+	}
 }
 
 func (s *Site) writeServers(t *text) (names []string) {
@@ -90,7 +125,7 @@ func (s *Site) writeServers(t *text) (names []string) {
 }
 
 func (s *Site) writeRoles(t *text) {
-	for i, r := range slices.DeleteFunc(slices.Clone(s.Roles), func(r Role) bool { return r.Kind == NoRole }) {
+	for i, r := range slices.DeleteFunc(slices.Clone(s.Roles), func(r Role) bool { return r.Kind == NoRole || s.InPlace && r.Kind != fleet.Job }) {
 		if i == 0 {
 			t.line("    roles:")
 		}
@@ -99,6 +134,10 @@ func (s *Site) writeRoles(t *text) {
 }
 
 func (s *Site) writePorts(t *text) {
+	if s.Port == 0 {
+		return
+	}
+
 	on := func(i int) string { return fmt.Sprintf("ip: %s, blue: %d, green: %d", quote(s.IP(i)), s.Blue, s.Green) }
 	if len(s.Servers) == 1 {
 		t.line("    ports: {container: %d, %s}", s.Port, on(0))
@@ -123,6 +162,11 @@ func (s *Site) writeGate(t *text) {
 }
 
 func (s *Site) writeTraffic(t *text) {
+	if s.OwnProxy.Name != "" {
+		t.line("    own_proxy: {part: %s, url: %q}", quote(s.OwnProxy.Name), s.Scheme+"://"+s.Domain)
+		return
+	}
+
 	t.line("    traffic:\n      ssh: %s\n      url: %s://%s\n      %s:", quote(s.Servers[0].Name), s.Scheme, s.Domain, s.Proxy)
 	set := func(key, value string) { t.line("        %s: %s", key, quote(value)) }
 
@@ -232,7 +276,7 @@ func (s *Site) Instructions() string {
 // Additions returns what a proxy that the user has set up needs for the service.
 func (s *Site) Additions(service fleet.Service) []Addition {
 	switch {
-	case s.RoutesDir != "":
+	case s.RoutesDir != "", s.OwnProxy.Name != "":
 		return nil
 	case s.Proxy == "haproxy":
 		return s.haproxyAdditions()

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/actions/services/inplace"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -34,6 +35,7 @@ type Server struct {
 	AdminSocket string         // of HAProxy, if its configuration names one
 	Proxy       *docker.Detail // the container of the user's own proxy, or nil
 	Ready       survey.Readiness
+	HasCompose  bool
 	NoForward   error // why its sockets cannot be reached
 }
 
@@ -92,6 +94,11 @@ func ReadServer(ctx context.Context, host fleet.Host) (Server, error) {
 		}
 		s.AdminSocket = findAdminSocket(string(out))
 	}
+
+	if out, err = shell.Answer(ctx, ssh.Script{Name: "init", Text: inplace.FindCompose + `printf 'ringside:%s' "$compose"`}); err != nil {
+		return s, err
+	}
+	s.HasCompose = len(out) > 0
 
 	if conn, err := shell.Dial(ctx, "tcp", "127.0.0.1:80"); err == nil {
 		conn.Close()
@@ -178,4 +185,15 @@ func (s Server) addressFor(other Server) string {
 		}
 	}
 	return s.Reached
+}
+
+// WhyNotInPlace says what keeps servers from that strategy, or returns "".
+func WhyNotInPlace(servers []Server) string {
+	switch {
+	case len(servers) > 1:
+		return "that takes a single server"
+	case !servers[0].HasCompose:
+		return servers[0].Name + " has no Docker Compose: " + inplace.HowToInstall + ", and run init again"
+	}
+	return ""
 }

@@ -68,7 +68,14 @@ func (s *Site) Place() error {
 
 	s.Blue = s.findFreePorts(firstColourPort, 2)
 	s.Green = s.Blue + 1
-	s.adoptPort()
+	next := s.Green + 1
+	for i := range s.Routes {
+		s.Routes[i].Publish = s.findFreePorts(next, 1)
+		next = s.Routes[i].Publish + 1
+	}
+	if s.OwnProxy.Name == "" {
+		s.adoptPort()
+	}
 	s.noteReadiness()
 	for i, server := range s.Servers[1:] {
 		s.note("%s serves plain HTTP on %s, ports %d and %d; let only %s reach them", server.Name, s.IP(i+1), s.Blue, s.Green, s.Servers[0].Name)
@@ -106,6 +113,13 @@ var apiFlag = regexp.MustCompile(`(?i)--entrypoints\.traefik\.address=[\d.]*:(\d
 func (s *Site) findProxy() error {
 	first := s.Servers[0]
 	s.local, s.Scheme, s.API = "127.0.0.1", "https", 8080
+	if s.OwnProxy.Name != "" {
+		if !publishes(s.OwnProxy, 443) {
+			s.Scheme = "http"
+		}
+		s.note("%s takes the users and gets the certificates; its own settings must name %s", s.OwnProxy.Name, s.Domain)
+		return first.NoForward
+	}
 
 	for _, c := range first.Containers {
 		api := apiFlag.FindStringSubmatch(c.Command)
@@ -170,7 +184,12 @@ func (s *Site) useProxyOn(port int) error {
 
 func (s *Site) checkLongLivedPorts() (err error) {
 	first := s.Servers[0]
-	for _, r := range s.Roles {
+	parts := s.Roles
+	if s.InPlace {
+		parts = append([]Role{{s.Web, fleet.LongLived}}, parts...)
+	}
+
+	for _, r := range parts {
 		if r.Kind != fleet.LongLived {
 			continue
 		}
@@ -179,7 +198,11 @@ func (s *Site) checkLongLivedPorts() (err error) {
 			if s.NewProxy && (port.Number == 80 || port.Number == 443) {
 				owner = "the new Traefik"
 			}
-			if itself := c != nil && c.Project == s.Project && c.Service == r.Name; owner != "" && !itself {
+			switch itself := c != nil && c.Project == s.Project && c.Service == r.Name; {
+			case owner == "", itself, s.isRouted(r.Name, port.Target):
+			case s.InPlace:
+				err = errors.Join(err, fmt.Errorf("%s publishes port %d, which %s has on %s: change or remove it in the Compose file", r.Name, port.Number, owner, first.Name))
+			default:
 				err = errors.Join(err, fmt.Errorf("%s publishes port %d, which %s has on %s: change it in the Compose file, or leave the part out with --role %[1]s=none", r.Name, port.Number, owner, first.Name))
 			}
 		}

@@ -103,6 +103,7 @@ func (h History) shownTexts() (texts []string) {
 			texts = append(texts, string(duty.Kind), duty.Restart)
 		}
 	}
+	texts = append(texts, h.textsInPlace()...)
 	return append(texts, h.Takeover.By)
 }
 

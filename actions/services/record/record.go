@@ -32,6 +32,7 @@ type History struct {
 	Backup   Backup    `json:"backup,omitzero"`    // the latest, good or not
 	Upgrades []Upgrade `json:"upgrades,omitempty"` // oldest first
 	Paused   []string  `json:"paused,omitempty"`   // IDs of the containers that a backup is holding still
+	Change Change `json:"change,omitzero"`
 
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
 	Stopping map[string]time.Time `json:"stopping,omitempty"`
@@ -70,6 +71,8 @@ type Release struct {
 	Parts    []Part       `json:"parts,omitempty"`
 	Origin
 
+	Layout *Layout `json:"layout,omitempty"` // only of a release in place
+
 	// Sums outlasts the Parts of a release that was rolled back; see Definitions.
 	Sums map[string]string `json:"sums,omitempty"`
 
@@ -97,6 +100,8 @@ type Part struct {
 	Nth  int            `json:"nth,omitempty"`  // among the role's containers, from 1
 	Sum  string         `json:"sum,omitempty"`  // of its definition in the Compose file
 	Done bool           `json:"done,omitempty"` // a job that has succeeded
+
+	Files string `json:"files,omitempty"` // a checksum of those that a job has got
 
 	Created  time.Time         `json:"created,omitzero"`   // of an adopted container, which Compose may replace
 	Volumes  map[string]string `json:"volumes,omitempty"`  // its unnamed volumes, by path
@@ -142,6 +147,9 @@ func Merge(histories ...History) (all History) {
 		}
 		if all.Left == nil {
 			all.Left = h.Left
+		}
+		if h.Change.Serial > all.Change.Serial {
+			all.Change = h.Change
 		}
 		if all.Stopping == nil {
 			all.Stopping = maps.Clone(h.Stopping)

@@ -63,7 +63,7 @@ func (m move) checkWayBack(ctx context.Context) actions.Answer {
 		t.Add("back/replaced", actions.Block, m.Service, "users would not get their old release back: %s now has %s, not %s. Roll back the later deploy first: %s",
 			m.From, version(now), cmp.Or(version(m.Was), "nothing"), advice.Command("runs rollback", now.Run))
 	}
-	judge(ctx, m.world, &t, st, Params{Back: true})
+	judge(ctx, m.world, &t, st, Params{Back: true, Wakes: m.Stop != nil && isAsleep(m.service, st.Colour(m.From))})
 	contractOnRecord(ctx, m.env, &t, st, m.Contract)
 	t.RolledBackBefore(st.Service, m.Was, actions.Warn)
 	return actions.Found(unblocked(t.Findings)...)
@@ -96,7 +96,7 @@ func (m move) checkDestination(ctx context.Context) actions.Answer {
 	if from, to := st.Colour(m.From), st.Colour(m.To); st.Live != m.To {
 		checkLeaving(m.From, m.Was)
 
-		mustBeRunning := !m.deploys && !m.Headless && m.LostWeb == "" // a deploy starts its colour
+		mustBeRunning := !m.deploys && !m.Headless && m.LostWeb == "" && !m.Wakes // a deploy starts its colour
 		if _, why := to.Up(); mustBeRunning && stopped(to) && !stopped(from) {
 			t.Add("health/not-ready", actions.Block, m.Service, "%s is not ready for users: %s", m.To, why)
 		} else if m.passedGate() {

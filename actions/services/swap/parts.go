@@ -42,6 +42,9 @@ func (p Params) beforeGate(w services.World, s fleet.Service) (steps []actions.S
 	for _, step := range services.TakeOut(services.Without{World: w, Silent: p.Silent}, s, p.To, p.TakenOut) { // a reload puts them back
 		steps = append(steps, services.Stays(step))
 	}
+	if p.Wakes {
+		steps = append(steps, p.wakeStep(w, s))
+	}
 	if p.LostWeb != "" && !p.recreatesLate() {
 		steps = append(steps, services.Repeatable(s, services.StepRecreateWeb, "recreate the web containers of "+string(p.To), services.WorkersOf(w, s, p.To, p.Will.Run).RecreateWeb))
 	}

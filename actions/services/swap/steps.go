@@ -46,7 +46,7 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	m := &moving{World: w, env: env, s: s, p: p, proxies: proxies}
 	before, after := m.legSteps()
 	work := &shift{moving: m}
-	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), before, work.undoHook(), m.canarySteps(), work.anchor()) {
+	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), before, work.undoHook(), p.carryBack(w, s), m.canarySteps(), work.anchor()) {
 		add(st)
 	}
 	for _, x := range proxies {
@@ -82,6 +82,12 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	}
 	if p.Drain > 0 && !p.Headless {
 		add(m.drainStep())
+	}
+	for _, st := range p.stopSteps(w, s) {
+		add(st)
+	}
+	if p.Carries {
+		add(CarryStep(w, s, services.StepCarryRest, p.Was.Run, p.Will.Run))
 	}
 	if p.Hold > 0 && len(p.Keep) > 0 {
 		add(holdStep(env, s, p))

@@ -29,7 +29,7 @@ func Actions(w services.World) []actions.Action {
 		(&way{World: w, id: "service.swap", verb: "swap", title: "Swap colours",
 			help: "Send a service's users to its idle colour, watch for errors, and keep the old colour for rollback.", hold: true}).action(),
 		(&way{World: w, id: "service.rollback", verb: "rollback", title: "Roll back",
-			help: "Send a service's users back to the previous colour, while it is still running."}).action(),
+			help: "Send a service's users back to the previous release."}).action(),
 		retire(w),
 		settle(w),
 		steer(w, actions.Action{ID: Promote, Verb: "promote", Title: "Promote the canary", Help: "Skip the remaining stages of a running canary, and move all users."}),
@@ -82,6 +82,10 @@ type Params struct {
 	Adopted    []fleet.Target           `json:"adopted,omitempty"`    // workers and singletons of "docker compose up" that stop
 	Without    []string                 `json:"without,omitempty"`    // engines that the plan leaves alone
 	TakenOut   []record.Server          `json:"taken_out,omitempty"`  // servers that lack the new colour's release
+
+	Stop    []oldContainer `json:"stop,omitempty"`
+	Wakes   bool           `json:"wakes,omitempty"`   // the new colour has to start first
+	Carries bool           `json:"carries,omitempty"` // see CarryStep
 
 	// Planned holds what each engine had in the new colour at planning time.
 	Planned map[string]deployed `json:"planned,omitempty"`
@@ -179,6 +183,8 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p.Rival, p.Replaces = rival.Run, rival.To == to
 	p.Without, p.TakenOut = without, st.Colour(to).Record().TakenOut
 	p.LostWeb, p.Unrecorded = findLostWeb(st.Colour(to)), services.Unrecorded(runs, st.Service, to)
+	p.Wakes = isAsleep(s, st.Colour(to))
+	p.Carries = hasCopies(st.Service)
 	p.Planned = deployedIn(st.Colour(to))
 	if !a.hold {
 		p.Hold, p.Keep, p.Back = 0, nil, true
@@ -214,6 +220,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 			return nil, err
 		}
 		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
+		p.NoteOverlap(&t, s)
 		p.Survey(ctx, env, &t)
 	}
 	t.UnfinishedRestore(s, st.History)
@@ -273,6 +280,9 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 			if c.State == docker.Running {
 				p.Keep = append(p.Keep, services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name))
 			}
+			if st.StopOld && services.IsActive(c) {
+				p.Stop = append(p.Stop, oldContainer{services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name), c.Policy})
+			}
 		}
 	}
 	return p
@@ -299,7 +309,7 @@ func judge(ctx context.Context, w services.World, t *services.Tell, st services.
 	if !same {
 		t.Add("digest/mixed", actions.Block, st.Name, "%s runs different releases on different engines: deploy again", to.Colour)
 	}
-	if ok, why := to.Up(); !ok && p.LostWeb == "" {
+	if ok, why := to.Up(); !ok && p.LostWeb == "" && !p.Wakes {
 		level, serves := actions.Block, ""
 		up, dead := serving(st, to), stopped(to)
 		if len(up) == 0 && !known(to) {

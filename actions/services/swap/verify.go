@@ -197,6 +197,9 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 	m.read(countedBy(view.Side(v.p.To)))
 	m.blind = view.Uncounted()
 	if gone := m.users(); gone.exceeds(v.allowed(), last) {
+		if v.s.InPlace {
+			return fmt.Errorf("%.1f %% errors (%d of %d requests through %s), and gate.errors allows %d %%", gone.percent(), gone.Errors, gone.Requests, proxy, v.s.Gate.Errors)
+		}
 		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %s above that",
 			gone.percent(), gone.Errors, gone.Requests, proxy, v.base, human.Count(v.s.Gate.Errors, "percentage point"))
 	}
@@ -331,4 +334,14 @@ func (v *verifying) summary(ctx context.Context) string {
 		return fmt.Sprintf("%s stayed up for %s: %s, too few for an error rate", v.p.To, span, seen)
 	}
 	return fmt.Sprintf("%s healthy for %s: %s", v.p.To, span, seen)
+}
+
+// Watch is the watch of a swap, for a release in place. The old colour's counters include its downtime, so
+// gate.errors alone is the limit.
+func Watch(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service, p Params) error {
+	v := &verifying{World: w, s: s, p: p, there: func() []*traffic.Proxy { return w.Proxies(s.Name) }}
+	if err := v.watch(ctx, pr); err != nil || !p.Back {
+		return err
+	}
+	return v.ill
 }

@@ -60,6 +60,9 @@ type Container struct {
 	Project string // its name, as Compose determines it
 	Written string // the text of the project's files, before variables are filled in
 
+	Relatives []Relative // the relative directories that it writes to, on another host
+	Mounted   []string   // the relative paths that it only reads, on this machine
+
 	Scale  int    // containers that the file asks for
 	Called string // the name of a long-lived part's container
 
@@ -365,12 +368,12 @@ func (r *reader) uses(name string) bool {
 }
 
 // unresolved returns a function that loads the project again, with its paths as written. In
-// a sandbox, ${PWD} counts as a relative path.
+// a whole project, ${PWD} counts as a relative path.
 func (r *reader) unresolved(ctx context.Context) func() (*types.Project, error) {
 	raw := &reader{Source: r.Source, files: r.files, dir: r.dir, missing: map[string]bool{}, used: map[string]bool{}}
 	env := maps.Clone(r.env)
 	return sync.OnceValues(func() (*types.Project, error) {
-		if r.sandbox && r.used["PWD"] {
+		if (r.sandbox || r.Service == "") && r.used["PWD"] {
 			dotted := maps.Clone(env)
 			dotted["PWD"] = "."
 			if p, err := raw.load(ctx, dotted, false); err == nil {

@@ -148,7 +148,10 @@ func TestReplaces(t *testing.T) {
 		{"environment: [NOT_SET_ANYWHERE, 'A=x$hunter2']", false, "unset2", 0, `"Env":["A=x","NOT_SET_ANYWHERE"]`},
 		{"volumes: ['.:/src']", false, "mount0", 0, `shop:/src"]`},
 		{"volumes: ['.:/src:ro']", true, "copy0", 0, `"Files":[{"Target":"/src"`},
-		{"volumes: ['./data:/data']", true, "copy-written2", 0, `"Directory":true`},
+		{"volumes: ['./data:/data']", true, "lasting0", 0, `"Binds":["/srv/ringside/shop/data:/data:z"]`},
+		{"volumes: ['../data:/data']", true, "lasting0", 0, `"/srv/ringside/shop/_parent/data:`},
+		{"volumes: ['./compose.yaml:/state']", true, "copy-written2", 0, `"Files":[{"Target":"/state"`},
+		{"volumes: ['./compose.yaml:/docker-entrypoint-initdb.d/a']", true, "copy0", 0, `"Files":[{`},
 		{"configs: [motd], platform: linux/arm64", false, "", 0, `"Platform":"linux/arm64","Files":[{"Target":"/motd","Source":"","Directory":false,"Content":"hello","Mode":292`},
 		{"deploy: {mode: global, restart_policy: {condition: any}}, gpus: all", false, "", 0, `"Count":-1,"DeviceIDs":null,"Capabilities":[["gpu"]]`},
 	} {

@@ -11,6 +11,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
 )
 
 // The names that Compose looks for, in its order.
@@ -34,8 +35,9 @@ func first(dir string, names []string) string {
 // file stands alone, as with "docker compose -f": an override file is mostly for development,
 // and must not reach a deploy unasked.
 func (r *reader) discover() (err error) {
-	dir, paths := filepath.Dir(r.File), []string{r.File}
-	usual := slices.Contains(usualNames, filepath.Base(r.File))
+	paths := fleet.SplitFiles(r.File)
+	dir := filepath.Dir(paths[0])
+	usual := len(paths) == 1 && slices.Contains(usualNames, filepath.Base(r.File))
 	whole := usual && r.sandbox
 	if info, err := os.Stat(r.File); err == nil && info.IsDir() {
 		dir, paths, whole = r.File, []string{first(r.File, usualNames)}, true
@@ -45,12 +47,7 @@ func (r *reader) discover() (err error) {
 	}
 	switch listed, override := r.env["COMPOSE_FILE"], first(dir, overrideNames); {
 	case whole && listed != "":
-		paths = strings.Split(listed, cmp.Or(r.env["COMPOSE_PATH_SEPARATOR"], string(os.PathListSeparator)))
-		for i, p := range paths {
-			if !filepath.IsAbs(p) {
-				paths[i] = filepath.Join(dir, p)
-			}
-		}
+		paths = listedFiles(r.env, dir)
 	case paths[0] == "":
 		return fmt.Errorf("%s has no Compose file: expected one of %s", r.File, strings.Join(usualNames, ", "))
 	case whole && override != "":
@@ -87,4 +84,26 @@ func (r *reader) short(path string) string {
 		return "./" + rel
 	}
 	return rel
+}
+
+func listedFiles(env types.Mapping, dir string) []string {
+	paths := strings.Split(env["COMPOSE_FILE"], cmp.Or(env["COMPOSE_PATH_SEPARATOR"], string(os.PathListSeparator)))
+	for i, p := range paths {
+		if !filepath.IsAbs(p) {
+			paths[i] = filepath.Join(dir, p)
+		}
+	}
+	return paths
+}
+
+// FindListed returns the files in COMPOSE_FILE, which the shell or the .env of its directory sets, or nil.
+func FindListed() []string {
+	env, err := environment(Source{}, ".")
+	if err != nil {
+		return nil // reading any file there reports it
+	}
+	if env["COMPOSE_FILE"] = cmp.Or(os.Getenv("COMPOSE_FILE"), env["COMPOSE_FILE"]); env["COMPOSE_FILE"] == "" {
+		return nil
+	}
+	return listedFiles(env, ".")
 }

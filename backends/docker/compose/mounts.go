@@ -116,6 +116,9 @@ func (c *conversion) bring(key, source, target string, readOnly, create bool) bo
 		return true
 	case !c.sandbox && !c.Remote && !isOwn:
 		c.note("mount", Harmless, "%s is mounted from %s, which both colours share", target, source)
+		if readOnly {
+			c.out.Mounted = append(c.out.Mounted, source)
+		}
 		return false
 	case err != nil && !missing:
 		c.bad(key, "%v", err)
@@ -134,6 +137,16 @@ func (c *conversion) bring(key, source, target string, readOnly, create bool) bo
 		}
 		return true
 	}
+	isWritten := !readOnly && !isSetup(target)
+	if !cp.File && !c.Settings.CopiesAll && (isWritten || isWrittenByAny(c.project, source)) {
+		dir := c.describeRelative(source, target)
+		c.out.Relatives = append(c.out.Relatives, dir)
+		if dir.IsData {
+			c.mountLasting(dir, readOnly)
+			return true
+		}
+	}
+
 	f := docker.File{Source: cp.Source, Target: target}
 	if missing {
 		f = docker.File{Target: target, Directory: true}
@@ -141,12 +154,14 @@ func (c *conversion) bring(key, source, target string, readOnly, create bool) bo
 	if !cp.File { // a volume hides what the image has there, as a bind mount does
 		c.out.Host.Mounts = append(c.out.Host.Mounts, mount.Mount{Type: mount.TypeVolume, Target: target, VolumeOptions: &mount.VolumeOptions{NoCopy: true}})
 	}
-	if c.put(key, f, cp.File); readOnly {
+	if c.put(key, f, cp.File); !isWritten || c.Role == fleet.Job {
 		c.note("copy", Harmless, "%s is a writable copy of %s, since the engine is on another host", target, c.short(source))
 	} else if c.Role == fleet.LongLived {
 		c.note("copy-written", Harmful, "what it writes to %s is lost when its container is recreated: the engine is on another host, so it gets a copy of %s; use a volume, or a path on that host", target, c.short(source))
+	} else if !cp.File && c.Role == "" {
+		c.note("copy", Harmless, "%s is a copy of %s, plus the files that the release before has added there", target, c.short(source))
 	} else {
-		c.note("copy-written", Harmful, "what it writes to %s is lost at the next deploy: the engine is on another host, so each release gets a copy of %s; add :ro, or use a volume", target, c.short(source))
+		c.note("copy-written", Harmful, "what it writes to %s is lost at the next deploy: the engine is on another host, so each release gets a copy of %s; if it only reads there, add :ro; otherwise use a volume, or strategy: in-place", target, c.short(source))
 	}
 	return true
 }

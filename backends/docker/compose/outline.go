@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -34,6 +36,7 @@ type Outline struct {
 type Part struct {
 	Name, Image string
 	Built       bool
+	Base        string // the image that it runs, or that its build ends on
 	Command     string
 	Scale       int
 	Restarts    bool // the engine starts it after a reboot
@@ -44,6 +47,14 @@ type Part struct {
 	Ports     []int // TCP ports in the container, the likeliest for HTTP first
 	Published []HostPort
 
+	Calls       []string // the parts that its variables name as a host
+	Writes      bool     // it mounts a volume or a directory for its data
+	Relatives   []Relative
+	HostNetwork bool
+	Routed      int // the port in its labels for Traefik, or 0
+
+	Upstreams map[string]int // of a proxy: the HTTP ports that its files name, by host
+
 	HealthTest string
 	HealthTime time.Duration // how long it may take to turn healthy
 }
@@ -52,6 +63,7 @@ type Part struct {
 type HostPort struct {
 	Number int
 	Local  bool // only the host itself can reach it
+	Target int  // in the container
 }
 
 // Find returns the Compose file in a directory, or "" if there is none.
@@ -74,10 +86,19 @@ func ReadOutlineOf(ctx context.Context, settings fleet.Compose, vars map[string]
 	}
 	p = r.enabled(p)
 
+	if resolved, _ := r.resolve(copyProject(p)); resolved != nil { // a deploy reports a missing env_file
+		p = resolved
+	}
+
+	written := r.unresolved(ctx)
 	out := Outline{Project: p.Name, Notes: r.notes}
 	out.addVariables(r, p)
 	for _, name := range ordered(p, p.ServiceNames(), func(_ string, d types.ServiceDependency) bool { return d.Required }) {
-		out.Parts = append(out.Parts, outlinePart(p, p.Services[name]))
+		one := *r
+		one.Service = name
+		part := outlinePart(p, p.Services[name])
+		part.readRelations(&conversion{reader: &one, project: p, written: written, s: p.Services[name], out: &Member{}})
+		out.Parts = append(out.Parts, part)
 	}
 	return out, nil
 }
@@ -101,10 +122,49 @@ func outlinePart(p *types.Project, s types.ServiceConfig) Part {
 	}
 
 	dockerfile := readDockerfile(s.Build)
+	part.Base = s.Image
+	for _, m := range fromLine.FindAllStringSubmatch(dockerfile, -1) {
+		part.Base = m[1]
+	}
 	part.readPorts(s, dockerfile)
 	part.readHealth(s.HealthCheck, dockerfile)
 	return part
 }
+
+// notData matches the mounts through which a container reaches its host, or keeps what it can do without.
+var notData = lazyregexp.New(`^(/var)?/(dev|proc|sys|run|tmp|log|cache)(/|$)|^/etc/(localtime|timezone)$|\.(sock|conf|ini|ya?ml|toml|pem|crt|key)$`)
+
+func (part *Part) readRelations(c *conversion) {
+	if IsProxyImage(part.Base) {
+		part.Upstreams = c.findUpstreams()
+	}
+	c.siblings()
+	part.Calls = c.out.Addresses
+	part.HostNetwork = c.s.NetworkMode == "host"
+
+	for i, v := range c.s.Volumes {
+		if v.ReadOnly || v.Type == types.VolumeTypeTmpfs || isSetup(v.Target) {
+			continue
+		}
+		part.Writes = part.Writes || !notData.MatchString(v.Target)
+
+		source := c.local(i, v)
+		if info, err := os.Stat(source); source != "" && (err != nil || info.IsDir()) {
+			part.Relatives = append(part.Relatives, c.describeRelative(source, v.Target))
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(c.s.Labels)) {
+		if strings.HasSuffix(strings.ToLower(name), ".loadbalancer.server.port") {
+			part.Routed, _ = strconv.Atoi(c.s.Labels[name])
+		}
+	}
+}
+
+var databaseImage = lazyregexp.New(`(^|/)(postgres(ql)?|postgis|pgvector|pgvecto-rs|pgautoupgrade|timescaledb(-ha)?|mysql(-server)?|mariadb|percona(-server)?|mongo(db)?|redis(mod|-stack-server)?|valkey|memcached|rabbitmq|elasticsearch|opensearch|clickhouse(-server)?|azure-sql-edge)([:@]|$)`)
+
+// IsDatabaseImage reports whether an image is a well-known server that only keeps data for others.
+func IsDatabaseImage(image string) bool { return databaseImage.MatchString(image) }
 
 func sameBuildArgs(a, b *types.BuildConfig) bool {
 	return a == nil || b == nil || maps.Equal(a.Args.ToMapping(), b.Args.ToMapping())
@@ -124,6 +184,7 @@ func readDockerfile(b *types.BuildConfig) string {
 }
 
 var (
+	fromLine   = lazyregexp.New(`(?im)^\s*FROM\s+(?:--\S+\s+)*(\S+)`)
 	exposeLine = lazyregexp.New(`(?im)^\s*EXPOSE\s(.*)`)
 	healthLine = lazyregexp.New(`(?im)^\s*HEALTHCHECK\s.*`)
 )
@@ -136,7 +197,7 @@ func (part *Part) readPorts(s types.ServiceConfig, dockerfile string) {
 		}
 		listed = append(listed, fmt.Sprint(p.Target))
 		if n, _ := strconv.Atoi(p.Published); n > 0 {
-			part.Published = append(part.Published, HostPort{n, p.HostIP != "0.0.0.0" && p.HostIP != "" && fleet.IsLocalhost(p.HostIP)})
+			part.Published = append(part.Published, HostPort{n, p.HostIP != "0.0.0.0" && p.HostIP != "" && fleet.IsLocalhost(p.HostIP), int(p.Target)})
 		}
 	}
 	if listed == nil {
@@ -204,4 +265,25 @@ func ReadBuild(ctx context.Context, settings fleet.Compose, vars map[string]stri
 // StandIns returns values for Ringside's variables, for reading a file before there is a release.
 func StandIns(service, tag string) map[string]string {
 	return map[string]string{"RINGSIDE_SERVICE": service, "RINGSIDE_TAG": tag, "RINGSIDE_COLOUR": string(fleet.Blue), "RINGSIDE_IP": "127.0.0.1", "RINGSIDE_PORT": "19001"}
+}
+
+var proxyImage = lazyregexp.New(`(^|/)(nginx(-unprivileged|-proxy)?|openresty|caddy(-docker-proxy)?|traefik|haproxy|httpd|swag)([:@]|$)`)
+
+// IsProxyImage reports whether an image is a well-known server that passes requests on.
+func IsProxyImage(image string) bool { return proxyImage.MatchString(image) }
+
+// SharesVersion reports whether two images are released together: they have one maker and one tag, or the
+// same exact version.
+func SharesVersion(a, b string) bool {
+	split := func(image string) (maker, name, tag string) {
+		image, _, _ = strings.Cut(image, "@")
+		name, tag, _ = strings.Cut(path.Base(image), ":")
+		return path.Base(path.Dir(image)), name, cmp.Or(tag, "latest")
+	}
+	makerA, nameA, tagA := split(a)
+	makerB, nameB, tagB := split(b)
+
+	sameMaker := makerA == makerB && makerA != "." && makerA != "library"
+	areRelated := sameMaker || strings.HasPrefix(nameB, nameA+"-") || strings.Count(tagA, ".") > 1
+	return a != "" && b != "" && nameA != nameB && tagA == tagB && areRelated && !IsDatabaseImage(b)
 }

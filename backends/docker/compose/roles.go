@@ -21,6 +21,9 @@ func (c *conversion) adapt() {
 		return
 	}
 	drop("scale", "port", "port-chosen", "port-closed")
+	if c.Role == fleet.Job && c.out.Build != nil {
+		c.out.Image = cmp.Or(c.s.Image, strings.ToLower(c.project.Name+"-"+c.Service))
+	}
 	switch {
 	case c.Role == fleet.LongLived:
 		drop("name", "image", "restart", "mount")

@@ -10,13 +10,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"ringside/actions/services/propose"
+	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
@@ -29,6 +32,7 @@ const serverLimit = time.Minute
 type InitFlags struct {
 	domain, file, name, proxy string
 	existing                  string
+	files                     []string
 	answers                   propose.Answers
 	set                       *pflag.FlagSet
 }
@@ -37,7 +41,11 @@ type InitFlags struct {
 func (o *InitFlags) Register(c *cobra.Command) {
 	o.set = pflag.NewFlagSet("", pflag.ContinueOnError)
 	o.set.StringVar(&o.domain, "domain", "", "set up the Compose file here as a site with this host name")
-	o.set.StringVar(&o.file, "compose", "", "with --domain: another Compose file, or a directory to merge its override file")
+	o.set.StringArrayVar(&o.files, "compose", nil, "with --domain: another Compose `FILE`, or a directory to merge its override file; repeat it to merge several")
+	o.set.StringVar(&o.answers.Strategy, "strategy", "", "with --domain: blue-green or in-place (default: what suits the file)")
+	o.set.StringArrayVar(&o.answers.Routes, "route", nil, "with --domain: send a path or host name to a part, as `/PATH=PART:PORT`")
+	o.set.StringToStringVar(&o.answers.Directories, "dir", nil, "with --domain: what a mounted directory is, as `PATH=KIND`: data, ship")
+	o.set.Lookup("dir").DefValue = ""
 	o.set.StringVar(&o.name, "name", "", "with --domain: name of the service (default: the domain's first word)")
 	o.set.StringVar(&o.answers.Web, "web", "", "with --domain: the part that gets the users")
 	o.set.IntVar(&o.answers.Port, "port", 0, "with --domain: that part's HTTP port, inside its container")
@@ -48,10 +56,11 @@ func (o *InitFlags) Register(c *cobra.Command) {
 	o.set.StringVar(&o.existing, "existing", "", "with --domain: adopt the data of the project that Compose runs, or be a copy beside it")
 
 	c.Flags().AddFlagSet(o.set)
-	for _, name := range []string{"domain", "name", "web", "port", "health-path", "role"} {
+	for _, name := range []string{"domain", "name", "web", "port", "health-path", "role", "route", "dir"} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
 	}
 	_ = c.RegisterFlagCompletionFunc("existing", cobra.FixedCompletions([]string{propose.Adopt, propose.Copy}, cobra.ShellCompDirectiveNoFileComp))
+	_ = c.RegisterFlagCompletionFunc("strategy", cobra.FixedCompletions(propose.Strategies, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("proxy", cobra.FixedCompletions(propose.Proxies, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -71,7 +80,8 @@ var (
 func (o *InitFlags) complete() error {
 	o.domain = strings.ToLower(strings.TrimSuffix(o.domain, "."))
 	firstWord, _, _ := strings.Cut(strings.TrimPrefix(o.domain, "www."), ".")
-	o.name, o.file = cmp.Or(o.name, firstWord), cmp.Or(o.file, compose.Find("."))
+	o.name = cmp.Or(o.name, firstWord)
+	o.file = cmp.Or(fleet.JoinFiles(o.files), fleet.JoinFiles(compose.FindListed()), compose.Find("."))
 
 	_, notAddress := netip.ParseAddr(o.domain)
 	switch {
@@ -79,6 +89,10 @@ func (o *InitFlags) complete() error {
 		return cli.Usagef("--domain needs the site's host name, such as shop.example, without https:// or a port")
 	case !nameSyntax.MatchString(o.name):
 		return cli.Usagef("--name %q: use lowercase letters, digits and hyphens", o.name)
+	case o.answers.Strategy != "" && !slices.Contains(propose.Strategies, o.answers.Strategy):
+		return cli.Usagef("--strategy %q: must be %s", o.answers.Strategy, strings.Join(propose.Strategies, " or "))
+	case o.file == "" && findUnusualFiles() != nil:
+		return cli.Usagef("which Compose file? There is %s; name one or more with --compose FILE", sanitize.Line(human.Few(findUnusualFiles(), 5)))
 	case o.file == "":
 		return cli.Usagef("there is no Compose file here; name one with --compose FILE")
 	case o.proxy != "" && !slices.Contains(propose.Proxies, o.proxy):
@@ -91,6 +105,15 @@ func (o *InitFlags) complete() error {
 		return cli.Usagef("--health-path %q: must be a path, such as /healthz", o.answers.Health)
 	}
 	return nil
+}
+
+// findUnusualFiles returns the Compose files here that Compose reads only if they are named.
+func findUnusualFiles() (files []string) {
+	for _, pattern := range []string{"*compose*.*.y*ml", "*compose-*.y*ml", "stack.y*ml"} {
+		found, _ := filepath.Glob(pattern)
+		files = append(files, found...)
+	}
+	return files
 }
 
 // Init writes the configuration for a Compose file on the given hosts, and Traefik's Compose file if
@@ -115,10 +138,27 @@ func Init(ctx context.Context, a *cli.App, config string, logins []string, envir
 	for _, n := range outline.Notes {
 		site.Notes = append(site.Notes, n.Text)
 	}
+	for _, file := range findUnusualFiles() {
+		if isForServers := strings.Contains(file, "prod") || strings.Contains(file, "deploy"); isForServers && o.files == nil && !strings.Contains(o.file, file) {
+			site.Notes = append(site.Notes, fmt.Sprintf("%s is not read; to merge it, use --compose %s --compose %[1]s", file, o.file))
+		}
+	}
+
+	servers := sync.OnceValues(func() ([]propose.Server, error) { return readServers(ctx, a, hosts) })
+	o.answers.WhyNotInPlace = func() string {
+		read, err := servers()
+		if err != nil {
+			return err.Error()
+		}
+		return propose.WhyNotInPlace(read)
+	}
 	if site.App, err = chooseApp(ctx, a, outline, o.answers); err != nil {
 		return err
 	}
-	if site.Servers, err = readServers(ctx, a, hosts); err != nil {
+	for i, dir := range site.Data {
+		site.Data[i] = relativeTo(config, dir)
+	}
+	if site.Servers, err = servers(); err != nil {
 		return fmt.Errorf("nothing was written: %w", err)
 	}
 
@@ -137,6 +177,13 @@ func Init(ctx context.Context, a *cli.App, config string, logins []string, envir
 
 // relativeTo returns a path as a configuration file has to spell it.
 func relativeTo(config, file string) string {
+	if list := fleet.SplitFiles(file); len(list) > 1 {
+		for i := range list {
+			list[i] = relativeTo(config, list[i])
+		}
+		return fleet.JoinFiles(list)
+	}
+
 	dir, _ := filepath.Abs(filepath.Dir(config))
 	file, _ = filepath.Abs(file)
 	if rel, err := filepath.Rel(dir, file); err == nil {
@@ -163,9 +210,9 @@ func chooseApp(ctx context.Context, a *cli.App, outline compose.Outline, given p
 	var open []string
 	var cancelled error
 	explained := ""
-	app, err := propose.ChooseApp(outline, given, func(q propose.Question) (answer string, _ error) {
+	ask := func(q propose.Question) (answer string, _ error) {
 		switch {
-		case a.Flags.Yes && q.Proposal != "":
+		case a.Flags.Yes && q.Proposal != "", q.Optional && !a.Prompt.CanAsk():
 			return q.Proposal, nil
 		case a.Prompt.CanAsk():
 			if q.Help != "" && q.Help != explained {
@@ -179,7 +226,11 @@ func chooseApp(ctx context.Context, a *cli.App, outline compose.Outline, given p
 		}
 		open = append(open, fmt.Sprintf("  %s Proposed: %s%s", q.Text, q.Flag, q.Proposal))
 		return q.Proposal, nil
-	})
+	}
+	app, err := propose.ChooseApp(outline, given, ask)
+	if err == nil {
+		err = app.ChooseData(ctx, outline.Parts, given.Directories, ask)
+	}
 
 	switch {
 	case cancelled != nil:

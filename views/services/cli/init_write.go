@@ -9,9 +9,11 @@ import (
 	"strings"
 
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/inplace"
 	"ringside/actions/services/propose"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 )
@@ -70,9 +72,19 @@ func describeSite(ctx context.Context, a *cli.App, w io.Writer, site *propose.Si
 		a.SayTof(w, "  %-12s %s\n", name, sanitize.Line(fmt.Sprintf(format, args...)))
 	}
 	first := site.Servers[0].Name
-	row(site.Web.Name, "gets the users on its port %d; tested with GET %s", site.Port, site.Health)
+	if site.Port == 0 {
+		row(site.Web.Name, "gets the users; tested with GET %s once the site is open", site.Health)
+	} else {
+		row(site.Web.Name, "gets the users on its port %d; tested with GET %s", site.Port, site.Health)
+	}
 	for _, r := range site.Roles {
 		switch {
+		case site.InPlace && (r.Awaited || r.Kind == fleet.Job):
+			row(r.Name, "runs in each release")
+		case site.InPlace && compose.IsDatabaseImage(r.Base):
+			row(r.Name, "keeps running, unless it changes")
+		case site.InPlace:
+			row(r.Name, "restarts with each release")
 		case r.Kind == propose.NoRole && r.Awaited:
 			row(r.Name, "runs in the first deploy only")
 		case r.Kind == propose.NoRole:
@@ -83,19 +95,36 @@ func describeSite(ctx context.Context, a *cli.App, w io.Writer, site *propose.Si
 	}
 
 	fmt.Fprintln(w)
+	surprises := deploy.Surprises
+	if site.InPlace {
+		surprises = inplace.Surprises
+		row("Strategy", "in place, with a short downtime: %s", site.Reason)
+	} else {
+		row("Strategy", "blue-green, with no downtime: %s", site.Reason)
+	}
+	if site.Data != nil {
+		row("Data", "%s: kept on %s, and never sent from here", strings.Join(site.Data, ", "), first)
+	}
 	if site.BuiltFrom != "" {
 		row("Image", "built on %s, with no registry", first)
 	} else {
 		row("Image", "%s", site.Web.Image)
 	}
-	row("Ports", "%d for blue, %d for green", site.Blue, site.Green)
-	if site.NewProxy {
+	if site.Port != 0 {
+		row("Ports", "%d for blue, %d for green", site.Blue, site.Green)
+	}
+	for _, r := range site.Routes {
+		row("Route", "%s leads to %s, through port %d", r, r.Part, r.Publish)
+	}
+	if site.OwnProxy.Name != "" {
+		row("Proxy", "its own %s", site.OwnProxy.Name)
+	} else if site.NewProxy {
 		row("Proxy", "a new Traefik on ports 80 and 443, with automatic certificates")
 	} else {
 		row("Proxy", "the %s on %s", site.Proxy, first)
 	}
 
-	for i, note := range slices.Concat(deploy.Surprises(ctx, service), site.Remarks(), site.Notes) {
+	for i, note := range slices.Concat(surprises(ctx, service), site.Remarks(), site.Notes) {
 		if i == 0 {
 			fmt.Fprintln(w, "\nBefore you deploy:")
 		}

@@ -279,6 +279,9 @@ func serviceColumns(a *cli.App) []cli.Column[view.Row] {
 			if r.Other == "" {
 				return cli.Cell{}
 			}
+			if r.Strategy == fleet.InPlace {
+				return cli.Cell{Text: "none: in place", Style: cli.DimStyle}
+			}
 			style := map[string]kit.Style{"ready": cli.GoodStyle, "held": cli.GoodStyle, "canary": cli.WarnStyle, "not ready": cli.BadStyle, "gate failed": cli.BadStyle,
 				"canary failed": cli.BadStyle, "watch failed": cli.BadStyle, "unknown": cli.DimStyle, "empty": cli.DimStyle}[r.OtherState]
 			return cli.Cell{Text: g.Off + " " + r.Other + " " + r.OtherStatus(), Style: style}
@@ -352,9 +355,12 @@ func printService(a *cli.App, s impact.Service, holds []actions.Hold, now time.T
 		}
 	}
 	_ = cli.Emit(a.Output, containers, partColumns(a, now)) // the next write detects a closed pipe
-	if !s.Headless() {
+	if proxies != nil {
 		a.Printf("\n")
 		_ = cli.Emit(a.Output, proxies, proxyColumns(a))
+	}
+	if text := view.DescribeStrategy(&s); text != "" {
+		a.SayTof(a.Err, "\n%s\n", text)
 	}
 }
 

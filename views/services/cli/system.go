@@ -17,6 +17,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/inplace"
 	"ringside/actions/services/oneoff"
 	"ringside/actions/services/removal"
 	"ringside/actions/services/swap"
@@ -24,6 +25,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/traffic"
 	"ringside/views/cli"
@@ -38,6 +40,7 @@ func System(a *cli.App) cli.System {
 	deploys := deploy.Actions(a, a)
 	deploys[0] = builder.BuildingFirst(deploys[0])
 	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a, deploy.FindProject), []actions.Action{deploy.Replace(a), removal.Action(a)})
+	s.Actions = inPlace(a).Extend(s.Actions)
 	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
 	s.Guards = append(s.Guards, services.RestoreGuard(a), backup.UpgradeGuard())
 	s.Checks = serviceChecks(a)
@@ -55,6 +58,10 @@ func System(a *cli.App) cli.System {
 			return cli.SectionOf(a.Output, rows, columns, func(r serviceRow) bool { return r.Error != "" })
 		},
 	}
+}
+
+func inPlace(a *cli.App) inplace.Strategy {
+	return inplace.Strategy{World: a, Reach: func(login fleet.SSH) *ssh.Host { return a.SSH.Reach(login) }}
 }
 
 // serviceRow is a row of "services list" as it appears in "status".
@@ -76,10 +83,16 @@ func serviceChecks(a *cli.App) (out []screen.Check) {
 // checkService checks what a deploy would need: the service's Compose file, its proxies,
 // and a route from each proxy to each colour's published address.
 func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, error) {
-	errs := deploy.CheckRoles(ctx, s)
+	var errs []error
+	if !s.InPlace {
+		errs = deploy.CheckRoles(ctx, s)
+	} else if err := inPlace(a).Check(ctx, s); err != nil {
+		errs = append(errs, err)
+	}
+
 	var open []string
 	for _, e := range s.Engines {
-		if s.Headless() {
+		if s.Headless() || s.InPlace {
 			break
 		}
 		spec, err := deploy.Describe(ctx, s, e, fleet.Blue)
@@ -157,6 +170,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 			return "not deployed yet; run " + firstDeploy(a.SameFleet(), s.Name) + mend, cmp.Or(joined(errs), screen.ErrCaveat)
 		}
 		return fmt.Sprintf("not deployed yet; for the first release, run %s deploy %s TAG --swap", a.SameFleet(), s.Name) + mend, cmp.Or(joined(errs), screen.ErrCaveat)
+	}
+	if s.InPlace {
+		return "deployed in place" + mend, cmp.Or(joined(errs), screen.CaveatIf(mend != ""))
 	}
 	ways, blind := services.Ways(ctx, a, st.Service)
 	for _, x := range s.Traffic {

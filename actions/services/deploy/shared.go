@@ -1,0 +1,68 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/distribution/reference"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet"
+)
+
+// The checks that a deploy in place has too.
+
+// PinProject returns the Compose project of a service's next release, or "" to leave it to the file.
+func PinProject(ctx context.Context, t *services.Tell, env *actions.Env, w services.World, st impact.Service) string {
+	l := &look{deployment: &deployment{World: w}, env: env, s: st.Service, st: st, tenants: readTenants(ctx, w, st.Service)}
+	l.pinProject(ctx)
+	t.Findings = append(t.Findings, l.Findings...)
+	return l.s.Compose.Project
+}
+
+// JudgeWriters blocks a service on one engine from becoming the second that writes to some storage.
+func JudgeWriters(t *services.Tell, env *actions.Env, st impact.Service, on sharing.Picture, storage []docker.Storage) {
+	l := &look{env: env, s: st.Service, st: st, tenants: tenants{st.Engines[0]: {Picture: on}}}
+	dataCheck{l}.judgeWriters(st.Engines[0], storage)
+	t.Findings = append(t.Findings, l.Findings...)
+}
+
+// JudgeCheckout returns the commit of the Compose file, and warns if it is older than the live one.
+func JudgeCheckout(ctx context.Context, t *services.Tell, st impact.Service, live impact.Release) record.Origin {
+	l := &look{s: st.Service, st: st, args: actions.Args{"image": ComposeImage}, p: params{Was: live}}
+	differenceCheck{look: l}.judgeCommit(ctx)
+	t.Findings = append(t.Findings, l.Findings...)
+	return l.p.Origin
+}
+
+// CheckMajorVersion fails if an image could not read a database's files.
+func CheckMajorVersion(ctx context.Context, e *docker.Engine, old *docker.Container, image string) error {
+	if _, err := reference.ParseNormalizedNamed(image); err != nil {
+		return nil // a build's base with a variable in it; the built image is checked too
+	}
+	return checkMajorVersion(ctx, e, old, image)
+}
+
+
+
+// ParseTag returns what follows the repository in the image that a user has named, such as ":1.2". It is "" for
+// the Compose file's image, and for the live one.
+func ParseTag(s fleet.Service, image string) (string, error) {
+	if image == ComposeImage {
+		return "", nil
+	}
+	want, err := parseImage(image)
+	if err == nil {
+		err = want.fits(s)
+	}
+	if err != nil {
+		return "", &actions.ArgumentError{Err: fmt.Errorf("image %q: %w", image, err)}
+	}
+	return strings.TrimSuffix(want.asked("")+"@"+want.digest, "@"), nil
+}

@@ -1,0 +1,196 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+// hasReturned is also true if the run never closed the site, or another has ended what it left unfinished.
+func (r *run) hasReturned(now state) bool {
+	switch c := now.Change; c.Run {
+	case r.Run:
+		return c.Phase == record.Returned
+	case "":
+		return !r.isLive(now)
+	default:
+		return c.Run < r.Run || c.To == r.Was.Run
+	}
+}
+
+func (r *run) isLive(now state) bool {
+	return slices.ContainsFunc(now.members, func(c *docker.Container) bool { return c.Labels[fleet.LabelRun] == r.Will.Run })
+}
+
+func (r *run) checkReturned(ctx context.Context) error {
+	now, err := r.read(ctx)
+	if err == nil && !r.hasReturned(now) {
+		err = errors.New("the release before is not back")
+	}
+	return err
+}
+
+func (r *run) offerData(err error) error {
+	return advice.Errorf("%w; if it refuses the newer data, run: %s", err, advice.Action(rollbackID, r.s.Target()).WithFlag(withDataArg.Name))
+}
+
+// goBack undoes a change from any phase. The data goes back only if no user can have written to it.
+func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
+	now, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	change := now.Change
+	hasStarted := change.Phase >= record.Shipped || r.Restore != ""
+	restores := hasStarted && change.MayRestore() && !now.isReopened(r.s)
+	wasOpen := change.Phase == record.Opened || change.Phase == record.Finished
+
+	switch {
+	case change.Run != r.Run:
+		return actions.NothingDone(advice.Errorf("the service has changed since this run; use %s", advice.Action(rollbackID, r.s.Target())))
+	case r.Migration && hasStarted && !restores:
+		return actions.NothingDone(r.offerData(fmt.Errorf("%s cannot run after the contract migration", called(r.Was))))
+	}
+
+	if wasOpen {
+		change.Since = time.Now()
+	}
+	saved := change.Restoring
+	if restores {
+		saved = change.Saved
+	}
+	if err := r.withdraw(ctx, pr, now, saved); err != nil {
+		return err
+	}
+
+	err = r.reopen(ctx, pr, now.layoutOf(r.Was.Run))
+	if err != nil && wasOpen && r.bringUp(ctx, pr, launch{run: r, release: r.Will.Run, colour: r.To}) == nil {
+		return errors.Join(r.offerData(fmt.Errorf("users have %s again, since %s does not work: %w", called(r.Will), called(r.Was), err)), r.finish(ctx, pr))
+	}
+	if err != nil {
+		err = fmt.Errorf("the site is down: %s does not work either: %w", called(r.Was), err)
+		if change.Saved != "" && !restores {
+			return r.offerData(err)
+		}
+		return err
+	}
+
+	*r.restored = r.describeReturn(change, hasStarted, restores)
+	pr.Detail("%s", *r.restored)
+	return r.conclude(ctx, pr, r.Was.Run, record.Returned)
+}
+
+// withdraw stops the new release, and puts saved data back, unless that is "".
+func (r *run) withdraw(ctx context.Context, pr actions.Progress, now state, saved string) error {
+	kept := now.layoutOf(r.Will.Run) // its databases, if no layout says otherwise
+	if now.layoutOf(r.Was.Run) != nil {
+		_, old, err := r.load(ctx, r.Was.Run)
+		if err == nil {
+			err = r.requireImages(ctx, old)
+		}
+		if err != nil {
+			return actions.NothingDone(err)
+		}
+		kept = old.Layout
+	}
+
+	err := r.amend(ctx, func(c *record.Change) {
+		c.Phase = record.Returning
+		c.Attempt = c.Serial
+		c.Private = saved != "" && c.Private
+	})
+	if err == nil {
+		err = r.stopFor(ctx, kept, now.layoutOf(r.Will.Run))
+	}
+	if err == nil && saved != "" {
+		err = r.restore(ctx, pr, saved)
+	}
+	return err
+}
+
+// reopen gives users what they had. A first release stays stopped, with its logs.
+func (r *run) reopen(ctx context.Context, pr actions.Progress, old *record.Layout) error {
+	switch {
+	case old != nil:
+		return r.bringUp(ctx, pr, launch{run: r, release: r.Was.Run, colour: r.From})
+	case len(r.Colours) > 0:
+		return r.restartColour(ctx, pr)
+	}
+	return nil
+}
+
+func (r *run) bringUp(ctx context.Context, pr actions.Progress, l launch) error {
+	now, release, err := r.load(ctx, l.release)
+	if err != nil {
+		return err
+	}
+	if err := r.stopFor(ctx, release.Layout); err != nil {
+		return err
+	}
+	now.colours = nil // their copies have moved already
+	if err := r.placeFiles(ctx, pr, now, release); err != nil {
+		return err
+	}
+	if err := l.start(ctx, pr); err != nil {
+		return err
+	}
+	if err := l.test(ctx, pr); err != nil {
+		return err
+	}
+	return l.open(ctx, pr)
+}
+
+// restartColour goes back to blue-green's containers. The long-lived parts stay as Compose has made them.
+func (r *run) restartColour(ctx context.Context, pr actions.Progress) error {
+	now, release, err := r.load(ctx, r.Will.Run)
+	if err == nil {
+		err = r.admitUsers(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, c := range now.members {
+		if isLongLived := now.predecessorOf(r.s, c.Service, r.Was.Run).Service == c.Service; !isLongLived {
+			err = errors.Join(err, r.engine.Remove(ctx, c.ID, false, false))
+		} else if m := release.Layout.Member(c.Service); m.Name != "" && !m.Job {
+			err = errors.Join(err, r.engine.Start(ctx, c.ID))
+		}
+	}
+	for id, policy := range r.Colours {
+		err = errors.Join(err, r.engine.Start(ctx, id), services.SetPolicy(ctx, r.engine, fleet.Target{ID: id}, policy))
+	}
+
+	old := launch{run: r, release: r.Was.Run, colour: r.From}
+	if err = errors.Join(err, old.restorePolicies(ctx, release.doc)); err == nil {
+		err = old.test(ctx, pr)
+	}
+	return cmp.Or(err, r.switchProxies(ctx, r.From, nil))
+}
+
+func (r *run) describeReturn(change record.Change, hasStarted, restored bool) string {
+	if r.Was.Run == "" {
+		return "There was no release before, so the site is down. The stopped containers have their logs."
+	}
+
+	text := fmt.Sprintf("Users are on %s, after %s of downtime.", called(r.Was), human.Span(time.Since(change.Since)))
+	switch {
+	case restored:
+		return text + " Its data is as it was before."
+	case !hasStarted, change.Saved == "", r.isRollback():
+		return text
+	}
+	withData := advice.Action(rollbackID, r.s.Target()).WithFlag(withDataArg.Name)
+	return fmt.Sprintf("%s The data stays as %s left it; to put it back, run: %s", text, called(r.Will), withData)
+}

@@ -1,0 +1,130 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/fleet"
+)
+
+// keptReleases is how many releases keep their files and images, unless keep_images says otherwise.
+const keptReleases = 5
+
+func (r *run) finish(ctx context.Context, pr actions.Progress) error {
+	return r.conclude(ctx, pr, r.Will.Run, record.Finished)
+}
+
+// conclude records which release is live, and then removes what nothing needs any more.
+func (r *run) conclude(ctx context.Context, pr actions.Progress, live string, end record.Phase) error {
+	now, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+
+	err = services.Amend(ctx, r.engine, r.s.Name, func(h *record.History) {
+		h.Change.Phase = end
+		h.Change.Serial++
+		if now.layoutOf(live) != nil {
+			r.markLive(h, now, live)
+			r.forgetOld(h, live)
+		}
+		now.History = *h
+	})
+	if err != nil || now.layoutOf(live) == nil {
+		return err
+	}
+
+	if err := cmp.Or(r.removeLeftovers(ctx, now, live), r.prune(ctx, now, live)); err != nil {
+		pr.Log("warning: the next release removes what this one could not: %v", err)
+	}
+	return nil
+}
+
+func (r *run) markLive(h *record.History, now state, live string) {
+	for i, release := range h.Releases {
+		h.Releases[i].Kept = release.Run == live
+	}
+
+	release := h.Release(live)
+	layout := *release.Layout // histories share it
+	release.Layout = &layout
+	release.Colour = r.From
+	if h.Change.Phase == record.Finished {
+		release.Colour = r.To
+	}
+	if h.Change.Phase == record.Finished && !r.isRollback() {
+		layout.Previous = r.Was.Run
+		layout.Saved = h.Change.Saved
+	}
+
+	release.Needs = nil
+	layout.Members = slices.Clone(layout.Members)
+	for i, m := range layout.Members {
+		switch {
+		case m.Name == r.s.Compose.Service:
+		case slices.ContainsFunc(now.containersOf(m.Name), services.IsActive):
+			release.Needs = append(release.Needs, record.Need{Engine: r.s.Engines[0], Part: m.Name})
+		case h.Change.Phase == record.Finished: // the watch has seen it exit with 0
+			layout.Members[i].Job = true
+		}
+	}
+}
+
+// forgetOld drops the layouts of all but the newest releases, and any copy of data but the live one's.
+func (r *run) forgetOld(h *record.History, live string) {
+	previous := h.Release(live).Layout.Previous
+	for i, release := range h.Releases {
+		switch {
+		case release.Run == live, release.Layout == nil:
+		case i >= cmp.Or(r.s.KeepImages, keptReleases) && release.Run != previous:
+			h.Releases[i].Layout = nil
+		default:
+			layout := *release.Layout
+			layout.Saved = ""
+			h.Releases[i].Layout = &layout
+		}
+	}
+}
+
+// removeLeftovers removes the containers of dropped parts, and blue-green's once they are no way back. Their volumes stay.
+func (r *run) removeLeftovers(ctx context.Context, now state, live string) (err error) {
+	layout := now.layoutOf(live)
+	for _, c := range slices.Concat(now.members, now.colours) {
+		isDropped := c.Labels[labelPart] != "" && layout.Member(c.Service).Name == ""
+		isOldColour := slices.Contains(now.colours, c) && c.Labels[fleet.LabelRun] != layout.Previous
+		if (isDropped || isOldColour) && !services.IsActive(c) {
+			err = errors.Join(err, r.engine.Remove(ctx, c.ID, false, false))
+		}
+	}
+	return err
+}
+
+func (r *run) prune(ctx context.Context, now state, live string) error {
+	kept := []string{now.Change.Saved, now.layoutOf(live).Saved}
+	var images []string
+	for _, release := range now.Releases {
+		if release.Layout != nil {
+			kept = append(kept, release.Run)
+			for _, m := range release.Layout.Members {
+				images = append(images, m.Image)
+			}
+		}
+	}
+
+	err := r.store.open(ctx, nil, func(w workshop) error {
+		_, err := w.run(ctx, pruneScript, "", kept...)
+		return err
+	})
+	all, unread := r.listImages(ctx)
+	for _, image := range all {
+		if !slices.Contains(images, image) {
+			err = errors.Join(err, r.engine.Untag(ctx, image))
+		}
+	}
+	return cmp.Or(err, unread)
+}

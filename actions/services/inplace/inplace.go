@@ -1,0 +1,154 @@
+// Package inplace releases a whole Compose project with Docker Compose on its server.
+//
+// Colours still take turns, though only one exists at a time. The new web container gets the port
+// that the proxy does not use, so the site stays closed until the usual switch opens it.
+package inplace
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/actions/services/deploy"
+	"ringside/actions/services/record"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/ssh"
+)
+
+// Strategy extends the actions of blue-green to the services that are deployed in place.
+type Strategy struct {
+	World services.World
+	Reach func(fleet.SSH) *ssh.Host
+}
+
+// IDs of the actions.
+const (
+	deployID   = "service.deploy"
+	swapID     = "service.swap"
+	rollbackID = "service.rollback"
+)
+
+var withDataArg = actions.Arg{Name: "with-data", Flag: true, OnlyIfGiven: true, Default: "false", Help: "in place: also put the data back as it was before the release"}
+
+// Extend returns the actions, of which deploy, swap and rollback now go by a service's strategy.
+func (x Strategy) Extend(all []actions.Action) []actions.Action {
+	planners := map[string]func(*planner, context.Context) error{
+		deployID:   (*planner).planDeploy,
+		swapID:     (*planner).planSwap,
+		rollbackID: (*planner).planRollback,
+	}
+	for i, plain := range all {
+		if plan := planners[plain.ID]; plan != nil {
+			all[i] = x.extend(plain, plan)
+		}
+	}
+	return all
+}
+
+func (x Strategy) extend(plain actions.Action, plan func(*planner, context.Context) error) actions.Action {
+	extended := plain
+	if plain.ID == rollbackID {
+		extended.Args = append(slices.Clip(plain.Args), withDataArg)
+	}
+
+	extended.Why = func(env *actions.Env, targets []fleet.Target) string {
+		for _, t := range targets {
+			if s, _ := services.Find(env, t); s.InPlace {
+				return ""
+			}
+		}
+		return plain.Why(env, targets)
+	}
+
+	extended.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+		s, _ := services.Find(env, targets[0])
+		if !s.InPlace && args[withDataArg.Name] == "true" {
+			return nil, refuseArgument("rollback: --with-data is for a service in place; for %s, use %s", s.Name, advice.Command("services restore"))
+		} else if !s.InPlace {
+			return plain.Build(ctx, env, targets, args)
+		}
+
+		l, err := x.newPlanner(ctx, env, s, plain.ID, args)
+		if err == nil {
+			err = plan(l, ctx)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", plain.Verb, err)
+		}
+		return l.finish(ctx)
+	}
+
+	extended.Rebuild = func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+		var p params
+		if json.Unmarshal(raw, &p) != nil || p.Strategy != fleet.InPlace {
+			return plain.Rebuild(ctx, env, raw)
+		}
+		s, err := services.Find(env, fleet.Target{Name: p.Service})
+		if err != nil {
+			return nil, err
+		}
+		at, err := x.findServer(s)
+		if err != nil {
+			return nil, err
+		}
+		return newRun(at, p).plan(env)
+	}
+	return extended
+}
+
+func refuseArgument(format string, args ...any) error {
+	return &actions.ArgumentError{Err: fmt.Errorf(format, args...)}
+}
+
+// move is what the readers of any service's runs expect of one that moves users.
+type move struct {
+	From fleet.Colour   `json:"from"`
+	To   fleet.Colour   `json:"to"`
+	Was  impact.Release `json:"was"`
+	Will impact.Release `json:"will"`
+}
+
+// params holds everything needed to rebuild a plan.
+type params struct {
+	Strategy  string `json:"strategy"`
+	Kind      string `json:"kind"`
+	Run       string `json:"run"`
+	Service   string `json:"service"`
+	Project   string `json:"project"`
+	Directory string `json:"directory"`
+	move
+
+	Hooks     []fleet.Hook       `json:"hooks,omitempty"`
+	Setups    deploy.ProxySetups `json:"setups,omitempty"`
+	Takeover  []string           `json:"takeover,omitempty"`
+	Ways      []services.Way     `json:"ways,omitempty"`
+	Stops     []string           `json:"stops,omitempty"`     // names of containers
+	Databases []string           `json:"databases,omitempty"` // those that keep running
+	Colours   map[string]string  `json:"colours,omitempty"`   // the restart policies of blue-green's containers, by ID
+
+	// Of a deploy.
+	Colour    fleet.Colour   `json:"colour,omitempty"`
+	Release   impact.Release `json:"release,omitzero"`
+	Swap      *move          `json:"swap,omitempty"`
+	Migration bool           `json:"migration,omitempty"`
+	SkipJobs  bool           `json:"skip_jobs,omitempty"`
+	Image     string         `json:"image,omitempty"` // the tag or digest that the user has named
+	Layout    record.Layout  `json:"layout,omitzero"` // a member without an Image has yet to get one
+	Origin    record.Origin  `json:"origin,omitzero"`
+	Backup    string         `json:"backup,omitempty"`
+	Adopts    bool           `json:"adopts,omitempty"` // Was is what "docker compose up" has started
+
+	// Of a rollback.
+	Rival   string `json:"rival,omitempty"`
+	Ends    bool   `json:"ends,omitempty"`    // it undoes an unfinished change
+	Restore string `json:"restore,omitempty"` // the saved data that the user wants back
+}
+
+func (p params) isRollback() bool { return p.Kind == rollbackID }
+
+func (p params) movesUsers() bool { return p.Kind != deployID || p.Swap != nil }

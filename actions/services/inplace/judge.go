@@ -1,0 +1,267 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/health"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/actions/services/swap"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/human"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/traffic"
+)
+
+// Paces of the tests.
+const (
+	startPace = 100 * time.Millisecond
+	watchPace = 500 * time.Millisecond
+)
+
+// crashLimit is how often a part may crash before it counts as failed. Under Compose, many do so until their database is up.
+const crashLimit = 6
+
+// test judges a release before users get it. A health check may first run after half a minute, so the gate
+// stands in for those, and the watch waits for them.
+func (l launch) test(ctx context.Context, pr actions.Progress) error {
+	if err := l.awaitParts(ctx, func(m record.Member) bool { return m.Job && !m.Late }); err != nil {
+		return err
+	}
+	if l.Ways == nil {
+		pr.Detail("it has no port for test requests, so its pages are tested once it is open")
+		return l.awaitParts(ctx, func(m record.Member) bool { return !m.Late && !m.Database })
+	}
+	if err := l.awaitAnswer(ctx, l.askWeb); err != nil {
+		return err
+	}
+
+	gate := services.Gate{World: l.world, Service: l.s, Colour: l.colour, Digest: l.Will.Digest, Times: l.s.Gate.Times, Ways: l.Ways, Fresh: true}
+	if isWayBack := l.isRollback() || l.release != l.Will.Run; isWayBack {
+		gate.World = services.WithoutProxies(l.world)
+		gate.Service.Gate.Command = nil
+	}
+	return gate.Step(0).Do(ctx, pr)
+}
+
+// errRefuses marks an answer that shows a running application, which more time will not mend.
+var errRefuses = errors.New("check gate.path, gate.host, gate.headers and gate.status")
+
+// visit requests the gate's page at a port of the server, and follows its redirects.
+func (r *run) visit(ctx context.Context, address, site string) error {
+	at, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return err
+	}
+	route, err := r.engine.RouteTo(at)
+	if err != nil {
+		return err
+	}
+	defer route.Close()
+
+	header, err := traffic.GateHeaders(ctx, r.s.Gate)
+	if err != nil {
+		header = http.Header{} // only a rollback gets here
+	}
+	_, host, _ := strings.Cut(site, "://")
+	first := 0
+	last, err := traffic.Follow(site, r.s.Gate.Path, func(path, cookie string) (traffic.Answer, error) {
+		a, err := traffic.At(route.Dial, cmp.Or(r.s.Gate.Host, host), traffic.WithCookie(header, cookie))(ctx, path)
+		first = cmp.Or(first, a.Status)
+		return a, err
+	})
+
+	switch {
+	case errors.Is(err, traffic.ErrLoop):
+		return fmt.Errorf("GET %s %w; %w", r.s.Gate.Path, err, errRefuses)
+	case err != nil:
+		return fmt.Errorf("GET %s gets no answer: %s", r.s.Gate.Path, fleet.Reason(err))
+	case last.Status > http.StatusInternalServerError:
+		return fmt.Errorf("GET %s returned %d", r.s.Gate.Path, last.Status)
+	case last.Status == http.StatusInternalServerError, !r.s.Gate.Accepts(first):
+		return fmt.Errorf("GET %s returned %d; %w", r.s.Gate.Path, last.Status, errRefuses)
+	}
+	return nil
+}
+
+// askWeb only waits for the application; the gate judges its answers.
+func (l launch) askWeb(ctx context.Context) error {
+	address := l.s.Ports.On(l.s.Engines[0]).Address(l.colour)
+	if err := l.visit(ctx, address, "http://"+services.UserHost(l.s, address)); !errors.Is(err, errRefuses) {
+		return err
+	}
+	return nil
+}
+
+// askOwnProxy goes to the server itself, wherever DNS leads.
+func (r *run) askOwnProxy(ctx context.Context) error {
+	u, port, err := fleet.ParseEndpointURL(r.s.OwnProxy.URL)
+	if err != nil {
+		return err
+	}
+	return r.visit(ctx, fmt.Sprint("127.0.0.1:", port), u.Scheme+"://"+u.Host)
+}
+
+// awaitAnswer waits for gate.within, and then for as long as a part may be migrating.
+func (l launch) awaitAnswer(ctx context.Context, ask func(context.Context) error) error {
+	patience := map[string]*health.Patience{}
+	for began := time.Now(); ; {
+		unready := ask(ctx)
+		parts, err := l.readParts(ctx)
+		if err != nil || unready == nil {
+			return err
+		}
+
+		mayBeStarting := false
+		for _, c := range parts {
+			patience[c.ID] = cmp.Or(patience[c.ID], new(health.Patience))
+			mayBeStarting = !c.member.Database && patience[c.ID].HasTime(ctx, l.engine, c.Container) || mayBeStarting
+		}
+		if waited := time.Since(began); waited > l.s.Gate.Within && (!mayBeStarting || errors.Is(unready, errRefuses)) {
+			return fmt.Errorf("not ready after %s: %w%s", human.Span(waited), unready, l.describeWeb(ctx, parts))
+		}
+		if err := retry.Sleep(ctx, min(startPace+time.Since(began)/20, time.Second)); err != nil {
+			return err
+		}
+	}
+}
+
+func (l launch) describeWeb(ctx context.Context, parts []part) string {
+	for _, c := range parts {
+		if c.Service == l.s.Compose.Service {
+			return services.LastWords(ctx, l.engine, c.ID)
+		}
+	}
+	return ""
+}
+
+// part is a container of a release.
+type part struct {
+	*docker.Container
+	member record.Member
+}
+
+// readParts returns the containers that should be up by now. It fails if one has failed for good.
+func (l launch) readParts(ctx context.Context) (parts []part, _ error) {
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+	now, err := l.read(ctx)
+	if err != nil {
+		return nil, services.Inconclusive(err)
+	}
+
+	for _, brief := range now.members {
+		m := now.layoutOf(l.release).Member(brief.Service)
+		isHeldBack := m.Late && now.Change.Phase != record.Opened && !services.IsActive(brief)
+		if m.Name == "" || isHeldBack || m.Job && !l.withJobs {
+			continue
+		}
+		c, err := l.engine.Get(ctx, brief.ID)
+		if err != nil {
+			return nil, services.Inconclusive(err)
+		}
+
+		hasEnded := c.State == docker.Exited && (c.ExitCode != 0 || m.Name == l.s.Compose.Service)
+		if keepsCrashing := c.State == docker.Restarting && c.ExitCode != 0 && c.Restarts >= crashLimit && !hasYoungDatabase(now, l.release); hasEnded || keepsCrashing {
+			return nil, fmt.Errorf("%s exited with code %d%s", m.Name, c.ExitCode, services.LastWords(ctx, l.engine, c.ID))
+		}
+		parts = append(parts, part{c, m})
+	}
+	return parts, nil
+}
+
+// hasYoungDatabase reports whether one may still be setting itself up.
+func hasYoungDatabase(now state, release string) bool {
+	return slices.ContainsFunc(now.members, func(c *docker.Container) bool {
+		isNew := !c.Created.Before(now.Change.Since.Truncate(time.Second)) && time.Since(c.Created) < time.Minute
+		return isNew && c.Health != docker.Healthy && now.layoutOf(release).Member(c.Service).Database
+	})
+}
+
+// awaitParts waits until jobs have ended, and the others are healthy. One that has no restart policy may end too.
+func (l launch) awaitParts(ctx context.Context, chosen func(record.Member) bool) error {
+	parts, err := l.readParts(ctx)
+	if err != nil {
+		return err
+	}
+
+	errs := make([]error, len(parts))
+	safe.Each("await a part of "+l.s.Name, parts, safe.AllAtOnce, func(i int, c part) {
+		if chosen(c.member) {
+			errs[i] = l.awaitPart(ctx, c)
+		}
+	})
+	return cmp.Or(errs...)
+}
+
+func (l launch) awaitPart(ctx context.Context, c part) error {
+	role, _ := l.s.Role(c.Service)
+	limit := cmp.Or(role.Timeout, time.Hour)
+	if !c.member.Job {
+		limit = health.StartLimit(c.StartPeriod)
+	}
+	waiting, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+
+	start := health.Start{Container: c.ID, IsJob: c.member.Job, Patient: true, MayMigrate: true, Steady: time.Second, SteadyAgain: 10 * time.Second}
+	err := health.AwaitStarts(waiting, l.engine, start)
+	failure, isJudged := errors.AsType[*health.StartError](err)
+	switch {
+	case err == nil:
+		return nil
+	case !isJudged:
+		return services.Inconclusive(err)
+	case failure.Container.State != docker.Running && failure.Container.ExitCode == 0 && c.Service != l.s.Compose.Service:
+		return nil
+	}
+	return fmt.Errorf("%w%s", err, services.LastWords(ctx, l.engine, c.ID))
+}
+
+// watch judges the release under its users, and then every part.
+func (r *run) watch(ctx context.Context, pr actions.Progress) (err error) {
+	if r.s.Traffic != nil {
+		err = swap.Watch(ctx, pr, r.world, r.s, swap.Params{From: r.From, To: r.To, Will: r.Will, Verify: r.s.Verify, Back: r.isRollback()})
+	} else {
+		err = r.watchOwnProxy(ctx, pr)
+	}
+	if err != nil {
+		return err
+	}
+
+	// A database that was paused counts as unhealthy until its next check.
+	return r.forward().awaitParts(ctx, func(record.Member) bool { return true })
+}
+
+func (r *run) watchOwnProxy(ctx context.Context, pr actions.Progress) error {
+	const tolerated = 2 // failures in a row
+
+	failures := 0
+	for began := time.Now(); time.Since(began) < r.s.Verify || failures > 0; {
+		if err := r.askOwnProxy(ctx); err == nil {
+			failures = 0
+		} else if failures++; failures > tolerated {
+			return err
+		}
+
+		pr.Amount(int64(min(time.Since(began), r.s.Verify).Seconds()), int64(r.s.Verify.Seconds()), "seconds")
+		if err := retry.Sleep(ctx, watchPace); err != nil {
+			return err
+		}
+	}
+
+	text := fmt.Sprintf("Watch: the site answered for %s. Not checked: users' errors and the certificate, which are up to %s.", human.Span(r.s.Verify), r.s.OwnProxy.Part)
+	pr.Note(actions.Notes{actions.NoteVerdict: {text}})
+	return nil
+}

@@ -1,0 +1,243 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/present"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/redact"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/traffic"
+)
+
+// launch brings one stored release up, on the port of a colour.
+type launch struct {
+	*run
+	release  string
+	colour   fleet.Colour
+	withJobs bool // an earlier release's jobs must not run on newer data
+}
+
+// activate returns the file that Compose gets. It replaces a container if anything in there has changed.
+func (r *run) activate(release *stored, colour fleet.Colour, h record.History) compose.Document {
+	doc := release.doc.Clone()
+	for name, service := range doc.Services {
+		m := release.Layout.Member(name)
+		if m.Name == "" {
+			delete(doc.Services, name)
+			continue
+		}
+
+		service["image"] = m.Image
+		service.SetLabel(labelPart, identityOf(m))
+		for _, target := range slices.Sorted(maps.Keys(m.Volumes)) {
+			doc.Mount(name, m.Volumes[target], target)
+		}
+		maps.DeleteFunc(service.Child("depends_on"), func(other string, _ any) bool { return release.Layout.Member(other).Name == "" })
+
+		fillsVolume := slices.ContainsFunc(doc.Storage(name), func(s docker.Storage) bool { return slices.Contains(release.Layout.Emptied, s.Volume) })
+		if m.Job || fillsVolume {
+			service.SetLabel(labelAttempt, attemptOf(h.Change, release.Run))
+		}
+	}
+
+	web := doc.Services[r.s.Compose.Service]
+	web.SetLabel(fleet.LabelService, r.s.Name)
+	web.SetLabel(fleet.LabelColour, string(colour))
+	web.SetLabel(fleet.LabelRun, release.Run)
+	web.SetLabel(fleet.LabelImage, release.Image)
+	web.SetLabel(fleet.LabelDigest, release.Digest)
+	web.SetLabel(fleet.LabelBy, release.By)
+	web.SetLabel(docker.LabelRecord, services.Carried(record.History{Releases: h.Releases}, r.s, release.Run))
+	if release.Contract {
+		web.SetLabel(fleet.LabelMigration, fleet.MigrationContract)
+	}
+	if at := r.s.Ports.On(r.s.Engines[0]); at.Blue != 0 {
+		web.Publish(at.IP, at.Port(colour), r.s.Ports.Container)
+	}
+	return doc
+}
+
+// labelAttempt is on the containers that each change needs new ones of.
+const labelAttempt = "ringside.attempt"
+
+func attemptOf(c record.Change, release string) string { return fmt.Sprint(release, "-", c.Attempt) }
+
+// start starts all but the parts that let users in.
+func (l launch) start(ctx context.Context, pr actions.Progress) error {
+	now, release, err := l.load(ctx, l.release)
+	if err != nil {
+		return err
+	}
+	if now.Change.Private && l.isExposed(ctx, release) {
+		if err := l.admitUsers(ctx); err != nil {
+			return err
+		}
+	}
+	return l.up(ctx, pr, func(m record.Member) bool { return !m.Late })
+}
+
+// isExposed reports whether users may reach the release as soon as it starts.
+func (l launch) isExposed(ctx context.Context, release *stored) bool {
+	leadsThere := func(v *traffic.View) bool { return v == nil || !v.Only(l.colour.Other()) }
+	isOpen := func(m record.Member) bool { return m.Public && !m.Late }
+	return slices.ContainsFunc(release.Layout.Members, isOpen) || slices.ContainsFunc(present.ReadRoutes(ctx, l.world.Proxies(l.s.Name)), leadsThere)
+}
+
+// admitUsers records that the saved data may lack what users write from now on.
+func (r *run) admitUsers(ctx context.Context) error {
+	return r.amend(ctx, func(c *record.Change) { c.Private = false })
+}
+
+// up runs Compose for some members. It is detached, so a lost connection does not stop it halfway.
+func (l launch) up(ctx context.Context, pr actions.Progress, chosen func(record.Member) bool) error {
+	now, release, err := l.load(ctx, l.release)
+	if err == nil && now.Change.Job != "" {
+		if _, err = l.awaitJob(ctx, now.Change.Job); err == nil {
+			now, err = l.read(ctx)
+		}
+	}
+	if err != nil {
+		return err
+	}
+
+	var names []string
+	for _, m := range release.Layout.Members {
+		skipsJob := m.Job && (!l.withJobs || l.hasRun(ctx, now, m))
+		if chosen(m) && !skipsJob && !now.keepsRunning(m) {
+			names = append(names, m.Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+
+	doc := l.activate(release, l.colour, now.History)
+	if err := l.removeNamesakes(ctx, now, doc); err != nil {
+		return err
+	}
+	if err := l.runCompose(ctx, pr, doc, names); err != nil {
+		return fmt.Errorf("%w%s", err, l.describeFailedPart(ctx, names))
+	}
+	return l.restorePolicies(ctx, doc)
+}
+
+// hasRun reports whether a job has succeeded since the site was closed.
+func (l launch) hasRun(ctx context.Context, now state, m record.Member) bool {
+	c := cmp.Or(now.containersOf(m.Name)...)
+	if c == nil || c.Labels[labelAttempt] != attemptOf(now.Change, l.release) {
+		return false
+	}
+	c, err := l.engine.Get(ctx, c.ID)
+	return err == nil && c.State == docker.Exited && c.ExitCode == 0
+}
+
+// removeNamesakes frees a container_name that a part had under its earlier name.
+func (l launch) removeNamesakes(ctx context.Context, now state, doc compose.Document) (err error) {
+	for name, service := range doc.Services {
+		for _, c := range now.members {
+			if c.Name == service.Text("container_name") && c.Service != name {
+				err = errors.Join(err, l.engine.Remove(ctx, c.ID, false, false))
+			}
+		}
+	}
+	return err
+}
+
+func (l launch) runCompose(ctx context.Context, pr actions.Progress, doc compose.Document, names []string) error {
+	// Never --yes, which empties a volume whose definition has changed.
+	script, err := l.handOver(ctx, doc, l.Directory, append([]string{"up", "--detach", "--no-deps", "--no-build", "--pull", "never", "--"}, names...)...)
+	if err != nil {
+		return err
+	}
+
+	job := ssh.Job{Host: l.shell, ID: actions.NewID(time.Now())}
+	if err := l.amend(ctx, func(c *record.Change) { c.Job = job.ID }); err != nil {
+		return err
+	}
+	if err := job.Start(ctx, script); err != nil {
+		return err
+	}
+	ended, err := l.awaitJob(ctx, job.ID)
+	if err != nil {
+		return err
+	}
+
+	lines := strings.Split(strings.TrimSpace(redact.Text(sanitize.Lines(string(ended.Output)))), "\n")
+	if ended.Phase != ssh.Exited || ended.Code != 0 {
+		return fmt.Errorf("docker compose up failed: %s", strings.TrimSpace(lines[len(lines)-1]))
+	}
+	pr.Detail("started %s", strings.Join(names, ", "))
+	return l.amend(ctx, func(c *record.Change) { c.Job = "" })
+}
+
+// describeFailedPart keeps the end of its log, since going back replaces the container.
+func (l launch) describeFailedPart(ctx context.Context, names []string) string {
+	now, _ := l.read(ctx) // Compose's own error remains
+	for _, name := range names {
+		for _, c := range now.containersOf(name) {
+			c, err := l.engine.Get(ctx, c.ID)
+			if err == nil && (c.ExitCode != 0 || c.Health == docker.Unhealthy) {
+				return services.LastWords(ctx, l.engine, c.ID)
+			}
+		}
+	}
+	return ""
+}
+
+// restorePolicies is for the containers that Compose has only started again.
+func (l launch) restorePolicies(ctx context.Context, doc compose.Document) error {
+	now, err := l.read(ctx)
+	for _, c := range now.members {
+		service := maps.Clone(doc.Services[c.Service])
+		if service == nil || !services.IsActive(c) {
+			continue
+		}
+		condition := service.Child("deploy").Child("restart_policy").Text("condition")
+		policy := cmp.Or(map[string]string{"any": "always", "none": docker.NoRestart}[condition], condition, service.Text("restart"))
+		err = errors.Join(err, services.SetPolicy(ctx, l.engine, fleet.Target{ID: c.ID}, policy))
+	}
+	return err
+}
+
+// open lets users in.
+func (l launch) open(ctx context.Context, pr actions.Progress) error {
+	_, release, err := l.load(ctx, l.release)
+	if err == nil {
+		err = l.admitUsers(ctx)
+	}
+	if err == nil {
+		err = l.up(ctx, pr, func(m record.Member) bool { return m.Late })
+	}
+	if err != nil {
+		return err
+	}
+
+	if l.s.OwnProxy.Part != "" {
+		return l.awaitAnswer(ctx, l.askOwnProxy)
+	}
+	return l.switchProxies(ctx, l.colour, release.Layout.Routes)
+}
+
+func (r *run) switchProxies(ctx context.Context, to fleet.Colour, routes []fleet.FurtherRoute) (err error) {
+	for _, x := range r.world.Proxies(r.s.Name) {
+		if x.OwnsFile() {
+			err = errors.Join(err, x.SetFurtherRoutes(ctx, r.s.Ports.On(r.s.Engines[0]).IP, routes))
+		}
+		err = errors.Join(err, x.Switch(ctx, to.Other(), to))
+	}
+	return err
+}

@@ -1,0 +1,241 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services"
+	"ringside/actions/services/deploy"
+	"ringside/actions/services/record"
+	"ringside/actions/services/swap"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/traffic"
+)
+
+// planner reads a service, and fills in the parameters and the findings of a plan.
+type planner struct {
+	services.Tell
+	server
+	env     *actions.Env
+	args    actions.Args
+	present services.Present
+	now     state
+	p       params
+}
+
+func (x Strategy) newPlanner(ctx context.Context, env *actions.Env, s fleet.Service, kind string, args actions.Args) (l *planner, err error) {
+	l = &planner{env: env, args: args, p: params{Strategy: fleet.InPlace, Kind: kind, Run: actions.NewID(env.Now()), Service: s.Name}}
+	l.Back = l.p.isRollback()
+	if l.server, err = x.findServer(s); err != nil {
+		return nil, err
+	}
+	if err := l.refuseCanary(); err != nil {
+		return nil, err
+	}
+
+	l.present = services.NowWithin(ctx, env, l.world, s, askLimit)
+	if err := l.present.EngineErr(s.Engines[0]); err != nil {
+		return nil, fmt.Errorf("nothing was changed: %w", err)
+	}
+	if kind == deployID {
+		if l.p.Setups, err = deploy.PresumeProxies(ctx, l.world, &l.present); err != nil {
+			return nil, err
+		}
+		l.s.Compose.Project = deploy.PinProject(ctx, &l.Tell, env, l.world, l.present.Service)
+	}
+	if l.now, err = l.read(ctx); err != nil {
+		return nil, err
+	}
+	return l, l.findLive()
+}
+
+func (l *planner) refuseCanary() error {
+	const why = "in place, only one release runs at a time"
+
+	asked := l.args[swap.CanaryArg.Name]
+	if shares, _ := fleet.ParseShares(asked); shares != nil {
+		return refuseArgument("no canary for %s, and nothing was changed: %s; leave out --canary", l.s.Name, why)
+	}
+	if l.s.Canary.Shares != nil && asked == "" && !l.Back {
+		l.Add("canary/skipped", actions.Note, l.s.Name, "all users move at once, without the usual canary: %s", why)
+	}
+	return nil
+}
+
+// findLive sets the release and the colour that the plan leaves. After an unfinished change, that is the last one that worked.
+func (l *planner) findLive() error {
+	change := l.now.Change
+	recorded, colour := change.From, change.Colour.Other()
+	if change.Phase == record.Finished {
+		recorded = change.To
+		colour = change.Colour
+	}
+
+	l.p.From = l.present.Live
+	if l.Back {
+		l.p.From = cmp.Or(l.p.From, colour)
+		l.Silent(l.present, actions.Warn, "its users reach the release only once it is back; then resume the run")
+	} else {
+		l.Proxies(l.present)
+		l.Silent(l.present, actions.Block, "it could not open the site again")
+	}
+	if l.p.From == "" {
+		return swap.Undecided(l.s.Name, l.present, l.Findings)
+	}
+	l.p.To = l.p.From.Other()
+
+	l.p.Was, _ = l.present.Colour(l.p.From).Release()
+	if r := l.now.Release(recorded); change.IsUnfinished() || l.p.Was.Run == "" && r != nil && r.Kept {
+		l.p.Was = describe(r)
+	}
+	return nil
+}
+
+func describe(r *record.Release) impact.Release {
+	if r == nil {
+		return impact.Release{}
+	}
+	return impact.Release{Image: r.Image, Version: r.Version, Digest: r.Digest, Run: r.Run, By: r.By, At: r.At}
+}
+
+// aimAt makes a stored release the one that users get.
+func (l *planner) aimAt(r *record.Release) {
+	l.p.Will = describe(r)
+	l.p.Project = r.Project
+	l.p.Directory = r.Layout.Directory
+	l.p.Layout = *r.Layout
+	l.p.Migration = r.Contract && !l.Back
+}
+
+func (l *planner) planSwap(context.Context) error {
+	var newest *record.Release
+	if l.now.Releases != nil {
+		newest = &l.now.Releases[0]
+	}
+	if newest == nil || newest.Layout == nil || newest.Run == l.p.Was.Run {
+		return advice.Errorf("nothing to swap to; %w: no newer release is ready. Deploy first: %s", actions.ErrNoWay, advice.Command("deploy", l.s.Name))
+	}
+
+	l.aimAt(newest)
+	if l.p.Was.Run == "" && l.now.members != nil { // its deploy has adopted them
+		l.p.Was = describe(l.now.Release(newest.Layout.Previous))
+	}
+	l.FailedBefore(l.present.Service, nil, l.p.Will)
+	l.p.Hooks = services.Hooks(l.s, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback)
+	return nil
+}
+
+func (l *planner) planRollback(ctx context.Context) error {
+	change, withData := l.now.Change, l.args[withDataArg.Name] == "true"
+	wasRollback := change.To < change.From
+
+	var target, saved string
+	switch left := l.now.layoutOf(l.p.Was.Run); {
+	case change.IsUnfinished() && !wasRollback:
+		target, saved = change.From, change.Saved
+		l.p.Ends = true
+		l.p.move = move{From: change.Colour, To: change.Colour.Other(), Was: describe(l.now.Release(change.To))}
+	case change.Phase == record.Returned && !wasRollback && withData: // the release is back already, but not its data
+		target, saved = change.From, change.Saved
+	case left != nil:
+		target, saved = left.Previous, left.Saved
+	}
+
+	switch r := l.now.Release(target); {
+	case r == nil:
+		return fmt.Errorf("nothing to roll back to; %w: the server has no earlier release of %s in place", actions.ErrNoWay, l.s.Name)
+	case r.Layout == nil:
+		return advice.Errorf("%w: the release before was not deployed in place, or is no longer kept. Deploy it again, or run: %s", actions.ErrNoWay, advice.Command("runs rollback", change.Run))
+	case withData && saved == "":
+		return advice.Errorf("%w: the server has no copy of the data from before this release; see %s", actions.ErrNoWay, advice.Command("services restore"))
+	default:
+		l.aimAt(r)
+	}
+
+	switch {
+	case withData:
+		l.p.Restore = saved
+		l.Add("data/restored", actions.Warn, l.s.Name, "users lose what they have written since %s stopped; it is set aside on the server. Of a mount above 1 GiB, only SQLite files go back", called(l.p.Will))
+	case l.p.Ends && change.MayRestore():
+		l.Lead("data/restored", l.s.Name, "its data goes back too, unless the site has been open since it was saved")
+	default:
+		l.Lead("job/stays", l.s.Name, "the data stays as it is; if %s refuses it, users get %s again", called(l.p.Will), called(l.p.Was))
+		swap.Migrations(&l.Tell, l.present.Service, false, false)
+	}
+
+	l.p.Rival = l.TakeOver(ctx, l.env, l.world, l.s, services.Runs(ctx, l.env, l.s)).Run
+	l.p.Hooks = services.Hooks(l.s, fleet.BeforeRollback, fleet.AfterRollback)
+	return nil
+}
+
+func called(r impact.Release) string { return cmp.Or(r.Version, r.Run, "nothing") }
+
+func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
+	if l.p.movesUsers() {
+		l.planDowntime()
+		l.planGate(ctx)
+		l.UnfinishedRestore(l.s, l.now.History)
+	}
+	l.p.Takeover = l.Locks(ctx, l.env, l.world, l.s)
+
+	plan, err := newRun(l.server, l.p).plan(l.env)
+	if err == nil {
+		plan.Findings = l.LeadingFirst()
+	}
+	return plan, err
+}
+
+// planDowntime says what stops, and what a failure can bring back.
+func (l *planner) planDowntime() {
+	var stopped, open []string
+	for _, c := range findStopping(l.now, &l.p.Layout, l.now.layoutOf(l.p.Was.Run)) {
+		l.p.Stops = append(l.p.Stops, c.Name)
+		stopped = append(stopped, cmp.Or(c.Service, fleet.Spoken(c.Name)))
+	}
+	for _, m := range l.p.Layout.Members {
+		if l.now.keepsRunning(m) {
+			l.p.Databases = append(l.p.Databases, l.now.containersOf(m.Name)[0].Name)
+		}
+		if m.Public && !m.Late {
+			open = append(open, m.Name)
+		}
+	}
+
+	l.p.Colours = map[string]string{}
+	for _, c := range l.present.LiveContainers("") {
+		if c.Labels[labelPart] == "" && c.Labels[fleet.LabelService] != "" && !record.Adopted(c) {
+			l.p.Colours[c.ID] = c.Policy
+		}
+	}
+	if stopped == nil {
+		return
+	}
+
+	slices.Sort(stopped)
+	l.Lead("in-place/downtime", l.s.Name, "is down while Ringside stops %s, saves the data, and starts and tests %s", human.Few(slices.Compact(stopped), 6), called(l.p.Will))
+	if open != nil && !l.Back {
+		l.Add("in-place/open", actions.Note, l.s.Name, "users can reach %s before the test, so a failed release goes back without its data", human.Few(open, 4))
+	}
+	swap.Migrations(&l.Tell, l.present.Service, l.p.Migration, true)
+}
+
+func (l *planner) planGate(ctx context.Context) {
+	if l.s.Ports.Blue == 0 {
+		return
+	}
+	if _, err := traffic.GateHeaders(ctx, l.s.Gate); err == nil {
+		l.p.Ways = []services.Way{{Engine: l.s.Engines[0]}}
+	} else if !l.Back {
+		l.Add("gate/headers", actions.Block, l.s.Name, "the release cannot be tested: %v", err)
+	}
+
+	if !l.Back {
+		l.Addresses(l.present.Service, l.p.To)
+	}
+}

@@ -1,0 +1,241 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/deploy"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/redact"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+// imagePrefix begins the names that keep a service's images from being pruned as dangling.
+func (at server) imagePrefix() string { return fleet.EngineOnly + at.s.Name + "/" }
+
+var notInImageNames = lazyregexp.New(`[^a-z0-9]+`)
+
+// pinImage gives an image a name that never moves, and still shows what it is: localhost/ringside/shop/postgres:16-0123456789ab.
+func (at server) pinImage(ctx context.Context, id string, m record.Member) (string, error) {
+	repository, tag := splitImage(m.Named)
+	name := strings.Trim(notInImageNames.ReplaceAllString(strings.ToLower(path.Base(cmp.Or(repository, m.Name))), "-"), "-")
+	pinned := fmt.Sprintf("%s%s:%.100s-%s", at.imagePrefix(), name, cmp.Or(tag, "build"), services.Short(id))
+	return pinned, at.engine.TagAs(ctx, id, pinned)
+}
+
+func (at server) listImages(ctx context.Context) (names []string, _ error) {
+	found, err := at.engine.Images(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	for _, image := range found.List {
+		for _, name := range image.Tags {
+			if strings.HasPrefix(name, at.imagePrefix()) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names, nil
+}
+
+// define reads the files again, and fails if they are not what the plan was made from.
+func (r *run) define(ctx context.Context) (*definition, error) {
+	if r.defined != nil {
+		return r.defined, nil
+	}
+	home, err := r.findHome(ctx)
+	if err != nil {
+		return nil, err
+	}
+	d, err := define(ctx, r.s, compose.Server{Home: home, Data: r.Layout.Data}, r.Image)
+	if err != nil {
+		return nil, err
+	}
+
+	isSame := func(now, planned record.Member) bool {
+		return now.Sum == planned.Sum && (now.Named == planned.Named || planned.Image != "")
+	}
+	if !slices.EqualFunc(d.layout.Members, r.Layout.Members, isSame) {
+		return nil, fmt.Errorf("%s, a variable or a mounted file has changed since the plan was made: deploy again", r.s.Compose.File)
+	}
+	r.defined = d
+	return d, nil
+}
+
+// fetchImages builds and pulls, each image once. Builds come first, since other parts may name what they make.
+func (r *run) fetchImages(ctx context.Context, pr actions.Progress) error {
+	d, err := r.define(ctx)
+	if err != nil {
+		return err
+	}
+
+	ids := map[string]string{} // by part
+	var stale []string
+	for _, builds := range []bool{true, false} {
+		for i, m := range r.Layout.Members {
+			part := d.part(m.Name)
+			if m.Image != "" || (part.Build != nil) != builds {
+				continue
+			}
+			for _, twin := range part.Twins {
+				ids[m.Name] = cmp.Or(ids[m.Name], ids[twin])
+			}
+
+			switch {
+			case ids[m.Name] != "":
+			case builds:
+				ids[m.Name], err = r.build(ctx, pr, part)
+			default:
+				ids[m.Name], err = r.pull(ctx, pr, part, &stale)
+			}
+			if err == nil {
+				r.Layout.Members[i].Image, err = r.pinImage(ctx, ids[m.Name], m)
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", m.Name, err)
+			}
+		}
+	}
+
+	if stale != nil {
+		pr.Note(actions.Notes{actions.NoteVerdict: {"Not pulled, so the server's own copy is deployed: " + human.Few(stale, 4) + "."}})
+	}
+	return nil
+}
+
+func (r *run) build(ctx context.Context, pr actions.Progress, part compose.RenderedPart) (id string, _ error) {
+	pr.Detail("building %s", part.Name)
+	name := cmp.Or(part.Image, strings.ToLower(r.Project+"-"+part.Name)) // as Compose does: another Dockerfile may begin with it
+	if err := r.engine.BuildImage(ctx, *part.Build, name); err != nil {
+		return "", err
+	}
+	image, err := r.engine.ImageOf(ctx, name)
+	return image.ID, err
+}
+
+// pull falls back on the engine's copy, as Compose does. It adds those to stale that a registry once had.
+func (r *run) pull(ctx context.Context, pr actions.Progress, part compose.RenderedPart, stale *[]string) (id string, _ error) {
+	image, absent := r.engine.ImageOf(ctx, part.Image)
+	takesAny := part.PullPolicy == "missing" || part.PullPolicy == "if_not_present"
+	if part.PullPolicy == "never" || takesAny && absent == nil {
+		return image.ID, absent
+	}
+
+	pr.Detail("pulling %s", part.Image)
+	_, err := r.engine.PullFor(ctx, part.Image, part.Platform, docker.Summed(pr.Amount))
+	switch {
+	case err == nil:
+		image, err = r.engine.ImageOf(ctx, part.Image)
+	case absent == nil && ctx.Err() == nil && part.PullPolicy != "always":
+		pr.Detail("%v", err)
+		if err = nil; len(image.Digests) > 0 {
+			*stale = append(*stale, part.Image)
+		}
+	}
+
+	if stamp := image.Labels[fleet.LabelEnvironment]; err == nil && stamp != "" && fleet.Misplaced(stamp, r.s.Environment) {
+		err = fmt.Errorf("%s is labelled for %s, but this is production", part.Image, stamp)
+	}
+	return image.ID, err
+}
+
+// stage stores the release on the server, and proves what can be proven while the site is up. From then on,
+// no step needs the files of this machine.
+func (r *run) stage(ctx context.Context, pr actions.Progress) error {
+	d, err := r.define(ctx)
+	if err != nil {
+		return err
+	}
+	now, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+
+	release, err := r.completeRelease(ctx, now, d)
+	if err != nil {
+		return err
+	}
+	if err := r.validate(ctx, &stored{release, d.Document}); err != nil {
+		return err
+	}
+
+	added := record.History{Releases: []record.Release{release}}
+	err = r.store.open(ctx, nil, func(w workshop) error {
+		if r.Adopts {
+			adopted, err := r.adopt(ctx, w, now)
+			if err != nil {
+				return err
+			}
+			added.Releases = append(added.Releases, adopted)
+		}
+		return w.add(ctx, r.Run, d)
+	})
+	if err != nil {
+		return err
+	}
+
+	if !r.movesUsers() {
+		text := fmt.Sprintf("Ready: %s. Still live: %s. To switch, with a short downtime, run: %s", called(r.Will), called(r.Was), advice.Action(swapID, r.s.Target()))
+		pr.Note(actions.Notes{actions.NoteVerdict: {text}})
+	}
+	r.documents[r.Run] = d.Document
+	return services.Amend(ctx, r.engine, r.s.Name, func(h *record.History) { *h = record.Merge(added, *h) })
+}
+
+// completeRelease returns the record, now that the images are known.
+func (r *run) completeRelease(ctx context.Context, now state, d *definition) (record.Release, error) {
+	release := services.RecordOf(r.Will, r.To)
+	release.Contract = r.Migration
+	release.Origin = r.Origin
+	release.Layout = &r.Layout
+	r.Layout.Previous = r.Was.Run
+
+	for i, m := range r.Layout.Members {
+		r.Layout.Members[i].Volumes = r.inheritVolumes(now, d.Document, m.Name)
+		if c := cmp.Or(now.containersOf(m.Name)...); c != nil && m.Database && r.Was.Run != "" { // a tag may not have shown it
+			if err := deploy.CheckMajorVersion(ctx, r.engine, c, m.Image); err != nil {
+				return release, fmt.Errorf("%s: %w", m.Name, err)
+			}
+		}
+	}
+
+	web, err := r.engine.ImageOf(ctx, r.Layout.Member(r.s.Compose.Service).Image)
+	_, digest, _ := strings.Cut(cmp.Or(web.Digests...), "@")
+	release.Digest = cmp.Or(digest, web.ID)
+	return release, err
+}
+
+// validate asks the server's Compose, which may be older than the file.
+func (r *run) validate(ctx context.Context, release *stored) error {
+	script, err := r.handOver(ctx, r.activate(release, r.To, record.History{}), r.Directory, "config", "--quiet")
+	if err != nil {
+		return err
+	}
+	if _, err = r.ask(ctx, script, nil); err != nil {
+		return fmt.Errorf("the server's Compose refuses the file: %s", redact.Text(fleet.Reason(err)))
+	}
+	return nil
+}
+
+func (w workshop) add(ctx context.Context, release string, d *definition) error {
+	if err := cmp.Or(w.write(ctx, release+"/compose.json", d.Document), w.write(ctx, release+"/manifest.json", d.manifest), w.upload(ctx, release, d.files)); err != nil {
+		return err
+	}
+
+	s, err := w.planShipment(ctx, release, d.layout.Data)
+	if err == nil && s.conflicts != nil {
+		err = fmt.Errorf("the release would overwrite what was changed on the server: %s. Make both copies the same, or remove the server's; if it is data, list it under compose.data in ringside.yaml", human.Few(s.conflicts, 5))
+	}
+	return err
+}

@@ -1,0 +1,288 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/deploy"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/docker/dump"
+	"ringside/backends/docker/sharing"
+)
+
+// saveLimit is the size up to which files are copied while users wait. Databases are copied at any size.
+const saveLimit = 1 << 30
+
+// item is a volume or a path of the server that a release may change.
+type item struct {
+	Source   string `json:"source"`
+	Database bool   `json:"database,omitempty"` // a server's files
+	Partial  bool   `json:"partial,omitempty"`  // only its SQLite files are copied
+}
+
+// inventory is what a change saves, and what it cannot.
+type inventory struct {
+	items   []item
+	unsaved []string
+}
+
+func sourcesOf(items []item) (sources []string) {
+	for _, it := range items {
+		sources = append(sources, it.Source)
+	}
+	return sources
+}
+
+// listData returns what the service's containers write to, each path once. What others write to as well
+// must never be put back, so it is not saved.
+func (r *run) listData(ctx context.Context, now state) (found inventory, _ error) {
+	own := slices.Concat(now.members, now.colours)
+	var all []item
+	for _, c := range own {
+		for _, m := range c.Storage {
+			isOtherWriter := func(other *docker.Container) bool {
+				return services.IsActive(other) && !other.IsScratch() && !slices.Contains(own, other) && now.picture.WritesTo(other, m)
+			}
+			switch {
+			case !data.IsIn(m):
+			case slices.ContainsFunc(now.picture.Containers, isOtherWriter), isWithin(r.store.path(), m.Source()):
+				found.unsaved = append(found.unsaved, m.Source())
+			default:
+				all = append(all, item{Source: m.Source(), Database: now.layoutOf(r.Will.Run).Member(c.Service).Database})
+			}
+		}
+	}
+
+	slices.SortFunc(all, func(a, b item) int { return strings.Compare(a.Source+"/", b.Source+"/") })
+	for _, it := range all {
+		if last := len(found.items) - 1; last >= 0 && isWithin(it.Source, found.items[last].Source) {
+			found.items[last].Database = found.items[last].Database || it.Database
+		} else {
+			found.items = append(found.items, it)
+		}
+	}
+	return found, ctx.Err()
+}
+
+// measureScript prints the free kilobytes, and those of each argument. What takes long to count is large.
+const measureScript = `df -Pk . | { read -r _; read -r _ _ _ free _; echo "$free"; }
+for d; do size=$(timeout 20 du -sk "$d" 2>/dev/null) || true; size=${size%%[!0-9]*}; echo "${size:-$((2 << 20))}"; done`
+
+// takeInventory runs while the site is still open.
+func (r *run) takeInventory(ctx context.Context, now state) error {
+	if r.inventory != nil {
+		return nil
+	}
+	found, err := r.listData(ctx, now)
+	if err == nil && found.items != nil {
+		err = r.store.open(ctx, sourcesOf(found.items), func(w workshop) error { return w.measure(ctx, &found) })
+	}
+	if err == nil {
+		r.inventory = &found
+	}
+	return err
+}
+
+func (w workshop) measure(ctx context.Context, found *inventory) error {
+	var mounts []string
+	for _, it := range found.items {
+		mounts = append(mounts, mountOf(it.Source))
+	}
+	out, err := w.run(ctx, measureScript, "", mounts...)
+
+	var sizes []int64
+	for text := range strings.FieldsSeq(out) {
+		kilobytes, _ := strconv.ParseInt(text, 10, 64)
+		sizes = append(sizes, kilobytes<<10)
+	}
+	if err != nil || len(sizes) != 1+len(mounts) {
+		return fmt.Errorf("cannot measure the data: %w", cmp.Or(err, io.ErrUnexpectedEOF))
+	}
+	return found.fit(sizes[0], sizes[1:])
+}
+
+// fit chooses what to copy. It leaves as much room again, for what a restore displaces.
+func (v *inventory) fit(free int64, sizes []int64) error {
+	var need int64
+	for i, it := range v.items {
+		if it.Database {
+			need += 2 * sizes[i]
+		}
+	}
+	if need > free {
+		return fmt.Errorf("no room to save the databases: the server has %s free, and needs %s; free some space", human.Size(free), human.Size(need))
+	}
+
+	for i, it := range v.items {
+		switch {
+		case it.Database:
+		case sizes[i] > saveLimit, need+2*sizes[i] > free:
+			v.items[i].Partial = true
+			v.unsaved = append(v.unsaved, it.Source)
+		default:
+			need += 2 * sizes[i]
+		}
+	}
+	return nil
+}
+
+func describeItems(items []item) (args []string) {
+	for _, it := range items {
+		args = append(args, keyOf(it.Source), strconv.FormatBool(it.Partial))
+	}
+	return args
+}
+
+const sqliteFunctions = `each_sqlite() { (cd "$1"; find . -maxdepth 4 -type f \( -name '*.db' -o -name '*.sqlite' -o -name '*.sqlite3' \)); }
+copy_sqlite() {
+	each_sqlite "$1" | while IFS= read -r f; do
+		mkdir -p "$2/${f%/*}"
+		for end in '' -wal -shm -journal; do
+			rm -f "$2/$f$end"
+			[ ! -e "$1/$f$end" ] || cp -a "$1/$f$end" "$2/$f$end"
+		done
+	done
+}
+`
+
+// copyScript makes the directory $1, whole or not at all, with the index $2. One that exists stays.
+const copyScript = sqliteFunctions + `name=$1 part=${1%/*}/.part
+if [ ! -e "$name" ]; then
+	rm -rf "$part"; mkdir -p "$part"; printf %s "$2" >"$part/index.json"; shift 2
+	while [ $# -gt 0 ]; do
+		if $2 && [ -d "/ringside-data/$1" ]; then mkdir "$part/$1"; copy_sqlite "/ringside-data/$1" "$part/$1"
+		else cp -a "/ringside-data/$1" "$part/$1"; fi
+		shift 2
+	done
+	find "$part" \( -type f -o -type d \) -print0 | xargs -0 sync
+	mv "$part" "$name"
+fi`
+
+// restoreScript empties each directory first: a log that is left over would replay the migration.
+const restoreScript = sqliteFunctions + `name=$1; shift
+while [ $# -gt 0 ]; do
+	from=$name/$1 to=/ringside-data/$1
+	[ -e "$from" ]
+	if [ -f "$from" ]; then cat "$from" >"$to"
+	elif $2; then copy_sqlite "$from" "$to"
+	elif [ -d "$from" ]; then
+		rm -rf "$to"/* "$to"/.[!.]* "$to"/..?*
+		cp -a "$from/." "$to"
+		chown "$(stat -c %u:%g "$from")" "$to"; chmod "$(stat -c %a "$from")" "$to"
+	fi
+	shift 2
+done`
+
+func (w workshop) copyAside(ctx context.Context, name string, items []item) error {
+	index, _ := json.Marshal(items)
+	_, err := w.run(ctx, copyScript, "", append([]string{name, string(index)}, describeItems(items)...)...)
+	return err
+}
+
+// save copies the data of a closed service. The databases that still run are paused meanwhile, so that their
+// copies are as after a power cut, which they are made to survive.
+func (r *run) save(ctx context.Context, pr actions.Progress, now state) (name string, _ error) {
+	if err := cmp.Or(r.unpause(ctx, now), r.takeInventory(ctx, now)); err != nil {
+		return "", err
+	}
+
+	items := slices.Clone(r.inventory.items)
+	for _, c := range findUsers(now, items) {
+		if !r.flushMemory(ctx, c) {
+			pr.Log("%s has its data in memory, and keeps it whichever release runs", c.Service)
+			items = slices.DeleteFunc(items, func(it item) bool {
+				return slices.ContainsFunc(c.Storage, func(m docker.Storage) bool { return m.Source() == it.Source })
+			})
+		}
+	}
+	if len(items) == 0 {
+		return "", nil
+	}
+
+	name = actions.NewID(time.Now())
+	return name, r.store.open(ctx, sourcesOf(items), func(w workshop) (err error) {
+		for _, c := range findUsers(now, items) {
+			if err := r.engine.Pause(ctx, c.ID); err != nil {
+				return err
+			}
+			defer func() {
+				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askLimit)
+				defer cancel()
+				err = errors.Join(err, r.engine.Unpause(ctx, c.ID))
+			}()
+		}
+		return w.copyAside(ctx, "saved/"+name, items)
+	})
+}
+
+// findUsers returns the running containers that mount some of the items.
+func findUsers(now state, items []item) []*docker.Container {
+	isSaved := func(m docker.Storage) bool { return isWithin(m.Source(), sourcesOf(items)...) }
+	return slices.DeleteFunc(slices.Clone(now.members), func(c *docker.Container) bool {
+		return !services.IsActive(c) || !slices.ContainsFunc(c.Storage, isSaved)
+	})
+}
+
+// flushMemory reports whether a server's files have all its data, after asking Redis to write them.
+func (r *run) flushMemory(ctx context.Context, c *docker.Container) bool {
+	const script = `[ "$(${REDIS_PASSWORD:+env REDISCLI_AUTH="$REDIS_PASSWORD"} $(command -v redis-cli || command -v valkey-cli) save)" = OK ]`
+
+	isRedis := slices.ContainsFunc([]string{"redis", "redis-server", "valkey", "valkey-server"}, func(program string) bool { return sharing.Runs(c, program) })
+	return !isRedis || dump.RunScript(ctx, r.engine, c.ID, script, nil, io.Discard) == nil
+}
+
+// unpause ends what a run that was killed while saving has left.
+func (r *run) unpause(ctx context.Context, now state) (err error) {
+	for _, c := range now.members {
+		if c.State == docker.Paused {
+			err = errors.Join(err, r.engine.Unpause(ctx, c.ID))
+		}
+	}
+	return err
+}
+
+// restore puts saved data back into a closed service, and keeps what it displaces: timers write too.
+func (r *run) restore(ctx context.Context, pr actions.Progress, name string) error {
+	var items []item
+	err := r.store.open(ctx, nil, func(w workshop) error { return w.load(ctx, "saved/"+name+"/index.json", &items) })
+	if err != nil {
+		return err
+	}
+	now, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.stop(ctx, findUsers(now, items)); err != nil {
+		return err
+	}
+
+	return r.store.open(ctx, sourcesOf(items), func(w workshop) error {
+		if now.Change.Restoring != name {
+			displaced := "displaced/" + actions.NewID(time.Now())
+			if err := w.copyAside(ctx, displaced, items); err != nil {
+				return err
+			}
+			pr.Log("the data that is displaced stays in %s", w.path(displaced))
+			if err := r.amend(ctx, func(c *record.Change) { c.Restoring = name }); err != nil {
+				return err
+			}
+		}
+
+		if _, err := w.run(ctx, restoreScript, "", append([]string{"saved/" + name}, describeItems(items)...)...); err != nil {
+			return err
+		}
+		return r.amend(ctx, func(c *record.Change) { c.Restoring = "" })
+	})
+}

@@ -1,0 +1,214 @@
+package inplace
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/retry"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+// askLimit is how long a server may be silent before it answers a question.
+const askLimit = 20 * time.Second
+
+// labelPart marks the containers of a release in place. Its value changes whenever one has to be replaced.
+const labelPart = "ringside.part"
+
+// server is the engine of a service, and a shell beside it.
+type server struct {
+	world  services.World
+	s      fleet.Service
+	engine *docker.Engine
+	shell  *ssh.Host
+	socket string // "" for the user's default
+}
+
+func (x Strategy) findServer(s fleet.Service) (server, error) {
+	e, err := services.FindEngine(x.World, s.Engines[0])
+	if err != nil {
+		return server{}, err
+	}
+	spec := e.Spec()
+	u, err := url.Parse(docker.Address(spec))
+	if err != nil || u.Scheme != "ssh" {
+		return server{}, fmt.Errorf("%s is deployed in place, which runs Compose on its server: give the engine %s an ssh:// address", s.Name, spec.Name)
+	}
+
+	port, _ := strconv.Atoi(u.Port())
+	login := fleet.SSH{Address: u.Hostname(), User: u.User.Username(), Port: port}
+	if spec.Login != nil {
+		login = *spec.Login.SSH
+	}
+	return server{world: x.World, s: s, engine: e, shell: x.Reach(login), socket: cmp.Or(spec.Socket, u.Path)}, nil
+}
+
+// state is what the engine has of a service.
+type state struct {
+	record.History
+	picture sharing.Picture
+	members []*docker.Container // of its Compose project
+	colours []*docker.Container // what blue-green has deployed
+}
+
+func (at server) read(ctx context.Context) (now state, err error) {
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+	if now.picture, err = sharing.Read(ctx, at.engine); err != nil {
+		return now, err
+	}
+
+	now.History = record.Gather(at.s.Name, now.picture.Containers, now.picture.Records).History
+	project := cmp.Or(at.s.Compose.Project, now.ComposeProject())
+	for _, c := range now.picture.Containers {
+		switch owner := c.Labels[fleet.LabelService]; {
+		case owner == at.s.Name && c.Labels[labelPart] == "":
+			now.colours = append(now.colours, c)
+		case owner == at.s.Name, record.OfProject(c, project) && c.IsProjectMember():
+			now.members = append(now.members, c)
+		}
+	}
+	return now, nil
+}
+
+func (now state) containersOf(part string) []*docker.Container {
+	return slices.DeleteFunc(slices.Clone(now.members), func(c *docker.Container) bool { return c.Service != part })
+}
+
+// predecessorOf returns the container that does a part's work in a release of either strategy, or nil.
+func (now state) predecessorOf(s fleet.Service, part, release string) *docker.Container {
+	for _, c := range now.colours {
+		if c.Labels[fleet.LabelRun] == release && cmp.Or(c.Labels[fleet.LabelRole], s.Compose.Service) == part {
+			return c
+		}
+	}
+	return cmp.Or(now.containersOf(part)...)
+}
+
+func (now state) layoutOf(release string) *record.Layout {
+	if r := now.Release(release); r != nil {
+		return r.Layout
+	}
+	return nil
+}
+
+// isReopened reports whether an earlier release runs in the middle of a change, as after a start by hand.
+func (now state) isReopened(s fleet.Service) bool {
+	web := now.predecessorOf(s, s.Compose.Service, now.Change.From)
+	return services.IsActive(web) && web.Labels[fleet.LabelRun] != now.Change.To
+}
+
+// keepsRunning reports whether a member is a database that needs no new container.
+func (now state) keepsRunning(m record.Member) bool {
+	own := now.containersOf(m.Name)
+	isStale := func(c *docker.Container) bool { return !services.IsActive(c) || c.Labels[labelPart] != identityOf(m) }
+	return m.Database && len(own) > 0 && !slices.ContainsFunc(own, isStale)
+}
+
+func identityOf(m record.Member) string { return fmt.Sprintf("%.12s", actions.Hash(m.Sum, m.Image)) }
+
+// HowToInstall says how a server gets Compose.
+const HowToInstall = "install the package docker-compose-plugin from Docker, docker-compose-v2 on Ubuntu, or docker-compose on Debian 13"
+
+// FindCompose is a script that sets $compose to Compose 2 or later, or to "".
+const FindCompose = `compose=
+if docker compose version >/dev/null 2>&1; then compose='docker compose'
+elif docker-compose version --short 2>/dev/null | grep -q '^v*[2-9]'; then compose=docker-compose; fi
+`
+
+// prelude returns the start of a script, which defines the function compose.
+func (at server) prelude() string {
+	text := "unset COMPOSE_FILE COMPOSE_PROFILES COMPOSE_PROJECT_NAME COMPOSE_REMOVE_ORPHANS\nexport COMPOSE_IGNORE_ORPHANS=true\n" + FindCompose
+	if at.socket != "" {
+		text += "export DOCKER_HOST=" + ssh.Quote("unix://"+at.socket) + "\n"
+	}
+	if at.engine.Spec().Sudo {
+		text += `[ -z "$compose" ] || docker version >/dev/null 2>&1 || compose="sudo -n -E $compose"` + "\n"
+	}
+	return text + `compose() { ${compose:?is not installed} --ansi never "$@"; }` + "\n"
+}
+
+func (at server) ask(ctx context.Context, script string, input io.Reader, args ...string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, 3*askLimit)
+	defer cancel()
+	return at.shell.Answer(ctx, ssh.Script{Name: "compose", Text: "printf ringside:\n" + script, Input: input, Args: args, Limit: documentLimit})
+}
+
+// findHome returns the SSH user's directory. It fails if the server lacks Compose.
+func (at server) findHome(ctx context.Context) (string, error) {
+	out, err := at.ask(ctx, FindCompose+`[ -z "$compose" ] || printf %s "$HOME"`, nil)
+	if err == nil && len(out) == 0 {
+		err = fmt.Errorf("%s %w: %s", at.s.Engines[0], errNoCompose, HowToInstall)
+	}
+	return string(out), err
+}
+
+var errNoCompose = errors.New("has no Docker Compose")
+
+// handOver writes a document where only the SSH user can read it. It returns a script that runs Compose
+// on it, and then removes it.
+func (at server) handOver(ctx context.Context, doc compose.Document, dir string, args ...string) (string, error) {
+	variables := ""
+	for name, value := range doc.Variables {
+		variables += "export " + ssh.Quote(name+"="+value) + "\n"
+	}
+	doc.Variables = nil
+	text, err := json.Marshal(doc)
+	if err != nil {
+		return "", err
+	}
+
+	place := `d=$HOME/.ringside/compose/` + ssh.Quote(at.s.Name) + "\n"
+	_, err = at.ask(ctx, place+`umask 077; mkdir -p "$d" && printf %s "$1" >"$d/variables" && cat >"$d/compose.json"`, bytes.NewReader(text), variables)
+
+	command := `compose -f "$d/compose.json" --env-file /dev/null`
+	for _, arg := range append([]string{"--project-name", doc.Name, "--project-directory", dir}, args...) {
+		command += " " + ssh.Quote(arg)
+	}
+	return at.prelude() + place + `trap 'rm -rf "$d"' EXIT; . "$d/variables"` + "\n" + command, err
+}
+
+// Limits of the wait for Compose.
+const (
+	jobPace    = 100 * time.Millisecond
+	jobSilence = time.Minute
+)
+
+// awaitJob follows a detached Compose, also over a lost connection.
+func (at server) awaitJob(ctx context.Context, id string) (ssh.JobState, error) {
+	job := ssh.Job{Host: at.shell, ID: id}
+	pause := retry.Backoff{Min: jobPace, Max: 3 * jobPace}
+	for heard := time.Now(); ; {
+		limited, cancel := context.WithTimeout(ctx, askLimit)
+		now, err := job.State(limited)
+		cancel()
+
+		switch {
+		case err == nil && now.Phase != ssh.Running:
+			return now, nil
+		case err == nil:
+			heard = time.Now()
+		case time.Since(heard) > jobSilence:
+			return now, fmt.Errorf("docker compose may still be running: %w", err)
+		}
+		if !pause.Wait(ctx) {
+			return now, ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package inplace
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/base/bound"
+	"ringside/backends/docker"
+	"ringside/backends/docker/dump"
+)
+
+// documentLimit bounds a Compose file, and a list of shipped files.
+const documentLimit = 32 << 20
+
+// store keeps a service's releases and saved data on its server, beside the project's directory. It works
+// through a container, since the SSH user may not read what containers write, and colleagues log in as others.
+//
+//	RELEASE/compose.json, manifest.json, files/
+//	saved/NAME/
+//	shipped.json    the manifest of what is in the project's directory
+type store struct {
+	server
+	directory string // the project's
+	image     string // has the tools
+}
+
+// hostRoot is where the container has the server's paths.
+const hostRoot = "/ringside-host"
+
+func (st *store) path(names ...string) string {
+	return path.Join(path.Dir(st.directory), ".ringside-releases", st.s.Name, path.Join(names...))
+}
+
+// workshop is a running container with the store, and with some data at mountOf.
+type workshop struct {
+	*store
+	id string
+}
+
+func keyOf(source string) string {
+	return fmt.Sprintf("%s-%.8s", path.Base(source), actions.Hash(source))
+}
+
+func mountOf(source string) string { return "/ringside-data/" + keyOf(source) }
+
+// open calls use with a workshop. That ends whatever the workshop of a killed run is still doing.
+func (st *store) open(ctx context.Context, sources []string, use func(workshop) error) error {
+	if err := st.findImage(ctx); err != nil {
+		return err
+	}
+
+	spec := docker.Idle(st.image)
+	spec.Host.SecurityOpt = []string{"label=disable"}
+	spec.Host.Binds = []string{path.Dir(st.directory) + ":" + path.Join(hostRoot, path.Dir(st.directory))}
+	for _, source := range slices.Compact(slices.Sorted(slices.Values(sources))) {
+		spec.Host.Binds = append(spec.Host.Binds, source+":"+mountOf(source))
+	}
+	return st.start(ctx, spec, use)
+}
+
+func (st *store) start(ctx context.Context, spec docker.Spec, use func(workshop) error) error {
+	return st.engine.WithScratch(ctx, st.s.Name+"-files", spec, func(id string) error {
+		if err := st.engine.StartScratch(ctx, id); err != nil {
+			return err
+		}
+		return use(workshop{st, id})
+	})
+}
+
+const toolImage = "busybox:latest"
+
+// findImage pulls one only if none of the service's own has the tools.
+func (st *store) findImage(ctx context.Context) error {
+	if st.image != "" {
+		return nil
+	}
+	if _, err := st.engine.ImageOf(ctx, toolImage); err == nil {
+		st.image = toolImage
+		return nil
+	}
+
+	own, err := st.listImages(ctx)
+	if err != nil {
+		return err
+	}
+	for _, image := range own {
+		err := st.start(ctx, docker.Idle(image), func(w workshop) error {
+			return dump.RunScript(ctx, st.engine, w.id, `for tool in cp df du find sha256sum stat sync timeout xargs; do command -v $tool; done`, nil, io.Discard)
+		})
+		if err == nil {
+			st.image = image
+			return nil
+		}
+	}
+
+	if _, err := st.engine.Pull(ctx, toolImage, func(docker.PullProgress) {}); err != nil {
+		return fmt.Errorf("cannot copy files on the server: none of the service's images has sh and cp, and %w", err)
+	}
+	st.image = toolImage
+	return nil
+}
+
+// run runs a script in the store's directory, and returns its output.
+func (w workshop) run(ctx context.Context, script, input string, args ...string) (string, error) {
+	const enter = `mkdir -p "$1"; chmod 700 "$1"; cd "$1"; shift; host=` + hostRoot + "\n"
+
+	var in io.Reader
+	if input != "" {
+		in = strings.NewReader(input)
+	}
+	out := bound.NewOutput(documentLimit)
+	err := dump.RunScript(ctx, w.engine, w.id, enter+script, in, out, append([]string{hostRoot + w.path()}, args...)...)
+	text, tooLong := out.All()
+	return string(text), cmp.Or(err, tooLong)
+}
+
+// load reads a file of the store. It fails with fs.ErrNotExist if there is none.
+func (w workshop) load(ctx context.Context, name string, into any) error {
+	err := w.engine.Download(ctx, w.id, hostRoot+w.path(name), func(_ *tar.Header, content io.Reader) error {
+		return json.NewDecoder(io.LimitReader(content, documentLimit)).Decode(into)
+	})
+	if docker.IsNotFound(err) {
+		return fmt.Errorf("%s on the server: %w", w.path(name), fs.ErrNotExist)
+	}
+	return err
+}
+
+// write replaces a file of the store, whole or not at all.
+func (w workshop) write(ctx context.Context, name string, value any) error {
+	const script = `mkdir -p "$(dirname "$1")"; cat >"$1.new"; [ "$(stat -c %s "$1.new")" = "$2" ]; mv "$1.new" "$1"`
+
+	text, err := json.Marshal(value)
+	if err == nil {
+		_, err = w.run(ctx, script, string(text), name, strconv.Itoa(len(text)))
+	}
+	return err
+}
+
+// pruneScript removes the releases and the copies that are not among its arguments. Of the data that restores
+// have displaced, the last three stay.
+const pruneScript = `for d in */compose.json saved/*/ saved/.part/; do
+	d=${d%/*}
+	case " $* " in *" ${d##*/} "*) ;; *) rm -rf "$d" ;; esac
+done
+set -- displaced/*
+while [ $# -gt 3 ]; do rm -rf "$1"; shift; done`

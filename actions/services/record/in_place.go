@@ -1,0 +1,98 @@
+package record
+
+import (
+	"slices"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Layout is what a release in place consists of. Its Compose file is on the server, since it holds secrets.
+type Layout struct {
+	Directory string               `json:"directory"`         // the project's, on the server
+	Members   []Member             `json:"members"`           // each comes after its dependencies
+	Data      []string             `json:"data,omitempty"`    // its relative directories that are not shipped
+	Emptied   []string             `json:"emptied,omitempty"` // the volumes that it fills from its images
+	Routes    []fleet.FurtherRoute `json:"routes,omitempty"`
+
+	Previous string `json:"previous,omitempty"` // the release that it has replaced
+	Saved    string `json:"saved,omitempty"`    // the copy of the data as that one left it
+}
+
+// Member is one service of a release's Compose file.
+type Member struct {
+	Name  string `json:"name"`
+	Named string `json:"named,omitempty"` // its image as the file has it
+	Image string `json:"image,omitempty"` // a name for it that never moves
+	Sum   string `json:"sum,omitempty"`   // of its definition and its shipped files
+
+	Database bool `json:"database,omitempty"` // it keeps running unless it changes
+	Job      bool `json:"job,omitempty"`      // it ends by itself
+	Public   bool `json:"public,omitempty"`   // users reach it past the web part's closed port
+	Late     bool `json:"late,omitempty"`     // it starts after the gate
+
+	Volumes map[string]string `json:"volumes,omitempty"` // the unnamed ones that a colour has left it, by path
+}
+
+// Member returns the one with a name, or a zero one.
+func (l *Layout) Member(name string) Member {
+	if l != nil {
+		if i := slices.IndexFunc(l.Members, func(m Member) bool { return m.Name == name }); i >= 0 {
+			return l.Members[i]
+		}
+	}
+	return Member{}
+}
+
+// Phase is how far a Change has got. Phases are stored, so they never change.
+type Phase int
+
+// Phases, in order. Each is recorded once its work is done.
+const (
+	Begun Phase = iota + 1
+	Closed
+	Saved
+	Shipped
+	Started
+	Opened
+	Finished
+	Returning // to the release before
+	Returned
+)
+
+// Change is the latest replacement of one release by another, in place. Any machine can end it.
+type Change struct {
+	Serial  int          `json:"serial"`  // counts every write
+	Attempt int          `json:"attempt"` // the Serial before the site was closed
+	Run     string       `json:"run"`
+	From    string       `json:"from,omitempty"` // releases
+	To      string       `json:"to"`
+	Colour  fleet.Colour `json:"colour"` // that of To
+	Phase   Phase        `json:"phase"`
+	Since   time.Time    `json:"since"`         // when the site was closed
+	Job     string       `json:"job,omitempty"` // the last run of Compose on the server
+
+	Saved     string   `json:"saved,omitempty"`     // the copy of the data as From left it
+	Unsaved   []string `json:"unsaved,omitempty"`   // what that lacks
+	Private   bool     `json:"private,omitempty"`   // no user can have written since; cleared before one could
+	Restoring string   `json:"restoring,omitempty"` // a copy that is partly put back
+}
+
+// IsUnfinished reports whether the service may be between two releases.
+func (c Change) IsUnfinished() bool { return c.Run != "" && c.Phase != Finished && c.Phase != Returned }
+
+// MayRestore reports whether putting the saved data back loses nothing of users.
+func (c Change) MayRestore() bool { return c.Private && c.Saved != "" && c.Unsaved == nil }
+
+func (h History) textsInPlace() []string {
+	texts := append([]string{h.Change.Run, h.Change.From, h.Change.To, h.Change.Saved, string(h.Change.Colour)}, h.Change.Unsaved...)
+	for _, r := range h.Releases {
+		if l := r.Layout; l != nil {
+			texts = append(texts, l.Directory, l.Saved, l.Previous)
+			for _, m := range l.Members {
+				texts = append(texts, m.Name, m.Named, m.Image)
+			}
+		}
+	}
+	return texts
+}

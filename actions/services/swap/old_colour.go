@@ -1,0 +1,188 @@
+package swap
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/present"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/base/retry"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// oldContainer is a web container that stops once its users have left.
+type oldContainer struct {
+	fleet.Target
+	Policy string `json:"policy"`
+}
+
+// NoteOverlap says what becomes of the colour that users leave, unless the plan stops it.
+func (p Params) NoteOverlap(t *services.Tell, s fleet.Service) {
+	if len(p.Keep) > 0 && p.Stop == nil {
+		t.Add("hold/both-run", actions.Note, s.Name, "two releases run until %s is retired, and so do their timers; stop_old: true stops it after the watch", p.From)
+	}
+}
+
+// isAsleep reports whether stop_old has stopped a colour, so that a plan may start it.
+func isAsleep(s fleet.Service, c *impact.ColourState) bool {
+	return s.StopOld && slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
+		return slices.ContainsFunc(p.Web(), func(x *docker.Container) bool { return x.State == docker.Exited })
+	})
+}
+
+// stopSteps come after the drain. The undo of each starts its container again, before users return to it.
+func (p Params) stopSteps(w services.World, s fleet.Service) (steps []actions.Step) {
+	for _, old := range p.Stop {
+		e, ok := w.Engine(old.Scope)
+		if !ok {
+			continue
+		}
+
+		drained := s
+		drained.Drain = 0
+		step := services.Stop(w, e, drained, p.From, old.Target, old.Policy, "stop "+old.String()+" (stop_old)")
+		stop, start := step.Do, step.Undo
+		step.Do = func(ctx context.Context, pr actions.Progress) error {
+			if p.Silent != nil {
+				return actions.LeftOut(fmt.Errorf("%s may still send users to it", p.Silent[0]))
+			}
+			return stop(ctx, pr)
+		}
+		step.Undo = func(ctx context.Context, pr actions.Progress) error {
+			if err := start(ctx, pr); err != nil {
+				return err
+			}
+			return awaitAnswer(ctx, w, s, p.From)
+		}
+		steps = append(steps, step)
+	}
+	return steps
+}
+
+// wakeStep starts the new colour. That also proves that it accepts the data as it is now.
+func (p Params) wakeStep(w services.World, s fleet.Service) actions.Step {
+	return services.Repeatable(s, services.StepWake, "start "+string(p.To), func(ctx context.Context, _ actions.Progress) error {
+		st := services.Look(ctx, services.WithoutProxies(w), s)
+		for _, place := range st.Colour(p.To).Engines {
+			for _, c := range place.Web() {
+				e, _ := w.Engine(place.Engine)
+				if err := wake(ctx, e, s, c, findPolicy(place.Record, c)); err != nil {
+					return actions.NothingDone(fmt.Errorf("users stay on %s: %w", p.From, err))
+				}
+			}
+		}
+		return awaitAnswer(ctx, w, s, p.To)
+	})
+}
+
+func wake(ctx context.Context, e *docker.Engine, s fleet.Service, c *docker.Container, policy string) error {
+	ctx, cancel := context.WithTimeout(ctx, s.Gate.Within+time.Minute)
+	defer cancel()
+
+	if err := e.Start(ctx, c.ID); err != nil {
+		return err
+	}
+	if err := services.Healthy(ctx, e, c.Name, s.Gate.Within); err != nil {
+		return err
+	}
+	return services.SetPolicy(ctx, e, fleet.Target{ID: c.ID}, policy)
+}
+
+// findPolicy returns the restart policy that a container was deployed with.
+func findPolicy(release *record.Release, c *docker.Container) string {
+	for _, part := range cmp.Or(release, &record.Release{}).Parts {
+		if spec, recorded := part.Sealed(); recorded && part.Name == c.Name {
+			return spec.Policy()
+		}
+	}
+	return "unless-stopped"
+}
+
+// awaitAnswer waits for a colour that has just started, since few proxies have a health check that would.
+func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet.Colour) error {
+	ctx, cancel := context.WithTimeout(ctx, s.Gate.Within)
+	defer cancel()
+
+	proxies := w.Proxies(s.Name)
+	for {
+		var failure error
+		for i, v := range present.ReadRoutes(ctx, proxies) {
+			if v == nil {
+				continue
+			}
+			for _, address := range proxies[i].Addresses(v, c) {
+				a, err := proxies[i].Direct(address)(ctx, s.Gate.Path)
+				if err == nil && a.Status < http.StatusInternalServerError && (!v.Side(c).Checked() || v.Side(c).Serves()) {
+					return nil
+				}
+				failure = fmt.Errorf("%s has started, but does not serve after %s", c, human.Span(s.Gate.Within))
+			}
+		}
+		if failure == nil || !retry.Rest(ctx, verifyPace/2, nil) {
+			return cmp.Or(failure, ctx.Err())
+		}
+	}
+}
+
+// hasCopies reports whether a web container writes to a copy of a relative directory.
+func hasCopies(st impact.Service) bool {
+	return slices.ContainsFunc(slices.Concat(st.Blue.Engines, st.Green.Engines), func(p impact.EngineColour) bool {
+		return p.Container != nil && p.Container.Labels[services.LabelCopies] != ""
+	})
+}
+
+// CarryStep gives one release's web containers the files that another's have added to their copies.
+func CarryStep(w services.World, s fleet.Service, key, from, to string) actions.Step {
+	step := services.Repeatable(s, key, "carry over what was written to copied directories", func(ctx context.Context, _ actions.Progress) error {
+		return carry(ctx, w, s, from, to)
+	})
+	step.Timeout = time.Hour
+	return step
+}
+
+func carry(ctx context.Context, w services.World, s fleet.Service, from, to string) error {
+	for _, engine := range s.Engines {
+		has, err := services.Holdings(ctx, w, engine, s.Name)
+		if err != nil {
+			return err
+		}
+		webOf := func(run string) []*docker.Container {
+			return slices.DeleteFunc(slices.Clone(has.Containers), func(c *docker.Container) bool {
+				return c.Labels[fleet.LabelRun] != run || c.Labels[fleet.LabelColour] == ""
+			})
+		}
+
+		e, _ := w.Engine(engine)
+		for _, source := range webOf(from) {
+			for _, target := range webOf(to) {
+				if err := services.CarryWritten(ctx, e, source, target); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// carryBack returns a step before the switch, whose undo keeps what users wrote while they had the new colour.
+func (p Params) carryBack(w services.World, s fleet.Service) []actions.Step {
+	if !p.Carries {
+		return nil
+	}
+
+	back := CarryStep(w, s, "", p.Will.Run, p.Was.Run)
+	step := services.Repeatable(s, services.StepCarry+"-back", "prepare to carry written files back", func(context.Context, actions.Progress) error { return nil })
+	step.Together = together
+	step.Undo = back.Do
+	step.Undone = back.Done
+	return []actions.Step{step}
+}

@@ -1,0 +1,102 @@
+package services
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"ringside/actions/impact"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/views/kit"
+	"ringside/views/screen"
+)
+
+// memberParts lists the containers of a service in place, besides the web part.
+func memberParts(s *impact.Service) (out []Part) {
+	live := s.Colour(s.Live).Record()
+	for _, c := range s.Members {
+		m := live.Layout.Member(c.Service)
+		p := Part{
+			Type:    "role",
+			Service: s.Name,
+			Colour:  string(s.Live),
+			Live:    m.Name != "",
+			Engine:  c.Engine,
+			Name:    c.Name,
+			ID:      c.ID,
+			State:   string(c.State),
+			Health:  string(c.Health),
+			Image:   m.Named,
+			Digest:  c.Digest,
+			Created: &c.Created,
+			Role:    c.Service,
+			Kind:    string(fleet.Singleton),
+		}
+		named, _, _ := strings.Cut(m.Named, "@")
+		_, p.Version, _ = strings.Cut(path.Base(named), ":")
+
+		if m.Job {
+			p.Kind = string(fleet.Job)
+		} else if m.Database {
+			p.Kind = string(fleet.LongLived)
+		}
+		if c.Known && c.State == docker.Exited {
+			p.ExitCode = &c.ExitCode
+		}
+		out = append(out, p)
+	}
+	slices.SortFunc(out, func(a, b Part) int { return strings.Compare(a.Name, b.Name) })
+	return out
+}
+
+// DescribeStrategy says what the table of a service's containers does not show, or returns "".
+func DescribeStrategy(s *impact.Service) string {
+	layout := s.Colour(s.Live).Record().Layout
+	switch {
+	case s.InPlace && s.History.Change.IsUnfinished():
+		return "Between two releases: run " + s.History.Change.Run + " has not finished."
+	case s.InPlace && layout != nil:
+		text := "Deployed in place, from " + layout.Directory + "."
+		if previous := s.History.Release(layout.Previous); previous != nil && previous.Layout != nil {
+			text += " A rollback goes to " + version(previous.Version, previous.Digest) + "."
+		}
+		return text
+	case len(s.Blue.Serving()) > 0 && len(s.Green.Serving()) > 0 && !s.Headless():
+		return "Two releases run, and so do their timers, until the idle one is retired."
+	}
+	return ""
+}
+
+// inPlace renders the one release, and its parts.
+func (d *detail) inPlace(sheet *kit.Sheet, w int) {
+	t, it := sheet.Theme, d.it
+	put := func(name, value string) {
+		sheet.Lines = append(sheet.Lines, t.Dim.Paint(kit.Fit(name, sideNameMax, false, t.Glyph.Ellipsis))+" "+kit.Cut(value, max(1, w-sideNameMax-1), t.Glyph.Ellipsis))
+	}
+
+	put("version", orNone(version(it.Version, it.Digest)))
+	if it.Deployed != nil {
+		put("deployed", screen.Since(*it.Deployed, d.s.snap.Now)+" ago "+it.By)
+	}
+	put("run", orNone(it.Run))
+
+	put("  "+it.svc.Compose.Service, healthText(t, cmp.Or(it.Health, "unknown")))
+	for _, p := range memberParts(it.svc) {
+		state := healthText(t, cmp.Or(p.Health, "running"))
+		switch {
+		case it.Health == "unknown":
+			state = healthText(t, it.Health)
+		case p.Kind == string(fleet.Job) && p.ExitCode != nil && *p.ExitCode == 0:
+			state = t.Glyph.Done + " done"
+		case p.State != string(docker.Running):
+			state = healthText(t, "stopped")
+		}
+		put("  "+p.Role, state+" "+t.Dim.Paint(p.Image))
+	}
+
+	if text := DescribeStrategy(it.svc); text != "" {
+		told(sheet, w, "", t.Dim, text)
+	}
+}
