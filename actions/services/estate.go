@@ -63,6 +63,7 @@ func ReadEstate(ctx context.Context, w World, s fleet.Service) (Estate, error) {
 
 	for i := range estate.Engines {
 		on := &estate.Engines[i]
+		on.Releases = append(on.Releases, on.Picture.Where(estate.isCompanion)...)
 		on.LongLived = on.Picture.Where(func(c *docker.Container) bool {
 			isAdopted := slices.ContainsFunc(on.Releases, func(r *docker.Container) bool { return r.ID == c.ID })
 			return record.OfProject(c, estate.Project) && c.IsProjectMember() && !isAdopted
@@ -73,6 +74,17 @@ func ReadEstate(ctx context.Context, w World, s fleet.Service) (Estate, error) {
 		})
 	}
 	return estate, nil
+}
+
+// isCompanion reports whether a container runs the application beside the web part, in a release in place.
+// One with data of its own may be a database.
+func (e Estate) isCompanion(c *docker.Container) bool {
+	live := cmp.Or(e.History.KeptIn(fleet.Blue), e.History.KeptIn(fleet.Green))
+	if live == nil || !e.InPlace || !record.OfProject(c, e.Project) || !c.IsProjectMember() {
+		return false
+	}
+	m := live.Layout.Member(c.Service)
+	return m.Name != "" && !m.Database && (m.Image == live.Layout.Member(e.Compose.Service).Image || !sharing.KeepsData(c))
 }
 
 // FindEngine returns an engine that a plan names.

@@ -45,6 +45,8 @@ type Gate struct {
 	Partial bool  // an engine is unreachable, and the user agreed to use only the others
 	Fresh   bool  // the release has just started, so it gets the configured warm-up
 
+	Brief bool // users are waiting, so the sample ends after briefSample
+
 	limits *sync.Map // its keys are lines for the verdict
 }
 

@@ -21,6 +21,9 @@ import (
 // warmPace is the shortest pause after a failed request during the warm-up.
 const warmPace = 50 * time.Millisecond
 
+// briefSample is how long a Brief gate sends requests.
+const briefSample = 300 * time.Millisecond
+
 // size returns the number of test requests in the sample of each route.
 func (g Gate) size() int { return max(g.Times, fleet.LeastSample) }
 
@@ -72,7 +75,7 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 	var good atomic.Int64
 	return g.onAll(func(i int, way Way) error {
 		slowest, err := g.count(ctx, askers[i], func() { p.Amount(good.Add(1), int64(len(g.Ways)*g.size()), "requests") })
-		if err == nil {
+		if err == nil && !g.Brief {
 			p.Detail("%s %s: %s, slowest %s", g.Colour, way, human.Count(g.size(), "good test request"), human.Span(slowest))
 		}
 		return err
@@ -190,7 +193,8 @@ func (g Gate) count(ctx context.Context, x asker, good func()) (slowest time.Dur
 		x.ahead.left.Store(int64(g.size()))
 	}
 
-	for n := 1; n <= g.size(); n++ {
+	began := time.Now()
+	for n := 1; n <= g.size() && (!g.Brief || time.Since(began) < briefSample); n++ {
 		a, err := x.ask(ctx)
 		// Each nginx worker shuns a server for a while after a failure, which may date from
 		// before the release started.

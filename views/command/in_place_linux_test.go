@@ -167,7 +167,7 @@ func TestRealSiteInPlaceInterrupted(t *testing.T) {
 			if (i+k)%4 == 3 {
 				accident = cut + "; sleep 0.1; " + accident
 			}
-			run := b.interrupt("^done.*"+done, accident)
+			run := b.interrupt(" done .*"+done, accident)
 
 			if way == "rollback" && i > 1 && i%2 == 1 {
 				b.shell("ringside rollback shop --yes --reason test")
@@ -183,7 +183,7 @@ func TestRealSiteInPlaceInterrupted(t *testing.T) {
 	}
 
 	b.setVersion(3)
-	b.interrupt("^done.*with Compose", "sleep 1; kill -9 $pid")
+	b.interrupt(" done .*with Compose", "sleep 1; kill -9 $pid")
 	b.expect("! ringside status", "a release was not finished")
 	b.shell("ringside rollback shop --yes --reason test")
 	b.expectPage(live, rows)

@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
@@ -179,9 +180,14 @@ func (l dataCheck) judgePasswords(ctx context.Context) {
 			continue // judgeUnapplied says what cannot be read
 		}
 
-		if has, gets, err := readLogins(ctx, e, sharing.ServerIn(c), c, in); err == nil && has.ChangesPassword(gets) {
-			l.Add("data/password", actions.Warn, l.s.Name, "%s still has its old password, and may refuse this release; to set the new one, first run: %s",
-				n.Service, advice.Command("services replace", l.s.Name, n.Service))
-		}
+		JudgePassword(ctx, &l.Tell, e, l.s, c, in)
+	}
+}
+
+// JudgePassword warns if a definition gives a database another password, which its image only reads once.
+func JudgePassword(ctx context.Context, t *services.Tell, e *docker.Engine, s fleet.Service, c *docker.Container, in compose.Container) {
+	if has, gets, err := readLogins(ctx, e, sharing.ServerIn(c), c, in); err == nil && has.ChangesPassword(gets) {
+		t.Add("data/password", actions.Warn, s.Name, "%s still has its old password, and may refuse this release; to set the new one, first run: %s",
+			c.Service, advice.Command("services replace", s.Name, c.Service))
 	}
 }

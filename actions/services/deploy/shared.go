@@ -12,6 +12,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
@@ -49,8 +50,6 @@ func CheckMajorVersion(ctx context.Context, e *docker.Engine, old *docker.Contai
 	return checkMajorVersion(ctx, e, old, image)
 }
 
-
-
 // ParseTag returns what follows the repository in the image that a user has named, such as ":1.2". It is "" for
 // the Compose file's image, and for the live one.
 func ParseTag(s fleet.Service, image string) (string, error) {
@@ -65,4 +64,14 @@ func ParseTag(s fleet.Service, image string) (string, error) {
 		return "", &actions.ArgumentError{Err: fmt.Errorf("image %q: %w", image, err)}
 	}
 	return strings.TrimSuffix(want.asked("")+"@"+want.digest, "@"), nil
+}
+
+// JudgeOutside warns if the variables of a service on one engine name another environment's database.
+func JudgeOutside(ctx context.Context, t *services.Tell, env *actions.Env, w services.World, s fleet.Service, on sharing.Picture, specs []docker.Spec) {
+	outsideCheck{env.Fleet, w, s, tenants{s.Engines[0]: {Picture: on}}}.judge(ctx, t, specs)
+}
+
+// CheckUpgraded fails for a database's image from before its last upgrade.
+func CheckUpgraded(h record.History, engine, part, image string) error {
+	return (&need{Engine: engine, Service: part}).followUpgrade(h, &compose.Container{Image: image})
 }

@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/deploy"
 	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -37,6 +38,11 @@ func (l *planner) planAdoption(ctx context.Context) {
 	web := l.now.predecessorOf(l.s, l.s.Compose.Service, l.p.Was.Run)
 	if web == nil || web.Labels[fleet.LabelService] != "" {
 		return
+	}
+
+	isDecided := l.present.Compose.Project != "" || l.now.Releases != nil
+	if !isDecided && l.present.Colour(l.p.From).Engines[0].Unadopted == nil {
+		deploy.JudgeAdoptedData(ctx, &l.Tell, l.world, l.s, l.p.Project)
 	}
 
 	l.p.Was = impact.Release{}

@@ -47,6 +47,7 @@ func (r *run) offerData(err error) error {
 
 // goBack undoes a change from any phase. The data goes back only if no user can have written to it.
 func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
+	r.hasGoneBack = true
 	now, err := r.read(ctx)
 	if err != nil {
 		return err
@@ -86,8 +87,8 @@ func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
-	*r.restored = r.describeReturn(change, hasStarted, restores)
-	pr.Detail("%s", *r.restored)
+	r.restored = r.describeReturn(change, hasStarted, restores)
+	pr.Detail("%s", r.restored)
 	return r.conclude(ctx, pr, r.Was.Run, record.Returned)
 }
 

@@ -132,7 +132,8 @@ func (r *run) beginChange(now state) record.Change {
 		Job:       before.Job,
 		Restoring: before.Restoring,
 	}
-	if !before.IsUnfinished() {
+	isResumedByHand := now.isReopened(r.s) && before.Phase < record.Started // its users have written since that copy
+	if !before.IsUnfinished() || isResumedByHand {
 		return c
 	}
 
@@ -209,7 +210,7 @@ func (r *run) saveData(ctx context.Context, pr actions.Progress) error {
 
 	unsaved := slices.Compact(slices.Sorted(slices.Values(r.inventory.unsaved)))
 	if unsaved != nil {
-		pr.Note(actions.Notes{actions.NoteVerdict: {"Not saved before the release, being large or shared: " + human.Few(unsaved, 4) + "."}})
+		pr.Note(actions.Notes{actions.NoteVerdict: {"Not saved before the release: " + human.Few(unsaved, 4) + "."}})
 	}
 	return r.amend(ctx, func(c *record.Change) {
 		if c.Phase = record.Saved; c.Saved == "" {

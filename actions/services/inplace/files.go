@@ -140,6 +140,10 @@ func (w workshop) planShipment(ctx context.Context, release string, data []strin
 		return s, err
 	}
 
+	if len(s.listChanged()) == 0 {
+		return s, nil
+	}
+
 	out, err := w.run(ctx, sumScript, strings.Join(s.listChanged(), "\n")+"\n")
 	found := map[string]string{}
 	for line := range strings.SplitSeq(out, "\n") {

@@ -21,6 +21,7 @@ func (r *run) finish(ctx context.Context, pr actions.Progress) error {
 
 // conclude records which release is live, and then removes what nothing needs any more.
 func (r *run) conclude(ctx context.Context, pr actions.Progress, live string, end record.Phase) error {
+	defer r.store.release()
 	now, err := r.read(ctx)
 	if err != nil {
 		return err

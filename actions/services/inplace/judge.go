@@ -32,7 +32,7 @@ const (
 )
 
 // crashLimit is how often a part may crash before it counts as failed. Under Compose, many do so until their database is up.
-const crashLimit = 6
+const crashLimit = 5
 
 // test judges a release before users get it. A health check may first run after half a minute, so the gate
 // stands in for those, and the watch waits for them.
@@ -48,7 +48,12 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
-	gate := services.Gate{World: l.world, Service: l.s, Colour: l.colour, Digest: l.Will.Digest, Times: l.s.Gate.Times, Ways: l.Ways, Fresh: true}
+	now, err := l.read(ctx)
+	if err != nil {
+		return services.Inconclusive(err)
+	}
+	release := describe(now.Release(l.release))
+	gate := services.Gate{World: l.world, Service: l.s, Colour: l.colour, Digest: release.Digest, Times: l.s.Gate.Times, Ways: l.Ways, Fresh: true, Brief: true}
 	if isWayBack := l.isRollback() || l.release != l.Will.Run; isWayBack {
 		gate.World = services.WithoutProxies(l.world)
 		gate.Service.Gate.Command = nil
@@ -231,6 +236,14 @@ func (l launch) awaitPart(ctx context.Context, c part) error {
 
 // watch judges the release under its users, and then every part.
 func (r *run) watch(ctx context.Context, pr actions.Progress) (err error) {
+	if r.Ways != nil && !r.isRollback() { // the whole sample, for which there was no time before
+		gate := services.Gate{World: r.world, Service: r.s, Colour: r.To, Times: r.s.Gate.Times, Ways: r.Ways}
+		gate.Service.Gate.Command = nil
+		if err := gate.Step(0).Do(ctx, pr); err != nil {
+			return err
+		}
+	}
+
 	if r.s.Traffic != nil {
 		err = swap.Watch(ctx, pr, r.world, r.s, swap.Params{From: r.From, To: r.To, Will: r.Will, Verify: r.s.Verify, Back: r.isRollback()})
 	} else {

@@ -34,6 +34,7 @@ type launch struct {
 // activate returns the file that Compose gets. It replaces a container if anything in there has changed.
 func (r *run) activate(release *stored, colour fleet.Colour, h record.History) compose.Document {
 	doc := release.doc.Clone()
+	r.followUpgrades(h, &doc)
 	for name, service := range doc.Services {
 		m := release.Layout.Member(name)
 		if m.Name == "" {
@@ -61,7 +62,7 @@ func (r *run) activate(release *stored, colour fleet.Colour, h record.History) c
 	web.SetLabel(fleet.LabelImage, release.Image)
 	web.SetLabel(fleet.LabelDigest, release.Digest)
 	web.SetLabel(fleet.LabelBy, release.By)
-	web.SetLabel(docker.LabelRecord, services.Carried(record.History{Releases: h.Releases}, r.s, release.Run))
+	web.SetLabel(docker.LabelRecord, services.Carried(record.History{Releases: h.Releases, Upgrades: h.Upgrades}, r.s, release.Run))
 	if release.Contract {
 		web.SetLabel(fleet.LabelMigration, fleet.MigrationContract)
 	}
@@ -117,12 +118,18 @@ func (l launch) up(ctx context.Context, pr actions.Progress, chosen func(record.
 	var names []string
 	for _, m := range release.Layout.Members {
 		skipsJob := m.Job && (!l.withJobs || l.hasRun(ctx, now, m))
-		if chosen(m) && !skipsJob && !now.keepsRunning(m) {
+		switch {
+		case !chosen(m), skipsJob, now.keepsRunning(m):
+		case m.Frozen:
+			for _, c := range now.containersOf(m.Name) {
+				err = errors.Join(err, l.engine.Start(ctx, c.ID))
+			}
+		default:
 			names = append(names, m.Name)
 		}
 	}
-	if names == nil {
-		return nil
+	if names == nil || err != nil {
+		return err
 	}
 
 	doc := l.activate(release, l.colour, now.History)
@@ -220,24 +227,23 @@ func (l launch) open(ctx context.Context, pr actions.Progress) error {
 		err = l.admitUsers(ctx)
 	}
 	if err == nil {
+		err = l.switchProxies(ctx, l.colour, release.Layout.Routes)
+	}
+	if err == nil {
 		err = l.up(ctx, pr, func(m record.Member) bool { return m.Late })
 	}
-	if err != nil {
-		return err
+	if err == nil && l.s.OwnProxy.Part != "" {
+		err = l.awaitAnswer(ctx, l.askOwnProxy)
 	}
-
-	if l.s.OwnProxy.Part != "" {
-		return l.awaitAnswer(ctx, l.askOwnProxy)
-	}
-	return l.switchProxies(ctx, l.colour, release.Layout.Routes)
+	return err
 }
 
 func (r *run) switchProxies(ctx context.Context, to fleet.Colour, routes []fleet.FurtherRoute) (err error) {
 	for _, x := range r.world.Proxies(r.s.Name) {
+		err = errors.Join(err, x.Switch(ctx, to.Other(), to))
 		if x.OwnsFile() {
 			err = errors.Join(err, x.SetFurtherRoutes(ctx, r.s.Ports.On(r.s.Engines[0]).IP, routes))
 		}
-		err = errors.Join(err, x.Switch(ctx, to.Other(), to))
 	}
 	return err
 }

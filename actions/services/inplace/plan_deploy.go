@@ -9,16 +9,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moby/moby/api/types/container"
+
 	"ringside/actions"
+	"ringside/actions/containers"
 	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
+	"ringside/actions/services/data"
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
+	"ringside/backends/docker/dump"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 )
 
@@ -56,7 +62,10 @@ func (l *planner) planDeploy(ctx context.Context) error {
 
 	l.ComposeNotes(l.s, d.Notes)
 	l.judgeChanges(ctx, d, live)
+	l.followUpgrades(l.now.History, &d.Document)
 	l.judgeData(ctx, d)
+	l.judgeDatabases(ctx, d)
+	l.judgeProxies(ctx, d, live)
 	l.judgeNeighbours(ctx, d)
 	l.p.Setups.Judge(ctx, &l.Tell, l.world, l.s, l.p.Run, l.args["start-missing"] == "true")
 	return l.planOptions()
@@ -82,6 +91,7 @@ func (l *planner) describeRelease(ctx context.Context, d *definition) {
 		l.p.Origin = deploy.JudgeCheckout(ctx, &l.Tell, l.present.Service, l.p.Was)
 	}
 	l.p.Origin.Project = l.p.Project
+	l.p.Origin.Environment = l.s.Environment
 	l.p.Origin.Engines = l.s.Engines
 }
 
@@ -195,6 +205,7 @@ func (d *definition) specOf(part string) (spec docker.Spec) {
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		spec.Config.Env = append(spec.Config.Env, name+"="+variables.Text(name))
 	}
+	spec.Host.NetworkMode = container.NetworkMode(d.Document.Services[part].Text("network_mode"))
 	return spec
 }
 
@@ -238,13 +249,49 @@ func (l *planner) judgeData(ctx context.Context, d *definition) {
 			}
 		}
 	}
+}
 
+// judgeDatabases finds what a new container alone would get wrong, and the databases of other environments.
+func (l *planner) judgeDatabases(ctx context.Context, d *definition) {
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+
+	var specs []docker.Spec
 	for _, m := range l.p.Layout.Members {
-		if c := cmp.Or(l.now.containersOf(m.Name)...); c != nil && m.Database && m.Image == "" {
-			if err := deploy.CheckMajorVersion(ctx, l.engine, c, d.part(m.Name).Base); err != nil {
-				l.Refuse("replace/major", l.s.Name+"/"+m.Name, "%v", err)
-			}
+		specs = append(specs, d.specOf(m.Name))
+		if !m.Database || l.now.keepsRunning(m) {
+			continue
 		}
+
+		c, base := cmp.Or(l.now.containersOf(m.Name)...), d.part(m.Name).Base
+		if err := deploy.CheckUpgraded(l.now.History, l.s.Engines[0], m.Name, base); err != nil {
+			l.Refuse("replace/major", l.s.Name+"/"+m.Name, "%v", err)
+		} else if c == nil {
+			continue
+		} else if err := deploy.CheckMajorVersion(ctx, l.engine, c, base); err != nil {
+			l.Refuse("replace/major", l.s.Name+"/"+m.Name, "%v", err)
+		} else if dump.Knows(sharing.ServerIn(c)) {
+			deploy.JudgePassword(ctx, &l.Tell, l.engine, l.s, c, compose.Container{Spec: d.specOf(m.Name)})
+		}
+	}
+	deploy.JudgeOutside(ctx, &l.Tell, l.env, l.world, l.s, l.now.picture, specs)
+}
+
+// judgeProxies asks the project's own proxies whether they could start again, unless the release changes them.
+func (l *planner) judgeProxies(ctx context.Context, d *definition, live *record.Layout) {
+	var restarted []*docker.Container
+	for _, m := range l.p.Layout.Members {
+		if part := d.part(m.Name); compose.IsProxyImage(part.Base) && !part.Built && live.Member(m.Name).Sum == m.Sum {
+			restarted = append(restarted, l.now.containersOf(m.Name)...)
+		}
+	}
+	if restarted == nil || l.args["swap"] != "true" {
+		return
+	}
+
+	found, err := containers.CheckProxies(ctx, l.env, l.world, restarted)
+	if l.Findings = append(l.Findings, found...); err != nil {
+		l.Unseen("proxy/unread", actions.Warn, l.s.Name, "cannot tell whether its proxy can start again: %v", err)
 	}
 }
 

@@ -138,10 +138,11 @@ func (r *run) pull(ctx context.Context, pr actions.Progress, part compose.Render
 	case err == nil:
 		image, err = r.engine.ImageOf(ctx, part.Image)
 	case absent == nil && ctx.Err() == nil && part.PullPolicy != "always":
-		pr.Detail("%v", err)
-		if err = nil; len(image.Digests) > 0 {
-			*stale = append(*stale, part.Image)
+		pr.Detail("that failed, so the server's own copy is used")
+		if len(image.Digests) > 0 {
+			*stale = append(*stale, part.Image+" ("+fleet.Reason(err)+")")
 		}
+		err = nil
 	}
 
 	if stamp := image.Labels[fleet.LabelEnvironment]; err == nil && stamp != "" && fleet.Misplaced(stamp, r.s.Environment) {

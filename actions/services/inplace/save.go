@@ -14,12 +14,13 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
-	"ringside/actions/services/deploy"
+	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet"
 )
 
 // saveLimit is the size up to which files are copied while users wait. Databases are copied at any size.
@@ -45,35 +46,52 @@ func sourcesOf(items []item) (sources []string) {
 	return sources
 }
 
-// listData returns what the service's containers write to, each path once. What others write to as well
-// must never be put back, so it is not saved.
+// listData returns the service's data, each path once. What others write to as well must never be put back, so it is not saved.
 func (r *run) listData(ctx context.Context, now state) (found inventory, _ error) {
-	own := slices.Concat(now.members, now.colours)
-	var all []item
-	for _, c := range own {
-		for _, m := range c.Storage {
-			isOtherWriter := func(other *docker.Container) bool {
-				return services.IsActive(other) && !other.IsScratch() && !slices.Contains(own, other) && now.picture.WritesTo(other, m)
-			}
-			switch {
-			case !data.IsIn(m):
-			case slices.ContainsFunc(now.picture.Containers, isOtherWriter), isWithin(r.store.path(), m.Source()):
-				found.unsaved = append(found.unsaved, m.Source())
-			default:
-				all = append(all, item{Source: m.Source(), Database: now.layoutOf(r.Will.Run).Member(c.Service).Database})
-			}
-		}
+	list, err := data.Read(ctx, r.world, r.s)
+	if err != nil {
+		return found, err
+	}
+	isOther := func(c *docker.Container) bool {
+		return services.IsActive(c) && c.Project != r.Project && c.Labels[fleet.LabelService] != r.s.Name
 	}
 
-	slices.SortFunc(all, func(a, b item) int { return strings.Compare(a.Source+"/", b.Source+"/") })
-	for _, it := range all {
-		if last := len(found.items) - 1; last >= 0 && isWithin(it.Source, found.items[last].Source) {
-			found.items[last].Database = found.items[last].Database || it.Database
-		} else {
-			found.items = append(found.items, it)
+	var all []item
+	for _, source := range list.Sources {
+		isDatabase := source.IsServer() || source.Database != "" || now.layoutOf(r.Will.Run).Member(source.Part).Database
+		if len(source.Storage()) == 0 { // its files are in its container
+			found.unsaved = append(found.unsaved, source.String())
+		}
+
+		for _, m := range source.Storage() {
+			switch {
+			case data.IsScratch(m.Path):
+			case source.Excepted, slices.ContainsFunc(list.FindWriters(source), isOther), isWithin(r.store.path(), m.Source()):
+				found.unsaved = append(found.unsaved, m.Source())
+			default:
+				all = append(all, item{Source: m.Source(), Database: isDatabase})
+			}
 		}
 	}
-	return found, ctx.Err()
+	found.items = dropNested(all)
+
+	outside, err := list.ReadOutside(ctx)
+	for _, database := range outside {
+		found.unsaved = append(found.unsaved, "the database in "+database.Variable)
+	}
+	return found, err
+}
+
+func dropNested(all []item) (outer []item) {
+	slices.SortFunc(all, func(a, b item) int { return strings.Compare(a.Source+"/", b.Source+"/") })
+	for _, it := range all {
+		if last := len(outer) - 1; last >= 0 && isWithin(it.Source, outer[last].Source) {
+			outer[last].Database = outer[last].Database || it.Database
+		} else {
+			outer = append(outer, it)
+		}
+	}
+	return outer
 }
 
 // measureScript prints the free kilobytes, and those of each argument. What takes long to count is large.
@@ -86,6 +104,9 @@ func (r *run) takeInventory(ctx context.Context, now state) error {
 		return nil
 	}
 	found, err := r.listData(ctx, now)
+	if err == nil {
+		err = r.store.hold(ctx, sourcesOf(found.items))
+	}
 	if err == nil && found.items != nil {
 		err = r.store.open(ctx, sourcesOf(found.items), func(w workshop) error { return w.measure(ctx, &found) })
 	}
@@ -122,7 +143,7 @@ func (v *inventory) fit(free int64, sizes []int64) error {
 		}
 	}
 	if need > free {
-		return fmt.Errorf("no room to save the databases: the server has %s free, and needs %s; free some space", human.Size(free), human.Size(need))
+		return fmt.Errorf("no room to save the databases: the server has %s free, and needs %s; free some space, or list one under backups.except", human.Size(free), human.Size(need))
 	}
 
 	for i, it := range v.items {
@@ -166,7 +187,7 @@ if [ ! -e "$name" ]; then
 		else cp -a "/ringside-data/$1" "$part/$1"; fi
 		shift 2
 	done
-	find "$part" \( -type f -o -type d \) -print0 | xargs -0 sync
+	sync -f "$part"
 	mv "$part" "$name"
 fi`
 
@@ -237,10 +258,7 @@ func findUsers(now state, items []item) []*docker.Container {
 
 // flushMemory reports whether a server's files have all its data, after asking Redis to write them.
 func (r *run) flushMemory(ctx context.Context, c *docker.Container) bool {
-	const script = `[ "$(${REDIS_PASSWORD:+env REDISCLI_AUTH="$REDIS_PASSWORD"} $(command -v redis-cli || command -v valkey-cli) save)" = OK ]`
-
-	isRedis := slices.ContainsFunc([]string{"redis", "redis-server", "valkey", "valkey-server"}, func(program string) bool { return sharing.Runs(c, program) })
-	return !isRedis || dump.RunScript(ctx, r.engine, c.ID, script, nil, io.Discard) == nil
+	return sharing.ServerIn(c) != "Redis" || dump.FlushRedis(ctx, r.engine, c.ID) == nil
 }
 
 // unpause ends what a run that was killed while saving has left.

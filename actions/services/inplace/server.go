@@ -75,6 +75,7 @@ func (at server) read(ctx context.Context) (now state, err error) {
 	}
 
 	now.History = record.Gather(at.s.Name, now.picture.Containers, now.picture.Records).History
+	now.freezeUpgraded(at.s.Engines[0])
 	project := cmp.Or(at.s.Compose.Project, now.ComposeProject())
 	for _, c := range now.picture.Containers {
 		switch owner := c.Labels[fleet.LabelService]; {
@@ -117,7 +118,9 @@ func (now state) isReopened(s fleet.Service) bool {
 // keepsRunning reports whether a member is a database that needs no new container.
 func (now state) keepsRunning(m record.Member) bool {
 	own := now.containersOf(m.Name)
-	isStale := func(c *docker.Container) bool { return !services.IsActive(c) || c.Labels[labelPart] != identityOf(m) }
+	isStale := func(c *docker.Container) bool {
+		return !services.IsActive(c) || c.Labels[labelPart] != identityOf(m) && !m.Frozen
+	}
 	return m.Database && len(own) > 0 && !slices.ContainsFunc(own, isStale)
 }
 
@@ -210,5 +213,34 @@ func (at server) awaitJob(ctx context.Context, id string) (ssh.JobState, error) 
 		if !pause.Wait(ctx) {
 			return now, ctx.Err()
 		}
+	}
+}
+
+// followUpgrades mounts the volumes that upgrades have moved databases to. The Compose file still names the old ones.
+func (at server) followUpgrades(h record.History, doc *compose.Document) {
+	for name := range doc.Services {
+		for _, m := range doc.Storage(name) {
+			if moved := h.SourceNow(at.s.Engines[0], m.Source()); moved != m.Source() {
+				doc.Mount(name, moved, m.Path)
+			}
+		}
+	}
+}
+
+// freezeUpgraded marks the databases that a release is too old to define.
+func (now *state) freezeUpgraded(engine string) {
+	for i, release := range now.Releases {
+		if release.Layout == nil || now.Upgrades == nil {
+			continue
+		}
+		layout := *release.Layout // histories share it
+		layout.Members = slices.Clone(layout.Members)
+		for k, m := range layout.Members {
+			if u := now.LastUpgrade(engine, m.Name); u != nil && u.Run > release.Run {
+				layout.Members[k].Frozen = true
+				layout.Saved = "" // it has the old version's files
+			}
+		}
+		now.Releases[i].Layout = &layout
 	}
 }

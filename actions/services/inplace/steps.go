@@ -26,7 +26,9 @@ type run struct {
 	defined   *definition
 	documents map[string]compose.Document // by release
 	inventory *inventory
-	restored  *string // what the plan says after an automatic rollback
+
+	hasGoneBack bool   // or has tried to
+	restored    string // where users are after that
 }
 
 func newRun(at server, p params) *run {
@@ -94,7 +96,7 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 		Urgent:        r.isRollback() && r.Restore == "",
 		WhyUncompared: "its own watch covers the site and every part",
 	}
-	r.restored = &plan.Restored
+	plan.Recoveries = map[string]actions.Recovery{together: r.recover}
 	return plan, nil
 }
 
@@ -119,7 +121,7 @@ func (r *run) hook(h fleet.Hook) []actions.Step {
 
 // step returns one that is done once it has succeeded, or the server shows that an earlier attempt has.
 func (r *run) step(key, name string, shows func(state) bool, do func(context.Context, actions.Progress) error) actions.Step {
-	step := services.Repeatable(r.s, key, name, do)
+	step := services.Repeatable(r.s, key, name, r.releasing(do))
 	step.Timeout = workLimit
 
 	succeeded := step.Done
@@ -159,7 +161,7 @@ func (r *run) changingSteps() []actions.Step {
 	}
 
 	start := r.step(services.StepStart, "start "+called(r.Will)+" with Compose", r.hasReached(record.Opened), r.startNew)
-	start.Effects = slices.Concat(actions.Starts.InManner(actions.WithService, r.targets(r.Stops)...), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
+	start.Effects = slices.Concat(r.starts(), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
 
 	open := r.step(services.StepSwitch, "open the site", r.hasReached(record.Opened), r.openNew)
 	open.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: called(r.Will)}}
@@ -194,9 +196,9 @@ func (r *run) changingSteps() []actions.Step {
 func (r *run) closeStep() actions.Step {
 	step := r.step(stepClose, "close the site, and stop what changes", r.hasReached(record.Closed), r.close)
 	step.Effects = slices.Concat(actions.TakesDown.InManner(actions.WithService, r.targets(r.Stops)...), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
-	step.UndoEffects = append(actions.Starts.InManner(actions.WithService, r.targets(r.Stops)...), actions.Effect{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: called(r.Was)})
+	step.UndoEffects = append(r.starts(), actions.Effect{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: called(r.Was)})
 
-	step.Undo = r.goBack
+	step.Undo = r.releasing(r.goBack)
 	step.Undone = func(ctx context.Context) (bool, error) {
 		now, err := r.read(ctx)
 		return err == nil && r.hasReturned(now), err
@@ -205,7 +207,7 @@ func (r *run) closeStep() actions.Step {
 }
 
 func (r *run) check(key, name string, do func(context.Context, actions.Progress) error) actions.Step {
-	return services.Check(actions.Step{Target: r.s.Target(), Key: key, Name: name, Timeout: workLimit + r.s.Verify}, do)
+	return services.Check(actions.Step{Target: r.s.Target(), Key: key, Name: name, Timeout: workLimit + r.s.Verify}, r.releasing(do))
 }
 
 func (r *run) targets(containers []string) (targets []fleet.Target) {
@@ -213,4 +215,32 @@ func (r *run) targets(containers []string) (targets []fleet.Target) {
 		targets = append(targets, services.ContainerTarget(r.s, r.s.Engines[0], "", name))
 	}
 	return targets
+}
+
+// releasing ends the workshop after a failure, with whatever it is still copying.
+func (r *run) releasing(do func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, pr actions.Progress) error {
+		err := do(ctx, pr)
+		if err != nil {
+			r.store.release()
+		}
+		return err
+	}
+}
+
+// starts returns the effects of a step that starts the parts, and waits until they work.
+func (r *run) starts() []actions.Effect {
+	effects := actions.Starts.InManner(actions.WithService, r.targets(r.Stops)...)
+	for i := range effects {
+		effects[i].Awaited = true
+	}
+	return effects
+}
+
+// recover rolls a failed change back, and says where that has left users.
+func (r *run) recover(_ context.Context, m actions.Mover) actions.Recovered {
+	if r.hasGoneBack || m.Back(func(actions.Step) bool { return true }) != nil || r.restored == "" {
+		return actions.Recovered{}
+	}
+	return actions.Recovered{Text: "Rolled back automatically. " + r.restored}
 }

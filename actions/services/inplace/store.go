@@ -15,6 +15,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 )
@@ -32,6 +33,7 @@ type store struct {
 	server
 	directory string // the project's
 	image     string // has the tools
+	held      *heldWorkshop
 }
 
 // hostRoot is where the container has the server's paths.
@@ -55,6 +57,11 @@ func mountOf(source string) string { return "/ringside-data/" + keyOf(source) }
 
 // open calls use with a workshop. That ends whatever the workshop of a killed run is still doing.
 func (st *store) open(ctx context.Context, sources []string, use func(workshop) error) error {
+	lacks := func(source string) bool { return !slices.Contains(st.held.sources, source) }
+	if st.held != nil && !slices.ContainsFunc(sources, lacks) {
+		return use(st.held.workshop)
+	}
+	st.release()
 	if err := st.findImage(ctx); err != nil {
 		return err
 	}
@@ -66,6 +73,44 @@ func (st *store) open(ctx context.Context, sources []string, use func(workshop) 
 		spec.Host.Binds = append(spec.Host.Binds, source+":"+mountOf(source))
 	}
 	return st.start(ctx, spec, use)
+}
+
+// heldWorkshop outlasts a step, so that users need not wait for its start and its removal.
+type heldWorkshop struct {
+	workshop
+	sources []string
+	end     chan struct{}
+	ended   chan error
+}
+
+// hold starts a workshop that open uses until release is called.
+func (st *store) hold(ctx context.Context, sources []string) error {
+	st.release()
+	held := &heldWorkshop{sources: sources, end: make(chan struct{}), ended: make(chan error, 1)}
+	ready := make(chan workshop)
+	safe.Go("keep the files of "+st.s.Name+" at hand", func() {
+		held.ended <- st.open(ctx, sources, func(w workshop) error {
+			ready <- w
+			<-held.end
+			return nil
+		})
+	})
+
+	select {
+	case held.workshop = <-ready:
+		st.held = held
+		return nil
+	case err := <-held.ended:
+		return err
+	}
+}
+
+func (st *store) release() {
+	if st.held != nil {
+		close(st.held.end)
+		<-st.held.ended
+		st.held = nil
+	}
 }
 
 func (st *store) start(ctx context.Context, spec docker.Spec, use func(workshop) error) error {

@@ -77,6 +77,12 @@ func (s *Site) writeCompose(t *text) {
 	if s.Data != nil {
 		data = ", data: " + quoteAll(s.Data)
 	}
+	for _, c := range s.Servers[0].Containers {
+		if dir := c.Labels["com.docker.compose.project.working_dir"]; s.InPlace && c.Project == s.Project && plainWord.MatchString(dir) {
+			data += ", directory: " + dir
+			break
+		}
+	}
 	t.line("    compose: {file: %s, service: %s%s}", file, quote(s.Web.Name), s.describeProject()+data)
 	t.line("    release: compose   # a deploy builds or pulls what that file says")
 }

@@ -30,6 +30,7 @@ type Member struct {
 	Job      bool `json:"job,omitempty"`      // it ends by itself
 	Public   bool `json:"public,omitempty"`   // users reach it past the web part's closed port
 	Late     bool `json:"late,omitempty"`     // it starts after the gate
+	Frozen   bool `json:"-"`                  // its container stays as an upgrade has left it
 
 	Volumes map[string]string `json:"volumes,omitempty"` // the unnamed ones that a colour has left it, by path
 }

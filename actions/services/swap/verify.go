@@ -97,6 +97,9 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 			pause = verifyPace
 		} else if over {
 			summary := v.summary(ctx)
+			if v.s.InPlace { // its colour is only a port
+				summary = strings.Replace(summary, string(v.p.To), "release "+v.p.Will.Version, 1)
+			}
 			pr.Detail("%s", summary)
 			pr.Note(actions.Notes{actions.NoteVerdict: {"Watch: " + summary + "."}})
 			return nil

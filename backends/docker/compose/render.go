@@ -166,6 +166,7 @@ func (x *renderer) addVariable(name, value string) string {
 // ship decides which files of a mounted path follow the release.
 func (x *renderer) ship(ctx context.Context, source string) error {
 	there := x.onServer(x.local.Name, source)
+	source, _ = x.envFile(source)
 	tracked, err := listTracked(ctx, source)
 	if err != nil {
 		return err

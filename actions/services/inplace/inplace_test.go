@@ -1,0 +1,116 @@
+package inplace
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+)
+
+func defineFiles(t *testing.T, changed map[string]string) *definition {
+	t.Helper()
+	files := map[string]string{
+		"compose.yaml": `name: shop
+services:
+  app: {image: "a:1", ports: ["80:3000"], env_file: app.env, secrets: [key], volumes: ["./data:/data", "~/x:/x"], depends_on: [db]}
+  db: {image: "postgres:16", ports: ["127.0.0.1:5432:5432"]}
+secrets: {key: {environment: KEY}}`,
+		"prod.yaml":  `services: {cable: {image: "a:1", volumes: ["${PWD}/cable.conf:/c"], post_start: [{command: "true"}]}}`,
+		"app.env":    "PRICE='$5'",
+		".env":       "KEY=first-key",
+		"cable.conf": "1",
+	}
+	maps.Copy(files, changed)
+	dir := t.TempDir()
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	s := fleet.Service{Name: "shop", Engines: []string{"e"}, Traffic: []fleet.Traffic{{}}, Ports: fleet.Ports{Container: 3000}}
+	s.Compose = fleet.Compose{Service: "app", File: fleet.JoinFiles([]string{dir + "/compose.yaml", dir + "/prod.yaml"})}
+	s.Routes = []fleet.FurtherRoute{{Path: "/cable", Part: "cable", Port: 81, Publish: 19003}}
+	d, err := define(t.Context(), s, compose.Server{Home: "/home/ops"}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func TestDefinitionForTheServer(t *testing.T) {
+	t.Parallel()
+	d := defineFiles(t, nil)
+	text, _ := json.Marshal(d.Document)
+	for _, want := range []string{`"PRICE":"$$5"`, `"/srv/ringside/shop/data"`, `"/srv/ringside/shop/cable.conf"`, `"/home/ops/x"`, `"post_start"`, `"published":"19003"`, "first-key"} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %s", text, want)
+		}
+	}
+
+	if app, db, cable := d.layout.Member("app"), d.layout.Member("db"), d.layout.Member("cable"); app.Public || db.Public || !db.Database || !cable.Late {
+		t.Errorf("got %+v, want the site closed until the routed part starts", d.layout.Members)
+	}
+}
+
+func TestOnlyWhatChangesGetsAnotherSum(t *testing.T) {
+	t.Parallel()
+	before := defineFiles(t, nil)
+	for file, want := range map[string]string{"unused": "", "cable.conf": "cable", ".env": "app", "app.env": "app"} {
+		got := ""
+		for _, m := range defineFiles(t, map[string]string{file: "KEY=second-key"}).layout.Members {
+			if m.Sum != before.layout.Member(m.Name).Sum {
+				got += m.Name
+			}
+		}
+		if got != want {
+			t.Errorf("another %s changes %q, want %q", file, got, want)
+		}
+	}
+}
+
+func TestShipmentKeepsWhatTheServerHasWritten(t *testing.T) {
+	t.Parallel()
+	s := shipment{
+		sent:   manifest{"/changed": "4 a", "/both": "4 a", "/theirs": "4 a", "/dropped": "4 a", "/edited": "4 a", "/data/x": "4 a", "/half": isInFlux},
+		wanted: manifest{"/changed": "4 b", "/both": "4 b", "/theirs": "4 a", "/new": "4 b", "/upload": "4 b", "/half": "4 b"},
+	}
+	s.compare(map[string]string{"/changed": "a", "/both": "c", "/theirs": "c", "/dropped": "a", "/edited": "c", "/data/x": "a", "/upload": "c", "/half": "c"}, []string{"/data"})
+
+	if got, want := fmt.Sprint(s.put, s.remove, s.conflicts), "[/changed /half /new] [/dropped] [/both /upload]"; got != want {
+		t.Errorf("put, removed and conflicting: %s, want %s", got, want)
+	}
+}
+
+func TestDatabasesAreSavedAtAnySize(t *testing.T) {
+	t.Parallel()
+	v := inventory{items: dropNested([]item{{Source: "/a"}, {Source: "/a-photos"}, {Source: "/a/db", Database: true}, {Source: "small"}})}
+	sizes := []int64{2 * saveLimit, 2 * saveLimit, 1}
+	if err := v.fit(20*saveLimit, sizes); err != nil || !slices.Equal(v.unsaved, []string{"/a-photos"}) {
+		t.Errorf("unsaved: %v (%v), want only the photos", v.unsaved, err)
+	}
+	if v.fit(saveLimit, sizes) == nil {
+		t.Error("a database fits on a disk of half its size")
+	}
+}
+
+func TestStartByHandEndsTheAutomaticRestore(t *testing.T) {
+	t.Parallel()
+	r := newRun(server{s: fleet.Service{Compose: fleet.Compose{Service: "app"}}}, params{Run: "3"})
+	for old, want := range map[docker.State]bool{docker.Exited: true, docker.Running: false} {
+		now := state{members: []*docker.Container{{Service: "app", State: old, Labels: map[string]string{fleet.LabelRun: "1"}}}}
+		now.Change = record.Change{Run: "2", From: "1", To: "2", Phase: record.Saved, Saved: "copy", Private: true}
+		if got := r.beginChange(now).MayRestore(); got != want {
+			t.Errorf("with the old release %s, the data may go back: %t, want %t", old, got, want)
+		}
+	}
+}
