@@ -175,7 +175,7 @@ func (l launch) runCompose(ctx context.Context, pr actions.Progress, doc compose
 	if err := l.amend(ctx, func(c *record.Change) { c.Job = job.ID }); err != nil {
 		return err
 	}
-	if err := job.Start(ctx, script); err != nil {
+	if err := job.Start(ctx, script, nil); err != nil {
 		return err
 	}
 	ended, err := l.awaitJob(ctx, job.ID)
