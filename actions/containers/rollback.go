@@ -25,6 +25,7 @@ const rollbackID = "container.rollback"
 type reversal struct {
 	Groups  [][]member              `json:"groups"`
 	Present map[string]fleet.Target `json:"present"` // by the ID that each member has in Groups
+	Kept    map[string]fleet.Target `json:"kept"`    // likewise: the old containers
 	Run     string                  `json:"run"`     // its own ID, for the engine's record of rejected images
 }
 
@@ -70,7 +71,7 @@ func (b *recreateBuilder) buildRollback(ctx context.Context, targets []fleet.Tar
 		return nil, err
 	}
 
-	r := reversal{Present: map[string]fleet.Target{}, Run: actions.NewID(b.env.Now())}
+	r := reversal{Present: map[string]fleet.Target{}, Kept: map[string]fleet.Target{}, Run: actions.NewID(b.env.Now())}
 	for _, a := range chosen {
 		if _, isPlanned := r.Present[a.Old.ID]; isPlanned {
 			continue
@@ -161,9 +162,11 @@ func (b *recreateBuilder) addToReversal(ctx context.Context, r *reversal, a atte
 		isDependent := slices.ContainsFunc(returning, func(o member) bool { return slices.Contains(g.below(c), now[o]) })
 		switch {
 		case slices.Contains(returning, m):
-			if err := b.checkWayBack(ctx, m.Recreates, c); err != nil {
+			old, err := b.findWayBack(ctx, m.Recreates, c)
+			if err != nil {
 				return fmt.Errorf("cannot roll back %s; %w: %w", m.target(), actions.ErrNoWay, err)
 			}
+			r.Kept[m.target().ID] = impact.ContainerTarget(old)
 			m.Recreates.reach = reaches[c.ID]
 			m.Recreates.Running = m.Recreates.Running || (lives(c) && !m.Recreates.Job)
 		case isDependent && c.State == docker.Running:
@@ -178,14 +181,15 @@ func (b *recreateBuilder) addToReversal(ctx context.Context, r *reversal, a atte
 	return nil
 }
 
-// checkWayBack also says what c, the present container, goes back to and what it loses.
-func (b *recreateBuilder) checkWayBack(ctx context.Context, r *recreation, c *docker.Container) error {
+// findWayBack returns the old container, and says what c, the present one, loses.
+func (b *recreateBuilder) findWayBack(ctx context.Context, r *recreation, c *docker.Container) (*docker.Container, error) {
 	e, _ := b.engines.Engine(c.Engine)
 	if c.Labels[labelRecreated] != r.Token {
-		return errors.New("it has been replaced again since")
+		return nil, errors.New("it has been replaced again since")
 	}
-	if _, err := (recreating{recreation: *r, e: e}).old(ctx); err != nil {
-		return err
+	old, err := recreating{recreation: *r, e: e}.old(ctx)
+	if err != nil {
+		return nil, err
 	}
 
 	b.tellerFor(r.Old)("digest/image", actions.Note, fmt.Sprintf("goes back to %s (%.19s); updates then skip its present image", docker.ShortImage(r.OldRef), r.OldImage))
@@ -193,7 +197,7 @@ func (b *recreateBuilder) checkWayBack(ctx context.Context, r *recreation, c *do
 		text := "loses what it has written outside volumes since the update: " + cmp.Or(human.Few(places, 3), "unknown files")
 		b.findings = append(b.findings, leadingNote("data/layer", r.Old.String(), text))
 	}
-	return nil
+	return old, nil
 }
 
 // plan runs the update's steps backwards. Each group is all-or-nothing, so a failure brings the new image back.
@@ -221,7 +225,7 @@ func (r reversal) plan(env *actions.Env, engines Engines) (*actions.Plan, error)
 
 		for _, step := range slices.Backward(steps) {
 			if reversedNames[step.Key] != "" {
-				p.Steps = append(p.Steps, g.reverse(step, r.Present[step.Target.ID]))
+				p.Steps = append(p.Steps, r.reverse(g, step))
 			}
 		}
 		for _, m := range group {
@@ -249,7 +253,8 @@ var reversedNames = map[string]string{
 }
 
 // reverse returns the step that does the undo of another.
-func (g *groupGate) reverse(s actions.Step, t fleet.Target) actions.Step {
+func (r reversal) reverse(g *groupGate, s actions.Step) actions.Step {
+	t := r.Present[s.Target.ID]
 	on := func(effects []actions.Effect) (moved []actions.Effect) {
 		for _, e := range effects {
 			e.Target = t
@@ -274,6 +279,13 @@ func (g *groupGate) reverse(s actions.Step, t fleet.Target) actions.Step {
 		Undo:         s.Do,
 		UndoEffects:  on(s.Effects),
 	}
+	if kept, isReplaced := r.Kept[s.Target.ID]; isReplaced {
+		back.AddEffectsBothWays(actions.Changes.On(kept)...)
+	}
+	for _, x := range g.recreates {
+		back.Requires = append(back.Requires, x.unclaimed())
+	}
+
 	if s.Undone == nil {
 		back.Done = func(ctx context.Context) (bool, error) {
 			inEffect, err := s.Done(ctx)

@@ -28,7 +28,7 @@ func (p *process) noteSteps(steps []actions.StepRecord) {
 
 // beginsGroup reports whether a step is part of work that has to be finished or undone as a whole.
 func (p *process) beginsGroup(s actions.StepRecord) bool {
-	if p.run != nil && p.run.kind == "container.recreate" {
+	if p.run != nil && (p.run.kind == "container.recreate" || p.run.kind == "container.rollback") {
 		return s.Key != "pull"
 	}
 	key, _, _ := strings.Cut(s.Key, "/")

@@ -262,10 +262,11 @@ var rows = map[string]row{
 	"container.rename":   onDatabase("containers rename e1/db spare").inOneWave().with(row{hold: "e1", rival: "containers limits --filter image:postgres --cpus 3"}),
 	"container.limits":   onDatabase("containers limits e1/db --cpus 1").inOneWave(),
 	"container.recreate": onDatabase("containers recreate e1/db --image redis:8").with(row{firstWave: "pull"}),
-	"container.rollback": onDatabase("containers rollback e1/db").after("aoi$ ringside containers recreate e1/db --image redis:8").inOneWave().final(),
-	"container.exec":     onDatabase("containers exec e1/db -- echo hello").inOneWave().final().without(onlyOnce, atApproval, atResume),
-	"container.pull":     onPull("containers pull e1/db"),
-	"image.pull":         onPull("engines pull e1 --ref postgres:16.3"),
+	"container.rollback": onDatabase("containers rollback e1/db").after("aoi$ ringside containers recreate e1/db --image redis:8").inOneWave().
+		without("its last step removes the container that an undo would start", atRollback),
+	"container.exec": onDatabase("containers exec e1/db -- echo hello").inOneWave().final().without(onlyOnce, atApproval, atResume),
+	"container.pull": onPull("containers pull e1/db"),
+	"image.pull":     onPull("engines pull e1 --ref postgres:16.3"),
 
 	"engines.prune-cache": row{line: "engines prune-cache e1", hold: "e1"}.final().gentle().inOneWave().
 		without("the ID of a cache entry is never used again", replacedTarget),
