@@ -98,7 +98,7 @@ func specOf(name string, req container.CreateRequest) *ContainerSpec {
 		}
 		for _, bind := range h.Binds {
 			if parts := strings.Split(bind, ":"); len(parts) > 1 && !path.IsAbs(bind) {
-				s.Mounts = append(s.Mounts, MountSpec{Name: parts[0], Target: parts[1], ReadOnly: strings.HasSuffix(bind, ":ro")})
+				s.Mounts = append(s.Mounts, MountSpec{Name: parts[0], Target: parts[1], ReadOnly: slices.Contains(strings.Split(parts[len(parts)-1], ","), "ro")})
 			}
 		}
 		for _, m := range h.Mounts {

@@ -52,7 +52,7 @@ func (l loader) load(ctx context.Context, it Item, to data.Source) error {
 		return l.loadServer(ctx, it, dump.Server{Engine: e, Container: to.Container, Kind: to.Kind})
 	}
 
-	return l.withVolume(ctx, e, to, func(id string) error {
+	return l.withVolume(ctx, e, to, readWrite, func(id string) error {
 		if err := e.StartScratch(ctx, id); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"path"
 	"slices"
@@ -28,20 +29,30 @@ type mounted struct {
 	hasShell bool // and so it runs
 }
 
+// access is the option of a mount.
+type access string
+
+const (
+	readOnly  access = "ro"
+	readWrite access = "rw"
+)
+
 // withVolume calls use with a container that has only this source. Reading through one of the
 // service's would include the volumes that are mounted within, and keep it from being stopped.
-func (c copier) withVolume(ctx context.Context, e *docker.Engine, s data.Source, use func(id string) error) error {
+func (c copier) withVolume(ctx context.Context, e *docker.Engine, s data.Source, mode access, use func(id string) error) error {
 	spec := docker.Idle(s.Image)
 	spec.Host.SecurityOpt = []string{"label=disable"} // SELinux may reserve the files for one container
-	switch {
-	case s.IsFile:
-		spec.Remount("/"+singleFile, s.Directory)
-	case s.Directory != "":
-		spec.Remount("/"+volumeDir, s.Directory)
-	default:
-		spec.Host.Binds = []string{s.Volume + ":/" + volumeDir + ":nocopy"}
+
+	at := volumeDir
+	if s.IsFile {
+		at = singleFile
+	}
+	bind := fmt.Sprintf("%s:/%s:%s", s.Volume+s.Directory, at, mode)
+	if s.Volume != "" {
+		bind += ",nocopy"
 		spec.External = []string{s.Volume}
 	}
+	spec.Host.Binds = []string{bind}
 	return e.WithScratch(ctx, c.scratchName("volume"), spec, use)
 }
 
@@ -49,10 +60,14 @@ func (c copier) withVolume(ctx context.Context, e *docker.Engine, s data.Source,
 func (s *saver) withFiles(ctx context.Context, it *Item, use func(mounted) error) error {
 	on := s.found.On(it.Engine)
 	source := it.Source
-	image := findImageWithShell(ctx, on)
+
+	var image string
+	if needsShell := !s.isAnySize || it.wanted != nil; needsShell { // measuring would only prolong a downtime
+		image = findImageWithShell(ctx, on)
+	}
 	source.Image = cmp.Or(image, source.Image)
 
-	return s.withVolume(ctx, on.Engine, source, func(id string) error {
+	return s.withVolume(ctx, on.Engine, source, readOnly, func(id string) error {
 		return use(mounted{on.Engine, id, image != "" && on.Engine.StartScratch(ctx, id) == nil})
 	})
 }
