@@ -67,7 +67,7 @@ var found = map[string]string{
 		aoi$ ringside power off s1 # meanwhile 1
 		aoi$ ringside power restart s3`,
 	"a container is changed while its recreate still watches it": `
-		aoi$ ringside containers recreate e1/db --image postgres:16.4 # meanwhile 14
+		aoi$ ringside containers recreate e1/db --image postgres:16.4 # meanwhile 16
 		aoi$ ringside containers limits e1/db --cpus 1
 		crash e1/db`,
 	"the disk is full when a sandbox is created": `
@@ -127,13 +127,13 @@ var found = map[string]string{
 		ben$ ringside containers stop e1/GREEN e2/GREEN --dry-run
 		it says outage when proxy haproxy reloads`,
 	"a killed recreate is started anew": `
-		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 15
+		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 17
 		ben$ ringside containers recreate e1/cache --image redis:8
 		it says a recreate has not finished
 		aoi$ ringside containers recreate e1/cache --image redis:8
 		it says did not finish recreating it`,
 	"a killed recreate is resumed after another has replaced the container": `
-		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 15
+		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 17
 		aoi$ ringside containers remove e1/cache-new-bac8d8
 		it succeeded
 		ben$ ringside containers recreate e1/cache --image redis:8
@@ -158,7 +158,7 @@ var found = map[string]string{
 		aoi$ ringside rollback web # disk-full 7
 		it says the switch is incomplete on haproxy-2`,
 	"a resumed recreate finds its container stopped, and fails": `
-		aoi$ ringside containers recreate e1/db --image postgres:16.4 # ctrl-c 7
+		aoi$ ringside containers recreate e1/db --image postgres:16.4 # ctrl-c 9
 		aoi$ ringside containers kill e1/db
 		wait 20s
 		aoi$ ringside ADVICE # disk-full 7`,
@@ -192,7 +192,7 @@ var found = map[string]string{
 		press s3`,
 	"a project is restarted after a recreate was killed": `
 		add project
-		aoi$ ringside containers recreate e1/store --image redis:8 # kill-after 7
+		aoi$ ringside containers recreate e1/store --image redis:8 # kill-after 9
 		aoi$ ringside containers restart --filter project:shop
 		it says is left from an unfinished recreate`,
 	"a project is started while the container kept for a rollback runs": `
@@ -329,7 +329,7 @@ var found = map[string]string{
 		confirm
 		silent e1`,
 	"a killed recreate is resumed after its new container was replaced": `
-		ben$ ringside containers recreate e1/db --image postgres:16.4 # kill-after 16
+		ben$ ringside containers recreate e1/db --image postgres:16.4 # kill-after 18
 		ben$ ringside containers recreate e1/db --image redis:8
 		aoi$ ringside containers rename e1/db spare
 		ben$ ringside runs resume EARLIER
