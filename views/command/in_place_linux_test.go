@@ -134,7 +134,7 @@ func TestRealSiteInPlace(t *testing.T) {
 
 			b.shell("ringside services backup shop --to ../backups --yes")
 			b.addRow()
-			b.shell("ringside services restore shop ../backups/* --without-verifying --without-saving --override --yes --reason test")
+			b.shell("ringside services restore shop ../backups/*" + quickRestore)
 			expectRelease(1, 2)
 		})
 	}

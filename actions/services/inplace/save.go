@@ -238,11 +238,7 @@ func (r *run) save(ctx context.Context, pr actions.Progress, now state) (name st
 			if err := r.engine.Pause(ctx, c.ID); err != nil {
 				return err
 			}
-			defer func() {
-				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askLimit)
-				defer cancel()
-				err = errors.Join(err, r.engine.Unpause(ctx, c.ID))
-			}()
+			defer func() { err = errors.Join(err, r.wake(ctx, c.ID)) }()
 		}
 		return w.copyAside(ctx, "saved/"+name, items)
 	})
@@ -261,11 +257,26 @@ func (r *run) flushMemory(ctx context.Context, c *docker.Container) bool {
 	return sharing.ServerIn(c) != "Redis" || dump.FlushRedis(ctx, r.engine, c.ID) == nil
 }
 
+// wake unpauses a container, also in a cancelled run. A busy engine can take a minute, and an earlier request may win.
+func (r *run) wake(ctx context.Context, id string) error {
+	const limit = 3 * time.Minute
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+
+	err := r.engine.Unpause(ctx, id)
+	if err != nil {
+		if c, unread := r.engine.Get(ctx, id); unread == nil && c.State != docker.Paused {
+			return nil
+		}
+	}
+	return err
+}
+
 // unpause ends what a run that was killed while saving has left.
 func (r *run) unpause(ctx context.Context, now state) (err error) {
 	for _, c := range now.members {
 		if c.State == docker.Paused {
-			err = errors.Join(err, r.engine.Unpause(ctx, c.ID))
+			err = errors.Join(err, r.wake(ctx, c.ID))
 		}
 	}
 	return err

@@ -56,6 +56,7 @@ func TestChooseApp(t *testing.T) {
 		{web + `a: {image: x}`, Answers{Roles: map[string]string{"a": "worker"}}, "instead of its own"},
 		{web + `a: {image: x}`, Answers{Web: "www"}, `no part named "www"; it has a, web`},
 	} {
+		c.given.Strategy = "blue-green"
 		app, asked, err := choose(t, c.services, c.given)
 		got := fmt.Sprintf("%s:%d%s ", app.Web.Name, app.Port, app.Health)
 		for _, r := range app.Roles {

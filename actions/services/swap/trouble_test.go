@@ -498,7 +498,7 @@ func TestConfigsAreCopiedFirst(t *testing.T) {
 	end()
 	r.done(t, "service.deploy", actions.Args{"image": "2"})
 	e, _ := r.world.Engine("tokyo-1")
-	if found, err := e.Copied(t.Context(), r.look(t).Green.Engines[0].Container, []string{"/motd"}); err != nil || len(found) != 1 {
-		t.Errorf("%v, %v", found, err)
+	if _, err := e.ModeOf(t.Context(), r.look(t).Green.Engines[0].Container.ID, "/motd"); err != nil {
+		t.Error(err)
 	}
 }
