@@ -93,7 +93,7 @@ type Compose struct {
 	Project string // "" leaves it to the service's record
 
 	// EnvFiles has this environment's files of variables, by the path of the one that each replaces.
-	EnvFiles map[string]string
+	EnvFiles   map[string]string
 	Directory  string   // where relative paths lead on the server; "" for the default
 	Data       []string // the directories of this machine that are never shipped
 	Disposable []string // volumes, by their names in the file, that each release fills from its image

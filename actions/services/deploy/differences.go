@@ -1,6 +1,5 @@
 package deploy
 
-
 import (
 	"context"
 	"slices"
@@ -10,9 +9,9 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
+	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
-	"ringside/backends/docker"
 )
 
 // differenceCheck compares the release with the live one.

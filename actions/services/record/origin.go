@@ -23,7 +23,7 @@ type Origin struct {
 	Needs     []Need    `json:"needs,omitempty"`
 
 	Environment string `json:"environment,omitempty"` // for the services of other configurations
-	Lasting bool `json:"lasting,omitempty"` // its relative directories for data are no copies
+	Lasting     bool   `json:"lasting,omitempty"`     // its relative directories for data are no copies
 
 	Local   string `json:"local,omitempty"`   // the ID of an image that has no digest
 	Clean   bool   `json:"clean,omitempty"`   // its run built it from Commit, and nothing was uncommitted

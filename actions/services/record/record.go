@@ -32,7 +32,7 @@ type History struct {
 	Backup   Backup    `json:"backup,omitzero"`    // the latest, good or not
 	Upgrades []Upgrade `json:"upgrades,omitempty"` // oldest first
 	Paused   []string  `json:"paused,omitempty"`   // IDs of the containers that a backup is holding still
-	Change Change `json:"change,omitzero"`
+	Change   Change    `json:"change,omitzero"`
 
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
 	Stopping map[string]time.Time `json:"stopping,omitempty"`
