@@ -25,6 +25,7 @@ func TestRealPreviewGoesPastANewService(t *testing.T) {
 		"systemctl":   "#!/bin/sh\necho LoadState=not-found\n",
 		"site.yml": `- hosts: all
   gather_facts: false
+  vars: {ansible_python_interpreter: "{{ ansible_playbook_python }}"}
   tasks:
     - copy: {content: "[Service]", dest: "{{ playbook_dir }}/fresh.service"}
     - systemd: {name: fresh, state: started, enabled: true}
