@@ -184,7 +184,7 @@ func TestRealSiteInPlaceInterrupted(t *testing.T) {
 
 	b.setVersion(3)
 	b.interrupt(" done .*with Compose", "sleep 1; kill -9 $pid")
-	b.expect("! ringside status", "a release was not finished")
+	b.expect("ringside status", "a release was not finished")
 	b.shell("ringside rollback shop --yes --reason test")
 	b.expectPage(live, rows)
 }
