@@ -247,3 +247,26 @@ docker exec own sh -c 'busybox mkdir -p /tmp/rows; echo row >/tmp/rows/0.log; bu
 	s.must(update + " --accept data/conflict")
 	s.prints(confs+"; ringside status | grep -c 'not updated'", "2 2 2 started\n0")
 }
+
+func TestAProxyIsTestedAsItWouldStart(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	s.must(`install_into edge nginx; chmod 777 root/edge/{run,var/lib/nginx,var/log/nginx}; publish edge 0
+		docker network create --subnet 10.9.0.0/24 front
+		docker run -d --name app --network front $registry/edge
+		echo 'events {} http { include /site.conf; }' >nginx.conf
+		echo 'server { listen 8080; location / { proxy_pass http://app; } }' >site.conf
+		docker run -d --name edge -u 101 -v /data --network front --ip 10.9.0.80 -v $PWD/nginx.conf:/nginx.conf:ro -v $PWD/site.conf:/site.conf:ro \
+			$registry/edge nginx -e stderr -c /nginx.conf -g 'daemon off;'`)
+
+	const page = "curl -s -m 2 --noproxy '*' 10.9.0.80:8080/release"
+	const restart = "; ringside containers restart edge --yes --accept none --reason test"
+	s.prints(page, "edge 0")
+	s.says(4, "chmod 600 site.conf"+restart, "Permission denied")
+	s.says(4, "chmod 644 site.conf; sed -i s/listen/lisen/ site.conf"+restart, `unknown directive "lisen"`)
+	s.says(4, "sed -i 's|lisen|ssl_certificate /a.pem; ssl_certificate_key /a.pem; listen|' site.conf"+restart, "cannot load certificate")
+	s.says(0, "sed -i 's|ssl.*pem;|gzip on;|' site.conf"+restart, "Restarted")
+	s.prints(page+"; docker ps -aq | wc -l; docker volume ls -q | wc -l", "edge 0\n2\n1")
+}

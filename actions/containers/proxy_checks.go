@@ -29,7 +29,11 @@ func addExaminations(ctx context.Context, reaches map[string]reach, around []pro
 		examine := sync.OnceValue(func() proxies.Examination { return p.Examine(ctx) })
 		for _, c := range containers {
 			if r := reaches[c.ID]; c.State == docker.Running && (p.ID == c.ID || proxies.CanName(p.Container, c)) {
-				r.proxies = append(r.proxies, examine)
+				relevant := examine
+				if p.ID == c.ID {
+					relevant = sync.OnceValue(func() proxies.Examination { return examine().AtNextStart(ctx) })
+				}
+				r.proxies = append(r.proxies, relevant)
 				reaches[c.ID] = r
 			}
 		}
@@ -119,7 +123,7 @@ func judgeReturningProxies(ctx context.Context, e *docker.Engine, all sharing.Pi
 		return c.Policy != docker.NoRestart && answers.ProgramIn(c.Command, c.Image) != ""
 	})
 	for _, p := range proxies.Around(ctx, e, sharing.Picture{Containers: servers}, servers) {
-		x := p.Examine(ctx)
+		x := p.Examine(ctx).AtNextStart(ctx)
 		isCured := slices.ContainsFunc(all.Containers, func(c *docker.Container) bool { return c.StartsAtBoot() && x.FailsFor(c) })
 		if x.Refusal != "" && !isCured {
 			found = append(found, wouldNotStart(x))

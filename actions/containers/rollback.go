@@ -193,9 +193,16 @@ func (b *recreateBuilder) findWayBack(ctx context.Context, r *recreation, c *doc
 	}
 
 	b.tellerFor(r.Old)("digest/image", actions.Note, fmt.Sprintf("goes back to %s (%.19s); updates then skip its present image", docker.ShortImage(r.OldRef), r.OldImage))
-	if places, err := remains.OwnPlaces(ctx, e, c.ID); places != nil || err != nil {
-		text := "loses what it has written outside volumes since the update: " + cmp.Or(human.Few(places, 3), "unknown files")
-		b.findings = append(b.findings, leadingNote("data/layer", r.Old.String(), text))
+
+	const loses = "loses what it has written outside volumes since the update: "
+	switch files, isData, err := remains.FindWrittenSince(ctx, e, old, c); {
+	case err != nil:
+		places, _ := remains.OwnPlaces(ctx, e, c.ID) // or they are unknown
+		b.tellerFor(r.Old)("data/layer", actions.Warn, loses+cmp.Or(human.Few(places, 3), "unknown files")+" (not compared: "+fleet.Reason(err)+")")
+	case isData:
+		b.tellerFor(r.Old)("data/layer", actions.Warn, loses+human.Few(files, 3)+"; save what you need with docker cp")
+	case files != nil:
+		b.findings = append(b.findings, leadingNote("data/layer", r.Old.String(), loses+human.Few(files, 3)))
 	}
 	return old, nil
 }

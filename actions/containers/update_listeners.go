@@ -8,8 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"ringside/actions/containers/proxies"
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 )
 
 // listeners are the TCP ports on which a container waits for others. They show an application that has died
@@ -49,14 +51,14 @@ func parseListener(line string) int {
 	return int(port)
 }
 
-// findLost returns a port that c must still have, or 0. A release may well drop one of its inner ports.
-func (before listeners) findLost(now listeners, c *docker.Container) int {
+// findLost returns a port that c must still have, or 0. A release may well drop a port that nobody uses.
+func (before listeners) findLost(now listeners, c *docker.Container, isProxied func(port int) bool) int {
 	gone := slices.DeleteFunc(slices.Clone(before), func(port int) bool { return slices.Contains(now, port) })
 	sharesNetwork := slices.Contains(c.Networks, "host") || c.Joins.Network != "" // the others' ports are listed too
 
 	for _, port := range gone {
 		isPublished := slices.ContainsFunc(c.Ports, func(p docker.Port) bool { return int(p.Private) == port && p.Public != 0 })
-		if isPublished || len(gone) == len(before) || (sharesNetwork && len(now) < len(before)) {
+		if isPublished || len(gone) == len(before) || (sharesNetwork && len(now) < len(before)) || isProxied(port) {
 			return port
 		}
 	}
@@ -83,9 +85,31 @@ func (g *groupGate) compareListeners(ctx context.Context) error {
 		}
 
 		now, known := readListeners(ctx, g.e, c.ID)
-		if port := g.listeners[name].findLost(now, c); port > 0 && (known || c.State != docker.Running) {
+		isProxied := func(port int) bool { return isLabelledPort(c, port) || g.isUpstreamPort(ctx, c, port) }
+		if port := g.listeners[name].findLost(now, c, isProxied); port > 0 && (known || c.State != docker.Running) {
 			return fmt.Errorf("%s no longer listens on port %d", name, port)
 		}
 	}
 	return nil
+}
+
+// isLabelledPort reports whether the container's labels send Traefik to a port.
+func isLabelledPort(c *docker.Container, port int) bool {
+	for key, value := range c.Labels {
+		if strings.HasSuffix(strings.ToLower(key), ".loadbalancer.server.port") && value == strconv.Itoa(port) {
+			return true
+		}
+	}
+	return false
+}
+
+// isUpstreamPort reports whether a proxy's configuration names a port of c. In doubt, the gate asks again.
+func (g *groupGate) isUpstreamPort(ctx context.Context, c *docker.Container, port int) bool {
+	all, err := sharing.Inspect(ctx, g.e)
+	if err != nil {
+		return true
+	}
+	return slices.ContainsFunc(proxies.Around(ctx, g.e, all, []*docker.Container{c}), func(p proxies.Proxy) bool {
+		return p.Examine(ctx).UsesPort(c, port)
+	})
 }

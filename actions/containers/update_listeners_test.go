@@ -20,7 +20,16 @@ func TestWhichPortsCount(t *testing.T) {
 
 	c := &docker.Container{Ports: []docker.Port{{Private: 80, Public: 8080}}}
 	for want, now := range map[int]listeners{0: {80}, 80: {9000}, 9000: nil} {
-		if got := (listeners{9000, 80}).findLost(now, c); got != want {
+		if got := (listeners{9000, 80}).findLost(now, c, func(int) bool { return false }); got != want {
+			t.Errorf("with %v: got %d lost, want %d", now, got, want)
+		}
+	}
+}
+
+func TestAProxiedPortMustStay(t *testing.T) {
+	c := &docker.Container{Labels: map[string]string{"traefik.http.services.app.loadBalancer.server.port": "80"}}
+	for want, now := range map[int]listeners{80: {8080, 9090}, 0: {80}} {
+		if got := (listeners{9090, 80}).findLost(now, c, func(port int) bool { return isLabelledPort(c, port) }); got != want {
 			t.Errorf("with %v: got %d lost, want %d", now, got, want)
 		}
 	}

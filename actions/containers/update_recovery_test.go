@@ -155,6 +155,20 @@ func TestFilesOutsideVolumesSurvive(t *testing.T) {
 	}
 }
 
+func TestARollbackWarnsOfFilesSinceTheUpdate(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	stack, _ := r.addStack(t)
+	l.Engine("tokyo-1").Write("app", "/srv/before.png", 100)
+	r.carryOut(t, r.build(t, containers.RecreateID, atOnce, stack[1]), actions.Succeeded)
+	l.Engine("tokyo-1").Write("app", "/srv/after.png", 100)
+
+	got := said(r.build(t, "container.rollback", nil, stack[1]).Findings)
+	if !strings.Contains(got, "warn") || !strings.Contains(got, "after.png") || strings.Contains(got, "before.png") {
+		t.Errorf("got %s, want a warning that names only after.png", got)
+	}
+}
+
 // scatterFiles gives a container more files than can be carried over.
 func (r *rig) scatterFiles(name string) {
 	for i := range 201 {

@@ -46,8 +46,8 @@ func (p Proxy) Examine(ctx context.Context) Examination {
 	}
 
 	output, err := p.run(ctx, p.test)
-	if exit, ran := errors.AsType[*exitError](err); ran && exit.blamesConfiguration() {
-		x.Refusal = fmt.Sprintf("%.200s", logPrefix.ReplaceAllString(exit.complaint, ""))
+	if exit, ran := errors.AsType[*exitError](err); ran && exit.hasVerdict() && !p.mayLackRights(ctx, exit) {
+		x.Refusal = exit.describe()
 	} else {
 		x.Untested = err
 	}
@@ -61,9 +61,23 @@ func (p Proxy) Examine(ctx context.Context) Examination {
 
 var logPrefix = lazyregexp.New(`^.*\[emerg\] (\d+#\d+: )?`)
 
-// blamesConfiguration is false if the test is missing, was killed, or lacks the rights of the real process.
-func (e *exitError) blamesConfiguration() bool {
-	return e.code < 126 && !strings.Contains(strings.ToLower(e.complaint), "permission denied")
+func (e *exitError) describe() string {
+	return fmt.Sprintf("%.200s", logPrefix.ReplaceAllString(e.complaint, ""))
+}
+
+// hasVerdict is false if the test is missing, or was killed.
+func (e *exitError) hasVerdict() bool { return e.code < 126 }
+
+// ownResource matches what only the real process may open: its output, also as a linked log, and its ports.
+var ownResource = lazyregexp.New(`/dev/|/proc/|\blogs?\b|\.pid\b|\bbind\b`)
+
+// mayLackRights reports whether the test was denied something that the real process may get.
+func (p Proxy) mayLackRights(ctx context.Context, exit *exitError) bool {
+	if !strings.Contains(strings.ToLower(exit.complaint), "permission denied") {
+		return false
+	}
+	users, err := readProcesses(ctx, p.e, p.ID, "UID")
+	return err != nil || len(slices.Compact(users)) != 1 || ownResource.MatchString(exit.complaint)
 }
 
 // readSetup notes the sites, and returns the text of all files, or "" if some are unknown.
@@ -94,6 +108,11 @@ func (x *Examination) readSetup(ctx context.Context) string {
 func (x Examination) MustLoadFor(c *docker.Container) bool {
 	mayBeUpstream := x.config == "" || x.config.mayPassTo(x.namesOf(c))
 	return c.ID == x.ID || (x.MayRemember(c) && mayBeUpstream)
+}
+
+// UsesPort reports whether the proxy sends requests to that port of c.
+func (x Examination) UsesPort(c *docker.Container, port int) bool {
+	return CanName(x.Container, c) && x.config.passesToPort(append(x.namesOf(c), c.Addresses...), port)
 }
 
 // FailsFor reports whether the refusal names c, so that its start may be the cure.

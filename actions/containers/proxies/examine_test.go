@@ -15,3 +15,22 @@ server{ server_name wiki.test; location / { fastcgi_pass wiki:9000; } }`
 		}
 	}
 }
+
+func TestWhichPortAProxyUses(t *testing.T) {
+	for config, want := range map[configuration]int{
+		"proxy_pass http://app/;":                                  80,
+		"proxy_pass https://app;":                                  443,
+		"proxy_pass http://app:8080/;":                             8080,
+		"proxy_pass http://my-app:8080/;":                          0,
+		"upstream pool { server app weight=2; }":                   80,
+		"upstream app { server app:8080; } proxy_pass http://app;": 8080,
+		"server app app:8080 check":                                8080,
+		"reverse_proxy /api/* app":                                 80,
+	} {
+		for _, port := range []int{80, 443, 8080} {
+			if got := config.passesToPort([]string{"", "app"}, port); got != (port == want) {
+				t.Errorf("%s: got %v for port %d, want only %d", config, got, port, want)
+			}
+		}
+	}
+}

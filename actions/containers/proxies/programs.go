@@ -104,6 +104,31 @@ func (c configuration) passesTo(hosts ...string) bool {
 	})
 }
 
+// beforeBareHost has what precedes an upstream whose port is implied.
+var beforeBareHost = map[int]string{
+	80:  `(http://|\breverse_proxy\s+([/@*]\S*\s+)?)`,
+	443: `https://`,
+}
+
+// passesToPort reports whether that port of one of the hosts is an upstream.
+func (c configuration) passesToPort(hosts []string, port int) bool {
+	has := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(string(c)) }
+
+	return slices.ContainsFunc(hosts, func(host string) bool {
+		name := regexp.QuoteMeta(host)
+		switch {
+		case host == "":
+			return false
+		case has(fmt.Sprintf(`[\s/"']%s:%d\b`, name, port)):
+			return true
+		case port == 80 && has(`\bserver\s+`+name+`(\s[^;:\n]*)?;`):
+			return true
+		}
+		isPool := has(`\bupstream\s+` + name + `\s*\{`)
+		return !isPool && beforeBareHost[port] != "" && has(beforeBareHost[port]+name+`([^\w.:-]|$)`)
+	})
+}
+
 // mayPassTo also counts a name that was masked, since a password is the same word.
 func (c configuration) mayPassTo(names []string) bool {
 	return c.passesTo(names...) || c.passesTo(secrets.Masked)

@@ -61,7 +61,7 @@ func ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *docker.Cont
 	for _, name := range slices.Sorted(maps.Keys(contested)) {
 		switch sum := contested[name]; {
 		case sum == inNewImage[name], sum == inOldImage[name]: // at most its owner or mode has changed
-		case h.seemsWrittenByStart(ctx, name):
+		case seemsWrittenByStart(ctx, e, old, name):
 			h.Regenerated = append(h.Regenerated, name)
 		default:
 			h.Conflicts = append(h.Conflicts, name)
@@ -86,12 +86,11 @@ func (h Handover) readOldImage(ctx context.Context, files selection) (sums map[s
 	return sums, err
 }
 
-// seemsWrittenByStart only decides whether the new container is worth a try. A file from "docker cp" or
-// Compose has a time in whole seconds.
-func (h Handover) seemsWrittenByStart(ctx context.Context, name string) bool {
-	at, err := h.e.ModifiedAt(ctx, h.old.ID, name)
+// seemsWrittenByStart goes by the file's time. One from "docker cp" or Compose has a time in whole seconds.
+func seemsWrittenByStart(ctx context.Context, e *docker.Engine, c *docker.Container, name string) bool {
+	at, err := e.ModifiedAt(ctx, c.ID, name)
 	follows := func(start time.Time) bool { return at.Sub(start).Abs() < 2*time.Minute }
-	return err == nil && at.Nanosecond() != 0 && (follows(h.old.Started) || follows(h.old.Created))
+	return err == nil && at.Nanosecond() != 0 && (follows(c.Started) || follows(c.Created))
 }
 
 // Copy needs the old container to be stopped.
@@ -126,6 +125,34 @@ func CheckNothingLost(ctx context.Context, e *docker.Engine, old, successor stri
 	}
 	return nil
 }
+
+// FindWrittenSince returns the successor's own files that the old container lacks, or has with other content.
+// isData is false if its start seems to have written them all.
+func FindWrittenSince(ctx context.Context, e *docker.Engine, old, successor *docker.Container) (names []string, isData bool, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, compareLimit)
+	defer cancel()
+
+	files, err := readSelection(ctx, e, successor.ID, isWorthHandingOver)
+	if err != nil {
+		return nil, false, err
+	}
+	own, unread := files.readSums(ctx, e, successor.ID)
+	earlier, err := files.readSums(ctx, e, old.ID)
+	if err := cmp.Or(unread, err); err != nil {
+		return nil, false, err
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		if own[name] != sumOfDirectory && own[name] != earlier[name] {
+			names = append(names, name)
+			isData = isData || !seemsWrittenByStart(ctx, e, successor, name)
+		}
+	}
+	return names, isData, nil
+}
+
+// compareLimit keeps large files from delaying a rollback.
+const compareLimit = 20 * time.Second
 
 // CopyNamed copies single files, for the runs of releases that listed them in the plan.
 func CopyNamed(ctx context.Context, e *docker.Engine, from, to string, names []string) error {
