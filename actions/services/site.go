@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"path/filepath"
 	"time"
 
+	"ringside/actions/impact"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -59,4 +62,14 @@ func askSite(ctx context.Context, w World, s fleet.Service, live fleet.Colour) (
 		return "", err
 	}
 	return judgeAnswer(s.Gate, a, nil), nil
+}
+
+// RedeployLine returns the command that deploys the live image again. It names an unusual configuration,
+// since the usual one may have a service of that name in production.
+func RedeployLine(f *fleet.Fleet, s fleet.Service) string {
+	program := []string{"ringside"}
+	if f.File != "" && filepath.Base(f.File) != fleet.FileName {
+		program = append(program, "--config", f.File)
+	}
+	return impact.CatchUp(s).Line(advice.Quote(program))
 }

@@ -83,7 +83,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		return nil, fmt.Errorf("restore: %s has none of the backup's databases and volumes; first deploy it, with --swap --start-missing", s.Name)
 	}
 
-	p.judgeFit(&t, s, readLiveRelease(ctx, w, s), from.Manifest)
+	p.judgeFit(&t, env.Fleet, s, readLiveRelease(ctx, w, s), from.Manifest)
 	p.refuseOtherEnvironments(&t, env.Fleet, found, from)
 	p.chooseWriters(&t, env.Fleet, found, p.places())
 	p.inheritWriters(&t, found)

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -45,7 +44,7 @@ func readLiveRelease(ctx context.Context, w services.World, s fleet.Service) (r 
 }
 
 // judgeFit says whether the live release is the one that wrote the backup's data, and what follows if not.
-func (p *restoring) judgeFit(t *services.Tell, s fleet.Service, live Release, from Manifest) {
+func (p *restoring) judgeFit(t *services.Tell, f *fleet.Fleet, s fleet.Service, live Release, from Manifest) {
 	isKnown := from.Release != Release{} && live != Release{}
 	hasItsJobs := !slices.ContainsFunc(slices.Collect(maps.Values(from.Jobs)), func(digest string) bool { return digest != from.Release.Digest })
 	if p.Fits = isKnown && live.is(from.Release) && hasItsJobs; p.Fits {
@@ -62,7 +61,7 @@ func (p *restoring) judgeFit(t *services.Tell, s fleet.Service, live Release, fr
 	}
 
 	if s.Has(fleet.Job) {
-		t.Lead("restore/other-release", s.Name, "%s: pages may fail until you deploy the backup's release, or migrate with: %s", why, impact.CatchUp(s))
+		t.Lead("restore/other-release", s.Name, "%s: pages may fail until you deploy the backup's release, or migrate with: %s", why, services.RedeployLine(f, s))
 	} else {
 		t.Lead("restore/other-release", s.Name, "%s: unless it can use or migrate that data as it starts, deploy the backup's release", why)
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/actions/services/swap"
@@ -401,7 +400,7 @@ func (r *restorer) describeResult() []string {
 	}
 
 	if r.service.Has(fleet.Job) && !r.Fits {
-		lines = append(lines, fmt.Sprintf("The data may lack the live release's migration. To run that: %s", impact.CatchUp(r.service)))
+		lines = append(lines, "The data may lack the live release's migration. To run that: "+services.RedeployLine(r.env.Fleet, r.service))
 	}
 	return lines
 }

@@ -1,8 +1,10 @@
 package data
 
 import (
+	"archive/tar"
 	"cmp"
 	"context"
+	"io"
 	"slices"
 	"strings"
 
@@ -115,7 +117,7 @@ func (l *List) ReadOutside(ctx context.Context) (found []Outside, _ error) {
 		}
 
 		for _, c := range members {
-			if !services.IsActive(c) || c.Mentions == nil {
+			if !services.IsActive(c) {
 				continue
 			}
 			own := parts
@@ -141,5 +143,30 @@ func ReadDatabases(ctx context.Context, e *docker.Engine, c *docker.Container, o
 	} else if err != nil {
 		return nil, err
 	}
-	return FindDatabases(original.Settings().Config.Env, ownHosts), nil
+
+	env := WithFiles(original.Settings().Config.Env, func(file string) string { return ReadSmallFile(ctx, e, c.ID, file) })
+	return FindDatabases(env, ownHosts), nil
+}
+
+var addressInFile = lazyregexp.New(`(?i)^(\w*(?:ur[li]|dsn|string)_file)=(/.*)`)
+
+// WithFiles gives each variable such as DATABASE_URL_FILE the contents of its file.
+func WithFiles(env []string, read func(file string) string) []string {
+	env = slices.Clone(env)
+	for i, variable := range env {
+		if m := addressInFile.FindStringSubmatch(variable); m != nil {
+			env[i] = m[1] + "=" + strings.TrimSpace(read(m[2]))
+		}
+	}
+	return env
+}
+
+// ReadSmallFile returns a container's file, or "" if that cannot be read.
+func ReadSmallFile(ctx context.Context, e *docker.Engine, container, file string) string {
+	var text []byte
+	_ = e.Download(ctx, container, file, func(_ *tar.Header, content io.Reader) (err error) {
+		text, err = bound.All(content, bound.Small)
+		return err
+	})
+	return string(text)
 }

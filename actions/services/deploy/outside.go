@@ -48,7 +48,8 @@ func findOutside(ctx context.Context, s fleet.Service, specs []docker.Spec) (nam
 		if spec.HostNetwork() {
 			own = nil
 		}
-		named = append(named, data.FindDatabases(spec.Config.Env, own)...)
+		env := data.WithFiles(spec.Config.Env, func(file string) string { return readShipped(spec, file) })
+		named = append(named, data.FindDatabases(env, own)...)
 	}
 	if named == nil {
 		return nil

@@ -31,6 +31,7 @@ type replacing struct {
 
 	Upgrade   *backup.Upgrade `json:"upgrade,omitempty"`
 	Passwords string          `json:"passwords,omitempty"` // the kind of the server, if they change
+	LocksOut  bool            `json:"locks_out,omitempty"` // the live release has the old one
 	IsEmpty   bool            `json:"empty,omitempty"`     // it has never started
 }
 
@@ -178,7 +179,7 @@ func (p replacing) claim(plan *actions.Plan, env *actions.Env, w services.World,
 	}
 	if p.Passwords != "" {
 		e, _ := w.Engine(p.Part.Engine)
-		p.addPasswordStep(plan, s, e)
+		p.addPasswordStep(plan, e, services.RedeployLine(env.Fleet, s))
 	}
 
 	plan.ID = p.Run

@@ -1,19 +1,17 @@
 package deploy
 
 import (
-	"archive/tar"
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
@@ -41,14 +39,14 @@ func loginIn(kind string, env []string, read func(file string) string) dump.Logi
 	})
 }
 
-// readSmallFile returns "" for a file that cannot be read.
-func readSmallFile(ctx context.Context, e *docker.Engine, container, file string) string {
-	var text []byte
-	_ = e.Download(ctx, container, file, func(_ *tar.Header, content io.Reader) (err error) {
-		text, err = bound.All(content, bound.Small)
-		return err
-	})
-	return string(text)
+// readShipped returns a file that a container gets from this machine, or "".
+func readShipped(spec docker.Spec, file string) string {
+	i := slices.IndexFunc(spec.Files, func(f docker.File) bool { return f.Target == file })
+	if i < 0 {
+		return ""
+	}
+	text, _ := bound.File(spec.Files[i].Source, bound.Small) // it has either
+	return cmp.Or(spec.Files[i].Content, string(text))
 }
 
 // readLogin returns what a container's variables set up.
@@ -57,7 +55,7 @@ func readLogin(ctx context.Context, e *docker.Engine, kind, container string) (d
 	if err != nil {
 		return dump.Login{}, err
 	}
-	return loginIn(kind, original.Settings().Config.Env, func(file string) string { return readSmallFile(ctx, e, container, file) }), nil
+	return loginIn(kind, original.Settings().Config.Env, func(file string) string { return data.ReadSmallFile(ctx, e, container, file) }), nil
 }
 
 // readLogins returns that of a server's container, and that of its definition.
@@ -68,12 +66,7 @@ func readLogins(ctx context.Context, e *docker.Engine, kind string, c *docker.Co
 	}
 
 	gets = loginIn(kind, slices.Concat(image.Env, in.Config.Env), func(file string) string {
-		i := slices.IndexFunc(in.Files, func(f docker.File) bool { return f.Target == file })
-		if i < 0 {
-			return readSmallFile(ctx, e, c.ID, file)
-		}
-		text, _ := bound.File(in.Files[i].Source, bound.Small) // it has either
-		return cmp.Or(in.Files[i].Content, string(text))
+		return cmp.Or(readShipped(in.Spec, file), data.ReadSmallFile(ctx, e, c.ID, file))
 	})
 	has, err = readLogin(ctx, e, kind, c.ID)
 	return has, gets, err
@@ -100,19 +93,40 @@ func (l *replaceCheck) judgeLogin(ctx context.Context, p *replacing) error {
 		l.Add("replace/login", actions.Warn, l.subject(), "keeps its old password, since it is %s; start it first", l.old.State)
 	default:
 		p.Passwords = l.server.Kind
-		l.Lead("replace/password", l.subject(), "gets the new password; a release that still has the old one cannot connect until you deploy")
+		l.Lead("replace/password", l.subject(), "gets the new password; no rollback can return to a release with the old one")
+		if p.LocksOut = has.Password != gets.Password && !l.hasReleaseWith(ctx, gets.Password); p.LocksOut {
+			l.Add("replace/locks-out", actions.Warn, l.s.Name, "cannot connect to %s from then until you deploy, since it has the old password", l.old.Service)
+		}
 	}
 	return nil
 }
 
+// hasReleaseWith reports whether a running container of a release is known to have a password in its variables.
+func (l *replaceCheck) hasReleaseWith(ctx context.Context, password string) bool {
+	hasIt := func(variable string) bool {
+		return strings.Contains(variable, password) || strings.Contains(variable, url.QueryEscape(password))
+	}
+	return slices.ContainsFunc(l.found.On(l.old.Engine).Releases, func(c *docker.Container) bool {
+		original, err := l.engine.Original(ctx, c.ID)
+		return err == nil && services.IsActive(c) && slices.ContainsFunc(original.Settings().Config.Env, hasIt)
+	})
+}
+
 // addPasswordStep changes the passwords in the old container, since the new one's health check may need them.
-func (p replacing) addPasswordStep(plan *actions.Plan, s fleet.Service, e *docker.Engine) {
+func (p replacing) addPasswordStep(plan *actions.Plan, e *docker.Engine, redeploy string) {
 	at := slices.IndexFunc(plan.Steps, func(step actions.Step) bool { return step.Key == "stop" })
 	if at < 0 {
 		return
 	}
 	stop := plan.Steps[at]
 	server := dump.Server{Engine: e, Container: stop.Target.Name, Kind: p.Passwords}
+
+	next := "If the live release still has the old password, run: " + redeploy
+	if p.LocksOut {
+		next = p.Service + " cannot connect until you run: " + redeploy
+		plan.Compare = nil
+		plan.WhyUncompared = "its pages are expected to fail until the next deploy"
+	}
 
 	const key = "passwords"
 	var isSet, isReset bool
@@ -131,7 +145,7 @@ func (p replacing) addPasswordStep(plan *actions.Plan, s fleet.Service, e *docke
 				err = server.SetPasswords(ctx, old, fresh)
 			}
 			isSet = err == nil
-			pr.Note(actions.Notes{actions.NoteVerdict: {fmt.Sprintf("If the live release still has the old password, run: %s", impact.CatchUp(s))}})
+			pr.Note(actions.Notes{actions.NoteVerdict: {next}})
 			return err
 		},
 		Undone: func(context.Context) (bool, error) { return isReset, nil },

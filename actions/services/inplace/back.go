@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/containers/remains"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
@@ -164,7 +165,7 @@ func (r *run) restartColour(ctx context.Context, pr actions.Progress) error {
 
 	for _, c := range now.members {
 		if isLongLived := now.predecessorOf(r.s, c.Service, r.Was.Run).Service == c.Service; !isLongLived {
-			err = errors.Join(err, r.engine.Remove(ctx, c.ID, false, false))
+			err = errors.Join(err, remains.Remove(ctx, pr, r.engine, c.ID, false, false))
 		} else if m := release.Layout.Member(c.Service); m.Name != "" && !m.Job {
 			err = errors.Join(err, r.engine.Start(ctx, c.ID))
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/containers/remains"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/fleet"
@@ -40,7 +41,7 @@ func (r *run) conclude(ctx context.Context, pr actions.Progress, live string, en
 		return err
 	}
 
-	if err := cmp.Or(r.removeLeftovers(ctx, now, live), r.prune(ctx, now, live)); err != nil {
+	if err := cmp.Or(r.removeLeftovers(ctx, pr, now, live), r.prune(ctx, now, live)); err != nil {
 		pr.Log("warning: the next release removes what this one could not: %v", err)
 	}
 	return nil
@@ -93,13 +94,13 @@ func (r *run) forgetOld(h *record.History, live string) {
 }
 
 // removeLeftovers removes the containers of dropped parts, and blue-green's once they are no way back. Their volumes stay.
-func (r *run) removeLeftovers(ctx context.Context, now state, live string) (err error) {
+func (r *run) removeLeftovers(ctx context.Context, pr actions.Progress, now state, live string) (err error) {
 	layout := now.layoutOf(live)
 	for _, c := range slices.Concat(now.members, now.colours) {
 		isDropped := c.Labels[labelPart] != "" && layout.Member(c.Service).Name == ""
 		isOldColour := slices.Contains(now.colours, c) && c.Labels[fleet.LabelRun] != layout.Previous
 		if (isDropped || isOldColour) && !services.IsActive(c) {
-			err = errors.Join(err, r.engine.Remove(ctx, c.ID, false, false))
+			err = errors.Join(err, remains.Remove(ctx, pr, r.engine, c.ID, false, false))
 		}
 	}
 	return err

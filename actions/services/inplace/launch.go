@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/containers/remains"
 	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
@@ -133,7 +134,7 @@ func (l launch) up(ctx context.Context, pr actions.Progress, chosen func(record.
 	}
 
 	doc := l.activate(release, l.colour, now.History)
-	if err := l.removeNamesakes(ctx, now, doc); err != nil {
+	if err := l.removeNamesakes(ctx, pr, now, doc); err != nil {
 		return err
 	}
 	if err := l.runCompose(ctx, pr, doc, names); err != nil {
@@ -153,11 +154,11 @@ func (l launch) hasRun(ctx context.Context, now state, m record.Member) bool {
 }
 
 // removeNamesakes frees a container_name that a part had under its earlier name.
-func (l launch) removeNamesakes(ctx context.Context, now state, doc compose.Document) (err error) {
+func (l launch) removeNamesakes(ctx context.Context, pr actions.Progress, now state, doc compose.Document) (err error) {
 	for name, service := range doc.Services {
 		for _, c := range now.members {
 			if c.Name == service.Text("container_name") && c.Service != name {
-				err = errors.Join(err, l.engine.Remove(ctx, c.ID, false, false))
+				err = errors.Join(err, remains.Remove(ctx, pr, l.engine, c.ID, false, false))
 			}
 		}
 	}

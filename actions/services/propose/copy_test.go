@@ -56,3 +56,26 @@ TZ=Asia/Tokyo # of the shop
 		}
 	}
 }
+
+func TestACopyKeepsOnlyThePasswordsThatItsServersGet(t *testing.T) {
+	v := variableSeparator{ownHosts: []string{"db"}, written: "POSTGRES_PASSWORD: spelled", passwords: map[string]string{}}
+	const text = "REDIS_PASSWORD=null\nDATABASE_URL=postgres://shop:spelled@db/shop\nAWS_BUCKET=live\n"
+	values := map[string]string{"REDIS_PASSWORD": "null", "DATABASE_URL": "postgres://shop:spelled@db/shop", "AWS_BUCKET": "live"}
+
+	if got, _ := v.rewrite(text, values); got != text {
+		t.Errorf("got %q, want it unchanged", got)
+	}
+	if got := v.findAddresses(values, nil); !slices.Equal(got, []string{"AWS_BUCKET"}) {
+		t.Errorf("got the addresses %q, want the bucket", got)
+	}
+
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("hunter2\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"db/password.txt": v.renew("hunter2"), "stripe_key.txt": "\n"} {
+		if got := new(Site).separateSecret(v, secret, EnvFile{Replaces: name}); got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}

@@ -62,6 +62,15 @@ func (out *Outline) addVariables(r *reader, p *types.Project) {
 		}
 	}
 
+	for _, name := range p.SecretNames() {
+		if file := p.Secrets[name].File; file != "" && !slices.Contains(slices.Concat(out.EnvFiles, out.SecretFiles), file) {
+			out.SecretFiles = append(out.SecretFiles, file)
+		}
+	}
+	for _, f := range r.files {
+		out.Written += string(f.Content) + "\n"
+	}
+
 	resolved, _ := r.resolve(copyProject(p)) // Read reports a missing file
 	for _, s := range cmp.Or(resolved, p).Services {
 		out.Variables = append(out.Variables, s.Environment.ToMapping().Values())

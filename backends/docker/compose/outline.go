@@ -27,9 +27,11 @@ type Outline struct {
 	Parts   []Part // each comes after its dependencies
 	Notes   []Note
 
-	Hosts     []string   // the names by which its parts reach each other
-	EnvFiles  []string   // full paths of its files of variables
-	Variables [][]string // of each part
+	Hosts       []string   // the names by which its parts reach each other
+	EnvFiles    []string   // full paths of its files of variables
+	Variables   [][]string // of each part
+	SecretFiles []string   // full paths
+	Written     string     // the text of its files
 }
 
 // Part is one service of an Outline.

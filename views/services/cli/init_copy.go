@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -53,6 +54,11 @@ func writeEnvFiles(a *cli.App, config string, site *propose.Site) (written []str
 		name := filepath.Join(filepath.Dir(config), f.Path)
 		if err := a.WriteNew(name, []byte(f.Text)); err != nil {
 			return nil, err
+		}
+		if original, err := os.Stat(filepath.Join(filepath.Dir(config), f.Replaces)); err == nil && f.IsMounted {
+			if err := os.Chmod(name, original.Mode().Perm()); err != nil { // the container's user must be able to read it
+				return nil, err
+			}
 		}
 		written = append(written, name)
 	}
