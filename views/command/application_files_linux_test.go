@@ -70,10 +70,11 @@ queue GET job; web cat /notes.json`, "ok\n1\nok\n1\n1\nnote")
 }
 
 func (b bareServers) saveWhatFits() {
-	b.withData("truncate -s 3G /srv/photos/film")
+	b.withData(embeddedTools + "truncate -s 3G /srv/photos/film; web app /loose.db 'CREATE TABLE t (v)'")
 	b.expect("ringside services backup shop --to ../part --yes; [ $? = 3 ]", `backups: {include: ["/srv/photos"]}`)
+	b.expect("cat ../part/*/backup.json", "the database web:/loose.db")
 	b.expect("ringside services show shop", "Last backup: incomplete")
 
-	b.shell(`{ cat ringside.yaml; echo '    backups: {except: [/srv/photos]}'; } >../shop/except.yaml`)
+	b.shell(`{ cat ringside.yaml; echo '    backups: {except: [/srv/photos, "web:/loose.db"]}'; } >../shop/except.yaml`)
 	b.shell("ringside --config except.yaml services backup shop --to ../excepted --yes --accept none")
 }

@@ -104,11 +104,7 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 		return m, err
 	}
 
-	for _, part := range s.found.Absent {
-		if !slices.Contains(s.service.Backups.Except, part) {
-			s.gaps = append(s.gaps, Gap{Name: part, Text: "any data of " + part + ", which has no container", Cure: byExcept})
-		}
-	}
+	s.addUnreachable(ctx)
 	if m, err = s.save(ctx, itemsOf(s.found.Wanted()), p.Dir); err != nil {
 		return m, err
 	}

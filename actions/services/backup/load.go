@@ -89,6 +89,9 @@ func (l loader) loadServer(ctx context.Context, it Item, server dump.Server) err
 			if err := l.from.read(it.Files[i], l.pr, func(r io.Reader) error { return server.Load(ctx, d, name, owners, r) }); err != nil {
 				return fmt.Errorf("database %s: %w", d.Name, err)
 			}
+			if name != d.Name && it.Kind == dump.PostgreSQL {
+				l.pr.Log("%s has the rows of %s, but not its locale or what ALTER DATABASE has set", name, d.Name)
+			}
 		}
 	}
 

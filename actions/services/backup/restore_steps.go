@@ -150,7 +150,7 @@ func (r *restorer) verifyStep() actions.Step {
 			it := from.Items[l.Item]
 			it.Source = l.To
 			if err := r.loaderOf(from, pr).verifyServer(ctx, it); err != nil {
-				return fmt.Errorf("%s: %w. If only the throwaway container is at fault, add --without-verifying", l.To, err)
+				return fmt.Errorf("%s: %w. A dump needs the version that made it, or a later one. If only the throwaway container is at fault, add --without-verifying", l.To, err)
 			}
 		}
 		return nil

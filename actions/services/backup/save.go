@@ -163,6 +163,23 @@ func listLeftOut(ctx context.Context, found *data.List) []string {
 	return texts
 }
 
+// addUnreachable adds the gaps for data that is in no source.
+func (s *saver) addUnreachable(ctx context.Context) {
+	for _, part := range s.found.Absent {
+		if !slices.Contains(s.service.Backups.Except, part) {
+			s.gaps = append(s.gaps, Gap{Name: part, Text: "any data of " + part + ", which has no container", Cure: byExcept})
+		}
+	}
+
+	unmounted, err := s.found.FindUnmounted(ctx)
+	for _, name := range unmounted {
+		s.gaps = append(s.gaps, Gap{Name: name, Text: "the database " + name + ", which is in no volume, and goes with its container", Cure: byExcept})
+	}
+	if err != nil {
+		s.pr.Log("not checked: whether a database is outside the volumes: %v", err)
+	}
+}
+
 func (s *saver) findFatalGap() error {
 	if i := slices.IndexFunc(s.gaps, s.isFatal); i >= 0 {
 		return errors.New(s.gaps[i].Text)
