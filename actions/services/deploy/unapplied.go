@@ -102,6 +102,8 @@ func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.S
 			unread = err
 		}
 		switch {
+		case isNewer(majorVersionOf(part.Image, nil), majorVersionOf(c.Image+":"+c.Tag, nil)):
+			lines = append(lines, part.Name+" stays on its newer major version: bring this checkout's Compose file up to date")
 		case changed:
 			lines = append(lines, part.Name+" keeps its old settings: to apply the Compose file's, "+replace)
 		case part.Built:
