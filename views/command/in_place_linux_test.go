@@ -198,6 +198,10 @@ func TestRealSiteAdoptedInPlace(t *testing.T) {
 	b.addRow()
 	b.initShape("")
 
+	b.expect("echo VERSION=0 >.env; ! "+deployInPlace, "goes back from 1 to 0")
+	b.expect("sed -i.whole s/XDG_DATA_HOME/OTHER/ compose.yaml; ! "+deployInPlace, "loses variables that the live release has: XDG_DATA_HOME")
+	b.shell("mv compose.yaml.whole compose.yaml")
+
 	b.shell("echo VERSION=3 >.env")
 	b.expect("! "+deployInPlace, "Its data is as it was before")
 	b.expectPage(1, 1)

@@ -46,7 +46,8 @@ func (l *planner) planAdoption(ctx context.Context) {
 	}
 
 	l.p.Was = impact.Release{}
-	if _, err := l.readProject(ctx, web); err != nil {
+	doc, err := l.readProject(ctx, web)
+	if l.adopted = l.describeAdopted(doc); err != nil {
 		l.Add("compose/not-adopted", actions.Warn, l.s.Name, "a failed release cannot go back to what runs now, since Compose cannot read its files on the server: %v", err)
 		return
 	}
@@ -55,6 +56,37 @@ func (l *planner) planAdoption(ctx context.Context) {
 	l.p.Was = impact.ReleaseOf(web)
 	l.p.Was.Run = actions.NewID(l.env.Now().Add(-time.Second))
 	l.Lead("compose/adopted", l.s.Name, "takes over the Compose project %s, with its data; do not run docker compose up there any more", l.p.Project)
+}
+
+// describeAdopted returns the parts that the release replaces or stops: those of either Compose file that have a container.
+func (l *planner) describeAdopted(onServer compose.Document) *record.Layout {
+	layout := &record.Layout{}
+	for _, c := range l.now.members {
+		isDefined := onServer.Services[c.Service] != nil || l.p.Layout.Member(c.Service).Name != ""
+		if isDefined && layout.Member(c.Service).Name == "" {
+			layout.Members = append(layout.Members, record.Member{Name: c.Service, Named: impact.ReleaseOf(c).Image})
+		}
+	}
+	return layout
+}
+
+// judgeAdopted compares the parts with those that run. The files on this machine may be older than the server's, or lack its override file.
+func (l *planner) judgeAdopted() {
+	for _, was := range l.adopted.Members {
+		m, target := l.p.Layout.Member(was.Name), l.s.Name+"/"+was.Name
+		oldRepository, oldTag := splitImage(was.Named)
+		repository, tag := splitImage(m.Named)
+
+		switch {
+		case m.Name == "" && slices.ContainsFunc(l.now.containersOf(was.Name), services.IsActive):
+			l.Add("compose/part-dropped", actions.Warn, target, "stops for good, since only the server's Compose files start it; to keep it, add it to yours, or set COMPOSE_PROFILES in .env")
+		case m.Named == "":
+		case repository == oldRepository && record.LowerVersion(tag, oldTag):
+			l.Add("compose/older", actions.Warn, target, "goes back from %s to %s, which may not read today's data; check that your Compose file and .env are up to date", oldTag, tag)
+		case repository != oldRepository || tag != oldTag:
+			l.Lead("digest/release", l.s.Name, "%s becomes %s", was.Named, m.Named)
+		}
+	}
 }
 
 // readProject asks Compose for the definition that it has started a container from.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -111,6 +112,45 @@ func TestStartByHandEndsTheAutomaticRestore(t *testing.T) {
 		now.Change = record.Change{Run: "2", From: "1", To: "2", Phase: record.Saved, Saved: "copy", Private: true}
 		if got := r.beginChange(now).MayRestore(); got != want {
 			t.Errorf("with the old release %s, the data may go back: %t, want %t", old, got, want)
+		}
+	}
+}
+
+func TestAdoptionSaysWhatThisMachineLacks(t *testing.T) {
+	t.Parallel()
+	l := planner{p: params{Layout: defineFiles(t, nil).layout}}
+	l.now.members = []*docker.Container{
+		{Service: "app", Image: "a", Tag: "2", State: docker.Running},
+		{Service: "db", Image: "docker.io/library/postgres", Tag: "16", State: docker.Running},
+		{Service: "backup", State: docker.Running},
+		{Service: "setup", State: docker.Exited},
+		{Service: "orphan", State: docker.Running},
+	}
+	l.adopted = l.describeAdopted(compose.Document{Services: map[string]compose.Object{"backup": {}, "setup": {}}})
+	l.judgeAdopted()
+
+	found := l.LeadingFirst()
+	if text := fmt.Sprint(found); len(found) != 2 || !strings.Contains(text, "from 2 to 1") || !strings.Contains(text, "/backup") {
+		t.Errorf("got %s, want only the older app and the dropped backup", text)
+	}
+}
+
+func TestTakenWebPortIsFoundWhileTheSiteIsUp(t *testing.T) {
+	t.Parallel()
+	for to, want := range map[fleet.Colour]int{fleet.Blue: 0, fleet.Green: 1} {
+		var l planner
+		l.s.Engines = []string{"e"}
+		l.s.Ports.Blue = 3000
+		l.s.Ports.Green = 19002
+		l.p.To = to
+		l.now.picture.Containers = []*docker.Container{
+			{Name: "own", Ports: []docker.Port{{IP: netip.IPv4Unspecified(), Public: 3000, Protocol: "tcp"}}},
+			{Name: "other", Ports: []docker.Port{{IP: netip.IPv4Unspecified(), Public: 19002, Protocol: "tcp"}}},
+		}
+		l.now.members = l.now.picture.Containers[:1]
+
+		if l.judgeWebPort(); len(l.Findings) != want {
+			t.Errorf("to %s: got %v, want %d findings", to, l.Findings, want)
 		}
 	}
 }

@@ -69,9 +69,13 @@ func (r *run) activate(release *stored, colour fleet.Colour, h record.History) c
 	}
 	if at := r.s.Ports.On(r.s.Engines[0]); at.Blue != 0 {
 		web.Publish(at.IP, at.Port(colour), r.s.Ports.Container)
+		web.SetLabel(LabelIdlePort, fmt.Sprint(at.Port(colour.Other())))
 	}
 	return doc
 }
+
+// LabelIdlePort is on the web container. It names the port that the next release needs.
+const LabelIdlePort = "ringside.idle-port"
 
 // labelAttempt is on the containers that each change needs new ones of.
 const labelAttempt = "ringside.attempt"

@@ -151,6 +151,10 @@ func (l *planner) judgeChanges(ctx context.Context, d *definition, live *record.
 	}
 	if live.Members == nil || l.p.Was.Run == "" {
 		l.Lead("digest/release", l.s.Name, "Compose runs %s, from %s on %s", human.Few(names, 8), l.p.Directory, l.s.Engines[0])
+		if l.adopted != nil {
+			l.judgeAdopted()
+			l.judgeVariables(ctx, d, l.adopted)
+		}
 		return
 	}
 
@@ -339,10 +343,7 @@ func (l *planner) judgeNeighbours(ctx context.Context, d *definition) {
 	requireExternal("network", d.Document.Networks, l.engine.LacksNetworks)
 	requireExternal("volume", d.Document.Volumes, l.engine.LacksVolumes)
 
-	for _, c := range l.now.picture.Containers {
-		if slices.Contains(l.now.members, c) || slices.Contains(l.now.colours, c) {
-			continue
-		}
+	for _, c := range l.now.listNeighbours() {
 		for _, m := range l.p.Layout.Members {
 			if taken := findClash(d.Document.Services[m.Name], c); taken != "" {
 				l.AddOnce("depends_on/taken", actions.Block, engine, "cannot start %s: %s has its %s; change that in the Compose file", m.Name, c.Name, taken)

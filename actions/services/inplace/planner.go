@@ -13,6 +13,7 @@ import (
 	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
@@ -26,6 +27,7 @@ type planner struct {
 	args    actions.Args
 	present services.Present
 	now     state
+	adopted *record.Layout // what "docker compose up" has started, or nil
 	p       params
 }
 
@@ -179,6 +181,7 @@ func called(r impact.Release) string { return cmp.Or(r.Version, r.Run, "nothing"
 func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
 	if l.p.movesUsers() {
 		l.planDowntime()
+		l.judgeWebPort()
 		l.planGate(ctx)
 		l.UnfinishedRestore(l.s, l.now.History)
 	}
@@ -194,7 +197,7 @@ func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
 // planDowntime says what stops, and what a failure can bring back.
 func (l *planner) planDowntime() {
 	var stopped, open []string
-	for _, c := range findStopping(l.now, &l.p.Layout, l.now.layoutOf(l.p.Was.Run)) {
+	for _, c := range findStopping(l.now, &l.p.Layout, l.now.layoutOf(l.p.Was.Run), l.adopted) {
 		l.p.Stops = append(l.p.Stops, c.Name)
 		stopped = append(stopped, cmp.Or(c.Service, fleet.Spoken(c.Name)))
 	}
@@ -223,6 +226,22 @@ func (l *planner) planDowntime() {
 		l.Add("in-place/open", actions.Note, l.s.Name, "users can reach %s before the test, so a failed release goes back without its data", human.Few(open, 4))
 	}
 	swap.Migrations(&l.Tell, l.present.Service, l.p.Migration, true)
+}
+
+// judgeWebPort finds a container that has taken the idle colour's port. Nothing holds that between releases.
+func (l *planner) judgeWebPort() {
+	at, web := l.s.Ports.On(l.s.Engines[0]), compose.Object{}
+	web.Publish(at.IP, at.Port(l.p.To), l.s.Ports.Container)
+
+	level := actions.Block
+	if l.Back {
+		level = actions.Warn
+	}
+	for _, c := range l.now.listNeighbours() {
+		if taken := findClash(web, c); taken != "" {
+			l.AddOnce("depends_on/taken", level, l.s.Engines[0], "cannot start %s: %s has its %s; give %s a free one under ports: in ringside.yaml", l.s.Compose.Service, c.Name, taken, l.p.To)
+		}
+	}
 }
 
 func (l *planner) planGate(ctx context.Context) {

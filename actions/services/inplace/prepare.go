@@ -88,6 +88,9 @@ func (r *run) fetchImages(ctx context.Context, pr actions.Progress) error {
 			if m.Image != "" || (part.Build != nil) != builds {
 				continue
 			}
+			if r.Adopts && m.Database { // a tag such as latest may have moved to another major version
+				part.PullPolicy = cmp.Or(part.PullPolicy, "missing")
+			}
 			for _, twin := range part.Twins {
 				ids[m.Name] = cmp.Or(ids[m.Name], ids[twin])
 			}

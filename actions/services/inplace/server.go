@@ -92,6 +92,12 @@ func (now state) containersOf(part string) []*docker.Container {
 	return slices.DeleteFunc(slices.Clone(now.members), func(c *docker.Container) bool { return c.Service != part })
 }
 
+// listNeighbours returns the engine's containers that are not the service's.
+func (now state) listNeighbours() []*docker.Container {
+	own := slices.Concat(now.members, now.colours)
+	return slices.DeleteFunc(slices.Clone(now.picture.Containers), func(c *docker.Container) bool { return slices.Contains(own, c) })
+}
+
 // predecessorOf returns the container that does a part's work in a release of either strategy, or nil.
 func (now state) predecessorOf(s fleet.Service, part, release string) *docker.Container {
 	for _, c := range now.colours {

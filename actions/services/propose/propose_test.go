@@ -92,6 +92,7 @@ func TestPlace(t *testing.T) {
 		{Server{}, "traefik new=true 127.0.0.1:19001 https://shop.example, 0 additions"},
 		{listens(19002, "java"), "127.0.0.1:19003 https://shop.example, 0 additions [port 19002 is left to java on a]"},
 		{Server{Routes: "- url: http://127.0.0.1:19002\n"}, "127.0.0.1:19003"},
+		{runs(docker.Container{Labels: map[string]string{"ringside.idle-port": "19002"}}, 3000), "127.0.0.1:19003"},
 		{Server{Routes: "Host(`shop.example`)"}, "already has a route"},
 		{listens(80, "apache2"), "port 80 on a is in use by apache2"},
 		{listens(443, ""), "port 443 on a is in use by another program"},

@@ -165,6 +165,11 @@ func (s Server) owner(port int) string {
 			return cmp.Or(p.Process, p.Unit, unknownOwner)
 		}
 	}
+	for _, c := range s.Containers {
+		if c.Labels[inplace.LabelIdlePort] == fmt.Sprint(port) {
+			return "the next release of " + c.Name
+		}
+	}
 	if strings.Contains(s.Routes, fmt.Sprintf(":%d\n", port)) {
 		return "another service"
 	}
