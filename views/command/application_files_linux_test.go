@@ -42,6 +42,7 @@ func (b bareServers) prepareEmbedded() {
 
 // Promise (data): A backup has SQLite, Redis and the host's directories, or says that it is incomplete.
 func TestRealApplicationWithEmbeddedDatabases(t *testing.T) {
+	t.Parallel()
 	b := startBareServers(t, 1)
 	b.prepareEmbedded()
 	b.shell(embeddedApplication)

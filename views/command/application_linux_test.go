@@ -89,6 +89,7 @@ func startApplication(t testing.TB) bareServers {
 
 // Promise (data): A backup made under writes fills a new server with every row and upload from before it began.
 func TestRealApplication(t *testing.T) {
+	t.Parallel()
 	b := startApplication(t)
 	b.withData(`pg 'CREATE TABLE t (n int, v text)'; my 'CREATE TABLE t (n int, v blob)'; for n in 1 2 3; do write $n; done`)
 	b.withData(`my "CREATE TABLE old ENGINE=MyISAM AS SELECT 7 n; CREATE USER reader IDENTIFIED BY 'r'; GRANT SELECT ON old TO reader"`)

@@ -9,6 +9,7 @@ const replaceDB = "ringside services replace shop db --yes --reason test"
 
 // Promise (data): A database reaches its next major version with every row, and no later deploy takes it back.
 func TestRealApplicationUpgradesItsDatabase(t *testing.T) {
+	t.Parallel()
 	newer := os.Getenv("RINGSIDE_TEST_POSTGRES_18")
 	if newer == "" {
 		t.Skip("set RINGSIDE_TEST_POSTGRES_18 to a directory with conda-forge's postgresql 18, or run .ci/run site")

@@ -65,6 +65,7 @@ func needsAllTests(t *testing.T) {
 }
 
 func TestRealSiteInPlace(t *testing.T) {
+	t.Parallel()
 	for _, shape := range []struct {
 		name, flags, edit string
 		ask, answer       string // what else must follow the release
