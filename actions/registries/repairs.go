@@ -78,17 +78,19 @@ func (a audit) findRepairs(ctx context.Context, s *registry.Sync, facts *registr
 // repairStep has a copier of its own, since a shared one trusts the images that both sides have.
 func repairStep(s *registry.Sync, w wanted) actions.Step {
 	repository := s.Spec().TargetName(w.Repository)
+	isWhole := func(ctx context.Context) (bool, error) {
+		one := &registry.Repository{Name: w.Repository, Target: repository, Tags: []registry.Tag{{Name: w.Tag, State: registry.Equal, Target: w.Digest}}}
+		damaged, err := s.FindDamaged(ctx, one, map[string]bool{w.Tag: true})
+		return damaged == nil && err == nil, err
+	}
+
 	return actions.Step{
 		Key:         "repair",
 		Name:        fmt.Sprintf("repair %s:%s, which has lost parts at %s", repository, w.Tag, s.To().Spec().Name),
 		Target:      tagTarget(s.To(), repository, w.Tag),
 		Timeout:     copyLimit,
 		ShowsWithin: tagLimit,
-		Done: func(ctx context.Context) (bool, error) {
-			one := &registry.Repository{Name: w.Repository, Target: repository, Tags: []registry.Tag{{Name: w.Tag, State: registry.Equal, Target: w.Digest}}}
-			damaged, err := s.FindDamaged(ctx, one, map[string]bool{w.Tag: true})
-			return damaged == nil && err == nil, err
-		},
+		Done:        isWhole,
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			job := registry.Job{Repository: w.Repository, Tag: w.Digest, TargetRepository: repository, Repair: true} // by digest, so that no tag moves
 			result, err := s.Copier(nil).Copy(logWaits(ctx, pr), job, bytesOf(pr))
@@ -96,6 +98,10 @@ func repairStep(s *registry.Sync, w wanted) actions.Step {
 				return actions.Alone(err)
 			}
 			tell(pr, result)
+
+			if whole, err := isWhole(ctx); err == nil && !whole {
+				return actions.Alone(fmt.Errorf("%s accepted the lost parts, but does not serve them: restart it or empty its descriptor cache, then sync again", s.To().Spec().Name))
+			}
 			return nil
 		},
 		Undo:   stays,

@@ -78,7 +78,7 @@ func (b *delivery) state(s TransferState) {
 }
 
 func (b *delivery) bring(ctx context.Context) error {
-	if b.copier.sisters.has(string(b.desc.Digest), b.TargetRepository) {
+	if !b.Repair && b.copier.sisters.has(string(b.desc.Digest), b.TargetRepository) {
 		b.present() // shared with an image that was just copied
 		return nil
 	}
@@ -132,6 +132,10 @@ const (
 // will start with a mount from a sister or from the blob's own repository, since that
 // performs the same check.
 func (b *delivery) look(ctx context.Context) (there bool, err error) {
+	if b.Repair { // a mount of a lost blob may succeed
+		return b.head(ctx)
+	}
+
 	mounts, short := b.to.mounts.get(), b.copier.line.ahead() <= shortQueue
 	sister := b.sister(ctx)
 	switch {
@@ -166,6 +170,10 @@ func (b *delivery) head(ctx context.Context) (bool, error) {
 }
 
 func (b *delivery) exists(ctx context.Context) (bool, error) {
+	if b.Repair {
+		return b.to.servesBlob(ctx, b.TargetRepository, b.desc, b.patient(&b.target))
+	}
+
 	err := b.to.do(ctx, "check for a blob in "+b.TargetRepository, b.patient(&b.target), func(ctx context.Context, rc *regclient.RegClient) error {
 		rd, err := rc.BlobHead(ctx, b.to.ref(b.TargetRepository, ""), b.desc)
 		if err == nil {
@@ -199,6 +207,7 @@ func (b *delivery) attempt(outer context.Context) (sent int64, err error) {
 	defer cancel(nil)
 	up := b.patient(&b.target)
 	up.mount, b.mountFrom, up.upload = b.mountFrom, "", &b.upload
+	up.bare = b.Repair
 	body := &content{delivery: b, ctx: ctx, cancel: cancel, mount: up.mount}
 	if body.unsure() && b.copier.early.Add(1) <= earlyLooks {
 		body.lookEarly()

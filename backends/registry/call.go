@@ -17,6 +17,7 @@ type call struct {
 	upload   *upload       // the blob being uploaded; nil for other calls
 	bare     bool          // strip the mount request that the library adds to an upload
 	from     int64         // offset at which to start reading a blob
+	sample   bool          // one byte of the blob is read, and asked for again only once
 	subject  string        // the manifest's subject, if we maintain its referrers list ourselves
 	pages    *pager        // the list being read; nil for other calls
 

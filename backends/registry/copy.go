@@ -100,7 +100,7 @@ type Job struct {
 	// Deep checks for signatures even if the image is already present, since they may be
 	// added later.
 	Deep bool
-	// Repair checks every part, even below a manifest that the target has.
+	// Repair checks every part by its content, even below a manifest that the target has, and mounts nothing.
 	Repair bool
 }
 

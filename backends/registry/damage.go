@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"sync"
 
+	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/descriptor"
 	"github.com/regclient/regclient/types/manifest"
 
@@ -83,12 +85,45 @@ func (c *partsCheck) checkBlob(ctx context.Context, b descriptor.Descriptor) err
 		return nil
 	}
 
-	_, err := c.to.blobSize(ctx, c.repository.Target, b, &call{})
-	if IsMissing(err) {
-		_, err = c.from.blobSize(ctx, c.repository.Name, b, &call{})
-		return unlessMissing(cmp.Or(err, errLostPart))
-	} else if err == nil {
+	isServed, err := c.to.servesBlob(ctx, c.repository.Target, b, &call{})
+	if err != nil {
+		return err
+	}
+	if isServed {
 		c.whole.Store(string(b.Digest), true)
+		return nil
+	}
+
+	isAtSource, err := c.from.servesBlob(ctx, c.repository.Name, b, &call{})
+	if isAtSource {
+		return errLostPart
 	}
 	return err
+}
+
+// servesBlob reads a blob's last byte, or its first if the registry ignores ranges. Only content proves presence:
+// with a cache of descriptors, Distribution confirms a lost blob to HEAD and mounts, and answers GET with headers alone.
+func (r *Registry) servesBlob(ctx context.Context, repository string, b descriptor.Descriptor, c *call) (isServed bool, err error) {
+	b.Data = nil // or the library would not ask
+	c.sample = true
+
+	err = r.do(ctx, "check a blob in "+repository, c, func(ctx context.Context, rc *regclient.RegClient) error {
+		ctx, cancel := context.WithTimeout(ctx, c.patience+stallLimit)
+		defer cancel()
+
+		c.from = max(0, b.Size-1)
+		blob, err := rc.BlobGet(ctx, r.ref(repository, ""), b)
+		if err != nil {
+			return err
+		}
+		defer blob.Close()
+
+		_, err = io.CopyN(io.Discard, blob.Response().Body, 1)
+		isServed = err == nil || (err == io.EOF && b.Size == 0)
+		if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
+			return nil
+		}
+		return err
+	})
+	return isServed, unlessMissing(err)
 }

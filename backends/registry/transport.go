@@ -373,6 +373,9 @@ func (t *transport) receive(resp *http.Response, req *http.Request, c *call) *ht
 		if c.from > 0 {
 			partly(resp, d, c)
 		}
+		if c.sample {
+			d.fruitless = maxRetries - 1
+		}
 		resp.Body = d
 	case req.Method != http.MethodHead:
 		list := c.pages != nil
