@@ -100,6 +100,7 @@ type Env struct {
 	Now    func() time.Time
 
 	StateDir string // for what unattended work remembers; "" remembers nothing
+	ReadOnly bool   // planning may not even create something temporary
 
 	// Read reads what runs on the targets and depends on them, except the sources that are in known.
 	// If it is nil, State is all that there is.

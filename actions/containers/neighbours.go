@@ -66,7 +66,7 @@ func readReach(ctx context.Context, env *actions.Env, engines Engines, container
 				found[c.ID] = reach{Addresses: sharing.AddressesOf(c), Fronts: fronts}
 			}
 		}
-		addExaminations(ctx, found, around, own)
+		addExaminations(ctx, env, found, around, own)
 	}
 	return found, nil
 }

@@ -266,7 +266,25 @@ func TestAProxyIsTestedAsItWouldStart(t *testing.T) {
 	s.prints(page, "edge 0")
 	s.says(4, "chmod 600 site.conf"+restart, "Permission denied")
 	s.says(4, "chmod 644 site.conf; sed -i s/listen/lisen/ site.conf"+restart, `unknown directive "lisen"`)
+	s.checkReadOnlyPlan()
 	s.says(4, "sed -i 's|lisen|ssl_certificate /a.pem; ssl_certificate_key /a.pem; listen|' site.conf"+restart, "cannot load certificate")
 	s.says(0, "sed -i 's|ssl.*pem;|gzip on;|' site.conf"+restart, "Restarted")
 	s.prints(page+"; docker ps -aq | wc -l; docker volume ls -q | wc -l", "edge 0\n2\n1")
+}
+
+// checkReadOnlyPlan plans as the console does; a command refuses before it plans.
+func (s *server) checkReadOnlyPlan() {
+	r := newRig(s.T, []fleet.Engine{{Name: "e", Address: s.must("echo $DOCKER_HOST")}})
+	r.env.ReadOnly = true
+	edge := fleet.Target{Kind: fleet.KindContainer, Scope: "e", Name: "edge", ID: s.must("docker container inspect -f {{.Id}} edge")}
+	since := s.must("date +%s.%N")
+
+	p, err := r.reg.Build(s.Context(), r.env, "container.restart", []fleet.Target{edge}, nil)
+	if err != nil {
+		s.Fatal(err)
+	}
+	if got := said(p.Findings); !strings.Contains(got, "allows no temporary container") {
+		s.Errorf("got %q, want the new file named as untested", got)
+	}
+	s.prints("docker events --filter event=create --until $(date +%s.%N) --since "+since, "")
 }

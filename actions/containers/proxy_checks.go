@@ -24,14 +24,14 @@ const (
 )
 
 // addExaminations has each proxy examined at most once, and only if a plan asks.
-func addExaminations(ctx context.Context, reaches map[string]reach, around []proxies.Proxy, containers []*docker.Container) {
+func addExaminations(ctx context.Context, env *actions.Env, reaches map[string]reach, around []proxies.Proxy, containers []*docker.Container) {
 	for _, p := range around {
 		examine := sync.OnceValue(func() proxies.Examination { return p.Examine(ctx) })
 		for _, c := range containers {
 			if r := reaches[c.ID]; c.State == docker.Running && (p.ID == c.ID || proxies.CanName(p.Container, c)) {
 				relevant := examine
 				if p.ID == c.ID {
-					relevant = sync.OnceValue(func() proxies.Examination { return examine().AtNextStart(ctx) })
+					relevant = sync.OnceValue(func() proxies.Examination { return examine().AtNextStart(ctx, env.ReadOnly) })
 				}
 				r.proxies = append(r.proxies, relevant)
 				reaches[c.ID] = r
@@ -111,19 +111,19 @@ func proxiesGuard(engines Engines) actions.Guard {
 			e, known := engines.Engine(spec.Name)
 			entry, _ := env.State().Entry("docker/" + spec.Name)
 			if facts, _ := entry.Facts.(*docker.Facts); known && restarts[spec.Host] && facts != nil && entry.Err == nil {
-				found[i] = judgeReturningProxies(ctx, e, sharing.Of(facts))
+				found[i] = judgeReturningProxies(ctx, env, e, sharing.Of(facts))
 			}
 		})
 		return actions.FoundIfAny(slices.Concat(found...))
 	}}
 }
 
-func judgeReturningProxies(ctx context.Context, e *docker.Engine, all sharing.Picture) (found []actions.Finding) {
+func judgeReturningProxies(ctx context.Context, env *actions.Env, e *docker.Engine, all sharing.Picture) (found []actions.Finding) {
 	servers := all.Where(func(c *docker.Container) bool {
 		return c.Policy != docker.NoRestart && answers.ProgramIn(c.Command, c.Image) != ""
 	})
 	for _, p := range proxies.Around(ctx, e, sharing.Picture{Containers: servers}, servers) {
-		x := p.Examine(ctx).AtNextStart(ctx)
+		x := p.Examine(ctx).AtNextStart(ctx, env.ReadOnly)
 		isCured := slices.ContainsFunc(all.Containers, func(c *docker.Container) bool { return c.StartsAtBoot() && x.FailsFor(c) })
 		if x.Refusal != "" && !isCured {
 			found = append(found, wouldNotStart(x))

@@ -18,9 +18,11 @@ import (
 	"ringside/backends/docker"
 )
 
+var errNoTwin = errors.New("--read-only allows no temporary container")
+
 // AtNextStart corrects the result for a proxy that is itself stopped. Editors and git replace a file instead of
 // writing to it. If that file is mounted by itself, a running container keeps the old one, and its test with it.
-func (x Examination) AtNextStart(ctx context.Context) Examination {
+func (x Examination) AtNextStart(ctx context.Context, readOnly bool) Examination {
 	if x.test == nil {
 		return x
 	}
@@ -37,7 +39,11 @@ func (x Examination) AtNextStart(ctx context.Context) Examination {
 		return x
 	}
 
-	err := x.testInTwin(ctx)
+	err := errNoTwin
+	if !readOnly {
+		err = x.testInTwin(ctx)
+	}
+
 	exit, ran := errors.AsType[*exitError](err)
 	switch {
 	case err == nil:
