@@ -50,14 +50,17 @@ func (c *commandEffects) add(more commandEffects) {
 }
 
 // wrappers come before the name of the program that does the work.
-var wrappers = []string{"sudo", "doas", "env", "exec", "nohup", "setsid", "then", "else", "do", "{"}
+var wrappers = []string{"sudo", "doas", "env", "exec", "nohup", "setsid", "timeout", "time", "nice", "ionice", "stdbuf", "runuser", "then", "else", "do", "{"}
+
+// wrapperValue matches a wrapper's duration, priority or signal.
+var wrapperValue = lazyregexp.New(`^([0-9][0-9.]*[smhd]?|(SIG)?(HUP|INT|KILL|TERM))$`)
 
 func skipWrappers(words []string) []string {
 	for len(words) > 0 {
 		switch word := words[0]; {
 		case word == "-u" && len(words) > 1:
 			words = words[2:]
-		case slices.Contains(wrappers, path.Base(word)), strings.HasPrefix(word, "-"), strings.Contains(word, "="):
+		case slices.Contains(wrappers, path.Base(word)), strings.HasPrefix(word, "-"), strings.Contains(word, "="), wrapperValue.MatchString(word):
 			words = words[1:]
 		default:
 			return words

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 )
 
 // MaxInput is the most that a command can get as its input. It is held in memory, for all hosts.
@@ -80,14 +81,18 @@ func (p *params) hideInput(output string) string {
 func FindReader(command string) string {
 	var words []string
 	isFed := false
-	command = strings.NewReplacer("\\\n", " ", "||", ";", "|\n", "|").Replace(command)
+	command = strings.NewReplacer("\\\n", " ", "||", ";", "|&", "|", "<(", " FILE (", ">(", "|(").Replace(command)
 	for _, token := range append(shellWord.FindAllString(command, -1), ";") {
 		switch operator := strings.TrimLeft(token, "0123456789&"); {
 		case strings.HasPrefix(operator, "<<"): // the following lines are text
 			return ""
 		case isFed && slices.Contains([]string{"(", "{", "while"}, token): // the pipe feeds all of the group
 			return ""
+		case token == "\n" && words == nil: // a pipeline may continue on the next line
 		case len(token) == 1 && strings.Contains(";&|()\n", token):
+			if token == "(" && words != nil { // a substitution, which may be a file or come before one
+				words = append(words, "FILE")
+			}
 			if words = skipWrappers(words); words != nil && !isFed && readsInput(path.Base(words[0]), words[1:]) {
 				return path.Base(words[0])
 			}
@@ -110,7 +115,7 @@ func readsInput(program string, args []string) bool {
 	}
 
 	switch program {
-	case "tee", "sponge", "chpasswd":
+	case "tee", "sponge", "chpasswd", "tr", "envsubst":
 		return true
 	case "sh", "bash", "dash", "ash", "ksh", "zsh":
 		options := args
@@ -121,10 +126,21 @@ func readsInput(program string, args []string) bool {
 			return slices.ContainsFunc(options, func(o string) bool { return !strings.HasPrefix(o, "--") && strings.Contains(o, letter) })
 		}
 		return len(operands) == 0 || hasOption("s") || hasOption("c") && FindReader(operands[0]) != ""
-	case "cat", "base64", "gunzip", "zcat", "sort", "wc", "iptables-restore":
+	case "cat", "base64", "gunzip", "zcat", "gzip", "xz", "zstd", "bzip2", "head", "tail", "cut", "uniq", "sort", "wc", "iptables-restore":
 		return len(operands) == 0 || has(`^(-|/dev/stdin)$`)
 	case "python", "python3", "perl", "ruby", "node", "php", "crontab":
 		return len(args) == 0 || has(`^-$`)
+	case "sed", "awk", "grep", "jq":
+		onlyPlainOptions := !slices.ContainsFunc(args, func(arg string) bool {
+			return strings.HasPrefix(arg, "-") && !plainFilterOption.MatchString(program+" "+arg)
+		})
+		hasOnlyScript := len(operands) == 1 && !has(`BEGIN|^\$[A-Za-z{@]`)
+		return onlyPlainOptions && hasOnlyScript || has(`^/dev/stdin$`)
+	case "su":
+		at := slices.Index(args, "-c") + 1
+		return at > 0 && at < len(args) && FindReader(args[at]) != ""
+	case "docker", "podman":
+		return has(`^(/dev/stdin|--password-stdin)$`) || engineReadsInput(args)
 	case "dd":
 		return !has(`^if=`)
 	case "xargs":
@@ -140,4 +156,19 @@ func readsInput(program string, args []string) bool {
 		return extracts && (has(`^-$`) || !has(`^(-?[a-zA-Z]*f[a-zA-Z]*$|-f|--file)`))
 	}
 	return has(`^(/dev/stdin|--password-stdin)$`)
+}
+
+// plainFilterOption matches a filter with an option that gives it neither a script nor another input.
+var plainFilterOption = lazyregexp.New(`^(sed -[nEr]*e?|awk -F.+|grep -[EFPciovwx]*e?|jq -[Scers]+)$`)
+
+// engineReadsInput recognises "load", and an "exec -i" of a known reader.
+func engineReadsInput(args []string) bool {
+	if len(args) == 0 || args[0] != "exec" {
+		return slices.Equal(args, []string{"load"})
+	}
+
+	rest := skipWrappers(args[1:]) // the container, and its command
+	options := args[:len(args)-len(rest)]
+	passesInput := slices.Contains(options, "-i") || slices.Contains(options, "--interactive")
+	return passesInput && len(rest) > 1 && readsInput(path.Base(rest[1]), rest[2:])
 }
