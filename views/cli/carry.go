@@ -109,7 +109,7 @@ func (a *App) reportEnd(ctx context.Context, j Job, rec actions.RunRecord, err e
 			outcomes[i].Verdict = verdict
 		}
 		out = a.PrintOutcomes(outcomes)
-	} else if rows := resultRows(j, rec); a.IsBrief() && isPlainSuccess(rec, rows) && len(lines) > 0 {
+	} else if rows := resultRows(j, a.trimForTable(rec)); a.IsBrief() && isPlainSuccess(rec, rows) && len(lines) > 0 {
 		lines[0] += " Run " + rec.ID + "."
 		lines = append(lines, describeSkipped(rows)...)
 	} else {
@@ -180,6 +180,8 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitBlocked, "run %s was %s", rec.ID, rec.Error)
 	case rec.MissedItsTurn():
 		return Exitf(ExitBlocked, "run %s paused: %s\nto continue: %s", rec.ID, strings.Join(rec.Paused(), "; "), rec.Continuation())
+	case isPausedAtHost(rec):
+		return pausedAtHostError(rec)
 	case rec.Paused() != nil:
 		return pausedError(rec)
 	case rec.Status == actions.Interrupted && rec.IsIrreversible():

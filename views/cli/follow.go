@@ -136,7 +136,7 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 		actions.Cancelled: g.Off, actions.RolledBack: g.Good, actions.Sent: g.Warn}
 	for _, s := range rec.Steps {
 		sign, over := signs[s.Status]
-		if !over || s.Ended.IsZero() || s.Ended.Equal(f.stepEnds[s.Index]) {
+		if !over || s.Ended.IsZero() || s.Ended.Equal(f.stepEnds[s.Index]) || recordsPause(s) {
 			continue
 		}
 		f.stepEnds[s.Index] = s.Ended
