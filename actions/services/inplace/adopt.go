@@ -74,17 +74,11 @@ func (l *planner) describeAdopted(onServer compose.Document) *record.Layout {
 func (l *planner) judgeAdopted() {
 	for _, was := range l.adopted.Members {
 		m, target := l.p.Layout.Member(was.Name), l.s.Name+"/"+was.Name
-		oldRepository, oldTag := splitImage(was.Named)
-		repository, tag := splitImage(m.Named)
-
 		switch {
 		case m.Name == "" && slices.ContainsFunc(l.now.containersOf(was.Name), services.IsActive):
 			l.Add("compose/part-dropped", actions.Warn, target, "stops for good, since only the server's Compose files start it; to keep it, add it to yours, or set COMPOSE_PROFILES in .env")
-		case m.Named == "":
-		case repository == oldRepository && record.LowerVersion(tag, oldTag):
-			l.Add("compose/older", actions.Warn, target, "goes back from %s to %s, which may not read today's data; check that your Compose file and .env are up to date", oldTag, tag)
-		case repository != oldRepository || tag != oldTag:
-			l.Lead("digest/release", l.s.Name, "%s becomes %s", was.Named, m.Named)
+		case m.Named != "":
+			l.judgeImage(was, m)
 		}
 	}
 }

@@ -154,3 +154,19 @@ func TestTakenWebPortIsFoundWhileTheSiteIsUp(t *testing.T) {
 		}
 	}
 }
+
+func TestAStaleCheckoutWarns(t *testing.T) {
+	t.Parallel()
+	var l planner
+	d := &definition{Rendering: &compose.Rendering{Untracked: []string{"/p/public/app-2.js"}}, files: map[string]string{"/p/conf/key": "key"}}
+	l.judgeLostFiles(d, &record.Layout{Directory: "/p", Untracked: []string{"/p/conf/auth.conf", "/p/conf/key", "/p/public/app-1.js"}})
+	l.judgeImage(record.Member{Named: "a:2"}, record.Member{Named: "a:1"})
+	l.p.Image = ":1"
+	l.judgeImage(record.Member{Named: "a:3"}, record.Member{Named: "a:1"})
+
+	for _, want := range []string{"checkout: conf/auth.conf;", "goes back from 2 to 1", "a:3 becomes a:1"} {
+		if got := fmt.Sprint(l.Findings); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
+		}
+	}
+}

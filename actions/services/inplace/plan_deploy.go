@@ -164,7 +164,7 @@ func (l *planner) judgeChanges(ctx context.Context, d *definition, live *record.
 		case was.Name == "":
 			l.Lead("differs/parts", l.s.Name, "gains the part %s", m.Name)
 		case was.Named != m.Named:
-			l.Lead("digest/release", l.s.Name, "%s becomes %s", cmp.Or(was.Named, "a build"), cmp.Or(m.Named, "a build"))
+			l.judgeImage(was, m)
 		case was.Sum != m.Sum && m.Database:
 			l.Lead("differs/settings", l.s.Name, "the database %s restarts, since its settings, variables or files have changed", m.Name)
 		case was.Sum != m.Sum:
@@ -177,6 +177,8 @@ func (l *planner) judgeChanges(ctx context.Context, d *definition, live *record.
 		}
 	}
 	l.judgeVariables(ctx, d, live)
+	l.judgeLostFiles(d, live)
+	l.noteOpenParts()
 }
 
 func (l *planner) judgeVariables(ctx context.Context, d *definition, live *record.Layout) {

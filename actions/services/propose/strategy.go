@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -103,7 +104,8 @@ func publishes(p compose.Part, port int) bool {
 // findOwnProxy returns the part that takes HTTPS or discovers the others, or a zero one. Port 80 alone says nothing.
 func findOwnProxy(parts []compose.Part) compose.Part {
 	for _, p := range parts {
-		if publishes(p, 443) || edgeImage.MatchString(p.Base) && publishes(p, 80) {
+		takesHostsPorts := p.HostNetwork && compose.IsProxyImage(p.Base)
+		if publishes(p, 443) || takesHostsPorts || edgeImage.MatchString(p.Base) && publishes(p, 80) {
 			return p
 		}
 	}
@@ -265,7 +267,8 @@ func askAboutDirectory(part compose.Part, dir compose.Relative) Question {
 		Proposal: Ship,
 		Optional: true,
 	}
-	if dataWords.MatchString(name) && !strings.HasPrefix(dir.Target, "/etc/") {
+	isData := dataWords.MatchString(name) || dataWords.MatchString(path.Base(dir.Target))
+	if isData && !strings.HasPrefix(dir.Target, "/etc/") {
 		q.Proposal = Data
 	}
 	return q

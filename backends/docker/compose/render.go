@@ -28,6 +28,8 @@ type Rendering struct {
 	Files    map[string]string // what is shipped: the path on this machine, by that on the server
 	Data     map[string]string // likewise, the directories that are not
 	Notes    []Note
+
+	Untracked []string // the shipped files that lie beside those of Git, and that another checkout lacks
 }
 
 // RenderedPart is one service of a Rendering.
@@ -203,6 +205,9 @@ func (x *renderer) ship(ctx context.Context, source string) error {
 			return fmt.Errorf("%q cannot be copied to the server: mount an absolute path there instead", name)
 		default:
 			x.out.Files[path.Join(there, rest)] = name
+			if len(tracked) > 0 && !wanted[rest] && !d.IsDir() {
+				x.out.Untracked = append(x.out.Untracked, path.Join(there, rest))
+			}
 			return nil
 		}
 		if d.IsDir() {

@@ -1,0 +1,66 @@
+package inplace
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
+)
+
+// judgeImage warns of an older version, unless the user has asked for it by its tag.
+func (l *planner) judgeImage(was, m record.Member) {
+	oldRepository, oldTag := splitImage(was.Named)
+	repository, tag := splitImage(m.Named)
+	isOlder := repository == oldRepository && record.LowerVersion(tag, oldTag)
+
+	switch {
+	case isOlder && l.p.Image != ":"+tag:
+		l.Add("compose/older", actions.Warn, l.s.Name+"/"+m.Name,
+			"goes back from %s to %s, which may not read today's data; check that your Compose file and .env are up to date", oldTag, tag)
+	case repository != oldRepository || tag != oldTag:
+		l.Lead("digest/release", l.s.Name, "%s becomes %s", cmp.Or(was.Named, "a build"), cmp.Or(m.Named, "a build"))
+	}
+}
+
+// maxUntracked keeps a release's record small.
+const maxUntracked = 100
+
+// judgeLostFiles warns of live files that no commit has removed, and that this checkout lacks. One with a
+// new file of its kind beside it was renamed, as the hashed assets of a build are.
+func (l *planner) judgeLostFiles(d *definition, live *record.Layout) {
+	var lost []string
+	for _, file := range live.Untracked {
+		takesItsPlace := func(other string) bool {
+			return path.Dir(other) == path.Dir(file) && path.Ext(other) == path.Ext(file) && !slices.Contains(live.Untracked, other)
+		}
+		stays := d.files[file] != "" || isWithin(file, d.layout.Data...)
+		if !stays && !slices.ContainsFunc(d.Untracked, takesItsPlace) {
+			lost = append(lost, sanitize.Line(strings.TrimPrefix(file, live.Directory+"/")))
+		}
+	}
+
+	if lost != nil {
+		l.Add("differs/files-removed", actions.Warn, l.s.Name, "loses files that are not in Git, and not in this checkout: %s; copy them from %s on the server",
+			human.Few(lost, 5), live.Directory)
+	}
+}
+
+// noteOpenParts names those that keep a failed release from going back with its data.
+func (l *planner) noteOpenParts() {
+	for _, m := range l.p.Layout.Members {
+		if !m.Public || m.Late {
+			continue
+		}
+
+		cure := ""
+		if m.Database {
+			cure = "; to change that, publish its port on 127.0.0.1 only"
+		}
+		l.Lead("in-place/open", l.s.Name+"/"+m.Name, "can be reached while the site is closed, so a failed release does not get its data back by itself%s", cure)
+	}
+}
