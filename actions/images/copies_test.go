@@ -63,12 +63,14 @@ func TestEveryNameOfAnImageIsAsked(t *testing.T) {
 	}
 }
 
-func TestTheLeaseImageIsNoOnlyCopy(t *testing.T) {
+func TestAPruneKeepsOurEmptyImagesWithoutAWarning(t *testing.T) {
 	t.Parallel()
-	l, set := engineWith(t, docker.LeaseImage)
-	l.Lack(docker.LeaseImage)
-	p, err := Images(set)[1].Build(t.Context(), &actions.Env{Now: time.Now}, []fleet.Target{{Kind: fleet.KindImage, Scope: "a", Name: docker.LeaseImage}}, nil)
-	if err != nil || actions.HasFinding(p.Findings, "data/volumes") {
-		t.Errorf("got %v, %v; want no warning", p, err)
+	for _, image := range []string{docker.LeaseImage, docker.LockImage} {
+		l, set := engineWith(t, image)
+		l.Lack(image)
+		p, err := Images(set)[1].Build(t.Context(), &actions.Env{Now: time.Now}, []fleet.Target{{Kind: fleet.KindImage, Scope: "a", Name: image}}, nil)
+		if !errors.Is(err, actions.ErrNothingToDo) {
+			t.Errorf("%s: got %v, %v; want nothing to do", image, p, err)
+		}
 	}
 }
