@@ -164,7 +164,7 @@ func TestDocsNameBoundKeys(t *testing.T) {
 }
 
 // foreignSettings are the keys of Compose and Ansible that the prose names.
-var foreignSettings = strings.Fields("restart healthcheck network_mode required expose depends_on check_mode serial")
+var foreignSettings = strings.Fields("restart healthcheck network_mode required expose depends_on env_file check_mode serial")
 
 func TestDocsNameConfigurationKeys(t *testing.T) {
 	t.Parallel()

@@ -191,7 +191,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 			return nil, err
 		}
 		sw.Carries = l.p.Carries
-		sw.NoteOverlap(&l.Tell, s)
+		sw.NoteOverlap(&l.Tell, l.st)
 		sw.Survey(ctx, env, &l.Tell)
 		l.p.Swap = &sw
 		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !roles.older || sameImage)

@@ -26,8 +26,9 @@ type oldContainer struct {
 }
 
 // NoteOverlap says what becomes of the colour that users leave, unless the plan stops it.
-func (p Params) NoteOverlap(t *services.Tell, s fleet.Service) {
-	if len(p.Keep) > 0 && p.Stop == nil {
+func (p Params) NoteOverlap(t *services.Tell, s impact.Service) {
+	isUnread := slices.ContainsFunc(s.Colour(p.From).Engines, func(at impact.EngineColour) bool { return at.Err != nil })
+	if mayRun := len(p.Keep) > 0 || isUnread; mayRun && !s.StopOld {
 		t.Add("hold/both-run", actions.Note, s.Name, "two releases run until %s is retired, and so do their timers; stop_old: true stops it after the watch", p.From)
 	}
 }

@@ -220,7 +220,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 			return nil, err
 		}
 		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
-		p.NoteOverlap(&t, s)
+		p.NoteOverlap(&t, st.Service)
 		p.Survey(ctx, env, &t)
 	}
 	t.UnfinishedRestore(s, st.History)
