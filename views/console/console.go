@@ -133,6 +133,9 @@ func Run(ctx context.Context, o Options) error {
 	m.life = ctx
 	m.typed.life = ctx
 	m.post = p.Send
+	if o.Out == nil {
+		followSize(ctx, os.Stdout, p.Send)
+	}
 	safe.Go("ledger reader", func() { m.history.watch(ctx, o.Store.Touch) })
 	safe.Go("read the prompts", m.prompts.merge)
 	safe.Go("pump", func() { m.pump.run(ctx, p.Send) })

@@ -33,15 +33,16 @@ func (m *model) closeOrQuit() tea.Cmd {
 
 // quit exits the program, asking first if a run is in progress.
 func (m *model) quit() tea.Cmd {
-	if !m.o.Runner.Busy() {
-		return m.leave()
-	}
 	running := 0
 	for _, r := range m.o.Runner.Live() {
 		if !r.Status.Final() {
 			running++
 		}
 	}
+	if running == 0 || !m.o.Runner.Busy() {
+		return m.leave()
+	}
+
 	ask := kit.NewAsk("Quit while a plan is running?",
 		fmt.Sprintf("%s in progress.\n\nb quits, and the work goes on in the background.\ny quits once the running steps finish; you can resume later.", are(running, "run")),
 		"stop and quit", "stay")

@@ -69,7 +69,10 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	s.Press("E")
 	confirm(s, "empty: d deploys a release here")
 	s.Press("tab")
-	s.See("○ green empty", "retire")
+	s.See("○ green empty")
+	s.Until("end of the retirement", time.Minute, func(screen string) bool { // green is empty before the run has ended
+		return strings.Contains(line(screen, "● retire"), "took ")
+	})
 	if n := failures(t, l); n > 1 { // one is expected: the deploy plan probed green before it had containers
 		t.Errorf("%d answers of the proxy were errors", n)
 	}

@@ -11,13 +11,13 @@ import (
 	"ringside/backends/base/safe"
 )
 
-// resizes returns a channel that is signalled whenever the terminal is resized, until ctx is
+// Resizes returns a channel that is signalled whenever the terminal is resized, until ctx is
 // done.
-func resizes(ctx context.Context) <-chan struct{} {
+func Resizes(ctx context.Context) <-chan struct{} {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGWINCH)
 	out := make(chan struct{}, 1)
-	safe.Go("shell resizes", func() {
+	safe.Go("terminal resizes", func() {
 		defer signal.Stop(signals)
 		for {
 			select {

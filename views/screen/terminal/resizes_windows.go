@@ -7,11 +7,11 @@ import (
 	"ringside/backends/base/safe"
 )
 
-// resizes returns a channel that is signalled every second. Windows has no resize signal,
+// Resizes returns a channel that is signalled every second. Windows has no resize signal,
 // and setting an unchanged size is harmless.
-func resizes(ctx context.Context) <-chan struct{} {
+func Resizes(ctx context.Context) <-chan struct{} {
 	out := make(chan struct{}, 1)
-	safe.Go("shell resizes", func() {
+	safe.Go("terminal resizes", func() {
 		every := time.NewTicker(time.Second)
 		defer every.Stop()
 		for {

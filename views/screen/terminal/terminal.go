@@ -37,7 +37,7 @@ func Lend(ctx context.Context, keyboard io.Reader, screen io.Writer, banner stri
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	return use(docker.ShellOptions{
-		Stdin: keys, Stdout: screen, Resized: resizes(ctx),
+		Stdin: keys, Stdout: screen, Resized: Resizes(ctx),
 		Size: func() (uint16, uint16) {
 			w, h, err := term.GetSize(out.Fd())
 			if err != nil {
