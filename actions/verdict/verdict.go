@@ -171,6 +171,7 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 		undone       bool // one was rolled back automatically
 	}
 	moves := map[string]move{}
+	isClosed := false // a deploy in place has stopped the old release, and has not gone back
 
 	for _, i := range r.Order() {
 		s := r.Steps[i]
@@ -181,6 +182,9 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 		}
 
 		for _, e := range s.Effects {
+			if e.Verb == actions.TakesDown && e.Manner == actions.WithService && s.Acted && now != rolledBack {
+				isClosed = true
+			}
 			if e.Verb != actions.SendsUsers {
 				continue
 			}
@@ -201,6 +205,8 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 			lines = append(lines, fmt.Sprintf("The run that took over decides where the users of %s are.", service))
 		case !m.incomplete:
 			lines = append(lines, fmt.Sprintf("Users of %s are on %s.", service, m.to))
+		case !m.mayHaveMoved && isClosed:
+			lines = append(lines, fmt.Sprintf("Users of %s may have no site: it was closed, and not opened again.", service))
 		case !m.mayHaveMoved && m.undone:
 			lines = append(lines, fmt.Sprintf("Users of %s are back on the old colour.", service))
 		case !m.mayHaveMoved:

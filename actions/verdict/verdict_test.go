@@ -45,6 +45,10 @@ func TestVerdict(t *testing.T) {
 		"Not started: web. Users of web were not moved.": {
 			Targets: []fleet.Target{web}, Steps: steps{switching("a", actions.NotStarted, "")},
 		},
+		"Failed: web. Users of web may have no site: it was closed, and not opened again.": {
+			Targets: []fleet.Target{web},
+			Steps:   steps{{Target: web, Status: actions.Failed, Acted: true, Effects: actions.TakesDown.InManner(actions.WithService, web)}, switching("a", actions.NotStarted, "")},
+		},
 		"Rolled back: web. Users of web are back on the old colour.": {
 			Targets: []fleet.Target{web}, Steps: steps{switching("a", actions.RolledBack, "")},
 		},

@@ -284,7 +284,7 @@ awk 'last && $1 - last > gap { gap = $1 - last } { last = $1 } END { print gap }
 	var ours, theirs float64
 	for version := 2; t.Loop(); version = 3 - version {
 		b.setVersion(version)
-		ours += measure("https://shop.example/", deployInPlace)
+		ours += measure("https://shop.example/", "ringside deploy shop --swap --yes --accept compose/older")
 		theirs += measure("http://server:5678/", composeUp)
 	}
 	t.ReportMetric(ours/float64(t.N), "s-down/ringside")
