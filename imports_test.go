@@ -32,7 +32,7 @@ var layers = []layer{
 	{"backends/fleet", []string{".", "backends/base"}},
 	{"backends/watch", []string{".", "backends"}},
 	{"backends/lab", []string{".", "backends/base", "backends/fleet"}},
-	{"backends/build", []string{".", "backends/base", "backends/fleet", "backends/docker/compose"}},
+	{"backends/build", []string{".", "backends/base", "backends/fleet", "backends/docker"}},
 	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/docker", "backends/cloud"}},
 	{"backends/docker", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends/answers", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},

@@ -16,10 +16,10 @@ import (
 type Ack struct {
 	Problem  string       `json:"problem"` // impact.Problem.ID
 	Subject  fleet.Target `json:"subject"`
-	Text     string       `json:"text"`     // the problem's text when acknowledged
-	Critical bool         `json:"critical"` // its severity when acknowledged
+	Text     string       `json:"text" redact:"text"` // the problem's text when acknowledged
+	Critical bool         `json:"critical"`           // its severity when acknowledged
 	By       string       `json:"by"`
-	Note     string       `json:"note"`
+	Note     string       `json:"note" redact:"text"`
 	Since    time.Time    `json:"since"`
 	Until    time.Time    `json:"until"`
 

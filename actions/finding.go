@@ -39,10 +39,10 @@ type Finding struct {
 	Guard   string `json:"guard"`         // "environment", "hold", "lock", "stale"
 	Key     string `json:"key,omitempty"` // which of the guard's findings, if it has several: "unread"
 	Level   Level  `json:"level"`
-	Subject string `json:"subject,omitempty"` // the affected target: "tokyo-1/web"
-	Text    string `json:"text"`              // the problem and what to do about it
-	Firm    bool   `json:"firm,omitempty"`    // a Block that no override passes
-	Run     string `json:"run,omitempty"`     // the other run that this is about
+	Subject string `json:"subject,omitempty"`  // the affected target: "tokyo-1/web"
+	Text    string `json:"text" redact:"text"` // the problem and what to do about it
+	Firm    bool   `json:"firm,omitempty"`     // a Block that no override passes
+	Run     string `json:"run,omitempty"`      // the other run that this is about
 
 	Unchecked bool `json:"unchecked,omitempty"` // the guard could not see; see NotChecked
 	NoMeans   bool `json:"-"`                   // a note that this set-up cannot supply a check, which the verdict repeats

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/base/secrets"
+	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
 )
 
@@ -12,7 +12,7 @@ import (
 type Hold struct {
 	Target fleet.Target `json:"target"`
 	By     string       `json:"by"`
-	Why    string       `json:"why"`
+	Why    string       `json:"why" redact:"text"`
 	Since  time.Time    `json:"since"`
 	Until  time.Time    `json:"until,omitzero"` // zero means until released
 
@@ -69,7 +69,7 @@ func (h Hold) Key() string {
 	if h.ID != "" {
 		return h.ID
 	}
-	return h.Target.Key() + "#" + Hash(h.By, h.Role, secrets.Mask(h.Why))[:12]
+	return h.Target.Key() + "#" + Hash(h.By, h.Role, redact.Free(h.Why))[:12]
 }
 
 // BelongsTo reports whether a person placed the hold. A role that is unknown counts as the same.
@@ -82,7 +82,7 @@ func (h Hold) BelongsTo(user, role string) bool {
 // target and for the same reason.
 func (h Hold) Renewing(standing []Hold) Hold {
 	for _, old := range standing {
-		same := old.Target.Key() == h.Target.Key() && old.Why == secrets.Mask(h.Why)
+		same := old.Target.Key() == h.Target.Key() && old.Why == redact.Free(h.Why)
 		if same && !old.Posted && old.BelongsTo(h.By, h.Role) {
 			h.ID, h.Purpose = old.Key(), old.Purpose
 		}

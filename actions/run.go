@@ -77,11 +77,11 @@ type RunRecord struct {
 	Title    string          `json:"title"`
 	Params   json.RawMessage `json:"params"`
 	Actor    Actor           `json:"actor"`
-	Earlier  []Actor         `json:"earlier,omitempty"`  // previous owners, before a resume or rollback
-	Reason   string          `json:"reason,omitempty"`   // entered with a typed confirmation
-	Override string          `json:"override,omitempty"` // why a Block was overridden
+	Earlier  []Actor         `json:"earlier,omitempty"`                // previous owners, before a resume or rollback
+	Reason   string          `json:"reason,omitempty" redact:"text"`   // entered with a typed confirmation
+	Override string          `json:"override,omitempty" redact:"text"` // why a Block was overridden
 	Status   Status          `json:"status"`
-	Error    string          `json:"error,omitempty"`
+	Error    string          `json:"error,omitempty" redact:"text"`
 	Created  time.Time       `json:"created"`
 	Ended    time.Time       `json:"ended,omitzero"`
 	Targets  []fleet.Target  `json:"targets"`
@@ -118,19 +118,19 @@ type StepRecord struct {
 	Name    string       `json:"name"`
 	Target  fleet.Target `json:"target"`
 	Status  Status       `json:"status"`
-	Error   string       `json:"error,omitempty"`
+	Error   string       `json:"error,omitempty" redact:"text"`
 	Started time.Time    `json:"started,omitzero"`
 	Ended   time.Time    `json:"ended,omitzero"`
-	Output  []string     `json:"output,omitempty"`
+	Output  []string     `json:"output,omitempty" redact:"text"`
 	Done    int64        `json:"progress_done,omitempty"`
 	Total   int64        `json:"progress_total,omitempty"`
 	Unit    string       `json:"progress_unit,omitempty"`
 	Undoing bool         `json:"undoing,omitempty"`
-	Acted   bool         `json:"acted,omitempty"`   // it started, so it may have had an effect
-	Saw     string       `json:"saw,omitempty"`     // state found by the last check, if not yet done: "still on"
-	Final   string       `json:"final,omitempty"`   // why it cannot be undone
-	Log     []string     `json:"log,omitempty"`     // tail of the removed container's log; loaded only by Ledger.Run
-	Effects []Effect     `json:"effects,omitempty"` // in the direction of the latest execution
+	Acted   bool         `json:"acted,omitempty"`             // it started, so it may have had an effect
+	Saw     string       `json:"saw,omitempty" redact:"text"` // state found by the last check, if not yet done: "still on"
+	Final   string       `json:"final,omitempty"`             // why it cannot be undone
+	Log     []string     `json:"log,omitempty" redact:"text"` // tail of the removed container's log; loaded only by Ledger.Run
+	Effects []Effect     `json:"effects,omitempty"`           // in the direction of the latest execution
 	Notes   Notes        `json:"-"`
 	Advice  []*Advice    `json:"-"` // what Error recommends; not stored
 	Remarks []string     `json:"-"` // Output without its details; not stored
@@ -345,4 +345,10 @@ func NewID(at time.Time) string {
 		id[i] = alphabet[id[i]&31]
 	}
 	return string(id[:])
+}
+
+// PublicTitle returns the action and its targets, for other accounts. A title has any command after a colon.
+func (r RunRecord) PublicTitle() string {
+	action, _, _ := strings.Cut(r.Title, ": ")
+	return strings.TrimSuffix(action, ", after") // as in a maintenance
 }

@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/alertmanager"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/secrets"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -248,7 +249,7 @@ func labels(f *fleet.Fleet, p impact.Problem) map[string]string {
 }
 
 func notes(p impact.Problem) map[string]string {
-	return clean(map[string]string{"summary": p.Subject.String() + ": " + p.Text, "description": p.Why, "action": p.Do, "before": p.Before})
+	return clean(map[string]string{"summary": p.Subject.String() + ": " + redact.Free(p.Text), "description": redact.Free(p.Why), "action": redact.Free(p.Do), "before": redact.Free(p.Before)})
 }
 
 // clean drops empty values, and makes the others fit to leave the process.

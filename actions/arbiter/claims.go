@@ -9,9 +9,9 @@ import (
 	"ringside/actions"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
-	"ringside/backends/base/secrets"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -28,7 +28,7 @@ func (s *search) claim(ctx context.Context, run actions.RunRecord) (release func
 			continue
 		}
 
-		k := keeper{e, record.Claim{Run: run.ID, Title: secrets.Mask(run.Title), By: run.Actor.User + " on " + run.Actor.Host, Accesses: accesses}}
+		k := keeper{e, record.Claim{Run: run.ID, Title: redact.Free(run.PublicTitle()), By: run.Actor.User + " on " + run.Actor.Host, Accesses: accesses}}
 		first := k.store(held)
 		s.own = append(s.own, first)
 		renewing.Go("renew the claim of run "+run.ID, func() { k.renewUntilDone(held, first) })

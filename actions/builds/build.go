@@ -214,6 +214,7 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *services.Tell, kind
 		}
 		t.Add("revision/uncommitted", level, b.Name, "has uncommitted changes, so its revision will not match the image's contents")
 	}
+	x.judgeLeaks(ctx, env, t, b, sources.Leaks, records)
 	if sources.Plugins {
 		t.Add("build/plugins", actions.Note, b.Name, "runs packer init first, which downloads the template's plugins if they are missing")
 	}

@@ -188,6 +188,7 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 		return err
 	}
 	baseID := ""
+	r.Private = sources.Leaks.Names()
 	if r.Revision = sources.Revision; withBase && j.engine != nil && sources.Base != "" && sources.Base != "scratch" {
 		if baseID, r.BaseDigest, err = j.pullBase(ctx, pr, sources.Base); err != nil {
 			return fmt.Errorf("cannot get its base image: %w", err)

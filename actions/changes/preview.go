@@ -182,6 +182,8 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 			if err == nil {
 				p.Effects, err = markUnsavable(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects)
 			}
+			b.OfferDiffs(h.Name, p.Effects)
+			p.Effects = conceal(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects)
 
 			var unwell error
 			was := withColleaguesLoss(f.Records[h.Name], b.Change.Name, losses[h.Name])
@@ -363,6 +365,12 @@ func markUnsavable(ctx context.Context, run change.Run, effects []change.Effect)
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	return run.MarkUnsavable(ctx, effects)
+}
+
+func conceal(ctx context.Context, run change.Run, effects []change.Effect) []change.Effect {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	return run.Conceal(ctx, effects)
 }
 
 func state(ctx context.Context, job ssh.Job) (ssh.JobState, error) {

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/verdict"
+	"ringside/backends/base/redact"
 )
 
 // finish sets the status of steps that never started and records the outcome.
@@ -14,6 +15,7 @@ func (x *run) finish(todo int) {
 	x.mu.Lock()
 	ceded := x.cedeTakenSteps()
 	end := x.outcome(todo)
+	end.message = redact.Free(end.message)
 	rest := append(x.deferredSteps(), ceded...)
 	if x.pausedFor != nil {
 		rest = append(rest, x.notePause())

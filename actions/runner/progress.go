@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
 )
 
 // progress implements Progress for one running step. It updates memory immediately and the
@@ -109,7 +110,7 @@ func (p *progress) close() {
 // appendLine appends a sanitized line, dropping the oldest lines if there are too many.
 // Snapshots share the backing array, which is only ever written past their length.
 func appendLine(lines []string, line string) []string {
-	line = sanitize.Line(line)
+	line = secrets.MaskCopied(sanitize.Line(line))
 	if len(line) > maxLine {
 		line = strings.ToValidUTF8(line[:maxLine], "") + "..."
 	}

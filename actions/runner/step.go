@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet/advice"
 )
@@ -236,7 +237,7 @@ func (x *run) result(i int, status actions.Status, why error) bool {
 			r.Saw = ""
 		}
 		if why != nil {
-			r.Error = sanitize.Line(why.Error())
+			r.Error = redact.Free(sanitize.Line(why.Error()))
 			r.Advice = advice.Of(why)
 		}
 	})

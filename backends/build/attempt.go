@@ -65,7 +65,7 @@ func (a *Attempt) Name() string { return a.scratch.name() }
 // Run runs the build and waits for it. labels are applied to an image built from a
 // Dockerfile. report receives the output a few times a second, cleaned and masked.
 func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func(lines []string)) error {
-	spec, secretEnv, err := resolveCompose(ctx, a.store.fleet, a.spec)
+	spec, section, err := resolveCompose(ctx, a.store.fleet, a.spec)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func
 	env := append([]string{"RINGSIDE_BUILD=" + a.spec.Name, "RINGSIDE_ENVIRONMENT=" + a.spec.Environment, "RINGSIDE_REVISION=" + labels[fleet.LabelRevision],
 		"TMPDIR=" + a.scratch.Temp, "PACKER_TMP_DIR=" + a.scratch.dir, "CHECKPOINT_DISABLE=1", "PACKER_NO_COLOR=1",
 		"PACKER_CACHE_DIR=" + cmp.Or(os.Getenv("PACKER_CACHE_DIR"), filepath.Join(a.store.dir, ".cache"))}, fleet.DockerEnv(a.scratch.Docker)...)
-	env = append(env, secretEnv...)
+	env = append(env, section.Env...)
 	out := &splitter{each: a.log.add}
 	ended := make(chan error, 1)
 	safe.Go("build "+a.spec.Name, func() {

@@ -7,15 +7,16 @@ import (
 	"path/filepath"
 	"strings"
 
+	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
 // resolveCompose turns a build that names a Compose file into the Dockerfile build that the file
-// describes now. env has the secrets that its arguments refer to. Any other build is returned as it is.
-func resolveCompose(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (_ fleet.Build, env []string, _ error) {
+// describes now. It also returns that section. Any other build is returned as it is.
+func resolveCompose(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (_ fleet.Build, _ docker.Build, _ error) {
 	if spec.Compose == "" {
-		return spec, nil, nil
+		return spec, docker.Build{}, nil
 	}
 
 	file, _ := spec.Paths(f)
@@ -27,11 +28,11 @@ func resolveCompose(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (_ fl
 	section, err := compose.ReadBuild(ctx, settings, compose.StandIns(spec.Name, cmp.Or(spec.Tag, "latest")))
 	switch {
 	case err != nil:
-		return spec, nil, err
+		return spec, docker.Build{}, err
 	case section.Dockerfile != "":
-		return spec, nil, fmt.Errorf("%s: cannot use dockerfile_inline: move its text to a Dockerfile", file)
+		return spec, docker.Build{}, fmt.Errorf("%s: cannot use dockerfile_inline: move its text to a Dockerfile", file)
 	case !filepath.IsAbs(section.Context):
-		return spec, nil, fmt.Errorf("%s: cannot build from a URL: clone it, and name the directory", file)
+		return spec, docker.Build{}, fmt.Errorf("%s: cannot build from a URL: clone it, and name the directory", file)
 	}
 
 	var args []string
@@ -47,5 +48,5 @@ func resolveCompose(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (_ fl
 	}
 	spec.Compose, spec.Variables = "", nil
 	spec.Directory, spec.Args = section.Context, append(args, spec.Args...)
-	return spec, section.Env, nil
+	return spec, *section, nil
 }

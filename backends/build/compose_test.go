@@ -27,8 +27,8 @@ func TestResolveCompose(t *testing.T) {
 		"far": "cannot build from a URL",
 		"db":  "has no build section",
 	} {
-		spec, env, err := resolveCompose(t.Context(), &fleet.Fleet{File: filepath.Join(dir, fleet.FileName)}, fleet.Build{Name: service, Compose: "compose.yaml", Tag: "7"})
-		if got := fmt.Sprintln(spec.Dockerfile, spec.Args, env, err); !strings.Contains(got, want) {
+		spec, section, err := resolveCompose(t.Context(), &fleet.Fleet{File: filepath.Join(dir, fleet.FileName)}, fleet.Build{Name: service, Compose: "compose.yaml", Tag: "7"})
+		if got := fmt.Sprintln(spec.Dockerfile, spec.Args, section.Env, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %swant %s", service, got, want)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 type dockerFlags struct {
 	arguments, contexts map[string]string
 	target, platform    string
-	otherFile           bool
+	file                string // if they name one
 }
 
 func readDockerFlags(spec fleet.Build) dockerFlags {
@@ -49,7 +49,7 @@ func readDockerFlags(spec fleet.Build) dockerFlags {
 		case "--platform":
 			f.platform = value
 		case "--file", "-f":
-			f.otherFile = true
+			f.file = value
 		}
 	}
 	return f
@@ -122,7 +122,7 @@ func (a *globalArgs) expand(lex *shell.Lex, word string) *string {
 // unknown. Whether the Dockerfile is valid is for docker to say.
 func dockerfileBase(text []byte, f dockerFlags) string {
 	file, err := parser.Parse(bytes.NewReader(text))
-	if syntax, _, _, named := parser.DetectSyntax(text); err != nil || f.otherFile || named && !strings.Contains(syntax, "docker/dockerfile") {
+	if syntax, _, _, named := parser.DetectSyntax(text); err != nil || f.file != "" || named && !strings.Contains(syntax, "docker/dockerfile") {
 		return ""
 	}
 	lex, args := shell.NewLex(file.EscapeToken), newGlobalArgs(f)

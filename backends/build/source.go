@@ -25,6 +25,7 @@ type Sources struct {
 	Revision string // Git commit, with "-dirty" if there are uncommitted changes; "" outside Git
 	Base     string // the base image; "" if unknown, "scratch" for none
 	Plugins  bool   // packer init runs first
+	Leaks    Leaks
 }
 
 // Program returns the name of the program that runs a build.
@@ -37,7 +38,7 @@ func Program(spec fleet.Build) string {
 
 // Check reads the sources of a build and checks that it can start.
 func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error) {
-	spec, _, err := resolveCompose(ctx, b.fleet, spec)
+	spec, section, err := resolveCompose(ctx, b.fleet, spec)
 	if err != nil {
 		return s, err
 	}
@@ -49,6 +50,7 @@ func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error
 			return s, err
 		}
 		s.Base = dockerfileBase(text, readDockerFlags(spec))
+		s.Leaks = b.findLeaks(ctx, spec, section)
 	} else {
 		t, err := readTemplate(file)
 		if err != nil {

@@ -43,7 +43,7 @@ type Record struct {
 	Run         string    `json:"run"`
 	By          string    `json:"by"`
 	State       State     `json:"state"`
-	Error       string    `json:"error"`
+	Error       string    `json:"error" redact:"text"`
 	Began       time.Time `json:"began,omitzero"`
 	Ended       time.Time `json:"ended,omitzero"`
 	Environment string    `json:"environment"`
@@ -53,7 +53,9 @@ type Record struct {
 	Image       string    `json:"image"`  // "repository:tag"
 	Digest      string    `json:"digest"` // empty until the image is pushed
 	Machines    []Machine `json:"machines"`
-	Tail        []string  `json:"tail"` // the last lines of its log
+	Tail        []string  `json:"tail" redact:"text"` // the last lines of its log
+
+	Private []string `json:"private_files,omitzero"` // see Leaks; nil in the records of release 0.5
 }
 
 // Pinned returns the pushed image by tag and digest, or "" if there is none.

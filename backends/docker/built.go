@@ -25,6 +25,8 @@ type Build struct {
 	Flags      []string
 	Env        []string // secrets that the flags refer to
 	Dockerfile string   // its text, if the flags name no file
+
+	SecretFiles, EnvFiles []string `json:"-"` // those of its Compose project
 }
 
 // BuildImage runs docker build on the engine. The build ends if this process dies.

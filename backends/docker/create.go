@@ -40,9 +40,10 @@ type Spec struct {
 
 	External []string // volumes that must exist first; the engine would create them empty
 
-	Proxied  bool   // Create adds the proxies of Docker's config.json to its variables
-	Platform string // such as linux/arm64; "" is the engine's own
-	Files    []File // for Put, before the container first starts
+	Proxied  bool     // Create adds the proxies of Docker's config.json to its variables
+	Platform string   // such as linux/arm64; "" is the engine's own
+	Files    []File   // for Put, before the container first starts
+	Secrets  []string `json:",omitempty"` // the paths of its Compose secrets
 }
 
 // ProjectNetwork describes how to create a missing network.
@@ -138,10 +139,12 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	if s.Proxied {
 		s.Config.Env = withProxies(os.Getenv, Address(e.spec), s.Config.Env)
 	}
-	for _, kv := range s.Config.Env { // the engine may echo these values in its errors
-		if k, v, _ := strings.Cut(kv, "="); redact.Value(k, v, true) == secrets.Masked {
-			secrets.Add(v)
-		}
+	for _, secret := range redact.InVariables(s.Config.Env) { // the engine may echo them in its errors
+		secrets.Copied(secret, name+","+namesIn(&s.Config))
+	}
+	if s.Secrets != nil {
+		s.Config.Labels = maps.Clone(s.Config.Labels)
+		s.SetLabel(LabelSecrets, strings.Join(s.Secrets, ":"))
 	}
 	o := client.ContainerCreateOptions{Name: name, Config: &s.Config, HostConfig: &s.Host, Platform: parsePlatform(s.Platform)}
 	if first := s.firstNetwork(); first != "" {

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -65,7 +66,7 @@ func (e *Engine) fail(op string, err error) error {
 
 // said sanitises an engine's error text. Engines quote the command line and environment of
 // a container that fails to start, so the text is masked like a command.
-func said(text string) string { return redact.Command(sanitize.Line(text)) }
+func said(text string) string { return redact.Command(secrets.MaskCopied(sanitize.Line(text))) }
 
 // reasons holds explanations for failures on an established connection.
 var reasons = []struct {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"syscall"
 
 	"github.com/moby/moby/client"
@@ -61,8 +62,8 @@ func (e *Engine) Pipe(ctx context.Context, id string, argv []string, s Streams) 
 		_ = at.CloseWrite()
 	})
 
-	hide := secretsOf(in.Container.Config)
-	err = splitFrames(t.watch(at.Reader), false, s.Out, func(l LogLine) { l.Text = hide(l.Text); s.Line(l) })
+	hide := sync.OnceValue(func() func(string) string { return e.readMask(ctx, in.Container) }) // many commands print no line
+	err = splitFrames(t.watch(at.Reader), false, s.Out, func(l LogLine) { l.Text = hide()(l.Text); s.Line(l) })
 	if s.In != nil && errors.Is(err, syscall.ECONNRESET) && hasExited(ctx, cl, exec) { // it has left some input unread
 		err = nil
 	}

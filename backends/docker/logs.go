@@ -47,6 +47,7 @@ func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(Lo
 	if err != nil {
 		return e.fail(op, cause(ctx, err))
 	}
+	hide := e.readMask(ctx, in.Container)
 	both := !o.Stdout && !o.Stderr
 	tail := "all"
 	if o.Tail > 0 {
@@ -71,7 +72,6 @@ func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(Lo
 	if in.Container.Config != nil && in.Container.Config.Tty {
 		read = raw
 	}
-	hide := secretsOf(in.Container.Config)
 	err = read(r, func(l LogLine) {
 		l.Text = hide(l.Text)
 		line(l)

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/poll"
 	"ringside/backends/base/proc"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -90,7 +91,7 @@ func (s Spec) run(ctx context.Context) (any, error) {
 	case err != nil && !errors.As(err, &ended):
 		return nil, s.fails(sanitize.Line(err.Error()), err)
 	}
-	lines := strings.Split(strings.TrimSpace(sanitize.Lines(out.String())), "\n")
+	lines := strings.Split(strings.TrimSpace(redact.Free(sanitize.Lines(out.String()))), "\n")
 	f := &Facts{State: Unknown, Says: lines[0], More: lines[1:]}
 	if code := cmd.ProcessState.ExitCode(); code >= 0 && code < int(Unknown) {
 		f.State = State(code)

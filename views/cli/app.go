@@ -22,6 +22,7 @@ import (
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/proc"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -231,7 +232,7 @@ func (a *App) StartLog() error {
 			return Usagef("--log: %w", err)
 		}
 		a.Shutdown.closeLast(f.Close)
-		a.Log = slog.New(slog.NewJSONHandler(&secrets.Writer{To: f}, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		a.Log = slog.New(slog.NewJSONHandler(&secrets.Writer{To: f}, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: redact.LogAttr}))
 	}
 	slog.SetDefault(a.Log)
 	a.Log.Info("start", "version", a.Release(), "pid", os.Getpid())

@@ -1,8 +1,12 @@
 package backup
 
 import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -52,4 +56,50 @@ func TestAnyDamageIsFound(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestGitIgnoresABackup(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("needs git")
+	}
+	checkout := filepath.Dir(writeBackup(t))
+	for _, args := range [][]string{{"init", "-q"}, {"status", "--porcelain"}} {
+		if out, err := exec.Command("git", append([]string{"-C", checkout}, args...)...).Output(); err != nil || len(out) > 0 {
+			t.Errorf("git %s: %v %s; want nothing", args, err, out)
+		}
+	}
+}
+
+// A manifest that passes the checks names only files that the backup has.
+func FuzzManifest(f *testing.F) {
+	for _, item := range []string{`"files":["uploads.tar"]`, `"files":["../uploads.tar"]`, `"files":[]`, `"kind":"postgres","files":["uploads.tar"],"catalog":{"databases":[{}]}`,
+		`"snapshots":["uploads.tar"],"embedded":["../x"],"roles":"/etc/passwd"`} {
+		f.Add(`{"format":2,"items":[{` + item + `}]}`)
+	}
+
+	f.Fuzz(func(t *testing.T, manifest string) {
+		dir, sums := filepath.Join(t.TempDir(), "shop"), ""
+		write := func(name, text string) {
+			if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			sums += fmt.Sprintf("%x  %s\n", sha256.Sum256([]byte(text)), name)
+		}
+		write("uploads.tar", "inside")
+		write("../uploads.tar", "outside")
+		write(manifestFile, manifest)
+		write(sumsFile, sums)
+
+		opened, err := openFolder(dir)
+		if err != nil || opened.check(t.Context(), unwatched{}) != nil {
+			return
+		}
+		for _, it := range opened.Items {
+			for _, name := range it.allFiles() {
+				if name != "uploads.tar" && name != manifestFile {
+					t.Errorf("a restore would read %q", name)
+				}
+			}
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/exposure"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
@@ -220,6 +221,8 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 			l.Add("compose/unreachable", actions.Warn, l.s.Name, "%s cannot reach the host %s: the containers of a release have names of their own; use the proxy, or strategy: in-place", n.Service, web)
 		}
 		l.judgeRoomFor(n, in)
+		exposure.JudgePorts(&l.Tell, l.s.Name+"/"+n.Service, in.OpenDatabasePorts, nil)
+		exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, in.Build, e, nil)
 		n.Sum = in.Sum(l.p.Run)
 		if err := n.followUpgrade(l.st.History, &in); err != nil {
 			l.Refuse("data/upgraded", l.s.Name+"/"+n.Service, "%v", err)

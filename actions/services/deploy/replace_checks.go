@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/actions/services/exposure"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -37,6 +38,9 @@ func (l *replaceCheck) subject() string { return l.s.Name + "/" + l.old.Service 
 func (l *replaceCheck) judge(ctx context.Context, env *actions.Env, w services.World, p *replacing) (err error) {
 	ctx, cancel := bound.Silence(ctx, searchLimit)
 	defer cancel()
+
+	exposure.JudgePorts(&l.Tell, l.subject(), l.in.OpenDatabasePorts, l.old)
+	exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, l.in.Build, l.engine, l.old)
 
 	versions := checkMajorVersion(ctx, l.engine, l.old, l.in.Image)
 	change, isChange := errors.AsType[versionChange](versions)

@@ -2,11 +2,13 @@ package inplace
 
 import (
 	"cmp"
+	"context"
 	"path"
 	"slices"
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/services/exposure"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -62,5 +64,17 @@ func (l *planner) noteOpenParts() {
 			cure = "; to change that, publish its port on 127.0.0.1 only"
 		}
 		l.Lead("in-place/open", l.s.Name+"/"+m.Name, "can be reached while the site is closed, so a failed release does not get its data back by itself%s", cure)
+	}
+}
+
+func (l *planner) judgeExposure(ctx context.Context, d *definition) {
+	for _, m := range l.p.Layout.Members {
+		part, live := d.part(m.Name), l.now.predecessorOf(l.s, m.Name, l.p.Was.Run)
+		if m.Public {
+			exposure.JudgePorts(&l.Tell, l.s.Name+"/"+m.Name, part.OpenDatabasePorts, live)
+		}
+		if m.Image == "" { // otherwise it keeps its image
+			exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, part.Build, l.engine, live)
+		}
 	}
 }

@@ -60,6 +60,11 @@ func (l *planner) planDeploy(ctx context.Context) error {
 		return err
 	}
 
+	for _, n := range d.Notes {
+		if n.Key == "untracked" { // a script's log must show it too
+			l.Lead("compose/untracked", l.s.Name, "%s", n.Text)
+		}
+	}
 	l.ComposeNotes(l.s, d.Notes)
 	l.judgeChanges(ctx, d, live)
 	l.followUpgrades(l.now.History, &d.Document)
@@ -67,8 +72,9 @@ func (l *planner) planDeploy(ctx context.Context) error {
 	l.judgeDatabases(ctx, d)
 	l.judgeProxies(ctx, d, live)
 	l.judgeNeighbours(ctx, d)
+	l.judgeExposure(ctx, d)
 	l.p.Setups.Judge(ctx, &l.Tell, l.world, l.s, l.p.Run, l.args["start-missing"] == "true")
-	return l.planOptions()
+	return l.planOptions(ctx)
 }
 
 func (l *planner) describeRelease(ctx context.Context, d *definition) {
@@ -95,7 +101,7 @@ func (l *planner) describeRelease(ctx context.Context, d *definition) {
 	l.p.Origin.Engines = l.s.Engines
 }
 
-func (l *planner) planOptions() (err error) {
+func (l *planner) planOptions(ctx context.Context) (err error) {
 	l.p.Migration = l.args["contract-migration"] == "true"
 	l.p.SkipJobs = l.args["skip-jobs"] == "true"
 	l.p.Hooks = services.Hooks(l.s, fleet.BeforeDeploy, fleet.AfterDeploy, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback)
@@ -113,6 +119,9 @@ func (l *planner) planOptions() (err error) {
 	}
 	if l.s.Backups.BeforeMigration && l.p.Was.Run != "" { // any start may migrate
 		l.p.Backup, err = backup.NewDir(l.s, l.p.Run, l.env.Now())
+		if found, unread := data.Read(ctx, l.world, l.s); unread == nil { // otherwise its step fails, and stalls nobody
+			backup.JudgeStalls(ctx, &l.Tell, found)
+		}
 	}
 	return err
 }

@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"ringside/backends/base/redact"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/secrets"
 )
@@ -137,7 +138,7 @@ func (b *board) write(name string, p post, locked bool) (f *os.File, path string
 	for _, s := range p.texts() {
 		*s = secrets.Mask(*s)
 	}
-	text, err := json.Marshal(p)
+	text, err := json.Marshal(redact.Fields(p))
 	if err != nil {
 		return nil, "", err
 	}

@@ -60,7 +60,7 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 func (l *Ledger) take(ctx context.Context, run actions.RunRecord, takes actions.Takings, record func() error) error {
 	env := l.env()
 	identity.Resolve(ctx, env, run.Targets...)
-	p := post{Run: run.ID, Text: run.Title, Person: run.Actor.Person, Console: run.Actor.Console, PID: run.Actor.PID, Since: env.Now(), Keys: identity.KeysOf(env, run.Locked()...), Building: run.Building()}
+	p := post{Run: run.ID, Text: run.PublicTitle(), Person: run.Actor.Person, Console: run.Actor.Console, PID: run.Actor.PID, Since: env.Now(), Keys: identity.KeysOf(env, run.Locked()...), Building: run.Building()}
 	p.Kind, p.TakesOver = run.Kind, takes.TakenOver
 	p.Down = identity.KeysOf(env, actions.TargetsOf(run.ImminentEffects(), func(e actions.Effect) bool { return e.Interrupts() && !e.Awaited })...)
 
@@ -170,7 +170,7 @@ func (l *Ledger) tell(ctx context.Context, id string) {
 		p := post{
 			Run:       id,
 			TakesOver: tookOver,
-			Text:      run.Title,
+			Text:      run.PublicTitle(),
 			Reason:    run.Reason,
 			Person:    run.Actor.Person,
 			Console:   run.Actor.Console,

@@ -22,13 +22,13 @@ import (
 // post is a run or hold as published to other accounts. It contains only enough for them to
 // avoid a conflict and to know whom to contact.
 type post struct {
-	Run     string         `json:"run,omitempty"`     // run ID; empty for a hold
-	Text    string         `json:"text"`              // run title, reason for the hold, or who has released it
-	Reason  string         `json:"reason,omitempty"`  // set for a finished run
-	Outcome actions.Status `json:"outcome,omitempty"` // likewise
-	Purpose string         `json:"purpose,omitempty"` // of a hold
-	Hold    string         `json:"hold,omitempty"`    // its ID
-	Loud    bool           `json:"loud,omitempty"`    // likewise
+	Run     string         `json:"run,omitempty"`                  // run ID; empty for a hold
+	Text    string         `json:"text" redact:"text"`             // run title, reason for the hold, or who has released it
+	Reason  string         `json:"reason,omitempty" redact:"text"` // set for a finished run
+	Outcome actions.Status `json:"outcome,omitempty"`              // likewise
+	Purpose string         `json:"purpose,omitempty"`              // of a hold
+	Hold    string         `json:"hold,omitempty"`                 // its ID
+	Loud    bool           `json:"loud,omitempty"`                 // likewise
 	Person  string         `json:"person,omitempty"`
 	Console string         `json:"console,omitempty"`
 	PID     int            `json:"pid,omitempty"`

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/store/timeline"
+	"ringside/backends/base/redact"
 )
 
 // Hold places a hold, or renews the one with the same key.
@@ -18,7 +19,7 @@ func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
 		}
 
 		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO holds (key, target, by, why, since, until, purpose, loud, role) VALUES (?,?,?,?,?,?,?,?,?)",
-			h.Key(), text(h.Target), h.By, h.Why, stamp(h.Since), stamp(h.Until), h.Purpose, h.Loud, h.Role)
+			h.Key(), text(h.Target), h.By, redact.Free(h.Why), stamp(h.Since), stamp(h.Until), h.Purpose, h.Loud, h.Role)
 		if err != nil {
 			return err
 		}

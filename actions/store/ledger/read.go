@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/redact"
 	"ringside/backends/fleet/advice"
 )
 
@@ -226,7 +227,7 @@ func (c column) Scan(v any) error {
 // text encodes a value for a JSON column. The values are our own plain data, so encoding
 // cannot fail; Params are already JSON.
 func text(v any) string {
-	b, err := json.Marshal(v)
+	b, err := json.Marshal(redact.Fields(v))
 	if err != nil {
 		return "null"
 	}

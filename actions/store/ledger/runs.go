@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/store/timeline"
+	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
 )
 
@@ -36,8 +37,8 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 func insertRun(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
 	_, err := tx.ExecContext(ctx, `INSERT INTO runs (id, kind, title, params, actor, session, earlier, reason, override,
 		status, error, created, ended, touched, targets, findings, back, consent) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`,
-		run.ID, run.Kind, run.Title, text(run.Params), text(run.Actor), run.Actor.Session, text(run.Earlier), run.Reason, run.Override,
-		run.Status, run.Error, stamp(run.Created), stamp(run.Ended), time.Now().UnixNano(), text(run.Targets), text(run.Findings), run.Back, text(run.Consent))
+		run.ID, run.Kind, run.Title, text(run.Params), text(run.Actor), run.Actor.Session, text(run.Earlier), redact.Free(run.Reason), redact.Free(run.Override),
+		run.Status, redact.Free(run.Error), stamp(run.Created), stamp(run.Ended), time.Now().UnixNano(), text(run.Targets), text(run.Findings), run.Back, text(run.Consent))
 	if err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 		run.Back, run.Consent = back, a.Consent
 		run.Actor, run.Reason, run.Override = actor, cmp.Or(a.Reason, run.Reason), cmp.Or(a.Override, run.Override)
 		_, err = tx.ExecContext(ctx, "UPDATE runs SET actor = ?, session = ?, earlier = ?, reason = ?, override = ?, status = ?, error = '', ended = 0, back = ?, consent = ?, touched = ? WHERE id = ?",
-			text(actor), actor.Session, text(run.Earlier), run.Reason, run.Override, actions.Running, back, text(run.Consent), time.Now().UnixNano(), id)
+			text(actor), actor.Session, text(run.Earlier), redact.Free(run.Reason), redact.Free(run.Override), actions.Running, back, text(run.Consent), time.Now().UnixNano(), id)
 		if err != nil {
 			return err
 		}
@@ -162,7 +163,7 @@ func (l *Ledger) SaveLog(ctx context.Context, run string, step int, lines []stri
 		if err := l.own(ctx, tx, run); err != nil {
 			return err
 		}
-		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO logs (run, idx, lines) VALUES (?,?,?)", run, step, text(lines))
+		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO logs (run, idx, lines) VALUES (?,?,?)", run, step, text(redact.Lines(lines)))
 		return err
 	})
 	return l.wrap("save a log with run "+run, err)
@@ -174,7 +175,7 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 		if err := l.own(ctx, tx, run); err != nil {
 			return err
 		}
-		if _, err := tx.ExecContext(ctx, "UPDATE runs SET status = ?, error = ?, ended = ? WHERE id = ?", status, message, stamp(at), run); err != nil {
+		if _, err := tx.ExecContext(ctx, "UPDATE runs SET status = ?, error = ?, ended = ? WHERE id = ?", status, redact.Free(message), stamp(at), run); err != nil {
 			return err
 		}
 		if _, err := tx.ExecContext(ctx, "DELETE FROM locks WHERE run = ?", run); err != nil {
@@ -287,6 +288,7 @@ func unique(targets []fleet.Target) []fleet.Target {
 
 // changing returns the columns of a step that change while it runs.
 func changing(s actions.StepRecord) []any {
+	s = redact.Fields(s).(actions.StepRecord)
 	notes := s.Notes
 	if notes == nil {
 		notes = actions.Notes{} // null is for the steps of earlier versions

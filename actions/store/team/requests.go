@@ -9,6 +9,7 @@ import (
 	"ringside/actions/approval"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/timeline"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 )
 
@@ -50,7 +51,7 @@ func (l *Ledger) Answer(ctx context.Context, q actions.Request, yes bool, note s
 	login, err := l.DB.Login(ctx)
 	var answer struct{ Refused string }
 	if err == nil {
-		err = l.DB.Call(ctx, "answer", object{"id": q.ID, "digest": approval.Digest(q), "yes": yes, "note": database.Text(note), "login": login}, &answer)
+		err = l.DB.Call(ctx, "answer", object{"id": q.ID, "digest": approval.Digest(q), "yes": yes, "note": database.Text(redact.Free(note)), "login": login}, &answer)
 	}
 	if answer.Refused != "" {
 		return fmt.Errorf("%w: cannot answer request %s: %s", actions.ErrNoWay, q.ID, sanitize.Line(answer.Refused))

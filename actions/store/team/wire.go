@@ -10,13 +10,14 @@ import (
 	"ringside/actions"
 	"ringside/actions/identity"
 	"ringside/actions/store/team/database"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
 // body returns a value as the database stores it. The values are plain data, so encoding cannot fail.
 func body(v any) string {
-	text, _ := json.Marshal(v)
+	text, _ := json.Marshal(redact.Fields(v))
 	return database.Text(string(text))
 }
 
@@ -70,7 +71,7 @@ type stepRow struct {
 func rowOf(s actions.StepRecord) stepRow {
 	row := stepRow{Index: s.Index}
 	if s.Log != nil {
-		row.Log = new(body(s.Log))
+		row.Log = new(body(redact.Lines(s.Log)))
 	}
 	s.Log = nil
 	row.Body = new(body(stepBody{s, s.Notes}))
@@ -94,7 +95,7 @@ func (l *Ledger) whole(run actions.RunRecord, keys actions.Keys, live bool) obje
 	for i, t := range run.Targets {
 		targets[i] = database.Text(t.Key())
 	}
-	p := object{"id": run.ID, "kind": run.Kind, "bastion": l.bastion, "title": database.Text(run.Title), "actor": body(run.Actor), "status": run.Status, "error": database.Text(run.Error),
+	p := object{"id": run.ID, "kind": run.Kind, "bastion": l.bastion, "title": database.Text(run.Title), "actor": body(run.Actor), "status": run.Status, "error": database.Text(redact.Free(run.Error)),
 		"created": stamp(run.Created), "ended": stamp(run.Ended), "targets": targets, "keys": keys, "building": run.Building(), "attempts": attempts(run),
 		"steps": steps, "live": live, "lease": l.o.Fleet.Team.Lease.Seconds()}
 	run.Steps = nil

@@ -54,13 +54,13 @@ type Event struct {
 	Kind     Kind           `json:"kind,omitempty"` // "" only updates the state of Key, and is not history
 	Verb     string         `json:"verb,omitempty"`
 	Targets  []fleet.Target `json:"targets,omitempty"` // none if it concerns the whole fleet
-	Text     string         `json:"text,omitempty"`
+	Text     string         `json:"text,omitempty" redact:"text"`
 	Severity string         `json:"severity,omitempty"`
 	By       string         `json:"by,omitempty"`
-	Reason   string         `json:"reason,omitempty"`
+	Reason   string         `json:"reason,omitempty" redact:"text"`
 	Run      string         `json:"run,omitempty"`
 	Problem  string         `json:"problem,omitempty"`
-	Before   string         `json:"before,omitempty"` // what changed just before the problem
+	Before   string         `json:"before,omitempty" redact:"text"` // what changed just before the problem
 
 	// An observation has a Key for what was observed, and the Value that was found. The stores keep
 	// the latest of each key, and drop an event that repeats its value. So several watchers record a

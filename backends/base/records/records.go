@@ -11,17 +11,19 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/ownfile"
+	"ringside/backends/base/redact"
 )
 
 // Text is stored as it is.
 type Text string
 
 // Save replaces a file with a Text or with a value's JSON, atomically and readable only by its owner.
+// The value's free text is redacted.
 func Save(path string, value any) error {
 	if text, ok := value.(Text); ok {
 		return ownfile.Replace(path, []byte(text))
 	}
-	text, err := json.Marshal(value)
+	text, err := json.Marshal(redact.Fields(value))
 	if err != nil {
 		return err
 	}

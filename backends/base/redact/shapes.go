@@ -7,17 +7,18 @@ import (
 	"ringside/backends/base/secrets"
 )
 
-// shapes match secrets in arbitrary text. The secret is the last group, or the whole match
+// shape matches secrets in arbitrary text. The secret is the last group, or the whole match
 // if there are no groups.
-var shapes = []struct {
+type shape struct {
 	needs string // try the pattern only if the text contains this substring
 	re    *lazyregexp.Regexp
-}{
-	// Logins in URLs, matched up to the last @ to catch unescaped passwords:
-	// scheme://user:secret@host, user:secret@tcp(host), //secret@host
-	{"@", lazyregexp.New(`[A-Za-z][A-Za-z0-9+.-]*://[^\s/@:"']*:([^\s"']+)@`)},
-	{"@", lazyregexp.New(`(?:^|[\s=,;"'(])[\w.-]+:([^\s/@:"']+)@(?:[^s]|s[^h])`)}, // not image:tag@sha256:…
-	{"@", lazyregexp.New(`://([\w-]{16,})@`)},
+}
+
+// sqlPassword matches what comes before a quoted password in SQL.
+const sqlPassword = `(?i:\b(?:(?:create|alter)\s+(?:user|role|login)\b[^;]*?\bpassword|identified\s+(?:with\s+\S+\s+)?by|set\s+password\b[^=;]*=(?:\s*password\()?)\s*=?\s*[EN]?)`
+
+// sureShapes match nothing but secrets.
+var sureShapes = []shape{
 	{"jdbc:oracle:", lazyregexp.New(`jdbc:oracle:\w+:[^\s/@"']+/([^\s@"']+)@`)},
 	{"A", lazyregexp.New(`\bA[KS]IA[A-Z0-9]{16}[\s:,/]+([A-Za-z0-9/+]{40,})`)}, // an AWS access key and secret key together
 	{"A", lazyregexp.New(`\bA[KS]IA[A-Z0-9]{16}:([^\s"',]+)`)},                 // other S3 services may use short secrets
@@ -25,17 +26,30 @@ var shapes = []struct {
 	{"hooks.", lazyregexp.New(`hooks\.slack\.com/(?:services|workflows)/([^\s"']+)`)},
 	{"discord", lazyregexp.New(`discord(?:app)?\.com/api/webhooks/([^\s"']+)`)},
 	{"webhook.", lazyregexp.New(`webhook\.office\.com/([^\s"']+)`)},
+	{"telegram", lazyregexp.New(`api\.telegram\.org/bot([^\s/"']+)`)},
+	{"eyJ", lazyregexp.New(`\beyJ[\w-]{8,}\.[\w-]{8,}(?:\.[\w-]*)*`)}, // JSON Web Token (RFC 7519)
+	{"-----BEGIN", lazyregexp.New(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY.*?(?:-----END [A-Z ]*-----|$)`)},
+	{"_", lazyregexp.New(`\b(?:gh[pousr]_|github_pat_|[sr]k_live_|whsec_|dckr_pat_)\w{16,}`)},
+	// The quotes may be escaped for a shell. A $VARIABLE is not the password itself.
+	{"'", lazyregexp.New(sqlPassword + `[\\'"]*'((?:[^\s;'"\\$]|\$[^A-Z_({'])(?:[^']|'')*)'`)},
+	{`"`, lazyregexp.New(sqlPassword + `\\?"([^\s;'"\\$][^"\\]*)\\?"`)},
+}
+
+// likelyShapes may also match a name or a sentence.
+var likelyShapes = []shape{
+	// Logins in URLs, matched up to the last @ to catch unescaped passwords:
+	// scheme://user:secret@host, user:secret@tcp(host), //secret@host
+	{"@", lazyregexp.New(`[A-Za-z][A-Za-z0-9+.-]*://[^\s/@:"']*:([^\s"']+)@`)},
+	{"@", lazyregexp.New(`(?:^|[\s=,;"'(])[\w.-]+:([^\s/@:"']+)@(?:[^s]|s[^h])`)}, // not image:tag@sha256:…
+	{"@", lazyregexp.New(`://([\w-]{16,})@`)},
 	{"://", lazyregexp.New(`\b(?:slack|discord|telegram|tgram|teams|msteams|gotify|pushover|pover)://([^\s"']+)`)}, // shoutrrr and Apprise URLs
 	{"LoginModule", lazyregexp.New(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
 	{"define(", lazyregexp.New(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
-	{"telegram", lazyregexp.New(`api\.telegram\.org/bot([^\s/"']+)`)},
 	// HTTP authorization headers.
 	{" ", lazyregexp.New(`(?i)\b(?:basic|bearer)\s+([A-Za-z0-9+/=._~-]{8,})`)},
 	// API keys with a vendor prefix.
 	{"", lazyregexp.New(`\b(?:gh[pousr]_|github_pat_|glpat-|gl[a-z]{2,5}-|npm_|pypi-|dckr_[a-z]+_|dop_v1_|hv[sbr]\.|xox[a-z]-|xapp-|sk-|[srp]k_(?:live|test)_|whsec_|SG\.|AIza|ya29\.|AGE-SECRET-KEY-|PMAK-|shp[a-z]{2}_|sq0[a-z]{3}-|lin_api_|sntr[a-z]{1,2}_|hf_|key-)[\w.+/=-]{12,}`)},
-	{"eyJ", lazyregexp.New(`\beyJ[\w-]{8,}\.[\w-]{8,}(?:\.[\w-]*)*`)}, // JSON Web Token (RFC 7519)
 	{":", lazyregexp.New(`\b\d{8,10}:[\w-]{35}\b`)},
-	{"-----BEGIN", lazyregexp.New(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY.*?(?:-----END [A-Z ]*-----|$)`)},
 	// Password hashes, as in htpasswd and shadow. Compose escapes $ as $$.
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
@@ -48,13 +62,18 @@ var (
 	connections = lazyregexp.New(`([A-Za-z][\w .-]*?)\s*=\s*(?:\{([^}]*)\}|"([^"]*)"|([^;"{][^;]*))(?:;|$)`)
 )
 
-// Text masks the secrets in arbitrary text.
-func Text(text string) string {
+func maskShapes(text string, shapes []shape) string {
 	for _, s := range shapes {
 		if strings.Contains(text, s.needs) {
 			text = replaceGroups(s.re, text, nil)
 		}
 	}
+	return text
+}
+
+// Text masks whatever may be a secret in text from outside.
+func Text(text string) string {
+	text = maskShapes(maskShapes(text, sureShapes), likelyShapes)
 	if !strings.ContainsAny(text, "=:") {
 		return text
 	}

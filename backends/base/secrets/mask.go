@@ -115,7 +115,7 @@ func (p *pattern) match(text string, from int) int {
 			return 0
 		}
 	}
-	if p.exact != "" && (text[from:to] != p.exact || !alone(text, from, to) || !aboutLogins(text, from, to)) {
+	if p.exact != "" && (text[from:to] != p.exact || !standsAsSecret(text[:from], text[to:])) {
 		return 0
 	}
 	for p.open && to < len(text) && (letter(text[to]) || strings.IndexByte("+/=_-.~", text[to]) >= 0) {
@@ -126,18 +126,4 @@ func (p *pattern) match(text string, from int) int {
 
 func letter(c byte) bool {
 	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= 0x80
-}
-
-func alone(text string, from, to int) bool {
-	return (from == 0 || !letter(text[from-1])) && (to == len(text) || !letter(text[to]))
-}
-
-// near is the maximum distance between a secret and a login-related word.
-const near = 40
-
-var loginWords = []string{"pass", "pwd", "pw", "secret", "token", "key", "login", "user", "auth", "cred", "account"}
-
-func aboutLogins(text string, from, to int) bool {
-	around := strings.ToLower(text[max(0, from-near):from] + " " + text[to:min(len(text), to+near)])
-	return slices.ContainsFunc(loginWords, func(w string) bool { return strings.Contains(around, w) })
 }

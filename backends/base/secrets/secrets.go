@@ -31,9 +31,11 @@ const (
 var (
 	kept   = group{most: mostKept, twice: true, held: map[string]*entry{}}
 	tokens = group{most: mostTokens, held: map[string]*entry{}}
+	copied = group{most: mostKept, held: map[string]*entry{}}
 
-	mu    sync.RWMutex // guards the groups and the index
-	index = newIndex()
+	mu          sync.RWMutex // guards the groups and the indexes
+	index       = newIndex()
+	copiedIndex = newIndex()
 )
 
 // group holds the secrets of one kind, along with their patterns.
@@ -85,7 +87,14 @@ func (g *group) add(secret string) {
 	}
 	e := &entry{g.tick, patterns(secret, g.twice)}
 	g.held[secret] = e
-	index.add(e.patterns)
+	g.table().add(e.patterns)
+}
+
+func (g *group) table() *table {
+	if g == &copied {
+		return copiedIndex
+	}
+	return index
 }
 
 // forget evicts the least recently used half.
@@ -95,9 +104,10 @@ func (g *group) forget() {
 		delete(g.held, secret)
 	}
 	index = newIndex()
-	for _, all := range []*group{&kept, &tokens} {
+	copiedIndex = newIndex()
+	for _, all := range []*group{&kept, &tokens, &copied} {
 		for _, e := range all.held {
-			index.add(e.patterns)
+			all.table().add(e.patterns)
 		}
 	}
 }

@@ -114,6 +114,8 @@ func TestCommonSecrets(t *testing.T) {
 		"login root:p4ss refused":                                             "login ******** refused",
 		"Authorization: Basic " + b64("root:a"):                               "Authorization: Basic ********",
 		"Authorization: Basic " + b64("root:tokyo"):                           "Authorization: Basic ********",
+		`{"key":"tokyo","user":"root","site":"tokyo"}`:                        `{"key":"tokyo","user":"root","site":"tokyo"}`,
+		"no login on tokyo-1, in /srv/tokyo or to tokyo:15":                   "no login on tokyo-1, in /srv/tokyo or to tokyo:15",
 		"a password is needed":                                                "a password is needed",
 		"sha256:8b1a9953c4611296a827abf8c47804d7e6c49c6b4b6b2b8b3f8e0a1c2d3e": "sha256:8b1a9953c4611296a827abf8c47804d7e6c49c6b4b6b2b8b3f8e0a1c2d3e",
 	} {

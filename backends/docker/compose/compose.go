@@ -63,6 +63,8 @@ type Container struct {
 	Relatives []Relative // the relative directories that it writes to, on another host
 	Mounted   []string   // the relative paths that it only reads, on this machine
 
+	OpenDatabasePorts []int // see Part
+
 	Scale  int    // containers that the file asks for
 	Called string // the name of a long-lived part's container
 
@@ -119,6 +121,7 @@ func Read(ctx context.Context, src Source) (*Container, error) {
 	}
 	c.out.Notes = append(r.notes, c.out.Notes...)
 	c.out.Project = p.Name
+	c.out.OpenDatabasePorts = findOpenDatabasePorts(c.s)
 	for _, f := range r.files {
 		c.out.Written += string(f.Content) + "\n"
 	}
@@ -252,6 +255,7 @@ func (r *reader) resolve(p *types.Project) (*types.Project, error) {
 	if err != nil {
 		return nil, errors.Join(append(errs, r.fail(err))...)
 	}
+	r.registerSecrets(p)
 	return p, errors.Join(errs...)
 }
 

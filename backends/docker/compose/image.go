@@ -74,7 +74,7 @@ func (c *conversion) image() {
 
 // build converts a build section to a command line.
 func (c *conversion) build(b *types.BuildConfig) *docker.Build {
-	out := &docker.Build{Context: b.Context, Dockerfile: b.DockerfileInline}
+	out := &docker.Build{Context: b.Context, Dockerfile: b.DockerfileInline, SecretFiles: c.listSecretFiles(c.project), EnvFiles: c.listEnvFiles(c.project)}
 	flag := func(name string, values ...string) {
 		for _, v := range values {
 			if v != "" {

@@ -193,6 +193,7 @@ func (c *conversion) put(key string, f docker.File, bare bool) {
 
 // references converts secrets and configs.
 func (c *conversion) references() {
+	c.out.Secrets = secretPaths(c.s)
 	for _, s := range c.s.Secrets {
 		c.reference("secrets", "/run/secrets", types.FileReferenceConfig(s), types.FileObjectConfig(c.project.Secrets[s.Source]))
 	}
@@ -234,7 +235,7 @@ func (c *conversion) content(key, name string, def types.FileObjectConfig) strin
 	if c.used[def.Environment] = true; def.Content == "" && def.Environment != "" && !set {
 		c.bad(key, "%s needs the variable %s: set it in the environment or in .env", name, def.Environment)
 	}
-	if value = cmp.Or(def.Content, value); key != "configs" {
+	if value = cmp.Or(def.Content, value); key == "build.secrets" {
 		secrets.Add(value)
 	}
 	return value

@@ -49,6 +49,8 @@ type Part struct {
 	Ports     []int // TCP ports in the container, the likeliest for HTTP first
 	Published []HostPort
 
+	OpenDatabasePorts []int // those in the container on which anyone can reach a database
+
 	Calls       []string // the parts that its variables name as a host
 	Writes      bool     // it mounts a volume or a directory for its data
 	Relatives   []Relative
@@ -129,6 +131,7 @@ func outlinePart(p *types.Project, s types.ServiceConfig) Part {
 		part.Base = m[1]
 	}
 	part.readPorts(s, dockerfile)
+	part.OpenDatabasePorts = findOpenDatabasePorts(s)
 	part.readHealth(s.HealthCheck, dockerfile)
 	return part
 }
@@ -261,6 +264,10 @@ func ReadBuild(ctx context.Context, settings fleet.Compose, vars map[string]stri
 	c := &conversion{reader: r, project: p, s: s, out: &Member{}}
 	c.out.Platform = s.Platform
 	build := c.build(s.Build)
+	if whole, err := ReadOutlineOf(ctx, settings, vars); err == nil { // p has only what this service uses
+		build.SecretFiles = append(build.SecretFiles, whole.SecretFiles...)
+		build.EnvFiles = append(build.EnvFiles, whole.EnvFiles...)
+	}
 	return build, errors.Join(c.errs...)
 }
 

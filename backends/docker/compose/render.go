@@ -139,6 +139,9 @@ func (x *renderer) renderService(ctx context.Context, name string) {
 		x.remote.Configs[ref.Source] = types.ConfigObjConfig(supply("configs", ref.Source, types.FileObjectConfig(x.local.Configs[ref.Source])))
 	}
 
+	if s.Secrets != nil {
+		s.Labels = s.Labels.Add(docker.LabelSecrets, strings.Join(secretPaths(s), ":"))
+	}
 	s.Build = nil
 	x.remote.Services[name] = s
 	x.out.Parts = append(x.out.Parts, part)

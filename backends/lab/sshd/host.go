@@ -138,6 +138,8 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		out = "ringside:report\n" + h.report
 	case "agent":
 		out = "ringside:"
+	case "readable":
+		out = "ringside:" + confFile + "\nringside:" + sysctlFile + "\n"
 	case "drift":
 		out = "ringside:untouched " + confFile + "\nringside:untouched " + sysctlFile + "\n"
 	case "revert":

@@ -80,6 +80,7 @@ type event struct {
 	Play                                           int
 	Task, Module, Message, Path, Name, State, Diff string
 	Changed, Unchecked, Failed, Unreachable        bool
+	Mode                                           string // that the task gives its file
 	Packages                                       string // as the task names them
 	Reboots                                        bool   // it does if it runs
 	Ran                                            bool   // it has really changed something, in a dry run
@@ -142,6 +143,11 @@ func (e event) effect() (x Effect, ok bool) {
 			x.Diff = []string{cmp.Or(e.State, "present") + ": " + strings.Join(namesIn(e.Packages), ", ")}
 		}
 		x.Removes = e.removes()
+	}
+	isOfAttributes := e.Module == "file" || e.Module == "synchronize" || e.Module == "unarchive"
+	if e.Path != "" && !isOfAttributes {
+		x.Quoted = len(x.Diff)
+		x.Closed = isClosedMode(e.Mode)
 	}
 	x.Reboot = e.Reboots
 	if e.Ran {

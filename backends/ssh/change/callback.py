@@ -107,6 +107,11 @@ def written(module, args, r):
     return path, False
 
 
+def mode_of(args):
+    mode = args.get("mode")
+    return "%o" % mode if isinstance(mode, int) else str(mode or "")
+
+
 def is_set(value):
     return str(value).lower() not in ("", "none", "false", "no", "0")
 
@@ -220,6 +225,7 @@ class CallbackModule(CallbackBase):
                 failed=bool(failed and r.get("failed", not items)),
                 message=complaint_in(r) if failed else "",
                 path=path,
+                mode=mode_of(args),
                 tree=bool(tree or "censored" in r and not path and module_of(task) not in SERVICES + COMMANDS),
                 name=str(service_of(args)),
                 packages=str(packages_of(task, args)),

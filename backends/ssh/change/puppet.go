@@ -49,7 +49,7 @@ at_exit do
   begin
     files = catalog.resources.select { |r| %w[File File_line Ini_setting Ini_subsetting].include?(r.type) }.map do |r|
       path = (r[:path] || (r[:name] || r.title if r.type == 'File')).to_s
-      [r.ref, { path: path, directory: File.directory?(path) && !File.symlink?(path) }]
+      [r.ref, { path: path, mode: r[:mode].to_s, directory: File.directory?(path) && !File.symlink?(path) }]
     end
     File.write(report, "\n#ringside:#{JSON.generate(files.to_h)}\n", mode: 'a') if File.exist?(report)
   rescue StandardError
@@ -63,6 +63,7 @@ END
 // puppetFile is an entry of that comment.
 type puppetFile struct {
 	Path      string
+	Mode      string
 	Directory bool
 }
 
@@ -172,6 +173,8 @@ func parsePuppet(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 	for _, key := range slices.Sorted(maps.Keys(r.Resources)) {
 		resource := r.Resources[key]
 		rest := Effect{Kind: Other, Name: key, Diff: changedLines(diffs[key]), Lost: editsFiles.MatchString(resource.Type)}
+		rest.Quoted = len(rest.Diff)
+		rest.Closed = isClosedMode(files[key].Mode)
 		for _, e := range resource.Events {
 			if e.Status == "failure" || e.Status == "noop" && !r.Noop { // the resource has a noop of its own
 				continue
@@ -196,6 +199,7 @@ func parsePuppet(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 			rest.Bare = !rest.Lost && (known.Directory || has(func(e puppetEvent) bool { return e.Name == "directory_created" }))
 			if resource.Type != "File" && rest.Diff != nil {
 				rest.Diff[0] = key + ": " + rest.Diff[0]
+				rest.Quoted = len(rest.Diff)
 			}
 		}
 		if rest.Diff != nil || diffs[key] != "" {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -19,6 +20,10 @@ type Effect struct {
 	Kind Kind     `json:"kind"`
 	Name string   `json:"name"`           // a path, a service, or a description
 	Diff []string `json:"diff,omitempty"` // lines that start with + or -, or other details
+
+	// These are for Conceal.
+	Quoted int  `json:"-"` // how many lines at the start of Diff are from inside a file
+	Closed bool `json:"-"` // the tool gives the file a mode that keeps others out
 
 	Host   string `json:"on,omitempty"`             // where a delegated task acts
 	Lost   bool   `json:"not_restorable,omitempty"` // it changes files that a rollback cannot restore
@@ -154,6 +159,9 @@ func tidy(effects []Effect, err error, host string) ([]Effect, error) {
 	}
 	for i := range effects {
 		e := &effects[i]
+		if e.Kind == Other || e.Kind == Command { // a task's name, or a line of a script
+			e.Name = redact.Free(e.Name)
+		}
 		if e.Name, e.Host = clip(e.Name), clip(e.Host); len(e.Diff) > maxDiff {
 			e.Diff = append(e.Diff[:maxDiff], fmt.Sprintf("(%d more lines)", len(e.Diff)-maxDiff))
 		}

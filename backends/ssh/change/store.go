@@ -26,19 +26,19 @@ type Record struct {
 	With    string    `json:"with,omitempty"`    // the Behaviour that it was applied with
 	Owed    []string  `json:"owed,omitempty"`    // units that need a restart to load their files
 
-	Run     string         `json:"run,omitempty"`     // the last run that began on the host
-	Wave    string         `json:"wave,omitempty"`    // its Play, if Ansible ran on this machine
-	Open    bool           `json:"open,omitempty"`    // whether that run is unfinished, as far as we know
-	Before  map[string]int `json:"before,omitempty"`  // the units' process IDs before that run; 0 if stopped
-	Running []string       `json:"running,omitempty"` // the units in which systemd saw processes before that run
-	Failed  string         `json:"failed,omitempty"`  // kept until a later run or preview succeeds
-	Started []string       `json:"started,omitempty"` // units that the run started although they were on hold
-	Down    []string       `json:"down,omitempty"`    // units that were up before that run, and stopped after its rollback
-	Lasting []Effect       `json:"lasting,omitzero"`  // what that run did that a rollback leaves
+	Run     string         `json:"run,omitempty"`                  // the last run that began on the host
+	Wave    string         `json:"wave,omitempty"`                 // its Play, if Ansible ran on this machine
+	Open    bool           `json:"open,omitempty"`                 // whether that run is unfinished, as far as we know
+	Before  map[string]int `json:"before,omitempty"`               // the units' process IDs before that run; 0 if stopped
+	Running []string       `json:"running,omitempty"`              // the units in which systemd saw processes before that run
+	Failed  string         `json:"failed,omitempty" redact:"text"` // kept until a later run or preview succeeds
+	Started []string       `json:"started,omitempty"`              // units that the run started although they were on hold
+	Down    []string       `json:"down,omitempty"`                 // units that were up before that run, and stopped after its rollback
+	Lasting []Effect       `json:"lasting,omitzero"`               // what that run did that a rollback leaves
 
-	Lost   string   `json:"lost,omitempty"`   // what no longer works since a run, until it is mended, rolled back or accepted
-	Tried  []string `json:"tried,omitempty"`  // the kinds of effects that led to it
-	Worked string   `json:"worked,omitempty"` // the last good reading, if Run was part of another run and has no record of its own
+	Lost   string   `json:"lost,omitempty" redact:"text"` // what no longer works since a run, until it is mended, rolled back or accepted
+	Tried  []string `json:"tried,omitempty"`              // the kinds of effects that led to it
+	Worked string   `json:"worked,omitempty"`             // the last good reading, if Run was part of another run and has no record of its own
 
 	OldBoot string `json:"old_boot,omitempty"` // a boot ID that a run was to end, and has not
 
@@ -53,8 +53,8 @@ type Preview struct {
 	Held     []string                    `json:"held,omitempty"` // the units on hold at the time
 	Units    map[string]survey.UnitState `json:"units,omitempty"`
 	Effects  []Effect                    `json:"effects,omitempty"`
-	Refused  string                      `json:"refused,omitempty"` // see Refusal
-	Error    string                      `json:"error,omitempty"`
+	Refused  string                      `json:"refused,omitempty" redact:"text"` // see Refusal
+	Error    string                      `json:"error,omitempty" redact:"text"`
 	Tried    bool                        `json:"tried,omitempty"`    // the refusal came during the dry run
 	Partial  bool                        `json:"partial,omitempty"`  // Error is a failed task, and Effects are those before it
 	Outline  string                      `json:"outline,omitempty"`  // the dry run of a playbook that it came from; see Store.Outline
@@ -104,6 +104,8 @@ type Store struct {
 	scanned time.Time
 	cache   records.Cache[Record]
 	busy    map[string]bool
+
+	unconcealed map[string][]Effect // by host; see KeepDiffs
 }
 
 const (

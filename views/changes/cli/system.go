@@ -112,6 +112,8 @@ type chosenChange struct {
 	*change.Store
 	hosts []fleet.Host
 	at    change.Situation
+
+	reveals bool // the user wants the diffs of private files, which no stored preview has
 }
 
 // changeCommand sets up a command that takes CHANGE [HOST...].
@@ -161,7 +163,7 @@ func (x chosenChange) judge(ctx context.Context) ([]change.Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.Judge(f, x.hosts, x.at), nil
+	return x.Judge(x.Reveal(*f), x.hosts, x.at), nil
 }
 
 func printGroups(a *cli.App, groups []change.Group) error {
@@ -224,6 +226,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 	for _, arg := range action.Args[1:] { // skip the hosts, which are positional arguments
 		cli.AddArgFlag(c, arg)
 	}
+	reveal := c.Flags().Bool("reveal", false, "preview again, and show the diffs of private files without storing them")
 	c.PreRun = func(*cobra.Command, []string) { a.HostList.Wait = present.WaitAlways }
 	return changeCommand(a, c, func(ctx context.Context, x chosenChange) error {
 		a.Planning = action.ID
@@ -244,6 +247,9 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 			names = append(names, h.Name)
 		}
 		args["hosts"] = fleet.Fold(names)
+		if x.reveals = *reveal; x.reveals {
+			defer x.KeepDiffs()()
+		}
 		if err := preview(ctx, a, &x, args["hosts"]); err != nil {
 			return err
 		}
@@ -306,7 +312,7 @@ func printCourse(ctx context.Context, a *cli.App, x chosenChange, store *watch.S
 // hosts are not returned; they are shown with the hosts' results.
 func preview(ctx context.Context, a *cli.App, x *chosenChange, hosts string) error {
 	env := a.Stores.LatestEnv
-	err := plans.Preview(ctx, env, a.Actions, a.NewRunner(env, nil), x.Target(), hosts, !a.Flags.DryRun, a.Flags.Reason, a.Complain)
+	err := plans.Preview(ctx, env, a.Actions, a.NewRunner(env, nil), x.Target(), hosts, !a.Flags.DryRun && !x.reveals, a.Flags.Reason, a.Complain)
 	if errors.Is(err, plans.ErrPreviewCancelled) {
 		return cli.Exitf(cli.ExitCancelled, "%w", err)
 	} else if err != nil {

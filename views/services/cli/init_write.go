@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/exposure"
 	"ringside/actions/services/inplace"
 	"ringside/actions/services/propose"
 	"ringside/backends/base/bound"
@@ -124,7 +125,7 @@ func describeSite(ctx context.Context, a *cli.App, w io.Writer, site *propose.Si
 		row("Proxy", "the %s on %s", site.Proxy, first)
 	}
 
-	for i, note := range slices.Concat(surprises(ctx, service), site.Remarks(), site.Notes) {
+	for i, note := range slices.Concat(surprises(ctx, service), exposure.DescribeFiles(ctx, service), site.Remarks(), site.Notes) {
 		if i == 0 {
 			fmt.Fprintln(w, "\nBefore you deploy:")
 		}

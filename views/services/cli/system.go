@@ -17,6 +17,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/exposure"
 	"ringside/actions/services/inplace"
 	"ringside/actions/services/oneoff"
 	"ringside/actions/services/removal"
@@ -137,6 +138,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	}
 	var shared []string
 	s.Compose.Project, shared = deploy.CheckData(ctx, a.Fleet, services.Without{World: a, Deaf: st.Deaf}, st.Service)
+	shared = slices.Concat(shared, exposure.DescribeFiles(ctx, s), exposure.DescribePorts(ctx, s))
 	for _, text := range append(shared, deploy.Unapplied(ctx, a.Fleet, a, s, deploy.Reported{Engines: st.Deaf, Errors: errs})...) {
 		a.Complain("note: %s: %s", s.Name, text)
 	}

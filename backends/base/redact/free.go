@@ -1,0 +1,76 @@
+package redact
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/secrets"
+)
+
+// Free masks the secrets in free text that is about to be stored or sent: all known ones, and what can
+// only be a secret. Unlike Text, it leaves a sentence such as "auth: exited" whole.
+func Free(text string) string {
+	text = maskShapes(secrets.MaskCopied(secrets.Mask(text)), sureShapes)
+	if strings.Contains(text, "@") {
+		text = replaceGroups(urlLogin, text, func(_, value string) bool { return !portAndPath.MatchString(value) })
+	}
+
+	lower := strings.ToLower(text)
+	if !slices.ContainsFunc(secretStems, func(stem string) bool { return strings.Contains(lower, stem) }) {
+		return text
+	}
+	text = replaceGroups(settings, text, isSecretSetting)
+	return replaceGroups(labelled, text, func(name, value string) bool {
+		return secretName(name) && (strong(value) || isKey(value))
+	})
+}
+
+// Lines returns a copy of some lines with Free applied to each, and without the body of a private key.
+func Lines(lines []string) []string {
+	out := slices.Clone(lines)
+	isInKey := false
+	for i, line := range lines {
+		out[i] = Free(line)
+		if isInKey {
+			out[i] = keyLine.ReplaceAllString(out[i], secrets.Masked)
+		}
+		if strings.Contains(line, "PRIVATE KEY") {
+			isInKey = !strings.Contains(line, "-----END")
+		}
+	}
+	return out
+}
+
+// secretStems spares most lines the patterns below.
+var secretStems = []string{"pass", "pw", "secret", "token", "key", "cred", "auth", "salt", "bearer"}
+
+var (
+	keyLine     = lazyregexp.New(`[A-Za-z0-9+/=]{20,}`)
+	urlLogin    = lazyregexp.New(`://([^\s/@:"']*):([^\s"']+)@`)
+	portAndPath = lazyregexp.New(`^\d+[/?]`)
+
+	// settings matches NAME=value and "name": "value"; labelled matches "token: value" and "Bearer value".
+	settings = lazyregexp.New(`([A-Za-z][\w.-]*)(?:(?:=| = |["']: ?)(?:"([^"]*)|'([^']*))|(?:=| = )([^\s;&"'\\]+))`)
+	labelled = lazyregexp.New(`([A-Za-z][\w.-]*):? +["']?([^\s,;"']+)`)
+)
+
+func isSecretSetting(name, value string) bool {
+	mayNameAPart := slices.Contains(lastWords, name) && name != "pwd" // as in --role auth=worker
+	isPlaceholder := strings.IndexAny(value, "{<") == 0 || expansion.MatchString(value)
+	return secretAssignment(name, value) && !mayNameAPart && !isPlaceholder
+}
+
+// LogAttr redacts the errors and sentences of a log. It is a slog.HandlerOptions.ReplaceAttr.
+func LogAttr(_ []string, a slog.Attr) slog.Attr {
+	switch value := a.Value.Any().(type) {
+	case error:
+		return slog.String(a.Key, Free(value.Error()))
+	case string:
+		if strings.ContainsAny(value, " =@") {
+			return slog.String(a.Key, Free(value))
+		}
+	}
+	return a
+}

@@ -1,0 +1,53 @@
+package redact
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"ringside/backends/base/secrets"
+)
+
+func TestFreeMasksWhatCanOnlyBeASecret(t *testing.T) {
+	for _, form := range []string{
+		"cannot reach postgres://app:%@db/app", "redis://:%@cache", "DB_PASSWORD=% is wrong", "--password=% -v", `{"api_token": "%"}`,
+		"the wrong password: %", "Authorization: Bearer %", "password = %", "https://api.example/?token=%&page=2",
+		`psql -c "CREATE USER ro WITH PASSWORD '%'"`, `psql -c 'alter role ro login password '\''%'\'''`,
+		"CREATE USER 'ro'@'h' IDENTIFIED BY '%';", `ALTER USER ro IDENTIFIED WITH caching_sha2_password BY "%"`, "SET PASSWORD FOR ro = PASSWORD('%')",
+	} {
+		got := Free(strings.ReplaceAll(form, "%", "Hunter2x9"))
+		if want := strings.ReplaceAll(form, "%", secrets.Masked); got != want || Free(got) != got {
+			t.Errorf("got %s, then %s; want %s", got, Free(got), want)
+		}
+	}
+}
+
+func TestFreeLeavesSentencesAndNames(t *testing.T) {
+	for _, text := range []string{
+		"auth: exited with code 1", "token: expired", "password authentication failed", "basic authentication is off", "restart key-value-store-2",
+		"docker://registry:5000/app@sha256:ab12", "ssh://a-long-name-of-a-user@host", "run init --role auth=worker", "DB_PASSWORD_FILE=/run/secrets/db",
+		`psql -c "ALTER USER ro PASSWORD '$NEW'"`, "host key SHA256:Zm9vYmFyMTIzNDU2Nzg5MGFiY2RlZg", `grep password "/etc/app.conf"`,
+	} {
+		if got := Free(text); got != text {
+			t.Errorf("got %s, want %s", got, text)
+		}
+	}
+}
+
+func TestFieldsChangesOnlyFreeText(t *testing.T) {
+	type step struct {
+		Name   string
+		Output []string `redact:"text"`
+	}
+	secrets.Copied("orders_db7", "shop")
+	secrets.Copied("shop-postgres", "shop-postgres-1")
+	run := map[string]*step{"a": {"orders_db7", []string{"shop-postgres-1 refused orders_db7", "-----BEGIN PRIVATE KEY-----", strings.Repeat("Ab3", 20)}}}
+
+	got, _ := json.Marshal(Fields(run))
+	if want := `{"a":{"Name":"orders_db7","Output":["shop-postgres-1 refused ********","********","********"]}}`; secrets.Mask(string(got)) != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if strings.Contains(run["a"].Output[0], secrets.Masked) {
+		t.Error("the value itself was changed")
+	}
+}

@@ -1,0 +1,80 @@
+package build
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ringside/backends/docker"
+)
+
+func writeContext(t *testing.T, files map[string]string) docker.Build {
+	all := map[string]string{".env": "export DB_PASSWORD='a b'\r\n", ".env.example": "DB_PASSWORD=x\n", "Dockerfile": "FROM x\nCOPY . /app\n"}
+	maps.Copy(all, files)
+
+	dir := t.TempDir()
+	for name, text := range all {
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return docker.Build{Context: dir, Flags: []string{"--file=" + filepath.Join(dir, "Dockerfile")}, SecretFiles: []string{filepath.Join(dir, "s", "pay")}}
+}
+
+func TestFindLeaks(t *testing.T) {
+	const builder = "FROM x AS Make\nENV A=1 DIR=/src\nWORKDIR $DIR\nCOPY . .\n"
+	const backup = "backups/shop-20260102-030405-abcd/"
+	type files = map[string]string
+	for name, c := range map[string]struct {
+		files files
+		want  string
+	}{
+		"everything is copied": {files{"s/pay": "x", "tls.pem": "BEGIN PRIVATE KEY", "ca.pem": "CERTIFICATE"}, "/app/.env /app/s/pay /app/tls.pem"},
+		"no secret in it":      {files{".env": "VERSION=2\n# PASSWORD=x\nTOKEN=\n"}, ""},
+		"ignored":              {files{".dockerignore": "\ufeff# secrets\r\n/.env*\r\n"}, ""},
+		"ignored only on top":  {files{".dockerignore": ".env\n", "api/.env": "TOKEN=abc"}, "/app/api/.env"},
+		"let in again":         {files{".dockerignore": "*\n!s/pay\n", "s/pay": "x"}, "/app/s/pay"},
+		"other files":          {files{"Dockerfile": "FROM x\nCOPY src *.json /app/\n"}, ""},
+		"by name":              {files{"Dockerfile": "FROM x\nWORKDIR /app\nADD [\".env\", \"./\"]\n"}, "/app/.env"},
+		"excluded":             {files{"Dockerfile": "FROM x\nCOPY --exclude=.env . /app\n"}, ""},
+		"left in the builder":  {files{"Dockerfile": builder + "FROM y\nCOPY --from=make /src/dist /www\n"}, ""},
+		"taken from it":        {files{"Dockerfile": builder + "FROM y\nCOPY --from=0 /src /www\n"}, "/www/.env"},
+		"built on it":          {files{"Dockerfile": builder + "FROM make\n"}, "/src/.env"},
+		"a backup":             {files{".env": "", backup + "backup.json": "{}", backup + "SHA256SUMS": ""}, "/app/" + backup + "backup.json"},
+	} {
+		var paths []string
+		ignoring := c.files[".dockerignore"]
+		for _, leak := range FindLeaks(t.Context(), writeContext(t, c.files)).Files {
+			paths = append(paths, leak.Path)
+			ignoring += leak.IgnoreLine() + "\n"
+		}
+		if got := strings.Join(paths, " "); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+
+		c.files[".dockerignore"] = ignoring
+		if left := FindLeaks(t.Context(), writeContext(t, c.files)).Files; left != nil {
+			t.Errorf("%s: the advice %q leaves %v", name, ignoring, left)
+		}
+	}
+}
+
+func TestATrackedFileIsNotPrivate(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("needs git")
+	}
+	b := writeContext(t, map[string]string{".env.local": "TOKEN=abc"})
+	for _, args := range [][]string{{"init"}, {"add", "-f", ".env"}} {
+		if _, err := Checkout(b.Context).git(t.Context(), args...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := strings.Join(FindLeaks(t.Context(), b).Names(), " "); got != ".env.local" {
+		t.Errorf("got %q, want only .env.local", got)
+	}
+}
