@@ -52,6 +52,7 @@ var readsWords = map[string]string{
 	"actions/containers/proxies/programs.go": "nginx's",
 	"actions/containers/proxies/examine.go":  "those of a proxy's test",
 	"actions/containers/update_listeners.go": "the kernel's",
+	"actions/impact/failed_parts.go":         "that of a stored problem, which has its parts nowhere else",
 	"views/command/command.go":               "cobra's",
 	"views/console/find.go":                  "any: it is a search for people",
 }

@@ -97,6 +97,7 @@ func (t *Tracker) Update(m Moment, quiet []Quiet) (ended []*Incident, news bool)
 		in.Notes, in.Since = notes(p), seen[p.ID]
 		in.Sources, in.Effects = SourcesOf(m, p), effects[p.ID]
 		if was != nil {
+			in.alignParts(was, p)
 			in.continueFrom(was)
 		}
 		if was != nil && !maps.Equal(was.Labels, in.Labels) { // it has grown, or its severity has changed

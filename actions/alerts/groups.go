@@ -59,6 +59,28 @@ func (in *Incident) continueFrom(was *Incident) {
 	in.Labels[grownLabel] = grown
 }
 
+// alignParts keeps the same faults from looking like news. An earlier release saved no parts, and a
+// recalled problem has only their names.
+func (in *Incident) alignParts(was *Incident, p impact.Problem) {
+	if was.Members == nil || !strings.HasPrefix(p.ID, impact.HealthProblem) {
+		return
+	}
+	if p.Recalled {
+		in.Members = was.Members
+		return
+	}
+
+	saved := map[string]bool{}
+	for id, member := range was.Members {
+		saved[id] = member.Critical
+	}
+	for id := range impact.AddNamedParts(saved, was.Notes["summary"], p) {
+		if _, had := saved[id]; !had {
+			was.Members[id] = in.Members[id]
+		}
+	}
+}
+
 // aftermath returns the present problems that the incident has already reported in other words.
 func (in *Incident) aftermath(present map[string]impact.Problem) (out []impact.Problem) {
 	ids := slices.Clone(in.Effects)

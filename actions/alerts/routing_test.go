@@ -30,6 +30,7 @@ type site struct {
 	now     time.Time
 	off     map[string]time.Time
 	stopped map[string]survey.Level
+	failed  []bmc.Fault // in the first host
 	known   screen.Ledger
 	snap    screen.Snapshot
 	tracker alerts.Tracker
@@ -67,6 +68,9 @@ func (s *site) paint() {
 		facts := &bmc.Facts{Power: bmc.On}
 		if at, off := s.off[h.Name]; off {
 			facts = &bmc.Facts{Power: bmc.Off, Was: bmc.On, Changed: at}
+		}
+		if h.Name == "h00" && s.failed != nil {
+			facts = facts.WithFailedParts(s.failed)
 		}
 		store.Put(fleet.Reading{Source: "bmc/" + h.Name, Facts: facts, At: s.now})
 		if level := s.stopped[h.Name]; level != 0 {

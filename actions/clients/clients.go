@@ -94,7 +94,7 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 	s.Sandboxes.BuiltImage = s.Builds.CloudImage
 	if o.Records != "" {
 		s.Swift.Remember(o.Records)
-		s.BMCs.KeepPins(o.Records)
+		s.BMCs.KeepRecords(o.Records)
 	}
 
 	s.reader = present.Reader{Docker: s.Docker, Survey: s.Survey, Clouds: s.Clouds, Swift: s.Swift, Traffic: s.Traffic, WithLimit: o.WithLimit, Log: o.Log}

@@ -18,6 +18,10 @@ func AckOf(p Problem, all []Problem) actions.Ack {
 			maps.Copy(a.Members, effect.Extent())
 		}
 	}
+
+	if slices.ContainsFunc(p.Singles(), Problem.hasRecalledParts) { // AddNamedParts then goes by the text
+		maps.DeleteFunc(a.Members, func(id string, _ bool) bool { return strings.Contains(id, partMark) })
+	}
 	return a
 }
 
@@ -56,6 +60,9 @@ func Acknowledge(problems []Problem, acks []actions.Ack, now time.Time) {
 		if a.Members == nil {
 			acks[i].Members = inferMembers(a, problems)
 		}
+		if strings.HasPrefix(a.Problem, "bmc/") {
+			acks[i].Members = AddNamedParts(acks[i].Members, a.Text, problems...)
+		}
 	}
 
 	for i := range problems {
@@ -82,7 +89,7 @@ func inferMembers(a actions.Ack, problems []Problem) map[string]bool {
 				saw = slices.Contains(hosts, single.Subject.Name)
 			}
 			for id := range single.Extent() {
-				if saw {
+				if saw && !strings.Contains(id, partMark) {
 					members[id] = a.Critical
 				}
 			}

@@ -122,7 +122,7 @@ func (o one) problem() Problem {
 	p := Problem{ID: "bmc/" + o.rule.name + "/" + o.Name, Severity: o.rule.severity, System: "bmc", Subject: HostTarget(o.Host),
 		Text: o.rule.text(o.host) + held(o.quiet), Why: o.rule.why(o.host), Do: o.rule.do, Advice: o.rule.adviceFor(o), Since: o.rule.since(o.host), dark: o.rule.dark([]string{o.Name})}
 	if o.rule.name == "health" {
-		p.Faults = len(o.facts.Faults)
+		p.addFailedParts(o.facts)
 	}
 	return p
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/backends/base/human"
@@ -112,13 +113,21 @@ func findGuests(f *fleet.Fleet, s *watch.State, hosts map[string]bool) []Guest {
 		return nil
 	}
 
-	nodes := indexNodes(f, func(host string) bool { return hosts[host] })
-	return listGuests(f, s, func(c fleet.Cloud, node string) string {
-		if hosts[c.Host] {
+	return listGuests(f, s, PlaceGuests(f, func(host string) bool { return hosts[host] }))
+}
+
+// PlaceGuests returns a function that names the included host on which a cloud's guest runs, or "".
+func PlaceGuests(f *fleet.Fleet, includes func(host string) bool) func(c fleet.Cloud, node string) string {
+	nodes := sync.OnceValue(func() nodeIndex { return indexNodes(f, includes) })
+	return func(c fleet.Cloud, node string) string {
+		switch {
+		case c.Host != "" && includes(c.Host):
 			return c.Host
+		case node == "":
+			return ""
 		}
-		return nodes.hostOf(node)
-	})
+		return nodes().hostOf(node)
+	}
 }
 
 func findRunningGuests(f *fleet.Fleet, s *watch.State, hosts map[string]bool) []Guest {

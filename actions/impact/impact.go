@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -44,8 +45,8 @@ type Problem struct {
 	Members []Problem
 	// Affects names what a problem of one target extends to, if that can grow: the hosts on which a change failed.
 	Affects []string
-	// Faults counts the faulty parts in a problem of a host's health.
-	Faults int
+	// Parts has the faults in a problem of a host's health.
+	Parts []bmc.Fault
 	// LacksMemory is set if a container's problem comes from an OOM kill.
 	LacksMemory bool
 	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see RateLeftovers.

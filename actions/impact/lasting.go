@@ -22,6 +22,9 @@ const PowerGrace = askedGrace
 // Recall returns a stored problem that this process cannot check.
 func Recall(id, system string, severity Severity, subject fleet.Target, text string) Problem {
 	p := Problem{ID: id, System: system, Severity: severity, Subject: subject, Text: text, Why: "as last seen; it cannot be checked from here now", Recalled: true}
+	if strings.HasPrefix(id, HealthProblem) {
+		p.Parts = parseFailedParts(text)
+	}
 	if strings.HasPrefix(id, "bmc/unasked/") || strings.HasPrefix(id, "bmc/lost/") {
 		p.dark = []string{subject.Name}
 	}

@@ -17,6 +17,7 @@ func (p Problem) Extent() map[string]bool {
 	for _, single := range p.Singles() {
 		critical := single.Severity == Critical
 		extent[single.ID] = critical
+		single.extendToParts(extent, single.Parts)
 		for _, name := range single.Affects {
 			extent[single.ID+"#"+name] = critical
 		}

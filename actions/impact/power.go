@@ -293,12 +293,12 @@ func faults(l *host) string {
 	if len(l.facts.Faults) == 0 {
 		return "health is " + string(l.facts.Health)
 	}
-	return human.Few(l.facts.Faults, 4)
+	return human.Few(l.facts.Faults, namedFaults)
 }
 
 func whyHealth(l *host) string {
-	if p := l.facts.Parts; p != nil && !p.KeptFrom.IsZero() {
-		return "last seen " + p.KeptFrom.Local().Format(time.DateTime) + "; " + DescribeGap(p.Gap).Why
+	if earlier := DescribeUnconfirmed(l.facts.ListFaults()); earlier != "" {
+		return earlier
 	}
 	return "the BMC reports its health as " + string(l.facts.Health)
 }

@@ -34,11 +34,17 @@ func DescribeGap(gap bmc.Gap) GapWords {
 	case bmc.GapTLS:
 		return advise("TLS to Redfish fails", "see why with %s", details)
 	case bmc.GapLogin:
-		return GapWords{Why: "Redfish refuses the login", Do: "let the account use Redfish, or set driver: ipmi"}
+		return GapWords{Why: "Redfish refuses the login", Do: "set driver: ipmi, or let the account use Redfish and run " + advice.Command("power status").WithFlag("retry-login").WithFlag("health").String()}
 	case bmc.GapRedfish:
 		return advise("Redfish is unavailable", "see why with %s", details)
 	case bmc.GapTime:
 		return advise("time ran out before all parts were read", "wait longer with %s", details)
+	case bmc.GapOld:
+		return advise("there is no recent reading", "make one with %s", details)
+	case bmc.GapOff:
+		return GapWords{Why: "the host is off or starting", Do: "look again once it runs"}
+	case bmc.GapDrives:
+		return GapWords{Why: "the BMC reports no health for any drive", Do: "watch the drives from the operating system"}
 	case bmc.GapFirmware:
 		return GapWords{Why: "the BMC does not give its list of firmware", Do: "check its licence and the account's role"}
 	}
@@ -48,13 +54,11 @@ func DescribeGap(gap bmc.Gap) GapWords {
 // unreadHealth collects the hosts whose parts were not all read.
 type unreadHealth map[bmc.Gap][]fleet.Target
 
-// add leaves out a host that a command did not wait for. That is no problem of the fleet, and the
-// command says it itself.
 func (u unreadHealth) add(l *host) {
 	if !l.fresh() || l.facts.Parts == nil {
 		return
 	}
-	if gap := l.facts.Parts.Gap; gap != "" && gap != bmc.GapTime {
+	if gap := l.facts.Parts.Gap; gap.NeedsAttention() {
 		u[gap] = append(u[gap], HostTarget(l.Host))
 	}
 }

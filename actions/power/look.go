@@ -117,6 +117,7 @@ func (a act) readAll(ctx context.Context, env *actions.Env, c Controllers, targe
 		ctx, cancel := context.WithTimeout(ctx, readLimit)
 		defer cancel()
 
+		a.retryLogin(c, t.Name)
 		j := newJob(env, c, seen{Target: t}, p)
 		out[i] = reading{j, a.readOne(ctx, j)}
 	})

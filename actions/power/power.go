@@ -46,6 +46,7 @@ type Controller interface {
 	ImageBoot(ctx context.Context) (bmc.Boot, error)
 	SetImageBoot(ctx context.Context, b bmc.Boot) (bmc.Boot, error)
 	Certificate(ctx context.Context) (bmc.Certificate, error)
+	RetryLogin()
 	Pinned() (string, error)
 	Pin(fingerprint string) error
 }
@@ -201,8 +202,19 @@ func (a act) action(c Controllers) actions.Action {
 			if err := json.Unmarshal(raw, &p); err != nil {
 				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
+			for _, s := range p.Targets {
+				a.retryLogin(c, s.Name)
+			}
 			return a.plan(env, c, p, findOff(ctx, c, p))
 		},
+	}
+}
+
+// retryLogin keeps an earlier refusal from standing in the way. The attempt cannot wait for the
+// confirmation, since the plan needs the power state.
+func (a act) retryLogin(c Controllers, host string) {
+	if controller, hasBMC := c.Controller(host); hasBMC && !a.noLogin {
+		controller.RetryLogin()
 	}
 }
 

@@ -26,7 +26,7 @@ func TestInventoryReadsEachPartOnce(t *testing.T) {
 	for _, p := range parts {
 		got = append(got, strings.Join(strings.Fields(p.Name+" "+p.Serial+" "+p.Firmware), " "))
 	}
-	if want := "system, BMC, Bay 3 S3 A1, PS1, DIMM A1, Chassis 1, TPM 7.2"; strings.Join(got, ", ") != want { // only bmclib knows the TPM
+	if want := "system, BMC, Bay 3 S3 A1, PS1, Chassis 1, DIMM A1, TPM 7.2"; strings.Join(got, ", ") != want { // only bmclib knows the TPM
 		t.Errorf("got %q, want %s", got, want)
 	}
 	if logins, reads := f.seen("POST"), f.seen("GET /redfish/dimm"); len(logins) != 1 || len(reads) != 1 {

@@ -27,13 +27,13 @@ const (
 // changes that operators request. It is safe for concurrent use, and every error it returns
 // is a *fleet.Error.
 type Controller struct {
-	host    fleet.Host
-	cred    fleet.Credential
-	second  fleet.Credential // holds the IPMI K_G key, if the BMC has one
-	secrets *secrets
-	pinDir  string        // "" if pins cannot be kept
-	refresh chan struct{} // signals Watch to poll now
-	silent  atomic.Bool   // the last call got no response
+	host     fleet.Host
+	cred     fleet.Credential
+	second   fleet.Credential // holds the IPMI K_G key, if the BMC has one
+	secrets  *secrets
+	stateDir string        // "" if nothing can be kept
+	refresh  chan struct{} // signals Watch to poll now
+	silent   atomic.Bool   // the last call got no response
 
 	lanes chan struct{} // semaphore shared by the set, limiting concurrent reads
 
@@ -57,12 +57,14 @@ type Controller struct {
 	watts    float64   // power draw; 0 if unknown
 	drawn    time.Time // time of the last attempt to read the power draw
 
-	summary     Condition  // what the last poll said about health
-	condition   *Condition // of the parts; nil until read
-	partsDue    time.Time
-	examining   atomic.Bool
-	noRedfish   error // why a BMC that speaks IPMI could not be used over Redfish
-	noRedfishAt time.Time
+	summary   summary    // of the last poll
+	condition *Condition // of the parts; nil until read
+	partsDue  time.Time
+	examining atomic.Bool
+
+	recording sync.Mutex             // taken before mu
+	recalled  fileStamp              // of the record's file; guarded by recording
+	unsaved   atomic.Pointer[record] // set while the file lacks it
 
 	listening sync.Mutex
 	report    func(fleet.Reading) // callback of the running Watch, or nil
@@ -103,6 +105,7 @@ func (c *Controller) Status(ctx context.Context) (*Facts, error) {
 		return nil, err
 	}
 	at := time.Now()
+	c.recallCondition(at)
 	c.remember(f, at)
 	c.tell(fleet.Reading{Source: c.Name(), At: at, Took: at.Sub(began), Facts: f})
 	return f, nil
@@ -273,7 +276,8 @@ func (c *Controller) remember(f *Facts, at time.Time) {
 	}
 	f.Was, f.Changed = c.was, c.changed
 	c.noteSummary(f, at)
-	c.addCondition(f)
+	f.Summary = f.Health
+	f.setCondition(f.Faults, c.condition)
 	if f.Power != Off {
 		f.Watts = c.watts
 	}

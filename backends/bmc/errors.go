@@ -6,7 +6,6 @@ import (
 	"net"
 	"strings"
 	"syscall"
-	"time"
 
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -95,34 +94,4 @@ func badName(address string, err error) *reason {
 		return &reason{Trouble: Silent, Why: "DNS lookup timed out for " + address, Hint: "check the network and DNS", Err: err}
 	}
 	return &reason{Trouble: Other, Why: "the name " + sanitize.Line(dns.Name) + " cannot be resolved: " + sanitize.Line(dns.Err), Hint: "check bmc.address", Err: err}
-}
-
-// loginThrottle throttles logins. After a refused login it blocks new attempts for a while, to avoid
-// locking the account or hammering a BMC with no free sessions. Callers in the meantime get
-// the last error.
-type loginThrottle struct {
-	until time.Time
-	was   *reason
-}
-
-// shutFor is how long logins stay blocked. BMCs do not report how long to wait.
-var shutFor = map[Trouble]time.Duration{WrongPassword: time.Minute, SessionsFull: 20 * time.Second}
-
-// enter returns an error if logins are currently blocked.
-func (d *loginThrottle) enter(now time.Time) error {
-	if d.was == nil || !now.Before(d.until) {
-		return nil
-	}
-	r := *d.was
-	r.Why += "; next attempt after " + d.until.Format("15:04:05")
-	return &r
-}
-
-// left records the result of a login.
-func (d *loginThrottle) left(err error, now time.Time) {
-	var r *reason
-	d.was = nil
-	if errors.As(err, &r) && shutFor[r.Trouble] > 0 {
-		d.was, d.until = r, now.Add(shutFor[r.Trouble])
-	}
 }

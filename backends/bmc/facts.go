@@ -35,6 +35,7 @@ type Facts struct {
 	Health   Health
 	Faults   []string   // "cooling fault", "main power fault", "chassis intrusion"
 	Parts    *Condition `json:",omitempty"` // nil until read; Health and Faults include it
+	Summary  Health     `json:",omitempty"` // the BMC's own, without the parts
 	Identify bool       // the identify light is on
 	Lights   bool       // the BMC reports the identify light's state
 	Insecure string     // why the connection is not verified, or ""
@@ -45,6 +46,8 @@ type Facts struct {
 	// already off.
 	Was     Power
 	Changed time.Time
+
+	inSelfTest bool
 }
 
 // Verb is a power command for a BMC.

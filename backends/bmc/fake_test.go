@@ -35,7 +35,7 @@ type fake struct {
 
 const fakeSystem = "/redfish/v1/Systems/1"
 
-func newFake(t *testing.T, plain bool) *fake {
+func newFake(t testing.TB, plain bool) *fake {
 	t.Helper()
 	f := &fake{on: map[string]http.HandlerFunc{}, tokens: map[string]bool{}, tree: map[string]any{
 		"/redfish/v1/": object{"@odata.type": "#ServiceRoot.v1_5_0.ServiceRoot", "RedfishVersion": "1.6.0",
@@ -49,7 +49,7 @@ func newFake(t *testing.T, plain bool) *fake {
 }
 
 // listen opens a port for the service.
-func (f *fake) listen(t *testing.T, plain bool, conf *tls.Config) {
+func (f *fake) listen(t testing.TB, plain bool, conf *tls.Config) {
 	f.Server = httptest.NewUnstartedServer(f)
 	b := &fleet.BMC{Credential: "sim", Driver: "redfish", Plain: plain, Timeout: patience}
 	if plain {

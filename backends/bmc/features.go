@@ -9,10 +9,6 @@ import (
 	"ringside/backends/fleet"
 )
 
-// redfishRest is how long a BMC that is read over IPMI is left alone after Redfish has refused the
-// login, so that the account is not locked.
-const redfishRest = 30 * time.Minute
-
 // withRedfish runs an operation that only Redfish has, even if the power is read over IPMI.
 func (c *Controller) withRedfish(ctx context.Context, op string, limit time.Duration, do func(context.Context, *redfish) error) error {
 	return c.call(ctx, op, limit, func(ctx context.Context, d driver) error {
@@ -29,26 +25,14 @@ func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redf
 		return &reason{Trouble: Unsupported, Why: "it needs Redfish, but the driver is ipmi", Hint: "remove driver: ipmi if the BMC has both", Err: errNoRedfish}
 	}
 
-	c.mu.Lock()
-	err, since := c.noRedfish, time.Since(c.noRedfishAt)
-	c.mu.Unlock()
-	if err != nil && since < redfishRest {
-		return err
-	}
-
 	_, r := c.drivers()
 	defer func() { _ = c.logOut(context.WithoutCancel(ctx), nil, r) }() // otherwise the session expires
-	if _, err = r.lately(ctx); err == nil {
+	_, err := r.lately(ctx)
+	if err == nil {
 		return use(r)
 	}
 
-	unusable := &reason{Trouble: Unsupported, Why: "it needs Redfish: " + fleet.Reason(c.fail("", err)), Err: c.classifyRedfish(ctx, r, err)}
-	if troubleOf(err) == WrongPassword {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.noRedfish, c.noRedfishAt = unusable, time.Now()
-	}
-	return unusable
+	return &reason{Trouble: Unsupported, Why: "it needs Redfish: " + fleet.Reason(c.fail("", err)), Err: c.classifyRedfish(ctx, r, err)}
 }
 
 // ipmiService is how Redfish describes a BMC's IPMI.

@@ -22,6 +22,9 @@ const (
 	GapTime     Gap = "time"
 	GapParts    Gap = "parts"
 	GapFirmware Gap = "firmware"
+	GapOld      Gap = "old"
+	GapOff      Gap = "off"
+	GapDrives   Gap = "drives"
 )
 
 // SkippedError reports a second source that was not read. The first one was, so no command fails for it.
@@ -85,12 +88,7 @@ func (c *Controller) CheckRedfish(ctx context.Context) Gap {
 	return gapOf(err)
 }
 
-// LacksOnlyRedfish reports whether a condition rests on all of IPMI's sensors and on nothing else,
-// although the BMC has Redfish. c may be nil.
-func (c *Condition) LacksOnlyRedfish() bool {
-	if c == nil || c.Gap == "" {
-		return false
-	}
-	mayLackSensors := c.Gap == GapTime || c.Gap == GapParts
-	return !mayLackSensors && c.KeptFrom.IsZero() && slices.Equal(c.Sources, []string{"ipmi"})
+// NeedsAttention reports whether a gap is a problem of the fleet. The others pass, or have no remedy.
+func (g Gap) NeedsAttention() bool {
+	return !slices.Contains([]Gap{"", GapTime, GapOld, GapOff, GapDrives}, g)
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 )
 
 import lab "ringside/backends/lab/bmc"
@@ -18,8 +17,8 @@ func TestHealthBesideUnreadRedfish(t *testing.T) {
 	f := newServer(t)
 	f.host.BMC.TLS = nil
 	web := f.controller(t)
-	web.pinDir = t.TempDir()
-	c.host.BMC.Driver, c.redfish, c.pinDir = "auto", newRedfish(web), web.pinDir
+	web.stateDir = t.TempDir()
+	c.host.BMC.Driver, c.redfish, c.stateDir = "auto", newRedfish(web), web.stateDir
 
 	expect := func(when, want string) {
 		t.Helper()
@@ -52,7 +51,6 @@ func TestHealthBesideUnreadRedfish(t *testing.T) {
 	expect("pinned", "warning [drive Bay 3: warning] ")
 
 	failWith(http.StatusServiceUnavailable)
-	c.condition.At = time.Now().Add(-24 * time.Hour)
 	expect("unavailable", "warning [drive Bay 3: warning] redfish")
 
 	f.with(func() {

@@ -78,7 +78,7 @@ func newServer(t *testing.T) *fake {
 			"/redfish/memory":  object{"Members": []any{linkTo("/redfish/dimm"), linkTo("/redfish/missing")}},
 			"/redfish/dimm":    partWith("DIMM A1", "Enabled", "OK"),
 			"/redfish/storage": object{"Members": []any{object{"Name": "RAID", "Drives": []any{linkTo("/redfish/drive")}}}},
-			"/redfish/drive":   object{"Name": "Bay 3", "SerialNumber": "S3", "Revision": "A1"},
+			"/redfish/drive":   object{"Name": "Bay 3", "SerialNumber": "S3", "Revision": "A1", "Status": object{"Health": "OK"}},
 		})
 	})
 	return f
@@ -100,6 +100,9 @@ func TestRedfishParts(t *testing.T) {
 		{"On", "chassis", object{"Oem": object{"Hpe": object{"SmartStorageBattery": []any{partWith("", "Enabled", "Warning")}}}}, "warning [battery: warning]"},
 		{"On", "thermal", stoppedFan, "critical [Fan 2: critical]"},
 		{"Off", "thermal", stoppedFan, "ok []"},
+		{"On", "drive", object{"Name": "Bay 3"}, " []"},
+		{"On", "storage", `{"Members": [{"Name": "RAID 1", "Status": {"Health": "OK", "HealthRollup": "Warning"}}]}`, "warning [storage RAID 1: warning]"},
+		{"On", "v1/Systems/1", `{"Oem": {"Hp": {"Battery": [{"ProductName": "Battery", "Index": 1, "Condition": "Failed"}]}}}`, "critical [Battery 1: critical]"},
 		{"On", "drive", "not JSON", " []"},
 	} {
 		f := newServer(t)

@@ -19,11 +19,47 @@ func (c *Controller) Inventory(ctx context.Context) ([]Part, error) {
 		return nil, err
 	}
 
-	parts, _, err := c.readParts(ctx, (*redfish).inventory, (*ipmi).inventory)
-	return slices.DeleteFunc(excuseUnpowered(parts, f.Power), func(p Part) bool {
-		isAbstract := p.Kind == kindSensor || p.Kind == "redundancy" || p.Kind == "storage"
+	var parts []Part
+	var unlisted error
+	n, err := c.readParts(ctx, Whole, func(ctx context.Context, w *walk) { parts, unlisted = w.takeInventory(ctx) })
+	c.recordReading(ctx, f, n, err)
+
+	if i, hasIPMI := c.chosen().(*ipmi); hasIPMI && parts == nil {
+		unlisted = c.call(ctx, "read parts", walkLimit, func(ctx context.Context, _ driver) (err error) {
+			parts, err = i.inventory(ctx)
+			return err
+		})
+		err = cmp.Or(unlisted, err)
+	}
+	for _, p := range n.parts {
+		if p.Source == sectionIPMI {
+			parts = append(parts, p)
+		}
+	}
+
+	listed := reading{power: f.Power, parts: parts}
+	listed.excuseUnpowered()
+	parts = foldParts(addUnconfirmed(listed.parts, c.loadRecord().listUnconfirmed()))
+	return slices.DeleteFunc(parts, func(p Part) bool {
+		isAbstract := slices.Contains([]string{kindSensor, kindSubsystem, "redundancy", "storage"}, p.Kind)
 		return isAbstract && !isFaulty(p)
-	}), err
+	}), cmp.Or(err, c.fail("read parts", unlisted))
+}
+
+// addUnconfirmed gives the parts that are listed without health their recorded one, and adds the others.
+func addUnconfirmed(parts, unconfirmed []Part) []Part {
+	for _, kept := range unconfirmed {
+		i := slices.IndexFunc(parts, func(p Part) bool {
+			return p.Health == "" && p.slot.Place == kept.slot.Place && p.Name == kept.Name
+		})
+		if i < 0 {
+			parts = append(parts, kept)
+			continue
+		}
+		kept.Firmware = parts[i].Firmware
+		parts[i] = kept
+	}
+	return parts
 }
 
 // parts returns the machine itself, and the firmware that goes by its model.
@@ -36,21 +72,20 @@ func (i Info) parts() []Part {
 	return parts
 }
 
-// inventory joins bmclib's inventory with our own walk. bmclib knows where vendors keep firmware
+// takeInventory joins bmclib's inventory with our own walk. bmclib knows where vendors keep firmware
 // versions, but skips every system and chassis whose path is not on its list.
-func (d *redfish) inventory(ctx context.Context) ([]Part, error) {
-	info, err := d.info(ctx)
+func (w *walk) takeInventory(ctx context.Context) ([]Part, error) {
+	info, err := w.d.info(ctx)
 	if err != nil {
-		return nil, err
+		return slices.Clone(w.parts), err
 	}
-	w := d.walkParts(ctx)
 	parts := append(info.parts(), w.parts...)
 	if w.failed != nil {
 		return parts, w.failed
 	}
 
 	firmware, skipped := w.listFirmware(ctx)
-	b, err := d.newBridge(ctx)
+	b, err := w.d.newBridge(ctx)
 	if err != nil {
 		return parts, err
 	}

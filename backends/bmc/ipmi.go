@@ -45,7 +45,7 @@ type ipmi struct {
 	// The following fields are guarded by turn.
 	session *ipmiSession // nil if not logged in
 	stale   bool         // the last command was abandoned without a response
-	logins  loginThrottle
+	logins  loginGate
 
 	known     sync.Mutex
 	suite     int // the suite that worked; 0 until then
@@ -68,7 +68,8 @@ var privileges = map[string]types.PrivilegeLevel{"": types.PrivilegeLevelAdminis
 func newIPMI(c *Controller) *ipmi {
 	port, _ := c.ports()
 	d := &ipmi{address: c.address(port), cred: c.cred, second: c.second, secrets: c.secrets, suites: []int{17, 3},
-		privilege: privileges[c.host.BMC.Privilege], wait: cmp.Or(c.host.BMC.Timeout, ipmiWait), turn: newTurn()}
+		privilege: privileges[c.host.BMC.Privilege], wait: cmp.Or(c.host.BMC.Timeout, ipmiWait), turn: newTurn(),
+		logins: loginGate{c: c, protocol: "ipmi"}}
 	if s := c.host.BMC.CipherSuite; s != 0 {
 		d.suites = []int{s}
 	}
@@ -161,40 +162,45 @@ func unheard(err error) bool { return strings.Contains(err.Error(), "IPMI LAN: "
 
 // open logs in and sets d.session.
 func (d *ipmi) open(ctx context.Context) error {
-	if err := d.logins.enter(time.Now()); err != nil {
+	d.logins.prepare()
+	who, err := d.loadAccount(ctx)
+	if err != nil {
 		return err
 	}
-	err := d.login(ctx)
-	if ctx.Err() != nil {
-		return ctx.Err()
+	mark := markLogin(fmt.Sprintf("%s/%d/%d", who.User, d.privilege, d.suites), who.Password, string(who.Key))
+	if err := d.logins.admit(mark, time.Now()); err != nil {
+		return err
 	}
-	d.logins.left(err, time.Now())
-	if troubleOf(err) == WrongPassword {
-		d.secrets.refused(d.cred)
+
+	if err := d.login(ctx, who); err != nil {
+		return cmp.Or(ctx.Err(), d.logins.noteFailure(err, time.Now()))
 	}
-	return err
+	d.logins.noteSuccess("")
+	return ctx.Err()
 }
 
-func (d *ipmi) login(ctx context.Context) error {
-	password, err := d.secrets.get(ctx, d.cred)
+func (d *ipmi) loadAccount(ctx context.Context) (who rmcp.Account, err error) {
+	who.User = d.cred.Username
+	who.Password, err = d.secrets.get(ctx, d.cred)
 	switch {
 	case err != nil:
-		return err
-	case len(password) > maxPassword:
-		return &reason{Trouble: NoSecret, Why: fmt.Sprintf("the password exceeds IPMI's limit of %d bytes", maxPassword)}
-	case len(d.cred.Username) > rmcpplus.MaxUserNameLength:
-		return &reason{Trouble: NoSecret, Why: fmt.Sprintf("the user name exceeds IPMI's limit of %d bytes", rmcpplus.MaxUserNameLength)}
+		return who, err
+	case len(who.Password) > maxPassword:
+		return who, &reason{Trouble: NoSecret, Why: fmt.Sprintf("the password exceeds IPMI's limit of %d bytes", maxPassword)}
+	case len(who.User) > rmcpplus.MaxUserNameLength:
+		return who, &reason{Trouble: NoSecret, Why: fmt.Sprintf("the user name exceeds IPMI's limit of %d bytes", rmcpplus.MaxUserNameLength)}
+	case d.second.Name == "":
+		return who, nil
 	}
-	who := rmcp.Account{User: d.cred.Username, Password: password}
-	if d.second.Name != "" {
-		text, err := d.secrets.get(ctx, d.second)
-		if err != nil {
-			return err
-		}
-		if who.Key, err = keyOf(text); err != nil {
-			return err
-		}
+
+	text, err := d.secrets.get(ctx, d.second)
+	if err == nil {
+		who.Key, err = keyOf(text)
 	}
+	return who, err
+}
+
+func (d *ipmi) login(ctx context.Context, who rmcp.Account) (err error) {
 	suites := slices.Clone(d.suites)
 	if i := slices.Index(suites, d.usedSuite()); i > 0 {
 		suites[0], suites[i] = suites[i], suites[0]

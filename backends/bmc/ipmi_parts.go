@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/types"
@@ -66,7 +68,24 @@ func (r sensorRecord) judge(states uint16) Health {
 	return OK
 }
 
-// parts returns the sensors that say something about health. One that fails hides no other.
+// watchedKinds has the kinds of parts by the type of their sensors.
+var watchedKinds = map[types.SensorType]string{0x04: "fan", 0x07: "processor", 0x08: kindSupply, 0x0c: "memory", 0x0d: kindDrive}
+
+// readPiece reads IPMI's only section.
+func (d *ipmi) readPiece(ctx context.Context) ([]Part, piece, error) {
+	began := time.Now()
+	parts, err := d.parts(ctx)
+	flawed := errors.As(err, new(*types.ResponseError))
+
+	return parts, piece{
+		section:  sectionIPMI,
+		pass:     pass{Began: began, Took: time.Since(began)},
+		finished: err == nil || flawed,
+		flawed:   flawed,
+	}, err
+}
+
+// parts returns the sensors, with what they say about health. One that fails hides no other.
 func (d *ipmi) parts(ctx context.Context) (parts []Part, unread error) {
 	cache, err := d.records(ctx)
 	if troubleOf(err) == Unsupported {
@@ -75,49 +94,64 @@ func (d *ipmi) parts(ctx context.Context) (parts []Part, unread error) {
 		return nil, err
 	}
 
-	for _, r := range putDrivesFirst(cache.sensors) {
+	for _, r := range putUrgentFirst(cache.sensors) {
 		s, err := d.sensor(ctx, r)
 		if err != nil && !errors.As(err, new(*types.ResponseError)) {
 			return parts, err
 		}
-		if unread = cmp.Or(unread, err); s.Health == "" {
-			continue
+		if unread = cmp.Or(unread, err); err == nil {
+			parts = append(parts, r.part(s))
 		}
-
-		p := Part{Kind: kindSensor, Name: s.Name + r.place, Health: s.Health, needsPower: s.Kind == "fan" || s.Kind == "voltage"}
-		if isFaulty(p) && !r.class.IsThreshold() {
-			states := slices.DeleteFunc(strings.Split(s.State, ", "), func(state string) bool { return strings.Contains(state, "Presence") })
-			p.Detail = strings.Join(states, ", ")
-		}
-		parts = append(parts, p)
 	}
 	return parts, unread
 }
 
-func putDrivesFirst(sensors []sensorRecord) []sensorRecord {
-	var drives, others []sensorRecord
+func (r sensorRecord) part(s Sensor) Part {
+	isPresence := func(state string) bool { return strings.Contains(state, "Presence") }
+	p := Part{
+		Kind:   kindSensor,
+		Name:   s.Name + r.place,
+		Health: s.Health,
+		Source: sectionIPMI,
+		ReadAt: time.Now(),
+		slot: slot{
+			Section:  sectionIPMI,
+			Place:    fmt.Sprintf("%d.%d#%d", r.owner, r.lun, r.key.number),
+			Watches:  watchedKinds[r.typ],
+			Occupied: s.Health != "" && isPresence(s.State),
+		},
+		needsPower:  s.Kind == "fan" || s.Kind == "voltage",
+		assertsNone: !r.class.IsThreshold() && !s.Absent && s.State == "",
+	}
+	if isFaulty(p) && !r.class.IsThreshold() {
+		p.Detail = strings.Join(slices.DeleteFunc(strings.Split(s.State, ", "), isPresence), ", ")
+	}
+	return p
+}
+
+func putUrgentFirst(sensors []sensorRecord) []sensorRecord {
+	var urgent, others []sensorRecord
 	for _, r := range sensors {
-		if r.typ == types.SensorTypeDriveSlot {
-			drives = append(drives, r)
+		if r.typ == types.SensorTypeDriveSlot || r.typ == types.SensorTypePowerSupply {
+			urgent = append(urgent, r)
 		} else {
 			others = append(others, r)
 		}
 	}
-	return append(drives, others...)
+	return append(urgent, others...)
 }
 
-// inventory adds the replaceable units that the BMC lists.
+// inventory returns the machine, and the replaceable units that the BMC lists.
 func (d *ipmi) inventory(ctx context.Context) ([]Part, error) {
-	parts, unread := d.parts(ctx)
 	info, err := d.info(ctx)
 	if err != nil {
-		return parts, err
+		return nil, err
 	}
-	parts = append(info.parts(), parts...)
+	parts := info.parts()
 
 	cache, err := d.records(ctx)
-	if err != nil {
-		return parts, unread
+	if err != nil { // the reading of the sensors has reported it
+		return parts, nil
 	}
 	for _, unit := range cache.units {
 		var about Info
@@ -129,5 +163,5 @@ func (d *ipmi) inventory(ctx context.Context) ([]Part, error) {
 			parts = append(parts, Part{Kind: "unit", Name: unit.name, Model: about.Model, Serial: about.Serial})
 		}
 	}
-	return parts, unread
+	return parts, nil
 }

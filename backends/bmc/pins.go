@@ -33,19 +33,11 @@ type pinRecord struct {
 
 var errPinDiffers = errors.New("another certificate is pinned")
 
-// KeepPins sets the state directory for pinned certificates. Call it before first use.
-func (s *Set) KeepPins(dir string) {
-	dir = filepath.Join(dir, "bmc-pins")
-	for _, c := range s.controllers {
-		c.pinDir = dir
-	}
-}
-
 // takesPin reports whether the configuration leaves open which certificate to trust.
 func (c *Controller) takesPin() bool {
 	t := cmp.Or(c.host.BMC.TLS, &fleet.TLS{})
 	configured := t.CA != "" || len(t.Fingerprints) > 0 || t.SkipVerify
-	return c.pinDir != "" && !configured
+	return c.stateDir != "" && !configured
 }
 
 func (c *Controller) redfishAddress() string {
@@ -55,12 +47,12 @@ func (c *Controller) redfishAddress() string {
 
 // pinFile has the host's name too, since the management networks of fleets use the same addresses.
 func (c *Controller) pinFile() string {
-	return filepath.Join(c.pinDir, url.QueryEscape(c.host.Name+" "+c.redfishAddress())+".json")
+	return filepath.Join(c.stateDir, "bmc-pins", url.QueryEscape(c.host.Name+" "+c.redfishAddress())+".json")
 }
 
 // Pinned returns the fingerprint that Pin has stored, or "".
 func (c *Controller) Pinned() (string, error) {
-	if c.pinDir == "" {
+	if c.stateDir == "" {
 		return "", nil
 	}
 
@@ -73,11 +65,18 @@ func (c *Controller) Pinned() (string, error) {
 
 // Pin trusts the certificate with a fingerprint from now on; "" trusts none.
 func (c *Controller) Pin(fingerprint string) error {
-	if c.pinDir == "" {
+	if c.stateDir == "" {
 		return c.fail("pin", &reason{Trouble: Unsupported, Why: "there is no state directory"})
 	}
 	if err := records.Save(c.pinFile(), pinRecord{fingerprint}); err != nil {
 		return c.fail("pin", err)
+	}
+	if gap := c.loadRecord().Gap; gap == GapUnpinned || gap == GapChanged {
+		_ = c.changeRecord(func(r record) record { // otherwise the next reading does it
+			r.Gap = GapOld
+			r.Unread = "not read since its certificate was pinned"
+			return r
+		})
 	}
 
 	c.mu.Lock()

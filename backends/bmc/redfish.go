@@ -45,7 +45,7 @@ type redfish struct {
 	turn turn
 	// The following fields are guarded by turn.
 	login   loginState
-	logins  loginThrottle
+	logins  loginGate
 	slashes bool // this BMC needs trailing slashes
 
 	known sync.Mutex
@@ -62,7 +62,8 @@ type redfish struct {
 }
 
 func newRedfish(c *Controller) *redfish {
-	d := &redfish{address: c.redfishAddress(), cred: c.cred, secrets: c.secrets, wanted: c.host.BMC.System, turn: newTurn()}
+	d := &redfish{address: c.redfishAddress(), cred: c.cred, secrets: c.secrets, wanted: c.host.BMC.System, turn: newTurn(),
+		logins: loginGate{c: c, protocol: "redfish"}}
 	wait := cmp.Or(c.host.BMC.Timeout, redfishAnswer)
 	t := &http.Transport{
 		DialContext:           (&network.Dialer{Timeout: max(redfishDial, c.host.BMC.Timeout)}).DialContext,

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -88,8 +89,18 @@ func (e *httpError) login() bool {
 	return e.status == http.StatusUnauthorized || e.status == http.StatusForbidden || e.full()
 }
 
-// refusal returns the error to report if a service that refused a session also rejects the
-// password. e is nil if the login succeeded without a token.
+// rejectsAccount reports whether a request for a session may count as a failed login.
+func (e *httpError) rejectsAccount() bool {
+	return !e.full() && (e.login() || e.says("UnauthorizedLoginAttempt"))
+}
+
+func (e *httpError) needsLicence() bool {
+	mentionsIt := func(m message) bool { return strings.Contains(strings.ToLower(m.ID+m.Text), "licen") }
+	return e.status == http.StatusForbidden && slices.ContainsFunc(e.messages, mentionsIt)
+}
+
+// refusal returns the error for a login that was refused.
+// e is nil if the login succeeded without a token.
 func refusal(e *httpError) error {
 	switch {
 	case e != nil && e.full():
@@ -128,6 +139,10 @@ func (d *redfish) words(ctx context.Context, err error, method string) error {
 	case errors.As(err, &e):
 		if row, ok := statuses[e.status]; ok {
 			row.Err = err
+			if e.needsLicence() {
+				row.Why = "the BMC lacks a licence"
+				row.Hint = "install the vendor's licence for this feature"
+			}
 			if len(e.messages) > 0 {
 				row.Why += ": " + e.text()
 			}

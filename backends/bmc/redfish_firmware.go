@@ -41,8 +41,10 @@ func (w *walk) listFirmware(ctx context.Context) ([]Part, error) {
 		return nil, err
 	}
 
-	own := &walk{d: w.d, read: w.read}
-	own.follow(ctx, own.fetch(ctx, root.Updates.ID), []branch{{"FirmwareInventory", kindFirmware, nil}})
+	own := newWalk(w.d)
+	own.read = w.read
+	own.expansion = w.expansion
+	own.follow(ctx, own.fetch(ctx, root.Updates.ID), slot{}, []branch{{"FirmwareInventory", kindFirmware, nil}})
 	if err = cmp.Or(own.failed, own.unread); err != nil {
 		err = &reason{Trouble: Unsupported, Why: "the list of firmware was not read: " + fleet.Reason(err), Err: &SkippedError{GapFirmware}}
 	}

@@ -41,7 +41,7 @@ type serviceRoot struct {
 	} `json:"Links"`
 	Features struct {
 		Expand struct {
-			NoLinks bool `json:"NoLinks"`
+			NoLinks, ExpandAll, Levels bool
 		} `json:"ExpandQuery"`
 	} `json:"ProtocolFeaturesSupported"`
 }
@@ -111,8 +111,10 @@ type computerSystem struct {
 	Restore string `json:"PowerRestorePolicy"`
 	OEM     struct {
 		HPE struct {
-			AutoOn string `json:"PowerAutoOn"`
+			AutoOn    string `json:"PowerAutoOn"`
+			PostState string
 		} `json:"Hpe"`
+		HP struct{ PostState string } `json:"Hp"`
 	} `json:"Oem"`
 }
 

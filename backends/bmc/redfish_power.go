@@ -159,6 +159,7 @@ func (d *redfish) status(ctx context.Context) (*Facts, error) {
 			f.Faults = append(f.Faults, part.words+" "+string(h))
 		}
 	}
+	f.inSelfTest = s.isInSelfTest()
 	f.Lights = s.Location != nil || s.Indicator != "" && s.Indicator != "Unknown"
 	f.Identify = s.Location != nil && *s.Location || s.Indicator == "Lit" || s.Indicator == "Blinking"
 	return f, nil

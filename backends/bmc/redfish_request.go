@@ -42,6 +42,7 @@ type loginState struct {
 	session string // session path, for logout
 	basic   string // the password, if the service refused a session
 	untried error  // why the session was refused; cleared once the password is accepted
+	method  string // what to remember then
 }
 
 func (l loginState) none() bool { return l.token == "" && l.basic == "" }
@@ -95,11 +96,14 @@ func (d *redfish) ask(ctx context.Context, r request, out any) (answer, error) {
 		switch why := d.login.untried; {
 		case why != nil && (err == nil || refused != nil && refused.status < 500 && !refused.login()):
 			d.login.untried = nil
-			_ = d.left(nil)
+			d.logins.noteSuccess(d.login.method)
 		case why != nil && refused != nil:
 			if d.login = (loginState{}); refused.login() {
-				return a, d.left(why)
+				return a, d.logins.noteFailure(why, time.Now())
 			}
+		case refused != nil && refused.status == http.StatusUnauthorized && d.login.basic != "":
+			d.login = loginState{}
+			return a, d.logins.noteFailure(refusal(refused), time.Now())
 		case refused != nil && refused.status == http.StatusUnauthorized:
 			d.login = loginState{}
 			if !fresh {
@@ -111,13 +115,10 @@ func (d *redfish) ask(ctx context.Context, r request, out any) (answer, error) {
 	}
 }
 
-// enter logs in, after verifying that the server is a Redfish service. If the service
-// refuses a session for any reason, requests use basic authentication instead: some
-// services support nothing else, and others have run out of sessions.
+// enter logs in, after verifying that the server is a Redfish service. If the service has no session
+// to give, requests use basic authentication instead.
 func (d *redfish) enter(ctx context.Context) error {
-	if err := d.logins.enter(time.Now()); err != nil {
-		return err
-	}
+	d.logins.prepare()
 	root, err := d.service(ctx)
 	if err != nil {
 		return err
@@ -126,6 +127,16 @@ func (d *redfish) enter(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := d.logins.admit(markLogin(d.cred.Username, password), time.Now()); err != nil {
+		return err
+	}
+
+	method := d.logins.chooseMethod()
+	if method == byBasic {
+		d.login = loginState{basic: password, untried: refusal(nil), method: byBasic}
+		return nil
+	}
+
 	sessions := cmp.Or(root.Links.Sessions.ID, "/redfish/v1/SessionService/Sessions")
 	var session link
 	a, err := d.send(ctx, request{method: http.MethodPost, path: sessions,
@@ -134,23 +145,20 @@ func (d *redfish) enter(ctx context.Context) error {
 	switch {
 	case err == nil && a.token != "":
 		d.login = loginState{token: a.token, session: cmp.Or(a.location, session.ID)}
-		return d.left(nil)
+		d.logins.noteSuccess(bySession)
+		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil && !errors.As(err, &refused):
-		return d.left(d.words(ctx, err, http.MethodGet))
+		return d.words(ctx, err, http.MethodGet)
+	case refused == nil || !refused.rejectsAccount():
+		d.login = loginState{basic: password, untried: refusal(refused)}
+	case method == bySession:
+		return d.logins.noteFailure(refusal(refused), time.Now())
+	default:
+		d.login = loginState{basic: password, untried: refusal(refused), method: byBasic}
 	}
-	d.login = loginState{basic: password, untried: refusal(refused)}
 	return nil
-}
-
-// left records the result of a login and returns err.
-func (d *redfish) left(err error) error {
-	d.logins.left(err, time.Now())
-	if err != nil && troubleOf(err) == WrongPassword {
-		d.secrets.refused(d.cred)
-	}
-	return err
 }
 
 // logout deletes the session. It is not an error if the session is already gone.

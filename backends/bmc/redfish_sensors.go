@@ -16,8 +16,6 @@ import (
 const maxSensors = 1000
 
 type redfishChassis struct {
-	path string
-
 	Thermal     link `json:"Thermal"`
 	Power       link `json:"Power"`
 	Sensors     link `json:"Sensors"`
@@ -92,12 +90,11 @@ func (d *redfish) eachChassis(ctx context.Context, do func(*redfishChassis) erro
 			continue
 		}
 		seen[path] = true
-		c := redfishChassis{path: path}
+		var c redfishChassis
 		if _, err := d.part(ctx, path, &c); err != nil {
 			return err
 		}
-		of := func(l link) bool { return strings.TrimSuffix(l.ID, "/") == strings.TrimSuffix(self, "/") }
-		if i >= len(s.Links.Chassis) && len(c.Links.Systems) > 0 && !slices.ContainsFunc(c.Links.Systems, of) {
+		if i >= len(s.Links.Chassis) && c.isForeignTo(self) {
 			continue
 		}
 		if err := do(&c); err != nil {
@@ -105,6 +102,12 @@ func (d *redfish) eachChassis(ctx context.Context, do func(*redfishChassis) erro
 		}
 	}
 	return nil
+}
+
+// isForeignTo reports whether the chassis belongs only to other systems.
+func (c *redfishChassis) isForeignTo(system string) bool {
+	isOurs := func(l link) bool { return trimPath(l.ID) == trimPath(system) }
+	return len(c.Links.Systems) > 0 && !slices.ContainsFunc(c.Links.Systems, isOurs)
 }
 
 func asLinks(paths []string) []link {
@@ -176,8 +179,8 @@ func (d *redfish) sensorCollection(ctx context.Context, path string, out []Senso
 		return out, err
 	}
 	var c collection
-	if root.Features.Expand.NoLinks {
-		if _, err := d.part(ctx, path+"?$expand=.($levels=1)", &c); err != nil {
+	if query := root.expansion(); query != "" {
+		if _, err := d.part(ctx, path+query, &c); err != nil {
 			return out, err
 		}
 	}

@@ -60,18 +60,12 @@ func (c *Controller) Relay(text string, at time.Time) error {
 	}
 	f.Host, f.Driver, f.Insecure = c.host.Name, sanitize.Line(f.Driver), sanitize.Line(f.Insecure)
 	f.Power, f.Was, f.Health = Power(sanitize.Line(string(f.Power))), Power(sanitize.Line(string(f.Was))), Health(sanitize.Line(string(f.Health)))
+	f.Summary = Health(sanitize.Line(string(f.Summary)))
 	for i, fault := range f.Faults {
 		f.Faults[i] = sanitize.Line(fault)
 	}
-	if p := f.Parts; p != nil {
-		p.Health, p.Unread = Health(sanitize.Line(string(p.Health))), sanitize.Line(p.Unread)
-		p.Gap = Gap(sanitize.Line(string(p.Gap)))
-		for i, source := range p.Sources {
-			p.Sources[i] = sanitize.Line(source)
-		}
-		for i, fault := range p.Faults {
-			p.Faults[i] = sanitize.Line(fault)
-		}
+	if f.Parts != nil {
+		f.Parts.sanitise()
 	}
 
 	c.mu.Lock()

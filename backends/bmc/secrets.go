@@ -12,7 +12,7 @@ import (
 
 const (
 	secretKept  = 2 * time.Minute  // long enough for a whole fleet to log in
-	secretFresh = 30 * time.Second // a rejected secret older than this is reloaded
+	secretFresh = 5 * time.Second  // a rejected secret older than this is reloaded
 	failureKept = 10 * time.Second // so that a failing command does not run for every host
 )
 

@@ -48,7 +48,10 @@ func (s *Set) Inherit(earlier *Set) {
 		if c, ok := s.byHost[old.host.Name]; ok {
 			old.mu.Lock()
 			c.known, c.was, c.changed = old.known, old.was, old.changed
-			c.condition = old.condition
+			if c.RelayName() == old.RelayName() {
+				c.condition = old.condition
+				c.unsaved.Store(old.unsaved.Load())
+			}
 			old.mu.Unlock()
 		}
 	}

@@ -1,6 +1,7 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -84,4 +85,11 @@ func (d *ipmi) start(ctx context.Context) (Start, error) {
 		}
 	}
 	return Start{}, nil
+}
+
+// isInSelfTest reports whether the firmware is still looking for the host's parts.
+func (s *computerSystem) isInSelfTest() bool {
+	stage := slices.Index(stages, s.Progress.Last)
+	isEarly := stage > slices.Index(stages, "None") && stage < slices.Index(stages, "SystemHardwareInitializationComplete")
+	return isEarly || slices.Contains([]string{"Reset", "InPost", "InPostDiscoveryStart"}, cmp.Or(s.OEM.HPE.PostState, s.OEM.HP.PostState))
 }

@@ -52,7 +52,7 @@ func TestSmartStorageAndTheFirmwareList(t *testing.T) {
 	got := ""
 	for _, p := range parts {
 		if isFaulty(p) || p.Kind == kindFirmware {
-			got += fmt.Sprintf("%s/%s/%s; ", p.label(), p.Serial, p.Firmware)
+			got += fmt.Sprintf("%s/%s/%s; ", p.Label(), p.Serial, p.Firmware)
 		}
 	}
 	if want := "drive Port 1I Box 3 Bay 2/S9/HPD1; firmware NIC//2; "; got != want {

@@ -28,7 +28,7 @@ const (
 var backoffs = map[Trouble]retry.Backoff{
 	Silent:        {Min: 10 * time.Second, Max: 3 * time.Minute},
 	Refused:       {Min: 10 * time.Second, Max: 2 * time.Minute},
-	WrongPassword: {Min: 4 * time.Minute, Max: 30 * time.Minute}, // avoid locking the account
+	WrongPassword: {Min: 30 * time.Second, Max: 2 * time.Minute}, // only looks for a new secret; see loginGate
 	SessionsFull:  {Min: time.Minute, Max: 5 * time.Minute},      // sessions take a minute or more to expire
 	NoSecret:      {Min: 30 * time.Second, Max: 5 * time.Minute},
 	BadTLS:        {Min: time.Minute, Max: 10 * time.Minute},
@@ -62,6 +62,7 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 			}
 		case <-c.refresh:
 			timer.Stop()
+			c.hurryPartsIfRefused()
 			if !retry.Rest(ctx, refreshRest-time.Since(last), nil) {
 				return
 			}
@@ -114,7 +115,7 @@ func (c *Controller) poll(ctx context.Context, background *safe.Group) error {
 			if retry.Sleep(ctx, c.schedule.partsOffset) != nil {
 				return
 			}
-			if c.updateCondition(ctx, f.Power) {
+			if c.updateCondition(ctx, f, Continued) {
 				c.Refresh()
 			}
 		})

@@ -134,8 +134,4 @@ func TestPace(t *testing.T) {
 			t.Errorf("%s has no pace", kind)
 		}
 	}
-	// At most three logins in 15 minutes, below any lockout threshold.
-	if d := backoffs[WrongPassword].Min; d/2+d < 5*time.Minute || shutFor[WrongPassword] < time.Minute {
-		t.Errorf("logins with a wrong password after %v", d)
-	}
 }

@@ -41,7 +41,8 @@ var readers = map[string][]string{
 	"hosts check": {"sw021"}, "hosts list": {"sw001 sw017 sw021 sw089"}, "hosts show": {"sw021"}, "hosts run": {"sw001 sw017 -- uptime"}, "hosts inventory": nil,
 	"images list": {""}, "volumes list": {""}, "install list": {""}, "install show": {"sw121"},
 	"instances history": {"edge-1"}, "instances list": {"", "--metal"}, "instances logs": {"edge-1"}, "instances show": {"edge-1"}, "plugins list": {""},
-	"power parts": {"sw001"}, "power firmware": {"sw001"},
+	"power forget": nil, // its own test has a part to forget
+	"power parts":  {"sw001"}, "power firmware": {"sw001"},
 	"power info": {"sw001"}, "power sel": {"sw133"}, "power sensors": {"sw001"}, "power status": {"sw004 sw017 sw133"}, "power watts": {"sw001", "sw001 --each"},
 	"registry digest": {"tokyo/team/web:1.9.2 --details"}, "registry list": {""}, "registry tags": {"tokyo/team/web"},
 	"runs cancel": nil, "runs list": nil, "runs show": nil, "services history": nil, "sync history": nil, "hosts waves": nil, // their own tests have runs

@@ -54,11 +54,65 @@ func TestFactoryCertificatesAreNamedAndPinned(t *testing.T) {
 	wantRemedies(1)
 
 	run := decode(t, b.prints(t, "power pin --all --yes -o json", cli.ExitDone).out)[0]["run"]
+	b.prints(t, "power status --health=false --each", cli.ExitDone, "since its certificate was pinned")
 	wantRemedies(0)
 	b.prints(t, "power pin --all --yes", cli.ExitDone, "already has a trusted certificate")
 
 	b.prints(t, fmt.Sprint("runs rollback ", run, " --yes"), cli.ExitDone)
 	wantRemedies(1)
+}
+
+func TestFaultsSetTheExitCodeUntilRepairedOrForgotten(t *testing.T) {
+	labtest.Slow(t)
+	t.Parallel()
+	b := newBMCBench(t, bmc.Both)
+	useDriver := func(driver string) {
+		b.change = func(f *fleet.Fleet) {
+			patientBMCs(f, "")
+			f.Hosts[0].BMC.Driver = driver
+		}
+	}
+
+	useDriver("redfish")
+	b.prints(t, "power status --fail-on always", cli.ExitUsage, "warning, critical, unknown")
+	b.prints(t, "power status --health=false --fail-on critical", cli.ExitFailed)
+	b.prints(t, "power status --health=false --fail-on unknown", cli.ExitBlocked)
+	b.prints(t, "power status --fail-on warning --fail-on unknown", cli.ExitDone)
+
+	b.lab.BMC("sw001").Set(bmc.FanFault, true)
+	b.prints(t, "status", cli.ExitDone, "FAN3")
+	b.prints(t, "power status --health=false --fail-on warning", cli.ExitBlocked, "FAN3", "health read")
+	b.prints(t, "power forget sw001 --part FAN3", cli.ExitUsage, "no missing or unread part")
+
+	useDriver("ipmi")
+	b.lab.BMC("sw001").Set(bmc.FanFault, false)
+	b.prints(t, "power forget sw001", cli.ExitDone, "nothing to forget")
+	b.prints(t, "power forget sw001 --part FAN3 --dry-run", cli.ExitPlanned, "unread")
+	b.prints(t, "power forget sw001 --part FAN3 --read-only", cli.ExitBlocked)
+	b.prints(t, "power status --fail-on critical", cli.ExitBlocked, "FAN3 last read")
+
+	b.prints(t, "power forget sw001 --part FAN3 --reason replaced", cli.ExitDone, "forgot 1 part")
+	b.prints(t, "power status --fail-on warning", cli.ExitDone)
+	b.prints(t, "history sw001", cli.ExitDone, "forgot FAN3")
+}
+
+func TestARefusedPasswordWaitsForAPerson(t *testing.T) {
+	labtest.Slow(t)
+	t.Parallel()
+	for _, protocol := range []bmc.Protocol{bmc.IPMI, bmc.Redfish} {
+		b := newBMCBench(t, protocol)
+		b.change = func(f *fleet.Fleet) { patientBMCs(f, "") }
+		for _, asking := range []string{"power status sw001 --retry-login", "power off sw001 --yes"} {
+			b.lab.BMC("sw001").Set(bmc.WrongPassword, true)
+			b.prints(t, "power status sw001", cli.ExitFailed)
+			b.lab.BMC("sw001").Set(bmc.WrongPassword, false)
+
+			b.prints(t, "power off sw001 --dry-run", cli.ExitFailed, "next attempt after")
+			b.prints(t, "power status sw001", cli.ExitFailed, "--retry-login")
+			b.prints(t, asking, cli.ExitDone)
+			b.prints(t, "power status sw001", cli.ExitDone)
+		}
+	}
 }
 
 func TestComputeNodesKnowTheirGuests(t *testing.T) {
@@ -73,6 +127,7 @@ func TestComputeNodesKnowTheirGuests(t *testing.T) {
 	b.prints(t, "power off sw003 --yes", cli.ExitDone)
 
 	b.prints(t, "instances list --all-projects host:sw002", cli.ExitDone, "theirs")
+	b.prints(t, "instances list host:sw001", cli.ExitDone, "db")
 	b.prints(t, "instances stop theirs --dry-run", cli.ExitUsage, "no instance matches")
 	for _, line := range []string{"instances list", "instances list --known", "cost --by instance", "status"} {
 		if r := b.prints(t, line, cli.ExitDone); strings.Contains(r.out, "theirs") {

@@ -62,6 +62,8 @@ var sharedFlags = map[string][2]string{
 	"every":        {"how often", "swift sync"},
 	"only":         {"just these of its items", "images sync volumes"},
 	"except":       {"hosts to leave out", "hosts install power"},
+	"fail-on":      {"exit with 4 on this condition", "power swift"},
+	"part":         {"one of its parts, by name", "power services"},
 	"filter":       {"a query, as in the console", "containers runs"},
 	"follow":       {"keep printing new lines", "containers projects services units"},
 	"for":          {"for how long from now, or from the present end", "ack hold instances power sandbox"},

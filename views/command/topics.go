@@ -31,7 +31,7 @@ const exitCodes = `Exit codes
     3  some targets failed, or an engine or a BMC did not answer
     4  blocked by a guard, another run's lock or --read-only, or by a warning
        that --accept does not name; nothing was started.
-       For swift commands: the --fail-on condition was met
+       For swift commands and power status: the --fail-on condition was met
    70  ringside crashed; see the crash report
   130  cancelled, or interrupted by a signal; to continue: ringside runs resume RUN`
 

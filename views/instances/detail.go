@@ -117,7 +117,7 @@ func Describe(sheet *kit.Sheet, m *Machine, now time.Time) {
 		size += ", " + m.Cost() + " a day"
 	}
 	sheet.Add("size", size)
-	sheet.Add("where", join(m.Kind, "project "+m.Project, m.Zone, m.Host, m.Target.Site, m.Target.Environment))
+	sheet.Add("where", join(m.Kind, "project "+m.Project, join(slices.Compact([]string{m.Zone, m.Host})...), m.Target.Site, m.Target.Environment))
 	sheet.Add("ID", m.ID)
 	sheet.Add("carries", strings.Join(m.Runs, ", "))
 	for _, p := range m.Parts {

@@ -74,7 +74,7 @@ var Language = selector.Language[*Machine]{
 		selector.NewField("project", selector.Whole, func(m *Machine) string { return m.Project }),
 		selector.NewField("cloud", selector.Whole, func(m *Machine) string { return m.Cloud }),
 		selector.NewField("site", selector.Whole, func(m *Machine) string { return m.Target.Site }),
-		selector.NewField("host", selector.Whole, func(m *Machine) string { return m.Host }),
+		{Name: "host", Kind: selector.Whole, Values: func(m *Machine) []string { return slices.Compact([]string{m.Host, cmp.Or(m.on, m.Host)}) }},
 		selector.NewField("kind", selector.Whole, func(m *Machine) string { return m.Kind }),
 		selector.NewField("state", selector.State, (*Machine).Says),
 		selector.NewField("size", selector.Whole, func(m *Machine) string { return m.Size }),

@@ -47,6 +47,19 @@ func world(extra int) (*cloud.Set, screen.Snapshot) {
 	return cloud.NewSet(f, cloud.Options{Getenv: func(string) string { return "" }}), screen.Snapshot{Fleet: f, State: store.State(), Now: now, Runs: []actions.RunRecord{run}}
 }
 
+func TestKVMGuestsHaveTheirHost(t *testing.T) {
+	t.Parallel()
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "hv1"}}}
+	fleet.Clouds.Set(f, fleet.Cloud{Name: "kvm", Libvirt: "x", Host: "hv1"})
+	store := watch.NewStore()
+	store.Put(fleet.Reading{Source: "cloud/kvm", At: now, Facts: &cloud.Facts{Instances: cloud.List{Items: []cloud.Instance{{ID: "1", Name: "app"}}}}})
+
+	clouds := cloud.NewSet(f, cloud.Options{Getenv: func(string) string { return "" }})
+	if got := Machines(clouds, &screen.Snapshot{Fleet: f, State: store.State(), Now: now}, false)[0].Host; got != "hv1" {
+		t.Errorf("got the host %q, want hv1", got)
+	}
+}
+
 func TestHostsWithoutABMC(t *testing.T) {
 	t.Parallel()
 	clouds, snap := world(0)

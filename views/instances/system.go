@@ -3,6 +3,7 @@
 package instances
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -69,6 +70,8 @@ type Machine struct {
 	Unit        string
 	Priced      bool
 	Foreign     bool // of another project: it is only listed
+
+	on string // the fleet's name for Host, as plans use it
 }
 
 // Key implements lists.Keyed.
@@ -114,6 +117,7 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 		}
 		out = append(out, m)
 	}
+	placeGuest := impact.PlaceGuests(s.Fleet, func(string) bool { return true })
 	seenByOperator := indexOtherProjects(s)
 	virtual, unread := map[string]bool{}, false
 	for _, c := range clouds.All() {
@@ -127,11 +131,14 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 				}
 			}
 
+			on := placeGuest(c.Spec, in.Host)
+			in.Host = cmp.Or(in.Host, on)
+
 			keys := slices.Clone(in.Addresses)
 			for _, t := range places.Of(&in, c.Spec.Site) {
 				keys, virtual[t.Key()] = append(keys, t.Key()), true
 			}
-			add(&Machine{Instance: in, Target: c.Target(in), Kind: c.Kind, Cloud: c.Spec.Name, Entry: e}, keys...)
+			add(&Machine{Instance: in, Target: c.Target(in), Kind: c.Kind, Cloud: c.Spec.Name, Entry: e, on: on}, keys...)
 		}
 	}
 	for _, h := range s.Fleet.Hosts {
@@ -179,11 +186,12 @@ func WithOtherProjects(own []*Machine, s *screen.Snapshot) []*Machine {
 		listed[m.ID] = true
 	}
 
+	placeGuest := impact.PlaceGuests(s.Fleet, func(string) bool { return true })
 	for _, c := range fleet.Clouds.Of(s.Fleet) {
 		_, e := impact.Instances(s.State, c.Name)
 		for _, in := range impact.PlacementOf(s.State, c.Name).Others {
 			if !listed[in.ID] {
-				all = append(all, &Machine{Instance: in, Target: cloud.TargetOf(c, in), Kind: cloud.OpenStack, Cloud: c.Name, Entry: e, Foreign: true})
+				all = append(all, &Machine{Instance: in, Target: cloud.TargetOf(c, in), Kind: cloud.OpenStack, Cloud: c.Name, Entry: e, Foreign: true, on: placeGuest(c, in.Host)})
 			}
 			listed[in.ID] = true
 		}

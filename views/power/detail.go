@@ -93,6 +93,9 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 		for p := range d.reads {
 			d.reads[p].due = true
 		}
+		if c, hasBMC := d.s.bmc(d.item.Spec.Name); hasBMC {
+			c.RetryLogin()
+		}
 		d.insist = true
 		cmd := d.start()
 		d.insist = false

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions/impact"
+	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -47,8 +48,8 @@ func (d *detail) partList(w int) []string {
 	}
 	for _, p := range d.inventory {
 		line := cmp.Or(signs[p.Health], " ") + row(p)
-		if style := healthStyle(t, p.Health); p.Health.Faulty() {
-			lines = append(lines, style.Paint(line), style.Paint("  "+p.Name+": "+cmp.Or(p.Detail, string(p.Health))))
+		if style := healthStyle(t, p.Health); p.Health.Faulty() || p.State != "" {
+			lines = append(lines, style.Paint(line), style.Paint("  "+p.Name+": "+DescribePart(p, d.s.snap.Now)))
 		} else {
 			lines = append(lines, line)
 		}
@@ -61,12 +62,22 @@ func describeReading(s *kit.Sheet, c *bmc.Condition, now time.Time) {
 	if c.Sources != nil {
 		s.Paint("parts read", screen.Since(c.At, now)+" ago, over "+strings.Join(c.Sources, " and "), s.Theme.Dim)
 	}
-	if !c.KeptFrom.IsZero() {
-		s.Paint("fault seen", screen.Since(c.KeptFrom, now)+" ago", s.Theme.Dim)
+	for _, f := range c.Failed {
+		if f.State != "" {
+			s.Paint("last read", f.Label+", "+screen.Since(f.ReadAt, now)+" ago", s.Theme.Dim)
+		}
 	}
 	if c.Unread != "" {
 		words := impact.DescribeGap(c.Gap)
 		s.Paint("not read", words.Why, s.Theme.Warn)
 		s.Paint("", words.Do, s.Theme.Dim)
 	}
+}
+
+// DescribePart returns what is wrong with a part, with its age if that is from an earlier reading.
+func DescribePart(p bmc.Part, now time.Time) string {
+	if p.State == "" {
+		return p.DescribeHealth()
+	}
+	return cmp.Or(p.DescribeHealth(), string(p.State)) + ", last read " + human.Relative(p.ReadAt, now)
 }

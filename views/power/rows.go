@@ -39,6 +39,8 @@ type Row struct {
 	HealthFrom   []string `json:"health_from,omitempty"`   // the protocols that reported parts
 	HealthGap    bmc.Gap  `json:"health_gap,omitempty"`    // the kind of HealthUnread
 	HealthUnread string   `json:"health_unread,omitempty"` // why some parts were not read
+	HealthAge    *float64 `json:"health_age_seconds,omitempty"`
+	Unconfirmed  string   `json:"unconfirmed,omitempty"` // which faults rest on an earlier reading
 
 	Was       string     `json:"was"`        // the power state before Changed
 	Changed   *time.Time `json:"changed"`    // null if no change was seen
@@ -73,6 +75,10 @@ func rowOf(h *hosts.Host, asked []impact.Asked, now time.Time) Row {
 		r.Faults = append(r.Faults, f.Faults...)
 		if p := f.Parts; p != nil {
 			r.HealthFrom, r.HealthGap, r.HealthUnread = p.Sources, p.Gap, p.Unread
+			r.Unconfirmed = impact.DescribeUnconfirmed(p.Failed)
+			if !p.At.IsZero() {
+				r.HealthAge = new(max(0, now.Sub(p.At)).Seconds())
+			}
 		}
 		if c, ok := changeOf(f, asked); ok {
 			r.Changed, r.ChangedBy = &f.Changed, &c.by

@@ -25,6 +25,7 @@ type Controllers interface {
 type controller interface {
 	Info(context.Context) (bmc.Info, error)
 	Boot(context.Context) (bmc.Boot, error)
+	RetryLogin()
 	Inventory(context.Context) ([]bmc.Part, error)
 	Sensors(context.Context) ([]bmc.Sensor, error)
 	Events(ctx context.Context, most int) ([]bmc.Event, error) // newest first

@@ -197,6 +197,8 @@ func TestTroubleComesFirst(t *testing.T) {
 	}
 }
 
+func (f *fakeBMCs) RetryLogin() {}
+
 func (f *fakeBMCs) Inventory(ctx context.Context) ([]bmc.Part, error) {
 	return []bmc.Part{
 		{Kind: "drive", Name: "Bay 3", Model: "HD-18T", Serial: "ZR51K2QX", Firmware: "SN04", Health: bmc.Warning, Detail: "failure predicted"},

@@ -75,6 +75,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Team: l.Team, Memory: l.Memory, Now: now}
 	s.Quiet, s.Asked = alerts.QuietHosts(p.fleet, l.Holds, l.Runs, now), p.asks.Read(l.Runs)
 	state = l.Memory.WithPowerChanges(p.fleet, state, s.Asked, now)
+	state = l.Memory.WithOthersFaults(p.fleet, state)
 	s.State = state
 
 	for i, c := range p.fleet.Clusters {

@@ -32,6 +32,7 @@ func (q *request) drive() {
 	}
 	lit, _ := q.bmc.lights.Load(bay)
 	q.resource("Drive.v1_11_0.Drive", bay, "Drive "+bay, object{"SerialNumber": DriveSerial(q.bmc.spec.Name, "d"+bay), "LocationIndicatorActive": lit == true,
+		"Status":           object{"State": "Enabled", "Health": "OK"},
 		"PhysicalLocation": object{"PartLocation": object{"ServiceLabel": fmt.Sprint("Bay ", bay)}}})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -11,6 +12,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 	"ringside/views/kit"
+	view "ringside/views/power"
 )
 
 var healthStyles = map[string]kit.Style{"ok": cli.GoodStyle, "warning": cli.WarnStyle, "critical": cli.BadStyle}
@@ -51,7 +53,10 @@ var partColumns = []cli.Column[partRow]{
 	{Title: "MODEL", Drop: 3, Cell: cli.TextCell(func(r partRow) string { return r.Model })},
 	{Title: "SERIAL", Cell: cli.TextCell(func(r partRow) string { return r.Serial })},
 	{Title: "FIRMWARE", Drop: 1, Cell: cli.TextCell(func(r partRow) string { return r.Firmware })},
-	{Title: "HEALTH", Flex: true, Cell: func(r partRow) cli.Cell {
+	{Title: "HEALTH", Flex: true, Wrap: true, Cell: func(r partRow) cli.Cell {
+		if r.State != "" {
+			return cli.Cell{Text: view.DescribePart(r.Part, time.Now()), Style: healthStyles[string(r.Health)]}
+		}
 		return cli.Cell{Text: strings.TrimSuffix(string(r.Health)+": "+r.Detail, ": "), Style: healthStyles[string(r.Health)]}
 	}},
 }

@@ -1,19 +1,15 @@
 package cli
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	plans "ringside/actions/power"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
-	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
 	view "ringside/views/power"
@@ -24,79 +20,13 @@ func powerCommand(a *cli.App) *cobra.Command {
 	c := cli.Group("power", "Host power through BMCs: status and control", "p")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(cli.Grouped("look", powerStatus(a), watts(a), sensors(a), events(a), info(a), parts(a), firmware(a), serialConsole(a))...)
+	c.AddCommand(cli.Grouped("act", forgetParts(a))...)
 	for _, x := range a.Actions.All(fleet.KindHost) {
 		if strings.HasPrefix(x.ID, "power.") {
 			c.AddCommand(a.ActionCommand(x))
 		}
 	}
 	return c
-}
-
-func powerStatus(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "status [HOST...]", Short: "Show the power state of hosts",
-		Long: `Show the power state of hosts (default: all). Hosts in the same state share a line,
-such as sw[001-238]; --each prints one line per host. The exit code is 3 if a BMC
-does not answer.
-
-Health is "ok" only after a host's sensors and parts have been read, which takes
-seconds. For more than 32 hosts, ask for that with --health.`}
-	choice := &cli.HostChoice{}
-	choice.Flags(a, c)
-	each := c.Flags().Bool("each", false, "one line per host")
-	health := c.Flags().Bool("health", false, "read sensors and parts too (default: for up to 32 hosts)")
-	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		choice.All = choice.All || len(args) == 0 && !choice.Restricts()
-		picked, err := choice.Choose(a, args)
-		if err != nil {
-			return err
-		}
-
-		var state *watch.State
-		switch {
-		case *health:
-			state = examine(ctx, a, picked, cmp.Or(a.Flags.ReadTimeout, walkLimit))
-		case !c.Flags().Changed("health") && len(picked) <= fewHosts:
-			state = examine(ctx, a, picked, a.Flags.ReadTimeout)
-		default:
-			state = sweep(ctx, a, picked)
-		}
-
-		rows, failed, err := powerRows(ctx, a, picked, state)
-		if err != nil {
-			return err
-		}
-		switch {
-		case a.Flags.Output != "table" || *each:
-			err = cli.Emit(a.Output, rows, hostColumns(a))
-		default:
-			err = cli.Emit(a.Output, foldHosts(a, rows), foldedColumns(a))
-		}
-
-		unread := gaps{}
-		for _, r := range rows {
-			unread.add(r.HealthGap, r.Host)
-		}
-		if a.Flags.Output == "table" && !*each { // otherwise each row says it
-			unread.report(a)
-		}
-
-		if err == nil && failed > 0 {
-			return cli.ExitQuietly(cli.ExitFailed)
-		}
-		return err
-	})
-	return c
-}
-
-// powerRows returns the same rows as the power screen.
-func powerRows(ctx context.Context, a *cli.App, picked []fleet.Host, state *watch.State) (rows []view.Row, failed int, err error) {
-	rows = view.Rows(state, &fleet.Fleet{Hosts: picked}, plans.Asks(a.Stores.RecentRuns(ctx)), time.Now())
-	for _, r := range rows {
-		if r.Error != "" {
-			failed++
-		}
-	}
-	return rows, failed, ctx.Err()
 }
 
 // bunch is one table row for a group of hosts in the same state, or a continuation of that
@@ -107,18 +37,33 @@ type bunch struct {
 	view.Row
 }
 
+// describeState is equal for hosts that can share a row.
+func describeState(r view.Row) string {
+	return fmt.Sprint(r.Power, r.Health, r.Faults, r.Unconfirmed, r.Trouble, r.Requested, r.Unverified)
+}
+
+func healthAge(r view.Row) time.Duration {
+	if r.HealthAge == nil || r.Health == "" {
+		return 0
+	}
+	return time.Duration(*r.HealthAge * float64(time.Second))
+}
+
 // foldHosts groups hosts in the same state into one row, in order of first appearance. On a
 // terminal, long name lists wrap onto continuation rows.
 func foldHosts(a *cli.App, rows []view.Row) []bunch {
 	var found []bunch
 	at := map[string]int{}
 	for _, r := range rows {
-		key := fmt.Sprint(r.Power, r.Health, r.Faults, r.Trouble, r.Requested, r.Unverified)
+		key := describeState(r)
 		i, known := at[key]
 		if !known {
 			i = len(found)
 			at[key] = i
 			found = append(found, bunch{Row: r})
+		}
+		if healthAge(r) > healthAge(found[i].Row) {
+			found[i].HealthAge = r.HealthAge
 		}
 		found[i].hosts = append(found[i].hosts, r.Host)
 	}
@@ -205,6 +150,10 @@ func remark(r view.Row, one bool) string {
 		add("requested: " + r.Requested + " by " + r.RequestedBy)
 	}
 	add(human.Few(r.Faults, 4))
+	add(r.Unconfirmed)
+	if age := healthAge(r); age > 0 {
+		add("health read " + human.Rounded(max(age, time.Second)) + " ago")
+	}
 	if r.Unverified != "" {
 		add("not verified: " + r.Unverified)
 	}

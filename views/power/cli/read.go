@@ -12,7 +12,6 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
-	"ringside/backends/watch"
 	"ringside/views/cli"
 )
 
@@ -25,49 +24,6 @@ const (
 	bmcLimit  = 45 * time.Second
 	walkLimit = 3 * time.Minute
 )
-
-// sweep reads the power state of hosts.
-func sweep(ctx context.Context, a *cli.App, picked []fleet.Host) *watch.State {
-	names := make([]string, len(picked))
-	for i, h := range picked {
-		names[i] = h.Name
-	}
-	// The timeout is sized for one BMC, but the last BMCs spend part of it waiting in the
-	// queue.
-	ctx, cancel := a.Flags.WithReadLimit(ctx, bmcLimit)
-	defer cancel()
-	store := watch.NewStore()
-	began := time.Now()
-	a.BMCs.Sweep(ctx, names, bmc.Parallel, func(host string, f *bmc.Facts, err error) {
-		r := fleet.Reading{Source: "bmc/" + host, At: time.Now(), Err: err}
-		if err == nil {
-			r.Facts = f
-		}
-		a.Log.Debug("read", "host", host, "error", err)
-		store.Put(r)
-	})
-	a.Log.Info("sweep", "hosts", len(names), "took", time.Since(began))
-	return store.State()
-}
-
-// fewHosts is the number of hosts up to which "power status" reads their parts unasked.
-const fewHosts = 32
-
-// examine is like sweep, but reads the parts too. Without a limit, each BMC gets a short one.
-func examine(ctx context.Context, a *cli.App, picked []fleet.Host, limit time.Duration) *watch.State {
-	var sources []watch.Source
-	for _, h := range picked {
-		c, _ := a.BMCs.Controller(h.Name)
-		sources = append(sources, c)
-	}
-
-	if limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
-	}
-	return watch.Once(ctx, sources...)
-}
 
 // readHosts calls read for the selected hosts in parallel and prints the rows in fleet
 // order. A BMC that does not answer is reported and does not delay the others.

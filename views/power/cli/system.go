@@ -27,7 +27,7 @@ func System(a *cli.App) cli.System {
 	s.Screen = func(func()) screen.Screen {
 		return power.New(a.BMCs).WithSerial(serial.NewOpener(a.BMCs, a.Flags.ReadOnly))
 	}
-	s.Actions, s.Checks = plans.Actions(a), bmcChecks(a)
+	s.Actions, s.Checks = plans.Actions(planClients{a}), bmcChecks(a)
 	return cli.System{
 		System:   s,
 		Commands: func() []*cobra.Command { return []*cobra.Command{powerCommand(a)} },
@@ -40,6 +40,21 @@ func System(a *cli.App) cli.System {
 		},
 	}
 }
+
+// planClients keeps a dry run from sending a refused password again.
+type planClients struct{ *cli.App }
+
+func (p planClients) Controller(host string) (plans.Controller, bool) {
+	c, hasBMC := p.App.Controller(host)
+	if hasBMC && p.Flags.DryRun {
+		return withoutRetry{c}, true
+	}
+	return c, hasBMC
+}
+
+type withoutRetry struct{ plans.Controller }
+
+func (withoutRetry) RetryLogin() {}
 
 // summariseSites returns the table of sites, followed by what their health leaves out.
 func summariseSites(a *cli.App, list []hosts.Host, problems []impact.Problem) cli.Section {

@@ -28,6 +28,9 @@ type Memory struct {
 	power   map[string]powerState     // by key
 	watched bool
 
+	forgotten   map[string]time.Time // when parts were, by key
+	faultyHosts map[string]bool      // those with a forgotten part or an open fault
+
 	changes     map[string][]*timeline.Event // by the subject that they changed
 	changesRead time.Time
 
@@ -98,9 +101,6 @@ func (m *Memory) Complete(problems []impact.Problem, state *watch.State, quiet m
 		for _, single := range p.Singles() {
 			key := problemKey(single)
 			listed[key] = true
-			if p.Members == nil && quiet[p.Subject.Name] == "" {
-				keepUnreadFaults(p, state, m.open[key])
-			}
 			if since := knownSince(m.open[key]); !since.IsZero() && (p.Since.IsZero() || since.Before(p.Since)) {
 				p.Since = since
 			}
@@ -138,12 +138,9 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 			return p, true
 		}
 
-		if !held && mayMissFaults(state, e) {
-			return p, true
-		}
-
 		aboutSilence := slices.ContainsFunc([]string{"bmc/unreachable/", "bmc/gone/", "bmc/off/", impact.HungProblem, impact.JumpProblem}, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
-		if held || aboutSilence || p.Severity != impact.Critical {
+		matters := p.Severity == impact.Critical || p.Parts != nil
+		if held || aboutSilence || !matters {
 			return p, false
 		}
 		return p, slices.ContainsFunc(e.Sources, func(source string) bool { entry, _ := state.Entry(source); return entry.Err != nil })

@@ -47,7 +47,7 @@ func isHistory(p impact.Problem) bool {
 
 // measure returns a problem's value, which sorts by how bad it is. That of no problem is "".
 func measure(p impact.Problem) string {
-	furtherFaults := max(0, p.Faults-1)
+	furtherFaults := max(0, len(p.Parts)-1)
 	return fmt.Sprintf("%d/%06d", p.Severity, len(p.Affects)+furtherFaults)
 }
 
@@ -114,11 +114,7 @@ func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (ev
 				continue
 			}
 
-			value := measure(p)
-			if mayMissFaults(m.State, w.stored[key]) {
-				value = max(value, w.stored[key].Value)
-			}
-			if _, due := w.see(key, value, m.Now); !due {
+			if _, due := w.see(key, measure(p), m.Now); !due {
 				continue
 			}
 
@@ -178,9 +174,6 @@ func (w *Watcher) describeProblem(m alerts.Moment, p impact.Problem) timeline.Ev
 	}
 	if w.role != Serve && impact.IsSilence(p) { // this machine may be the one that is cut off
 		e.Reason = "seen from " + w.host
-	}
-	if isReadOverIPMI(m.State, e) && !mayMissFaults(m.State, w.stored[e.Key]) {
-		e.Reason = seenOverIPMI
 	}
 	e.Targets = append(e.Targets, findRelatives(m, p.Subject)...)
 

@@ -78,7 +78,9 @@ func (w *Watcher) Recall(ctx context.Context, now time.Time) (*Memory, error) {
 		if strings.HasPrefix(e.Key, imagePrefix) {
 			w.agreedEngines = nil
 		}
-		changed = changed || strings.HasPrefix(e.Key, problemPrefix) || strings.HasPrefix(e.Key, powerPrefix)
+		for _, prefix := range []string{problemPrefix, powerPrefix, forgottenPrefix} {
+			changed = changed || strings.HasPrefix(e.Key, prefix)
+		}
 	}
 	if w.memory == nil {
 		m.firstLook = now
@@ -100,8 +102,11 @@ func (w *Watcher) Recall(ctx context.Context, now time.Time) (*Memory, error) {
 // indexObservations gives a memory the open problems and the power states.
 func (w *Watcher) indexObservations(m *Memory, now time.Time) {
 	m.open, m.power = map[string]timeline.Event{}, map[string]powerState{}
+	m.forgotten = map[string]time.Time{}
+	m.faultyHosts = map[string]bool{}
 	m.Edition++
 	for key, e := range w.stored {
+		m.indexHardware(e)
 		switch {
 		case e.Value == "" && now.Sub(e.At) > 7*24*time.Hour: // as in the stores
 			delete(w.stored, key)

@@ -334,41 +334,36 @@ func TestAConsoleSeesANewImageAfterAQuietSpell(t *testing.T) {
 	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change e/app new image app:2, was app:1")
 }
 
-func TestAFaultStaysUntilItsSourceIsReadAgain(t *testing.T) {
-	redfish := func(health bmc.Health, faults ...string) bmc.Condition {
-		return bmc.Condition{Health: health, Faults: faults, Sources: []string{"redfish"}}
-	}
-	ipmi := func(health bmc.Health, faults ...string) bmc.Condition {
-		return bmc.Condition{Health: health, Faults: faults, Sources: []string{"ipmi"}, Gap: bmc.GapUnpinned, Unread: "not trusted"}
-	}
-
+func TestAFaultThatOnlyAnotherBastionKnows(t *testing.T) {
 	w := newWorld(t, 1)
-	for _, c := range []struct {
-		when  string
-		parts bmc.Condition
-		want  string
-	}{
-		{"a fan fails before the pin", ipmi(bmc.Critical, "fan"), "critical fan"},
-		{"nothing is read", bmc.Condition{Gap: bmc.GapTime, Unread: "too slow"}, "critical fan"},
-		{"the fan is replaced", ipmi(""), ""},
-		{"a drive fails", redfish(bmc.Critical, "bay 1"), "critical bay 1"},
-		{"a second drive fails", redfish(bmc.Critical, "bay 1", "bay 2"), "critical bay 1, bay 2"},
-		{"Redfish is lost", ipmi(""), "critical bay 1, bay 2"},
-		{"a fan is slow", ipmi(bmc.Warning, "fan"), "critical bay 1, bay 2, fan"},
-		{"the fan recovers", ipmi(""), "critical bay 1, bay 2"},
-		{"the drives are replaced", redfish(bmc.OK), ""},
-	} {
-		w.parts = c.parts
+	expect := func(when string, gap bmc.Gap, want string, failed ...bmc.Fault) {
+		t.Helper()
+		facts := &bmc.Facts{Parts: &bmc.Condition{Gap: gap, Unread: string(gap), Updated: w.now.Add(time.Hour)}}
+		w.parts = *facts.WithFailedParts(failed).Parts
+
 		got := ""
 		for _, p := range w.start(watcher.Command)(time.Hour) {
 			if p.ID == "bmc/health/h0" {
 				got = p.Severity.String() + " " + p.Text
 			}
 		}
-		if got != c.want {
-			t.Errorf("%s: got %q, want %q", c.when, got, c.want)
+		if got != want {
+			t.Errorf("%s: got %q, want %q", when, got, want)
 		}
 	}
+	dead := bmc.Fault{Label: "bay 1", Text: "bay 1: dead", Health: bmc.Critical}
+	slow := bmc.Fault{Label: "fan", Text: "fan: slow", Health: bmc.Warning}
+	gone := bmc.Fault{Label: "bay 2", Text: "bay 2: missing", Health: bmc.Warning, State: bmc.Missing, ReadAt: w.now}
+
+	expect("a drive fails", "", "critical bay 1: dead", dead)
+	expect("another has no pin", bmc.GapUnpinned, "critical bay 1: dead")
+	expect("that sees a slow fan", bmc.GapUnpinned, "critical fan: slow, bay 1: dead", slow)
+	expect("all is read as healthy", "", "")
+
+	expect("a drive is pulled", "", "warning bay 2: missing", gone)
+	expect("another never saw it", "", "warning bay 2: missing")
+	w.must(w.ledger.Record(t.Context(), watcher.ForgetPart(w.fleet.Hosts[0], "bay 2", w.now)))
+	expect("it was forgotten there", "", "", gone)
 }
 
 func TestCrashLoopKeepsItsAgeInANewConsole(t *testing.T) {

@@ -1,0 +1,126 @@
+package impact
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet/advice"
+)
+
+// HealthProblem begins the ID of a problem of a host's hardware.
+const HealthProblem = "bmc/health/"
+
+// partMark joins a problem's ID and a part in an Extent.
+const partMark = "#part/"
+
+// namedFaults is how many faults a problem's text has room for.
+const namedFaults = 4
+
+// extendToParts adds IDs for some of a problem's failed parts: one for the slot, and one for the unit in
+// it, so that a replacement that fails is news too.
+func (p Problem) extendToParts(extent map[string]bool, parts []bmc.Fault) {
+	namesakes := map[string]int{}
+	for _, part := range parts {
+		namesakes[part.Label]++
+		critical := p.Severity == Critical && part.Health == bmc.Critical
+
+		id := p.ID + partMark + part.Label
+		extent[fmt.Sprint(id, "/", namesakes[part.Label])] = critical
+		if part.Serial != "" {
+			extent[id+"="+part.Serial] = critical
+		}
+	}
+}
+
+var unnamedFaults = lazyregexp.New(` and ([0-9]+) more`)
+
+// AddNamedParts returns a stored Extent with the parts that its text names. Releases up to 0.5 stored only the host.
+func AddNamedParts(stored map[string]bool, text string, problems ...Problem) map[string]bool {
+	for id := range stored {
+		if strings.Contains(id, partMark) {
+			return stored
+		}
+	}
+
+	extent := maps.Clone(stored)
+	for _, p := range problems {
+		for _, single := range p.Singles() {
+			if _, saw := stored[single.ID]; saw && single.Parts != nil {
+				single.extendToParts(extent, findNamedParts(single.Parts, text))
+			}
+		}
+	}
+	return extent
+}
+
+// findNamedParts includes IPMI's sensors for the kinds of the named parts, which those releases left out.
+func findNamedParts(parts []bmc.Fault, text string) (named []bmc.Fault) {
+	isNamed := func(part bmc.Fault) bool {
+		return strings.Contains(" "+text, " "+part.Label+": ") || strings.Contains(" "+text, " "+part.Text)
+	}
+
+	var others []bmc.Fault
+	for _, part := range parts {
+		isWatched := func(other bmc.Fault) bool { return part.Watches != "" && other.Kind == part.Watches && isNamed(other) }
+		if isNamed(part) || slices.ContainsFunc(parts, isWatched) {
+			named = append(named, part)
+		} else {
+			others = append(others, part)
+		}
+	}
+
+	if match := unnamedFaults.FindStringSubmatch(text); match != nil {
+		if count, _ := strconv.Atoi(match[1]); len(others) <= count {
+			return parts
+		}
+	}
+	return named
+}
+
+// parseFailedParts returns the parts that the text of a stored problem names.
+func parseFailedParts(text string) (parts []bmc.Fault) {
+	text, _, _ = strings.Cut(text, " (on hold: ")
+	for fault := range strings.SplitSeq(unnamedFaults.ReplaceAllString(text, ""), ", ") {
+		label, detail, isPart := strings.Cut(fault, ": ")
+		if !isPart {
+			continue
+		}
+
+		part := bmc.Fault{Label: label, Text: fault, State: bmc.Unread}
+		if detail == string(bmc.Missing) {
+			part.State = bmc.Missing
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+// hasRecalledParts reports whether some parts come from a stored text, which has no serial numbers.
+func (p Problem) hasRecalledParts() bool {
+	return slices.ContainsFunc(p.Parts, func(f bmc.Fault) bool { return f.Kind == "" && f.State != "" })
+}
+
+// DescribeUnconfirmed says which faults rest on an earlier reading, or returns "".
+func DescribeUnconfirmed(faults []bmc.Fault) string {
+	var list []string
+	for _, f := range faults {
+		if f.State != "" {
+			list = append(list, f.Label+" last read "+f.ReadAt.Local().Format("2006-01-02 15:04"))
+		}
+	}
+	return human.Few(list, 2)
+}
+
+// addFailedParts completes the problem of a host's health.
+func (p *Problem) addFailedParts(facts *bmc.Facts) {
+	p.Parts = facts.ListFaults()
+	if slices.ContainsFunc(p.Parts, func(f bmc.Fault) bool { return f.State == bmc.Missing }) {
+		p.Do = "replace the missing part; if it was removed on purpose, run " + advice.Command("power forget", p.Subject.Name).String()
+	}
+}

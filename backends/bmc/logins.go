@@ -1,0 +1,178 @@
+package bmc
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"ringside/backends/base/records"
+	masking "ringside/backends/base/secrets"
+	"ringside/backends/fleet/advice"
+)
+
+// BMCs lock an account after a few refused logins, and do not say how long to wait.
+const (
+	refusedRest  = 30 * time.Minute // doubles with each further refusal, up to maxDoublings times
+	maxDoublings = 3
+	fullRest     = 20 * time.Second // for a BMC with no free session
+)
+
+// loginRecord is what all of an account's processes know about the logins over one protocol.
+type loginRecord struct {
+	Method string `json:"method,omitempty"` // the one that has worked over Redfish
+
+	Refused string    `json:"refused,omitempty"` // see markLogin
+	Count   int       `json:"count,omitempty"`
+	At      time.Time `json:"at,omitzero"`
+	Why     string    `json:"why,omitempty"`
+	Hint    string    `json:"hint,omitempty"`
+}
+
+// Redfish's ways to log in.
+const (
+	bySession = "session"
+	byBasic   = "basic"
+)
+
+// markLogin tells a changed login from a refused one. It keeps only 16 bits of each secret's hash, the
+// same for every BMC, so that countless passwords fit it.
+func markLogin(account string, secrets ...string) string {
+	for _, secret := range secrets {
+		account += fmt.Sprintf(" %.2x", sha256.Sum256([]byte("ringside login\x00"+secret)))
+	}
+	return account
+}
+
+// loginGate keeps a driver from repeating a login that was refused. The driver's turn guards it.
+type loginGate struct {
+	c        *Controller
+	protocol string
+	retry    atomic.Bool // a person wants one more attempt; needs no turn
+
+	known   loginRecord
+	unsaved bool
+	mark    string // of the current login
+
+	full      *reason
+	fullUntil time.Time
+}
+
+func (g *loginGate) file() string { return g.c.stateFile("bmc-logins", "."+g.protocol+".json") }
+
+// prepare comes before the secrets are loaded, which may have been corrected.
+func (g *loginGate) prepare() {
+	if file := g.file(); file != "" && !g.unsaved {
+		g.known = loginRecord{}
+		_ = records.Load(file, &g.known) // without it, the login is tried
+	}
+	if g.known.Refused != "" {
+		g.c.secrets.refused(g.c.cred)
+		g.c.secrets.refused(g.c.second)
+	}
+}
+
+// admit returns the last refusal if a login with this mark has to wait.
+func (g *loginGate) admit(mark string, now time.Time) error {
+	g.mark = mark
+	rest := refusedRest << min(max(g.known.Count-1, 0), maxDoublings)
+	const next = "; next attempt after "
+
+	switch {
+	case g.retry.Load():
+	case g.full != nil && now.Before(g.fullUntil):
+		r := *g.full
+		r.Why += next + g.fullUntil.Format(time.TimeOnly)
+		return &r
+	case g.known.Refused == mark && isWithin(g.known.At, rest, now):
+		return &reason{
+			Trouble: WrongPassword,
+			Why:     tidy(g.known.Why) + next + g.known.At.Add(rest).Local().Format(time.TimeOnly),
+			Hint:    tidy(g.known.Hint) + ", or try now: " + advice.Command("power status", g.c.host.Name).WithFlag("retry-login").String(),
+		}
+	}
+	return nil
+}
+
+// noteSuccess records a login that has worked. method is "" if it says nothing new.
+func (g *loginGate) noteSuccess(method string) {
+	g.full = nil
+	g.save(loginRecord{Method: cmp.Or(method, g.known.Method)})
+}
+
+// noteFailure records a login that has failed, and returns err.
+func (g *loginGate) noteFailure(err error, now time.Time) error {
+	r, isExplained := errors.AsType[*reason](err)
+	switch {
+	case !isExplained:
+	case r.Trouble == SessionsFull:
+		g.retry.Store(false)
+		g.full = r
+		g.fullUntil = now.Add(fullRest)
+	case r.Trouble == WrongPassword:
+		g.save(loginRecord{
+			Method:  g.known.Method,
+			Refused: g.mark,
+			Count:   g.countRefusals() + 1,
+			At:      now,
+			Why:     masking.Mask(r.Why),
+			Hint:    r.Hint,
+		})
+	}
+	return err
+}
+
+// countRefusals returns how often the current login has been refused in a row.
+func (g *loginGate) countRefusals() int {
+	if g.known.Refused != g.mark {
+		return 0
+	}
+	return g.known.Count
+}
+
+func (g *loginGate) save(now loginRecord) {
+	g.retry.Store(false)
+	if now == g.known {
+		return
+	}
+	g.known = now
+	if file := g.file(); file != "" {
+		g.unsaved = records.Save(file, now) != nil
+	}
+}
+
+// chooseMethod returns the one way to send the password, or "" at the first contact. Some BMCs answer
+// any request for a session as if the password were wrong, so only then are both tried. Later, every
+// third attempt takes the other way, unless sessions are known to work.
+func (g *loginGate) chooseMethod() string {
+	takesOther := g.countRefusals()%3 == 2
+	switch {
+	case g.known == loginRecord{}:
+		return ""
+	case g.known.Method == byBasic && !takesOther, g.known.Method == "" && takesOther:
+		return byBasic
+	}
+	return bySession
+}
+
+// RetryLogin lets each protocol try a refused login once more.
+func (c *Controller) RetryLogin() {
+	i, r := c.drivers()
+	if i != nil {
+		i.logins.retry.Store(true)
+	}
+	if r != nil {
+		r.logins.retry.Store(true)
+	}
+}
+
+// hurryPartsIfRefused lets a refresh find out whether the password for Redfish has been corrected.
+func (c *Controller) hurryPartsIfRefused() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.condition != nil && c.condition.Gap == GapLogin {
+		c.partsDue = time.Now()
+	}
+}

@@ -1,0 +1,272 @@
+package bmc
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// record is what is known of each of a host's parts. A fault in it ends only when its source reads the
+// part as healthy, or when a person forgets the part.
+type record struct {
+	Parts    []Part              `json:"-"` // see storedRecord
+	Sections map[string]progress `json:"sections"`
+	Ended    []string            `json:"ended,omitempty"` // the labels of the latest faults that are over
+	OffAt    time.Time           `json:"off_at,omitzero"` // when the host was last seen without power
+
+	// These describe the latest reading.
+	At       time.Time `json:"at"`
+	Power    Power     `json:"power"`
+	Settled  bool      `json:"settled"`
+	Expected []string  `json:"expected"` // the sections that the BMC has
+	Gap      Gap       `json:"gap,omitempty"`
+	Unread   string    `json:"unread,omitempty"`
+}
+
+const (
+	// startsFor is how long a host may take to find all its parts.
+	startsFor = 5 * time.Minute
+	maxEnded  = 64
+	maxParts  = maxResources + maxRecords
+)
+
+// reading is what both protocols have said about a host's parts at one time.
+type reading struct {
+	at       time.Time // when it began
+	power    Power
+	starting bool
+	parts    []Part
+	pieces   []piece
+	holes    []string // paths that are listed, but gave nothing
+	passed   []string // paths that were left to an earlier reading
+	gap      Gap
+	unread   string
+}
+
+func (n *reading) lacksPower() bool { return n.power != On && n.power != Unknown }
+
+// explainAbsence returns the state of a part that the reading lacks, or "" if it did not look there.
+func (n *reading) explainAbsence(p Part) PartState {
+	i := slices.IndexFunc(n.pieces, func(x piece) bool { return x.section == p.slot.Section })
+	hides := func(hole string) bool { return isAtOrBelow(p.slot.Place, hole) || isAtOrBelow(p.slot.Holder, hole) }
+
+	switch {
+	case i < 0, slices.Contains(n.passed, p.slot.Place):
+		return ""
+	case slices.ContainsFunc(n.holes, hides):
+		return Unread
+	case !n.pieces[i].finished:
+		return ""
+	case n.pieces[i].flawed:
+		return Unread
+	}
+	return Missing
+}
+
+func isAtOrBelow(path, top string) bool {
+	rest, found := strings.CutPrefix(path, top)
+	return found && (rest == "" || rest[0] == '/' || rest[0] == '#')
+}
+
+// merge returns the record after a reading.
+func (r record) merge(n *reading) record {
+	if n.lacksPower() {
+		r.OffAt = n.at
+	}
+	settled := n.power == On && !n.starting && !isWithin(r.OffAt, startsFor, n.at)
+	successors, added := pairParts(r.Parts, n)
+
+	var parts, repaired []Part
+	for i, was := range r.Parts {
+		now, stays := n.follow(was, successors[i], settled)
+		if stays {
+			parts = append(parts, now)
+		}
+		if isFaulty(was) && !isFaulty(now) {
+			repaired = append(repaired, was)
+		}
+		if isFaulty(was) && (!isFaulty(now) || now.Name != was.Name) {
+			r.noteEnded(was.Label())
+		}
+	}
+
+	// The same source may have reported a repaired part again, in a section that was not reached.
+	parts = slices.DeleteFunc(parts, func(p Part) bool {
+		isEcho := func(of Part) bool { return p.Source == of.Source && p.repeats(of) }
+		return isFaulty(p) && p.ReadAt.Before(n.at) && slices.ContainsFunc(repaired, isEcho)
+	})
+	for _, p := range added {
+		if matters := p.Health != "" || p.isPhysical(); matters && len(parts) < maxParts {
+			parts = append(parts, p)
+		}
+	}
+	slices.SortStableFunc(parts, compareSections)
+	r.Parts = parts
+
+	if !isOvertaken(n.at, r.At) {
+		r.Settled = settled
+		r.noteProgress(n)
+	}
+	return r
+}
+
+func compareSections(a, b Part) int {
+	return slices.Index(allSections, a.slot.Section) - slices.Index(allSections, b.slot.Section)
+}
+
+// isOvertaken reports whether another process has read something while a slower reading went on.
+func isOvertaken(at, recorded time.Time) bool {
+	return recorded.After(at) && isWithin(recorded, 2*walkLimit, at)
+}
+
+func (r *record) noteProgress(n *reading) {
+	r.At = n.at
+	r.Power = n.power
+	r.Gap = n.gap
+	r.Unread = n.unread
+
+	r.Expected = nil
+	r.Sections = maps.Collect(maps.All(r.Sections))
+	for _, p := range n.pieces {
+		r.Expected = append(r.Expected, p.section)
+		r.Sections[p.section] = r.Sections[p.section].advance(p, n.at)
+	}
+}
+
+func (r *record) noteEnded(label string) {
+	if !slices.Contains(r.Ended, label) {
+		r.Ended = append(slices.Clone(r.Ended[max(0, len(r.Ended)+1-maxEnded):]), label)
+	}
+}
+
+// follow returns what becomes of a recorded part. now is nil if the reading lacks it.
+func (n *reading) follow(was Part, now *Part, settled bool) (_ Part, stays bool) {
+	switch {
+	case now == nil && isOvertaken(n.at, was.ReadAt), now != nil && isOvertaken(now.ReadAt, was.ReadAt):
+		return was, true
+	case now == nil:
+		return was.lose(n.explainAbsence(was), settled)
+	case now.assertsNone && was.slot.Occupied:
+		return was.lose(Missing, settled)
+	}
+
+	next := *now
+	if next.assertsNone && (settled || next.slot.Watches == "") {
+		next.Health = OK
+	}
+	if isFaulty(next) { // a dead part may no longer say which it is, or that it is there
+		next.Serial = cmp.Or(next.Serial, was.Serial)
+		next.slot.Occupied = next.slot.Occupied || was.slot.Occupied
+	}
+
+	hasReturned := was.State == Missing && was.Detail == string(Missing) && next.Kind != kindSensor
+	isExcused := next.needsPower && n.lacksPower() && !isFaulty(was)
+	if next.Health != "" || was.Health == "" || hasReturned || isExcused {
+		return next, true
+	}
+	return was.lose(Unread, settled)
+}
+
+// lose marks a part whose health the reading lacks. Only a settled host shows that a part has gone.
+func (p Part) lose(state PartState, settled bool) (_ Part, stays bool) {
+	switch {
+	case state == "", p.State == Missing:
+	case !isFaulty(p) && !p.isPhysical():
+		return p, false
+	case state == Unread, !settled:
+		p.State = Unread
+	case p.Health == "" && p.Serial == "": // it may have been an empty slot
+		return p, false
+	case isFaulty(p):
+		p.State = Missing
+	default:
+		p.State = Missing
+		p.Health = Warning
+		p.Detail = string(Missing)
+	}
+	return p, true
+}
+
+// pairParts finds each recorded part in a reading, and returns the reading's other parts too. A
+// replacement or new firmware may change a slot's name or its path.
+func pairParts(recorded []Part, n *reading) (successors []*Part, added []Part) {
+	hasLeft := func(p Part) bool { return n.explainAbsence(p) == Missing }
+	tests := []func(was, now Part) bool{
+		func(was, now Part) bool {
+			return was.slot.Place == now.slot.Place && was.Name == now.Name && was.Serial == now.Serial
+		},
+		func(was, now Part) bool {
+			return was.Serial != "" && was.Serial == now.Serial && was.slot.Branch == now.slot.Branch && hasLeft(was)
+		},
+		func(was, now Part) bool { return was.slot.Place == now.slot.Place && was.Name == now.Name },
+		func(was, now Part) bool { return was.Name == now.Name && hasLeft(was) },
+		func(was, now Part) bool {
+			return was.slot.Place == now.slot.Place && !strings.Contains(was.slot.Place, "#")
+		},
+	}
+
+	successors = make([]*Part, len(recorded))
+	taken := make([]bool, len(n.parts))
+	for _, isSame := range tests {
+		for i, was := range recorded {
+			for j := 0; j < len(n.parts) && successors[i] == nil; j++ {
+				now := &n.parts[j]
+				isCandidate := !taken[j] && was.Source == now.Source && was.Kind == now.Kind
+				if isCandidate && isSame(was, *now) {
+					successors[i] = now
+					taken[j] = true
+				}
+			}
+		}
+	}
+
+	for j, p := range n.parts {
+		if !taken[j] {
+			added = append(added, p)
+		}
+	}
+	return successors, added
+}
+
+// isUnconfirmed reports whether the latest reading has not borne out a part that matters.
+func (r *record) isUnconfirmed(p Part) bool {
+	return p.State != "" || isFaulty(p) && p.ReadAt.Before(r.At)
+}
+
+func (r record) listUnconfirmed() (parts []Part) {
+	for _, p := range r.Parts {
+		if !r.isUnconfirmed(p) {
+			continue
+		}
+		p.State = cmp.Or(p.State, Unread)
+		p.Firmware = ""
+		if !isFaulty(p) {
+			p.Health = ""
+		}
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+func (r record) countMissing() (count int) {
+	for _, p := range r.Parts {
+		if p.State == Missing {
+			count++
+		}
+	}
+	return count
+}
+
+// forget drops the unconfirmed parts with the given labels, and their other views.
+func (r record) forget(labels []string) record {
+	named := slices.DeleteFunc(r.listUnconfirmed(), func(p Part) bool { return !slices.Contains(labels, p.Label()) })
+	r.Parts = slices.DeleteFunc(slices.Clone(r.Parts), func(p Part) bool {
+		return r.isUnconfirmed(p) && (slices.Contains(labels, p.Label()) || slices.ContainsFunc(named, p.repeats))
+	})
+	for _, label := range labels {
+		r.noteEnded(label)
+	}
+	return r
+}
