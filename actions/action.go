@@ -30,6 +30,8 @@ type Action struct {
 	Local bool
 	// ForwardOnly says why no rollback may even close one of its runs.
 	ForwardOnly string
+	// ResumesAfter lists the actions that clear the way for its paused runs. A resume keeps what they changed.
+	ResumesAfter []string
 
 	// TakesOver lists the actions whose runs give way to a new run of this one on the same target.
 	// They stop at once, and undo nothing there.

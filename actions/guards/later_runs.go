@@ -3,6 +3,7 @@ package guards
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
@@ -40,9 +41,15 @@ func findLaterChanges(ctx context.Context, env *actions.Env, run actions.RunReco
 		out = append(out, actions.Finding{Guard: "since", Level: actions.Warn, Subject: t.String(), Affects: []string{r.ID},
 			Text: fmt.Sprintf("changed after this run started: %q by %s at %s%s", r.Title, r.Actor.User, r.Created.Local().Format(time.DateTime), why)})
 	}
+
+	var own actions.Action
+	if env.Actions != nil && !undo {
+		own, _ = env.Actions.Get(run.Kind)
+	}
+
 	var all actions.Keys      // the targets' keys, computed lazily
 	for _, r := range later { // newest first; only the latest change to a target matters
-		if r.ID == run.ID {
+		if r.ID == run.ID || slices.Contains(own.ResumesAfter, r.Kind) {
 			continue
 		}
 		for _, t := range r.Changed() {

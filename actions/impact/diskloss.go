@@ -60,5 +60,5 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 		}
 		out = append(out, loss("partitions/safe", "note", d.Label(), text))
 	}
-	return slices.Concat(out, evidence, unsettled(o))
+	return slices.Concat(out, evidence, describeAssumptions(o), unsettled(o))
 }

@@ -57,15 +57,21 @@ func (p Push) TimeLeft() (left time.Duration, known bool) {
 
 // Obstacle says why a disk cannot receive data and what to do, or returns "".
 func Obstacle(d *swift.DeviceView) string {
-	switch used, _ := d.Fullness(); {
+	if used, _ := d.Fullness(); used >= FullLimit && DescribeDiskFault(d) == "" {
+		return fmt.Sprintf("%s is %.0f%% full: free some space, or lower its weight with swift rings drain --weight", d.Label(), 100*used)
+	}
+	return DescribeDiskFault(d)
+}
+
+// DescribeDiskFault is Obstacle without regard to free space.
+func DescribeDiskFault(d *swift.DeviceView) string {
+	switch {
 	case d.Dead():
 		return d.Label() + " is " + string(d.State) + ": mount or replace it, or remove it from the ring"
 	case d.State == swift.DeviceOff:
 		return d.Node.Label() + " does not answer: bring it back, or remove it from the ring"
 	case d.Unwritable != "":
 		return d.Label() + " " + d.Unwritable
-	case used >= FullLimit:
-		return fmt.Sprintf("%s is %.0f%% full: free some space, or lower its weight", d.Label(), 100*used)
 	}
 	return ""
 }

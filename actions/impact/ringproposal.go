@@ -11,13 +11,14 @@ import (
 // would move, so it allows the push that removes a dead disk or node.
 func JudgeProposal(l *swift.Outlook, ringName string) Push {
 	v, _ := l.Now.Policy(ringName)
-	return JudgeEffect(l, v, l.EffectOn(v))
+	return JudgeEffect(l, v, l.EffectOn(v), nil)
 }
 
-// JudgeEffect is JudgeProposal for a caller that has accepted a part of the effect.
-func JudgeEffect(l *swift.Outlook, v *swift.PolicyView, effect swift.PushEffect) Push {
+// JudgeEffect is JudgeProposal for a caller that has accepted a part of the effect, and that some
+// nodes and proxies do not report their rings.
+func JudgeEffect(l *swift.Outlook, v *swift.PolicyView, effect swift.PushEffect, absent []string) Push {
 	o := l.Now
-	p := Push{Policy: v, Pushed: v.Changed, Safe: Yes, Settling: o.Settling(v)}
+	p := Push{Policy: v, Pushed: v.Changed, Safe: Yes, Settling: o.Settling(v), exempt: slices.Clone(absent)}
 	for _, n := range o.Nodes {
 		if after, stays := l.After.Node(n.Name); n.State == swift.Down && (!stays || !after.InRing(v.Ring.Name)) {
 			p.exempt = append(p.exempt, n.Label())
@@ -50,6 +51,8 @@ func (p *Push) checkRemainingCopies(e swift.PushEffect) {
 		remedy = "first bring back the dead disks, or push a ring that only removes them"
 	} else if p.Waiting > 0 {
 		remedy = "wait until the last move has arrived"
+	} else if slices.ContainsFunc(p.Policy.At, func(d *swift.DeviceView) bool { return d != nil && d.Damage != nil }) {
+		remedy = "first repair the disk with damaged directories, or unmount and remove it"
 	}
 
 	if e.Unreadable > 0 {
@@ -74,7 +77,7 @@ func (p *Push) checkReceivers(e swift.PushEffect) {
 	for _, d := range e.Receivers {
 		member := d.In[slices.IndexFunc(d.In, func(m swift.Member) bool { return m.Ring == p.Policy.Ring.Name })]
 		switch state := d.StateIn(member); {
-		case Obstacle(d) != "":
+		case DescribeDiskFault(d) != "", Obstacle(d) != "" && slices.Contains(e.Gainers, d):
 			obstacles = append(obstacles, Obstacle(d))
 		case state == swift.Unknown:
 			unknown = append(unknown, d.Label())
@@ -95,11 +98,12 @@ func (p *Push) checkReceivers(e swift.PushEffect) {
 
 // DescribeFailingReplication returns "" if replication works, apart from transfers to disks with a known obstacle.
 func DescribeFailingReplication(o *swift.Overview, v *swift.PolicyView) string {
+	isDamaged := func(d *swift.DeviceView) bool { return d.Damage != nil }
 	isObstructed := func(n *swift.NodeView) bool {
-		return slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool { return !d.Dead() && Obstacle(d) != "" })
+		return slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool { return !d.Dead() && Obstacle(d) != "" || isDamaged(d) })
 	}
 	// Such a disk also keeps handoffs from leaving.
-	anyObstacle := slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return Obstacle(d) != "" })
+	anyObstacle := slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return Obstacle(d) != "" || isDamaged(d) })
 	usesRsync := v.Ring.Kind == swift.Object && !v.Ring.Quorum().Erasure()
 
 	var failing, idle []string
@@ -111,7 +115,7 @@ func DescribeFailingReplication(o *swift.Overview, v *swift.PolicyView) string {
 		pass := n.Facts.Replication.Of(v.Ring.Kind).Value
 		failed := o.FailedTransfers(n, v.Ring, isObstructed) && !pass.RarelyFails()
 		stuck := usesRsync && pass.Stuck() && !anyObstacle
-		if failed || stuck {
+		if (failed || stuck) && !slices.ContainsFunc(n.Devices, isDamaged) {
 			failing = append(failing, n.Label())
 		}
 

@@ -3,6 +3,7 @@ package impact
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/base/human"
@@ -33,7 +34,7 @@ type Push struct {
 
 	swift.Settling
 
-	exempt []string // nodes that need not report, since the next ring removes them
+	exempt []string // nodes and proxies that need not report, such as those that the next ring removes
 }
 
 // Pushes evaluates every ring in a cluster. A ring is safe to push if all nodes and proxies
@@ -115,6 +116,9 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 		remedy = "; bring a dead node back, or " + removeIt
 	}
 	for _, x := range o.Proxies { // o.Files covers only proxies that reported
+		if slices.Contains(p.exempt, swift.ProxyMember+x.Address) {
+			continue
+		}
 		if x.Facts == nil || !x.Facts.RingMD5.Known() || x.State == swift.Down {
 			silent = append(silent, "proxy "+x.Address)
 			if x.State == swift.Up {
@@ -148,12 +152,17 @@ func checkData(o *swift.Overview, p *Push) {
 
 // checkReading says what the answer rests on.
 func checkReading(o *swift.Overview, p *Push) {
-	switch {
+	p.Notes = append(p.Notes, DescribeDamage(o)...)
+
+	switch subject, _, _ := strings.Cut(p.Unread, ": "); {
+	case p.Incomplete && strings.Contains(subject, "/"):
+		p.say(Uncertain, "data not checked on %s; let the login read that disk, or unmount it if it is failing", p.Unread)
+		return
 	case p.Incomplete && p.Unread != "":
 		p.say(Uncertain, "data not checked on %s; try again when SSH answers there", p.Unread)
 		return
 	case p.Incomplete && p.Safe != No:
-		p.say(Uncertain, "%s; run it again to continue", DescribeEvidence(o.Now, p.Settling))
+		p.say(Uncertain, "%s; the next reading continues there", DescribeEvidence(o.Now, p.Settling))
 	case p.Incomplete:
 	case p.Seen:
 		p.Notes = append(p.Notes, fmt.Sprintf("rests on samples of %d objects a partition, compared by name", swift.SampleSize))

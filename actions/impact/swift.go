@@ -46,7 +46,7 @@ type cluster struct {
 
 // clusterLooks lists the checks, one for each kind of problem.
 var clusterLooks = []func(*cluster){
-	unreadRings, unmatchedNodes, lostPartitions, silentNodes, deadServers, badDisks, emptyDisks, stuckRebalances, fullDisks, driftingConf, staleRings, oldPasses, wrongClocks,
+	unreadRings, unmatchedNodes, lostPartitions, silentNodes, deadServers, badDisks, damagedDisks, emptyDisks, stuckRebalances, fullDisks, driftingConf, staleRings, oldPasses, wrongClocks,
 	waitingUpdates, absentCounts, staleCounts, failingDaemons, idleReplicators, skippingReplicators, unservedReplication, failingReplication, driveErrors, oddProxies, deafProxies, openLinks,
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/backends/base/human"
 	"ringside/backends/swift"
 )
 
@@ -28,6 +29,24 @@ func badDisks(l *cluster) {
 		l.add("disks", Warning, time.Time{}, fmt.Sprintf("%d of %d disks have failed", len(list), len(l.o.Devices)), some(diskNames(list)), do)
 		l.group(len(list))
 	}
+}
+
+func damagedDisks(l *cluster) {
+	for _, d := range l.o.Devices {
+		if d.Damage != nil {
+			l.on(d.Node, "damaged/"+d.Name, Warning, time.Time{}, "disk "+d.Name+" has damaged directories", human.Few(d.Damage, 2), "repair its file system, or drain or replace it")
+		}
+	}
+}
+
+// DescribeDamage returns a sentence for each disk with directories that cannot be read.
+func DescribeDamage(o *swift.Overview) (texts []string) {
+	for _, d := range o.Devices {
+		if d.Damage != nil {
+			texts = append(texts, d.Label()+" cannot read "+human.Few(d.Damage, 2)+"; that copy counts as missing")
+		}
+	}
+	return texts
 }
 
 // lacking returns the disks that have not received their data yet.

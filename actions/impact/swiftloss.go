@@ -63,8 +63,36 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		if silent != nil {
 			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s silent and counted as down already, but may still serve users", are(silent))).affecting(silent).advise("; see ", advice.Command("swift nodes", c.Name)))
 		}
+		out = append(out, describeAssumptions(o)...)
 		out = append(out, unsettled(o)...)
 		out = append(out, dateCopies(o, "note")...)
+	}
+	return out
+}
+
+// usualReplicas is the most that a replicated policy commonly has.
+const usualReplicas = 4
+
+// describeAssumptions says what the what-if takes for granted. Without swift.conf, a ring with many
+// replicas is probably erasure coded, and its figures are too good.
+func describeAssumptions(o *swift.Overview) (out []Loss) {
+	var assumed []string
+	id, level := "partitions/assumed", "note"
+	for _, v := range o.Policies {
+		if !v.Ring.Assumed {
+			continue
+		}
+		assumed = append(assumed, v.Ring.Name)
+		if v.Ring.Rows() > usualReplicas {
+			id, level = "partitions/unread", "warn"
+		}
+	}
+
+	if assumed != nil {
+		out = append(out, loss(id, level, o.Cluster.Name, "no swift.conf describes "+some(assumed)+": assumed to be replicated, but an erasure code fails sooner; set the cluster's swift_conf"))
+	}
+	for _, text := range DescribeDamage(o) {
+		out = append(out, loss("partitions/damaged", "note", o.Cluster.Name, text))
 	}
 	return out
 }

@@ -20,6 +20,7 @@ type Cluster struct {
 	Environment string
 	Rings       RingFiles
 	SwiftConf   string     // path of swift.conf on the machine with the rings; "" means the ring directory
+	RingDir     string     // where logins find the rings on nodes and proxies; "" means where Swift says
 	Proxies     []string   // "http://host:port" URLs; API requests go to the first
 	Auth        *SwiftAuth // nil if only recon is used
 	TLS         *TLS       // for the proxies; only CA and SkipVerify apply
@@ -176,6 +177,7 @@ func (d *decoder) cluster(v *value, seen map[string]Position) {
 	c.Rings.SSH = v.get("rings").str("ssh")
 	c.Rings.Path = d.ringPath(v.get("rings").get("path"), c.Rings.SSH)
 	c.SwiftConf = d.ringPath(v.get("swift_conf"), c.Rings.SSH)
+	c.RingDir = d.ringPath(v.get("ring_dir"), "its hosts")
 	if at := v.get("rings").get("ssh"); at != nil {
 		if _, host := d.hosts[at.text]; !host {
 			if _, err := parseSSH(at.text); err != nil {
@@ -286,6 +288,7 @@ var cluster = &shape{kind: kindObject, doc: "One OpenStack Swift cluster.", fiel
 			{name: "path", required: true, shape: fileAt("Directory containing the *.ring.gz files.")},
 		}}},
 	{name: "swift_conf", shape: fileAt("Path of swift.conf (policies and hash secrets), if it is not next to the ring files.")},
+	{name: "ring_dir", shape: fileAt("Directory of the rings on the nodes and proxies that have it, such as one that is mounted into containers. Default: the one that recon reports, or /etc/swift.")},
 	{name: "proxy", shape: &shape{kind: kindTexts, min: 1,
 		doc: "URL of the proxy, or a list of all proxies. API requests go to the first."}},
 	{name: "auth", shape: &shape{kind: kindObject, one: []string{"tempauth", "cloud"},

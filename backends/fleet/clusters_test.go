@@ -35,6 +35,7 @@ func TestClusterProblems(t *testing.T) {
 		"time-out":           {clu("rings: /r, recon: {timeout: 2}"), `add a unit: s, m, h or d`},
 		"time-out words":     {clu("rings: /r, recon: {timeout: 2 ticks}"), `timeout must be a duration such as 90s, 1.5h, 2d or 1h 30m`},
 		"time-out, long":     {clu("rings: /r, recon: {timeout: 2h}"), `f:2:43: the duration must be between 100 ms and 1 min`},
+		"ring dir":           {clu("rings: /r, ring_dir: rings"), "a remote path must be absolute"},
 		"nodes by":           {clu("rings: /r, nodes_by: prot"), `nodes_by must be one of ip, port (did you mean "port"?)`},
 		"same ip":            {"hosts:\n- {name: a, ip: 10.0.0.1}\n- {name: b, ip: [10.0.0.2, 10.0.0.1]}", `f:3:17: b and a (line 2) have the same ip 10.0.0.1`},
 		"one ip":             {"hosts: [{name: 'a[1-9]', ip: 10.0.0.1}]", `all 9 hosts in this range would have the same address`},

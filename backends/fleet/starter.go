@@ -192,6 +192,7 @@ func (w *writer) cluster(c Cluster, f *Fleet) {
 		}
 		w.fields(kv{"recon", raw(flow(kv{"port", r.Port}, kv{"timeout", timeout}))})
 	}
+	w.fields(kv{"ring_dir", c.RingDir})
 	w.fields(kv{"nodes_by", c.NodesBy})
 }
 

@@ -52,6 +52,7 @@ type DeviceView struct {
 	Awaited int // replicas that were seen to be on their way to it
 	// Unwritable says why Swift cannot write to the disk and what to do, if that was seen over SSH.
 	Unwritable string
+	Damage     []string // the directories that were found unreadable, each with its error
 
 	// Remains names the directories in which a disk without partitions still has something.
 	Remains      []string

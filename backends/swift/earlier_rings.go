@@ -45,16 +45,12 @@ func (c *Cluster) readBackups(ctx context.Context, now ring.Named, above int) (r
 	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
 	defer cancel()
 
-	files, err := c.rings.store.listBackups(ctx)
+	files, err := c.listBackups(ctx, now.Name)
 	if err != nil {
 		return nil, err
 	}
-	files = slices.DeleteFunc(files, func(file string) bool {
-		return file != fmt.Sprintf("%d.%s.ring.gz", dateBackup(file), now.Name)
-	})
-	slices.SortFunc(files, func(a, b string) int { return cmp.Compare(dateBackup(b), dateBackup(a)) })
 
-	for _, file := range files[:min(len(files), maxBackups)] {
+	for _, file := range files {
 		data, err := c.rings.store.readBackup(ctx, file)
 		old, err := parse(file, content{data: data, err: err}, ring.Parse)
 		if err != nil {
@@ -74,6 +70,16 @@ func (c *Cluster) readBackups(ctx context.Context, now ring.Named, above int) (r
 		}
 	}
 	return rings, nil
+}
+
+// listBackups returns the newest backups of a ring, newest first.
+func (c *Cluster) listBackups(ctx context.Context, name string) ([]string, error) {
+	files, err := c.rings.store.listBackups(ctx)
+	files = slices.DeleteFunc(files, func(file string) bool {
+		return file != fmt.Sprintf("%d.%s.ring.gz", dateBackup(file), name)
+	})
+	slices.SortFunc(files, func(a, b string) int { return cmp.Compare(dateBackup(b), dateBackup(a)) })
+	return files[:min(len(files), maxBackups)], err
 }
 
 // dateBackup returns the time in a name such as "1795392131.object.ring.gz", or 0.

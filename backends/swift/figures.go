@@ -97,7 +97,7 @@ func (o *Overview) policies(memo *Memo) {
 	for _, r := range o.Rings.Rings {
 		p := &PolicyView{Ring: r, Changed: o.Rings.Changed[r.Name], Off: r.NewOff(), Maybe: r.NewOff(), Doubt: r.NewOff(), Builder: o.Rings.Builders[r.Name],
 			Composite: slices.Contains(o.Rings.Composite, r.Name)}
-		if seen := o.Placement.of(r); len(seen.Absent)+len(seen.Lost) > 0 {
+		if seen := o.Placement.of(r); len(seen.Absent)+len(seen.Lost)+len(seen.Damaged) > 0 {
 			p.held = seen.held
 		}
 		views[r.Name] = p

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/url"
 	"path"
 	"slices"
 	"strconv"
@@ -67,15 +66,17 @@ func (s *Set) UseSSH(pool *ssh.Pool) {
 
 // holdingsRequest is the input of holdings.py.
 type holdingsRequest struct {
-	Root    string           `json:"root"`
-	RingDir string           `json:"rings"`
-	Disks   []string         `json:"disks"`
-	Drained []string         `json:"drained"`
-	List    []string         `json:"list"`    // directories whose partitions to list
-	Sample  map[string][]int `json:"sample"`  // partitions, by directory
-	Cutoffs map[string]int64 `json:"cutoffs"` // by directory: later writes do not fill a sample
-	Size    int              `json:"size"`    // of a sample
-	Seconds int              `json:"seconds"`
+	Root      string           `json:"root"`
+	RingDir   string           `json:"rings"`
+	Preferred string           `json:"preferred"` // instead of RingDir, if it exists
+	Search    []string         `json:"search"`    // sampled partitions to search for damage: "d1/objects/7"
+	Disks     []string         `json:"disks"`
+	Drained   []string         `json:"drained"`
+	List      []string         `json:"list"`    // directories whose partitions to list
+	Sample    map[string][]int `json:"sample"`  // partitions, by directory
+	Cutoffs   map[string]int64 `json:"cutoffs"` // by directory: later writes do not fill a sample
+	Size      int              `json:"size"`    // of a sample
+	Seconds   int              `json:"seconds"`
 }
 
 // holdings is the output of holdings.py.
@@ -122,6 +123,7 @@ func (c *Cluster) readHoldings(ctx context.Context, host string, request holding
 	request.Seconds = max(0, int(time.Until(deadline).Seconds())) + 1
 	request.Size = SampleSize
 	request.RingDir = cmp.Or(request.RingDir, defaultRingDir)
+	request.Preferred = c.spec.RingDir
 	input, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
@@ -184,6 +186,8 @@ func (d *diskHoldings) parseLine(word, rest string) (ok bool) {
 			d.listed[dir][i] = int(min(part, math.MaxInt32))
 		}
 		return ok
+	case "damaged":
+		return d.parseDamage(sanitize.Line(rest))
 	case "sample":
 		return d.parseSample(rest)
 	default:
@@ -224,15 +228,10 @@ func parseNumbers(text string) (dir string, numbers []uint64, ok bool) {
 
 // readRingsOverSSH stands in for recon, which Swift's stock proxy pipeline lacks.
 func (p *proxy) readRingsOverSSH(ctx context.Context) {
-	address, err := url.Parse(p.url)
-	if err != nil {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, max(glanceLimit, p.cluster.limit()))
 	defer cancel()
 
-	host := p.cluster.fleet.Addresses()[ring.Canonical(address.Hostname())]
-	found, err := p.cluster.readHoldings(ctx, host, holdingsRequest{})
+	found, err := p.cluster.readHoldings(ctx, p.cluster.findProxyHost(p.url), holdingsRequest{})
 	if err != nil || len(found.sums) == 0 {
 		return // the error of recon stands
 	}

@@ -9,6 +9,7 @@ The request is JSON on stdin. The answer has these lines:
     read-only, root-only     who cannot write to it
     list DIRECTORY PART...   the partitions in a directory, such as objects-1
     sample DIRECTORY PART FLOOR [NAME WRITTEN FRAGMENTS]...
+    damaged PATH WHY         a directory of a sampled partition cannot be read
     left DIRECTORY           a drained disk still has something there
     failed WHY               the disk was not read to its end
     end
@@ -35,21 +36,30 @@ STORE = re.compile(r'(accounts|containers|objects|async_pending)(-\d+)?$')
 BOOKKEEPING = re.compile(r'\.|hashes\.|tmp|auditor_status|relink\.')
 TICKS = 100000
 LEAST_SUFFIXES = 4
+DAMAGE = (errno.EIO, errno.EBADMSG, errno.ELOOP, errno.ENODATA, 117)  # the last is EUCLEAN
 
 
-def list_names(path):
-    """Replication removes directories while they are read."""
+def list_names(path, damage=None):
+    """Replication removes directories while they are read. Given a list, it takes the errors of damaged ones."""
     try:
         return os.listdir(path)
     except OSError as e:
-        if e.errno in (errno.ENOENT, errno.ENOTDIR):
-            return []
-        raise
+        if e.errno in DAMAGE and damage is not None:
+            damage.append(e)
+        elif e.errno not in (errno.ENOENT, errno.ENOTDIR):
+            raise
+        return []
 
 
-def read_object(path):
+def count_files(path, damage):
+    if os.path.isfile(path):
+        return 1
+    return sum(count_files(join(path, n), damage) for n in list_names(path, damage) if not BOOKKEEPING.match(n))
+
+
+def read_object(path, damage):
     """Yields the time and the fragments of each file that counts."""
-    names = list_names(path)
+    names = list_names(path, damage)
     if any(n.endswith('.db') for n in names):
         yield 0, 1
     marked_durable = any(n.endswith('.durable') for n in names)
@@ -70,16 +80,16 @@ def number_name(suffix, name):
     return int(suffix + digest[:12], 16)
 
 
-def sample_partition(path, cutoff, size):
+def sample_partition(path, cutoff, size, damage):
     """Begins at the end, which rsync fills last. Deletions do not fill a sample, and new writes hardly."""
     numbers, filled = [], 0
-    suffixes = sorted(filter(SUFFIX.match, list_names(path)), reverse=True)
+    suffixes = sorted(filter(SUFFIX.match, list_names(path, damage)), reverse=True)
     for count, suffix in enumerate(suffixes):
         if filled >= size and count >= LEAST_SUFFIXES:
             return [int(suffix, 16) + 1] + numbers
 
-        for name in list_names(join(path, suffix)):
-            files = list(read_object(join(path, suffix, name)))
+        for name in list_names(join(path, suffix), damage):
+            files = list(read_object(join(path, suffix, name), damage))
             for written, fragments in files:
                 numbers += [number_name(suffix, name), written, fragments]
             live = [written for written, fragments in files if fragments]
@@ -98,7 +108,9 @@ def describe_access(path, stores):
         yield 'root-only'
 
 
-def read_store(request, path, store):
+def read_store(request, disk, store):
+    root = join(request['root'], disk)
+    path = join(root, store)
     wanted = (request['sample'] or {}).get(store, [])
     listed = store in (request['list'] or [])
     if not wanted and not listed:
@@ -108,13 +120,28 @@ def read_store(request, path, store):
     if listed:
         yield ' '.join(['list', store] + list(parts))
     for part in parts.intersection(map(str, wanted)):
-        numbers = sample_partition(join(path, part), request['cutoffs'][store], request['size'])
+        damage = []
+        numbers = sample_partition(join(path, part), request['cutoffs'][store], request['size'], damage)
         yield ' '.join(['sample', store, part] + ['%d' % n for n in numbers])
 
+        if not damage and join(disk, store, part) in (request['search'] or []):
+            count_files(join(path, part), damage)
+        for e in damage[:1]:
+            yield 'damaged %s %s' % (name_path(e, root), e.strerror)
 
-def has_file(path):
-    inside = (join(path, n) for n in list_names(path) if not BOOKKEEPING.match(n))
-    return any(not os.path.isdir(p) or has_file(p) for p in inside)
+
+def name_path(error, root):
+    return re.sub(r'[^!-~]', '?', os.path.relpath(error.filename, root))
+
+
+def has_data(path, store):
+    """Swift never removes a partition that it cannot read to its end, so samples judge that one."""
+    for name in list_names(path):
+        damage = []
+        if not BOOKKEEPING.match(name) and count_files(join(path, name), damage):
+            if not damage or store.startswith('async_pending'):
+                return True
+    return False
 
 
 def read_disk(request, disk, lines):
@@ -123,11 +150,13 @@ def read_disk(request, disk, lines):
         stores = sorted(filter(STORE.match, os.listdir(path)))
         lines.extend(describe_access(path, stores))
         for store in stores:
-            if disk in (request['drained'] or []) and has_file(join(path, store)):
+            if disk in (request['drained'] or []) and has_data(join(path, store), store):
                 lines.append('left ' + store)
-            lines.extend(read_store(request, join(path, store), store))
+            lines.extend(read_store(request, disk, store))
     except Exception as e:
         lines[1:] = ['failed %s' % (getattr(e, 'strerror', None) or type(e).__name__)]
+        if getattr(e, 'errno', None) in DAMAGE and e.filename not in (None, path):
+            lines[1] += ' in ' + name_path(e, path)
 
 
 def is_visible(path):
@@ -174,7 +203,7 @@ def main():
 
     print('ringside:')
     print_disks(request)
-    print_rings(request['rings'])
+    print_rings(request['preferred'] if os.path.isdir(request['preferred']) else request['rings'])
     print('end')
 
 

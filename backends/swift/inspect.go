@@ -145,7 +145,9 @@ func (in *inspector) update(ctx context.Context, q Question) {
 
 	for _, v := range o.Policies {
 		r := next.Rings[v.Ring.Name]
-		r.held = v.Ring.Without(r.findMissingSlots(v.Ring.Ring))
+		missing := r.findMissingSlots(v.Ring.Ring)
+		missing.Merge(r.findDamagedSlots(v))
+		r.held = v.Ring.Without(missing)
 	}
 	in.last = next
 	in.put(fleet.Reading{Source: PlacementSource(o.Cluster.Name), At: time.Now(), Facts: next})

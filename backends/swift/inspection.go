@@ -263,6 +263,9 @@ func (x *inspection) sampleBatch(ctx context.Context, batch map[string][]int) []
 		request := n.request
 		request.Drained = nil
 		request.Sample, request.Cutoffs = batch, cutoffs
+		for _, r := range x.rings {
+			request.Search = append(request.Search, r.listSuspects(n.name)...)
+		}
 		answers[i] = x.askNode(ctx, n, request)
 	})
 	return answers

@@ -38,6 +38,8 @@ type ringInspection struct {
 	queue     []int
 	surprises ring.Bits // partitions that lack a replica for no known reason
 	suspects  ring.Off  // the devices that lack them
+
+	stuck map[string][]int // by disk ID: the partitions that it fails to hand over
 }
 
 func newRingInspection(x *inspection, v *PolicyView) *ringInspection {
@@ -48,6 +50,9 @@ func newRingInspection(x *inspection, v *PolicyView) *ringInspection {
 			r.ids[id] = d.ID()
 		}
 	}
+
+	r.stuck = r.record.Senders.byDisk()
+	maps.DeleteFunc(r.stuck, func(id string, _ []int) bool { return !r.record.Backlogs[id].Stuck })
 	return r
 }
 
@@ -82,6 +87,9 @@ func (r *ringInspection) addListing(disk string, parts []int) {
 func (r *ringInspection) choosePartitions() {
 	for _, parts := range []ring.Bits{r.record.Open, r.outside, r.findGaps(), r.question.findPartitions(r.o, r.view)} {
 		r.wanted.Merge(parts)
+	}
+	for part := range r.record.Damaged {
+		r.wanted.Add(part)
 	}
 	if len(r.read) == 0 {
 		return
@@ -174,6 +182,7 @@ func (r *ringInspection) judgeNext(count int, disks map[string]*diskHoldings, be
 		if !allRead { // the disks that were not read may have the data
 			verdict.stranded = r.record.Stranded[part]
 		}
+		r.recordDamage(part, samples[part])
 		r.recordVerdict(part, primaries, verdict)
 		if allRead {
 			r.record.Lost.Set(part, r.record.Stranded[part] != nil)
@@ -291,13 +300,17 @@ func (r *ringInspection) recordVerdict(part int, primaries []uint16, v partition
 	}
 }
 
-// describeUnread names the nodes with disks that should have been read, or returns "".
+// describeUnread names the nodes, or their single disks, that should have been read, or returns "".
 func (r *ringInspection) describeUnread() string {
 	var nodes []string
 	var reason string
 	for id, d := range r.view.At {
 		if d != nil && !r.read[r.ids[id]] && !r.view.Off.Has(id) {
-			nodes = addNames(nodes, d.Node.Label())
+			label := d.Node.Label()
+			if slices.ContainsFunc(d.Node.Devices, func(other *DeviceView) bool { return r.read[other.ID()] }) {
+				label = d.Label()
+			}
+			nodes = addNames(nodes, label)
 			reason = cmp.Or(reason, r.unread[r.ids[id]], d.Why)
 		}
 	}

@@ -65,6 +65,7 @@ func (c *Cluster) adoptRing(ctx context.Context, o *Overview, v *PolicyView, r *
 	if renumbered {
 		r.Open, r.Lost = nil, nil
 		r.Sources, r.Stranded = nil, nil
+		r.Damaged = nil
 	}
 	*r = *r.clone()
 

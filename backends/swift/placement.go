@@ -41,6 +41,7 @@ type RingPlacement struct {
 	Sources    disksByPartition // their former primaries
 	Stranded   disksByPartition // the disks out of Swift's reach that may have their last copies
 	Lost       ring.Bits        // the stranded partitions that a reading has confirmed
+	Damaged    map[int][]Damage // by partition
 	NextSpot   int              // where the spot checks continue
 
 	Disks    []string // by ID, sorted
@@ -100,6 +101,7 @@ func (r *RingPlacement) clone() *RingPlacement {
 
 	c.Added = slices.Clone(c.Added)
 	c.Departed = slices.Clone(c.Departed)
+	c.Damaged = cloneOrMake(c.Damaged)
 	c.Tracked = cloneOrMake(c.Tracked)
 	c.Untried = cloneOrMake(c.Untried)
 	c.Arrived = cloneOrMake(c.Arrived)

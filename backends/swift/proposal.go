@@ -130,6 +130,7 @@ type PushEffect struct {
 	Overtaken  int // a live replica moves while another is still on its way
 
 	Receivers []*DeviceView // of Outlook.After
+	Gainers   []*DeviceView // the receivers that get more replicas than they give up
 	Dropped   []*DeviceView // disks that leave the ring before they have handed over their data
 }
 
@@ -146,9 +147,18 @@ func (l *Outlook) EffectOn(v *PolicyView) (e PushEffect) {
 			receivers.Add(next.Ring.Primaries(m.Part)[i].ID)
 		}
 	}
+
+	had := map[string]int{}
+	for _, d := range v.Ring.Devices() {
+		had[l.Now.diskID(d)] = v.Ring.Parts(d.ID) << shift
+	}
 	for id, d := range next.At {
-		if receivers.Has(id) {
-			e.Receivers = append(e.Receivers, d)
+		if !receivers.Has(id) {
+			continue
+		}
+		e.Receivers = append(e.Receivers, d)
+		if next.Ring.Parts(id) > had[d.ID()] {
+			e.Gainers = append(e.Gainers, d)
 		}
 	}
 

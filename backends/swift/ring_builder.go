@@ -54,20 +54,50 @@ const findBuilder = `command -v swift-ring-builder >/dev/null || {
 	echo "swift-ring-builder is missing beside the builders: install the package swift (Debian, Ubuntu) or openstack-swift (RHEL) there" >&2; exit 1; }
 `
 
+// runCommands runs the builder once for each argument, but loads Swift's code only once: for a small
+// ring, that is nearly all of the time.
+const runCommands = `import os, runpy, shlex, sys
+tool, builder = sys.argv[1:3]
+try:
+    import swift.cli.ringbuilder
+except ImportError:
+    pass
+for words in sys.argv[3:]:
+    if not os.fork():
+        sys.argv[:] = [tool, builder] + shlex.split(words)
+        runpy.run_path(tool, run_name="__main__")
+        sys.exit()
+    if os.wait()[1] not in (0, 256):
+        sys.exit(2)`
+
 // buildScript takes exit code 1 for success: it stands for any warning, so the caller compares the files.
+// The builder may be a wrapper that is no Python program.
 const buildScript = findBuilder + `set -e
-name=$1 copy=$(mktemp -d)
+fail() { echo "swift-ring-builder: $(grep -v '^---' log | tail -n 2 | tr '\n' ' ')" >&2; exit 1; }
+name=$1 copy=$(mktemp -d) tool=$(command -v swift-ring-builder)
 trap 'rm -rf "$copy"' EXIT
+trap 'exit 1' HUP INT TERM PIPE
 cd "$copy"
 cat >"$name.builder"
 shift
-for words; do
-	eval "swift-ring-builder \"\$name.builder\" $words" </dev/null >log 2>&1 || [ $? = 1 ] ||
-		{ echo "swift-ring-builder: $(grep -v '^---' log | tail -n 2 | tr '\n' ' ')" >&2; exit 1; }
-done
-[ -f "$name.ring.gz" ] || { echo "swift-ring-builder wrote no ring: $(tail -n 1 log)" >&2; exit 1; }
+export PYTHONHASHSEED=0
+python=$(sed -n '1s/^#! *\(.*python.*\)/\1/p' "$tool")
+if [ -n "$python" ]; then
+	$python -c '` + runCommands + `' "$tool" "$name.builder" "$@" </dev/null >log 2>&1 || fail
+else
+	for words; do
+		eval "swift-ring-builder \"\$name.builder\" $words" </dev/null >log 2>&1 || [ $? = 1 ] || fail
+	done
+fi
+`
+
+const (
+	printFiles = `[ -f "$name.ring.gz" ] || { echo "swift-ring-builder wrote no ring: $(tail -n 1 log)" >&2; exit 1; }
 echo "ringside:$(wc -c <"$name.builder")"
 cat "$name.builder" "$name.ring.gz"`
+
+	printOverload = `echo "ringside:$(sed -n 's/^Required overload is \(.*\)%$/\1/p' log)"`
+)
 
 const buildLimit = 2 * time.Hour
 
@@ -92,7 +122,7 @@ func (c *Cluster) RunBuilder(ctx context.Context, name string, builder []byte, c
 		}
 		args = append(args, strings.Join(words, " "))
 	}
-	out, err := c.runBesideBuilders(ctx, ssh.Script{Name: "build-ring", Text: buildScript, Args: args, Input: bytes.NewReader(builder), Limit: 2 * maxRingFile})
+	out, err := c.runBesideBuilders(ctx, ssh.Script{Name: "build-ring", Text: buildScript + printFiles, Args: args, Input: bytes.NewReader(builder), Limit: 2 * maxRingFile})
 	if err != nil {
 		return nil, err
 	}
@@ -103,6 +133,18 @@ func (c *Cluster) RunBuilder(ctx context.Context, name string, builder []byte, c
 		return nil, errors.New("the transfer of the new ring is incomplete")
 	}
 	return RingFiles{name + ".builder": both[:size], name + ".ring.gz": both[size:]}, nil
+}
+
+// AskOverload returns the overload, in percent, at which a builder keeps replicas as far apart as it can.
+func (c *Cluster) AskOverload(ctx context.Context, name string, builder []byte) (float64, error) {
+	ctx, cancel := context.WithTimeout(ctx, buildLimit)
+	defer cancel()
+
+	out, err := c.runBesideBuilders(ctx, ssh.Script{Name: "ask-overload", Text: buildScript + printOverload, Args: []string{name, "dispersion"}, Input: bytes.NewReader(builder)})
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseFloat(string(bytes.TrimSpace(out)), 64)
 }
 
 func (c *Cluster) runBesideBuilders(ctx context.Context, s ssh.Script) ([]byte, error) {

@@ -25,6 +25,7 @@ import (
 type Recipient struct {
 	Host, Dir string
 	Role      Role
+	Optional  bool `json:",omitempty"` // a push tries it, but goes on without it
 }
 
 // Role is what a Recipient does with the rings. Its values are stored.
@@ -35,9 +36,11 @@ const (
 	joins              // whatever rings it has are replaced
 	stores
 	proxies
+	holds // it is neither a node nor a listed proxy
 )
 
-// ListRecipients returns the nodes and proxies, without the dead nodes that leave.
+// ListRecipients returns the nodes and proxies, without the dead nodes that leave. Those that are
+// down are Optional.
 func (c *Cluster) ListRecipients(l *Outlook, leaves func(*NodeView) bool) ([]Recipient, error) {
 	var all []Recipient
 	add := func(label string, r Recipient) error {
@@ -54,7 +57,7 @@ func (c *Cluster) ListRecipients(l *Outlook, leaves func(*NodeView) bool) ([]Rec
 		if n.State == Down && leaves(n) {
 			continue
 		}
-		r := Recipient{Host: n.Host, Dir: n.ringDir(), Role: stores}
+		r := Recipient{Host: n.Host, Dir: n.ringDir(), Role: stores, Optional: n.State == Down}
 		if _, known := l.Now.Node(n.Name); !known {
 			r.Role = joins
 		}
@@ -63,17 +66,21 @@ func (c *Cluster) ListRecipients(l *Outlook, leaves func(*NodeView) bool) ([]Rec
 		}
 	}
 
-	for _, proxy := range c.spec.Proxies {
-		address, err := url.Parse(proxy)
-		if err != nil {
-			return nil, err
-		}
-		host := c.fleet.Addresses()[ring.Canonical(address.Hostname())]
-		if err := add("proxy "+address.Hostname(), Recipient{Host: host, Dir: defaultRingDir, Role: proxies}); err != nil {
+	for i, p := range l.Now.Proxies {
+		r := Recipient{Host: c.findProxyHost(c.spec.Proxies[i]), Dir: defaultRingDir, Role: proxies, Optional: p.State == Down}
+		if err := add(ProxyMember+p.Address, r); err != nil {
 			return nil, err
 		}
 	}
 	return all, nil
+}
+
+func (c *Cluster) findProxyHost(proxy string) string {
+	address, err := url.Parse(proxy)
+	if err != nil {
+		return ""
+	}
+	return c.fleet.Addresses()[ring.Canonical(address.Hostname())]
 }
 
 func (n *NodeView) ringDir() string {
@@ -88,14 +95,20 @@ type Shipment struct {
 	Old, New RingFiles `json:"-"` // with the same names
 	To       []Recipient
 	Built    time.Time // names the builder's backups
+
+	Older  map[string][]string `json:"-"` // by file name: the checksums of earlier files, which are replaced too
+	Missed func(host string)   `json:"-"` // hears of the Optional recipients that failed; may be nil
 }
 
-// checkFiles takes a directory, what to tolerate there, the backups' prefix, and NAME:OLD:NEW for each file.
+// checkFiles takes a directory, one to prefer, what to tolerate there, the backups' prefix, and
+// NAME:OLD...:NEW for each file.
 const checkFiles = `set -e
 fail() { echo "$*" >&2; exit 1; }
 sum() { md5sum <"$1" | cut -c1-32; }
-dir=$1 tolerated=$2 backup=$3
-shift 3
+dir=$1 tolerated=$3 backup=$4
+[ ! -d "$2" ] || dir=$2
+[ -d "$dir" ] || fail "the login sees no ${2:-$dir}: set the cluster's ring_dir to where this host keeps the rings"
+shift 4
 command -v md5sum >/dev/null && command -v tar >/dev/null || fail "md5sum or tar is missing"
 cd -- "$dir" && [ -w . ] || fail "cannot write to $dir: use another login, or set sudo: true"
 check() {
@@ -147,6 +160,7 @@ const shipmentLimit = 10 * time.Minute // for one host
 
 // CheckShipment changes nothing. It fails if a host could not take the files, or has others than expected.
 func (c *Cluster) CheckShipment(ctx context.Context, s Shipment) error {
+	s.To = slices.DeleteFunc(slices.Clone(s.To), func(r Recipient) bool { return r.Optional })
 	return c.visitRecipients(ctx, s, ssh.Script{Name: "check-rings", Text: checkFiles}, nil)
 }
 
@@ -154,7 +168,7 @@ func (c *Cluster) CheckShipment(ctx context.Context, s Shipment) error {
 // keep them from the others, since nodes with different rings hand partitions back and forth.
 func (c *Cluster) Deliver(ctx context.Context, s Shipment) error {
 	archives := map[Role][]byte{}
-	for _, role := range []Role{keepsBuilders, joins, stores, proxies} {
+	for _, role := range []Role{keepsBuilders, joins, stores, proxies, holds} {
 		var archive bytes.Buffer
 		if err := s.pack(&archive, role); err != nil {
 			return err
@@ -181,20 +195,21 @@ func (s Shipment) pack(to io.Writer, role Role) error {
 	return archive.Close()
 }
 
-// listArguments returns those of checkFiles that follow the directory.
+// listArguments returns those of checkFiles that follow the directories.
 func (s Shipment) listArguments(role Role) []string {
 	args := []string{"nothing", ""}
 	switch role {
 	case keepsBuilders:
 		args[1] = fmt.Sprint(s.Built.Unix())
-	case joins:
+	case joins, holds:
 		args[0] = "anything"
 	case stores:
 		args[0] = "gaps"
 	}
 
 	for _, name := range s.listFiles(role) {
-		args = append(args, name+":"+s.Old.Sum(name)+":"+s.New.Sum(name))
+		words := slices.Concat([]string{name}, s.Older[name], []string{s.Old.Sum(name), s.New.Sum(name)})
+		args = append(args, strings.Join(words, ":"))
 	}
 	return args
 }
@@ -205,10 +220,11 @@ func (c *Cluster) visitRecipients(ctx context.Context, s Shipment, script ssh.Sc
 		defer cancel()
 
 		own := script
-		own.Args = append([]string{r.Dir}, args...)
+		own.Args = append([]string{r.Dir, c.spec.RingDir}, args...)
 		own.Input = bytes.NewReader(inputs[r.Role])
 		switch {
 		case r.Role == keepsBuilders:
+			own.Args[1] = ""
 			_, err = c.runBesideBuilders(ctx, own)
 		case c.shell == nil:
 			err = errNoSSH
@@ -222,7 +238,7 @@ func (c *Cluster) visitRecipients(ctx context.Context, s Shipment, script ssh.Sc
 	}
 
 	failures := make([]string, len(s.To))
-	for _, role := range []Role{joins, stores, proxies} {
+	for _, role := range []Role{joins, stores, proxies, holds} {
 		args := s.listArguments(role)
 		safe.Each(c.Name()+" rings", s.To, maxInspected, func(i int, r Recipient) {
 			if r.Role != role {
@@ -234,6 +250,14 @@ func (c *Cluster) visitRecipients(ctx context.Context, s Shipment, script ssh.Sc
 		})
 	}
 
+	for i, r := range s.To {
+		if r.Optional && failures[i] != "" {
+			failures[i] = ""
+			if s.Missed != nil {
+				s.Missed(r.Host)
+			}
+		}
+	}
 	if failures = slices.DeleteFunc(failures, func(text string) bool { return text == "" }); len(failures) > 0 {
 		return errors.New(human.Few(failures, 3))
 	}
@@ -241,7 +265,8 @@ func (c *Cluster) visitRecipients(ctx context.Context, s Shipment, script ssh.Sc
 }
 
 // rsyncScript lists another node's modules, on the port that this node's replicators use.
-const rsyncScript = `port=$(cat "$1"/*-server.conf "$1"/*-server/*.conf "$1"/*-server.conf.d/*.conf 2>/dev/null |
+const rsyncScript = `[ ! -d "$3" ] || set -- "$3" "$2"
+port=$(cat "$1"/*-server.conf "$1"/*-server/*.conf "$1"/*-server.conf.d/*.conf 2>/dev/null |
 	sed -n 's|^rsync_module *= *rsync://[^/]*:\([0-9]*\)/.*|\1|p' | head -n 1)
 rsync --contimeout=15 --timeout=15 "rsync://$2:${port:-873}/" >/dev/null && echo ringside:`
 
@@ -256,6 +281,6 @@ func (c *Cluster) ReachRsync(ctx context.Context, from *NodeView, address string
 	if strings.Contains(address, ":") {
 		address = "[" + address + "]"
 	}
-	_, err := c.shell(ctx, from.Host, ssh.Script{Name: "reach-rsync", Text: rsyncScript, Args: []string{from.ringDir(), address}})
+	_, err := c.shell(ctx, from.Host, ssh.Script{Name: "reach-rsync", Text: rsyncScript, Args: []string{from.ringDir(), address, c.spec.RingDir}})
 	return err
 }

@@ -65,3 +65,42 @@ func TestAMissingBuilderSaysHowToInstallIt(t *testing.T) {
 		t.Errorf("got %v, want the package named", err)
 	}
 }
+
+func TestAnUnlistedHolderIsFoundAndAnOlderRingReplaced(t *testing.T) {
+	const name = "object.ring.gz"
+	older, present := RingFiles{name: []byte("older")}, RingFiles{name: []byte("present")}
+	spec := fleet.Cluster{Rings: fleet.RingFiles{Path: t.TempDir()}, RingDir: t.TempDir()}
+	held := filepath.Join(spec.RingDir, name)
+	if err := errors.Join(os.WriteFile(held, older[name], 0o600), os.WriteFile(filepath.Join(spec.Rings.Path, name), present[name], 0o600)); err != nil {
+		t.Fatal(err)
+	}
+
+	c := New(&fleet.Fleet{Hosts: []fleet.Host{{Name: "expirer", SSH: &fleet.SSH{}}, {Name: "off", SSH: &fleet.SSH{}}}}, spec)
+	c.shell = func(_ context.Context, host string, script ssh.Script) ([]byte, error) {
+		if host == "off" {
+			return nil, errors.New("no route")
+		}
+		return c.runBesideBuilders(t.Context(), script)
+	}
+
+	o := &Overview{Rings: &Rings{}}
+	if h := c.FindHolders(t.Context(), o, nil); h.Found != nil {
+		t.Errorf("got %+v, want another cluster's ring left alone", h)
+	}
+	o.Rings.Versions = map[string]map[string]int{"object": {older.Sum(name): 1}}
+	if h := c.FindHolders(t.Context(), o, nil); len(h.Found) != 1 || len(h.Silent) != 1 {
+		t.Errorf("got %+v, want one holder and one silent host", h)
+	}
+
+	missed := ""
+	err := c.Deliver(t.Context(), Shipment{
+		Old:    present,
+		New:    present,
+		Older:  map[string][]string{name: {older.Sum(name)}},
+		To:     []Recipient{{Host: "expirer", Dir: "/missing", Role: stores}, {Host: "off", Role: proxies, Optional: true}},
+		Missed: func(host string) { missed += host },
+	})
+	if got, _ := os.ReadFile(held); err != nil || string(got) != "present" || missed != "off" {
+		t.Errorf("got %v, the ring %q and %q missed; want the present ring, and only off missed", err, got, missed)
+	}
+}

@@ -13,9 +13,10 @@ const SampleSize = 16
 
 // partitionSample is what one disk has of a partition: all files from the last suffix down to floor.
 type partitionSample struct {
-	disk  string // ID
-	floor uint64 // 0 if the sample is the whole copy
-	files []objectFile
+	disk   string // ID
+	floor  uint64 // 0 if the sample is the whole copy
+	files  []objectFile
+	damage string // a directory that cannot be read, and why
 }
 
 // objectFile is one version of an object, or a database.
@@ -76,6 +77,8 @@ func (e *partitionEvidence) compareNames() (v partitionVerdict) {
 	if tooFewRead && !v.inherited { // it may only look empty
 		v.stranded = addNames(v.stranded, e.silent...)
 	}
+
+	e.excuseDamage(&v)
 
 	// Swift removes a source once all primaries have everything. Only that shows the end of a transfer
 	// that is larger than the sample, or of a database's rows.

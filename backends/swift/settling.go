@@ -330,7 +330,9 @@ func (o *Overview) joinPlacement(d *DeviceView) {
 
 	for _, m := range d.In {
 		named, _ := o.Rings.Ring(m.Ring)
-		if r := o.Placement.of(named); r.Waiting > 0 {
+		r := o.Placement.of(named)
+		d.Damage = append(d.Damage, r.listDamage(d)...)
+		if r.Waiting > 0 {
 			d.Awaited += r.Backlogs[d.ID()].Missing
 		}
 	}

@@ -79,7 +79,14 @@ func (w *WaitLines) repeatRival(rival string, now time.Time) string {
 	return "still waiting for " + rival
 }
 
-// TellWaits returns a context in which a long wait for a registry is printed.
+// TellWaits returns a context in which a long wait for a registry or for a plan is printed.
 func (w *Output) TellWaits(ctx context.Context) context.Context {
+	var said time.Time
+	ctx = actions.WatchPlanning(ctx, func(text string) {
+		if time.Since(said) >= 5*time.Second {
+			said = time.Now()
+			w.Complain("%s", text)
+		}
+	})
 	return registry.OnWait(ctx, func(text string) { w.Complain("%s", text) })
 }

@@ -307,6 +307,24 @@ func TestSwiftDiff(t *testing.T) {
 	}
 }
 
+func TestSwiftDiffObjectsToACrowdedZone(t *testing.T) {
+	dir, object := rings(t)
+	crowded := t.TempDir()
+	for _, d := range object.Devices {
+		d.Region, d.Zone = 1, 1
+	}
+	saveRing(t, object, filepath.Join(crowded, "object.ring.gz"))
+
+	if got := swiftRun(t, "diff", dir, crowded, "--fail-on", "worse"); got.code != cli.ExitBlocked || !strings.Contains(got.err, "losing zone r1z1 would leave 100%") {
+		t.Errorf("got %+v, want the zone named", got)
+	}
+	for _, args := range [][]string{{"diff", dir, crowded, "--fail-on", "several,below-quorum"}, {"diff", crowded, dir, "--fail-on", "worse"}} {
+		if got := swiftRun(t, args...); got.code != cli.ExitDone {
+			t.Errorf("%q: got %+v, want it to pass", args, got)
+		}
+	}
+}
+
 // TestSwiftDoc checks that every output key is documented.
 func TestSwiftDoc(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/reference/json.md")

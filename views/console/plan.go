@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -61,7 +62,8 @@ type planDialog struct {
 	theme    *kit.Theme
 
 	phase  phase
-	opened time.Time // when the building or starting phase began
+	opened time.Time    // when the building or starting phase began
+	doing  atomic.Value // a string: what a slow plan is busy with
 	plan   *actions.Plan
 	was    []actions.StepRecord // the steps' previous state; nil for a new plan
 	safe   []fleet.Target       // targets that can proceed even though the plan is blocked
@@ -118,10 +120,11 @@ const (
 // Open starts building the plan.
 func (d *planDialog) Open() tea.Cmd {
 	d.phase, d.opened, d.err, d.safe = building, d.now(), nil, nil
+	d.doing.Store("")
 	return tea.Batch(after(spinAfter, spinMsg{d}), func() tea.Msg {
 		ctx, cancel := context.WithTimeout(context.Background(), planTime)
 		defer cancel()
-		p, was, err := d.op.build(ctx)
+		p, was, err := d.op.build(actions.WatchPlanning(ctx, func(text string) { d.doing.Store(text) }))
 		return builtMsg{d, p, was, err}
 	})
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -84,7 +85,8 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	t := d.theme
 	switch d.phase {
 	case building:
-		return []string{d.alive("checking current state")}, nil, ""
+		doing, _ := d.doing.Load().(string)
+		return []string{d.alive(cmp.Or(doing, "checking current state"))}, nil, ""
 	case starting:
 		return []string{d.alive("checking again, and locking targets")}, nil, ""
 	case refused:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,11 +18,22 @@ import (
 
 const buildersAtOnce = 5
 
+// builder is swift-ring-builder, on copies.
+type builder interface {
+	RunBuilder(ctx context.Context, name string, builder []byte, commands [][]string) (swift.RingFiles, error)
+	AskOverload(ctx context.Context, name string, builder []byte) (float64, error)
+}
+
 func (s *liveSite) build(ctx context.Context, files swift.RingFiles, st status) (*round, error) {
-	views := s.listRings(st.overview)
+	return s.buildRound(ctx, s.cluster, files, st.overview)
+}
+
+// buildRound needs only the rings and builders of o. It returns nil if no round would get closer to the goal.
+func (g goal) buildRound(ctx context.Context, tool builder, files swift.RingFiles, o *swift.Overview) (*round, error) {
+	views := g.listRings(o)
 	built := make([]swift.RingFiles, len(views))
 	err := safe.UntilError(ctx, "build rings", len(views), buildersAtOnce, func(ctx context.Context, i int) (err error) {
-		if built[i], err = s.buildRing(ctx, files, st.overview, views[i]); err != nil {
+		if built[i], err = g.buildRing(ctx, tool, files, o, views[i]); err != nil {
 			return fmt.Errorf("%s: %w", views[i].Ring.Name, err)
 		}
 		return nil
@@ -41,40 +53,46 @@ func (s *liveSite) build(ctx context.Context, files swift.RingFiles, st status) 
 	switch {
 	case r.Rings != nil:
 		return r, nil
-	case s.Action != Add && !s.isReached(st.overview):
+	case g.Action != Add && g.lowestWeight() == 0 && !g.isReached(o):
 		return nil, errors.New("swift-ring-builder moves no more replicas off the disks: check the weights and zones of the others")
 	}
 	return nil, nil
 }
 
 // buildRing returns nil if the ring needs no round, or would gain nothing by one.
-func (s *liveSite) buildRing(ctx context.Context, files swift.RingFiles, o *swift.Overview, v *swift.PolicyView) (swift.RingFiles, error) {
-	commands, name := s.listCommands(o, v), v.Ring.Name
+func (g goal) buildRing(ctx context.Context, tool builder, files swift.RingFiles, o *swift.Overview, v *swift.PolicyView) (swift.RingFiles, error) {
+	commands, name := g.listCommands(o, v), v.Ring.Name
 	if commands == nil {
 		return nil, nil
 	}
-	built, err := s.cluster.RunBuilder(ctx, name, files[name+builderSuffix], commands)
+	built, err := tool.RunBuilder(ctx, name, files[name+builderSuffix], commands)
+	if err != nil {
+		return nil, err
+	}
+	next, err := parsePolicy(v.Ring, built)
 	if err != nil {
 		return nil, err
 	}
 
-	next := v.Ring
-	if next.Ring, err = ring.Parse(name+ringSuffix, built[name+ringSuffix]); err != nil {
-		return nil, err
-	}
-	builder, err := ring.ParseBuilder(name+builderSuffix, built[name+builderSuffix])
-	if err != nil {
-		return nil, err
-	}
-
-	keepsSettings := builder.MinPartHours == v.Builder.MinPartHours && next.File().Format == v.Ring.File().Format
-	if !keepsSettings || builder.Hints(next.Ring, o.Now).Obsolete || !maps.Equal(weighDisks(next), s.expectWeights(o, v)) {
+	weights := weighDisks(next.Ring)
+	keepsSettings := next.Builder.MinPartHours == v.Builder.MinPartHours && next.Ring.File().Format == v.Ring.File().Format
+	if !keepsSettings || next.Builder.Hints(next.Ring.Ring, o.Now).Obsolete || !maps.Equal(weights, g.expectWeights(o, v)) {
 		return nil, errors.New("swift-ring-builder made another ring than it was asked for")
 	}
-	if onlyRebalanced := len(commands) == 1; onlyRebalanced && s.countOwed(next) >= s.countOwed(v.Ring) {
+	if onlyRebalanced := maps.Equal(weights, weighDisks(v.Ring)); onlyRebalanced && g.countOwed(next.Ring) >= g.countOwed(v.Ring) {
 		return nil, nil
 	}
 	return built, nil
+}
+
+// parsePolicy returns another version of a ring, and its builder.
+func parsePolicy(r ring.Named, files swift.RingFiles) (v *swift.PolicyView, err error) {
+	v = &swift.PolicyView{Ring: r}
+	if v.Ring.Ring, err = ring.Parse(r.Name+ringSuffix, files[r.Name+ringSuffix]); err != nil {
+		return nil, err
+	}
+	v.Builder, err = ring.ParseBuilder(r.Name+builderSuffix, files[r.Name+builderSuffix])
+	return v, err
 }
 
 func weighDisks(r ring.Named) map[string]float64 {
@@ -95,7 +113,7 @@ func (g goal) expectWeights(o *swift.Overview, v *swift.PolicyView) map[string]f
 	}
 
 	if g.removesNext(o) {
-		for _, d := range g.leaving().Disks[v.Ring.Name] {
+		for _, d := range g.leavingNext(o).Disks[v.Ring.Name] {
 			delete(weights, diskID(d))
 		}
 	}
@@ -135,20 +153,24 @@ const frozenHours = "256"
 
 // listCommands returns all of the builder's commands for a ring's next round, or nil.
 func (g goal) listCommands(o *swift.Overview, v *swift.PolicyView) [][]string {
-	rebalance := []string{"rebalance", "--force"} // saves a small change too; min_part_hours still holds
+	// --force saves a small change too; min_part_hours still holds. With a seed, the run builds the rings that its plan has judged.
+	rebalance := []string{"rebalance", "--force", "--seed", "1"}
 	if format := v.Ring.File().Format; format > 1 {
 		rebalance = append(rebalance, "--format-version", strconv.Itoa(format))
 	}
 
-	var commands [][]string
+	var settings, commands [][]string
+	if g.Overload/100 > v.Builder.Overload {
+		settings = [][]string{{"set_overload", formatWeight(g.Overload) + "%"}}
+	}
 	if g.needsRebalance(v) {
 		commands = g.listEdits(v.Ring)
 		if !g.removesNext(o) {
-			return append(commands, rebalance)
+			return slices.Concat(settings, commands, [][]string{rebalance})
 		}
 	}
 
-	if leaving := g.leaving().findDevices(v.Ring); leaving != nil && g.removesNext(o) {
+	if leaving := g.leavingNext(o).findDevices(v.Ring); leaving != nil && g.removesNext(o) {
 		remove := []string{"remove", "--yes"}
 		for _, d := range leaving {
 			remove = append(remove, fmt.Sprint("d", d.ID))
@@ -159,6 +181,5 @@ func (g goal) listCommands(o *swift.Overview, v *swift.PolicyView) [][]string {
 		return nil
 	}
 
-	rebalance = append(rebalance, "--seed", "1") // the run builds the ring that its plan has checked
-	return append(commands, []string{"set_min_part_hours", frozenHours}, rebalance, []string{"set_min_part_hours", strconv.Itoa(v.Builder.MinPartHours)})
+	return append(slices.Concat(settings, commands), []string{"set_min_part_hours", frozenHours}, rebalance, []string{"set_min_part_hours", strconv.Itoa(v.Builder.MinPartHours)})
 }

@@ -66,14 +66,14 @@ func (runs earlierRuns) describeUnfinished(action string) (findings []actions.Fi
 	return findings
 }
 
-// recallWeight returns a disk's weight from before its unfinished drains, or else the goal of its
+// recallWeight returns a disk's weight from before its unfinished or partial drains, or else the goal of its
 // addition, or 0.
 func (runs earlierRuns) recallWeight(ringName string, d ring.Device) (weight float64) {
 	for _, run := range runs {
 		disks := run.Disks[ringName]
 		switch i := slices.IndexFunc(disks, func(x ring.Device) bool { return diskID(x) == diskID(d) }); {
 		case i < 0:
-		case run.Action == Drain && run.Status != actions.Succeeded:
+		case run.Action == Drain && (run.Status != actions.Succeeded || run.Until != nil):
 			weight = max(weight, disks[i].Weight)
 		case run.Action == Add && weight == 0:
 			return disks[i].Weight
@@ -82,4 +82,24 @@ func (runs earlierRuns) recallWeight(ringName string, d ring.Device) (weight flo
 		}
 	}
 	return weight
+}
+
+// recallRings returns those that the latest run took a disk out of.
+func (runs earlierRuns) recallRings(id string) (names []string) {
+	for _, run := range runs {
+		left := run.Replaced
+		if run.endsInRemoval() {
+			left = run.Disks
+		}
+
+		for name, disks := range left {
+			if slices.ContainsFunc(disks, func(d ring.Device) bool { return diskID(d) == id }) {
+				names = append(names, name)
+			}
+		}
+		if names != nil {
+			return slices.Sorted(slices.Values(names))
+		}
+	}
+	return nil
 }

@@ -1,132 +1,18 @@
 package rings
 
 import (
-	"cmp"
-	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 )
 
-// checkLayout checks that what remains has enough disks, zones and room. The builder accepts too few zones.
-func (g goal) checkLayout(o *swift.Overview) (findings []actions.Finding) {
-	for _, v := range g.listRings(o) {
-		for _, f := range g.checkSpread(v.Ring) {
-			if i := slices.IndexFunc(findings, func(other actions.Finding) bool { return other.Text == f.Text }); i >= 0 {
-				findings[i].Subject += "," + f.Subject
-			} else {
-				findings = append(findings, f)
-			}
-		}
-	}
-
-	if f := g.forecast(o); f.fullness >= impact.FullLimit && g.Action != Add && g.holdsReplicas(o) {
-		findings = append(findings, block("room", "%s would be about %.0f%% full: add disks first", f.fullest, 100*f.fullness))
-	}
-	return findings
-}
-
 func (g goal) holdsReplicas(o *swift.Overview) bool {
 	return slices.ContainsFunc(g.listDisks(o), func(d *swift.DeviceView) bool { return d.Parts > 0 })
-}
-
-var tiers = []struct {
-	noun string
-	of   func(*ring.Device) string
-}{
-	{"disk", func(d *ring.Device) string { return fmt.Sprint(d.ID) }},
-	{"zone", func(d *ring.Device) string { return fmt.Sprint(d.Region, d.Zone) }},
-	{"node", func(d *ring.Device) string { return d.IP }},
-	{"region", func(d *ring.Device) string { return fmt.Sprint(d.Region) }},
-}
-
-// checkSpread fails if more replicas of a partition would have to share a tier than now.
-func (g goal) checkSpread(r ring.Named) []actions.Finding {
-	weights := g.finalWeights(r)
-	for _, tier := range tiers {
-		before, after := map[string]bool{}, map[string]bool{}
-		for _, d := range r.Devices() {
-			if r.Parts(d.ID) > 0 {
-				before[tier.of(d)] = true
-			}
-			if weights[d.ID] > 0 {
-				after[tier.of(d)] = true
-			}
-		}
-
-		if math.Ceil(r.Replicas()/float64(len(after))) > math.Ceil(r.Replicas()/float64(len(before))) {
-			f := block(tier.noun+"s", "too few %ss left: %g replicas would share %s; add others first", tier.noun, r.Replicas(), human.Count(len(after), tier.noun))
-			f.Subject = r.Name
-			f.Firm = tier.noun == "disk"
-			return []actions.Finding{f}
-		}
-	}
-	return nil
-}
-
-type forecast struct {
-	moved    float64 // bytes
-	fullest  string  // "" if no size is known
-	fullness float64
-}
-
-// forecast assumes that each ring's data ends up spread by weight.
-func (g goal) forecast(o *swift.Overview) (f forecast) {
-	gained := map[*swift.DeviceView]float64{}
-	for _, v := range g.listRings(o) {
-		weights, total := g.finalWeights(v.Ring), 0.0
-		for _, w := range weights {
-			total += w
-		}
-
-		bytes := estimateBytes(v)
-		for id, w := range weights {
-			change := bytes * (w/total - float64(v.Ring.Parts(id))/float64(v.Ring.Slots()))
-			gained[v.At[id]] += change
-			f.moved += max(0, change)
-		}
-	}
-
-	for _, d := range o.Devices {
-		change, concerned := gained[d]
-		if now, known := d.Fullness(); known && concerned {
-			if then := now + change/float64(d.Usage.Size); then >= f.fullness {
-				f.fullest, f.fullness = d.Label(), then
-			}
-		}
-	}
-	return f
-}
-
-// estimateBytes returns a ring's raw size. Recon only knows disks, so their rings share them by replicas,
-// and databases count as nothing beside objects.
-func estimateBytes(v *swift.PolicyView) float64 {
-	bytes, replicas := 0.0, 0
-	for _, device := range v.Ring.Devices() {
-		d, own := v.At[device.ID], v.Ring.Parts(device.ID)
-		if _, known := d.Fullness(); !known || own == 0 {
-			continue
-		}
-
-		objects := 0
-		for _, m := range d.In {
-			if m.Kind == swift.Object {
-				objects += m.Parts
-			}
-		}
-		if v.Ring.Kind == swift.Object || objects == 0 {
-			bytes += float64(d.Usage.Used) * float64(own) / float64(cmp.Or(objects, d.Parts))
-		}
-		replicas += own
-	}
-	return bytes * float64(v.Ring.Slots()) / float64(max(1, replicas))
 }
 
 // listWeights returns those of the disk with the most steps, round by round.
@@ -149,12 +35,11 @@ func (g goal) listWeights(r ring.Named) (longest []string) {
 	return longest
 }
 
-// describe returns the notes on rounds, time and data, and sets p.Rounds.
+// describe returns the notes on disks, rounds and time, and completes p.Rounds.
 func (p *params) describe(l *swift.Outlook) []actions.Finding {
-	var names, weights []string
+	var weights []string
 	var least time.Duration
 	for _, v := range p.listRings(l.Now) {
-		names = append(names, v.Ring.Name)
 		if !p.needsRebalance(v) {
 			continue
 		}
@@ -163,7 +48,7 @@ func (p *params) describe(l *swift.Outlook) []actions.Finding {
 		if len(own) > len(weights) {
 			weights = own
 		}
-		rounds := max(1, len(own), (p.countOwed(v.Ring)+v.Ring.Partitions()-1)/v.Ring.Partitions()) // each moves one replica of a partition
+		rounds := max(1, p.Rounds, len(own), (p.countOwed(v.Ring)+v.Ring.Partitions()-1)/v.Ring.Partitions()) // each moves one replica of a partition
 		p.Rounds = max(p.Rounds, rounds)
 		least = max(least, v.Builder.Wait(l.Now.Now)+time.Duration((rounds-1)*v.Builder.MinPartHours)*time.Hour)
 	}
@@ -174,10 +59,10 @@ func (p *params) describe(l *swift.Outlook) []actions.Finding {
 	} else if p.Rounds > 0 {
 		course = append(course, "rebalance")
 	}
-	if p.Action != Add {
+	if p.endsInRemoval() {
 		p.Rounds++
 		course = append(course, "removal")
-	} else if p.Replaced != nil {
+	} else if p.Action == Add && p.Replaced != nil {
 		course[0] += " at once, in place of the dead disks"
 	}
 
@@ -185,13 +70,30 @@ func (p *params) describe(l *swift.Outlook) []actions.Finding {
 	if least > 0 {
 		duration = "takes at least " + human.Rounded(least) + " because of min_part_hours, and longer if replication is slow"
 	}
-	data := "the amount of data is unknown: no disk reports its size"
-	if f := p.forecast(l.After); f.fullest != "" {
-		data = fmt.Sprintf("moves about %s; the fullest disk afterwards is %s, at about %.0f%%", human.Size(int64(f.moved)), f.fullest, 100*f.fullness)
+
+	findings := append(p.describeDisks(l.After),
+		note("rounds", "at least %s: %s", human.Count(p.Rounds, "round"), strings.Join(course, ", then ")),
+		note("time", "%s", duration))
+	if p.Overload > 0 {
+		findings = append(findings, note("overload", "the builders keep an overload of at least %s%%: disks may get that much more than their weight's share", formatWeight(p.Overload)))
+	}
+	return findings
+}
+
+// describeDisks has a line for the rings that change the same disks.
+func (g goal) describeDisks(o *swift.Overview) (findings []actions.Finding) {
+	var groups []string
+	rings := map[string][]string{}
+	for _, v := range g.listRings(o) {
+		disks := labelDisks(g.listDisks(&swift.Overview{Policies: []*swift.PolicyView{v}}))
+		if rings[disks] == nil {
+			groups = append(groups, disks)
+		}
+		rings[disks] = append(rings[disks], v.Ring.Name)
 	}
 
-	return []actions.Finding{
-		note("changed", "changes %s in %s", labelDisks(p.listDisks(l.After)), strings.Join(names, ", ")),
-		note("rounds", "at least %s: %s", human.Count(p.Rounds, "round"), strings.Join(course, ", then ")),
-		note("data", "%s", data), note("time", "%s", duration)}
+	for _, disks := range groups {
+		findings = append(findings, note("changed", "changes %s in %s", disks, strings.Join(rings[disks], ", ")))
+	}
+	return findings
 }

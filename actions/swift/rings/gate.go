@@ -12,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
+	"ringside/backends/swift/ring"
 )
 
 func (s *liveSite) gate(ctx context.Context, r *round) error {
@@ -27,16 +28,46 @@ func (s *liveSite) gate(ctx context.Context, r *round) error {
 		}
 	}
 
-	if err := cmp.Or(checkUnchanged(outlook.Now, r.Old), s.recheckPlan(outlook.Now, destinations), s.checkCopies(outlook, r)); err != nil {
+	if err := cmp.Or(checkUnchanged(outlook.Now, r.Old), s.recheckPlan(outlook.Now, destinations)); err != nil {
 		return err
 	}
-	if r.To, err = s.cluster.ListRecipients(outlook, s.takesOut); err != nil {
+	if err := s.checkLayout(ctx, r, outlook); err != nil {
+		return lastingFault{err} // another change needs the cluster's lock
+	}
+	if err := s.checkCopies(outlook, r); err != nil {
 		return err
 	}
-	if err := s.cluster.CheckShipment(ctx, r.Shipment); err != nil {
+
+	if r.To, err = s.listRecipients(outlook); err != nil {
+		return err
+	}
+	if err := s.cluster.CheckShipment(ctx, s.prepareShipment(r.Shipment)); err != nil {
 		return err
 	}
 	return actions.Admit(ctx) // somebody may have placed a hold since the last round
+}
+
+// checkLayout first rehearses the rest of the change, if the plan had no time for that.
+func (s *liveSite) checkLayout(ctx context.Context, r *round, l *swift.Outlook) error {
+	if s.Unrehearsed && s.Bounds == nil {
+		course, err := stage{s.cluster, r.Old, l}.rehearse(ctx, s.goal, "checking")
+		if err != nil {
+			return err
+		}
+		for _, f := range course.listObjections(s.goal, l.After) {
+			if f.Level > actions.Note {
+				return fmt.Errorf("%s, %s", f.Line(), planAgain)
+			}
+		}
+		s.Bounds = course.findBounds()
+	}
+
+	var rings []ring.Named
+	for _, name := range r.Rings {
+		v, _ := l.After.Policy(name)
+		rings = append(rings, v.Ring)
+	}
+	return s.checkBounds(l, rings)
 }
 
 func hasDisk(o *swift.Overview, d *swift.DeviceView) bool {
@@ -62,7 +93,7 @@ func (p params) recheckPlan(o *swift.Overview, destinations *swift.Outlook) erro
 		return err
 	}
 	if p.removesNext(o) {
-		if err := p.leaving().checkRemovable(o); err != nil {
+		if err := p.leavingNext(o).checkRemovable(o); err != nil {
 			return err
 		}
 	}
@@ -70,7 +101,7 @@ func (p params) recheckPlan(o *swift.Overview, destinations *swift.Outlook) erro
 	if p.Action == Add { // the layout includes the new disks
 		o = destinations.After
 	}
-	if err := p.findBlock(p.checkLayout(o)); err != nil {
+	if err := p.checkDiskCount(o); err != nil {
 		return lastingFault{err} // adding disks needs the cluster's lock
 	}
 	return p.findBlock(p.checkDestinations(destinations))
@@ -90,6 +121,7 @@ func (p params) checkCopies(l *swift.Outlook, r *round) error {
 	for _, name := range r.Rings {
 		v, _ := l.Now.Policy(name)
 		effect := l.EffectOn(v)
+		effect.Gainers = nil // checkBounds judges their room
 		if p.removesAtOnce(l.Now) {
 			if lost := p.countLost(l.Now, v, effect); lost > p.AcceptedLoss[name] {
 				return fmt.Errorf("%s: the dead disks may have the last copies of %s, which the plan did not show; bring them back, or plan it again on the command line", name, human.Count(lost, "partition"))
@@ -97,7 +129,7 @@ func (p params) checkCopies(l *swift.Outlook, r *round) error {
 			effect.Abandoned = 0
 		}
 
-		switch push := impact.JudgeEffect(l, v, effect); {
+		switch push := impact.JudgeEffect(l, v, effect, listDownProxies(l.Now)); {
 		case push.Safe != impact.Yes:
 			return fmt.Errorf("%s: %s", name, strings.Join(push.Because, "; "))
 		case !push.Seen:

@@ -4,7 +4,9 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 
+	"ringside/actions"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 )
@@ -15,25 +17,59 @@ type goal struct {
 	Disks  map[string][]ring.Device `json:"disks"` // by ring; with their full weight
 	Step   float64                  `json:"step"`  // in percent of that weight
 
-	// Replaced are the dead disks that an addition removes in its first round, by ring.
+	Until    *float64 `json:"until,omitempty"`    // the weight at which a drain stops, and leaves its disks in the rings
+	Overload float64  `json:"overload,omitempty"` // in percent: the least that the builders get
+
+	// Replaced are the dead disks that an addition or a drain removes in its first round, by ring.
 	Replaced map[string][]ring.Device `json:"replaced,omitempty"`
 }
 
-func chooseLeaving(o *swift.Overview, names []string) (map[string][]ring.Device, error) {
+// newGoal returns one without disks.
+func newGoal(action string, args actions.Args) goal {
+	g := goal{Action: action}
+	g.Step, _ = strconv.ParseFloat(args["step"], 64) // remove has none
+	g.Overload, _ = strconv.ParseFloat(args["overload"], 64)
+	if weight, err := strconv.ParseFloat(args["weight"], 64); err == nil && action == Drain {
+		g.Until = &weight
+	}
+	return g
+}
+
+func (g *goal) chooseLeaving(o *swift.Overview, names []string) error {
 	for _, name := range names {
 		if !slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return o.NamesDisk([]string{name}, d.ID()) }) {
-			return nil, usagef("the rings of %s have no node or disk %q", o.Cluster.Name, name)
+			return usagef("the rings of %s have no node or disk %q", o.Cluster.Name, name)
 		}
 	}
 
-	return collectDevices(o.Policies, func(d *swift.DeviceView) bool { return o.NamesDisk(names, d.ID()) }), nil
+	*g = g.withLeaving(o, keepDisks(o.Devices, func(d *swift.DeviceView) bool { return o.NamesDisk(names, d.ID()) }))
+	return nil
 }
 
-func collectDevices(rings []*swift.PolicyView, chosen func(*swift.DeviceView) bool) map[string][]ring.Device {
+// withLeaving sets the disks of a drain or a removal. Beside working ones, a drain gives the dead ones up.
+func (g goal) withLeaving(o *swift.Overview, disks []*swift.DeviceView) goal {
+	g.Disks = collectDevices(o.Policies, disks)
+	g.Replaced = nil
+	if dead := keepDisks(disks, isDead); g.Action == Drain && len(dead) > 0 && len(dead) < len(disks) {
+		g.Replaced = collectDevices(o.Policies, dead)
+	}
+	return g
+}
+
+func keepDisks(disks []*swift.DeviceView, keep func(*swift.DeviceView) bool) (kept []*swift.DeviceView) {
+	for _, d := range disks {
+		if keep(d) {
+			kept = append(kept, d)
+		}
+	}
+	return kept
+}
+
+func collectDevices(rings []*swift.PolicyView, chosen []*swift.DeviceView) map[string][]ring.Device {
 	disks := map[string][]ring.Device{}
 	for _, v := range rings {
 		for id, d := range v.At {
-			if d != nil && chosen(d) {
+			if d != nil && slices.Contains(chosen, d) {
 				disks[v.Ring.Name] = append(disks[v.Ring.Name], *v.Ring.Device(id))
 			}
 		}
@@ -60,12 +96,27 @@ func (g goal) keepPresent(o *swift.Overview) (_ goal, gone []string) {
 
 func diskID(d ring.Device) string { return ring.Canonical(d.IP) + "/" + d.Name }
 
-// leaving returns the part of the goal that takes disks out.
-func (g goal) leaving() goal {
-	if g.Action == Add {
-		return goal{Action: Remove, Disks: g.Replaced}
+// givenUp returns the part of the goal that removes disks without draining them.
+func (g goal) givenUp() goal {
+	if g.Action == Remove {
+		return g
 	}
-	return g
+	return goal{Action: Remove, Disks: g.Replaced}
+}
+
+// endsInRemoval reports whether the goal's own disks leave the rings.
+func (g goal) endsInRemoval() bool { return g.Action != Add && g.Until == nil }
+
+// leavingNext returns the part of the goal whose disks are the next to leave the rings.
+func (g goal) leavingNext(o *swift.Overview) goal {
+	if g.endsInRemoval() && !g.removesAtOnce(o) {
+		return g
+	}
+	return g.givenUp()
+}
+
+func (g goal) hasDisksIn(o *swift.Overview) bool {
+	return slices.ContainsFunc(o.Policies, func(v *swift.PolicyView) bool { return g.findDevices(v.Ring) != nil })
 }
 
 // listRings returns the rings that change.
@@ -94,10 +145,10 @@ func (g goal) findDevices(r ring.Named) (devices []*ring.Device) {
 	return devices
 }
 
-// takesOut reports whether all disks of a node leave.
+// takesOut reports whether all disks of a node are given up.
 func (g goal) takesOut(n *swift.NodeView) bool {
 	stays := func(d *swift.DeviceView) bool {
-		return !slices.ContainsFunc(g.leaving().Disks[d.In[0].Ring], func(x ring.Device) bool { return diskID(x) == d.ID() })
+		return !slices.ContainsFunc(g.givenUp().Disks[d.In[0].Ring], func(x ring.Device) bool { return diskID(x) == d.ID() })
 	}
 	return !slices.ContainsFunc(n.Devices, stays)
 }
@@ -111,9 +162,11 @@ func (g goal) finalWeights(r ring.Named) map[int]float64 {
 	for _, wanted := range g.Disks[r.Name] {
 		if d := r.FindDisk(wanted.IP, wanted.Name); d != nil && g.Action == Add {
 			weights[d.ID] = max(d.Weight, wanted.Weight)
+		} else if d != nil {
+			weights[d.ID] = min(d.Weight, g.lowestWeight())
 		}
 	}
-	for _, d := range g.leaving().findDevices(r) {
+	for _, d := range g.givenUp().findDevices(r) {
 		weights[d.ID] = 0
 	}
 	return weights
@@ -125,7 +178,14 @@ func (g goal) stepWeight(now, full float64) float64 {
 	if g.Action == Add {
 		return max(now, min(full, (math.Round(100*now)+step)/100))
 	}
-	return max(0, (math.Round(100*now)-step)/100)
+	return min(now, max(g.lowestWeight(), (math.Round(100*now)-step)/100))
+}
+
+func (g goal) lowestWeight() float64 {
+	if g.Until == nil {
+		return 0
+	}
+	return *g.Until
 }
 
 // nearlyFilled is the part of their share at which new disks count as added. A builder hardly ever stands still.
@@ -139,8 +199,12 @@ func (g goal) countOwed(r ring.Named) int {
 		weight += d.Weight
 	}
 
-	if g.Action == Add {
-		return max(0, int(nearlyFilled*weight/r.Weight()*float64(r.Slots()))-parts)
+	share := weight / r.Weight() * float64(r.Slots())
+	switch {
+	case g.Action == Add:
+		return max(0, int(nearlyFilled*share)-parts)
+	case g.Until != nil:
+		return max(0, parts-int(math.Ceil(share/nearlyFilled)))
 	}
 	return parts
 }
@@ -151,12 +215,12 @@ func (g goal) needsRebalance(v *swift.PolicyView) bool {
 
 // removesNext reports whether the next round removes disks. That of a drain is its last.
 func (g goal) removesNext(o *swift.Overview) bool {
-	leaving := g.leaving()
-	return !slices.ContainsFunc(o.Policies, leaving.needsRebalance) && leaving.listDisks(o) != nil
+	leaving := g.leavingNext(o)
+	return !slices.ContainsFunc(o.Policies, leaving.needsRebalance) && leaving.hasDisksIn(o)
 }
 
 // removesAtOnce reports whether that round waits for nothing: an earlier move may be waiting for these very disks.
-func (g goal) removesAtOnce(o *swift.Overview) bool { return g.Action != Drain && g.removesNext(o) }
+func (g goal) removesAtOnce(o *swift.Overview) bool { return g.givenUp().hasDisksIn(o) }
 
 func (g goal) isReached(o *swift.Overview) bool {
 	return !slices.ContainsFunc(o.Policies, g.needsRebalance) && !g.removesNext(o)

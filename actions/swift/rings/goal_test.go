@@ -50,20 +50,67 @@ func TestCommandsOfARound(t *testing.T) {
 	old.ID = 0 // as if that ID had been reused
 	fresh := ring.Device{Region: 1, Zone: 5, IP: "2001:db8::1", Port: 6200, ReplicationIP: "192.0.2.9", ReplicationPort: 6300, Name: "sdb", Weight: 7.28}
 
-	expectText(t, goalFor(Add, fresh).listCommands(o, v), "[[add r1z5-[2001:db8::1]:6200R192.0.2.9:6300/sdb 2.19] [rebalance --force]]")
+	expectText(t, goalFor(Add, fresh).listCommands(o, v), "[[add r1z5-[2001:db8::1]:6200R192.0.2.9:6300/sdb 2.19] [rebalance --force --seed 1]]")
 	expectText(t, goalFor(Add, fresh).listWeights(v.Ring), "[2.19 4.38 6.57 7.28]")
-	expectText(t, goalFor(Drain, old).listCommands(o, v), "[[set_weight d2 70] [rebalance --force]]")
+	expectText(t, goalFor(Drain, old).listCommands(o, v), "[[set_weight d2 70] [rebalance --force --seed 1]]")
 	expectText(t, goalFor(Drain, old).listWeights(v.Ring), "[70 40 10 0]")
 	expectText(t, goalFor(Remove, old).listCommands(o, v), "[[remove --yes d2] [set_min_part_hours 256] [rebalance --force --seed 1] [set_min_part_hours 24]]")
 
 	v.Ring.Device(2).Weight = 0
-	expectText(t, goalFor(Drain, old).listCommands(o, v), "[[rebalance --force]]")
+	expectText(t, goalFor(Drain, old).listCommands(o, v), "[[rebalance --force --seed 1]]")
 }
 
-func TestWhatRemainsNeedsZonesAndRoom(t *testing.T) {
-	o, v := newOverview(t, 1, 2, 3, 3)
-	expectText(t, goalFor(Drain, *v.Ring.Device(0)).checkLayout(o)[0].Text, "too few zones left")
-	expectText(t, goalFor(Drain, *v.Ring.Device(3)).checkLayout(o)[0].Text, "about 107% full")
+func TestADrainStopsAtItsWeight(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	v.Builder = &ring.Builder{}
+	g := goalFor(Drain, *v.Ring.Device(2))
+	g.Until = new(55.0)
+	g.Overload = 12
+
+	expectText(t, g.listWeights(v.Ring), "[70 55]")
+	expectText(t, g.listCommands(o, v), "[[set_overload 12%] [set_weight d2 70]")
+	v.Ring.Device(2).Weight = 55
+	if g.endsInRemoval() || g.listEdits(v.Ring) != nil {
+		t.Errorf("got %v, want the disk to stay at its weight", g.listCommands(o, v))
+	}
+}
+
+func TestANewDiskJoinsTheRingsOfItsPeers(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	o.Policies = append(o.Policies, &swift.PolicyView{})
+	ssd := v.At[3]
+	ssd.Name = "ssd"
+	ssd.Usage.Size = 100
+	ssd.In = []swift.Member{{Ring: "account"}}
+	j := joiner{now: o, earlier: earlierRuns{{goal: goalFor(Remove, ring.Device{IP: "192.0.2.9", Name: "back"})}}}
+
+	for _, c := range []struct {
+		name string
+		size int64
+		want string
+	}{
+		{"ssd", 100, "[account]"}, {"ssd", 200, "[account]"}, {"d1", 100, "[account]"},
+		{"d1", 2000, "[object]"}, {"d9", 1020, "[object]"}, {"back", 100, "[object]"},
+		{"d9", 400, "[]"}, {"d1", 200, "[]"},
+	} {
+		if got := fmt.Sprint(j.findUsualRings("192.0.2.9/"+c.name, c.name, c.size)); got != c.want {
+			t.Errorf("%s of size %d joins %s, want %s", c.name, c.size, got, c.want)
+		}
+	}
+}
+
+func TestEachNodeGetsItsZone(t *testing.T) {
+	j := joiner{fleet: &fleet.Fleet{}, now: &swift.Overview{Nodes: []*swift.NodeView{{Name: "a"}, {Name: "b"}, {Name: "c"}}}}
+	for given, want := range map[string]string{
+		"r1z1":          "map[a:r1z1 b:r1z1]",
+		"b=r1z2,r1z1":   "map[a:r1z1 b:r1z2]",
+		"r1z1,r1z2":     "say which node",
+		"c=r1z1":        "not among those to add",
+		"a=r1z1,a=r1z2": "two values",
+	} {
+		j.args = actions.Args{"zone": given}
+		expectText(t, fmt.Sprint(j.assignToNodes("zone", []ring.Device{{IP: "a"}, {IP: "b"}})), want)
+	}
 }
 
 func TestOnlyDeadOrEmptyDisksAreRemoved(t *testing.T) {
@@ -88,26 +135,6 @@ func TestAdviceNamesANodeOnlyForAllItsDisks(t *testing.T) {
 
 	expectText(t, nameTargets(v.At[:3]), "[192.0.2.0 192.0.2.2/d1]")
 	expectText(t, nameTargets(v.At[1:3]), "[192.0.2.0/d2 192.0.2.2/d1]")
-}
-
-func TestAnAdditionReplacesOnlyTheDeadDisksThatCannotGoFirst(t *testing.T) {
-	fresh := ring.Device{Zone: 1, IP: "192.0.2.9", Name: "d1", Weight: 100}
-	for _, zone := range []int{3, 4} {
-		o, v := newOverview(t, 1, 2, 3, zone)
-		v.Builder = &ring.Builder{}
-		for _, d := range v.At {
-			d.Usage.Used = 100
-		}
-		v.At[0].State = swift.Unmounted
-
-		g := goalFor(Add, fresh)
-		if g.replaceDead(o); zone == 4 {
-			expectText(t, g.checkDead(o), "remove it first")
-			continue
-		}
-		expectText(t, g.checkDead(o), "<nil>")
-		expectText(t, g.listCommands(o, v), "/d1 100] [remove --yes d0] [set_min_part_hours 256]")
-	}
 }
 
 func TestARemovedDiskIsNotAddedAgain(t *testing.T) {

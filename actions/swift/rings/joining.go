@@ -25,6 +25,8 @@ type joiner struct {
 	now     *swift.Overview
 	earlier earlierRuns
 	args    actions.Args
+
+	zones, replicationIPs map[string]string // as given, by node address
 }
 
 // diskName has no underscore, at which the builder would cut the name.
@@ -40,9 +42,24 @@ func parseZone(text string) (region, zone int, err error) {
 
 // chooseDisks returns the devices by ring, and a reading that includes them.
 func (j joiner) chooseDisks(ctx context.Context, names []string) (map[string][]ring.Device, *swift.Outlook, error) {
+	named, err := j.listNamed(ctx, names)
+	if err != nil {
+		return nil, nil, err
+	}
+	if j.zones, err = j.assignToNodes("zone", named); err != nil {
+		return nil, nil, err
+	}
+	if j.replicationIPs, err = j.assignToNodes("replication-ip", named); err != nil {
+		return nil, nil, err
+	}
+	sizes, err := j.measureDisks(ctx, named)
+	if err != nil {
+		return nil, nil, err
+	}
+
 	disks := map[string][]ring.Device{}
-	for _, name := range names {
-		if err := j.addNamed(ctx, disks, name); err != nil {
+	for _, d := range named {
+		if err := j.addDisk(disks, d, sizes[diskID(d)]); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -60,21 +77,82 @@ func (j joiner) chooseDisks(ctx context.Context, names []string) (map[string][]r
 	return disks, outlook, nil
 }
 
-func (j joiner) addNamed(ctx context.Context, disks map[string][]ring.Device, name string) error {
-	node, disk, isDisk := strings.Cut(name, "/")
-	address, err := j.findAddress(node)
-	if err != nil {
-		return err
+// listNamed returns devices that have only an address and a name.
+func (j joiner) listNamed(ctx context.Context, names []string) (named []ring.Device, err error) {
+	for _, name := range names {
+		node, disk, isDisk := strings.Cut(name, "/")
+		address, err := j.findAddress(node)
+		disks := []string{disk}
+		if err == nil && !isDisk {
+			disks, err = j.listDirectories(ctx, address)
+		}
+		if err != nil {
+			return nil, err
+		}
+
+		for _, disk := range disks {
+			named = append(named, ring.Device{IP: address, Name: disk})
+		}
 	}
-	if isDisk {
-		return j.addDisk(disks, address, disk)
+	return named, nil
+}
+
+// checkPerNode checks a list of values, each of which may begin with "NODE=".
+func checkPerNode(check func(string) error) func(string) error {
+	return func(text string) error {
+		for entry := range strings.SplitSeq(text, ",") {
+			if err := check(entry[strings.Index(entry, "=")+1:]); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// assignToNodes returns such a list by node address. A value without a node is for all others.
+func (j joiner) assignToNodes(arg string, named []ring.Device) (map[string]string, error) {
+	values, common := map[string]string{}, ""
+	for _, d := range named {
+		values[d.IP] = ""
 	}
 
-	names, err := j.listDirectories(ctx, address)
-	for _, disk := range names {
-		err = cmp.Or(err, j.addDisk(disks, address, disk))
+	for entry := range strings.SplitSeq(j.args[arg], ",") {
+		node, value, isForOne := strings.Cut(entry, "=")
+		if !isForOne {
+			if common != "" && common != entry && len(values) > 1 {
+				return nil, usagef("--%s has several values: say which node gets each, as in NODE=%s", arg, entry)
+			}
+			common = entry
+			continue
+		}
+
+		address, _ := j.findAddress(node)
+		if earlier, isNamed := values[address]; !isNamed {
+			return nil, usagef("--%s %s: that node is not among those to add", arg, entry)
+		} else if earlier != "" && earlier != value {
+			return nil, usagef("--%s has two values for %s", arg, node)
+		}
+		values[address] = value
 	}
-	return err
+
+	for address, value := range values {
+		values[address] = cmp.Or(value, common)
+	}
+	return values, nil
+}
+
+// surveyAsMembers reads disks as if they were in all rings.
+func (j joiner) surveyAsMembers(ctx context.Context, disks ...ring.Device) (*swift.Outlook, error) {
+	standIns := map[string][]ring.Device{}
+	for _, v := range j.now.Policies {
+		for _, disk := range disks {
+			d := *v.Ring.Devices()[0]
+			d.IP, d.ReplicationIP = disk.IP, disk.IP
+			d.Name = cmp.Or(disk.Name, d.Name)
+			standIns[v.Ring.Name] = append(standIns[v.Ring.Name], d)
+		}
+	}
+	return j.cluster.Survey(ctx, standIns)
 }
 
 func (j joiner) findAddress(node string) (string, error) {
@@ -104,13 +182,7 @@ func (j joiner) findAddress(node string) (string, error) {
 func (j joiner) listDirectories(ctx context.Context, address string) ([]string, error) {
 	n, known := j.now.Node(address)
 	if !known {
-		standIns := map[string][]ring.Device{}
-		for _, v := range j.now.Policies {
-			d := *v.Ring.Devices()[0]
-			d.IP, d.ReplicationIP = address, address
-			standIns[v.Ring.Name] = []ring.Device{d}
-		}
-		outlook, err := j.cluster.Survey(ctx, standIns)
+		outlook, err := j.surveyAsMembers(ctx, ring.Device{IP: address})
 		if err != nil {
 			return nil, err
 		}
@@ -123,10 +195,10 @@ func (j joiner) listDirectories(ctx context.Context, address string) ([]string, 
 	return slices.Sorted(slices.Values(n.Facts.Directories.Value.Names)), nil
 }
 
-func (j joiner) addDisk(disks map[string][]ring.Device, address, name string) error {
-	rings, err := j.chooseRings(address, name)
+func (j joiner) addDisk(disks map[string][]ring.Device, disk ring.Device, size int64) error {
+	rings, err := j.chooseRings(disk, size)
 	for _, v := range rings {
-		d, err := j.describeDevice(v.Ring, address, name)
+		d, err := j.describeDevice(v.Ring, disk.IP, disk.Name)
 		if err != nil {
 			return err
 		}
@@ -135,28 +207,6 @@ func (j joiner) addDisk(disks map[string][]ring.Device, address, name string) er
 		}
 	}
 	return err
-}
-
-func (j joiner) chooseRings(address, disk string) (rings []*swift.PolicyView, err error) {
-	if j.args["ring"] != "" {
-		for name := range strings.SplitSeq(j.args["ring"], ",") {
-			v, ok := j.now.Policy(name)
-			if !ok {
-				return nil, usagef("%s has no ring or policy %q", j.now.Cluster.Name, name)
-			}
-			rings = append(rings, v)
-		}
-		return rings, nil
-	}
-
-	rings = slices.DeleteFunc(slices.Clone(j.now.Policies), func(v *swift.PolicyView) bool { return v.Ring.FindDisk(address, disk) == nil })
-	if len(rings) > 0 {
-		return rings, nil
-	}
-	if slices.ContainsFunc(j.now.Devices, func(d *swift.DeviceView) bool { return len(d.In) != len(j.now.Policies) }) {
-		return nil, usagef("not all disks of %s are in the same rings: choose with --ring", j.now.Cluster.Name)
-	}
-	return j.now.Policies, nil
 }
 
 const addByHand = "add it with swift-ring-builder at weight 0, push that ring, and run this again"
@@ -176,14 +226,14 @@ func (j joiner) describeDevice(r ring.Named, address, name string) (ring.Device,
 		return d, usagef("the disks of %s use several ports, so that of %s is unknown: %s", r.Name, name, addByHand)
 	}
 
-	zone := j.args["zone"]
+	zone := j.zones[address]
 	if n, known := j.now.Node(address); known {
 		zone = cmp.Or(zone, fmt.Sprintf("r%dz%d", n.Region, n.Zone))
 	}
-	d.ReplicationIP = j.args["replication-ip"]
+	d.ReplicationIP = j.replicationIPs[address]
 	if i := slices.IndexFunc(peers, func(p *ring.Device) bool { return ring.Canonical(p.IP) == address }); i >= 0 {
 		zone = fmt.Sprintf("r%dz%d", peers[i].Region, peers[i].Zone)
-		if given := j.args["zone"]; given != "" && given != zone {
+		if given := j.zones[address]; given != "" && given != zone {
 			return d, usagef("%s is in %s, not in %s", address, zone, given)
 		}
 		d.ReplicationIP = cmp.Or(d.ReplicationIP, peers[i].ReplicationIP)
@@ -191,13 +241,27 @@ func (j joiner) describeDevice(r ring.Named, address, name string) (ring.Device,
 
 	var err error
 	if d.Region, d.Zone, err = parseZone(zone); err != nil {
-		return d, usagef("a new node needs --zone, such as r1z3")
+		return d, usagef("a new node needs --zone, such as r1z3; %s has none", address)
 	}
 	if d.ReplicationIP == "" && slices.ContainsFunc(peers, func(p *ring.Device) bool { return p.ReplicationIP != p.IP }) {
-		return d, usagef("%s has a replication network: a new node needs --replication-ip", r.Name)
+		if d.ReplicationIP = j.findReplicationIP(address); d.ReplicationIP == "" {
+			return d, usagef("%s has a replication network: a new node needs --replication-ip", r.Name)
+		}
 	}
 	d.ReplicationIP = cmp.Or(d.ReplicationIP, address)
 	return d, nil
+}
+
+// findReplicationIP returns a node's address in the replication network of any ring, or "".
+func (j joiner) findReplicationIP(address string) string {
+	for _, v := range j.now.Policies {
+		for _, d := range v.Ring.Devices() {
+			if ring.Canonical(d.IP) == address && d.ReplicationIP != d.IP {
+				return d.ReplicationIP
+			}
+		}
+	}
+	return ""
 }
 
 // chooseWeight prefers --weight, and then the weight that the disk had.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -93,4 +94,21 @@ func (j journal) loadFiles(r *round) (err error) {
 		}
 	}
 	return nil
+}
+
+// listSums returns, by file name, the checksums of all versions that the rounds have replaced or built.
+func (j journal) listSums() map[string][]string {
+	sums := map[string][]string{}
+	for number := 1; j != ""; number++ {
+		var r round
+		if records.Load(j.path(number, recordName), &r) != nil {
+			break
+		}
+		for file, sum := range r.Sums {
+			if _, name, _ := strings.Cut(file, "/"); !slices.Contains(sums[name], sum) {
+				sums[name] = append(sums[name], sum)
+			}
+		}
+	}
+	return sums
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +28,8 @@ type site interface {
 	// gate says why the round must not be pushed now, and sets its recipients.
 	gate(context.Context, *round) error
 	push(context.Context, *round) error
+	// pushAgain gives the present rings to the hosts of a fallback.
+	pushAgain(context.Context, swift.RingFiles) error
 }
 
 // status is what stands between a cluster and the next round.
@@ -63,6 +66,9 @@ type loop struct {
 	last  *round
 	files swift.RingFiles // what the cluster should have
 	said  string
+
+	restored []string // the hosts that have fallen back once
+	watched  bool     // this process has seen all hosts with the same rings
 }
 
 func (l *loop) run(ctx context.Context) (err error) {
@@ -71,6 +77,8 @@ func (l *loop) run(ctx context.Context) (err error) {
 	}
 
 	switch err = l.runRounds(ctx); {
+	case err != nil && l.last == nil && l.restored != nil:
+		return runner.Pause{Why: err}
 	case err != nil && l.last == nil:
 		return actions.NothingDone(fmt.Errorf("nothing was pushed: %w", err))
 	case err != nil && ctx.Err() != nil:
@@ -120,7 +128,7 @@ func (l *loop) finishPush(ctx context.Context) error {
 	}
 
 	if overtaken { // for example by the removal of a node that died during the push
-		if _, err := l.site.inspect(ctx, l.files, l.last); err != nil {
+		if _, err := l.inspect(ctx); err != nil {
 			return err
 		}
 		return l.notePush()
@@ -131,6 +139,44 @@ func (l *loop) finishPush(ctx context.Context) error {
 		}
 	}
 	return l.push(ctx)
+}
+
+// inspect gives a host that has fallen back the present rings, but only once.
+func (l *loop) inspect(ctx context.Context) (status, error) {
+	for {
+		s, err := l.site.inspect(ctx, l.files, l.last)
+		var back fallback
+		if !errors.As(err, &back) {
+			l.watched = l.watched || err == nil
+			return s, err
+		}
+
+		switch {
+		case slices.ContainsFunc(back.hosts, func(host string) bool { return slices.Contains(l.restored, host) }):
+			return s, lastingFault{fmt.Errorf("%w again: something else delivers rings, such as Puppet, or Swift does not read them from the cluster's ring_dir; mend that, and resume", back)}
+		case back.deep && !l.watched:
+			return s, lastingFault{fmt.Errorf("%w, and the data may have followed it for several rounds: restore the builders and rings of that version from %s, and plan the change again", back, l.journal)}
+		}
+		if err := l.restore(ctx, back); err != nil {
+			return s, err
+		}
+	}
+}
+
+func (l *loop) restore(ctx context.Context, back fallback) error {
+	l.say(l.countRounds(), back.Error()+"; pushing the present one again")
+	if l.last != nil { // those hosts have sent data to its old places
+		l.last.Proof = ""
+		if err := l.journal.update(l.last); err != nil {
+			return err
+		}
+	}
+
+	if err := l.site.pushAgain(ctx, l.files); err != nil {
+		return err
+	}
+	l.restored = append(l.restored, back.hosts...)
+	return retry.Sleep(ctx, ringReload)
 }
 
 // push outlasts a cancellation, so that the nodes are not left with different rings.
@@ -195,7 +241,7 @@ func (l *loop) awaitTurn(ctx context.Context) (status, error) {
 	sound, advanced := began, began
 	least := math.MaxInt
 	for {
-		s, err := l.site.inspect(ctx, l.files, l.last)
+		s, err := l.inspect(ctx)
 		if err == nil {
 			sound = time.Now()
 			l.progress.Amount(int64(s.arrived), int64(s.moved), "partitions")

@@ -31,6 +31,8 @@ type model struct {
 	fault, unsafe, unreachable error // after the first push
 	killIn                     int   // events
 
+	reverts int // how often something else gives the last host its first ring back
+
 	lastLine string
 	barTotal int64
 }
@@ -77,6 +79,14 @@ func (m *model) inspect(context.Context, swift.RingFiles, *round) (s status, err
 	if m.pushed.IsZero() {
 		return s, nil
 	}
+	if m.reverts > 0 {
+		m.reverts--
+		m.hosts[2] = ""
+	}
+	if m.hosts[2] != m.hosts[0] {
+		return s, lastingFault{fallback{hosts: []string{"n2"}}}
+	}
+
 	if time.Since(m.pushed) < m.moveTakes {
 		s.awaited = "waiting for n4/d1"
 	}
@@ -120,6 +130,12 @@ func (m *model) push(_ context.Context, r *round) error {
 	return nil
 }
 
+func (m *model) pushAgain(_ context.Context, files swift.RingFiles) error {
+	m.hosts[2] = string(files[modelFile])
+	m.mayDie()
+	return nil
+}
+
 func (m *model) expectToFinish() {
 	m.t.Helper()
 	if err := m.run(); err != nil || len(m.hosts[2]) != modelRounds {
@@ -135,6 +151,7 @@ func TestAKillAnywhereIsResumed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t)
 			m.minPartHours = 4 * time.Hour // longer than a stall
+			m.reverts = 1
 			m.killIn = point
 			killed = errors.Is(m.run(), errKilled)
 			m.killIn = 0
@@ -196,6 +213,17 @@ func TestAResumeNeverPushesOverALaterRing(t *testing.T) {
 
 		m.unreachable = nil
 		m.hosts = [3]string{"XY", "XY", "XY"}
+		m.expectToFinish()
+	})
+}
+
+func TestASecondFallbackPauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		m.reverts = 2
+		if err := m.run(); !errors.As(err, new(runner.Pause)) || !strings.Contains(err.Error(), "n2 again: something else delivers rings") {
+			t.Fatalf("got %v, want a pause that names n2", err)
+		}
 		m.expectToFinish()
 	})
 }

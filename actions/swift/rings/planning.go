@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 )
 
@@ -29,15 +29,14 @@ func (w World) build(ctx context.Context, env *actions.Env, a actions.Action, ta
 		names = append(names, t.Name)
 	}
 
-	p := params{goal: goal{Action: a.ID}, ID: actions.NewID(env.Now()), Cluster: impact.ClusterTarget(c.Spec()),
+	p := params{goal: newGoal(a.ID, args), ID: actions.NewID(env.Now()), Cluster: impact.ClusterTarget(c.Spec()),
 		Title: fmt.Sprintf("%s %s in the rings of %s", a.Verb, human.Few(names, 4), c.Spec().Name)}
-	p.Step, _ = strconv.ParseFloat(args["step"], 64) // remove has none
 	p.Stall, _ = human.ParseSpan(args["stall"])
 
 	s := &liveSite{env: env, cluster: c, params: p}
 	earlier := readEarlierRuns(ctx, env, p.Cluster)
 
-	outlook, err := s.chooseGoal(ctx, names, args, earlier)
+	outlook, findings, err := s.chooseGoal(ctx, names, args, earlier)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +44,7 @@ func (w World) build(ctx context.Context, env *actions.Env, a actions.Action, ta
 		return nil, s.explainReached(outlook.Now, earlier)
 	}
 
-	findings := s.review(ctx, outlook)
+	findings = append(findings, s.review(ctx, outlook, spellOrder(a, targets, args))...)
 	for _, f := range earlier.describeUnfinished(a.ID) {
 		if actions.HasFinding(findings, "rings/deployed") { // it may have stopped in its push, which only a resume finishes
 			f.Level = actions.Block
@@ -60,27 +59,37 @@ func (w World) build(ctx context.Context, env *actions.Env, a actions.Action, ta
 	return plan, err
 }
 
+// spellOrder returns the command that the user gave.
+func spellOrder(a actions.Action, targets []fleet.Target, args actions.Args) *advice.Advice {
+	order := advice.Action(a.ID, targets...)
+	for _, arg := range a.Args {
+		if value := args[arg.Name]; value != "" && value != arg.Default {
+			order = order.With(arg.Name, value)
+		}
+	}
+	return order
+}
+
 const surveyLimit = 5 * time.Minute
 
 // chooseGoal sets the goal's disks, and returns a reading that includes them.
-func (s *liveSite) chooseGoal(ctx context.Context, names []string, args actions.Args, earlier earlierRuns) (*swift.Outlook, error) {
+func (s *liveSite) chooseGoal(ctx context.Context, names []string, args actions.Args, earlier earlierRuns) (*swift.Outlook, []actions.Finding, error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
 	defer cancel()
 
 	outlook, err := s.cluster.Survey(ctx, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if s.Action != Add {
-		s.Disks, err = chooseLeaving(outlook.Now, names)
-		return outlook, err
+		return outlook, nil, s.chooseLeaving(outlook.Now, names)
 	}
 
-	s.Disks, outlook, err = joiner{s.cluster, s.env.Fleet, outlook.Now, earlier, args}.chooseDisks(ctx, names)
-	if err == nil && !s.isReached(outlook.Now) {
-		s.replaceDead(outlook.Now)
+	j := joiner{cluster: s.cluster, fleet: s.env.Fleet, now: outlook.Now, earlier: earlier, args: args}
+	if s.Disks, outlook, err = j.chooseDisks(ctx, names); err != nil {
+		return nil, nil, err
 	}
-	return outlook, err
+	return outlook, j.warnOfStrangers(s.goal, outlook.After), nil
 }
 
 // explainReached says "nothing to do" only if no earlier attempt has stopped halfway.
@@ -90,12 +99,17 @@ func (g goal) explainReached(o *swift.Overview, earlier earlierRuns) error {
 		return !slices.ContainsFunc(run.listDisks(o), func(d *swift.DeviceView) bool { return slices.Contains(own, d) })
 	})
 
-	reached := fmt.Sprintf("%s: already at full weight in %s", labelDisks(own), strings.Join(slices.Sorted(maps.Keys(g.Disks)), ", "))
+	weight, hint := "full weight", "--weight raises it, and --ring names other rings"
+	if g.Action == Drain {
+		weight, hint = "that weight or less", "swift rings add --weight raises it"
+	}
+
+	reached := fmt.Sprintf("%s: already at %s in %s", labelDisks(own), weight, strings.Join(slices.Sorted(maps.Keys(g.Disks)), ", "))
 	if unfinished := attempts.describeUnfinished(g.Action); unfinished != nil {
 		return fmt.Errorf("%w: %s, but %s", actions.ErrBlocked, reached, unfinished[0].Text)
 	}
 	if err := checkDeployed(o); err != nil {
 		return fmt.Errorf("%w: %s, but %w", actions.ErrBlocked, reached, err)
 	}
-	return fmt.Errorf("%w: %s; --weight raises it, and --ring names other rings", actions.ErrNothingToDo, reached)
+	return fmt.Errorf("%w: %s; %s", actions.ErrNothingToDo, reached, hint)
 }

@@ -3,6 +3,7 @@ package rings
 import (
 	"crypto/md5"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -76,7 +77,7 @@ func TestRealObstacles(t *testing.T) {
 	x.rig("stop", "n4", "rsync")
 	x.refuses(add, "cannot reach rsyncd")
 	x.rig("start", "n4", "rsync")
-	x.refuses("swift rings drain n1", "too few zones")
+	x.refuses("swift rings drain n1", "too few disks")
 	x.refuses("swift rings remove n1/d1", "neither dead nor seen empty")
 
 	x.shell("proxy", "mount --bind /dev/null /usr/bin/swift-ring-builder")
@@ -185,4 +186,52 @@ func TestRealNodeDiesInAPush(t *testing.T) {
 	x.succeeds("runs resume " + paused)
 	x.readAll()
 	x.expectRings(map[string]float64{"4/d1": 100, "2/d1": -1, "2/d2": -1})
+}
+
+// followAdvice returns the command that a blocked plan advises.
+func (x *trial) followAdvice(line string) string {
+	x.Helper()
+	out, err := x.ringside(line + " --dry-run")
+	_, rest, advises := strings.Cut(out, ": ringside ")
+	if err == nil || !advises {
+		x.Fatalf("%s: got %v, want a block that advises a command", line, err)
+	}
+	command, _, _ := strings.Cut(rest, "\n")
+	return command
+}
+
+func TestRealAdditionKeepsToleranceAndOutlastsOldRings(t *testing.T) {
+	x := startLongTrial(t)
+	x.replicateOnce()
+	x.rig("plug", "n1", "d3")
+	x.run("cp", "-r", x.dir+"/rings", x.dir+"/old")
+	fallBack := func() { x.run("sh", "-ec", `cd "$0"; cp old/*.gz etc/n2; cp old/*.gz etc/proxy`, x.dir) }
+
+	finish := x.start(x.followAdvice("swift rings add n1/d3 --step 100 --ring ec42,gold"), "first: partition")
+	fallBack()
+	x.rig("replicate")
+	out := finish()
+	expectText(t, out, "pushing the present one again")
+	expectText(t, out, "Commit the builders")
+
+	x.expectRings(nil)
+	x.killNode("n1")
+	x.readAll()
+}
+
+func TestRealDeadDiskBesideAFullOne(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("takes minutes: set RINGSIDE_TEST_ALL=1")
+	}
+	x := startTrial(t)
+	x.replicateOnce()
+	x.rig("unmount", "n2", "d1")
+	x.shell("n3", `fallocate -l $(df -B1 --output=size,used /srv/node/d1 | awk 'END { print int($1 * 0.96 - $2) }') /srv/node/d1/big`)
+
+	relief := x.followAdvice(x.followAdvice("swift rings drain n3/d1"))
+	finish := x.start(relief+" --step 100", "pushing")
+	x.rig("replicate")
+	expectText(t, finish(), "Commit the builders")
+	x.readAll()
+	x.expectRings(map[string]float64{"2/d1": -1})
 }

@@ -2,9 +2,9 @@ package rings
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
@@ -42,12 +42,12 @@ func adviseOn(action string, o *swift.Overview, disks []*swift.DeviceView) *advi
 
 // listDead returns the dead disks that are in the goal's way, and that it does not remove at once.
 func (g goal) listDead(o *swift.Overview) (dead []*swift.DeviceView) {
-	own, leaving := g.listDisks(o), g.leaving().listDisks(o)
+	own, leaving := g.listDisks(o), g.givenUp().listDisks(o)
 	isUsed := func(m swift.Member) bool { return g.Disks[m.Ring] != nil && (m.Weight > 0 || m.Parts > 0) }
 
 	for _, d := range o.Devices {
 		matters := slices.Contains(own, d) || slices.ContainsFunc(d.In, isUsed)
-		givenUp := g.Action != Drain && slices.Contains(leaving, d)
+		givenUp := slices.Contains(leaving, d)
 		if isDead(d) && matters && !givenUp {
 			dead = append(dead, d)
 		}
@@ -61,78 +61,92 @@ func (g goal) checkDead(o *swift.Overview) error {
 	if dead == nil {
 		return nil
 	}
-	if g.Action == Remove {
-		return advice.Errorf("data would move to the dead %s: bring it back, or remove it too: %s", labelDisks(dead), adviseOn(Remove, o, append(g.listDisks(o), dead...)))
-	}
 
 	cause := "data cannot move to or from the dead " + labelDisks(dead)
-	if hasRefusal(g.planRemoval(o, dead).checkLayout(o)) {
-		return advice.Errorf("%s, and too few disks would be left without it: replace it, or put others in its place with swift rings add", cause)
+	all := addDeadInTheWay(o, slices.Concat(keepDisks(g.givenUp().listDisks(o), isDead), dead))
+	switch removal := (goal{Action: Remove}).withLeaving(o, all); {
+	case removal.checkDiskCount(o) != nil:
+		return fmt.Errorf("%s, and too few disks would be left without it: replace it, or put others in its place with swift rings add", cause)
+	case g.Action == Remove:
+		return advice.Errorf("data would move to the dead %s: bring it back, or remove it too: %s", labelDisks(dead), adviseOn(Remove, o, all))
 	}
-	return advice.Errorf("%s: replace it, or remove it first: %s", cause, adviseOn(Remove, o, dead))
+	return advice.Errorf("%s: replace it, or remove it first: %s", cause, adviseOn(Remove, o, all))
 }
 
-func (g goal) planRemoval(o *swift.Overview, disks []*swift.DeviceView) goal {
-	return goal{Action: Remove, Disks: collectDevices(g.listRings(o), func(d *swift.DeviceView) bool { return slices.Contains(disks, d) })}
+// addDeadInTheWay adds the dead disks that share a ring with these, or with each other.
+func addDeadInTheWay(o *swift.Overview, disks []*swift.DeviceView) []*swift.DeviceView {
+	for {
+		dead := goal{Action: Remove}.withLeaving(o, disks).listDead(o)
+		if dead == nil {
+			return disks
+		}
+		disks = slices.Concat(disks, dead)
+	}
 }
 
-// replaceDead makes an addition remove the dead disks, if too little would be left to remove them first.
-func (g *goal) replaceDead(o *swift.Overview) {
+// replaceDead makes an addition remove the dead disks, if removing them first would make something worse.
+func (s stage) replaceDead(ctx context.Context, g goal) goal {
+	o := s.outlook.Now
 	own := g.listDisks(o)
-	dead := slices.DeleteFunc(g.listDead(o), func(d *swift.DeviceView) bool { return slices.Contains(own, d) })
-	if removal := g.planRemoval(o, dead); removal.checkLayout(o) != nil {
-		g.Replaced = removal.Disks
-		g.Step = 100 // with less weight, the builder would crowd the dead disks' replicas onto the old ones
+	dead := keepDisks(g.listDead(o), func(d *swift.DeviceView) bool { return !slices.Contains(own, d) })
+	if dead == nil {
+		return g
 	}
+
+	removal := goal{Action: Remove, Disks: collectDevices(g.listRings(o), dead)}
+	if first := removal.withLeaving(o, addDeadInTheWay(o, dead)); first.checkDiskCount(o) == nil {
+		r, err := s.rehearse(ctx, removal, "trying to remove the dead disks first")
+		if err != nil || r.listObjections(removal, o) == nil {
+			return g
+		}
+	}
+
+	g.Replaced = removal.Disks
+	g.Step = 100 // with less weight, the builder would crowd the dead disks' replicas onto the old ones
+	return g
 }
 
 func (g goal) checkRemovable(o *swift.Overview) error {
 	inUse := slices.DeleteFunc(g.listDisks(o), func(d *swift.DeviceView) bool { return isEmpty(d) || g.Action == Remove && isDead(d) })
-	if len(inUse) > 0 {
-		return advice.Errorf("neither dead nor seen empty: %s; move the data off first: %s", labelDisks(inUse), adviseOn(Drain, o, inUse))
+	if len(inUse) == 0 {
+		return nil
 	}
-	return nil
+
+	all := addDeadInTheWay(o, inUse)
+	if drain := (goal{Action: Drain}).withLeaving(o, all); drain.checkDiskCount(o) != nil {
+		return fmt.Errorf("neither dead nor seen empty: %s; add other disks, and then drain it", labelDisks(inUse))
+	}
+	return advice.Errorf("neither dead nor seen empty: %s; move the data off first: %s", labelDisks(inUse), adviseOn(Drain, o, all))
 }
 
-// reviewRemoval leaves the guards some of the time that the console gives a plan.
-func (s *liveSite) reviewRemoval(ctx context.Context, o *swift.Overview) []actions.Finding {
-	limit := swift.InspectLimit
-	if deadline, limited := ctx.Deadline(); limited {
-		limit = time.Until(deadline) * 3 / 4
+// reviewRemoval judges the first round as the run will, so that a loss can be accepted beforehand.
+// first is nil if there was no time to build it.
+func (s *liveSite) reviewRemoval(ctx context.Context, o *swift.Overview, first *round) []actions.Finding {
+	postpone := func(why string) []actions.Finding {
+		return []actions.Finding{actions.NotChecked("rings/copies-unread", labelDisks(s.givenUp().listDisks(o)), why+"; the run does it first, and stops if data could be lost")}
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
+	const tooSlow = "reading the other copies takes too long here"
+	if first == nil {
+		return postpone(tooSlow)
+	}
+	if checkDeployed(o) != nil {
+		return postpone("reading the other copies needs the present rings on every host")
+	}
 
-	if findings := s.rehearseRemoval(ctx, o); ctx.Err() == nil {
-		return findings
+	outlook, err := s.readOutlook(ctx, first)
+	if ctx.Err() != nil {
+		return postpone(tooSlow)
 	}
-	s.AcceptedLoss = nil
-	return []actions.Finding{actions.NotChecked("rings/copies-unread", labelDisks(s.leaving().listDisks(o)),
-		"reading the other copies takes too long here; the run does it first, and stops if data could be lost")}
-}
-
-// rehearseRemoval builds and judges the first round as the run will, so that a loss can be accepted beforehand.
-func (s *liveSite) rehearseRemoval(ctx context.Context, o *swift.Overview) []actions.Finding {
-	files, err := s.readFiles(ctx)
-	if err != nil {
-		return refuse("builders", err)
-	}
-	r, err := s.build(ctx, files, status{overview: o})
-	if err != nil {
-		return refuse("builders", err)
-	}
-	outlook, err := s.readOutlook(ctx, r)
 	if err != nil {
 		return refuse("copies", err)
 	}
-
 	findings := s.acceptLoss(outlook)
-	return append(findings, refuse("copies", s.checkCopies(outlook, r))...)
+	return slices.Concat(findings, refuse("copies", s.checkCopies(outlook, first)), describeDamage(outlook.Now))
 }
 
 // acceptLoss sets p.AcceptedLoss, and returns the finding that a person must accept for it.
 func (p *params) acceptLoss(l *swift.Outlook) []actions.Finding {
-	dead := slices.DeleteFunc(p.leaving().listDisks(l.Now), func(d *swift.DeviceView) bool { return !isDead(d) })
+	dead := slices.DeleteFunc(p.givenUp().listDisks(l.Now), func(d *swift.DeviceView) bool { return !isDead(d) })
 	if len(dead) == 0 {
 		return nil
 	}
@@ -163,7 +177,7 @@ func (p *params) acceptLoss(l *swift.Outlook) []actions.Finding {
 func (g goal) countLost(o *swift.Overview, v *swift.PolicyView, effect swift.PushEffect) int {
 	lost := effect.Abandoned
 	for _, former := range o.FormerDisks(v) {
-		if slices.ContainsFunc(g.leaving().listDisks(o), func(d *swift.DeviceView) bool { return d.ID() == former.ID }) {
+		if slices.ContainsFunc(g.givenUp().listDisks(o), func(d *swift.DeviceView) bool { return d.ID() == former.ID }) {
 			lost = max(lost, former.Stranded)
 		}
 	}

@@ -1,6 +1,7 @@
 package rings
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,10 @@ import (
 
 func block(key, format string, args ...any) actions.Finding {
 	return actions.NewFinding("rings/"+key, actions.Block, "", fmt.Sprintf(format, args...))
+}
+
+func warn(key, format string, args ...any) actions.Finding {
+	return actions.NewFinding("rings/"+key, actions.Warn, "", fmt.Sprintf(format, args...))
 }
 
 func note(key, format string, args ...any) actions.Finding {
@@ -44,27 +49,42 @@ func hasRefusal(findings []actions.Finding) bool {
 
 // review returns the findings of a new plan, and notes in the params what the run needs of them. The
 // slower checks come later, and only if nothing is refused so far.
-func (s *liveSite) review(ctx context.Context, l *swift.Outlook) []actions.Finding {
-	findings := slices.Concat(refuse("builders", s.checkBuilders(l.Now)), refuse("deployed", checkDeployed(l.Now)),
-		refuse("dead", s.checkDead(l.Now)), s.checkDestinations(l), s.checkLayout(l.After))
-	if s.Action == Remove {
-		findings = append(findings, refuse("in-use", s.checkRemovable(l.After))...)
+func (s *liveSite) review(ctx context.Context, l *swift.Outlook, order *advice.Advice) []actions.Finding {
+	slow, cancel := limitSlowChecks(ctx)
+	defer cancel()
+
+	files, err := s.readFiles(ctx)
+	on := stage{tool: s.cluster, files: files, outlook: l}
+	if err = cmp.Or(s.checkBuilders(l.Now), err); err == nil && s.Action == Add {
+		s.goal = on.replaceDead(slow, s.goal)
 	}
+
+	findings := slices.Concat(refuse("builders", err), s.reviewDeployed(ctx, l.Now), s.checkDisks(l))
 	if hasRefusal(findings) {
 		return findings
 	}
 
-	findings = slices.Concat(findings, refuse("tool", s.cluster.FindBuilder(ctx)), s.checkRsync(ctx, s.cluster, l), s.checkDelivery(ctx, s.cluster, l), s.describe(l))
-	switch {
-	case hasRefusal(findings), actions.WantsOnlyBlocks(ctx): // the gate reads the copies again
+	findings = slices.Concat(findings, refuse("tool", s.cluster.FindBuilder(ctx)), s.checkRsync(ctx, s.cluster, l), s.reviewDelivery(ctx, on))
+	if hasRefusal(findings) || actions.WantsOnlyBlocks(ctx) { // the gate judges the rings and reads the copies again
 		return findings
-	case s.removesAtOnce(l.Now):
-		findings = append(findings, s.reviewRemoval(ctx, l.Now)...)
-	default:
-		findings = append(findings, s.describeFirstWait(ctx)...)
 	}
 
-	for _, f := range findings {
+	layout, first := s.reviewLayout(slow, on, order)
+	findings = slices.Concat(findings, s.describe(l), layout)
+	switch {
+	case hasRefusal(findings):
+		return findings
+	case s.removesAtOnce(l.Now):
+		findings = append(findings, s.reviewRemoval(slow, l.Now, first)...)
+	default:
+		findings = append(findings, s.describeFirstWait(slow)...)
+	}
+
+	for i, f := range findings {
+		if f.Key == "given-up" && s.Action == Remove && slices.ContainsFunc(layout, isBlock) { // the override is consent to this very removal
+			findings[i].Level = actions.Note
+			findings[i].Leads = true
+		}
 		if f.Level == actions.Block {
 			s.Overridden = append(s.Overridden, f.ID())
 		}
@@ -72,12 +92,57 @@ func (s *liveSite) review(ctx context.Context, l *swift.Outlook) []actions.Findi
 	return findings
 }
 
+// checkDisks returns the blocks that follow from the state of the disks.
+func (g goal) checkDisks(l *swift.Outlook) []actions.Finding {
+	findings := slices.Concat(refuse("dead", g.checkDead(l.Now)), g.checkDestinations(l), refuse("disks", g.checkDiskCount(l.After)))
+	if g.Action == Remove {
+		findings = append(findings, refuse("in-use", g.checkRemovable(l.After))...)
+	}
+	return findings
+}
+
+// limitSlowChecks leaves the guards some of the time that the console gives a plan.
+func limitSlowChecks(ctx context.Context) (context.Context, context.CancelFunc) {
+	limit := swift.InspectLimit
+	if deadline, limited := ctx.Deadline(); limited {
+		limit = time.Until(deadline) * 3 / 4
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+// reviewLayout judges where the change ends. It also returns the first round, if it was built.
+func (p *params) reviewLayout(ctx context.Context, on stage, order *advice.Advice) ([]actions.Finding, *round) {
+	r, err := on.rehearse(ctx, p.goal, "planning")
+	if ctx.Err() != nil {
+		p.Unrehearsed = true
+		return []actions.Finding{actions.NotChecked("rings/layout-unread", "", "building the final rings takes too long here; the run does it first, and stops if anything would get worse")}, nil
+	}
+	if err != nil {
+		return refuse("builders", err), nil
+	}
+
+	p.Bounds = r.findBounds()
+	if p.Action != Remove {
+		p.Rounds = r.rounds
+	}
+	return append(on.judge(ctx, p.goal, r, order), r.describeEnd()...), r.first
+}
+
+func describeDamage(o *swift.Overview) (findings []actions.Finding) {
+	for _, text := range impact.DescribeDamage(o) {
+		findings = append(findings, note("damaged", "%s", text))
+	}
+	return findings
+}
+
 // firstReading is how long a plan looks for an earlier move. The run continues that reading.
 const firstReading = 10 * time.Second
 
-// describeFirstWait does not run the builder, which takes minutes for a large ring.
 func (s *liveSite) describeFirstWait(ctx context.Context) []actions.Finding {
 	o, err := s.readData(ctx, swift.Question{Depth: swift.Fresh, Patience: firstReading})
+	if ctx.Err() != nil {
+		return []actions.Finding{note("waits", "the first round waits for any earlier move; there was no time to look for one")}
+	}
 	if err != nil {
 		return refuse("copies", err)
 	}
@@ -85,13 +150,15 @@ func (s *liveSite) describeFirstWait(ctx context.Context) []actions.Finding {
 	st := status{overview: o}
 	s.judgeArrival(&st)
 	s.awaitReplication(&st)
+
+	findings := describeDamage(o)
 	switch {
 	case st.arrived < st.moved:
-		return []actions.Finding{note("waits", "the first round waits for an earlier move: %s", st.awaited)}
+		return append(findings, note("waits", "the first round waits for an earlier move: %s", st.awaited))
 	case st.awaited != "":
-		return []actions.Finding{note("waits", "the first round waits: %s", st.awaited)}
+		return append(findings, note("waits", "the first round waits: %s", st.awaited))
 	}
-	return nil
+	return findings
 }
 
 func (g goal) checkBuilders(o *swift.Overview) error {
@@ -161,7 +228,9 @@ func (g goal) checkDestinations(l *swift.Outlook) (findings []actions.Finding) {
 		case !gains, isDead(d) && !isNew: // see checkDead
 		case d.Dead():
 			err = fmt.Errorf("%s is %s: mount it, or name only the other disks", d.Label(), d.State)
-		case impact.Obstacle(d) != "":
+		case d.Unwritable != "" && !isNew:
+			err = fmt.Errorf("%s; or unmount it, and remove it as a dead disk", impact.Obstacle(d))
+		case impact.DescribeDiskFault(d) != "", isNew && impact.Obstacle(d) != "": // the rehearsal judges the room on the others
 			err = errors.New(impact.Obstacle(d))
 		case d.Node.ConfDiffers:
 			err = fmt.Errorf("%s has another swift.conf: copy the cluster's there", d.Node.Label())
@@ -195,7 +264,7 @@ func (g goal) checkRsync(ctx context.Context, c *swift.Cluster, l *swift.Outlook
 				continue
 			}
 			if owners[d.ReplicationIP] != "" {
-				return refuse("address", errors.New("--replication-ip is for one node: add them one by one"))
+				return refuse("address", errors.New("two new nodes have one replication address: write --replication-ip NODE=ADDRESS for each"))
 			}
 
 			owners[d.ReplicationIP] = d.IP
@@ -205,24 +274,4 @@ func (g goal) checkRsync(ctx context.Context, c *swift.Cluster, l *swift.Outlook
 		}
 	}
 	return findings
-}
-
-func (p *params) checkDelivery(ctx context.Context, c *swift.Cluster, l *swift.Outlook) []actions.Finding {
-	if len(c.Spec().Proxies) == 0 {
-		return refuse("delivery", errors.New("the proxies would keep the old rings: list each in the cluster's proxy"))
-	}
-	to, err := c.ListRecipients(l, p.takesOut)
-	if err != nil {
-		return refuse("delivery", err)
-	}
-	files, err := c.ReadRingFiles(ctx)
-	if err != nil {
-		return refuse("delivery", err)
-	}
-
-	for _, r := range to {
-		p.Hosts = append(p.Hosts, r.Host)
-	}
-	return append(refuse("delivery", c.CheckShipment(ctx, swift.Shipment{Old: files, New: files, To: to})),
-		note("recipients", "pushes to %s; any other proxy would keep the old rings", fleet.Fold(p.Hosts)))
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/runner"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -48,17 +49,28 @@ type params struct {
 	Stall      time.Duration `json:"stall"`
 	Overridden []string      `json:"overridden"` // the IDs of the plan's blocks
 
+	Bounds      *bounds           `json:"bounds,omitempty"`
+	Unrehearsed bool              `json:"unrehearsed,omitempty"` // the plan had no time to find the bounds
+	Holders     []swift.Recipient `json:"holders,omitempty"`     // other hosts that have the rings
+	Absent      []string          `json:"absent,omitempty"`      // the hosts that were down, and may miss the pushes
+
 	// AcceptedLoss counts, by ring, the partitions whose last copies may be on the dead disks that leave.
 	AcceptedLoss map[string]int `json:"accepted_loss,omitempty"`
 }
 
 const whyForwardOnly = "older rings would hide what was written since"
 
+const (
+	usualStep   = 25
+	leastWeight = 0.01
+)
+
 // Actions returns add, drain and remove.
 func Actions(w World) []actions.Action {
-	const usualStep = "25"
-	step := actions.Arg{Name: "step", Default: usualStep, Help: "percent of a disk's weight to change in each round", Check: checkNumber(1, 100),
-		Suggest: func(*actions.Env, []fleet.Target) string { return usualStep }}
+	withCommas := func(values []string) string { return strings.Join(values, ",") }
+	overload := actions.Arg{Name: "overload", Help: "percent that a disk may get beyond its share, to keep replicas apart; raises the builders' overload", Check: checkNumber(0, maxOverload)}
+	step := actions.Arg{Name: "step", Default: strconv.Itoa(usualStep), Help: "percent of a disk's weight to change in each round", Check: checkNumber(1, 100),
+		Suggest: func(*actions.Env, []fleet.Target) string { return strconv.Itoa(usualStep) }}
 	stall := actions.Arg{Name: "stall", Default: "3h", Help: "pause after this long without progress", Check: func(text string) error {
 		if d, err := human.ParseSpan(text); err != nil || d <= 0 {
 			return errors.New("it must be a duration such as 3h")
@@ -68,19 +80,25 @@ func Actions(w World) []actions.Action {
 
 	all := []actions.Action{
 		{ID: Add, Verb: "add", Title: "Add to the rings", Help: "Add nodes or disks to the rings, and raise their weight round by round.", Args: []actions.Arg{
-			{Name: "zone", Help: "region and zone of a new node, such as r1z3", Check: func(text string) error { _, _, err := parseZone(text); return err }},
-			{Name: "weight", Help: "final weight of each disk (default: by its size, like the others)", Check: checkNumber(0.01, 1e9)},
-			{Name: "ring", Help: "rings or policies to join, with commas (default: all)", Join: func(names []string) string { return strings.Join(names, ",") }},
-			{Name: "replication-ip", Help: "address of a new node in the replication network", Check: func(text string) error { _, err := netip.ParseAddr(text); return err }},
-			step, stall}},
-		{ID: Drain, Verb: "drain", Title: "Drain and remove from the rings", Help: "Move all data off nodes or disks round by round, then remove them from the rings.", Args: []actions.Arg{step, stall}},
-		{ID: Remove, Verb: "remove", Title: "Remove from the rings", Help: "Remove dead or empty nodes or disks from the rings, and wait for the new copies.", Args: []actions.Arg{stall}},
+			{Name: "zone", Help: "region and zone of a new node, such as r1z3, or NODE=r1z3 for each", Join: withCommas,
+				Check: checkPerNode(func(text string) error { _, _, err := parseZone(text); return err })},
+			{Name: "weight", Help: "final weight of each disk (default: by its size, like the others)", Check: checkNumber(leastWeight, 1e9)},
+			{Name: "ring", Help: "rings or policies to join, with commas (default: those of like disks)", Join: withCommas},
+			{Name: "replication-ip", Help: "address of a new node in the replication network, or NODE=ADDRESS for each", Join: withCommas,
+				Check: checkPerNode(func(text string) error { _, err := netip.ParseAddr(text); return err })},
+			step, overload, stall}},
+		{ID: Drain, Verb: "drain", Title: "Drain and remove from the rings", Help: "Move all data off nodes or disks round by round, then remove them from the rings.", Args: []actions.Arg{
+			step,
+			{Name: "weight", Help: "stop at this weight, and keep the disks in the rings", Check: checkNumber(0, 1e9)},
+			overload, stall}},
+		{ID: Remove, Verb: "remove", Title: "Remove from the rings", Help: "Remove dead or empty nodes or disks from the rings, and wait for the new copies.", Args: []actions.Arg{overload, stall}},
 	}
 	for i := range all {
 		a := &all[i]
 		a.Takes = fleet.KindDevice
 		a.Many, a.Local = true, true
 		a.ForwardOnly = whyForwardOnly
+		a.ResumesAfter = []string{Remove}
 		a.Rebuild = w.rebuild
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return w.build(ctx, env, *a, targets, args)
@@ -132,19 +150,50 @@ func (w World) carryOut(ctx context.Context, s *liveSite, progress actions.Progr
 	if w.StateDir() == "" {
 		return actions.NothingDone(errors.New("there is no state directory to keep the rounds in"))
 	}
-	l := loop{site: s, journal: journal(filepath.Join(w.StateDir(), "rings", filepath.Base(s.ID))), progress: progress, stall: s.Stall, expected: s.Rounds}
-	if err := l.run(ctx); err != nil || l.last == nil {
+	s.journal = journal(filepath.Join(w.StateDir(), "rings", filepath.Base(s.ID)))
+	ctx = actions.WatchPlanning(ctx, func(text string) { progress.Log("%s", text) })
+	l := loop{site: s, journal: s.journal, progress: progress, stall: s.Stall, expected: s.Rounds}
+	if err := l.run(ctx); err != nil {
 		return err
 	}
 
-	var verdict []string
+	if l.last == nil {
+		progress.Note(actions.Notes{actions.NoteVerdict: {"No ring was changed: the disks have their weights, and the builder moves no more replicas"}})
+		return nil
+	}
+	if len(slices.Concat(slices.Collect(maps.Values(s.Disks))...)) == 0 {
+		return fmt.Errorf("no disk was added: the rings no longer have %s; if something else delivers rings, stop it, and add them again", human.Few(s.dropped, 4))
+	}
+	if s.Holders != nil || s.Absent != nil { // recon does not show their rings
+		if err := s.pushAgain(ctx, l.files); err != nil {
+			return runner.Pause{Why: err}
+		}
+	}
+
+	progress.Note(actions.Notes{actions.NoteVerdict: s.writeVerdict(&l)})
+	return nil
+}
+
+func (s *liveSite) writeVerdict(l *loop) (verdict []string) {
 	if s.dropped != nil {
 		verdict = append(verdict, "Not added, because removed from the rings meanwhile: "+human.Few(s.dropped, 4))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.AcceptedLoss)) {
 		verdict = append(verdict, fmt.Sprintf("Given up: what only the dead disks had of %s of %s", human.Count(s.AcceptedLoss[name], "partition"), name))
 	}
-	verdict = append(verdict, fmt.Sprintf("The builders, rings and proofs of %s are in %s", human.Count(l.last.Number, "round"), l.journal))
-	progress.Note(actions.Notes{actions.NoteVerdict: verdict})
-	return nil
+	for _, text := range s.damage {
+		verdict = append(verdict, "Damaged, and not moved: "+text)
+	}
+	if s.missed != nil {
+		verdict = append(verdict, "The new rings did not reach "+fleet.Fold(s.missed)+": copy them there before Swift runs there again")
+	}
+	if l.restored != nil {
+		verdict = append(verdict, "An older ring came back on "+human.Few(l.restored, 4)+", and was replaced: find out what delivered it")
+	}
+
+	home := s.cluster.Spec().Rings
+	return append(verdict,
+		fmt.Sprintf("Commit the builders and rings of %s in %s, before anything else delivers rings again",
+			strings.Join(slices.Sorted(maps.Keys(s.Disks)), ", "), strings.TrimPrefix(home.SSH+":"+home.Path, ":")),
+		fmt.Sprintf("The builders, rings and proofs of %s are in %s", human.Count(l.last.Number, "round"), l.journal))
 }

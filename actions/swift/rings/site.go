@@ -21,9 +21,13 @@ import (
 type liveSite struct {
 	env     *actions.Env
 	cluster *swift.Cluster
+	journal journal // "" in a plan
 	params
 
-	dropped []string // the disks of an addition that somebody has removed since
+	dropped []string            // the disks of an addition that somebody has removed since
+	missed  []string            // the hosts that the last push went without
+	damage  []string            // see impact.DescribeDamage
+	older   map[string][]string // by file name: the checksums of the earlier rings that hosts have
 }
 
 const (
@@ -39,7 +43,7 @@ func (s *liveSite) readFiles(ctx context.Context) (swift.RingFiles, error) {
 }
 
 func (s *liveSite) push(ctx context.Context, r *round) error {
-	err := s.cluster.Deliver(ctx, r.Shipment)
+	err := s.cluster.Deliver(ctx, s.prepareShipment(r.Shipment))
 	if err == nil {
 		return nil
 	}
@@ -83,7 +87,7 @@ func (p params) askAfter(last *round, files swift.RingFiles) (q swift.Question, 
 	}
 
 	for name := range p.AcceptedLoss {
-		for _, d := range p.leaving().Disks[name] {
+		for _, d := range p.givenUp().Disks[name] {
 			q.Forget = append(q.Forget, diskID(d))
 		}
 	}
@@ -104,7 +108,7 @@ func (s *liveSite) inspect(ctx context.Context, files swift.RingFiles, last *rou
 		return st, err
 	}
 
-	if err := cmp.Or(checkUnchanged(o, files), s.checkBuilders(o), checkDeployed(o)); err != nil {
+	if err := cmp.Or(s.checkOwnRings(o, last), checkUnchanged(o, files), s.checkBuilders(o), s.checkHosts(ctx, o, last)); err != nil {
 		return st, lastingFault{err}
 	}
 	if err := s.checkDead(o); err != nil {
@@ -113,6 +117,12 @@ func (s *liveSite) inspect(ctx context.Context, files swift.RingFiles, last *rou
 
 	if s.Action == Add && last != nil && s.dropped == nil { // the first round has added them all
 		s.goal, s.dropped = s.keepPresent(o)
+	}
+
+	for _, text := range impact.DescribeDamage(o) {
+		if !slices.Contains(s.damage, text) {
+			s.damage = append(s.damage, text)
+		}
 	}
 
 	st.overview = o
@@ -159,7 +169,7 @@ func (g goal) judgeArrival(st *status) {
 		switch {
 		case !p.Seen || p.Incomplete || p.Policy.Off.Len() > len(p.Dead):
 			st.outstanding += unreadRing
-			awaited = append(awaited, name+": data not checked: "+cmp.Or(p.Unread, strings.Join(p.Because, "; ")))
+			awaited = append(awaited, name+": "+describeUnread(p))
 		case p.Waiting+p.Stranded > 0:
 			moving = append(moving, p)
 			p.PerHour = 0 // one estimate for all rings comes first, where no screen cuts it off
@@ -178,6 +188,13 @@ func (g goal) judgeArrival(st *status) {
 		st.awaited = describeTimeLeft(moving) + human.Few(awaited, 2)
 	}
 	st.proof = "the data has arrived, by samples of " + human.Count(sampled, "partition")
+}
+
+func describeUnread(p impact.Push) string {
+	if p.Unread != "" && !p.Incomplete {
+		return "data not checked on " + p.Unread
+	}
+	return cmp.Or(strings.Join(p.Because, "; "), "data not checked")
 }
 
 // describeTimeLeft goes by the slowest ring. It returns "" until some data has arrived.

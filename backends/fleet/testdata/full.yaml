@@ -90,7 +90,7 @@ clusters:
     auth: {tempauth: bmc}
     tls: {ca: /c/ca.pem, skip_verify: true}
     recon: {port: 6200, timeout: 1500ms}
-  - {name: archive, environment: staging, rings: {ssh: "ops@10.0.0.9:2222", path: /etc/swift}, swift_conf: /etc/swift/x.conf, auth: {cloud: arch}, nodes_by: port}
+  - {name: archive, environment: staging, rings: {ssh: "ops@10.0.0.9:2222", path: /etc/swift}, swift_conf: /etc/swift/x.conf, ring_dir: /opt/rings, auth: {cloud: arch}, nodes_by: port}
   - {name: test, rings: {path: /r}, proxy: "http://127.0.0.1:8080", tls: {}, recon: {}}
 registries:
   tokyo: {address: "registry.tyo.example:5000", names: [registry.tyo.example, "10.0.0.2:5000"], site: tokyo, credential: bmc, ca: /c/reg.pem, concurrency: 16, rate: 50, bandwidth: 20MB/s, streams: 4, chunk: 16MiB}

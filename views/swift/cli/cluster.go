@@ -93,6 +93,9 @@ func dateFigures(a *cli.App, list []*swift.Overview) {
 		if slices.ContainsFunc(o.Policies, wasRead) {
 			a.Complain("%s: %s", o.Cluster.Name, impact.DataEvidence(o))
 		}
+		if slices.ContainsFunc(o.Policies, func(v *swift.PolicyView) bool { return v.Ring.Assumed }) {
+			a.Complain("%s: policies that no swift.conf describes are assumed to be replicated; set the cluster's swift_conf", o.Cluster.Name)
+		}
 	}
 }
 

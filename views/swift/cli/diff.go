@@ -41,6 +41,9 @@ type DiffRow struct {
 	NewDispersion float64  `json:"new_dispersion_percent"`
 	Bytes         *float64 `json:"bytes"` // estimated bytes to move; requires --used
 
+	Outages []outageRow `json:"worst_losses"`
+	Worse   []string    `json:"worse"` // full disks require --cluster
+
 	Safe    *impact.Answer `json:"safe_to_push"` // requires --cluster
 	Because []string       `json:"because"`
 	Notes   []string       `json:"notes"`
@@ -71,7 +74,7 @@ type diffing struct {
 
 var (
 	diffBy     = []string{"ring", "host", "device"}
-	diffFailOn = []string{"several", "below-quorum", "unsafe"}
+	diffFailOn = []string{"several", "below-quorum", "unsafe", "worse"}
 )
 
 func swiftDiff(a *cli.App) *cobra.Command {
@@ -93,7 +96,7 @@ nodes have. Ringside reads the copies that stay, and checks the disks that would
 	f.StringVar(&d.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one next to NEW or OLD)")
 	f.StringVar(&d.by, "by", "ring", "one line per `WHAT`: ring, host or device")
 	f.StringVar(&d.used, "used", "", "average `BYTES` per device in this ring (800GB), to estimate how much data moves")
-	d.failOn = cli.AddAnyOf(c, "fail-on", "exit with 4 on `CONDITION`: several (replicas of a partition move at once), below-quorum (too few remain for writes) or unsafe (with --cluster: not known to be safe)")
+	d.failOn = cli.AddAnyOf(c, "fail-on", "exit with 4 on `CONDITION`: several (replicas of a partition move at once), below-quorum (too few remain for writes), unsafe (with --cluster: not known to be safe) or worse (losing a node, zone or region does more harm; with --cluster also: a disk fills up)")
 	f.StringVar(&d.cluster, "cluster", "", "say whether NEW is safe to push to this configured `CLUSTER` now")
 	_ = c.RegisterFlagCompletionFunc("cluster", a.Completion(completeClusters))
 	_ = c.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(diffBy, cobra.ShellCompDirectiveNoFileComp))
@@ -130,6 +133,7 @@ nodes have. Ringside reads the copies that stay, and checks the disks that would
 			}
 		}
 
+		layout := judgeLayouts(rows, pairs, outlook)
 		if outlook != nil {
 			addVerdicts(rows, outlook)
 		}
@@ -138,8 +142,13 @@ nodes have. Ringside reads the copies that stay, and checks the disks that would
 		} else {
 			err = cli.Emit(a.Output, places, placeColumns(d.by))
 		}
-		if outlook != nil && (a.Flags.Output == "table" || d.by != "ring") {
-			printVerdicts(a, rows, outlook)
+		if a.Flags.Output == "table" || d.by != "ring" {
+			for _, line := range layout {
+				a.Complain("%s", line)
+			}
+			if outlook != nil {
+				printVerdicts(a, rows, outlook)
+			}
 		}
 		if err == nil && d.passed(rows) {
 			err = cli.ExitQuietly(cli.ExitBlocked)
@@ -151,7 +160,7 @@ nodes have. Ringside reads the copies that stay, and checks the disks that would
 
 func (d *diffing) passed(rows []DiffRow) bool {
 	return slices.ContainsFunc(rows, func(r DiffRow) bool {
-		met := map[string]bool{"several": r.Several > 0, "below-quorum": r.BelowQuorum > 0, "unsafe": r.Safe != nil && *r.Safe != impact.Yes}
+		met := map[string]bool{"several": r.Several > 0, "below-quorum": r.BelowQuorum > 0, "unsafe": r.Safe != nil && *r.Safe != impact.Yes, "worse": len(r.Worse) > 0}
 		return slices.ContainsFunc(*d.failOn, func(condition string) bool { return met[condition] })
 	})
 }

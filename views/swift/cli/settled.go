@@ -232,9 +232,6 @@ func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, q s
 	return rows, code, ctx.Err()
 }
 
-// roomForWhy is the length of a reason that the table shows whole. Longer ones are repeated below it.
-const roomForWhy = 60
-
 // printSettledNotes prints each note once, with the rings that it is about.
 func printSettledNotes(a *cli.App, rows []settledRow) {
 	type note struct{ cluster, text string }
@@ -243,11 +240,8 @@ func printSettledNotes(a *cli.App, rows []settledRow) {
 	for _, r := range rows {
 		total[r.Cluster]++
 		texts := slices.Clone(r.Notes)
-		if r.Because != nil {
+		if r.Because != nil && !strings.Contains(strings.Join(r.Because, ""), r.age) {
 			texts = append(texts, r.age)
-		}
-		if len(r.Because) > 1 || len(strings.Join(r.Because, "")) > roomForWhy {
-			texts = append(slices.Clone(r.Because), texts...)
 		}
 		for _, d := range r.Drained {
 			texts = append(texts, d.String())
