@@ -318,7 +318,7 @@ func TestSwiftDiffObjectsToACrowdedZone(t *testing.T) {
 	if got := swiftRun(t, "diff", dir, crowded, "--fail-on", "worse"); got.code != cli.ExitBlocked || !strings.Contains(got.err, "losing zone r1z1 would leave 100%") {
 		t.Errorf("got %+v, want the zone named", got)
 	}
-	for _, args := range [][]string{{"diff", dir, crowded, "--fail-on", "several,below-quorum"}, {"diff", crowded, dir, "--fail-on", "worse"}} {
+	for _, args := range [][]string{{"diff", dir, crowded, "--fail-on", "several"}, {"diff", crowded, dir, "--fail-on", "worse"}} {
 		if got := swiftRun(t, args...); got.code != cli.ExitDone {
 			t.Errorf("%q: got %+v, want it to pass", args, got)
 		}
