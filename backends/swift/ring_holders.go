@@ -80,7 +80,7 @@ func (c *Cluster) IsOlderRing(ctx context.Context, o *Overview, now ring.Named, 
 
 	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
 	defer cancel()
-	files, _ := c.listBackups(ctx, now.Name) // without them, the ring is not known
+	files, _ := c.listBackups(ctx, now.Name) // without them, the ring is unknown
 	for _, file := range files {
 		data, err := c.rings.store.readBackup(ctx, file)
 		if err == nil && fmt.Sprintf("%x", md5.Sum(asDeployed(data))) == sum {

@@ -49,7 +49,7 @@ func (s stage) judge(ctx context.Context, g goal, r *rehearsal, order *advice.Ad
 	if slices.ContainsFunc(findings[:gravest], isBlock) {
 		rulesOut = isAboutRoom
 	}
-	if s.adviseFirst(ctx, f, s.proposeWeights(g, r, order), rulesOut); f.Advice == nil {
+	if s.adviseFirst(ctx, f, s.proposeWeights(g, r, order), rulesOut); f.Advice == nil && ctx.Err() == nil {
 		f.Text += "; add more disks first"
 	}
 	return findings
