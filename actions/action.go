@@ -70,6 +70,9 @@ type Arg struct {
 	// OnlyIfGiven keeps the Default out of Args, for an action that treats a chosen value differently.
 	OnlyIfGiven bool
 
+	// OneOf lists the values of an argument with fixed choices. Forms and the shell's completion offer them.
+	OneOf []string
+
 	Check func(text string) error // nil accepts any text
 	// Join makes one value of a repeated flag's values. If it is nil, the last one wins.
 	Join func(values []string) string

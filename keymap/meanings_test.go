@@ -32,7 +32,7 @@ var meanings = []struct {
 	{"force off", "F", destroys, []ID{ActForce}},
 	{"reset", "R", destroys, []ID{ActReset}},
 	{"pause", "Z", destroys, []ID{ActPause, SleepSandbox}},
-	{"follow advice", "J", destroys, []ID{FollowAdvice}},
+	{"follow advice", "J", destroys, []ID{FollowAdvice, Cause}},
 
 	{"start", "U", changes, []ID{ActStart, StartUnit, ActOn, StartInstance}},
 	{"create", "ctrl+n", changes, []ID{NewSandbox, NewEndpoint}},

@@ -10,6 +10,7 @@ const (
 	Power       Scope = "hosts"
 	Host        Scope = "host detail"
 	HostSSH     Scope = "hosts over SSH"
+	Daemons     Scope = "a host's daemons"
 	HostOutput  Scope = "command output"
 	Changes     Scope = "changes"
 	Installs    Scope = "installs"
@@ -67,6 +68,7 @@ var ScopeSets = [][]Scope{
 	{HomeSync, HomeActs, Home, Movement},
 	{HomeAdvice, HomeProblem, HomeUnit, HomeActs, Home, Movement},
 	{HostSSH, Host, Movement},
+	{Daemons, Movement},
 	{HostOutput, Movement},
 	{Changes, Movement, Pages},
 	{Installs, Movement, Pages},
@@ -221,6 +223,7 @@ const (
 	Previous ID = "logs.previous"
 	Earlier  ID = "logs.earlier"
 	Since    ID = "logs.since"
+	Cause    ID = "logs.cause"
 	Save     ID = "logs.save"
 
 	ActSync      ID = "registries.sync"
@@ -360,6 +363,16 @@ var Table = []Binding{
 	{ActMaintain, HostSSH, []string{"W"}, "maintain", "reboot in waves that no user notices", 56},
 	{RunCommand, HostSSH, []string{"$"}, "run", "run a command on the selected hosts", 54},
 
+	{NextTab, Daemons, []string{"tab", "right"}, "next", "go to the next tab", 10},
+	{PrevTab, Daemons, []string{"shift+tab", "left"}, "", "go to the previous tab", 0},
+	{HostLogs, Daemons, []string{"l", "enter"}, "journal", "follow the daemon's journal", 20},
+	{Acts, Daemons, []string{"a"}, "actions", "show actions for the daemon", 30},
+	{Search, Daemons, []string{"/"}, "filter", "show only matching daemons", 35},
+	{StartUnit, Daemons, []string{"U"}, "start", "start the daemon", 40},
+	{RestartUnit, Daemons, []string{"T"}, "restart", "restart the daemon", 50},
+	{StopUnit, Daemons, []string{"X"}, "stop", "stop the daemon", 60},
+
+	{Acts, HostOutput, []string{"a"}, "actions", "show actions for these hosts", 15},
 	{RunCommand, HostOutput, []string{"$"}, "run", "run another command on these hosts", 10},
 	{RetryFailed, HostOutput, []string{"u"}, "retry", "retry on the failed hosts", 20},
 	{Wrap, HostOutput, []string{"w"}, "wrap", "wrap long lines", 30},
@@ -464,6 +477,7 @@ var Table = []Binding{
 	{StopUnit, HomeUnit, []string{"X"}, "", "stop the daemon", 0},
 
 	{HostLogs, HomeHost, []string{"l"}, "", "follow the host's journal", 0},
+	{RunCommand, HomeHost, []string{"$"}, "run", "run a command on the hosts", 55},
 	{ActOn, HomeHost, []string{"U"}, "on", "power on", 50},
 	{ActOff, HomeHost, []string{"X"}, "off", "shut down gracefully", 60},
 	{ActCycle, HomeHost, []string{"T"}, "cycle", "power-cycle: off, wait, on", 70},
@@ -493,6 +507,11 @@ var Table = []Binding{
 	{ActRestart, Detail, []string{"T"}, "restart", "restart the container", 0},
 	{ActPause, Detail, []string{"Z"}, "pause", "pause or resume the container", 0},
 
+	{Cause, Logs, []string{"J"}, "cause", "fix or show the suspected cause", 4},
+	{Acts, Logs, []string{"a"}, "actions", "show actions for the log's subject", 5},
+	{ActStart, Logs, []string{"U"}, "start", "start the log's subject", 0},
+	{ActStop, Logs, []string{"X"}, "stop", "stop the log's subject", 0},
+	{ActRestart, Logs, []string{"T"}, "restart", "restart the log's subject", 0},
 	{Follow, Logs, []string{"f"}, "follow", "follow new lines, or stop following", 10},
 	{Search, Logs, []string{"/"}, "search", "search and highlight matches", 20},
 	{Next, Logs, []string{"n"}, "", "go to the next match", 0},

@@ -33,7 +33,7 @@ func Inventory(l *inventory.List, changes string) (out []Problem) {
 		add("skipped", human.Count(len(l.Skipped), "host")+" skipped: unusable name or SSH settings", strings.Join(l.Skipped, ", "))
 	}
 	if changes != "" {
-		add("changed", "the hosts have changed: press r to load them", changes+"; finish your runs first")
+		add("changed", "the hosts have changed, and are about to be loaded", changes)
 	}
 	return out
 }

@@ -74,12 +74,7 @@ type member struct {
 
 var arguments = []actions.Arg{
 	{Name: "rule", Default: string(waves.OneReplica), Help: "how much of a Swift partition may be down: one-replica, write-quorum or readable", Check: checkRule,
-		Choices: func(*actions.Env, []fleet.Target) (out []actions.Choice) {
-			for _, r := range waves.Rules {
-				out = append(out, actions.Choice{Value: string(r), Note: r.String()})
-			}
-			return out
-		}},
+		OneOf: []string{string(waves.OneReplica), string(waves.WriteQuorum), string(waves.Readable)}},
 	{Name: "accept-dead-disks", Flag: true, Help: "continue despite the Swift disks that are dead now; their partitions only stay readable"},
 	{Name: "wave", Help: "maximum number of hosts per wave (default: what Swift and services can spare, and one other host)", Check: positive},
 	{Name: "per-rack", Help: "maximum number of hosts of one rack per wave (default: no limit)", Check: positive},

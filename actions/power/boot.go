@@ -19,7 +19,7 @@ var boot = act{
 	verb: "boot", title: "Set the boot device", does: "boot", blind: true, effect: actions.Changes,
 	help: "Set and verify the boot device: pxe, disk, bios (setup), cdrom, or none (BIOS order).",
 	args: []actions.Arg{
-		{Name: "device", Required: true, Check: checkDevice, Help: strings.Join(devices, ", ")},
+		{Name: "device", Required: true, OneOf: devices, Check: checkDevice, Help: strings.Join(devices, ", ")},
 		{Name: "always", Flag: true, Default: "false", Check: checkBool, Help: "for every boot, not just the next one"},
 		{Name: "efi", Flag: true, Default: "false", Check: checkBool, Help: "boot with EFI; without efi or legacy, the host keeps its current mode"},
 		{Name: "legacy", Flag: true, Default: "false", Check: checkBool, Help: "boot with legacy BIOS"},

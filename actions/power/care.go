@@ -114,7 +114,7 @@ var policies = []string{string(bmc.StartUp), string(bmc.StayOff), string(bmc.AsB
 var policy = act{
 	verb: "restore-policy", title: "Set the power restore policy", does: "set the restore policy of", blind: true, effect: actions.Changes,
 	help:  "Set what hosts do when power returns: start (on), stay off (off), or return to their previous state (last).",
-	args:  []actions.Arg{{Name: "policy", Required: true, Check: checkPolicy, Help: strings.Join(policies, ", ")}},
+	args:  []actions.Arg{{Name: "policy", Required: true, OneOf: policies, Check: checkPolicy, Help: strings.Join(policies, ", ")}},
 	parse: func(a actions.Args, p *params) error { p.Policy = bmc.Policy(a["policy"]); return nil },
 	text:  func(p params) string { return " to " + string(p.Policy) },
 	read:  func(ctx context.Context, j *job) (err error) { j.seen.Policy, err = j.Policy(ctx); return err },

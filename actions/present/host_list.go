@@ -137,7 +137,7 @@ func (hosts *HostList) refreshForPlan(ctx context.Context, env *actions.Env, p *
 	case l.Warning != "":
 		return actions.Found(actions.NotChecked("listing/unread", "", "whether these are still the right hosts: "+l.Warning+" ("+impact.ListInUse(l)+")"))
 	case changes != "" && x.Takes == fleet.KindChange:
-		return actions.Found(actions.NewFinding("listing/changed", actions.Warn, "", "hosts may be missed, because the inventory has changed ("+changes+"): press r to reload"))
+		return actions.Found(actions.NewFinding("listing/changed", actions.Warn, "", "hosts may be missed, because the inventory has changed ("+changes+")"))
 	}
 	return actions.DoesNotApply
 }
@@ -153,7 +153,7 @@ func (hosts *HostList) blockOutdated(_ context.Context, _ *actions.Env, p *actio
 	ahead := p.TargetsAhead()
 	for _, old := range hosts.InUse.Hosts {
 		if hasHost(ahead, old.Name) && !slices.ContainsFunc(newer.Hosts, func(h fleet.Host) bool { return h.Name == old.Name && inventory.Same(h, old) }) {
-			out = append(out, actions.Finding{Guard: "inventory", Level: actions.Block, Subject: old.Name, Text: "changed or removed in the inventory: press r to reload, then try again"})
+			out = append(out, actions.Finding{Guard: "inventory", Level: actions.Block, Subject: old.Name, Text: "changed or removed in the inventory: make the plan again"})
 		}
 	}
 	return actions.Found(actions.Fold(out)...).Or("inventory/same", "the inventory has not changed these hosts", newer.At)

@@ -42,7 +42,7 @@ func (a *App) ActionCommand(x actions.Action) *cobra.Command {
 			arg.Help += " (required)"
 		}
 		AddArgFlag(c, arg)
-		_ = c.RegisterFlagCompletionFunc(arg.Name, cobra.NoFileCompletions)
+		_ = c.RegisterFlagCompletionFunc(arg.Name, cobra.FixedCompletions(arg.OneOf, cobra.ShellCompDirectiveNoFileComp))
 	}
 	choice := a.ChooserFor(x)
 	choice.Flags(a, c)

@@ -6,6 +6,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
@@ -137,7 +138,7 @@ func (a *App) successor() *App {
 }
 
 // WithNewHosts returns a new app whose fleet has the latest host list. The configuration is
-// not reloaded, so that a half-edited file cannot make the console exit.
+// not reloaded, so that a half-edited file cannot keep the new hosts out.
 func (a *App) WithNewHosts() (*App, error) {
 	next := a.successor()
 	next.shareHostsOf(a.Loader)
@@ -152,18 +153,26 @@ func (a *App) WithNewHosts() (*App, error) {
 	return next, nil
 }
 
-// Reloaded returns a new app with the configuration as it is now.
-func (a *App) Reloaded() (*App, error) {
+// Reloaded returns a new app with the configuration as it is now. Its messages go to messages.
+func (a *App) Reloaded(ctx context.Context, messages io.Writer) (*App, error) {
+	if _, err := os.Stat(a.Fleet.File); err != nil && a.Fleet.File != "" {
+		return nil, fmt.Errorf("cannot read the configuration: %w", err)
+	}
 	if a.Rereader(a.Fleet) == nil {
 		return nil, errors.New("the configuration is not in a file that can be read again")
 	}
 
 	next := a.successor()
+	next.Err = messages
+	next.Shutdown.signalled = ctx
 	next.Flags.Config = a.Fleet.File
 	next.HostList.Wait = a.HostList.Wait
 	if _, err := next.Load(); err != nil {
 		return nil, errors.Join(err, next.Close())
 	}
+
+	next.Shutdown.signalled = a.Shutdown.signalled
+	next.Flags.Config = a.Flags.Config // printed commands stay as short as they were
 	return next, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -193,9 +194,24 @@ func RunVerdict(rec actions.RunRecord) error {
 	case rec.Status == actions.Cancelled:
 		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: %s", rec.ID, advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Failed:
-		return Exitf(ExitFailed, "run %s failed: %s", rec.ID, rec.Error)
+		return Exitf(ExitFailed, "run %s failed: %s%s", rec.ID, rec.Error, describeWaysOn(rec))
 	}
 	return nil
+}
+
+// describeWaysOn returns a line for each command that can take a failed run further.
+func describeWaysOn(rec actions.RunRecord) string {
+	undidItself := slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Status == actions.RolledBack })
+	purpose := "to continue once that is fixed"
+	if undidItself && !rec.Back {
+		purpose = "to try the same again"
+	}
+
+	ways := fmt.Sprintf("\n%s: %s", purpose, rec.Continuation())
+	if !rec.Back && rec.CanUndo() {
+		ways += fmt.Sprintf("\nto undo its steps: %s", advice.Command("runs rollback", rec.ID))
+	}
+	return ways
 }
 
 // pausedError says what changed, and how to go on.

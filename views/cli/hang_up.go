@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -17,7 +18,8 @@ import (
 // hangUps is the state of SIGHUP, which belongs to the whole process.
 var hangUps struct {
 	sync.Mutex
-	heard chan os.Signal
+	heard   chan os.Signal
+	runners Runners // those for which it is ignored
 }
 
 // terminalPace is how often a process with runs looks whether it still has its terminal.
@@ -28,16 +30,23 @@ const terminalPace = 250 * time.Millisecond
 func outliveTerminal(r *runner.Runner, unwatched runner.Unwatched) {
 	hangUps.Lock()
 	defer hangUps.Unlock()
+	if hangUps.runners != nil && !slices.Contains(hangUps.runners, r) {
+		hangUps.runners = append(Runners{r}, hangUps.runners...)
+	}
 	if signal.Ignored(syscall.SIGHUP) || !r.Busy() {
 		return
 	}
 
+	hangUps.runners = Runners{r}
 	signal.Ignore(syscall.SIGHUP)
 	safe.Go("watch the terminal", func() {
-		for noticed := false; !heedHangUpsIfIdle(r); time.Sleep(terminalPace) {
+		for noticed := false; !heedHangUpsIfIdle(); time.Sleep(terminalPace) {
 			if !noticed && !proc.HasTerminal() {
 				noticed = true
-				unwatched.Add(r.Live())
+				hangUps.Lock()
+				runners := hangUps.runners
+				hangUps.Unlock()
+				unwatched.Add(runners.Live())
 			}
 		}
 	})
@@ -45,12 +54,13 @@ func outliveTerminal(r *runner.Runner, unwatched runner.Unwatched) {
 
 // heedHangUpsIfIdle ends the immunity, unless a run is in progress. A hang-up, whether past or to come,
 // then ends the process as SIGTERM does.
-func heedHangUpsIfIdle(r *runner.Runner) (isIdle bool) {
+func heedHangUpsIfIdle() (isIdle bool) {
 	hangUps.Lock()
 	defer hangUps.Unlock()
-	if r.Busy() {
+	if hangUps.runners.Busy() {
 		return false
 	}
+	hangUps.runners = nil
 
 	if hangUps.heard == nil {
 		hangUps.heard = make(chan os.Signal, 1)

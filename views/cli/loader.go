@@ -16,6 +16,7 @@ import (
 // from what it has loaded.
 type Loader struct {
 	HostList present.HostList
+	Stamp    present.Stamp // of the files, when they were read
 
 	configured *fleet.Fleet // the fleet without the inventory's hosts
 	clients    *clients.Set
@@ -37,6 +38,7 @@ func (l *Loader) Load() (*fleet.Fleet, error) {
 		return nil, err
 	}
 	l.configured = f
+	l.Stamp = present.StampConfiguration(f)
 
 	f = l.HostList.AddTo(l.shutdown.signalled, f, l.config.StateDir())
 	if listed := l.HostList.InUse; listed != nil && listed.Warning != "" {
@@ -91,9 +93,13 @@ func (l *Loader) Rereader(f *fleet.Fleet) func(context.Context) (*fleet.Fleet, e
 	}
 }
 
+// StampNow stamps the files of the loaded configuration as they are now.
+func (l *Loader) StampNow() present.Stamp { return present.StampConfiguration(l.configured) }
+
 // shareHostsOf starts from the hosts that another loader has listed.
 func (l *Loader) shareHostsOf(other *Loader) {
 	l.configured = other.configured
+	l.Stamp = other.Stamp
 	l.HostList.Inventory = other.HostList.Inventory
 	l.HostList.InUse = other.HostList.InUse
 }

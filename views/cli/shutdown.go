@@ -24,6 +24,8 @@ type Shutdown struct {
 	Reloads chan struct{}
 	Runner  atomic.Pointer[runner.Runner] // the latest runner; on a signal, we wait for its runs
 	Closers []func() error
+	// AllRunners, if set before InsistOnSignals, takes the place of Runner in a process that has several.
+	AllRunners func() Runners
 
 	out       *Output
 	signalled context.Context // cancelled by a signal, once the command watches for signals
@@ -157,12 +159,21 @@ func (d *Shutdown) forceExit() {
 			}
 		}
 	})
-	if r := d.Runner.Load(); r != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), SafePoint)
-		defer cancel()
-		_ = r.Interrupt(ctx) // the ledger records what did not finish
+
+	var runners Runners
+	if d.AllRunners != nil {
+		runners = d.AllRunners()
+	} else if r := d.Runner.Load(); r != nil {
+		runners = Runners{r}
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), SafePoint)
+	defer cancel()
+	_ = runners.Interrupt(ctx) // the ledger records what did not finish
+	for _, r := range runners {
 		d.FinishBuilds(r)
 	}
+
 	if works {
 		time.Sleep(SignalPatience)
 	}

@@ -41,21 +41,39 @@ type Stores struct {
 // Unless the fleet is embedded, it includes the locks and holds of every account on the machine.
 func (s *Stores) Ledger() actions.Ledger {
 	if s.opening == nil {
-		open := ledger.Open
-		if s.completing {
-			open = ledger.OpenCurrent // the shell would hide the message about a migration
-		}
-		start := cmp.Or(s.config.Embedded, &Embedded{})
-		s.opening = clients.OpenLedger(open, s.config.LedgerPath(), start.Holds, start.History)
+		s.open()
 		s.shutdown.closeFirst(s.closeLedger)
-		s.SharedLedger = s.opening
-		if s.config.Embedded == nil {
-			s.SharedLedger = accounts.Share(s.opening, s.config.sharedPlace(), func() *actions.Env { return s.LatestEnv })
-		}
 	}
 	s.joinTeam()
 	return s.SharedLedger
 }
+
+func (s *Stores) open() {
+	open := ledger.Open
+	if s.completing {
+		open = ledger.OpenCurrent // the shell would hide the message about a migration
+	}
+	start := cmp.Or(s.config.Embedded, &Embedded{})
+	s.use(clients.OpenLedger(open, s.config.LedgerPath(), start.Holds, start.History))
+}
+
+func (s *Stores) use(own *clients.Ledger) {
+	s.opening = own
+	s.SharedLedger = own
+	if s.config.Embedded == nil {
+		s.SharedLedger = accounts.Share(own, s.config.sharedPlace(), func() *actions.Env { return s.LatestEnv })
+	}
+}
+
+// OpenForSuccessors opens the account's ledger so that it outlives the fleet's clients. It must come
+// before Ledger, and adds one closer at the bottom.
+func (s *Stores) OpenForSuccessors() {
+	s.open()
+	s.shutdown.closeLast(s.closeLedger)
+}
+
+// Succeed uses the account's ledger that first has opened for its successors, and will close.
+func (s *Stores) Succeed(first *Stores) { s.use(first.opening) }
 
 // NeedLedger fails early if the ledger cannot be opened, since no run could start.
 func (s *Stores) NeedLedger(ctx context.Context) error {

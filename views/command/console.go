@@ -2,17 +2,12 @@ package command
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"ringside/actions/present"
-	"ringside/actions/runner"
-	"ringside/actions/store/team"
 	"ringside/actions/store/timeline"
-	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/watch"
@@ -29,8 +24,8 @@ import (
 // closeLimit is how long to wait for the sources to stop before abandoning them.
 const closeLimit = 2 * time.Second
 
-// runConsole runs the console, and restarts it whenever the console asks to load new hosts
-// from the inventory.
+// runConsole wires everything together and runs the console. Nothing here waits for an engine, a BMC
+// or the ledger.
 func runConsole(ctx context.Context, a *cli.App) error {
 	if a.Flags.NoColor {
 		os.Setenv("NO_COLOR", "1")
@@ -43,74 +38,37 @@ func runConsole(ctx context.Context, a *cli.App) error {
 	if _, err := a.Load(); err != nil {
 		return err
 	}
-	a.Shutdown.InsistOnSignals()
-	var reload *console.Reload
-	for now := a; ; lasting = 0 {
-		err := showConsole(ctx, now, &a.Shutdown.Runner, reload)
-		if !errors.As(err, &reload) {
-			if r := a.Shutdown.Runner.Load(); r != nil {
-				a.Shutdown.FinishBuilds(r)
-			}
-			if now != a {
-				err = errors.Join(err, now.Close())
-			}
-			return err
-		}
-		if err := now.Shutdown.CloseFrom(lasting); err != nil {
-			a.Log.Error(err.Error())
-		}
-		if now, err = now.WithNewHosts(); err != nil {
-			return err
-		}
-	}
-}
 
-// showConsole wires everything together and runs one console. Nothing here waits for an
-// engine, a BMC or the ledger. On a signal, the process waits for the runner stored in
-// latest.
-func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[runner.Runner], reloaded *console.Reload) error {
-	f := a.Fleet
-	keys, faults := console.ReadKeys(f)
-	if len(faults) > 0 {
-		return cli.Usagef("%s: %w", source(f), errors.Join(faults...))
+	loaded, err := startGenerations(ctx, a, lasting)
+	if err != nil {
+		return err
 	}
-	store := watch.NewStore()
-	env := a.Env(f, store.State, "console")
-	runner := a.NewRunner(env, store.Touch)
-	latest.Store(runner)
-	if a.Stores.TeamLedger != nil {
-		a.Stores.TeamLedger.KeepInSync()
-	}
-	systems := a.Systems()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	if a.Flags.LogFile != "" {
-		safe.Go("source logger", func() { logSources(ctx, a, store) })
-	}
-	if a.Stores.TeamLedger != nil {
-		follow := team.FollowPower(a.Stores.TeamLedger.DB, a.BMCs)
-		safe.Go("follow power", func() { follow(ctx) })
-	}
-	set := watch.Run(ctx, store, systems.Sources()...)
-	o := console.Options{
-		Fleet: f, Store: store, Set: set, Env: env, Registry: a.Actions, Runner: runner, Keys: keys,
-		Rooms: rooms(systems, a.Stores.Timeline(), store.Touch), Systems: systems, Watcher: watcher.New(a.Stores.Timeline(), env.Ledger, watcher.Console),
-		ASCII: a.Flags.Ascii, ReadOnly: a.Flags.ReadOnly, Dark: dark(f.Theme),
-		Version: a.Release(), StateDir: a.StateDir(), Getenv: a.Getenv, Open: a.Subject, Mouse: a.Flags.Mouse,
-		Shell: newShell(a), PromptsFile: promptsFile(a),
-		Unwatched: a.Unwatched(), NewHosts: a.HostList.Changes, Reloaded: reloaded,
-		Handover: func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
-	}
-	var err error
-	if e := a.Embedded; e != nil && e.Console != nil {
+	a.Shutdown.AllRunners = loaded.runners
+	a.Shutdown.InsistOnSignals()
+
+	o := *loaded.latest().options
+	o.ASCII = a.Flags.Ascii
+	o.ReadOnly = a.Flags.ReadOnly
+	o.Mouse = a.Flags.Mouse
+	o.Version = a.Release()
+	o.StateDir = a.StateDir()
+	o.Getenv = a.Getenv
+	o.Open = a.Subject
+	o.PromptsFile = promptsFile(a)
+	o.Unwatched = a.Unwatched()
+	if e := a.Embedded; e == nil {
+		o.Files = loaded
+	} else if e.Console != nil {
 		err = e.Console(&o)
 	}
+
 	if err == nil {
 		err = console.Run(ctx, o)
 	}
-	if late := set.Close(closeLimit); late != nil {
-		a.Log.Error(late.Error())
+	for _, r := range loaded.runners() {
+		a.Shutdown.FinishBuilds(r)
 	}
+	loaded.close()
 	return err
 }
 
@@ -132,6 +90,7 @@ func consoleHandover(ctx context.Context, a *cli.App, snap *screen.Snapshot) (st
 	if err != nil {
 		return "", err
 	}
+	past.Partial = append(past.Partial, listLeftOut(a, snap)...)
 	return handoverNotes(handoverRows(snap, past, snap.Now, shift), snap.Now, shift, shift), nil
 }
 

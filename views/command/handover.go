@@ -80,6 +80,9 @@ colours end soon.`,
 		if err != nil {
 			return err
 		}
+		if a.Flags.Output == "table" { // to a script, "partial" means that a reading has failed
+			past.Partial = append(past.Partial, listLeftOut(a, snap)...)
+		}
 		rows := handoverRows(snap, past, start, *ahead)
 		if a.Flags.Output != "table" {
 			return cli.Emit(a.Output, rows, nil)
@@ -127,7 +130,12 @@ func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since tim
 		return past, err
 	}
 	older, err := l.Runs(ctx, actions.RunQuery{Unfinished: true, Partial: partial})
-	snap.Runs = slices.Concat(recent, older)
+	if why := whyAccountsAreUnknown(ctx, a); why != "" && a.Flags.Output == "table" {
+		past.Partial = append(past.Partial, why)
+	}
+
+	stillRunning := slices.DeleteFunc(slices.Clone(snap.Runs), func(r actions.RunRecord) bool { return !r.Alive || r.Status.Final() || !r.Created.Before(since) })
+	snap.Runs = slices.Concat(recent, older, stillRunning)
 	slices.SortFunc(snap.Runs, func(a, b actions.RunRecord) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID)) })
 	snap.Runs = slices.CompactFunc(snap.Runs, func(a, b actions.RunRecord) bool { return a.ID == b.ID })
 	return past, err
@@ -165,7 +173,7 @@ func runNotes(list []actions.RunRecord, entries []timeline.Entry) (out []handove
 		}
 		r.Note = strings.Join(notes, "; ")
 		switch {
-		case run.Keys != nil: // another account's run: we know at most how it ended
+		case run.Keys != nil && !run.Alive: // another account's run: we know at most how it ended
 			r.Status = cmp.Or(string(run.Outcome), "ended")
 		case len(run.Paused()) > 0:
 			r.Section, r.Status = "unfinished", "paused"

@@ -76,12 +76,29 @@ or 2026-03-01T03:12. If the answer is partial, stderr says why.`,
 			a.Complain("this answer is partial: %s", why)
 		}
 		answer.Entries = addOtherAccounts(ctx, a, q, args, answer.Entries)
+		mentionUnwatched(a, q.Subjects)
 		if len(args) > 0 && !slices.ContainsFunc(answer.Entries, func(e timeline.Entry) bool { return len(e.Targets) > 0 || e.Run != "" }) {
 			a.Complain("no event in this period names %s; check the name, or widen --since", sanitize.Line(strings.Join(args, " or ")))
 		}
 		return printEntries(a, answer.Entries)
 	})
 	return c
+}
+
+// mentionUnwatched tells people of the hosts, among the subjects if there are any, whose problems nobody records.
+func mentionUnwatched(a *cli.App, subjects []string) {
+	if a.Flags.Output != "table" || !a.IsTerminal(a.Err) { // cron would mail it
+		return
+	}
+	f, err := a.Load()
+	if err != nil { // the timeline needs no configuration
+		return
+	}
+
+	isSubject := func(host string) bool { return subjects == nil || slices.Contains(subjects, fleet.KindHost+":"+host) }
+	if slices.ContainsFunc(f.Unwatched(), isSubject) {
+		a.Complain("%s", listUnwatched(f)[0])
+	}
 }
 
 func readTimeline(ctx context.Context, a *cli.App, q timeline.Query) (timeline.Answer, error) {

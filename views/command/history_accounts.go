@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ import (
 func addOtherAccounts(ctx context.Context, a *cli.App, q timeline.Query, names []string, entries []timeline.Entry) []timeline.Entry {
 	isForPeople := a.Flags.Output == "table" && a.IsTerminal(a.Out)
 	leftOut := 0
-	for _, run := range readOtherAccounts(ctx, a, q.Since) {
+	for _, run := range slices.Concat(readOtherAccounts(ctx, a, q.Since), readRunningElsewhere(ctx, a)) {
 		if !q.Until.IsZero() && run.Created.After(q.Until) {
 			continue
 		}
@@ -36,6 +37,10 @@ func addOtherAccounts(ctx context.Context, a *cli.App, q timeline.Query, names [
 
 		end := timeline.Event{At: run.Created, Kind: timeline.Run, Verb: timeline.Ended, Run: run.ID, By: run.Actor.User, Reason: run.Reason,
 			Text: cmp.Or(string(run.Outcome), "ended") + ": " + run.Title}
+		if run.Alive {
+			end.Verb = timeline.Started
+			end.Text = "running: " + run.Title
+		}
 		place, _ := slices.BinarySearchFunc(entries, end.At, func(e timeline.Entry, at time.Time) int { return e.At.Compare(at) })
 		entries = slices.Insert(entries, place, timeline.Entry{Event: end})
 	}
@@ -58,9 +63,8 @@ func readOtherAccounts(ctx context.Context, a *cli.App, since time.Time) []actio
 	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 	defer cancel()
 
-	_, err := a.Stores.Ledger().Locks(ctx)
-	if alone, is := errors.AsType[*actions.AloneError](err); is && alone.Unread && a.IsTerminal(a.Err) { // cron would mail it
-		a.Complain("other accounts' runs are unknown: %v", alone.Why)
+	if why := whyAccountsAreUnknown(ctx, a); why != "" && a.IsTerminal(a.Err) { // cron would mail it
+		a.Complain("%s", why)
 	}
 
 	runs, _ := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Since: since}) // the caller has reported an unreadable ledger
@@ -71,4 +75,25 @@ func mentionOtherAccounts(a *cli.App, leftOut int) {
 	if leftOut > 0 && a.IsTerminal(a.Err) {
 		a.Complain("this leaves out %s of other accounts; see %s", human.Count(leftOut, "run"), advice.Command("handover").WithFlag("verbose"))
 	}
+}
+
+// readRunningElsewhere returns the runs that other accounts have in progress. Only those come without steps.
+func readRunningElsewhere(ctx context.Context, a *cli.App) []actions.RunRecord {
+	if a.Stores.TeamLedger != nil {
+		return nil
+	}
+	return slices.DeleteFunc(a.Stores.RecentRuns(ctx), func(r actions.RunRecord) bool { return !r.Alive || r.Kind != "" || r.Steps != nil })
+}
+
+// whyAccountsAreUnknown returns "" unless the posts of the machine's other accounts cannot be read.
+func whyAccountsAreUnknown(ctx context.Context, a *cli.App) string {
+	if a.Stores.TeamLedger != nil || runtime.GOOS != "linux" {
+		return ""
+	}
+
+	_, err := a.Stores.Ledger().Locks(ctx)
+	if alone, is := errors.AsType[*actions.AloneError](err); is && alone.Unread {
+		return fmt.Sprint("other accounts' runs are unknown: ", alone.Why)
+	}
+	return ""
 }

@@ -188,6 +188,7 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 	}
 	var out []fleet.Target
 	var rest []string
+	systems := a.Systems()
 	for _, arg := range args {
 		found, err := changescli.FindUnits(ctx, a, arg)
 		if found == nil && err == nil {
@@ -199,7 +200,7 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 		if kind, name, _ := strings.Cut(arg, ":"); kind == fleet.KindSandbox && name != "" {
 			found, _, err = new(sandboxescli.SandboxChoice).Targets(ctx, a, []string{name})
 		} else if name != "" && len(found) == 0 && err == nil {
-			if y := a.PlainSystem(a.Systems().Locate(fleet.Target{Kind: kind}).Screen); y.Items != nil {
+			if y := a.PlainSystem(systems.Locate(fleet.Target{Kind: kind}).Screen); y.Items != nil {
 				found, _, err = cli.ItemChoice{System: y.Name, Kind: kind}.Targets(ctx, a, []string{name})
 			} else if kind == fleet.KindImage || kind == fleet.KindVolume {
 				found, _, err = (&imagescli.StockChoice{Kind: kind}).Targets(ctx, a, []string{name})
@@ -210,6 +211,9 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 		}
 		if err != nil {
 			return nil, err
+		}
+		if len(found) > 0 && !systems.CanHold(found[0].Kind) {
+			return nil, cli.Usagef("%s: a %s takes no hold", arg, found[0].Kind)
 		}
 		if len(found) == 0 {
 			rest = append(rest, strings.TrimPrefix(arg, fleet.KindContainer+":"))

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/custom"
+	"ringside/backends/fleet"
 	"ringside/views/cli"
 	"ringside/views/console"
 	"ringside/views/screen"
@@ -20,10 +22,12 @@ import (
 type shell struct {
 	app  *cli.App
 	root func() *cobra.Command // only for looking things up, on the console's own goroutine
+
+	broken string // why the files no longer give app's fleet, or ""
 }
 
 func newShell(a *cli.App) shell {
-	return shell{a, sync.OnceValue(func() *cobra.Command {
+	return shell{app: a, root: sync.OnceValue(func() *cobra.Command {
 		root := tree(newApp(cli.Options{Getenv: a.Getenv}))
 		root.InitDefaultHelpCmd()
 		return root
@@ -71,7 +75,7 @@ func (s shell) Run(ctx context.Context, words []string, out io.Writer, width int
 		return screen.Request{}, cli.ExitUsage
 	}
 
-	if err = executeWithin(ctx, inner); pane.Request.Plan != nil {
+	if err = s.execute(ctx, inner); pane.Request.Plan != nil {
 		return pane.Request, cli.ExitDone
 	}
 	return screen.Request{}, inner.Report(err)
@@ -82,10 +86,10 @@ func (s shell) RunOnTerminal(ctx context.Context, words []string, in io.Reader, 
 	if err != nil {
 		return err
 	}
-	return executeWithin(ctx, inner)
+	return s.execute(ctx, inner)
 }
 
-func executeWithin(ctx context.Context, a *cli.App) error {
+func (s shell) execute(ctx context.Context, a *cli.App) error {
 	root := tree(a)
 	walk(root, func(c *cobra.Command) {
 		run := c.RunE
@@ -95,6 +99,10 @@ func executeWithin(ctx context.Context, a *cli.App) error {
 		c.RunE = func(c *cobra.Command, args []string) error {
 			if slices.Contains(needOwnProcess, pathOf(c)) || (pathOf(c) == "sync run" && c.Flags().Changed("watch")) {
 				return cli.Usagef("this command needs a terminal of its own; run it in a shell")
+			}
+			if s.broken != "" && pathOf(c) == "check" {
+				_, faults := fleet.Load(ctx, a.Fleet.File) // all of them
+				return cli.Usagef("%w", cmp.Or(faults, errors.New(s.broken)))
 			}
 			return run(c, args)
 		}

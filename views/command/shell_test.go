@@ -59,10 +59,12 @@ func TestConsoleSpeaksTheCommandLine(t *testing.T) {
 	t.Run("completion", w.checkCompletion)
 	t.Run("examples", w.checkExamplesGiveTheSamePlan)
 	t.Run("reboots that are due", w.checkRebootDue)
+	t.Run("reload", w.checkEveryPageKeepsItsPlace)
 	t.Run("refusals", w.checkRefusals)
 }
 
-// The command that a plan shows leads to the same order. TestMonotony sees to it that every action
+// The command that a plan shows leads to the same order, and in a shell to the same steps.
+// TestMonotony sees to it that every action
 // has a wish.
 func (w *demoWorld) checkEveryActionIsReachable(t *testing.T) {
 	shell := newShell(w.App)
@@ -86,6 +88,11 @@ func (w *demoWorld) checkEveryActionIsReachable(t *testing.T) {
 			t.Errorf("%.200q leads to %q, want %s; exit %d: %.300s", words, got.Action, order.Action, code, out)
 		} else if again := shell.Spell(actions.Order(got)); !hasAll(again, words) {
 			t.Errorf("%q leads to the plan of %q", words, again)
+		}
+
+		shown, err := w.stepsOf(t, screen.Act(order))
+		if inShell := w.stepsInShell(t, words); !slices.Equal(inShell, shown) {
+			t.Errorf("%.200q has the steps %q in a shell, but %q in the console (%v)", words, inShell, shown, err)
 		}
 	}
 }
@@ -151,21 +158,26 @@ func (w *demoWorld) checkExamplesGiveTheSamePlan(t *testing.T) {
 	}
 }
 
-// compareWithShell returns 1 if the words have a plan in a shell.
-func (w *demoWorld) compareWithShell(t *testing.T, typed []string) int {
+// stepsInShell returns the steps that a process of its own plans for the words.
+func (w *demoWorld) stepsInShell(t *testing.T, typed []string) (steps []string) {
 	var out bytes.Buffer
-	alone := newApp(cli.Options{Args: append([]string{"--dry-run", "-o", "json"}, typed...), Out: &out, Err: io.Discard, Getenv: w.Getenv, Signals: make(chan os.Signal)})
+	alone := newApp(cli.Options{Args: append([]string{"--dry-run", "-o", "json", "--read-timeout", "1m"}, typed...), Out: &out, Err: io.Discard, Getenv: w.Getenv, Signals: make(chan os.Signal)})
 	alone.Embedded = w.Embedded
 	execute(t, alone)
 
 	var rows []struct{ Type, Text string }
-	var want []string
 	_ = json.Unmarshal(out.Bytes(), &rows) // an example may name what the demo lacks
 	for _, row := range rows {
 		if row.Type == "step" {
-			want = append(want, unrepeatable.ReplaceAllString(row.Text, ""))
+			steps = append(steps, unrepeatable.ReplaceAllString(row.Text, ""))
 		}
 	}
+	return steps
+}
+
+// compareWithShell returns 1 if the words have a plan in a shell.
+func (w *demoWorld) compareWithShell(t *testing.T, typed []string) int {
+	want := w.stepsInShell(t, typed)
 	if want == nil {
 		return 0
 	}

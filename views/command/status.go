@@ -44,7 +44,9 @@ answer. Other problems do not affect it.`,
 				return err
 			}
 			if a.Flags.Output == "table" && a.IsTerminal(a.Err) { // cron would mail it
-				mentionLeftOut(a, snap)
+				for _, line := range listLeftOut(a, snap) {
+					a.Complain("%s", line)
+				}
 			}
 			if slices.ContainsFunc(sections, func(s cli.Section) bool { return s.Partial }) {
 				return cli.ExitQuietly(cli.ExitFailed)
@@ -53,11 +55,17 @@ answer. Other problems do not affect it.`,
 		})}
 }
 
-// mentionLeftOut names what may be broken without being listed as a problem.
-func mentionLeftOut(a *cli.App, snap *screen.Snapshot) {
-	if unwatched := a.Fleet.Unwatched(); unwatched != nil {
-		a.Complain("not read, since their ssh: lacks watch: true: %s", fleet.Fold(unwatched))
+// listUnwatched names the hosts of which no problem can be known.
+func listUnwatched(f *fleet.Fleet) []string {
+	if unwatched := f.Unwatched(); unwatched != nil {
+		return []string{"not read, since their ssh: lacks watch: true: " + fleet.Fold(unwatched)}
 	}
+	return nil
+}
+
+// listLeftOut names what may be broken without being listed as a problem.
+func listLeftOut(a *cli.App, snap *screen.Snapshot) []string {
+	lines := listUnwatched(a.Fleet)
 
 	var units []string
 	for _, r := range impact.HostReports(a.Survey.Watched(), snap.State, snap.Quiet, snap.Now) {
@@ -66,8 +74,9 @@ func mentionLeftOut(a *cli.App, snap *screen.Snapshot) {
 		}
 	}
 	if units != nil {
-		a.Complain("failed, but never seen to work, so not counted as a problem: %s", cli.SomeNames(units))
+		lines = append(lines, "failed, but never seen to work, so not counted as a problem: "+cli.SomeNames(units))
 	}
+	return lines
 }
 
 // printStatus gives people the problems, and then only the systems that were not read completely.

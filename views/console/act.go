@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"ringside/actions/power"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/keymap"
@@ -29,16 +31,13 @@ type planner struct {
 	announced map[string]bool // this process's runs that have ended
 
 	o        *Options
+	files    *shownFiles
 	history  *history
 	overview *overview
 	nav      *navigation
 	dialogs  *dialogStack
 	toasts   *toasts
 }
-
-// toggles maps an action to its opposite or substitute. When the action does not apply, its key
-// triggers that instead.
-var toggles = map[string]string{"container.pause": "container.unpause", "power.restart": power.RebootID}
 
 // act plans an action, first prompting for any arguments it needs.
 func (pl *planner) act(a screen.Act) tea.Cmd {
@@ -50,7 +49,7 @@ func (pl *planner) act(a screen.Act) tea.Cmd {
 		return pl.toasts.show(screen.Toast{Bad: true, Text: "unknown action " + a.Action})
 	}
 	why := pl.whyNot(action, a.Targets)
-	if other, ok := pl.o.Registry.Get(toggles[a.Action]); ok && why != "" && pl.whyNot(other, a.Targets) == "" {
+	if other, ok := pl.o.Registry.Get(traitsOf[a.Action].instead); ok && why != "" && pl.whyNot(other, a.Targets) == "" {
 		action, why = other, ""
 	}
 	switch {
@@ -109,7 +108,7 @@ func asks(a actions.Action, have actions.Args) bool {
 // askForArgument offers the known values for the first missing argument that has choices, and also
 // accepts a typed value. If there is no such argument, it opens the full form.
 func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
-	i := slices.IndexFunc(a.Args, func(x actions.Arg) bool { return x.Required && have[x.Name] == "" && x.Choices != nil })
+	i := slices.IndexFunc(a.Args, func(x actions.Arg) bool { return x.Required && have[x.Name] == "" && hasList(x) })
 	if i < 0 {
 		return pl.openForm(a, targets, have)
 	}
@@ -119,7 +118,15 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 	if arg.Failed != nil {
 		failed = arg.Failed(pl.o.Env, pl.overview.snap.Runs, targets)
 	}
-	items := offers(arg.Choices(pl.o.Env, targets), failed)
+
+	env := pl.o.Env
+	var items []kit.Item
+	for _, value := range arg.OneOf {
+		items = append(items, kit.Item{ID: value, Title: value})
+	}
+	if arg.Choices != nil {
+		items = offers(arg.Choices(env, targets), failed)
+	}
 	var others []string
 	for _, x := range a.Args {
 		if x.Name != name {
@@ -143,6 +150,9 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 			head += " and " + k
 		}
 	}
+	if arg.OneOf != nil {
+		typed = nil
+	}
 	menu := kit.NewMenu(head+": "+name, items, kit.MenuOptions{Filter: true, Width: 72, Typed: typed, Selected: items[first].ID})
 	more := func() tea.Msg {
 		if arg.More == nil {
@@ -150,7 +160,7 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), moreLimit)
 		defer cancel()
-		return kit.MoreItems{Menu: menu, Items: offers(arg.More(ctx, pl.o.Env, targets), failed)}
+		return kit.MoreItems{Menu: menu, Items: offers(arg.More(ctx, env, targets), failed), Select: arg.Choices == nil}
 	}
 	return tea.Batch(more, pl.dialogs.open(menu, func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
@@ -166,6 +176,8 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 	}))
 }
 
+func hasList(x actions.Arg) bool { return x.OneOf != nil || x.Choices != nil || x.More != nil }
+
 // moreLimit is the timeout for fetching additional choices.
 const moreLimit = 5 * time.Second
 
@@ -177,16 +189,41 @@ func offers(choices []actions.Choice, failed map[string]string) (items []kit.Ite
 		if why := failed[c.Value]; why != "" {
 			c.Note = strings.TrimSuffix(why+", "+c.Note, ", ")
 		}
-		items = append(items, kit.Item{ID: c.Value, Title: c.Value, Note: c.Note})
+		items = append(items, kit.Item{ID: c.Value, Title: sanitize.Line(shortenPath(c.Value)), Note: c.Note})
 	}
 	return items
+}
+
+// shortenPath leaves out the directory of a choice that is a path, such as a backup.
+func shortenPath(value string) string {
+	if filepath.IsAbs(value) {
+		return filepath.Base(value)
+	}
+	return value
+}
+
+// planWith plans an action again with another value for one argument. Without one, it asks for it.
+func (pl *planner) planWith(a actions.Action, targets []fleet.Target, have actions.Args, name, value string) tea.Cmd {
+	if value == "" {
+		cmd := pl.openForm(a, targets, have)
+		pl.dialogs.top().Overlay.(*kit.Form).Focus(name)
+		return cmd
+	}
+
+	args := actions.Args{}
+	maps.Copy(args, have)
+	args[name] = value
+	return pl.openPlan(a, targets, args)
 }
 
 // openForm prompts for an action's arguments, then plans it.
 func (pl *planner) openForm(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
 	fields := make([]kit.Field, len(a.Args))
 	for i, x := range a.Args {
-		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(cmp.Or(x.Label, x.Name), "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, Exact: true}
+		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(cmp.Or(x.Label, x.Name), "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, OneOf: x.OneOf, Exact: true}
+		if x.Required && x.OneOf == nil && hasList(x) {
+			f.Help += "; empty: pick from a list"
+		}
 		if x.Suggest != nil {
 			f.Value = x.Suggest(pl.o.Env, targets)
 		}
@@ -195,7 +232,7 @@ func (pl *planner) openForm(a actions.Action, targets []fleet.Target, have actio
 		}
 		f.Check = func(text string) error {
 			switch {
-			case text == "" && x.Required:
+			case text == "" && x.Required && !hasList(x):
 				return fmt.Errorf("%s is required", x.Name)
 			case text == "" || x.Check == nil:
 				return nil
@@ -212,20 +249,31 @@ func (pl *planner) openForm(a actions.Action, targets []fleet.Target, have actio
 				delete(args, x.Name)
 			}
 		}
+		if asks(a, args) {
+			return pl.askForArgument(a, targets, args)
+		}
 		return pl.openPlan(a, targets, args)
 	})
 }
 
 // openPlan opens the plan dialog for an action.
 func (pl *planner) openPlan(a actions.Action, targets []fleet.Target, args actions.Args) tea.Cmd {
+	hidden := pl.nav.room().HiddenMarks()
+	return pl.openOperation(func() operation { return pl.describeAction(a.ID, pl.withCurrentCare(targets), hidden, args) })
+}
+
+func (pl *planner) describeAction(id string, targets, hidden []fleet.Target, args actions.Args) operation {
+	o := *pl.o
+	a, _ := o.Registry.Get(id)
 	args = withWait(a, args)
 	if a.ID == custom.IDs[a.Takes] {
 		a.Verb, a.Args = args["name"]+" for", nil
 	}
 
-	hidden := pl.nav.room().HiddenMarks()
 	op := operation{
-		title: title(a, targets),
+		action:  a,
+		targets: targets,
+		title:   title(a, targets),
 		retitle: func(p *actions.Plan) string {
 			if n := len(p.Targets); n > 0 && n < len(targets) && p.Targets[0].Kind == targets[0].Kind {
 				return title(a, p.Targets)
@@ -234,7 +282,7 @@ func (pl *planner) openPlan(a actions.Action, targets []fleet.Target, args actio
 		},
 		args: args,
 		build: func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
-			p, err := pl.o.Registry.Build(ctx, pl.o.Env, a.ID, targets, args)
+			p, err := o.Registry.Build(ctx, o.Env, a.ID, targets, args)
 			if err == nil {
 				warnOfHidden(p, targets, hidden)
 			}
@@ -245,7 +293,7 @@ func (pl *planner) openPlan(a actions.Action, targets []fleet.Target, args actio
 	}
 	if len(targets) > 1 && !pl.o.ReadOnly {
 		op.safe = func(ctx context.Context, p *actions.Plan) []fleet.Target {
-			return guards.SafeTargets(ctx, pl.o.Env, pl.o.Registry, p, args)
+			return guards.SafeTargets(ctx, o.Env, o.Registry, p, args)
 		}
 		op.narrow = func(safe []fleet.Target) tea.Cmd { return pl.openPlan(a, safe, args) }
 	}
@@ -258,7 +306,8 @@ func (pl *planner) openPlan(a actions.Action, targets []fleet.Target, args actio
 	if len(a.Args) > 0 {
 		op.edit = func() tea.Cmd { return pl.openForm(a, targets, args) }
 	}
-	return pl.dialogs.open(newPlanDialog(op, pl.o.Runner, pl.o.ReadOnly, pl.o.Env.Now), pl.followUp)
+	op.withArgument = func(name, value string) tea.Cmd { return pl.planWith(a, targets, args, name, value) }
+	return op
 }
 
 // followUp handles the request that a plan dialog returned when it closed.
@@ -270,17 +319,16 @@ func (pl *planner) followUp(result any) tea.Cmd {
 		return pl.act(r)
 	case screen.Go:
 		return pl.nav.goTo(r)
+	case []tip:
+		return pl.followTip(r)
 	case func() tea.Cmd:
 		return r()
 	}
 	return nil
 }
 
-// spoken holds titles for actions whose verb is unclear without its parent command.
-var spoken = map[string]string{"power.on": "power on", "power.off": "power off", "power.force": "force off", "power.cycle": "power cycle", "power.restart": "reboot", power.RebootID: "reboot over SSH", "power.media": "virtual media", "sync.run": "sync"}
-
 func title(a actions.Action, targets []fleet.Target) string {
-	verb := cmp.Or(spoken[a.ID], a.Verb)
+	verb := cmp.Or(traitsOf[a.ID].spoken, a.Verb)
 	if len(targets) == 1 {
 		return verb + " " + targets[0].String()
 	}
@@ -315,7 +363,7 @@ func (pl *planner) whyDisabled(id keymap.ID) string {
 		return "nothing selected"
 	}
 	why := pl.whyNot(a, targets)
-	if other, ok := pl.o.Registry.Get(toggles[string(id)]); ok && why != "" && pl.whyNot(other, targets) == "" {
+	if other, ok := pl.o.Registry.Get(traitsOf[string(id)].instead); ok && why != "" && pl.whyNot(other, targets) == "" {
 		return ""
 	}
 	return why

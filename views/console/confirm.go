@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/approval"
 	"ringside/views/kit"
 )
 
@@ -25,6 +26,17 @@ type confirmField struct {
 	name  string // "word", "reason", "override"
 	label string
 	input *kit.Input
+}
+
+// easeConfirmation lets enter confirm a plan that only starts something, and has no warning.
+func easeConfirmation(p *actions.Plan) {
+	hasWarning := slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.Level >= actions.Warn })
+	needsColleague := p.Request != nil || approval.BecomesRequest(p)
+	isNewStart := traitsOf[p.Kind].onlyStarts && p.Order != nil && len(p.Targets) <= actions.ManyTargets
+
+	if isNewStart && !hasWarning && !needsColleague {
+		p.Confirm = actions.Confirm{Kind: actions.Enter, Why: p.Confirm.Why}
+	}
 }
 
 // newConfirmForm builds the form that the plan's risk requires. A resumed run keeps its

@@ -67,8 +67,7 @@ type Options struct {
 
 	Unwatched runner.Unwatched
 
-	NewHosts func() string // describes how the inventory differs from Fleet, or returns ""; may be nil
-	Reloaded *Reload       // set if this console replaces an earlier one after a reload
+	Files Files // nil if the fleet cannot change
 
 	ASCII    bool
 	ReadOnly bool
@@ -109,9 +108,8 @@ func (e *CrashError) Error() string {
 }
 
 // Run shows the console until the user quits (nil), ctx is done or a signal arrives
-// (ErrInterrupted), the fleet must be reloaded (*Reload), or the console crashes
-// (*CrashError). When Run returns, the terminal has been restored and this process has no
-// runs in progress.
+// (ErrInterrupted), or the console crashes (*CrashError). When Run returns, the terminal has
+// been restored and this process has no runs in progress.
 func Run(ctx context.Context, o Options) error {
 	if o.Getenv == nil {
 		o.Getenv = os.Getenv
@@ -136,24 +134,11 @@ func Run(ctx context.Context, o Options) error {
 	if o.Out == nil {
 		followSize(ctx, os.Stdout, p.Send)
 	}
-	safe.Go("ledger reader", func() { m.history.watch(ctx, o.Store.Touch) })
 	safe.Go("read the prompts", m.prompts.merge)
-	safe.Go("pump", func() { m.pump.run(ctx, p.Send) })
-	if o.Watcher != nil {
-		stopped := make(chan struct{})
-		safe.Go("timeline", func() { defer close(stopped); m.pump.keepTimeline(ctx, o.Watcher, o.ReadOnly) })
-		defer func() {
-			cancel()
-			select {
-			case <-stopped:
-			case <-time.After(stopLimit):
-			}
-		}()
-	}
-	for _, s := range o.Systems {
-		if s.Tend != nil && !o.ReadOnly && o.Env.Ledger != nil {
-			safe.Go("tend "+s.Name, func() { s.Tend(ctx, o.Env, o.Registry, o.Runner.Start) })
-		}
+	m.startWorkers()
+	defer func() { m.workers.Load().stopAndWait() }()
+	if o.Files != nil {
+		safe.Go("follow the files", func() { m.files.follow(ctx, p.Send) })
 	}
 	signals := make(chan os.Signal, 2) // catch signals before the program changes the terminal
 	proc.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, os.Interrupt)
@@ -169,9 +154,6 @@ func Run(ctx context.Context, o Options) error {
 	err := attend(ctx, p, done, crash, signals, tty, o)
 	for _, r := range m.nav.rooms {
 		r.Close()
-	}
-	if r := m.reloading.Load(); r != nil && err == nil {
-		return r
 	}
 	return err
 }

@@ -48,6 +48,10 @@ func (d *display) drawTooSmall() string {
 
 // place renders a dialog and returns its centred position.
 func (d *display) place(overlay kit.Overlay) (box []string, x, y int) {
+	if _, isPage := overlay.(*journalDialog); isPage {
+		return strings.Split(overlay.View(d.w, d.h-above), "\n"), 0, above
+	}
+
 	box = strings.Split(overlay.View(d.w-2, d.h-2), "\n")
 	w := 0
 	for _, l := range box {

@@ -214,7 +214,7 @@ func TestHoldable(t *testing.T) {
 		{Kind: fleet.KindDevice, Scope: "objects", Name: "sw002/d1"}: "host//sw002",
 		{Kind: impact.KindHosts, Name: "sw[001-002]"}:                "host//sw001 host//sw002",
 		{Kind: fleet.KindSite, Name: "sw[001-002]"}:                  "",
-		{Kind: fleet.KindService, Name: "web"}:                       "", // a hold would block a rollback
+		{Kind: fleet.KindService, Name: "web"}:                       "service//web",
 	} {
 		var got []string
 		for _, h := range r.notes.holdable(target) {

@@ -81,7 +81,7 @@ func (fd *finder) fixedEntries() []entry {
 		pages, _ := r.Pages()
 		for n, name := range pages {
 			if len(pages) > 1 {
-				out = append(out, newEntry(name, "page of "+r.Title, func() tea.Cmd { return tea.Batch(fd.nav.show(i), r.Turn(n)) }))
+				out = append(out, newEntry(name, "page of "+r.Title, func() tea.Cmd { return tea.Batch(fd.nav.show(i), fd.nav.room().Turn(n)) }))
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func (fd *finder) fixedEntries() []entry {
 				e := newEntry(title(a, targets), "action", func() tea.Cmd {
 					return fd.plans.act(screen.Act{Action: a.ID, Targets: targets})
 				})
-				e.verb = cmp.Or(spoken[a.ID], a.Verb)
+				e.verb = cmp.Or(traitsOf[a.ID].spoken, a.Verb)
 				out = append(out, e)
 			}
 		}

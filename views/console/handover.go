@@ -22,15 +22,17 @@ func (m *model) handover() tea.Cmd {
 	if m.overview.heard < len(m.overview.sources) {
 		partial = fmt.Sprintf("\n**Incomplete:** only %d of %d sources have been read, so problems may be missing.\n", m.overview.heard, len(m.overview.sources))
 	}
+
+	o := *m.o
 	return func() tea.Msg {
 		ctx, cancel := withDeadline()
 		defer cancel()
-		notes, err := m.o.Handover(ctx, snap)
+		notes, err := o.Handover(ctx, snap)
 		if err != nil {
 			return screen.Toast{Bad: true, Text: "cannot write the handover notes: " + oneLine(err)}
 		}
 		title, rest, _ := strings.Cut(secrets.Mask(notes), "\n")
-		return screen.Overlay{Dialog: &notesDialog{text: title + "\n" + partial + rest, keys: m.o.Keys, pane: kit.NewTextPane()}}
+		return screen.Overlay{Dialog: &notesDialog{text: title + "\n" + partial + rest, keys: o.Keys, pane: kit.NewTextPane()}}
 	}
 }
 

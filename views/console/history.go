@@ -37,6 +37,21 @@ type history struct {
 	now   func() time.Time
 }
 
+func newHistory(o *Options) *history {
+	return &history{ledger: o.Env.Ledger, team: o.Env.Team, fleet: o.Fleet, now: o.Env.Now}
+}
+
+// successor returns the history for a reloaded fleet, which begins with what this one has read.
+func (h *history) successor(o *Options) *history {
+	next := newHistory(o)
+	next.list = h.runs()
+	next.held = h.holds()
+	next.acked = h.acks()
+	next.missed = h.late()
+	next.shared = h.teamState()
+	return next
+}
+
 func (h *history) runs() []actions.RunRecord {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -39,7 +39,7 @@ type note struct {
 }
 
 var (
-	holdNote = note{keymap.Hold, "hold", []string{"maintenance", "downtime"}, "type a host, engine or container", (*noteForms).whyNoHold, (*noteForms).askHold}
+	holdNote = note{keymap.Hold, "hold", []string{"maintenance", "downtime"}, "type a host, service or container", (*noteForms).whyNoHold, (*noteForms).askHold}
 	ackNote  = note{keymap.Acknowledge, "acknowledge", []string{"silence", "ack", "mute"}, "type the problem's subject", (*noteForms).whyNoAck, (*noteForms).askAck}
 	notes    = []note{holdNote, ackNote}
 )
@@ -58,19 +58,13 @@ func (n note) start(f *noteForms, targets []fleet.Target) tea.Cmd {
 	return n.ask(f, targets)
 }
 
-var holdableKinds = []string{
-	fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindImage, fleet.KindInstance,
-	fleet.KindRack, fleet.KindSandbox, fleet.KindSite, fleet.KindUnit, fleet.KindVolume,
-}
-
 // holdable returns the targets to hold for t: t itself, or the corresponding hosts if t is
-// a storage node, a disk or a range. It accepts the same kinds as "ringside hold add".
+// a storage node, a disk or a range.
 func (f *noteForms) holdable(t fleet.Target) (out []fleet.Target) {
 	if t.Kind == fleet.KindSite && t.Site == "" { // hosts without a site, folded into one problem
 		return nil
 	}
-	plain := func(y screen.System) bool { return y.Items != nil && slices.Contains(y.Kinds, t.Kind) }
-	if slices.Contains(holdableKinds, t.Kind) || slices.ContainsFunc(f.o.Systems, plain) {
+	if f.o.Systems.CanHold(t.Kind) {
 		return []fleet.Target{t}
 	}
 	names := []string{impact.HostOf(f.o.Fleet, t)}
@@ -88,7 +82,7 @@ func (f *noteForms) holdable(t fleet.Target) (out []fleet.Target) {
 func (f *noteForms) whyNoHold(targets []fleet.Target) string {
 	for _, t := range targets {
 		if len(f.holdable(t)) == 0 {
-			return "select a host, engine or container"
+			return "a " + t.Kind + " takes no hold; select a host, service or container"
 		}
 	}
 	return ""

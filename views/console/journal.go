@@ -46,7 +46,7 @@ func (d *journalDialog) Typing() bool { return d.log.Prompt.Typing() }
 
 func (d *journalDialog) Cursor() *tea.Cursor {
 	if c := d.log.Prompt.Cursor(d.rows); c != nil {
-		return moved(c, 2, 0)
+		return c
 	}
 	return nil
 }
@@ -121,7 +121,12 @@ func (d *journalDialog) press(key tea.KeyPressMsg) (cmd tea.Cmd, done bool) {
 		return d.log.Prompt.Key(key), false
 	}
 
-	switch id, _ := d.keys.Lookup([]keymap.Scope{keymap.Logs, keymap.Movement}, key.String()); id {
+	id, _ := d.keys.Lookup([]keymap.Scope{keymap.Logs, keymap.Movement}, key.String())
+	if cmd := d.actOnSubjects(id, key.String()); cmd != nil {
+		return cmd, false
+	}
+
+	switch id {
 	case keymap.Back, keymap.Quit:
 		return nil, !d.log.Back()
 	case keymap.Palette:
@@ -136,6 +141,9 @@ func (d *journalDialog) press(key tea.KeyPressMsg) (cmd tea.Cmd, done bool) {
 		d.log.Prompt.Open(d.theme, kit.PromptOptions{Title: "since", Hint: "10m, 2h", Enter: d.goBack})
 	case keymap.Streams: // there is only one
 	default:
+		if isRoomKey(id) {
+			return screen.Send(id), true
+		}
 		d.log.Do(d.theme, id)
 	}
 	return nil, false
@@ -162,17 +170,29 @@ func (d *journalDialog) readAgain(flags ...string) {
 	d.again = append(d.again, flags...)
 }
 
+// View fills the page and its footer, as the log of a container does.
 func (d *journalDialog) View(w, h int) string {
-	width, pane := max(10, w-4), d.log.Pane
-	pane.Resize(width, max(1, h-4))
+	t, pane := d.theme, d.log.Pane
+	pane.Resize(w, max(1, h-3))
 	pane.Now = time.Now()
-	status := kit.Join(pane.Status(), d.describeRange(), width, d.theme.Glyph.Ellipsis)
-	body := append(strings.Split(pane.View(), "\n"), d.log.Prompt.Line(d.theme, width, d.theme.Dim.Paint(status)))
-	d.rows = len(body)
+	d.rows = h - 2
+
+	title := d.title
+	if d.subjects != nil {
+		title = "journal of " + named(d.subjects)
+	}
+	status := kit.Join(" "+pane.Status(), d.describeRange()+" ", w, t.Glyph.Ellipsis)
 
 	key := d.keyOf
-	return d.theme.Dialog(d.title, d.status(), body, w, h, key(keymap.Back), "close", key(keymap.Follow), "follow", key(keymap.Search), "search",
-		key(keymap.Filter), "only", key(keymap.Wrap), "wrap", key(keymap.Since), "since", key(keymap.Times), "times", key(keymap.Save), "save")
+	hints := slices.Concat([]string{key(keymap.Back), "close"}, d.subjectHints(), []string{key(keymap.Search), "search", key(keymap.Since), "since",
+		key(keymap.Follow), "follow", key(keymap.Filter), "only", key(keymap.Wrap), "wrap", key(keymap.Times), "times", key(keymap.Save), "save"})
+
+	return strings.Join([]string{
+		kit.Join(" "+t.Strong.Paint(title), " "+d.status()+" ", w, t.Glyph.Ellipsis),
+		pane.View(),
+		d.log.Prompt.Line(t, w, t.Dim.Paint(status)),
+		kit.Fit(" "+t.Keys(w-1, hints...), w, false, ""),
+	}, "\n")
 }
 
 // keyOf returns the key that an action has in a log, which may differ from its key in lists.

@@ -36,7 +36,7 @@ const (
 	pasteGap  = 500 * time.Millisecond
 
 	halfMost = 64 // maximum length of pastes.half
-	markRoom = len(pasteStart) + len(pasteEnd) + halfMost
+	markRoom = len(pasteStart) + len(pasteEnd) + halfMost + len(burstMark) + burstMost
 )
 
 // mark returns the input with brackets around pasted text. It adds at most markRoom bytes.
@@ -45,7 +45,8 @@ func (p *pastes) mark(in []byte) []byte {
 	in = slices.Concat(p.half, in)
 	p.half = nil
 	pasted := p.marked || p.now().Before(p.more)
-	var text, rest []byte // rest holds keys sent as escape sequences, and terminal replies
+	var text, rest []byte     // rest holds keys sent as escape sequences, and terminal replies
+	var typed, replies []byte // the same, but with the arrows in their place among the text
 	for left := in; len(left) > 0; {
 		seq, _, n, state := ansi.DecodeSequence(left, ansi.NormalState, nil)
 		if state != ansi.NormalState && !again && len(left) <= halfMost && (p.marked || len(left) > 2) { // a lone esc is a key
@@ -64,13 +65,22 @@ func (p *pastes) mark(in []byte) []byte {
 			p.marked = false
 		case seq[0] != ansi.ESC:
 			text = append(text, seq...)
+			typed = append(typed, seq...)
 		case !p.marked:
 			rest = append(rest, seq...)
+			if arrow, isArrow := arrowBytes[string(seq)]; isArrow {
+				typed = append(typed, arrow)
+			} else {
+				replies = append(replies, seq...)
+			}
 		}
 	}
 	p.more = time.Time{}
 	if !pasted && !burst(text) {
 		return in
+	}
+	if !pasted && len(typed) <= burstMost {
+		return append(encodeBurst(typed), replies...)
 	}
 	if len(text) >= pasteLong {
 		p.more = p.now().Add(pasteGap)

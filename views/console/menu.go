@@ -11,6 +11,7 @@ import (
 	"ringside/actions/changes"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -49,7 +50,8 @@ func (ms *menus) open(targets []fleet.Target) tea.Cmd {
 		items = append(items, x.Item)
 	}
 
-	return ms.dialogs.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
+	ms.arrange(items, targets)
+	return ms.dialogs.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
 		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
 			return notes[i].start(ms.notes, targets)
@@ -69,10 +71,10 @@ type menuExtra struct {
 
 func (ms *menus) extras(targets []fleet.Target) (extras []menuExtra) {
 	add := func(id keymap.ID, title string, start func([]fleet.Target) tea.Cmd) {
-		extras = append(extras, menuExtra{kit.Item{ID: string(id), Key: ms.keyOf(string(id)), Title: title}, start})
+		extras = append(extras, menuExtra{kit.Item{ID: string(id), Key: ms.keyOf(string(id)), Title: title, Group: groupLook}, start})
 	}
 	if ms.typed.hasLogin(targets) {
-		add("units", "Start, stop or restart a daemon", ms.chooseUnit)
+		add("units", "Daemons: journal, start, stop, restart", ms.chooseUnit)
 	}
 	if ms.typed.hasLogin(targets) || targets[0].Kind == fleet.KindUnit {
 		add(keymap.HostLogs, "Follow the journal", ms.typed.showLogs)
@@ -85,7 +87,7 @@ func (ms *menus) extras(targets []fleet.Target) (extras []menuExtra) {
 	add(keymap.ShowHistory, "Show history", ms.nav.showHistory)
 
 	for _, c := range ms.typed.ownCommands(targets) {
-		item := kit.Item{ID: "own/" + c.Name, Key: c.Key, Title: c.Title, Group: "Your commands"}
+		item := kit.Item{ID: "own/" + c.Name, Key: c.Key, Title: c.Title, Group: groupOwn}
 		extras = append(extras, menuExtra{item, func(targets []fleet.Target) tea.Cmd { return ms.typed.startOwn(c, targets) }})
 	}
 	return extras
@@ -93,40 +95,35 @@ func (ms *menus) extras(targets []fleet.Target) (extras []menuExtra) {
 
 // menuTitle says what an action does to so many targets: "Reboot host".
 func menuTitle(a actions.Action, targets int) string {
-	title := cmp.Or(menuTitles[a.ID], a.Title, a.Verb)
+	title := cmp.Or(traitsOf[a.ID].title, a.Title, a.Verb)
 	if targets == 1 {
 		return strings.Replace(title, strings.TrimPrefix(human.Count(2, a.Takes), "2 "), a.Takes, 1)
 	}
 	return title
 }
 
-var menuTitles = map[string]string{"power.restart": "Reboot hosts", "power.on": "Power hosts on"}
-
 // items lists all actions for the targets. Those that do not apply show the reason.
 func (ms *menus) items(targets []fleet.Target) (items []kit.Item) {
 	for _, a := range ms.plans.builtIn(targets[0].Kind) {
-		items = append(items, kit.Item{ID: a.ID, Key: ms.keyOf(a.ID), Title: menuTitle(a, len(targets)), Why: ms.plans.whyNot(a, targets)})
+		items = append(items, kit.Item{ID: a.ID, Key: ms.keyOf(a.ID), Title: menuTitle(a, len(targets)), Group: groupOf(a.ID), Why: ms.plans.whyNot(a, targets)})
 	}
 	for i, it := range items { // as in act, the key triggers the opposite action if only that one applies
-		if j := slices.IndexFunc(items, func(x kit.Item) bool { return x.ID == toggles[it.ID] && x.Why == "" }); j >= 0 && it.Why != "" {
+		if j := slices.IndexFunc(items, func(x kit.Item) bool { return x.ID == traitsOf[it.ID].instead && x.Why == "" }); j >= 0 && it.Why != "" {
 			items[i].Key, items[j].Key = "", it.Key
 		}
 	}
 	for _, n := range notes {
 		if n.why(ms.notes, targets) == "" {
-			items = append(items, kit.Item{ID: string(n.key), Key: ms.keyOf(string(n.key)), Title: strings.ToUpper(n.verb[:1]) + n.verb[1:]})
+			items = append(items, kit.Item{ID: string(n.key), Key: ms.keyOf(string(n.key)), Title: strings.ToUpper(n.verb[:1]) + n.verb[1:], Group: groupNotes})
 		}
 	}
 	return items
 }
 
-// startedBy maps actions to the bindings that start them, where the two IDs differ.
-var startedBy = map[string]keymap.ID{"sync.run": keymap.ActSync, "tag.copy": keymap.ActCopyTag, "tag.delete": keymap.ActDeleteTag}
-
 // keyOf returns an action's direct key, so that users can learn it from the menu. It
 // returns "" if the action has none, or if the key does something else on this screen.
 func (ms *menus) keyOf(action string) string {
-	id := cmp.Or(startedBy[action], keymap.ID(action))
+	id := cmp.Or(traitsOf[action].binding, keymap.ID(action))
 	key := ms.o.Keys.Key(id)
 	if here, bound := ms.o.Keys.Lookup(ms.nav.room().Scopes(), key); bound && here != id {
 		return ""
@@ -134,19 +131,42 @@ func (ms *menus) keyOf(action string) string {
 	return key
 }
 
-// gentle lists the non-destructive actions, in order of preference for the initial
-// selection.
-var gentle = []string{"power.on", "container.start", "container.unpause", "units.start", "power.identify"}
+// arrange sorts a menu into its groups. It begins with the likely action, or else with one that only
+// looks, so that pressing enter too soon does not plan a shutdown.
+func (ms *menus) arrange(items []kit.Item, targets []fleet.Target) {
+	if i := ms.findLikely(items, targets); i >= 0 {
+		items[i].Group = groupLikely
+	}
 
-// harmless returns the menu's initial selection, so that pressing enter too soon does not
-// plan a shutdown.
-func harmless(items []kit.Item) string {
-	for _, id := range gentle {
-		if slices.ContainsFunc(items, func(it kit.Item) bool { return it.ID == id && it.Why == "" }) {
-			return id
+	rank := func(it kit.Item) int { return 2*slices.Index(groupOrder, it.Group) + min(1, len(it.Why)) }
+	slices.SortStableFunc(items, func(a, b kit.Item) int { return rank(a) - rank(b) })
+}
+
+// findLikely returns the index of the cure for a problem of the targets, else that of starting
+// them, or -1.
+func (ms *menus) findLikely(items []kit.Item, targets []fleet.Target) int {
+	for _, p := range ms.overview.problemsOf(targets) {
+		cure, _ := ms.o.Systems.NextStep(ms.o.Fleet, p).Msg.(screen.Act)
+		if i := slices.IndexFunc(items, func(it kit.Item) bool { return it.ID == cure.Action && it.Why == "" }); i >= 0 {
+			return i
 		}
 	}
-	return ""
+
+	isRunningDaemon := func(u knownUnit) bool { return u.target.Name == targets[0].Name && u.state == string(survey.Running) }
+	if targets[0].Kind == fleet.KindUnit && slices.ContainsFunc(ms.overview.unitsOn(targets[0].Scope), isRunningDaemon) {
+		return -1
+	}
+	return slices.IndexFunc(items, func(it kit.Item) bool { return traitsOf[it.ID].onlyStarts && it.Why == "" })
+}
+
+// startByKey does what a key would do in the menu of the targets.
+func (ms *menus) startByKey(key string, targets []fleet.Target) tea.Cmd {
+	for _, a := range ms.plans.builtIn(targets[0].Kind) {
+		if ms.o.Keys.Key(keymap.ID(a.ID)) == key {
+			return ms.plans.act(screen.Act{Action: a.ID, Targets: targets})
+		}
+	}
+	return nil
 }
 
 // chooseUnit lists the daemons of the first host, and opens the menu of the chosen one on all hosts.
@@ -174,5 +194,5 @@ func (ms *menus) serialItem(targets []fleet.Target) []kit.Item {
 	}
 
 	id := string(keymap.SerialConsole)
-	return []kit.Item{{ID: id, Key: ms.keyOf(id), Title: "Open the serial console"}}
+	return []kit.Item{{ID: id, Key: ms.keyOf(id), Title: "Open the serial console", Group: groupLook}}
 }

@@ -1,9 +1,11 @@
 package console
 
 import (
+	"slices"
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/power"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/screen"
@@ -55,5 +57,29 @@ func TestMenuKeyFollowsAToggle(t *testing.T) {
 	r.press("a", "Z")
 	if kind := r.topPlan().plan.Kind; kind != "container.unpause" {
 		t.Errorf("Z planned %s", kind)
+	}
+}
+
+func TestAHostsMenuIsGroupedAndHasNoEntryTwice(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, func(o *Options) { o.Registry.Add(power.Actions(nil)...) })
+	host := []fleet.Target{{Kind: fleet.KindHost, Name: "sw001"}}
+	seen := map[string]bool{}
+	for _, a := range r.plans.builtIn(fleet.KindHost) {
+		title := menuTitle(a, len(host))
+		if seen[title] || !slices.Contains(groupOrder, groupOf(a.ID)) {
+			t.Errorf("%s: %q is there twice, or has no group", a.ID, title)
+		}
+		seen[title] = true
+	}
+}
+
+func TestEveryHoldableKindTakesTheKey(t *testing.T) {
+	t.Parallel()
+	for _, kind := range screen.HoldableKinds {
+		r := newRig(t)
+		r.home.selection = []fleet.Target{{Kind: kind, Name: "web", Site: "tokyo"}}
+		r.press("=", "x", "enter")
+		r.sees("web on hold")
 	}
 }

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"sync/atomic"
-	"time"
 
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/colorprofile"
@@ -21,6 +20,8 @@ type model struct {
 	pump    *pump
 	history *history
 	prompts *prompts
+	files   *shownFiles
+	workers atomic.Pointer[workers]
 
 	// Each part refers only to those above it.
 	display  *display
@@ -40,13 +41,12 @@ type model struct {
 	painted   string // the last frame
 	repainted bool   // the frame changed since the last tick; if not, a slow link is not queried
 
-	clicked click
-	touched time.Time // time of the last key or click
+	clicked   click
+	filtering bool // the focused input was opened by a key that filters or searches
 
-	leavesRuns atomic.Bool            // they go on after the console has quit
-	leaveAsk   *kit.Ask               // the quit confirmation
-	leaving    bool                   // waiting for the terminal's last reply before quitting
-	reloading  atomic.Pointer[Reload] // why the program is exiting; read by Run
+	leavesRuns atomic.Bool // they go on after the console has quit
+	leaveAsk   *kit.Ask    // the quit confirmation
+	leaving    bool        // waiting for the terminal's last reply before quitting
 
 	life      context.Context // cancelled when the console exits
 	post      func(tea.Msg)   // sends a message from another goroutine
@@ -56,30 +56,27 @@ type model struct {
 }
 
 func newModel(o Options, t *trail) *model {
-	m := &model{o: &o, trail: t, stopTour: func() {}, touched: o.Env.Now()}
-	m.history = &history{ledger: o.Env.Ledger, team: o.Env.Team, fleet: o.Fleet, now: o.Env.Now}
+	m := &model{o: &o, trail: t, stopTour: func() {}, files: &shownFiles{Files: o.Files}}
+	m.history = newHistory(&o)
 	m.prompts = &prompts{file: o.PromptsFile, lines: map[string][]string{}}
 	m.pump = newPump(o, m.history)
 	m.joinParts(&o)
 
-	for _, s := range o.Systems.Sources() {
-		m.overview.sources = append(m.overview.sources, s.Name())
-	}
-	m.overview.take(m.pump.picture())
+	m.overview.begin(m.pump.picture())
 	m.restyle()
 	return m
 }
 
 func (m *model) joinParts(o *Options) {
 	m.display = &display{dark: o.Dark == nil || *o.Dark, colours: true, slow: remote(*o)}
-	m.overview = &overview{unwatched: len(o.Fleet.Unwatched()), o: o}
+	m.overview = &overview{o: o}
 	m.nav = &navigation{rooms: o.Rooms, o: o, overview: m.overview}
 	m.dialogs = &dialogStack{reading: reading{time: readTime}, o: o, display: m.display}
 	m.toasts = &toasts{}
 	m.lender = &lender{o: o, dialogs: m.dialogs}
-	m.plans = &planner{announced: map[string]bool{}, o: o, history: m.history, overview: m.overview, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts}
+	m.plans = &planner{announced: map[string]bool{}, o: o, files: m.files, history: m.history, overview: m.overview, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts}
 	m.notes = &noteForms{o: o, history: m.history, overview: m.overview, dialogs: m.dialogs, toasts: m.toasts}
-	m.typed = &typedCommands{o: o, display: m.display, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts, lender: m.lender, plans: m.plans}
+	m.typed = &typedCommands{o: o, overview: m.overview, display: m.display, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts, lender: m.lender, plans: m.plans}
 	m.menus = &menus{o: o, overview: m.overview, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts, plans: m.plans, notes: m.notes, typed: m.typed}
 	m.finder = &finder{o: o, display: m.display, overview: m.overview, nav: m.nav, dialogs: m.dialogs, toasts: m.toasts, plans: m.plans, notes: m.notes, typed: m.typed}
 }
@@ -92,9 +89,6 @@ func (m *model) Init() tea.Cmd {
 	}
 	for _, r := range m.nav.rooms {
 		cmds = append(cmds, r.Refresh(m.overview.snap))
-	}
-	if m.o.Reloaded != nil {
-		return tea.Batch(append(cmds, m.reloaded(m.o.Reloaded))...)
 	}
 	cmds = append(cmds, m.plans.findUnfinished())
 	if m.o.Open != "" {

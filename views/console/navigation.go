@@ -20,6 +20,7 @@ type navigation struct {
 	rooms    []*screen.Room
 	at       int                 // index of the current room
 	back     []int               // previous rooms, for esc
+	jumps    int                 // counts the calls of goTo
 	visiting bool                // another room has opened the current view, so closing it leads back there
 	looking  map[string][]string // the subjects last sent to the sources
 
@@ -58,6 +59,7 @@ func (n *navigation) goTo(g screen.Go) tea.Cmd {
 		if !here {
 			continue
 		}
+		n.jumps++
 		elsewhere := i != n.at
 		cmds := []tea.Cmd{enter, n.show(i), r.Show(g.Subject)}
 		if id, ok := opens[g.Open]; ok {

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -104,6 +105,12 @@ type outputDialog struct {
 	out       *printed
 	latest    outputMsg
 	following bool
+	endless   bool // the command follows something, so esc is its usual end
+	wasDenied bool // a host has refused to show something
+
+	subjects    []fleet.Target // see findSubjects
+	suspect     screen.NextStep
+	findSuspect func() screen.NextStep
 
 	keys   *keymap.Map
 	prompt kit.Prompt
@@ -113,7 +120,7 @@ type outputDialog struct {
 }
 
 func newOutputDialog(title string, keys *keymap.Map, usage Usage, stop func()) *outputDialog {
-	d := &outputDialog{title: title, keys: keys, following: usage.Follows, stop: stop}
+	d := &outputDialog{title: title, keys: keys, following: usage.Follows, endless: usage.Follows, stop: stop}
 	d.out = &printed{news: make(chan struct{}, 1), ended: make(chan struct{})}
 	d.out.split.Line = d.out.addLine
 	d.text = lists.NewText(&d.prompt, d.fill)
@@ -163,6 +170,11 @@ func (d *outputDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) 
 func (d *outputDialog) show(msg outputMsg) (cmd tea.Cmd, done bool) {
 	d.latest = msg
 	d.fill()
+	if msg.ended && d.subjects != nil {
+		d.wasDenied = slices.ContainsFunc(msg.lines, isDenial)
+		d.suspect = d.findSuspect()
+	}
+
 	switch {
 	case !msg.ended:
 		return d.out.await, false
@@ -177,9 +189,17 @@ func (d *outputDialog) press(key tea.KeyPressMsg) (cmd tea.Cmd, done bool) {
 		return d.prompt.Key(key), false
 	}
 
-	switch id, _ := d.keys.Lookup([]keymap.Scope{keymap.Logs, keymap.Movement}, key.String()); id {
+	id, _ := d.keys.Lookup([]keymap.Scope{keymap.Logs, keymap.Movement}, key.String())
+	if cmd := d.actOnSubjects(id, key.String()); cmd != nil {
+		return cmd, false
+	}
+
+	switch id {
 	case keymap.Back, keymap.Quit:
-		return nil, !d.text.Back()
+		if done = !d.text.Back(); done && d.isUnfinished() {
+			cmd = screen.Error("stopped before it had finished: " + d.title)
+		}
+		return cmd, done
 	case keymap.Palette:
 		return screen.Send(paletteMsg{}), true
 	case keymap.Copy:
@@ -210,8 +230,15 @@ func (d *outputDialog) View(w, h int) string {
 	d.rows = len(body)
 
 	key := d.keys.Key
-	return d.theme.Dialog(d.title, d.text.Note()+d.status(), body, w, h, key(keymap.Back), "close", "↑↓", "scroll", key(keymap.Search), "filter", key(keymap.Copy), "copy")
+	leave := []string{key(keymap.Back), "close"}
+	if d.isUnfinished() {
+		leave[1] = "stop it"
+	}
+	hints := slices.Concat(leave, d.subjectHints(), []string{"↑↓", "scroll", key(keymap.Search), "filter", key(keymap.Copy), "copy"})
+	return d.theme.Dialog(d.title, d.text.Note()+d.status(), body, w, h, hints...)
 }
+
+func (d *outputDialog) isUnfinished() bool { return !d.latest.ended && !d.endless }
 
 func (d *outputDialog) status() string {
 	switch {
@@ -219,6 +246,8 @@ func (d *outputDialog) status() string {
 		return d.theme.Glyph.Busy + " running"
 	case d.out.request.Plan != nil:
 		return "before the plan"
+	case d.wasDenied:
+		return d.theme.Warn.Paint(d.theme.Glyph.Warn + " partial: permission denied")
 	case d.out.code != 0:
 		return d.theme.Warn.Paint(fmt.Sprint("exit code ", d.out.code))
 	}

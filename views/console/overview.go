@@ -25,6 +25,15 @@ type overview struct {
 	o *Options
 }
 
+// begin sets the first snapshot of a fleet.
+func (v *overview) begin(snap screen.Snapshot) {
+	*v = overview{unwatched: len(v.o.Fleet.Unwatched()), o: v.o}
+	for _, s := range v.o.Systems.Sources() {
+		v.sources = append(v.sources, s.Name())
+	}
+	v.take(snap)
+}
+
 // take sets the current snapshot and precomputes the header's counts, to keep key presses
 // fast.
 func (v *overview) take(snap screen.Snapshot) {

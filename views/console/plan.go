@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/waves"
@@ -18,6 +19,11 @@ import (
 
 // operation is the subject of a plan dialog: an action, or a run to resume or roll back.
 type operation struct {
+	action  actions.Action // this and the next two are set only for a new plan
+	targets []fleet.Target
+	// withArgument plans the action with another value for an argument, or asks for that if it is "".
+	withArgument func(name, value string) tea.Cmd
+
 	title   string
 	command string // makes the same plan in a shell; may be ""
 	// retitle returns the title for a built plan, which may omit some targets. The field may
@@ -61,6 +67,13 @@ type planDialog struct {
 	now      func() time.Time
 	theme    *kit.Theme
 
+	describe  func() operation // returns op for the latest configuration
+	source    planFiles
+	filesRead filesRead // just before the plan was made
+	changed   string    // the files whose change has replaced an earlier plan
+
+	tips []tip
+
 	phase  phase
 	opened time.Time    // when the building or starting phase began
 	doing  atomic.Value // a string: what a slow plan is busy with
@@ -97,6 +110,7 @@ type (
 		plan *actions.Plan
 		was  []actions.StepRecord
 		err  error
+		read filesRead
 	}
 	startedMsg struct {
 		d   *planDialog
@@ -122,10 +136,15 @@ func (d *planDialog) Open() tea.Cmd {
 	d.phase, d.opened, d.err, d.safe = building, d.now(), nil, nil
 	d.doing.Store("")
 	return tea.Batch(after(spinAfter, spinMsg{d}), func() tea.Msg {
+		read := d.source.read()
+		if outdated := d.findChanges(read, read); outdated != nil {
+			return outdated
+		}
+
 		ctx, cancel := context.WithTimeout(context.Background(), planTime)
 		defer cancel()
 		p, was, err := d.op.build(actions.WatchPlanning(ctx, func(text string) { d.doing.Store(text) }))
-		return builtMsg{d, p, was, err}
+		return builtMsg{d, p, was, err, read}
 	})
 }
 
@@ -174,8 +193,10 @@ func (d *planDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	case builtMsg:
 		if msg.d == d {
 			d.built(msg)
-			return d.findSafe(), nil, false
+			return tea.Batch(d.findSafe(), d.watchFiles()), nil, false
 		}
+	case filesDueMsg:
+		return d.heedFiles(msg), nil, false
 	case safeMsg:
 		if msg.plan == d.plan {
 			if d.safe = msg.safe; d.offers() {
@@ -216,6 +237,11 @@ func (d *planDialog) built(msg builtMsg) {
 		return
 	}
 	d.phase, d.plan, d.was = review, msg.plan, msg.was
+	d.filesRead = msg.read
+	warnOfBrokenFiles(d.plan, msg.read.Broken)
+	easeConfirmation(d.plan)
+	d.tips = d.op.findTipsIn(d.plan.Findings)
+
 	d.form = newConfirmForm(d.plan, d.was != nil && !d.op.undo, d.theme)
 	for _, field := range d.form.fields {
 		field.input.SetValue(d.given[field.name])
@@ -235,6 +261,7 @@ func (d *planDialog) started(msg startedMsg) {
 
 func (d *planDialog) refuse(err error) {
 	d.phase, d.err, d.top, d.scrolled, d.question = refused, err, 0, true, nil
+	d.tips = d.op.findTips(err.Error(), advice.Of(err)...)
 }
 
 func (d *planDialog) key(key tea.KeyPressMsg) (cmd tea.Cmd, result any, done bool) {
@@ -244,6 +271,9 @@ func (d *planDialog) key(key tea.KeyPressMsg) (cmd tea.Cmd, result any, done boo
 	}
 	if k == "ctrl+y" && d.op.command != "" {
 		return screen.Send(screen.Copy{What: "the command", Text: d.op.command}), nil, false
+	}
+	if k == tipKey && d.offersTips() {
+		return nil, d.tips, true
 	}
 	switch d.phase {
 	case refused:
@@ -297,7 +327,15 @@ func (d *planDialog) startCmd(ok actions.Approval) tea.Cmd {
 	if !d.form.has("reason") {
 		ok.Reason = d.given["reason"]
 	}
+
+	was := d.filesRead
 	return func() tea.Msg {
+		if !d.plan.TakesUsersBack() {
+			if outdated := d.findChanges(was, d.source.read()); outdated != nil {
+				return outdated
+			}
+		}
+
 		ctx, cancel := context.WithTimeout(context.Background(), 3*planTime) // it plans again, reads again, and locks
 		defer cancel()
 		run, err := d.op.start(ctx, d.plan, ok)

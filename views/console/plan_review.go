@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -56,11 +57,20 @@ func (d *planDialog) planLines(w, room int) []string {
 	if d.plan.Blocked() && !d.all && len(head)+steps > room { // show the blockers and collapse the notes
 		head = d.meaning(w, final, actions.Warn)
 	}
+
 	sides := sidesLines(d.theme, d.plan.Sides, w)
-	if !d.all && len(head)+len(sides)+steps > room {
-		sides = shortSides(d.theme, d.plan.Sides, w)
+	whole := slices.Concat(head, sides, d.stepList(names, foldAfter))
+	if d.all || len(whole) <= room {
+		return append(whole, command...)
 	}
-	return slices.Concat(head, sides, d.stepList(names, min(foldAfter, max(foldLeast, room-len(head)-len(sides)-3))), command)
+
+	head = head[:len(head)-1] // its blank line
+	sides = shortSides(d.theme, d.plan.Sides, w)
+	fold := foldAfter
+	for fold > foldLeast && len(head)+len(d.stepList(names, fold))+len(sides) > room {
+		fold--
+	}
+	return slices.Concat(head, d.stepList(names, fold), sides, command)
 }
 
 // commandLines shows the command that makes this plan: its beginning, or unfolded all of it.
@@ -116,6 +126,9 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 	return out
 }
 
+// longDigest matches a whole digest, and captures as much as Docker shows.
+var longDigest = regexp.MustCompile(`\b([0-9a-f]{12})[0-9a-f]{52}\b`)
+
 // meaning lists the checks' findings, worst first, and then what cannot be undone.
 func (d *planDialog) meaning(w int, final []string, least actions.Level) []string {
 	t := d.theme
@@ -126,6 +139,9 @@ func (d *planDialog) meaning(w int, final []string, least actions.Level) []strin
 		if f.Level < least {
 			out = append(out, t.Dim.Paint(t.Glyph.Fold+" "+human.Count(len(findings)-i, "note")+": ctrl+a shows everything"))
 			break
+		}
+		if !d.all {
+			f.Text = longDigest.ReplaceAllString(f.Text, "$1")
 		}
 		out = append(out, findingLines(t, f, w)...)
 	}

@@ -44,5 +44,5 @@ func (d *planDialog) offerLine(w int) string {
 	if d.offers() {
 		key = "  " + t.Key.Paint("enter") + " " + kit.Cut("drop "+fleet.Fold(drop), w/2-8, t.Glyph.Ellipsis)
 	}
-	return kit.Join(t.Good.Paint(t.Glyph.Done)+" "+t.Strong.Paint("Safe instead: "+fleet.Fold(keep)), key, w, t.Glyph.Ellipsis)
+	return kit.Join(t.Dim.Paint(t.Glyph.Arrow)+" "+t.Strong.Paint("Not blocked: "+fleet.Fold(keep)), key, w, t.Glyph.Ellipsis)
 }

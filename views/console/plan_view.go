@@ -90,7 +90,7 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	case starting:
 		return []string{d.alive("checking again, and locking targets")}, nil, ""
 	case refused:
-		return d.refusal(w), nil, ""
+		return d.refusal(w), d.tipLines(), ""
 	case review:
 		if fixed = d.confirmLines(w); d.early() {
 			fixed = make([]fixedLine, len(fixed)) // don't prompt for input that would be dropped
@@ -184,7 +184,10 @@ func (d *planDialog) refusal(w int) []string {
 // confirmLines renders the confirmation prompt.
 func (d *planDialog) confirmLines(w int) []fixedLine {
 	t, f := d.theme, &d.form
-	out := []fixedLine{{}}
+	out := append([]fixedLine{{}}, d.tipLines()...)
+	if d.changed != "" {
+		out[0].text = t.Warn.Paint("This plan is new, because " + d.changed + " changed.")
+	}
 	switch {
 	case d.readOnly:
 		return append(out, fixedLine{text: t.Warn.Paint("Read-only mode: you can view this plan but not run it.")})
@@ -270,11 +273,9 @@ func (d *planDialog) reviewKeys() []string {
 	var keys []string
 	switch {
 	case d.readOnly, d.plan.Refused() && !d.offers():
-	case d.plan.Refused():
-		keys = append(keys, "enter", "keep the safe ones")
 	case d.offers():
-		keys = append(keys, "enter", "keep the safe ones", "tab", "next field")
-	case len(d.form.fields) > 1:
+		keys = append(keys, "enter", "keep the others")
+	case len(d.form.fields) > 1 && d.verb() == "run": // with a longer verb, 80 columns would not do
 		keys = append(keys, "enter", d.verb(), "tab", "next field")
 	default:
 		keys = append(keys, "enter", d.verb())

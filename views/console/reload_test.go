@@ -1,38 +1,104 @@
 package console
 
 import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
-	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/views/screen"
 )
 
-func TestReload(t *testing.T) {
+// fakeFiles is used by one goroutine at a time, since a rig waits for each command.
+type fakeFiles struct{ state FileState }
+
+func (f *fakeFiles) Check(context.Context) FileState { return f.state }
+func (f *fakeFiles) Shown(FileState)                 {}
+
+func newRigWithFiles(t *testing.T, change ...func(*Options)) (*rig, *fakeFiles) {
+	files := &fakeFiles{}
+	r := newRig(t, append(change, func(o *Options) { o.Files = files })...)
+	loaded := *r.o
+	files.state.Loaded = &loaded
+	return r, files
+}
+
+// edit loads a fleet whose engine is in production, and returns the runner of that.
+func (f *fakeFiles) edit(t *testing.T) *fakeRunner {
+	next := newRig(t, func(o *Options) { o.Fleet.Engines[0].Environment = "production" })
+	f.state = FileState{Edition: f.state.Edition + 1, Loaded: next.o, Changed: "ringside.yaml"}
+	return next.runner
+}
+
+func TestAPlanIsMadeFromTheFilesAsTheyAreNow(t *testing.T) {
 	t.Parallel()
-	wait := func(r *rig) { r.now = r.now.Add(2 * unattended); r.tick() }
-	run := func(r *rig) { r.runner.runs = []actions.RunRecord{{Status: actions.Running}} }
-	for name, c := range map[string]struct {
-		changes string
-		do      func(*rig)
-		want    string // the screen to return to; "" for no reload
-	}{
-		"asked":              {"new: h2", func(r *rig) { r.press("3", "r") }, "containers"},
-		"nothing new":        {"", func(r *rig) { r.press("r"); wait(r) }, ""},
-		"unattended":         {"new: h2", wait, "home"},
-		"in use":             {"new: h2", func(r *rig) { r.now = r.now.Add(time.Hour); r.press("j"); r.tick() }, ""},
-		"not at home":        {"new: h2", func(r *rig) { r.press("3"); wait(r) }, ""},
-		"with a dialog open": {"new: h2", func(r *rig) { r.press("?"); wait(r) }, ""},
-		"while typing":       {"new: h2", func(r *rig) { r.home.typing = true; wait(r) }, ""},
-		"during a run":       {"new: h2", func(r *rig) { run(r); r.press("r"); wait(r) }, ""},
+	for name, c := range map[string]struct{ before, after []string }{
+		"before the plan":     {nil, []string{"X"}},
+		"in its menu":         {[]string{"a"}, []string{"X"}},
+		"in its form":         {[]string{"X", "ctrl+o"}, []string{"enter"}},
+		"at its confirmation": {[]string{"X"}, []string{"enter"}},
+		"under review":        {[]string{"X"}, nil},
 	} {
-		r := newRig(t, func(o *Options) { o.NewHosts = func() string { return c.changes } })
-		c.do(r)
-		got := ""
-		if reload := r.reloading.Load(); reload != nil {
-			got = reload.Screen
+		r, files := newRigWithFiles(t)
+		r.press(c.before...)
+		runner := files.edit(t)
+		if r.press(c.after...); c.after == nil {
+			r.send(files.state)
 		}
-		if got != c.want {
-			t.Errorf("%s: reloads at %q, want %q", name, got, c.want)
+
+		r.sees("reloaded ringside.yaml", "type web")
+		r.press("w", "e", "b", "enter")
+		if len(r.runner.started) != 0 || len(runner.started) != 1 {
+			t.Errorf("%s: got %d runs on the old fleet and %d on the new, want 0 and 1", name, len(r.runner.started), len(runner.started))
 		}
+	}
+}
+
+func TestAChangedComposeFileStopsTheConfirmation(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	service := fleet.Service{Name: "shop", Environment: "development", Compose: fleet.Compose{File: dir}}
+	r, _ := newRigWithFiles(t, func(o *Options) { o.Fleet.Services = []fleet.Service{service} })
+	r.send(screen.Request{Plan: screen.Act{Action: "container.stop", Targets: []fleet.Target{service.Target()}}})
+
+	for _, name := range []string{"compose.yaml", ".env", "debug.log"} {
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if r.press("enter"); name != "debug.log" {
+			r.sees("This plan is new, because " + name)
+		}
+	}
+	if len(r.runner.started) != 1 {
+		t.Errorf("got %d runs, want one, after the change that does not matter", len(r.runner.started))
+	}
+}
+
+func TestBrokenFilesWarnButLeaveTheWayBack(t *testing.T) {
+	t.Parallel()
+	r, files := newRigWithFiles(t)
+	files.state.Edition, files.state.Broken = 1, "ringside.yaml:3: bad"
+	r.press("X")
+	if !actions.HasFinding(r.topPlan().plan.Findings, "configuration/broken") || !strings.Contains(r.header(), files.state.Broken) {
+		t.Errorf("want a warning and the error in the header:\n%s", r.frame())
+	}
+	r.sees("type web")
+
+	back := &actions.Plan{Urgent: true, Targets: r.home.selection}
+	if warnOfBrokenFiles(back, "bad"); back.Confirm.Kind != actions.Enter {
+		t.Errorf("a rollback needs %+v, want only enter", back.Confirm)
+	}
+}
+
+func TestAReloadLeavesARunItsDialog(t *testing.T) {
+	t.Parallel()
+	r, files := newRigWithFiles(t)
+	r.press("X", "enter")
+	files.edit(t)
+	if r.send(files.state); r.topPlan().phase != running {
+		t.Errorf("got phase %v, want running", r.topPlan().phase)
 	}
 }

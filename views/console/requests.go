@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -21,9 +22,8 @@ func (pl *planner) requestAct(a screen.RunAct) tea.Cmd {
 	if i < 0 {
 		return pl.toasts.show(screen.Toast{Bad: true, Text: "request " + a.Run + " is not among the open ones"})
 	}
-	q, env, reg := pl.overview.snap.Team.Requests[i], pl.o.Env, pl.o.Registry
+	q, env := pl.overview.snap.Team.Requests[i], pl.o.Env
 	history, touch := pl.history, pl.o.Store.Touch
-	op := operation{next: reg.Next}
 	switch {
 	case a.What == "decline" && pl.o.ReadOnly:
 		return pl.toasts.show(screen.Toast{Bad: true, Text: oneLine(actions.ErrReadOnly)})
@@ -43,11 +43,28 @@ func (pl *planner) requestAct(a screen.RunAct) tea.Cmd {
 				return screen.Toast{Text: done}
 			}
 		})
+	}
+	return pl.openOperation(func() operation { return pl.reviewRequest(q) })
+}
+
+// reviewRequest starts our own request, or approves a colleague's.
+func (pl *planner) reviewRequest(q actions.Request) operation {
+	o := *pl.o
+	env := o.Env
+	history := pl.history
+	op := operation{next: o.Registry.Next}
+
+	switch {
+	case env.Team == nil:
+		op.title = approval.AsRun(q).Title
+		op.build = func(context.Context) (*actions.Plan, []actions.StepRecord, error) {
+			return nil, nil, errors.New("the configuration no longer has a team")
+		}
 	case q.Mine:
 		op.command = pl.commandLine("runs", "start", q.ID)
 		op.title = "start: " + approval.AsRun(q).Title
 		op.build = func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
-			p, err := runner.Reopen(ctx, env, reg, q)
+			p, err := runner.Reopen(ctx, env, o.Registry, q)
 			if err != nil && !pl.o.ReadOnly {
 				err = approval.VoidChanged(ctx, env.Team, err)
 			}
@@ -58,7 +75,7 @@ func (pl *planner) requestAct(a screen.RunAct) tea.Cmd {
 		}
 		op.start = func(ctx context.Context, p *actions.Plan, ok actions.Approval) (string, error) {
 			ok.Reason, ok.Override = q.Run.Reason, q.Run.Override
-			return pl.o.Runner.Start(ctx, p, ok)
+			return o.Runner.Start(ctx, p, ok)
 		}
 	default:
 		op.command = pl.commandLine("runs", "approve", q.ID)
@@ -67,11 +84,11 @@ func (pl *planner) requestAct(a screen.RunAct) tea.Cmd {
 			return approval.AsPlan(q), nil, nil
 		}
 		op.start = func(ctx context.Context, _ *actions.Plan, _ actions.Approval) (string, error) {
-			defer history.read(ctx, touch)
+			defer history.read(ctx, o.Store.Touch)
 			return "", env.Team.Answer(ctx, q, true, "")
 		}
 	}
-	return pl.dialogs.open(newPlanDialog(op, pl.o.Runner, pl.o.ReadOnly, env.Now), pl.followUp)
+	return op
 }
 
 // verb says what confirming the dialog does.

@@ -31,9 +31,9 @@ func (pl *planner) runAct(a screen.RunAct) tea.Cmd {
 			return func() tea.Msg { runner.Cancel(a.Run); return nil }
 		})
 	case "resume":
-		return pl.openRun(a.Run, operation{title: "resume run " + a.Run, command: pl.commandLine("runs", "resume", a.Run), start: runner.Start})
+		return pl.openRun(a.Run, operation{title: "resume run " + a.Run, command: pl.commandLine("runs", "resume", a.Run)})
 	case "rollback":
-		return pl.openRun(a.Run, operation{title: "roll back run " + a.Run, command: pl.commandLine("runs", "rollback", a.Run), undo: true, start: runner.Start})
+		return pl.openRun(a.Run, operation{title: "roll back run " + a.Run, command: pl.commandLine("runs", "rollback", a.Run), undo: true})
 	case "dismiss":
 		return pl.dismiss(a.Run)
 	case "review", "decline":
@@ -47,13 +47,14 @@ func (pl *planner) runAct(a screen.RunAct) tea.Cmd {
 func (pl *planner) dismiss(id string) tea.Cmd {
 	ask := kit.NewAsk("Dismiss this run?", "It is no longer a problem. Nothing is undone:\nwhat it has drained or stopped stays so.", "dismiss", "keep it")
 	return pl.dialogs.open(ask, func(any) tea.Cmd {
+		env := pl.o.Env
 		return func() tea.Msg {
 			ctx, cancel := withDeadline()
 			defer cancel()
 
-			run, err := pl.o.Env.Ledger.Run(ctx, id)
+			run, err := env.Ledger.Run(ctx, id)
 			if err == nil {
-				err = runner.Dismiss(ctx, pl.o.Env, run, "")
+				err = runner.Dismiss(ctx, env, run, "")
 			}
 			if err != nil {
 				return screen.Toast{Bad: true, Text: "not dismissed: " + oneLine(err)}
@@ -92,22 +93,28 @@ func (pl *planner) readRunLogs(id string) tea.Cmd {
 
 // openRun opens the plan dialog for a run in the ledger.
 func (pl *planner) openRun(id string, op operation) tea.Cmd {
-	op.next = pl.o.Registry.Next
+	return pl.openOperation(func() operation { return pl.continueRun(id, op) })
+}
+
+func (pl *planner) continueRun(id string, op operation) operation {
+	o := *pl.o
+	op.start = o.Runner.Start
+	op.next = o.Registry.Next
 	op.build = func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
-		if pl.o.Env.Ledger == nil {
+		if o.Env.Ledger == nil {
 			return nil, nil, actions.ErrNoLedger
 		}
-		run, err := pl.o.Env.Ledger.Run(ctx, id)
+		run, err := o.Env.Ledger.Run(ctx, id)
 		if err != nil {
 			return nil, nil, err
 		}
-		p, err := runner.Rebuild(ctx, pl.o.Env, pl.o.Registry, run, op.undo)
+		p, err := runner.Rebuild(ctx, o.Env, o.Registry, run, op.undo)
 		if err != nil {
 			return nil, nil, err
 		}
 		return p, p.Recorded, nil
 	}
-	return pl.dialogs.open(newPlanDialog(op, pl.o.Runner, pl.o.ReadOnly, pl.o.Env.Now), pl.followUp)
+	return op
 }
 
 // announceEnds shows a toast for each of this process's runs that ended in the background.

@@ -48,13 +48,14 @@ type typedCommands struct {
 	life    context.Context // cancelled when the console exits
 	outputs []*outputDialog // of the commands that may still run
 
-	o       *Options
-	display *display
-	nav     *navigation
-	dialogs *dialogStack
-	toasts  *toasts
-	lender  *lender
-	plans   *planner
+	o        *Options
+	display  *display
+	overview *overview
+	nav      *navigation
+	dialogs  *dialogStack
+	toasts   *toasts
+	lender   *lender
+	plans    *planner
 }
 
 // run runs a command line, and shows its output or its plan.
@@ -89,6 +90,11 @@ func (tc *typedCommands) run(words []string) tea.Cmd {
 	width := outputWidth(tc.display.w)
 	d := newOutputDialog(sanitize.Line(advice.Quote(maskWords(words))), tc.o.Keys, usage, stop)
 	d.run = func(out io.Writer) (screen.Request, int) { return shell.Run(ctx, words, out, width) }
+	d.subjects = findSubjects(tc.o.Fleet, words)
+	d.findSuspect = func() screen.NextStep { return tc.suspectFor(d, words) }
+	d.Refresh(tc.overview.snap)
+
+	tc.dialogs.closeOutputs() // one output has led to another
 	tc.outputs = append(tc.outputs, d)
 	if isJournal(words) {
 		return tc.dialogs.open(newJournalDialog(d, words), nil)

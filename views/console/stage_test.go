@@ -43,7 +43,7 @@ func guardedRig(t *testing.T, names ...string) *rig {
 func TestEnterKeepsTheSafeTargets(t *testing.T) {
 	t.Parallel()
 	r := guardedRig(t, "a", "db", "b", "c")
-	r.sees("BLOCKED", "Safe instead: tokyo-1/a,tokyo-1/c")
+	r.sees("BLOCKED", "Not blocked: tokyo-1/a,tokyo-1/c")
 	r.press("enter")
 	if p := r.topPlan().plan; p.Blocked() || fmt.Sprint(p.Targets) != "[tokyo-1/a tokyo-1/c]" || len(r.dialogs.list) != 1 || len(r.runner.started) > 0 {
 		t.Errorf("enter planned %v and started %d runs", p.Targets, len(r.runner.started))
@@ -55,7 +55,7 @@ func TestEnterKeepsTheSafeTargets(t *testing.T) {
 		t.Error("enter dropped an override that was being typed")
 	}
 
-	guardedRig(t, "db", "db").misses("Safe instead")
+	guardedRig(t, "db", "db").misses("Not blocked")
 }
 
 // A blocked plan and its steps fit in 80x24, no matter how many notes it has.
@@ -115,7 +115,7 @@ func TestAnyKeyTakesOver(t *testing.T) {
 	playing := &touring{post: r.post, stop: func() { stopped = true }}
 	r.touring = playing
 	playing.Send(press("X"))
-	r.sees("esc takes over")
+	r.sees("n: skip")
 	r.press("enter")
 	playing.Send(press("enter"))
 	if !stopped || r.topPlan().phase != review || len(r.runner.started) > 0 {

@@ -3,6 +3,7 @@
 package console_test
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 func watchTour(tb testing.TB) *ptytest.Session {
 	s := ptytest.Open(tb, ptytest.Options{Env: state(tb)}, binary(tb), "demo", "--tour")
 	moments := [][]string{
-		{"tour 1/7", "BLOCKED", "Safe instead: sw[005,011]"},
+		{"tour 1/7", "BLOCKED", "quorum", "Not blocked: sw[003,014]"},
 		{"tour 2/7", "Users are on GREEN 1.9.2.", "0 failed requests"},
 		{"tour 3/7", "Rolled back automatically. Users are on GREEN 1.9.2."},
 		{"tour 4/7", "sw054", "U power on", "└ "},
@@ -58,9 +59,21 @@ func TestTheDemoStartsHealthyAndWaitsForItsPresenter(t *testing.T) {
 	s.Press("enter")
 	moment(s, "BLOCKED", "space: next")
 	s.Press("space")
-	moment(s, "keeps only the safe hosts", "space: next")
+	moment(s, "drops the blocked host", "space: next")
 	s.Press("space")
 	moment(s, "Try this")
 	s.Press("n")
 	moment(s, "crash loop")
+}
+
+func TestEverySceneCanBeSkipped(t *testing.T) {
+	t.Parallel()
+	s := ptytest.Open(t, ptytest.Options{Env: state(t)}, binary(t), "demo")
+	moment(s, "Try this")
+	s.Press("t")
+	for scene := 1; scene <= 7; scene++ {
+		moment(s, fmt.Sprintf("tour %d/7", scene))
+		s.Press("n")
+	}
+	moment(s, "Try this")
 }

@@ -26,6 +26,7 @@ type touring struct {
 	// Only Update touches these.
 	caption tour.Caption
 	next    chan struct{} // nil unless the tour waits for the presenter
+	skip    func()        // nil between two rounds
 }
 
 // cue is a request from the tour to Update.
@@ -121,17 +122,36 @@ func (t *touring) AwaitSpace() <-chan struct{} {
 	return next
 }
 
-func (t *touring) advance() {
-	if t.next != nil {
-		close(t.next)
-		t.next = nil
+func (t *touring) advance() tea.Cmd {
+	if t.next == nil {
+		return screen.Notice("This step is still running. " + skipKey + " skips the scene.")
 	}
+	close(t.next)
+	t.next = nil
+	return nil
+}
+
+// skipKey ends a scene at once.
+const skipKey = "n"
+
+func (t *touring) OnSkip(skip func()) { t.cue(func(*model) tea.Cmd { t.skip = skip; return nil }) }
+
+func (t *touring) PlanAgain() {
+	t.cue(func(m *model) tea.Cmd {
+		if top := m.dialogs.top(); top != nil {
+			if d, isPlan := top.Overlay.(*planDialog); isPlan {
+				return m.plans.planAgain(d, "")
+			}
+		}
+		return nil
+	})
 }
 
 func (t *touring) Quit() { t.cue((*model).leave) }
 
 func (t *touring) End() {
 	t.cue(func(m *model) tea.Cmd {
+		t.skip = nil
 		if t.caption = (tour.Caption{Text: "That was the tour. It starts again in a moment."}); !t.loop {
 			m.touring = nil
 		}
@@ -141,12 +161,15 @@ func (t *touring) End() {
 
 // title replaces the header while a tour plays.
 func (t *touring) title(theme *kit.Theme, w int) string {
-	c, left, right := t.caption, " "+theme.Title.Paint("RINGSIDE")+"  ", "esc takes over"
+	c, left, right := t.caption, " "+theme.Title.Paint("RINGSIDE")+"  ", skipKey+": skip"
 	if c.Of > 1 {
 		left += theme.Dim.Paint(fmt.Sprintf("tour %d/%d  ", c.At, c.Of))
 	}
 	if t.next != nil && !t.loop {
 		right = "space: next  " + right
+	}
+	if all := right + "  esc takes over"; kit.Width(left+c.Title+all)+2 <= w {
+		right = all
 	}
 	return kit.Join(left+theme.Strong.Paint(c.Title), " "+theme.Key.Paint(right)+" ", w, theme.Glyph.Ellipsis)
 }

@@ -16,9 +16,13 @@ import (
 // Update dispatches each message. It must stay fast, because its cost is the key latency
 // that users feel.
 func (m *model) Update(msg tea.Msg) tea.Cmd {
+	jumps := m.nav.jumps
 	cmd := m.handle(msg)
 	if request := m.finder.takeRequest(); request != nil {
 		cmd = tea.Batch(cmd, m.handle(request))
+	}
+	if m.nav.jumps != jumps {
+		m.dialogs.closeOutputs()
 	}
 	if q := m.dialogs.newQuestion(); q != nil {
 		cmd = tea.Batch(cmd, q)
@@ -30,7 +34,6 @@ func (m *model) Update(msg tea.Msg) tea.Cmd {
 
 func (m *model) handle(msg tea.Msg) tea.Cmd {
 	if key, ok := msg.(tea.KeyPressMsg); ok {
-		m.touched = m.o.Env.Now()
 		if m.touring == nil {
 			return m.key(key)
 		}
@@ -39,7 +42,10 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 			return m.leave()
 		}
 		if key.String() == "space" {
-			m.touring.advance()
+			return m.touring.advance()
+		}
+		if key.String() == skipKey && m.touring.skip != nil {
+			m.touring.skip()
 			return nil
 		}
 		return m.takeOver()
@@ -47,7 +53,13 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 	m.trail.add(fmt.Sprintf("%T", msg))
 	switch msg := msg.(type) {
 	case tickMsg:
-		return m.tick(msg.snap)
+		if isOfEarlierFleet := m.files.edition.Load() > 0 && msg.snap.Fleet != m.o.Fleet; !isOfEarlierFleet {
+			return m.tick(msg.snap)
+		}
+	case FileState:
+		return m.offerFiles(msg)
+	case outdatedMsg:
+		return tea.Batch(m.takeFiles(msg.state), m.plans.planAgain(msg.d, msg.changed))
 	case tea.WindowSizeMsg:
 		m.resize(msg.Width, msg.Height)
 	case cue:
@@ -55,9 +67,11 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 			return msg.do(m)
 		}
 	case tea.MouseMsg:
-		m.touched = m.o.Env.Now()
 		return m.mouse(msg)
 	case tea.PasteMsg:
+		if keys, isBurst := decodeBurst(msg.Content); isBurst {
+			return m.replay(keys)
+		}
 		return m.paste(msg)
 	case tea.FocusMsg:
 		m.pump.pace.Store(int64(paceFocused))
@@ -96,6 +110,8 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 		return m.openCard()
 	case paletteMsg:
 		return m.finder.openPalette()
+	case subjectKey:
+		return m.menus.startByKey(msg.key, msg.targets)
 	case screen.Menu:
 		return m.menus.open(msg.Targets)
 	case screen.Go:
@@ -134,7 +150,8 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 // tick replaces the current snapshot.
 func (m *model) tick(snap screen.Snapshot) tea.Cmd {
 	m.overview.take(snap)
-	cmds := []tea.Cmd{m.nav.room().Refresh(snap), m.plans.announceEnds(), m.finder.seek(), m.reloadUnattended()}
+	m.hinted = hintLine{}
+	cmds := []tea.Cmd{m.nav.room().Refresh(snap), m.plans.announceEnds(), m.finder.seek()}
 	for _, d := range m.dialogs.list {
 		if r, ok := d.Overlay.(refresher); ok {
 			cmds = append(cmds, r.Refresh(snap))
@@ -217,6 +234,7 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 		return s.Type(key)
 	case toScreen:
 		m.trail.add("key " + string(id))
+		m.filtering = id == keymap.Filter || id == keymap.Search
 		return s.Do(id)
 	case toConsole:
 		m.trail.add("key " + string(id))
@@ -278,6 +296,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.ShowHistory: func(m *model) tea.Cmd { return m.nav.showHistory(m.nav.selection()) },
 		keymap.HostLogs:    func(m *model) tea.Cmd { return m.typed.showLogs(m.nav.selection()) },
 		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m.notes, m.nav.selection()) },
+		keymap.Cause:       func(m *model) tea.Cmd { return followSuspect(m.findSuspect()) },
 		keymap.Refresh:     (*model).refresh,
 		keymap.Redraw:      func(*model) tea.Cmd { return tea.ClearScreen },
 		keymap.Acts:        func(m *model) tea.Cmd { return m.menus.open(m.nav.selection()) },
@@ -300,15 +319,13 @@ func (m *model) do(id keymap.ID) tea.Cmd {
 	return m.plans.act(screen.Act{Action: string(id), Targets: m.nav.selection()})
 }
 
-// refresh refreshes every source and the screen's own data, and loads new hosts.
+// refresh refreshes every source and the screen's own data.
 func (m *model) refresh() tea.Cmd {
-	if cmd := m.reload(); cmd != nil {
-		return cmd
-	}
 	cmd := m.nav.room().Do(keymap.Refresh)
 	if m.o.Set == nil {
 		return cmd
 	}
-	safe.Go("refresh", func() { m.o.Set.Refresh() })
+	sources := m.o.Set
+	safe.Go("refresh", func() { sources.Refresh() })
 	return tea.Batch(cmd, m.toasts.show(screen.Toast{Text: "refreshing everything"}))
 }

@@ -64,6 +64,9 @@ func (m *model) header() string {
 	if e := environments(f); e != "" {
 		left += "  " + e
 	}
+	if broken := m.files.broken; broken != "" {
+		left += "  " + t.Bad.Paint(t.Glyph.Bad+" "+broken)
+	}
 	sites := make([]string, len(f.Sites))
 	for i, s := range f.Sites {
 		sites[i] = s.Name
@@ -80,7 +83,7 @@ func (m *model) header() string {
 	}
 	critical, warnings := m.overview.critical, m.overview.warnings
 	bad, odd := fmt.Sprint(critical, " critical"), human.Count(warnings, "warning")
-	if m.display.w < 80 { // only glyphs and numbers fit
+	if m.display.w < 80 || m.files.broken != "" { // only glyphs and numbers fit
 		bad, odd = fmt.Sprint(critical), fmt.Sprint(warnings)
 	}
 	if critical > 0 {
@@ -93,7 +96,7 @@ func (m *model) header() string {
 		right = append(right, t.Dim.Paint(fmt.Sprint(m.overview.acked, " ack")))
 	}
 	switch n := len(m.overview.sources); {
-	case critical+warnings+m.overview.acked > 0 || n == 0:
+	case critical+warnings+m.overview.acked > 0 || n == 0 || m.files.broken != "":
 	case m.overview.heard < n:
 		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.overview.heard, n)))
 	case m.overview.looked && m.overview.unwatched > 0:
@@ -173,11 +176,12 @@ func (m *model) tabNames() (names []string, room int) {
 // hintLine caches the hint line and its inputs. The line changes with the view, not on
 // every key press.
 type hintLine struct {
-	scopes []keymap.Scope
-	typing bool
-	w      int
-	theme  *kit.Theme
-	text   string
+	scopes  []keymap.Scope
+	typing  bool
+	w       int
+	theme   *kit.Theme
+	subject fleet.Target
+	text    string
 }
 
 func (m *model) hints() string {
@@ -185,15 +189,15 @@ func (m *model) hints() string {
 	if m.touring != nil {
 		return m.touring.subtitle(t, m.display.w)
 	}
-	if h := &m.hinted; h.w != m.display.w || h.theme != t || h.typing != typing || !slices.Equal(h.scopes, scopes) {
+
+	h := &m.hinted
+	subject := m.hintedSubject(scopes)
+	looksTheSame := h.w == m.display.w && h.theme == t
+	hasSameKeys := h.typing == typing && h.subject == subject && slices.Equal(h.scopes, scopes)
+	if !looksTheSame || !hasSameKeys {
 		pairs := []string{"enter", "accept", "esc", "cancel"}
 		if !typing {
-			pairs = nil
-			for _, b := range m.o.Keys.Hints(scopes...) {
-				if fleetCanUse(m.o.Fleet, b) {
-					pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)
-				}
-			}
+			pairs = m.listHints(scopes)
 		}
 		help := "" // omitted while typing, when the help key is just a character
 		if !typing {
@@ -202,9 +206,34 @@ func (m *model) hints() string {
 				help = " " + t.Keys(m.display.w, cardKey, "try this") + "  " + help
 			}
 		}
-		*h = hintLine{slices.Clone(scopes), typing, m.display.w, t, kit.Join(" "+t.Keys(m.display.w-2-kit.Width(help), pairs...), help, m.display.w, "")}
+		*h = hintLine{slices.Clone(scopes), typing, m.display.w, t, subject, kit.Join(" "+t.Keys(m.display.w-2-kit.Width(help), pairs...), help, m.display.w, "")}
 	}
 	return m.hinted.text
+}
+
+// hintedSubject returns the selection of the views whose hints depend on it.
+func (m *model) hintedSubject(scopes []keymap.Scope) fleet.Target {
+	if slices.Contains(scopes, keymap.HomeHost) || slices.Contains(scopes, keymap.Logs) {
+		if selected := m.nav.selection(); len(selected) > 0 {
+			return selected[0]
+		}
+	}
+	return fleet.Target{}
+}
+
+// listHints returns keys and their labels, without those that would only refuse.
+func (m *model) listHints(scopes []keymap.Scope) (pairs []string) {
+	for _, b := range m.o.Keys.Hints(scopes...) {
+		if b.ID == keymap.Cause {
+			b.Short = kit.Cut(m.findSuspect().Does, m.display.w/2, m.display.look.Theme.Glyph.Ellipsis)
+		}
+
+		refuses := b.Scope == keymap.HomeHost && m.plans.whyDisabled(b.ID) != ""
+		if b.Short != "" && !refuses && fleetCanUse(m.o.Fleet, b) {
+			pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)
+		}
+	}
+	return pairs
 }
 
 // fleetCanUse reports whether the fleet has the system that a key needs.

@@ -180,6 +180,9 @@ func (l *logs) hunted(m hunted) tea.Cmd {
 		return l.from(m.of.lead)
 	}
 	lines := human.Count(m.of.lines.Load(), "line")
+	if m.of.lines.Load() == 0 { // the whole log is loaded
+		lines = human.Count(l.Pane.Len(), "line")
+	}
 	switch {
 	case m.err == nil && !m.of.ahead && l.apart: // newer lines are not loaded either
 		return l.seek(true)

@@ -112,7 +112,9 @@ func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer)
 		return cli.WithCode(err)
 	}
 	w.Dir, w.Command = dir, "ringside demo"
-	if !d.healthy {
+	if d.healthy {
+		allowForLoad(w.Fleet)
+	} else {
 		w.Holds = Holds(w.Held)
 		w.History = lastNight(w.Fleet, time.Now())
 	}
@@ -151,4 +153,12 @@ func (d demo) complete(_ *cli.App, c *cobra.Command, args []string, toComplete s
 		return nil, cobra.ShellCompDirectiveError
 	}
 	return lines[:len(lines)-1], cobra.ShellCompDirective(directive)
+}
+
+// allowForLoad gives the storage nodes time to answer, since they share the presenter's processor.
+// It is also how long a scene waits for the alarm of a dead node.
+func allowForLoad(f *fleet.Fleet) {
+	for i := range f.Clusters {
+		f.Clusters[i].Recon.Timeout = 8 * time.Second
+	}
 }

@@ -27,7 +27,7 @@ type player struct {
 }
 
 const (
-	patience  = 2 * time.Minute // timeout per condition; the machine may be very busy
+	patience  = 10 * time.Minute // timeout per condition; the machine may be very busy
 	pollEvery = 100 * time.Millisecond
 	keystroke = 120 * time.Millisecond
 )
@@ -112,28 +112,68 @@ func (p *player) until(what string, ok func(tour.Sight) bool) (s tour.Sight) {
 	return s
 }
 
-// plan waits for a plan that is ready to be confirmed.
-func (p *player) plan() *actions.Plan {
-	return p.until("the plan", func(s tour.Sight) bool { return s.Plan != nil }).Plan
+// replanAfter is how long a plan may be other than the script expects, before it is made again.
+const replanAfter = 4 * time.Second
+
+// awaitPlan waits for a plan that is ready to be confirmed, and as the script expects. On a busy
+// machine a reading may time out, which rightly changes the plan. The fleet is then read again.
+func (p *player) awaitPlan(isExpected func(tour.Sight) bool) *actions.Plan {
+	var s tour.Sight
+	allowed := replanAfter
+	since := time.Now()
+
+	p.wait("the plan", func() bool {
+		s, p.err = p.Console.Look(p.ctx)
+		switch {
+		case p.err != nil, s.Plan != nil && isExpected(s):
+			return true
+		case errors.Is(s.Err, actions.ErrNothingToDo):
+			p.err = s.Err
+		case s.Plan == nil && s.Err == nil: // it is being made
+			since = time.Now()
+		case time.Since(since) > allowed:
+			p.Console.Refresh()
+			p.rest(allowed / 2)
+			p.Console.PlanAgain()
+			allowed += replanAfter
+			since = time.Now()
+		}
+		return false
+	})
+	return s.Plan
 }
+
+func isUnblocked(s tour.Sight) bool { return !s.Plan.Blocked() }
+
+// startAttempts is how often a scene confirms a plan whose start is refused for a late reading.
+const startAttempts = 5
 
 // confirm gives viewers time to read the plan, then confirms it and returns the ID of its
 // run.
 func (p *player) confirm() (run string) {
-	plan := p.plan()
-	if p.pause(); p.err != nil {
-		return ""
+	plan := p.awaitPlan(isUnblocked)
+	p.pause()
+
+	for attempt := 1; p.err == nil; attempt++ {
+		if run = p.start(plan); run != "" || attempt == startAttempts {
+			break
+		}
+		if p.err = p.ctx.Err(); p.err == nil {
+			p.Console.PlanAgain()
+			plan = p.awaitPlan(isUnblocked)
+		}
 	}
-	if plan.Blocked() {
-		p.err = fmt.Errorf("the plan is blocked: %s", plan.Findings[0].Text)
-		return ""
-	}
+	return run
+}
+
+func (p *player) start(plan *actions.Plan) (run string) {
 	before := p.Runner.Live()
 	p.press(map[actions.ConfirmKind]string{actions.TypeOut: plan.Confirm.Word, actions.Yes: "yes"}[plan.Confirm.Kind])
 	p.enter()
-	p.until("the run to start", func(s tour.Sight) bool {
-		for _, r := range s.Runs {
-			if r.Kind == plan.Kind && r.Alive && !slices.ContainsFunc(before, func(b actions.RunRecord) bool { return b.ID == r.ID }) {
+
+	p.until("the run to start", func(tour.Sight) bool {
+		for _, r := range p.Runner.Live() {
+			if r.Kind == plan.Kind && !slices.ContainsFunc(before, func(b actions.RunRecord) bool { return b.ID == r.ID }) {
 				run = r.ID
 			}
 		}
@@ -164,9 +204,21 @@ func (p *player) idle(t fleet.Target) {
 
 // backstage runs an action without showing it, and waits for it to finish.
 func (p *player) backstage(action string, t fleet.Target, args actions.Args) {
-	if p.err != nil {
-		return
+	for attempt := 1; p.err == nil; attempt++ {
+		err := p.startBackstage(action, t, args)
+		if err == nil || errors.Is(err, actions.ErrNothingToDo) {
+			break
+		}
+		if attempt == startAttempts {
+			p.err = err
+		}
+		p.Console.Refresh()
+		p.rest(time.Duration(attempt) * replanAfter)
 	}
+	p.idle(t)
+}
+
+func (p *player) startBackstage(action string, t fleet.Target, args actions.Args) error {
 	ctx, cancel := context.WithTimeout(p.ctx, patience)
 	defer cancel()
 	plan, err := p.Registry.Build(ctx, p.Env, action, []fleet.Target{t}, args)
@@ -175,8 +227,5 @@ func (p *player) backstage(action string, t fleet.Target, args actions.Args) {
 		p.own.Store(plan.ID, true)
 		_, err = p.Runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: "demo: resetting the fleet"})
 	}
-	if !errors.Is(err, actions.ErrNothingToDo) {
-		p.err = err
-	}
-	p.idle(t)
+	return err
 }

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -38,7 +37,7 @@ const (
 
 var (
 	versions = map[fleet.Colour]string{fleet.Blue: "1.9.1", fleet.Green: newVersion}
-	doomed   = []string{"sw005", "sw011", "sw151"} // two storage nodes that are safe to take down, and web's host
+	doomed   = []string{"sw003", "sw014", "sw151"} // two storage nodes that share partitions, and web's host
 
 	web, server, shanghai, racks = &set{resetWeb}, &set{resetServer}, &set{resetShanghai}, &set{resetRacks}
 )
@@ -128,14 +127,11 @@ func shutdown(p *player) {
 	p.say("X", "shuts down three hosts. The plan first shows what would break.")
 	p.wait("Swift to be read", func() bool { return p.nodeUp(doomed[0]) })
 	p.send(screen.Act{Action: "power.off", Targets: hosts, Args: actions.Args{}})
-	if plan := p.plan(); p.err == nil && !plan.Blocked() {
-		p.err = errors.New("the shutdown was not blocked")
-	}
-	p.until("the safe hosts", func(s tour.Sight) bool { return s.Safe })
+	p.awaitPlan(func(s tour.Sight) bool { return s.Safe })
 	p.pause()
-	p.say("enter", "keeps only the safe hosts. We stop here: nothing was run.")
+	p.say("enter", "drops the blocked host. Swift still warns, so we stop here.")
 	p.enter()
-	p.until("the smaller plan", func(s tour.Sight) bool { return s.Plan != nil && !s.Plan.Blocked() })
+	p.awaitPlan(isUnblocked)
 }
 
 // resetWeb restores the original release of each colour, with users on BLUE. Deploys can

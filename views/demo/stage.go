@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -85,50 +86,81 @@ type stage struct {
 
 // Play plays the scenes in order and resets what they changed. The reset runs in the
 // background, during the next scene or while the card is shown.
-func (t *stage) Play(ctx context.Context, scenes []scene) error {
-	p := &player{stage: t, ctx: ctx}
-	resets := map[*set]chan error{}
-	reset := func(s *set) {
-		done := make(chan error, 1)
-		resets[s] = done
-		safe.Go("tour reset", func() {
-			crew := &player{stage: t, ctx: ctx}
-			s.reset(crew)
-			done <- crew.err
-		})
-	}
-	await := func(s *set) {
-		if err := <-resets[s]; p.err == nil {
-			p.err = err
-		}
-		delete(resets, s)
-	}
+func (t *stage) Play(ctx context.Context, scenes []scene) (err error) {
+	resets := map[*set]*reset{}
 	for i, s := range scenes {
-		p.caption = tour.Caption{Title: s.Title, At: i + 1, Of: len(scenes)}
-		t.Console.Clear()
-		if i == 0 || scenes[i-1].set != s.set {
-			if resets[s.set] == nil {
-				reset(s.set)
-			}
-			t.Console.Say(p.caption)
-			await(s.set)
+		if resets[s.set] == nil {
+			resets[s.set] = t.startReset(ctx, s.set, nil)
 		}
-		if s.play(p); p.err != nil {
+
+		var skipped bool
+		caption := tour.Caption{Title: s.Title, At: i + 1, Of: len(scenes)}
+		if skipped, err = t.playScene(ctx, s, caption, resets[s.set]); err != nil {
 			break
 		}
-		p.pause()
+
 		last := i == len(scenes)-1
 		if last {
 			t.Console.End()
 		}
-		if last || scenes[i+1].set != s.set {
-			reset(s.set)
+		if last || skipped || scenes[i+1].set != s.set {
+			resets[s.set] = t.startReset(ctx, s.set, resets[s.set])
 		}
 	}
-	for s := range resets {
-		await(s)
+
+	for _, r := range resets {
+		<-r.done
+		err = cmp.Or(err, r.err)
 	}
-	return p.err
+	return err
+}
+
+// playScene plays a scene once its set is ready. The presenter can skip it at any moment.
+func (t *stage) playScene(whole context.Context, s scene, caption tour.Caption, ready *reset) (skipped bool, err error) {
+	ctx, skip := context.WithCancel(whole)
+	defer skip()
+	p := &player{stage: t, ctx: ctx, caption: caption}
+
+	t.Console.OnSkip(skip)
+	t.Console.Clear()
+	caption.Text = "Preparing the fleet."
+	t.Console.Say(caption)
+
+	select {
+	case <-ctx.Done():
+	case <-ready.done:
+		if p.err = ready.err; p.err == nil {
+			s.play(p)
+			p.pause()
+		}
+	}
+
+	if ctx.Err() != nil {
+		return true, whole.Err()
+	}
+	return false, p.err
+}
+
+// reset is the restoring of a set.
+type reset struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// startReset restores a set in the background, after an earlier reset if there is one.
+func (t *stage) startReset(ctx context.Context, s *set, earlier *reset) *reset {
+	r := &reset{done: make(chan struct{})}
+	safe.Go("tour reset", func() {
+		defer close(r.done)
+		if earlier != nil {
+			<-earlier.done
+		}
+
+		crew := &player{stage: t, ctx: ctx}
+		s.reset(crew)
+		r.err = crew.err
+	})
+	return r
 }
 
 // Loop plays every scene repeatedly until ctx is done, for example at a meetup booth. If a

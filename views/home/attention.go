@@ -40,11 +40,11 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if p.Subject.Kind == fleet.KindRun {
 			r.Run, r.Target, r.Remedy = p.Subject.ID, fleet.Target{}, summary.Remedy{Key: keymap.Open, Does: "review"}
 		}
+		if p.Before != "" {
+			r.Why = strings.TrimPrefix(r.Why+"; "+p.Before, "; ")
+		}
 		if p.Do != "" {
 			r.Why += "; " + p.Do
-		}
-		if p.Before != "" {
-			r.Why = p.Before + "; " + r.Why
 		}
 		if p.Acked != "" {
 			r.Why = p.Acked + "; " + r.Why

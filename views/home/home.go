@@ -298,6 +298,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return screen.Send(screen.Act{Action: "service.deploy", Targets: s.Selection(), Args: actions.Args{"swap": "true"}})
 	case keymap.ActMaintain:
 		return screen.Send(screen.Act{Action: string(id), Targets: s.Selection(), Args: actions.Args{}})
+	case keymap.RunCommand:
+		return screen.AskCommand(s.Selection())
 	case keymap.ShowLogs:
 		return screen.Send(screen.Logs(s.Selection()))
 	case keymap.ActSync:

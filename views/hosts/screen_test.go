@@ -97,6 +97,15 @@ sw[101-114]: 14 hosts in rack t06 lost the same link: check its switch`; strings
 			})
 		}
 	}
+	t.Run("a host's page selects among its daemons", func(t *testing.T) {
+		r := start(t, 80, 20)
+		r.screen.Show("hosts//sw021")
+		for _, c := range [][2]string{{"tab tab", "[sw021/swiftd]"}, {"down", "[sw021/ssh]"}, {"/ s w i enter", "[sw021/swiftd]"}, {"tab", "[sw021]"}} {
+			if r.Press(strings.Fields(c[0])...); fmt.Sprint(r.screen.Selection()) != c[1] {
+				t.Errorf("after %s: got %v, want %s", c[0], r.screen.Selection(), c[1])
+			}
+		}
+	})
 	t.Run("W plans maintenance of the marked hosts", func(t *testing.T) {
 		if act, _ := start(t, 80, 20).Press("space", "space", "W").Last().(screen.Act); act.Action != "hosts.maintain" || len(act.Targets) != 2 {
 			t.Errorf("W sends %+v", act)

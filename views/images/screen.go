@@ -145,6 +145,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		lists.MoveText(s.text, id)
 	case id == keymap.Remove && len(s.Selection()) > 0:
 		return screen.Send(screen.Act{Action: s.kind + ".remove", Targets: s.Selection(), Args: actions.Args{}})
+	case id == keymap.Prune && len(s.pruned.Items) == 0 && s.read() < len(s.facts):
+		return screen.Error("cannot tell what to prune: not every engine has been read")
 	case id == keymap.Prune && len(s.pruned.Items) == 0:
 		return screen.Notice("nothing to prune")
 	case id == keymap.Prune:

@@ -1,8 +1,10 @@
 package kit
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	tea "charm.land/bubbletea/v2"
 )
@@ -15,6 +17,7 @@ type Field struct {
 	Help  string
 	Value string
 	Flag  bool
+	OneOf []string           // if set, the value is picked from these
 	Exact bool               // the value goes into a plan: refuse it if it is not as given
 	Check func(string) error // nil accepts any text
 }
@@ -62,13 +65,56 @@ func (f *Form) Restyle(t *Theme) {
 func (f *Form) Cursor() *tea.Cursor { return f.cursor }
 
 // Typing reports whether a text input has focus.
-func (f *Form) Typing() bool { return f.at < len(f.fields) && !f.fields[f.at].Flag }
+func (f *Form) Typing() bool { return f.at < len(f.fields) && f.fields[f.at].isText() }
+
+// Focus moves the cursor to the named field, if there is one.
+func (f *Form) Focus(name string) {
+	f.focus(max(0, slices.IndexFunc(f.fields, func(x *field) bool { return x.Name == name })))
+}
+
+func (x *field) isText() bool { return !x.Flag && x.OneOf == nil }
+
+// pick moves through the choices, or to the next one that begins with a letter.
+func (x *field) pick(key string) {
+	n := len(x.OneOf)
+	at := slices.Index(x.OneOf, x.input.Value())
+	x.fault = ""
+	if key == "left" {
+		x.input.SetValue(x.OneOf[(max(0, at)+n-1)%n])
+		return
+	}
+
+	for step := 1; step <= n; step++ {
+		if next := x.OneOf[(at+step)%n]; key == "right" || key == "space" || strings.HasPrefix(next, key) {
+			x.input.SetValue(next)
+			return
+		}
+	}
+}
+
+// drawChoices shows all choices if they fit, and otherwise the chosen one.
+func (x *field) drawChoices(t *Theme, w int) string {
+	var all []string
+	chosen := t.Strong.Paint("[" + x.input.Value() + "]")
+	for _, choice := range x.OneOf {
+		if choice == x.input.Value() {
+			all = append(all, chosen)
+		} else {
+			all = append(all, t.Dim.Paint(choice))
+		}
+	}
+
+	if line := strings.Join(all, " "); Width(line) <= w {
+		chosen = line
+	}
+	return Fit(chosen, w, false, t.Glyph.Ellipsis)
+}
 
 // Question returns nil, since submitting a form only creates a plan.
 func (f *Form) Question() *Question { return nil }
 
 // Update handles keys. Tab and the arrows move between fields, and space toggles a checkbox.
-// Enter moves to the next field, or submits the form from the last one.
+// Enter submits the form, or goes to the first field that still needs a value.
 func (f *Form) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	if len(f.fields) == 0 {
 		return nil, nil, true
@@ -88,11 +134,10 @@ func (f *Form) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 			if x.check(); x.fault != "" {
 				return nil, nil, false
 			}
-			if !f.isAtEnd() {
-				f.focus(f.at + 1)
-				return nil, nil, false
-			}
 			return f.submit()
+		}
+		if x.OneOf != nil {
+			x.pick(k.String())
 		}
 		if x.Flag {
 			switch k.String() {
@@ -106,7 +151,7 @@ func (f *Form) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 			return nil, nil, false
 		}
 	}
-	if !x.Flag {
+	if x.isText() {
 		x.input.Update(msg)
 		x.fault = ""
 	}
@@ -134,7 +179,7 @@ func (f *Form) leave(by int) {
 func (f *Form) focus(i int) {
 	for n, x := range f.fields {
 		x.input.Blur()
-		if n == i && !x.Flag {
+		if n == i && x.isText() {
 			x.input.Focus()
 		}
 	}
@@ -192,21 +237,16 @@ func (f *Form) View(w, h int) string {
 			f.cursor = c
 		}
 	}
-	enter := "next"
-	if f.isAtEnd() {
-		enter = "done"
-	}
-	return t.Dialog(f.title, "", slices.Concat(note, rows, about), w, h, "enter", enter, "tab", "field", "esc", "cancel")
-}
 
-// isAtEnd reports whether nothing follows the focused field but boxes that are ticked already.
-func (f *Form) isAtEnd() bool {
-	for _, x := range f.fields[f.at+1:] {
-		if !x.Flag || !x.on {
-			return false
-		}
+	keys := []string{"enter", "done", "tab", "field", "esc", "cancel"}
+	if len(f.fields) > 0 && !f.Typing() {
+		keys = slices.Insert(keys, 2, "space", "change")
 	}
-	return true
+	position := ""
+	if len(f.fields) > room {
+		position = fmt.Sprintf("%d of %d", f.at+1, len(f.fields))
+	}
+	return t.Dialog(f.title, position, slices.Concat(note, rows, about), w, h, keys...)
 }
 
 // about returns a blank line and up to two lines of help or error for the focused field.
@@ -237,6 +277,8 @@ func (f *Form) line(i, titles, w int) string {
 	}
 	value := ""
 	switch room := w - titles - 5; {
+	case x.OneOf != nil:
+		value = x.drawChoices(t, room)
 	case x.Flag && x.on:
 		value = Fit("[x] yes", room, false, "")
 	case x.Flag:

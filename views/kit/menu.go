@@ -106,8 +106,9 @@ func (m *Menu) Question() *Question { return nil }
 
 // MoreItems is a message that adds items to an open menu.
 type MoreItems struct {
-	Menu  *Menu
-	Items []Item
+	Menu   *Menu
+	Items  []Item
+	Select bool // the first of them, unless something has been typed
 }
 
 // add inserts new items before the last one, preserving the selection.
@@ -130,6 +131,9 @@ func (m *Menu) add(items []Item) {
 func (m *Menu) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	if more, ok := msg.(MoreItems); ok && more.Menu == m {
 		m.add(more.Items)
+		if more.Select && len(more.Items) > 0 && m.input.Value() == "" {
+			m.selectID(more.Items[0].ID)
+		}
 		return nil, nil, false
 	}
 	k, isKey := msg.(tea.KeyPressMsg)
@@ -327,6 +331,9 @@ func (m *Menu) reveal() {
 
 // count returns a count such as "3/17" while the filter hides some items.
 func (m *Menu) count() string {
+	if below := len(m.rows) - m.top - m.page; below > 0 && !m.o.Filter {
+		return "more below"
+	}
 	if len(m.shown) >= m.known {
 		return ""
 	}

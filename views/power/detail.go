@@ -22,6 +22,7 @@ type detail struct {
 	pages  []page
 	titles []string
 	tab    int
+	daemon string // the selected one
 	page   *lists.Text
 	side   *kit.TextPane // the overview, shown beside the other pages on wide screens
 	prompt kit.Prompt
@@ -81,7 +82,7 @@ func (d *detail) refresh() tea.Cmd {
 }
 
 func (d *detail) do(id keymap.ID) tea.Cmd {
-	if d.page.Do(d.s.look.Theme, id) {
+	if d.showsDaemons() && d.moveAmongDaemons(id) || d.page.Do(d.s.look.Theme, id) {
 		return nil
 	}
 	switch id {
@@ -169,7 +170,11 @@ func (d *detail) fill() {
 		return
 	}
 	open := max(d.tab, d.first())
-	d.page.SetLines(d.page.Matching(d.pages[open].lines(d, d.pageWidth())))
+	lines := d.pages[open].lines(d, d.pageWidth())
+	if !d.showsDaemons() { // they are filtered before the cursor is placed
+		lines = d.page.Matching(lines)
+	}
+	d.page.SetLines(lines)
 	if d.wide() {
 		d.side.SetLines(d.pages[0].lines(d, sideWidth))
 	}

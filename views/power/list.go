@@ -23,7 +23,7 @@ import (
 // kind defines the host list.
 var kind = lists.Kind[*Screen, *item]{
 	Empty:   "no hosts: add hosts with bmc: {address, credential} or ssh: to ringside.yaml",
-	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Foot: foot, Hint: "sw[001-040]",
+	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Foot: foot, FootLines: 2, Hint: "sw[001-040]",
 	Old:    func(_ *Screen, it *item) bool { return it.Facts != nil && !it.Status.Readable() },
 	Shown:  func(s *Screen) { s.list.paint() },
 	Counts: func(s *Screen, all []*item) string { return count(all).Legend(s.look.Theme, math.MaxInt) },
@@ -73,9 +73,10 @@ type list struct {
 	waves waves.Board    // the maintenance under way, if any
 	above []string       // its summary
 
-	powered bool // some host has a BMC
-	mapped  bool // whether the map is enabled
-	mapRows int  // height of the map
+	powered    bool // some host has a BMC
+	mapped     bool // whether the map is enabled
+	powerWidth int
+	mapRows    int // height of the map
 }
 
 func newList(s *Screen) *list {
@@ -161,6 +162,7 @@ func (l *list) refresh() {
 		name := list[i].Spec.Name
 		l.items[i].load(&list[i], by[name], reports[name], worst[name])
 	}
+	l.fitPowerColumn()
 	l.waves.FollowOpen(&snap)
 	l.Load(l.items)
 	l.fit()

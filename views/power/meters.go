@@ -38,7 +38,10 @@ const meterCells = 4
 
 func meterColumns(priority int) (out []lists.Column[*Screen, *item]) {
 	for _, m := range meters {
-		column := kit.Column{Key: m.key, Title: m.title, Min: meterCells + 5, Want: meterCells + 6, Priority: priority}
+		column := kit.Column{Key: m.key, Title: m.title, Min: meterCells + 5, Want: meterCells + 6, Priority: max(2, priority)}
+		if m.key == "disk" { // the one that calls for action
+			column.Priority = 1
+		}
 		out = append(out, lists.Column[*Screen, *item]{Column: column, Fills: (*item).isReadOverSSH, Cell: func(s *Screen, it *item) kit.Cell {
 			if !it.isReadOverSSH() {
 				return kit.Cell{}

@@ -34,6 +34,9 @@ func pagesOf(it *item) (pages []page) {
 		pages = append(pages, page{systemTab, nil, (*detail).system})
 	}
 	pages = append(pages, page{"Workloads", nil, (*detail).around})
+	if it.report != nil {
+		pages = append(pages, page{daemonsTab, nil, (*detail).daemonList})
+	}
 	if it.Spec.BMC != nil {
 		pages = append(pages, page{"Parts", []part{inventoryPart}, (*detail).partList})
 	}

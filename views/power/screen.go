@@ -72,7 +72,6 @@ func newScreen(find func(host string) (controller, bool)) *Screen {
 
 // Name implements screen.Screen, as do the methods below.
 func (s *Screen) Name() string                { return "power" }
-func (s *Screen) Selection() []fleet.Target   { return targets(s.selected()) }
 func (s *Screen) HiddenMarks() []fleet.Target { return targets(s.list.HiddenMarks()) }
 func (s *Screen) Turn(int) tea.Cmd            { return nil }
 func (s *Screen) Close()                      { s.leave() }
@@ -81,7 +80,17 @@ func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{"Hosts"}, Over: s.detail != nil}
 }
 
+func (s *Screen) Selection() []fleet.Target {
+	if s.detail != nil && s.detail.showsDaemons() {
+		return s.detail.selectedDaemon()
+	}
+	return targets(s.selected())
+}
+
 func (s *Screen) Scopes() []keymap.Scope {
+	if s.detail != nil && s.detail.showsDaemons() {
+		return []keymap.Scope{keymap.Daemons, keymap.Movement}
+	}
 	if s.detail != nil {
 		return []keymap.Scope{keymap.Host, keymap.Movement}
 	}

@@ -24,7 +24,7 @@ const byFinding = "finding"
 func (s *Screen) Looking() map[string][]string {
 	wanted := s.list.Grouping() == byFinding || !s.list.powered
 	if d := s.detail; d != nil {
-		wanted = slices.ContainsFunc(d.shown(), func(i int) bool { return d.pages[i].title == systemTab })
+		wanted = d.showsDaemons() || slices.ContainsFunc(d.shown(), func(i int) bool { return d.pages[i].title == systemTab })
 	}
 	if !wanted || len(s.snap.Reports) == 0 {
 		return nil
@@ -163,14 +163,20 @@ func (l *list) columns() []lists.Column[*Screen, *item] {
 		switch {
 		case c.Key == "health":
 			out = append(out, lists.Column[*Screen, *item]{Column: kit.Column{Key: "health", Title: "FINDING", Min: max(26, l.s.w/3), Want: 60, Flex: true}, Cell: findingCell})
+		case c.Key == "power" && l.powered && l.s.w < twoPanes:
+			c.Min, c.Want = l.powerWidth, l.powerWidth
+			out = append(out, c)
 		case c.Key == "host":
 			c.Flex, c.Min, c.Want = false, min(name, l.s.w/4), name
 			out = append(out, c)
 		case c.Key == "change" && l.powered:
 			c.Min = 18
+			if isMostlyMonitored(l.s.snap.Fleet) { // the disk's meter comes first
+				c.Priority = 2
+			}
 			c.Fills = func(it *item) bool { return it.changed || it.Facts != nil && !it.Status.Readable() }
 			out = append(out, c)
-		case c.Key == "site", c.Key == "rack":
+		case c.Key == "site", c.Key == "rack", c.Key == "read" && isMostlyMonitored(l.s.snap.Fleet):
 			c.Priority = 3
 			out = append(out, c)
 		case c.Key == "read", c.Key == "tags", l.powered && c.Key != "faults":
@@ -188,6 +194,20 @@ func (l *list) columns() []lists.Column[*Screen, *item] {
 		brief(kit.Column{Key: "kernel", Title: "KERNEL", Min: 14, Want: 20, Priority: 4}, func(b hosts.Brief) string { return b.Kernel }),
 		brief(kit.Column{Title: "UP", Min: 4, Want: 4, Right: true, Priority: 4}, func(b hosts.Brief) string { return b.Up }),
 		links)
+}
+
+// fitPowerColumn gives the column only the width that it needs now, which leaves room for the meters.
+func (l *list) fitPowerColumn() {
+	const narrow, wide = 9, 16
+	width := narrow
+	if slices.ContainsFunc(l.items, func(it *item) bool { return it.asking || len(it.Status.Word)+2 > narrow }) {
+		width = wide
+	}
+
+	if width != l.powerWidth {
+		l.powerWidth = width
+		l.SetColumns(l.columns())
+	}
 }
 
 // isMostlyMonitored reports whether most hosts are polled over SSH.

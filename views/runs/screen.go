@@ -322,3 +322,6 @@ func (s *Screen) Show(id string) tea.Cmd {
 }
 
 func (s *Screen) Close() {}
+
+// LastsThroughReloads implements screen.Lasting.
+func (s *Screen) LastsThroughReloads() {}

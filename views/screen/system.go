@@ -207,3 +207,15 @@ func (all Systems) Sources() (out []watch.Source) {
 func (all Systems) Insecure(snap *Snapshot) bool {
 	return slices.ContainsFunc(all, func(s System) bool { return s.Insecure != nil && s.Insecure(snap) })
 }
+
+// HoldableKinds are the kinds of targets that take a hold, besides those of plain systems.
+var HoldableKinds = []string{
+	fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindImage, fleet.KindInstance, fleet.KindRack,
+	fleet.KindSandbox, fleet.KindService, fleet.KindSite, fleet.KindUnit, fleet.KindVolume,
+}
+
+// CanHold reports whether a kind of target takes a hold: by its key, in a menu or by a command.
+func (all Systems) CanHold(kind string) bool {
+	isPlain := func(y System) bool { return y.Items != nil && slices.Contains(y.Kinds, kind) }
+	return slices.Contains(HoldableKinds, kind) || slices.ContainsFunc(all, isPlain)
+}

@@ -129,7 +129,7 @@ func foot(s *Screen, it *item) (text string, style kit.Style) {
 		text, style = "a proxy restart would switch colours; K saves the live colour", t.Warn
 	default:
 		style = t.Text
-		text = strings.Join([]string{version(it.Digest, ""), "on " + strings.Join(it.Engines, " "), "behind " + strings.Join(it.Proxies, " "), it.Environment}, " "+t.Glyph.Bullet+" ")
+		text = strings.Join([]string{kit.Cut(version(it.Digest, ""), len("sha256:")+12, ""), "on " + strings.Join(it.Engines, " "), "behind " + strings.Join(it.Proxies, " "), it.Environment}, " "+t.Glyph.Bullet+" ")
 	}
 	return it.Service + ": " + text, style
 }

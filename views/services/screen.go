@@ -240,3 +240,6 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	}
 	return nil
 }
+
+// LastsThroughReloads implements screen.Lasting.
+func (s *Screen) LastsThroughReloads() {}

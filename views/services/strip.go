@@ -46,14 +46,19 @@ func (d *detail) strip(w int) string {
 		if key == services.StepStage {
 			word = rest + " %"
 		}
+		status := s.Status
+		if wasDoneAlready := status == actions.Skipped && s.Error == ""; wasDoneAlready {
+			status = actions.Succeeded
+		}
+
 		switch at := slices.IndexFunc(parts, func(p part) bool { return p.word == word }); {
 		case word == "":
 		case at >= 0:
-			if s.Status != actions.Succeeded && parts[at].status == actions.Succeeded || s.Status == actions.Failed {
-				parts[at].status = s.Status
+			if status != actions.Succeeded && parts[at].status == actions.Succeeded || s.Status == actions.Failed {
+				parts[at].status = status
 			}
 		default:
-			parts = append(parts, part{word: word, status: s.Status})
+			parts = append(parts, part{word: word, status: status})
 		}
 		if more := releases.Amount(r, s, d.s.snap.Now); more != "" && (word == "watch" || word == "drain" || key == services.StepStage) {
 			if key == services.StepStage {

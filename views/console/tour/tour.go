@@ -55,6 +55,10 @@ type Console interface {
 	Refresh(sources ...string)
 	// AwaitSpace offers to go on, until the next caption. The presenter's space closes the channel.
 	AwaitSpace() <-chan struct{}
+	// OnSkip sets what the presenter's key for the next scene calls.
+	OnSkip(func())
+	// PlanAgain makes the open plan anew.
+	PlanAgain()
 	// End shows the card.
 	End()
 	Quit()

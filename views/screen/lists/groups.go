@@ -71,6 +71,7 @@ func (l *List[S, T]) arrange() {
 	}
 	l.fit()
 	l.table.SetRows(rows[S, T]{l})
+	l.selectAwaited()
 }
 
 func (l *List[S, T]) line(i int) line[T] {

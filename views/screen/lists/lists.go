@@ -63,6 +63,7 @@ type List[S any, T Keyed] struct {
 	input   *kit.Input
 	w, h    int
 	empty   string
+	awaited string // the key of the row that had the cursor before a reload
 
 	order      *Order[T]
 	reverse    bool // reverses the order's default direction
@@ -189,6 +190,7 @@ func (l *List[S, T]) Unfilter() bool {
 // Sort, because only the screen can open that dialog. On a heading, Open collapses or
 // expands the group.
 func (l *List[S, T]) Do(id keymap.ID) bool {
+	l.awaited = ""
 	switch {
 	case move(&l.table, id):
 		if id == keymap.Mark || id == keymap.MarkTo || id == keymap.MarkAll {
@@ -235,6 +237,7 @@ func (l *List[S, T]) Find(key string) (it T, ok bool) {
 // Show moves the cursor to the item with the given key, clearing a filter or expanding a
 // group that hides it. It reports whether the item exists.
 func (l *List[S, T]) Show(key string) bool {
+	l.awaited = ""
 	it, ok := l.Find(key)
 	if !ok {
 		return false

@@ -113,12 +113,12 @@ func serve(ctx context.Context, a *cli.App, ln net.Listener, lasting int) error 
 }
 
 // reload reads the configuration again. If it is bad, the old one stays, and that is a problem.
-func (s *server) reload(a *cli.App) {
+func (s *server) reload(ctx context.Context, a *cli.App) {
 	_ = s.dropNext() // it has not connected to anything
 
 	var err error
 	s.problems = nil
-	if s.next, err = a.Reloaded(); err != nil {
+	if s.next, err = a.Reloaded(ctx, a.Err); err != nil {
 		s.say("cannot reload, so the old configuration stays: %v", err)
 		s.problems = append(s.problems, impact.BadConfiguration(a.Fleet, a.Stores.LatestEnv.Actor.Host, err, time.Now()))
 	}
@@ -190,7 +190,7 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 		select {
 		case <-ctx.Done():
 		case <-s.log.Shutdown.Reloads:
-			s.reload(a)
+			s.reload(ctx, a)
 		case <-time.After(pause):
 		}
 	}

@@ -1,0 +1,17 @@
+package changes
+
+import (
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/views/screen"
+)
+
+// Inherit implements screen.Heir.
+func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
+	old := earlier.(*Screen)
+	s.changes.Inherit(old.changes)
+	s.basis = nil // so that the groups are those of the selected change
+	cmd := s.Refresh(s.snap)
+	s.groups.Inherit(old.groups)
+	return cmd
+}

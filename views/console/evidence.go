@@ -1,0 +1,143 @@
+package console
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions/changes"
+	"ringside/actions/impact"
+	"ringside/backends/fleet"
+	"ringside/keymap"
+	"ringside/views/screen"
+)
+
+// This file lets the user act on the hosts or daemons whose output a dialog shows.
+
+// subjectKey is the key of an action, pressed in such a dialog.
+type subjectKey struct {
+	key     string
+	targets []fleet.Target
+}
+
+// findSubjects returns the hosts or daemons of a command that shows their output. It returns nil
+// unless it can tell all of them from the words alone.
+func findSubjects(f *fleet.Fleet, words []string) (targets []fleet.Target) {
+	if len(words) < 3 || !slices.Contains([]string{"hosts run", "units logs", "power sel"}, words[0]+" "+words[1]) {
+		return nil
+	}
+
+	for _, word := range words[2:] {
+		if strings.HasPrefix(word, "-") {
+			break
+		}
+		names, _ := fleet.Expand(word)
+		for _, name := range names {
+			hostName, unit, isUnit := strings.Cut(name, "/")
+			host, isKnown := f.Host(hostName)
+			target := impact.HostTarget(host)
+			if isUnit {
+				target = changes.UnitTarget(host, unit)
+			}
+
+			if !isKnown || targets != nil && targets[0].Kind != target.Kind {
+				return nil
+			}
+			targets = append(targets, target)
+		}
+	}
+	return targets
+}
+
+// Refresh looks for the suspected cause again.
+func (d *outputDialog) Refresh(screen.Snapshot) tea.Cmd {
+	if d.subjects != nil {
+		d.suspect = d.findSuspect()
+	}
+	return nil
+}
+
+// suspectFor returns where a command's output leads.
+func (tc *typedCommands) suspectFor(d *outputDialog, words []string) screen.NextStep {
+	if isJournal(words) {
+		return tc.o.Systems.Suspect(&tc.overview.snap, d.subjects[0])
+	}
+	if dashes := slices.Index(words, "--"); dashes > 0 && d.wasDenied && !slices.Contains(words, "--sudo") {
+		return screen.NextStep{Does: "again with sudo", Msg: screen.Command(slices.Insert(slices.Clone(words), dashes, "--sudo"))}
+	}
+
+	hasEngine := slices.ContainsFunc(tc.o.Fleet.Engines, func(e fleet.Engine) bool { return e.Host == d.subjects[0].Name })
+	if hasEngine && slices.ContainsFunc(d.latest.lines[:min(len(d.latest.lines), 10)], engineDirectory.MatchString) {
+		return screen.NextStep{Does: "images", Msg: screen.Go{Screen: "images"}}
+	}
+	return screen.NextStep{}
+}
+
+// engineDirectory matches a line of du about an engine's data.
+var engineDirectory = regexp.MustCompile(`\d[KMGT]?\s+\S*/(docker|containerd)(/|$)`)
+
+// isDenial reports whether a program on a host says that it could not read something.
+func isDenial(line string) bool { return strings.HasSuffix(line, ": Permission denied") }
+
+// actOnSubjects returns nil for a key that does nothing to them.
+func (d *outputDialog) actOnSubjects(id keymap.ID, key string) tea.Cmd {
+	switch {
+	case d.subjects == nil:
+		return nil
+	case id == keymap.Acts:
+		return screen.Send(screen.Menu{Targets: d.subjects})
+	case id == keymap.Cause:
+		return followSuspect(d.suspect)
+	case id == keymap.ActStart, id == keymap.ActStop, id == keymap.ActRestart:
+		return screen.Send(subjectKey{key, d.subjects})
+	case key == d.keys.Key(keymap.RunCommand) && d.subjects[0].Kind == fleet.KindHost:
+		return screen.AskCommand(d.subjects)
+	}
+	return nil
+}
+
+func followSuspect(suspect screen.NextStep) tea.Cmd {
+	if suspect.Msg == nil {
+		return screen.Notice("no suspected cause; its history shows what has changed")
+	}
+	return screen.Send(suspect.Msg)
+}
+
+// subjectHints returns the keys of actOnSubjects for a footer.
+func (d *outputDialog) subjectHints() (pairs []string) {
+	if d.subjects == nil {
+		return nil
+	}
+
+	if d.suspect.Msg != nil {
+		pairs = append(pairs, d.keys.Key(keymap.Cause), d.suspect.Does)
+	}
+	pairs = append(pairs, d.keys.Key(keymap.Acts), "actions")
+	if d.subjects[0].Kind == fleet.KindHost {
+		pairs = append(pairs, d.keys.Key(keymap.RunCommand), "run")
+	}
+	return pairs
+}
+
+// findSuspect returns where the log on the page leads.
+func (m *model) findSuspect() screen.NextStep {
+	for _, t := range m.nav.selection() {
+		if next := m.o.Systems.Suspect(&m.overview.snap, t); next.Msg != nil {
+			return next
+		}
+	}
+	return screen.NextStep{}
+}
+
+// closeOutputs uncovers the page.
+func (s *dialogStack) closeOutputs() {
+	s.list = slices.DeleteFunc(s.list, func(d dialog) bool {
+		switch d.Overlay.(type) {
+		case *outputDialog, *journalDialog:
+			return true
+		}
+		return false
+	})
+}

@@ -1,0 +1,15 @@
+package endpoints
+
+import (
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/views/screen"
+)
+
+// Inherit implements screen.Heir.
+func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
+	old := earlier.(*Screen)
+	s.typed = old.typed
+	s.list.Inherit(old.list)
+	return s.Refresh(s.snap)
+}

@@ -1,0 +1,15 @@
+package history
+
+import (
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/views/screen"
+)
+
+// Inherit implements screen.Heir.
+func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
+	old := earlier.(*Screen)
+	cmd := s.ask(old.question)
+	s.list.Inherit(old.list)
+	return cmd
+}

@@ -1,0 +1,18 @@
+package images
+
+import (
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/views/screen"
+)
+
+// Inherit implements screen.Heir.
+func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
+	old := earlier.(*Screen)
+	s.moved = old.moved
+	s.list.Inherit(old.list)
+	if old.traced != "" {
+		return s.Show(screen.TracePrefix + old.traced)
+	}
+	return nil
+}

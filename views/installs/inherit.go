@@ -1,0 +1,16 @@
+package installs
+
+import (
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/views/screen"
+)
+
+// Inherit implements screen.Heir.
+func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
+	old := earlier.(*Screen)
+	s.only = old.only
+	s.facts = nil // so that the rows are made again
+	s.list.Inherit(old.list)
+	return s.Refresh(s.snap)
+}

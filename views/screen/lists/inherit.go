@@ -1,0 +1,35 @@
+package lists
+
+import (
+	"cmp"
+	"maps"
+)
+
+// Inherit takes the order, groups, filter, marks and cursor of the list that this one replaces.
+func (l *List[S, T]) Inherit(earlier *List[S, T]) {
+	l.SortBy(earlier.order.ID)
+	l.reverse = earlier.reverse
+	l.GroupBy(earlier.Grouping())
+	maps.Copy(l.folded, earlier.folded)
+	l.SetMarks(earlier.table.Marks())
+
+	l.SetQuery(earlier.query)
+	l.awaited = cmp.Or(earlier.awaited, earlier.table.Key())
+	l.arrange()
+}
+
+// selectAwaited returns the cursor to its row, once that has been read again.
+func (l *List[S, T]) selectAwaited() {
+	if l.awaited != "" && l.table.Select(l.awaited) {
+		l.awaited = ""
+	}
+}
+
+// Inherit takes the search, the filter and the settings of the viewer that this one replaces.
+func (l *Log) Inherit(earlier *Log) {
+	l.setQuery(earlier.Query)
+	l.setFilter(earlier.only)
+	l.Pane.SetWrap(earlier.Pane.Wrapped())
+	l.Pane.SetTimes(earlier.Pane.Times())
+	l.Pane.SetStreams(earlier.Pane.Streams())
+}

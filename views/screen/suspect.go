@@ -1,0 +1,134 @@
+package screen
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions/impact"
+	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/ssh/survey"
+	"ringside/views/kit"
+)
+
+// Suspect returns the step from the log of a target to the suspected cause of its trouble. Its Msg
+// is nil if there is no suspect.
+func (all Systems) Suspect(s *Snapshot, t fleet.Target) NextStep {
+	if needed := findTroubledDependency(s, t); needed != nil {
+		targets := []fleet.Target{impact.ContainerTarget(needed)}
+		switch needed.State {
+		case docker.Exited, docker.Created:
+			return NextStep{"start " + needed.Name, Act{Action: "container.start", Targets: targets}}
+		case docker.Paused:
+			return NextStep{"resume " + needed.Name, Act{Action: "container.unpause", Targets: targets}}
+		}
+		return NextStep{"log of " + needed.Name, Logs(targets)}
+	}
+
+	for _, p := range s.problemsAround(t) {
+		next := all.NextStep(s.Fleet, p)
+		if _, showsLogs := next.Msg.(Logs); showsLogs || next.Does == Looks {
+			continue
+		}
+
+		if act, isAction := next.Msg.(Act); isAction && len(act.Targets) == 1 && act.Targets[0].Key() != t.Key() {
+			next.Does += " " + act.Targets[0].Name
+		} else if isFullDisk(p) {
+			next.Does = "full disk"
+		}
+		return next
+	}
+	return NextStep{}
+}
+
+func isFullDisk(p impact.Problem) bool { return fullDisk.MatchString(membersOf(p)[0].ID) }
+
+// problemsAround returns the causes of a target's problems, then the full disks of its host, and
+// then its own problems.
+func (s *Snapshot) problemsAround(t fleet.Target) []impact.Problem {
+	host := cmp.Or(t.Scope, t.Name)
+	if t.Kind == fleet.KindContainer {
+		engine, _ := s.Fleet.Engine(t.Scope)
+		host = engine.Host
+	}
+
+	var causes, disks, own []impact.Problem
+	for _, group := range s.Problems {
+		for _, p := range membersOf(group) {
+			isOnHost := p.Subject.Kind == impact.KindHosts && p.Subject.Name == host
+			isOfDaemon := isOnHost && strings.HasPrefix(p.ID, "ssh///"+survey.KindUnit+"/"+t.Name+"/")
+
+			switch {
+			case isOnHost && isFullDisk(p):
+				disks = append(disks, p)
+			case isOfDaemon, isOnHost && t.Kind == fleet.KindHost, p.Subject.Key() == t.Key():
+				own = append(own, p)
+				if i := slices.IndexFunc(s.Problems, func(c impact.Problem) bool { return c.ID == group.Cause }); i >= 0 {
+					causes = append(causes, s.Problems[i])
+				}
+			}
+		}
+	}
+	return slices.Concat(causes, disks, own)
+}
+
+// findTroubledDependency returns a container that is down or unwell, and that the target needs: by
+// depends_on, by naming it in its settings, or as another part of its project.
+func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Container) {
+	entry, _ := s.State.Entry("docker/" + t.Scope)
+	facts, isRead := entry.Facts.(*docker.Facts)
+	if !isRead || t.Kind != fleet.KindContainer {
+		return nil
+	}
+	at := slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID })
+	if at < 0 {
+		return nil
+	}
+
+	own := facts.Containers[at]
+	hasTrouble := !isWell(own) || slices.ContainsFunc(s.Problems, func(p impact.Problem) bool { return p.Subject.Key() == t.Key() })
+	caller := sharing.Of(facts).CallerOf(own)
+	for _, other := range facts.Containers {
+		if other == own || isWell(other) {
+			continue
+		}
+
+		when, isDeclared := sharing.Dependency(own, other)
+		_, isReplaced := other.Replaced()
+		isSibling := other.IsProjectMember() && other.Project == own.Project && other.Service != own.Service
+		isServer := sharing.ServerIn(other) != ""
+		isMeantToRun := isServer || other.Policy == "always" || other.Policy == "unless-stopped" || other.ExitCode > 128
+		isNews := other.State != docker.Exited || s.Now.Sub(other.Finished) < time.Hour
+		mayBeNeeded := hasTrouble && isMeantToRun && (isNews || sharing.KeepsData(other))
+		isRelease := other.Labels[fleet.LabelColour] != ""
+
+		switch {
+		case when == "service_completed_successfully", isReplaced, isRelease, other.IsOneOff(): // these are meant to be down
+		case isDeclared && (isMeantToRun || when == "service_healthy"), isMeantToRun && caller.NameFor(other) != "":
+			return other
+		case isSibling && isServer, isSibling && mayBeNeeded && suspect == nil:
+			suspect = other
+		}
+	}
+	return suspect
+}
+
+func isWell(c *docker.Container) bool {
+	return c.State == docker.Running && c.Health != docker.Unhealthy
+}
+
+// AskCommand asks for a command, and runs it on hosts as "hosts run" does.
+func AskCommand(hosts []fleet.Target) tea.Cmd {
+	field := kit.Field{Name: "command", Title: "$", Help: "unless it only reads, you get its plan first", Exact: true}
+	run := advice.Advice{Command: "hosts run", Targets: hosts}.Argv()
+
+	return Send(Overlay{Dialog: kit.NewForm("Run a command on "+run[len(run)-1], "", []kit.Field{field}), Answer: func(result any) tea.Msg {
+		return Command(append(run, "--", result.(map[string]string)[field.Name]))
+	}})
+}
