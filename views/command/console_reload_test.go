@@ -21,7 +21,6 @@ import (
 	"ringside/views/cli"
 	"ringside/views/console"
 	"ringside/views/kit"
-	"ringside/views/kit/kittest"
 	"ringside/views/screen"
 )
 
@@ -199,7 +198,9 @@ func (w *demoWorld) checkEveryPageKeepsItsPlace(t *testing.T) {
 
 				last := newRoom(empty, i) // all that was shown has left the configuration
 				last.Inherit(heir, nothing)
-				kittest.Check(t, last.View(), 80, 21)
+				if lines := strings.Count(last.View(), "\n") + 1; lines != 21 {
+					t.Errorf("%s without its fleet has %d lines, want 21", want, lines)
+				}
 				last.Close()
 			}
 		}

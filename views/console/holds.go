@@ -120,6 +120,9 @@ func (f *noteForms) askHold(selected []fleet.Target) tea.Cmd {
 	if !loud {
 		about += " It silences alerts."
 	}
+	if targets[0].Kind == fleet.KindService {
+		about += " A rollback then needs an override too."
+	}
 	if others != nil {
 		about += "\nThe hold by " + human.Few(others, 3) + " stays."
 	}
