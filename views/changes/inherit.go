@@ -3,6 +3,7 @@ package changes
 import (
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/keymap"
 	"ringside/views/screen"
 )
 
@@ -13,5 +14,9 @@ func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
 	s.basis = nil // so that the groups are those of the selected change
 	cmd := s.Refresh(s.snap)
 	s.groups.Inherit(old.groups)
+
+	for range old.focus { // from the changes to their hosts, and on to the diff
+		s.Do(keymap.Open)
+	}
 	return cmd
 }
