@@ -19,7 +19,6 @@ import (
 	"github.com/gophercloud/gophercloud/v2/openstack/objectstorage/v1/containers"
 	"github.com/gophercloud/gophercloud/v2/openstack/objectstorage/v1/objects"
 
-	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -270,8 +269,7 @@ func realObject(t *testing.T, r *rig, w *world) {
 		t.Errorf("%v", list)
 	}
 	a, err := w.Ping(t.Context())
-	// The rig's password is the same as the account name, so the name is masked too.
-	if err != nil || a.Version != "2.30.1" || a.Account != "AUTH_"+secrets.Masked || len(a.Policies) != 3 || !a.Policies[0].Default {
+	if err != nil || a.Version != "2.30.1" || a.Account != "AUTH_admin" || len(a.Policies) != 3 || !a.Policies[0].Default {
 		t.Errorf("%+v, %v", a, err)
 	}
 }
