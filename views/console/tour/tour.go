@@ -57,7 +57,7 @@ type Console interface {
 	AwaitSpace() <-chan struct{}
 	// OnSkip sets what the presenter's key for the next scene calls.
 	OnSkip(func())
-	// PlanAgain makes the open plan anew.
+	// PlanAgain makes the open plan again.
 	PlanAgain()
 	// End shows the card.
 	End()
