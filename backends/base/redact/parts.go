@@ -38,7 +38,7 @@ var settingLine = lazyregexp.New(`(?m)^([^#=\n]*?\w)["']?[ \t]*(?:=|: )[ \t]*(?:
 // InSettings returns the secrets in a file that has a name and a value on each line.
 func InSettings(text string) []string {
 	var variables []string
-	for _, m := range settingLine.FindAllStringSubmatch(text, -1) {
+	for _, m := range settingLine.FindAllStringSubmatch(strings.ReplaceAll(text, "\r", "\n"), -1) {
 		variables = append(variables, m[1]+"="+m[2]+m[3]+m[4])
 	}
 	return InVariables(variables)
