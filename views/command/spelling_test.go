@@ -71,6 +71,7 @@ var sharedFlags = map[string][2]string{
 	"image-tag":    {"the tag of an image", "build sync"},
 	"keep":         {"how long until it is removed", "containers projects sandbox"},
 	"sweep":        {"skip what an update of several skips", "containers projects"},
+	"reveal":       {"show secrets", "apply containers"},
 	"keep-env":     {"variables that keep their value", "containers projects"},
 	"limit":        {"the most rows to list", "history power runs services swift sync"},
 	"max-failures": {"failures after which no more hosts start", "apply hosts install power units"},
