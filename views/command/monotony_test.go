@@ -323,7 +323,8 @@ func TestMonotony(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the same plans again with other data")
 	}
-	t.Parallel()
+
+	// It is not parallel: it keeps the process busy, and its lab must answer within the product's own limits.
 	w := newDemoWorld(t)
 	seed, draws := uint64(1), 4
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
