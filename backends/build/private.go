@@ -60,11 +60,15 @@ var (
 	variablesName = lazyregexp.New(`^\.env|\.env$|^\.(npmrc|pypirc)$`)
 	exampleName   = lazyregexp.New(`example|sample|template|\.dist$`)
 	keyName       = lazyregexp.New(`^id_\w+$|\.(pem|key)$|(credentials|service.?account).*\.json$`)
+	keyStart      = lazyregexp.New(`^-----BEGIN [A-Z ]*PRIVATE KEY`)
+	urlLogin      = lazyregexp.New(`https?://(?:[^\s/@]*:[^\s/@]+|\w{30,})@`)
 	secretName    = lazyregexp.New(`^((master|production)\.key|\.netrc|\.pgpass|\.git-credentials)$`)
 
 	// libraries hold other people's files, with the keys of their tests.
 	libraries = []string{".git", "node_modules", "vendor", "site-packages"}
 )
+
+const maxKey = 16 << 10
 
 // FindLeaks reads a build's Dockerfile and context as docker would. A file that Git tracks is not private.
 func FindLeaks(ctx context.Context, b docker.Build) (found Leaks) {
@@ -125,6 +129,11 @@ func listPrivate(ctx context.Context, b docker.Build, ignoreFile string) (names 
 		return matches
 	}
 
+	const remotes = ".git/config" // the URL of one may have a token
+	if text, _ := bound.File(filepath.Join(b.Context, remotes), bound.Small); urlLogin.MatchString(string(text)) && !isIgnored(remotes) {
+		names = append(names, remotes)
+	}
+
 	_ = fs.WalkDir(os.DirFS(b.Context), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil, name == ".": // what is unreadable is not sent
@@ -153,6 +162,9 @@ func isPrivate(b docker.Build, file string) bool {
 		return redact.InSettings(read()) != nil
 	case keyName.MatchString(name):
 		return strings.Contains(read(), "PRIVATE KEY")
+	case filepath.Ext(name) == "": // as ssh-keygen leaves it
+		text, _ := bound.File(file, maxKey)
+		return keyStart.MatchString(string(text))
 	}
 	return isManifest(file)
 }

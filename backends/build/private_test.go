@@ -37,6 +37,7 @@ func TestFindLeaks(t *testing.T) {
 		"everything is copied": {files{"s/pay": "x", "tls.pem": "BEGIN PRIVATE KEY", "ca.pem": "CERTIFICATE"}, "/app/.env /app/s/pay /app/tls.pem"},
 		"no secret in it":      {files{".env": "VERSION=2\n# PASSWORD=x\nTOKEN=\n"}, ""},
 		"old line ends":        {files{".env": "A=1\rTOKEN=abc\r"}, "/app/.env"},
+		"a key and a token":    {files{".env": "", "deploy": "-----BEGIN OPENSSH PRIVATE KEY-----", ".git/config": "url = https://a:b@git.example"}, "/app/.git/config /app/deploy"},
 		"ignored":              {files{".dockerignore": "\ufeff# secrets\r\n/.env*\r\n"}, ""},
 		"ignored only on top":  {files{".dockerignore": ".env\n", "api/.env": "TOKEN=abc"}, "/app/api/.env"},
 		"let in again":         {files{".dockerignore": "*\n!s/pay\n", "s/pay": "x"}, "/app/s/pay"},

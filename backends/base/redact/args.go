@@ -194,7 +194,8 @@ func Command(text string) string {
 	}
 	words := make([]string, len(at))
 	for i, p := range at {
-		words[i] = text[p[0]:p[1]]
+		words[i] = strings.TrimSuffix(text[p[0]:p[1]], ";") // it ends the command
+		p[1] = p[0] + len(words[i])
 	}
 	var b strings.Builder
 	end := 0

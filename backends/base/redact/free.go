@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/secrets"
@@ -15,6 +16,9 @@ func Free(text string) string {
 	text = maskShapes(secrets.MaskCopied(secrets.Mask(text)), sureShapes)
 	if strings.Contains(text, "@") {
 		text = replaceGroups(urlLogin, text, func(_, value string) bool { return !portAndPath.MatchString(value) })
+	}
+	if strings.Contains(text, " -") {
+		text = maskShapes(text, flagShapes())
 	}
 
 	lower := strings.ToLower(text)
@@ -42,6 +46,19 @@ func Lines(lines []string) []string {
 	}
 	return out
 }
+
+// flagShapes match the passwords of well-known programs, in a command that a sentence quotes.
+var flagShapes = sync.OnceValue(func() (shapes []shape) {
+	for _, f := range flags {
+		programs := strings.NewReplacer(" ", "|", "login", "(?:docker|podman|skopeo|registry) login").Replace(f.programs)
+		flag := f.flag
+		if f.next {
+			flag += " ?"
+		}
+		shapes = append(shapes, shape{" " + f.flag, lazyregexp.New(`\b(?:` + programs + `) (?:[^;|&\n]*? )??` + flag + `['"]?([^\s'";$-][^\s'";\]]*)`)})
+	}
+	return shapes
+})
 
 // secretStems spares most lines the patterns below.
 var secretStems = []string{"pass", "pw", "secret", "token", "key", "cred", "auth", "salt", "bearer"}

@@ -12,6 +12,7 @@ func TestFreeMasksWhatCanOnlyBeASecret(t *testing.T) {
 	for _, form := range []string{
 		"cannot reach postgres://app:%@db/app", "redis://:%@cache", "DB_PASSWORD=% is wrong", "--password=% -v", `{"api_token": "%"}`,
 		"the wrong password: %", "Authorization: Bearer %", "password = %", "https://api.example/?token=%&page=2",
+		"'/usr/bin/mysql -uroot -p%' returned 1", "redis-cli -h db -a % ping",
 		`psql -c "CREATE USER ro WITH PASSWORD '%'"`, `psql -c 'alter role ro login password '\''%'\'''`,
 		"CREATE USER 'ro'@'h' IDENTIFIED BY '%';", `ALTER USER ro IDENTIFIED WITH caching_sha2_password BY "%"`, "SET PASSWORD FOR ro = PASSWORD('%')",
 	} {
@@ -25,6 +26,7 @@ func TestFreeMasksWhatCanOnlyBeASecret(t *testing.T) {
 func TestFreeLeavesSentencesAndNames(t *testing.T) {
 	for _, text := range []string{
 		"auth: exited with code 1", "token: expired", "password authentication failed", "basic authentication is off", "restart key-value-store-2",
+		"no login: try ssh -p 2222", "mysql -p shop", "password_encryption = scram-sha-256",
 		"docker://registry:5000/app@sha256:ab12", "ssh://a-long-name-of-a-user@host", "run init --role auth=worker", "DB_PASSWORD_FILE=/run/secrets/db",
 		`psql -c "ALTER USER ro PASSWORD '$NEW'"`, "host key SHA256:Zm9vYmFyMTIzNDU2Nzg5MGFiY2RlZg", `grep password "/etc/app.conf"`,
 	} {
@@ -49,5 +51,14 @@ func TestFieldsChangesOnlyFreeText(t *testing.T) {
 	}
 	if strings.Contains(run["a"].Output[0], secrets.Masked) {
 		t.Error("the value itself was changed")
+	}
+}
+
+func TestAMaskEndsWithItsSecret(t *testing.T) {
+	if got, _ := Shell("mysql -uroot -pHunter2x9; echo second"); got != "mysql -uroot -p********; echo second" {
+		t.Errorf("got %s, want both commands", got)
+	}
+	if got := Value("CHAT_WEBHOOK_URL", "https://chat.example/hooks/x7gq2lmz90abcd", true); got != "https://chat.example/hooks/********" {
+		t.Errorf("got %s, want only the hook's key masked", got)
 	}
 }

@@ -23,9 +23,14 @@ func Value(name, value string, variable bool) string {
 		return value
 	case secretName(name), variable && looksRandom(value) && !describes(name, digestWords):
 		return secrets.Masked
+	case strings.Contains(value, "://") && describes(name, []string{"webhook"}):
+		return replaceGroups(hookKey, Command(value), nil)
 	}
 	return Command(value) // variables often hold command-line options
 }
+
+// hookKey matches the end of a webhook's URL, unless that is a plain word.
+var hookKey = lazyregexp.New(`://[^/]+/(?:.*/)?([\w-]{20,}|[a-zA-Z]*\d\w{7,}|\w{7,}\d[a-zA-Z]*)$`)
 
 var (
 	// secretEnds are word suffixes that indicate a secret: PGPASSWORD, requirepass.
@@ -37,7 +42,8 @@ var (
 	// describing lists final words indicating that a name refers to a secret but does not
 	// hold one.
 	describing = []string{"file", "path", "dir", "url", "uri", "host", "port", "type", "method", "enabled", "ttl", "expiry", "expires", "timeout", "length",
-		"size", "id", "name", "algorithm", "user", "username", "version", "policy", "header", "issuer", "endpoint", "server", "mode", "min", "max", "days", "count"}
+		"size", "id", "name", "algorithm", "user", "username", "version", "policy", "header", "issuer", "endpoint", "server", "mode", "min", "max", "days", "count",
+		"encryption", "backend", "provider", "driver"}
 	// publicWords mark a key as public, such as a key that an image uses to verify downloads.
 	publicWords = []string{"public", "pub", "gpg", "pgp", "oldpwd"}
 	digestWords = []string{"sha", "sha1", "sha256", "sha512", "checksum", "digest", "commit", "revision", "hash", "version", "gpg", "pgp"}

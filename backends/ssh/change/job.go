@@ -15,6 +15,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/records"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/ssh"
@@ -138,4 +139,15 @@ func (j localJob) Stop(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// redactOutput masks what an ended job has printed, which is kept only for people.
+func (j localJob) redactOutput() {
+	text, err := bound.File(j.path("output"), 8*maxReport)
+	if err != nil {
+		return
+	}
+	if masked := strings.Join(redact.Lines(strings.Split(string(text), "\n")), "\n"); masked != string(text) {
+		_ = records.Save(j.path("output"), records.Text(masked)) // it is private either way
+	}
 }

@@ -98,6 +98,10 @@ func (s sortedReport) resultOf(host string) (r Result) {
 }
 
 func (p Play) results(events []event, unread error, o Order, job ssh.JobState) map[string]Result {
+	if job.Phase == ssh.Exited && !o.Preview { // a preview's is removed
+		p.redactOutput()
+	}
+
 	report := p.sortReport(events, o)
 	ended := slices.ContainsFunc(events, func(e event) bool { return e.End })
 
