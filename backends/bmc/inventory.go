@@ -50,7 +50,8 @@ func (c *Controller) Inventory(ctx context.Context) ([]Part, error) {
 func addUnconfirmed(parts, unconfirmed []Part) []Part {
 	for _, kept := range unconfirmed {
 		i := slices.IndexFunc(parts, func(p Part) bool {
-			return p.Health == "" && p.slot.Place == kept.slot.Place && p.Name == kept.Name
+			provesNothing := p.Health == "" || p.offline && p.Health == OK
+			return provesNothing && p.slot.Place == kept.slot.Place && p.Name == kept.Name
 		})
 		if i < 0 {
 			parts = append(parts, kept)

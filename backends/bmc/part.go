@@ -27,6 +27,7 @@ type Part struct {
 	id, listedAs string // the BMC's own ID and name for it
 	needsPower   bool   // it reads as failed while the host is off, as a fan does
 	assertsNone  bool   // a discrete sensor with no active state: its part is healthy, or has gone
+	offline      bool   // a drive that is out of service, whatever its health
 }
 
 // PartState says why a part's health is an earlier one.
@@ -126,7 +127,7 @@ func (p Part) sumsUp(inner Part) bool {
 	asBad := inner.Health.rank() >= p.Health.rank()
 	switch p.Kind {
 	case kindSubsystem:
-		return inner.Kind != kindSubsystem && inner.Kind != kindChassis && inner.State == ""
+		return subsystemCovers(p.Name, inner.Kind) && inner.State == ""
 	case kindChassis:
 		return asBad && inner.Kind != kindChassis
 	}

@@ -162,6 +162,12 @@ func (n *reading) follow(was Part, now *Part, settled bool) (_ Part, stays bool)
 	}
 
 	hasReturned := was.State == Missing && was.Detail == string(Missing) && next.Kind != kindSensor
+	isReplaced := next.Serial != "" && next.Serial != was.Serial
+	isOnlySetAside := isFaulty(was) && next.offline && next.Health == OK && !isReplaced
+	if isOnlySetAside && !hasReturned {
+		return was.lose(Unread, settled)
+	}
+
 	isExcused := next.needsPower && n.lacksPower() && !isFaulty(was)
 	if next.Health != "" || was.Health == "" || hasReturned || isExcused {
 		return next, true

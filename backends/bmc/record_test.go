@@ -136,6 +136,12 @@ func TestPartsAcrossCommands(t *testing.T) {
 		}
 		return object{"Members": controllers}
 	}
+	dellBlames := func(name string) object {
+		return object{"Oem": object{"Dell": object{"DellSystem": object{name + "RollupStatus": "Degraded"}}}}
+	}
+	hpeBlames := func(name string) object {
+		return object{"Oem": object{"Hpe": object{"AggregateHealthStatus": object{name: partWith("", "", "Warning")}}}}
+	}
 	const dead = "critical [drive Bay 3: critical]"
 	healthy, fails := step{nil, "ok []"}, step{object{"drive": bay("Critical")}, dead}
 
@@ -157,6 +163,32 @@ func TestPartsAcrossCommands(t *testing.T) {
 		"a dead fan on a host that is off": {
 			{object{"thermal": object{"Fans": []any{partWith("Fan 2", "Enabled", "Critical")}}}, "critical [Fan 2: critical]"},
 			{object{"PowerState": "Off"}, "critical [Fan 2: critical]"},
+		},
+		"a dead drive is taken out of service": {
+			fails,
+			{object{"drive": partWith("Bay 3", "UnavailableOffline", "OK")}, dead},
+			{object{"drive": partWith("Bay 3", "Disabled", "OK")}, dead},
+			{object{"drive": bay("OK")}, "ok []"},
+			{object{"drive": partWith("Bay 3", "Disabled", "OK")}, "ok []"},
+		},
+		"its successor is not in service yet": {
+			fails,
+			{object{"drive": object{"Name": "Bay 3", "SerialNumber": "S4", "Status": object{"State": "Disabled", "Health": "OK"}}}, "ok []"},
+		},
+		"a drive explains only some of Dell's summary": {
+			fails,
+			{dellBlames("Storage"), dead},
+			{dellBlames("SEL"), dead},
+			{dellBlames("Battery"), "critical [drive Bay 3: critical subsystem Battery: warning]"},
+		},
+		"a drive explains only some of HPE's summary": {
+			fails,
+			{hpeBlames("Storage"), dead},
+			{hpeBlames("BiosOrHardwareHealth"), "critical [drive Bay 3: critical subsystem BiosOrHardwareHealth: warning]"},
+		},
+		"memory does not explain storage": {
+			{object{"dimm": partWith("DIMM A1", "Enabled", "Critical")}, "critical [memory DIMM A1: critical]"},
+			{hpeBlames("Storage"), "critical [memory DIMM A1: critical subsystem Storage: warning]"},
 		},
 		"a repair beside an unreadable part": {fails, {object{"dimm": "not JSON", "drive": bay("OK")}, "[] parts"}},
 	} {
@@ -243,5 +275,27 @@ func TestOnlyANewerReadingOfTheSameSourceEndsAFault(t *testing.T) {
 	}
 	if old := r.summarise().expire(r.At.Add(healthLasts)); old != nil {
 		t.Errorf("got %+v, want old health not to count", old)
+	}
+}
+
+func TestDeadDriveOutOfServiceIsListedOnce(t *testing.T) {
+	t.Parallel()
+	f := newServer(t)
+	c := f.command(t, t.TempDir())
+
+	for _, drive := range []object{partWith("Bay 3", "Enabled", "Critical"), partWith("Bay 3", "Disabled", "OK")} {
+		f.with(func() { f.tree["/redfish/drive"] = drive })
+		parts, err := c.Inventory(soon(t))
+		must(t, err)
+
+		var got []Health
+		for _, p := range parts {
+			if p.Kind == kindDrive {
+				got = append(got, p.Health)
+			}
+		}
+		if len(got) != 1 || got[0] != Critical {
+			t.Errorf("%v: got %v, want one critical drive", drive, got)
+		}
 	}
 }

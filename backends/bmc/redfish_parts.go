@@ -110,6 +110,7 @@ func (c component) part(kind string) Part {
 		Kind: kind, id: tidy(cmp.Or(c.ID, c.MemberID)), listedAs: tidy(cmp.Or(c.Name, c.FanName, c.ProductName)), Health: c.judge(kind),
 		Model: tidy(cmp.Or(c.Model, c.PartNumber)), Serial: tidy(c.SerialNumber), Firmware: tidy(cmp.Or(string(c.FirmwareVersion), c.Revision)),
 		needsPower: kind == "fan" || c.ReadingType == "Rotational" || c.ReadingType == "Voltage",
+		offline:    kind == kindDrive && (c.Status.State == "UnavailableOffline" || c.Status.State == "Disabled"),
 	}
 
 	// Many BMCs give all their supplies or drives one name, which then has no number.
@@ -199,4 +200,32 @@ func listSubsystems(system json.RawMessage) (parts []Part) {
 		parts = append(parts, Part{Kind: kindSubsystem, Name: tidy(name), Health: health[name]})
 	}
 	return parts
+}
+
+// subsystemCovers reports whether a failed part of some kind can explain an entry of that summary.
+func subsystemCovers(name, kind string) bool {
+	isOneOf := func(kinds ...string) bool { return slices.Contains(kinds, kind) }
+	isStorage := isOneOf(kindDrive, "storage", "controller", "volume", "enclosure")
+
+	switch name {
+	case "Storage":
+		return isStorage || kind == "battery"
+	case "Battery", "SmartStorageBattery":
+		return isOneOf("battery", "controller", kindSensor)
+	case "PS", "PowerSupplies", "Current", "Volt":
+		return isOneOf(kindSupply, "redundancy", kindSensor)
+	case "Fan", "Fans", "Temp", "TempStatistics", "Temperatures":
+		return isOneOf("fan", "redundancy", kindSensor)
+	case "CPU", "Processors":
+		return isOneOf("processor", kindSensor)
+	case "Memory":
+		return isOneOf("memory", kindSensor)
+	case "Network":
+		return kind == "network"
+	case "IDSDM", "SDCard":
+		return false
+	case "BiosOrHardwareHealth":
+		return !isStorage && !isOneOf(kindSubsystem, kindChassis)
+	}
+	return !isOneOf(kindSubsystem, kindChassis) // such as the event log, which any fault enters
 }
