@@ -205,6 +205,32 @@ func checkSpan(text string) error {
 	return nil
 }
 
+// findRemovable returns this account's holds on the targets.
+func (f *noteForms) findRemovable(targets []fleet.Target) (holds []actions.Hold) {
+	for _, h := range f.overview.snap.Holds {
+		if h.Account == "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }) {
+			holds = append(holds, h)
+		}
+	}
+	return holds
+}
+
+func (f *noteForms) askRelease(holds []actions.Hold) tea.Cmd {
+	const listed = 5
+	var all screen.Releases
+	var lines []string
+	for _, h := range holds {
+		all = append(all, screen.Release{Hold: h})
+		lines = append(lines, sanitize.Line("hold on "+h.Target.String()+" by "+h.By+": "+h.Why))
+	}
+	if len(lines) > listed {
+		lines = append(lines[:listed], "and "+human.Count(len(holds)-listed, "other"))
+	}
+
+	ask := kit.NewAsk("Remove?", strings.Join(lines, "\n"), "remove", "keep")
+	return f.dialogs.open(ask, func(any) tea.Cmd { return f.release(all) })
+}
+
 // release ends holds and acknowledgements.
 func (f *noteForms) release(all screen.Releases) tea.Cmd {
 	if f.o.ReadOnly {

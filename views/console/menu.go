@@ -86,6 +86,11 @@ func (ms *menus) extras(targets []fleet.Target) (extras []menuExtra) {
 	}
 	add(keymap.ShowHistory, "Show history", ms.nav.showHistory)
 
+	if holds := ms.notes.findRemovable(targets); holds != nil {
+		item := kit.Item{ID: "unhold", Title: "Remove " + human.Count(len(holds), "hold"), Group: groupNotes}
+		extras = append(extras, menuExtra{item, func([]fleet.Target) tea.Cmd { return ms.notes.askRelease(holds) }})
+	}
+
 	for _, c := range ms.typed.ownCommands(targets) {
 		item := kit.Item{ID: "own/" + c.Name, Key: c.Key, Title: c.Title, Group: groupOwn}
 		extras = append(extras, menuExtra{item, func(targets []fleet.Target) tea.Cmd { return ms.typed.startOwn(c, targets) }})

@@ -83,3 +83,25 @@ func TestEveryHoldableKindTakesTheKey(t *testing.T) {
 		r.sees("web on hold")
 	}
 }
+
+func TestTheMenuRemovesAHold(t *testing.T) {
+	t.Parallel()
+	r := onCall(t, false)
+	r.press("=", "x", "enter")
+	r.tick()
+
+	for _, c := range []struct {
+		answer string
+		left   int
+	}{{"n", 1}, {"y", 0}} {
+		r.press("a")
+		r.sees("Remove 1 hold")
+		r.press("end", "enter")
+		r.sees("hold on sw002 by mika: x")
+		r.press(c.answer)
+		r.tick()
+		if got := len(r.overview.snap.Holds); got != c.left {
+			t.Fatalf("after %s: got %d holds, want %d", c.answer, got, c.left)
+		}
+	}
+}

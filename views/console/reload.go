@@ -52,18 +52,23 @@ const filesPace = time.Second
 type shownFiles struct {
 	Files
 	edition atomic.Int64
-	broken  string // only for Update
+	broken  string       // only for Update
+	compose composeFault // only for Update
 }
 
 // follow offers each new state until the console has taken it.
 func (f *shownFiles) follow(ctx context.Context, send func(tea.Msg)) {
 	var state FileState
+	var projects composeWatch
 	for retry.Sleep(ctx, retry.OnBeat(0, filesPace)) == nil {
 		if !f.isNews(state) {
 			state = f.Check(ctx)
 		}
 		if f.isNews(state) {
 			send(state)
+		}
+		if projects.update(ctx, state.Loaded.Fleet) {
+			send(projects.fault)
 		}
 	}
 }

@@ -102,3 +102,40 @@ func TestAReloadLeavesARunItsDialog(t *testing.T) {
 		t.Errorf("got phase %v, want running", r.topPlan().phase)
 	}
 }
+
+func TestTheHeaderNamesABrokenComposeFile(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "compose.yaml")
+	r, _ := newRigWithFiles(t, func(o *Options) {
+		o.Fleet.Services = []fleet.Service{{Name: "shop", Compose: fleet.Compose{File: file}}}
+	})
+	var projects composeWatch
+	if projects.update(t.Context(), r.o.Fleet) {
+		t.Errorf("without a checkout: got %q, want no fault", projects.fault)
+	}
+
+	for _, c := range []struct {
+		text     string // each has another size, and so another stamp
+		isBroken bool
+	}{
+		{"services: [", true},
+		{"services: {web: {image: app}}", false},
+		{"services: {web: {image: app, prots: []}}", true},
+		{"services: {web: {image: '${NOT_ON_THIS_DESK:?}'}}", false},
+	} {
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if projects.update(t.Context(), r.o.Fleet) {
+			r.send(projects.fault)
+		}
+		if strings.Contains(r.header(), "shop: compose.yaml") != c.isBroken {
+			t.Errorf("%s: got the header %q", c.text, r.header())
+		}
+
+		if r.press("X"); actions.HasFinding(r.topPlan().plan.Findings, "configuration/broken") {
+			t.Errorf("%s: a container's plan warns", c.text)
+		}
+		r.press("esc")
+	}
+}

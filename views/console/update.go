@@ -56,6 +56,8 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 		if isOfEarlierFleet := m.files.edition.Load() > 0 && msg.snap.Fleet != m.o.Fleet; !isOfEarlierFleet {
 			return m.tick(msg.snap)
 		}
+	case composeFault:
+		m.files.compose = msg
 	case FileState:
 		return m.offerFiles(msg)
 	case outdatedMsg:

@@ -64,7 +64,8 @@ func (m *model) header() string {
 	if e := environments(f); e != "" {
 		left += "  " + e
 	}
-	if broken := m.files.broken; broken != "" {
+	broken := cmp.Or(m.files.broken, string(m.files.compose))
+	if broken != "" {
 		left += "  " + t.Bad.Paint(t.Glyph.Bad+" "+broken)
 	}
 	sites := make([]string, len(f.Sites))
@@ -83,7 +84,7 @@ func (m *model) header() string {
 	}
 	critical, warnings := m.overview.critical, m.overview.warnings
 	bad, odd := fmt.Sprint(critical, " critical"), human.Count(warnings, "warning")
-	if m.display.w < 80 || m.files.broken != "" { // only glyphs and numbers fit
+	if m.display.w < 80 || broken != "" { // only glyphs and numbers fit
 		bad, odd = fmt.Sprint(critical), fmt.Sprint(warnings)
 	}
 	if critical > 0 {
@@ -96,7 +97,7 @@ func (m *model) header() string {
 		right = append(right, t.Dim.Paint(fmt.Sprint(m.overview.acked, " ack")))
 	}
 	switch n := len(m.overview.sources); {
-	case critical+warnings+m.overview.acked > 0 || n == 0 || m.files.broken != "":
+	case critical+warnings+m.overview.acked > 0 || n == 0 || broken != "":
 	case m.overview.heard < n:
 		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.overview.heard, n)))
 	case m.overview.looked && m.overview.unwatched > 0:
