@@ -176,6 +176,7 @@ func (d *definition) addMember(s fleet.Service, part compose.RenderedPart) {
 		service["logging"] = map[string]any{"driver": spec.Host.LogConfig.Type, "options": spec.Host.LogConfig.Config}
 	}
 
+	d.describeData(&m)
 	delete(service, "image")
 	m.Sum = fmt.Sprintf("%.8s", actions.Hash(d.Document.Describe(part.Name), fmt.Sprint(d.manifest.filesIn(part.Shipped))))
 	d.layout.Members = append(d.layout.Members, m)

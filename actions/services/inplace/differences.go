@@ -3,14 +3,18 @@ package inplace
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/services/data"
 	"ringside/actions/services/exposure"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 )
 
@@ -75,6 +79,37 @@ func (l *planner) judgeExposure(ctx context.Context, d *definition) {
 		}
 		if m.Image == "" { // otherwise it keeps its image
 			exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, part.Build, l.engine, live)
+		}
+	}
+}
+
+// describeData notes what judgeReturn compares.
+func (d *definition) describeData(m *record.Member) {
+	m.Mounts = map[string]string{}
+	for _, mount := range d.Document.Storage(m.Name) {
+		isShipped := slices.Contains(d.part(m.Name).Shipped, mount.Source()) && d.Data[mount.Source()] == ""
+		if data.IsIn(mount) && mount.Source() != "" && !isShipped {
+			m.Mounts[mount.Path] = mount.Source()
+		}
+	}
+	if m.Database {
+		passwords := slices.Compact(slices.Sorted(slices.Values(redact.InVariables(d.specOf(m.Name).Config.Env))))
+		m.Login = fmt.Sprintf("%.4s", actions.Hash(passwords...))
+	}
+}
+
+// judgeReturn warns if the release of a rollback would not find today's data, or may not get into its database.
+func (l *planner) judgeReturn(live *record.Layout) {
+	for _, m := range l.p.Layout.Members {
+		now := live.Member(m.Name)
+		for _, at := range slices.Sorted(maps.Keys(m.Mounts)) {
+			if today := now.Mounts[at]; today != "" && today != m.Mounts[at] {
+				l.AddOnce("data/left", actions.Warn, l.s.Name, "%s uses %s, but today's data is in %s; to keep that, deploy the old version with today's Compose file",
+					called(l.p.Will), m.Mounts[at], today)
+			}
+		}
+		if m.Login != "" && now.Login != "" && m.Login != now.Login {
+			l.Add("data/password", actions.Warn, l.s.Name, "%s has an earlier password for %s, which may refuse it; deploy the old version with today's variables instead", called(l.p.Will), m.Name)
 		}
 	}
 }

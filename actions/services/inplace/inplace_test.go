@@ -170,3 +170,26 @@ func TestAStaleCheckoutWarns(t *testing.T) {
 		}
 	}
 }
+
+func TestARollbackWarnsOfMovedDataAndAnOldPassword(t *testing.T) {
+	t.Parallel()
+	earlier := defineFiles(t, nil).layout
+	for change, want := range map[string]string{
+		`app: {image: "a:2", volumes: ["./more:/more"]}`:   "",
+		`db: {environment: {TZ: UTC}}`:                     "",
+		`app: {volumes: ["./files:/data"]}`:                "data/left",
+		`db: {environment: {POSTGRES_PASSWORD: rotated1}}`: "data/password",
+	} {
+		live := defineFiles(t, map[string]string{"prod.yaml": `services: {cable: {image: "a:1"}, ` + change + `}`})
+		l := &planner{p: params{Layout: earlier}}
+		l.judgeReturn(&live.layout)
+
+		got := ""
+		for _, f := range l.Findings {
+			got += f.ID()
+		}
+		if got != want {
+			t.Errorf("after %s: got %q, want %q", change, got, want)
+		}
+	}
+}

@@ -260,7 +260,7 @@ func (l *planner) judgeData(ctx context.Context, d *definition) {
 		for _, had := range c.Storage {
 			isMounted := slices.ContainsFunc(storage, func(m docker.Storage) bool { return m.Source() == had.Source() })
 			if data.IsIn(had) && !isMounted && !d.carriesOver(c, m, had) {
-				l.AddOnce("data/left", actions.Block, l.s.Name, "the live files of %s at %s are in %.60s, and this release would not use them: mount that again, or move the data first", m.Name, had.Path, had.Source())
+				l.AddOnce("data/left", actions.Block, l.s.Name, "the live files of %s at %s are in %s, and this release would not use them: mount that again, or move the data first and then override this", m.Name, had.Path, had.Source())
 			}
 		}
 	}

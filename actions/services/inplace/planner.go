@@ -171,6 +171,9 @@ func (l *planner) planRollback(ctx context.Context) error {
 		swap.Migrations(&l.Tell, l.present.Service, false, false)
 	}
 
+	if !l.p.Ends && !withData {
+		l.judgeReturn(l.now.layoutOf(l.p.Was.Run))
+	}
 	l.p.Rival = l.TakeOver(ctx, l.env, l.world, l.s, services.Runs(ctx, l.env, l.s)).Run
 	l.p.Hooks = services.Hooks(l.s, fleet.BeforeRollback, fleet.AfterRollback)
 	return nil

@@ -34,6 +34,8 @@ type Member struct {
 	Frozen   bool `json:"-"`                  // its container stays as an upgrade has left it
 
 	Volumes map[string]string `json:"volumes,omitempty"` // the unnamed ones that a colour has left it, by path
+	Mounts  map[string]string `json:"mounts,omitempty"`  // where its data is, by path
+	Login   string            `json:"login,omitempty"`   // 16 bits of a hash of a database's secret variables
 }
 
 // Member returns the one with a name, or a zero one.
