@@ -113,6 +113,27 @@ func TestEachNodeGetsItsZone(t *testing.T) {
 	}
 }
 
+func TestAnAdditionDoesNotIgnoreAnotherPlace(t *testing.T) {
+	o, v := newOverview(t, 1, 2, 3, 4)
+	o.Nodes = []*swift.NodeView{v.At[1].Node, v.At[2].Node}
+	disks := []ring.Device{newDevice(1, 1, 1), newDevice(2, 2, 1)}
+
+	for _, c := range []struct{ arg, value, want string }{
+		{"zone", "", "<nil>"},
+		{"zone", "r1z2", "<nil>"},
+		{"zone", "192.0.2.1=r1z1", "<nil>"},
+		{"zone", "r1z3", "with r1z1, not r1z3"},
+		{"zone", "192.0.2.1=r1z2", "with r1z1, not r1z2"},
+		{"replication-ip", "192.0.2.1=192.0.2.1", "<nil>"},
+		{"replication-ip", "192.0.2.1=192.0.2.9", "with 192.0.2.1, not 192.0.2.9"},
+	} {
+		j := joiner{now: o, args: actions.Args{c.arg: c.value}}
+		j.zones = must(j.assignToNodes("zone", disks))
+		j.replicationIPs = must(j.assignToNodes("replication-ip", disks))
+		expectText(t, j.checkUnmoved(map[string][]ring.Device{"object": disks}), c.want)
+	}
+}
+
 func TestOnlyDeadOrEmptyDisksAreRemoved(t *testing.T) {
 	o, v := newOverview(t, 1, 2, 3, 4)
 	g, d := goalFor(Remove, *v.Ring.Device(0)), v.At[0]

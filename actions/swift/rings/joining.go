@@ -63,6 +63,9 @@ func (j joiner) chooseDisks(ctx context.Context, names []string) (map[string][]r
 			return nil, nil, err
 		}
 	}
+	if err := j.checkUnmoved(disks); err != nil {
+		return nil, nil, err
+	}
 
 	outlook, err := j.cluster.Survey(ctx, disks)
 	if err != nil {
@@ -75,6 +78,33 @@ func (j joiner) chooseDisks(ctx context.Context, names []string) (map[string][]r
 		}
 	}
 	return disks, outlook, nil
+}
+
+// checkUnmoved fails if an argument would be ignored, because a disk that is in a ring keeps its place.
+func (j joiner) checkUnmoved(disks map[string][]ring.Device) error {
+	var chosen []ring.Device
+	for _, v := range j.now.Policies {
+		chosen = append(chosen, disks[v.Ring.Name]...)
+	}
+
+	check := func(arg string, given map[string]string, read func(ring.Device) string, remedy string) error {
+		for _, d := range chosen {
+			value := given[ring.Canonical(d.IP)]
+			hasValue := func(x ring.Device) bool { return read(x) == ring.Canonical(value) }
+			namesNoNode := slices.Contains(strings.Split(j.args[arg], ","), value)
+			isForOthers := namesNoNode && slices.ContainsFunc(chosen, hasValue)
+			if value != "" && !hasValue(d) && !isForOthers {
+				return usagef("%s is in the rings with %s, not %s: leave out --%s, or %s", j.now.LabelDisk(diskID(d)), read(d), value, arg, remedy)
+			}
+		}
+		return nil
+	}
+
+	readZone := func(d ring.Device) string { return fmt.Sprintf("r%dz%d", d.Region, d.Zone) }
+	readAddress := func(d ring.Device) string { return ring.Canonical(d.ReplicationIP) }
+	return cmp.Or(
+		check("zone", j.zones, readZone, "drain its node out of the rings first"),
+		check("replication-ip", j.replicationIPs, readAddress, "change it with swift-ring-builder set_info"))
 }
 
 // listNamed returns devices that have only an address and a name.

@@ -227,3 +227,18 @@ func BenchmarkRehearsal(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed())/float64(tool.took), "x-builder")
 }
+
+func TestRealBuilderWithAPendingReplicaCountIsRefused(t *testing.T) {
+	l := newLayout(t, startBuilder(t), shape{zones: []int{1, 2, 3, 4}, disks: 1, replicas: 3})
+	checkAfter := func(command ...string) error {
+		l.files = must(l.tool.RunBuilder(t.Context(), "object", l.files["object"+builderSuffix], [][]string{command}))
+		o := l.view(l.files, nil)
+		o.Rings = &swift.Rings{Rings: []ring.Named{o.Policies[0].Ring}, Conf: &ring.Conf{}}
+		return goalFor(Remove, newDevice(1, 1, 1)).checkBuilders(o)
+	}
+
+	expectText(t, checkAfter("set_replicas", "2"), "set to 2 replicas, but the deployed ring has 3")
+	expectText(t, checkAfter("set_replicas", "3"), "<nil>")
+	expectText(t, checkAfter("set_replicas", "3.2"), "set to 3.2 replicas")
+	expectText(t, checkAfter("rebalance", "--force", "--seed", "1"), "<nil>")
+}

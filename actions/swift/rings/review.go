@@ -181,6 +181,8 @@ func (g goal) checkBuilders(o *swift.Overview) error {
 			return fmt.Errorf("the partition power of %s is changing: finish that first", name)
 		case v.Builder.Hints(v.Ring.Ring, o.Now).Obsolete:
 			return fmt.Errorf("%s.builder does not match the deployed ring: push its changes, or restore it from the backups", name)
+		case int(v.Builder.Replicas*float64(v.Ring.Partitions())) != v.Ring.Slots(): // set_replicas leaves the version and the rows alone
+			return fmt.Errorf("%s.builder is set to %g replicas, but the deployed ring has %g: rebalance and push that first, or undo it with set_replicas", name, v.Builder.Replicas, v.Ring.Replicas())
 		}
 	}
 	if o.Rings.Conf == nil {
