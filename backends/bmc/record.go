@@ -265,11 +265,12 @@ func (r record) countMissing() (count int) {
 	return count
 }
 
-// forget drops the unconfirmed parts with the given labels, and their other views.
+// forget drops the unconfirmed parts with the given labels, their other views, and the old summaries of their faults.
 func (r record) forget(labels []string) record {
 	named := slices.DeleteFunc(r.listUnconfirmed(), func(p Part) bool { return !slices.Contains(labels, p.Label()) })
 	r.Parts = slices.DeleteFunc(slices.Clone(r.Parts), func(p Part) bool {
-		return r.isUnconfirmed(p) && (slices.Contains(labels, p.Label()) || slices.ContainsFunc(named, p.repeats))
+		isEcho := slices.ContainsFunc(named, p.repeats) || isFaulty(p) && slices.ContainsFunc(named, p.sumsUp)
+		return r.isUnconfirmed(p) && (slices.Contains(labels, p.Label()) || isEcho)
 	})
 	for _, label := range labels {
 		r.noteEnded(label)

@@ -14,12 +14,14 @@ import (
 	"ringside/views/cli"
 )
 
-func newBMCBench(t *testing.T, protocol bmc.Protocol) *bench {
+func newBMCBench(t *testing.T, protocol bmc.Protocol) *bench { return newBMCBenchAt(t, protocol, 200) }
+
+func newBMCBenchAt(t *testing.T, protocol bmc.Protocol, speed float64) *bench {
 	specs := bmc.Many(3)
 	for i := range specs {
 		specs[i].Protocol = protocol
 	}
-	l, err := lab.Start(lab.Options{Seed: 1, Speed: 200, Hosts: specs, Engines: []lab.EngineOptions{}})
+	l, err := lab.Start(lab.Options{Seed: 1, Speed: speed, Hosts: specs, Engines: []lab.EngineOptions{}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +67,7 @@ func TestFactoryCertificatesAreNamedAndPinned(t *testing.T) {
 func TestFaultsSetTheExitCodeUntilRepairedOrForgotten(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	b := newBMCBench(t, bmc.Both)
+	b := newBMCBenchAt(t, bmc.Both, 0.001) // so that the stopped fan overheats no processor
 	useDriver := func(driver string) {
 		b.change = func(f *fleet.Fleet) {
 			patientBMCs(f, "")
