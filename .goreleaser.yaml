@@ -7,7 +7,14 @@ project_name: ringside
 
 env:
   - CGO_ENABLED=0
-  - GOFLAGS=-trimpath
+  # Plans and commands wait for servers. Without inlining there, the binary keeps its budget of 65 MB.
+  - >-
+    GOFLAGS=-trimpath
+    -gcflags=ringside/actions/services/...=-l
+    -gcflags=ringside/actions/containers/...=-l
+    -gcflags=ringside/actions/changes=-l
+    -gcflags=ringside/views/.../cli=-l
+    -gcflags=ringside/views/command=-l
 
 # In a clone without a remote, goreleaser reports the commit "none" and no date. The files
 # then get a fixed date, and the binary gets its commit from the go command.
