@@ -129,8 +129,19 @@ func bareServer(w *world) {
 	}
 	w.afterRestore = func() {
 		w.onServer("find " + routes + " -mindepth 1 -delete; cp -r " + savedRoutes + "/. " + routes + "; chown -R ops " + routes)
+		if w.onServer("grep -rl --include '*.yaml' 'Host(.shop.example' "+routes+" || true") != "" {
+			w.awaitCertificate()
+		}
 	}
 	w.onServer("install -d -o ops " + routes)
+}
+
+// awaitCertificate completes a restored lab. The release saw a site with a certificate, but a snapshot has
+// no volume's files. So Traefik makes new keys and orders one, which takes a minute on a busy machine.
+func (w *world) awaitCertificate() {
+	const await = `until curl -s -m 10 -o /dev/null https://shop.example; do [ $SECONDS -lt 300 ] || exit; sleep 1; done; echo $SECONDS`
+
+	w.t.Logf("the certificate took %s s", w.rig("server", "desk", "bash", "-c", await))
 }
 
 func withMariaDB(w *world) {
