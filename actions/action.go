@@ -23,6 +23,7 @@ type Action struct {
 	Urgent bool   // its plans run even if the ledger is broken
 	Looks  bool   // affects nothing live, so the console starts it without a dialog
 	Args   []Arg
+	Menu   Menu
 
 	// Completes marks an action that only finishes what an earlier run began, so it needs no approval.
 	Completes bool
@@ -40,6 +41,8 @@ type Action struct {
 	// Why returns the reason the action does not currently apply to the targets, or "" if it
 	// does. It uses only cached state.
 	Why func(env *Env, targets []fleet.Target) string
+	// AdaptMenu, if non-nil, fits a copy of Menu to the targets. It uses only cached state.
+	AdaptMenu func(menu *Menu, env *Env, targets []fleet.Target)
 	// Sweeps, if non-nil, reports whether the plan may go on without some targets; see Unattended.
 	Sweeps func(Args) bool
 	// Build reads the current state and fills in the plan's Title, Params and Steps.
@@ -84,6 +87,8 @@ type Arg struct {
 	Choices func(env *Env, targets []fleet.Target) []Choice
 	// More, if non-nil, queries servers for additional values while Choices are shown.
 	More func(ctx context.Context, env *Env, targets []fleet.Target) []Choice
+	// NoChoices is what the console says if neither Choices nor More has a value.
+	NoChoices string
 	// Failed, if non-nil, returns the values that failed when they were last tried, each with
 	// a note. The console never preselects them. runs is sorted newest first.
 	Failed func(env *Env, runs []RunRecord, targets []fleet.Target) map[string]string

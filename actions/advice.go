@@ -28,3 +28,9 @@ func (r *RunRecord) Continuation() *Advice {
 	}
 	return advice.Command("runs resume", r.ID)
 }
+
+// Offering returns the finding with the options that its text names.
+func (f Finding) Offering(options ...advice.Option) Finding {
+	f.Options = options
+	return f
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Level is the severity of a finding.
@@ -59,7 +60,8 @@ type Finding struct {
 
 	Accepted bool `json:"-"` // a warning that the resumed run already has consent for
 
-	Advice *Advice `json:"advice,omitempty"` // the command that Text recommends; see Advise
+	Advice  *Advice         `json:"advice,omitempty"` // the command that Text recommends; see Advise
+	Options []advice.Option `json:"-"`                // the action's own arguments that Text recommends
 }
 
 // NewFinding returns the finding with the given ID.

@@ -59,6 +59,7 @@ type unitParams struct {
 
 func (v unitVerb) action(set func() *Set) actions.Action {
 	return actions.Action{ID: v.id, Verb: v.verb, Title: v.title, Help: v.help, Takes: fleet.KindUnit, Many: true, Args: pacing,
+		Menu: actions.Menu{Group: actions.GroupRun, OnlyStarts: v == start},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			p := &unitParams{ID: actions.NewID(env.Now()), Created: env.Now(), Units: map[string][]string{}}
 			p.StopAt, p.Tolerant = budget(args)

@@ -18,6 +18,7 @@ var timeoutArg = actions.Arg{Name: "timeout", Check: checkTimeout,
 var acts = []act{
 	{
 		verb: "start", title: "Start containers", help: "Start stopped containers.",
+		menu:   actions.Menu{Group: actions.GroupRun, OnlyStarts: true},
 		there:  inState("is already running", docker.Running),
 		cannot: not(map[docker.State]string{docker.Paused: "is paused: unpause it", docker.Restarting: "is already restarting", docker.Removing: "is being removed", docker.Dead: "is dead: remove it"}),
 		done: func(c *docker.Container, s seen, _ params) bool {
@@ -28,6 +29,7 @@ var acts = []act{
 	},
 	{
 		verb: "stop", title: "Stop containers", help: "Stop containers: send their stop signal, then SIGKILL after the timeout.",
+		menu: actions.Menu{Group: actions.GroupRun},
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: stopLimit,
 		there: inState("is already stopped", docker.Exited, docker.Created, docker.Dead), cannot: not(removing),
 		notes: comesBack, ends: func(params) bool { return true },
@@ -36,6 +38,7 @@ var acts = []act{
 	},
 	{
 		verb: "restart", title: "Restart containers", help: "Stop containers and start them again.",
+		menu: actions.Menu{Group: actions.GroupRun},
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: stopLimit,
 		there: never, cannot: not(removing),
 		done: func(c *docker.Container, s seen, _ params) bool {
@@ -49,6 +52,7 @@ var acts = []act{
 	},
 	{
 		verb: "kill", title: "Kill containers", help: "Send a signal to containers. Default: SIGKILL.",
+		menu:   actions.Menu{Group: actions.GroupRun},
 		args:   []actions.Arg{{Name: "signal", Default: "KILL", Check: checkSignal, Help: "signal name or number, such as HUP"}},
 		parse:  func(a actions.Args, p *params) error { p.Signal = signalName(a["signal"]); return nil },
 		phrase: func(targets string, p params) string { return "kill " + targets + " with SIG" + p.Signal },
@@ -62,6 +66,7 @@ var acts = []act{
 	},
 	{
 		verb: "pause", title: "Pause containers", help: "Freeze all processes in containers.",
+		menu:   actions.Menu{Group: actions.GroupRun, Instead: "container.unpause"},
 		there:  inState("is already paused", docker.Paused),
 		cannot: not(stopped),
 		done:   func(c *docker.Container, _ seen, _ params) bool { return c != nil && c.State == docker.Paused },
@@ -70,6 +75,7 @@ var acts = []act{
 	},
 	{
 		verb: "unpause", title: "Unpause containers", help: "Resume paused containers.",
+		menu:   actions.Menu{Group: actions.GroupRun, OnlyStarts: true},
 		there:  inState("is not paused", docker.Running, docker.Exited, docker.Created, docker.Restarting, docker.Dead),
 		cannot: not(removing),
 		done:   func(c *docker.Container, _ seen, _ params) bool { return c != nil && c.State == docker.Running },
@@ -78,6 +84,7 @@ var acts = []act{
 	},
 	{
 		verb: "remove", title: "Remove containers", help: "Remove containers and the data written in them.",
+		menu: actions.Menu{Group: actions.GroupRemove},
 		args: []actions.Arg{
 			{Name: "force", Flag: true, Default: "false", Check: checkBool, Help: "kill running containers"},
 			{Name: "volumes", Flag: true, Default: "false", Check: checkBool, Help: "also remove their anonymous volumes"},

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/containers/updates"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/registry"
 )
 
@@ -38,7 +39,7 @@ func (r *recreation) compare(ctx context.Context, f *fleet.Fleet, e *docker.Engi
 		if c.MovesData {
 			level, r.Shown = actions.Warn, append(r.Shown, c.What+" "+c.Name)
 		}
-		tell("change/"+c.What, level, says(c))
+		tell("change/"+c.What, level, says(c), offerToKeep(c)...)
 	}
 	return nil
 }
@@ -56,13 +57,22 @@ func says(c docker.Difference) string {
 	case c.To == "":
 		text = c.Name + " is no longer set; it was " + c.From
 	}
-	switch {
-	case !c.MovesData:
+	if !c.MovesData {
 		return text
-	case c.What == docker.VariableChange && c.From != "":
-		text += "; to prevent that, use --keep-env " + c.Name
+	}
+
+	for _, option := range offerToKeep(c) {
+		text += "; to prevent that, use " + option.String()
 	}
 	return "may not find its data: " + text
+}
+
+// offerToKeep returns the option that prevents a change, if there is one.
+func offerToKeep(c docker.Difference) []advice.Option {
+	if !c.MovesData || c.What != docker.VariableChange || c.From == "" {
+		return nil
+	}
+	return []advice.Option{advice.Flag("keep-env").To(c.Name)}
 }
 
 // published returns the defaults of an image in a configured registry, or nil.

@@ -38,6 +38,7 @@ func Actions(engines Engines) []actions.Action {
 // is the target's entry in params.
 type act struct {
 	verb, title, help string
+	menu              actions.Menu
 	one               bool // takes a single target
 	args              []actions.Arg
 	parse             func(actions.Args, *params) error     // nil if there are no arguments
@@ -98,6 +99,7 @@ type seen struct {
 func (a act) action(engines Engines) actions.Action {
 	return actions.Action{
 		ID: "container." + a.verb, Verb: a.verb, Title: a.title, Help: a.help,
+		Menu:  a.menu,
 		Takes: fleet.KindContainer, Many: !a.one, Args: a.args,
 		Why: a.why,
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {

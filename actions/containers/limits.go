@@ -15,6 +15,7 @@ import (
 // limits changes the CPU and memory limits of running containers.
 var limits = act{
 	verb: "limits", title: "Change limits", help: "Change CPU and memory limits. What is running keeps running.",
+	menu: actions.Menu{Spoken: "set the limits of"},
 	args: []actions.Arg{
 		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: unchanged", Suggest: suggestMemory},
 		{Name: "cpus", Check: checked(ParseCPUs), Help: "cores, such as 1.5; 0: no limit; empty: unchanged"},

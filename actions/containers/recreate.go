@@ -15,6 +15,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // recreation holds the parameters of a recreate. They omit the container's configuration,
@@ -72,7 +73,7 @@ type recreation struct {
 }
 
 // teller adds a finding about the container.
-type teller func(id string, level actions.Level, text string)
+type teller func(id string, level actions.Level, text string, options ...advice.Option)
 
 // Labels on the container created by a recreate.
 const (
@@ -164,8 +165,8 @@ type recreateBuilder struct {
 const prepareLimit = time.Minute
 
 func (b *recreateBuilder) tellerFor(t fleet.Target) teller {
-	return func(id string, level actions.Level, text string) {
-		b.findings = append(b.findings, actions.NewFinding(id, level, t.String(), text))
+	return func(id string, level actions.Level, text string, options ...advice.Option) {
+		b.findings = append(b.findings, actions.NewFinding(id, level, t.String(), text).Offering(options...))
 	}
 }
 

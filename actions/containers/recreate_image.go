@@ -3,7 +3,6 @@ package containers
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"ringside/actions/containers/updates"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // chooseImage sets the new image of a single container: the one that was asked for, or that of its tag.
@@ -21,10 +21,10 @@ func (d *draft) chooseImage(ctx context.Context, checker *updates.Checker, asked
 	case d.cutOff && (pin != "" || c.Tag == ""):
 		return d.keepImage(ctx)
 	case c.Tag == "":
-		return &actions.ArgumentError{Err: errors.New("recreate: the container was not created from a tag; name the new image with --image")}
+		return &actions.ArgumentError{Err: advice.Errorf("recreate: the container was not created from a tag; name the new image with %s", advice.Flag("image"))}
 	default:
 		if d.Ref = c.Image + ":" + c.Tag; pin != "" {
-			d.tell("image/unpinned", actions.Warn, fmt.Sprintf("is pinned to %.19s, but the new container follows the tag %s; to pin it, name a digest with --image", pin, c.Tag))
+			d.tell("image/unpinned", actions.Warn, fmt.Sprintf("is pinned to %.19s, but the new container follows the tag %s; to pin it, name a digest with --image", pin, c.Tag), advice.Flag("image"))
 		}
 	}
 

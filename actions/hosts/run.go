@@ -29,6 +29,7 @@ const slowestUpload = 16 << 10
 
 var run = kind{
 	Action: actions.Action{ID: RunID, Verb: "run", Title: "Run a command", Help: "Run a shell command on hosts.", Next: retryFailed,
+		Menu: actions.Menu{Spoken: "run a command on"},
 		Args: append([]actions.Arg{
 			{Name: "command", Join: actions.JoinCommands, Help: "the command to run with sh", Required: true},
 			{Name: "timeout", Help: "how long to wait for it on each host (default: 1h; 30s for a read-only command)", Check: duration},

@@ -32,6 +32,7 @@ type cacheParams struct {
 // PruneBuildCache returns the action that empties the build cache of engines.
 func PruneBuildCache(engines Engines) actions.Action {
 	return actions.Action{ID: pruneCacheID, Verb: "prune-cache", Title: "Prune the build cache", Help: "Remove the build cache that no build is using.",
+		Menu:  actions.Menu{Group: actions.GroupRemove},
 		Takes: fleet.KindEngine, Many: true, Args: []actions.Arg{olderThan},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var p cacheParams

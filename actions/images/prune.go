@@ -60,6 +60,7 @@ func age(text string) (time.Duration, error) {
 func action(engines Engines, kind, verb, help string, args ...actions.Arg) actions.Action {
 	id := kind + "." + verb
 	return actions.Action{ID: id, Verb: verb, Title: strings.ToUpper(verb[:1]) + verb[1:] + " " + kind + "s", Help: help, Takes: kind, Many: true, Args: args,
+		Menu: actions.Menu{Group: actions.GroupRemove},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var held, spared stock.Held
 			if env.Ledger != nil {

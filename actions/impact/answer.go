@@ -31,6 +31,7 @@ func (l Loss) Finding() actions.Finding {
 	f.Transient = l.transient
 	f.Unchecked, f.Predicate = l.Unchecked(), l.predicate
 	f.Advice = l.Advice
+	f.Options = l.Options
 	f.Total = l.total
 	f.Affects, f.Extent, f.Within = l.affects, l.extent, includedIn[l.ID]
 	return f

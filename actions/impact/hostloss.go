@@ -19,7 +19,8 @@ type Loss struct {
 	Subject string // the host, or the cluster, service or engine on it
 	Text    string
 
-	Advice *advice.Advice // the command that Text recommends, or nil
+	Advice  *advice.Advice // the command that Text recommends, or nil
+	Options []advice.Option
 
 	// See actions.Finding.
 	predicate bool

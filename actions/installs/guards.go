@@ -15,6 +15,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/install"
 	"ringside/backends/ssh"
 )
@@ -58,11 +59,13 @@ func checkEmpty(ctx context.Context, env *actions.Env, plan *actions.Plan) actio
 		}
 
 		remedy := "check, then list it in --erase"
+		options := []advice.Option{advice.Flag("erase")}
 		if r.Run == j.params.ID {
 			remedy = "set it aside to resume the run without it"
+			options = nil
 		}
 		if why := doubt(j.host, j.entry, &r, env.Now()); why != "" {
-			found = append(found, refuse("not-released", j.Name, "may contain data: "+why+"; "+remedy))
+			found = append(found, refuse("not-released", j.Name, "may contain data: "+why+"; "+remedy).Offering(options...))
 		}
 	}
 	return actions.Found(append(inUse(env, erased), found...)...).Or("empty/unused", "no ring, service or container is known on a host that is erased", env.Now())

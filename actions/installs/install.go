@@ -144,6 +144,7 @@ func Actions(set func() *Set) []actions.Action {
 	for i := range all {
 		a := &all[i]
 		a.Takes, a.Many, a.Local = fleet.KindInstall, true, true
+		a.Menu.Group = actions.GroupInstall
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return set().build(ctx, env, a.ID, targets, args)
 		}

@@ -65,6 +65,10 @@ func Actions(clouds func() *cloud.Set) (out []actions.Action) {
 		{cloud.Delete, "Delete instances permanently, with the volumes and addresses listed in the plan."},
 	} {
 		a := r.action(string(x.verb), x.help)
+		a.Menu = actions.Menu{Group: actions.GroupRun, OnlyStarts: x.verb == cloud.Start}
+		if x.verb == cloud.Delete {
+			a.Menu.Group = actions.GroupRemove
+		}
 		if x.verb != x.verb.Graceful() {
 			a.TakesOver = []string{StopID, RebootID}
 		}

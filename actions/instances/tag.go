@@ -111,7 +111,7 @@ func (r planner) buildTags(ctx context.Context, env *actions.Env, verb string, t
 		return nil, &actions.ArgumentError{Err: err}
 	}
 	if verb == "extend" && (args["until"] == "") == (args["for"] == "") {
-		return nil, &actions.ArgumentError{Err: errors.New("extend needs either --until DATE or --for DURATION")}
+		return nil, &actions.ArgumentError{Err: advice.Errorf("extend needs either %s DATE or %s DURATION", advice.Flag("until"), advice.Flag("for"))}
 	}
 	now, err := r.read(ctx, targets)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
 	"ringside/backends/traffic"
@@ -32,7 +33,8 @@ type builder struct {
 }
 
 func (b *builder) say(key string, level actions.Level, subject, format string, args ...any) {
-	b.findings = append(b.findings, actions.NewFinding("maintenance/"+key, level, subject, fmt.Sprintf(format, args...)))
+	f := actions.NewFinding("maintenance/"+key, level, subject, fmt.Sprintf(format, args...))
+	b.findings = append(b.findings, f.Offering(advice.OptionsAmong(args)...))
 }
 
 // leaveOut removes hosts from the run.
@@ -82,17 +84,18 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 
 	s := r.schedule(now, o, r.names(), nil, nil, r.SingleFirst)
 	b.scheduleAfterRepool(now, o, &s)
-	offer := b.offer(s)
+	offer, rules := b.offerRules(s)
 	b.leaveOut(s.never)
 	if len(r.Hosts) == 0 {
-		first := actions.Fold(b.findings)[0]
-		return nil, fmt.Errorf("%w: no host can go down; %s %s%s", actions.ErrBlocked, first.Subject, first.Text, strings.TrimSuffix("; "+offer, "; "))
+		return nil, advice.Offer(noHostError{actions.Fold(b.findings)[0], offer}, rules...)
 	}
 	if offer != "" {
-		b.say("rule", actions.Warn, "", "%s", offer)
+		b.findings = append(b.findings, actions.NewFinding("maintenance/rule", actions.Warn, "", offer).Offering(rules...))
 	}
 	if len(s.later) > 0 {
-		b.say("waits", actions.Warn, "", "the run will pause for %s%s%s", s.later, now.down()+o.describeDrained(now), b.offerDeadDisks(now, s))
+		offer, options := b.offerDeadDisks(now, s)
+		text := fmt.Sprintf("the run will pause for %s%s%s", s.later, now.down()+o.describeDrained(now), offer)
+		b.findings = append(b.findings, actions.NewFinding("maintenance/waits", actions.Warn, "", text).Offering(options...))
 	}
 	r.Waves = s.Waves
 	b.describe(now, s)
@@ -107,6 +110,19 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	}
 	return plan, err
 }
+
+// noHostError refuses a plan from which every host was left out.
+type noHostError struct {
+	first actions.Finding
+	offer string
+}
+
+func (e noHostError) Error() string {
+	why := e.first.Subject + ": " + strings.TrimPrefix(e.first.Text, "left out: ")
+	return strings.TrimSuffix("no host can go down; "+why+"; "+e.offer, "; ")
+}
+
+func (e noHostError) Unwrap() error { return actions.ErrBlocked }
 
 // scheduleAfterRepool adds the waves that become possible once the first ones have put back the hosts that
 // an earlier run left depooled.
@@ -192,8 +208,8 @@ func (b *builder) unfit(ctx context.Context) reasons {
 	return why
 }
 
-// offer returns the weaker rules that would let more hosts go down, or "".
-func (b *builder) offer(s schedule) string {
+// offerRules returns the weaker rules that would let more hosts go down, or "".
+func (b *builder) offerRules(s schedule) (text string, rules []advice.Option) {
 	stuck := func(s waves.Schedule) int {
 		hosts := map[string]bool{}
 		for _, x := range s.Blocked {
@@ -208,14 +224,16 @@ func (b *builder) offer(s schedule) string {
 		if in := s.input; stuck(s.Schedule) > 0 {
 			in.Rule = rule
 			if other := waves.Plan(in); stuck(other) < stuck(s.Schedule) && len(other.Waves) > 0 {
-				offers = append(offers, fmt.Sprintf("--rule %s (%s, %s)", string(rule), rule, human.Count(len(other.Waves), "wave")))
+				option := advice.Flag("rule").To(string(rule))
+				rules = append(rules, option)
+				offers = append(offers, fmt.Sprintf("%s (%s, %s)", option, rule, human.Count(len(other.Waves), "wave")))
 			}
 		}
 	}
 	if offers == nil {
-		return ""
+		return "", nil
 	}
-	return fmt.Sprintf("no schedule has %q for all hosts; try %s", b.Rule, strings.Join(offers, " or "))
+	return fmt.Sprintf("no schedule has %q for all hosts; try %s", b.Rule, strings.Join(offers, " or ")), rules
 }
 
 // assumedBoot is the time for which the estimate takes a host to be away.
@@ -291,7 +309,7 @@ func (b *builder) checkSwift(now *picture) {
 			b.findings[len(b.findings)-1].NoMeans = true
 		}
 		if b.DisablePath == "" && b.Depool == "" && isProxy(m) {
-			b.say("swift-proxy", actions.Warn, m.Name, "requests may fail: it is a Swift proxy, and stays in its load balancer without --disable-path")
+			b.say("swift-proxy", actions.Warn, m.Name, "requests may fail: it is a Swift proxy, and stays in its load balancer without %s", advice.Flag("disable-path"))
 		}
 		if b.NoPass && m.Storage {
 			b.say("no-pass", actions.Warn, m.Name, "users may read stale objects: the next wave does not wait for a replication pass")

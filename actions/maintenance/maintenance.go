@@ -22,6 +22,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // ID is the action's ID.
@@ -98,6 +99,7 @@ var arguments = []actions.Arg{
 // Action returns the action. It looks its clients up when it needs them.
 func Action(c *clients.Set) actions.Action {
 	return actions.Action{ID: ID, Verb: "maintain", Title: "Reboot in waves", Help: "Reboot hosts in waves that keep Swift and services up.",
+		Menu:  actions.Menu{Group: actions.GroupRun},
 		Takes: fleet.KindHost, Many: true, Args: arguments, Next: next,
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			if slices.ContainsFunc(targets, func(t fleet.Target) bool { h, _ := env.Fleet.Host(t.Name); return h.SSH != nil }) || len(targets) == 0 {
@@ -151,7 +153,7 @@ func parse(args actions.Args) (params, error) {
 	p.AcceptDead = args["accept-dead-disks"] == "true"
 	p.Depool, p.Check, p.Repool = strings.TrimSpace(args["depool"]), strings.TrimSpace(args["check"]), strings.TrimSpace(args["repool"])
 	if p.Depool != "" && p.Repool == "" {
-		return p, errors.New("--depool needs --repool, or every host would stay out of service")
+		return p, advice.Errorf("--depool needs %s, or every host would stay out of service", advice.Flag("repool"))
 	}
 
 	for _, command := range []string{p.Command, p.Depool, p.Check, p.Repool} {

@@ -7,6 +7,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/maintenance/waves"
 	"ringside/backends/base/human"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 )
@@ -24,7 +25,7 @@ func (r *round) ringsOf(c *swift.Overview, acceptedDead []string) (out []waves.R
 
 		s := c.Settling(p)
 		unaccepted := s.Unprovable && r.needsEveryFragment() && !slices.Contains(r.Unproven, p.Ring.File().MD5)
-		out = append(out, waves.Ring{Name: c.Cluster.Name + "/" + p.Ring.Name, Layer: ring.Layer{Ring: p.Held().Ring, Quorum: p.Ring.Quorum(), Off: off},
+		out = append(out, waves.Ring{Name: c.Cluster.Name + "/" + p.Ring.Title(), Layer: ring.Layer{Ring: p.Held().Ring, Quorum: p.Ring.Quorum(), Off: off},
 			Excused: excused, Unsettled: s.Unlocated || unaccepted, HostOf: func(d *ring.Device) string { return p.At[d.ID].Node.Label() }})
 	}
 	return out
@@ -82,10 +83,10 @@ func (b *builder) acceptFlaws(now *picture) {
 }
 
 // offerDeadDisks returns the flag that would let more hosts go down, or "".
-func (b *builder) offerDeadDisks(now *picture, s schedule) string {
+func (b *builder) offerDeadDisks(now *picture, s schedule) (string, []advice.Option) {
 	dead := now.listDeadDisks()
 	if dead == nil || b.AcceptDead {
-		return ""
+		return "", nil
 	}
 
 	in := s.input
@@ -96,7 +97,9 @@ func (b *builder) offerDeadDisks(now *picture, s schedule) string {
 
 	gain := len(slices.Concat(waves.Plan(in).Waves...)) - len(slices.Concat(s.Waves...))
 	if gain <= 0 {
-		return ""
+		return "", nil
 	}
-	return fmt.Sprintf(". --accept-dead-disks lets %s go on: the dead disks' partitions then only stay readable", human.Count(gain, "host"))
+
+	accept := advice.Flag("accept-dead-disks")
+	return fmt.Sprintf(". %s lets %s go on: the dead disks' partitions then only stay readable", accept, human.Count(gain, "host")), []advice.Option{accept}
 }

@@ -13,6 +13,7 @@ var acts = []act{
 	powerOn,
 	{
 		verb: "off", title: "Shut hosts down", does: "shut down", effect: actions.TakesDown,
+		menu: actions.Menu{Group: actions.GroupRun, Spoken: "power off"},
 		help: "Shut hosts down through their operating system. Hosts that do not shut down in time are left on; you can then force them off.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		there: inState("is already off", bmc.Off), notes: mayIgnoreShutdown,
@@ -21,6 +22,7 @@ var acts = []act{
 	},
 	{
 		verb: "force", title: "Force hosts off", does: "force off", effect: actions.TakesDown, takesOver: softerThanForce,
+		menu: actions.Menu{Group: actions.GroupRun, Spoken: "force off"},
 		help: "Cut the power to hosts without a shutdown.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		there: inState("is already off", bmc.Off), notes: loses,
@@ -29,6 +31,7 @@ var acts = []act{
 	cycle,
 	{
 		verb: "reset", title: "Reset hosts", does: "reset", effect: actions.TakesDown, takesOver: graceful,
+		menu: actions.Menu{Group: actions.GroupRun, Presets: awaitsReturn},
 		help: "Reset hosts without a shutdown, like the reset button. The power stays on.",
 		args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off), notes: each(loses, otherWay, netboots),
@@ -49,6 +52,7 @@ var acts = []act{
 
 var powerOn = act{
 	verb: "on", title: "Turn hosts on", does: "turn on", surge: true, effect: actions.Starts,
+	menu: actions.Menu{Group: actions.GroupRun, Spoken: "power on", Title: "Power hosts on", OnlyStarts: true},
 	help: "Turn hosts on, in waves. Waits until the BMC reports them on.",
 	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
 	there: inState("is already on", bmc.On), read: readBoot, notes: netboots,
@@ -58,6 +62,7 @@ var powerOn = act{
 
 var cycle = act{
 	verb: "cycle", title: "Power-cycle hosts", does: "power-cycle", surge: true, effect: actions.TakesDown, takesOver: softerThanCycle,
+	menu: actions.Menu{Group: actions.GroupRun, Spoken: "power cycle", Presets: awaitsReturn},
 	help: "Turn the power off and on again, in waves.",
 	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
 	cannot: inState("is off: turn it on instead", bmc.Off), notes: each(loses, otherWay, netboots),
@@ -67,6 +72,7 @@ var cycle = act{
 
 var gracefulRestart = act{
 	verb: "restart", title: "Restart hosts", does: "restart", surge: true, effect: actions.TakesDown,
+	menu: actions.Menu{Group: actions.GroupRun, Spoken: "reboot", Title: "Reboot hosts through the BMC", Instead: RebootID, Presets: awaitsReturn},
 	help: "Restart hosts through their operating system, in waves. Hosts that do not restart in time are not forced.",
 	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
 	cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(mayIgnoreShutdown, otherWay, netboots),

@@ -22,6 +22,7 @@ const (
 
 var media = act{
 	verb: "media", title: "Virtual media", does: "change the virtual CD of", surge: true,
+	menu: actions.Menu{Spoken: "virtual media"},
 	help: "Mount an image as a virtual CD, boot from it once, or eject it.",
 	args: []actions.Arg{
 		{Name: "image", Check: checkImage, Help: "URL of an ISO image that the BMC can reach", Suggest: func(*actions.Env, []fleet.Target) string { return "" }},

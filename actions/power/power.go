@@ -78,6 +78,7 @@ func Actions(c Controllers) []actions.Action {
 // act defines one power action.
 type act struct {
 	verb, title, help string
+	menu              actions.Menu              // its group defaults to the hardware's
 	noun              string                    // the first part of its ID; "" means power
 	single            bool                      // takes one host, and so no waves
 	overSSH           bool                      // needs a BMC only for a host that SSH does not reach
@@ -171,8 +172,10 @@ func (a act) action(c Controllers) actions.Action {
 		args = slices.Concat(args, waveArgs(a.surge))
 	}
 
+	a.menu.Group = cmp.Or(a.menu.Group, actions.GroupHardware)
 	return actions.Action{
 		ID: a.id(), Verb: a.verb, Title: a.title, Help: a.help,
+		Menu:  a.menu,
 		Takes: fleet.KindHost, Many: !a.single, Args: args,
 		Why: a.why, Next: a.next, TakesOver: a.takesOver,
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {

@@ -32,6 +32,7 @@ const (
 
 var recovery = act{
 	noun: "hosts", verb: "recover", title: "Recover a hung host", does: "recover", single: true, effect: actions.TakesDown, takesOver: softerThanCycle,
+	menu: actions.Menu{Group: actions.GroupRun},
 	help: "Bring a hung host back: save the evidence, cycle its power, and wait until it serves again.",
 	args: []actions.Arg{
 		{Name: "nmi", Flag: true, Default: "false", Check: checkBool, Help: "send an NMI first, so that the kernel writes a crash dump"},

@@ -19,6 +19,8 @@ const keyReturn = "return"
 // loginLimit is the timeout for one look at a host that may be down.
 const loginLimit = 10 * time.Second
 
+var awaitsReturn = actions.Args{"wait": UsualWait}
+
 var waitArg = actions.Arg{Name: "wait", Check: func(text string) error { _, err := parseWait(text); return err },
 	Help: "succeed only if what ran on each host is back within this time, such as 15m; 0: do not wait"}
 

@@ -43,6 +43,7 @@ type wanted struct {
 func runAction(r Registries) actions.Action {
 	return actions.Action{
 		ID: "sync.run", Verb: "run", Title: "Sync now", Takes: fleet.KindSync, Many: true,
+		Menu: actions.Menu{Spoken: "sync", Key: "registries.sync"},
 		Help: "Copy missing and moved tags.",
 		Args: []actions.Arg{
 			{Name: "repository", Join: actions.JoinLines, Check: checkRepository, Help: "only these source repositories (name or wildcard); empty: all"},

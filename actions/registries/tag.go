@@ -25,6 +25,7 @@ type copyParams struct {
 func copyAction(r Registries) actions.Action {
 	return actions.Action{
 		ID: "tag.copy", Verb: "copy", Title: "Copy a tag", Takes: fleet.KindTag,
+		Menu: actions.Menu{Key: "registries.copy"},
 		Help: "Copy an image and its signatures to another tag, in the same registry or another one.",
 		Args: []actions.Arg{{Name: "to", Required: true, Check: func(s string) error { return checkName(r, s) },
 			Help:    "the new name: TAG, REPOSITORY:TAG, REGISTRY/REPOSITORY:TAG, or REGISTRY/ for the same name",
@@ -176,6 +177,7 @@ type doomed struct {
 func deleteAction(r Registries) actions.Action {
 	return actions.Action{
 		ID: "tag.delete", Verb: "delete", Title: "Delete tags", Takes: fleet.KindTag, Many: true,
+		Menu: actions.Menu{Group: actions.GroupRemove, Key: "registries.delete"},
 		Help: "Delete tags from their registry; other tags of the same image stay.",
 		Why:  func(*actions.Env, []fleet.Target) string { return "" },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {

@@ -145,7 +145,8 @@ func (it item) unchanged(s *sandbox.Sandbox) error {
 func asleep(s *sandbox.Sandbox) bool { return !s.Running() && s.Awake.IsZero() }
 
 var sleep = verb{
-	Action: actions.Action{ID: SleepID, Verb: "sleep", Title: "Put sandboxes to sleep", Help: "Stop sandboxes and keep their data; they cost nothing while asleep."},
+	Action: actions.Action{ID: SleepID, Verb: "sleep", Title: "Put sandboxes to sleep", Help: "Stop sandboxes and keep their data; they cost nothing while asleep.",
+		Menu: actions.Menu{Group: actions.GroupRun}},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if asleep(s) {
 			return b.say("already-stopped", actions.Note, s, "it is already stopped")
@@ -165,8 +166,9 @@ var sleep = verb{
 }
 
 var wake = verb{
-	Action: actions.Action{ID: WakeID, Verb: "wake", Title: "Wake sandboxes", Help: "Start stopped sandboxes again; their ports may change."},
-	wide:   true, harmless: true,
+	Action: actions.Action{ID: WakeID, Verb: "wake", Title: "Wake sandboxes", Help: "Start stopped sandboxes again; their ports may change.",
+		Menu: actions.Menu{Group: actions.GroupRun, OnlyStarts: true}},
+	wide: true, harmless: true,
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if err := s.Usable(b.set.Now()); err != nil {
 			return b.say("cannot-wake", actions.Warn, s, "%v", err)

@@ -18,7 +18,8 @@ import (
 )
 
 var drop = verb{
-	Action: actions.Action{ID: DropID, Verb: "drop", Title: "Delete sandboxes", Help: "Delete sandboxes now, with all their data."},
+	Action: actions.Action{ID: DropID, Verb: "drop", Title: "Delete sandboxes", Help: "Delete sandboxes now, with all their data.",
+		Menu: actions.Menu{Group: actions.GroupRemove}},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if s.Shared && deleted(s) {
 			return b.say("in-use", actions.Warn, s, "the remaining parts are in use by others: %s", strings.Join(s.InUse(), "; "))
@@ -86,7 +87,8 @@ func (b *planner) inventory() {
 }
 
 var reap = verb{
-	Action: actions.Action{ID: ReapID, Verb: "reap", Title: "Reap sandboxes", Help: "Warn owners, stop the sandboxes that have ended, and delete those whose grace period is over."},
+	Action: actions.Action{ID: ReapID, Verb: "reap", Title: "Reap sandboxes", Help: "Warn owners, stop the sandboxes that have ended, and delete those whose grace period is over.",
+		Menu: actions.Menu{Group: actions.GroupRemove}},
 	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
 		it.Chore = s.Due(b.set.Now())
 		switch {

@@ -170,7 +170,7 @@ func (b *planner) skipUnreadable(s *sandbox.Sandbox, recipe sandbox.Recipe) (emp
 		case u.File:
 			return nil, fmt.Errorf("%w: %s; make it readable", actions.ErrNoWay, why)
 		case b.args["start-empty"] != "true":
-			return nil, fmt.Errorf("%w: %s; make them readable, or add --start-empty", actions.ErrNoWay, why)
+			return nil, advice.Errorf("%w: %s; make them readable, or add %s", actions.ErrNoWay, why, advice.Flag("start-empty"))
 		}
 		b.say("starts-empty", actions.Note, s, "%s", sanitize.Line(u.Target+" starts empty instead, since you cannot read all of "+u.Source))
 		empty = append(empty, u.Source)
@@ -230,7 +230,7 @@ func namesake(all []*sandbox.Sandbox, s *sandbox.Sandbox) (found *sandbox.Sandbo
 func (b *planner) join(earlier, asked *sandbox.Sandbox) error {
 	err := earlier.Usable(b.set.Now())
 	if err == nil && (earlier.Owner != asked.Owner || earlier.Template != asked.Template || earlier.Job != asked.Job || earlier.Set != asked.Set) {
-		err = fmt.Errorf("it belongs to %s and uses template %s; choose another --name", earlier.Owner, strings.TrimSpace(earlier.Template+" "+earlier.Set))
+		err = advice.Errorf("it belongs to %s and uses template %s; choose another %s", earlier.Owner, strings.TrimSpace(earlier.Template+" "+earlier.Set), advice.Flag("name"))
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %s already exists: %w", actions.ErrNoWay, earlier.Target(), err)

@@ -81,8 +81,12 @@ type Tell struct {
 func (t *Tell) Add(id string, level actions.Level, subject, format string, args ...any) {
 	f := actions.NewFinding(id, level, subject, fmt.Sprintf(format, args...))
 	f.Advice = advice.Among(args)
+	f.Options = advice.OptionsAmong(args)
 	t.Findings = append(t.Findings, f)
 }
+
+// Offer gives the last finding the options that its text names.
+func (t *Tell) Offer(options ...advice.Option) { t.Findings[len(t.Findings)-1].Options = options }
 
 // Unseen is like Add, for something that could not be checked.
 func (t *Tell) Unseen(id string, level actions.Level, subject, format string, args ...any) {

@@ -15,7 +15,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/custom"
 	"ringside/actions/guards"
-	"ringside/actions/power"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -49,7 +48,7 @@ func (pl *planner) act(a screen.Act) tea.Cmd {
 		return pl.toasts.show(screen.Toast{Bad: true, Text: "unknown action " + a.Action})
 	}
 	why := pl.whyNot(action, a.Targets)
-	if other, ok := pl.o.Registry.Get(traitsOf[a.Action].instead); ok && why != "" && pl.whyNot(other, a.Targets) == "" {
+	if other, ok := pl.o.Registry.Get(action.Menu.Instead); ok && why != "" && pl.whyNot(other, a.Targets) == "" {
 		action, why = other, ""
 	}
 	switch {
@@ -87,6 +86,8 @@ func (pl *planner) whyNot(a actions.Action, targets []fleet.Target) string {
 		return "works on one target at a time"
 	case targets[0].Kind != a.Takes:
 		return "applies only to " + strings.TrimPrefix(human.Count(2, a.Takes), "2 ")
+	case a.MenuFor(pl.o.Env, targets).Hidden:
+		return "does not apply to " + named(targets)
 	case a.Why != nil:
 		return a.Why(pl.o.Env, targets)
 	}
@@ -128,7 +129,7 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 		items = offers(arg.Choices(env, targets), failed)
 	}
 	var others []string
-	for _, x := range a.Args {
+	for _, x := range pl.listShownArgs(a, targets, have) {
 		if x.Name != name {
 			others = append(others, cmp.Or(x.Label, x.Name))
 		}
@@ -216,10 +217,19 @@ func (pl *planner) planWith(a actions.Action, targets []fleet.Target, have actio
 	return pl.openPlan(a, targets, args)
 }
 
+// listShownArgs leaves out the arguments that mean nothing for the targets, unless they were given.
+func (pl *planner) listShownArgs(a actions.Action, targets []fleet.Target, have actions.Args) []actions.Arg {
+	hidden := a.MenuFor(pl.o.Env, targets).HiddenArgs
+	return slices.DeleteFunc(slices.Clone(a.Args), func(x actions.Arg) bool {
+		return slices.Contains(hidden, x.Name) && have[x.Name] == ""
+	})
+}
+
 // openForm prompts for an action's arguments, then plans it.
 func (pl *planner) openForm(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
-	fields := make([]kit.Field, len(a.Args))
-	for i, x := range a.Args {
+	shown := pl.listShownArgs(a, targets, have)
+	fields := make([]kit.Field, len(shown))
+	for i, x := range shown {
 		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(cmp.Or(x.Label, x.Name), "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, OneOf: x.OneOf, Exact: true}
 		if x.Required && x.OneOf == nil && hasList(x) {
 			f.Help += "; empty: pick from a list"
@@ -265,7 +275,7 @@ func (pl *planner) openPlan(a actions.Action, targets []fleet.Target, args actio
 func (pl *planner) describeAction(id string, targets, hidden []fleet.Target, args actions.Args) operation {
 	o := *pl.o
 	a, _ := o.Registry.Get(id)
-	args = withWait(a, args)
+	args = withPresets(a, args)
 	if a.ID == custom.IDs[a.Takes] {
 		a.Verb, a.Args = args["name"]+" for", nil
 	}
@@ -303,7 +313,7 @@ func (pl *planner) describeAction(id string, targets, hidden []fleet.Target, arg
 	if a.ID != custom.IDs[a.Takes] && !oneoff.Is(a.ID) { // only the dialog shows their output
 		op.stage = pl.o.Systems.Stage(targets)
 	}
-	if len(a.Args) > 0 {
+	if len(pl.listShownArgs(a, targets, args)) > 0 {
 		op.edit = func() tea.Cmd { return pl.openForm(a, targets, args) }
 	}
 	op.withArgument = func(name, value string) tea.Cmd { return pl.planWith(a, targets, args, name, value) }
@@ -328,21 +338,20 @@ func (pl *planner) followUp(result any) tea.Cmd {
 }
 
 func title(a actions.Action, targets []fleet.Target) string {
-	verb := cmp.Or(traitsOf[a.ID].spoken, a.Verb)
+	verb := cmp.Or(a.Menu.Spoken, a.Verb)
 	if len(targets) == 1 {
 		return verb + " " + targets[0].String()
 	}
 	return verb + " " + human.Count(len(targets), targets[0].Kind)
 }
 
-// withWait makes a restart wait for its hosts, unless the user has chosen otherwise.
-func withWait(a actions.Action, args actions.Args) actions.Args {
-	restarts := slices.Contains([]string{"power.cycle", "power.reset", "power.restart", power.RebootID}, a.ID)
-	if !restarts || !slices.ContainsFunc(a.Args, func(x actions.Arg) bool { return x.Name == "wait" }) {
+// withPresets adds the console's own defaults, unless the user has chosen otherwise.
+func withPresets(a actions.Action, args actions.Args) actions.Args {
+	if a.Menu.Presets == nil {
 		return args
 	}
 
-	all := actions.Args{"wait": power.UsualWait}
+	all := maps.Clone(a.Menu.Presets)
 	maps.Copy(all, args)
 	return all
 }
@@ -363,7 +372,7 @@ func (pl *planner) whyDisabled(id keymap.ID) string {
 		return "nothing selected"
 	}
 	why := pl.whyNot(a, targets)
-	if other, ok := pl.o.Registry.Get(traitsOf[string(id)].instead); ok && why != "" && pl.whyNot(other, targets) == "" {
+	if other, ok := pl.o.Registry.Get(a.Menu.Instead); ok && why != "" && pl.whyNot(other, targets) == "" {
 		return ""
 	}
 	return why
@@ -373,8 +382,10 @@ func (pl *planner) whyDisabled(id keymap.ID) string {
 func (pl *planner) openRequest(r screen.Request) (cmd tea.Cmd) {
 	if a, isNew := r.Plan.(screen.Act); isNew {
 		action, _ := pl.o.Registry.Get(a.Action)
-		if withWait(action, a.Args)["wait"] != a.Args["wait"] { // a shell would not wait either
-			a.Args["wait"] = ""
+		for _, x := range action.Args {
+			if _, isGiven := a.Args[x.Name]; !isGiven && action.Menu.Presets[x.Name] != "" { // a shell has no presets
+				a.Args[x.Name] = x.Default
+			}
 		}
 		cmd = pl.openPlan(action, a.Targets, a.Args)
 	} else {

@@ -29,10 +29,10 @@ type confirmField struct {
 }
 
 // easeConfirmation lets enter confirm a plan that only starts something, and has no warning.
-func easeConfirmation(p *actions.Plan) {
+func easeConfirmation(a actions.Action, p *actions.Plan) {
 	hasWarning := slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.Level >= actions.Warn })
 	needsColleague := p.Request != nil || approval.BecomesRequest(p)
-	isNewStart := traitsOf[p.Kind].onlyStarts && p.Order != nil && len(p.Targets) <= actions.ManyTargets
+	isNewStart := a.Menu.OnlyStarts && p.Order != nil && len(p.Targets) <= actions.ManyTargets
 
 	if isNewStart && !hasWarning && !needsColleague {
 		p.Confirm = actions.Confirm{Kind: actions.Enter, Why: p.Confirm.Why}

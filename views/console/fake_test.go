@@ -16,6 +16,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	containeractions "ringside/actions/containers"
+	poweractions "ringside/actions/power"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -180,7 +182,7 @@ func newRig(t testing.TB, change ...func(*Options)) *rig {
 		rebuild := func(ctx context.Context, env *actions.Env, _ json.RawMessage) (*actions.Plan, error) {
 			return build(ctx, env, []fleet.Target{container("web", "")}, nil)
 		}
-		return actions.Action{ID: "container." + verb, Verb: verb, Help: verb + " it", Takes: fleet.KindContainer, Many: true, Build: build, Rebuild: rebuild}
+		return actions.Action{ID: "container." + verb, Verb: verb, Menu: declaredMenu("container." + verb), Help: verb + " it", Takes: fleet.KindContainer, Many: true, Build: build, Rebuild: rebuild}
 	}
 	pause, unpause := action("pause", "", true), action("unpause", "", true)
 	pause.Why = func(_ *actions.Env, ts []fleet.Target) string {
@@ -273,4 +275,14 @@ func (r *rig) topPlan() *planDialog {
 		r.t.Fatalf("the top dialog is a %T", r.dialogs.list[len(r.dialogs.list)-1].Overlay)
 	}
 	return d
+}
+
+// declaredMenu returns the menu of the real action, for a fake of it.
+func declaredMenu(id string) actions.Menu {
+	all := actions.NewRegistry()
+	all.Add(containeractions.Actions(nil)...)
+	all.Add(poweractions.Actions(nil)...)
+
+	a, _ := all.Get(id)
+	return a.Menu
 }

@@ -96,7 +96,7 @@ func (fd *finder) verbs() (out []verb) {
 
 func (fd *finder) actionVerb(a actions.Action) verb {
 	return verb{
-		words: []string{cmp.Or(traitsOf[a.ID].spoken, a.Verb), a.Verb},
+		words: []string{cmp.Or(a.Menu.Spoken, a.Verb), a.Verb},
 		hint:  a.Verb + ": add the " + a.Takes + "'s name",
 		fits:  func(targets []fleet.Target) bool { return targets[0].Kind == a.Takes },
 		start: func(targets []fleet.Target) tea.Cmd {

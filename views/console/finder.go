@@ -91,7 +91,7 @@ func (fd *finder) fixedEntries() []entry {
 				e := newEntry(title(a, targets), "action", func() tea.Cmd {
 					return fd.plans.act(screen.Act{Action: a.ID, Targets: targets})
 				})
-				e.verb = cmp.Or(traitsOf[a.ID].spoken, a.Verb)
+				e.verb = cmp.Or(a.Menu.Spoken, a.Verb)
 				out = append(out, e)
 			}
 		}

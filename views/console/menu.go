@@ -18,6 +18,21 @@ import (
 	"ringside/views/screen/serial"
 )
 
+// The groups of a menu that no action declares.
+const (
+	groupLikely = "Suggested"
+	groupLook   = "Look"
+	groupNotes  = "Hold and acknowledge"
+	groupOwn    = "Your commands"
+)
+
+var groupOrder = []actions.Group{
+	groupLikely, groupLook, groupOwn,
+	actions.GroupRelease, actions.GroupRun, actions.GroupData, actions.GroupChange,
+	groupNotes,
+	actions.GroupHardware, actions.GroupInstall, actions.GroupRemove,
+}
+
 // menus lists what can be done to the selection: in its menu, and in the help.
 type menus struct {
 	o        *Options
@@ -100,7 +115,7 @@ func (ms *menus) extras(targets []fleet.Target) (extras []menuExtra) {
 
 // menuTitle says what an action does to so many targets: "Reboot host".
 func menuTitle(a actions.Action, targets int) string {
-	title := cmp.Or(traitsOf[a.ID].title, a.Title, a.Verb)
+	title := cmp.Or(a.Menu.Title, a.Title, a.Verb)
 	if targets == 1 {
 		return strings.Replace(title, strings.TrimPrefix(human.Count(2, a.Takes), "2 "), a.Takes, 1)
 	}
@@ -110,10 +125,20 @@ func menuTitle(a actions.Action, targets int) string {
 // items lists all actions for the targets. Those that do not apply show the reason.
 func (ms *menus) items(targets []fleet.Target) (items []kit.Item) {
 	for _, a := range ms.plans.builtIn(targets[0].Kind) {
-		items = append(items, kit.Item{ID: a.ID, Key: ms.keyOf(a.ID), Title: menuTitle(a, len(targets)), Group: groupOf(a.ID), Why: ms.plans.whyNot(a, targets)})
+		if a.Menu = a.MenuFor(ms.o.Env, targets); a.Menu.Hidden {
+			continue
+		}
+		items = append(items, kit.Item{
+			ID:    a.ID,
+			Key:   ms.keyOf(a.ID),
+			Title: menuTitle(a, len(targets)),
+			Group: string(a.Menu.Group),
+			Why:   ms.plans.whyNot(a, targets),
+		})
 	}
+
 	for i, it := range items { // as in act, the key triggers the opposite action if only that one applies
-		if j := slices.IndexFunc(items, func(x kit.Item) bool { return x.ID == traitsOf[it.ID].instead && x.Why == "" }); j >= 0 && it.Why != "" {
+		if j := slices.IndexFunc(items, func(x kit.Item) bool { return x.ID == ms.menuOf(it.ID).Instead && x.Why == "" }); j >= 0 && it.Why != "" {
 			items[i].Key, items[j].Key = "", it.Key
 		}
 	}
@@ -125,10 +150,15 @@ func (ms *menus) items(targets []fleet.Target) (items []kit.Item) {
 	return items
 }
 
+func (ms *menus) menuOf(action string) actions.Menu {
+	a, _ := ms.o.Registry.Get(action)
+	return a.Menu
+}
+
 // keyOf returns an action's direct key, so that users can learn it from the menu. It
 // returns "" if the action has none, or if the key does something else on this screen.
 func (ms *menus) keyOf(action string) string {
-	id := cmp.Or(traitsOf[action].binding, keymap.ID(action))
+	id := keymap.ID(cmp.Or(ms.menuOf(action).Key, action))
 	key := ms.o.Keys.Key(id)
 	if here, bound := ms.o.Keys.Lookup(ms.nav.room().Scopes(), key); bound && here != id {
 		return ""
@@ -143,7 +173,9 @@ func (ms *menus) arrange(items []kit.Item, targets []fleet.Target) {
 		items[i].Group = groupLikely
 	}
 
-	rank := func(it kit.Item) int { return 2*slices.Index(groupOrder, it.Group) + min(1, len(it.Why)) }
+	rank := func(it kit.Item) int {
+		return 2*slices.Index(groupOrder, actions.Group(it.Group)) + min(1, len(it.Why))
+	}
 	slices.SortStableFunc(items, func(a, b kit.Item) int { return rank(a) - rank(b) })
 }
 
@@ -161,7 +193,7 @@ func (ms *menus) findLikely(items []kit.Item, targets []fleet.Target) int {
 	if targets[0].Kind == fleet.KindUnit && slices.ContainsFunc(ms.overview.unitsOn(targets[0].Scope), isRunningDaemon) {
 		return -1
 	}
-	return slices.IndexFunc(items, func(it kit.Item) bool { return traitsOf[it.ID].onlyStarts && it.Why == "" })
+	return slices.IndexFunc(items, func(it kit.Item) bool { return ms.menuOf(it.ID).OnlyStarts && it.Why == "" })
 }
 
 // startByKey does what a key would do in the menu of the targets.

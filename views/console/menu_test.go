@@ -67,7 +67,7 @@ func TestAHostsMenuIsGroupedAndHasNoEntryTwice(t *testing.T) {
 	seen := map[string]bool{}
 	for _, a := range r.plans.builtIn(fleet.KindHost) {
 		title := menuTitle(a, len(host))
-		if seen[title] || !slices.Contains(groupOrder, groupOf(a.ID)) {
+		if seen[title] || !slices.Contains(groupOrder, a.Menu.Group) {
 			t.Errorf("%s: %q is there twice, or has no group", a.ID, title)
 		}
 		seen[title] = true

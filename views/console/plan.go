@@ -239,7 +239,7 @@ func (d *planDialog) built(msg builtMsg) {
 	d.phase, d.plan, d.was = review, msg.plan, msg.was
 	d.filesRead = msg.read
 	warnOfBrokenFiles(d.plan, msg.read.Broken)
-	easeConfirmation(d.plan)
+	easeConfirmation(d.op.action, d.plan)
 	d.tips = d.op.findTipsIn(d.plan.Findings)
 
 	d.form = newConfirmForm(d.plan, d.was != nil && !d.op.undo, d.theme)
@@ -261,7 +261,7 @@ func (d *planDialog) started(msg startedMsg) {
 
 func (d *planDialog) refuse(err error) {
 	d.phase, d.err, d.top, d.scrolled, d.question = refused, err, 0, true, nil
-	d.tips = d.op.findTips(err.Error(), advice.Of(err)...)
+	d.tips = d.op.findTips(advice.OptionsOf(err), advice.Of(err)...)
 }
 
 func (d *planDialog) key(key tea.KeyPressMsg) (cmd tea.Cmd, result any, done bool) {

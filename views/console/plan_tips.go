@@ -2,9 +2,7 @@ package console
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -26,29 +24,23 @@ type tip struct {
 }
 
 func (o operation) findTipsIn(findings []actions.Finding) []tip {
-	var texts []string
+	var options []advice.Option
 	var commands []*actions.Advice
 	for _, f := range findings {
 		if f.Level >= actions.Warn && !f.Accepted {
-			texts = append(texts, f.Text)
+			options = append(options, f.Options...)
 			commands = append(commands, f.Advice)
 		}
 	}
-	return o.findTips(strings.Join(texts, "\n"), advice.List(commands...)...)
+	return o.findTips(options, advice.List(commands...)...)
 }
 
-var (
-	namedFlag = regexp.MustCompile(`(?:^|[\s(])--([a-z][a-z-]*)(?:[ =](\w(?:[\w.:/,-]*\w)?))?`)
-	// notAdvised matches the flags of other commands, and those to leave out.
-	notAdvised = regexp.MustCompile(`\b(ringside|docker|systemctl|git) [^;\n]*|\b(without|leave out) --\S+`)
-)
-
-// findTips returns the action's own flags that a text names or, if there are none, the commands.
-func (o operation) findTips(text string, commands ...*actions.Advice) (tips []tip) {
+// findTips returns the first value of each option or, if there are none, the commands.
+func (o operation) findTips(options []advice.Option, commands ...*actions.Advice) (tips []tip) {
 	seen := map[string]bool{}
-	for _, found := range namedFlag.FindAllStringSubmatch(notAdvised.ReplaceAllString(text, ""), -1) {
-		if t, isNew := o.tipForFlag(found[1], found[2]); isNew && !seen[found[1]] {
-			seen[found[1]] = true
+	for _, option := range options {
+		if t, isNew := o.tipForOption(option); isNew && !seen[option.Name] {
+			seen[option.Name] = true
 			tips = append(tips, t)
 		}
 	}
@@ -66,28 +58,23 @@ func (o operation) findTips(text string, commands ...*actions.Advice) (tips []ti
 	return tips
 }
 
-// tipForFlag takes the word after a flag for its value, if it clearly is one.
-func (o operation) tipForFlag(flag, word string) (t tip, isNew bool) {
-	i := slices.IndexFunc(o.action.Args, func(x actions.Arg) bool { return x.Name == flag || x.Label == flag })
+// tipForOption also reports whether the action has that argument, and the tip would change it.
+func (o operation) tipForOption(option advice.Option) (t tip, isNew bool) {
+	i := slices.IndexFunc(o.action.Args, func(x actions.Arg) bool { return x.Name == option.Name || x.Label == option.Name })
 	if i < 0 {
 		return t, false
 	}
 	arg := o.action.Args[i]
-	isNumber := strings.ContainsAny(word, "0123456789") && arg.Check != nil && arg.Check(word) == nil
 
-	value := ""
+	value := option.Value
+	t.does = "plan with " + sanitize.Line(option.String())
 	switch {
-	case arg.Flag && word == "false":
-		value = word
-		t.does = "plan with --" + flag + "=false"
 	case arg.Flag:
 		value = "true"
-		t.does = "plan with --" + flag
-	case isNumber, slices.Contains(arg.OneOf, word):
-		value = word
-		t.does = "plan with --" + flag + " " + word
-	default:
-		t.does = "set --" + flag
+	case value == "":
+		t.does = "set " + option.String()
+	case arg.Join != nil && o.args[arg.Name] != "":
+		value = arg.Join([]string{o.args[arg.Name], value})
 	}
 
 	t.follow = func() tea.Cmd { return o.withArgument(arg.Name, value) }

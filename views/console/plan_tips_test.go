@@ -2,12 +2,12 @@ package console
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"testing"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/views/screen"
 )
 
@@ -19,20 +19,20 @@ var wavesArgs = []actions.Arg{
 
 func TestFindTips(t *testing.T) {
 	op := operation{action: actions.Action{Args: wavesArgs}}
-	for text, want := range map[string]string{
-		"try --rule write-quorum (3 waves) or --rule readable": "plan with --rule write-quorum",
-		"add --force, or --wave 2.":                            "plan with --force; plan with --wave 2",
-		"choose --wave to go slower":                           "set --wave",
-		"--rule one-replica allows none":                       "",
-		"run ringside containers remove db --force":            "",
-		"try it without --force; --other is no argument":       "",
+	rule, wave := advice.Flag("rule"), advice.Flag("wave")
+	for want, options := range map[string][]advice.Option{
+		"plan with --rule write-quorum":         {rule.To("write-quorum"), rule.To("readable")},
+		"plan with --force; plan with --wave 2": {advice.Flag("force"), wave.To("2")},
+		"set --wave":                            {wave},
+		"":                                      {rule.To("one-replica"), advice.Flag("other")},
 	} {
+		warning := actions.NewFinding("hold", actions.Warn, "web", "on hold: never use --force").Offering(options...)
 		var got []string
-		for _, tip := range op.findTips(text) {
+		for _, tip := range op.findTipsIn([]actions.Finding{warning}) {
 			got = append(got, tip.does)
 		}
 		if strings.Join(got, "; ") != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
+			t.Errorf("%v: got %q, want %q", options, got, want)
 		}
 	}
 }
@@ -41,7 +41,7 @@ func TestOneOptionIsChangedQuickly(t *testing.T) {
 	t.Parallel()
 	waves := actions.Action{ID: "container.waves", Takes: fleet.KindContainer, Args: wavesArgs}
 	waves.Build = func(context.Context, *actions.Env, []fleet.Target, actions.Args) (*actions.Plan, error) {
-		return nil, errors.New("no host can go down; try --rule write-quorum")
+		return nil, advice.Errorf("no host can go down; try %s", advice.Flag("rule").To("write-quorum"))
 	}
 
 	for _, keys := range [][]string{{tipKey}, {"ctrl+o", "space", "enter"}, {"ctrl+o", "w", "enter"}, {"ctrl+o", "left", "left", "enter"}} {

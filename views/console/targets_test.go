@@ -16,7 +16,7 @@ func TestPaletteNeverWidensATarget(t *testing.T) {
 		o.Fleet.Hosts = []fleet.Host{{Name: "sw021", IPs: []string{"192.0.2.21"}, BMC: &fleet.BMC{Address: "192.0.2.2"}}}
 		o.Fleet.Units = []fleet.Unit{{Name: "swiftd", Hosts: []string{"sw021"}}}
 		o.Systems = append(o.Systems, power.System(bmc.NewSet(&fleet.Fleet{})))
-		o.Registry.Add(actions.Action{ID: "power.restart", Verb: "restart", Takes: fleet.KindHost},
+		o.Registry.Add(actions.Action{ID: "power.restart", Verb: "restart", Takes: fleet.KindHost, Menu: declaredMenu("power.restart")},
 			actions.Action{ID: "units.restart", Verb: "restart", Takes: fleet.KindUnit})
 	})
 	r.tick()

@@ -27,7 +27,7 @@ var Rules = []Rule{OneReplica, WriteQuorum, Readable}
 
 // Ring is a Swift ring. Off should also hold the devices whose state is unknown.
 type Ring struct {
-	Name string // for people, such as "objects/object-1"
+	Name string // for people, such as "objects/ec42"
 	ring.Layer
 	HostOf ring.HostKey // a device's host, named as in Input.Hosts
 
@@ -141,7 +141,7 @@ func (b Blocked) String() string {
 	case b.Cause == ByGroup:
 		return b.Name + " cannot do without it while others are down"
 	case b.Always:
-		return fmt.Sprintf("it holds too much of %d partitions of %s", b.Partitions, b.Name)
+		return fmt.Sprintf("it holds too many replicas or fragments of %d partitions of %s", b.Partitions, b.Name)
 	}
 	return fmt.Sprintf("%d of its partitions of %s already lack a replica", b.Partitions, b.Name)
 }

@@ -190,10 +190,10 @@ func TestWhetherWaitingHelps(t *testing.T) {
 	three := []waves.Ring{made(t, 3, 1, 3, 3, 4, ring.Quorum{})}
 	web := []waves.Group{{Name: "web", Hosts: names(2), Keep: 1}}
 	for want, in := range map[string]waves.Input{
-		"16 of its partitions of object already lack a replica": {Rings: three, Down: []string{name(1)}},
-		"it holds too much of 16 partitions of object":          {Rings: []waves.Ring{made(t, 1, 3, 1, 3, 4, ring.Quorum{})}},
-		"web cannot do without it while others are down":        {Groups: web, Down: []string{name(1)}},
-		"web cannot do without it":                              {Groups: []waves.Group{{Name: "web", Hosts: names(1), Keep: 1}}},
+		"16 of its partitions of object already lack a replica":              {Rings: three, Down: []string{name(1)}},
+		"it holds too many replicas or fragments of 16 partitions of object": {Rings: []waves.Ring{made(t, 1, 3, 1, 3, 4, ring.Quorum{})}},
+		"web cannot do without it while others are down":                     {Groups: web, Down: []string{name(1)}},
+		"web cannot do without it":                                           {Groups: []waves.Group{{Name: "web", Hosts: names(1), Keep: 1}}},
 	} {
 		in.Hosts = names(1)
 		if got := waves.Plan(in); len(got.Blocked) != 1 || got.Blocked[0].String() != want || len(got.Waves) > 0 {

@@ -50,6 +50,7 @@ type ProjectFinder func(context.Context, *fleet.Fleet, services.World, fleet.Ser
 func Actions(w services.World, findProject ProjectFinder) []actions.Action {
 	return []actions.Action{{
 		ID: BackupID, Verb: "backup", Title: "Back up", Takes: fleet.KindService, Local: true,
+		Menu: actions.Menu{Group: actions.GroupData},
 		Help: "Save a service's databases, volumes and directories on this machine, while it runs.",
 		Args: []actions.Arg{
 			{Name: "to", Help: "the directory in which backups are kept (default: backups.directory, or ~/ringside-backups)"},
@@ -58,9 +59,10 @@ func Actions(w services.World, findProject ProjectFinder) []actions.Action {
 		Why: services.Always, Build: services.Building(w, findProject.buildBackup), Rebuild: services.Rebuilding(w, saving.plan),
 	}, {
 		ID: RestoreID, Verb: "restore", Title: "Restore a backup", Takes: fleet.KindService, Local: true,
+		Menu: actions.Menu{Group: actions.GroupData},
 		Help: "Replace a service's data with a backup. Its present data is saved first.",
 		Args: []actions.Arg{
-			{Name: "backup", Required: true, More: listBackups, Help: "the backup's directory"},
+			{Name: "backup", Required: true, More: listBackups, NoChoices: "No backup of this service was found here. Type the path of one.", Help: "the backup's directory"},
 			{Name: "from", Help: "accept a backup of this other service, or of another environment"},
 			{Name: "without-saving", Flag: true, Default: "false", Help: "do not save the present data; needs --override"},
 			{Name: "without-verifying", Flag: true, Default: "false", Help: "do not first try its databases in throwaway containers"},

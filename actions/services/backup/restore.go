@@ -17,6 +17,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // restoring holds the parameters of a restore.
@@ -141,7 +142,7 @@ func (p *restoring) judgeOrigin(t *services.Tell, from *folder, s fleet.Service,
 	t.Lead("restore/copy", s.Name, "keeps its own passwords and queues; jobs that wait in the application's tables are copied, and will run")
 	switch {
 	case accepted != from.Service:
-		t.Refuse("restore/other", s.Name, "the backup is of %s; to fill this service from it, add --from %s", origin, sanitize.Line(from.Service))
+		t.Refuse("restore/other", s.Name, "the backup is of %s; to fill this service from it, add %s", origin, advice.Flag("from").To(sanitize.Line(from.Service)))
 	case fleet.IsProduction(s.Environment) && !sameEnvironment:
 		t.Add("restore/into-production", actions.Block, s.Name, "is in production, and would get the data of %s", origin)
 	}

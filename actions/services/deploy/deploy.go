@@ -100,6 +100,7 @@ func Actions(w services.World, r syncs.Registries) []actions.Action {
 	d := &deployment{w, r}
 	return []actions.Action{{
 		ID: "service.deploy", Verb: "deploy", Title: "Deploy a release", Takes: fleet.KindService,
+		Menu: actions.Menu{Group: actions.GroupRelease},
 		Help: "Deploy a release to a service's idle colour and test it. With --swap, also switch users to it.",
 		Args: []actions.Arg{
 			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG, REPOSITORY@DIGEST, @live or @compose"},

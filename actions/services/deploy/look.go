@@ -3,7 +3,6 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -96,7 +95,7 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 // prepare checks the service, its engines and the image, and returns the plan.
 func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Service, want wanted, run string, args actions.Args) (*actions.Plan, error) {
 	if shares, _ := fleet.ParseShares(args[swap.CanaryArg.Name]); shares != nil && args["swap"] != "true" {
-		return nil, &actions.ArgumentError{Err: errors.New("deploy: a canary moves users; add --swap")}
+		return nil, &actions.ArgumentError{Err: advice.Errorf("deploy: a canary moves users; add %s", advice.Flag("swap"))}
 	}
 	if s.InPlace {
 		return nil, advice.Errorf("%s is deployed in place, which builds its images itself: run %s", s.Name, advice.Command("deploy", s.Name))

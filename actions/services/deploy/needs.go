@@ -178,14 +178,15 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 	}
 	if slices.ContainsFunc(list, n.met) {
 		if n.Condition == isCompleted && d.Built { // it may be a migration, from another stage of the Dockerfile
-			l.Add("depends_on/not-again", actions.Warn, engine, "%s does not run for this release: it has an image of its own; to build and run it again, remove the container %s, and deploy with --start-missing", n, list[0].Name)
+			l.Add("depends_on/not-again", actions.Warn, engine, "%s does not run for this release: it has an image of its own; to build and run it again, remove the container %s, and deploy with %s", n, list[0].Name, advice.Flag("start-missing"))
 		} else if n.Condition == isCompleted && n.isOutdated(ctx, l.s, e, list[0]) {
 			l.Add("depends_on/not-again", actions.Warn, engine, "%s has changed, but does not run for this release: add roles: {%s: job} to the service in ringside.yaml", n, n.Service)
 		}
 		return nil
 	}
-	unmet := func(advice string) {
-		l.Add("depends_on/unmet", actions.Block, engine, "%s does not meet the Compose file's condition (%s)%s", n, n.Condition, advice)
+	unmet := func(remedy string, options ...advice.Option) {
+		l.Add("depends_on/unmet", actions.Block, engine, "%s does not meet the Compose file's condition (%s)%s", n, n.Condition, remedy)
+		l.Offer(options...)
 	}
 	homeless := !declared && len(l.s.Engines) > 1 && n.Condition != isCompleted
 	switch {
@@ -196,7 +197,7 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 		unmet(fmt.Sprintf("; start it, or say where it lives: roles: {%s: {kind: long-lived, engine: NAME}}", n.Service))
 		return nil
 	case !l.start:
-		unmet("; to start it, deploy with --start-missing")
+		unmet("; to start it, deploy with --start-missing", advice.Flag("start-missing"))
 		return nil
 	}
 	if len(list) == 0 {

@@ -21,6 +21,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -182,7 +183,7 @@ func (setups ProxySetups) Judge(ctx context.Context, t *services.Tell, w service
 		if mayStart {
 			t.Add("proxy/started", actions.Note, subject, "is started first, from %s; a rollback leaves it running", filepath.Base(x.Start.File))
 		} else {
-			t.Add("proxy/stopped", actions.Block, subject, "is not running; to start it, deploy with --start-missing")
+			t.Add("proxy/stopped", actions.Block, subject, "is not running; to start it, deploy with %s", advice.Flag("start-missing"))
 		}
 		if !x.exists {
 			x.Start.Sum = x.defined.Sum(run)

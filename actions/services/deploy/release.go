@@ -218,6 +218,9 @@ func (l imageCheck) judgeRegistry(engine string, f found, from string, sync bool
 		text += fmt.Sprintf("; cannot tell if a sync copies it: %v", f.asked)
 	}
 	l.Add("registry/image", level, engine, "%s", text)
+	if f.brings(digest) && !sync {
+		l.Offer(advice.Flag("sync"))
+	}
 }
 
 func (f found) brings(digest string) bool { return f.bring != nil && f.bring.Digest == digest }

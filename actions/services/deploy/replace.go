@@ -39,6 +39,7 @@ type replacing struct {
 func Replace(w services.World) actions.Action {
 	return actions.Action{
 		ID: ReplaceID, Verb: "replace", Title: "Replace a long-lived part", Takes: fleet.KindService,
+		Menu: actions.Menu{Group: actions.GroupData},
 		Help: "Give a database, another long-lived part or the proxy the settings in its Compose file. Its data stays, or moves to its next major version.",
 		Args: []actions.Arg{{Name: "part", Required: true, Choices: listReplaceable, Help: "its name in the Compose file, or traefik"}},
 		Why:  services.Always, Build: services.Building(w, buildReplace), Rebuild: services.Rebuilding(w, replacing.plan),

@@ -123,10 +123,10 @@ func (l *roleCheck) judgeRoles(ctx context.Context, args actions.Args) error {
 	names := strings.Join(jobs, ", ")
 	l.Add("job/stays", actions.Note, l.s.Name, "%s runs once, before the release starts; a rollback does not undo it", names)
 	if l.older {
-		l.Add("job/older", actions.Warn, l.s.Name, "%s of an older release would run on data that a newer one has changed; to leave it out, deploy with --skip-jobs", names)
+		l.Add("job/older", actions.Warn, l.s.Name, "%s of an older release would run on data that a newer one has changed; to leave it out, deploy with %s", names, advice.Flag("skip-jobs"))
 	}
 	if l.p.Migration && args["swap"] != "true" {
-		return &actions.ArgumentError{Err: fmt.Errorf("deploy: nothing was changed: with a contract migration, %s may break the live release; add --swap", names)}
+		return &actions.ArgumentError{Err: advice.Errorf("deploy: nothing was changed: with a contract migration, %s may break the live release; add %s", names, advice.Flag("swap"))}
 	}
 	if l.p.Migration {
 		l.Add("migration/breaks-live", actions.Warn, l.s.Name, "users may get errors from the moment %s runs until the swap: it may break live %s", names, l.st.Live)
@@ -205,7 +205,7 @@ func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, filesS
 	}
 	if last.Container == nil || last.Digest == "" || last.Digest != l.p.Release.Digest || last.Active() {
 		if run := l.lost(ctx, role); run != "" && (last.Container == nil || last.Run() < run) {
-			l.Add("job/again", actions.Warn, l.s.Name, "%s runs again: run %s started it for this image; to leave it out, deploy with --skip-jobs", role.Name, run)
+			l.Add("job/again", actions.Warn, l.s.Name, "%s runs again: run %s started it for this image; to leave it out, deploy with %s", role.Name, run, advice.Flag("skip-jobs"))
 		}
 		return true
 	}

@@ -78,7 +78,7 @@ func (l engineCheck) judgeWithout(whole fleet.Service) {
 		case r.Kind.Lasts():
 			l.Add("role/left-out", actions.Warn, l.s.Name, "this release has no %s: the old one belongs on %s, and may still run there", r.Name, r.Engine)
 		case r.Kind == fleet.Job && l.args["skip-jobs"] != "true":
-			l.Add("job/left-out", actions.Block, l.s.Name, "%s runs only on %s; give it another engine, or deploy with --skip-jobs", r.Name, r.Engine)
+			l.Add("job/left-out", actions.Block, l.s.Name, "%s runs only on %s; give it another engine, or deploy with %s", r.Name, r.Engine, advice.Flag("skip-jobs"))
 		}
 	}
 

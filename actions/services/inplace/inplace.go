@@ -46,6 +46,7 @@ func (x Strategy) Extend(all []actions.Action) []actions.Action {
 		if plan := planners[plain.ID]; plan != nil {
 			all[i] = x.extend(plain, plan)
 		}
+		all[i].AdaptMenu = adaptMenu(plain)
 	}
 	return all
 }

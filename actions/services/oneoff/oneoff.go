@@ -149,7 +149,7 @@ func choose(ctx context.Context, w services.World, st impact.Service, role, engi
 
 	web := !st.Headless() && (role == "" || role == st.Compose.Service)
 	if r, ok := st.Role(role); ok && r.Kind == fleet.Job {
-		return fleet.Target{}, &actions.ArgumentError{Err: fmt.Errorf("exec: nothing was run: %s is a %s role; --role takes a worker, a singleton or a long-lived part", role, r.Kind)}
+		return fleet.Target{}, &actions.ArgumentError{Err: advice.Errorf("exec: nothing was run: %s is a %s role; %s takes a worker, a singleton or a long-lived part", role, r.Kind, advice.Flag("role"))}
 	}
 	for _, p := range st.Colour(st.Live).Engines {
 		var list []*docker.Container

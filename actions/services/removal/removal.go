@@ -47,6 +47,7 @@ type doomed struct {
 func Action(w services.World) actions.Action {
 	return actions.Action{
 		ID: ID, Verb: "remove", Title: "Remove the service", Takes: fleet.KindService,
+		Menu: actions.Menu{Group: actions.GroupRemove},
 		Help: "Take away a service's route and containers. Its data stays, unless you add --delete-data.",
 		Args: []actions.Arg{{Name: "delete-data", Flag: true, Default: "false", Help: "also delete its volumes, with its databases, and its record"}},
 		Why:  services.Always, Build: services.Building(w, build), Rebuild: services.Rebuilding(w, params.plan),

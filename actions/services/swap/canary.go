@@ -14,6 +14,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -39,7 +40,8 @@ func (p *Params) AddCanary(t *services.Tell, st services.Present, asked string) 
 		return nil
 	}
 	refuse := func(why, do string) error {
-		return &actions.ArgumentError{Err: fmt.Errorf("no canary for %s, and nothing was changed: %s; %s", st.Name, why, do)}
+		err := fmt.Errorf("no canary for %s, and nothing was changed: %s; %s", st.Name, why, do)
+		return &actions.ArgumentError{Err: advice.Offer(err, advice.Flag(CanaryArg.Name).To("off"))}
 	}
 	const without = "to move all users at once, use --canary off"
 	pointless := ""

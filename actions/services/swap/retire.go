@@ -45,6 +45,7 @@ type doomed struct {
 func retire(w services.World) actions.Action {
 	return actions.Action{
 		ID: "service.retire", Verb: "retire", Title: "Retire the old colour", Takes: fleet.KindService,
+		Menu: actions.Menu{Group: actions.GroupRelease},
 		Help: "Remove a service's idle colour. After this you cannot roll back to it.",
 		Args: []actions.Arg{keepImagesArg},
 		Why: func(env *actions.Env, targets []fleet.Target) string {

@@ -32,6 +32,7 @@ type settled struct {
 func settle(w services.World) actions.Action {
 	return actions.Action{
 		ID: "service.settle", Completes: true, Verb: "settle", Title: "Save the live colour", Takes: fleet.KindService,
+		Menu: actions.Menu{Group: actions.GroupRelease},
 		Help: "Update proxies that missed a switch, and save the live colour in their config files so that a reload does not switch users.",
 		Args: []actions.Arg{{Name: "roles", Flag: true, Default: "false", Help: "also recreate and start the live release's parts, and stop other releases' workers"}},
 		Why: func(env *actions.Env, targets []fleet.Target) string {

@@ -37,6 +37,7 @@ type steered struct {
 // steer returns the action Promote or Abort.
 func steer(w services.World, a actions.Action) actions.Action {
 	a.Takes, a.Urgent = fleet.KindService, a.ID == Abort
+	a.Menu.Group = actions.GroupRelease
 	a.Why = func(env *actions.Env, targets []fleet.Target) string {
 		if st := watched(env, targets); st.Live != "" && st.Share().Percent == 0 {
 			return st.Name + " has no canary"

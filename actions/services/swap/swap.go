@@ -105,6 +105,7 @@ type Params struct {
 
 func (a *way) action() actions.Action {
 	x := actions.Action{ID: a.id, Urgent: !a.hold, Verb: a.verb, Title: a.title, Help: a.help, Takes: fleet.KindService, Why: a.why, Build: a.build, Rebuild: a.rebuild}
+	x.Menu.Group = actions.GroupRelease
 	if a.hold {
 		x.Args = []actions.Arg{CanaryArg}
 	} else {

@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 )
@@ -271,11 +272,11 @@ func (j joiner) describeDevice(r ring.Named, address, name string) (ring.Device,
 
 	var err error
 	if d.Region, d.Zone, err = parseZone(zone); err != nil {
-		return d, usagef("a new node needs --zone, such as r1z3; %s has none", address)
+		return d, usagef("a new node needs %s, such as r1z3; %s has none", advice.Flag("zone"), address)
 	}
 	if d.ReplicationIP == "" && slices.ContainsFunc(peers, func(p *ring.Device) bool { return p.ReplicationIP != p.IP }) {
 		if d.ReplicationIP = j.findReplicationIP(address); d.ReplicationIP == "" {
-			return d, usagef("%s has a replication network: a new node needs --replication-ip", r.Name)
+			return d, usagef("%s has a replication network: a new node needs %s", r.Name, advice.Flag("replication-ip"))
 		}
 	}
 	d.ReplicationIP = cmp.Or(d.ReplicationIP, address)

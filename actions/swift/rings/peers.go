@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 )
@@ -54,7 +55,7 @@ func (j joiner) chooseRings(d ring.Device, size int64) (rings []*swift.PolicyVie
 		names = strings.Split(j.args["ring"], ",")
 	}
 	if names == nil {
-		return nil, usagef("the disks of %s do not show which rings %s belongs in: name it alone, and choose with --ring", j.now.Cluster.Name, j.now.LabelDisk(diskID(d)))
+		return nil, usagef("the disks of %s do not show which rings %s belongs in: name it alone, and choose with %s", j.now.Cluster.Name, j.now.LabelDisk(diskID(d)), advice.Flag("ring"))
 	}
 
 	for _, name := range names {

@@ -100,7 +100,9 @@ func (g goal) explainReached(o *swift.Overview, earlier earlierRuns) error {
 	})
 
 	weight, hint := "full weight", "--weight raises it, and --ring names other rings"
+	options := []advice.Option{advice.Flag("weight"), advice.Flag("ring")}
 	if g.Action == Drain {
+		options = nil
 		weight, hint = "that weight or less", "swift rings add --weight raises it"
 	}
 
@@ -111,5 +113,5 @@ func (g goal) explainReached(o *swift.Overview, earlier earlierRuns) error {
 	if err := checkDeployed(o); err != nil {
 		return fmt.Errorf("%w: %s, but %w", actions.ErrBlocked, reached, err)
 	}
-	return fmt.Errorf("%w: %s; %s", actions.ErrNothingToDo, reached, hint)
+	return advice.Offer(fmt.Errorf("%w: %s; %s", actions.ErrNothingToDo, reached, hint), options...)
 }

@@ -37,6 +37,7 @@ func refuse(key string, err error) []actions.Finding {
 	}
 	f := block(key, "%s", fleet.Reason(err))
 	f.Firm = true
+	f.Options = advice.OptionsOf(err)
 	if offers := advice.Of(err); len(offers) > 0 {
 		f.Advice = offers[0]
 	}
@@ -246,7 +247,7 @@ func (g goal) checkDestinations(l *swift.Outlook) (findings []actions.Finding) {
 
 	for name, disks := range g.Disks {
 		if g.Action == Add && findings == nil && slices.ContainsFunc(disks, func(d ring.Device) bool { return d.Weight == 0 }) {
-			return refuse("weight", fmt.Errorf("the disks' sizes give no weight for %s: use --weight", name))
+			return refuse("weight", advice.Errorf("the disks' sizes give no weight for %s: use %s", name, advice.Flag("weight")))
 		}
 	}
 	return findings
@@ -266,7 +267,7 @@ func (g goal) checkRsync(ctx context.Context, c *swift.Cluster, l *swift.Outlook
 				continue
 			}
 			if owners[d.ReplicationIP] != "" {
-				return refuse("address", errors.New("two new nodes have one replication address: write --replication-ip NODE=ADDRESS for each"))
+				return refuse("address", advice.Errorf("two new nodes have one replication address: write %s NODE=ADDRESS for each", advice.Flag("replication-ip")))
 			}
 
 			owners[d.ReplicationIP] = d.IP

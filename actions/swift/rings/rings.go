@@ -19,6 +19,7 @@ import (
 	"ringside/actions/runner"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 )
 
@@ -91,7 +92,8 @@ func Actions(w World) []actions.Action {
 			step,
 			{Name: "weight", Help: "stop at this weight, and keep the disks in the rings", Check: checkNumber(0, 1e9)},
 			overload, stall}},
-		{ID: Remove, Verb: "remove", Title: "Remove from the rings", Help: "Remove dead or empty nodes or disks from the rings, and wait for the new copies.", Args: []actions.Arg{overload, stall}},
+		{ID: Remove, Verb: "remove", Title: "Remove from the rings", Help: "Remove dead or empty nodes or disks from the rings, and wait for the new copies.", Args: []actions.Arg{overload, stall},
+			Menu: actions.Menu{Group: actions.GroupRemove}},
 	}
 	for i := range all {
 		a := &all[i]
@@ -117,7 +119,7 @@ func checkNumber(least, most float64) func(string) error {
 }
 
 func usagef(format string, args ...any) error {
-	return &actions.ArgumentError{Err: fmt.Errorf(format, args...)}
+	return &actions.ArgumentError{Err: advice.Errorf(format, args...)}
 }
 
 func (w World) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {

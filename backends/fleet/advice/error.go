@@ -12,9 +12,9 @@ func (e *advisedError) Unwrap() error { return e.error }
 
 func (e *advisedError) Advice() []*Advice { return e.advice }
 
-// Errorf is fmt.Errorf, but keeps each *Advice among args for Of.
+// Errorf is fmt.Errorf, but keeps each *Advice among args for Of, and each Option for OptionsOf.
 func Errorf(format string, args ...any) error {
-	err := &advisedError{error: fmt.Errorf(format, args...)}
+	err := &advisedError{error: Offer(fmt.Errorf(format, args...), OptionsAmong(args)...)}
 	for _, arg := range args {
 		if a, ok := arg.(*Advice); ok {
 			err.advice = append(err.advice, a)
