@@ -49,7 +49,7 @@ func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
 		n[it.Use]++
 	}
 	why := map[stock.Use]string{stock.Running: "in use", stock.Stopped: "for stopped containers"}
-	if why[stock.Kept], why[stock.Unused] = "as bases or on hold", "not in this prune"; kind == fleet.KindVolume {
+	if why[stock.Kept], why[stock.Unused] = "as bases, for releases or on hold", "not in this prune"; kind == fleet.KindVolume {
 		why[stock.Kept], why[stock.Unused] = "for sandboxes, holds or external storage", "named or too recent"
 	}
 	var parts []string

@@ -27,3 +27,19 @@ func TestEveryTagOfAnImageCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestPruneKeepsReleasesInPlace(t *testing.T) {
+	t.Parallel()
+	for tag, want := range map[string]int{
+		"localhost/ringside/shop/app:1-0123456789ab":     0,
+		"localhost/ringside/shop/app:build-0123456789ab": 0,
+		"localhost/ringside/shop:1":                      1,
+		"localhost/ringside/team/app:1":                  1,
+		"team/app:1-0123456789ab":                        1,
+	} {
+		images := &docker.Images{List: []*docker.Image{{ID: "sha256:0123456789abcdef", Tags: []string{"app:1", tag}}}}
+		if got := (stock.Rule{}).Pruned(stock.Images(images, nil)); len(got.Items) != want {
+			t.Errorf("%s: a prune removes %d images, want %d", tag, len(got.Items), want)
+		}
+	}
+}

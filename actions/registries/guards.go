@@ -7,9 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/backends/base/human"
 	"ringside/backends/fleet"
-	"ringside/backends/registry"
 )
 
 // Guards returns the checks for registry plans.
@@ -32,9 +30,9 @@ func deletedTags(p *actions.Plan) []fleet.Target {
 
 // stillRun reports containers that use a tag being deleted. They keep running but cannot be
 // recreated on another host, which blocks the plan in production.
-func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	gone := deletedTags(p)
-	if len(gone) == 0 || len(env.Fleet.Engines) == 0 {
+func stillRun(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	deletions := actions.DetailsOf[deletion](p)
+	if len(deletions) == 0 || len(env.Fleet.Engines) == 0 {
 		return actions.DoesNotApply
 	}
 	var engines []string
@@ -42,28 +40,14 @@ func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answ
 		engines = append(engines, e.Name)
 	}
 	out, at := impact.EnginesUnseen(env, "running", engines)
-	users := map[string][]registry.Running{}
-	for _, r := range impact.Running(env.State()) {
-		if where, repository := registry.SplitImage(r.Image, env.Fleet.Registries); where != "" {
-			key := where + "/" + repository + ":" + r.Tag
-			users[key] = append(users[key], r)
+	users := findUsers(env)
+	for _, d := range deletions {
+		t := tagTarget(d.from, d.repository, d.tag)
+		found, err := d.strands(ctx, users[t.Scope+"/"+d.repository], deletions)
+		if err != nil {
+			out = append(out, actions.NotChecked("running/digest", t.String(), "cannot tell whether another tag keeps its image: "+why(err)))
 		}
-	}
-	for _, t := range gone {
-		var names []string
-		level := actions.Warn
-		for _, r := range users[t.String()] {
-			names = append(names, r.Engine+"/"+r.Container)
-			if fleet.IsProduction(r.Environment) {
-				level = actions.Block
-			}
-		}
-		if names == nil {
-			continue
-		}
-		slices.Sort(names)
-		out = append(out, actions.Finding{Guard: "running", Level: level, Subject: t.String(), Affects: names,
-			Text: fmt.Sprintf("in use by %s: they keep running but cannot be recreated; deploy another tag first", human.Few(names, 3))})
+		out = append(out, describeUsers(t, found)...)
 	}
 	return actions.Found(out...).Or("running/none", "no container uses these tags", at)
 }

@@ -15,6 +15,7 @@ import (
 	"ringside/actions/registries"
 	"ringside/actions/runner"
 	"ringside/actions/runner/runnertest"
+	"ringside/actions/services/record"
 	"ringside/actions/store/ledger"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -27,13 +28,14 @@ import (
 type rig struct {
 	*testing.T
 	*runnertest.Runner
-	lib  *lab.Library
-	a, b *lab.Registry
-	f    *fleet.Fleet
-	set  *registry.Set
-	reg  *actions.Registry
-	env  *actions.Env
-	ran  []*docker.Container
+	lib     *lab.Library
+	a, b    *lab.Registry
+	f       *fleet.Fleet
+	set     *registry.Set
+	reg     *actions.Registry
+	env     *actions.Env
+	ran     []*docker.Container
+	records []docker.Record
 }
 
 func newRig(t *testing.T, o lab.Options, change func(*fleet.Sync)) *rig {
@@ -76,7 +78,7 @@ func newRig(t *testing.T, o lab.Options, change func(*fleet.Sync)) *rig {
 // state returns what the engines would report.
 func (r *rig) state() *watch.State {
 	store := watch.NewStore()
-	store.Put(fleet.Reading{Source: "docker/e1", At: time.Now(), Facts: &docker.Facts{Engine: "e1", Containers: r.ran}})
+	store.Put(fleet.Reading{Source: "docker/e1", At: time.Now(), Facts: &docker.Facts{Engine: "e1", Containers: r.ran, Records: r.records}})
 	return store.State()
 }
 
@@ -443,6 +445,43 @@ func TestDeleteTags(t *testing.T) {
 		if _, err := r.reg.Build(t.Context(), r.env, "tag.delete", []fleet.Target{r.tag("shanghai", name)}, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestDeleteFindsUsersByAnyName(t *testing.T) {
+	r := newRig(t, lab.Options{Name: "shanghai"}, nil)
+	one := r.build("team/web", "1")
+	r.b.Push("team/web", "1", one)
+	r.b.Push("team/web", "latest", one)
+	first, latest := r.tag("shanghai", "team/web:1"), r.tag("shanghai", "team/web:latest")
+	blocks := func(tags ...fleet.Target) int {
+		return strings.Count(findings(r.plan("tag.delete", nil, tags...)), "block ")
+	}
+
+	const image = "shanghai.example/team/web"
+	c := &docker.Container{Engine: "e1", Name: "web", State: docker.Running, Environment: "production", Image: image, Digest: one.Digest, Pinned: true}
+	r.ran = []*docker.Container{c}
+	wants(t, "by digest, and a tag stays", blocks(first), 0)
+	wants(t, "by digest, and no tag stays", blocks(first, latest), 1) // folded into one line
+
+	c.Image, c.Tag, c.Pinned = "localhost/ringside/shop/web", "1-0123456789ab", false
+	for ending, want := range map[string]int{"": 1, ":1": 1, ":2": 0, "@" + one.Digest: 1} {
+		layout := &record.Layout{Members: []record.Member{{Name: "web", Named: image + ending, Image: c.Image + ":" + c.Tag}}}
+		history := record.History{Releases: []record.Release{{Run: "1", Colour: fleet.Blue, Layout: layout}}}
+		r.records = []docker.Record{{Service: "shop", Text: history.Label()}}
+		wants(t, "in place as web"+ending, blocks(first, latest), want)
+	}
+
+	c.Image, c.Tag, c.State = image, "1", docker.Exited
+	wants(t, "stopped", findings(r.plan("tag.delete", nil, first)),
+		"note shanghai/team/web:1: used by the stopped e1/web: a start or a rollback will depend on the engine's copy")
+}
+
+func TestCopyToAnAddressIsRefused(t *testing.T) {
+	r := newRig(t, lab.Options{Name: "shanghai"}, nil)
+	_, err := r.reg.Build(t.Context(), r.env, "tag.copy", []fleet.Target{r.tag("tokyo", "team/web:1")}, actions.Args{"to": "shanghai.example:5000/team/web:1"})
+	if err == nil || !strings.Contains(err.Error(), "is an address") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -63,6 +63,8 @@ func newName(r Registries, from fleet.Target, text string) (registryName, reposi
 	if first, rest, ok := strings.Cut(text, "/"); ok {
 		if _, known := r.Registry(first); known {
 			registryName, text = first, cmp.Or(rest, from.Name)
+		} else if strings.Contains(first, ":") {
+			return "", "", "", fmt.Errorf("%q is an address: use the registry's name from ringside.yaml", first)
 		}
 	}
 	if !strings.ContainsAny(text, ":/") {
@@ -247,7 +249,7 @@ func (p deleteParams) plan(r Registries) (*actions.Plan, error) {
 func deleteStep(r *registry.Registry, t fleet.Target, repository, tag, digest string) actions.Step {
 	return actions.Step{
 		Target: t, Key: stepDelete, Name: fmt.Sprintf("delete %s (%s)", t, registry.Short(digest)), Timeout: deleteLimit,
-		Effects: []actions.Effect{{Verb: actions.Destroys, Target: t, Manner: actions.Recoverably}},
+		Effects: []actions.Effect{{Verb: actions.Destroys, Target: t, Manner: actions.Recoverably, Detail: deletion{r, repository, tag, digest}}},
 		Done: func(ctx context.Context) (bool, error) {
 			now, err := r.Digest(ctx, repository, tag)
 			switch {

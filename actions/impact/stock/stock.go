@@ -121,6 +121,9 @@ func Images(f *docker.Images, held Held) []*Item {
 		if slices.ContainsFunc(img.Tags, docker.IsEmptyImage) {
 			it.keep("Ringside's own containers", false)
 		}
+		if service := pinnedBy(img); service != "" {
+			it.keep("release of "+service, false)
+		}
 		if out[i] = it; it.Use != Unused {
 			for _, l := range img.Layers {
 				needs[l.Chain]++
@@ -135,6 +138,19 @@ func Images(f *docker.Images, held Held) []*Item {
 		}
 	}
 	return out
+}
+
+// pinnedBy returns the service that keeps an image for a release in place, or "". Such a release
+// has no container while it waits for a swap or a rollback, only a name that ends in the image's ID.
+func pinnedBy(img *docker.Image) string {
+	ending := "-" + (&docker.Image{ID: img.ID}).Name()
+	for _, tag := range img.Tags {
+		service, _, hasPart := strings.Cut(strings.TrimPrefix(tag, fleet.EngineOnly), "/")
+		if fleet.IsEngineOnly(tag) && hasPart && strings.HasSuffix(tag, ending) {
+			return service
+		}
+	}
+	return ""
 }
 
 // Volumes returns the volumes of one engine.

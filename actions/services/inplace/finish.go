@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/guards"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -122,11 +125,43 @@ func (r *run) prune(ctx context.Context, now state, live string) error {
 		_, err := w.run(ctx, pruneScript, "", kept...)
 		return err
 	})
-	all, unread := r.listImages(ctx)
-	for _, image := range all {
-		if !slices.Contains(images, image) {
-			err = errors.Join(err, r.engine.Untag(ctx, image))
+	return errors.Join(err, r.pruneImages(ctx, images))
+}
+
+// pruneImages removes the service's pinned names, except the kept ones. With keep_images, it also
+// removes the name that an image was pulled by, which would keep it on the disk.
+func (r *run) pruneImages(ctx context.Context, kept []string) error {
+	found, err := r.engine.Images(ctx, false)
+	if err != nil {
+		return err
+	}
+
+	for _, image := range found.List {
+		for _, name := range image.Tags {
+			switch {
+			case !strings.HasPrefix(name, r.imagePrefix()), slices.Contains(kept, name), r.isHeld(ctx, image):
+			case r.s.KeepImages > 0 && r.isOnlyFor(image, name):
+				err = errors.Join(err, r.engine.DropImage(ctx, image.ID))
+			default:
+				err = errors.Join(err, r.engine.Untag(ctx, name))
+			}
 		}
 	}
-	return cmp.Or(err, unread)
+	return err
+}
+
+// isOnlyFor reports whether an image has no container, and no name but a pinned one and its origin.
+func (at server) isOnlyFor(image *docker.Image, pinned string) bool {
+	isOther := func(tag string) bool {
+		return tag != pinned && at.pinnedName(image.ID, record.Member{Named: tag}) != pinned
+	}
+	return len(image.Users) == 0 && len(image.Tags) <= 2 && !slices.ContainsFunc(image.Tags, isOther)
+}
+
+func (r *run) isHeld(ctx context.Context, image *docker.Image) bool {
+	var targets []fleet.Target
+	for _, name := range append([]string{services.Short(image.ID)}, image.Tags...) {
+		targets = append(targets, fleet.Target{Kind: fleet.KindImage, Scope: r.engine.Name(), Name: name, Environment: r.s.Environment})
+	}
+	return guards.Held(ctx, r.env, targets) != nil
 }

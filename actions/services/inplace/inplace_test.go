@@ -193,3 +193,24 @@ func TestARollbackWarnsOfMovedDataAndAnOldPassword(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOldImageGoesUnlessOthersWantIt(t *testing.T) {
+	t.Parallel()
+	const pinned = "localhost/ringside/shop/app:1-0123456789ab"
+	at := server{s: fleet.Service{Name: "shop"}}
+	for others, want := range map[string]bool{
+		"":                                 true,
+		"registry.example:5000/team/app:1": true,
+		"team/app:keep":                    false,
+		"team/app:1 mirror/app:1":          false,
+		"localhost/ringside/blog/app:1-0123456789ab": false,
+	} {
+		image := &docker.Image{ID: "sha256:0123456789abcdef", Tags: append(strings.Fields(others), pinned)}
+		if got := at.isOnlyFor(image, pinned); got != want {
+			t.Errorf("also named %q: got %v", others, got)
+		}
+		if image.Users = []*docker.Container{{}}; at.isOnlyFor(image, pinned) {
+			t.Errorf("also named %q: it goes despite a container", others)
+		}
+	}
+}

@@ -28,10 +28,14 @@ var notInImageNames = lazyregexp.New(`[^a-z0-9]+`)
 
 // pinImage gives an image a name that never moves, and still shows what it is: localhost/ringside/shop/postgres:16-0123456789ab.
 func (at server) pinImage(ctx context.Context, id string, m record.Member) (string, error) {
+	pinned := at.pinnedName(id, m)
+	return pinned, at.engine.TagAs(ctx, id, pinned)
+}
+
+func (at server) pinnedName(id string, m record.Member) string {
 	repository, tag := splitImage(m.Named)
 	name := strings.Trim(notInImageNames.ReplaceAllString(strings.ToLower(path.Base(cmp.Or(repository, m.Name))), "-"), "-")
-	pinned := fmt.Sprintf("%s%s:%.100s-%s", at.imagePrefix(), name, cmp.Or(tag, "build"), services.Short(id))
-	return pinned, at.engine.TagAs(ctx, id, pinned)
+	return fmt.Sprintf("%s%s:%.100s-%s", at.imagePrefix(), name, cmp.Or(tag, "build"), services.Short(id))
 }
 
 func (at server) listImages(ctx context.Context) (names []string, _ error) {

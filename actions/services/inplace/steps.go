@@ -22,6 +22,7 @@ type run struct {
 	server
 	params
 	store *store
+	env   *actions.Env
 
 	defined   *definition
 	documents map[string]compose.Document // by release
@@ -52,6 +53,7 @@ const together = "users"
 const workLimit = 2 * time.Hour
 
 func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
+	r.env = env
 	raw, err := json.Marshal(r.params)
 	if err != nil {
 		return nil, err
