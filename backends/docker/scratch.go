@@ -3,11 +3,13 @@ package docker
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/network"
+	"github.com/moby/moby/client"
 )
 
 const scratchPrefix = "ringside-scratch-"
@@ -63,13 +65,16 @@ func Idle(image string) Spec {
 	return Spec{Config: container.Config{Image: image, Entrypoint: []string{"sh"}, User: "0", OpenStdin: true}}
 }
 
-// HasShell reports whether scripts can run in a container.
+// HasShell reports whether scripts can run in a container. A trimmed image may have sh, and nothing that it could call.
 func (e *Engine) HasShell(ctx context.Context, id string) bool {
 	cl, err := e.open()
 	if err == nil {
 		_, err = findShell(ctx, cl, id)
 	}
-	return err == nil
+	return err == nil && slices.ContainsFunc([]string{"/bin/rm", "/usr/bin/rm", "/bin/busybox"}, func(tool string) bool {
+		_, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: tool})
+		return err == nil
+	})
 }
 
 // LimitLog bounds the log of a container whose definition says nothing about it. 0 changes nothing.

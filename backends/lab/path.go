@@ -16,6 +16,7 @@ func (e *Engine) statPath(a *answer, r *http.Request, c *instance) {
 	p := r.URL.Query().Get("path")
 	s := &shell{spec: c.spec, dir: "/", engine: e, exec: &execution{container: c}}
 	_, command := commands[path.Base(p)]
+	command = command || p == "/bin/busybox"
 	there := path.Dir(p) == "/bin" && (slices.Contains(s.shells(), path.Base(p)) || command && len(s.shells()) > 0)
 	e.mu.Lock()
 	at, copied := c.copied[p]

@@ -41,7 +41,7 @@ func (p *restoring) matchItems(ctx context.Context, t *services.Tell, from *fold
 		}
 		if !to.IsServer() {
 			if to.Image = findImageWithShell(ctx, on); to.Image == "" {
-				t.Refuse("restore/no-shell", to.Engine, "needs an image with a shell to empty %s; run there: docker create busybox", to)
+				t.Refuse("restore/no-shell", to.Engine, "needs an image with a shell and rm to empty %s; run there: docker create busybox", to)
 			}
 		}
 
