@@ -142,9 +142,11 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	for _, secret := range redact.InVariables(s.Config.Env) { // the engine may echo them in its errors
 		secrets.Copied(secret, name+","+namesIn(&s.Config))
 	}
-	if s.Secrets != nil {
-		s.Config.Labels = maps.Clone(s.Config.Labels)
-		s.SetLabel(LabelSecrets, strings.Join(s.Secrets, ":"))
+	for label, files := range map[string][]string{LabelSecrets: s.Secrets, labelSettings: selectSettings(s.Files)} {
+		if files != nil {
+			s.Config.Labels = maps.Clone(s.Config.Labels)
+			s.SetLabel(label, strings.Join(files, ":"))
+		}
 	}
 	o := client.ContainerCreateOptions{Name: name, Config: &s.Config, HostConfig: &s.Host, Platform: parsePlatform(s.Platform)}
 	if first := s.firstNetwork(); first != "" {

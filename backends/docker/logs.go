@@ -47,7 +47,7 @@ func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(Lo
 	if err != nil {
 		return e.fail(op, cause(ctx, err))
 	}
-	hide := e.readMask(ctx, in.Container)
+	hide := e.readMask(ctx, in.Container, listSettingsFiles(in.Container)...)
 	both := !o.Stdout && !o.Stderr
 	tail := "all"
 	if o.Tail > 0 {

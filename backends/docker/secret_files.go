@@ -13,11 +13,15 @@ import (
 	"github.com/moby/moby/api/types/container"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 )
 
 // LabelSecrets lists the paths of a container's Compose secrets, with colons between them.
 const LabelSecrets = "ringside.secrets"
+
+// labelSettings likewise lists the configuration files that were copied into it.
+const labelSettings = "ringside.settings"
 
 // Limits on reading the secrets of one container.
 const (
@@ -49,25 +53,52 @@ func listSecretFiles(c container.InspectResponse) []string {
 	return slices.Compact(files)
 }
 
-// readMask is secretsOf with the container's secret files. It asks the engine only if there are any.
-func (e *Engine) readMask(ctx context.Context, c container.InspectResponse) func(string) string {
+var settingsFile = lazyregexp.New(`^/.*\.(ya?ml|json|toml|ini|co?nf|cfg|env|properties)$`)
+
+func selectSettings(files []File) (targets []string) {
+	for _, f := range files {
+		if settingsFile.MatchString(f.Target) {
+			targets = append(targets, f.Target)
+		}
+	}
+	return targets
+}
+
+// listSettingsFiles returns the configuration files that a container was given one by one.
+func listSettingsFiles(c container.InspectResponse) (files []string) {
+	if c.Config != nil {
+		files = strings.Split(c.Config.Labels[labelSettings], ":")
+	}
+	for _, m := range c.Mounts {
+		files = append(files, m.Destination)
+	}
+	return slices.DeleteFunc(files, func(file string) bool { return !settingsFile.MatchString(file) })
+}
+
+// readMask is secretsOf with the container's secret files, and the secrets in the given files of settings.
+// It asks the engine only if there are any.
+func (e *Engine) readMask(ctx context.Context, c container.InspectResponse, settings ...string) func(string) string {
 	ctx, cancel := context.WithTimeout(ctx, secretFileLimit)
 	defer cancel()
 
-	var inFiles []string
+	found := slices.Concat(e.findSecrets(ctx, c, listSecretFiles(c), redact.InFile), e.findSecrets(ctx, c, settings, redact.InSettings))
+	return secretsOf(c.Config, found...)
+}
+
+func (e *Engine) findSecrets(ctx context.Context, c container.InspectResponse, files []string, find func(text string) []string) (found []string) {
 	read := 0
-	for _, file := range listSecretFiles(c) {
+	for _, file := range files {
 		err := e.Download(ctx, c.ID, file, func(h *tar.Header, content io.Reader) error {
 			if read++; read > maxSecretFiles || h.Size > MaxSecretFile {
 				return nil
 			}
 			text, err := bound.All(content, MaxSecretFile)
-			inFiles = append(inFiles, redact.InFile(string(text))...)
+			found = append(found, find(string(text))...)
 			return err
 		})
 		if err != nil { // a log is needed most when its container is broken
 			slog.Warn("cannot read a secret in order to mask it", "container", c.Name, "error", err)
 		}
 	}
-	return secretsOf(c.Config, inFiles...)
+	return found
 }

@@ -13,8 +13,10 @@ printf 'DB_PASSWORD=planted1env\nDATABASE_URL=postgres://shop:planted2url@db/sho
 echo planted3file >payment.txt
 printf 'FROM busybox\nCOPY . /www/\n' >Dockerfile
 echo fine >index.html
+printf 'workers: 8\nsmtp_password: planted3setting\n' >app.yml
 cat >start <<'END'
 echo "it has $DB_PASSWORD, $DATABASE_URL, $(cat /run/secrets/payment) and $(cat /etc/mail-login)"
+cat /etc/app.yml
 [ ! -e /www/broken ] && exec httpd -f -p 80 -h /www
 END
 cat >compose.yaml <<'END'
@@ -25,6 +27,7 @@ services:
     stop_signal: SIGKILL
     ports: ["80:80"]
     env_file: .env
+    volumes: [./app.yml:/etc/app.yml:ro]
     secrets: [payment, {source: mail, target: /etc/mail-login}]
   db: {image: busybox, command: sleep 9999, stop_signal: SIGKILL, ports: ["5432:5432"]}
 secrets:
@@ -79,6 +82,7 @@ ringside() { command ringside --log $E/log "$@" 2>&1 </dev/null | tee -a $E/prin
 
 	const repeated = "it has ********, postgres://shop:********@db/shop, ******** and ********"
 	expect("ringside services logs shop", repeated)
+	expect("ringside services logs shop", "workers: 8")
 	expect("ringside check", "db opens the database port 5432")
 	expect("touch broken; ! "+deploy+"revision/uncommitted", repeated) // what is exposed already does not warn again
 	expect(`! ringside services exec shop --yes --reason 'set DB_PASSWORD=planted9reason' -- false psql -c "ALTER USER shop PASSWORD 'planted0sql'"`, "code 1")
