@@ -117,7 +117,7 @@ func (b *recreateBuilder) findLatestUpdates(ctx context.Context, targets []fleet
 	}
 
 	if chosen == nil {
-		return nil, fmt.Errorf("nothing to roll back; %w: no recorded update has made %s", actions.ErrNoWay, subject(targets, "container"))
+		return nil, fmt.Errorf("nothing to roll back; %w: no recorded update has made %s; outside a team, only the account that ran an update has its record", actions.ErrNoWay, subject(targets, "container"))
 	}
 	return chosen, nil
 }

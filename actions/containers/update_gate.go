@@ -113,7 +113,7 @@ func (g *groupGate) step() actions.Step {
 			_ = g.neighbours.follow(ctx, pr, g.p) // the sites show whether that was needed
 		}
 		result, err := g.awaitUsers(ctx, sync.OnceFunc(func() { pr.Log("not all of them answer yet; waiting while it may still be starting") }))
-		g.tellUnasked(pr, result)
+		g.tellUnasked(ctx, pr, result)
 		return err
 	})
 	step.Target = last
@@ -123,16 +123,26 @@ func (g *groupGate) step() actions.Step {
 }
 
 // tellUnasked adds to the verdict the upstreams of which the gate knows only that they run.
-func (g *groupGate) tellUnasked(pr actions.Progress, result actions.Comparison) {
-	var names []string
+func (g *groupGate) tellUnasked(ctx context.Context, pr actions.Progress, result actions.Comparison) {
+	var names, lines []string
 	for _, x := range g.recreates {
-		hasEvidence := x.WasHealthy || g.listeners[x.Old.Name] != nil || result.Asked != nil
-		if g.before != nil && x.Running && x.Fronts != nil && !hasEvidence {
+		if g.before == nil || !x.Running || x.WasHealthy {
+			continue
+		}
+		hasEvidence := g.listeners[x.Old.Name] != nil || result.Asked != nil
+		switch {
+		case x.Fronts != nil && !hasEvidence:
 			names = append(names, x.Old.String())
+		case result.Asked != nil && g.isBehindPath(ctx, x.Old.Name):
+			lines = append(lines, "Not checked: the pages of "+x.Old.String()+", which is behind a path, unless an endpoint names one; give it a health check.")
 		}
 	}
+
 	if names != nil {
-		pr.Note(actions.Notes{actions.NoteVerdict: {"Not checked: whether " + human.Few(names, 3) + " answers; give it a health check, or list its site as an endpoint."}})
+		lines = append(lines, "Not checked: whether "+human.Few(names, 3)+" answers; give it a health check, or list its site as an endpoint.")
+	}
+	if lines != nil {
+		pr.Note(actions.Notes{actions.NoteVerdict: lines})
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/containers/proxies"
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"
+	"ringside/backends/docker/routes"
 	"ringside/backends/docker/sharing"
 )
 
@@ -105,11 +106,27 @@ func isLabelledPort(c *docker.Container, port int) bool {
 
 // isUpstreamPort reports whether a proxy's configuration names a port of c. In doubt, the gate asks again.
 func (g *groupGate) isUpstreamPort(ctx context.Context, c *docker.Container, port int) bool {
-	all, err := sharing.Inspect(ctx, g.e)
+	return g.mayHaveProxy(ctx, c, func(x proxies.Examination) bool { return x.UsesPort(c, port) })
+}
+
+// isBehindPath reports whether the front pages, which are all that the gate asks for, may pass a container by.
+// A request for any other path could set something off, as one for a webhook does.
+func (g *groupGate) isBehindPath(ctx context.Context, name string) bool {
+	c, err := g.e.Get(ctx, name)
 	if err != nil {
 		return true
 	}
-	return slices.ContainsFunc(proxies.Around(ctx, g.e, all, []*docker.Container{c}), func(p proxies.Proxy) bool {
-		return p.Examine(ctx).UsesPort(c, port)
+
+	hosts := slices.DeleteFunc(routes.Of(routes.Settings{Labels: c.Labels}), func(r routes.Route) bool { return r.Kind != routes.Host })
+	if len(hosts) > 0 {
+		return !slices.ContainsFunc(hosts, func(r routes.Route) bool { return r.Within == "" })
+	}
+	return g.mayHaveProxy(ctx, c, func(x proxies.Examination) bool { return x.HasOnlyPathsFor(c) })
+}
+
+func (g *groupGate) mayHaveProxy(ctx context.Context, c *docker.Container, matches func(proxies.Examination) bool) bool {
+	all, err := sharing.Inspect(ctx, g.e)
+	return err != nil || slices.ContainsFunc(proxies.Around(ctx, g.e, all, []*docker.Container{c}), func(p proxies.Proxy) bool {
+		return matches(p.Examine(ctx))
 	})
 }

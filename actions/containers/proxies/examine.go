@@ -164,16 +164,39 @@ func (c configuration) serverNames() (names []string) {
 // serversPassingTo returns the names of nginx's servers that use one of the hosts, also through an upstream block.
 func (c configuration) serversPassingTo(hosts []string) (names []string) {
 	blocks := strings.Split(blockStart.ReplaceAllString(string(c), "\x00$1 {"), "\x00")[1:]
-	for _, block := range blocks {
-		if words := strings.Fields(block); len(words) > 1 && words[0] == "upstream" && configuration(block).passesTo(hosts...) {
-			hosts = append(hosts, words[1])
-		}
-	}
-
+	hosts = c.withUpstreamNames(hosts)
 	for _, block := range blocks {
 		if configuration(block).passesTo(hosts...) {
 			names = append(names, configuration(block).serverNames()...)
 		}
 	}
 	return names
+}
+
+// HasOnlyPathsFor reports whether c is an upstream, but of no front page.
+func (x Examination) HasOnlyPathsFor(c *docker.Container) bool {
+	return CanName(x.Container, c) && x.config.passesOnlyPathsTo(x.namesOf(c))
+}
+
+// pathRoute matches a block or a line of nginx, Caddy or Apache that applies to less than a whole site.
+var pathRoute = lazyregexp.New(`\b(location|handle|handle_path|route)\s+[=~*^ ]*/[^\s*{][^}]*|\b(reverse_proxy|ProxyPass\w*)\s+"?/[^\s"*].*`)
+
+var upstreamBlock = lazyregexp.New(`\bupstream\s+([^\s{;]+)\s*\{[^}]*`)
+
+func (c configuration) passesOnlyPathsTo(hosts []string) bool {
+	hosts = c.withUpstreamNames(hosts)
+	text := upstreamBlock.ReplaceAllString(string(c), "")
+
+	paths := strings.Join(pathRoute.FindAllString(text, -1), "\n")
+	return configuration(paths).passesTo(hosts...) && !configuration(pathRoute.ReplaceAllString(text, "")).passesTo(hosts...)
+}
+
+// withUpstreamNames adds the names of nginx's upstream blocks that have one of the hosts.
+func (c configuration) withUpstreamNames(hosts []string) []string {
+	for _, block := range upstreamBlock.FindAllStringSubmatch(string(c), -1) {
+		if configuration(block[0]).passesTo(hosts...) {
+			hosts = append(hosts, block[1])
+		}
+	}
+	return hosts
 }

@@ -34,3 +34,22 @@ func TestWhichPortAProxyUses(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichUpstreamsServeNoFrontPage(t *testing.T) {
+	for config, want := range map[configuration]bool{
+		"location / { proxy_pass http://app; }":                                                    false,
+		"location /api/ { proxy_pass http://app; } location / { proxy_pass http://front; }":        true,
+		"location /ws { proxy_pass http://app; } location / { proxy_pass http://app; }":            false,
+		"upstream pool { server app:80; } server { location ^~ /git { proxy_pass http://pool; } }": true,
+		"location /api/ { proxy_pass http://other; }":                                              false,
+		"reverse_proxy /api/* app:80\nreverse_proxy front":                                         true,
+		"reverse_proxy /* app:80":                                                                  false,
+		"handle_path /api/* {\nreverse_proxy app\n}":                                               true,
+		`ProxyPass "/wiki" "http://app/"`:                                                          true,
+		`ProxyPass "/" "http://app/"`:                                                              false,
+	} {
+		if got := config.passesOnlyPathsTo([]string{"app"}); got != want {
+			t.Errorf("%s: got %v, want %v", config, got, want)
+		}
+	}
+}

@@ -99,7 +99,7 @@ var comment = lazyregexp.New(`(?m)^\s*#.*`)
 // passesTo reports whether one of the hosts may be an upstream.
 func (c configuration) passesTo(hosts ...string) bool {
 	return slices.ContainsFunc(hosts, func(host string) bool {
-		const upstream = `(?i)(://|_(pass|proxy)\s+|\b(server|set)\s+(\S+\s+)?|\.host\s*=\s*)["']?`
+		const upstream = `(?i)(://|_(pass|proxy)\s+([/@*]\S*\s+)?|\b(server|set)\s+(\S+\s+)?|\.host\s*=\s*)["']?`
 		return host != "" && regexp.MustCompile(upstream+regexp.QuoteMeta(host)+`([^\w.-]|$)`).MatchString(string(c))
 	})
 }
