@@ -144,8 +144,9 @@ func ReadDatabases(ctx context.Context, e *docker.Engine, c *docker.Container, o
 		return nil, err
 	}
 
-	env := WithFiles(original.Settings().Config.Env, func(file string) string { return ReadSmallFile(ctx, e, c.ID, file) })
-	return FindDatabases(env, ownHosts), nil
+	files := SmallFiles{Engine: e, Container: c.ID}
+	env := WithFiles(original.Settings().Config.Env, func(file string) string { return files.Read(ctx, file) })
+	return FindDatabases(env, ownHosts), files.Err
 }
 
 var addressInFile = lazyregexp.New(`(?i)^(\w*(?:ur[li]|dsn|string)_file)=(/.*)`)
@@ -161,12 +162,22 @@ func WithFiles(env []string, read func(file string) string) []string {
 	return env
 }
 
-// ReadSmallFile returns a container's file, or "" if that cannot be read.
-func ReadSmallFile(ctx context.Context, e *docker.Engine, container, file string) string {
+// SmallFiles reads the files that a container's variables name.
+type SmallFiles struct {
+	Engine    *docker.Engine
+	Container string
+	Err       error // the first; a missing file is none
+}
+
+// Read returns "" for a file that is missing, or cannot be read.
+func (f *SmallFiles) Read(ctx context.Context, file string) string {
 	var text []byte
-	_ = e.Download(ctx, container, file, func(_ *tar.Header, content io.Reader) (err error) {
+	err := f.Engine.Download(ctx, f.Container, file, func(_ *tar.Header, content io.Reader) (err error) {
 		text, err = bound.All(content, bound.Small)
 		return err
 	})
+	if !docker.IsNotFound(err) {
+		f.Err = cmp.Or(f.Err, err)
+	}
 	return string(text)
 }

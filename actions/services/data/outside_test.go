@@ -3,6 +3,9 @@ package data
 import (
 	"strings"
 	"testing"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 func TestFindDatabases(t *testing.T) {
@@ -29,5 +32,15 @@ func TestFindDatabases(t *testing.T) {
 		if strings.Join(got, " ") != want {
 			t.Errorf("%q: got %q, want %q", variables, got, want)
 		}
+	}
+}
+
+func TestAnUnreadFileIsNoEmptyOne(t *testing.T) {
+	silent := docker.New(fleet.Engine{Name: "silent", Address: "unix:///nowhere/docker.sock"})
+	defer silent.Close()
+
+	files := SmallFiles{Engine: silent, Container: "web"}
+	if text := files.Read(t.Context(), "/run/secrets/url"); text != "" || files.Err == nil {
+		t.Errorf("got %q and %v, want an error", text, files.Err)
 	}
 }

@@ -123,7 +123,8 @@ func stopAtFile(file *tar.Header, _ io.Reader) error {
 
 // isReturnToFiles reports whether a PostgreSQL that does not start has the files of the given version.
 func isReturnToFiles(ctx context.Context, e *docker.Engine, c *docker.Container, version string) bool {
+	files := data.SmallFiles{Engine: e, Container: c.ID}
 	return isFailing(c) && slices.ContainsFunc(c.Storage, func(m docker.Storage) bool {
-		return version == "PostgreSQL "+strings.TrimSpace(data.ReadSmallFile(ctx, e, c.ID, m.Path+"/PG_VERSION"))
+		return version == "PostgreSQL "+strings.TrimSpace(files.Read(ctx, m.Path+"/PG_VERSION"))
 	})
 }

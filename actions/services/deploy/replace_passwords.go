@@ -55,7 +55,10 @@ func readLogin(ctx context.Context, e *docker.Engine, kind, container string) (d
 	if err != nil {
 		return dump.Login{}, err
 	}
-	return loginIn(kind, original.Settings().Config.Env, func(file string) string { return data.ReadSmallFile(ctx, e, container, file) }), nil
+
+	files := data.SmallFiles{Engine: e, Container: container}
+	login := loginIn(kind, original.Settings().Config.Env, func(file string) string { return files.Read(ctx, file) })
+	return login, files.Err
 }
 
 // readLogins returns that of a server's container, and that of its definition.
@@ -65,11 +68,12 @@ func readLogins(ctx context.Context, e *docker.Engine, kind string, c *docker.Co
 		return has, gets, err
 	}
 
+	files := data.SmallFiles{Engine: e, Container: c.ID}
 	gets = loginIn(kind, slices.Concat(image.Env, in.Config.Env), func(file string) string {
-		return cmp.Or(readShipped(in.Spec, file), data.ReadSmallFile(ctx, e, c.ID, file))
+		return cmp.Or(readShipped(in.Spec, file), files.Read(ctx, file))
 	})
 	has, err = readLogin(ctx, e, kind, c.ID)
-	return has, gets, err
+	return has, gets, cmp.Or(err, files.Err)
 }
 
 // judgeLogin deals with the variables that an image reads only while its volume is empty.
