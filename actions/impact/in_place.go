@@ -1,6 +1,8 @@
 package impact
 
 import (
+	"time"
+
 	"ringside/actions/services/record"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -23,10 +25,15 @@ func (s *Service) readInPlace(engine Reading[record.Holdings]) {
 	}
 }
 
+// usualClosure is how long a release from another machine may keep a site closed without a problem.
+const usualClosure = 3 * time.Minute
+
 // unfinishedChangeProblems reports a service that a run has left between two releases.
 func unfinishedChangeProblems(s *Service) []Problem {
 	change := s.History.Change
-	if s.Running || s.Moving && s.Unfinished == "" {
+	mayStillRun := s.Moving && s.Unfinished == ""
+	isLongClosed := change.Phase != record.Opened && !change.Since.IsZero() && time.Since(change.Since) > usualClosure
+	if s.Running || (mayStillRun && !isLongClosed) {
 		return nil
 	}
 
@@ -39,6 +46,13 @@ func unfinishedChangeProblems(s *Service) []Problem {
 		Text:     "may be down: a release was not finished",
 		Why:      "run " + change.Run + " has stopped its containers",
 	}
+	if mayStillRun {
+		p.Severity = Warning
+		p.Text = "is still closed for someone else's release"
+		p.Advise("if that run has ended, run %s", advice.Action("service.rollback", s.Target()))
+		return []Problem{p}
+	}
+
 	if isUp, _ := s.Colour(change.Colour).Up(); isUp && change.Phase == record.Opened {
 		p.Severity = Warning
 		p.Text = "a release was not finished, so nothing has watched it"

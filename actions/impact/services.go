@@ -29,10 +29,11 @@ type Service struct {
 
 	Members []*docker.Container // in place, the containers besides the web part
 
-	Running    bool   // according to the ledger, a run is at work on it
-	Moving     bool   // a run is moving its work from one colour to the other
-	Unfinished string // according to the ledger, its newest interrupted run, or ""
-	Unproven   string // according to the ledger, the run that moved its users and whose watch never passed, or ""
+	Running    bool              // according to the ledger, a run is at work on it
+	Moving     bool              // a run is moving its work from one colour to the other
+	Mover      *docker.Container // the lock that says so
+	Unfinished string            // according to the ledger, its newest interrupted run, or ""
+	Unproven   string            // according to the ledger, the run that moved its users and whose watch never passed, or ""
 }
 
 // Colour returns the state of colour c.
@@ -243,7 +244,8 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 	out := Service{Service: s, Blue: ColourState{Colour: fleet.Blue}, Green: ColourState{Colour: fleet.Green}}
 	for _, e := range s.Engines {
 		r := engines[e]
-		out.Moving = out.Moving || r.Facts.Moving
+		out.Mover = cmp.Or(out.Mover, r.Facts.Mover)
+		out.Moving = out.Mover != nil
 		out.History = record.Merge(out.History, r.Facts.History)
 		for _, c := range []*ColourState{&out.Blue, &out.Green} {
 			p := EngineColour{Engine: e, Known: !r.At.IsZero(), At: r.At, Err: r.Err, Headless: s.Headless()}

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/actions/services/record"
+	"ringside/actions/store/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -214,6 +215,9 @@ func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.Run
 		s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
 		s.MarkFailures()
 
+		if s.Mover != nil && ledger.HasEnded(heldBy(s.Service, s.Mover).Actor) {
+			s.Moving = false
+		}
 		for _, r := range slices.Backward(runs) {
 			switch {
 			case r.Status.Final() || !slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }):

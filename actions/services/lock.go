@@ -12,6 +12,7 @@ import (
 	"ringside/actions/identity"
 	"ringside/actions/present"
 	"ringside/actions/services/record"
+	"ringside/actions/store/ledger"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -36,6 +37,7 @@ const (
 	lockUser     = "ringside.lock.user"
 	lockHost     = "ringside.lock.host"
 	lockPID      = "ringside.lock.pid"
+	lockMachine  = "ringside.lock.machine"
 	lockConsole  = "ringside.lock.console"
 	lockSince    = "ringside.lock.since"
 	lockBuilding = "ringside.lock.building" // set while the lock container yields to a rollback
@@ -171,7 +173,7 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	s.Host.NetworkMode = "none"
 	for k, v := range map[string]string{
 		fleet.LabelLock: l.Service.Name, fleet.LabelRun: run.ID, lockTitle: run.Title, lockKind: run.Kind, lockUser: run.Actor.User, lockHost: run.Actor.Host,
-		lockPID: strconv.Itoa(run.Actor.PID), lockConsole: run.Actor.Console, lockSince: time.Now().UTC().Format(time.RFC3339),
+		lockMachine: run.Actor.Machine, lockPID: strconv.Itoa(run.Actor.PID), lockConsole: run.Actor.Console, lockSince: time.Now().UTC().Format(time.RFC3339),
 	} {
 		s.SetLabel(k, v)
 	}
@@ -228,7 +230,7 @@ func heldBy(s fleet.Service, c *docker.Container) actions.Lock {
 		since = c.Created
 	}
 	return actions.Lock{Target: s.Target().Key(), Run: c.Labels[fleet.LabelRun], Title: c.Labels[lockTitle], Since: since, Building: c.Labels[lockBuilding] != "",
-		Actor: actions.Actor{User: c.Labels[lockUser], Host: c.Labels[lockHost], PID: pid, Console: c.Labels[lockConsole]}}
+		Actor: actions.Actor{User: c.Labels[lockUser], Host: c.Labels[lockHost], Machine: c.Labels[lockMachine], PID: pid, Console: c.Labels[lockConsole]}}
 }
 
 // Unlock implements actions.Mutex. It first records how the release has fared: by now, no user waits.
@@ -308,7 +310,8 @@ func inLedger(ctx context.Context, env *actions.Env, run string) bool {
 }
 
 // judge returns the finding level and advice for a lock container. The ledger knows whether local
-// runs and the team's are alive; for other machines, only the lock container's age is known.
+// runs and the team's are alive. Another account's process can be looked up; for other machines,
+// only the lock container's age is known.
 func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level, string) {
 	if env.Ledger != nil {
 		run, err := env.Ledger.Run(ctx, l.Run)
@@ -319,6 +322,9 @@ func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level
 			}
 			return actions.Note, "that run has ended; taking over its lock"
 		}
+	}
+	if l.Actor.SharesMachine(env.Actor) && ledger.HasEnded(l.Actor) {
+		return actions.Warn, "its process has ended, and left that run unfinished; taking over its lock"
 	}
 	if time.Since(l.Since) > lockFor {
 		return actions.Warn, fmt.Sprintf("the lock is more than %s old; taking it over", human.Span(lockFor))

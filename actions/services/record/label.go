@@ -120,7 +120,7 @@ const Unready = "-unready"
 type Holdings struct {
 	Containers []*docker.Container // with the adopted ones
 	History    History
-	Moving     bool                // its lock is held by a recent run that moves users
+	Mover      *docker.Container   // its lock, if a recent run that moves users holds that
 	Composed   []*docker.Container // all that Compose runs, until the service is first deployed
 	Project    []*docker.Container // the members of its Compose project, if Gather was given them
 }
@@ -137,8 +137,8 @@ func Gather(service string, containers []*docker.Container, records []docker.Rec
 	for _, c := range containers {
 		if c.Labels[fleet.LabelService] == service && !strings.HasSuffix(c.Name, Unready) {
 			out.Containers = append(out.Containers, c)
-		} else if c.Labels[fleet.LabelLock] == service && c.Labels[LabelMoves] != "" {
-			out.Moving = time.Since(c.Created) < moveLimit
+		} else if c.Labels[fleet.LabelLock] == service && c.Labels[LabelMoves] != "" && time.Since(c.Created) < moveLimit {
+			out.Mover = c
 		}
 	}
 

@@ -58,6 +58,11 @@ func IsHere(a actions.Actor) bool {
 	return a.Host == hostname() || a.SharesMachine(actions.Actor{Machine: machine()})
 }
 
+// HasEnded reports whether an actor is certain to be gone. A host's name is no proof that it ran here.
+func HasEnded(a actions.Actor) bool {
+	return a.SharesMachine(actions.Actor{Machine: machine()}) && !liveness{}.of(a, time.Time{})
+}
+
 // liveness caches, for the duration of one query, which processes are alive.
 type liveness map[actions.Actor]bool
 
