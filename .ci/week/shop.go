@@ -1,13 +1,16 @@
 // Command shop is the application of the lived-in site.
 //
-//	shop web             serves /healthz, /orders (GET counts, POST adds) and /uploads/NAME (PUT, GET)
+//	shop web             serves /healthz, /orders (GET counts, POST adds), /orders/NAME (PUT) and
+//	                     /uploads/NAME (PUT, GET); GET without the NAME lists them
+//	shop files           likewise, without orders or a database
 //	shop worker          records in the table "beats" that it runs, five times a second
 //	shop scheduler       likewise
 //	shop listen ADDRESS  answers every request
 //	shop sleep DURATION
 //
 // STATUS=404 in its environment makes it answer so to everything but /healthz. With FINISH=4s, a
-// worker or scheduler takes that long to stop.
+// worker or scheduler takes that long to stop. With CRASH=2s, it exits that long after its start. With
+// SCHEMA=3, it migrates its uploads to that version when it starts, and refuses a later one.
 package main
 
 import (
@@ -31,7 +34,16 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 
+	if life, err := time.ParseDuration(os.Getenv("CRASH")); err == nil {
+		time.AfterFunc(life, func() { log.Fatal("fatal: no licence") })
+	}
+	if schema, err := strconv.Atoi(os.Getenv("SCHEMA")); err == nil {
+		migrate(schema)
+	}
+
 	switch role := os.Args[1]; role {
+	case "files":
+		serve(ctx, ":8080", routes(nil))
 	case "web":
 		serve(ctx, ":8080", routes(connect(ctx)))
 	case "listen":
@@ -46,6 +58,17 @@ func main() {
 	}
 }
 
+func migrate(schema int) {
+	const file = "/uploads/schema"
+	text, _ := os.ReadFile(file)
+	if stored, _ := strconv.Atoi(string(text)); stored > schema {
+		log.Fatalf("fatal: the data has schema %d, and this release knows only %d", stored, schema)
+	}
+	if err := os.WriteFile(file, []byte(strconv.Itoa(schema)), 0o644); err != nil {
+		log.Fatal(err)
+	}
+}
+
 func rest(ctx context.Context, length time.Duration) (rested bool) {
 	select {
 	case <-ctx.Done():
@@ -56,13 +79,13 @@ func rest(ctx context.Context, length time.Duration) (rested bool) {
 }
 
 func connect(ctx context.Context) *sql.DB {
-	db, err := sql.Open("pgx", "postgres://postgres@db/postgres?connect_timeout=2")
+	db, err := sql.Open("pgx", "postgres://shop:lab-only@db/shop?connect_timeout=2")
 	if err != nil {
 		log.Fatal(err)
 	}
 
 	for {
-		_, err := db.Exec(`CREATE TABLE IF NOT EXISTS orders (id serial);
+		_, err := db.Exec(`CREATE TABLE IF NOT EXISTS orders (id serial, name text);
 			CREATE TABLE IF NOT EXISTS beats (at timestamptz DEFAULT now(), role text, release text, process text)`)
 		if err == nil || !rest(ctx, 300*time.Millisecond) {
 			return db
@@ -89,22 +112,30 @@ func routes(db *sql.DB) http.Handler {
 		return mux
 	}
 
-	query := func(text string) http.HandlerFunc {
-		return func(w http.ResponseWriter, _ *http.Request) {
-			var n int
-			if err := db.QueryRow(text).Scan(&n); err != nil {
-				http.Error(w, err.Error(), http.StatusInternalServerError)
-				return
-			}
-			fmt.Fprintln(w, n)
-		}
-	}
 	mux.HandleFunc("/{$}", greet)
-	mux.Handle("GET /orders", query(`SELECT count(*) FROM orders`))
-	mux.Handle("POST /orders", query(`INSERT INTO orders DEFAULT VALUES RETURNING id`))
 	mux.Handle("GET /uploads/", http.FileServer(http.Dir("/")))
 	mux.HandleFunc("PUT /uploads/{name}", storeUpload)
+	if db != nil {
+		mux.Handle("GET /orders", query(db, `SELECT count(*) FROM orders`))
+		mux.Handle("POST /orders", query(db, `INSERT INTO orders DEFAULT VALUES RETURNING id`))
+		mux.Handle("GET /orders/{$}", query(db, `SELECT coalesce(string_agg(name, ' '), '') FROM orders`))
+		mux.HandleFunc("PUT /orders/{name}", func(w http.ResponseWriter, r *http.Request) {
+			query(db, `INSERT INTO orders (name) VALUES ($1) RETURNING id`, r.PathValue("name"))(w, r)
+		})
+	}
 	return mux
+}
+
+// query answers with the one value that a statement returns.
+func query(db *sql.DB, statement string, args ...any) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		var value string
+		if err := db.QueryRow(statement, args...).Scan(&value); err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		fmt.Fprintln(w, value)
+	}
 }
 
 func storeUpload(w http.ResponseWriter, r *http.Request) {

@@ -2,9 +2,10 @@ services:
   db:
     image: postgres
     stop_signal: SIGINT
+    environment: {POSTGRES_USER: shop, POSTGRES_PASSWORD: lab-only}
     restart: unless-stopped
     ports: ["127.0.0.1:5432:5432"]
-    volumes: [orders:/data]
+    volumes: [orders:/var/lib/postgresql/data]
   web:
     image: shop:1
     command: web
