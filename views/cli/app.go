@@ -153,12 +153,25 @@ func (a *App) WithNewHosts() (*App, error) {
 	return next, nil
 }
 
+// FindFirstFile returns the configuration that has appeared since the fleet was discovered, or "".
+func (a *App) FindFirstFile() string {
+	if a.Embedded != nil || a.Fleet.File != "" {
+		return ""
+	}
+
+	path, found, _ := fleet.Find(a.Flags.Config, a.Config.Getenv)
+	if info, err := os.Stat(path); !found || err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	return path
+}
+
 // Reloaded returns a new app with the configuration as it is now. Its messages go to messages.
 func (a *App) Reloaded(ctx context.Context, messages io.Writer) (*App, error) {
 	if _, err := os.Stat(a.Fleet.File); err != nil && a.Fleet.File != "" {
 		return nil, fmt.Errorf("cannot read the configuration: %w", err)
 	}
-	if a.Rereader(a.Fleet) == nil {
+	if a.Rereader(a.Fleet) == nil && a.FindFirstFile() == "" {
 		return nil, errors.New("the configuration is not in a file that can be read again")
 	}
 

@@ -44,6 +44,7 @@ func (all *generations) start(a *cli.App) (*generation, error) {
 	env := a.Env(a.Fleet, store.State, "console")
 	if a != all.first { // the console knows its own runs by their session
 		env.Actor = all.first.Stores.LatestEnv.Actor
+		inheritFailures(store, a.Fleet, all.latest().options)
 	}
 
 	ctx, stop := context.WithCancel(all.life)
@@ -87,7 +88,7 @@ func (g *generation) warmUp(ctx context.Context, earlier *watch.State) {
 
 	for _, s := range g.options.Systems.Sources() {
 		was, _ := earlier.Entry(s.Name())
-		for was.Err == nil && earlier.Heard(s.Name()) && !g.options.Store.State().Heard(s.Name()) {
+		for was.Err == nil && hasAnswered(earlier, s.Name()) && !hasAnswered(g.options.Store.State(), s.Name()) {
 			if retry.Sleep(ctx, 20*time.Millisecond) != nil {
 				return
 			}

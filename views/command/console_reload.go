@@ -29,13 +29,13 @@ import (
 type generations struct {
 	first    *cli.App // it owns the ledger and the log
 	commands func() *cobra.Command
-	inFiles  bool // the configuration can be read again
 	life     context.Context
 	end      context.CancelFunc
 	onScreen atomic.Pointer[watch.Store]
 
 	// turn is held while the files are read or generations are closed, and guards the fields below it.
 	turn       chan struct{}
+	inFiles    bool          // the configuration can be read again
 	tried      present.Stamp // of the files at the last attempt to load them
 	triedAt    time.Time
 	settleTime time.Duration // a git pull writes several files, and an editor one in several steps
@@ -140,6 +140,10 @@ func (all *generations) reloadIfChanged() {
 
 	switch newHosts := a.HostList.Changes(); {
 	case all.life.Err() != nil:
+	case a.FindFirstFile() != "":
+		all.reloadFiles(a)
+	case a.Fleet.File == "": // a first file that was broken may be gone again
+		all.setBroken("")
 	case all.inFiles && (isRetryDue || all.tried.Changes(a.StampNow()) != ""):
 		all.reloadFiles(a)
 	case newHosts != "":
@@ -171,10 +175,11 @@ func (all *generations) reloadFiles(a *cli.App) {
 		err = all.succeed(next, cmp.Or(a.Stamp.Changes(stamp), "the configuration"), "")
 	}
 	if err != nil {
-		all.noteBroken(err, filepath.Dir(a.Fleet.File))
+		all.noteBroken(err, filepath.Dir(cmp.Or(a.Fleet.File, a.FindFirstFile())))
 		return
 	}
 
+	all.inFiles = true
 	all.tried = maps.Clone(next.Stamp)
 	for path, before := range stamp { // a file that was written while it was read is read again
 		if _, isNamed := all.tried[path]; isNamed {
@@ -186,8 +191,10 @@ func (all *generations) reloadFiles(a *cli.App) {
 // noteBroken keeps the first line of an error, without the directory that would fill the header.
 func (all *generations) noteBroken(err error, dir string) {
 	line, _, _ := strings.Cut(err.Error(), "\n")
-	line = sanitize.Line(strings.TrimPrefix(line, dir+string(filepath.Separator)))
+	all.setBroken(sanitize.Line(strings.TrimPrefix(line, dir+string(filepath.Separator))))
+}
 
+func (all *generations) setBroken(line string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.state.Broken != line {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -203,6 +204,56 @@ func (w *demoWorld) checkEveryPageKeepsItsPlace(t *testing.T) {
 				}
 				last.Close()
 			}
+		}
+	}
+}
+
+func TestASourceThatIsDownKeepsItsLastState(t *testing.T) {
+	read := time.Unix(1000, 0)
+	failed := read.Add(time.Minute)
+	earlier := &console.Options{Store: watch.NewStore(), Fleet: &fleet.Fleet{Engines: []fleet.Engine{{Name: "same"}, {Name: "moved"}, {Name: "gone"}}}}
+	for _, e := range earlier.Fleet.Engines {
+		earlier.Store.Put(fleet.Reading{Source: "docker/" + e.Name, At: read, Facts: "last"})
+		earlier.Store.Put(fleet.Reading{Source: "docker/" + e.Name, At: failed, Err: io.EOF})
+	}
+
+	store := watch.NewStore()
+	edited := &fleet.Fleet{Engines: []fleet.Engine{{Name: "same", Where: fleet.Position{Line: 9}}, {Name: "moved", Address: "unix:///other"}}}
+	inheritFailures(store, edited, earlier)
+
+	want := []watch.Entry{{Source: "docker/same", Facts: "last", At: read, Err: io.EOF, Since: failed}}
+	if got := slices.Collect(store.State().All()); !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestAFirstConfigurationIsLoaded(t *testing.T) {
+	t.Parallel()
+	f := &followedFiles{t: t, dir: t.TempDir()}
+	env := map[string]string{"HOME": f.dir, "XDG_CONFIG_HOME": f.dir, "XDG_STATE_HOME": f.dir, "RINGSIDE_SHARED": f.dir}
+	env["RINGSIDE_CONFIG"] = f.write("empty.yaml", "theme: dark")
+	getenv := func(name string) string { return env[name] }
+	a := newApp(cli.Options{Out: io.Discard, Err: io.Discard, Getenv: getenv, Signals: make(chan os.Signal)})
+	_, err := a.Load()
+	if err == nil {
+		a.Fleet.File = "" // as if discovered, but without this machine's engines
+		delete(env, "RINGSIDE_CONFIG")
+		f.generations, err = startGenerations(t.Context(), a, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.close(); a.Close() })
+
+	path := fleet.UserFile(getenv)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct{ written, loaded string }{{"[", ""}, {"staging", "staging"}, {"production", "production"}} {
+		f.write(strings.TrimPrefix(path, f.dir), "environment: "+step.written)
+		state := f.Check(t.Context())
+		if got := state.Loaded.Fleet.Environment; got != step.loaded || (state.Broken != "") != (got == "") {
+			t.Errorf("%+v: got the environment %q and the error %q", step, got, state.Broken)
 		}
 	}
 }

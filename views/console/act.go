@@ -128,6 +128,8 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 	if arg.Choices != nil {
 		items = offers(arg.Choices(env, targets), failed)
 	}
+	hasChoices := len(items) > 0
+
 	var others []string
 	for _, x := range pl.listShownArgs(a, targets, have) {
 		if x.Name != name {
@@ -161,7 +163,12 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), moreLimit)
 		defer cancel()
-		return kit.MoreItems{Menu: menu, Items: offers(arg.More(ctx, env, targets), failed), Select: arg.Choices == nil}
+
+		found := offers(arg.More(ctx, env, targets), failed)
+		if len(found) == 0 && !hasChoices && arg.NoChoices != "" {
+			return kit.MoreItems{Menu: menu, Items: []kit.Item{{Title: arg.NoChoices, Why: "nothing to pick"}}}
+		}
+		return kit.MoreItems{Menu: menu, Items: found, Select: arg.Choices == nil}
 	}
 	return tea.Batch(more, pl.dialogs.open(menu, func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)

@@ -137,6 +137,10 @@ func (n *navigation) logIn(targets []fleet.Target) tea.Cmd {
 // showsRun reports whether the open page shows the run, in which case a toast would only
 // cover it.
 func (n *navigation) showsRun(r actions.RunRecord) bool {
+	if s, knows := n.room().Screen.(interface{ ShowsOutcome() bool }); knows && !s.ShowsOutcome() {
+		return false
+	}
+
 	stage, selected := n.o.Systems.Stage(r.Targets), n.selection()
 	return stage.Screen == n.room().Screen.Name() && n.room().Strip().Over && len(selected) == 1 && selected[0].Key() == stage.Subject
 }

@@ -46,17 +46,13 @@ func (d *planDialog) verdict() string {
 	return strings.TrimSpace(d.plan.Confirm.Why + "  " + says)
 }
 
-// planLines describes the plan: its impact first, then the steps. The step list shrinks so
-// that no finding is pushed off screen.
+// planLines describes the plan: its impact first, then the steps. Where space is short, notes
+// give way to the first steps, and steps to warnings.
 func (d *planDialog) planLines(w, room int) []string {
 	command := d.commandLines(w)
 	room -= len(command)
 	names, final := d.stepNames()
-	head := d.meaning(w, final, actions.Note)
-	steps := min(len(names), foldLeast) + 3
-	if d.plan.Blocked() && !d.all && len(head)+steps > room { // show the blockers and collapse the notes
-		head = d.meaning(w, final, actions.Warn)
-	}
+	head := d.meaning(w, final, room-len(d.stepList(names, stepsBeforeNotes)))
 
 	sides := sidesLines(d.theme, d.plan.Sides, w)
 	whole := slices.Concat(head, sides, d.stepList(names, foldAfter))
@@ -129,32 +125,58 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 // longDigest matches a whole digest, and captures as much as Docker shows.
 var longDigest = regexp.MustCompile(`\b([0-9a-f]{12})[0-9a-f]{52}\b`)
 
-// meaning lists the checks' findings, worst first, and then what cannot be undone.
-func (d *planDialog) meaning(w int, final []string, least actions.Level) []string {
+// meaning lists the checks' findings, worst first, and then what cannot be undone. It folds the
+// notes that do not fit in room, which excludes its blank last line.
+func (d *planDialog) meaning(w int, final []string, room int) []string {
 	t := d.theme
 	findings := gathered(unsaid(d.plan))
 	slices.SortStableFunc(findings, func(a, b actions.Finding) int { return int(b.Level) - int(a.Level) })
-	var out []string
-	for i, f := range findings {
-		if f.Level < least {
-			out = append(out, t.Dim.Paint(t.Glyph.Fold+" "+human.Count(len(findings)-i, "note")+": ctrl+a shows everything"))
-			break
-		}
+
+	var out, permanent []string
+	var notes [][]string
+	for _, f := range findings {
 		if !d.all {
 			f.Text = longDigest.ReplaceAllString(f.Text, "$1")
 		}
-		out = append(out, findingLines(t, f, w)...)
+
+		isEssential := f.Leads || f.Unchecked || f.ID() == "command"
+		if f.Level > actions.Note || isEssential && !d.plan.Blocked() {
+			out = append(out, findingLines(t, f, w)...)
+		} else {
+			notes = append(notes, findingLines(t, f, w))
+		}
 	}
 	for _, f := range final {
-		out = append(out, hanging(t.Dim.Paint(t.Glyph.Bullet), "cannot be undone: "+f, w)...)
+		permanent = append(permanent, hanging(t.Dim.Paint(t.Glyph.Bullet), "cannot be undone: "+f, w)...)
 	}
-	if least == actions.Note {
-		out = append(out, d.checkLines(w)...)
+
+	room -= len(out) + len(permanent)
+	shown := slices.Concat(notes...)
+	checks := d.checkLines(w)
+	hasFindings := len(findings) > 0
+	if !d.all && hasFindings && len(shown)+len(checks) > room {
+		shown = d.foldNotes(notes, room)
+		checks = nil
 	}
+
+	out = slices.Concat(out, shown, permanent, checks)
 	if len(out) == 0 {
 		out = hanging(t.Good.Paint(t.Glyph.Good), "the checks found no problems", w)
 	}
 	return append(out, "")
+}
+
+// foldNotes returns the lines of the first notes that fit in room, and counts the others.
+func (d *planDialog) foldNotes(notes [][]string, room int) (out []string) {
+	if all := slices.Concat(notes...); len(all) <= max(1, room) {
+		return all
+	}
+
+	for len(out)+len(notes[0]) < room {
+		out = append(out, notes[0]...)
+		notes = notes[1:]
+	}
+	return append(out, d.theme.Dim.Paint(d.theme.Glyph.Fold+" "+human.Count(len(notes), "note")+": ctrl+a shows everything"))
 }
 
 // checkLines says what the guards found in order: in one line, or unfolded with the evidence.

@@ -246,3 +246,26 @@ func TestAFirmBlockOffersNoOverride(t *testing.T) {
 		t.Error("it ran")
 	}
 }
+
+func TestNotesGiveWayToSteps(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.press("T")
+	d := r.topPlan()
+	for i := range 30 {
+		d.plan.Findings = append(d.plan.Findings, actions.NewFinding("x", actions.Note, "", fmt.Sprint("remark ", i)))
+	}
+	d.plan.Findings = append(d.plan.Findings, actions.ShowCommand("migrate"), actions.NewFinding("x", actions.Warn, "", "beware"))
+
+	frame := d.View(80, 22)
+	for _, want := range []string{"beware", "runs: migrate", "remark 0", "notes: ctrl+a", "Steps"} {
+		if !strings.Contains(frame, want) {
+			t.Errorf("want %q in:\n%s", want, frame)
+		}
+	}
+
+	r.press("ctrl+a")
+	if frame = d.View(80, 60); !strings.Contains(frame, "remark 29") {
+		t.Errorf("want every note after ctrl+a:\n%s", frame)
+	}
+}

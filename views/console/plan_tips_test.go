@@ -86,3 +86,16 @@ func TestOnlyAStartWithoutWarningsNeedsNoName(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyListSaysSo(t *testing.T) {
+	t.Parallel()
+	none := func(context.Context, *actions.Env, []fleet.Target) []actions.Choice { return nil }
+	restore := actions.Action{ID: "container.restore", Takes: fleet.KindContainer}
+	restore.Args = []actions.Arg{{Name: "backup", Required: true, More: none, NoChoices: "No backup"}}
+	r := newRig(t, func(o *Options) { o.Registry.Add(restore) })
+
+	r.send(screen.Act{Action: restore.ID, Targets: r.home.selection})
+	if frame := r.dialogs.top().View(80, 22); !strings.Contains(frame, "No backup") {
+		t.Errorf("want a word on the empty list:\n%s", frame)
+	}
+}

@@ -23,6 +23,8 @@ const (
 	foldAfter = 12 // steps shown before the rest are collapsed
 	foldLeast = 3  // the same, when space is short
 	lastLines = 3  // lines of a step's output to show
+
+	stepsBeforeNotes = 5 // lines of steps for which notes are folded
 )
 
 // View draws the current phase: a scrolling part, a fixed part below it, and the keys.

@@ -131,9 +131,25 @@ func benchStillPower(b *testing.B) {
 // still measures the cost of an idle screen.
 func still(b *testing.B, s *ptytest.Session) {
 	for b.Loop() {
-		bytes, cpu, at := s.Bytes(), s.CPU(), time.Now()
+		before, cpu, at := s.Screen(), s.CPU(), time.Now()
 		time.Sleep(20 * time.Second)
-		b.ReportMetric(float64(s.Bytes()-bytes)/time.Since(at).Seconds(), "B/s")
+
+		var clock, other int
+		for _, w := range s.Since(at) {
+			if isNewMinute := w.At.Second() < 3; isNewMinute && clock == 0 {
+				clock = w.Bytes
+			} else {
+				other += w.Bytes
+			}
+		}
+		for line := range strings.Lines(s.Screen()) {
+			if !strings.Contains(before, line) {
+				b.Logf("changed: %s", line)
+			}
+		}
+
+		b.ReportMetric(float64(clock), "clock-B")
+		b.ReportMetric(float64(other)/time.Since(at).Seconds(), "B/s")
 		b.ReportMetric(100*(s.CPU()-cpu).Seconds()/time.Since(at).Seconds(), "%cpu")
 	}
 	b.ReportMetric(0, "ns/op")
@@ -174,6 +190,9 @@ func benchStill(b *testing.B, engines []lab.EngineOptions, place string) {
 	s := show(b, engines, ptytest.Options{})
 	s.Press(place)
 	calm(b, s)
+	for now := time.Now(); now.Second() < 45 || now.Second() > 58; now = time.Now() { // so that the clock always ticks once
+		time.Sleep(time.Second)
+	}
 	still(b, s)
 }
 

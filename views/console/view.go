@@ -182,6 +182,7 @@ type hintLine struct {
 	w       int
 	theme   *kit.Theme
 	subject fleet.Target
+	idle    []keymap.ID
 	text    string
 }
 
@@ -193,9 +194,10 @@ func (m *model) hints() string {
 
 	h := &m.hinted
 	subject := m.hintedSubject(scopes)
+	idle := m.listIdleKeys()
 	looksTheSame := h.w == m.display.w && h.theme == t
 	hasSameKeys := h.typing == typing && h.subject == subject && slices.Equal(h.scopes, scopes)
-	if !looksTheSame || !hasSameKeys {
+	if !looksTheSame || !hasSameKeys || !slices.Equal(h.idle, idle) {
 		pairs := []string{"enter", "accept", "esc", "cancel"}
 		if !typing {
 			pairs = m.listHints(scopes)
@@ -207,7 +209,7 @@ func (m *model) hints() string {
 				help = " " + t.Keys(m.display.w, cardKey, "try this") + "  " + help
 			}
 		}
-		*h = hintLine{slices.Clone(scopes), typing, m.display.w, t, subject, kit.Join(" "+t.Keys(m.display.w-2-kit.Width(help), pairs...), help, m.display.w, "")}
+		*h = hintLine{slices.Clone(scopes), typing, m.display.w, t, subject, idle, kit.Join(" "+t.Keys(m.display.w-2-kit.Width(help), pairs...), help, m.display.w, "")}
 	}
 	return m.hinted.text
 }
@@ -222,14 +224,23 @@ func (m *model) hintedSubject(scopes []keymap.Scope) fleet.Target {
 	return fleet.Target{}
 }
 
+// listIdleKeys returns the keys that the screen says do nothing for its selection.
+func (m *model) listIdleKeys() []keymap.ID {
+	if s, knows := m.nav.room().Screen.(interface{ IdleKeys() []keymap.ID }); knows {
+		return s.IdleKeys()
+	}
+	return nil
+}
+
 // listHints returns keys and their labels, without those that would only refuse.
 func (m *model) listHints(scopes []keymap.Scope) (pairs []string) {
+	idle := m.listIdleKeys()
 	for _, b := range m.o.Keys.Hints(scopes...) {
 		if b.ID == keymap.Cause {
 			b.Short = kit.Cut(m.findSuspect().Does, m.display.w/2, m.display.look.Theme.Glyph.Ellipsis)
 		}
 
-		refuses := b.Scope == keymap.HomeHost && m.plans.whyDisabled(b.ID) != ""
+		refuses := slices.Contains(idle, b.ID) || b.Scope == keymap.HomeHost && m.plans.whyDisabled(b.ID) != ""
 		if b.Short != "" && !refuses && fleetCanUse(m.o.Fleet, b) {
 			pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)
 		}

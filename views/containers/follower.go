@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -43,14 +44,41 @@ type follower struct {
 
 // follow starts following a container's log.
 func follow(e engine, id string, tail int, touch func()) *follower {
+	f := &follower{engine: e, id: id, tail: tail, touch: touch}
+	f.start()
+	return f
+}
+
+func (f *follower) start() {
 	ctx, cancel := context.WithCancel(context.Background())
-	f := &follower{engine: e, id: id, tail: tail, touch: touch, cancel: cancel,
-		ended: make(chan struct{}), again: make(chan struct{}, 1)}
-	safe.Go("log of "+id, func() {
+	f.cancel = cancel
+	f.ended = make(chan struct{})
+	f.again = make(chan struct{}, 1)
+
+	safe.Go("log of "+f.id, func() {
 		defer close(f.ended)
 		f.run(ctx)
 	})
-	return f
+}
+
+// handOver returns a follower that has the lines not yet taken, and reads on from there with another client.
+func (f *follower) handOver(e engine, touch func()) *follower {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	next := &follower{
+		engine:  e,
+		id:      f.id,
+		tail:    f.tail,
+		touch:   touch,
+		lines:   slices.Clone(f.lines),
+		bytes:   f.bytes,
+		skipped: f.skipped,
+		last:    f.last,
+		said:    f.said,
+	}
+	next.start()
+	return next
 }
 
 // close stops the goroutine without waiting for it, so that a hung read cannot block the UI.

@@ -168,6 +168,10 @@ func (l *logs) look(st *stream) (notes []kit.LogLine) {
 	}
 	now, _ := l.s.list().Find(st.item.c.ID)
 	if now == nil {
+		_, isRead := l.s.snap.State.Entry(st.item.src.entry.Source) // after a reload it may not be yet
+		if !isRead {
+			return nil
+		}
 		if !st.gone && st.item.src.entry.Err == nil && st.item.src.facts != nil {
 			st.gone = true
 			say("the container was removed")

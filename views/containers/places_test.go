@@ -395,3 +395,24 @@ func TestListHidesLeasesAndKeepsTheEndOfNames(t *testing.T) {
 		t.Error(frame)
 	}
 }
+
+func TestALogKeepsItsPositionThroughAReload(t *testing.T) {
+	w := newWorld()
+	old := newRobot(t, w, &fake{log: testLog(100)}, 80, 24)
+	old.screen.Show("container/" + idOf("web-blue"))
+	old.Press("l")
+	old.Until("all lines", func() bool { return old.screen.top().(*logs).Pane.Len() == 100 })
+	old.Press("pgup")
+	want, _ := old.screen.top().(*logs).Pane.Top()
+
+	r := newRobot(t, w, &fake{log: append(testLog(100), docker.LogLine{At: noon.Add(time.Hour), Text: "later"})}, 80, 24)
+	r.screen.Inherit(old.screen)
+	old.screen.Close()
+	defer r.screen.Close()
+
+	pane := r.screen.top().(*logs).Pane
+	r.Until("the next line", func() bool { return pane.Len() > 100 })
+	if got, _ := pane.Top(); got.Text != want.Text || pane.Len() != 101 {
+		t.Errorf("got %q at the top of %d lines, want %q and 101", got.Text, pane.Len(), want.Text)
+	}
+}

@@ -23,7 +23,7 @@ import (
 // kind defines the host list.
 var kind = lists.Kind[*Screen, *item]{
 	Empty:   "no hosts: add hosts with bmc: {address, credential} or ssh: to ringside.yaml",
-	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Foot: foot, FootLines: 2, Hint: "sw[001-040]",
+	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Foot: foot, FootLines: footLines, Hint: "sw[001-040]",
 	Old:    func(_ *Screen, it *item) bool { return it.Facts != nil && !it.Status.Readable() },
 	Shown:  func(s *Screen) { s.list.paint() },
 	Counts: func(s *Screen, all []*item) string { return count(all).Legend(s.look.Theme, math.MaxInt) },
@@ -238,7 +238,7 @@ func foot(s *Screen, it *item) (string, kit.Style) {
 	}
 	if it.level() >= survey.Warning && it.Status.Health != bmc.Critical {
 		_, style := hosts.Sign(s.look.Theme, it.finding.Finding)
-		return it.Spec.Name + ": " + it.advice(), style
+		return it.advice(s.w), style
 	}
 	return it.Spec.Name + ": " + facts(s.look.Theme, it), s.look.Theme.Text
 }

@@ -107,14 +107,24 @@ func (it *item) findingRank() int {
 	return int(max(it.level(), ofBMC))
 }
 
-// advice describes the host's worst finding and what to do about it.
-func (it *item) advice() string {
+// advice describes the host's worst finding and what to do about it, for a footer of width w.
+// Half a command is of no use, so advice that does not fit is left to the host's page.
+func (it *item) advice(w int) string {
 	parts := []string{it.finding.Text, it.finding.Do, it.report.Findings[0].Detail}
 	if it.finding.Advice != nil { // a command is long, and must not push the evidence off the line
 		parts[1], parts[2] = parts[2], it.finding.Fix()
 	}
-	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "; ")
+
+	join := func(parts ...string) string {
+		return it.Spec.Name + ": " + strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "; ")
+	}
+	if whole := join(parts...); len(kit.Wrap(whole, max(1, w-2))) <= footLines {
+		return whole
+	}
+	return join(it.finding.Text, "enter shows what to do", it.report.Findings[0].Detail)
 }
+
+const footLines = 2
 
 // findingCell shows the worst of what the BMC and the host report. It replaces the HEALTH column.
 func findingCell(s *Screen, it *item) kit.Cell {

@@ -241,3 +241,12 @@ func TestTheFooterOfARequestHasItsKey(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedRunOffersNoCancel(t *testing.T) {
+	s := New()
+	s.snap.Runs = []actions.RunRecord{{ID: "r", Status: actions.Failed}}
+	s.open = "r"
+	if got := s.IdleKeys(); !slices.Equal(got, []keymap.ID{keymap.CancelRun}) {
+		t.Errorf("got the idle keys %v, want only cancel", got)
+	}
+}

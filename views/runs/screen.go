@@ -325,3 +325,20 @@ func (s *Screen) Close() {}
 
 // LastsThroughReloads implements screen.Lasting.
 func (s *Screen) LastsThroughReloads() {}
+
+// IdleKeys returns the keys that would only refuse the current run. The footer leaves them out.
+func (s *Screen) IdleKeys() (idle []keymap.ID) {
+	r, ok := s.run(s.current())
+	if !ok || r.Request != nil {
+		return nil
+	}
+
+	shown := row(r, s.snap.Now)
+	for id, what := range map[keymap.ID]string{keymap.CancelRun: "cancel", keymap.ResumeRun: "resume", keymap.RollbackRun: "rollback"} {
+		if refused(shown, what) != "" {
+			idle = append(idle, id)
+		}
+	}
+	slices.Sort(idle)
+	return idle
+}

@@ -22,6 +22,9 @@ func (s *Screen) swapWithCanary() tea.Cmd {
 	if it == nil {
 		return screen.Error(nothing)
 	}
+	if it.svc.InPlace {
+		return screen.Error("no canary for " + it.Service + ": in place, only one release runs")
+	}
 	if own := it.svc.Canary.Shares; own != nil {
 		shares = own
 	}

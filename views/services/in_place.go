@@ -2,6 +2,7 @@ package services
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -94,6 +95,10 @@ func (d *detail) inPlace(sheet *kit.Sheet, w int) {
 			state = healthText(t, "stopped")
 		}
 		put("  "+p.Role, state+" "+t.Dim.Paint(p.Image))
+	}
+
+	for _, r := range it.svc.Service.Routes {
+		put("route", fmt.Sprintf("%s %s %s:%d", r, t.Glyph.Arrow, r.Part, r.Port))
 	}
 
 	if text := DescribeStrategy(it.svc); text != "" {

@@ -3,6 +3,7 @@ package services
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"ringside/backends/base/selector"
@@ -129,7 +130,12 @@ func foot(s *Screen, it *item) (text string, style kit.Style) {
 		text, style = "a proxy restart would switch colours; K saves the live colour", t.Warn
 	default:
 		style = t.Text
-		text = strings.Join([]string{kit.Cut(version(it.Digest, ""), len("sha256:")+12, ""), "on " + strings.Join(it.Engines, " "), "behind " + strings.Join(it.Proxies, " "), it.Environment}, " "+t.Glyph.Bullet+" ")
+		facts := []string{kit.Cut(version(it.Digest, ""), len("sha256:")+12, ""), "on " + strings.Join(it.Engines, " ")}
+		if len(it.Proxies) > 0 {
+			facts = append(facts, "behind "+strings.Join(it.Proxies, " "))
+		}
+		facts = slices.DeleteFunc(append(facts, it.Environment), func(fact string) bool { return fact == "" })
+		text = strings.Join(facts, " "+t.Glyph.Bullet+" ")
 	}
 	return it.Service + ": " + text, style
 }

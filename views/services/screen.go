@@ -243,3 +243,23 @@ func (s *Screen) Show(subject string) tea.Cmd {
 
 // LastsThroughReloads implements screen.Lasting.
 func (s *Screen) LastsThroughReloads() {}
+
+// IdleKeys returns the keys for colours and their graph, if the current service has none.
+func (s *Screen) IdleKeys() []keymap.ID {
+	it := s.current()
+	if it == nil || !it.svc.InPlace {
+		return nil
+	}
+
+	idle := []keymap.ID{keymap.ActRetire}
+	if all := it.svc.History.Releases; len(all) == 0 || all[0].Run == it.Run { // no newer release is ready
+		idle = append(idle, keymap.ActSwap)
+	}
+	if s.detail != nil {
+		idle = append(idle, keymap.NextTab)
+	}
+	return idle
+}
+
+// ShowsOutcome reports whether the open page says how a run has ended. Only the stage does.
+func (s *Screen) ShowsOutcome() bool { return s.detail != nil && s.detail.stageHeight() > 0 }

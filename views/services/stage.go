@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -192,24 +193,36 @@ func (d *detail) sentence() string {
 	}
 	live := fleet.Colour(it.Live)
 	on := "Users are on " + d.release(live) + "."
+	isDown := servesNobody(it.svc.Colour(live))
+	if isDown {
+		on = t.Bad.Paint("Users get no answer:") + " " + d.release(live) + " is not running."
+	}
+
 	r, e := d.run()
+	isRunning := r != nil && r.Alive && !r.Status.Final()
 	switch {
 	case r != nil && r.WaitsFor() != "":
 		return t.Warn.Paint("Waiting for " + r.WaitsFor() + ".")
 	case it.svc.Share().Percent > 0:
 		return d.canarySentence()
-	case r != nil && r.Alive && !r.Status.Final() && e.To == it.Live && e.What != "rollback" && watched(r):
+	case isRunning && isDown && !moved(r):
+		return on + " x cancels."
+	case isRunning && e.To == it.Live && e.What != "rollback" && watched(r):
 		return upper(live) + " serves all users. If it fails now, Ringside rolls back."
-	case r != nil && r.Alive && !r.Status.Final() && e.To != it.Live && moved(r) && !turnedBack(r): // the proxies are read a moment later
+	case isRunning && e.To != it.Live && moved(r) && !turnedBack(r): // the proxies are read a moment later
 		return "Users are moving from " + upper(live) + " to " + upper(live.Other()) + ". x cancels."
-	case r != nil && r.Alive && !r.Status.Final():
+	case isRunning:
 		return upper(live) + " still serves all users. x cancels."
+	case r != nil && slices.Contains([]string{"backup", "restore", "replace"}, e.What): // the strip has no words for their steps
+		return t.Strong.Paint(describeOutcome(e.What, r.Status)) + " " + on
 	case d.rolledBack():
 		return t.Strong.Paint("Rolled back automatically.") + " " + on
 	case r != nil && r.Status != actions.Succeeded && e.From == it.Live && moved(r):
 		return t.Strong.Paint("Rolled back.") + " " + on
 	case r != nil && r.Status != actions.Succeeded && e.From == it.Live:
 		return t.Strong.Paint("It failed before the switch.") + " " + on
+	case isDown && servesNobody(it.svc.Colour(live.Other())):
+		return on
 	case it.svc.Colour(live.Other()).Lingers != nil:
 		return on + " " + upper(live.Other()) + " is still running: E retires it."
 	case it.HeldUntil != nil:
@@ -219,6 +232,22 @@ func (d *detail) sentence() string {
 		return on + " s swaps to " + d.release(live.Other()) + "."
 	}
 	return on
+}
+
+// servesNobody reports whether a colour is known to run on none of its engines.
+func servesNobody(c *impact.ColourState) bool {
+	mayServe := func(p impact.EngineColour) bool { return health(p) != "stopped" && health(p) != "missing" }
+	return len(c.Serving()) == 0 && !slices.ContainsFunc(c.Engines, mayServe)
+}
+
+func describeOutcome(what string, status actions.Status) string {
+	switch status {
+	case actions.Succeeded, actions.Failed:
+		return fmt.Sprintf("The %s %s.", what, status)
+	case actions.RolledBack:
+		return "The " + what + " was rolled back."
+	}
+	return "The " + what + " did not finish."
 }
 
 // rolledBack reports whether the last run moved users, failed and moved them back.

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 	"ringside/views/kit"
@@ -125,4 +126,30 @@ func TestJustAfterTheSwitch(t *testing.T) {
 	newRobot(t, w, 80, 21).Press("enter").See("Users are moving from BLUE to GREEN.")
 	steps[1].Status, steps[1].Started, steps[2].Status = actions.Pending, time.Time{}, actions.Pending
 	newRobot(t, w, 80, 21).Press("enter").See("BLUE still serves all users.")
+}
+
+func TestTheStageSaysHowARestoreEnded(t *testing.T) {
+	w := newWorld()
+	w.runs = []actions.RunRecord{{ID: "r", Kind: "service.restore", Status: actions.Failed, Params: []byte(`{"service":"web"}`), Created: noon, Ended: noon}}
+	s := New()
+	s.Resize(80, 21)
+	s.Refresh(w.snapshot())
+	for _, it := range s.list.All() {
+		if it.Service == "web" {
+			s.open(it)
+		}
+	}
+
+	expect := func(want string) {
+		t.Helper()
+		if got := kittest.Plain(s.detail.sentence()); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	expect("The restore failed. Users are on BLUE 1.9.1.")
+
+	for _, place := range s.detail.it.svc.Blue.Engines {
+		place.Lead().State = docker.Exited
+	}
+	expect("The restore failed. Users get no answer: BLUE 1.9.1 is not running.")
 }

@@ -24,12 +24,3 @@ func (l *List[S, T]) selectAwaited() {
 		l.awaited = ""
 	}
 }
-
-// Inherit takes the search, the filter and the settings of the viewer that this one replaces.
-func (l *Log) Inherit(earlier *Log) {
-	l.setQuery(earlier.Query)
-	l.setFilter(earlier.only)
-	l.Pane.SetWrap(earlier.Pane.Wrapped())
-	l.Pane.SetTimes(earlier.Pane.Times())
-	l.Pane.SetStreams(earlier.Pane.Streams())
-}
