@@ -303,7 +303,7 @@ func TestThePlanSaysWhenWritesRelyOnHandoffs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := finding(p, "maintenance/handoffs"); !strings.Contains(got, "objects/object-1 writes to 32 partitions rely on handoffs") {
+	if got := finding(p, "maintenance/handoffs"); !strings.Contains(got, "objects/archive writes to 32 partitions rely on handoffs") {
 		t.Errorf("want a warning for every partition of the erasure-coded ring: %q", got)
 	}
 }

@@ -131,15 +131,14 @@ func benchStillPower(b *testing.B) {
 // still measures the cost of an idle screen.
 func still(b *testing.B, s *ptytest.Session) {
 	for b.Loop() {
-		before, cpu, at := s.Screen(), s.CPU(), time.Now()
+		before := s.Screen()
+		bytes, cpu, at := s.Bytes(), s.CPU(), time.Now()
 		time.Sleep(20 * time.Second)
 
-		var clock, other int
+		clock := 0
 		for _, w := range s.Since(at) {
 			if isNewMinute := w.At.Second() < 3; isNewMinute && clock == 0 {
 				clock = w.Bytes
-			} else {
-				other += w.Bytes
 			}
 		}
 		for line := range strings.Lines(s.Screen()) {
@@ -149,7 +148,7 @@ func still(b *testing.B, s *ptytest.Session) {
 		}
 
 		b.ReportMetric(float64(clock), "clock-B")
-		b.ReportMetric(float64(other)/time.Since(at).Seconds(), "B/s")
+		b.ReportMetric(float64(s.Bytes()-bytes-clock)/time.Since(at).Seconds(), "B/s")
 		b.ReportMetric(100*(s.CPU()-cpu).Seconds()/time.Since(at).Seconds(), "%cpu")
 	}
 	b.ReportMetric(0, "ns/op")
