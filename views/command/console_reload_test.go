@@ -231,7 +231,8 @@ func TestAFirstConfigurationIsLoaded(t *testing.T) {
 	t.Parallel()
 	f := &followedFiles{t: t, dir: t.TempDir()}
 	env := map[string]string{"HOME": f.dir, "XDG_CONFIG_HOME": f.dir, "XDG_STATE_HOME": f.dir, "RINGSIDE_SHARED": f.dir}
-	env["RINGSIDE_CONFIG"] = f.write("empty.yaml", "theme: dark")
+	const hosts = "hosts: [{name: web1}]\n"
+	env["RINGSIDE_CONFIG"] = f.write("other.yaml", hosts)
 	getenv := func(name string) string { return env[name] }
 	a := newApp(cli.Options{Out: io.Discard, Err: io.Discard, Getenv: getenv, Signals: make(chan os.Signal)})
 	_, err := a.Load()
@@ -250,7 +251,7 @@ func TestAFirstConfigurationIsLoaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, step := range []struct{ written, loaded string }{{"[", ""}, {"staging", "staging"}, {"production", "production"}} {
-		f.write(strings.TrimPrefix(path, f.dir), "environment: "+step.written)
+		f.write(strings.TrimPrefix(path, f.dir), hosts+"environment: "+step.written)
 		state := f.Check(t.Context())
 		if got := state.Loaded.Fleet.Environment; got != step.loaded || (state.Broken != "") != (got == "") {
 			t.Errorf("%+v: got the environment %q and the error %q", step, got, state.Broken)
