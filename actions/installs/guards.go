@@ -124,6 +124,8 @@ func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 		return "it is tagged " + NewTag + ", but powered on"
 	case e.Mute:
 		return "it is on and SSH does not reach it, so its last install may have finished"
+	case e.Visited:
+		return "it is tagged " + NewTag + ", but Ringside has logged in to it before"
 	}
 	return ""
 }
@@ -239,6 +241,8 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				r, _ := s.Store.Record(e.Name) // the guard reports an unreadable record
 				last := cmp.Or(r.Earlier, &r)
 				e.Other = !e.Tried.IsZero() && (last.Unlit || last.Stage == install.Power || !last.Describes(lists[e.Profile].IDs(e.Name)))
+				justErased := last.Stage > install.Answers && !e.Other && env.Now().Sub(e.Tried) < ours
+				e.Visited = learnt.HasLoggedIn(e.Name) && !justErased
 				if e.On && !e.Released && !e.Tried.IsZero() {
 					server := knock(ctx, shell, 5*time.Second) // asked again, with more patience, at its turn
 					e.Up, e.Mute = server == listening, server == unknown

@@ -338,3 +338,25 @@ func planToPowerOn(host string) *actions.Plan {
 	t := fleet.Target{Kind: fleet.KindHost, Name: host}
 	return &actions.Plan{Steps: []actions.Step{{Effects: []actions.Effect{{Verb: actions.Starts, Target: t, Detail: power.Switched(t)}}}}}
 }
+
+func TestAForgottenTagErasesNoUsedHost(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "hang", "cable", "")
+		for _, h := range r.env.Fleet.Hosts[:2] {
+			r.set.Store.Learnt.Learn(h, "", []string{r.machines[h.Name].mac()})
+		}
+		expectRefused := func(action string, want map[string]bool) {
+			t.Helper()
+			for host, refused := range want {
+				plan, err := r.build(action, host, actions.Args{})
+				if r.must(err); plan.Refused() != refused {
+					t.Errorf("%s %s: got %+v, want refused %v", action, host, plan.Findings, refused)
+				}
+			}
+		}
+
+		expectRefused(RunID, map[string]bool{"h1": true, "h2": true, "h3": false})
+		r.wait(r.start(RunID, "h[1-2]", actions.Args{"release": "h[1-2]"}))
+		expectRefused(RetryID, map[string]bool{"h1": false, "h2": true}) // no installer has reached h2
+	})
+}

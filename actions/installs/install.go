@@ -91,6 +91,7 @@ type entry struct {
 	On       bool   `json:"on,omitempty"`       // the host was on at planning time
 	Skips    string `json:"skips,omitempty"`    // the stage to skip
 	Lent     bool   `json:"lent,omitempty"`     // the host is still locked by the run that left it unfinished
+	Visited  bool   `json:"visited,omitempty"`  // Ringside has logged in to it, and no recent installer has erased that system
 
 	Identity machineIdentity `json:"identity,omitzero"`
 

@@ -74,3 +74,23 @@ func TestTranscript(t *testing.T) {
 		t.Errorf("%d lines, ending in %.20q", len(lines), lines[len(lines)-2:])
 	}
 }
+
+// Debian's installer draws its questions like this, below a clock.
+func TestTranscriptKeepsAnInstallersQuestion(t *testing.T) {
+	t.Parallel()
+	var seen Transcript
+	expect := func(output, want string) {
+		t.Helper()
+		for _, b := range []byte(output) {
+			seen.Write([]byte{b})
+		}
+		if got := strings.Join(seen.Lines(), "|"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+
+	expect("booted\r\n\x1b[H\x1b[J\x1b[9;5HLoading components, please wait", "booted|Loading components, please wait")
+	expect("\x1b[8;3H\x0elqqu\x0f Mirror ├──\x1b[9;5H\x1b[31mBad\x1b[K\x1b[2Carchive\r\n\x1b[4C<Continue>", "booted|Mirror|Bad archive|<Continue>")
+	expect(strings.Repeat("\x1b[H[10:17]\r\x1b[23B", 2*keptLines), "booted|[10:17]|Mirror|Bad archive|<Continue>")
+	expect("\r\n\r\nKernel panic\r\n\x1b[HBIOS\x1b[999;99999H.\x1b[2J", "booted|[10:17]|Mirror|Bad archive|<Continue>|Kernel panic|BIOS|.")
+}

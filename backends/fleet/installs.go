@@ -18,7 +18,7 @@ type Profile struct {
 	Name     string   `key:"name" doc:"Name of the profile."`
 	Machines string   `key:"machines" need:"yes" doc:"File with a line for each host: its name, its MAC addresses and, optionally, its UUID."`
 	Logs     []string `key:"logs" doc:"Log files of the DHCP and web servers: dnsmasq, Kea, nginx, Apache or Caddy."`
-	Kernel   string   `key:"kernel" doc:"End of the kernel's path in those logs. Default: vmlinuz."`
+	Kernel   string   `key:"kernel" doc:"End of the kernel's path in those logs. Default: vmlinuz or /linux."`
 	Answers  string   `key:"answers" doc:"End of the answer file's path or, with a trailing slash, its directory. Default: /ks/."`
 	Report   string   `key:"report" doc:"Path, if any, that the installer requests when it is done."`
 	Legacy   bool     `key:"legacy" doc:"Boot in legacy BIOS mode, not EFI."`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 
@@ -20,7 +21,7 @@ func (p *Profile) asks(e Event) Stage {
 		return Installed
 	case fleet.PathMatches(p.Answers, e.Path):
 		return Answers
-	case fleet.PathMatches(p.Kernel, e.Path):
+	case fleet.PathMatches(p.Kernel, e.Path), fleet.PathMatches(p.otherKernel, e.Path):
 		return Kernel
 	}
 	return Power
@@ -144,6 +145,8 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string, blind error
 		return what, file.failure("a file the host needs to boot")
 	case r.Stage == Kernel && !loaded:
 		return what, "it has an address, but loaded no boot file: check that DHCP specifies one for it"
+	case r.Stage == Kernel && strings.Contains(path.Base(file.Path), "initr"): // initrd or initramfs, which follows the kernel
+		return what, "it loaded an initrd, but no file whose name ends in " + p.Kernel + ": set kernel: in the profile; its installer may be running"
 	case r.Stage == Answers && latest.Kind == Fetched:
 		return what, "nothing arrived after its kernel and boot files, not even a DHCP request: it may be hung or have no network"
 	}

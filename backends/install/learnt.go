@@ -78,7 +78,7 @@ func (s *Identities) Read() (Learnt, error) {
 	for _, f := range files {
 		have[f.Name()] = true
 	}
-	out := Learnt{owners: Machines{}, uuids: map[string]string{}, known: map[string]bool{}}
+	out := Learnt{owners: Machines{}, uuids: map[string]string{}, known: map[string]bool{}, visited: map[string]bool{}}
 	for _, h := range s.hosts {
 		var r reported
 		if h.SSH != nil && have[filepath.Base(s.path(h))] {
@@ -89,6 +89,7 @@ func (s *Identities) Read() (Learnt, error) {
 			if err = errors.Join(err, failed); failed != nil || r.Address != sshAddress(h) {
 				r.IDs = nil
 			}
+			out.visited[h.Name] = true
 		} else if uuid := s.Given[h.Name]; uuid != "" {
 			r.IDs = []string{uuid}
 		}
@@ -99,9 +100,10 @@ func (s *Identities) Read() (Learnt, error) {
 
 // Learnt is what a fleet's hosts have reported about their machines.
 type Learnt struct {
-	owners Machines          // "" for an ID that several hosts report
-	uuids  map[string]string // by host
-	known  map[string]bool   // by host
+	owners  Machines          // "" for an ID that several hosts report
+	uuids   map[string]string // by host
+	known   map[string]bool   // by host
+	visited map[string]bool   // by host
 }
 
 func (l Learnt) add(host string, ids []string) {
@@ -122,6 +124,9 @@ func (l Learnt) Empty() bool { return len(l.known) == 0 }
 
 // Knows reports whether a host has reported anything.
 func (l Learnt) Knows(host string) bool { return l.known[host] }
+
+// HasLoggedIn reports whether a system has ever answered under a host's name, at any address.
+func (l Learnt) HasLoggedIn(host string) bool { return l.visited[host] }
 
 // Identify compares what a host's BMC reports with what the hosts have reported. It returns
 // whether that is certainly this host's machine, or else the other host whose machine it is, and

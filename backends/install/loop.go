@@ -1,6 +1,10 @@
 package install
 
-import "time"
+import (
+	"time"
+
+	"ringside/backends/fleet"
+)
 
 // lag is how far one server's log may trail behind another's. A larger difference between their
 // timestamps is taken for a difference of clocks or time zones.
@@ -26,6 +30,7 @@ func (p *Profile) again(events []Event) (request Event, found bool) {
 		case stage != Kernel:
 		case first[e.log] == nil:
 			first[e.log] = &e
+		case fleet.PathMatches(p.otherKernel, e.Path) && (e.Path != first[e.log].Path || !rebooted): // a download such as /agent/linux
 		case answer == nil, !e.repeats(*first[e.log]):
 		case e.Claimed && !own[e.IP] && !rebooted: // someone else's request
 		case e.logged.Before(answer.logged.Truncate(time.Second)) && answer.logged.Sub(e.logged) < lag: // it only arrived later

@@ -19,6 +19,8 @@ type Profile struct {
 	fleet.Profile
 	Limits [Done]time.Duration // per stage; the Change stage uses the change's own limit
 	Served string              // where "install serve" keeps its logs
+
+	otherKernel string // what else a kernel may be called, if the profile names none
 }
 
 // Paths served by "install serve".
@@ -32,6 +34,9 @@ func newProfile(f *fleet.Fleet, spec fleet.Profile, dir string) *Profile {
 		Power: time.Minute, DHCP: cmp.Or(spec.DHCPWithin, 10*time.Minute), Kernel: cmp.Or(spec.KernelWithin, 2*time.Minute),
 		Answers: cmp.Or(spec.AnswersWithin, 5*time.Minute), Installed: cmp.Or(spec.InstallWithin, 45*time.Minute),
 		SSH: cmp.Or(spec.SSHWithin, 10*time.Minute), Tests: cmp.Or(spec.TestsWithin, 30*time.Minute)}}
+	if spec.Kernel == "" {
+		p.otherKernel = "/linux" // as in Debian's installer
+	}
 	p.Kernel, p.Answers, p.Logs = cmp.Or(p.Kernel, fleet.DefaultKernel), cmp.Or(p.Answers, fleet.DefaultAnswers), append([]string(nil), p.Logs...)
 	paths := []*string{&p.Machines, &p.Files, &p.BootScript, &p.AnswerFile}
 	for i := range p.Logs {

@@ -1,0 +1,47 @@
+package install
+
+import (
+	"strings"
+	"testing"
+
+	"ringside/backends/fleet"
+)
+
+// bootWith returns a request for each path, and a lease for each "dhcp".
+func bootWith(words string) (events []Event) {
+	for i, word := range strings.Fields(words) {
+		e := Event{Kind: Fetched, IP: "10.0.0.7", Path: word, Status: 200, line: uint64(i)}
+		if word == "dhcp" {
+			e = Event{Kind: Leased, IP: e.IP}
+		}
+		events = append(events, e)
+	}
+	return events
+}
+
+func TestNamesOfKernels(t *testing.T) {
+	for _, c := range []struct {
+		configured, boot string
+		stage            Stage
+		loops            bool
+	}{
+		{"", "dhcp /amd64/linux /amd64/initrd.gz", Answers, false},
+		{"", "dhcp /pxelinux", Kernel, false},
+		{"vmlinuz", "dhcp /amd64/linux", Kernel, false},
+		{"", "dhcp /amd64/linux /ks/a dhcp /amd64/linux", Installed, true},
+		{"", "dhcp /amd64/linux /ks/a dhcp /agent/linux", Installed, false},
+		{"", "dhcp /ks/a /agent/linux /agent/linux", Installed, false},
+	} {
+		p := newProfile(&fleet.Fleet{}, fleet.Profile{Kernel: c.configured}, "")
+		r := &Record{Stage: DHCP}
+		p.Advance(r, bootWith(c.boot))
+		if _, loops := p.again(bootWith(c.boot)); r.Stage != c.stage || loops != c.loops {
+			t.Errorf("got stage %s and loops %v, want %+v", r.Stage, loops, c)
+		}
+	}
+
+	p := newProfile(&fleet.Fleet{}, fleet.Profile{}, "")
+	if _, cause := p.Explain(&Record{Stage: Kernel}, bootWith("dhcp /bzImage /initramfs.img"), nil, nil); !strings.Contains(cause, "set kernel:") {
+		t.Errorf("got %q, want the advice to name the kernel", cause)
+	}
+}
