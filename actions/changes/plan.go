@@ -195,7 +195,7 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 	if unsent := f.Files.Unsent; unsent != nil {
 		findings = append(findings, actions.NewFinding("preview/unsent", actions.Note, name, "not sent, because Git ignores them: "+human.Few(unsent, 3)))
 	}
-	plan.Findings = slices.Concat(order, findings, s.describeUsers(ctx, f, ready))
+	plan.Findings = slices.Concat(order, findings, noteLimits(f, ready), s.describeUsers(ctx, f, ready))
 	return plan, nil
 }
 

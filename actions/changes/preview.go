@@ -260,7 +260,7 @@ func (s *Set) admit(ctx context.Context, b *change.Store, run change.Run, bundle
 	if p.Refused = cmp.Or(p.Refused, bundle.Unfit(b.Change)); p.Refused != "" {
 		return nil
 	}
-	if p.Hold, err = agentHold(ctx, run); err != nil || p.Hold != "" {
+	if p.Hold, p.HoldHidden, err = agentHold(ctx, run); err != nil || p.Hold != "" {
 		p.Refused = p.Hold
 		return err
 	}

@@ -241,7 +241,7 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	if refusal := change.Refusal(x.run.Change, x.run.Host.Spec(), facts.Marker); refusal != "" {
 		return nil, errors.New("left alone: " + refusal)
 	}
-	if hold, err := agentHold(ctx, x.run); err != nil || hold != "" {
+	if hold, _, err := agentHold(ctx, x.run); err != nil || hold != "" {
 		return nil, cmp.Or(err, errors.New("left alone: "+hold))
 	}
 
@@ -258,7 +258,7 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	return before, nil
 }
 
-func agentHold(ctx context.Context, run change.Run) (string, error) {
+func agentHold(ctx context.Context, run change.Run) (hold string, isHidden bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	return run.AgentHold(ctx)

@@ -109,6 +109,11 @@ const grace = 5 * time.Second
 // name includes the host, because hosts may share a home directory.
 func (j Job) name() string { return j.ID + "." + j.Host.spec.Name }
 
+// DiscardOutput returns shell code that deletes the output of a finished job. The job stays on record.
+func (j Job) DiscardOutput() string {
+	return "(set -- " + Quote(j.name()) + "\n" + findJob + `[ -z "$d" ] || rm -f "$d/output" "$d/tail")` + "\n"
+}
+
 // Start starts the job unless it has already been started. It is safe to call again.
 func (j Job) Start(ctx context.Context, command string, input []byte) error {
 	_, err := j.Host.Output(ctx, Script{Name: "start", Text: startJob, Args: []string{j.name(), command, strconv.Itoa(len(input))}, Input: bytes.NewReader(input)})

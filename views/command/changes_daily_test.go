@@ -98,3 +98,17 @@ echo new | tee 'My Site (2)/a' 'wired 1' 'new file' >plain`)
 	b.has("h1", "My*/a wired* plain", "old old old")
 	b.in("h1", "test ! -e 'new file'")
 }
+
+func TestPreviewLeavesNoDiffOnTheHost(t *testing.T) {
+	b := toolBench(t, 1, "puppet: site.pp, program: openvox")
+	b.write("files/site.pp", "")
+	b.Script("h1", "openvox", `[ "$1" = apply ] || exit 0
+echo +private-line; echo +private-line >&2
+while [ "$1" != --lastrunreport ]; do shift; done
+echo '{status: changed, transaction_completed: true, resource_statuses: {a: {events: [{message: b}]}}}' >"$2"`)
+
+	b.want(cli.ExitPlanned, "apply c --dry-run", "1 change")
+	if left := b.in("h1", "test -d .ringside/jobs; grep -rl private-line .ringside || true"); left != "" {
+		t.Errorf("got the diff in %s, want it nowhere", left)
+	}
+}

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
 )
 
@@ -39,6 +42,22 @@ func option(args []string, names ...string) (value string, ok bool) {
 // Behaviour describes everything but the files that selects what a change does. It leaves out the
 // options that only say where: the inventory, the login and Puppet's environment.
 func Behaviour(c fleet.Change) string {
+	return fmt.Sprintf("%q", append([]string{c.Puppet, c.Ansible, c.Playbook, c.Script, c.Program, fmt.Sprint(c.Sudo)}, argsWithoutPlace(c)...))
+}
+
+// placeholder matches what Ansible fills in later, as from its vault.
+var placeholder = lazyregexp.New(`\S*\{\{.*?\}\}\S*|"\w+": *"\{\{.*?\}\}"`)
+
+// HasSecretArgs reports whether a change's arguments seem to contain a secret.
+func HasSecretArgs(c fleet.Change) bool {
+	var args []string
+	for _, arg := range argsWithoutPlace(c) {
+		args = append(args, placeholder.ReplaceAllString(arg, ""))
+	}
+	return !slices.Equal(args, redact.Args(args))
+}
+
+func argsWithoutPlace(c fleet.Change) []string {
 	args := c.Args
 	switch {
 	case c.Playbook != "", c.Ansible != "":
@@ -47,5 +66,5 @@ func Behaviour(c fleet.Change) string {
 	case c.Puppet != "":
 		_, args = split(args, "--environment")
 	}
-	return fmt.Sprintf("%q", append([]string{c.Puppet, c.Ansible, c.Playbook, c.Script, c.Program, fmt.Sprint(c.Sudo)}, args...))
+	return args
 }

@@ -76,9 +76,11 @@ func puppetCommand(r Run) string {
 		}
 	}
 	// A repository's config_version asks Git, which is not sent.
-	args := []string{"--detailed-exitcodes", "--color=false", "--config_version", "/bin/echo " + r.Revision, "--no-noop"}
+	args := []string{"--detailed-exitcodes", "--color=false", "--config_version", "/bin/echo " + r.Revision}
 	if r.Preview {
-		args = append(args[:len(args)-1], "--noop", "--show_diff", "--reports=none")
+		args = append(args, "--noop", "--show_diff", "--reports=none")
+	} else {
+		args = append(args, "--no-noop", "--no-show_diff")
 	}
 	name, chosen := option(r.Change.Args, "--environment")
 	environment := "env=" + ssh.Quote(notInName.ReplaceAllString(cmp.Or(name, strings.ToLower(r.Change.Environment)), "_")) + "\n"
@@ -92,11 +94,17 @@ func puppetCommand(r Run) string {
 		}
 	}
 	environment += "chosen=" + ssh.Quote(name) + "\nsettings() { " + ssh.Quote(settings...) + ` "$@"; }` + "\n"
+
+	// Puppet prints the diffs of private files too, and a job's output stays on the host. Errors go to stderr.
+	output := " >/dev/null"
+	if r.isByHand || !r.Preview {
+		output = ""
+	}
 	return needs(program) + `export RINGSIDE_REPORT="$out/report"
 mkdir "$out/manifests" && cp -RL ` + ssh.Quote("./"+r.Change.Puppet) + ` "$out/manifests/" || exit
 printf %s ` + ssh.Quote(holds+puppetPaths) + ` >"$out/manifests/zz-ringside-holds.pp" || exit
 ` + environment + puppetEnvironment + ssh.Quote(program, "apply") + ` --environment "$env" "$@" ` + ssh.Quote(append(args, r.Change.Args...)...) +
-		` --lastrunreport "$out/report" --lastrunfile "$out/summary" "$out/manifests"`
+		` --lastrunreport "$out/report" --lastrunfile "$out/summary" "$out/manifests"` + output
 }
 
 // puppetReport is the part of Puppet's report that Ringside reads.

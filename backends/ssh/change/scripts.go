@@ -26,6 +26,8 @@ type Run struct {
 	Held     []fleet.Unit
 	Keep     []string // files to back up for a rollback
 	Patterns []string // like Keep, but expanded on the host
+
+	isByHand bool // a person reads the output
 }
 
 // asRoot wraps a script in sudo if the change requires it.
@@ -114,6 +116,7 @@ mkdir "$out" || exit
 
 // ByHand returns a script to run locally that is equivalent to Stage followed by Command.
 func (r Run) ByHand(dir string, unsent []string) string {
+	r.isByHand = true
 	login, exclude := ssh.Quote(r.Host.Login().Args...), []string{"--exclude", ".git", "--exclude", ".svn"}
 	for _, name := range unsent {
 		exclude = append(exclude, "--exclude", "./"+name)
@@ -152,10 +155,12 @@ func (r Run) Result(ctx context.Context, job ssh.JobState, units []fleet.Unit) (
 		return nil, errors.New("it was killed, or the host restarted")
 	}
 	script := r.places() + `if [ -e "$out/restored" ]; then echo ringside:restored; else echo ringside:report; cat "$out/report" 2>/dev/null; fi` + "\n"
+	var discard string
 	if r.Preview {
 		script += `rm -rf "$out"` + "\n"
+		discard = ssh.Job{Host: r.Host, ID: r.ID}.DiscardOutput() // it may quote private files
 	}
-	out, err := r.Host.Output(ctx, ssh.Script{Name: "report", Text: asRoot(r.Change.Sudo, script+"exit 0\n"), Limit: maxReport})
+	out, err := r.Host.Output(ctx, ssh.Script{Name: "report", Text: discard + asRoot(r.Change.Sudo, script+"exit 0\n"), Limit: maxReport})
 	if err != nil {
 		return nil, err
 	}

@@ -64,6 +64,8 @@ type Preview struct {
 	Boot     string                      `json:"boot,omitempty"`
 	Ran      []string                    `json:"ran,omitempty"`    // see TasksThatRan
 	Unread   []string                    `json:"unread,omitempty"` // other hosts, whose facts are missing
+
+	HoldHidden bool `json:"hold_hidden,omitempty"` // see Run.AgentHold
 }
 
 // Facts is an immutable snapshot of a change's state.
