@@ -16,6 +16,7 @@ import (
 	"ringside/actions/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -308,6 +309,10 @@ func (b *builder) checkSwift(now *picture) {
 			b.say("unlisted-proxy", actions.Note, m.Name, `its Swift proxy is not asked whether --disable-path works: "proxy:" lacks its address`)
 			b.findings[len(b.findings)-1].NoMeans = true
 		}
+		if b.Depool == "" && isProxy(m) && clearedAtBoot.MatchString(b.DisablePath) {
+			b.say("disable-path", actions.Note, m.Name, "its Swift proxy may get users before its checks: a boot can remove "+b.DisablePath+"; move disable_path to /etc/swift")
+			b.findings[len(b.findings)-1].Leads = true
+		}
 		if b.DisablePath == "" && b.Depool == "" && isProxy(m) {
 			b.say("swift-proxy", actions.Warn, m.Name, "requests may fail: it is a Swift proxy, and stays in its load balancer without %s", advice.Flag("disable-path"))
 		}
@@ -316,6 +321,8 @@ func (b *builder) checkSwift(now *picture) {
 		}
 	}
 }
+
+var clearedAtBoot = lazyregexp.New(`^/(?:run|var/run|var/lock|dev/shm|tmp)/`)
 
 func (b *builder) checkServices(ctx context.Context, now *picture) {
 	for i := range now.Services {

@@ -164,6 +164,13 @@ func TestASwiftProxyIsDisabledWhileItIsAway(t *testing.T) {
 	if r.must(err); finding(p, "maintenance/swift-proxy") == "" {
 		t.Errorf("no warning without the path: %v", p.Findings)
 	}
+	for file, want := range map[string]bool{"/run/swift/off": true, "/var/run/off": true, "/etc/swift/run/off": false} {
+		p, err := r.build("sw001 disable-path=" + file)
+		r.must(err)
+		if slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == "maintenance/disable-path" && f.Leads }) != want {
+			t.Errorf("%s: got %v, want a note that a boot removes it: %v", file, p.Findings, want)
+		}
+	}
 	r.afterScript = func(host string) { _, there := r.systems[host].Files["/etc/swift/off"]; disabled.Store(there) }
 	r.onReboot = func(string) {
 		if !disabled.Load() {

@@ -162,6 +162,11 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 		if known == 0 {
 			continue
 		}
+
+		var otherCause string
+		if p.Kind == "haproxy" {
+			otherCause = "; if both are right, delete HAProxy's stale server-state-file and reload"
+		}
 		for _, e := range st.EnginesOf(c) {
 			if slices.Contains(side.Lacks, e) { // the next deploy adds it
 				continue
@@ -173,7 +178,7 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 				}
 			}
 			if port := fmt.Sprint(at.Port(c)); !ports[port] {
-				t.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml", side.Name, port, e, c)
+				t.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml%s", side.Name, port, e, c, otherCause)
 			} else if why := astray(side, at.IP, port); why != "" && !slices.Contains(open, e) {
 				t.Add("proxy/address", actions.Block, st.Name+"/"+p.Name, "%s", why)
 				break // one fix covers all engines

@@ -29,6 +29,7 @@ type Answer struct {
 	By      fleet.Colour // the colour that answered according to the proxy, or ""
 	Cached  bool         // served from a cache, not by the service
 	Untried bool         // the proxy asked no server, because it still holds earlier failures against all
+	Page    []byte       // the start of the body, if that is HTML
 }
 
 // Asks reports whether test requests can be sent through this proxy.
@@ -210,7 +211,14 @@ func (q question) ask(ctx context.Context) (Answer, error) {
 			a.Cached = a.Cached || strings.Contains(strings.ToLower(v), word)
 		}
 	}
-	_, err = io.Copy(io.Discard, io.LimitReader(res.Body, 1<<20))
+	body := io.LimitReader(res.Body, 1<<20)
+	if strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") {
+		const kept = 64 << 10
+		if a.Page, err = bound.All(io.LimitReader(body, kept), kept); err != nil {
+			return a, err
+		}
+	}
+	_, err = io.Copy(io.Discard, body)
 	return a, err
 }
 

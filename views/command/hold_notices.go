@@ -73,6 +73,11 @@ func describeNewHolds(a *cli.App, env *actions.Env, added, standing []actions.Ho
 		a.Complain("%s: %s", timeline.Names(targets[line]), line)
 	}
 
+	isOnSandbox := func(h actions.Hold) bool { return h.Target.Kind == fleet.KindSandbox }
+	if env.Fleet.Team == nil && slices.ContainsFunc(added, isOnSandbox) {
+		a.Complain("a reap on another machine ignores this hold; to keep the sandbox there too, extend it")
+	}
+
 	if slices.ContainsFunc(added, func(h actions.Hold) bool { return h.Loud }) {
 		a.Complain("this hold silences no alerts")
 	} else {

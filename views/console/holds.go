@@ -123,6 +123,9 @@ func (f *noteForms) askHold(selected []fleet.Target) tea.Cmd {
 	if targets[0].Kind == fleet.KindService {
 		about += " A rollback then needs an override too."
 	}
+	if targets[0].Kind == fleet.KindSandbox && f.o.Env.Fleet.Team == nil {
+		about += " A reap on another machine ignores it, so extend the sandbox too."
+	}
 	if others != nil {
 		about += "\nThe hold by " + human.Few(others, 3) + " stays."
 	}

@@ -9,6 +9,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 	"ringside/backends/fleet"
@@ -32,6 +33,9 @@ func JudgeStalls(ctx context.Context, t *services.Tell, found *data.List) {
 		} else if !s.IsServer() && found.IsInUse(s) && !slices.Contains(writers, s.Part) {
 			writers = append(writers, s.Part)
 		}
+		if mayBeUnknownDatabase(found, s) {
+			t.Lead("backup/plain-files", found.Name+"/"+s.Part, "its files are copied while it runs; if it is a database that Ringside does not know, the copy may not load, so save its own dump too")
+		}
 	}
 
 	switch pause := found.Backups.Pause; {
@@ -41,6 +45,18 @@ func JudgeStalls(ctx context.Context, t *services.Tell, found *data.List) {
 	default:
 		t.Add("backup/pause", actions.Note, found.Name, "pauses %s for a moment if a database file keeps changing while it is copied", human.Few(writers, 3))
 	}
+}
+
+// plainServers matches the images that are known to keep ordinary files.
+var plainServers = lazyregexp.New(`(?:^|/)(?:acme-companion|caddy|certbot|haproxy|httpd|minio|nginx|nginx-proxy|traefik)$`)
+
+// mayBeUnknownDatabase reports whether a running long-lived part of no known kind has files to itself.
+func mayBeUnknownDatabase(found *data.List, s data.Source) bool {
+	if s.IsServer() || s.Database != "" || plainServers.MatchString(s.Owner.Image) {
+		return false
+	}
+	isLongLived := slices.Contains(found.On(s.Engine).LongLived, s.Owner)
+	return isLongLived && found.IsInUse(s) && len(found.FindWriters(s)) == 1
 }
 
 func judgeLocks(ctx context.Context, t *services.Tell, found *data.List, s data.Source) {

@@ -233,7 +233,7 @@ func TestFindings(t *testing.T) {
 			p := r.fleet.Services[0].Ports.Engines["tokyo-1"]
 			p.Green = 7
 			r.fleet.Services[0].Ports.Engines["tokyo-1"] = p
-		}, want: "block proxy: web/haproxy be_web_green has no server with port 7, where tokyo-1 publishes green"},
+		}, want: "block proxy: web/haproxy be_web_green has no server with port 7, where tokyo-1 publishes green: correct the proxy's configuration, or ports: in ringside.yaml; if both are right, delete HAProxy's stale server-state-file"},
 		"nothing to swap to":    {act: "service.swap", want: "error: nothing to swap to; nothing was changed: users are on blue, and green is empty. Deploy first: ringside deploy web --image IMAGE"},
 		"nothing to go back to": {act: "service.rollback", want: "error: nothing to roll back to; nothing was changed: users are on blue, and green is empty"},
 		"nothing to retire":     {act: "service.retire", want: "error: retire: nothing to do: blue is live, and the idle colour of web is empty"},
