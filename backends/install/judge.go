@@ -105,6 +105,19 @@ func Panicked(console []string) string {
 	return ""
 }
 
+// findQuestion returns the title of the dialog with which Debian's installer ends the console output, or "".
+func findQuestion(console []string) string {
+	if len(console) == 0 || !strings.HasPrefix(console[len(console)-1], "<Tab> moves") {
+		return ""
+	}
+	for _, line := range slices.Backward(console) {
+		if priority, title, _ := strings.Cut(line, " "); priority == "[!!]" || priority == "[!]" {
+			return title
+		}
+	}
+	return ""
+}
+
 // Explain describes what is missing at the record's stage, and the likely cause. peers are
 // the addresses of hosts in the same rack that reached a later stage. If blind is set, no cause
 // is derived from the absence of an event.
@@ -123,6 +136,9 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string, blind error
 	}
 	if e, ok := last(func(e Event) bool { return e.Kind == Fetched && p.asks(e) == r.Stage }); ok && r.Stage < Installed {
 		return what, e.failure("the " + r.Stage.String())
+	}
+	if title := findQuestion(r.Console); title != "" {
+		return what, "its installer is waiting for an answer on the console: " + title
 	}
 	_, system := last(func(e Event) bool { return e.System })
 	ask, asked := last(func(e Event) bool { return e.Kind == Asked && !e.System })

@@ -45,3 +45,17 @@ func TestNamesOfKernels(t *testing.T) {
 		t.Errorf("got %q, want the advice to name the kernel", cause)
 	}
 }
+
+func TestAnInstallersQuestionIsTheCause(t *testing.T) {
+	const dialog = "[!!] Configure the network|Name server addresses:|<Tab> moves; <Space> selects"
+	p := newProfile(&fleet.Fleet{}, fleet.Profile{}, "")
+	for console, want := range map[string]string{
+		dialog:              "on the console: Configure the network",
+		dialog + "|Loading": "no request for its answer file",
+	} {
+		r := &Record{Stage: Answers, Console: strings.Split(console, "|")}
+		if _, cause := p.Explain(r, bootWith("dhcp /linux dhcp"), nil, nil); !strings.Contains(cause, want) {
+			t.Errorf("%s: got %q, want %q", console, cause, want)
+		}
+	}
+}

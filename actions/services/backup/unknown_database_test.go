@@ -12,9 +12,6 @@ import (
 )
 
 func TestAnUnknownDatabaseIsNoted(t *testing.T) {
-	engine := docker.New(fleet.Engine{Name: "a"})
-	defer engine.Close()
-
 	for name, change := range map[string]func(*data.Source, *services.EngineEstate){
 		"unknown": func(*data.Source, *services.EngineEstate) {},
 		"known":   func(s *data.Source, _ *services.EngineEstate) { s.Database = "MongoDB" },
@@ -24,12 +21,12 @@ func TestAnUnknownDatabaseIsNoted(t *testing.T) {
 	} {
 		source := data.Source{Engine: "a", Part: "db", Volume: "shop_db", Path: "/data"}
 		source.Owner = &docker.Container{Image: "rethinkdb", State: docker.Running, Storage: source.Storage()}
-		on := services.EngineEstate{Engine: engine, LongLived: []*docker.Container{source.Owner}}
+		on := services.EngineEstate{LongLived: []*docker.Container{source.Owner}}
 		on.Picture.Containers = on.LongLived
 		change(&source, &on)
 
 		var told services.Tell
-		JudgeStalls(t.Context(), &told, &data.List{Estate: services.Estate{Engines: []services.EngineEstate{on}}, Sources: []data.Source{source}})
+		JudgeStalls(t.Context(), &told, &data.List{Estate: services.Estate{Service: fleet.Service{Engines: []string{"a"}}, Engines: []services.EngineEstate{on}}, Sources: []data.Source{source}})
 		isNoted := slices.ContainsFunc(told.Findings, func(f actions.Finding) bool { return f.ID() == "backup/plain-files" && f.Leads })
 		if want := name == "unknown"; isNoted != want {
 			t.Errorf("%s: got %v, want the note: %v", name, told.Findings, want)

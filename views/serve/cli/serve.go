@@ -36,8 +36,9 @@ const (
 func Command(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "serve", Short: "Keep running: sync, reap, send alerts and serve metrics", Args: cobra.NoArgs,
 		Long: `Watch the fleet until stopped, and do what needs no person: run the syncs that have a
-schedule, reap sandboxes, switch proxies that missed a swap, and retire the old colour
-of services with auto_retire. With --read-only, it does none of these.
+schedule, reap sandboxes, update containers in their update_window, switch proxies that
+missed a swap, and retire the old colour of services with auto_retire.
+With --read-only, it does none of these.
 --dry-run lists the jobs and exits. SIGHUP reloads the configuration.
 
 Problems go to the configured Alertmanagers. /metrics has the last readings for
