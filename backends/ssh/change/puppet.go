@@ -95,8 +95,8 @@ func puppetCommand(r Run) string {
 	}
 	environment += "chosen=" + ssh.Quote(name) + "\nsettings() { " + ssh.Quote(settings...) + ` "$@"; }` + "\n"
 
-	// Puppet prints the diffs of private files too, and a job's output stays on the host. Errors go to stderr.
-	output := " >/dev/null"
+	// Puppet prints the diffs of private files too, and a job's output stays on the host.
+	output := ` >"$out/printed" </dev/null; code=$?; grep '^Error:' "$out/printed"; (exit $code)`
 	if r.isByHand || !r.Preview {
 		output = ""
 	}
