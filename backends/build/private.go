@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -71,9 +72,10 @@ var (
 const maxKey = 16 << 10
 
 // FindLeaks reads a build's Dockerfile and context as docker would. A file that Git tracks is not private.
-func FindLeaks(ctx context.Context, b docker.Build) (found Leaks) {
+// It fails if ctx ends first.
+func FindLeaks(ctx context.Context, b docker.Build) (found Leaks, _ error) {
 	if !filepath.IsAbs(b.Context) { // a URL
-		return found
+		return found, nil
 	}
 
 	flags := readDockerFlags(fleet.Build{Args: b.Flags})
@@ -90,11 +92,15 @@ func FindLeaks(ctx context.Context, b docker.Build) (found Leaks) {
 			found.Files = append(found.Files, Leak{Name: copied[at], Path: at, IsBackup: isManifest(file)})
 		}
 	}
-	return found
+
+	if ctx.Err() != nil {
+		return Leaks{}, fmt.Errorf("cannot tell whether the build copies private files: %w", context.Cause(ctx))
+	}
+	return found, nil
 }
 
 // findLeaks takes a build as resolveCompose returns it.
-func (b *Store) findLeaks(ctx context.Context, spec fleet.Build, section docker.Build) Leaks {
+func (b *Store) findLeaks(ctx context.Context, spec fleet.Build, section docker.Build) (Leaks, error) {
 	file, dir := spec.Paths(b.fleet)
 	section.Context = dir
 	section.Flags = append([]string{"--file=" + file}, spec.Args...)

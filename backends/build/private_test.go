@@ -1,6 +1,7 @@
 package build
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"os"
@@ -51,7 +52,7 @@ func TestFindLeaks(t *testing.T) {
 	} {
 		var paths []string
 		ignoring := c.files[".dockerignore"]
-		for _, leak := range FindLeaks(t.Context(), writeContext(t, c.files)).Files {
+		for _, leak := range mustFindLeaks(t, writeContext(t, c.files)).Files {
 			paths = append(paths, leak.Path)
 			ignoring += leak.IgnoreLine() + "\n"
 		}
@@ -60,7 +61,7 @@ func TestFindLeaks(t *testing.T) {
 		}
 
 		c.files[".dockerignore"] = ignoring
-		if left := FindLeaks(t.Context(), writeContext(t, c.files)).Files; left != nil {
+		if left := mustFindLeaks(t, writeContext(t, c.files)).Files; left != nil {
 			t.Errorf("%s: the advice %q leaves %v", name, ignoring, left)
 		}
 	}
@@ -76,7 +77,24 @@ func TestATrackedFileIsNotPrivate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := strings.Join(FindLeaks(t.Context(), b).Names(), " "); got != ".env.local" {
+	if got := strings.Join(mustFindLeaks(t, b).Names(), " "); got != ".env.local" {
 		t.Errorf("got %q, want only .env.local", got)
+	}
+}
+
+func mustFindLeaks(t *testing.T, b docker.Build) Leaks {
+	t.Helper()
+	leaks, err := FindLeaks(t.Context(), b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return leaks
+}
+
+func TestACancelledSearchForLeaksFails(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if leaks, err := FindLeaks(ctx, writeContext(t, nil)); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v and %v, want it cancelled", leaks, err)
 	}
 }

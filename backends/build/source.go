@@ -50,7 +50,9 @@ func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error
 			return s, err
 		}
 		s.Base = dockerfileBase(text, readDockerFlags(spec))
-		s.Leaks = b.findLeaks(ctx, spec, section)
+		if s.Leaks, err = b.findLeaks(ctx, spec, section); err != nil {
+			return s, err
+		}
 	} else {
 		t, err := readTemplate(file)
 		if err != nil {

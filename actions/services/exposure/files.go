@@ -49,9 +49,16 @@ func JudgeFiles(t *services.Tell, subject string, leaks build.Leaks, wasThere fu
 
 // JudgeBuild is JudgeFiles for one part of a Compose file. Its build and its live container may be nil.
 func JudgeBuild(ctx context.Context, t *services.Tell, subject string, b *docker.Build, e *docker.Engine, live *docker.Container) {
-	if b != nil {
-		JudgeFiles(t, subject, build.FindLeaks(ctx, *b), func(leak build.Leak) bool { return live != nil && Has(ctx, e, live, leak) })
+	if b == nil {
+		return
 	}
+
+	leaks, err := build.FindLeaks(ctx, *b)
+	if err != nil {
+		t.Unseen("exposure/files-unread", actions.Block, subject, "%v", err)
+		return
+	}
+	JudgeFiles(t, subject, leaks, func(leak build.Leak) bool { return live != nil && Has(ctx, e, live, leak) })
 }
 
 // Has reports whether a container is known to have a private file already.
@@ -90,7 +97,9 @@ func DescribeFiles(ctx context.Context, s fleet.Service) (texts []string) {
 			continue // a deploy reports it
 		}
 
-		if leaks := build.FindLeaks(ctx, *b); leaks.Files != nil {
+		if leaks, err := build.FindLeaks(ctx, *b); err != nil {
+			texts = append(texts, err.Error())
+		} else if leaks.Files != nil {
 			texts = append(texts, "a build copies private files into the image; "+adviseIgnoring(leaks.IgnoreFile, leaks.Files))
 		}
 	}
