@@ -19,6 +19,7 @@ import (
 	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/registry"
 )
 
@@ -169,6 +170,9 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 			continue
 		} else if i >= 0 {
 			return nil, fmt.Errorf("both %s and %s would be deployed to %s; name one of them", p.Deploys[i].Build, b.Name, o.service.Name)
+		}
+		if o.service.InPlace && !fleet.IsEngineOnly(b.Repository) {
+			return nil, advice.Errorf("%s is deployed in place, which takes two runs: first %s, then deploy the image that it pushes", o.service.Name, advice.Command("build", b.Name))
 		}
 		plan, err := x.Prepare(ctx, env, *o.service, unbuilt(env.Fleet, b, p.Run, one.Tag), actions.Args{"swap": strconv.FormatBool(swap)})
 		if err != nil {
