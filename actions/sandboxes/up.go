@@ -130,6 +130,9 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		if s.RunsOn, err = b.choose(t); err != nil {
 			return nil, err
 		}
+		if err := b.refuseTakenProject(s); err != nil {
+			return nil, err
+		}
 		b.tooLong(s, s.Ends)
 		o.Over = b.crowded(s)
 		b.say("terms", actions.Note, s, "%s", terms(&s.Lease))
@@ -139,6 +142,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		}
 	}
 	if !s.Built {
+		b.judgeDatabases(s, recipe)
 		o.Taken = b.reroute(s, recipe)
 		if o.Empty, err = b.skipUnreadable(s, recipe); err != nil {
 			return nil, err

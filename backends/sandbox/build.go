@@ -126,7 +126,7 @@ func (e engine) makeContainer(ctx context.Context, name string, spec docker.Spec
 }
 
 func taken(kind, name string) error {
-	return fmt.Errorf("%s %s exists and does not belong to this sandbox; drop the sandbox and choose another name", kind, name)
+	return fmt.Errorf("%s %s exists and does not belong to this sandbox; remove the sandbox and choose another name", kind, name)
 }
 
 // stamp returns a part's labels: those from the template, and those that tie it to the

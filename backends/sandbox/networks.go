@@ -79,7 +79,7 @@ func (e engine) makeNetwork(ctx context.Context, name string, n docker.ProjectNe
 	n.Labels = s.stamp(name, n.Labels)
 	if _, err := e.MakeNetworks(ctx, docker.Spec{Own: map[string]docker.ProjectNetwork{name: n}}); err != nil && !docker.IsConflict(err) {
 		if strings.Contains(err.Error(), "address pool") {
-			return nil, fmt.Errorf("%w; the engine has no addresses left for a network: drop a sandbox, or enlarge default-address-pools in its daemon.json", err)
+			return nil, fmt.Errorf("%w; the engine has no addresses left for a network: remove a sandbox, or enlarge default-address-pools in its daemon.json", err)
 		}
 		return nil, err
 	}

@@ -76,6 +76,14 @@ func (s *Set) Recipe(ctx context.Context, l *Lease) (r Recipe, err error) {
 	return r, nil
 }
 
+// Members returns the containers that are made from r.
+func (r Recipe) Members() []compose.Member {
+	if r.project == nil {
+		return nil
+	}
+	return r.project.Members
+}
+
 // Unused returns the lease's variables that its template does not use.
 func (s *Set) Unused(r Recipe, l *Lease) (names []string) {
 	uses := r.project.Uses

@@ -96,6 +96,13 @@ func (s *Set) Provider(name string) (Provider, error) {
 	return nil, fmt.Errorf("%q is neither an engine nor a cloud used by a template", name)
 }
 
+// Engine returns the place with the given name, if that is an engine.
+func (s *Set) Engine(name string) (*docker.Engine, bool) {
+	p, _ := s.Provider(name)
+	e, ok := p.(engine)
+	return e.Engine, ok
+}
+
 // Used returns the places that at least one template can use.
 func (s *Set) Used() []Provider {
 	return slices.DeleteFunc(slices.Clone(s.Providers), func(p Provider) bool { return !slices.ContainsFunc(fleet.Templates.Of(s.Fleet), p.Takes) })

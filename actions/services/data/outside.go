@@ -104,6 +104,9 @@ func parseAddress(name, value string, values map[string]string) Outside {
 // Loopback has the hosts by which a container with a network of its own means itself.
 var Loopback = []string{"localhost", "127.0.0.1", "[::1]", "0.0.0.0"}
 
+// OwnServer has the hosts by which a container means the server that it runs on.
+var OwnServer = []string{"host.docker.internal", "172.17.0.1"}
+
 // ReadOutside returns the databases that the service's running containers name, other than its own parts.
 func (l *List) ReadOutside(ctx context.Context) (found []Outside, _ error) {
 	ctx, cancel := bound.Silence(ctx, present.ReadLimit)
@@ -147,6 +150,25 @@ func ReadDatabases(ctx context.Context, e *docker.Engine, c *docker.Container, o
 	files := SmallFiles{Engine: e, Container: c.ID}
 	env := WithFiles(original.Settings().Config.Env, func(file string) string { return files.Read(ctx, file) })
 	return FindDatabases(env, ownHosts), files.Err
+}
+
+// FindDatabasesOfNew is FindDatabases for a container that is yet to be created.
+func FindDatabasesOfNew(spec docker.Spec) []Outside {
+	own := Loopback
+	if spec.HostNetwork() {
+		own = nil
+	}
+	return FindDatabases(WithFiles(spec.Config.Env, func(file string) string { return ReadShipped(spec, file) }), own)
+}
+
+// ReadShipped returns a file that a new container gets, or "".
+func ReadShipped(spec docker.Spec, file string) string {
+	i := slices.IndexFunc(spec.Files, func(f docker.File) bool { return f.Target == file })
+	if i < 0 {
+		return ""
+	}
+	text, _ := bound.File(spec.Files[i].Source, bound.Small) // it has either
+	return cmp.Or(spec.Files[i].Content, string(text))
 }
 
 var addressInFile = lazyregexp.New(`(?i)^(\w*(?:ur[li]|dsn|string)_file)=(/.*)`)

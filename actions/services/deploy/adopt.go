@@ -85,6 +85,10 @@ func (l adoptionCheck) servesThisSite(ctx context.Context, c *docker.Container) 
 
 // JudgeAdoptedData warns that a service would take over a Compose project, if that has any data.
 func JudgeAdoptedData(ctx context.Context, t *services.Tell, w services.World, s fleet.Service, project string) {
+	if actions.HasFinding(t.Findings, findingSandbox) {
+		return
+	}
+
 	s.Compose.Project = project
 	found, err := data.Read(ctx, w, s)
 	var outside []data.Outside

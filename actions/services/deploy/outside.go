@@ -44,12 +44,7 @@ func (o outsideCheck) judge(ctx context.Context, t *services.Tell, specs []docke
 
 func findOutside(ctx context.Context, s fleet.Service, specs []docker.Spec) (named []data.Outside) {
 	for _, spec := range specs {
-		own := data.Loopback
-		if spec.HostNetwork() {
-			own = nil
-		}
-		env := data.WithFiles(spec.Config.Env, func(file string) string { return readShipped(spec, file) })
-		named = append(named, data.FindDatabases(env, own)...)
+		named = append(named, data.FindDatabasesOfNew(spec)...)
 	}
 	if named == nil {
 		return nil
@@ -146,7 +141,7 @@ func (o outsideCheck) findOriginals() []fleet.Service {
 func findConfigured(ctx context.Context, s fleet.Service) (named []data.Outside) {
 	file, _ := readOutline(ctx, s) // its variables may not be on this machine
 	for _, env := range file.Variables {
-		named = append(named, data.FindDatabases(env, slices.Concat(file.Hosts, data.Loopback, []string{"host.docker.internal", "172.17.0.1"}))...)
+		named = append(named, data.FindDatabases(env, slices.Concat(file.Hosts, data.Loopback, data.OwnServer))...)
 	}
 	return named
 }

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
 )
 
 // leadWish selects the web container or, if the service has none, its first role.
@@ -38,6 +39,21 @@ func (l *look) pinProject(ctx context.Context) {
 	project, why := l.tenants.chooseProject(ctx, l.env.Fleet, l.st)
 	if l.s.Compose.Project = project; why != "" {
 		l.Lead("data/project", l.s.Name, "%s", why)
+	}
+	for _, engine := range l.s.Engines {
+		JudgeSandbox(&l.Tell, engine, project, l.tenants[engine].Containers)
+	}
+}
+
+const findingSandbox = "data/sandbox"
+
+// JudgeSandbox blocks a release whose Compose project is a sandbox on an engine.
+func JudgeSandbox(t *services.Tell, engine, project string, containers []*docker.Container) {
+	for _, c := range containers {
+		if name, _ := sandbox.Of(c); name != "" && record.OfProject(c, project) {
+			t.AddOnce(findingSandbox, actions.Block, engine, "the Compose project %s is a sandbox, and a reap would delete its data; "+
+				"remove the sandbox, or name another project: under compose:", project)
+		}
 	}
 }
 

@@ -39,16 +39,6 @@ func loginIn(kind string, env []string, read func(file string) string) dump.Logi
 	})
 }
 
-// readShipped returns a file that a container gets from this machine, or "".
-func readShipped(spec docker.Spec, file string) string {
-	i := slices.IndexFunc(spec.Files, func(f docker.File) bool { return f.Target == file })
-	if i < 0 {
-		return ""
-	}
-	text, _ := bound.File(spec.Files[i].Source, bound.Small) // it has either
-	return cmp.Or(spec.Files[i].Content, string(text))
-}
-
 // readLogin returns what a container's variables set up.
 func readLogin(ctx context.Context, e *docker.Engine, kind, container string) (dump.Login, error) {
 	original, err := e.Original(ctx, container)
@@ -70,7 +60,7 @@ func readLogins(ctx context.Context, e *docker.Engine, kind string, c *docker.Co
 
 	files := data.SmallFiles{Engine: e, Container: c.ID}
 	gets = loginIn(kind, slices.Concat(image.Env, in.Config.Env), func(file string) string {
-		return cmp.Or(readShipped(in.Spec, file), files.Read(ctx, file))
+		return cmp.Or(data.ReadShipped(in.Spec, file), files.Read(ctx, file))
 	})
 	has, err = readLogin(ctx, e, kind, c.ID)
 	return has, gets, cmp.Or(err, files.Err)

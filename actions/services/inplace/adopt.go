@@ -35,6 +35,8 @@ func (l *planner) findComposeDirectory() string {
 
 // planAdoption makes what "docker compose up" has started the release before.
 func (l *planner) planAdoption(ctx context.Context) {
+	deploy.JudgeSandbox(&l.Tell, l.s.Engines[0], l.p.Project, l.now.picture.Containers)
+
 	web := l.now.predecessorOf(l.s, l.s.Compose.Service, l.p.Was.Run)
 	if web == nil || web.Labels[fleet.LabelService] != "" {
 		return

@@ -1,0 +1,42 @@
+package sandboxes_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	plans "ringside/actions/sandboxes"
+)
+
+func TestAServicesOutsideDatabaseIsStopped(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	b := w.bastion()
+	w.startStranger("shop-blue", `"Labels": {"ringside.service": "shop"}, "Env": ["URL=postgres://u:p@pg.test/shop", "CACHE=redis://db"]`)
+	w.startStranger("other", `"Env": ["URL=postgres://pg.test/ci"]`)
+
+	for variables, blocked := range map[string]bool{
+		"URL: 'postgres://u:p@pg.test:5432/shop'": true,
+		"DB_HOST: pg.test, DB_NAME: shop":         true,
+		"URL: 'postgres://pg.test/ci'":            false,
+		"CACHE: 'redis://db'":                     false,
+	} {
+		w.useService("environment: {" + variables + "}")
+		p := b.planned(plans.UpID, "job", "7", "engine", "a")
+		if got := said(p.Findings); p.Blocked() != blocked || strings.Contains(got, "the data of shop") != blocked {
+			t.Errorf("%s: got %s, want blocked %v", variables, got, blocked)
+		}
+	}
+}
+
+func TestTheNameOfAComposeProjectIsRefused(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	b := w.bastion()
+	w.startStranger("shop-db", `"Labels": {"com.docker.compose.project": "shop"}`)
+
+	if _, err := b.plan(plans.UpID, "name", "shop", "engine", "a"); !errors.Is(err, actions.ErrNoWay) {
+		t.Errorf("got %v, want it refused", err)
+	}
+}
