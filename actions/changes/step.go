@@ -44,9 +44,10 @@ type hostStep struct {
 	unreadable []string     // files without a backup
 	elsewhere  func() error // checks the hosts that tasks were delegated to
 
-	running  []string // see change.Record
-	boot     string
-	restored *atomic.Bool
+	running   []string // see change.Record
+	boot      string
+	restored  *atomic.Bool
+	isUndoing bool
 }
 
 func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host string, effects []change.Effect) (*hostStep, error) {

@@ -114,6 +114,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 		return actions.Alone(errors.New("left alone: its " + conflict))
 	}
 
+	x.isUndoing = true
 	x.midway = false // the rollback is for all its plays
 	began, err := x.stopTool(ctx)
 	var paths []string

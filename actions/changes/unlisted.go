@@ -2,6 +2,7 @@ package changes
 
 import (
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -61,6 +62,27 @@ func findUnlisted(effects []change.Effect, listed []fleet.Unit) unitFiles {
 	return found
 }
 
+// withFilesOf completes the listed units that effects act on, and whose "files:" has none of the changed ones.
+// Otherwise such a daemon would seem to have loaded what a rollback restores.
+func withFilesOf(effects []change.Effect, listed []fleet.Unit) []fleet.Unit {
+	listed = slices.Clone(listed)
+	for name, changed := range findUnlisted(effects, nil) {
+		isChanged := func(pattern string) bool {
+			return slices.ContainsFunc(changed, func(file string) bool {
+				matches, _ := path.Match(pattern, file)
+				return matches
+			})
+		}
+		for i, u := range listed {
+			if u.Is(name) && !slices.ContainsFunc(u.Files, isChanged) {
+				listed[i].Workers = u.Workers || (u.Is("nginx") && u.Files == nil)
+				listed[i].Files = slices.Concat(u.Files, changed)
+			}
+		}
+	}
+	return listed
+}
+
 // units returns them as "units:" would list them.
 func (f unitFiles) units() (units []fleet.Unit) {
 	for _, name := range slices.Sorted(maps.Keys(f)) {
@@ -90,7 +112,11 @@ func (f unitFiles) only(names []string) unitFiles {
 
 // units returns those that the step looks at: the listed ones, those of its preview, and those on hold.
 func (x *hostStep) units(holds change.Holds, more unitFiles) []fleet.Unit {
-	return holds.WithUnlisted(x.name(), slices.Concat(x.store.Units[x.name()], x.unlisted().with(more).units()))
+	listed := x.store.Units[x.name()]
+	if x.isUndoing {
+		listed = withFilesOf(x.effects, listed)
+	}
+	return holds.WithUnlisted(x.name(), slices.Concat(listed, x.unlisted().with(more).units()))
 }
 
 func (x *hostStep) unlisted() unitFiles { return findUnlisted(x.effects, x.store.Units[x.name()]) }

@@ -20,3 +20,17 @@ func TestPreviewSuppliesTheFilesOfUnlistedUnits(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
+
+func TestARollbackKnowsTheFilesOfListedUnits(t *testing.T) {
+	effects := []change.Effect{{Kind: change.File, Name: "/etc/app.conf"}, {Kind: change.Restart, Name: "app.service"}}
+	for want, unit := range map[string]fleet.Unit{
+		"[/etc/app.conf]":          {Name: "shop", Systemd: "app"},
+		"[/opt/app /etc/app.conf]": {Name: "app", Files: []string{"/opt/app"}},
+		"[/etc/*.conf]":            {Name: "app", Files: []string{"/etc/*.conf"}},
+		"[]":                       {Name: "queue"},
+	} {
+		if got := fmt.Sprint(withFilesOf(effects, []fleet.Unit{unit})[0].Files); got != want {
+			t.Errorf("%+v: got %s, want %s", unit, got, want)
+		}
+	}
+}
