@@ -73,7 +73,7 @@ class Customer:
         return True
 
     def keep_visiting(self):
-        while not done.wait(0.3):
+        while not done.wait(0.5):
             self.failures += not self.visit()
 
     def list_stored(self):

@@ -27,7 +27,7 @@ GRACE = 15  # seconds in which an application must answer
 CUSTOMERS = {
     'shop': watcher.Customer('shop1', '/orders/', '/uploads/'),
     'blog': watcher.Customer('shop1:81', '/orders/', '/uploads/'),
-    'wiki': watcher.Customer('shop1:8090', '/uploads/'),
+    'wiki': watcher.Customer('shop1:82', '/uploads/'),
     'pool': watcher.Reader(),
 }
 
@@ -170,8 +170,11 @@ class Turn:
             self.results.append(enter(*advice[0], accepts=None, remark=f'advice; broken: {", ".join(broken) or "nothing"}'))
 
     def compare_status(self, broken, problems):
-        for person in PEOPLE:
-            for name in broken:
+        """Outside a team, only a service has a record that others can read."""
+        for name in broken:
+            application = 'pool' if name in watcher.WEB else name
+            involved = [order.person for order in self.orders if application in (order.application, *order.interrupts)]
+            for person in involved if len(involved) == 1 and name not in ('shop', 'blog') else PEOPLE:
                 if not any(is_about(problem, name) for problem in problems[person]):
                     self.day.report(2, f'{name} does not work, and the status of {person} does not name it')
 
@@ -183,8 +186,7 @@ class Turn:
                 advice += [(result.person, line) for line in PRINTED_ADVICE.findall(result.said)]
         for person in sorted(PEOPLE, key=lambda person: person != self.orders[0].person):
             for problem in problems[person]:
-                is_of_this_turn = any(run in result.said for run in re.findall(r'runs \w+ ([\w-]+)', problem['do']) for result in self.results)
-                if is_of_this_turn or any(is_about(problem, name) for name in broken):
+                if is_abandoned_run(problem) or any(is_about(problem, name) for name in broken):
                     lines = PRINTED_ADVICE.findall(problem['do']) + [shlex.join(piece['argv']) for piece in problem['advice']]
                     advice += [(person, line) for line in lines if not ONLY_LOOKS & set(line.split())]
 
@@ -218,9 +220,13 @@ class Turn:
         return states
 
 
+def is_abandoned_run(problem):
+    return problem['text'].startswith('abandoned run')
+
+
 def is_about(problem, name):
-    is_noise = re.search('old-backup|mirror', problem['text'])
-    words = ' '.join([problem['subject'], problem['text'], *problem['members']]).replace('web[1-2]', 'web1 web2')
+    is_noise = re.search('old-backup|mirror|service/overdue', problem['id'])
+    words = ' '.join([problem['subject'], problem['text'], problem['why'], *problem['members']]).replace('web[1-2]', 'web1 web2')
     return not is_noise and re.search(rf'\b{name}\b(?!/)' if name == 'shop' else name, words)
 
 
