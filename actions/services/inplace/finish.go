@@ -161,7 +161,7 @@ func (at server) isOnlyFor(image *docker.Image, pinned string) bool {
 func (r *run) isHeld(ctx context.Context, image *docker.Image) bool {
 	var targets []fleet.Target
 	for _, name := range append([]string{services.Short(image.ID)}, image.Tags...) {
-		targets = append(targets, fleet.Target{Kind: fleet.KindImage, Scope: r.engine.Name(), Name: name, Environment: r.s.Environment})
+		targets = append(targets, fleet.Target{Kind: fleet.KindImage, Scope: r.engine.Spec().Name, Name: name, Environment: r.s.Environment})
 	}
 	return guards.Held(ctx, r.env, targets) != nil
 }
