@@ -23,7 +23,8 @@ type Comparing struct {
 	// one failure, and does not pause the run.
 	Tolerant bool
 
-	// FindsSupervised also looks for web servers among the processes of containers, at a request for each.
+	// FindsSupervised also looks for web servers among the processes of containers, at a request for each,
+	// and on their host.
 	FindsSupervised bool
 
 	// Judged, if set, gets the results that no step has waited for.

@@ -122,7 +122,7 @@ func (g *groupGate) step() actions.Step {
 	return blamingImage(step, g.e)
 }
 
-// tellUnasked adds to the verdict the upstreams of which the gate knows only that they run.
+// tellUnasked adds to the verdict the applications of which the gate has seen no page.
 func (g *groupGate) tellUnasked(ctx context.Context, pr actions.Progress, result actions.Comparison) {
 	var names, lines []string
 	for _, x := range g.recreates {
@@ -131,7 +131,7 @@ func (g *groupGate) tellUnasked(ctx context.Context, pr actions.Progress, result
 		}
 		hasEvidence := g.listeners[x.Old.Name] != nil || result.Asked != nil
 		switch {
-		case x.Fronts != nil && !hasEvidence:
+		case x.Fronts != nil && !hasEvidence, result.Asked == nil && g.isPublishedApplication(ctx, x.Old.Name):
 			names = append(names, x.Old.String())
 		case result.Asked != nil && g.isBehindPath(ctx, x.Old.Name):
 			lines = append(lines, "Not checked: the pages of "+x.Old.String()+", which is behind a path, unless an endpoint names one; give it a health check.")

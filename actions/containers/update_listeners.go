@@ -109,6 +109,12 @@ func (g *groupGate) isUpstreamPort(ctx context.Context, c *docker.Container, por
 	return g.mayHaveProxy(ctx, c, func(x proxies.Examination) bool { return x.UsesPort(c, port) })
 }
 
+// isPublishedApplication reports whether a container has a port on its host, and is no database.
+func (g *groupGate) isPublishedApplication(ctx context.Context, name string) bool {
+	c, err := g.e.Get(ctx, name)
+	return err != nil || (sharing.ServerIn(c) == "" && slices.ContainsFunc(c.Ports, func(p docker.Port) bool { return p.Public != 0 }))
+}
+
 // isBehindPath reports whether the front pages, which are all that the gate asks for, may pass a container by.
 // A request for any other path could set something off, as one for a webhook does.
 func (g *groupGate) isBehindPath(ctx context.Context, name string) bool {

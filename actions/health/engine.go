@@ -45,6 +45,11 @@ func (c Comparer) listEngine(ctx context.Context, name string, chosen func(*dock
 // on those engines are other people's business.
 func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, w *placeWatch, s *snapshot) {
 	if w.place.Kind == fleet.KindEngine {
+		if w.FindsSupervised {
+			engine, _ := f.WithEnginesPlaced().Engine(w.place.Name)
+			s.front = engine.Host
+		}
+
 		wasWatched := func(c *docker.Container) bool { return w.before.Things[kindContainer+" "+c.Name].Name != "" }
 		all := c.listEngine(ctx, w.place.Name, func(c *docker.Container) bool { return w.isTarget(c) || wasWatched(c) }, s)
 		for _, container := range withNeighbours(all, w.isTarget) {

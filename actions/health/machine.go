@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/backends/answers"
@@ -60,7 +61,36 @@ func (c Comparer) findMachine(ctx context.Context, place fleet.Target, s *snapsh
 	for _, server := range servers {
 		m.addServer(ctx, server, s)
 	}
+	if front, hasSSH := c.Asked.Host(s.front); hasSSH {
+		m.addProxiedPorts(ctx, front, servers)
+	}
 	return m
+}
+
+// addProxiedPorts makes a site of each published port that gets HTTP from a web server of the host. Asking that
+// server instead would judge the containers by its other sites too.
+func (m *machine) addProxiedPorts(ctx context.Context, h answers.Shell, containers []answers.Server) {
+	proxied := sync.OnceValue(func() (ports []int) {
+		fronts, err := answers.ServersOn(ctx, h)
+		for _, front := range fronts {
+			setup, unread := front.ReadSetup(ctx)
+			ports = append(ports, setup.LocalPorts...)
+			err = cmp.Or(err, unread)
+		}
+		if err != nil {
+			m.unknown = append(m.unknown, "the sites of "+h.Spec().Name+": "+fleet.Reason(err))
+		}
+		return ports
+	})
+
+	for _, container := range containers {
+		for _, p := range container.Published {
+			isKnown := slices.ContainsFunc(m.sites, func(s answers.Site) bool { return s.Port == p.Public })
+			if !isKnown && slices.Contains(proxied(), p.Public) {
+				m.sites = append(m.sites, answers.Site{Port: p.Public, Bind: p.Bind, Container: container.Container})
+			}
+		}
+	}
 }
 
 func (c Comparer) serversAmong(containers []*docker.Container) (servers []answers.Server) {
@@ -149,7 +179,7 @@ const firstRandomPort = 32768
 
 func (m *machine) addServer(ctx context.Context, server answers.Server, s *snapshot) {
 	owner := s.Things[kindContainer+" "+server.Container]
-	server.Published = slices.DeleteFunc(server.Published, func(p answers.Published) bool { return p.Public >= firstRandomPort })
+	server.Published = slices.DeleteFunc(slices.Clone(server.Published), func(p answers.Published) bool { return p.Public >= firstRandomPort })
 	if unpublished := server.Published != nil && len(server.Published) == 0; unpublished || owner.Stays == briefly {
 		return
 	}

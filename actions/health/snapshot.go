@@ -28,6 +28,7 @@ type snapshot struct {
 	// What the reading found, for asking the place.
 	facts      *survey.Facts
 	containers []*docker.Container
+	front      string // the host of those containers, if its own web servers count
 }
 
 // Kinds of things, causes before their consequences.

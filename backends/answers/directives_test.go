@@ -20,3 +20,19 @@ func TestUpstreamsAndLogs(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPortsThatGetHTTPAreLocalUpstreams(t *testing.T) {
+	for _, c := range []struct{ command, text string }{
+		{"nginx", "http { server { location /a { proxy_pass http://127.0.0.1:3000/; } location / { fastcgi_pass 127.0.0.1:9000; } } }"},
+		{"nginx", "http { upstream app { server localhost:3000; } server { proxy_pass http://app; } } stream { server { proxy_pass 127.0.0.1:6379; } }"},
+		{"nginx", "proxy_pass http://[::1]:3000; proxy_pass https://localhost:8443; proxy_pass http://other:80; # proxy_pass http://localhost:1;"},
+		{"apache2", "ProxyPass / \"http://localhost:3000/\"\nProxyPass /j ajp://localhost:8009/"},
+		{"caddy", "a.test {\n reverse_proxy /api/* :3000\n php_fastcgi localhost:9000\n}"},
+		{"haproxy -f /x", "defaults\n mode http\nlisten db\n server a 127.0.0.1:5432\n mode tcp\nbackend b\n server a 127.0.0.1:3000 check\n server b :443 ssl"},
+	} {
+		got, _ := serverWith(c.command, func(context.Context, string) ([]string, error) { return []string{c.text}, nil }).ReadSetup(t.Context())
+		if !slices.Equal(got.LocalPorts, []int{3000}) {
+			t.Errorf("%s: got %v, want only 3000", c.text, got.LocalPorts)
+		}
+	}
+}

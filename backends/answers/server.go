@@ -58,13 +58,15 @@ type Setup struct {
 	Sites     []Site
 	Upstreams []string // the names and addresses that it may pass requests to
 	Logs      []string // where its access logs may be; none for a container
+
+	LocalPorts []int // those of its own machine to which it speaks plain HTTP
 }
 
 // ReadSetup reads the server's configuration. With an error, parts may be missing.
 func (s Server) ReadSetup(ctx context.Context) (Setup, error) {
 	c := &config{Server: s, ctx: ctx, known: map[string][]string{}}
 	sites, err := c.findSites()
-	return Setup{Sites: sites, Upstreams: c.findUpstreams(), Logs: c.findLogs()}, err
+	return Setup{Sites: sites, Upstreams: c.findUpstreams(), Logs: c.findLogs(), LocalPorts: c.findLocalPorts()}, err
 }
 
 func (c *config) findSites() (sites []Site, _ error) {
