@@ -22,6 +22,7 @@ from terminal import enter, read_problems, say, transcript
 
 COMMANDS = 20
 MOST_ADVICE = 6
+FAILED = 3  # Ringside's exit code
 GRACE = 15  # seconds in which an application must answer
 
 CUSTOMERS = {
@@ -179,7 +180,7 @@ class Turn:
                     self.day.report(2, f'{name} does not work, and the status of {person} does not name it')
 
     def collect_advice(self, problems, broken):
-        """Returns pairs of a person and a command line. Who has brought something bad prefers to go back."""
+        """Returns pairs of a person and a command line. Who has seen something bad fail prefers to go back."""
         advice = []
         for result in reversed(self.results):
             if result.code and broken:
@@ -188,9 +189,12 @@ class Turn:
             for problem in problems[person]:
                 if is_abandoned_run(problem) or any(is_about(problem, name) for name in broken):
                     lines = PRINTED_ADVICE.findall(problem['do']) + [shlex.join(piece['argv']) for piece in problem['advice']]
+                    if problem['do'].startswith('roll it back'):
+                        lines.append('runs rollback ' + problem['subject'])
                     advice += [(person, line) for line in lines if not ONLY_LOOKS & set(line.split())]
 
-        prefers_back = any(order.flaw for order in self.orders) or self.dice.random() < 0.5
+        knows_of_flaw = any(order.flaw for order in self.orders) and any(result.code == FAILED for result in self.results)
+        prefers_back = knows_of_flaw or self.dice.random() < 0.5
         return sorted(advice, key=lambda piece: ('--with-data' in piece[1], ('rollback' in piece[1]) != prefers_back))
 
     def compare_data(self, name):
