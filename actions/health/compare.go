@@ -118,6 +118,7 @@ func (c Comparer) newWatch(p *actions.Plan, place fleet.Target, before snapshot)
 		lives:     map[string]*life{},
 		asking:    asking{heard: map[string]*hearing{}},
 	}
+	w.FindsSupervised = w.FindsSupervised || p.Recoveries != nil // a resumed update has no other judge
 	if c.LongestSettle > 0 {
 		w.Settle = min(w.Settle, c.LongestSettle)
 	}
