@@ -87,7 +87,7 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 			for _, c := range facts.Containers {
 				if c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting {
 					names = append(names, c.Name)
-					if !meantToEnd(c) {
+					if !meantToEnd(c) && !c.IsScratch() {
 						lasting = append(lasting, c.Name)
 					}
 				}
