@@ -70,6 +70,7 @@ type planDialog struct {
 	describe  func() operation // returns op for the latest configuration
 	source    planFiles
 	filesRead filesRead // just before the plan was made
+	attempt   int       // how often it was made or refused
 	changed   string    // the files whose change has replaced an earlier plan
 
 	tips []tip
@@ -232,12 +233,14 @@ func (d *planDialog) built(msg builtMsg) {
 	if d.phase != building {
 		return
 	}
+
+	d.filesRead = msg.read
+	d.attempt++
 	if msg.err != nil {
 		d.refuse(msg.err)
 		return
 	}
 	d.phase, d.plan, d.was = review, msg.plan, msg.was
-	d.filesRead = msg.read
 	warnOfBrokenFiles(d.plan, msg.read.Broken)
 	easeConfirmation(d.op.action, d.plan)
 	d.tips = d.op.findTipsIn(d.plan.Findings)

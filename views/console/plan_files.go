@@ -42,9 +42,10 @@ type outdatedMsg struct {
 	changed string
 }
 
-// filesDueMsg is the result of a look at the files of a plan under review.
+// filesDueMsg is the result of a look at the files of a plan.
 type filesDueMsg struct {
-	plan     *actions.Plan
+	d        *planDialog
+	attempt  int
 	outdated tea.Msg // or nil
 }
 
@@ -69,21 +70,21 @@ func (d *planDialog) findChanges(was, now filesRead) tea.Msg {
 	return nil
 }
 
-// watchFiles compares the files of a plan under review, again and again.
+// watchFiles compares the files of a plan under review, or of one that could not be made, again and again.
 func (d *planDialog) watchFiles() tea.Cmd {
-	if d.phase != review || d.source.files == nil {
+	if !d.followsFiles() || d.source.files == nil {
 		return nil
 	}
 
 	was := d.filesRead
-	plan := d.plan
-	return tea.Tick(filesPace, func(time.Time) tea.Msg { return filesDueMsg{plan, d.findChanges(was, d.source.read())} })
+	attempt := d.attempt
+	return tea.Tick(filesPace, func(time.Time) tea.Msg { return filesDueMsg{d, attempt, d.findChanges(was, d.source.read())} })
 }
 
 // heedFiles withdraws a plan whose files have changed, unless its run has begun meanwhile.
 func (d *planDialog) heedFiles(msg filesDueMsg) tea.Cmd {
 	switch {
-	case msg.plan != d.plan || d.phase != review:
+	case msg.d != d || msg.attempt != d.attempt || !d.followsFiles():
 		return nil
 	case msg.outdated == nil:
 		return d.watchFiles()
@@ -93,6 +94,8 @@ func (d *planDialog) heedFiles(msg filesDueMsg) tea.Cmd {
 	d.question = nil
 	return screen.Send(msg.outdated)
 }
+
+func (d *planDialog) followsFiles() bool { return d.awaitsConfirmation() && d.phase != building }
 
 func (d *planDialog) awaitsConfirmation() bool {
 	hasNoPlan := d.phase == refused && d.plan == nil

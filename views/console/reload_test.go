@@ -139,3 +139,26 @@ func TestTheHeaderNamesABrokenComposeFile(t *testing.T) {
 		r.press("esc")
 	}
 }
+
+func TestARefusedPlanIsMadeAgainOnceItsFileIsMended(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "compose.yaml")
+	service := fleet.Service{Name: "shop", Compose: fleet.Compose{File: file}}
+	d := &planDialog{phase: building}
+	d.source = planFiles{files: &fakeFiles{}, fleet: &fleet.Fleet{Services: []fleet.Service{service}}, targets: []fleet.Target{service.Target()}}
+	d.built(builtMsg{d: d, err: os.ErrNotExist, read: d.source.read()})
+	if got := d.findChanges(d.filesRead, d.source.read()); got != nil {
+		t.Fatalf("got %v before any change", got)
+	}
+
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	watch := d.watchFiles()
+	if watch == nil {
+		t.Fatal("its files are not watched")
+	}
+	if got, _ := d.heedFiles(watch().(filesDueMsg))().(outdatedMsg); got.changed != "compose.yaml" {
+		t.Errorf("got %q as changed, want compose.yaml", got.changed)
+	}
+}

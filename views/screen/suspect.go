@@ -79,7 +79,7 @@ func (s *Snapshot) problemsAround(t fleet.Target) []impact.Problem {
 }
 
 // findTroubledDependency returns a container that is down or unwell, and that the target needs: by
-// depends_on, by naming it in its settings, or as another part of its project.
+// depends_on, by naming it in its settings, or as another part of its project or service.
 func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Container) {
 	entry, _ := s.State.Entry("docker/" + t.Scope)
 	facts, isRead := entry.Facts.(*docker.Facts)
@@ -92,6 +92,16 @@ func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Contai
 	}
 
 	own := facts.Containers[at]
+	service := s.findServiceOf(own)
+	if service.History.Restore.Unfinished {
+		return nil // nothing may start on that data
+	}
+	for _, part := range service.Stopped { // on any engine
+		if part.Container != nil {
+			return part.Container
+		}
+	}
+
 	hasTrouble := !isWell(own) || slices.ContainsFunc(s.Problems, func(p impact.Problem) bool { return p.Subject.Key() == t.Key() })
 	caller := sharing.Of(facts).CallerOf(own)
 	for _, other := range facts.Containers {
@@ -101,7 +111,7 @@ func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Contai
 
 		when, isDeclared := sharing.Dependency(own, other)
 		_, isReplaced := other.Replaced()
-		isSibling := other.IsProjectMember() && other.Project == own.Project && other.Service != own.Service
+		isSibling := other.IsProjectMember() && other.Project == own.Project && other.Service != own.Service || isLongLivedPart(service, other)
 		isServer := sharing.ServerIn(other) != ""
 		isMeantToRun := isServer || other.Policy == "always" || other.Policy == "unless-stopped" || other.ExitCode > 128
 		isNews := other.State != docker.Exited || s.Now.Sub(other.Finished) < time.Hour
@@ -117,6 +127,22 @@ func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Contai
 		}
 	}
 	return suspect
+}
+
+// findServiceOf returns the service that has deployed a container, or an empty one.
+func (s *Snapshot) findServiceOf(c *docker.Container) *impact.Service {
+	for i := range s.Services {
+		if s.Services[i].Name == c.Labels[fleet.LabelService] {
+			return &s.Services[i]
+		}
+	}
+	return &impact.Service{}
+}
+
+// isLongLivedPart goes by the service's record, since a colour's containers have no Compose labels.
+func isLongLivedPart(s *impact.Service, c *docker.Container) bool {
+	role, _ := s.Role(c.Service)
+	return role.Kind == fleet.LongLived && c.IsProjectMember() && c.Project == s.History.ComposeProject()
 }
 
 func isWell(c *docker.Container) bool {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringside/actions/impact"
+	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -30,6 +31,45 @@ func TestSuspect(t *testing.T) {
 
 		got := Systems{}.Suspect(&Snapshot{Fleet: &fleet.Fleet{}, State: store.State()}, impact.ContainerTarget(api))
 		if got.Does != c.want {
+			t.Errorf("%s: got %q, want %q", name, got.Does, c.want)
+		}
+	}
+}
+
+func TestAColourSuspectsThePartsOfItsService(t *testing.T) {
+	for name, c := range map[string]struct {
+		project     string
+		part        string
+		isElsewhere bool
+		isRestoring bool
+		state       docker.State
+		want        string
+	}{
+		"a stopped database":     {project: "shop", part: "db", state: docker.Exited, want: "start db"},
+		"on another engine":      {project: "shop", part: "db", state: docker.Exited, isElsewhere: true, want: "start db"},
+		"in a crash loop":        {project: "shop", part: "db", state: docker.Restarting, want: "log of db"},
+		"half restored":          {project: "shop", part: "db", state: docker.Exited, isRestoring: true},
+		"of another project":     {project: "blog", part: "db", state: docker.Exited},
+		"Compose's old web part": {project: "shop", part: "web", state: docker.Exited},
+	} {
+		web := &docker.Container{Engine: "e", ID: "1", State: docker.Restarting, Labels: map[string]string{fleet.LabelService: "shop"}}
+		other := &docker.Container{Name: c.part, Project: c.project, Service: c.part, State: c.state, Policy: "always"}
+		service := impact.Service{Service: fleet.Service{Name: "shop", Roles: []fleet.Role{{Name: "db", Kind: fleet.LongLived}}}}
+		service.History.Releases = make([]record.Release, 1)
+		service.History.Releases[0].Project = "shop"
+		service.History.Restore.Unfinished = c.isRestoring
+
+		facts := &docker.Facts{Containers: []*docker.Container{web}}
+		if c.isElsewhere {
+			service.Stopped = []impact.StoppedPart{{Container: other}}
+		} else {
+			facts.Containers = append(facts.Containers, other)
+		}
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "docker/e", Facts: facts})
+
+		snap := &Snapshot{Fleet: &fleet.Fleet{}, State: store.State(), Services: []impact.Service{service}}
+		if got := (Systems{}).Suspect(snap, impact.ContainerTarget(web)); got.Does != c.want {
 			t.Errorf("%s: got %q, want %q", name, got.Does, c.want)
 		}
 	}

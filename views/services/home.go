@@ -114,6 +114,10 @@ func (s *glimpse) row(svc *impact.Service) summary.Row {
 
 // other describes the idle colour: "green 1.9.2 ready".
 func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
+	if svc.InPlace {
+		return "in place"
+	}
+
 	other := svc.Colour(c)
 	rel, _ := other.Release()
 	name := strings.TrimSpace(string(other.Colour) + " " + rel.Version)

@@ -362,8 +362,10 @@ func (d *detail) timeline(s *kit.Sheet, w int) {
 	s.Head("Recent runs")
 	n := 0
 	watched := map[string]string{}
+	causes := map[string]string{}
 	for i := range d.s.snap.Runs {
 		watched[d.s.snap.Runs[i].ID] = releases.Watched(&d.s.snap.Runs[i])
+		causes[d.s.snap.Runs[i].ID] = findCause(&d.s.snap.Runs[i])
 	}
 	for _, e := range History(d.s.snap.Runs) {
 		if e.Service != d.it.Service {
@@ -385,6 +387,9 @@ func (d *detail) timeline(s *kit.Sheet, w int) {
 		s.Text(kit.Join(style.Paint(glyph)+" "+what, t.Dim.Paint(right), w, t.Glyph.Ellipsis))
 		switch {
 		case e.Error != "":
+			if cause := causes[e.Run]; !strings.Contains(e.Error, cause) {
+				told(s, w, "    ", style, cause)
+			}
 			told(s, w, "    ", style, e.Error)
 		case e.Status != string(actions.Succeeded):
 			s.Dim("    " + e.Status)

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -289,10 +290,17 @@ func (d *detail) cause() string {
 	r, e := d.run()
 	why := e.Error
 	if r != nil {
-		for _, s := range r.Steps {
-			if s.Status == actions.Failed {
-				why = s.Why()
-			}
+		why = cmp.Or(findCause(r), why)
+	}
+	return strings.Join(strings.Fields(why), " ")
+}
+
+// findCause returns the error of a run's last failed step in one line, or "".
+func findCause(r *actions.RunRecord) string {
+	why := ""
+	for i := range r.Steps {
+		if r.Steps[i].Status == actions.Failed {
+			why = r.Steps[i].Why()
 		}
 	}
 	return strings.Join(strings.Fields(why), " ")

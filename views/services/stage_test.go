@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -152,4 +153,33 @@ func TestTheStageSaysHowARestoreEnded(t *testing.T) {
 		place.Lead().State = docker.Exited
 	}
 	expect("The restore failed. Users get no answer: BLUE 1.9.1 is not running.")
+}
+
+func TestAServiceInPlaceSaysWhyItsRunFailed(t *testing.T) {
+	w := newFleet()
+	w.serve("wiki", "", []string{"e"})
+	w.fleet.Services[0].InPlace = true
+	w.run("e", "wiki", fleet.Blue, "1", "r1", time.Hour)
+	w.proxy("wiki", "haproxy", fleet.Blue, 1, 0)
+	step := actions.StepRecord{Name: "pull", Status: actions.Failed, Error: "pull: no space left on device"}
+	w.runs = []actions.RunRecord{record("r2", "service.deploy", "wiki", "deploy", time.Minute, actions.Failed, map[string]any{}, step)}
+	w.runs[0].Error = "1 step failed"
+
+	newRobot(t, w, 80, 21).Press("enter").See("no space left on device", "1 step failed")
+	if got := atHome.Read(w.snapshot()).Rows[0].Cells[2]; got != "in place" {
+		t.Errorf("got %q on Home, want no idle colour", got)
+	}
+}
+
+func TestEndingAHoldIsNoRemoval(t *testing.T) {
+	w := newWorld()
+	swapping(w)
+	steps := w.runs[0].Steps
+	steps[len(steps)-1].Key = services.StepRelease
+
+	r := newRobot(t, w, 80, 21)
+	r.Press("enter")
+	if got := r.screen.detail.strip(80); !strings.Contains(got, "switch") || strings.Contains(got, "remove") {
+		t.Errorf("got %q, want a switch and no removal", got)
+	}
 }

@@ -23,7 +23,7 @@ var phases = map[string]string{
 	services.StepLegsAfter: "watch", services.StepWatch: "watch", services.StepDrain: "drain", services.StepKeep: "keep",
 	services.StepRoutes: "proxy", services.StepProxyUp: "proxy", services.StepCertificate: "proxy",
 	services.StepJob: "job", services.StepNeed: "start", services.StepStopSingletons: "workers", services.StepStartSingletons: "workers", services.StepStartWorkers: "workers", services.StepStopWorkers: "drain",
-	services.StepStop: "remove", services.StepRemove: "remove", services.StepRelease: "remove",
+	services.StepStop: "remove", services.StepRemove: "remove",
 }
 
 // strip shows the run in one line, merging steps of the same kind.
