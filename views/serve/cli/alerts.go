@@ -20,6 +20,9 @@ import (
 // resolving is how long an ended alert is posted as such, in case an Alertmanager misses a post.
 const resolving = 2 * time.Minute
 
+// catchUp is how long a new copy needs to read its sources, and for their problems to fire.
+const catchUp = 90 * time.Second
+
 // alerter decides what the Alertmanagers should hold. Each has a goroutine, so none delays a round.
 type alerter struct {
 	tracker alerts.Tracker
@@ -29,6 +32,7 @@ type alerter struct {
 	ended   map[*alerts.Incident]time.Time
 	batch   atomic.Pointer[alerts.Batch]
 	wake    []chan struct{}
+	joined  time.Time // when this process began to share a team's silences; zero without a team
 }
 
 func (s *server) newAlerter(ctx context.Context, a *cli.App, workers *safe.Group) *alerter {
@@ -41,6 +45,10 @@ func (s *server) newAlerter(ctx context.Context, a *cli.App, workers *safe.Group
 	if err := records.Load(x.file, &x.tracker); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.say("alerts from before this start may resolve too early: %v", err)
 	}
+	if a.Stores.TeamLedger != nil {
+		x.joined = s.began
+	}
+
 	for _, c := range clients {
 		// A team's copies see the same holds, and share their silences. Others each keep their own.
 		sender := &alerts.Sender{Client: c, Author: "ringside serve for " + c.Spec.Name}
@@ -92,7 +100,10 @@ func (x *alerter) update(m alerts.Moment) {
 		}
 	}
 	slices.SortFunc(ended, func(a, b *alerts.Incident) int { return a.Since.Compare(b.Since) })
-	x.batch.Store(&alerts.Batch{Alerts: x.tracker.Alerts(ended, m.Now), Quiet: x.tracker.Silences(m, quiet), Keep: m.Unread})
+
+	// An acknowledgement silences only what fires, and another copy's alerts may fire before these do.
+	mayLackAcks := len(m.Acks) > 0 && m.Now.Before(x.joined.Add(catchUp))
+	x.batch.Store(&alerts.Batch{Alerts: x.tracker.Alerts(ended, m.Now), Quiet: x.tracker.Silences(m, quiet), Keep: m.Unread || mayLackAcks})
 	for _, wake := range x.wake {
 		select {
 		case wake <- struct{}{}:

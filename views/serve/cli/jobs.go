@@ -22,17 +22,22 @@ func (s *server) startJobs(ctx context.Context, a *cli.App, env *actions.Env, wo
 		}
 		for _, j := range system.Jobs {
 			s.metrics.failures.WithLabelValues(j.Name)
-			do := func(d *schedule.Duty) error {
+			turn := &turn{name: "job/" + j.Name, holder: holder, length: j.Duty.Turn()}
+			if a.Stores.TeamLedger != nil {
+				turn.claim = a.Stores.TeamLedger.DB.Claim
+			}
+
+			do := func(*schedule.Duty) error {
+				if mine, err := turn.take(ctx); !mine {
+					return err
+				}
+
 				busy.Add(1)
 				defer busy.Add(-1)
-				if a.Stores.TeamLedger != nil { // without a team, the run's locks keep two copies apart
-					if lease, err := a.Stores.TeamLedger.DB.Claim(ctx, "job/"+j.Name, holder, d.Turn()); !lease.Mine {
-						return err
-					}
-				}
 				return s.do(ctx, a, env, j)
 			}
 			workers.Go("job "+j.Name, func() {
+				defer turn.giveBack(ctx)
 				_ = schedule.Run(ctx, []*schedule.Duty{j.Duty}, do, func(d *schedule.Duty, err error) error { // it fails only if this does
 					if ctx.Err() == nil {
 						s.metrics.failures.WithLabelValues(j.Name).Inc()

@@ -73,6 +73,7 @@ type server struct {
 	snap    atomic.Pointer[screen.Snapshot] // nil before the first round
 	metrics *metrics
 	log     *cli.App
+	began   time.Time
 
 	next     *cli.App         // with the reloaded configuration, until it takes over
 	problems []impact.Problem // of the last reload
@@ -83,7 +84,7 @@ func (s *server) say(format string, args ...any) {
 }
 
 func serve(ctx context.Context, a *cli.App, ln net.Listener, lasting int) error {
-	s := &server{log: a}
+	s := &server{log: a, began: time.Now()}
 	s.metrics = newMetrics(a.Release(), s.snap.Load)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", s.metrics.handler())
