@@ -192,6 +192,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		sw.Carries = l.p.Carries
 		sw.NoteOverlap(&l.Tell, l.st)
 		sw.Survey(ctx, env, &l.Tell)
+		sw.NoteFrontPage(ctx, env, d.World, now)
 		l.p.Swap = &sw
 		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !roles.older || sameImage)
 		l.BeforeContract(l.st, l.p.Release, actions.Block)

@@ -128,9 +128,10 @@ type params struct {
 	Setups    deploy.ProxySetups `json:"setups,omitempty"`
 	Takeover  []string           `json:"takeover,omitempty"`
 	Ways      []services.Way     `json:"ways,omitempty"`
-	Stops     []string           `json:"stops,omitempty"`     // names of containers
-	Databases []string           `json:"databases,omitempty"` // those that keep running
-	Colours   map[string]string  `json:"colours,omitempty"`   // the restart policies of blue-green's containers, by ID
+	FrontAt   string             `json:"front_page_at,omitempty"` // see swap.Params
+	Stops     []string           `json:"stops,omitempty"`         // names of containers
+	Databases []string           `json:"databases,omitempty"`     // those that keep running
+	Colours   map[string]string  `json:"colours,omitempty"`       // the restart policies of blue-green's containers, by ID
 
 	// Of a deploy.
 	Colour    fleet.Colour   `json:"colour,omitempty"`

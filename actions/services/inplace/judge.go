@@ -245,7 +245,7 @@ func (r *run) watch(ctx context.Context, pr actions.Progress) (err error) {
 	}
 
 	if r.s.Traffic != nil {
-		err = swap.Watch(ctx, pr, r.world, r.s, swap.Params{From: r.From, To: r.To, Will: r.Will, Verify: r.s.Verify, Back: r.isRollback()})
+		err = swap.Watch(ctx, pr, r.world, r.s, swap.Params{From: r.From, To: r.To, Will: r.Will, Verify: r.s.Verify, Back: r.isRollback(), FrontPageAt: r.FrontAt})
 	} else {
 		err = r.watchOwnProxy(ctx, pr)
 	}

@@ -96,6 +96,8 @@ type Params struct {
 	Asked map[string]asked `json:"asked,omitempty"`
 	// Open holds the old colour's sessions at planning time, by proxy.
 	Open map[string]int `json:"open,omitempty"`
+	// FrontPageAt is the proxy through which "/" was a page at planning time, or "".
+	FrontPageAt string `json:"front_page_at,omitempty"`
 	// Legs holds the responses that users were getting at planning time, by endpoint. See
 	// Survey.
 	Legs map[string]*endpoint.Report `json:"legs,omitempty"`
@@ -223,6 +225,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
 		p.NoteOverlap(&t, st.Service)
 		p.Survey(ctx, env, &t)
+		p.NoteFrontPage(ctx, env, a.World, st)
 	}
 	t.UnfinishedRestore(s, st.History)
 	p.Takeover = t.Locks(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, st.Service.Service)

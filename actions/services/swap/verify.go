@@ -86,10 +86,8 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		if over {
 			v.catchUp(ctx, began)
 		}
-		if err := v.look(ctx, over); err != nil && v.p.Contract {
-			return fmt.Errorf("NOT ROLLED BACK: %s is failing and stays live, because %s cannot run after the contract migration; deploy a fix: %w", v.p.To, labelled(v.p.From, v.p.Was), err)
-		} else if err != nil {
-			return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
+		if err := v.look(ctx, over); err != nil {
+			return v.blame(err)
 		}
 		pr.Amount(int64(min(past, v.p.Verify).Seconds()), int64(v.p.Verify.Seconds()), "seconds")
 		pause := min(verifyPace, v.p.Verify-past)
@@ -97,6 +95,9 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 			pause = verifyPace
 		} else if over {
 			summary := v.summary(ctx)
+			if err := v.judgeFrontPage(ctx); err != nil {
+				return v.blame(err)
+			}
 			if v.s.InPlace { // its colour is only a port
 				summary = strings.Replace(summary, string(v.p.To), "release "+v.p.Will.Version, 1)
 			}
@@ -110,6 +111,13 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		case <-time.After(pause):
 		}
 	}
+}
+
+func (v *verifying) blame(err error) error {
+	if v.p.Contract {
+		return fmt.Errorf("NOT ROLLED BACK: %s is failing and stays live, because %s cannot run after the contract migration; deploy a fix: %w", v.p.To, labelled(v.p.From, v.p.Was), err)
+	}
+	return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
 }
 
 // catchUp waits for the proxies' logs, so that the last check judges every response.

@@ -1,0 +1,23 @@
+package swap_test
+
+import (
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+)
+
+func TestAQuietSiteKeepsItsFrontPage(t *testing.T) {
+	t.Parallel()
+	_, r := newLab(t, shape{releases: map[string]lab.Release{"team/web:2": {Errors: 100}, "team/web:3": {Errors: 100}}})
+
+	rec := r.act(t, "service.deploy", actions.Args{"image": "2", "swap": "true"})
+	if rec.Status != actions.Failed || !strings.Contains(steps(rec), "returns 500, and was a page before") || r.look(t).Live != fleet.Blue {
+		t.Fatalf("want users back on blue, for its front page:\n%s", steps(rec))
+	}
+
+	r.env.Fleet.NoProbes = true
+	r.done(t, "service.deploy", actions.Args{"image": "3", "swap": "true"})
+}
