@@ -87,7 +87,7 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 			for _, c := range facts.Containers {
 				if c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting {
 					names = append(names, c.Name)
-					if !meantToEnd(c) && !c.IsScratch() {
+					if !meantToEnd(c) {
 						lasting = append(lasting, c.Name)
 					}
 				}
@@ -112,10 +112,10 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 	return out
 }
 
-// meantToEnd reports whether a container is a job: one from "compose run", or one that its engine
+// meantToEnd reports whether a container is a job: Ringside's own, one from "compose run", or one that its engine
 // removes when it stops and that has no port for users.
 func meantToEnd(c *docker.Container) bool {
-	return c.Labels["com.docker.compose.oneoff"] == "True" || (c.Fleeting && len(c.Ports) == 0)
+	return c.IsScratch() || c.Labels["com.docker.compose.oneoff"] == "True" || (c.Fleeting && len(c.Ports) == 0)
 }
 
 func many(n int, one, more string) string {
