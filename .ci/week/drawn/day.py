@@ -193,6 +193,9 @@ class Turn:
                         lines.append('runs rollback ' + problem['subject'])
                     advice += [(person, line) for line in lines if not ONLY_LOOKS & set(line.split())]
 
+        ended_runs = [result.line.split()[-1] for result in self.results if result.code == 0 and result.line.startswith('runs ')]
+        advice = [(person, line) for person, line in advice if line.split()[-1] not in ended_runs]
+
         knows_of_flaw = any(order.flaw for order in self.orders) and any(result.code == FAILED for result in self.results)
         prefers_back = knows_of_flaw or self.dice.random() < 0.5
         return sorted(advice, key=lambda piece: ('--with-data' in piece[1], ('rollback' in piece[1]) != prefers_back))
