@@ -85,7 +85,7 @@ var publish = []field{
 
 var ports = &shape{kind: kindObject, doc: "Fixed host port of each colour, matching the proxy's configuration.",
 	fields: append([]field{
-		{name: "container", shape: &shape{kind: kindNumber, min: 1, max: 65535, doc: "Port inside the container. Default: the port in the Compose file."}},
+		{name: "container", shape: &shape{kind: kindNumber, min: 1, max: 65535, doc: "Port inside the container. Default, for blue-green: the port in the Compose file."}},
 		{name: "count", shape: &shape{kind: kindNumber, min: 1, max: 64, doc: "Web containers per colour and engine. Each takes the next host port. Default: 1."}},
 		{name: "engines", shape: &shape{kind: kindDict, names: nameSyntax, empty: true,
 			of:  &shape{kind: kindObject, doc: "Ports on one engine.", fields: publish},

@@ -149,7 +149,7 @@ func (st *store) findImage(ctx context.Context) error {
 	}
 
 	if _, err := st.engine.Pull(ctx, toolImage, func(docker.PullProgress) {}); err != nil {
-		return fmt.Errorf("cannot copy files on the server: none of the service's images has sh and cp, and %w", err)
+		return fmt.Errorf("cannot copy files on the server: none of the service's images has sh with cp, sha256sum and timeout, and %w", err)
 	}
 	st.image = toolImage
 	return nil
