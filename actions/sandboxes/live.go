@@ -30,7 +30,7 @@ func (b *planner) refuseTakenProject(s *sandbox.Sandbox) error {
 
 	members, _ := e.Labelled(ctx, "com.docker.compose.project="+s.Name) // the run takes over nothing either way
 	if slices.ContainsFunc(members, func(c *docker.Container) bool { return c.Labels[sandbox.Label] == "" }) {
-		return advice.Errorf("%w: %s already has a Compose project %s; choose another %s", actions.ErrNoWay, e.Name(), s.Name, advice.Flag("name"))
+		return advice.Errorf("%w: %s already has a Compose project %s; choose another %s", actions.ErrNoWay, s.RunsOn.Name, s.Name, advice.Flag("name"))
 	}
 	return nil
 }

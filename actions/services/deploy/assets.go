@@ -4,9 +4,7 @@ import (
 	"archive/tar"
 	"cmp"
 	"context"
-	"slices"
 	"strings"
-	"time"
 
 	"ringside/actions"
 	"ringside/actions/services"
@@ -14,7 +12,6 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
 )
 
 // assets are the files that a page loads by a name with their hash. Around a swap or a rollback, a
@@ -84,18 +81,8 @@ var ownAsset = lazyregexp.New(`(?:src|href)=["']?(/?[\w.-]+(?:/[\w.-]+)*?[/._-](
 // hashLike tells 3f9a1c0e and BkXwTzQa from bootstrap5, html5shiv and dataTables.
 var hashLike = lazyregexp.New(`^[0-9a-f]+$|\d\D+\d|^(?:[a-z_]{0,3}[A-Z\d]){3,}[a-z_]{0,3}$`)
 
-// noteUnsharedAssets looks for hashed files on the live front page. A site that is down or slow must not
-// hold up the deploy that mends it.
-func noteUnsharedAssets(ctx context.Context, t *services.Tell, s fleet.Service, proxies []*traffic.Proxy) {
-	i := slices.IndexFunc(proxies, (*traffic.Proxy).Asks)
-	if i < 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-
-	front, _ := proxies[i].Visit(ctx, "", "/")
-	if file := findHashedAsset(string(front.Page)); file != "" {
+func noteUnsharedAssets(t *services.Tell, s fleet.Service, front services.FrontPage) {
+	if file := findHashedAsset(string(front.Page)); file != "" && s.Assets == "" {
 		t.Lead("assets/unshared", s.Name, "open pages may lose files such as %s in a swap; set assets: to their directory in the image", file)
 	}
 }

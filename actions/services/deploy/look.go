@@ -182,6 +182,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if !sameImage {
 		l.FailedBefore(l.st, runs, l.p.Release)
 	}
+
+	front := services.VisitFrontPage(ctx, env, d.World, now)
+	noteUnsharedAssets(&l.Tell, s, front)
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)
 		sw.Will, sw.Contract = l.p.Release, l.p.Migration
@@ -192,7 +195,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		sw.Carries = l.p.Carries
 		sw.NoteOverlap(&l.Tell, l.st)
 		sw.Survey(ctx, env, &l.Tell)
-		sw.NoteFrontPage(ctx, env, d.World, now)
+		sw.NoteFrontPage(front)
 		l.p.Swap = &sw
 		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !roles.older || sameImage)
 		l.BeforeContract(l.st, l.p.Release, actions.Block)

@@ -28,8 +28,6 @@ func (l *look) planUpkeep(ctx context.Context) (err error) {
 	}
 	if l.s.Assets != "" && serving != nil {
 		l.p.Assets = &assets{l.s.Assets, serving}
-	} else if serving != nil && !actions.WantsOnlyBlocks(ctx) {
-		noteUnsharedAssets(ctx, &l.Tell, l.s, l.World.Proxies(l.s.Name))
 	}
 
 	migrates := slices.ContainsFunc(l.p.Roles, func(p place) bool { return p.Role.Kind == fleet.Job })

@@ -259,9 +259,6 @@ func (l *planner) planGate(ctx context.Context) {
 
 	if !l.Back {
 		l.Addresses(l.present.Service, l.p.To)
-
-		var watch swap.Params
-		watch.NoteFrontPage(ctx, l.env, l.world, l.present)
-		l.p.FrontAt = watch.FrontPageAt
+		l.p.FrontAt = services.VisitFrontPage(ctx, l.env, l.world, l.present).WorksAt()
 	}
 }

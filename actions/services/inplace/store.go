@@ -20,6 +20,9 @@ import (
 	"ringside/backends/docker/dump"
 )
 
+// workshopTools are the programs that the scripts of a store call.
+const workshopTools = "cp df du find sha256sum stat sync timeout xargs"
+
 // documentLimit bounds a Compose file, and a list of shipped files.
 const documentLimit = 32 << 20
 
@@ -140,7 +143,7 @@ func (st *store) findImage(ctx context.Context) error {
 	}
 	for _, image := range own {
 		err := st.start(ctx, docker.Idle(image), func(w workshop) error {
-			return dump.RunScript(ctx, st.engine, w.id, `for tool in cp df du find sha256sum stat sync timeout xargs; do command -v $tool; done`, nil, io.Discard)
+			return dump.RunScript(ctx, st.engine, w.id, `for tool in `+workshopTools+`; do command -v $tool; done`, nil, io.Discard)
 		})
 		if err == nil {
 			st.image = image
@@ -149,7 +152,7 @@ func (st *store) findImage(ctx context.Context) error {
 	}
 
 	if _, err := st.engine.Pull(ctx, toolImage, func(docker.PullProgress) {}); err != nil {
-		return fmt.Errorf("cannot copy files on the server: none of the service's images has sh with cp, sha256sum and timeout, and %w", err)
+		return fmt.Errorf("cannot copy files on the server: none of the service's images has sh and its tools (%s), and %w", workshopTools, err)
 	}
 	st.image = toolImage
 	return nil

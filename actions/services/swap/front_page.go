@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/traffic"
@@ -19,24 +18,16 @@ const (
 	frontPageLimit = 10 * time.Second
 )
 
-// NoteFrontPage records a proxy through which "/" works now. A health page says little about the others, and a
+// NoteFrontPage records what "/" gives before the swap. A health page says little about the others, and a
 // quiet site has too few users for the watch to judge by.
-func (p *Params) NoteFrontPage(ctx context.Context, env *actions.Env, w services.World, st services.Present) {
-	proxies := w.Proxies(st.Name)
-	at := slices.IndexFunc(proxies, func(x *traffic.Proxy) bool { return x.Asks() && !slices.Contains(st.Silent, x.Spec().Name) })
-	if at < 0 || env.Fleet.NoProbes || st.Gate.Path == "/" || st.Colour(st.Live).Empty() {
+func (p *Params) NoteFrontPage(front services.FrontPage) {
+	p.FrontPageAt = front.WorksAt()
+	if front.Status/100 != 4 || !front.Proxy.CountsProbes() {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
-	defer cancel()
-	name := proxies[at].Spec().Name
-	a, err := proxies[at].Visit(ctx, "", "/")
-	if err == nil && a.Status/100 == 2 {
-		p.FrontPageAt = name
-	}
-
-	if before, isCompared := p.Asked[name]; isCompared && a.Status/100 == 4 && proxies[at].CountsProbes() {
+	name := front.Proxy.Spec().Name
+	if before, isCompared := p.Asked[name]; isCompared {
 		before.Refused++ // it was no user's
 		p.Asked[name] = before
 	}
@@ -45,7 +36,7 @@ func (p *Params) NoteFrontPage(ctx context.Context, env *actions.Env, w services
 // judgeFrontPage fails if that page is lost, and users have not shown that the release works.
 func (v *verifying) judgeFrontPage(ctx context.Context) error {
 	at := slices.IndexFunc(v.proxies, func(x *traffic.Proxy) bool { return x.Spec().Name == v.p.FrontPageAt })
-	if at < 0 || v.p.Back || v.requests(v.p.FrontPageAt).Good >= enough {
+	if at < 0 || v.p.Back || v.s.Gate.Path == "/" || v.requests(v.p.FrontPageAt).Good >= enough {
 		return nil
 	}
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"

@@ -1,0 +1,44 @@
+package services
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/traffic"
+)
+
+// frontPageLimit is short, since a site that is down or slow must not hold up the deploy that mends it.
+const frontPageLimit = 5 * time.Second
+
+// FrontPage is what users get at "/". It is zero if that is unknown.
+type FrontPage struct {
+	traffic.Answer
+	Proxy *traffic.Proxy
+}
+
+// VisitFrontPage asks the live release, through the first proxy that takes test requests.
+func VisitFrontPage(ctx context.Context, env *actions.Env, w World, st Present) FrontPage {
+	proxies := w.Proxies(st.Name)
+	at := slices.IndexFunc(proxies, func(x *traffic.Proxy) bool { return x.Asks() && !slices.Contains(st.Silent, x.Spec().Name) })
+	if at < 0 || env.Fleet.NoProbes || actions.WantsOnlyBlocks(ctx) || st.Colour(st.Live).Empty() {
+		return FrontPage{}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, frontPageLimit)
+	defer cancel()
+	answer, err := proxies[at].Visit(ctx, "", "/")
+	if err != nil {
+		return FrontPage{}
+	}
+	return FrontPage{answer, proxies[at]}
+}
+
+// WorksAt returns the name of the proxy if the answer was a page, or "".
+func (f FrontPage) WorksAt() string {
+	if f.Status/100 != 2 {
+		return ""
+	}
+	return f.Proxy.Spec().Name
+}
