@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"testing"
@@ -6,6 +6,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/registries"
 	"ringside/actions/services"
+	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 )
 
@@ -47,7 +48,7 @@ func TestReleasedNames(t *testing.T) {
 		{"sandbox.reap", "warn the owner of e/box", "sandbox.reap", ""},
 	} {
 		step := actions.StepRecord{Name: c.name, Target: fleet.Target{Kind: fleet.KindService}}
-		if key, part := releasedKey(&actions.RunRecord{Kind: c.kind}, step); key != c.key || part != c.part {
+		if key, part := ledger.ReleasedKey(&actions.RunRecord{Kind: c.kind}, step); key != c.key || part != c.part {
 			t.Errorf("%s, %q: key %q and part %q, want %q and %q", c.kind, c.name, key, part, c.key, c.part)
 		}
 	}
