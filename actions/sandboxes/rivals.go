@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/services/data"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/routes"
@@ -43,19 +44,22 @@ func checkRivals(ctx context.Context, _ *actions.Env, p *actions.Plan) actions.A
 		for _, r := range rivals {
 			startsToo := slices.ContainsFunc(all, func(o *starting) bool { return o.target.Name == r.Sandbox && o.target.Scope == s.target.Scope })
 			r.Running = r.Running || startsToo
-			found = append(found, judgeRival(s.target, r)...)
+			found = append(found, judgeRival(s.Set.Fleet, s.target, r)...)
 		}
 	}
 	return actions.FoundIfAny(found)
 }
 
 // judgeRival passes over a sandbox that sleeps, since that meets this guard when it wakes.
-func judgeRival(own fleet.Target, r sandbox.Rival) (found []actions.Finding) {
+func judgeRival(f *fleet.Fleet, own fleet.Target, r sandbox.Rival) (found []actions.Finding) {
+	service, _ := data.FindOwner(f, r.Among, r.Container)
 	level, who := actions.Block, r.Name
 	switch {
 	case r.Running:
 	case r.Sandbox != "":
 		return nil
+	case service != "" && len(r.Writes) > 0: // a job would run past a warning
+		who = "the stopped " + r.Name
 	case r.InProject:
 		level, who = actions.Warn, "the stopped "+r.Name
 	default:

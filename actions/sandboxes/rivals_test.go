@@ -40,6 +40,19 @@ func TestASecondWriterIsStopped(t *testing.T) {
 	}
 }
 
+func TestAStoppedServiceKeepsItsData(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.useService("volumes: [{type: bind, source: /srv/db, target: /data, bind: {create_host_path: false}}]")
+	w.startStranger("live", `"Labels": {"ringside.service": "shop"}, "HostConfig": {"Mounts": [{"Type": "bind", "Source": "/srv/db", "Target": "/data"}]}`)
+	w.call("POST /containers/live/stop", "")
+
+	p := w.bastion().planned(plans.UpID, "job", "7", "engine", "a")
+	if got := said(p.Findings); !p.Blocked() || !strings.Contains(got, "the data of the stopped live") {
+		t.Errorf("got %s, want it blocked for live", got)
+	}
+}
+
 func TestATakenRouteIsRenamedOrStopped(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

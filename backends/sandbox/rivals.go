@@ -22,6 +22,9 @@ type Rival struct {
 
 	CalledAs  string // the name by which the sandbox's settings refer to it, if any
 	Ambiguous bool   // one of the sandbox's own services has that name too
+
+	Container *docker.Container
+	Among     sharing.Picture
 }
 
 // MayHaveRivals is false if a sandbox made from r keeps to itself.
@@ -116,7 +119,7 @@ func (r Recipe) footprintWith(parts []*docker.Container, all sharing.Picture) (o
 
 func (own footprint) rivalsAmong(others []*docker.Container, all sharing.Picture) (rivals []Rival) {
 	for _, c := range others {
-		r := Rival{Claims: own.Against(all.ClaimsOf(c)), Name: c.Name, Running: up(c), InProject: c.Project != ""}
+		r := Rival{Claims: own.Against(all.ClaimsOf(c)), Name: c.Name, Running: up(c), InProject: c.Project != "", Container: c, Among: all}
 		r.Sandbox, _ = Of(c)
 		for _, caller := range own.callers {
 			r.CalledAs = cmp.Or(r.CalledAs, caller.NameFor(c))

@@ -54,8 +54,12 @@ func (c *conversion) networks() {
 			if c.sandbox {
 				ep.Aliases = slices.Concat(own.Aliases, names(c.s, key), []string{c.containerOf(c.Service, c.out.Number)})
 			}
+			if c.sandbox && c.joinsExternalNetwork() { // the engine tries links before any network's names
+				c.introduce(key, ep, 1)
+			}
 		case c.sandbox && container.NetworkMode(def.Name).IsUserDefined():
-			c.introduce(key, ep)
+			c.introduce(key, ep, maxScale)
+			c.note("network", Harmless, "on the external network %s, only this sandbox reaches it as %s; others use %s", def.Name, c.Service, c.containerOf(c.Service, 1))
 		}
 	}
 }
@@ -71,21 +75,23 @@ func names(s types.ServiceConfig, network string) (out []string) {
 	return out
 }
 
-// introduce lets a service find the others on an external network. An alias would answer for
-// every container there, also for those of another sandbox. A link answers only for this one.
-func (c *conversion) introduce(key string, ep *network.EndpointSettings) {
+func (c *conversion) joinsExternalNetwork() bool {
+	return slices.ContainsFunc(c.s.NetworksByPriority(), func(key string) bool { return bool(c.project.Networks[key].External) })
+}
+
+// introduce lets a service find the others on a network, up to some scale. On an external one, an alias would answer
+// for every container there, also for those of another sandbox. A link answers only for this one, with one container.
+func (c *conversion) introduce(key string, ep *network.EndpointSettings, largestScale int) {
 	for _, name := range c.project.ServiceNames() {
 		other := c.project.Services[name]
 		own, joined := other.Networks[key]
-		if !joined || other.GetScale() == 0 {
+		if !joined || other.GetScale() == 0 || other.GetScale() > largestScale {
 			continue
 		}
 		for _, alias := range slices.Concat(names(other, key), cmp.Or(own, &types.ServiceNetworkConfig{}).Aliases) {
 			ep.Links = append(ep.Links, c.containerOf(name, 1)+":"+alias)
 		}
 	}
-	c.note("network", Harmless, "on the external network %s, only this sandbox reaches it as %s; others use %s",
-		c.project.Networks[key].Name, c.Service, c.containerOf(c.Service, 1))
 }
 
 // fixed converts the addresses that a service asks for on a network.

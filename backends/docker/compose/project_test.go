@@ -92,3 +92,19 @@ func TestMoves(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestASandboxPrefersItsOwnNamesToThoseOfAnExternalNetwork(t *testing.T) {
+	file := write(t, `{services: {app: {image: a, networks: [default, proxy]}, db: {image: b}}, networks: {proxy: {external: true}}}`)
+	p, err := ReadProject(t.Context(), file, "one", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	links := map[string][]string{}
+	for _, m := range p.Members {
+		links[m.Service] = m.Networks["one_default"].Links
+	}
+	if got, want := fmt.Sprint(links), "map[app:[one-app-1:app one-db-1:db] db:[]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
