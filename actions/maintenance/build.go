@@ -310,7 +310,7 @@ func (b *builder) checkSwift(now *picture) {
 			b.findings[len(b.findings)-1].NoMeans = true
 		}
 		if b.Depool == "" && isProxy(m) && clearedAtBoot.MatchString(b.DisablePath) {
-			b.say("disable-path", actions.Note, m.Name, "its Swift proxy may get users before its checks: a boot can remove "+b.DisablePath+"; move disable_path to /etc/swift")
+			b.say("disable-path", actions.Note, m.Name, "its Swift proxy may get users before its checks: a boot can remove %s; move disable_path to /etc/swift", b.DisablePath)
 			b.findings[len(b.findings)-1].Leads = true
 		}
 		if b.DisablePath == "" && b.Depool == "" && isProxy(m) {
