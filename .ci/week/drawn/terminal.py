@@ -51,6 +51,8 @@ def enter(person, line, accepts=(), killed_after=0, remark=''):
             break
     code = process.wait()
     limit.cancel()
+    if code >= 0:  # it may have ended just before the kill
+        said += process.stdout.read()
 
     ending = f'killed after {steps}' if code < 0 else f'exit {code}'
     say(f'{time.monotonic() - began:4.0f} s  {ending:14}  {person:9}  ringside {line}' + (f'  # {remark}' if remark else ''))
