@@ -387,7 +387,7 @@ func (d *detail) timeline(s *kit.Sheet, w int) {
 		s.Text(kit.Join(style.Paint(glyph)+" "+what, t.Dim.Paint(right), w, t.Glyph.Ellipsis))
 		switch {
 		case e.Error != "":
-			if cause := causes[e.Run]; !strings.Contains(e.Error, cause) {
+			if cause := causes[e.Run]; cause != "" && d.it.svc.InPlace {
 				told(s, w, "    ", style, cause)
 			}
 			told(s, w, "    ", style, e.Error)
