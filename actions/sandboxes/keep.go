@@ -181,6 +181,7 @@ var wake = verb{
 		if s.NeverRan() {
 			b.shares(s, s.Shares)
 		}
+		b.judgeBuilt(s)
 		if missing := s.Missing(); missing != nil {
 			b.say("parts-missing", actions.Warn, s, "someone has removed its %s", strings.Join(missing, ", "))
 		}

@@ -42,10 +42,63 @@ type liveDatabase struct {
 	environment string
 }
 
+// judgeBuilt is judgeDatabases for a sandbox that is to wake. A service may have come to use its database since.
+func (b *planner) judgeBuilt(s *sandbox.Sandbox) {
+	e, ok := b.set.Engine(s.RunsOn.Name)
+	if !ok || s.Running() {
+		return
+	}
+
+	named, err := readOutside(b.ctx, e, s)
+	if err != nil {
+		b.sayDatabaseUnread(s, "cannot tell which databases it names: "+fleet.Reason(err))
+	}
+	b.judgeDatabases(s, named)
+}
+
+// readOutside is findOutside for containers that exist.
+func readOutside(ctx context.Context, e *docker.Engine, s *sandbox.Sandbox) (named []data.Outside, _ error) {
+	ctx, cancel := bound.Silence(ctx, sandbox.ReadLimit)
+	defer cancel()
+
+	var own []string
+	for _, part := range s.Parts {
+		if part.Kind != sandbox.Container {
+			continue
+		}
+		c, err := e.Inspect(ctx, part.ID)
+		if err != nil {
+			return nil, err
+		}
+
+		databases, err := data.ReadDatabases(ctx, e, &c.Container, ownLoopback(&c.Container))
+		if err != nil {
+			return nil, err
+		}
+		named = append(named, databases...)
+
+		own = append(own, c.Service, c.Name, c.Hostname)
+		for _, network := range c.NetworkList {
+			own = append(own, network.Aliases...)
+		}
+	}
+	return dropHosts(named, own), nil
+}
+
+// ownLoopback returns the names of loopback, unless the container shares that with its host.
+func ownLoopback(c *docker.Container) []string {
+	if slices.Contains(c.Networks, "host") {
+		return nil
+	}
+	return data.Loopback
+}
+
+func (b *planner) sayDatabaseUnread(s *sandbox.Sandbox, text string) {
+	b.findings = append(b.findings, actions.NotChecked("sandbox/database-unread", s.Target().String(), text))
+}
+
 // judgeDatabases stops a sandbox that would get a service's outside database, as through a common .env.
-// It asks nothing unless the template names such a database.
-func (b *planner) judgeDatabases(s *sandbox.Sandbox, recipe sandbox.Recipe) {
-	named := findOutside(recipe)
+func (b *planner) judgeDatabases(s *sandbox.Sandbox, named []data.Outside) {
 	if len(named) == 0 {
 		return
 	}
@@ -64,8 +117,7 @@ func (b *planner) judgeDatabases(s *sandbox.Sandbox, recipe sandbox.Recipe) {
 	})
 	for i, err := range errs {
 		if err != nil {
-			text := fmt.Sprintf("cannot tell whether %s names the database of a service on %s: %s", named[0].Variable, engines[i], fleet.Reason(err))
-			b.findings = append(b.findings, actions.NotChecked("sandbox/database-unread", s.Target().String(), text))
+			b.sayDatabaseUnread(s, fmt.Sprintf("cannot tell whether %s names the database of a service on %s: %s", named[0].Variable, engines[i], fleet.Reason(err)))
 		}
 	}
 
@@ -101,9 +153,12 @@ func findOutside(recipe sandbox.Recipe) (named []data.Outside) {
 			own = append(own, alias.Name)
 		}
 	}
+	return dropHosts(named, own)
+}
 
+func dropHosts(named []data.Outside, hosts []string) []data.Outside {
 	return slices.DeleteFunc(named, func(db data.Outside) bool {
-		return slices.ContainsFunc(own, func(host string) bool { return strings.EqualFold(host, db.Host) })
+		return slices.ContainsFunc(hosts, func(host string) bool { return strings.EqualFold(host, db.Host) })
 	})
 }
 
@@ -133,12 +188,8 @@ func (b *planner) readLiveDatabases(engine string, hasSandbox bool) (found []liv
 		if service == "" {
 			continue
 		}
-		own := local
-		if !slices.Contains(c.Networks, "host") {
-			own = slices.Concat(local, data.Loopback)
-		}
 
-		named, err := data.ReadDatabases(ctx, e, c, own)
+		named, err := data.ReadDatabases(ctx, e, c, slices.Concat(local, ownLoopback(c)))
 		if err != nil {
 			return found, err
 		}

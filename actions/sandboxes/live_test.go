@@ -30,6 +30,25 @@ func TestAServicesOutsideDatabaseIsStopped(t *testing.T) {
 	}
 }
 
+func TestASandboxDoesNotWakeOnAServicesDatabase(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	b := w.bastion()
+	w.useService("environment: {URL: 'postgres://pg.test/shop'}")
+	b.do(plans.UpID, "name", "one", "engine", "a")
+	b.do(plans.SleepID)
+
+	w.startStranger("blog-blue", `"Labels": {"ringside.service": "blog"}, "Env": ["URL=postgres://pg.test/blog"]`)
+	if got := said(b.planned(plans.WakeID).Findings); strings.Contains(got, "database") {
+		t.Errorf("beside another database: got %s, want no word of it", got)
+	}
+
+	w.startStranger("shop-blue", `"Labels": {"ringside.service": "shop"}, "Env": ["URL=postgres://pg.test/shop"]`)
+	if p := b.planned(plans.WakeID); !p.Blocked() || !strings.Contains(said(p.Findings), "the data of shop") {
+		t.Errorf("got %s, want it blocked for shop", said(p.Findings))
+	}
+}
+
 func TestTheNameOfAComposeProjectIsRefused(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -141,8 +141,10 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 			b.say("mapped-"+n.Key, actions.Note, s, "%s", n.Text)
 		}
 	}
-	if !s.Built {
-		b.judgeDatabases(s, recipe)
+	if s.Built {
+		b.judgeBuilt(s)
+	} else {
+		b.judgeDatabases(s, findOutside(recipe))
 		o.Taken = b.reroute(s, recipe)
 		if o.Empty, err = b.skipUnreadable(s, recipe); err != nil {
 			return nil, err
