@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
 
@@ -19,7 +20,7 @@ type FrontPage struct {
 }
 
 // VisitFrontPage asks the live release, through the first proxy that takes test requests.
-func VisitFrontPage(ctx context.Context, env *actions.Env, w World, st Present) FrontPage {
+func (t *Tell) VisitFrontPage(ctx context.Context, env *actions.Env, w World, st Present) FrontPage {
 	proxies := w.Proxies(st.Name)
 	at := slices.IndexFunc(proxies, func(x *traffic.Proxy) bool { return x.Asks() && !slices.Contains(st.Silent, x.Spec().Name) })
 	if at < 0 || env.Fleet.NoProbes || actions.WantsOnlyBlocks(ctx) || st.Colour(st.Live).Empty() {
@@ -30,6 +31,7 @@ func VisitFrontPage(ctx context.Context, env *actions.Env, w World, st Present) 
 	defer cancel()
 	answer, err := proxies[at].Visit(ctx, "", "/")
 	if err != nil {
+		t.Unseen("gate/front-page", actions.Note, st.Name, "the watch will not compare its front page: %s", fleet.Reason(err))
 		return FrontPage{}
 	}
 	return FrontPage{answer, proxies[at]}

@@ -183,7 +183,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		l.FailedBefore(l.st, runs, l.p.Release)
 	}
 
-	front := services.VisitFrontPage(ctx, env, d.World, now)
+	front := l.VisitFrontPage(ctx, env, d.World, now)
 	noteUnsharedAssets(&l.Tell, s, front)
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)

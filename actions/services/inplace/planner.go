@@ -259,6 +259,6 @@ func (l *planner) planGate(ctx context.Context) {
 
 	if !l.Back {
 		l.Addresses(l.present.Service, l.p.To)
-		l.p.FrontAt = services.VisitFrontPage(ctx, l.env, l.world, l.present).WorksAt()
+		l.p.FrontAt = l.VisitFrontPage(ctx, l.env, l.world, l.present).WorksAt()
 	}
 }

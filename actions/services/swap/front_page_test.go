@@ -1,10 +1,12 @@
 package swap_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 )
@@ -20,4 +22,18 @@ func TestAQuietSiteKeepsItsFrontPage(t *testing.T) {
 
 	r.env.Fleet.NoProbes = true
 	r.done(t, "service.deploy", actions.Args{"image": "3", "swap": "true"})
+}
+
+func TestAPlanSaysThatTheFrontPageGaveNoAnswer(t *testing.T) {
+	t.Parallel()
+	_, r := newLab(t, shape{})
+	now := services.Now(t.Context(), r.env, r.world, r.s)
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+
+	var tell services.Tell
+	tell.VisitFrontPage(expired, r.env, r.world, now)
+	if !actions.HasFinding(tell.Findings, "gate/front-page") || tell.Findings[0].Level != actions.Note {
+		t.Errorf("got %+v, want a note", tell.Findings)
+	}
 }

@@ -225,7 +225,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
 		p.NoteOverlap(&t, st.Service)
 		p.Survey(ctx, env, &t)
-		p.NoteFrontPage(services.VisitFrontPage(ctx, env, a.World, st))
+		p.NoteFrontPage(t.VisitFrontPage(ctx, env, a.World, st))
 	}
 	t.UnfinishedRestore(s, st.History)
 	p.Takeover = t.Locks(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, st.Service.Service)
