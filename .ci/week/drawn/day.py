@@ -174,8 +174,9 @@ class Turn:
         """Outside a team, only a service has a record that others can read."""
         for name in broken:
             application = 'pool' if name in watcher.WEB else name
-            involved = [order.person for order in self.orders if application in (order.application, *order.interrupts)]
-            for person in involved if len(involved) == 1 and name not in ('shop', 'blog') else PEOPLE:
+            involved = {order.person for order in self.orders if application in (order.application, *order.interrupts)}
+            failed = involved & {result.person for result in self.results if result.code}
+            for person in PEOPLE if name in ('shop', 'blog') else failed or involved or PEOPLE:
                 if not any(is_about(problem, name) for problem in problems[person]):
                     self.day.report(2, f'{name} does not work, and the status of {person} does not name it')
 

@@ -674,3 +674,37 @@ func TestADepooledHostCountsInOtherLedgers(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnfinishedRunsDepooledHostCountsInOtherLedgers(t *testing.T) {
+	for status, whileAlive := range map[actions.Status]int{actions.Running: 0, actions.Succeeded: 1} {
+		shared := place(t)
+		first, env := here(t, shared, "sw")
+		second, _ := here(t, shared, "sw")
+		readLeft := func() []actions.Left {
+			return actions.LeftByRuns(must(second.Runs(t.Context(), actions.RunQuery{Lasting: true})))
+		}
+
+		run := record(env, host("sw001"))
+		run.Steps = append(run.Steps, actions.StepRecord{Index: 1, Name: "put it back", Target: host("sw001"), Status: actions.Pending})
+		run.Steps[0].Key = actions.StepDepool
+		run.Steps[0].Effects = actions.Drains.InManner(actions.ByCommand, host("sw001"))
+		depool := run.Steps[0]
+		depool.Status = status
+		depool.Acted = true
+		if err := errors.Join(first.Begin(t.Context(), run), first.Step(t.Context(), run.ID, depool)); err != nil {
+			t.Fatal(err)
+		}
+		if left := readLeft(); len(left) != whileAlive || (left != nil && !left[0].Run.Alive) {
+			t.Errorf("depool %s: got %+v, want %d left by a live run", status, left, whileAlive)
+		}
+
+		first.give(run.ID) // as the kernel does for a killed process
+		if left := readLeft(); len(left) != 1 || left[0].Run.Alive {
+			t.Errorf("killed with its depool %s: got %+v, want the host left", status, left)
+		}
+
+		if err := first.End(t.Context(), run.ID, actions.Succeeded, "", time.Now()); err != nil || readLeft() != nil {
+			t.Errorf("after its success: got %+v (%v), want nothing left", readLeft(), err)
+		}
+	}
+}

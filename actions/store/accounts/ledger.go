@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/identity"
+	"ringside/backends/fleet"
 )
 
 // SharedDir is the directory where a machine's accounts publish their posts.
@@ -111,7 +112,12 @@ func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepReco
 			l.mu.Unlock()
 		}
 	}
-	return l.Ledger.Step(ctx, run, steps...)
+
+	err := l.Ledger.Step(ctx, run, steps...)
+	if err == nil && slices.ContainsFunc(steps, changesPool) {
+		l.tellPoolChanges(ctx, run)
+	}
+	return err
 }
 
 // give releases a run's shared locks.
@@ -160,26 +166,30 @@ func (l *Ledger) tell(ctx context.Context, id string) {
 		changed = run.Targets
 	}
 
-	if err == nil && (len(changed) > 0 || run.Status != actions.Succeeded) {
-		env := l.env()
-		keys := identity.KeysOf(env, changed...)
-		if keys == nil { // a post needs a key, and this one matches no target
-			keys = actions.Keys{actions.Hash(ended, id)}
-		}
-
-		p := post{
-			Run:       id,
-			TakesOver: tookOver,
-			Text:      run.PublicTitle(),
-			Reason:    run.Reason,
-			Person:    run.Actor.Person,
-			Console:   run.Actor.Console,
-			Since:     env.Now(),
-			Keys:      keys,
-			Outcome:   run.Status,
-			Pools:     findPoolChanges(env, &run),
-		}
+	hasEarlierPost := slices.ContainsFunc(run.Steps, changesPool)
+	if err == nil && (len(changed) > 0 || run.Status != actions.Succeeded || hasEarlierPost) {
+		p := describeEnd(l.env(), run, changed)
+		p.Outcome = run.Status
 		l.failed(l.postEnd(ctx, p))
+	}
+}
+
+func describeEnd(env *actions.Env, run actions.RunRecord, changed []fleet.Target) post {
+	keys := identity.KeysOf(env, changed...)
+	if keys == nil { // a post needs a key, and this one matches no target
+		keys = actions.Keys{actions.Hash(ended, run.ID)}
+	}
+
+	return post{
+		Run:       run.ID,
+		TakesOver: run.FirstTerms().Takes().TakenOver,
+		Text:      run.PublicTitle(),
+		Reason:    run.Reason,
+		Person:    run.Actor.Person,
+		Console:   run.Actor.Console,
+		Since:     env.Now(),
+		Keys:      keys,
+		Pools:     findPoolChanges(env, run),
 	}
 }
 

@@ -10,17 +10,30 @@ import (
 	"ringside/backends/fleet"
 )
 
-// poolChanges names the hosts that a finished run has left out of their load balancers, or has put back.
+// poolChanges names the hosts that a run has left out of their load balancers, or has put back.
 type poolChanges struct {
 	Drained  actions.Keys `json:"drained,omitempty"`
 	Depooled actions.Keys `json:"depooled,omitempty"`
 	Repooled actions.Keys `json:"repooled,omitempty"`
+
+	// Leaving are those of Drained and Depooled whose step has only begun. It may be waiting for its turn.
+	Leaving actions.Keys `json:"leaving,omitempty"`
 }
 
-// findPoolChanges returns nil if the run has made none.
-func findPoolChanges(env *actions.Env, run *actions.RunRecord) *poolChanges {
-	var drained, depooled []fleet.Target
-	for _, l := range actions.LeftByRuns([]actions.RunRecord{*run}) {
+// findPoolChanges returns what stands if the run ends now, or nil if that is nothing.
+func findPoolChanges(env *actions.Env, run actions.RunRecord) *poolChanges {
+	run.Alive = true
+	isOut := map[fleet.Target]bool{}
+	for _, l := range actions.LeftBy(&run) {
+		isOut[l.Target] = l.IsOutOfPool()
+	}
+
+	run.Alive = false
+	var drained, depooled, leaving []fleet.Target
+	for _, l := range actions.LeftByRuns([]actions.RunRecord{run}) {
+		if l.IsOutOfPool() && !isOut[l.Target] {
+			leaving = append(leaving, l.Target)
+		}
 		if l.Drained {
 			drained = append(drained, l.Target)
 		}
@@ -37,7 +50,21 @@ func findPoolChanges(env *actions.Env, run *actions.RunRecord) *poolChanges {
 		Drained:  identity.KeysOf(env, drained...),
 		Depooled: identity.KeysOf(env, depooled...),
 		Repooled: identity.KeysOf(env, repooled...),
+		Leaving:  identity.KeysOf(env, leaving...),
 	}
+}
+
+func changesPool(s actions.StepRecord) bool {
+	return s.Acted && slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return e.Verb == actions.Drains || e.Verb == actions.PutsBack })
+}
+
+// tellPoolChanges posts an end without an outcome, since a run that is killed cannot post its own.
+func (l *Ledger) tellPoolChanges(ctx context.Context, id string) {
+	run, err := l.Ledger.Run(ctx, id)
+	if err == nil {
+		err = l.postEnd(ctx, describeEnd(l.env(), run, run.Locked()))
+	}
+	l.failed(err)
 }
 
 // postEnd replaces the post of a finished run. One with changes of pools gets a name that sorts last,
@@ -57,12 +84,16 @@ func (l *Ledger) postEnd(ctx context.Context, p post) error {
 // readPoolChanges returns the runs of other ledgers that have changed pools, in this fleet's names.
 func (l *Ledger) readPoolChanges(ctx context.Context) (runs []actions.RunRecord) {
 	past, _ := l.board.past(ctx) // read errors are reported by Locks
+	active, _ := l.board.all(ctx)
+
 	for _, p := range past {
 		if p.Pools == nil {
 			continue
 		}
 		if _, err := l.Ledger.Run(ctx, p.Run); err != nil {
-			runs = append(runs, p.asPoolRun(l.env()))
+			run := p.asPoolRun(l.env())
+			run.Alive = slices.ContainsFunc(active, func(o post) bool { return o.Run == p.Run })
+			runs = append(runs, run)
 		}
 	}
 	return runs
@@ -75,12 +106,18 @@ func (p post) asPoolRun(env *actions.Env) actions.RunRecord {
 		return run
 	}
 
+	leaving := actions.Keys(slices.Sorted(slices.Values(p.Pools.Leaving)))
 	addSteps := func(hosts actions.Keys, key string, status actions.Status, effect actions.Effect) {
 		hosts = slices.Sorted(slices.Values(hosts))
 		for _, h := range env.Fleet.Hosts {
 			effect.Target = fleet.Target{Kind: fleet.KindHost, Name: h.Name, Site: h.Site, Environment: h.Environment}
 			if hosts == nil || !hosts.Meet(identity.KeysOf(env, effect.Target)) {
 				continue
+			}
+
+			status := status
+			if effect.Verb == actions.Drains && leaving.Meet(identity.KeysOf(env, effect.Target)) {
+				status = actions.Running
 			}
 
 			run.Targets = append(run.Targets, effect.Target)

@@ -43,7 +43,7 @@ type post struct {
 	TakesOver []string     `json:"takes_over,omitempty"` // the runs that must give way to it
 	Building  bool         `json:"building,omitempty"`   // the run yields to a rollback
 
-	Pools *poolChanges `json:"pools,omitempty"` // of a finished run
+	Pools *poolChanges `json:"pools,omitempty"` // only in the post of an end
 
 	account account // the file's owner, regardless of its contents
 	file    string  // its name
