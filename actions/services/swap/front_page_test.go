@@ -33,7 +33,7 @@ func TestAPlanSaysThatTheFrontPageGaveNoAnswer(t *testing.T) {
 
 	var tell services.Tell
 	tell.VisitFrontPage(expired, r.env, r.world, now)
-	if !actions.HasFinding(tell.Findings, "gate/front-page") || tell.Findings[0].Level != actions.Note {
-		t.Errorf("got %+v, want a note", tell.Findings)
+	if !actions.HasFinding(tell.Findings, "gate/front-page") || tell.Findings[0].Level != actions.Note || tell.Findings[0].Unchecked {
+		t.Errorf("got %+v, want a note that never becomes a warning", tell.Findings)
 	}
 }
