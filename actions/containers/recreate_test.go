@@ -162,7 +162,8 @@ func TestRealRecreateAndAttach(t *testing.T) {
 		t.Skip("needs RINGSIDE_TEST_ALL=1 and the engines of .ci/engines")
 	}
 	cli := func(in string, args ...string) string {
-		c := exec.Command("docker", append([]string{"-H", address}, args...)...)
+		const debiansClient = "/usr/bin/docker" // a current one refuses --mac-address for an engine as old as Debian's
+		c := exec.Command(debiansClient, append([]string{"-H", address}, args...)...)
 		c.Stdin, c.Env = strings.NewReader(in), append(os.Environ(), "DOCKER_BUILDKIT=0")
 		var out bytes.Buffer
 		c.Stderr = &out

@@ -291,7 +291,7 @@ func TestBuildAndSwapKilled(t *testing.T) {
 	points := []string{"before done: switch haproxy to green"}
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
 		points = nil
-		for _, step := range []string{"build web with packer", "push team/web:2", "check that no rollback came first", "gate of green: 1 good test request in a row", "switch haproxy to green"} {
+		for _, step := range []string{"build web with packer", "push team/web:2", "check that no rollback came first", "gate of green: 35 good test requests in a row", "switch haproxy to green"} {
 			points = append(points, "after running: "+step, "before done: "+step, "after done: "+step)
 		}
 	}

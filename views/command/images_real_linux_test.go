@@ -79,9 +79,10 @@ func (e ownEngine) create(name, image string) {
 	}
 }
 
-// onDisk returns the size of the engine's layers in bytes, according to du.
+// onDisk returns the size of the engine's layers in bytes, according to du. It leaves out the unused
+// parts of blocks, which depend on the file system.
 func (e ownEngine) onDisk() float64 {
-	out, err := exec.Command("du", "-sB1", e.dir+"/data").Output()
+	out, err := exec.Command("du", "-sb", e.dir+"/data").Output()
 	if err != nil {
 		e.Fatal(err)
 	}

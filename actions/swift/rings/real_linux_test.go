@@ -37,7 +37,7 @@ func TestRealNodeIsAddedAndAnotherDrained(t *testing.T) {
 	x.readAll()
 	x.refuses("swift rings add n4", "ringside runs resume "+x.lastRun())
 	x.person = "second"
-	x.refuses("swift rings add n4", "finish its push first")
+	x.refuses("swift rings add n4 --accept none", "the run pushes the present one there first")
 	x.person = ""
 	x.succeeds("runs resume " + x.lastRun())
 	x.succeeds("swift rings drain n1 --step 100")

@@ -291,12 +291,25 @@ func (x *trial) killInPush(line string) {
 			x.Fatalf("%s ended before its push: %v", line, err)
 		case <-time.After(50 * time.Millisecond):
 		}
-		if _, err := os.Stat(x.dir + "/etc/n2/pushing"); err == nil {
+		if _, err := os.Stat(x.dir + "/etc/n2/pushing"); err == nil && x.haveNewRings("n1", "n3", "n4") {
 			_ = cmd.Process.Kill()
 			<-ended
 			return
 		}
 	}
+}
+
+// haveNewRings reports whether the nodes have the rings that lie beside the builders.
+func (x *trial) haveNewRings(nodes ...string) bool {
+	for _, name := range realRings {
+		built, _ := os.ReadFile(x.dir + "/rings/" + name + ringSuffix)
+		for _, node := range nodes {
+			if pushed, err := os.ReadFile(x.dir + "/etc/" + node + "/" + name + ringSuffix); err != nil || !bytes.Equal(pushed, built) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // expectRings checks the weight of some disks, such as "4/d1". A negative one means that the disk is gone.
