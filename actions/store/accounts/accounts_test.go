@@ -28,6 +28,7 @@ import (
 	"ringside/actions/runner/runnertest"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
+	"ringside/backends/watch"
 )
 
 // Accounts that need not exist in /etc/passwd.
@@ -679,13 +680,15 @@ func TestAnUnfinishedRunsDepooledHostCountsInOtherLedgers(t *testing.T) {
 	for status, whileAlive := range map[actions.Status]int{actions.Running: 0, actions.Succeeded: 1} {
 		shared := place(t)
 		first, env := here(t, shared, "sw")
-		second, _ := here(t, shared, "sw")
+		second, colleague := here(t, shared, "sw")
 		readLeft := func() []actions.Left {
 			return actions.LeftByRuns(must(second.Runs(t.Context(), actions.RunQuery{Lasting: true})))
 		}
 
 		run := record(env, host("sw001"))
-		run.Steps = append(run.Steps, actions.StepRecord{Index: 1, Name: "put it back", Target: host("sw001"), Status: actions.Pending})
+		run.Steps = append(run.Steps,
+			actions.StepRecord{Index: 1, Name: "put it back", Target: host("sw001"), Status: actions.Pending},
+			actions.StepRecord{Index: 2, Name: "depool its peer", Target: host("sw002"), Status: actions.Pending, Effects: actions.Drains.On(host("sw002"))})
 		run.Steps[0].Key = actions.StepDepool
 		run.Steps[0].Effects = actions.Drains.InManner(actions.ByCommand, host("sw001"))
 		depool := run.Steps[0]
@@ -701,6 +704,13 @@ func TestAnUnfinishedRunsDepooledHostCountsInOtherLedgers(t *testing.T) {
 		first.give(run.ID) // as the kernel does for a killed process
 		if left := readLeft(); len(left) != 1 || left[0].Run.Alive {
 			t.Errorf("killed with its depool %s: got %+v, want the host left", status, left)
+		}
+
+		peer := host("sw002")
+		reboot := &actions.Plan{Steps: []actions.Step{{Target: peer, Effects: actions.TakesDown.On(peer)}}}
+		colleague.State = watch.NewStore().State
+		if got, _ := actions.NewRegistry(guards.Common()...).Ask(t.Context(), colleague, reboot, actions.AtPlanning); !actions.HasFinding(got, "left/last") {
+			t.Errorf("killed with its depool %s: got %+v for its peer, want left/last", status, got)
 		}
 
 		if err := first.End(t.Context(), run.ID, actions.Succeeded, "", time.Now()); err != nil || readLeft() != nil {

@@ -18,6 +18,8 @@ type poolChanges struct {
 
 	// Leaving are those of Drained and Depooled whose step has only begun. It may be waiting for its turn.
 	Leaving actions.Keys `json:"leaving,omitempty"`
+	// Peers are all hosts that the run was to take out. Without roles, nothing else shows their pool.
+	Peers actions.Keys `json:"peers,omitempty"`
 }
 
 // findPoolChanges returns what stands if the run ends now, or nil if that is nothing.
@@ -42,6 +44,13 @@ func findPoolChanges(env *actions.Env, run actions.RunRecord) *poolChanges {
 		}
 	}
 
+	var peers []fleet.Target
+	if len(drained)+len(depooled) > 0 {
+		for _, s := range run.Steps {
+			peers = append(peers, actions.TargetsOf(s.Effects, func(e actions.Effect) bool { return e.Verb == actions.Drains })...)
+		}
+	}
+
 	repooled := slices.Collect(maps.Keys(run.Repooled()))
 	if len(drained)+len(depooled)+len(repooled) == 0 {
 		return nil
@@ -51,6 +60,7 @@ func findPoolChanges(env *actions.Env, run actions.RunRecord) *poolChanges {
 		Depooled: identity.KeysOf(env, depooled...),
 		Repooled: identity.KeysOf(env, repooled...),
 		Leaving:  identity.KeysOf(env, leaving...),
+		Peers:    identity.KeysOf(env, peers...),
 	}
 }
 
@@ -99,7 +109,7 @@ func (l *Ledger) readPoolChanges(ctx context.Context) (runs []actions.RunRecord)
 	return runs
 }
 
-// asPoolRun returns a run with just the steps that actions.LeftByRuns looks for.
+// asPoolRun returns a run with just the steps that actions.LeftByRuns and its guard look for.
 func (p post) asPoolRun(env *actions.Env) actions.RunRecord {
 	run := actions.RunRecord{ID: p.Run, Title: p.Text, Actor: p.lock().Actor, Status: actions.Failed, Created: p.Since}
 	if env.Fleet == nil {
@@ -116,7 +126,7 @@ func (p post) asPoolRun(env *actions.Env) actions.RunRecord {
 			}
 
 			status := status
-			if effect.Verb == actions.Drains && leaving.Meet(identity.KeysOf(env, effect.Target)) {
+			if status == actions.Failed && leaving.Meet(identity.KeysOf(env, effect.Target)) {
 				status = actions.Running
 			}
 
@@ -125,7 +135,7 @@ func (p post) asPoolRun(env *actions.Env) actions.RunRecord {
 				Key:     key,
 				Target:  effect.Target,
 				Status:  status,
-				Acted:   true,
+				Acted:   status != actions.Pending,
 				Started: p.Since,
 				Ended:   p.Since,
 				Effects: []actions.Effect{effect},
@@ -135,6 +145,7 @@ func (p post) asPoolRun(env *actions.Env) actions.RunRecord {
 
 	addSteps(p.Pools.Drained, actions.StepDrain, actions.Failed, actions.Effect{Verb: actions.Drains})
 	addSteps(p.Pools.Depooled, actions.StepDepool, actions.Failed, actions.Effect{Verb: actions.Drains, Manner: actions.ByCommand})
+	addSteps(p.Pools.Peers, "", actions.Pending, actions.Effect{Verb: actions.Drains})
 	addSteps(p.Pools.Repooled, "", actions.Succeeded, actions.Effect{Verb: actions.PutsBack, Manner: actions.ByCommand})
 	return run
 }
