@@ -109,7 +109,7 @@ type bounds struct {
 const fullnessLeeway = 0.02
 
 func (r *rehearsal) findBounds() *bounds {
-	b := &bounds{Tolerance: map[string]ring.Tolerance{}, Fullness: findPeak(r.overfilled)}
+	b := &bounds{Tolerance: map[string]ring.Tolerance{}, Fullness: max(findPeak(r.overfilled), r.refilled)}
 	for _, c := range r.rings {
 		b.Tolerance[c.final.Name] = c.worst
 	}

@@ -147,6 +147,15 @@ func TestRealBuilderQuietPlansDoNoHarmAndAdviceIsOpen(t *testing.T) {
 	}
 }
 
+func TestRealBuilderMayRefillADiskThatWasFull(t *testing.T) {
+	l, order := drawChange(t, startBuilder(t), 286) // a disk goes from 96% to 93% and back, before it ends at 93%
+
+	p, findings := l.plan(order.With("overload", "2"))
+	if _, err := l.carryOut(p); err != nil || slices.ContainsFunc(findings, isObjection) {
+		t.Errorf("got %v and %v, want a quiet plan that runs to its end", findings, err)
+	}
+}
+
 // expectCure checks a plan's block, and that the command which it advises leaves nothing worse.
 func (l *layout) expectCure(order *advice.Advice, id, cure string) {
 	l.Helper()

@@ -28,6 +28,7 @@ type rehearsal struct {
 
 	forecast   swift.Forecast // for the last round
 	overfilled []swift.Fill   // in the worst round
+	refilled   float64        // the peak of the disks that a round leaves full, and fuller than the round before
 }
 
 // ringCourse is what a change does to one ring.
@@ -111,10 +112,29 @@ func (r *rehearsal) forecastFills(l *swift.Outlook) {
 		rings = append(rings, c.final)
 	}
 
-	r.forecast = l.Forecast(rings)
+	next := l.Forecast(rings)
+	r.refilled = max(r.refilled, findPeak(impact.FindOverfilled(rebase(next, r.forecast))))
+
+	r.forecast = next
 	if full := impact.FindOverfilled(r.forecast); findPeak(full) > findPeak(r.overfilled) {
 		r.overfilled = full
 	}
+}
+
+// rebase returns a round's forecast as the run will see it: from the end of the round before.
+func rebase(f, previous swift.Forecast) swift.Forecast {
+	reached := map[string]float64{}
+	for _, d := range previous.Fills {
+		reached[d.Disk.ID()] = d.After
+	}
+
+	f.Fills = slices.Clone(f.Fills)
+	for i, d := range f.Fills {
+		if fill, known := reached[d.Disk.ID()]; known {
+			f.Fills[i].Before = fill
+		}
+	}
+	return f
 }
 
 func findPeak(fills []swift.Fill) float64 {
