@@ -32,12 +32,13 @@ func TestInstallProbesRealSwift(t *testing.T) {
 		t.Fatal("cannot read the rig's state:", err)
 	}
 	t.Setenv("RIG_KEY", "key-of-the-probe") // this value is masked in later tests too
+	builders := filepath.Join(dir, "rings") // without SSH, only they show that no fragment ever had to move
 	b := installBench(t)
 	simulated := b.change
 	b.change = func(f *fleet.Fleet) {
 		simulated(f)
 		f.Credentials["rig"] = fleet.Credential{Name: "rig", Username: "install:probe", Password: fleet.Secret{Env: "RIG_KEY"}}
-		f.Clusters = []fleet.Cluster{{Name: f.Clusters[0].Name, Rings: fleet.RingFiles{Path: filepath.Join(dir, "etc", "proxy")},
+		f.Clusters = []fleet.Cluster{{Name: f.Clusters[0].Name, Rings: fleet.RingFiles{Path: builders},
 			Proxies: []string{"http://" + state.Net + ".10:8080"}, Auth: &fleet.SwiftAuth{TempAuth: "rig"}}}
 		patient(f)
 	}

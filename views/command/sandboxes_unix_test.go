@@ -154,7 +154,7 @@ func TestRealFiftySandboxes(t *testing.T) {
 	w := newWorkplace(t, map[string]string{
 		"ringside.yaml": fmt.Sprintf("environment: development\nengines:\n  - {name: a, address: %q}\n  - {name: b, address: %q}\nsandboxes:\n  - {name: fifty, compose: fifty.yaml, grace: 1s}\n", engines[0], engines[1]),
 		"fifty.yaml": `services:
-  web: {image: fifty-image, command: [-every, 1h], mem_limit: 32m, ports: ["8080"], volumes: [/scratch, "fifty-external:/external"], depends_on: [db]}
+  web: {image: fifty-image, command: [-every, 1h], mem_limit: 32m, ports: ["8080"], volumes: [/scratch, "fifty-external:/external:ro"], depends_on: [db]}
   db: {image: ringside-test/app:v1, command: [-every, 1h], mem_limit: 32m, volumes: ["data:/data"]}
 volumes: {data: {}, fifty-external: {external: true}}`})
 	onBoth := func(script string) string {
