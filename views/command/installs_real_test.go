@@ -27,6 +27,7 @@ func TestInstallProbesRealSwift(t *testing.T) {
 	}
 	rig("up")
 	defer rig("down")
+	rig("spare") // rings without min_part_hours
 	var state struct{ Net string }
 	if text, err := os.ReadFile(filepath.Join(dir, "rig.json")); err != nil || json.Unmarshal(text, &state) != nil {
 		t.Fatal("cannot read the rig's state:", err)
