@@ -98,8 +98,8 @@ func (b *delivery) bring(ctx context.Context) error {
 		if b.upload.from > best {
 			best, i = b.upload.from, 1
 		}
-		expired := denied(err) && i == 1                                                               // the token expired while the blob was queued
-		again := passing(err) || expired || lostUpload(err) || b.upload.from > 0 && b.upload.at == nil // also restart if a resume failed
+		expired := denied(err) && i == 1                                         // the token expired while the blob was queued
+		again := passing(err) || expired || lostUpload(err) || b.upload.from > 0 // also if a resume failed
 		if ctx.Err() != nil || !again || i >= maxAttempts {
 			return err
 		}

@@ -25,8 +25,9 @@ type proxy struct {
 	delay    time.Duration // added to every request
 	rate     float64       // bytes per second each way, shared by all connections; 0 for no limit
 	free     [2]time.Time
-	cuts     [2]int64 // bytes until a connection breaks; 0 for never
-	refusals int      // requests to answer with 429 and Retry-After: 1
+	cuts     [2]int64        // bytes until a connection breaks; 0 for never
+	cutEnded <-chan struct{} // closed when the registry is done with the upload that was cut
+	refusals int             // requests to answer with 429 and Retry-After: 1
 	kinds    map[string]int
 	bytes    [2]int64
 	active   int
@@ -51,7 +52,7 @@ func newProxy(t testing.TB, to string) *proxy {
 		r.SetURL(&url.URL{Scheme: "http", Host: to})
 		r.Out.Host = r.In.Host // registries build Location headers from it
 	}}
-	p.pass.Transport = &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}
+	p.pass.Transport = &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true, DialContext: dialLingering}
 	p.pass.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
 	p.pass.ModifyResponse = func(r *http.Response) error {
 		r.Body = &passage{r.Body, p, r.Request, downward}
@@ -69,6 +70,25 @@ func newProxy(t testing.TB, to string) *proxy {
 	return p
 }
 
+// lingering is a connection to a registry. Close waits until the registry has closed its end too,
+// and so has stored what it got.
+type lingering struct{ *net.TCPConn }
+
+func dialLingering(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return lingering{conn.(*net.TCPConn)}, nil
+}
+
+func (c lingering) Close() error {
+	_ = c.CloseWrite()
+	_ = c.SetReadDeadline(time.Now().Add(time.Minute))
+	_, _ = io.Copy(io.Discard, c.TCPConn)
+	return c.TCPConn.Close()
+}
+
 func (p *proxy) address() string { return p.server.Listener.Addr().String() }
 
 func (p *proxy) ServeHTTP(w http.ResponseWriter, q *http.Request) {
@@ -76,7 +96,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	p.kinds[kindOf(q)]++
 	p.active++
 	p.peak = max(p.peak, p.active)
-	delay := p.delay
+	delay, cutEnded := p.delay, p.cutEnded
 	refuse := p.refusals > 0
 	if refuse {
 		p.refusals--
@@ -88,18 +108,21 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		p.mu.Unlock()
 	}()
 	time.Sleep(delay)
+	if cutEnded != nil {
+		<-cutEnded // or the offset to resume from would depend on the registry's speed
+	}
 	if refuse {
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, `{"errors":[{"code":"TOOMANYREQUESTS","message":"slow down"}]}`, http.StatusTooManyRequests)
 		return
 	}
 	if q.Body != nil && q.Body != http.NoBody {
-		q.Body = &passage{q.Body, p, q, upward}
 		// Like a registry, keep a fully received upload even if the client has disconnected.
 		// A partial one fails with its body's error.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(q.Context()), time.Minute)
 		defer cancel()
 		q = q.WithContext(ctx)
+		q.Body = &passage{q.Body, p, q, upward}
 	}
 	p.pass.ServeHTTP(w, q)
 }
@@ -127,6 +150,9 @@ func (b *passage) Read(buf []byte) (int, error) {
 		} else {
 			p.cuts[b.way] -= int64(n)
 		}
+	}
+	if cut && b.way == upward {
+		p.cutEnded = b.q.Context().Done()
 	}
 	p.bytes[b.way] += int64(n)
 	var wait time.Duration

@@ -13,9 +13,10 @@ import (
 // the offset and sends the rest. The library always starts over, so this is done in the
 // transport.
 type upload struct {
-	size int64
-	at   *url.URL // the upload's URL; nil if there is nothing to resume
-	from int64    // bytes the registry has at the start of an attempt
+	size        int64
+	at          *url.URL // the upload's URL; nil if there is nothing to resume
+	from        int64    // bytes the registry has at the start of an attempt
+	refusedFrom int64    // the offset at which the registry last refused to resume
 }
 
 // worthResuming is the minimum blob size for resuming an upload.
@@ -26,12 +27,18 @@ func (u *upload) sends(req *http.Request) bool {
 	return u != nil && u.size >= worthResuming && req.Method == http.MethodPut && req.ContentLength == u.size && strings.Contains(req.URL.Path, "/uploads/")
 }
 
-// broke saves the upload's URL if the upload failed with a network error or a transient
-// status.
+// broke saves the upload's URL if the upload failed with a network error, a transient status
+// or an outdated offset.
 func (u *upload) broke(req *http.Request, resp *http.Response) {
-	if resp != nil && resp.StatusCode < 500 && resp.StatusCode != http.StatusRequestTimeout && resp.StatusCode != http.StatusTooManyRequests {
+	switch {
+	case resp == nil, resp.StatusCode >= 500, resp.StatusCode == http.StatusRequestTimeout, resp.StatusCode == http.StatusTooManyRequests:
+	case resp.StatusCode == http.StatusRequestedRangeNotSatisfiable && u.from > 0:
+		// A busy registry may name an offset while it is still storing the broken request.
+		u.refusedFrom = u.from
+	default:
 		return
 	}
+
 	at := *req.URL
 	q := at.Query()
 	q.Del("digest")
@@ -60,6 +67,9 @@ func (t *transport) goOn(req *http.Request, c *call) *http.Request {
 	last, err := strconv.ParseInt(end, 10, 64)
 	// Registries use "0-0" to mean that nothing was received.
 	if err != nil || resp.StatusCode >= 300 || last <= 0 || last >= u.size {
+		return req
+	}
+	if last+1 == u.refusedFrom {
 		return req
 	}
 	if next, err := at.Parse(resp.Header.Get("Location")); err == nil && next.Host == at.Host {
