@@ -31,9 +31,9 @@ func (p *process) followPlans(a *cli.App) {
 				p.effects = append(p.effects, actions.Changes.On(step.Target)...)
 			}
 		}
-		for i, e := range p.effects { // a tag names the image that it has when the plan is made
+		for i, e := range p.effects {
 			if e.Is(actions.Destroys, fleet.KindImage) && e.Identity == "" {
-				p.effects[i].Identity = p.w.lab.Engine(e.Target.Scope).ImageID(e.Target.Name)
+				p.effects[i].Identity = p.findPlannedImage(e.Target)
 			}
 		}
 		if p.w.tamper != nil {
@@ -47,6 +47,24 @@ func (p *process) followPlans(a *cli.App) {
 		systems = append(systems, entry.System)
 	}
 	a.Actions = append(systems, screen.System{Guards: []actions.Guard{{Name: "simulation", Check: note, Asked: actions.AtPlanning}}}).Registry()
+}
+
+// findPlannedImage returns the image that a tag had when the plan was made. An approved plan was
+// made by the command that sent the request. The world is locked.
+func (p *process) findPlannedImage(tag fleet.Target) string {
+	request, isApproved := strings.CutPrefix(strings.Join(p.args, " "), "runs start ")
+	request, _, _ = strings.Cut(request, " ")
+	for _, earlier := range p.w.processes {
+		if !isApproved || !strings.Contains(earlier.output.String(), "request "+request) {
+			continue
+		}
+		for _, e := range earlier.effects {
+			if e.Verb == actions.Destroys && e.Target == tag {
+				return e.Identity
+			}
+		}
+	}
+	return p.w.lab.Engine(tag.Scope).ImageID(tag.Name)
 }
 
 // declares reports whether one of the process's effects changes a target of that kind which matches.
