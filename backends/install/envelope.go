@@ -32,11 +32,19 @@ func unwrap(line string, now time.Time) entry {
 	e := entry{text: strings.TrimSpace(line)}
 	for range 4 {
 		before := e.text
-		if e.peel(now); e.text == before {
+		if e.peel(now); e.text == before || e.startsWithTransactionID() {
 			break
 		}
 	}
 	return e
+}
+
+var leadingNumber = lazyregexp.New(`^\d+ `)
+
+// startsWithTransactionID recognises a message of dnsmasq's log-dhcp. Most of its IDs have ten
+// digits, like a Unix time.
+func (e *entry) startsWithTransactionID() bool {
+	return strings.HasPrefix(e.program, "dnsmasq") && leadingNumber.MatchString(e.text)
 }
 
 func (e *entry) peel(now time.Time) {

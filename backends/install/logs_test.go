@@ -59,7 +59,7 @@ func TestEveryServerInEveryEnvelope(t *testing.T) {
 	at := time.Date(2026, 3, 4, 5, 6, 7, 0, time.Local)
 	const lease, kernel = "got 10.0.0.7 by DHCP", "/vmlinuz sent to 10.0.0.7"
 	const caddy = `"request":{"remote_ip":"10.0.0.7","method":"GET","uri":"/vmlinuz"},"status":200}`
-	iso, quoted := at.Format(time.RFC3339Nano), func(text string) []byte { b, _ := json.Marshal(text); return b }
+	iso := at.Format(time.RFC3339Nano)
 	for _, s := range []struct{ program, text, want string }{
 		{"dnsmasq-dhcp", "DHCPACK(br0) 10.0.0.7 " + mac + " h1", lease},
 		{"dnsmasq-tftp", "sent /vmlinuz to 10.0.0.7", kernel},
@@ -72,29 +72,55 @@ func TestEveryServerInEveryEnvelope(t *testing.T) {
 		{"caddy", fmt.Sprintf(`{"ts":%d.0,"msg":"handled request",%s`, at.Unix(), caddy), kernel},
 		{"caddy", at.UTC().Format("2006/01/02 15:04:05.000") + "\tINFO\thttp.log.access.log0\thandled request\t{" + caddy, kernel},
 	} {
-		tagged, output := s.program+"[7]: "+s.text, s.text
-		if strings.HasPrefix(s.program, "dnsmasq") {
-			output = s.program + ": " + s.text
-		}
-		for _, line := range []string{
-			at.Format(time.Stamp) + " gw " + tagged,
-			"<30>" + at.Format(time.StampMicro) + " gw " + strings.ReplaceAll(tagged, "\t", "#011"),
-			fmt.Sprintf(`<30>1 %s gw %s 7 - [meta a="\]"] %s`, iso, s.program, "\ufeff"+s.text),
-			iso + " gw.example.org " + tagged + "\r",
-			at.Format("2006-01-02T15:04:05-0700") + " gw " + tagged,
-			at.Format("Mon 2006-01-02 15:04:05 MST") + " gw " + tagged,
-			fmt.Sprintf("%d.000000 gw %s", at.Unix(), tagged),
-			at.Format(time.ANSIC) + " daemon.info " + tagged,
-			fmt.Sprintf(`{"__REALTIME_TIMESTAMP":"%d","SYSLOG_IDENTIFIER":%q,"MESSAGE":%s}`, at.UnixMicro(), s.program, quoted(s.text)),
-			fmt.Sprintf(`{"timereported":%q,"programname":%q,"msg":%s}`, iso, s.program, quoted(" "+s.text)),
-			fmt.Sprintf(`{"log":%s,"stream":"stderr","time":%q}`, quoted(output+"\n"), iso),
-			"boot-1  | " + iso + " " + output,
-			iso + " stderr F " + output,
-			at.Format(time.Stamp) + " gw 0123456789ab[9]: " + output,
-		} {
+		for _, line := range wrapInEveryEnvelope(at, s.program, s.text) {
 			if e, known := (&parser{now: at}).parse(line + "\n"); !known || e.String() != s.want || !e.At.Equal(at) {
 				t.Errorf("%s\ngives %q at %v", line, e, e.At)
 			}
+		}
+	}
+}
+
+func wrapInEveryEnvelope(at time.Time, program, text string) []string {
+	iso, quoted := at.Format(time.RFC3339Nano), func(text string) []byte { b, _ := json.Marshal(text); return b }
+	tagged, output := program+"[7]: "+text, text
+	if strings.HasPrefix(program, "dnsmasq") {
+		output = program + ": " + text
+	}
+	return []string{
+		at.Format(time.Stamp) + " gw " + tagged,
+		"<30>" + at.Format(time.StampMicro) + " gw " + strings.ReplaceAll(tagged, "\t", "#011"),
+		fmt.Sprintf(`<30>1 %s gw %s 7 - [meta a="\]"] %s`, iso, program, "\ufeff"+text),
+		iso + " gw.example.org " + tagged + "\r",
+		at.Format("2006-01-02T15:04:05-0700") + " gw " + tagged,
+		at.Format("Mon 2006-01-02 15:04:05 MST") + " gw " + tagged,
+		fmt.Sprintf("%d.000000 gw %s", at.Unix(), tagged),
+		at.Format(time.ANSIC) + " daemon.info " + tagged,
+		fmt.Sprintf(`{"__REALTIME_TIMESTAMP":"%d","SYSLOG_IDENTIFIER":%q,"MESSAGE":%s}`, at.UnixMicro(), program, quoted(text)),
+		fmt.Sprintf(`{"timereported":%q,"programname":%q,"msg":%s}`, iso, program, quoted(" "+text)),
+		fmt.Sprintf(`{"log":%s,"stream":"stderr","time":%q}`, quoted(output+"\n"), iso),
+		"boot-1  | " + iso + " " + output,
+		iso + " stderr F " + output,
+		at.Format(time.Stamp) + " gw 0123456789ab[9]: " + output,
+	}
+}
+
+func TestAnOldSystemIsSeenWithAnyTransactionID(t *testing.T) {
+	t.Parallel()
+	at := time.Date(2026, 3, 4, 5, 6, 7, 0, time.Local)
+	for _, xid := range []string{"7", "999999999", "1527997796", "4294967295"} {
+		for vendor, isSystem := range map[string]bool{"udhcp 1.35.0": true, "PXEClient:Arch:00000:UNDI:002001": false} {
+			classes := wrapInEveryEnvelope(at, "dnsmasq-dhcp", xid+" vendor class: "+vendor)
+			for i, lease := range wrapInEveryEnvelope(at, "dnsmasq-dhcp", xid+" DHCPACK(br0) 10.0.0.7 "+mac) {
+				p := &parser{now: at}
+				p.parse(classes[i])
+				if e, _ := p.parse(lease); e.Kind != Leased || e.System != isSystem || !e.At.Equal(at) {
+					t.Errorf("%s\ngives %q at %v", classes[i], e, e.At)
+				}
+			}
+		}
+
+		if e, _ := new(parser).parse("dnsmasq-dhcp: " + xid + " DHCPACK(br0) 10.0.0.7 " + mac); !e.At.IsZero() {
+			t.Errorf("the ID %s was read as the time %v", xid, e.At)
 		}
 	}
 }
