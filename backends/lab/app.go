@@ -98,7 +98,7 @@ func (e *Engine) unbind(c *instance) {
 	a.cancel()
 	a.server.Close()
 	a.port.Close() // the server tracks the listener only after Serve starts
-	ports.Settle()
+	ports.Settle("tcp", c.serves)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for conn := range a.streams {

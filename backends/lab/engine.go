@@ -16,6 +16,7 @@ import (
 
 	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
+	"ringside/backends/lab/ports"
 )
 
 // Engine is a simulated Docker Engine. Like a real one, it keeps its state across Stop and
@@ -176,6 +177,7 @@ func (e *Engine) Stop() {
 	}
 	s.mu.Unlock()
 	s.wg.Wait()
+	ports.Settle(e.network, e.address)
 	e.serving = nil
 	e.died = true
 }

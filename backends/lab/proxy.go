@@ -149,7 +149,8 @@ func (p *Proxy) Stop() {
 	r.admin.Close()
 	r.front.Close()
 	r.wg.Wait()
-	ports.Settle()
+	ports.Settle("tcp", p.address)
+	ports.Settle(p.network, r.admin.Addr().String())
 }
 
 // Start restarts a stopped proxy, rereading its map file. It panics if its addresses cannot

@@ -127,13 +127,14 @@ func (b *BMC) close() {
 func (b *BMC) shut() {
 	if b.line != nil {
 		b.line.close()
+		ports.Settle("udp", b.line.conn.LocalAddr().String())
 		b.line = nil
 	}
 	if b.web != nil {
 		b.web.close()
+		ports.Settle("tcp", b.web.listener.Addr().String())
 		b.web = nil
 	}
-	ports.Settle()
 }
 
 // Power returns the host's actual power state: On, Off, PoweringOn or PoweringOff.

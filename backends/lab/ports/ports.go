@@ -9,7 +9,10 @@ package ports
 import (
 	"math/rand/v2"
 	"net"
-	"syscall"
+	"net/netip"
+	"time"
+
+	"ringside/backends/base/network"
 )
 
 const (
@@ -49,11 +52,15 @@ func (s *Set) Free() (int, error) {
 
 func (s *Set) reserve() error {
 	port := first + block*rand.IntN(count/block)
-	guard, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
+	guard, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(loopback(port)))
 	if err == nil {
 		s.guards, s.next, s.left = append(s.guards, guard), port, block-1
 	}
 	return err
+}
+
+func loopback(port int) netip.AddrPort {
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), uint16(port))
 }
 
 // Close releases all ports.
@@ -64,9 +71,16 @@ func (s *Set) Close() {
 	*s = Set{}
 }
 
-// Settle waits until recently closed sockets have released their ports. A child process
-// holds a copy of every socket between fork and exec.
-func Settle() {
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
+// Settle waits until a server's socket that was just closed has released its address. A child process
+// has a copy of every socket until late in its exec, which is after syscall.ForkLock is free again.
+func Settle(protocol, address string) {
+	const patience = 10 * time.Second // an ephemeral port may have a new owner already
+
+	at, err := netip.ParseAddrPort(address)
+	if err != nil || network.Simulated != nil {
+		return // a Unix socket or a simulated one has no port to release
+	}
+	for end := time.Now().Add(patience); isHeld(protocol, at) && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
 }

@@ -137,7 +137,7 @@ func (r *Registry) Stop() {
 	r.server.Close()
 	r.Hang(false) // so that no goroutine stays blocked
 	r.served.Wait()
-	ports.Settle()
+	ports.Settle("tcp", r.address)
 	r.server = nil
 }
 

@@ -79,5 +79,7 @@ func (s *server) close() {
 		server.Close()
 		<-done
 	}
-	ports.Settle()
+	if ln != nil || server != nil {
+		ports.Settle("tcp", s.address)
+	}
 }
