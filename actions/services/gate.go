@@ -64,6 +64,8 @@ func (g Gate) Step(stage int) actions.Step {
 
 // pass waits for good responses, but fails early if a container exits.
 func (g Gate) pass(ctx context.Context, p actions.Progress) error {
+	g.limits = new(sync.Map) // before the watcher starts, which copies g
+
 	outer := ctx
 	ctx, fail := context.WithCancelCause(ctx)
 	watched := make(chan struct{})
@@ -76,7 +78,6 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 			}
 		}
 	})
-	g.limits = new(sync.Map)
 	err := g.answers(ctx, p)
 	fail(nil)
 	<-watched
