@@ -237,6 +237,15 @@ func (c *Controller) logOut(ctx context.Context, i *ipmi, r *redfish) error {
 	return c.fail("close session", err)
 }
 
+// finishingLogin returns the context for the request that opens a session. It outlasts ctx a little,
+// since the session cannot be closed without the answer, but leaves Close some time to log out.
+func (c *Controller) finishingLogin(ctx context.Context) (context.Context, context.CancelFunc) {
+	grace := c.linger * 2 / 3
+	finishing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	return finishing, func() { stop(); cancel() }
+}
+
 // call runs one operation on the driver. It is cancelled after limit, or by Close.
 func (c *Controller) call(ctx context.Context, op string, limit time.Duration, do func(context.Context, driver) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)

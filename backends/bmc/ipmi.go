@@ -280,7 +280,14 @@ func (d *ipmi) connect(ctx context.Context, s *ipmiSession) (err error) {
 	if _, err := s.client.RAKPMessage1(ctx); err != nil {
 		return err
 	}
-	_, err = s.client.RAKPMessage3(ctx)
+
+	finishing, release := d.logins.c.finishingLogin(ctx)
+	defer release()
+	defer s.conn.Follow(finishing)() // from here on, ctx interrupts no read
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	_, err = s.client.RAKPMessage3(finishing)
 	return err
 }
 

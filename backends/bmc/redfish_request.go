@@ -137,9 +137,15 @@ func (d *redfish) enter(ctx context.Context) error {
 		return nil
 	}
 
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	finishing, release := d.logins.c.finishingLogin(ctx)
+	defer release()
+
 	sessions := cmp.Or(root.Links.Sessions.ID, "/redfish/v1/SessionService/Sessions")
 	var session link
-	a, err := d.send(ctx, request{method: http.MethodPost, path: sessions,
+	a, err := d.send(finishing, request{method: http.MethodPost, path: sessions,
 		body: map[string]string{"UserName": d.cred.Username, "Password": password}}, &session)
 	var refused *httpError
 	switch {

@@ -201,3 +201,26 @@ func TestUnreadableAnswer(t *testing.T) {
 		t.Errorf("%d sessions", n)
 	}
 }
+
+// A BMC has few sessions, so one that it opened for a caller who gave up is closed too.
+func TestACancelledLoginLeavesNoSession(t *testing.T) {
+	t.Parallel()
+	const acknowledgement = 0x15 // RAKP Message 4
+	c, b, r := through(t)
+	ctx, cancel := context.WithCancel(soon(t))
+	defer cancel()
+	r.set(nil, func(p []byte) [][]byte {
+		if len(p) > 5 && p[5] == acknowledgement {
+			cancel()
+		}
+		return [][]byte{p}
+	})
+
+	if _, err := c.Status(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want it cancelled", err)
+	}
+	must(t, c.Close(soon(t)))
+	if n := b.Counters(); n.Opened != 1 || n.Open != 0 {
+		t.Errorf("%+v", n)
+	}
+}
