@@ -211,14 +211,22 @@ func TestWaves(t *testing.T) {
 			t.Errorf("%s was sent %q", a.Target.Name, r.sent(a.Target.Name))
 		}
 	}
-	// Hosts with broken power control stop the remaining waves.
-	for i := 5; i < 10; i++ {
-		r.bmcs[fmt.Sprintf("sw%03d", i)].refuse = &fleet.Error{Trouble: bmc.Rejected, Why: "power fault"}
-	}
-	rec = r.run(t, r.build(t, "off", actions.Args{"wave": "10", "stop-after": "5"}, r.hosts()...))
-	if rec.Status != actions.Failed || r.powers() != "5 off, 35 on" {
-		t.Errorf("%s %s: %s", rec.Status, rec.Error, r.powers())
-	}
+}
+
+func TestBrokenPowerControlStopsTheRemainingWaves(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 40, bmc.On)
+		r.at = func(string, string) { time.Sleep(time.Second) } // the whole wave has begun before any host refuses
+		for i := 5; i < 10; i++ {
+			r.bmcs[fmt.Sprintf("sw%03d", i)].refuse = &fleet.Error{Trouble: bmc.Rejected, Why: "power fault"}
+		}
+
+		rec := r.run(t, r.build(t, "off", actions.Args{"wave": "10", "stop-after": "5"}, r.hosts()...))
+		if rec.Status != actions.Failed || r.powers() != "5 off, 35 on" {
+			t.Errorf("%s %s: %s", rec.Status, rec.Error, r.powers())
+		}
+	})
 }
 
 // A host that does not shut down in time stays on. The finished run offers to force it off,

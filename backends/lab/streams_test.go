@@ -3,6 +3,7 @@ package lab
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -161,7 +162,9 @@ func TestFollowComputed(t *testing.T) {
 
 func (r *rig) stats(name string, o client.ContainerStatsOptions) (all []container.StatsResponse) {
 	r.Helper()
-	res, err := r.cl.ContainerStats(r.ctx, name, o)
+	ctx, cancel := context.WithTimeout(r.Context(), time.Minute) // for each of hundreds of requests
+	defer cancel()
+	res, err := r.cl.ContainerStats(ctx, name, o)
 	if err != nil {
 		r.Fatal(err)
 	}
