@@ -3,6 +3,7 @@ package bmc
 import (
 	"context"
 	"errors"
+	"net/http"
 	"strconv"
 	"strings"
 	"testing"
@@ -222,5 +223,27 @@ func TestACancelledLoginLeavesNoSession(t *testing.T) {
 	must(t, c.Close(soon(t)))
 	if n := b.Counters(); n.Opened != 1 || n.Open != 0 {
 		t.Errorf("%+v", n)
+	}
+}
+
+func TestACancelledRedfishLoginLeavesNoSession(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, true)
+	ctx, cancel := context.WithCancel(soon(t))
+	defer cancel()
+	f.with(func() {
+		f.on["POST /redfish/v1/Sessions"] = func(w http.ResponseWriter, _ *http.Request) {
+			cancel()
+			f.session(w, `"secret"`)
+		}
+	})
+
+	c := f.controller(t)
+	if _, err := c.Status(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want it cancelled", err)
+	}
+	must(t, c.Close(soon(t)))
+	if logouts := f.seen("DELETE /redfish/v1/Sessions/"); len(logouts) != 1 {
+		t.Errorf("want one logout among %q", f.seen(""))
 	}
 }
