@@ -32,7 +32,7 @@ func current(id ID) ID {
 }
 
 // releasedRows has a line for each release and scope, oldest release first: the release,
-// the scope and the IDs that it added there, separated by tabs. The tests in views/compat
+// the scope and the IDs that it added there, separated by tabs. The tests in tests/compat
 // add to it when they record a release.
 //
 //go:embed released.txt

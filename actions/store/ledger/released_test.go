@@ -10,7 +10,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// TestReleasedNames has the names that the recorded runs in views/compat/stored lack.
+// TestReleasedNames has the names that the recorded runs in tests/compat/stored lack.
 func TestReleasedNames(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ kind, name, key, part string }{

@@ -1,4 +1,4 @@
-package main
+package rules
 
 import (
 	"go/ast"
@@ -60,7 +60,7 @@ var unbounded = map[string]struct {
 func TestBounds(t *testing.T) {
 	t.Parallel()
 	seen := 0
-	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(repository, ".", func(path string, d fs.DirEntry, err error) error {
 		path = filepath.ToSlash(path)
 		switch {
 		case err != nil:
@@ -70,7 +70,7 @@ func TestBounds(t *testing.T) {
 		case d.IsDir() || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go"):
 			return nil
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(token.NewFileSet(), root+path, nil, parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}

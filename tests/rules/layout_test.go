@@ -1,4 +1,4 @@
-package main
+package rules
 
 import (
 	"io/fs"
@@ -29,14 +29,14 @@ func foldersInTrees(page string) map[string]bool {
 }
 
 func TestArchitectureNamesEveryFolder(t *testing.T) {
-	page, err := os.ReadFile("docs/development/architecture.md")
+	page, err := os.ReadFile(root + "docs/development/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	named := foldersInTrees(string(page))
 
-	for _, layer := range []string{"actions", "backends", "views"} {
-		err := fs.WalkDir(os.DirFS("."), layer, func(folder string, d fs.DirEntry, err error) error {
+	for _, layer := range []string{"actions", "backends", "views", "tests"} {
+		err := fs.WalkDir(repository, layer, func(folder string, d fs.DirEntry, err error) error {
 			switch {
 			case err != nil || !d.IsDir():
 				return err

@@ -1,4 +1,4 @@
-package main
+package rules
 
 import (
 	"flag"
@@ -8,7 +8,6 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -50,12 +49,12 @@ func TestPromises(t *testing.T) {
 		t.Errorf("%q is no area: %s", name, lost)
 	}
 	if *update {
-		if err := os.WriteFile(file, []byte(b.String()), 0o644); err != nil {
+		if err := os.WriteFile(root+file, []byte(b.String()), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if have, err := os.ReadFile(file); err != nil || string(have) != b.String() {
-		t.Errorf("%s is stale (%v): go test . -run Promises -update", file, err)
+	if have, err := os.ReadFile(root + file); err != nil || string(have) != b.String() {
+		t.Errorf("%s is stale (%v): go test ./tests/rules -run Promises -update", file, err)
 	}
 }
 
@@ -65,7 +64,7 @@ const simulation = `
 
 A [simulation](development.md#the-simulation) plays random commands, crashes and outages against a simulated fleet. It checks that nothing is destroyed that a plan did not name, that holds and locks work, and that every unfinished run can be resumed or rolled back.
 
-It does not cover the console, builds, endpoints, IPMI, TLS, EC2, libvirt, or proxies other than HAProxy. The full lists are in the source, in views/simulation/README.md.
+It does not cover the console, builds, endpoints, IPMI, TLS, EC2, libvirt, or proxies other than HAProxy. The full lists are in the source, in tests/simulation/README.md.
 `
 
 var sentence = regexp.MustCompile(`^[A-Z].*\.$`)
@@ -76,11 +75,11 @@ var promise = regexp.MustCompile(`(?m)^Promise \(([a-z ]+)\): (.+)$`)
 // as a line of docs/development/safety.md.
 func promises(t *testing.T) map[string][]string {
 	held := map[string][]string{}
-	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(repository, ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.SkipObjectResolution)
+		f, err := parser.ParseFile(token.NewFileSet(), root+path, nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-package main
+package rules
 
 import (
 	"go/ast"
@@ -101,7 +101,7 @@ func bannedIn(text string) (found []string) {
 func eachFile(t *testing.T, suffix string, f func(path, text string)) {
 	t.Helper()
 	n := 0
-	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(repository, ".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -110,7 +110,7 @@ func eachFile(t *testing.T, suffix string, f func(path, text string)) {
 		case d.IsDir() || !strings.HasSuffix(path, suffix) || strings.HasSuffix(path, "_test.go"):
 			return nil
 		}
-		text, err := os.ReadFile(path)
+		text, err := os.ReadFile(root + path)
 		if err == nil {
 			n++
 			f(path, string(text))

@@ -1,4 +1,4 @@
-package main
+package rules
 
 import (
 	"encoding/json"
@@ -152,7 +152,7 @@ func TestBreach(t *testing.T) {
 // anything.
 func TestImports(t *testing.T) {
 	t.Parallel()
-	out, err := exec.Command("go", "list", "-json=ImportPath,Imports", "./...").Output()
+	out, err := exec.Command("go", "list", "-json=ImportPath,Imports", root+"...").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
