@@ -195,6 +195,9 @@ var rules = []rule{
 		},
 		func(c *docker.Container) string { return "was OOM-killed" + limit(c) + "; up again" },
 		"one of its processes ran out of memory", "raise its memory limit", started},
+	{"exited", Warning, cannotStart,
+		func(c *docker.Container) string { return "cannot start: " + findStartCause(c.StartError) },
+		"", "fix the cause, then start it; if it is not needed, remove it", finished},
 	{"exited", Warning, ended,
 		func(c *docker.Container) string { return "exited with code " + exit(c) },
 		"nothing has started it again", "check its log, then start it", finished},
@@ -208,6 +211,9 @@ func container(c *docker.Container, now time.Time) (Problem, bool) {
 		if r.holds(c, now) {
 			p := Problem{ID: "docker/" + r.name + "/" + c.ID, Severity: r.severity, System: "docker",
 				Subject: ContainerTarget(c), Text: r.text(c), Why: r.why, Do: r.do, Since: r.since(c), LacksMemory: c.OOM && (r.name == "oom" || r.name == "loop")}
+			if r.why == "" {
+				p.Why = c.StartError
+			}
 			if r.name == "loop" && c.OOM {
 				p.Why = "it was OOM-killed" + limit(c)
 				p.Text = fmt.Sprintf("crash loop: out of memory, %d restarts", c.Restarts)
@@ -217,6 +223,20 @@ func container(c *docker.Container, now time.Time) (Problem, bool) {
 		}
 	}
 	return Problem{}, false
+}
+
+// isKeptUp reports whether the engine restarts c whenever it ends, unless somebody has stopped it.
+func isKeptUp(c *docker.Container) bool { return c.Policy == "always" || c.Policy == "unless-stopped" }
+
+func cannotStart(c *docker.Container, _ time.Time) bool {
+	isDown := c.State == docker.Exited || c.State == docker.Created
+	return isDown && c.StartError != "" && isKeptUp(c) && !isManaged(c)
+}
+
+// findStartCause returns the end of an engine's error, which names each layer that it has passed first.
+func findStartCause(message string) string {
+	parts := strings.Split(strings.TrimSuffix(message, ": unknown"), ": ")
+	return strings.Join(parts[max(0, len(parts)-2):], ": ")
 }
 
 // ended reports whether a container that should be running has exited on its own. Exits

@@ -27,6 +27,7 @@ func (p *EngineColour) findUnadopted(s fleet.Service, colour fleet.Colour, has r
 			p.Unadopted = c
 		}
 	}
+	p.mayHaveServed = slices.ContainsFunc(has.Halted, func(c *docker.Container) bool { return c.Service == s.Compose.Service && !c.IsOneOff() })
 }
 
 // servedByCompose reports whether a project that is yet to be adopted serves the colour on every engine.

@@ -1,11 +1,15 @@
 package impact
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/traffic"
 )
 
 // downProblem reports a live colour that is not up, and the shortest way to serve its users again.
@@ -49,4 +53,49 @@ func downProblem(s *Service, why string) Problem {
 		p.Do = "wait if it is starting; otherwise deploy a release"
 	}
 	return p
+}
+
+// isNeverDeployed reports whether the engines have no trace of the service.
+func (s *Service) isNeverDeployed() bool {
+	runsUnderCompose := slices.ContainsFunc(s.Colour(s.Live).Engines, func(p EngineColour) bool { return p.Unadopted != nil || p.mayHaveServed })
+	return s.Blue.Empty() && s.Green.Empty() && s.History.Releases == nil && !runsUnderCompose
+}
+
+// findUnserved reports a live colour whose containers run, while a proxy has no server to send its users to.
+func findUnserved(s *Service) []Problem {
+	var proxies []string
+	var side traffic.Side
+	for _, proxy := range s.Proxies {
+		if live := proxy.View.Side(s.Live); proxy.Err == nil && len(live.Servers) > 0 && !slices.ContainsFunc(live.Servers, takesUsers) {
+			proxies, side = append(proxies, proxy.Name), live
+		}
+	}
+	if proxies == nil {
+		return nil
+	}
+
+	_, why := side.Ready()
+	p := Problem{
+		ID:       "service/unserved/" + s.Name,
+		Severity: Critical,
+		System:   "services",
+		Subject:  s.Target(),
+		Text:     fmt.Sprintf("users get errors: %s has no ready server in proxy %s", s.Live, strings.Join(proxies, ", ")),
+		Why:      cmp.Or(why, "its servers have the weight 0"),
+	}
+
+	isDown := func(server traffic.Server) bool { return server.State == traffic.Down }
+	switch idleIsReady, _ := s.Ready(s.Live.Other()); {
+	case !slices.ContainsFunc(side.Servers, isDown):
+		p.Do = "somebody took its servers out: put one back in the proxy"
+	case idleIsReady:
+		p.Advise("swap to the idle colour, which is healthy: %s", advice.Action("service.swap", s.Target()))
+	default:
+		p.Advise("see why its health page fails: %s", advice.Command("services logs", s.Name))
+	}
+	return []Problem{p}
+}
+
+func takesUsers(s traffic.Server) bool {
+	return (s.State == traffic.Up || s.State == traffic.Unchecked) && !s.Idle
 }

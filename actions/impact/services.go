@@ -133,6 +133,8 @@ type EngineColour struct {
 	Behind    bool              // the colour's release was deployed without this engine
 	Unadopted *docker.Container // before the first deploy, what Compose runs on the colour's port
 	recalled  *docker.Container // see Recall
+
+	mayHaveServed bool // before the first deploy, Compose has a stopped container of its name, which shows no ports
 }
 
 // Rivals returns the replaced containers that would race for the port at the engine's next
@@ -483,10 +485,14 @@ func ServiceProblems(list []Service) (out []Problem) {
 		if slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Err != nil || !p.Known }) {
 			continue // already reported as an engine problem
 		}
+		if svc.isNeverDeployed() {
+			continue
+		}
 		if ok, why := c.Up(); !ok && !c.servedByCompose() {
 			out = append(out, downProblem(svc, why))
 			continue
 		}
+		out = append(out, findUnserved(svc)...)
 		out = append(out, leftovers(svc)...)
 	}
 	Sort(out)

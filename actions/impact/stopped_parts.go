@@ -64,9 +64,9 @@ func (s *Service) guessNeeds(live *ColourState, engines map[string]Reading[recor
 				continue
 			}
 
-			isKeptUp := c.Policy == "always" || c.Policy == "unless-stopped" || c.State == docker.Paused
+			isServer := isKeptUp(c) || c.State == docker.Paused
 			outlivedDeploy := c.Finished.After(release.At) && (c.Started.Before(release.At) || c.Finished.Sub(c.Started) > longestTask)
-			if n := (record.Need{Engine: engine, Part: c.Service}); (isKeptUp || outlivedDeploy) && !slices.Contains(needs, n) {
+			if n := (record.Need{Engine: engine, Part: c.Service}); (isServer || outlivedDeploy) && !slices.Contains(needs, n) {
 				needs = append(needs, n)
 			}
 		}

@@ -25,9 +25,7 @@ type Baseline struct {
 }
 
 type carried struct {
-	Equipment   []string `json:"equipment,omitempty"`
-	Daemons     []string `json:"daemons,omitempty"`
-	DaemonsSeen bool     `json:"daemons_seen,omitempty"`
+	Equipment []string `json:"equipment,omitempty"`
 }
 
 // Kinds of equipment, as they are stored.
@@ -66,6 +64,7 @@ const (
 	Appeared    = "appeared"
 	Gone        = "gone"
 	Differs     = "differs"
+	Stopped     = "stopped"
 	NotCompared = "not compared"
 )
 
@@ -110,7 +109,7 @@ func (b *Baseline) Advance(f *fleet.Fleet, readings []*Reading) []Difference {
 
 		c := b.Hosts[r.Host.Name]
 		found = append(found, c.advanceEquipment(r, configuredOn(r, f, engines))...)
-		found = append(found, c.advanceDaemons(r)...)
+		found = append(found, r.listStops()...)
 		found = append(found, r.contradictions()...)
 		if first { // what is left out today may be left out on purpose
 			c.Equipment = slices.Sorted(maps.Keys(r.equipment()))
@@ -226,26 +225,15 @@ func (c *carried) advanceEquipment(r *Reading, configured map[string]bool) (foun
 	return found
 }
 
-func (c *carried) advanceDaemons(r *Reading) (found []Difference) {
-	if r.Facts.Services.Failed {
+// listStops needs no baseline, since systemd knows what is meant to run.
+func (r *Reading) listStops() (found []Difference) {
+	if r.Facts.HasUnreadUnits() {
 		return []Difference{{Kind: NotCompared, Hosts: r.Host.Name, What: "units, because systemd does not answer"}}
 	}
-	if !r.Facts.Services.Known {
-		return nil
-	}
 
-	running := r.Facts.LastingDaemons()
-	report := func(kind, state string, names, except []string) {
-		for _, name := range names {
-			if c.DaemonsSeen && !slices.Contains(except, name) {
-				found = append(found, Difference{Kind: kind, Hosts: r.Host.Name, What: "unit " + name + " " + state})
-			}
-		}
+	for _, u := range r.Facts.Inactive.Items {
+		found = append(found, Difference{Kind: Stopped, Hosts: r.Host.Name, What: "unit " + u.Name + " is enabled, but does not run; if that is intended: " + u.Dismissal()})
 	}
-	report(Appeared, "now runs", running, c.Daemons)
-	report(Gone, "no longer runs", c.Daemons, running)
-
-	c.Daemons, c.DaemonsSeen = running, true
 	return found
 }
 

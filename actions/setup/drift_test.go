@@ -30,7 +30,7 @@ func TestDrift(t *testing.T) {
 	const newEngine = "appeared h1 a Docker engine; add to engines: - {hosts: h1}"
 	r[0].Sockets, r[0].Facts.Addresses = []survey.Socket{{Path: usualSocket}}, []string{"10.0.0.1"}
 	r[1].Facts.Services.Items = []survey.Service{{Name: "backup", Active: "active", Nature: survey.Job}, {Name: "queue", Active: "active", Nature: survey.Daemon}}
-	expect("installed", newEngine, "appeared h2 unit queue now runs")
+	expect("installed", newEngine)
 	expect("not yet in the file", newEngine)
 	f.Engines = []fleet.Engine{{Name: "other-name", Address: "tcp://10.0.0.1:2376"}}
 	expect("in the file")
@@ -40,7 +40,9 @@ func TestDrift(t *testing.T) {
 	expect("unknown is not gone", "not compared h1 no answer", "not compared h2 units, because systemd does not answer")
 
 	r[0].Err, r[1].Facts.Services = nil, survey.Listing[survey.Service]{Known: true}
-	expect("removed", "gone h1 a Docker engine", "gone h2 unit queue no longer runs")
+	expect("removed", "gone h1 a Docker engine")
+	r[1].Facts.Inactive.Items = []survey.InactiveUnit{{Name: "queue"}}
+	expect("stopped", "gone h1 a Docker engine", "stopped h2 unit queue is enabled, but does not run; if that is intended: systemctl disable queue")
 	f.Hosts[1].SSH, r = nil, r[:1]
 	b.ListHasGaps = true
 	expect("its file cannot be parsed", "gone h1 a Docker engine")

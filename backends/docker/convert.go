@@ -2,6 +2,7 @@ package docker
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -197,6 +198,7 @@ type known struct {
 	health             Health
 	started, finished  time.Time
 	exitCode           int
+	startError         string
 	oom                bool
 	restarts, recycled int
 	policy             string
@@ -217,6 +219,7 @@ func knownOf(in *container.InspectResponse) known {
 		k.state = State(sanitize.Line(string(s.Status)))
 		k.started, k.finished = stamp(s.StartedAt), stamp(s.FinishedAt)
 		k.exitCode, k.oom = s.ExitCode, s.OOMKilled
+		k.startError = redact.Free(sanitize.Line(fmt.Sprintf("%.500s", s.Error)))
 		if s.Health != nil && k.state == Running {
 			k.health = health(s.Health.Status)
 		}
@@ -252,6 +255,7 @@ func (k *known) put(c *Container) {
 	c.Known, c.Links, c.Pinned = true, k.links, k.pinned
 	c.Routes, c.Mentions = k.routes, k.mentions
 	c.Started, c.Finished, c.ExitCode, c.OOM = k.started, k.finished, k.exitCode, k.oom
+	c.StartError = k.startError
 	c.Fleeting, c.Grace, c.Joins.PID, c.Joins.IPC = k.fleeting, k.grace, k.pid, k.ipc
 	c.Restarts, c.Policy, c.TTY, c.NanoCPUs, c.MemLimit = k.restarts, k.policy, k.tty, k.nanoCPUs, k.memory
 	c.Recycled = k.recycled

@@ -102,6 +102,7 @@ type Container struct {
 	MemLimit int64         // memory limit in bytes, 0 = none
 	Links    []string      // the containers that --link ties it to on the default bridge, by their present names
 
+	StartError  string        `json:"-"` // why the engine could not start it the last time
 	StartPeriod time.Duration `json:"-"` // of its health check
 
 	Routes   []routes.Route  `json:"-"` // from its variables and aliases; its labels may have more

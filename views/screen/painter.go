@@ -30,6 +30,7 @@ type Painter struct {
 	clusters []swift.Memo
 	images   impact.ImagesMemo
 	services impact.ServiceMemo
+	engines  impact.DockerMemo
 }
 
 // NewPainter returns a Painter with no history.
@@ -88,6 +89,9 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	services.Mark(s.Services, l.Missed, l.Runs)
 	services.Linger(s.Services, l.Holds, l.Runs, now)
 	impact.ExcuseStoppedParts(p.fleet, state, s.Services, l.Holds, l.Runs, now)
+	world := impact.World{Fleet: p.fleet, State: state, Services: s.Services, Clusters: s.Clusters}
+	s.Stops = p.engines.FindStops(world, now)
+
 	read := map[string]bool{}
 	for _, y := range p.systems {
 		s.Problems = append(s.Problems, y.Problems(&s)...)
@@ -105,7 +109,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = impact.Hung(p.fleet, state, s.Clusters, s.Problems, s.Asked, s.Quiet, now)
 	s.Problems = impact.CutOff(p.fleet, state, s.Problems)
 	s.Problems = impact.Unseen(p.fleet, state, s.Problems, s.Quiet, now)
-	s.Problems = impact.RateLeftovers(impact.World{Fleet: p.fleet, State: state, Services: s.Services, Clusters: s.Clusters}, s.Problems, s.Quiet)
+	s.Problems = impact.RateLeftovers(world, s.Problems, s.Quiet)
 	s.acknowledge()
 	l.Memory.SetBefore(s.Moment())
 	return s

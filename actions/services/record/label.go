@@ -122,6 +122,7 @@ type Holdings struct {
 	History    History
 	Mover      *docker.Container   // its lock, if a recent run that moves users holds that
 	Composed   []*docker.Container // all that Compose runs, until the service is first deployed
+	Halted     []*docker.Container // likewise, those that do not run
 	Project    []*docker.Container // the members of its Compose project, if Gather was given them
 }
 
@@ -167,6 +168,8 @@ func Gather(service string, containers []*docker.Container, records []docker.Rec
 		for _, c := range containers {
 			if OfProject(c, c.Project) && c.State == docker.Running {
 				out.Composed = append(out.Composed, c)
+			} else if OfProject(c, c.Project) {
+				out.Halted = append(out.Halted, c)
 			}
 		}
 	}

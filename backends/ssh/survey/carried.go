@@ -15,13 +15,14 @@ import (
 
 // Carried is what a host runs and holds, whoever put it there.
 type Carried struct {
-	Services   Listing[Service]   `json:"services"` // those that run, start or have failed
-	Ports      Listing[Port]      `json:"ports"`
-	Containers Listing[Container] `json:"containers"` // only with Detail.Containers
-	Mounts     []Mount            `json:"mounts"`
-	Addresses  []string           `json:"addresses"`
-	Engine     bool               `json:"engine"` // Docker runs there
-	Readiness  Readiness          `json:"-"`      // only with Detail.Containers
+	Services   Listing[Service]      `json:"services"` // those that run, start or have failed
+	Inactive   Listing[InactiveUnit] `json:"-"`
+	Ports      Listing[Port]         `json:"ports"`
+	Containers Listing[Container]    `json:"containers"` // only with Detail.Containers
+	Mounts     []Mount               `json:"mounts"`
+	Addresses  []string              `json:"addresses"`
+	Engine     bool                  `json:"engine"` // Docker runs there
+	Readiness  Readiness             `json:"-"`      // only with Detail.Containers
 
 	Load            []float64 `json:"load"` // over 1, 5 and 15 minutes
 	CPUs            int       `json:"-"`    // 0 if unknown
@@ -29,6 +30,9 @@ type Carried struct {
 	MemoryAvailable int64     `json:"memory_available_bytes"`
 	Busiest         []Process `json:"busiest,omitempty"` // only with Detail.Processes
 }
+
+// HasUnreadUnits reports whether the host has systemd, and that did not answer.
+func (c *Carried) HasUnreadUnits() bool { return c.Services.Failed || c.Inactive.Failed }
 
 // Listing is a list that a host may be unable to give.
 type Listing[T any] struct {
@@ -101,8 +105,10 @@ func listSection[T any](s sections, name string, parse func(string) []T) Listing
 
 func parseCarried(out string, host values) (c Carried) {
 	s := splitSections(out)
-	uptime := seconds(host.one("proc/uptime"))
-	c.Services = listSection(s, "services", func(text string) []Service { return parseServices(text, uptime) })
+	clock := readBootClock(s.text["services"], seconds(host.one("proc/uptime")))
+	c.Services = listSection(s, "services", func(text string) []Service { return parseServices(text, clock) })
+	c.Inactive = listSection(s, "inactive", func(text string) []InactiveUnit { return parseInactive(text, clock) })
+	markFrozen(c.Services.Items, s.text["frozen"])
 	countFailures(c.Services.Items, s.text["exits"])
 	c.Ports = listSection(s, "ports", func(text string) []Port {
 		return parsePorts(text, fields(s.text["owners"]), host.one("proc/sys/net/ipv4/ip_local_port_range"))
@@ -141,13 +147,12 @@ var passingMounts = lazyregexp.New(`^/(proc|sys|dev|run|snap|var/snap|var/lib/sn
 func parseMounts(lines []string) (mounts []Mount) {
 	var onDemand []string
 	for _, line := range lines {
-		f := strings.Fields(line)
-		if len(f) < 4 {
+		m, device, ok := parseMount(line)
+		if !ok {
 			continue
 		}
 
-		m := Mount{At: short(strings.ReplaceAll(f[1], `\040`, " ")), Type: short(f[2]), ReadOnly: strings.HasPrefix(f[3]+",", "ro,")}
-		ofContainer := m.Type == "nsfs" || f[0] == "overlay" || f[0] == "shm"
+		ofContainer := m.Type == "nsfs" || device == "overlay" || device == "shm"
 		isOnDemand := slices.ContainsFunc(onDemand, func(dir string) bool { return strings.HasPrefix(m.At+"/", dir+"/") })
 		switch {
 		case m.Type == "autofs":

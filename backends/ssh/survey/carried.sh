@@ -6,11 +6,23 @@ PATH=$PATH:/usr/sbin:/sbin
 
 services() {
 	echo carries:services
-	all=$(briefly systemctl show -p Id,Type,ActiveState,SubState,Result,UnitFileState,WantedBy,RequiredBy,TriggeredBy,Transient,BusName,Job,MainPID,NRestarts,CanReload,ActiveEnterTimestampMonotonic,StateChangeTimestampMonotonic '*.service') ||
+	all=$(briefly systemctl show -p Id,Type,ActiveState,SubState,Result,UnitFileState,WantedBy,RequiredBy,TriggeredBy,Transient,BusName,Job,MainPID,NRestarts,CanReload,ActiveEnterTimestampMonotonic,StateChangeTimestampMonotonic,InactiveExitTimestampMonotonic,FreezerState '*.service' multi-user.target) ||
 		{ echo carries:unread; return; }
 	printf '%s\n' "$all"
+	echo carries:frozen
+	grep -ls '^State:.T' /dev/null $(printf '%s\n' "$all" | sed -n 's|^MainPID=\([1-9][0-9]*\)$|proc/\1/status|p')
+	inactive
 	case $all in *NRestarts=[1-9]*) exits ;; esac
 	[ -z "$containers" ] || { echo carries:sockets; briefly systemctl show -p Id,UnitFileState,WantedBy '*.socket'; }
+}
+
+# Most inactive units are not enabled, and need not be sent.
+inactive() {
+	echo carries:inactive
+	properties=Id,Type,ActiveState,Result,UnitFileState,WantedBy,ConflictedBy,TriggeredBy,BusName,Job,RemainAfterExit,ConditionResult
+	for f in Condition InactiveExit ActiveEnter ActiveExit ExecMainExit; do properties=$properties,${f}TimestampMonotonic; done
+	down=$(briefly systemctl show --all --state=inactive,failed -p $properties '*.service' '*.timer' '*.socket') || { echo carries:unread; return; }
+	printf '%s\n\n' "$down" | sed -n -e '/./{H;d;}' -e x -e '/UnitFileState=[eg]/p'
 }
 
 # A restart erases how a unit had ended. These two messages say that it failed, and that it is restarted.

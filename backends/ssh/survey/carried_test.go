@@ -92,7 +92,7 @@ func TestADaemonThatHasJustDiedIsAProblemAtFirstSight(t *testing.T) {
 		var seen Carried
 		seen.Services.Known = true
 		seen.Services.Items = parseServices(fmt.Sprintf("Id=app.service\nActiveState=failed\nActiveEnterTimestampMonotonic=%d\nStateChangeTimestampMonotonic=%d",
-			c.started.Microseconds(), c.ended.Microseconds()), 10*day)
+			c.started.Microseconds(), c.ended.Microseconds()), bootClock{now: 10 * day})
 
 		h := fleet.Host{Name: "web1", SSH: &fleet.SSH{}}
 		(&memory{}).learn(h, "", &seen)

@@ -80,14 +80,3 @@ func parseEquipment(v values) Equipment {
 	}
 	return e
 }
-
-// LastingDaemons names the services that run and are meant to keep running, apart from those that
-// nearly every host has.
-func (c *Carried) LastingDaemons() (names []string) {
-	for _, s := range c.Services.Items {
-		if s.Runs() && s.Nature == Daemon && !plumbing.MatchString(s.Name) {
-			names = append(names, s.Name)
-		}
-	}
-	return names
-}

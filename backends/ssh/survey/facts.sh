@@ -1,4 +1,4 @@
-# Prints the facts of a host, one "key:value" per line. It only reads. carried.sh follows it.
+# Prints the facts of a host, one "key:value" per line. It only reads. mounts.sh and carried.sh follow it.
 # Arguments, for each unit: name, pid file, systemd unit, workers (yes or no), and its
 # files, one per line.
 echo ringside:1
@@ -146,9 +146,3 @@ while [ $# -ge 5 ]; do
 	unit "$@"
 	shift 5
 done
-
-# -l leaves out network mounts, which can hang; busybox does not have it.
-echo df:blocks
-df -Pkl 2>/dev/null || df -Pk 2>/dev/null
-echo df:inodes
-df -Pil 2>/dev/null || df -Pi 2>/dev/null

@@ -93,7 +93,10 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 	for _, s := range f.Services.Items {
 		out = append(out, s.findings(h)...)
 	}
-	if f.Services.Failed {
+	for _, u := range f.Inactive.Items {
+		out = append(out, u.findings(h)...)
+	}
+	if f.HasUnreadUnits() {
 		out = append(out, Finding{Kind: KindUnit, Key: "unread", Level: Note, Text: "its services are unknown: systemctl does not answer"})
 	}
 	for _, b := range f.Bonds {
@@ -101,6 +104,12 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 	}
 	for _, d := range f.Disks {
 		out = append(out, d.findings()...)
+	}
+	for _, m := range f.mountFaults {
+		out = append(out, m.finding())
+	}
+	if f.disksUnread {
+		out = append(out, Finding{Kind: KindDisk, Key: "unread", Level: Warning, Text: "its disks are unknown: df does not answer", Do: "look for a hung disk with dmesg"})
 	}
 	if f.OldKernel() {
 		out = append(out, Finding{Kind: KindKernel, Key: f.Kernel + "/" + f.Installed, Level: Warning, Text: "reboot due: runs " + f.Kernel + ", has " + f.Installed})
@@ -120,7 +129,7 @@ func (u Unit) findings(h fleet.Host) []Finding {
 	case Stopped:
 		return []Finding{u.down(h)}
 	case Frozen:
-		return []Finding{{Kind: KindUnit, Key: u.Name + "/frozen", Level: Critical, Text: u.Name + " is frozen (SIGSTOP)", Detail: fmt.Sprint("process ", u.PID), Do: "kill -CONT resumes it"}}
+		return []Finding{u.describeFreeze(Critical)}
 	case Unknown:
 		f := Finding{Kind: KindUnit, Level: Warning, Text: "cannot check " + u.Name + ": " + u.Why}
 		if u.denied {
@@ -144,6 +153,10 @@ func (u Unit) findings(h fleet.Host) []Finding {
 		return []Finding{f}
 	}
 	return nil
+}
+
+func (u Unit) describeFreeze(level Level) Finding {
+	return Finding{Kind: KindUnit, Key: u.Name + "/frozen", Level: level, Text: u.Name + " is frozen (SIGSTOP)", Detail: fmt.Sprint("process ", u.PID), Do: "kill -CONT resumes it"}
 }
 
 // down describes a unit that is not up.

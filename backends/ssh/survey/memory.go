@@ -71,8 +71,7 @@ func (m *memory) learn(h fleet.Host, resolved string, c *Carried) {
 	for i, s := range c.Services.Items {
 		recovered := s.Up() && s.Nature != Job && (s.Failures == 0 || s.Age > recentCrash)
 		stillBroken := slices.Contains(was.FailedBefore, s.Name) && !recovered
-		hasJustDied := s.Nature == Daemon && s.Active == "failed" && s.workedLately
-		brokenAtFirstSight := !was.ServicesSeen && !hasJustDied && (s.Failed() || (s.Failures > 1 && !recovered))
+		brokenAtFirstSight := !was.ServicesSeen && !s.isNews && (s.Failed() || (s.Failures > 1 && !recovered))
 		if stillBroken || brokenAtFirstSight {
 			c.Services.Items[i].FailedBefore = true
 			now.FailedBefore = append(now.FailedBefore, s.Name)

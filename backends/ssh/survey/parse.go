@@ -21,12 +21,13 @@ func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 	out, _, ok = strings.Cut(out, "\nend:\n")
 	out, carried, _ := strings.Cut(out, "\ncarries:")
 	out, df, _ := strings.Cut(out, "\ndf:blocks\n")
+	out, mounts, _ := strings.Cut(out, "\nmounts:")
 	parts := strings.Split(out, "\nunit:")
 	host := fields(parts[0])
 	f = &Facts{Kernel: host.one("proc/sys/kernel/osrelease"), Uptime: seconds(host.one("proc/uptime")),
 		Marker:           fleet.Marker(short(strings.Join(strings.Fields(strings.Join(host["etc/ringside/marker"], " ")), " "))),
 		markerUnreadable: host.one("marker") != "",
-		Bonds:            bonds(host), Disks: disks(df, host["proc/mounts"]), Shares: shares(host["proc/mounts"])}
+		Bonds:            bonds(host), Shares: shares(host["proc/mounts"])}
 	f.UUID, f.BootID = host.one("sys/class/dmi/id/product_uuid"), host.one("proc/sys/kernel/random/boot_id")
 	for _, mac := range host["mac"][:min(len(host["mac"]), maxPorts)] {
 		f.MACs = append(f.MACs, short(mac))
@@ -40,6 +41,11 @@ func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 	for i, spec := range units {
 		f.Units = append(f.Units, unit(spec, fields(parts[1+i])))
 	}
+
+	printed, mounted := fields(mounts), indexMounts(host["proc/mounts"])
+	f.mountFaults = findMountFaults(printed, mounted)
+	f.Disks = disks(df, findImages(mounted, f.mountFaults))
+	f.disksUnread = printed["disks"] != nil
 
 	f.Carried = parseCarried(carried, host)
 	f.markListed(units)
@@ -106,20 +112,13 @@ var (
 	notDisks = lazyregexp.New(`^/(proc|sys|dev)(/|$)|^/var/lib/(docker|containers|kubelet)/.+/|^/run/(containerd|docker|credentials)/`)
 )
 
-// disks parses the two df tables. Read-only mounts, such as images, are always full, so
-// they are skipped.
-func disks(df string, mounts []string) (out []Disk) {
-	readOnly := map[string]bool{}
-	for _, line := range mounts {
-		if f := strings.Fields(line); len(f) > 3 {
-			readOnly[strings.ReplaceAll(f[1], `\040`, " ")] = strings.HasPrefix(f[3]+",", "ro,")
-		}
-	}
+// disks parses the two df tables, and skips the images.
+func disks(df string, images map[string]bool) (out []Disk) {
 	at, inodes := map[string]int{}, false
 	for line := range strings.SplitSeq(df, "\n") {
 		inodes = inodes || line == "df:inodes"
 		m := dfLine.FindStringSubmatch(line)
-		if m == nil || readOnly[m[4]] || notDisks.MatchString(m[4]) {
+		if m == nil || images[short(m[4])] || notDisks.MatchString(m[4]) {
 			continue
 		}
 		blocks, _ := strconv.ParseInt(m[2], 10, 53)

@@ -75,7 +75,7 @@ func TestOnlyAFirewallFilters(t *testing.T) {
 
 func TestADisabledSocketStartsNothing(t *testing.T) {
 	for state, want := range map[string]bool{"disabled": true, "enabled": false, "static": false} {
-		services := parseServices("Id=docker.service\nUnitFileState=disabled\nTriggeredBy=docker.socket", 0)
+		services := parseServices("Id=docker.service\nUnitFileState=disabled\nTriggeredBy=docker.socket", bootClock{})
 		markDisabledSockets(services, "Id=docker.socket\nUnitFileState="+state)
 		if got := services[0].IsStartedByHand(); got != want {
 			t.Errorf("with a socket that is %s: got %t, want %t", state, got, want)

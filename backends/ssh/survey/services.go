@@ -3,6 +3,7 @@ package survey
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,10 +33,12 @@ type Service struct {
 	Changed  time.Duration `json:"-"` // when it last started, stopped or reloaded, after the boot
 	Age      time.Duration `json:"-"` // since it started
 
-	triggers     string // the units that start it
-	socketsOff   bool   // those are sockets that a boot does not open
-	transient    bool   // made for one command, connection or login
-	workedLately bool   // it ran for a while, and ended within the last day
+	triggers   string // the units that start it
+	socketsOff bool   // those are sockets that a boot does not open
+	transient  bool   // made for one command, connection or login
+	isNews     bool   // see systemd.isNews
+	frozen     bool   // by SIGSTOP
+	paused     bool   // by "systemctl freeze"
 }
 
 // Nature says whether a service is meant to keep running.
@@ -65,6 +68,9 @@ func (s Service) Unit() Unit {
 	if s.Up() {
 		u.State, u.PID, u.Age = Running, s.PID, s.Age
 	}
+	if s.frozen || s.paused {
+		u.State = Frozen
+	}
 	return u
 }
 
@@ -78,7 +84,7 @@ func (c *Carried) Service(name string) (Service, bool) {
 }
 
 // parseServices reads the output of "systemctl show" for several units.
-func parseServices(text string, uptime time.Duration) (services []Service) {
+func parseServices(text string, clock bootClock) (services []Service) {
 	for block := range strings.SplitSeq(text, "\n\n") {
 		sd := parseSystemd(strings.Split(block, "\n"))
 		name, isService := strings.CutSuffix(sd.get("Id"), ".service")
@@ -90,8 +96,8 @@ func parseServices(text string, uptime time.Duration) (services []Service) {
 			Name: name, Nature: sd.nature(), Active: sd.get("ActiveState"), Sub: sd.get("SubState"), Result: sd.get("Result"),
 			AtBoot: sd.startsAtBoot(), triggers: sd.get("TriggeredBy"),
 			PID: sd.number("MainPID"), Restarts: sd.number("NRestarts"), Queued: sd.number("Job") != 0,
-			Changed: sd.sinceBoot("StateChange"), Age: max(0, uptime-sd.sinceBoot("ActiveEnter")), transient: sd.transient(),
-			workedLately: sd.workedLately(uptime),
+			Changed: sd.sinceBoot("StateChange"), Age: max(0, clock.now-sd.sinceBoot("ActiveEnter")), transient: sd.transient(),
+			isNews: sd.isNews(clock), paused: sd.get("FreezerState") == "frozen",
 		})
 	}
 	slices.SortFunc(services, func(a, b Service) int { return strings.Compare(a.Name, b.Name) })
@@ -128,12 +134,22 @@ func (sd systemd) transient() bool {
 	return sd.get("Transient") == "yes" || perVisit.MatchString(sd.get("Id"))
 }
 
-// workedLately tells a daemon that has died from one that never got going, or that nobody misses.
-func (sd systemd) workedLately(uptime time.Duration) bool {
-	const leastLife, lately = 10 * time.Second, 24 * time.Hour
+// isNews reports whether a unit's failure would be a recent event: it had worked, or was started after the
+// boot. Many hosts have a unit that fails at every boot, and that nobody misses.
+func (sd systemd) isNews(clock bootClock) bool {
+	const lately = 24 * time.Hour
 
 	started, ended := sd.sinceBoot("ActiveEnter"), sd.sinceBoot("StateChange")
-	return started > 0 && ended-started >= leastLife && uptime-ended < lately
+	hasWorked := started > 0 && ended-started >= leastLife
+	wasStartedLater := clock.isAfterBoot(sd.sinceBoot("InactiveExit"))
+	return (hasWorked || wasStartedLater) && clock.now-ended < lately
+}
+
+// markFrozen reads the names of the stopped processes' status files.
+func markFrozen(services []Service, files string) {
+	for i, s := range services {
+		services[i].frozen = strings.Contains(files, "proc/"+strconv.Itoa(s.PID)+"/status")
+	}
 }
 
 func (sd systemd) nature() Nature {
@@ -161,13 +177,22 @@ func (f *Facts) markListed(units []fleet.Unit) {
 			}
 		}
 	}
+
+	f.Inactive.Items = slices.DeleteFunc(f.Inactive.Items, func(down InactiveUnit) bool {
+		return slices.ContainsFunc(units, func(u fleet.Unit) bool { return u.Is(down.Name) })
+	})
 }
 
 // findings judges a service that "units:" does not list.
 func (s Service) findings(h fleet.Host) []Finding {
+	isMeantToRun := s.AtBoot && s.Nature != Job
 	switch {
+	case s.paused && isMeantToRun:
+		return []Finding{{Kind: KindUnit, Key: s.Name + "/paused", Unit: s.Name, Level: Warning, Text: s.Name + " is frozen by systemd", Do: "systemctl thaw resumes it"}}
 	case s.Listed != "" || s.transient:
 		return nil
+	case s.frozen && isMeantToRun:
+		return []Finding{s.Unit().describeFreeze(Warning)}
 	case s.isInCrashLoop():
 		return s.Unit().crashes()
 	case !s.Failed():

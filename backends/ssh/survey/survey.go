@@ -37,6 +37,8 @@ type Facts struct {
 
 	MayNeedReboot bool `json:"-"` // it is unknown whether its packages ask for one
 
+	mountFaults      []mountFault
+	disksUnread      bool
 	markerUnreadable bool
 	rebootAsked      bool   // /run/reboot-required exists
 	rebootFor        string // the packages that asked
@@ -127,7 +129,7 @@ type Leg struct {
 	Failures int    `json:"failures"` // since boot
 }
 
-// Disk is a writable file system.
+// Disk is a file system that is meant to be writable.
 type Disk struct {
 	Mount  string `json:"mount"`
 	Device string `json:"device"`
@@ -145,7 +147,10 @@ var source string
 //go:embed carried.sh
 var carriedSource string
 
-var script = sync.OnceValue(func() string { return compact(source + readinessSource + carriedSource) })
+//go:embed mounts.sh
+var mountsSource string
+
+var script = sync.OnceValue(func() string { return compact(source + readinessSource + mountsSource + carriedSource) })
 
 var commentOrIndentation = lazyregexp.New(`(?m)^\t*(#.*\n)?`)
 

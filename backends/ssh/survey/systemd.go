@@ -88,3 +88,25 @@ func (sd systemd) reloaded(boot time.Time) (at time.Time) {
 	}
 	return at
 }
+
+// bootClock has two times, counted from the kernel's start.
+type bootClock struct {
+	now    time.Duration
+	booted time.Duration // when systemd had started all that is enabled; 0 if unknown
+}
+
+func readBootClock(shown string, uptime time.Duration) bootClock {
+	clock := bootClock{now: uptime}
+	for block := range strings.SplitSeq(shown, "\n\n") {
+		if strings.Contains(block, "Id=multi-user.target") {
+			clock.booted = parseSystemd(strings.Split(block, "\n")).sinceBoot("ActiveEnter")
+		}
+	}
+	return clock
+}
+
+// isAfterBoot reports whether a start at that time was surely not the boot's, or one of its quick retries.
+func (c bootClock) isAfterBoot(at time.Duration) bool {
+	const retries = 2 * time.Second
+	return c.booted > 0 && at > c.booted+retries
+}
