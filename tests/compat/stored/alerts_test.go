@@ -5,13 +5,19 @@ package stored
 import (
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
-	"sync/atomic"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"ringside/backends/fleet"
-	"ringside/backends/ssh/sshtest"
+	"ringside/backends/lab"
+	"ringside/backends/lab/bmc"
 )
 
 type alert struct {
@@ -19,19 +25,71 @@ type alert struct {
 	StartsAt, EndsAt time.Time
 }
 
-// serveUntilAlert runs "ringside serve", and returns its first alert about the engine gone.
-func (w *world) serveUntilAlert(binary string) alert {
-	var first atomic.Pointer[alert]
-	alertmanager := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
-		var alerts []alert
-		_ = json.NewDecoder(r.Body).Decode(&alerts) // a request for silences has none
-		for _, a := range alerts {
-			if a.Labels["subject"] == "gone" {
-				first.CompareAndSwap(nil, &a)
-			}
+type silence struct {
+	Matchers []struct {
+		Name, Value string
+		IsRegex     bool
+	}
+}
+
+func (s silence) covers(a alert) bool {
+	for _, m := range s.Matchers {
+		pattern := m.Value
+		if !m.IsRegex {
+			pattern = regexp.QuoteMeta(pattern)
 		}
-		io.WriteString(out, "[]")
-	}))
+		if !regexp.MustCompile("^(" + pattern + ")$").MatchString(a.Labels[m.Name]) {
+			return false
+		}
+	}
+	return true
+}
+
+// posts is all that an Alertmanager was sent, oldest first.
+type posts struct {
+	Alerts   []alert
+	Silences []silence
+}
+
+func (p posts) findAlerts(subject string) []alert {
+	return slices.DeleteFunc(slices.Clone(p.Alerts), func(a alert) bool { return a.Labels["subject"] != subject })
+}
+
+func (p posts) isSilenced(a alert) bool {
+	return slices.ContainsFunc(p.Silences, func(s silence) bool { return s.covers(a) })
+}
+
+// inbox stands in for an Alertmanager.
+type inbox struct {
+	mu    sync.Mutex
+	posts posts
+}
+
+func (in *inbox) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+
+	var alerts []alert
+	var s silence
+	switch body := json.NewDecoder(r.Body); {
+	case strings.HasSuffix(r.URL.Path, "/alerts") && body.Decode(&alerts) == nil:
+		in.posts.Alerts = append(in.posts.Alerts, alerts...)
+	case strings.HasSuffix(r.URL.Path, "/silences") && body.Decode(&s) == nil:
+		in.posts.Silences = append(in.posts.Silences, s)
+	}
+	io.WriteString(out, "[]")
+}
+
+func (in *inbox) read() posts {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.posts
+}
+
+// serveUntilAlerts runs "ringside serve" until it has posted an alert about each subject.
+func (w *world) serveUntilAlerts(binary string, subjects ...string) posts {
+	var in inbox
+	alertmanager := httptest.NewServer(&in)
 	defer alertmanager.Close()
 	fleet.Alertmanagers.Set(w.fleet, fleet.Alertmanager{Name: "lab", URLs: []string{alertmanager.URL}})
 	w.configure()
@@ -41,16 +99,97 @@ func (w *world) serveUntilAlert(binary string) alert {
 	defer serve.Wait()
 	defer serve.Process.Kill()
 
-	sshtest.Until(w.t, "an alert", func() bool { return first.Load() != nil })
-	return *first.Load()
+	deadline := time.Now().Add(3 * time.Minute)
+	for _, subject := range subjects {
+		for len(in.read().findAlerts(subject)) == 0 {
+			if time.Now().After(deadline) {
+				w.t.Fatalf("got %+v, want an alert about %s", in.read(), subject)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+	return in.read()
 }
 
-func raiseAlert(w *world) { w.serveUntilAlert(*binary) }
+func raiseAlert(w *world) { w.serveUntilAlerts(*binary, "gone") }
 
 // keepsAlert checks that an upgrade neither resolves an alert nor raises it anew.
 func keepsAlert(w *world) {
 	upgrade := time.Now()
-	if a := w.serveUntilAlert(""); !a.StartsAt.Before(upgrade) || a.EndsAt.Before(time.Now()) {
+	if a := w.serveUntilAlerts("", "gone").findAlerts("gone")[0]; !a.StartsAt.Before(upgrade) || a.EndsAt.Before(time.Now()) {
 		w.t.Errorf("got %+v, want an alert that began before %s and still fires", a, upgrade)
+	}
+}
+
+const postsFile = "state/ringside/posts.json"
+
+// isAcknowledged has the subjects of the alerts in troubledFleet.
+var isAcknowledged = map[string]bool{"gone": true, "e/cart": true, "f/queue": false, "sw001": false, "sw002": true}
+
+// troubledFleet has a silent engine, two dead containers in production, and two failed power supplies.
+func troubledFleet(w *world) {
+	o := lab.Options{Hosts: bmc.Many(2)}
+	for i := range o.Hosts {
+		o.Hosts[i].Protocol = bmc.Both
+	}
+	for _, name := range []string{"e", "f", "g"} {
+		o.Engines = append(o.Engines, lab.EngineOptions{Name: name, Environment: "production"})
+	}
+	w.start(o)
+	w.nameBMCFiles()
+
+	silentEngine(w)
+	w.addDeadContainer("e", "cart")
+	w.addDeadContainer("f", "queue")
+	w.setFault(bmc.SupplyFault, true)
+}
+
+func (w *world) addDeadContainer(engine, name string) {
+	spec := lab.ContainerSpec{Name: name, Image: "team/" + name + ":1", State: "exited", ExitCode: 137, OOM: true, Policy: "always", Age: time.Minute}
+	w.names["container "+name] = w.lab.Engine(engine).Add(spec)
+}
+
+func raiseIncidents(w *world) {
+	for subject, acknowledged := range isAcknowledged {
+		if acknowledged {
+			w.succeed(*binary, "ack add "+subject+" --for 2d")
+		}
+	}
+
+	text, err := json.Marshal(w.serveUntilAlerts(*binary, slices.Collect(maps.Keys(isAcknowledged))...).Alerts)
+	w.must(err)
+	w.write(postsFile, string(text))
+}
+
+// keepsIncidents checks that an upgrade pages nobody: each alert goes on with its labels, which
+// identify it to Alertmanager, and is silenced only if it was acknowledged.
+func keepsIncidents(w *world) {
+	var before posts
+	text, err := os.ReadFile(w.path(postsFile))
+	w.must(err)
+	w.must(json.Unmarshal(text, &before.Alerts))
+
+	// By the time that a new problem fires, the old ones have been read again.
+	upgrade := time.Now()
+	w.addDeadContainer("g", "mail")
+	after := w.serveUntilAlerts("", append(slices.Collect(maps.Keys(isAcknowledged)), "g/mail")...)
+
+	for subject, acknowledged := range isAcknowledged {
+		released := before.findAlerts(subject)
+		want := released[len(released)-1].Labels
+		alerts := after.findAlerts(subject)
+		for _, a := range alerts {
+			if !maps.Equal(a.Labels, want) || !a.StartsAt.Before(upgrade) {
+				w.t.Fatalf("got %+v, want an alert from before %s with the labels %v", a, upgrade, want)
+			}
+		}
+
+		latest := alerts[len(alerts)-1]
+		if latest.EndsAt.Before(time.Now()) {
+			w.t.Errorf("got %+v, want it to fire still", latest)
+		}
+		if got := after.isSilenced(latest); got != acknowledged {
+			w.t.Errorf("%s is silenced: %t, want %t", subject, got, acknowledged)
+		}
 	}
 }

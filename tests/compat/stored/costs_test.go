@@ -18,7 +18,9 @@ func (w *world) compareCosts(s state) {
 		w.addCosts(got, s, w.rows("", costsOf+month.Format("2006-01")))
 	}
 	want := map[string]costs{}
-	w.addCosts(want, s, s.Saw[costsOf+s.At.Format("2006-01")])
+	for _, rows := range s.Saw {
+		w.addCosts(want, s, rows)
+	}
 
 	// Each listing rounds its hours, and one instance keeps running.
 	slack := 0.02 + time.Since(now).Hours()

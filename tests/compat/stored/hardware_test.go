@@ -6,6 +6,8 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
+	"os"
+	"strings"
 
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
@@ -68,5 +70,51 @@ func remembersFaults(w *world) {
 		if !lists("status", "id=bmc/health/"+host, "severity=critical", "acknowledged="+ack)(w) {
 			w.t.Errorf("got %v, want the fault of %s, with the acknowledgement %q", w.rows("", "status"), host, ack)
 		}
+	}
+}
+
+// nameBMCFiles adds the names of each BMC's records, which depend on its port.
+func (w *world) nameBMCFiles() {
+	for _, h := range w.fleet.Hosts {
+		w.names[h.Name+"'s files"] = h.Name + "-" + shortSum(fmt.Sprint("bmc/", h.Name, " ", h.BMC.Address, " ", h.BMC.Port))
+	}
+}
+
+// recordedBMCs is bothProtocols, in which the release's records of parts and logins apply.
+func recordedBMCs(w *world) {
+	bothProtocols(w)
+	w.nameBMCFiles()
+
+	password, err := os.ReadFile(w.fleet.Credentials[bmc.Credential].Password.File)
+	w.must(err)
+	sum := sha256.Sum256([]byte("ringside login\x00" + strings.TrimSpace(string(password))))
+	w.names["password's mark"] = fmt.Sprintf(" %.2x", sum)
+}
+
+// remembersParts is remembersFaults without the timeline, which has the faults too.
+func remembersParts(w *world) {
+	db := w.openLedger()
+	w.exec(db, "DELETE FROM event_subjects; DELETE FROM events; DELETE FROM observations")
+	w.must(db.Close())
+	remembersFaults(w)
+
+	w.setFault(bmc.UnknownCA, false)
+	if r := w.run("", "power status sw001 --fail-on warning"); r.code != 0 {
+		w.t.Errorf("got %+v, want the fault to end once its part is read as healthy", r)
+	}
+}
+
+func seeRefusal(w *world) {
+	w.setFault(bmc.WrongPassword, true)
+	w.run(*binary, "power status sw001")
+}
+
+// remembersRefusal checks that a refused password waits for a person. This lab's BMC would accept it.
+func remembersRefusal(w *world) {
+	if lists("power status sw001", "power=on")(w) {
+		w.t.Error("sw001 was read, want no login with the refused password")
+	}
+	if !lists("power status sw001 --retry-login", "power=on")(w) {
+		w.t.Errorf("got %+v, want sw001 to answer after --retry-login", w.run("", "power status sw001"))
 	}
 }

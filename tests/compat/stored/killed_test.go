@@ -27,21 +27,26 @@ func tested(t *testing.T) []string {
 	return []string{*binaryRelease}
 }
 
+// sampleReleases returns the releases whose unfinished runs to test: the newest, or all in a whole sweep.
+func sampleReleases(t *testing.T) []string {
+	all := tested(t)
+	if labtest.Exhaustive() {
+		return all
+	}
+	return all[len(all)-1:]
+}
+
 // Promise (data): A run that a released version left unfinished can be resumed or rolled back by every later version.
 func TestKilledRuns(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	finishKilled(t, kinds, 11)
+	finishKilled(t, kinds)
 }
 
-func finishKilled(t *testing.T, kinds []killed, oneIn int) {
-	sample := labtest.OneIn(oneIn)
-	for _, release := range tested(t) {
+func finishKilled(t *testing.T, kinds []killed) {
+	for _, release := range sampleReleases(t) {
 		for _, k := range kinds {
 			if k.since > slices.Index(releases, release) {
-				continue
-			}
-			if sample.Skips() {
 				continue
 			}
 			t.Run(release+"/"+k.name(), func(t *testing.T) {
@@ -101,6 +106,9 @@ func (k killed) live(t *testing.T) *world {
 	} else {
 		k.killInStep(w)
 	}
+	if k.afterStop != nil {
+		k.afterStop(w)
+	}
 	w.keep(k.name(), w.capture())
 	return w
 }
@@ -143,9 +151,6 @@ func (k killed) killInStep(w *world) {
 	<-ended
 	w.exec(db, "DROP TRIGGER stall; DROP VIEW forever")
 	w.must(db.Close())
-	if k.afterKill != nil {
-		k.afterKill(w)
-	}
 }
 
 // unfinished returns the ID of the killed run.

@@ -22,7 +22,7 @@ type killed struct {
 	line          string
 	at            string            // the step in which it is killed, by a word of its name; default the first
 	killWhen      func(*world) bool // how far that step must get first
-	afterKill     func(*world)      // happens before the state is recorded
+	afterStop     func(*world)      // happens before the state is recorded
 	pausedBy      func(*world)      // sets up the trouble at which it pauses, instead of being killed
 	left          func(*world)      // does to a new lab what the release did, and a resume must not repeat
 	meanwhile     func(*world)      // happens before the resume
@@ -154,7 +154,9 @@ var kinds = []killed{
 	{kind: "container.custom", since: 3, shape: withCommand(engines, "container"), learn: containers, line: "do note e/app", unsure: true, final: true},
 	{kind: "container.restart", variant: "project", since: 3, shape: project("running"), learn: containers, line: "projects restart shop", at: "db", done: container("name=shop-app-1", "state=running"), final: true},
 	{kind: "container.recreate", variant: "project", since: 3, shape: project("running"), learn: containers, line: "projects recreate shop --image team/app:2 --verify 10ms", at: "start", done: container("name=shop-app-1", "tag=2")},
-	{kind: "container.start", variant: "paused", since: 3, shape: project("exited"), learn: containers, line: "projects start shop", pausedBy: crashBystander, meanwhile: mendBystander, done: container("name=shop-app-1", "state=running")},
+	{kind: "container.recreate", variant: "halfway", since: 5, shape: updatable, history: withSnapshot, line: updateShop, at: "start", done: shopRuns("2"), undone: shopRuns("1")},
+	{kind: "container.rollback", since: 5, shape: updatable, history: runUpdate, line: "projects rollback shop", done: shopRuns("1"), final: true},
+	{kind: "container.start", variant: "paused", since: 3, shape: project("exited"), learn: containers, line: "projects start shop", pausedBy: crashBystander, afterStop: mendBystander, done: container("name=shop-app-1", "state=running")},
 	{kind: "engines.prune-cache", since: 3, shape: engines, line: "engines prune-cache e", final: true,
 		done: func(w *world) bool { return strings.Contains(fmt.Sprint(w.lab.Engine("e").Calls()), "/build/prune") }},
 	{kind: "image.remove", since: 1, shape: engines, line: "images remove team/unused:1", done: not(says("images list --output json", "team/unused")), final: true},
@@ -211,7 +213,7 @@ var kinds = []killed{
 	{kind: "changes.preview", since: 1, shape: shells, line: "apply c --dry-run"},
 	{kind: "changes.apply", since: 1, shape: shells, setup: []string{"apply c --dry-run"}, line: "apply c h1", done: file("h1", "etc/d.conf", "8")},
 	{kind: "changes.apply", variant: "playbook", since: 2, shape: playbook, setup: []string{"apply c --dry-run"}, line: "apply c h1",
-		killWhen: attemptHas("pid"), afterKill: saveHost, left: loadHost, done: file("h1", "etc/d.conf", "8")},
+		killWhen: attemptHas("pid"), afterStop: saveHost, left: loadHost, done: file("h1", "etc/d.conf", "8")},
 	{kind: "hosts.maintain", since: 2, shape: rebooting, line: "hosts maintain sw[001-002]", at: "reboot", done: maintained, final: true},
 	{kind: "hosts.reboot", since: 3, shape: rebooting, line: "hosts reboot sw001", left: rebootFirstHost, done: rebooted("sw001"), final: true},
 	{kind: "hosts.reboot", variant: "paused", since: 3, shape: rebooting, line: "hosts reboot sw[001-002] --wave 1", pausedBy: holdSecondHost, left: rebootFirstHost, meanwhile: releaseSecondHost, done: maintained, final: true},
@@ -238,6 +240,7 @@ var kinds = []killed{
 	{kind: "instance.tag", since: 1, shape: clouds, learn: "instances list", line: "instances tag vm --set project=shop", done: instance("name=vm", "project=shop")},
 
 	{kind: "sandbox.up", since: 1, shape: sandboxes, line: up[0], at: "create", done: sandbox("name=box", "state=running")},
+	{kind: "sandbox.up", variant: "cloud", since: 5, shape: cloudSandboxes, line: upInCloud, at: "create", done: sandbox("name=box", "state=running")},
 	{kind: "sandbox.extend", since: 1, shape: sandboxes, setup: up, learn: "sandbox list", line: "sandbox extend box --by 3d", done: func(w *world) bool {
 		ends, _ := time.Parse(time.RFC3339, fmt.Sprint(w.rows("", "sandbox list")[0]["ends"]))
 		return time.Until(ends) > 48*time.Hour

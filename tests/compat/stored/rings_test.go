@@ -24,7 +24,7 @@ func TestRealRingChange(t *testing.T) {
 		t.Skip("needs root and what .ci/swift lists: run .ci/run swift")
 	}
 	t.Parallel()
-	for _, release := range tested(t) {
+	for _, release := range sampleReleases(t) {
 		if slices.Index(releases, release) >= 4 {
 			t.Run(release, func(t *testing.T) { resumeRingChange(t, release) })
 		}

@@ -352,6 +352,7 @@ func clouds(w *world) {
 		{Name: "vm", Size: "m1.small", Age: 48 * time.Hour, Tags: map[string]string{"owner": "ops"}}, {Name: "off", Size: "m1.small", Age: 48 * time.Hour, Off: time.Hour}}})
 	w.must(err)
 	w.t.Cleanup(c.Close)
+	w.cloud = c
 	s := c.Spec()
 	fleet.Clouds.Set(w.fleet, s)
 	fleet.Prices.Set(w.fleet, fleet.Price{Size: "m1.small", PerHour: "0.02 USD"})

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -13,18 +14,22 @@ import (
 // The lab's volumes hold no data, so these run on the bare server of .ci/server. The shop's row and
 // its upload say "saved" in the release's backup, and "later" after it.
 var siteKinds = []killed{
-	{kind: "service.backup", since: 4, shape: bareServer, history: deployShop, line: "services backup shop --verify",
+	{kind: "service.backup", since: 4, shape: withPostgres, history: deployShop, line: "services backup shop --verify",
 		left: fillShop("later", "later"), done: hasSecondBackup, undone: shopHas("later"), final: true},
-	{kind: "service.restore", since: 4, shape: bareServer, history: deployShop, line: restoreShop, at: "restore volume",
+	{kind: "service.restore", since: 4, shape: withPostgres, history: deployShop, line: restoreShop, at: "restore volume",
 		left: fillShop("saved", "torn"), meanwhile: refusesHalfData, done: shopHas("saved"), undone: shopHas("later")},
-	{kind: "service.replace", since: 4, shape: bareServer, history: raiseConnections, line: "services replace shop db", at: "start the new",
+	{kind: "service.replace", since: 4, shape: withPostgres, history: raiseConnections, line: "services replace shop db", at: "start the new",
 		left: fillShop("later", "later"), done: allowsConnections("30"), undone: allowsConnections("20")},
-	{kind: "service.remove", since: 4, shape: bareServer, history: deployShop, line: "services remove shop --delete-data", at: "stop%shop-db",
+	{kind: "service.remove", since: 4, shape: withPostgres, history: deployShop, line: "services remove shop --delete-data", at: "stop%shop-db",
 		done: isShopGone, undone: allowsConnections("20"), final: true},
+	{kind: "service.deploy", variant: "in-place", since: 5, shape: composeServer, history: deployInPlace, line: "deploy shop --swap", at: "with Compose",
+		done: servesVersion("2"), undone: servesVersion("1")},
 }
 
 var siteStores = []store{
 	{name: "backups", since: 4, shape: withMariaDB, file: "backups/first/wiki.wiki.sql", leaves: deployShopWithWiki, opens: restoresBackup},
+	{name: "backups-embedded", since: 5, shape: withEmbeddedData, file: "backups/first/backup.json", leaves: backUpEmbedded, opens: restoresEmbedded},
+	{name: "in-place", since: 5, shape: composeServer, file: "server/ringside/.ringside-releases/shop/*/compose.json", leaves: deployTwiceInPlace, opens: rollsBackInPlace},
 }
 
 func TestRealSite(t *testing.T) {
@@ -32,14 +37,16 @@ func TestRealSite(t *testing.T) {
 		t.Skip("needs root and what .ci/server lists: run .ci/run site")
 	}
 	t.Parallel()
-	finishKilled(t, siteKinds, 1)
-	openStores(t, siteStores, 1)
+	finishKilled(t, siteKinds)
+	openStores(t, siteStores)
 }
 
 const (
 	// deskDir is the world's directory as the desk sees it. Checksums depend on paths, so it is the same in every lab.
 	deskDir     = "/mnt/"
 	backupsDir  = "state/ringside/backups/"
+	routesDir   = "/srv/ops/ringside-traefik"
+	savedRoutes = "state/ringside/routes"
 	restoreShop = "services restore shop first --without-verifying"
 )
 
@@ -103,7 +110,7 @@ func (w *world) onServer(script string) string {
 	return w.rig("server", "in", "server", "bash", "-e", "-o", "pipefail", "-c", dataTools+script)
 }
 
-// bareServer has the shop's images, and runs all commands at its desk.
+// bareServer has Traefik and busybox, and runs all commands at its desk.
 func bareServer(w *world) {
 	w.rig("server", "up")
 	w.t.Cleanup(func() { w.rig("server", "down") })
@@ -116,24 +123,25 @@ func bareServer(w *world) {
 	w.engineSocket = "/proc/" + strings.TrimSpace(string(pid)) + "/root/run/docker.sock"
 	w.names["engine"] = w.onServer("docker info -f '{{.ID}}'")
 
-	w.addDatabaseImage("postgres:15", "postgres")
 	w.onServer("tar -c -T /dev/null | docker import - ringside-lock:1")
 	for _, image := range []string{"busybox", "traefik:v3.7"} {
 		w.names[image] = w.onServer("docker inspect -f '{{.Id}}' " + image)
 	}
 
-	routes, savedRoutes := "/srv/ops/ringside-traefik", w.stateDir()+"/routes"
-	w.beforeCapture = func() {
-		w.saveSnapshot()
-		w.onServer("cp -r " + routes + " " + savedRoutes)
+	w.beforeCapture, w.afterRestore = w.saveSite, w.loadRoutes
+	w.onServer("install -d -o ops " + routesDir)
+}
+
+func (w *world) saveSite() {
+	w.saveSnapshot()
+	w.onServer("cp -r " + routesDir + " " + savedRoutes)
+}
+
+func (w *world) loadRoutes() {
+	w.onServer("find " + routesDir + " -mindepth 1 -delete; cp -r " + savedRoutes + "/. " + routesDir + "; chown -R ops " + routesDir)
+	if w.onServer("grep -rl --include '*.yaml' 'Host(.shop.example' "+routesDir+" || true") != "" {
+		w.awaitCertificate()
 	}
-	w.afterRestore = func() {
-		w.onServer("find " + routes + " -mindepth 1 -delete; cp -r " + savedRoutes + "/. " + routes + "; chown -R ops " + routes)
-		if w.onServer("grep -rl --include '*.yaml' 'Host(.shop.example' "+routes+" || true") != "" {
-			w.awaitCertificate()
-		}
-	}
-	w.onServer("install -d -o ops " + routes)
 }
 
 // awaitCertificate completes a restored lab. The release saw a site with a certificate, but a snapshot has
@@ -144,8 +152,13 @@ func (w *world) awaitCertificate() {
 	w.t.Logf("the certificate took %s s", w.rig("server", "desk", "bash", "-c", await))
 }
 
-func withMariaDB(w *world) {
+func withPostgres(w *world) {
 	bareServer(w)
+	w.addDatabaseImage("postgres:15", "postgres")
+}
+
+func withMariaDB(w *world) {
+	withPostgres(w)
 	w.addDatabaseImage("mariadb:10.11", "mariadbd")
 }
 
@@ -155,16 +168,28 @@ func (w *world) addDatabaseImage(name, program string) {
 
 func (w *world) deployCompose(compose string) {
 	w.write(initDir+"compose.yaml", compose)
-	w.succeed(*binary, "init --host ops@server --domain shop.example")
+	if slices.Index(releases, *binaryRelease) < 5 {
+		w.initAndDeploy("") // it has no other strategy
+	} else {
+		w.initAndDeploy("--strategy blue-green")
+	}
+}
+
+func (w *world) initAndDeploy(initFlags string) {
+	w.succeed(*binary, "init --host ops@server --domain shop.example "+initFlags)
 	w.onServer(`printf '    %s\n' 'verify: 1s' 'drain: 1s' 'backups: {directory: ../backups}' >>` + initFile)
 	w.succeed(*binary, "deploy shop --swap --start-missing")
 }
 
 func (w *world) makeFirstBackup() {
 	fillShop("saved", "saved")(w)
+	w.backUpAsFirst()
+	fillShop("later", "later")(w)
+}
+
+func (w *world) backUpAsFirst() {
 	w.succeed(*binary, "services backup shop")
 	w.onServer("mv " + backupsDir + "shop-* " + backupsDir + "first")
-	fillShop("later", "later")(w)
 }
 
 func deployShop(w *world) {

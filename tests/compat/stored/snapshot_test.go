@@ -53,8 +53,12 @@ func (w *world) readEngine() (s snapshot) {
 // saveSnapshot adds the engine to the state directory.
 func (w *world) saveSnapshot() {
 	s := w.readEngine()
-	for i := range s.Volumes {
-		w.unpackRecord(&s.Volumes[i])
+	for i, v := range s.Volumes {
+		if strings.HasPrefix(v.Name, "ringside-claim-") { // plain JSON, and as silent as its run
+			v.Labels[recordLabel] = moveText(string(w.hideMachine([]byte(v.Labels[recordLabel]))), nil, -silentFor)
+		} else {
+			w.unpackRecord(&s.Volumes[i])
+		}
 	}
 	for _, c := range s.Containers {
 		w.names["container "+c.Name] = c.ID

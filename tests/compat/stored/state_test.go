@@ -35,6 +35,9 @@ type state struct {
 
 const manifest = "recorded.json"
 
+// silentFor is how long ago a recorded run last showed life.
+const silentFor = 2 * time.Hour
+
 func (w *world) stateDir() string { return w.path("state/ringside") }
 
 func (w *world) openLedger() *sql.DB {
@@ -70,7 +73,7 @@ func (w *world) capture() state {
 			w.exec(db, "UPDATE events SET body = ? WHERE body = ?", string(w.hideMachine([]byte(body))), body)
 		}
 	}
-	w.exec(db, "UPDATE runs SET actor = json_set(actor, '$.host', 'bastion'), touched = touched - ?; VACUUM", 2*time.Hour)
+	w.exec(db, "UPDATE runs SET actor = json_set(actor, '$.host', 'bastion'), touched = touched - ?; VACUUM", silentFor)
 	w.must(db.Close())
 	s := state{At: time.Now().UTC(), Names: maps.Clone(w.names), files: map[string][]byte{}}
 	dir := os.DirFS(w.stateDir())
@@ -92,7 +95,7 @@ func (w *world) capture() state {
 func (w *world) hideMachine(data []byte) []byte {
 	host, err := os.Hostname()
 	w.must(err)
-	return regexp.MustCompile(`("host\\?":\\?"|@)`+regexp.QuoteMeta(host)).ReplaceAll(data, []byte("${1}bastion"))
+	return regexp.MustCompile(`("host\\?":\\?"|@|"by":"\w+ on )`+regexp.QuoteMeta(host)).ReplaceAll(data, []byte("${1}bastion"))
 }
 
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)`)
@@ -141,6 +144,7 @@ func (w *world) restore(s state) time.Duration {
 	}
 	db := w.openLedger()
 	defer db.Close()
+	w.exec(db, "UPDATE runs SET actor = json_replace(actor, '$.machine', 'another')") // also on the machine that recorded it
 	for _, run := range w.column(db, "SELECT id FROM runs") {
 		pairs = append(pairs, w.sums(s, run)...)
 	}

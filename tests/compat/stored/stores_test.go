@@ -24,7 +24,7 @@ type store struct {
 	writes []string
 	leaves func(*world) // for what takes more than a command line
 	file   string       // a pattern for the file that must result
-	reads  []string     // MONTH stands for that of the recording, and RUN for the newest run
+	reads  []string     // MONTH stands for that of the recording, EARLIER for that of two days before, and RUN for the newest run
 	opens  func(*world) // for a file that no command lists
 
 	keepsTimes bool                // its files are named after the month of the recording
@@ -42,7 +42,7 @@ var stores = []store{
 	{name: "bills", since: 1, shape: sandboxes, file: "sandboxes-*.jsonl", writes: []string{up[0], "sandbox drop box"},
 		reads: []string{"sandbox bill --each --month MONTH"}, keepsTimes: true},
 	{name: "clouds", since: 1, shape: clouds, file: "clouds/*.json", writes: []string{"instances list", "instances delete off", "instances list"},
-		reads: []string{costsOf + "MONTH"}, compare: (*world).compareCosts},
+		reads: []string{costsOf + "EARLIER", costsOf + "MONTH"}, compare: (*world).compareCosts},
 	{name: "inventory", since: 1, shape: inventory, file: "inventory-*.json", writes: []string{"hosts inventory"}, opens: usesOldList},
 	{name: "swift", since: 1, shape: cluster, file: "swift-objects-*.json", writes: []string{"swift status"}, opens: keepsBaseline},
 	{name: "acks", since: 2, shape: silentEngine, file: "ledger.db", writes: []string{"ack gone --for 2d"}, reads: []string{"ack list"}},
@@ -63,6 +63,10 @@ var stores = []store{
 	{name: "update-expiry", since: 4, shape: updatable, file: snapshotFile, writes: []string{updateShop}, leaves: (*world).saveSnapshot, opens: expiresKept},
 	{name: "pins", since: 4, shape: factoryCertificate, file: "bmc-pins/*", writes: []string{"power pin sw001"}, opens: trustsOnlyThePin},
 	{name: "faults", since: 4, shape: bothProtocols, file: "ledger.db", leaves: seeFaults, opens: remembersFaults, reads: []string{"ack list"}},
+	{name: "parts", since: 5, shape: recordedBMCs, file: "bmc-parts/sw001-*", leaves: seeFaults, opens: remembersParts},
+	{name: "logins", since: 5, shape: recordedBMCs, file: "bmc-logins/sw001-*", leaves: seeRefusal, opens: remembersRefusal},
+	{name: "incidents", since: 5, shape: troubledFleet, file: "alerts-lab.json", leaves: raiseIncidents, opens: keepsIncidents, reads: []string{"ack list"}},
+	{name: "cloud-sandbox", since: 5, shape: cloudSandboxes, file: "machine.json", writes: []string{upInCloud}, leaves: saveMachine, opens: managesCloudSandbox},
 }
 
 // knowsMachine checks that this version finds and reads a host's identity: it would otherwise store it anew.
@@ -116,17 +120,13 @@ func keepsBaseline(w *world) {
 func TestStores(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	openStores(t, stores, 4)
+	openStores(t, stores)
 }
 
-func openStores(t *testing.T, stores []store, oneIn int) {
-	sample := labtest.OneIn(oneIn)
+func openStores(t *testing.T, stores []store) {
 	for _, release := range tested(t) {
 		for _, st := range stores {
 			if st.since > slices.Index(releases, release) {
-				continue
-			}
-			if sample.Skips() {
 				continue
 			}
 			t.Run(release+"/"+st.name, func(t *testing.T) {
@@ -156,7 +156,9 @@ func (st store) record(t *testing.T) state {
 	}
 	s.Saw = map[string][]map[string]any{}
 	for _, line := range st.reads {
-		if line = strings.ReplaceAll(line, "MONTH", s.At.Format("2006-01")); len(runs) > 0 {
+		line = strings.ReplaceAll(line, "MONTH", s.At.Format("2006-01"))
+		line = strings.ReplaceAll(line, "EARLIER", s.At.AddDate(0, 0, -2).Format("2006-01"))
+		if len(runs) > 0 {
 			line = strings.ReplaceAll(line, "RUN", runs[0]["id"].(string))
 		}
 		if s.Saw[line] = w.rows(*binary, line); len(s.Saw[line]) == 0 {

@@ -52,3 +52,17 @@ func expiresKept(w *world) {
 		}
 	}
 }
+
+func runUpdate(w *world) {
+	w.succeed(*binary, updateShop)
+	withSnapshot(w)
+}
+
+// withSnapshot records the engine as the killed run leaves it.
+func withSnapshot(w *world) { w.beforeCapture = w.saveSnapshot }
+
+func shopRuns(tag string) func(*world) bool {
+	return func(w *world) bool {
+		return container("name=shop-app-1", "tag="+tag, "state=running")(w) && container("name=shop-db-1", "tag="+tag, "state=running")(w)
+	}
+}

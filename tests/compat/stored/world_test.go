@@ -20,6 +20,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/cloud"
 	"ringside/backends/ssh/sshtest"
 )
 
@@ -29,6 +30,7 @@ type world struct {
 	dir   string
 	lab   *lab.Lab
 	farm  *sshtest.Farm
+	cloud *cloud.Cloud
 	fleet *fleet.Fleet
 	more  string // added to the configuration
 	env   []string
