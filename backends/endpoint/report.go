@@ -284,6 +284,16 @@ func (r *Report) Level() Level {
 	return r.Findings[0].Level
 }
 
+// Connects reports whether any address accepts a connection.
+func (r *Report) Connects() bool {
+	for _, l := range r.Legs() {
+		if l.Connect > 0 || l.Answered() {
+			return true
+		}
+	}
+	return false
+}
+
 // Blind reports whether nothing could be measured from this machine and no problem is
 // known.
 func (r *Report) Blind() bool {

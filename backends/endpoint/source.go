@@ -9,12 +9,12 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/watch"
 )
 
 const (
-	atOnce    = 16               // maximum endpoints probed concurrently
-	readLimit = time.Minute      // timeout for one probe, once it has started
-	soon      = 30 * time.Second // probe interval while an endpoint is broken or unknown
+	atOnce    = 16          // maximum endpoints probed concurrently
+	readLimit = time.Minute // timeout for one probe, once it has started
 	head      = 300 * time.Millisecond
 )
 
@@ -23,13 +23,14 @@ type Source struct {
 	target Target
 	turns  chan struct{} // shared by all sources created by one call to Sources
 	again  chan struct{}
+	soon   time.Duration // between pulses, and between probes while it is broken or unknown
 }
 
 // Sources returns a source for each target.
 func Sources(targets []Target) (out []*Source) {
 	turns := make(chan struct{}, atOnce)
 	for _, t := range targets {
-		out = append(out, &Source{t, turns, make(chan struct{}, 1)})
+		out = append(out, &Source{t, turns, make(chan struct{}, 1), watch.ConfirmAfter})
 	}
 	return out
 }
@@ -57,18 +58,60 @@ func (s *Source) read(ctx context.Context) fleet.Reading {
 
 func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 	// Handshakes are expensive, so let the console draw its first frame before probing.
-	for wait := head; retry.Rest(ctx, wait, s.again); {
+	retry.Rest(ctx, head, s.again)
+
+	var second watch.SecondReading
+	for wasMeasured := false; ctx.Err() == nil; {
 		reading := s.read(ctx)
 		if ctx.Err() != nil {
 			return
 		}
 		report(reading)
-		wait = s.target.Interval()
-		if r, _ := reading.Facts.(*Report); r == nil || r.Stalled || r.Level() == Critical {
-			wait = min(wait, soon)
-		}
+
+		wait := s.target.Interval()
 		wait -= rand.N(wait / 10) // spread the probes over time
+
+		r, _ := reading.Facts.(*Report)
+		isUnknown := r == nil || r.Stalled || wasMeasured && r.Blind()
+		if isUnknown || r.Level() == Critical {
+			wait = min(wait, s.soon)
+		}
+		wasMeasured = wasMeasured || r != nil && !r.Blind()
+
+		now := time.Now()
+		s.awaitProbe(ctx, second.Schedule(listFaults(r), now, now.Add(wait)), s.target.listPulses(r))
 	}
+}
+
+// listFaults returns the kinds of a probe's problems. r is nil if the probe could not run.
+func listFaults(r *Report) (kinds []string) {
+	if r == nil {
+		return []string{"unread"}
+	}
+	for _, f := range r.Findings {
+		if f.Level > Note {
+			kinds = append(kinds, f.Kind)
+		}
+	}
+	return kinds
+}
+
+// awaitProbe returns when the next full probe is due, is requested, or has to explain a failed pulse.
+// The pulses take turns. A good one is not reported, so it wakes no screen.
+func (s *Source) awaitProbe(ctx context.Context, due time.Time, pulses []pulse) {
+	for turn := 0; len(pulses) > 0 && time.Until(due) > s.soon; turn++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.again:
+			return
+		case <-time.After(s.soon - rand.N(s.soon/10)):
+		}
+		if !s.target.answersAsBefore(ctx, pulses[turn%len(pulses)]) {
+			return
+		}
+	}
+	retry.Rest(ctx, time.Until(due), s.again)
 }
 
 // Refresh implements watch.Refresher.

@@ -177,6 +177,9 @@ func (t Target) Subject() fleet.Target {
 	return fleet.Target{Kind: fleet.KindEndpoint, Name: t.Name, Site: t.Site, Environment: t.Environment}
 }
 
+// NeedsProxy reports whether this machine is set up to reach the endpoint through a proxy, which no probe uses.
+func (t Target) NeedsProxy() bool { return t.proxied }
+
 // Interval returns how often the endpoint is probed.
 func (t Target) Interval() time.Duration { return max(time.Second, cmp.Or(t.Every, 5*time.Minute)) }
 

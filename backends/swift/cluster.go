@@ -221,6 +221,18 @@ func (c *Cluster) Read(ctx context.Context, report func(fleet.Reading)) {
 	_ = c.Sweep(ctx, report)
 }
 
+// Reread implements watch.Rereader. It reads all nodes, since they are judged together.
+func (c *Cluster) Reread(ctx context.Context, readings []string, report func(fleet.Reading)) {
+	ctx, cancel := bound.Within(ctx, onceLimit)
+	defer cancel()
+
+	c = c.forInspection()
+	if !slices.Contains(readings, APISource(c.spec.Name)) {
+		c.api = nil
+	}
+	_ = c.inspectAndClose(ctx, Question{Depth: Glance}, report) // the readings have the errors
+}
+
 // Sweep reads everything once, concurrently, and reports it as Watch does. It returns when
 // all nodes, all proxies and the API have answered or failed. If some hang, it takes
 // slightly longer than the node timeout, which also applies to the API. It then glances at
@@ -241,7 +253,10 @@ func (c *Cluster) forInspection() *Cluster {
 
 // Inspect is like Sweep, but says what to read of the disks. That can take up to InspectLimit.
 func (c *Cluster) Inspect(ctx context.Context, q Question, report func(fleet.Reading)) error {
-	c = c.forInspection()
+	return c.forInspection().inspectAndClose(ctx, q, report)
+}
+
+func (c *Cluster) inspectAndClose(ctx context.Context, q Question, report func(fleet.Reading)) error {
 	defer c.close()
 
 	err := c.newInspector(report).answer(ctx, q)

@@ -25,6 +25,7 @@ type Entry struct {
 	Took   time.Duration // how long that poll took
 	Err    error         // error of the latest poll; nil if it succeeded
 	Since  time.Time     // when the current series of failures began; zero if Err is nil
+	Polled time.Time     // when the latest poll was made, whether or not it succeeded
 }
 
 // Age returns the age of the facts at now. ok is false if there are none.
@@ -142,6 +143,7 @@ func (s *Store) Put(r fleet.Reading) {
 		e.Facts, e.At, e.Took, e.Err, e.Since = r.Facts, r.At, r.Took, nil, time.Time{}
 	}
 	e.Source = r.Source
+	e.Polled = r.At
 	s.entries[r.Source] = e
 	if !known {
 		i, _ := slices.BinarySearch(s.order, r.Source)

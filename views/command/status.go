@@ -127,7 +127,7 @@ func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot
 		reading, cancel = context.WithTimeout(ctx, a.Flags.ReadTimeout)
 		defer cancel()
 	}
-	state := watch.Once(reading, systems.Sources()...)
+	state := watch.OnceOrTwice(reading, systems.Sources()...)
 	ctx = actions.OneReading(ctx)
 	known := screen.Ledger{Runs: a.Stores.RecentRuns(ctx), Holds: a.Stores.Holds(ctx), Acks: a.Stores.Acks(ctx), Missed: a.Stores.MissedSwitches(ctx), Team: a.Stores.TeamState(ctx)}
 

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
+	"ringside/backends/watch"
 )
 
 // Name is the name of the source. Each host's readings are named "ssh/HOST".
@@ -87,6 +88,11 @@ func (s *Source) Name() string { return Name }
 // Read implements watch.Source. It reads the watched hosts.
 func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
 	ReadAll(ctx, s.Watched(), report)
+}
+
+// Reread implements watch.Rereader.
+func (s *Source) Reread(ctx context.Context, readings []string, report func(fleet.Reading)) {
+	ReadAll(ctx, slices.DeleteFunc(s.Watched(), func(h *Host) bool { return !slices.Contains(readings, h.Source) }), report)
 }
 
 // ReadAll reads hosts concurrently, whether they are watched or not.
@@ -196,6 +202,7 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 }
 
 func (s *Source) poll(ctx context.Context, h *Host, report func(fleet.Reading)) {
+	var second watch.SecondReading
 	detailed := true // or there is no reading to add to
 	for due := time.Now(); ; {
 		wait := time.Until(due)
@@ -218,12 +225,32 @@ func (s *Source) poll(ctx context.Context, h *Host, report func(fleet.Reading)) 
 			if after, ok := retryAfter[fleet.TroubleOf(r.Err)]; ok {
 				due = time.Now().Add(after)
 			}
+			due = second.Schedule(listFaults(r), time.Now(), due)
 			continue
 		}
 		if !retry.Rest(ctx, wait, h.wake) {
 			return
 		}
 	}
+}
+
+// listFaults names what is wrong in a reading. A failed login is left out: it is not worth another.
+func listFaults(r fleet.Reading) (faults []string) {
+	f, isRead := r.Facts.(*Facts)
+	switch trouble := fleet.TroubleOf(r.Err); {
+	case trouble == ssh.Denied, trouble == ssh.UnknownKey, trouble == ssh.ChangedKey:
+		return nil
+	case !isRead:
+		return []string{KindSSH}
+	}
+
+	for _, finding := range f.Findings {
+		if finding.Level >= Warning && finding.Kind != KindLogin {
+			faults = append(faults, finding.Kind+"/"+finding.Key)
+		}
+	}
+	slices.Sort(faults)
+	return faults
 }
 
 // Look implements watch.Looker. If there are any subjects, all hosts count as being on

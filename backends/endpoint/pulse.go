@@ -1,0 +1,61 @@
+package endpoint
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"ringside/backends/fleet"
+)
+
+// pulse is one request that worked in the last probe. Repeating it shows cheaply that a site still lives.
+type pulse struct {
+	at       netip.AddrPort
+	protocol Protocol
+	status   int
+}
+
+// listPulses returns a pulse for each address that works, or none if the target gets only full probes.
+func (t Target) listPulses(r *Report) (pulses []pulse) {
+	if r == nil || t.Every != 0 || !fleet.IsProduction(t.Environment) {
+		return nil
+	}
+	for _, l := range r.Legs() {
+		if l.Status == http.StatusUnauthorized || l.Status == http.StatusForbidden { // servers ban clients that keep trying
+			return nil
+		}
+	}
+
+	for _, a := range r.Addresses {
+		if i := slices.IndexFunc(a.Legs[:h3], func(l Leg) bool { return l.State == Works }); i >= 0 {
+			pulses = append(pulses, pulse{a.At, a.Legs[i].Protocol, a.Legs[i].Status})
+		}
+	}
+	return pulses
+}
+
+// answersAsBefore reports whether the name still resolves, and the request gets the same status.
+func (t Target) answersAsBefore(ctx context.Context, before pulse) bool {
+	p, err := t.prober()
+	if err != nil {
+		return false
+	}
+
+	var now Report
+	if p.resolve(ctx, &now) != nil {
+		return false
+	}
+	i := slices.IndexFunc(now.Addresses, func(a *Address) bool { return a.At == before.at })
+	if i < 0 { // it has moved, or its DNS takes turns
+		i = slices.IndexFunc(now.Addresses, func(a *Address) bool { return a.At.Addr().Is4() == before.at.Addr().Is4() })
+	}
+	if i < 0 {
+		return false
+	}
+
+	l := Leg{Protocol: before.protocol}
+	conf, _ := p.config(l.Protocol)
+	_, err = p.askTCP(ctx, now.Addresses[i].At, conf, &l)
+	return err == nil && l.Status == before.status && l.fault == ""
+}
