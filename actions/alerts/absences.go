@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/bmc"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 )
 
@@ -32,7 +33,61 @@ const (
 
 func (p *Planner) findAbsences(m Moment) []absence {
 	all := slices.Concat(findSteps(m.Runs), findStoppedServices(m.Runs), findTurns(m.Holds, m.Runs), p.findBoots(m))
-	return slices.DeleteFunc(all, func(a absence) bool { return !m.Now.Before(a.deadline) })
+	all = slices.DeleteFunc(all, func(a absence) bool { return !m.Now.Before(a.deadline) })
+	return append(all, findDowntimes(m, all)...)
+}
+
+// findDowntimes returns the services and sites that live runs have said they take down. They last as
+// long as the absences that cause them.
+func findDowntimes(m Moment, absences []absence) (out []absence) {
+	services, hosts := map[string]absence{}, map[string]absence{}
+	for _, a := range absences {
+		i := slices.IndexFunc(m.Runs, func(r actions.RunRecord) bool { return r.ID == a.run && r.Alive && !r.Status.Final() })
+		if i < 0 {
+			continue
+		}
+
+		switch a.target.Kind {
+		case fleet.KindService:
+			services[a.target.Name] = a
+		case fleet.KindHost:
+			hosts[a.target.Name] = a
+		}
+		for _, s := range m.Fleet.Services {
+			if _, isListed := services[s.Name]; !isListed && declaresOutage(m, m.Runs[i], a.target, s) {
+				services[s.Name] = a
+				out = append(out, absence{s.Target(), a.run, a.deadline})
+			}
+		}
+	}
+	if len(services)+len(hosts) == 0 {
+		return nil
+	}
+
+	index := impact.HostsByAddress(m.Fleet.Addresses())
+	isUp := func(host string) bool { return hosts[host].run == "" }
+	for _, t := range endpoint.Of(m.Fleet) {
+		service, _ := impact.ServiceBehind(m.Fleet, t)
+		a, isDown := services[service.Name]
+		if serving := index.Serving(t, m.State); serving != nil && !slices.ContainsFunc(serving, isUp) {
+			a, isDown = hosts[serving[0]], true
+		}
+		if isDown {
+			out = append(out, absence{t.Subject(), a.run, a.deadline})
+		}
+	}
+	return out
+}
+
+// declaresOutage reports whether somebody has accepted that a service goes down with a run's target.
+func declaresOutage(m Moment, r actions.RunRecord, absent fleet.Target, s fleet.Service) bool {
+	isAccepted := slices.ContainsFunc(r.Consent.Accepted, func(a actions.Acceptance) bool {
+		return a.ID == "services/outage" && slices.Contains(a.Subjects, s.Name)
+	})
+	return isAccepted && slices.ContainsFunc(s.Engines, func(name string) bool {
+		engine, _ := m.Fleet.Engine(name)
+		return absent.Engine() == name || slices.Contains(hostsOf(m.Fleet, absent), engine.Host)
+	})
 }
 
 // findSteps returns the absences that last for one step.

@@ -38,127 +38,20 @@ type Moment struct {
 const (
 	// pending is how long a problem must last to fire, and be gone to resolve. It is longer than a
 	// BMC takes to show a power loss, so that the effects of one do not fire before their cause.
-	pending = 30 * time.Second
+	pending = watch.ConfirmAfter
 	// recovery is how long an alert whose cause has ended waits for its effects to end: a host boots.
 	recovery = 10 * time.Minute
+	// easing is how long an alert stays critical although its problem is only a warning by now. It
+	// outlasts the warning that follows a crash loop.
+	easing = 15 * time.Minute
 	// warmUp is how long the sources get for their first reading.
 	warmUp = time.Minute
 	// lasts is how long Alertmanager keeps an alert or a silence that is not renewed.
 	lasts = 10 * time.Minute
 )
 
-// Incident is an alert that fires.
-type Incident struct {
-	Labels  map[string]string `json:"labels"`
-	Notes   map[string]string `json:"notes"`
-	Since   time.Time         `json:"since"`
-	Sources []string          `json:"sources,omitempty"` // they must be readable for it to resolve
-	Dark    []string          `json:"dark,omitempty"`    // hosts that must have power for that
-	Effects []string          `json:"effects,omitempty"` // the IDs of the problems that it has caused
-
-	Members map[string]Member `json:"members,omitempty"` // by the IDs of its problem's Extent
-
-	acked string    // as its problem was at the last update
-	gone  time.Time // since when its problem is; zero while that lasts
-}
-
-// Tracker decides which alerts fire. It is not safe for concurrent use.
-type Tracker struct {
-	Firing map[string]*Incident `json:"firing"` // by problem ID; saved, so that a restart resolves nothing
-
-	began time.Time
-	seen  map[string]time.Time // when each cause appeared
-}
-
-// Update returns the incidents that have ended, and reports whether any has changed. quiet is what a
-// Planner derives from the same moment.
-func (t *Tracker) Update(m Moment, quiet []Quiet) (ended []*Incident, news bool) {
-	if t.began.IsZero() {
-		t.began, t.Firing = m.Now, maps.Collect(maps.All(t.Firing))
-		maps.DeleteFunc(t.Firing, func(_ string, in *Incident) bool { return in == nil })
-	}
-
-	alerting := chooseAlerts(m, quiet)
-	present, effects := map[string]impact.Problem{}, map[string][]string{}
-	for _, p := range slices.Concat(m.Problems, alerting) {
-		present[p.ID], effects[p.Cause] = p, append(effects[p.Cause], p.ID)
-	}
-
-	ended, covered := t.endIncidents(m, present, quiet)
-	seen := map[string]time.Time{}
-	for _, p := range alerting {
-		seen[p.ID] = cmp.Or(t.seen[p.ID], m.Now)
-		was := t.Firing[p.ID]
-		if was == nil && (m.Now.Sub(seen[p.ID]) < pending || covered[p.ID]) {
-			continue
-		}
-
-		in := newIncident(m.Fleet, p)
-		in.Notes, in.Since = notes(p), seen[p.ID]
-		in.Sources, in.Effects = SourcesOf(m, p), effects[p.ID]
-		if was != nil {
-			in.alignParts(was, p)
-			in.continueFrom(was)
-		}
-		if was != nil && !maps.Equal(was.Labels, in.Labels) { // it has grown, or its severity has changed
-			ended = append(ended, was)
-		}
-		news = news || was == nil || !maps.Equal(was.Members, in.Members)
-		t.Firing[p.ID] = in
-	}
-
-	t.seen = seen
-	return ended, news || ended != nil
-}
-
-// endIncidents removes the incidents that are over. Those that outlast their problem cover some
-// others, which then need no alert of their own.
-func (t *Tracker) endIncidents(m Moment, present map[string]impact.Problem, quiet []Quiet) (ended []*Incident, covered map[string]bool) {
-	covered = map[string]bool{}
-	for id, in := range t.Firing {
-		p, listed := present[id]
-		in.acked = p.Acked
-		if listed { // even if another problem explains it by now
-			in.gone = time.Time{}
-			continue
-		}
-		if !t.stays(m, in, present) || t.hasSplit(m, in) {
-			delete(t.Firing, id)
-			ended = append(ended, in)
-			continue
-		}
-
-		silenced := in.isSilenced(m, quiet)
-		for _, other := range in.aftermath(present) {
-			samePager := in.Labels["severity"] == other.Severity.String() && in.Labels["environment"] == other.Subject.Environment
-			notifies := samePager && !silenced
-			booting := other.Subject.Kind == fleet.KindEngine && !in.gone.IsZero()
-			if other.Severity != impact.Critical || notifies || booting {
-				covered[other.ID] = true
-			}
-		}
-	}
-	return ended, covered
-}
-
 func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
-}
-
-// stays reports whether an incident goes on although its problem is no longer listed.
-func (t *Tracker) stays(m Moment, in *Incident, present map[string]impact.Problem) bool {
-	unread := func(source string) bool {
-		e, ok := m.State.Entry(source)
-		return ok && e.Err != nil || !ok && m.Now.Sub(t.began) < warmUp
-	}
-	dark := func(host string) bool { return powerOf(m.State, host) == bmc.Off }
-	if m.Now.Sub(t.began) < pending || slices.ContainsFunc(in.Sources, unread) || slices.ContainsFunc(in.Dark, dark) || m.Unread && len(in.Sources) == 0 {
-		in.gone = time.Time{}
-		return true
-	}
-	in.gone = cmp.Or(in.gone, m.Now)
-	lasting := func(id string) bool { _, ok := present[id]; return ok }
-	return m.Now.Sub(in.gone) < pending || m.Now.Sub(in.gone) < recovery && slices.ContainsFunc(in.Effects, lasting)
 }
 
 // powerOf returns a host's last known power state, or "".
@@ -184,6 +77,9 @@ func SourcesOf(m Moment, p impact.Problem) []string {
 		for _, h := range hosts {
 			out = append(out, "ssh/"+h)
 		}
+	case t.Kind == fleet.KindEndpoint:
+	case t.Kind == fleet.KindEngine:
+		out = append(out, "docker/"+t.Name)
 	case t.Engine() != "":
 		out = append(out, "docker/"+t.Engine())
 	case t.Kind == fleet.KindService, t.Kind == fleet.KindProxy:
@@ -273,7 +169,7 @@ func (t *Tracker) Alerts(ended []*Incident, now time.Time) []alertmanager.Alert 
 	out := []alertmanager.Alert{{Labels: map[string]string{"alertname": "RingsideHeartbeat", "severity": "none"},
 		Annotations: map[string]string{"summary": "ringside serve is running; this alert always fires"}, StartsAt: t.began, EndsAt: now.Add(lasts)}}
 	for _, in := range ended {
-		if again := t.Firing[in.Labels["problem"]]; again == nil || !maps.Equal(again.Labels, in.Labels) {
+		if !t.isFiring(in.Labels) {
 			out = append(out, alertmanager.Alert{Labels: in.Labels, Annotations: in.Notes, StartsAt: in.Since, EndsAt: now})
 		}
 	}

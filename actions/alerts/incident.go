@@ -2,174 +2,189 @@ package alerts
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions/impact"
-	"ringside/backends/fleet"
+	"ringside/backends/bmc"
 )
 
-// Member is one of the things that an incident reports.
+// Incident is an alert that fires. Alertmanager notifies of any new labels, so these never change: if
+// things get worse, another incident takes its place.
+type Incident struct {
+	Labels  map[string]string `json:"labels"`
+	Notes   map[string]string `json:"notes"`
+	Since   time.Time         `json:"since"`
+	Sources []string          `json:"sources,omitempty"` // they must be readable for it to resolve
+	Dark    []string          `json:"dark,omitempty"`    // hosts that must have power for that
+	Effects []string          `json:"effects,omitempty"` // the IDs of the problems that it has caused
+
+	Members map[string]Member `json:"members,omitempty"` // by the IDs of its problems' Extents
+
+	described time.Time    // the last round that gave it Notes
+	gone      *observation // of the end of all its problems; nil while one lasts
+	silence   string       // why it is silenced, or ""
+	exposed   *observation // of the end of that reason
+}
+
+// Member is one of the faults that an incident has reported.
 type Member struct {
 	Critical bool   `json:"critical,omitempty"`
 	Host     string `json:"host,omitempty"`
+
+	sources []string
+	gone    *observation // of its recovery
+	eased   time.Time    // since when its component has only lesser faults
 }
 
-// grownLabel changes whenever a group gains a member. Alertmanager notifies only of new labels.
-const grownLabel = "grown"
+func (in *Incident) isCritical() bool { return in.Labels["severity"] == impact.Critical.String() }
 
-func newIncident(f *fleet.Fleet, p impact.Problem) *Incident {
-	in := &Incident{Labels: labels(f, p), Dark: p.Dark(), Members: map[string]Member{}, acked: p.Acked}
-	for _, single := range p.Singles() {
-		var host string
-		if hosts := hostsOf(f, single.Subject); len(hosts) == 1 {
-			host = hosts[0]
+// reaches reports whether the alert is routed to those who must hear of a symptom.
+func (in *Incident) reaches(r *round, s symptom) bool {
+	environment := s.single.Subject.Environment
+	sameEnvironment := environment == "" || in.Labels["environment"] == text(environment)
+	isRouted := !s.Critical || in.isCritical() && sameEnvironment
+	asAudible := s.known != "" || whyQuiet(r.quiet, in.Labels) == ""
+	return isRouted && asAudible
+}
+
+// describe gives the incident the words of the most urgent of its problems, and the sources of them all.
+func (in *Incident) describe(r *round, p impact.Problem) {
+	if !in.described.Equal(r.Now) {
+		in.described = r.Now
+		in.Notes = notes(p)
+		in.Sources, in.Dark = nil, nil
+	}
+
+	in.Sources = union(in.Sources, SourcesOf(r.Moment, p))
+	in.Dark = union(in.Dark, p.Dark())
+	for _, effect := range r.effects[p.ID] {
+		for _, single := range effect.Singles() {
+			in.Effects = append(in.Effects, single.ID)
 		}
-		for id, critical := range single.Extent() {
-			in.Members[id] = Member{critical, host}
+	}
+	in.Effects = union(in.Effects, nil)
+}
+
+// alignMembers keeps the same faults from looking like news. Early releases saved no members, later
+// ones no parts, and a recalled problem has only the names of its parts.
+func (in *Incident) alignMembers(p impact.Problem) {
+	extent := p.Extent()
+	switch {
+	case in.Members == nil:
+		in.Members = map[string]Member{}
+	case !strings.HasPrefix(p.ID, impact.HealthProblem):
+		return
+	case !p.Recalled:
+		saved := map[string]bool{}
+		for id, member := range in.Members {
+			saved[id] = member.Critical
 		}
-	}
-	return in
-}
-
-// continueFrom makes the incident the next state of an earlier one.
-func (in *Incident) continueFrom(was *Incident) {
-	in.Since, in.Effects = was.Since, union(was.Effects, in.Effects)
-	if grown := was.Labels[grownLabel]; grown != "" {
-		in.Labels[grownLabel] = grown
+		extent = impact.AddNamedParts(saved, in.Notes["summary"], p)
 	}
 
-	ids := slices.Sorted(maps.Keys(in.Members))
-	isNews := func(id string) bool {
-		old, had := was.Members[id]
-		return !had || len(ids) > 1 && in.Members[id].Critical && !old.Critical
-	}
-	if was.Members == nil || !slices.ContainsFunc(ids, isNews) { // earlier releases saved no members
-		return
-	}
-
-	// The value comes from the members, so that several copies of "serve" agree on it.
-	grown := fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, ids)))
-	if grown == was.Labels[grownLabel] { // a member had recovered
-		grown += "-again"
-	}
-	in.Labels[grownLabel] = grown
-}
-
-// alignParts keeps the same faults from looking like news. An earlier release saved no parts, and a
-// recalled problem has only their names.
-func (in *Incident) alignParts(was *Incident, p impact.Problem) {
-	if was.Members == nil || !strings.HasPrefix(p.ID, impact.HealthProblem) {
-		return
-	}
-	if p.Recalled {
-		in.Members = was.Members
-		return
-	}
-
-	saved := map[string]bool{}
-	for id, member := range was.Members {
-		saved[id] = member.Critical
-	}
-	for id := range impact.AddNamedParts(saved, was.Notes["summary"], p) {
-		if _, had := saved[id]; !had {
-			was.Members[id] = in.Members[id]
+	for id, critical := range extent {
+		if _, had := in.Members[id]; !had {
+			in.Members[id] = Member{Critical: critical && in.isCritical(), Host: in.Labels["host"]}
 		}
 	}
 }
 
-// aftermath returns the present problems that the incident has already reported in other words.
-func (in *Incident) aftermath(present map[string]impact.Problem) (out []impact.Problem) {
+// isPresent reports whether any member is still unwell.
+func (in *Incident) isPresent(r *round) bool {
+	for id := range in.Members {
+		if r.symptoms[componentOf(id)] != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// dropRecovered removes the members that are well again, or have long been better, so that a relapse is news.
+func (in *Incident) dropRecovered(r *round, isUnread func(source string) bool) {
+	for id, member := range in.Members {
+		fault := impact.FaultOf(id, member.Critical)
+		symptoms := r.symptoms[fault.Component]
+		if member.sources == nil { // they are not saved
+			member.sources = in.Sources
+		}
+
+		switch {
+		case slices.ContainsFunc(symptoms, func(s symptom) bool { return s.Includes(fault) }), slices.ContainsFunc(member.sources, isUnread):
+			member.gone, member.eased = nil, time.Time{}
+		case symptoms != nil:
+			member.gone, member.eased = nil, cmp.Or(member.eased, r.Now)
+		case member.gone == nil:
+			member.gone = newObservation(r.Moment, member.sources)
+		}
+
+		in.Members[id] = member
+		isWell := member.gone != nil && member.gone.isConfirmed(r.Moment)
+		isBetter := !member.eased.IsZero() && r.Now.Sub(member.eased) >= easing
+		if isWell || isBetter {
+			delete(in.Members, id)
+		}
+	}
+}
+
+// isOverstated reports whether no member is left that is as severe as the labels say.
+func (in *Incident) isOverstated() bool {
+	for _, member := range in.Members {
+		if member.Critical || !in.isCritical() {
+			return false
+		}
+	}
+	return true
+}
+
+// lingers reports whether an incident goes on although none of its problems is listed.
+func (in *Incident) lingers(r *round, isUnread func(source string) bool) bool {
+	isDark := func(host string) bool { return powerOf(r.State, host) == bmc.Off }
+	lacksLedger := r.Unread && len(in.Sources) == 0
+	if lacksLedger || slices.ContainsFunc(in.Sources, isUnread) || slices.ContainsFunc(in.Dark, isDark) {
+		in.gone = nil
+		return true
+	}
+
+	if in.gone == nil {
+		in.gone = newObservation(r.Moment, in.Sources)
+	}
+	hasEffects := slices.ContainsFunc(in.Effects, func(id string) bool { return r.symptoms[componentOf(id)] != nil })
+	return !in.gone.isConfirmed(r.Moment) || hasEffects && r.Now.Sub(in.gone.first) < recovery
+}
+
+// listAftermath returns the present symptoms that the incident has already reported in other words.
+func (in *Incident) listAftermath(r *round) (out []symptom) {
 	ids := slices.Clone(in.Effects)
 	for _, host := range in.Dark {
 		ids = append(ids, "bmc/off/"+host)
 	}
-	for id := range in.Members {
-		if present[id].Recalled {
-			ids = append(ids, id)
-		}
-	}
-
 	for _, id := range ids {
-		if p, ok := present[id]; ok {
-			out = append(out, p)
-		}
+		out = append(out, r.symptoms[componentOf(id)]...)
 	}
 	return out
 }
 
-// hasSplit reports whether a group's remaining members all fire in other alerts.
-func (t *Tracker) hasSplit(m Moment, group *Incident) bool {
-	if len(group.Members) < 2 {
-		return false
-	}
-
-	remaining := 0
-	for _, p := range m.Problems {
-		for _, single := range p.Singles() {
-			if _, member := group.Members[single.ID]; !member {
-				continue
-			}
-			if remaining++; t.Firing[p.ID] == nil {
-				return false
-			}
-		}
-	}
-	return remaining > 0
-}
-
-// chooseAlerts returns the problems that get an alert: the causes, and whatever is critical and would
-// otherwise be silenced or routed together with something else.
-func chooseAlerts(m Moment, quiet []Quiet) (out []impact.Problem) {
-	effects := map[string][]impact.Problem{}
-	for _, p := range m.Problems {
-		effects[p.Cause] = append(effects[p.Cause], p)
-	}
-
-	chosen := map[string]bool{}
-	var choose func(p impact.Problem)
-	choose = func(p impact.Problem) {
-		if chosen[p.ID] {
-			return
-		}
-		chosen[p.ID], p.Cause = true, ""
-		out = append(out, p)
-
-		silenced := newIncident(m.Fleet, p).isSilenced(m, quiet)
-		for _, part := range slices.Concat(p.Members, effects[p.ID]) {
-			hidden := silenced || !p.SpeaksFor(part)
-			if part.Severity == impact.Critical && hidden && !newIncident(m.Fleet, part).isSilenced(m, quiet) {
-				choose(part)
-			}
-		}
-	}
-
-	for _, p := range impact.Causes(m.Problems) {
-		if !strings.HasPrefix(p.ID, "bmc/unasked-on/") { // usually the end of an outage
-			choose(p)
-		}
-	}
-	return out
-}
-
-func (in *Incident) isSilenced(m Moment, quiet []Quiet) bool {
-	return whyQuiet(quiet, in.Labels) != "" || in.whyKnown(m, quiet) != ""
-}
-
-// whyKnown returns a reason for silence if every member is acknowledged or on a silenced host.
-func (in *Incident) whyKnown(m Moment, quiet []Quiet) (why string) {
-	if in.acked != "" {
-		return in.acked
+// whySilenced returns a reason if a silence matches the labels, or if people know of every member.
+func (in *Incident) whySilenced(r *round) (why string) {
+	if why := whyQuiet(r.quiet, in.Labels); why != "" {
+		return why
 	}
 	if in.Members == nil {
-		return impact.AckedBy(map[string]bool{in.Labels["problem"]: in.Labels["severity"] == impact.Critical.String()}, m.Acks, m.Now)
+		return r.acks.Explain(map[string]bool{in.Labels["problem"]: in.isCritical()})
 	}
 
 	for id, member := range in.Members {
-		reason := cmp.Or(impact.AckedBy(map[string]bool{id: member.Critical}, m.Acks, m.Now), whyQuiet(quiet, map[string]string{"host": member.Host}))
+		if member.gone != nil && in.gone == nil { // only the others keep it firing
+			continue
+		}
+
+		reason := cmp.Or(r.acks.Explain(map[string]bool{id: member.Critical}), whyQuiet(r.quiet, map[string]string{"host": member.Host}))
+		symptoms := r.symptoms[componentOf(id)]
+		if symptoms != nil && !slices.ContainsFunc(symptoms, func(s symptom) bool { return s.known == "" }) {
+			reason = symptoms[0].known
+		}
 		if reason == "" {
 			return ""
 		}
@@ -178,35 +193,17 @@ func (in *Incident) whyKnown(m Moment, quiet []Quiet) (why string) {
 	return why
 }
 
-// whyQuiet returns the reason of the first silence that matches an alert's labels, or "".
-func whyQuiet(quiet []Quiet, labels map[string]string) string {
-	for _, q := range quiet {
-		matches := q.Labels != nil || slices.Contains(q.Hosts, labels["host"])
-		for name, value := range q.Labels {
-			matches = matches && labels[name] == text(value)
-		}
-		if matches {
-			return q.Why
-		}
+// updateSilence lets a silence outlast its reason until a new reading shows that the fault does too.
+// Otherwise the end of a run would notify of the downtime that it has just ended.
+func (in *Incident) updateSilence(r *round) {
+	why := in.whySilenced(r)
+	switch {
+	case why != "" || in.silence == "":
+		in.silence, in.exposed = why, nil
+	case in.exposed == nil:
+		in.exposed = newObservation(r.Moment, in.Sources)
+	case in.gone != nil && r.Now.Sub(in.exposed.first) < relapse: // it is about to resolve
+	case in.exposed.isConfirmed(r.Moment):
+		in.silence, in.exposed = "", nil
 	}
-	return ""
-}
-
-// Silences returns quiet, and a silence for each alert that people know all about. That matches the
-// alert only as it is now, so it cannot hide a new member or a higher severity.
-func (t *Tracker) Silences(m Moment, quiet []Quiet) []Quiet {
-	out := slices.Clone(quiet)
-	for _, in := range t.Firing {
-		why := in.whyKnown(m, quiet)
-		if why == "" || whyQuiet(quiet, in.Labels) != "" {
-			continue
-		}
-
-		q := Quiet{Why: why, Labels: map[string]string{}}
-		for _, name := range []string{"problem", "subject", "severity", grownLabel} {
-			q.Labels[name] = in.Labels[name]
-		}
-		out = append(out, q)
-	}
-	return out
 }

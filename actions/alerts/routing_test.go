@@ -102,7 +102,7 @@ func (s *site) settle() {
 		quiet := s.planner.Silences(m)
 		over, _ := s.tracker.Update(m, quiet)
 		ended = append(ended, over...)
-		s.batch = alerts.Batch{Alerts: s.tracker.Alerts(ended, s.now), Quiet: s.tracker.Silences(m, quiet)}
+		s.batch = alerts.Batch{Alerts: s.tracker.Alerts(ended, s.now), Quiet: s.tracker.Silences(quiet)}
 	}
 }
 
@@ -122,17 +122,21 @@ func (s *site) cut(hosts ...string) {
 	}
 }
 
+func isSilenced(in *alerts.Incident, quiet []alerts.Quiet) bool {
+	return slices.ContainsFunc(quiet, func(q alerts.Quiet) bool {
+		for name, value := range q.Labels {
+			if in.Labels[name] != value {
+				return false
+			}
+		}
+		return q.Labels != nil || slices.Contains(q.Hosts, in.Labels["host"])
+	})
+}
+
 // pages reports whether a critical alert in the environment, which no silence matches, has the problem.
 func (s *site) pages(id, environment string) bool {
 	for _, in := range s.tracker.Firing {
-		silenced := slices.ContainsFunc(s.batch.Quiet, func(q alerts.Quiet) bool {
-			for name, value := range q.Labels {
-				if in.Labels[name] != value {
-					return false
-				}
-			}
-			return q.Labels != nil || slices.Contains(q.Hosts, in.Labels["host"])
-		})
+		silenced := isSilenced(in, s.batch.Quiet)
 		has := in.Members[id].Critical || slices.Contains(in.Effects, id)
 		routed := in.Labels["severity"] == "critical" && in.Labels["environment"] == environment
 		if has && routed && !silenced {

@@ -76,12 +76,13 @@ func (s *Sender) silence(ctx context.Context, wanted map[string]alertmanager.Sil
 	}
 	slices.SortFunc(have, func(a, b alertmanager.Silence) int { return strings.Compare(a.ID, b.ID) })
 	var errs []error
+	var over []string
 	for _, x := range have {
 		key := keyOf(x.Matchers)
 		_, ok := wanted[key]
 		switch delete(wanted, key); {
 		case !ok && !keep:
-			errs = append(errs, member.Expire(ctx, x.ID))
+			over = append(over, x.ID)
 		case ok && x.EndsAt.Sub(now) < lasts/2:
 			x.EndsAt = now.Add(lasts)
 			errs = append(errs, member.Put(ctx, x))
@@ -89,6 +90,9 @@ func (s *Sender) silence(ctx context.Context, wanted map[string]alertmanager.Sil
 	}
 	for _, x := range wanted {
 		errs = append(errs, member.Put(ctx, x))
+	}
+	for _, id := range over { // last, since a new silence may take its place
+		errs = append(errs, member.Expire(ctx, id))
 	}
 	return errors.Join(errs...)
 }

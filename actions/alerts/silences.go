@@ -105,3 +105,35 @@ func (q Quiet) matchers(spec fleet.Alertmanager) (out [][]alertmanager.Matcher) 
 	}
 	return out
 }
+
+// whyQuiet returns the reason of the first silence that matches an alert's labels, or "".
+func whyQuiet(quiet []Quiet, labels map[string]string) string {
+	for _, q := range quiet {
+		matches := q.Labels != nil || slices.Contains(q.Hosts, labels["host"])
+		for name, value := range q.Labels {
+			matches = matches && labels[name] == text(value)
+		}
+		if matches {
+			return q.Why
+		}
+	}
+	return ""
+}
+
+// Silences returns quiet, and a silence for each alert that people know all about. That matches the
+// alert only as it is now, so it cannot hide a new member or a higher severity.
+func (t *Tracker) Silences(quiet []Quiet) []Quiet {
+	out := slices.Clone(quiet)
+	for _, in := range t.Firing {
+		if in.silence == "" || whyQuiet(quiet, in.Labels) != "" {
+			continue
+		}
+
+		q := Quiet{Why: in.silence, Labels: map[string]string{}}
+		for _, name := range []string{"problem", "subject", "severity", grownLabel} {
+			q.Labels[name] = in.Labels[name]
+		}
+		out = append(out, q)
+	}
+	return out
+}

@@ -10,11 +10,12 @@ import (
 	"ringside/backends/fleet"
 )
 
-// AckOf returns the acknowledgement of a problem as it is now, with the effects that are listed under it.
+// AckOf returns the acknowledgement of a problem as it is now, with the effects that are listed under it
+// and the problems whose alert it shares.
 func AckOf(p Problem, all []Problem) actions.Ack {
 	a := actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == Critical, Members: p.Extent()}
 	for _, effect := range all {
-		if effect.Cause == p.ID {
+		if effect.Cause == p.ID || slices.Contains(p.SharesAlert, effect.ID) || slices.Contains(p.SharesAlert, effect.Cause) {
 			maps.Copy(a.Members, effect.Extent())
 		}
 	}
@@ -25,28 +26,50 @@ func AckOf(p Problem, all []Problem) actions.Ack {
 	return a
 }
 
-// AckedBy says who has acknowledged all of an Extent, and why. It returns "" if any part is new or worse.
-func AckedBy(extent map[string]bool, acks []actions.Ack, now time.Time) string {
-	latest := -1
+// AckIndex has the acknowledgements in force, by the components that they are about.
+type AckIndex map[Component][]acknowledged
+
+type acknowledged struct {
+	Fault
+	order int
+	says  string
+}
+
+// IndexAcks returns the index of those acknowledgements that have not expired.
+func IndexAcks(acks []actions.Ack, now time.Time) AckIndex {
+	index := AckIndex{}
+	for i, a := range acks {
+		if !a.Until.After(now) {
+			continue
+		}
+		if a.Members == nil {
+			a.Members = map[string]bool{a.Problem: a.Critical}
+		}
+
+		says := strings.TrimSuffix("acknowledged by "+a.By+": "+a.Note, ": ")
+		for id, critical := range a.Members {
+			f := FaultOf(id, critical)
+			index[f.Component] = append(index[f.Component], acknowledged{f, i, says})
+		}
+	}
+	return index
+}
+
+// Explain says who has acknowledged all of an Extent, and why. It returns "" if any part is new or worse.
+func (index AckIndex) Explain(extent map[string]bool) string {
+	var latest acknowledged
 	for id, critical := range extent {
-		i := slices.IndexFunc(acks, func(a actions.Ack) bool {
-			sawCritical, saw := a.Members[id]
-			if a.Members == nil {
-				sawCritical, saw = a.Critical, a.Problem == id
-			}
-			asSevere := sawCritical || !critical
-			return saw && asSevere && a.Until.After(now)
-		})
+		f := FaultOf(id, critical)
+		known := index[f.Component]
+		i := slices.IndexFunc(known, func(a acknowledged) bool { return a.Includes(f) })
 		if i < 0 {
 			return ""
 		}
-		latest = max(latest, i)
+		if known[i].order >= latest.order {
+			latest = known[i]
+		}
 	}
-
-	if latest < 0 {
-		return ""
-	}
-	return strings.TrimSuffix("acknowledged by "+acks[latest].By+": "+acks[latest].Note, ": ")
+	return latest.says
 }
 
 // Acknowledge sets Acked on the problems and members that acks cover.
@@ -65,11 +88,12 @@ func Acknowledge(problems []Problem, acks []actions.Ack, now time.Time) {
 		}
 	}
 
+	index := IndexAcks(acks, now)
 	for i := range problems {
 		p := &problems[i]
-		p.Acked, p.Members = AckedBy(p.Extent(), acks, now), slices.Clone(p.Members)
+		p.Acked, p.Members = index.Explain(p.Extent()), slices.Clone(p.Members)
 		for j, member := range p.Members {
-			p.Members[j].Acked = AckedBy(member.Extent(), acks, now)
+			p.Members[j].Acked = index.Explain(member.Extent())
 		}
 	}
 }

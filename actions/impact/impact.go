@@ -55,6 +55,12 @@ type Problem struct {
 	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
 	Recalled bool   // it comes from the timeline, since this process cannot see it
 
+	// Suspect is the stop or failure that may explain a failing site. Before names it.
+	Suspect *Problem
+	// SharesAlert has the IDs of the problems that are probably the same outage.
+	SharesAlert []string
+
+	probed *probedSite    // set if requests to an endpoint fail, or cannot be sent
 	dark   []string       // hosts that this problem leaves without power
 	left   []actions.Left // by the run that is its subject
 	former string         // the ID that earlier releases stored in acknowledgements, if it differs
@@ -76,6 +82,14 @@ func (p Problem) Line() string {
 		return "[ack] " + p.Text
 	}
 	return p.Text
+}
+
+// Urgency ranks problems by severity, and a failing site above all others.
+func (p Problem) Urgency() int {
+	if p.IsFailingSite() {
+		return int(Critical) + 1
+	}
+	return int(p.Severity)
 }
 
 // Sort orders problems by severity, then newest first, then by subject.

@@ -26,8 +26,11 @@ func (p Problem) Extent() map[string]bool {
 }
 
 // SpeaksFor reports whether whoever is notified of p also gets what they need of another problem: p
-// is as severe, and has its environment and site.
+// is as severe, and has its environment and site. A machine that sees nothing has one problem, wherever it looks.
 func (p Problem) SpeaksFor(other Problem) bool {
+	if p.ID == unseenProblem {
+		return true
+	}
 	sameEnvironment := other.Subject.Environment == "" || other.Subject.Environment == p.Subject.Environment
 	sameSite := other.Subject.Site == "" || other.Subject.Site == p.Subject.Site
 	return p.Severity >= other.Severity && sameEnvironment && sameSite

@@ -3,6 +3,7 @@ package impact
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/fleet"
@@ -10,22 +11,25 @@ import (
 	"ringside/backends/watch"
 )
 
+const unseenProblem = "ssh/unseen"
+
 // unseenAfter is long enough for two further logins after a refused one.
 const unseenAfter = 3 * time.Minute
 
 // Unseen adds one critical problem if no monitored production host has been readable for a while. Each
-// alone is only a warning then, because the fault may be this machine's. It comes after CutOff.
+// alone is only a warning then, because the fault may be this machine's. If engines or sites fell
+// silent with them, it does not wait, since each of those would page. It comes after CutOff.
 func Unseen(f *fleet.Fleet, s *watch.State, problems []Problem, quiet map[string]string, now time.Time) []Problem {
 	if !slices.ContainsFunc(problems, IsSilence) {
 		return problems
 	}
 	hosts, last := findUnseenHosts(f, s, quiet)
-	if hosts == nil || now.Sub(last.Since) < unseenAfter {
+	if hosts == nil {
 		return problems
 	}
 
 	unseen := Problem{
-		ID:       "ssh/unseen",
+		ID:       unseenProblem,
 		System:   "hosts",
 		Severity: Critical,
 		Subject:  fleet.Target{Kind: KindHosts, Name: fleet.Fold(hosts)},
@@ -34,20 +38,38 @@ func Unseen(f *fleet.Fleet, s *watch.State, problems []Problem, quiet map[string
 		Do:       "check this machine's network, its SSH keys and the jump host",
 		Since:    last.Since,
 	}
+	isCutOff := len(hosts) > 1 && !answersAny(s, survey.Name+"/")
 	moved := map[string]string{}
 	for _, p := range problems {
-		if IsSilence(p) && fleet.IsProduction(p.Subject.Environment) {
+		isProduction := IsSilence(p) && fleet.IsProduction(p.Subject.Environment)
+		if isProduction {
 			unseen.Subject.Environment = p.Subject.Environment
+		}
+		if isProduction || isCutOff && isOutOfReach(s, p, last) {
 			moved[p.ID] = unseen.ID
 			moved[cmp.Or(p.Cause, p.ID)] = unseen.ID
 		}
 	}
 
-	pagesAlready := slices.ContainsFunc(problems, func(p Problem) bool {
+	pages := 0
+	for _, p := range problems {
 		isOlderOutage := !p.Since.IsZero() && last.Since.Sub(p.Since) > unseenAfter // it may be acknowledged
-		return moved[p.ID] != "" && p.Severity == Critical && !isOlderOutage
+		if moved[p.ID] == "" || p.Severity != Critical || p.Cause != "" || isOlderOutage {
+			continue
+		}
+
+		explainsIt := !isEngineSilence(p) && !strings.HasPrefix(p.ID, JumpProblem) && !isOutOfReach(s, p, last)
+		if explainsIt || len(hosts) == 1 {
+			return problems
+		}
+		pages++
+	}
+
+	onlyJumpPages := pages == 1 && slices.ContainsFunc(problems, func(p Problem) bool {
+		return strings.HasPrefix(p.ID, JumpProblem) && p.Severity == Critical && moved[p.ID] != ""
 	})
-	if len(moved) == 0 || pagesAlready {
+	mayWait := pages == 0 && now.Sub(last.Since) < unseenAfter
+	if len(moved) == 0 || mayWait || onlyJumpPages {
 		return problems
 	}
 
@@ -55,6 +77,32 @@ func Unseen(f *fleet.Fleet, s *watch.State, problems []Problem, quiet map[string
 	problems = append(problems, unseen)
 	Sort(problems)
 	return problems
+}
+
+// isOutOfReach reports whether a problem would follow if this machine had lost its network. lastHost is
+// the reading of the host that failed last.
+func isOutOfReach(s *watch.State, p Problem, lastHost watch.Entry) bool {
+	switch {
+	case !IsSSHSilent(lastHost.Err): // the network works
+		return false
+	case p.IsUnreachableSite(): // one that fails later proves that it could still be reached
+		return BeganTogether(p, Problem{Since: lastHost.Since})
+	case p.Subject.Kind == fleet.KindCluster:
+		return !answersAny(s, "swift/"+p.Subject.Name+"/node/")
+	}
+
+	silences := []string{"service/proxy/", "bmc/unreachable/", "bmc/gone/", "team/unreachable"}
+	return IsSilence(p) || slices.ContainsFunc(silences, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
+}
+
+// answersAny reports whether the latest poll of any source with the prefix has succeeded.
+func answersAny(s *watch.State, prefix string) bool {
+	for e := range s.All() {
+		if e.Err == nil && strings.HasPrefix(e.Source, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // findUnseenHosts returns the production hosts that are not on hold, and the reading that failed last.

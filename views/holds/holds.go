@@ -130,8 +130,13 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 
 // describeAck says what has become of an acknowledged problem.
 func describeAck(a actions.Ack, problems []impact.Problem) string {
+	saw := map[impact.Component]bool{}
+	for id, critical := range a.Members {
+		saw[impact.FaultOf(id, critical).Component] = true
+	}
+	isMember := func(single impact.Problem) bool { return saw[single.Component()] }
+
 	for _, p := range problems {
-		isMember := func(single impact.Problem) bool { _, saw := a.Members[single.ID]; return saw }
 		switch {
 		case !p.Is(a.Problem) && !slices.ContainsFunc(p.Singles(), isMember):
 		case p.Acked != "":

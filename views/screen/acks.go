@@ -12,6 +12,6 @@ func (s *Snapshot) acknowledge() {
 	impact.Acknowledge(s.Problems, s.Acks, s.Now)
 	impact.DetachCritical(s.Fleet, s.Problems, s.Quiet)
 	slices.SortStableFunc(s.Problems, func(a, b impact.Problem) int {
-		return cmp.Or(min(1, len(a.Acked))-min(1, len(b.Acked)), cmp.Compare(b.Severity, a.Severity))
+		return cmp.Or(min(1, len(a.Acked))-min(1, len(b.Acked)), cmp.Compare(b.Urgency(), a.Urgency()))
 	})
 }

@@ -39,6 +39,9 @@ var cures = []struct{ problem, does, action string }{
 
 // NextStep returns what one key does about a problem.
 func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
+	if p.Suspect != nil {
+		return all.NextStep(f, *p.Suspect)
+	}
 	if evidence, isFirst := all.evidenceFor(f, p); isFirst {
 		return evidence
 	}

@@ -101,6 +101,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = impact.AddRestores(s.Problems, s.Services, state, l.Runs, now)
 	p.onset.Fill(s.Problems, read, now)
 	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
+	impact.RateUnprobed(s.Problems, now)
 
 	impact.Sort(s.Problems)
 	impact.Explain(p.fleet, s.Problems)
@@ -109,8 +110,10 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = impact.Hung(p.fleet, state, s.Clusters, s.Problems, s.Asked, s.Quiet, now)
 	s.Problems = impact.CutOff(p.fleet, state, s.Problems)
 	s.Problems = impact.Unseen(p.fleet, state, s.Problems, s.Quiet, now)
+	impact.JoinSilences(p.fleet, state, s.Problems)
 	s.Problems = impact.RateLeftovers(world, s.Problems, s.Quiet)
 	s.acknowledge()
+	impact.NameSuspects(world, s.Problems, s.Stops, now)
 	l.Memory.SetBefore(s.Moment())
 	return s
 }

@@ -48,6 +48,16 @@ func Start(t testing.TB) *Server {
 	return start(t, "prometheus-alertmanager", "route: {receiver: none}\nreceivers: [{name: none}]\n", "--cluster.listen-address=", "--storage.path="+t.TempDir())
 }
 
+// StartNotifying starts an Alertmanager that posts each problem to a webhook, at once and on its own.
+func StartNotifying(t testing.TB, webhook string) *Server {
+	const config = `route:
+  receiver: none
+  routes: [{receiver: pager, matchers: [alertname=RingsideProblem], group_by: ['...'], group_wait: 100ms, group_interval: 1s}]
+receivers: [{name: none}, {name: pager, webhook_configs: [{url: %q}]}]
+`
+	return start(t, "prometheus-alertmanager", fmt.Sprintf(config, webhook), "--cluster.listen-address=", "--storage.path="+t.TempDir())
+}
+
 // Prometheus starts a Prometheus that scrapes an address.
 func Prometheus(t testing.TB, target string) *Server {
 	return start(t, "prometheus", fmt.Sprintf("scrape_configs: [{job_name: ringside, scrape_interval: 5s, static_configs: [{targets: [%q]}]}]\n", target), "--storage.tsdb.path="+t.TempDir())

@@ -103,7 +103,7 @@ func (x *alerter) update(m alerts.Moment) {
 
 	// An acknowledgement silences only what fires, and another copy's alerts may fire before these do.
 	mayLackAcks := len(m.Acks) > 0 && m.Now.Before(x.joined.Add(catchUp))
-	x.batch.Store(&alerts.Batch{Alerts: x.tracker.Alerts(ended, m.Now), Quiet: x.tracker.Silences(m, quiet), Keep: m.Unread || mayLackAcks})
+	x.batch.Store(&alerts.Batch{Alerts: x.tracker.Alerts(ended, m.Now), Quiet: x.tracker.Silences(quiet), Keep: m.Unread || mayLackAcks})
 	for _, wake := range x.wake {
 		select {
 		case wake <- struct{}{}:

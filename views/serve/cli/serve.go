@@ -181,6 +181,9 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 		moment := snap.Moment()
 		moment.Unread = err != nil
 		alerter.update(moment)
+		if overdue := alerter.tracker.Overdue(moment); len(overdue) > 0 {
+			set.Refresh(overdue...)
+		}
 
 		limited, stop := context.WithTimeout(context.WithoutCancel(ctx), ledgerLimit)
 		recording(w.Observe(limited, moment))

@@ -13,6 +13,7 @@ import (
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 )
 
@@ -68,6 +69,10 @@ func (m *Memory) SetBefore(now alerts.Moment) {
 		return
 	}
 	for i, p := range now.Problems {
+		if p.Suspect != nil {
+			continue
+		}
+
 		stored, isOpen := m.open[problemKey(p.Singles()[0])]
 		began := p.Since
 		if isOpen && stored.Since.IsZero() && began.Equal(stored.At) { // that is only when it was noticed
@@ -134,6 +139,10 @@ func listDependencies(m alerts.Moment, p impact.Problem) (subjects []string) {
 		case fleet.KindEngine, fleet.KindContainer:
 			addEngine(cmp.Or(t.Scope, t.Name))
 			subjects = append(subjects, listProject(m, t)...)
+		case fleet.KindEndpoint:
+			if single.IsFailingSite() {
+				subjects = append(subjects, listBehindSite(m, t.Name)...)
+			}
 		case fleet.KindNode:
 			add(fleet.KindCluster, t.Scope)
 		case fleet.KindCluster:
@@ -145,6 +154,22 @@ func listDependencies(m alerts.Moment, p impact.Problem) (subjects []string) {
 			for i := 0; service != nil && i < len(service.Engines); i++ {
 				addEngine(service.Engines[i])
 			}
+		}
+	}
+	return subjects
+}
+
+// listBehindSite returns the subjects of an endpoint's service and hosts.
+func listBehindSite(m alerts.Moment, name string) (subjects []string) {
+	for _, t := range endpoint.Of(m.Fleet) {
+		if t.Name != name {
+			continue
+		}
+		if service, ok := impact.ServiceBehind(m.Fleet, t); ok {
+			subjects = listDependencies(m, impact.Problem{Subject: service.Target()})
+		}
+		for _, host := range impact.HostsByAddress(m.Fleet.Addresses()).Serving(t, m.State) {
+			subjects = append(subjects, fleet.KindHost+":"+host)
 		}
 	}
 	return subjects

@@ -114,7 +114,8 @@ func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (ev
 				continue
 			}
 
-			if _, due := w.see(key, measure(p), m.Now); !due {
+			wasClearedSince := w.stored[key].Value == "" && isOutdated(m, p.Scope, w.stored[key])
+			if _, due := w.see(key, measure(p), m.Now); !due || wasClearedSince {
 				continue
 			}
 
@@ -123,6 +124,9 @@ func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (ev
 				e.Verb = timeline.Grew
 			}
 			e.Before = w.memory.describeBefore(m, p, e.Since, w.memory.changes, justSeen)
+			if p.Suspect != nil {
+				e.Before = p.Before
+			}
 			events = append(events, e)
 		}
 	}
@@ -221,6 +225,8 @@ func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events
 			e.Reason = "or hidden by the hold on its host"
 		} else if s.skipped > 0 {
 			e.Reason = "flapping: it came back " + human.Count(s.skipped, "more time")
+		} else if successor := findSuccessor(m, e); successor != "" {
+			e.Reason = "but now: " + successor
 		}
 		s.skipped = 0
 		events = append(events, e)
@@ -240,6 +246,26 @@ func (w *Watcher) canTell(m alerts.Moment, e timeline.Event) bool {
 	}
 	return !slices.ContainsFunc(e.Sources, func(source string) bool {
 		entry, read := m.State.Entry(source)
-		return !read || entry.Err != nil
+		return !read || impact.IsUnread(entry) || isOutdated(m, source, e)
 	})
+}
+
+// isOutdated reports whether this process last probed an endpoint before another recorded an event
+// about it. Probes can be further apart than disagreeFor.
+func isOutdated(m alerts.Moment, source string, stored timeline.Event) bool {
+	entry, _ := m.State.Entry(source)
+	return strings.HasPrefix(source, fleet.KindEndpoint+"/") && entry.Polled.Add(entry.Took).Before(stored.At)
+}
+
+// findSuccessor returns the text of the problem that has taken the place of a stored one, or "".
+func findSuccessor(m alerts.Moment, e timeline.Event) string {
+	was := impact.FaultOf(e.Problem, false).Component
+	for _, p := range m.Problems {
+		for _, single := range p.Singles() {
+			if single.Component() == was && single.ID != e.Problem {
+				return single.Text
+			}
+		}
+	}
+	return ""
 }

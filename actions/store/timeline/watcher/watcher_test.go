@@ -20,6 +20,7 @@ import (
 	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/bmc"
 	"ringside/backends/docker"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/traffic"
@@ -403,4 +404,38 @@ func TestClearedIsNotTheLastWordOnADeadReplacement(t *testing.T) {
 	w.app.ID, w.app.State, w.app.Finished = "a2", docker.Exited, w.now.Add(time.Second)
 	w.expectStatus(time.Minute, "docker/oom/a2")
 	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "warning e/app was OOM-killed; up again", "cleared e/app was OOM-killed; up again", "critical e/app OOM-killed")
+}
+
+func TestAnOldProbeClearsNothing(t *testing.T) {
+	w := newWorld(t, 0)
+	look := func(own *watcher.Watcher, probed time.Time, findings ...endpoint.Finding) {
+		store := watch.NewStore()
+		works := []*endpoint.Address{{Legs: [3]endpoint.Leg{{State: endpoint.Works}}}}
+		store.Put(fleet.Reading{Source: "endpoint/www", At: probed, Facts: &endpoint.Report{Addresses: works, Findings: findings}})
+		problems := impact.Endpoints([]endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, store.State())
+
+		_, err := own.Recall(t.Context(), w.now)
+		w.must(err)
+		w.must(own.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, State: store.State(), Problems: problems, Now: w.now}))
+		w.now = w.now.Add(time.Minute)
+	}
+	expectEvents := func(want int) {
+		t.Helper()
+		if events, err := w.ledger.Events(t.Context(), timeline.Query{Kind: timeline.Problem, Limit: 10}); err != nil || len(events) != want {
+			t.Errorf("got %+v (%v), want %d events", events, err, want)
+		}
+	}
+
+	serve, probed := watcher.New(w.ledger, w.ledger, watcher.Serve), w.now
+	look(serve, probed)
+	look(watcher.New(w.ledger, w.ledger, watcher.Command), w.now, endpoint.Finding{Kind: "down", Level: endpoint.Critical, Text: "no answer"})
+	for range 3 {
+		look(serve, probed)
+	}
+	expectEvents(1)
+
+	for range 3 {
+		look(serve, w.now)
+	}
+	expectEvents(2)
 }
