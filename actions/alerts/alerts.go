@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/alertmanager"
+	"ringside/backends/base/poll"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/secrets"
 	"ringside/backends/bmc"
@@ -38,7 +39,7 @@ type Moment struct {
 const (
 	// pending is how long a problem must last to fire, and be gone to resolve. It is longer than a
 	// BMC takes to show a power loss, so that the effects of one do not fire before their cause.
-	pending = watch.ConfirmAfter
+	pending = poll.ConfirmAfter
 	// recovery is how long an alert whose cause has ended waits for its effects to end: a host boots.
 	recovery = 10 * time.Minute
 	// easing is how long an alert stays critical although its problem is only a warning by now. It

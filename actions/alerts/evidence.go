@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions/impact"
+	"ringside/backends/base/poll"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
@@ -42,7 +43,7 @@ func (o *observation) listAwaited(m Moment) (sources []string) {
 	for source, first := range o.polled {
 		e, _ := m.State.Entry(source)
 		isRings := strings.HasPrefix(source, "swift/") && strings.HasSuffix(source, "/rings")
-		if !isRings && e.Polled.Sub(first) < watch.ConfirmAfter {
+		if !isRings && e.Polled.Sub(first) < poll.ConfirmAfter {
 			sources = append(sources, source)
 		}
 	}
@@ -116,7 +117,7 @@ func (t *Tracker) Overdue(m Moment) (sources []string) {
 	const ownTurn = 10 * time.Second // most sources read again by themselves
 
 	for _, o := range t.observed {
-		if !o.isRequested && m.Now.Sub(o.first) >= watch.ConfirmAfter+ownTurn {
+		if !o.isRequested && m.Now.Sub(o.first) >= poll.ConfirmAfter+ownTurn {
 			o.isRequested = true
 			sources = append(sources, o.listAwaited(m)...)
 		}

@@ -101,7 +101,7 @@ func (in *Incident) isPresent(r *round) bool {
 	return false
 }
 
-// dropRecovered removes the members that are well again, or have long been better, so that a relapse is news.
+// dropRecovered removes the members that are healthy again, or have long been better, so that a relapse is news.
 func (in *Incident) dropRecovered(r *round, isUnread func(source string) bool) {
 	for id, member := range in.Members {
 		fault := impact.FaultOf(id, member.Critical)

@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/alerts"
 	"ringside/actions/impact"
+	"ringside/backends/base/poll"
 	"ringside/backends/docker"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -30,7 +31,7 @@ type shop struct {
 	fleet   *fleet.Fleet
 	now     time.Time
 	store   *watch.Store
-	polls   []*poll
+	polls   []*schedule
 	painter *screen.Painter
 	known   screen.Ledger
 	snap    screen.Snapshot
@@ -44,11 +45,11 @@ type shop struct {
 	deliver  func(alerts.Batch)
 }
 
-type poll struct {
+type schedule struct {
 	source string
 	every  time.Duration
 	due    time.Time
-	second watch.SecondReading
+	second poll.SecondReading
 }
 
 const silent = "silent"
@@ -57,7 +58,7 @@ func newShop(t *testing.T, seed uint64) *shop {
 	s := &shop{t: t, fleet: &fleet.Fleet{}, now: time.Now().Add(-24 * time.Hour), store: watch.NewStore(), faults: map[string]string{}, notified: map[string]bool{}}
 	random := rand.New(rand.NewPCG(seed, 0))
 	watchEvery := func(source string, every time.Duration) {
-		s.polls = append(s.polls, &poll{source: source, every: every, due: s.now.Add(time.Duration(random.Int64N(int64(every))))})
+		s.polls = append(s.polls, &schedule{source: source, every: every, due: s.now.Add(time.Duration(random.Int64N(int64(every))))})
 	}
 
 	for i, name := range []string{"lb1", "web1", "web2"} {
@@ -71,8 +72,8 @@ func newShop(t *testing.T, seed uint64) *shop {
 	s.fleet.Services = []fleet.Service{{Name: "api", Environment: "production", Engines: []string{"web2"}}}
 	fleet.Endpoints.Set(s.fleet, fleet.Endpoint{Name: "www", Environment: "production", URL: "http://127.0.0.1/"},
 		fleet.Endpoint{Name: "api", Environment: "production", URL: "http://127.0.0.1:81/", Service: "api"})
-	watchEvery("endpoint/www", watch.ConfirmAfter)
-	watchEvery("endpoint/api", watch.ConfirmAfter)
+	watchEvery("endpoint/www", poll.ConfirmAfter)
+	watchEvery("endpoint/api", poll.ConfirmAfter)
 
 	hosts, sites := survey.NewSource(s.fleet, ssh.NewPool(s.fleet.Hosts, "")).Hosts, endpoint.Of(s.fleet)
 	s.painter = screen.NewPainter(s.fleet, screen.Systems{{

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/poll"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
-	"ringside/backends/watch"
 )
 
 const (
@@ -30,7 +30,7 @@ type Source struct {
 func Sources(targets []Target) (out []*Source) {
 	turns := make(chan struct{}, atOnce)
 	for _, t := range targets {
-		out = append(out, &Source{t, turns, make(chan struct{}, 1), watch.ConfirmAfter})
+		out = append(out, &Source{t, turns, make(chan struct{}, 1), poll.ConfirmAfter})
 	}
 	return out
 }
@@ -60,7 +60,7 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 	// Handshakes are expensive, so let the console draw its first frame before probing.
 	retry.Rest(ctx, head, s.again)
 
-	var second watch.SecondReading
+	var second poll.SecondReading
 	for wasMeasured := false; ctx.Err() == nil; {
 		reading := s.read(ctx)
 		if ctx.Err() != nil {

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/poll"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
-	"ringside/backends/watch"
 )
 
 // Name is the name of the source. Each host's readings are named "ssh/HOST".
@@ -202,7 +202,7 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 }
 
 func (s *Source) poll(ctx context.Context, h *Host, report func(fleet.Reading)) {
-	var second watch.SecondReading
+	var second poll.SecondReading
 	detailed := true // or there is no reading to add to
 	for due := time.Now(); ; {
 		wait := time.Until(due)
