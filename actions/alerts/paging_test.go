@@ -61,6 +61,11 @@ var singleFailures = map[string]func(*shop){
 		s.set("app/crashing", 4*minute, "ssh/web1")
 		s.expect("critical ssh///unit/app/failed")
 	},
+	"an application on all its hosts": func(s *shop) {
+		s.set("app/failed", 0, "ssh/web1", "ssh/web2")
+		s.set("status", 2*minute, www)
+		s.expect("critical")
+	},
 	"an application and its site": func(s *shop) {
 		s.set("app/failed", 0, "ssh/web1")
 		s.set("status", 2*minute, www)

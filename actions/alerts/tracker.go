@@ -181,9 +181,12 @@ func (t *Tracker) shareAlert(r *round, p impact.Problem) {
 
 	for _, partner := range r.partners[p.ID] {
 		symptoms := r.symptomsOf(partner)
-		if t.findIncident(r, symptoms...) == nil && in.reaches(r, symptoms[0]) {
+		switch own := t.findIncident(r, symptoms...); {
+		case own == nil && in.reaches(r, symptoms[0]):
 			t.join(in, symptoms...)
 			t.shareAlert(r, partner)
+		case own == in && r.Now.Sub(in.Since) < witnessTime: // its other hosts were only read later
+			t.join(in, symptoms...)
 		}
 	}
 }

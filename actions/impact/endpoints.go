@@ -38,7 +38,7 @@ func RateUnprobed(problems []Problem, now time.Time) {
 // IsUnread reports whether a source's latest poll says nothing about what it watches.
 func IsUnread(e watch.Entry) bool {
 	report, isProbe := e.Facts.(*endpoint.Report)
-	return e.Err != nil || isProbe && report.Blind()
+	return e.Err != nil || isProbe && report.Stalled && report.Blind()
 }
 
 // Endpoints reports what the probes of endpoints have found.

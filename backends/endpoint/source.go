@@ -61,7 +61,7 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 	retry.Rest(ctx, head, s.again)
 
 	var second poll.SecondReading
-	for wasMeasured := false; ctx.Err() == nil; {
+	for hasWorked := false; ctx.Err() == nil; {
 		reading := s.read(ctx)
 		if ctx.Err() != nil {
 			return
@@ -72,11 +72,11 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 		wait -= rand.N(wait / 10) // spread the probes over time
 
 		r, _ := reading.Facts.(*Report)
-		isUnknown := r == nil || r.Stalled || wasMeasured && r.Blind()
+		isUnknown := r == nil || r.Stalled || hasWorked && r.Blind()
 		if isUnknown || r.Level() == Critical {
 			wait = min(wait, s.soon)
 		}
-		wasMeasured = wasMeasured || r != nil && !r.Blind()
+		hasWorked = hasWorked || r != nil && Tally{}.Add(r)[Works] > 0
 
 		now := time.Now()
 		s.awaitProbe(ctx, second.Schedule(listFaults(r), now, now.Add(wait)), s.target.listPulses(r))
