@@ -14,6 +14,8 @@ build: ## build ./ringside
 check: lint ## lint, then run the quick suite; do this before a commit
 	go test -vet=off -p 3 ./...
 
+lint: export GOGC := 400
+lint: export GOMEMLIMIT := 6GiB
 lint: ## check the format and go.mod, and run vet and staticcheck
 	@files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "not formatted; run gofmt -w" $$files; exit 1; }
 	go mod tidy -diff

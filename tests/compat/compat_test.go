@@ -32,8 +32,7 @@ func TestScriptsKeepWorking(t *testing.T) {
 		}
 	}
 	p := build(t)
-	got := &surface{leftOut: sampleDemos(want)}
-	isWanted := func(subject string) bool { return want.has(subject) && !got.leftOut[subject] }
+	got := &surface{}
 
 	ok := t.Run("observe", func(t *testing.T) {
 		checkCommands(t, p, want, got)
@@ -42,7 +41,7 @@ func TestScriptsKeepWorking(t *testing.T) {
 		observeDefaultKeys(t, p, got)
 		observeServe(t, p, want, got)
 		observeHooks(t, p, got)
-		observeScenarios(t, p, isWanted, got)
+		observeScenarios(t, p, want.has, got)
 	})
 	if !ok {
 		return
@@ -50,18 +49,6 @@ func TestScriptsKeepWorking(t *testing.T) {
 	for _, problem := range compare(releases, readExceptions(t), got) {
 		t.Error(problem)
 	}
-}
-
-// sampleDemos returns the scenarios that are outside the sample. Each would start a demo fleet.
-func sampleDemos(want *surface) (leftOut map[string]bool) {
-	leftOut = map[string]bool{}
-	sample := labtest.OneIn(8)
-	for _, subject := range want.subjects() {
-		if strings.HasPrefix(subject, "demo: ") {
-			leftOut[subject] = sample.Skips()
-		}
-	}
-	return leftOut
 }
 
 // compare returns the facts that are lost without an exception, and the stale exceptions.
@@ -73,7 +60,7 @@ func compare(releases []release, exceptions []exception, got *surface) (problems
 			if got.holds(f) {
 				continue
 			}
-			excused := got.leftOut[f.subject]
+			excused := false
 			for i, e := range exceptions {
 				if e.covers(r.name, f) {
 					used[i], excused = true, true

@@ -24,7 +24,6 @@ type surface struct {
 	facts map[string]map[string]bool // by subject
 	notes map[string]string          // what the program printed, to explain a failure
 
-	leftOut map[string]bool // subjects outside the sample, which were not looked at
 }
 
 func (s *surface) add(subject, format string, args ...any) {

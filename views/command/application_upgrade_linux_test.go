@@ -12,7 +12,7 @@ func TestRealApplicationUpgradesItsDatabase(t *testing.T) {
 	t.Parallel()
 	newer := os.Getenv("RINGSIDE_TEST_POSTGRES_18")
 	if newer == "" {
-		t.Skip("set RINGSIDE_TEST_POSTGRES_18 to a directory with conda-forge's postgresql 18, or run .ci/run site")
+		t.Skip("set RINGSIDE_TEST_POSTGRES_18 to a directory with conda-forge's postgresql 18, or run .ci/run all-site")
 	}
 	b := startBareServers(t, 1)
 	b.addImage("postgres:15", "postgres")

@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 	"ringside/views/console"
 )
@@ -174,8 +175,8 @@ func unknownWord(root *cobra.Command, args []string) string {
 // demo has faults, so a command may fail or be blocked, but Ringside must understand it
 // and find its targets.
 func TestDocsRun(t *testing.T) {
-	if os.Getenv("RINGSIDE_TEST_ALL") == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" {
-		t.Skip("slow: set RINGSIDE_TEST_ALL=1")
+	if !labtest.Exhaustive() {
+		t.Skip("takes minutes: set RINGSIDE_TEST_SWEEPS=1, or run .ci/run words")
 	}
 	t.Parallel()
 	l, err := lab.Start(lab.Options{Speed: 1, Seed: 1})

@@ -53,7 +53,7 @@ func TestRollbackWithDeadParts(t *testing.T) {
 	t.Parallel()
 	var all cases
 	defer all.Wait()
-	for name, c := range labtest.SampleOf(3, map[string]struct {
+	for name, c := range map[string]struct {
 		fault func(l *lab.Lab, r *rig)
 		want  string // where the proxies send users afterwards
 		says  string // expected in the plan
@@ -73,7 +73,7 @@ func TestRollbackWithDeadParts(t *testing.T) {
 			}
 		}, "blue blue", "users move from green 2", ""},
 		"a proxy and an engine": {func(l *lab.Lab, r *rig) { l.Proxies("web")[1].Hang(true); l.Engine("tokyo-2").Hang(true) }, "blue green", "tokyo-1 would serve all users", "haproxy-2 to blue"},
-	}) {
+	} {
 		all.run(t, name, name == "a proxy hangs" || name == "a proxy and an engine", func(t *testing.T) {
 			l, r := newLab(t, shape{proxies: 2})
 			r.done(t, "service.deploy", argsOf("service.deploy"))
@@ -282,7 +282,7 @@ func TestLateProxyFollows(t *testing.T) {
 	var all cases
 	defer all.Wait()
 	refuse := func(p *lab.Proxy, on bool) { p.Refuse(map[bool]string{true: "Permission denied"}[on]) }
-	for name, c := range labtest.SampleOf(3, map[string]struct {
+	for name, c := range map[string]struct {
 		away    func(p *lab.Proxy, on bool)
 		between []string // while it is unreachable
 		then    string   // when it is back
@@ -296,7 +296,7 @@ func TestLateProxyFollows(t *testing.T) {
 		"the next deploy":              {refuse, nil, "service.deploy", actions.Args{"image": "3"}, "blue blue"},
 		"retire of what users left":    {refuse, nil, "service.retire", nil, "blue blue"},
 		"retire after one more switch": {refuse, []string{"service.swap"}, "service.retire", nil, "green green"},
-	}) {
+	} {
 		all.run(t, name, name == "settle", func(t *testing.T) {
 			l, r := newLab(t, shape{proxies: 2})
 			r.done(t, "service.deploy", argsOf("service.deploy"))

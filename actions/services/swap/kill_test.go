@@ -255,10 +255,18 @@ func TestFates(t *testing.T) {
 	}
 }
 
+// sampleSteps picks every step in the lab, and some of them on real engines.
+func (s scene) sampleSteps() *labtest.Sample {
+	if s.quick {
+		return labtest.OneIn(1)
+	}
+	return labtest.OneIn(5)
+}
+
 // killEveryStep kills a run at every step, except those whose names start with the prefix
 // in the "but" argument.
 func killEveryStep(t *testing.T, scene scene, but string) {
-	sample := labtest.OneIn(5)
+	sample := scene.sampleSteps()
 	for _, c := range []struct {
 		do     string
 		before []string
@@ -407,7 +415,7 @@ func killEveryUndo(t *testing.T, scene scene) {
 			t.Errorf("%d steps are taken back\n%s", len(todo), steps(back))
 		}
 	})
-	sample := labtest.OneIn(5)
+	sample := scene.sampleSteps()
 	for n, i := range todo {
 		for _, f := range fatesOf(scene, n) {
 			if sample.Skips() {

@@ -154,15 +154,11 @@ func TestRolesKilledAtEveryStep(t *testing.T) {
 	_, _, r := set(t)
 	planned := r.build(t, "service.deploy", release("2")).Steps
 	job := slices.IndexFunc(planned, func(s actions.Step) bool { return s.Key == "job/migrate" })
-	sample := labtest.OneIn(5)
 	for i, s := range planned {
 		if i != job && i != job-1 && s.Key != "roles" && !strings.Contains(s.Key, "-workers") && !strings.Contains(s.Key, "-singletons") {
 			continue // TestKilledAtEveryStep has the others
 		}
 		for _, f := range fatesOf(scene{}, i) {
-			if sample.Skips() {
-				continue
-			}
 			t.Run(fmt.Sprint(f.point, " ", s.Key, " ", f.way), func(t *testing.T) {
 				t.Parallel()
 				l, dir, r := set(t)

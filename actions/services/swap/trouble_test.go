@@ -48,7 +48,7 @@ func TestGoesWrong(t *testing.T) {
 	var all cases
 	defer all.Wait()
 	web := func(r lab.Release) map[string]lab.Release { return map[string]lab.Release{"team/web:2": r} }
-	for name, c := range labtest.SampleOf(4, map[string]struct {
+	for name, c := range map[string]struct {
 		shape  shape
 		before func(*lab.Lab, *rig)                             // called before the action
 		at     func(l *lab.Lab, r *rig, point string, step int) // called mid-run
@@ -134,7 +134,7 @@ func TestGoesWrong(t *testing.T) {
 				os.WriteFile(r.s.Compose.File, []byte(strings.Replace(string(text), "COLOUR:", "COLOR:", 1)), 0o644)
 			}
 		}, want: "has changed since the plan was made: roll the run back and deploy again"},
-	}) {
+	} {
 		all.run(t, name, c.shape.gate.Within == hopeless, func(t *testing.T) {
 			at := c.at
 			if at == nil {
