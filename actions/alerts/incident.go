@@ -23,6 +23,7 @@ type Incident struct {
 	Members map[string]Member `json:"members,omitempty"` // by the IDs of its problems' Extents
 
 	described time.Time    // the last round that gave it Notes
+	caused    time.Time    // the last round in which its problems had effects
 	gone      *observation // of the end of all its problems; nil while one lasts
 	silence   string       // why it is silenced, or ""
 	exposed   *observation // of the end of that reason
@@ -60,6 +61,7 @@ func (in *Incident) describe(r *round, p impact.Problem) {
 	in.Sources = union(in.Sources, SourcesOf(r.Moment, p))
 	in.Dark = union(in.Dark, p.Dark())
 	for _, effect := range r.effects[p.ID] {
+		in.caused = r.Now
 		for _, single := range effect.Singles() {
 			in.Effects = append(in.Effects, single.ID)
 		}

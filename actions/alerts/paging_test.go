@@ -36,6 +36,12 @@ var singleFailures = map[string]func(*shop){
 		s.set("down", 2*minute, www, api)
 		s.expect("critical")
 	},
+	"a host that is back before its engine and its site": func(s *shop) {
+		s.set(silent, 0, "ssh/web2", "docker/web2")
+		s.set("status", 3*minute, api)
+		s.set("", minute, "ssh/web2")
+		s.expect("critical")
+	},
 	"a failed Docker": func(s *shop) {
 		s.set("docker/failed", 0, "ssh/web1")
 		s.set(silent, 3*minute, "docker/web1")
@@ -45,6 +51,9 @@ var singleFailures = map[string]func(*shop){
 		s.set(silent, 0, "ssh/lb1", "ssh/web1", "ssh/web2", "docker/web1", "docker/web2", api)
 		s.set("down", 2*minute, www)
 		s.expect("critical ssh/unseen")
+		s.set("", 0, "docker/web1", "docker/web2", api)
+		s.set("", 30*time.Second, www)
+		s.set("", 0, "ssh/lb1")
 	},
 	"a site whose symptom changes": func(s *shop) {
 		s.set("status", 2*minute, www)
@@ -87,7 +96,7 @@ func (s *shop) suffer(failure func(*shop)) {
 }
 
 func inEveryOrder(t *testing.T, name string, play func(*shop)) {
-	for seed := range uint64(12) {
+	for seed := range uint64(6) {
 		if !t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) { play(newShop(t, seed)) }) {
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/alerts"
 	"ringside/actions/impact"
+	"ringside/actions/store/ledger"
+	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/poll"
 	"ringside/backends/docker"
 	"ringside/backends/endpoint"
@@ -32,6 +35,7 @@ type shop struct {
 	now     time.Time
 	store   *watch.Store
 	polls   []*schedule
+	watcher *watcher.Watcher
 	painter *screen.Painter
 	known   screen.Ledger
 	snap    screen.Snapshot
@@ -87,6 +91,9 @@ func newShop(t *testing.T, seed uint64) *shop {
 			return slices.Concat(impact.HostProblems(reports, snap.Quiet), impact.Docker(s.fleet, snap.State, s.now), impact.Endpoints(sites, snap.State))
 		},
 	}})
+	if seed%2 == 1 {
+		s.keepTimeline()
+	}
 	s.wait(2 * time.Minute)
 	return s
 }
@@ -139,10 +146,37 @@ func (s *shop) wait(d time.Duration) {
 			}
 		}
 
-		s.snap = s.painter.Paint(s.store.State(), s.known, s.now)
+		s.paint()
 		quiet := s.planner.Silences(s.snap.Moment())
 		ended, _ := s.tracker.Update(s.snap.Moment(), quiet)
 		s.notify(ended, s.tracker.Silences(quiet))
+	}
+}
+
+// keepTimeline makes the shop record its problems, and recall them.
+func (s *shop) keepTimeline() {
+	l, err := ledger.Open(s.t.Context(), filepath.Join(s.t.TempDir(), "ledger.db"))
+	s.must(err)
+	s.t.Cleanup(func() { l.Close() })
+	s.watcher = watcher.New(l, l, watcher.Serve)
+}
+
+func (s *shop) paint() {
+	s.snap = s.painter.Paint(s.store.State(), s.known, s.now)
+	if s.watcher == nil {
+		return
+	}
+
+	s.must(s.watcher.Observe(s.t.Context(), s.snap.Moment()))
+	memory, err := s.watcher.Recall(s.t.Context(), s.now)
+	s.must(err)
+	s.known.Memory = memory
+}
+
+func (s *shop) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
 	}
 }
 
@@ -188,9 +222,7 @@ func (s *shop) acknowledge(p impact.Problem) {
 
 func (s *shop) restartWith(saved []byte) {
 	s.tracker = alerts.Tracker{}
-	if err := json.Unmarshal(saved, &s.tracker); err != nil {
-		s.t.Fatal(err)
-	}
+	s.must(json.Unmarshal(saved, &s.tracker))
 }
 
 // begin starts a run whose only step takes a container of the service down.

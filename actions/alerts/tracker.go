@@ -93,6 +93,8 @@ func (t *Tracker) endIncidents(r *round) {
 			t.changed = t.changed || len(in.Members) != members
 			if in.isOverstated() {
 				t.end(in)
+			} else if r.Now.Sub(in.caused) < recovery {
+				t.coverStragglers(r, in)
 			}
 		case r.Now.Sub(t.began) < pending, in.lingers(r, isUnread):
 			t.coverAftermath(r, in)
@@ -109,6 +111,16 @@ func (t *Tracker) coverAftermath(r *round, in *Incident) {
 		isBooting := s.Kind == fleet.KindEngine && in.gone != nil
 		awaitsReading := in.gone != nil && !in.gone.isConfirmed(r.Moment) && (impact.IsSilence(*s.single) || s.single.IsUnreachableSite())
 		if !s.Critical || notifies || isBooting || awaitsReading {
+			t.covered[s.id] = true
+		}
+	}
+}
+
+// coverStragglers is for an incident that its site keeps firing, while the host is back before its engine.
+func (t *Tracker) coverStragglers(r *round, in *Incident) {
+	for _, s := range in.listAftermath(r) {
+		outlastsCause := s.Kind == fleet.KindEngine && s.single.Cause == ""
+		if outlastsCause && in.reaches(r, s) && in.silence == "" {
 			t.covered[s.id] = true
 		}
 	}

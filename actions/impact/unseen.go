@@ -20,6 +20,12 @@ const unseenAfter = 3 * time.Minute
 // alone is only a warning then, because the fault may be this machine's. If engines or sites fell
 // silent with them, it does not wait, since each of those would page. It comes after CutOff.
 func Unseen(f *fleet.Fleet, s *watch.State, problems []Problem, quiet map[string]string, now time.Time) []Problem {
+	var known time.Time // the timeline recalls it while any of its hosts is silent
+	if i := slices.IndexFunc(problems, func(p Problem) bool { return p.ID == unseenProblem }); i >= 0 {
+		known = problems[i].Since
+		problems = slices.Delete(problems, i, i+1)
+	}
+
 	if !slices.ContainsFunc(problems, IsSilence) {
 		return problems
 	}
@@ -27,6 +33,8 @@ func Unseen(f *fleet.Fleet, s *watch.State, problems []Problem, quiet map[string
 	if hosts == nil {
 		return problems
 	}
+
+	last.Since = earlier(known, last.Since)
 
 	unseen := Problem{
 		ID:       unseenProblem,
@@ -68,7 +76,7 @@ func Unseen(f *fleet.Fleet, s *watch.State, problems []Problem, quiet map[string
 	onlyJumpPages := pages == 1 && slices.ContainsFunc(problems, func(p Problem) bool {
 		return strings.HasPrefix(p.ID, JumpProblem) && p.Severity == Critical && moved[p.ID] != ""
 	})
-	mayWait := pages == 0 && now.Sub(last.Since) < unseenAfter
+	mayWait := pages == 0 && known.IsZero() && now.Sub(last.Since) < unseenAfter
 	if len(moved) == 0 || mayWait || onlyJumpPages {
 		return problems
 	}

@@ -60,7 +60,7 @@ func OnceOrTwice(ctx context.Context, sources ...Source) *State {
 	return store.State()
 }
 
-// hasManyTimeouts reports whether three readings have timed out, among them a tenth of one system's.
+// hasManyTimeouts reports whether three readings have timed out, in systems where a tenth have.
 // A large fleet always has a few dead machines, which are not worth a second wait.
 func hasManyTimeouts(s *State) bool {
 	all, late, total := map[string]int{}, map[string]int{}, 0
@@ -69,16 +69,15 @@ func hasManyTimeouts(s *State) bool {
 		all[system]++
 		if isTimeout(e.Err) {
 			late[system]++
-			total++
 		}
 	}
 
 	for system, count := range late {
-		if total >= 3 && 10*count >= all[system] {
-			return true
+		if 10*count >= all[system] {
+			total += count
 		}
 	}
-	return false
+	return total >= 3
 }
 
 func isTimeout(err error) bool {
