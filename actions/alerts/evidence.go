@@ -1,12 +1,15 @@
 package alerts
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions/impact"
 	"ringside/backends/base/poll"
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
@@ -16,6 +19,8 @@ const (
 	patience = 2 * time.Minute
 	// witnessTime is how long it takes to read every host once.
 	witnessTime = survey.Interval + survey.ReadLimit
+	// siteWitnessTime is shorter, since a dead site must page within two minutes.
+	siteWitnessTime = 65 * time.Second
 	// relapse is how long a symptom is remembered while its component has others: a crash loop is
 	// critical only in some readings.
 	relapse = 3 * time.Minute
@@ -97,8 +102,15 @@ func lacksWitness(m Moment, p impact.Problem, since time.Time) bool {
 	if !impact.IsSilence(p) && !p.IsUnreachableSite() {
 		return false
 	}
-	if own, isRead := m.State.Entry(survey.Name + "/" + impact.HostOf(m.Fleet, p.Subject)); isRead && own.Err == nil {
-		return own.At.Before(since)
+	if p.IsUnreachableSite() && m.Now.Sub(since) >= siteWitnessTime {
+		return false
+	}
+
+	if own, isRead := m.State.Entry(survey.Name + "/" + findOwnHost(m, p)); isRead {
+		if own.Err == nil {
+			return own.At.Before(since)
+		}
+		since = own.Since
 	}
 
 	isAwaited := false
@@ -109,6 +121,16 @@ func lacksWitness(m Moment, p impact.Problem, since time.Time) bool {
 		isAwaited = isAwaited || e.Err == nil
 	}
 	return isAwaited
+}
+
+// findOwnHost returns the host of an engine, or the one at a site's first address, or "".
+func findOwnHost(m Moment, p impact.Problem) string {
+	if p.Subject.Kind != fleet.KindEndpoint {
+		return impact.HostOf(m.Fleet, p.Subject)
+	}
+
+	site := endpoint.Target{Endpoint: fleet.Endpoint{Name: p.Subject.Name}}
+	return cmp.Or(impact.HostsByAddress(m.Fleet.Addresses()).Serving(site, m.State)...)
 }
 
 // Overdue returns the sources that must be read now to confirm a fault, each once. Those that fail

@@ -96,7 +96,7 @@ func (s *shop) suffer(failure func(*shop)) {
 }
 
 func inEveryOrder(t *testing.T, name string, play func(*shop)) {
-	for seed := range uint64(6) {
+	for seed := range uint64(16) {
 		if !t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) { play(newShop(t, seed)) }) {
 			return
 		}

@@ -91,7 +91,7 @@ func newShop(t *testing.T, seed uint64) *shop {
 			return slices.Concat(impact.HostProblems(reports, snap.Quiet), impact.Docker(s.fleet, snap.State, s.now), impact.Endpoints(sites, snap.State))
 		},
 	}})
-	if seed%2 == 1 {
+	if seed == 1 { // it is slow
 		s.keepTimeline()
 	}
 	s.wait(2 * time.Minute)

@@ -59,6 +59,24 @@ func NameSuspects(w World, problems []Problem, stops []Stop, now time.Time) {
 			}
 		}
 	}
+	joinSitesOfSilentHosts(problems)
+}
+
+// joinSitesOfSilentHosts does not wait for a host's silence to turn critical, which needs a witness.
+func joinSitesOfSilentHosts(problems []Problem) {
+	first := map[Component]Problem{}
+	for i, site := range problems {
+		if site.Suspect == nil || site.Suspect.Component().Kind != fleet.KindHost {
+			continue
+		}
+
+		host := site.Suspect.Component()
+		if other, has := first[host]; !has {
+			first[host] = site
+		} else if BeganTogether(site, other) {
+			problems[i].SharesAlert = append(site.SharesAlert, other.ID)
+		}
+	}
 }
 
 // BeganTogether reports whether two problems may be one event, which different polls have noticed.
