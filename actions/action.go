@@ -109,8 +109,9 @@ type Env struct {
 	Actor  Actor
 	Now    func() time.Time
 
-	StateDir string // for what unattended work remembers; "" remembers nothing
-	ReadOnly bool   // planning may not even create something temporary
+	StateDir  string // for what unattended work remembers; "" remembers nothing
+	SharedDir string // where the machine's accounts post to each other; "" for none
+	ReadOnly  bool   // planning may not even create something temporary
 
 	// Read reads what runs on the targets and depends on them, except the sources that are in known.
 	// If it is nil, State is all that there is.

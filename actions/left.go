@@ -173,8 +173,8 @@ func (r RunRecord) IsMarkedLasting() bool {
 	return len(r.Steps) > 0 && r.Steps[0].Notes[NoteLasting] != nil
 }
 
-// AddLastingRuns returns the runs together with those of RunQuery.Lasting, newest first. Other accounts'
-// are private, and stay out.
+// AddLastingRuns returns the runs together with those of RunQuery.Lasting, newest first. Of other
+// accounts' runs, those are only the changes of pools.
 func AddLastingRuns(ctx context.Context, l Ledger, runs []RunRecord) ([]RunRecord, error) {
 	listed := map[string]bool{}
 	for _, run := range runs {
@@ -183,7 +183,7 @@ func AddLastingRuns(ctx context.Context, l Ledger, runs []RunRecord) ([]RunRecor
 
 	lasting, err := l.Runs(ctx, RunQuery{Lasting: true})
 	for _, run := range lasting {
-		if !listed[run.ID] && run.Kind != "" {
+		if !listed[run.ID] && (run.Kind != "" || run.IsPoolChange) {
 			runs = append(runs, run)
 		}
 	}

@@ -96,6 +96,10 @@ type RunRecord struct {
 	Keys Keys `json:"-"`
 	// Outcome is how that account says that its run ended, or "". It is only for display.
 	Outcome Status `json:"-"`
+	// Switches identifies the hosts that its live run reboots or powers off. It is only for display too.
+	Switches Keys `json:"-"`
+	// IsPoolChange marks a record that has only the hosts which its run has drained or put back.
+	IsPoolChange bool `json:"-"`
 
 	Terms   Terms    `json:"-"` // set by the runner, for Ledger.Begin
 	Request *Request `json:"-"` // set if this stands for a request, and not for a run

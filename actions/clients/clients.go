@@ -50,6 +50,7 @@ type Set struct {
 
 	fleet   *fleet.Fleet
 	records string
+	shared  string
 	reader  present.Reader
 }
 
@@ -82,7 +83,7 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 	}
 	f = f.WithSightings(s.Survey)
 	s.fleet = f
-	s.records = o.Records
+	s.records, s.shared = o.Records, o.Shared
 
 	s.Changes = changes.NewSet(f, s.Survey, o.Records)
 	s.Builds = build.NewStore(f, o.Records, o.Builder)
@@ -129,7 +130,7 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 		return s.reader.ReadAround(ctx, f, targets, known)
 	}
 
-	env.StateDir = s.records
+	env.StateDir, env.SharedDir = s.records, s.shared
 	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH, Proxies: s.Traffic, Memory: &health.Memory{Dir: s.records}, Monitored: map[string]bool{}}
 	if machines == Simulated {
 		comparer.Asked = nil
@@ -177,6 +178,9 @@ func (s *Set) Shell(host string) (power.Shell, bool) {
 
 // StateDir returns the directory for records, or "" if there is none.
 func (s *Set) StateDir() string { return s.records }
+
+// SharedDir returns the directory where the machine's accounts post, or "".
+func (s *Set) SharedDir() string { return s.shared }
 
 // Cluster looks up a Swift cluster.
 func (s *Set) Cluster(name string) (probes.Cluster, bool) { return s.Swift.Cluster(name) }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/sanitize"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -25,6 +26,7 @@ type HostReport struct {
 	fleet.Host
 	Entry    watch.Entry
 	Facts    *survey.Facts    // last known facts; nil if it never answered
+	Hold     string           // "on hold: REASON", or ""
 	Findings []survey.Finding // worst first; if the host is unreachable, only that failure
 }
 
@@ -45,6 +47,9 @@ func HostReports(hosts []*survey.Host, state *watch.State, quiet map[string]stri
 	out, read, marked := make([]*HostReport, len(hosts)), 0, 0
 	for i, h := range hosts {
 		r := &HostReport{Host: h.Spec()}
+		if why := quiet[r.Name]; why != "" {
+			r.Hold = sanitize.Line("on hold: " + why)
+		}
 		r.Entry, _ = state.Entry(h.Source)
 		if r.Facts, _ = r.Entry.Facts.(*survey.Facts); r.Facts != nil {
 			r.Findings = onHold(r.Name, r.Facts.Findings, quiet)

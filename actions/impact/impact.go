@@ -36,6 +36,7 @@ type Problem struct {
 	Since    time.Time // zero if unknown
 	Cause    string    // ID of the problem that caused this one, or ""
 	Acked    string    // "acknowledged by mika: disk ordered"; "" if unacknowledged
+	Planned  string    // "planned: reboot web1, by mika", if a live run explains it; only for display
 	Scope    string    // the source that reported it, if different from its subject; see Onset
 
 	Advice *advice.Advice // the command that Do recommends, or nil
@@ -76,8 +77,11 @@ func (p *Problem) Advise(format string, args ...any) {
 	p.Do, p.Advice = advice.Sprintf(format, args...)
 }
 
-// Line returns Text, marked if the problem is acknowledged.
+// Line returns Text, marked if the problem is planned or acknowledged.
 func (p Problem) Line() string {
+	if p.Planned != "" {
+		return p.Planned + "; " + p.Text
+	}
 	if p.Acked != "" {
 		return "[ack] " + p.Text
 	}

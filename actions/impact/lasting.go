@@ -54,6 +54,9 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 	}
 
 	for i, run := range runs {
+		if run.IsPoolChange && !run.Alive && leftBy[run.ID] != nil {
+			out = append(out, describeColleaguesDrain(run, leftBy[run.ID]))
+		}
 		if run.Kind == "" || run.Alive {
 			continue
 		}
@@ -85,6 +88,22 @@ func AbandonedRuns(runs []actions.RunRecord) (out []Problem) {
 		}
 	}
 	return out
+}
+
+// describeColleaguesDrain is for a run that only its own account can continue.
+func describeColleaguesDrain(run actions.RunRecord, left []actions.Left) Problem {
+	return Problem{
+		ID:         "runs/abandoned/" + run.ID,
+		System:     "runs",
+		Severity:   Warning,
+		Subject:    RunTarget(run),
+		Since:      run.Created,
+		Text:       run.Actor.User + "'s run: " + run.Title,
+		Why:        "it is in another account's ledger",
+		Do:         "ask " + run.Actor.User + " to resume it or roll it back",
+		OnlyIfLeft: true,
+		left:       left,
+	}
 }
 
 // findBrokenAfterRollback keeps the losses of hosts only if the rollback was judged, and has failed.

@@ -26,6 +26,7 @@ type Service struct {
 	Proxies []ProxyState   // in switch order
 	History record.History // from all engines, and from the ledger once it is marked
 	Stopped []StoppedPart  // known only from the readings of whole engines
+	Held    []StoppedPart  // those that a hold has taken out of Stopped
 
 	Members []*docker.Container // in place, the containers besides the web part
 

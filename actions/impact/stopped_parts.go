@@ -83,6 +83,9 @@ func ExcuseStoppedParts(f *fleet.Fleet, state *watch.State, list []Service, hold
 			isHeld := slices.ContainsFunc(holds, func(h actions.Hold) bool {
 				return h.Stands(now) && !h.Loud && identity.HoldApplies(&actions.Env{Fleet: f}, h, p.target())
 			})
+			if isHeld {
+				s.Held = append(s.Held, p)
+			}
 			return isHeld || p.isClaimed(state, now) || slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return p.isWorkOf(f, r) })
 		})
 	}

@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"ringside/actions"
-	"ringside/backends/base/records"
 	"ringside/backends/fleet"
 )
 
@@ -78,68 +75,8 @@ func PlanAndRemember(ctx context.Context, env *actions.Env, reg *actions.Registr
 		return p, err
 	}
 
-	if unsaved := remember(env, o.Targets, rule.Skips); unsaved != nil && p != nil {
+	if unsaved := remember(ctx, env, o.Targets, rule.Skips); unsaved != nil && p != nil {
 		p.Findings = append(p.Findings, actions.Finding{Guard: "unattended", Level: actions.Note, Leads: true, Text: "status will not name what is skipped: " + unsaved.Error()})
 	}
 	return p, err
-}
-
-// Limits on the record of one kind of target.
-const (
-	mostSkips = 500
-	skipsSize = 4 << 20
-)
-
-// saving keeps the jobs of one process from overwriting each other's skips.
-var saving sync.Mutex
-
-func remember(env *actions.Env, asked []fleet.Target, skips []actions.Skip) error {
-	saving.Lock()
-	defer saving.Unlock()
-
-	record := Skipped{Dir: env.StateDir, Kind: asked[0].Kind}
-	earlier := record.Read()
-	if len(earlier)+len(skips) == 0 {
-		return nil
-	}
-
-	var all []actions.Skip
-	for _, s := range skips {
-		s.Since = env.Now()
-		if i := slices.IndexFunc(earlier, func(o actions.Skip) bool { return o.Target == s.Target && o.Finding.Subject == s.Finding.Subject }); i >= 0 {
-			s.Since = earlier[i].Since
-		}
-		all = append(all, s)
-	}
-	for _, s := range earlier {
-		if !slices.ContainsFunc(asked, func(t fleet.Target) bool { return t.String() == s.Target.String() }) {
-			all = append(all, s)
-		}
-	}
-	return records.Save(record.file(), all[:min(len(all), mostSkips)])
-}
-
-// Skipped reads what the account's unattended work has left out. A plan without steps leaves no run, so the
-// ledger cannot tell.
-type Skipped struct {
-	Dir, Kind string
-
-	mu    sync.Mutex
-	cache records.Cache[[]actions.Skip]
-}
-
-func (s *Skipped) file() string { return filepath.Join(s.Dir, "skipped", s.Kind+".json") }
-
-// Read is cheap while nothing changes. The next plan replaces a record that cannot be read.
-func (s *Skipped) Read() []actions.Skip {
-	if s.Dir == "" {
-		return nil
-	}
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if skips, _ := s.cache.Load(s.file(), skipsSize, nil); skips != nil {
-		return *skips
-	}
-	return nil
 }

@@ -59,6 +59,7 @@ func (a *App) plainCommand(y screen.System) *cobra.Command {
 			if err := Emit(a.Output, itemRows(list), a.itemColumns("NAME")); err != nil {
 				return err
 			}
+			MentionHolds(ctx, a, list, func(it screen.Item) fleet.Target { return it.Target })
 			return unread(list)
 		})})
 	for _, kind := range y.Kinds {

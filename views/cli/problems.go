@@ -23,6 +23,7 @@ type problemRow struct {
 	Cause    string     `json:"cause"`        // subject of the problem that causes this one; "" if none
 	Acked    string     `json:"acknowledged"` // by whom and why; "" if not acknowledged
 	Before   string     `json:"before"`       // what changed just before it
+	Planned  string     `json:"planned"`      // the live run that explains it
 	Members  []string   `json:"members"`      // the subjects that it groups
 
 	Advice adviceList `json:"advice"`
@@ -38,7 +39,7 @@ func (w *Output) ProblemSection(problems []impact.Problem) Section {
 	}
 	for _, p := range problems {
 		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", ID: p.ID, Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked, Advice: advice.List(p.Advice)}
-		r.Before = p.Before
+		r.Before, r.Planned = p.Before, p.Planned
 		for _, single := range p.Singles() {
 			r.Members = append(r.Members, single.Subject.String())
 		}
@@ -54,6 +55,9 @@ func (w *Output) ProblemColumns() []Column[impact.Problem] {
 	now, g := time.Now(), w.Glyphs()
 	return []Column[impact.Problem]{
 		{Title: "PROBLEM", Cell: func(p impact.Problem) Cell {
+			if p.Planned != "" {
+				return Cell{g.Busy + " planned", DimStyle}
+			}
 			if p.Severity == impact.Critical {
 				return Cell{g.Bad + " critical", BadStyle}
 			}

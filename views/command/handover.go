@@ -24,7 +24,7 @@ import (
 // handoverRow is one line of the handover notes.
 type handoverRow struct {
 	Section string     `json:"section"` // see handoverSections
-	Kind    string     `json:"kind"`    // problem, run, hold, old colour, acknowledgement, event, notice
+	Kind    string     `json:"kind"`    // problem, run, hold, old colour, acknowledgement, event, notice, or an impact.NoticeKind
 	Subject string     `json:"subject"` // a target, or the ID of a run
 	Text    string     `json:"text"`
 	Status  string     `json:"status"` // a problem's severity or a run's status
@@ -42,6 +42,7 @@ type handoverRow struct {
 var handoverSections = []struct{ name, title, empty string }{
 	{"partial", "These notes are partial", ""},
 	{"problems", "Open problems", "No problems."},
+	{"quiet", "Stopped or hidden, without an alert", ""},
 	{"unfinished", "Running or unfinished", ""},
 	{"changes", "Runs", "No runs."},
 	{"events", "What else happened", ""},
@@ -98,7 +99,7 @@ colours end soon.`,
 }
 
 func handoverRows(snap *screen.Snapshot, past timeline.Answer, now time.Time, ahead time.Duration) []handoverRow {
-	return slices.Concat(problemNotes(snap, now), runNotes(snap.Runs, past.Entries), eventNotes(past, snap.Problems), holdNotes(snap, now.Add(ahead)))
+	return slices.Concat(problemNotes(snap, now), quietNotes(snap.Notices), runNotes(snap.Runs, past.Entries), eventNotes(past, snap.Problems), holdNotes(snap, now.Add(ahead)))
 }
 
 func handoverNotes(rows []handoverRow, now time.Time, back, ahead time.Duration) string {
@@ -145,13 +146,20 @@ func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since tim
 // because a later time shows only when this command noticed the problem.
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	for _, p := range impact.Causes(snap.Problems) {
-		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: strings.Trim(p.Acked+"; "+p.Before, "; ")}
+		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: strings.Trim(cmp.Or(p.Planned, p.Acked)+"; "+p.Before, "; ")}
 		if p.Since.Before(start) {
 			r.Since = timeOrNil(p.Since)
 		}
 		out = append(out, r)
 	}
 	return out
+}
+
+func quietNotes(notices []impact.Notice) (rows []handoverRow) {
+	for _, n := range notices {
+		rows = append(rows, handoverRow{Section: "quiet", Kind: string(n.Kind), Subject: n.Subject, Text: n.Text, Note: n.Why, Since: timeOrNil(n.Since)})
+	}
+	return rows
 }
 
 // runNotes lists each execution of the runs, with its own person and reason.
@@ -279,6 +287,11 @@ func (r handoverRow) markdown(now time.Time) string {
 	switch {
 	case r.Kind == "notice":
 		line = text
+	case r.Section == "quiet":
+		line = subject + ": " + text
+		if r.Since != nil {
+			line += " (since " + clock(r.Since) + ")"
+		}
 	case r.Kind == "event":
 		line = fmt.Sprintf("%s **%s** %s", clock(r.Since), plain(r.Status), strings.TrimPrefix(subject+": "+text, ": "))
 		if by != "" {

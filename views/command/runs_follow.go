@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -38,6 +39,7 @@ func findRunToFollow(ctx context.Context, a *cli.App, args []string) (none actio
 	}
 
 	recent, err := screen.ReadRuns(ctx, a.Stores.Ledger())
+	recent = slices.DeleteFunc(recent, func(r actions.RunRecord) bool { return r.IsPoolChange })
 	if err != nil || len(recent) == 0 {
 		return none, cmp.Or(err, errors.New("there are no runs yet"))
 	}

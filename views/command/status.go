@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -81,18 +82,23 @@ func listLeftOut(a *cli.App, snap *screen.Snapshot) []string {
 
 // printStatus gives people the problems, and then only the systems that were not read completely.
 func printStatus(a *cli.App, snap *screen.Snapshot, sections []cli.Section) error {
-	problems := a.ProblemSection(snap.Problems)
+	problems, notices := a.ProblemSection(snap.Problems), a.NoticeSection(snap.Notices)
 	readSomething := slices.ContainsFunc(sections, func(s cli.Section) bool { return len(s.Rows) > 0 })
 	if !a.IsBrief() || !readSomething {
-		return printSections(a, append(sections, problems))
+		return printSections(a, append(sections, problems, notices))
 	}
 
 	partial := slices.DeleteFunc(slices.Clone(sections), func(s cli.Section) bool { return !s.Partial })
-	if len(problems.Rows)+len(partial) == 0 {
+	isCalm := len(problems.Rows)+len(partial) == 0
+	if isCalm && len(snap.Notices) > 0 {
+		a.Printf("No problems, but %s:\n", strings.Join(impact.CountNotices(snap.Notices), ", "))
+		return notices.Print()
+	}
+	if isCalm {
 		a.Printf("%s No problems. --verbose shows each system.\n", a.Glyphs().Good)
 		return nil
 	}
-	return printSections(a, append([]cli.Section{problems}, partial...))
+	return printSections(a, append([]cli.Section{problems, notices}, partial...))
 }
 
 // printSections prints a table for each section that has rows, or all rows as one list.

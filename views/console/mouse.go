@@ -21,14 +21,15 @@ const (
 
 // click records the last click, to detect double clicks.
 type click struct {
-	y  int
-	at time.Time
+	y   int
+	row int // the line to which the clicked row has moved
+	at  time.Time
 }
 
 // pointer is a screen with several panes. Point focuses the pane at x, y and returns the
-// column of that pane's cursor.
+// column of that pane's cursor, and how far the row at y rises once it is selected.
 type pointer interface {
-	Point(x, y int) (column int)
+	Point(x, y int) (column, rise int)
 }
 
 // arrows is a list that is navigated with the arrow keys.
@@ -36,6 +37,7 @@ type arrows struct {
 	cursor func() int // the screen line of its cursor, -1 if it has none
 	step   func(by int) tea.Cmd
 	open   func() tea.Cmd
+	rise   int // see pointer
 }
 
 func (m *model) mouse(msg tea.MouseMsg) tea.Cmd {
@@ -72,11 +74,12 @@ func (m *model) mouse(msg tea.MouseMsg) tea.Cmd {
 		return tea.Batch(cmds...)
 	}
 	last, now := m.clicked, m.o.Env.Now()
-	if m.clicked = (click{e.Y, now}); last.y == e.Y && now.Sub(last.at) < doubleClick && list.cursor() == e.Y {
+	m.clicked = click{y: e.Y, row: e.Y - list.rise, at: now}
+	if last.y == e.Y && now.Sub(last.at) < doubleClick && list.cursor() == last.row {
 		m.clicked = click{}
 		return list.open()
 	}
-	return list.walk(e.Y)
+	return list.walk(m.clicked.row)
 }
 
 // walk moves the cursor to a screen line. If that line has no row, the cursor returns to
@@ -121,14 +124,15 @@ func (m *model) arrowsAt(x, y int) arrows {
 			open: func() tea.Cmd { return press(tea.KeyEnter) },
 		}
 	}
-	r, column := m.nav.room(), 0
+	r, column, rise := m.nav.room(), 0, 0
 	if p, ok := r.Screen.(pointer); ok {
-		column = p.Point(x, y-above)
+		column, rise = p.Point(x, y-above)
 	}
 	return arrows{
 		cursor: func() int { return cursorLine(strings.Split(r.View(), "\n"), glyph, column, above) },
 		step:   func(by int) tea.Cmd { return r.Do(map[int]keymap.ID{-1: keymap.Up, 1: keymap.Down}[by]) },
 		open:   func() tea.Cmd { return r.Do(keymap.Open) },
+		rise:   rise,
 	}
 }
 

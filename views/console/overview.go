@@ -14,8 +14,11 @@ import (
 // overview is the latest snapshot, and what the header counts in it.
 type overview struct {
 	snap                        screen.Snapshot
-	critical, warnings, running int // counts of problems and runs in snap
-	acked                       int // acknowledged problems, not included above
+	critical, warnings, running int    // counts of problems and runs in snap
+	acked                       int    // acknowledged problems, not included above
+	planned                     int    // likewise
+	notices                     string // "2 hidden, 1 stopped"
+	unread                      int    // hosts, engines and the like that have not answered yet
 	sources                     []string
 	heard                       int  // number of sources that have reported
 	looked                      bool // whether any of them has read something; a source may have nothing to watch
@@ -27,7 +30,7 @@ type overview struct {
 
 // begin sets the first snapshot of a fleet.
 func (v *overview) begin(snap screen.Snapshot) {
-	*v = overview{unwatched: len(v.o.Fleet.Unwatched()), o: v.o}
+	*v = overview{unread: 1, unwatched: len(v.o.Fleet.Unwatched()), o: v.o}
 	for _, s := range v.o.Systems.Sources() {
 		v.sources = append(v.sources, s.Name())
 	}
@@ -37,7 +40,8 @@ func (v *overview) begin(snap screen.Snapshot) {
 // take sets the current snapshot and precomputes the header's counts, to keep key presses
 // fast.
 func (v *overview) take(snap screen.Snapshot) {
-	v.snap, v.acked = snap, 0
+	v.snap, v.acked, v.planned = snap, 0, 0
+	v.notices = strings.Join(impact.CountNotices(snap.Notices), ", ")
 	v.critical, v.warnings, v.running, v.heard = 0, 0, 0, 0
 	for _, s := range v.sources {
 		if snap.State.Heard(s) {
@@ -52,6 +56,8 @@ func (v *overview) take(snap screen.Snapshot) {
 	for _, p := range snap.Problems {
 		switch {
 		case p.Cause != "": // counted with its cause
+		case p.Planned != "":
+			v.planned++
 		case p.Acked != "":
 			v.acked++
 		case p.Severity == impact.Critical:
@@ -66,6 +72,9 @@ func (v *overview) take(snap screen.Snapshot) {
 		}
 	}
 	v.insecure = v.o.Systems.Insecure(&snap)
+	if v.unread > 0 && len(snap.Problems) == 0 { // what has been read once stays read
+		v.unread = v.o.Systems.CountUnread(&snap)
+	}
 }
 
 // heardAll reports whether every source of a system has answered or failed.

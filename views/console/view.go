@@ -96,12 +96,19 @@ func (m *model) header() string {
 	if m.overview.acked > 0 {
 		right = append(right, t.Dim.Paint(fmt.Sprint(m.overview.acked, " ack")))
 	}
+	if m.overview.planned > 0 {
+		right = append(right, t.Busy.Paint(fmt.Sprint(t.Glyph.Busy, " ", m.overview.planned, " planned")))
+	}
 	switch n := len(m.overview.sources); {
-	case critical+warnings+m.overview.acked > 0 || n == 0 || broken != "":
+	case critical+warnings+m.overview.acked+m.overview.planned > 0 || n == 0 || broken != "":
 	case m.overview.heard < n:
 		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.overview.heard, n)))
 	case m.overview.looked && m.overview.unwatched > 0:
 		right = append(right, t.Unknown.Paint(t.Glyph.Unknown+" "+human.Count(m.overview.unwatched, "host")+" not monitored"))
+	case m.overview.notices != "":
+		right = append(right, t.Glyph.Off+" "+m.overview.notices)
+	case m.overview.unread > 0:
+		right = append(right, t.Unknown.Paint(fmt.Sprint(t.Glyph.Unknown, " ", m.overview.unread, " unread")))
 	case m.overview.looked:
 		right = append(right, t.Good.Paint(t.Glyph.Good+" all OK"))
 	}

@@ -20,6 +20,7 @@ func (it *item) Key() string { return it.c.ID }
 
 // kind defines the container list.
 var kind = lists.Kind[*Screen, *item]{
+	Hold:    func(s *Screen, it *item) string { return s.snap.HoldOn(it.target()) },
 	Columns: columns, Orders: orders, Equal: equal, Groupings: groupings, Language: language, PlainText: true,
 	Old: func(s *Screen, it *item) bool { _, stale := it.src.stale(s.snap.Now); return stale },
 	Counts: func(s *Screen, all []*item) string {

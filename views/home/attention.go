@@ -1,6 +1,7 @@
 package home
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -18,9 +19,14 @@ var attentionPane = screen.HomePane{
 	Pane: summary.Pane{Name: "Attention", Why: true, Good: 3,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 14, Want: 26}, {Min: 20, Want: 30, Flex: true}, {Min: 4, Want: 4, Right: true}}},
 	Read: func(s screen.Snapshot) summary.Content {
-		c := summary.Content{Rows: attention(s)}
-		if n := len(c.Rows); n > 0 {
-			c.Notes = summary.Says(human.Count(n, "problem"))
+		problems := attention(s)
+		c := summary.Content{Rows: append(problems, listNotices(s)...)}
+		counts := impact.CountNotices(s.Notices)
+		if len(problems) > 0 {
+			counts = slices.Insert(counts, 0, human.Count(len(problems), "problem"))
+		}
+		if counts != nil {
+			c.Notes = summary.Says(strings.Join(counts, ", "), counts[0])
 		}
 		return c
 	},
@@ -40,7 +46,8 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if p.Subject.Kind == fleet.KindRun {
 			r.Run, r.Target, r.Remedy = p.Subject.ID, fleet.Target{}, summary.Remedy{Key: keymap.Open, Does: "review"}
 		}
-		if p.Before != "" {
+		namesSuspect := p.Before != "" && p.Subject.Kind == fleet.KindEndpoint
+		if p.Before != "" && !namesSuspect {
 			r.Why = strings.TrimPrefix(r.Why+"; "+p.Before, "; ")
 		}
 		if p.Do != "" {
@@ -62,9 +69,43 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 			}
 		}
 		r.Effects = effects(p, follow[p.ID])
+		if namesSuspect {
+			r.Effects = slices.Insert(r.Effects, 0, p.Before)
+		}
+		if hold := s.HoldOn(p.Subject); hold != "" && !strings.Contains(p.Text, "on hold") {
+			r.Cells[1] += "; " + hold
+		}
 		out = append(out, r)
 	}
 	return out
+}
+
+// listNotices returns the quiet lines.
+func listNotices(s screen.Snapshot) (rows []summary.Row) {
+	for _, n := range s.Notices {
+		r := summary.Row{
+			Key:     string(n.Kind) + "/" + n.Subject + "/" + n.Text,
+			Sign:    screen.SignOfNotice(n),
+			Dim:     true,
+			Target:  n.Targets[0],
+			Targets: n.Targets,
+			Cells:   []string{n.Subject, n.Text, ""},
+			Why:     cmp.Or(n.Why, n.Do),
+			Advice:  n.Advice,
+		}
+		if r.Target.Kind == fleet.KindUnit { // it has no page of its own
+			r.Target = fleet.Target{Kind: impact.KindHosts, Name: r.Target.Scope}
+		}
+		if !n.Since.IsZero() {
+			r.Cells[2] = screen.Since(n.Since, s.Now)
+		}
+		if n.Advice != nil {
+			_, verb, _ := strings.Cut(n.Advice.Action, ".")
+			r.Remedy = summary.Remedy{Key: keymap.FollowAdvice, Does: verb}
+		}
+		rows = append(rows, r)
+	}
+	return rows
 }
 
 // remedies maps problem ID prefixes to a key that is worth learning for them.

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/keymap"
@@ -37,7 +39,7 @@ func TestEffectsAreFoldedUnderTheirCause(t *testing.T) {
 	s := home(outage(), 80, 21, screen.Look{Theme: kit.NewTheme(true, false), Keys: keys})
 	s.plain = append(s.plain, screen.System{Actions: []actions.Action{{Takes: fleet.KindHost}}}) // must not hide the power keys
 	lines := strings.Split(kittest.Plain(s.View()), "\n")
-	for i, want := range []string{"2 problems", "U power on", "└ web has lost 1 of its 2 engines · tokyo-1 does not answer", "tyo-sha"} {
+	for i, want := range []string{"2 problems", "U power on", "└ web has lost 1 of its 2 engines · tokyo-1 does not answer", "it was on, and no Ringside run changed it"} {
 		if !strings.Contains(lines[i], want) {
 			t.Errorf("line %d lacks %q: %s", i, want, lines[i])
 		}
@@ -76,7 +78,7 @@ func TestGraphsFillALargeScreen(t *testing.T) {
 func TestPointFocusesAPane(t *testing.T) {
 	t.Parallel()
 	s := home(powered(picture(true)), 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
-	if column := s.Point(60, s.shelves[0].height+2); column != 40 || s.focused().screen != "containers" {
+	if column, _ := s.Point(60, s.shelves[0].height+2); column != 40 || s.focused().screen != "containers" {
 		t.Errorf("the pointer is in %q, column %d", s.focused().screen, column)
 	}
 }
@@ -114,5 +116,41 @@ func TestAProblemHasOneSign(t *testing.T) {
 		if view := kittest.Plain(home(s, 140, 37, screen.Look{Theme: kit.NewTheme(true, false)}).View()); strings.Count(view, want) != 2 {
 			t.Errorf("want %q in Attention and Machines:\n%s", want, view)
 		}
+	}
+}
+
+func TestAClickBelowTheExplanationFindsItsRow(t *testing.T) {
+	t.Parallel()
+	s := home(outage(), 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
+	findRow := func() int {
+		return slices.IndexFunc(strings.Split(s.View(), "\n"), func(line string) bool { return strings.Contains(line, "tyo-sha") })
+	}
+
+	clicked := findRow()
+	_, rise := s.Point(10, clicked)
+	s.Do(keymap.Down)
+	if rise == 0 || findRow() != clicked-rise {
+		t.Errorf("got a rise of %d from line %d, but the row is now on line %d", rise, clicked, findRow())
+	}
+}
+
+func TestAStopIsAQuietLineWithItsKey(t *testing.T) {
+	t.Parallel()
+	keys, _ := keymap.New(keymap.Table, nil)
+	nginx := fleet.Target{Kind: fleet.KindUnit, Scope: "sw054", Name: "nginx"}
+	snap := outage()
+	snap.Problems = nil
+	snap.Notices = impact.DescribeStops([]impact.Stop{{Target: nginx, State: "stopped", Advice: advice.Action("units.start", nginx)}}, nil)
+
+	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false), Keys: keys})
+	for _, want := range []string{"1 stopped", "sw054/nginx", "J start", "to be paged"} {
+		if got := kittest.Plain(s.View()); !strings.Contains(got, want) {
+			t.Errorf("want %q in\n%s", want, got)
+		}
+	}
+
+	id, _ := keys.Lookup(s.Scopes(), "J")
+	if act, _ := s.Do(id)().(screen.Act); act.Action != "units.start" || !slices.Equal(act.Targets, []fleet.Target{nginx}) {
+		t.Errorf("J: got %+v, want to start nginx", act)
 	}
 }

@@ -82,8 +82,9 @@ func (s *Screen) Show(problem string) tea.Cmd {
 	return nil
 }
 
-// Point focuses the pane at mouse position x, y and returns the column of its cursor.
-func (s *Screen) Point(x, y int) (column int) {
+// Point focuses the pane at mouse position x, y. It returns the column of its cursor, and how far
+// the row at y rises once it is selected, since the explanation above it goes.
+func (s *Screen) Point(x, y int) (column, rise int) {
 	if s.filtered() {
 		y--
 	}
@@ -93,14 +94,17 @@ func (s *Screen) Point(x, y int) (column int) {
 		}
 		for i, p := range sh.panes {
 			if x < column+sh.widths[i] {
+				if line := y + sh.height - 1; p.focus && line >= p.whyLine() {
+					rise = min(len(p.says()), line-p.whyLine()+1)
+				}
 				s.chosen = true
 				s.setFocus(slices.Index(s.panes, p))
-				return column + 1
+				return column + 1, rise
 			}
 			column += sh.widths[i]
 		}
 	}
-	return -1
+	return -1, 0
 }
 
 // rowScopes maps the kind of the selected row to its key scopes.
@@ -134,6 +138,8 @@ func (s *Screen) Scopes() []keymap.Scope {
 		}
 		if r.Problem != "" {
 			out = append([]keymap.Scope{keymap.HomeAdvice, keymap.HomeProblem}, out...)
+		} else if r.Advice != nil {
+			out = append([]keymap.Scope{keymap.HomeAdvice}, out...)
 		}
 	}
 	return append(out[:len(out):len(out)], keymap.Home, keymap.Movement)
@@ -291,6 +297,9 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case keymap.Acknowledge:
 		return screen.Send(screen.Acknowledge{Problem: r.Problem})
 	case keymap.FollowAdvice:
+		if r.Advice != nil {
+			return screen.Send(screen.ActOn(r.Advice))
+		}
 		if i := slices.IndexFunc(s.snap.Problems, func(p impact.Problem) bool { return p.ID == r.Problem }); i >= 0 {
 			return screen.Send(s.systems.NextStep(s.snap.Fleet, s.snap.Problems[i]).Msg)
 		}

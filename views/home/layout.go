@@ -63,13 +63,14 @@ func (s *shelf) measure(w int) {
 // shelf, which holds the problems, gets the height it needs, up to two fifths of h. Spare
 // shelves are dropped so that the others can reach their preferred height. The other
 // shelves shrink to their minimum height before any of them is dropped, and the last is
-// dropped first. Remaining lines are assigned in order. Of any surplus, up to forGraphs
-// lines are left free.
+// dropped first. Remaining lines are assigned in order. The problems take what they need of
+// any surplus, and then up to forGraphs lines are left free.
 func arrange(shelves []shelf, h, forGraphs int) []shelf {
 	if len(shelves) == 0 {
 		return nil
 	}
 	first := &shelves[0]
+	whole := first.want
 	first.want = min(first.want, max(leastHeight, h*2/5))
 	first.good = first.want
 	first.least = min(first.want, leastHeight)
@@ -91,6 +92,10 @@ func arrange(shelves []shelf, h, forGraphs int) []shelf {
 			left -= more
 		}
 	}
+	unseen := max(0, min(left, whole-first.height))
+	first.height += unseen
+	left -= unseen
+
 	if free := min(left, forGraphs); free >= graphLeast {
 		left -= free
 	}

@@ -212,9 +212,9 @@ func (p *pane) listHeight() int {
 // whyLines is the most that an explanation may take from the list.
 const whyLines = 3
 
-func wrapWhy(why string, paneWidth int) []string { return kit.Wrap(why, max(10, paneWidth-5)) }
+func wrapWhy(why string, paneWidth int) []string { return kit.Wrap(why, max(10, paneWidth-6)) }
 
-// says returns the explanation below the list. It ends with the advice, so a long one loses its middle.
+// says returns the selected row's explanation. It ends with the advice, so a long one loses its middle.
 func (p *pane) says() []string {
 	i, room := p.table.Cursor(), p.h-len(p.picture)-2
 	most := min(whyLines, max(room/2, room-max(1, len(p.shown))))
@@ -228,6 +228,23 @@ func (p *pane) says() []string {
 		return []string{p.shown[i].Why}
 	case extra > 0:
 		return slices.Replace(lines, 0, extra+1, strings.Join(lines[:extra+1], " "))
+	}
+	return lines
+}
+
+// whyLine returns the line of the pane at which the explanation begins: below the selected row and its effects.
+func (p *pane) whyLine() int {
+	top, end := p.table.Visible()
+	next := p.table.Cursor() + 1
+	if next < end && p.folded(next) {
+		next++
+	}
+	return len(p.picture) + 1 - p.hidden() + next - top
+}
+
+func (p *pane) drawWhy() (lines []string) {
+	for _, why := range p.says() {
+		lines = append(lines, p.theme.Dim.Paint(kit.Fit("    "+why, p.w-2, false, p.theme.Glyph.Ellipsis)))
 	}
 	return lines
 }
@@ -253,10 +270,8 @@ func (p *pane) view() cell {
 	switch {
 	case len(p.shown) > 0 && p.listHeight() > 0:
 		lines = append(lines[:len(lines):len(lines)], strings.Split(p.table.View(), "\n")[p.hidden():]...)
-		for _, why := range p.says() {
-			if p.focus {
-				lines = append(lines, p.theme.Dim.Paint(kit.Fit("   "+why, p.w-2, false, p.theme.Glyph.Ellipsis)))
-			}
+		if p.focus {
+			lines = slices.Insert(lines, min(p.whyLine(), len(lines)), p.drawWhy()...)
 		}
 	case p.Chart == nil:
 		lines = []string{"  " + p.theme.Dim.Paint(shortenList(cmp.Or(p.Empty, nothingKnown), p.w-4, p.theme.Glyph.Ellipsis))}

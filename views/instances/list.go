@@ -106,6 +106,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 	project := func(m *Machine) string { return m.Project }
 	where := func(m *Machine) string { return m.Cloud }
 	k := &lists.Kind[*Screen, *Machine]{
+		Hold:  func(s *Screen, it *Machine) string { return s.snap.HoldOn(it.Target) },
 		Empty: "No instances.", Hint: "owner:none", PlainText: true,
 		Columns: []column{
 			{Column: kit.Column{Key: "attention", Min: 1, Want: 1}, Cell: func(_ *Screen, m *Machine) kit.Cell {

@@ -22,6 +22,7 @@ import (
 
 // kind defines the host list.
 var kind = lists.Kind[*Screen, *item]{
+	Hold: func(s *Screen, it *item) string { return s.snap.HoldOn(it.target()) }, NameColumn: "host",
 	Empty:   "no hosts: add hosts with bmc: {address, credential} or ssh: to ringside.yaml",
 	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Foot: foot, FootLines: footLines, Hint: "sw[001-040]",
 	Old:    func(_ *Screen, it *item) bool { return it.Facts != nil && !it.Status.Readable() },

@@ -64,6 +64,9 @@ func (d *detail) overview(w int) []string {
 	s := kit.Sheet{Theme: t}
 	sign := it.Status.Kind.Look(t)
 	s.Paint("power", sign.Glyph+" "+it.powerNow(t.Glyph.Arrow, now), sign.Style)
+	if hold := d.s.snap.HoldOn(it.target()); hold != "" {
+		s.Text(t.Glyph.Paused + " " + hold)
+	}
 	if it.asking {
 		s.Add("requested by", it.asked.By+t.Dim.Paint("  run "+it.asked.Run))
 	}

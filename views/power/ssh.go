@@ -129,7 +129,9 @@ const footLines = 2
 // findingCell shows the worst of what the BMC and the host report. It replaces the HEALTH column.
 func findingCell(s *Screen, it *item) kit.Cell {
 	t, health := s.look.Theme, it.Status.Health
-	switch {
+	switch hold := s.snap.HoldOn(it.target()); {
+	case hold != "" && health == "" && it.level() < survey.Warning:
+		return kit.Cell{Text: hold}
 	case health == bmc.Critical, health != "" && it.level() < survey.Critical:
 		sign, text := it.Status.Look(t), "health "+string(health)
 		if len(it.Facts.Faults) > 0 {
@@ -158,7 +160,7 @@ func (l *list) columns() []lists.Column[*Screen, *item] {
 	}
 	name := hostWidth
 	for _, h := range l.s.snap.Fleet.Hosts {
-		name = max(name, kit.Width(h.Name))
+		name = max(name, kit.Width(h.Name)+2) // with the sign of a hold
 	}
 	brief := func(c kit.Column, text func(hosts.Brief) string) lists.Column[*Screen, *item] {
 		return lists.Column[*Screen, *item]{Column: c, Fills: (*item).isReadOverSSH, Cell: func(s *Screen, it *item) kit.Cell {

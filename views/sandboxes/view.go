@@ -30,6 +30,7 @@ func kind() *lists.Kind[*Screen, *plans.Row] {
 	}
 	name, owner, where := func(r *plans.Row) string { return r.Name }, func(r *plans.Row) string { return r.Owner }, func(r *plans.Row) string { return r.RunsOn.Name }
 	return &lists.Kind[*Screen, *plans.Row]{
+		Hold: func(s *Screen, it *plans.Row) string { return s.snap.HoldOn(it.Target()) },
 		Columns: []column{
 			{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, r *plans.Row) kit.Cell {
 				glyph, style := sign(r).Look(s.theme)

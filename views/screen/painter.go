@@ -53,8 +53,11 @@ type Ledger struct {
 // ReadRuns returns the recent runs and the older ones that may still be a problem, newest first.
 func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error) {
 	runs, err := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns})
-	if err != nil || len(runs) < watcher.RecentRuns {
+	if err != nil {
 		return runs, err
+	}
+	if len(runs) < watcher.RecentRuns {
+		return actions.AddLastingRuns(ctx, l, runs)
 	}
 
 	oldest := runs[len(runs)-1].Created
@@ -73,6 +76,9 @@ func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error
 
 // Paint builds a snapshot from the sources' readings and the ledger.
 func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
+	ofRuns := l.Memory.AbandonedRuns(l.Runs)
+	l.Runs = slices.DeleteFunc(slices.Clone(l.Runs), func(r actions.RunRecord) bool { return r.IsPoolChange })
+
 	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Team: l.Team, Memory: l.Memory, Now: now}
 	s.Quiet, s.Asked = alerts.QuietHosts(p.fleet, l.Holds, l.Runs, now), p.asks.Read(l.Runs)
 	state = l.Memory.WithPowerChanges(p.fleet, state, s.Asked, now)
@@ -97,7 +103,8 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		s.Problems = append(s.Problems, y.Problems(&s)...)
 		y.Read(&s, func(scope string) { read[scope] = true })
 	}
-	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), l.Memory.AbandonedRuns(l.Runs), maintenance.Overdue(l.Runs, now), l.Own)
+	s.Notices = p.listNotices(s, world)
+	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), ofRuns, maintenance.Overdue(l.Runs, now), l.Own)
 	s.Problems = impact.AddRestores(s.Problems, s.Services, state, l.Runs, now)
 	p.onset.Fill(s.Problems, read, now)
 	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
@@ -115,6 +122,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.acknowledge()
 	impact.NameSuspects(world, s.Problems, s.Stops, now)
 	l.Memory.SetBefore(s.Moment())
+	alerts.MarkPlanned(s.Moment())
 	return s
 }
 

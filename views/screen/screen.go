@@ -32,6 +32,7 @@ type Snapshot struct {
 	Acks     []actions.Ack       // from the ledger
 	Quiet    map[string]string   // hosts on hold, with the reason
 	Problems []impact.Problem    // worst first
+	Notices  []impact.Notice     // the quiet lines below them
 	Stops    []impact.Stop       // what somebody has stopped, newest first
 	Runs     []actions.RunRecord // newest first: this process's runs, then the ledger's
 	Asked    []impact.Asked      // power changes requested by Runs

@@ -7,6 +7,9 @@ import (
 
 // SignOf returns the sign that every screen shows for a problem.
 func SignOf(p impact.Problem) summary.Sign {
+	if p.Planned != "" {
+		return summary.Busy
+	}
 	if p.Severity == impact.Critical {
 		return summary.Bad
 	}
@@ -22,4 +25,15 @@ func (s *Snapshot) Signs() map[string]summary.Sign {
 		}
 	}
 	return out
+}
+
+// SignOfNotice returns the sign of a quiet line.
+func SignOfNotice(n impact.Notice) summary.Sign {
+	switch n.Kind {
+	case impact.Hidden:
+		return summary.Held
+	case impact.Unread:
+		return summary.Unknown
+	}
+	return summary.Off
 }

@@ -15,6 +15,7 @@ import (
 
 // kind describes the list of services.
 var kind = lists.Kind[*Screen, *item]{
+	Hold: func(s *Screen, it *item) string { return s.snap.HoldOn(it.svc.Target()) }, NameColumn: "service",
 	Empty:   "no services configured; see ringside init and docs/guides/services.md",
 	Columns: columns, Orders: orders, Language: language, Counts: counts, Foot: foot, ShowOrder: true,
 	Old: func(*Screen, *item) bool { return false },

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -243,6 +244,9 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 			continue // ours, but beyond the limit
 		}
 		r := actions.RunRecord{ID: p.Run, Title: p.Text, Reason: p.Reason, Actor: p.lock().Actor, Status: actions.Running, Alive: true, Created: p.Since}
+		if p.Kind == "hosts.reboot" || (strings.HasPrefix(p.Kind, "power.") && p.Down != nil) {
+			r.Switches = p.Keys
+		}
 		if p.state == gone {
 			r.Alive, r.Keys = false, p.Keys
 			r.Outcome = p.Outcome

@@ -14,7 +14,7 @@ import (
 
 const (
 	notesDir = "notes" // inside an account's directory, where readers of posts skip it
-	maxNote  = 4 << 10
+	maxNote  = 512 << 10
 )
 
 func (b *board) writeNote(ctx context.Context, names []string, text []byte) error {

@@ -111,7 +111,7 @@ func (l *Ledger) readPoolChanges(ctx context.Context) (runs []actions.RunRecord)
 
 // asPoolRun returns a run with just the steps that actions.LeftByRuns and its guard look for.
 func (p post) asPoolRun(env *actions.Env) actions.RunRecord {
-	run := actions.RunRecord{ID: p.Run, Title: p.Text, Actor: p.lock().Actor, Status: actions.Failed, Created: p.Since}
+	run := actions.RunRecord{ID: p.Run, Title: p.Text, Actor: p.lock().Actor, Status: actions.Failed, Created: p.Since, IsPoolChange: true}
 	if env.Fleet == nil {
 		return run
 	}

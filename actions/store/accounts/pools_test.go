@@ -4,11 +4,13 @@ package accounts
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/guards"
+	"ringside/actions/impact"
 	"ringside/backends/watch"
 )
 
@@ -66,6 +68,12 @@ func TestAnUnfinishedRunsDepooledHostCountsInOtherLedgers(t *testing.T) {
 		first.give(run.ID) // as the kernel does for a killed process
 		if left := readLeft(); len(left) != 1 || left[0].Run.Alive {
 			t.Errorf("killed with its depool %s: got %+v, want the host left", status, left)
+		}
+
+		problems := impact.AbandonedRuns(must(actions.AddLastingRuns(t.Context(), second, nil)))
+		problems = impact.RateLeftovers(impact.World{Fleet: colleague.Fleet, State: watch.NewStore().State()}, problems, nil)
+		if len(problems) != 1 || !strings.Contains(problems[0].Text, "left sw001 drained") {
+			t.Errorf("killed with its depool %s: got the colleague's problems %+v, want the drained host", status, problems)
 		}
 
 		peer := host("sw002")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -49,6 +50,7 @@ func listCommand(a *cli.App) *cobra.Command {
 		if err := cli.Emit(a.Output, containerRows(w, picked), containerColumns(a, *stats)); err != nil {
 			return err
 		}
+		cli.MentionHolds(ctx, a, picked, impact.ContainerTarget)
 		return w.Partial()
 	})
 	return c

@@ -26,9 +26,9 @@ func System(a *cli.App) cli.System {
 	s := containers.System(a.Docker, a.Flags.ReadOnly)
 	s.Actions, s.Guards, s.Checks = append(plans.Actions(a), oneoff.InContainer(a), images.PruneBuildCache(a)), plans.Guards(a), engineChecks(a)
 
-	ofReadings, skipped := s.Problems, &schedule.Skipped{Dir: a.StateDir(), Kind: fleet.KindContainer}
+	ofReadings, skipped := s.Problems, &schedule.Skipped{Dir: a.StateDir(), SharedDir: a.SharedDir(), Kind: fleet.KindContainer}
 	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
-		return plans.AddSkipped(ofReadings(snap), skipped.Read(), snap.State)
+		return skipped.AddProblems(ofReadings(snap), plans.AddSkipped, snap.State, snap.Memory.Open)
 	}
 
 	return cli.System{
@@ -63,6 +63,7 @@ func enginesCommand(a *cli.App) *cobra.Command {
 			if err := cli.Emit(a.Output, w.EngineRows(impact.Docker(w.Fleet, w.State, time.Now())), engineColumns); err != nil {
 				return err
 			}
+			cli.MentionHolds(ctx, a, w.Fleet.Engines, impact.EngineTarget)
 			return w.Partial()
 		})})
 	c.AddCommand(a.ActionCommands(fleet.KindEngine)...)

@@ -108,6 +108,7 @@ type hostFacts struct {
 	State       string          `json:"state"`   // ok, note, warning, critical, unknown
 	Trouble     fleet.Trouble   `json:"trouble"` // why it is unknown, in a word or two
 	Error       string          `json:"error"`
+	Hold        string          `json:"hold"`
 	Findings    []hostFinding   `json:"findings"`
 	Kernel      cli.Known       `json:"kernel"`
 	Installed   cli.Known       `json:"kernel_installed"`
@@ -130,7 +131,7 @@ type hostFinding struct {
 }
 
 func factsOf(r *impact.HostReport) hostFacts {
-	row := hostFacts{Host: r.Name, Site: r.Site, Rack: r.Rack, Environment: r.Environment, State: r.Level().String(), Findings: []hostFinding{}, report: r}
+	row := hostFacts{Host: r.Name, Site: r.Site, Rack: r.Rack, Environment: r.Environment, State: r.Level().String(), Hold: r.Hold, Findings: []hostFinding{}, report: r}
 	for _, f := range r.Findings {
 		row.Findings = append(row.Findings, hostFinding{f.Kind, f.Level.String(), f.Text, f.Detail})
 	}
@@ -161,6 +162,9 @@ func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args [
 	survey.ReadInDetail(limited, list, detail, store.Put)
 	holds, now := a.Stores.Holds(ctx), time.Now()
 	reports := impact.HostReports(list, store.State(), a.Stores.OnHold(ctx, a.Fleet), now)
+	for _, r := range reports {
+		r.Hold = impact.DescribeHoldOn(a.Fleet, holds, impact.HostTarget(r.Host), now)
+	}
 	return impact.StartedOnHold(reports, alerts.UnitsHeldSince(holds, now)), ctx.Err()
 }
 
@@ -193,6 +197,9 @@ changed or installed there. The exit code is 3 if a host does not answer.`}
 		brief("DISK", 3, func(b hosts.Brief) string { return b.Disk }),
 		{Title: "STATUS", Flex: true, Wrap: true, Cell: func(r hostFacts) cli.Cell {
 			var says []string
+			if r.Hold != "" {
+				says = append(says, r.Hold)
+			}
 			for _, f := range r.Findings {
 				says = append(says, f.Text)
 			}

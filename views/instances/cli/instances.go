@@ -301,6 +301,7 @@ func instanceList(a *cli.App) *cobra.Command {
 		list, err := pickMachines(a, all, args)
 		if err == nil {
 			err = cmp.Or(printMachines(a, list, extra...), checkHostFilter(all, args))
+			cli.MentionHolds(ctx, a, list, func(m *instances.Machine) fleet.Target { return m.Target })
 		}
 		if partial {
 			return cli.ExitQuietly(cli.ExitFailed)

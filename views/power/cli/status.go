@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/impact"
 	plans "ringside/actions/power"
 	"ringside/actions/present"
 	"ringside/actions/store/timeline/watcher"
@@ -103,7 +104,9 @@ func (s *statusCommand) run(ctx context.Context) error {
 		return err
 	}
 	rows := listRows()
-	return cmp.Or(s.printNews(early, rows), s.judge(rows))
+	err = s.printNews(early, rows)
+	cli.MentionHolds(ctx, s.App, s.picked, impact.HostTarget)
+	return cmp.Or(err, s.judge(rows))
 }
 
 // read returns once it has each host's power. The parts follow, and then done is closed.

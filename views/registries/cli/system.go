@@ -28,9 +28,9 @@ func System(a *cli.App) cli.System {
 	s := registries.System(a.Registries)
 	s.Actions, s.Guards, s.Checks = plans.Actions(a), plans.Guards(a), registryChecks(a)
 
-	ofReadings, skipped := s.Problems, &schedule.Skipped{Dir: a.StateDir(), Kind: fleet.KindSync}
+	ofReadings, skipped := s.Problems, &schedule.Skipped{Dir: a.StateDir(), SharedDir: a.SharedDir(), Kind: fleet.KindSync}
 	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
-		return plans.AddSkipped(ofReadings(snap), skipped.Read(), snap.State)
+		return skipped.AddProblems(ofReadings(snap), plans.AddSkipped, snap.State, snap.Memory.Open)
 	}
 
 	return cli.System{

@@ -164,7 +164,9 @@ func sandboxList(a *cli.App) *cobra.Command {
 			return err
 		}
 		list := slices.DeleteFunc(survey.Sandboxes, func(s *sandbox.Sandbox) bool { return !owner.Selects(s.Owner) })
-		return cmp.Or(cli.Emit(a.Output, sandboxRows(measured(ctx, a, list)), sandboxColumns), partial)
+		err = cli.Emit(a.Output, sandboxRows(measured(ctx, a, list)), sandboxColumns)
+		cli.MentionHolds(ctx, a, list, (*sandbox.Sandbox).Target)
+		return cmp.Or(err, partial)
 	})
 	return c
 }

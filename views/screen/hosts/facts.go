@@ -81,6 +81,9 @@ func Sign(t *kit.Theme, f survey.Finding) (string, kit.Style) {
 func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []string {
 	s := kit.Sheet{Theme: t}
 	s.Head(strings.Join(strings.Fields(r.Name+" "+r.Site+" "+r.Rack+" "+r.Environment), "  "))
+	if r.Hold != "" {
+		s.Text(t.Glyph.Paused + " " + r.Hold)
+	}
 	for _, f := range r.Findings {
 		glyph, style := Sign(t, f)
 		s.Text(style.Paint(glyph + " " + f.Text))

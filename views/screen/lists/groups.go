@@ -1,6 +1,7 @@
 package lists
 
 import (
+	"cmp"
 	"slices"
 
 	"ringside/views/kit"
@@ -169,7 +170,11 @@ func (r rows[S, T]) At(i int) kit.Row {
 	}
 	r.cells = r.cells[:0]
 	for _, c := range r.columns {
-		r.cells = append(r.cells, c.Cell(r.s, at.it))
+		cell := c.Cell(r.s, at.it)
+		if c.Key == cmp.Or(r.kind.NameColumn, "name") && r.describeHold(at.it) != "" {
+			cell.Text = r.theme.Glyph.Paused + " " + cell.Text
+		}
+		r.cells = append(r.cells, cell)
 	}
 	return kit.Row{Cells: r.cells, Dim: r.kind.Old != nil && r.kind.Old(r.s, at.it)}
 }

@@ -38,6 +38,7 @@ type Kind[S any, T Keyed] struct {
 	Groupings []Grouping[S, T] // none is active initially
 	Language  selector.Language[T]
 	Old       func(S, T) bool                           // reports whether an item is stale; optional
+	Hold      func(S, T) string                         // describes an item's hold, or returns ""; optional
 	Foot      func(S, T) (text string, style kit.Style) // footer for the item under the cursor; optional
 	FootLines int                                       // wrap the footer over this many lines; 0 cuts it to one
 	Warnings  func(S) []string                          // lines to show above the table; optional
@@ -47,9 +48,10 @@ type Kind[S any, T Keyed] struct {
 	Brief       func(S, []T) string   // used if Counts does not fit; nil truncates Counts
 	GroupCounts func(S, []T) []string // summaries for a heading, longest first
 
-	Hint      string // an example term specific to this filter
-	ShowOrder bool   // show the sort order even if that truncates Counts
-	PlainText bool   // Counts is unstyled, so style the whole status line
+	NameColumn string // the key of the column that marks a hold, unless that is "name"
+	Hint       string // an example term specific to this filter
+	ShowOrder  bool   // show the sort order even if that truncates Counts
+	PlainText  bool   // Counts is unstyled, so style the whole status line
 }
 
 // List is a list widget. It also supplies the rows of its table.

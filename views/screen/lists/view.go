@@ -108,7 +108,7 @@ func (l *List[S, T]) ViewBelow(lines ...string) string {
 	return out
 }
 
-// Status returns the first line: the filter or the counts, then the sort order and grouping.
+// Status returns the first line: the filter, the selected item's hold or the counts, then the sort order and grouping.
 func (l *List[S, T]) Status() string {
 	t := l.theme
 	bullet := " " + t.Glyph.Bullet + " "
@@ -128,6 +128,9 @@ func (l *List[S, T]) Status() string {
 		right = fmt.Sprintf("%d/%d shown", len(l.shown), len(l.all)) + bullet + right
 		room := max(10, l.w-kit.Width(right)-2)
 		return kit.Fit(" "+l.input.View(room)+" "+t.Dim.Paint(kit.Cut(right, l.w-room-2, t.Glyph.Ellipsis)), l.w, false, "")
+	}
+	if it, ok := l.Current(); ok && marked == "" && l.describeHold(it) != "" {
+		return kit.Fit(" "+t.Glyph.Paused+" "+l.describeHold(it), l.w, false, t.Glyph.Ellipsis)
 	}
 	left := " " + l.counted
 	if l.brief != "" && kit.Width(left)+1+kit.Width(marked) > l.w {
@@ -152,4 +155,11 @@ func (l *List[S, T]) Cursor() *tea.Cursor {
 		c.X++
 	}
 	return c
+}
+
+func (l *List[S, T]) describeHold(it T) string {
+	if l.kind.Hold == nil {
+		return ""
+	}
+	return l.kind.Hold(l.s, it)
 }

@@ -44,6 +44,7 @@ func New(name string, read func(*screen.Snapshot) []screen.Item) *Screen {
 }
 
 var kind = lists.Kind[*Screen, *item]{
+	Hold:  func(s *Screen, it *item) string { return s.snap.HoldOn(it.Target) },
 	Empty: "nothing to show",
 	Columns: []lists.Column[*Screen, *item]{
 		{Column: kit.Column{Key: "trouble", Min: 2, Want: 2}, Cell: func(s *Screen, it *item) kit.Cell {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -16,7 +17,7 @@ type Pane struct {
 	Name    string       // frame title
 	Columns []kit.Column // the first column holds the Sign
 	Heading bool         // show column titles
-	Why     bool         // explain the selected row below the list
+	Why     bool         // explain the selected row below it
 	Half    bool         // may share a row with another half-width pane
 	Good    int          // preferred height, including the frame
 	Spare   bool         // shrinks so that other panes get their preferred height
@@ -58,9 +59,10 @@ type Row struct {
 	Cells   []string // one per column, after the sign
 	Line    string   // replaces Cells and spans all columns after the sign
 	Drawn   Drawn    // replaces the text of one cell
-	Why     string   // shown below the list while the row is selected
+	Why     string   // shown below the row while it is selected
 	Dim     bool
 
+	Advice  *advice.Advice // the next step of a row that is no problem
 	Effects []string       // its consequences, shown on the line below
 	Remedy  Remedy         // the suggested key, if any
 	Targets []fleet.Target // the targets for actions, if the row covers several
@@ -94,17 +96,18 @@ const (
 	Busy
 	Off
 	Unknown
+	Held
 )
 
 func (s Sign) String() string {
-	return [...]string{"well", "warning", "critical", "busy", "off", "unknown"}[s]
+	return [...]string{"well", "warning", "critical", "busy", "off", "unknown", "on hold"}[s]
 }
 
 // Look returns the sign's glyph and style.
 func (s Sign) Look(t *kit.Theme) (string, kit.Style) {
 	g := t.Glyph
-	return [...]string{g.Good, g.Warn, g.Bad, g.Busy, g.Off, g.Unknown}[s],
-		[...]kit.Style{t.Good, t.Warn, t.Bad, t.Busy, t.Off, t.Unknown}[s]
+	return [...]string{g.Good, g.Warn, g.Bad, g.Busy, g.Off, g.Unknown, g.Paused}[s],
+		[...]kit.Style{t.Good, t.Warn, t.Bad, t.Busy, t.Off, t.Unknown, t.Dim}[s]
 }
 
 // Census summarises what a system monitors and how fresh its readings are.

@@ -230,6 +230,7 @@ func servicesList(a *cli.App) *cobra.Command {
 			if err := cli.Emit(a.Output, rows, serviceColumns(a)); err != nil {
 				return err
 			}
+			cli.MentionHolds(ctx, a, list, impact.Service.Target)
 			return incomplete(a, rows)
 		})}
 }

@@ -1,0 +1,50 @@
+package screen
+
+import (
+	"slices"
+
+	"ringside/actions/impact"
+	"ringside/backends/fleet"
+)
+
+// listNotices takes a snapshot that has only the systems' own problems so far. It asks the systems again
+// without the holds, so that none can hide a problem uncounted.
+func (p *Painter) listNotices(s Snapshot, world impact.World) []impact.Notice {
+	var all []impact.Problem
+	if len(s.Quiet) > 0 {
+		unheld := s
+		unheld.Quiet, unheld.Problems = nil, nil
+		for _, y := range p.systems {
+			all = append(all, y.Problems(&unheld)...)
+		}
+	}
+	hidden := impact.FindHidden(world, s.Quiet, s.Problems, all)
+
+	stops := slices.Clone(s.Stops)
+	for i, stop := range stops {
+		if hold := s.HoldOn(stop.Target); hold != "" {
+			stops[i].State, stops[i].Advice = stop.State+", and "+hold, nil
+		}
+	}
+
+	return slices.Concat(impact.DescribeHidden(s.Fleet, s.Holds, hidden, s.Now), impact.DescribeUnread(world), impact.DescribeStops(stops, s.Services))
+}
+
+// HoldOn describes a target's hold, or returns "".
+func (s *Snapshot) HoldOn(t fleet.Target) string {
+	return impact.DescribeHoldOn(s.Fleet, s.Holds, t, s.Now)
+}
+
+// CountUnread counts the hosts, engines and the like of which there is no reading yet.
+func (all Systems) CountUnread(s *Snapshot) (unread int) {
+	for _, y := range all {
+		switch {
+		case y.Line != nil:
+			_, census, _ := y.Line(s)
+			unread += census.Unread
+		case y.Home.Read != nil:
+			unread += y.Home.Read(*s).Census.Unread
+		}
+	}
+	return unread
+}
