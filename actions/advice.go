@@ -12,13 +12,28 @@ func (f Finding) Advise(lead string, a *Advice) Finding {
 	return f
 }
 
-// Advice returns the follow-up as a command.
-func (n Next) Advice() *Advice {
-	a := advice.Action(n.Action, n.Targets...)
-	for name, value := range n.Args {
-		a = a.With(name, value)
+// Advise returns a follow-up as a command.
+func (r *Registry) Advise(n Next) *Advice {
+	line := advice.Action(n.Action, n.Targets...)
+	for _, arg := range r.actions[n.Action].Args {
+		if value, given := n.Args[arg.Name]; given {
+			line = arg.AddTo(line, value)
+		}
 	}
-	return a
+	return line
+}
+
+// AddTo returns a command line with the argument, spelled as its flag takes it.
+func (a Arg) AddTo(line *Advice, value string) *Advice {
+	switch {
+	case !a.Flag:
+		return line.With(a.Name, value)
+	case value == "true":
+		return line.WithFlag(a.Name)
+	case a.Default == "true":
+		return line.WithFlag(a.Name + "=false")
+	}
+	return line
 }
 
 // Continuation returns the command that takes a stopped run further in its direction.

@@ -34,6 +34,7 @@ type Conductor interface {
 	AwaitHealth(context.Context, Awaiting) (Comparison, error)
 	Owned() context.Context
 	StillOwned() error
+	ReportWait(answer string)
 }
 
 type conductorKey struct{}
@@ -70,3 +71,10 @@ func WhileOwned(ctx context.Context) context.Context { return conductorOf(ctx).O
 
 // StillOwned asks the ledger, and returns a TakenOver if the step's target is another run's now.
 func StillOwned(ctx context.Context) error { return conductorOf(ctx).StillOwned() }
+
+// ReportWait shows the last answer of what a step waits for. Outside a step it does nothing.
+func ReportWait(ctx context.Context, answer string) {
+	if c, isInStep := ctx.Value(conductorKey{}).(Conductor); isInStep {
+		c.ReportWait(answer)
+	}
+}

@@ -12,9 +12,13 @@ type Consent struct {
 	At       time.Time    `json:"at"`
 	Accepted []Acceptance `json:"accepted,omitempty"`
 
+	Summary []string `json:"summary,omitempty" redact:"text"` // of the plan, as it was shown
+
 	// For the verdict.
+	Moves     []Move   `json:"moves,omitempty"`
 	Checked   []string `json:"checked,omitempty"`   // topics that the guards found in order
 	Unchecked []string `json:"unchecked,omitempty"` // what they could not see
+	Limits    []string `json:"limits,omitempty"`    // those of Unchecked that this set-up can never check
 }
 
 // Acceptance is a warning or block, as far as it was shown.
@@ -135,17 +139,23 @@ func (p *Plan) markAccepted() {
 func (p *Plan) Consent(now time.Time) Consent {
 	c := p.EarlierConsent().Accept(p.Findings)
 	c.At = now.UTC()
+	c.Moves = p.Moves
 
 	doubted := map[string]bool{}
 	for _, f := range p.Findings {
+		text := strings.TrimPrefix(f.Subject+": ", ": ") + f.Text
 		if f.Unchecked || f.NoMeans {
 			doubted[Check{ID: f.ID()}.Topic()] = true
-			c.Unchecked = append(c.Unchecked, strings.TrimPrefix(f.Subject+": ", ": ")+f.Text)
+			c.Unchecked = append(c.Unchecked, text)
+		}
+		if f.NoMeans && !f.Unchecked {
+			c.Limits = append(c.Limits, text)
 		}
 	}
 	for _, s := range p.Steps {
 		if s.Unchecked != "" && !p.Undo {
 			c.Unchecked = append(c.Unchecked, s.Unchecked)
+			c.Limits = append(c.Limits, s.Unchecked)
 		}
 	}
 	for _, check := range p.Checks {

@@ -148,6 +148,7 @@ func (r *Registry) DistrustState() { r.outdatedAt.Store(new(time.Now())) }
 
 // Check completes a plan with the answers of all guards, and the confirmation that they call for.
 func (r *Registry) Check(ctx context.Context, env *Env, p *Plan) {
+	p.Fleet = env.Fleet
 	p.DeriveComparison()
 	if env.Read != nil {
 		known := env.State()

@@ -29,6 +29,12 @@ type Plan struct {
 	Parallel int    // lanes that run concurrently within a stage; at least 1
 	StopAt   int    // stop starting steps after this many failures; 0 means 1
 
+	// These add to the plan's summary what its effects cannot tell.
+	Outcome string // what users and data will meet on the way forward, in whole sentences
+	Moves   []Move
+
+	Fleet *fleet.Fleet // set by Check: the configuration that the plan was judged by
+
 	// Waves means that the stages are independent and exist only to pace the run. A stage
 	// starts even if steps in the previous one failed, up to the StopAt limit.
 	Waves bool
@@ -85,6 +91,21 @@ type Plan struct {
 	phases []Phase // set by AtPhases, one for each step
 
 	Mutex Mutex // held during the run to exclude consoles on other machines; optional
+}
+
+// Move names the releases of a service before and after a plan. The effects say whether users follow.
+type Move struct {
+	Service string   `json:"service"`
+	From    string   `json:"from,omitempty"` // "" before the first release
+	To      string   `json:"to"`
+	Jobs    []string `json:"jobs,omitempty"`   // those that run first
+	Shares  []int    `json:"shares,omitempty"` // of a canary, in per cent
+
+	Back     bool `json:"back,omitempty"`     // To is the earlier release
+	OneWay   bool `json:"one_way,omitempty"`  // From cannot run on the data afterwards
+	Headless bool `json:"headless,omitempty"` // it has work, but no users
+	InPlace  bool `json:"in_place,omitempty"` // From stops before To starts
+	WasDown  bool `json:"was_down,omitempty"` // From may be serving nobody
 }
 
 // Sides compares two states side by side.

@@ -133,7 +133,7 @@ type StepRecord struct {
 	Acted   bool         `json:"acted,omitempty"`             // it started, so it may have had an effect
 	Saw     string       `json:"saw,omitempty" redact:"text"` // state found by the last check, if not yet done: "still on"
 	Final   string       `json:"final,omitempty"`             // why it cannot be undone
-	Log     []string     `json:"log,omitempty" redact:"text"` // tail of the removed container's log; loaded only by Ledger.Run
+	Log     []string     `json:"log,omitempty" redact:"text"` // of a build, a failed program or a removed container; loaded only by Ledger.Run
 	Effects []Effect     `json:"effects,omitempty"`           // in the direction of the latest execution
 	Notes   Notes        `json:"-"`
 	Advice  []*Advice    `json:"-"` // what Error recommends; not stored
@@ -162,6 +162,16 @@ const (
 	NoteWaitsFor   = "waits-for"   // the Rival that goes first
 	NoteMissedTurn = "missed-turn" // the number of the execution that gave up waiting
 	NoteLasting    = "lasting"     // of the first step; see MarkIfLasting
+)
+
+// Keys of the notes that the runner adds to a step that has failed, or has broken something.
+const (
+	NoteReason    = "reason"     // its error, less what that quotes from NoteLastLines
+	NoteLastLines = "last-lines" // of the program that failed
+	NoteLog       = "log"        // the name of that program, if its output is saved with the run
+	NoteStale     = "stale"      // the run cannot get past the step
+	NoteSpent     = "spent"      // a resume does not repeat the step
+	NoteReturned  = "returned"   // its group was rolled back automatically
 )
 
 // Why returns the step's error without its name.
@@ -337,18 +347,31 @@ func ByTarget(steps []StepRecord, key string) map[string]StepRecord {
 // milliseconds, so IDs sort by time; the last four are random. The alphabet is Crockford's
 // base32, which is easy to read out over the phone.
 func NewID(at time.Time) string {
-	const alphabet = "0123456789abcdefghjkmnpqrstvwxyz"
 	var id [13]byte
 	ms := at.UnixMilli()
 	for i := 8; i >= 0; i-- {
-		id[i] = alphabet[ms&31]
+		id[i] = idAlphabet[ms&31]
 		ms >>= 5
 	}
 	rand.Read(id[9:]) // never fails
 	for i := 9; i < len(id); i++ {
-		id[i] = alphabet[id[i]&31]
+		id[i] = idAlphabet[id[i]&31]
 	}
 	return string(id[:])
+}
+
+const idAlphabet = "0123456789abcdefghjkmnpqrstvwxyz"
+
+// TimeOfID returns the time that NewID was given.
+func TimeOfID(id string) (_ time.Time, ok bool) {
+	if len(id) != 13 || strings.Trim(id, idAlphabet) != "" {
+		return time.Time{}, false
+	}
+	var ms int64
+	for _, digit := range id[:9] {
+		ms = ms<<5 | int64(strings.IndexRune(idAlphabet, digit))
+	}
+	return time.UnixMilli(ms), true
 }
 
 // PublicTitle returns the action and its targets, for other accounts. A title has any command after a colon.

@@ -19,6 +19,10 @@ type Step struct {
 	Key  string
 	Part string // the service that the step belongs to, in a plan that deploys several
 
+	// Heading stands for all steps that share it in a plan's outline: a phase, or an application. If
+	// any step has one, the outline leaves out those without.
+	Heading string
+
 	Target  fleet.Target
 	Stage   int
 	Name    string        // "stop tokyo-1/web"

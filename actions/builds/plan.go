@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )
 
@@ -54,6 +55,9 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		}
 		for _, s := range j.steps() {
 			s.Target, s.Stage = j.spec.Target(), len(plan.Steps)
+			if len(p.Deploys) > 0 {
+				s.Heading = services.PhaseOf(s.Key)
+			}
 			plan.Steps = append(plan.Steps, s)
 		}
 		plan.Targets = append(plan.Targets, j.spec.Target())
@@ -77,8 +81,12 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 			}
 			plan.Steps = append(plan.Steps, s)
 		}
+		plan.Moves = append(plan.Moves, part.Moves...)
 		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex.(services.Lock))
 		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks
+	}
+	if len(p.Deploys) == 0 {
+		plan.Outcome = "Ringside builds " + human.Count(len(p.Builds), "image") + ". Nothing is deployed, so users are not affected."
 	}
 	if len(p.Deploys) > 1 {
 		plan.Restored = "That service's users are on its old colour; earlier services keep the new image."

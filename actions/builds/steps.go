@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/build"
@@ -155,6 +156,9 @@ func (j *job) attempt(ctx context.Context, pr actions.Progress, withBase bool) e
 			if err := pr.SaveLog(log); err != nil {
 				pr.Log("could not save the log: %v", err)
 			}
+		}
+		if err != nil {
+			evidence.Keep(ctx, evidence.Output{Source: "the build", Lines: log, IsBuild: true})
 		}
 		left = a.Close()
 	}

@@ -199,16 +199,18 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 	return plan, nil
 }
 
-// Course returns the findings of a plan that its preview does not show: in which order and as whom
+// Course returns a plan with only the findings that its preview does not show: in which order and as whom
 // the change would run, and what stands in its way.
-func (s *Set) Course(ctx context.Context, env *actions.Env, name string, args actions.Args) ([]actions.Finding, error) {
+func (s *Set) Course(ctx context.Context, env *actions.Env, name string, args actions.Args) (*actions.Plan, error) {
 	plan, err := s.build(ctx, env, name, args)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(plan.Findings, func(f actions.Finding) bool {
+	plan.Fleet = env.Fleet
+	plan.Findings = slices.DeleteFunc(plan.Findings, func(f actions.Finding) bool {
 		return f.Guard == "preview" || (f.Guard == "restore" && f.Key != "files")
-	}), nil
+	})
+	return plan, nil
 }
 
 func (p *params) planWaves(env *actions.Env, hosts []fleet.Host, args actions.Args) []actions.Finding {
@@ -348,6 +350,10 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 
 	plan.ID, plan.Kind, plan.StopAt = p.ID, ApplyID, p.StopAt
 	plan.Compare = p.comparing(b)
+	plan.Outcome = fmt.Sprintf("Ringside applies %s to %s.", p.Change.Name, human.Count(len(plan.Targets), "host"))
+	if !slices.ContainsFunc(effects, actions.Effect.Interrupts) {
+		plan.Outcome += " Its preview shows no stop or restart."
+	}
 	plan.Title = fmt.Sprintf("apply %s %s to %s", p.Change.Name, change.Short(p.Revision), where(withSteps))
 	plan.Params, err = json.Marshal(p)
 	return plan, err

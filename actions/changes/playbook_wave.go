@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"ringside/actions"
+	"ringside/backends/base/evidence"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
 )
@@ -114,6 +115,9 @@ func (w *wave) apply(ctx context.Context, x *hostStep, progress actions.Progress
 	} // otherwise the check reports a host that does not answer
 
 	r := results[x.name()]
+	if r.Err != nil {
+		evidence.Keep(ctx, evidence.Output{Source: "the task on " + x.name(), Lines: r.Output})
+	}
 	made := x.inOwnPlay(r.Effects)
 	if len(x.was.Output) == 0 {
 		logEffects(progress, made)
@@ -147,6 +151,7 @@ func (w *wave) applyLocally(ctx context.Context, progress actions.Progress) erro
 	}
 
 	r, play := results[change.ThisMachine], w.params.Batches[w.batch].Play
+	evidence.Keep(ctx, evidence.Output{Source: "the task", Lines: r.Output})
 	logEffects(progress, inPlays(r.Effects, play, play))
 	return cmp.Or(err, r.Err)
 }

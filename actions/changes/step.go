@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/hosts"
 	"ringside/actions/impact"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -160,6 +161,9 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 	made, failed := x.run.Result(ctx, job, x.store.Units[x.name()])
 	if errors.Is(failed, change.ErrRolledBack) {
 		return actions.NothingDone(failed)
+	}
+	if failed != nil {
+		evidence.Keep(ctx, evidence.Output{Source: "the change on " + x.name(), Lines: evidence.Split(string(job.Output))})
 	}
 	return x.check(ctx, progress, made, failed)
 }

@@ -148,7 +148,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 		return actions.Alone(fmt.Errorf("its files are restored, but its units could not be checked: %s; retry the rollback", why(err)))
 	}
 	if left == nil && files != nil {
-		left = fmt.Errorf("there is no backup of %s; restore by hand", strings.Join(files, ", "))
+		left = actions.Stale(fmt.Errorf("there is no backup of %s; restore by hand", strings.Join(files, ", ")))
 	}
 	if left != nil {
 		return actions.Alone(actions.NothingDone(left))

@@ -175,11 +175,12 @@ func (v unitVerb) do(ctx context.Context, s *Set, tried attempts, units []fleet.
 			return actions.NothingDone(err)
 		}
 	}
+	began := time.Now()
 	if now, err = hosts.Follow(ctx, job, command, now, progress); err != nil {
 		return err
 	}
 	if now.Phase != ssh.Exited || now.Code != 0 {
-		return s.withJournal(ctx, spec.Name, units, progress, commandFailure(string(now.Output)))
+		return s.withJournal(ctx, spec.Name, units, began, progress, commandFailure(string(now.Output)))
 	}
 	after, err := v.await(ctx, s, spec.Name, units)
 	if err == nil {
@@ -189,7 +190,7 @@ func (v unitVerb) do(ctx context.Context, s *Set, tried attempts, units []fleet.
 		err = s.checkWorkersReplaced(ctx, spec.Name, units, facts.Units)
 	}
 	if err != nil {
-		return s.withJournal(ctx, spec.Name, units, progress, err)
+		return s.withJournal(ctx, spec.Name, units, began, progress, err)
 	}
 
 	var named, fresh []string

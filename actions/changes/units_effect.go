@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -21,8 +23,11 @@ func (s *Set) readUnits(ctx context.Context, host string, units []fleet.Unit) (*
 	return s.hosts[host].Facts(ctx, survey.Detail{Units: units})
 }
 
-// withJournal logs the units' last lines, and adds to a failure how to read more.
-func (s *Set) withJournal(ctx context.Context, host string, units []fleet.Unit, progress actions.Progress, failure error) error {
+// journalMargin allows for the time that a request takes to reach the host.
+const journalMargin = 10 * time.Second
+
+// withJournal logs the units' last lines since an attempt began, and adds to a failure how to read more.
+func (s *Set) withJournal(ctx context.Context, host string, units []fleet.Unit, began time.Time, progress actions.Progress, failure error) error {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 
@@ -31,8 +36,9 @@ func (s *Set) withJournal(ctx context.Context, host string, units []fleet.Unit, 
 		if u.Systemd == "" {
 			continue
 		}
-		lines, _, _ := s.hosts[host].Journal(ctx, survey.JournalQuery{Unit: u.Systemd, Lines: 5, Bare: true}) // the failure matters more
-		for _, line := range lines {
+		lines, _, _ := s.hosts[host].Journal(ctx, survey.JournalQuery{Unit: u.Systemd, Lines: evidence.MaxLines, Since: time.Since(began) + journalMargin, Bare: true}) // the failure matters more
+		evidence.Keep(ctx, evidence.Output{Source: u.Name + " on " + host, Lines: lines})
+		for _, line := range lines[max(0, len(lines)-5):] {
 			logged = u.Name
 			progress.Log("%s | %s", u.Name, line)
 		}

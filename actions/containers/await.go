@@ -36,6 +36,7 @@ func await(ctx context.Context, e *docker.Engine, conditions ...condition) error
 
 	err := health.AwaitStarts(ctx, e, starts...)
 	if failure, isJudged := errors.AsType[*health.StartError](err); isJudged && !failure.TimedOut {
+		e.KeepLog(ctx, failure.Container.ID, failure.Container.Name)
 		return advice.Errorf("%w; see %s", err, advice.Command("containers logs", failure.Container.Engine+"/"+failure.Container.Name))
 	}
 	return err

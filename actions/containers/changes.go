@@ -133,3 +133,24 @@ func (d *draft) sides() (*actions.Sides, actions.Finding) {
 	}
 	return &actions.Sides{Titles: [2]string{"now", "after"}, Rows: rows}, actions.NewFinding("digest/image", actions.Note, d.Old.String(), text)
 }
+
+// describeChange tells the images apart by their tags or, if those are the same, by their dates.
+func (d *draft) describeChange() string {
+	repository := docker.ShortImage(d.c.Image)
+	was, will := cmp.Or(d.c.Tag, "latest"), docker.ShortImage(d.Ref)
+	if will == repository {
+		will = "latest"
+	}
+	will = strings.TrimPrefix(will, repository+":")
+
+	switch built, available := updates.Date(d.image.Built), updates.Date(d.image.Available); {
+	case d.ImageID == d.c.ImageID:
+		return "keeps its image"
+	case was != will:
+		return was + " to " + will
+	case built == available, d.image.Built.IsZero(), d.image.Available.IsZero():
+		return was + ", another image"
+	default:
+		return fmt.Sprintf("%s, %s to %s", was, built, available)
+	}
+}

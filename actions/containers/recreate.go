@@ -47,6 +47,7 @@ type recreation struct {
 	Hides     bool      `json:"hides,omitempty"`     // the old container gives way to a copy that Compose does not see
 
 	reach
+	Change   string        `json:"change,omitempty"`    // for the outline of an update: "1.2 to 1.3"
 	OldRef   string        `json:"old_ref,omitempty"`   // the old container's image, as it was named
 	OldImage string        `json:"old_image,omitempty"` // and its ID
 	Offered  string        `json:"offered,omitempty"`   // the new image's digest, or its ID if it is local; "" if the image stays

@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/health"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/fleet/advice"
@@ -395,6 +396,8 @@ func (x recreating) explainStart(ctx context.Context, err error) error {
 	case failure.Container.State != docker.Running || failure.Container.Restarts > 0:
 		return errors.New("the new container " + x.describeCrash(ctx, failure.Container))
 	}
+
+	x.e.KeepLog(ctx, failure.Container.ID, "the new "+x.Old.Name)
 	return errors.New("the new container " + failure.How)
 }
 
@@ -405,17 +408,20 @@ func (x recreating) describeCrash(ctx context.Context, c *docker.Container) stri
 		text += ", and Docker keeps restarting it"
 	}
 
-	lines, _ := x.e.LastLog(ctx, c.ID, 10, 4<<10) // the run reports this error when it saves the log
+	lines, _ := x.e.FailureLog(ctx, c.ID) // the run reports this error when it saves the log
 	if len(lines) == 0 {
 		return text
 	}
-	telling := lines[len(lines)-1].Text
-	for _, l := range lines {
-		if fatalLine.MatchString(l.Text) {
-			telling = l.Text
+	telling := lines[len(lines)-1]
+	for _, line := range lines[max(0, len(lines)-10):] {
+		if fatalLine.MatchString(line) {
+			telling = line
 		}
 	}
-	return fmt.Sprintf("%s (its log: %.200s)", text, telling)
+
+	quoted := fmt.Sprintf(" (its log: %.200s)", telling)
+	evidence.Keep(ctx, evidence.Output{Source: "the new " + x.Old.Name, Lines: lines, Quoted: quoted})
+	return text + quoted
 }
 
 var fatalLine = lazyregexp.New(`(?i)\b(fatal|panic|emerg)\b`)

@@ -241,6 +241,7 @@ func (b *recreateBuilder) prepareMember(ctx context.Context, c *docker.Container
 	}
 
 	d.tell("rollback/kept", actions.Note, "the old container is kept as NAME-old-ID for a rollback, for "+human.Span(d.Retain))
+	d.Change = d.describeChange()
 	_, change := d.sides()
 	b.findings = append(b.findings, change)
 	if err := b.finishDraft(ctx, d); err != nil {

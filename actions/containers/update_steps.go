@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/health"
@@ -64,6 +65,10 @@ func (u update) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 			}
 		}
 
+		heading := describeGroup(group)
+		for k := range steps {
+			steps[k].Heading = heading
+		}
 		p.Steps = append(p.Steps, steps...)
 		groupOf = append(groupOf, slices.Repeat([]int{i}, len(p.Steps)-len(groupOf))...)
 	}
@@ -79,6 +84,19 @@ func (u update) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 		return failed < removals || areUnrelated(u.Groups[groupOf[failed-removals]], u.Groups[groupOf[later-removals]])
 	}
 	return p, nil
+}
+
+// describeGroup says in one line what happens to the containers that go down together.
+func describeGroup(group []member) string {
+	var parts []string
+	for _, m := range group {
+		change := "restarts"
+		if m.Recreates != nil {
+			change = cmp.Or(m.Recreates.Change, docker.ShortImage(m.Recreates.Ref))
+		}
+		parts = append(parts, m.target().Name+": "+change)
+	}
+	return group[0].target().Scope + "/" + strings.Join(parts, "; ")
 }
 
 // keepOrder begins a stage whenever the target changes, since a stage gathers each target's steps.

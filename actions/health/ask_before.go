@@ -8,21 +8,21 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 )
 
 func (s *snapshot) addConnections(ctx context.Context, m *machine) {
-	const unasked = "whether ports answer from outside, since "
 	switch {
 	case len(m.ports) == 0:
 		return
 	case m.address == "":
-		s.Unknown = append(s.Unknown, unasked+"the host is behind a jump host or a gateway")
+		s.Unknown = append(s.Unknown, actions.LimitJumpHost)
 		return
 	case !answers.CanConnectQuietly:
-		s.Unknown = append(s.Unknown, unasked+"only Linux can test them without disturbing their daemons")
+		s.Unknown = append(s.Unknown, actions.LimitNotLinux)
 		return
 	}
 
@@ -36,7 +36,11 @@ func (s *snapshot) addConnections(ctx context.Context, m *machine) {
 		}
 		s.add(thing{Kind: kindConnection, Name: name, Site: answers.Site{Port: ports[i]}, Needs: []string{m.ports[ports[i]]}})
 	}
-	if closed != nil {
+	switch {
+	case closed == nil:
+	case ctx.Err() != nil:
+		s.Unknown = append(s.Unknown, human.Few(closed, 4)+" from outside: the reading before the run timed out")
+	default:
 		s.Unknown = append(s.Unknown, human.Few(closed, 4)+" from outside: closed to this machine before the run")
 	}
 }

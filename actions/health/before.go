@@ -54,7 +54,7 @@ func (c Comparer) Note(ctx context.Context, env *actions.Env, p *actions.Plan, p
 			around().noteUsers(ctx, p, *place, w)
 		}
 		if env.Fleet.NoProbes {
-			w.before.Unknown = append(w.before.Unknown, `whether ports and sites answer, since "no_probes" is set`)
+			w.before.Unknown = append(w.before.Unknown, actions.LimitNoProbes)
 		}
 
 		for _, loss := range place.Losses {
@@ -111,7 +111,7 @@ func (n *neighbourhood) noteUse(ctx context.Context, place fleet.Target, m *mach
 }
 
 // takeOver continues from the place's earlier wave. Of the run's own hosts, only the sites and the
-// evidence still count, since their units may have been changed on purpose.
+// trafficEvidence still count, since their units may have been changed on purpose.
 func (w *placeWatch) takeOver(previous snapshot, targets map[string]bool) {
 	s := &w.before
 	for _, t := range s.Things {

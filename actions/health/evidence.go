@@ -27,8 +27,8 @@ const (
 	mostUnits = 16
 )
 
-// evidence says where a thing's log stood before the run. Runs store it.
-type evidence struct {
+// trafficEvidence says where a thing's log stood before the run. Runs store it.
+type trafficEvidence struct {
 	At      time.Time        `json:"at,omitzero"`
 	Sockets []answers.Socket `json:"sockets,omitempty"` // of a unit
 
@@ -56,7 +56,7 @@ func (s *snapshot) noteEvidence(ctx context.Context, h answers.Shell, m *machine
 	})
 	for _, unit := range daemons[:min(len(daemons), mostUnits)] {
 		s.add(thing{Kind: kindWork, Name: unit.key(), Alias: unit.Alias, Journal: unit.Journal, Needs: []string{unit.key()},
-			Evidence: evidence{At: s.At, Sockets: held[unit.Alias]}})
+			Evidence: trafficEvidence{At: s.At, Sockets: held[unit.Alias]}})
 	}
 
 	if m.sites != nil {
@@ -87,7 +87,7 @@ func (s *snapshot) noteLogs(ctx context.Context, h answers.Shell, files []string
 			s.Unknown = append(s.Unknown, unread+"the SSH user cannot read "+file)
 			why = ""
 		case r.End.Size > 0:
-			s.add(thing{Kind: kindTraffic, Name: file, Evidence: evidence{Before: r.End, From: r.End}})
+			s.add(thing{Kind: kindTraffic, Name: file, Evidence: trafficEvidence{Before: r.End, From: r.End}})
 			why = ""
 		}
 	}

@@ -72,7 +72,7 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 		"it is idle":         {nil, func(second int) bool { return second == 0 }, "works at 10"},
 		"it always logs":     {nil, func(int) bool { return true }, "works at 10"},
 	} {
-		q := &inquiry{is: thing{Evidence: evidence{Sockets: []answers.Socket{{Peer: "db", Port: 1}}}}}
+		q := &inquiry{is: thing{Evidence: trafficEvidence{Sockets: []answers.Socket{{Peer: "db", Port: 1}}}}}
 		got := inquire(q, func(second int) {
 			var sockets []answers.Socket
 			if c.port != nil {

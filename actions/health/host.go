@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/base/exits"
 	"ringside/backends/docker"
@@ -33,7 +34,7 @@ func (c Comparer) readHost(ctx context.Context, f *fleet.Fleet, name string, det
 		s.addAnswer(kindAccess, "SSH", true, "")
 		s.facts = facts
 	} else {
-		s.Unknown = append(s.Unknown, "what runs there, since it has no SSH address")
+		s.Unknown = append(s.Unknown, actions.LimitNoSSH)
 	}
 	every := func(*docker.Container) bool { return true }
 	s.addCarried(f, name, func(engine string) []*docker.Container { return c.listEngine(ctx, engine, every, s) })
@@ -108,7 +109,7 @@ func (s *snapshot) addUnits(f *survey.Facts) {
 		s.addAnswer(kindAccess, "systemd", true, "")
 		s.markRead(kindUnit)
 	default:
-		s.Unknown = append(s.Unknown, `daemons that "units:" does not list, since there is no systemd`)
+		s.Unknown = append(s.Unknown, actions.LimitNoSystemd)
 	}
 
 	for _, u := range f.Units {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -36,7 +37,10 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 			continue
 		}
 
-		log, err := c.lastLines(ctx, w.place, t)
+		log, err := c.lastLines(ctx, w, t)
+		if i == 0 && t.Kind != kindSite { // a site's log names its visitors
+			evidence.Keep(ctx, evidence.Output{Source: t.Name + " on " + w.place.Name, Lines: log})
+		}
 		if err != nil {
 			log = []string{"its log cannot be read: " + fleet.Reason(err)}
 		}
@@ -65,20 +69,21 @@ func withoutVisitors(log []string) (lines []string) {
 	return slices.Compact(lines)
 }
 
-func (c Comparer) lastLines(ctx context.Context, place fleet.Target, t thing) (lines []string, err error) {
-	switch host, hasSSH := c.Host(place.Name); {
+func (c Comparer) lastLines(ctx context.Context, w *placeWatch, t thing) (lines []string, err error) {
+	switch host, hasSSH := c.Host(w.place.Name); {
 	case t.Kind == kindContainer && t.Engine != "":
 		e, _ := c.Engines.Engine(t.Engine)
-		log, err := e.LastLog(ctx, t.ID, logLines, 8<<10)
-		for _, l := range log {
-			lines = append(lines, l.Text)
-		}
-		return lines, err
+		return e.FailureLog(ctx, t.ID)
 	case !hasSSH:
 	case t.Kind == kindContainer && t.ID != "":
 		return host.ContainerLog(ctx, t.ID, logLines)
 	case t.Journal != "":
-		lines, _, err = host.Journal(ctx, survey.JournalQuery{Unit: t.Journal, Lines: logLines, Bare: true})
+		query := survey.JournalQuery{Unit: t.Journal, Lines: logLines, Bare: true}
+		if noted := cmp.Or(w.before.Since, w.before.At); !noted.IsZero() { // older lines are about something else
+			query.Since = time.Since(noted) + logTimeout
+			query.Lines = evidence.MaxLines
+		}
+		lines, _, err = host.Journal(ctx, query)
 	}
 	return lines, err
 }

@@ -82,7 +82,7 @@ type thing struct {
 	Inside bool           `json:"inside,omitempty"` // it is asked through SSH or its engine
 	Turns  int            `json:"turns,omitempty"`  // how many requests in a row reach all servers behind it
 
-	Evidence evidence `json:"evidence,omitzero"` // of traffic and work
+	Evidence trafficEvidence `json:"trafficEvidence,omitzero"` // of traffic and work
 
 	Says       string        `json:"-"` // how it is, unless it works fully: "has failed"
 	Age        time.Duration `json:"-"` // of its life, by the host's clock
@@ -108,7 +108,7 @@ const (
 	stopped  condition = "stopped" // cleanly
 	failed   condition = "failed"
 	unread   condition = "unread"
-	pending  condition = "pending" // the evidence is not in yet
+	pending  condition = "pending" // the trafficEvidence is not in yet
 	missing  condition = "missing" // with no sign of why, so it may be only a moment away
 )
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
@@ -63,6 +64,9 @@ func AwaitStarts(ctx context.Context, e *docker.Engine, starts ...Start) error {
 			return nil
 		}
 
+		if why := open[0].why; why != nil {
+			actions.ReportWait(ctx, why.Error())
+		}
 		if err := retry.Sleep(ctx, startPace); err != nil {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return ctx.Err()

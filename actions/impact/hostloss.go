@@ -82,13 +82,16 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		entry, _ := s.Entry("docker/" + e.Name)
 		facts, _ := entry.Facts.(*docker.Facts)
 		l := Loss{ID: "containers/unread", Level: "warn", Subject: e.Host}
-		var names, lasting []string
+		var names, lasting, stayDown []string
 		if facts != nil {
 			for _, c := range facts.Containers {
 				if c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting {
 					names = append(names, c.Name)
 					if !meantToEnd(c) {
 						lasting = append(lasting, c.Name)
+					}
+					if !meantToEnd(c) && c.Policy == "no" {
+						stayDown = append(stayDown, c.Name)
 					}
 				}
 			}
@@ -102,6 +105,9 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		case len(names) > 0:
 			l.affects, l.transient = lasting, lasting == nil
 			l.ID, l.Text = "containers/running", fmt.Sprintf("runs %s on engine %s: %s", many(len(names), "container", "containers"), e.Name, some(names))
+			if slices.Sort(stayDown); stayDown != nil {
+				l.Text += "; no restart policy brings back " + some(stayDown)
+			}
 		case Stale(entry, now):
 			l.Text = fmt.Sprintf("runs engine %s, which does not answer; it had no running containers when last seen", e.Name)
 		default:

@@ -77,9 +77,15 @@ func (x *run) judgeBetweenSteps(places []actions.Place) {
 	ctx, cancel := context.WithCancel(x.ctx)
 	defer cancel()
 	defer context.AfterFunc(x.r.leaving, cancel)()
-	results, err := x.judge(ctx, places)
+	first := places[0].Steps[0]
+	results, err := x.judge(x.collecting(ctx, first), places)
 	if err != nil { // the run has been stopped, and its notes say what is open
 		return
+	}
+	if output := x.takeOutput(first, nil); output.Lines != nil && x.picture().Steps[first].Notes[actions.NoteLog] == nil {
+		output.Lines = cleanLines(output.Lines)
+		x.saveOutput(first, output)
+		x.recordLater(first)
 	}
 
 	for i, result := range results {

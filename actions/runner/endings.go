@@ -14,10 +14,4 @@ func (x *run) noteEnding(why error) {
 			own.lose(taken)
 		}
 	}
-
-	if errors.Is(why, actions.ErrStale) {
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		x.stale = true
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/safe"
 )
 
@@ -44,17 +45,18 @@ type run struct {
 	pic        *actions.RunRecord // immutable copy of rec; nil if stale
 	stop       actions.Status     // why no new steps start: Failed, Cancelled, Interrupted, or ""
 	failures   int
-	unsure     int      // failures that do not count towards StopAt, such as unknown outcomes
-	waits      bool     // a step was abandoned while waiting for its effect
-	handled    int      // steps processed by this execution
-	returned   bool     // steps were rolled back automatically (Step.Together)
-	acts       int      // steps whose Do or Undo this execution called
-	stuck      []string // steps that cannot be undone and remain in effect
-	broken     error    // the ledger error that ended the run
-	refused    error    // why the execution did not start
-	missedTurn error    // why it gave up waiting for other runs
-	lost       error    // why an urgent run is not, or is no longer, being recorded
-	stale      bool     // a step found the plan out of date
+	unsure     int                       // failures that do not count towards StopAt, such as unknown outcomes
+	waits      bool                      // a step was abandoned while waiting for its effect
+	handled    int                       // steps processed by this execution
+	returned   bool                      // steps were rolled back automatically (Step.Together)
+	acts       int                       // steps whose Do or Undo this execution called
+	stuck      []string                  // steps that cannot be undone and remain in effect
+	broken     error                     // the ledger error that ended the run
+	refused    error                     // why the execution did not start
+	missedTurn error                     // why it gave up waiting for other runs
+	lost       error                     // why an urgent run is not, or is no longer, being recorded
+	outputs    map[int][]evidence.Output // of the running steps
+	unsaved    []stepOutput
 	absent     bool     // the run was never written to the ledger
 	standing   []string // steps whose automatic rollback failed
 	deferred   []int    // steps to record later, so that an automatic rollback does not wait for them

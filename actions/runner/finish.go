@@ -12,6 +12,8 @@ import (
 
 // finish sets the status of steps that never started and records the outcome.
 func (x *run) finish(todo int) {
+	x.concludeFailures()
+
 	x.mu.Lock()
 	ceded := x.cedeTakenSteps()
 	end := x.outcome(todo)
@@ -80,18 +82,12 @@ func (x *run) outcome(todo int) ending {
 	end := ending{run: x.id, status: actions.Succeeded, at: x.r.env.Now()}
 	count := verdict.CountSteps(&x.rec)
 	left := todo - x.handled
-	so := count.String() + ". Resume the run or roll it back."
-	if !x.rec.CanUndo() {
-		so = count.String() + ". Nothing can be rolled back; you can resume the run."
-	}
+	so := count.String() + "." + describeWaysOn(&x.rec)
 	switch {
 	case x.undo:
 		end.status = actions.RolledBack
-		so = count.String() + ". Retry the rollback or resume the run."
 	case len(x.standing) > 0:
 		so = "Could not roll back automatically: " + named(x.standing) + ". " + so
-	case x.stale && !x.returned:
-		so = count.String() + "."
 	case x.returned:
 		restored := x.plan.Restored
 		for i, s := range x.plan.Steps {
@@ -143,6 +139,20 @@ func (x *run) outcome(todo int) ending {
 		end.status, end.message = actions.Sent, count.String()+". Check whether it worked."
 	}
 	return end
+}
+
+func describeWaysOn(r *actions.RunRecord) string {
+	switch {
+	case !verdict.ContinuingHelps(r) && !r.Back && r.IsIrreversible():
+		return " Nothing can be rolled back."
+	case !verdict.ContinuingHelps(r):
+		return ""
+	case r.Back:
+		return " Retry the rollback or resume the run."
+	case r.CanUndo():
+		return " Resume the run or roll it back."
+	}
+	return " Nothing can be rolled back; you can resume the run."
 }
 
 // named lists the first few steps for an error message and counts the rest.

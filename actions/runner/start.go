@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/approval"
+	"ringside/actions/summary"
 	"ringside/backends/base/safe"
 )
 
@@ -25,6 +26,7 @@ func (r *Runner) Start(ctx context.Context, p *actions.Plan, a actions.Approval)
 	}
 
 	a.Plan, a.Consent = new(*p), p.Consent(r.env.Now())
+	a.Consent.Summary = summary.Of(p)
 	if p.Continues() {
 		return r.continueRun(ctx, a)
 	}

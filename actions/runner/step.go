@@ -231,6 +231,9 @@ func (x *run) already(i int, ran bool) bool {
 func (x *run) result(i int, status actions.Status, why error) bool {
 	x.noteEnding(why)
 	x.noteBreakage(i, why)
+	if output := x.takeOutput(i, why); status == actions.Failed && why != nil {
+		x.noteFailure(i, why, output)
+	}
 	s := x.change(i, func(r *actions.StepRecord) {
 		r.Status, r.Ended = status, x.r.env.Now()
 		if status != actions.Failed {

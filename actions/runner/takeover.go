@@ -57,7 +57,7 @@ func (x *run) stepContext(parent context.Context, i int) (context.Context, conte
 	if limit <= 0 {
 		limit = actions.DefaultStepTimeout
 	}
-	limited, cancel := context.WithTimeout(actions.WithConductor(parent, conductor{x, i}), limit)
+	limited, cancel := context.WithTimeout(actions.WithConductor(x.collecting(parent, i), conductor{x, i}), limit)
 
 	ctx, end := context.WithCancelCause(limited)
 	owned := x.ownershipOf(i).ctx

@@ -65,7 +65,7 @@ func (x *run) stepBack(i int) error {
 	p := &progress{run: x, index: i, written: x.r.env.Now(), unrecorded: true}
 	err := x.announce()
 	if err == nil {
-		p.Log("rolled back automatically: a related step failed or the run was stopped")
+		p.Detail("rolled back automatically: a related step failed or the run was stopped")
 		if err = prove(ctx, s, true); err == nil {
 			err = s.Undo(ctx, p)
 		}

@@ -108,7 +108,8 @@ var extend = verb{
 }
 
 var done = verb{
-	Action: actions.Action{ID: DoneID, Verb: "done", Title: "Mark sandboxes as done", Help: "Mark sandboxes as no longer needed, so that the next reap deletes them."},
+	outcome: "The lease ends. The next reap deletes the sandbox with all its data.",
+	Action:  actions.Action{ID: DoneID, Verb: "done", Title: "Mark sandboxes as done", Help: "Mark sandboxes as no longer needed, so that the next reap deletes them."},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		switch {
 		case s.Lost != "":
@@ -145,6 +146,7 @@ func (it item) unchanged(s *sandbox.Sandbox) error {
 func asleep(s *sandbox.Sandbox) bool { return !s.Running() && s.Awake.IsZero() }
 
 var sleep = verb{
+	outcome: "The sandbox stops, and answers nobody until it is woken. Its data stays.",
 	Action: actions.Action{ID: SleepID, Verb: "sleep", Title: "Put sandboxes to sleep", Help: "Stop sandboxes and keep their data; they cost nothing while asleep.",
 		Menu: actions.Menu{Group: actions.GroupRun}},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {

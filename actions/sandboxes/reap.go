@@ -87,6 +87,7 @@ func (b *planner) inventory() {
 }
 
 var reap = verb{
+	outcome: "Sandboxes at the end of their lease get a warning, are stopped or are deleted.",
 	Action: actions.Action{ID: ReapID, Verb: "reap", Title: "Reap sandboxes", Help: "Warn owners, stop the sandboxes that have ended, and delete those whose grace period is over.",
 		Menu: actions.Menu{Group: actions.GroupRemove}},
 	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {

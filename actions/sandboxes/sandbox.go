@@ -39,6 +39,8 @@ type verb struct {
 	wide bool
 	// harmless means that the verb is not destructive.
 	harmless bool
+	// outcome opens the summary of a plan that has no effects to tell it.
+	outcome string
 }
 
 // Actions returns the sandbox actions. They are declared before a fleet is loaded, so set
@@ -194,7 +196,7 @@ const stepLimit = 10 * time.Minute
 func (v verb) assemble(set *sandbox.Set, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	// A failure in one sandbox must not prevent the others from being processed.
-	plan := &actions.Plan{Kind: v.ID, Params: raw, Parallel: 4, StopAt: len(p.Items) + 1, Harmless: v.harmless}
+	plan := &actions.Plan{Kind: v.ID, Params: raw, Parallel: 4, StopAt: len(p.Items) + 1, Harmless: v.harmless, Outcome: v.outcome}
 	for _, it := range p.Items {
 		place, err := set.Provider(it.Target.Scope)
 		if err != nil {

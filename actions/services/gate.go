@@ -16,6 +16,7 @@ import (
 	"ringside/actions/health"
 	"ringside/actions/present"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/retry"
@@ -91,7 +92,27 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	if errors.As(context.Cause(ctx), &over) || errors.As(g.ended(last, restarts), &over) {
 		return fmt.Errorf("%s failed the gate: %w", g.Colour, over)
 	}
+	if !errors.Is(err, errGateCommand) {
+		g.keepLog(last)
+	}
 	return err
+}
+
+var errGateCommand = errors.New("gate command")
+
+// keepLog is for a release that runs, but answers badly.
+func (g Gate) keepLog(ctx context.Context) {
+	for _, name := range g.Service.EnginesOf(g.Colour) {
+		e, ok := g.World.Engine(name)
+		if !ok {
+			continue
+		}
+		list, _ := WebContainers(ctx, g.World, name, g.Service.Name, g.Colour) // the gate's error matters more
+		if i := slices.IndexFunc(list, IsActive); i >= 0 {
+			e.KeepLog(ctx, list[i].ID, fmt.Sprintf("%s on %s", g.Colour, name))
+			return
+		}
+	}
 }
 
 func (g Gate) noteLimits(p actions.Progress) {
@@ -204,6 +225,7 @@ func (g Gate) ready(ctx context.Context, p actions.Progress, x *traffic.Proxy) e
 		} else if ctx.Err() == nil {
 			why = err.Error()
 		}
+		actions.ReportWait(ctx, x.Spec().Name+": "+why)
 		if !retry.Rest(ctx, gatePace, nil) {
 			return fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.elsewhere(ctx, side), slowStart))
 		}
@@ -250,17 +272,22 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 		err = fmt.Errorf("timed out after %s", human.Span(g.Service.Gate.Within))
 	}
 	if err != nil {
-		return fmt.Errorf("gate command %s: %w", argv[0], err)
+		return fmt.Errorf("%w %s: %w", errGateCommand, argv[0], err)
 	}
 	return nil
 }
 
 // local runs a command of the user on this machine, and logs the end of its output.
 func local(ctx context.Context, p actions.Progress, argv []string, input io.Reader, env ...string) error {
-	out := bound.NewOutput(1 << 20)
+	out, tail := bound.NewOutput(1<<20), new(evidence.Tail)
+	both := io.MultiWriter(tail, out)
 	cmd := proc.Command(ctx, argv[0], argv[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = input, out, out, append(os.Environ(), env...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = input, both, both, append(os.Environ(), env...)
 	err := proc.Run(cmd)
+	if err != nil {
+		evidence.Keep(ctx, evidence.Output{Source: argv[0], Lines: tail.Lines()})
+	}
+
 	said := strings.TrimSpace(sanitize.Lines(out.String())) // redact before truncating: half a secret would not be recognized
 	said = strings.ToValidUTF8(said[max(0, len(said)-2000):], "")
 	if _, long := out.All(); long != nil {
@@ -299,20 +326,19 @@ const (
 	steadyAgain = 10 * time.Second
 )
 
-// LastWords returns the last lines of a container's log.
+// LastWords keeps a failed container's log as evidence, and returns its last lines for an error.
 func LastWords(ctx context.Context, e *docker.Engine, name string) string {
-	const lines = 4
+	const quotedLines = 4
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
 	defer cancel()
-	read, err := e.LastLog(ctx, name, lines, docker.MaxLogLine*lines)
-	if err != nil || len(read) == 0 {
+	lines, err := e.FailureLog(ctx, name)
+	if err != nil || len(lines) == 0 {
 		return ""
 	}
-	var said []string
-	for _, l := range read {
-		said = append(said, l.Text)
-	}
-	return "; last log lines: " + strings.Join(said, " | ")
+
+	quoted := "; last log lines: " + strings.Join(lines[max(0, len(lines)-quotedLines):], " | ")
+	evidence.Keep(ctx, evidence.Output{Source: "the container", Lines: lines, Quoted: quoted})
+	return quoted
 }
 
 // probeSaid returns the result of the last health check.

@@ -139,6 +139,7 @@ func (g Gate) warm(ctx context.Context, x asker, need int) error {
 		}
 		if row = 0; ctx.Err() == nil {
 			last, hint = why, warmHint(a, err, x.inside)
+			actions.ReportWait(ctx, why)
 		}
 		if !retry.Rest(ctx, warmPace, nil) {
 			return refusal{last, "; not ready after " + human.Span(g.Service.Gate.Within) + hint}

@@ -11,8 +11,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// describeComparison returns the verdict's lines about the comparisons, and what they did not cover.
-func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompared []string) {
+// describeComparison returns the verdict's lines about the comparisons, and what they did not cover:
+// this time, and ever.
+func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompared, limits []string) {
 	var topics []string
 	asked, unstarted := map[string][]string{}, map[string][]string{}
 	lost, remarks, unknown := map[string][]string{}, map[string][]string{}, map[string][]string{}
@@ -62,7 +63,15 @@ func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompare
 	if listChecks && len(asked) > 0 {
 		lines = append(lines, "Asked as a user: "+human.Few(sayWhere(asked), 3)+".")
 	}
-	return lines, sayWhere(unknown)
+
+	standing := map[string][]string{}
+	for text, places := range unknown {
+		if actions.IsLimit(text) {
+			standing[text] = places
+			delete(unknown, text)
+		}
+	}
+	return lines, sayWhere(unknown), sayWhere(standing)
 }
 
 // wasToStart reports whether a step only tried to start a thing, such as "unit app".

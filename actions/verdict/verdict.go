@@ -3,12 +3,12 @@ package verdict
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
 
@@ -16,7 +16,7 @@ import (
 // It is nil until the run has ended.
 func Lines(r *actions.RunRecord) []string { return describe(r, true) }
 
-// Brief is Lines without the lists of what was checked.
+// Brief is Lines without the lists of what was checked, and with one line for what this set-up can never check.
 func Brief(r *actions.RunRecord) []string { return describe(r, false) }
 
 func describe(r *actions.RunRecord, listChecks bool) []string {
@@ -24,21 +24,39 @@ func describe(r *actions.RunRecord, listChecks bool) []string {
 		return nil
 	}
 
-	compared, uncompared := describeComparison(r, listChecks)
-	lines := slices.Concat(describeTargets(r), linesFromSteps(r), compared)
+	compared, uncompared, limits := describeComparison(r, listChecks)
+	lines := slices.Concat(describeTargets(r), describeUsers(r), linesFromSteps(r), compared)
 	if listChecks && r.Consent.Checked != nil {
 		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
 	}
 
-	const most = 3
-	unchecked := slices.Concat(describeUnproven(r), r.Consent.Unchecked)
-	if more := len(unchecked) - most; more > 1 {
-		unchecked = append(unchecked[:most], fmt.Sprintf("%d more, as the plan showed", more))
+	limits = slices.Concat(describeUnproven(r), limits)
+	for _, what := range r.Consent.Unchecked {
+		if !slices.Contains(r.Consent.Limits, what) {
+			uncompared = append(uncompared, what)
+		} else if !slices.Contains(limits, what) {
+			limits = append(limits, what)
+		}
 	}
-	for _, what := range append(uncompared, unchecked...) {
+	if !listChecks && limits != nil {
+		limits = []string{shortenLimits(limits)}
+	}
+
+	for _, what := range append(uncompared, limits...) {
 		lines = append(lines, "Not checked: "+what+".")
 	}
 	return lines
+}
+
+// explanation matches the clause that says why something cannot be checked.
+var explanation = lazyregexp.New(`, (since|which) .*`)
+
+func shortenLimits(limits []string) string {
+	text := explanation.ReplaceAllString(limits[0], "")
+	if more := len(limits) - 1; more > 0 {
+		text += fmt.Sprintf(" (and %d more)", more)
+	}
+	return text
 }
 
 // standing is how a run has left a target.
@@ -118,7 +136,7 @@ func describeTargets(r *actions.RunRecord) (lines []string) {
 			lines = append(lines, standingLabels[now]+": "+listNames(list)+".")
 		}
 	}
-	return append(lines, describeUsers(r)...)
+	return lines
 }
 
 func standingAfter(r *actions.RunRecord, s actions.StepRecord) standing {
@@ -160,60 +178,6 @@ func standingAfterEffect(e actions.Effect) standing {
 		return started
 	}
 	return changed
-}
-
-// describeUsers says where the users of each service are, as far as its switches agree.
-func describeUsers(r *actions.RunRecord) (lines []string) {
-	type move struct {
-		to           string
-		incomplete   bool // a switch has not taken effect
-		mayHaveMoved bool // a switch or a share may be in effect
-		undone       bool // one was rolled back automatically
-	}
-	moves := map[string]move{}
-	isClosed := false // a deploy in place has stopped the old release, and has not gone back
-
-	for _, i := range r.Order() {
-		s := r.Steps[i]
-		now := standingAfter(r, s)
-		arrived := now == changed || now == unchanged
-		if r.Back {
-			arrived = now == rolledBack
-		}
-
-		for _, e := range s.Effects {
-			if e.Verb == actions.TakesDown && e.Manner == actions.WithService && s.Acted && now != rolledBack {
-				isClosed = true
-			}
-			if e.Verb != actions.SendsUsers {
-				continue
-			}
-			m := moves[e.Target.Name]
-			m.mayHaveMoved = m.mayHaveMoved || r.Back || (now != notStarted && now != rolledBack)
-			m.undone = m.undone || now == rolledBack
-			if e.Identity != "" {
-				m.to, m.incomplete = e.Identity, m.incomplete || !arrived
-			}
-			moves[e.Target.Name] = m
-		}
-	}
-
-	for _, service := range slices.Sorted(maps.Keys(moves)) {
-		switch m := moves[service]; {
-		case m.to == "": // it has no users
-		case endedByTakeover(r):
-			lines = append(lines, fmt.Sprintf("The run that took over decides where the users of %s are.", service))
-		case !m.incomplete:
-			lines = append(lines, fmt.Sprintf("Users of %s are on %s.", service, m.to))
-		case !m.mayHaveMoved && isClosed:
-			lines = append(lines, fmt.Sprintf("Users of %s may have no site: it was closed, and not opened again.", service))
-		case !m.mayHaveMoved && m.undone:
-			lines = append(lines, fmt.Sprintf("Users of %s are back on the old colour.", service))
-		case !m.mayHaveMoved:
-			lines = append(lines, fmt.Sprintf("Users of %s were not moved.", service))
-		}
-	}
-	return lines
 }
 
 // describeUnproven lists what the run's steps did not wait to see.

@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"runtime"
 	"slices"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/proc"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
@@ -45,7 +48,7 @@ func (e *Engine) BuildImage(ctx context.Context, b Build, tag string) error {
 	}
 	args := slices.Concat([]string{"build", "--force-rm", "--tag=" + tag}, b.Flags)
 	cmd := proc.Command(ctx, "docker", append(args, "--", b.Context)...)
-	var last buildLog
+	var last evidence.Tail
 	out := &secrets.Writer{To: &last}
 	// A builder chosen by variable may be on another engine.
 	cmd.Env = slices.Concat(os.Environ(), b.Env, fleet.DockerEnv(env), []string{"BUILDX_BUILDER=", "BUILDKIT_PROGRESS=plain"})
@@ -57,23 +60,16 @@ func (e *Engine) BuildImage(ctx context.Context, b Build, tag string) error {
 	if err = proc.Run(cmd); err == nil || ctx.Err() != nil {
 		return e.fail(op, ctx.Err())
 	}
-	_ = out.Flush() // buildLog never fails
-	return e.fail(op, &reason{why: last.lines(6, err.Error()), hint: "for the whole log, run docker compose build"})
-}
+	_ = out.Flush() // a Tail never fails
 
-// buildLog keeps the end of what is written to it.
-type buildLog []byte
-
-func (t *buildLog) Write(p []byte) (int, error) {
-	*t = append(*t, p...)
-	*t = (*t)[max(0, len(*t)-2<<10):]
-	return len(p), nil
-}
-
-// lines returns the last n lines and one more, as a single line.
-func (t buildLog) lines(n int, more string) string {
-	all := strings.FieldsFunc(string(t), func(r rune) bool { return r == '\n' })
-	return strings.Join(sanitize.All(append(all[max(0, len(all)-n):], more)), " | ")
+	const quotedLines = 6
+	output := evidence.Output{Source: "docker build", Lines: last.Lines(), IsBuild: true}
+	telling := output.Last()
+	for _, line := range telling[max(0, len(telling)-quotedLines):] {
+		output.Quoted += fmt.Sprintf("%.300s | ", redact.Text(sanitize.Line(line)))
+	}
+	evidence.Keep(ctx, output)
+	return e.fail(op, &reason{why: output.Quoted + err.Error()})
 }
 
 // Untag removes a name of an image, and the image if that was its last name. The engine

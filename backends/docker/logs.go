@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -130,4 +132,50 @@ func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]Log
 		out[i] = l
 	}
 	return out, err
+}
+
+// FailureLog returns the end of the log of a container that has failed. Users may be waiting, so it
+// settles for a few lines if a megabyte takes long.
+func (e *Engine) FailureLog(ctx context.Context, id string) (lines []string, err error) {
+	const fewLines, patience = 100, 2 * time.Second
+
+	read, err := e.LastLog(ctx, id, fewLines, evidence.MaxSize)
+	if err == nil && len(read) == fewLines {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		if more, err := e.LastLog(ctx, id, evidence.MaxLines, evidence.MaxSize); err == nil {
+			read = more
+		}
+	}
+
+	if c, unread := e.Get(ctx, id); unread == nil {
+		read = upToCrash(read, c)
+	}
+	for _, l := range read {
+		lines = append(lines, l.Text)
+	}
+	return lines, err
+}
+
+// KeepLog passes a failed container's log on as evidence, if it can be read.
+func (e *Engine) KeepLog(ctx context.Context, id, source string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second) // the failure may be a timeout
+	defer cancel()
+	lines, _ := e.FailureLog(ctx, id)
+	evidence.Keep(ctx, evidence.Output{Source: source, Lines: lines})
+}
+
+// upToCrash leaves out what a container has printed since Docker restarted it a moment ago.
+func upToCrash(log []LogLine, c *Container) []LogLine {
+	const moment = 10 * time.Second
+	if c.Restarts == 0 || c.State != Running || c.Finished.IsZero() {
+		return log
+	}
+
+	between := c.Finished.Add(c.Started.Sub(c.Finished) / 2) // lines are stamped by another process
+	restart := slices.IndexFunc(log, func(l LogLine) bool { return l.At.After(between) })
+	if restart <= 0 || log[len(log)-1].At.Sub(c.Started) > moment {
+		return log
+	}
+	return log[:restart]
 }

@@ -260,8 +260,10 @@ func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error
 	case c.State == docker.Exited && c.ExitCode == 0:
 		return "", nil
 	case c.State == docker.Exited, c.State == docker.Dead, c.State == docker.Restarting && c.ExitCode != 0 && !toExit:
+		e.KeepLog(ctx, c.ID, p.service)
 		return "", advice.Errorf("%s exited with code %d; see %s", p.service, c.ExitCode, advice.Command("containers logs", c.Engine+"/"+c.Name))
 	case c.Health == docker.Unhealthy:
+		e.KeepLog(ctx, c.ID, p.service)
 		return "", advice.Errorf("%s is unhealthy; see %s", p.service, advice.Command("containers logs", c.Engine+"/"+c.Name))
 	case c.Health == docker.Starting:
 		return p.service + " is not healthy yet", nil

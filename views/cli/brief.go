@@ -1,15 +1,20 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/hosts"
+	"ringside/actions/services/oneoff"
+	"ringside/actions/verdict"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
-	"ringside/backends/fleet"
 	"ringside/views/kit"
+	"ringside/views/screen/report"
 )
 
 // IsBrief reports whether a person reads the output, and wants only what matters. Pipes and files get everything.
@@ -17,39 +22,47 @@ func (w *Output) IsBrief() bool {
 	return w.flags.Output == "table" && !w.flags.Verbose && w.IsTerminal(w.Out) && w.IsTerminal(w.Err)
 }
 
-// shortenPlan folds a plan's rows for people. If the output is brief, the checks that passed become one row.
-func (w *Output) shortenPlan(p *actions.Plan, rows []planRow) []planRow {
-	rows = foldWaves(p, rows)
-	for i, r := range rows {
-		const longestTarget = 60 // a longer list would widen every row
-		if r.Type == "finding" && len(r.Target) > longestTarget && strings.Contains(r.Target, ",") {
-			rows[i].Target = ""
-			rows[i].Text = r.Target + ": " + r.Text
-		}
-	}
-	if !w.IsBrief() {
-		return rows
-	}
+func (w *Output) page() report.Page {
+	return report.Page{Theme: w.Theme(), Width: cmp.Or(w.Width(), 80), Unbroken: true, NamesLevels: true}
+}
 
-	if isOneService := len(p.Targets) == 1 && p.Targets[0].Kind == fleet.KindService; isOneService && !p.Waves && w.Width() < roomForTargets {
-		for i, r := range rows {
-			if r.Type == "step" { // its text names what it acts on
-				rows[i].Target = ""
-			}
-		}
+func (w *Output) printBriefPlan(stream io.Writer, j Job) {
+	const rows = 21 // with the title and the question, a small terminal
+	lines := w.page().Plan(j.Plan, rows, "--verbose")
+	if title := sanitize.Line(j.title()); !strings.Contains(strings.ToLower(lines[0]), strings.ToLower(title)) {
+		lines = slices.Insert(lines, 0, w.Theme().Dim.Paint(title))
 	}
-	if len(p.Checks) < 2 {
-		return rows
-	}
+	w.SayTof(stream, "%s\n", strings.Join(lines, "\n"))
+}
 
-	oldest := 0.0
-	rows = slices.DeleteFunc(rows, func(r planRow) bool {
-		if r.Type == "check" {
-			oldest = max(oldest, *r.Age)
+// briefFailure returns what takes the place of the failed steps and of the table of results, or nil.
+func (w *Output) briefFailure(rec actions.RunRecord) *verdict.Failure {
+	if !w.sumsUpFailures(rec) || rec.MissedItsTurn() || rec.Dismissed() {
+		return nil
+	}
+	return verdict.FailureOf(&rec)
+}
+
+// sumsUpFailures is false for a user's command and for a maintenance, which have reports of their own.
+func (w *Output) sumsUpFailures(rec actions.RunRecord) bool {
+	takesTurns := slices.Contains(rec.Locked(), actions.Turns)
+	return w.IsBrief() && rec.Kind != hosts.RunID && !oneoff.Is(rec.Kind) && !takesTurns
+}
+
+// reportFailure prints the reason once, and then the ways on.
+func (a *App) reportFailure(j Job, rec actions.RunRecord, f *verdict.Failure) error {
+	for _, r := range foldResults(resultRows(j, rec)) {
+		if r.Status == leftOut {
+			f.Rest = append(f.Rest, sanitize.Line("Left out "+r.Target+": "+r.Error+"."))
 		}
-		return r.Type == "check"
-	})
-	return append(rows, planRow{Type: "check", Text: fmt.Sprintf("%d checks passed", len(p.Checks)), Age: &oldest})
+	}
+	a.tell(strings.Join(report.Paragraphs(a.page().Failure(f, 0), f.Rest), "\n") + "\n")
+	a.suggest(rec)
+
+	if rec.Paused() != nil {
+		return Exitf(ExitFailed, "run %s paused\n%s", rec.ID, describeWaysFromPause(rec))
+	}
+	return Exitf(ExitFailed, "run %s failed%s", rec.ID, describeWaysOn(rec))
 }
 
 // isPlainSuccess reports whether a table of results would only repeat the verdict.

@@ -17,6 +17,7 @@ import (
 	"ringside/backends/base/proc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/views/runs"
 	"ringside/views/screen"
 )
 
@@ -48,11 +49,7 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	}
 	blocked := j.Plan.Refused() || (j.Plan.Blocked() && a.Flags.Override == "")
 	if a.Flags.DryRun {
-		rows := planRows(j)
-		if a.Flags.Output == "table" {
-			rows = a.shortenPlan(j.Plan, rows)
-		}
-		if err := Emit(a.Output, rows, FoldTargets(a.Output, planColumns)); err != nil {
+		if err := a.printDryRun(j); err != nil {
 			return err
 		}
 		if blocked {
@@ -98,6 +95,10 @@ func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 
 // reportEnd prints the results of a run. err is its verdict.
 func (a *App) reportEnd(ctx context.Context, j Job, rec actions.RunRecord, err error) error {
+	if f := a.briefFailure(rec); f != nil {
+		return a.reportFailure(j, rec, f)
+	}
+
 	var out error
 	lines := verdict.Lines(&rec)
 	if a.IsBrief() {
@@ -169,7 +170,7 @@ func (a *App) suggest(rec actions.RunRecord) {
 	if !ok {
 		return
 	}
-	a.Complain("%s\n  %s", n.Why, n.Advice().Line(a.SameFleet()))
+	a.Complain("%s\n  %s", n.Why, a.Actions.Advise(n).Line(a.SameFleet()))
 }
 
 // RunVerdict converts a run's outcome to an exit code and a hint about what to do next.
@@ -207,11 +208,14 @@ func describeWaysOn(rec actions.RunRecord) string {
 		purpose = "to try the same again"
 	}
 
-	ways := fmt.Sprintf("\n%s: %s", purpose, rec.Continuation())
-	if !rec.Back && rec.CanUndo() {
+	ways := ""
+	if verdict.ContinuingHelps(&rec) {
+		ways += fmt.Sprintf("\n%s: %s", purpose, rec.Continuation())
+	}
+	if verdict.UndoingHelps(&rec) {
 		ways += fmt.Sprintf("\nto undo its steps: %s", advice.Command("runs rollback", rec.ID))
 	}
-	return ways
+	return ways + offerLog(rec)
 }
 
 // pausedError says what changed, and how to go on.
@@ -221,9 +225,24 @@ func pausedError(rec actions.RunRecord) error {
 			rec.ID, strings.Join(rec.Paused(), "\n  "), advice.Command("runs resume", rec.ID), advice.Command("runs dismiss", rec.ID))
 	}
 
-	why, ways := "new since the plan was made", "to review that and continue: "
+	why := "new since the plan was made"
 	if rec.PausedForLosses() {
-		why, ways = "this no longer works", "to continue once it is fixed, or to accept it: "
+		why = "this no longer works"
+	}
+	return Exitf(ExitFailed, "run %s paused; %s:\n  %s\n%s", rec.ID, why, strings.Join(rec.Paused(), "\n  "), describeWaysFromPause(rec))
+}
+
+func offerLog(rec actions.RunRecord) string {
+	if !verdict.HasLog(&rec) {
+		return ""
+	}
+	return "\nto read the whole log: " + runs.LogCommand(rec.ID).String()
+}
+
+func describeWaysFromPause(rec actions.RunRecord) string {
+	ways := "to review that and continue: "
+	if rec.PausedForLosses() {
+		ways = "to continue once it is fixed, or to accept it: "
 	}
 
 	ways += advice.Command("runs resume", rec.ID).String()
@@ -232,7 +251,7 @@ func pausedError(rec actions.RunRecord) error {
 	} else if rec.CanUndo() {
 		ways += "\nto undo it: " + advice.Command("runs rollback", rec.ID).String()
 	}
-	return Exitf(ExitFailed, "run %s paused; %s:\n  %s\n%s", rec.ID, why, strings.Join(rec.Paused(), "\n  "), ways)
+	return ways + offerLog(rec)
 }
 
 // Review shows a colleague's request as its plan, and asks for the plan's confirmation.
@@ -242,7 +261,7 @@ func (a *App) Review(ctx context.Context, q actions.Request) error {
 	case a.HandsOver():
 		return a.handOver(screen.RunAct{Run: q.ID, What: "review"})
 	case a.Flags.DryRun:
-		if err := Emit(a.Output, planRows(j), FoldTargets(a.Output, planColumns)); err != nil {
+		if err := a.printDryRun(j); err != nil {
 			return err
 		}
 		return ExitQuietly(ExitPlanned)

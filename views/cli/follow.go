@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -144,6 +145,10 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 		if d := s.Ended.Sub(s.Started); !s.Started.IsZero() {
 			line += fmt.Sprintf("  %.1fs", d.Seconds())
 		}
+		if s.Status == actions.Failed && f.out.sumsUpFailures(rec) {
+			f.printFailedStep(rec, s, line)
+			continue
+		}
 		if s.Error != "" {
 			line += ": " + s.Why()
 		}
@@ -162,6 +167,16 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 	}
 }
 
+// printFailedStep names a failure only once the run goes on without it. The end has the reason.
+func (f *follower) printFailedStep(rec actions.RunRecord, s actions.StepRecord, line string) {
+	if !slices.ContainsFunc(rec.Steps, func(o actions.StepRecord) bool { return o.Status == actions.Running && !o.Undoing }) {
+		delete(f.stepEnds, s.Index)
+		return
+	}
+	f.progress.erase()
+	f.out.tell(line)
+}
+
 // outputToShow returns the lines to print under a finished step. "ringside runs show" has them all.
 func (f *follower) outputToShow(rec actions.RunRecord, s actions.StepRecord) []string {
 	isShownElsewhere := rec.Kind == hosts.RunID || oneoff.Is(rec.Kind)
@@ -171,6 +186,13 @@ func (f *follower) outputToShow(rec actions.RunRecord, s actions.StepRecord) []s
 	}
 
 	output := s.Output
+	if last := s.Notes[actions.NoteLastLines]; s.Status == actions.Failed && last != nil {
+		if s.Target.Kind == fleet.KindBuild {
+			return last
+		}
+		return slices.Concat(output, notAmong(last, append([]string{s.Error}, output...)))
+	}
+
 	isCrowded := len(rec.Steps) > actions.ManyTargets && !f.out.flags.Verbose
 	hasUnknownRemarks := f.runner == nil && (!isCrowded || s.Notes[actions.NoteRemarked] != nil) // only the run's process has them apart
 	if (isCrowded || f.out.IsBrief()) && s.Status != actions.Failed && !hasUnknownRemarks {
@@ -181,6 +203,15 @@ func (f *follower) outputToShow(rec actions.RunRecord, s actions.StepRecord) []s
 		return output[max(0, len(output)-5):]
 	}
 	return output
+}
+
+// notAmong returns all the lines, unless each of them is part of a text that is printed anyway.
+func notAmong(lines, printed []string) []string {
+	all := strings.Join(printed, "\n")
+	if slices.ContainsFunc(lines, func(line string) bool { return !strings.Contains(all, line) }) {
+		return lines
+	}
+	return nil
 }
 
 // printBuilds prints the last output line of each running build, if it is new, with the

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/summary"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -33,6 +34,8 @@ type planRow struct {
 	Advice adviceList `json:"advice"`
 
 	Accepted bool `json:"accepted"` // a warning that was accepted earlier in the run
+
+	Summary string `json:"summary"` // of the whole plan, newline-separated
 
 	earlier actions.Status // of a step that a resumed run is past
 }
@@ -115,6 +118,11 @@ func planRows(j Job) []planRow {
 		age := max(0, time.Since(c.At)).Round(time.Millisecond).Seconds()
 		out = append(out, planRow{Type: "check", Kind: p.Kind, Key: c.ID, Text: c.Text, Confirm: asks(p.Confirm), Answer: "checked", Age: &age})
 	}
+
+	said := strings.Join(summary.Of(p), "\n")
+	for i := range out {
+		out[i].Summary = said
+	}
 	return out
 }
 
@@ -178,11 +186,50 @@ func asks(c actions.Confirm) string {
 	return "enter"
 }
 
+// tableRows returns every step, finding and check, for people.
+func tableRows(j Job) []planRow {
+	rows := foldWaves(j.Plan, planRows(j))
+	for i, r := range rows {
+		const longestTarget = 60 // a longer list would widen every row
+		if r.Type == "finding" && len(r.Target) > longestTarget && strings.Contains(r.Target, ",") {
+			rows[i].Target = ""
+			rows[i].Text = r.Target + ": " + r.Text
+		}
+	}
+	return rows
+}
+
+// printDryRun prints a plan as a command's result. A table gets its summary on stderr.
+func (w *Output) printDryRun(j Job) error {
+	switch {
+	case w.flags.Output != "table":
+		return Emit(w, planRows(j), nil)
+	case w.IsBrief():
+		w.printBriefPlan(w.Out, j)
+		return nil
+	}
+	w.printSummary(j.Plan)
+	return Emit(w, tableRows(j), FoldTargets(w, planColumns))
+}
+
+func (w *Output) printSummary(p *actions.Plan) {
+	if w.flags.Output == "table" {
+		w.tell(strings.Join(summary.Of(p), "\n"))
+	}
+}
+
 // printPlan prints a plan to stderr; stdout is reserved for the result.
 func (w *Output) printPlan(j Job) {
+	if w.IsBrief() {
+		w.printBriefPlan(w.Err, j)
+		w.tell("")
+		return
+	}
+
 	w.tell(j.title())
+	w.printSummary(j.Plan)
 	g := w.Glyphs()
-	for _, r := range w.shortenPlan(j.Plan, planRows(j)) {
+	for _, r := range tableRows(j) {
 		sign := map[string]string{"block": g.Bad, "warn": g.Warn, "note": g.Bullet}[r.Level]
 		if sign == "" {
 			sign = g.More
@@ -202,6 +249,15 @@ func (w *Output) printPlan(j Job) {
 			what += " (cannot be undone: " + r.Final + ")"
 		}
 		w.tell("  " + sign + " " + what)
+	}
+}
+
+// printBlocked says why a plan does not start.
+func (w *Output) printBlocked(j Job, least actions.Level) {
+	if w.IsBrief() {
+		w.printPlan(j)
+	} else {
+		w.printFindings(j.Plan, least)
 	}
 }
 

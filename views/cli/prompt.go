@@ -38,11 +38,11 @@ func (q *Prompt) confirm(ctx context.Context, j Job) (actions.Approval, error) {
 	p := j.Plan
 	ok := actions.Approval{Confirmed: true, Reason: q.flags.Reason, Override: q.flags.Override}
 	if p.Refused() {
-		q.out.printFindings(p, actions.Block)
+		q.out.printBlocked(j, actions.Block)
 		return ok, Exitf(ExitBlocked, "%w; --override does not apply", actions.ErrBlocked)
 	}
 	if p.Blocked() && q.flags.Override == "" {
-		q.out.printFindings(p, actions.Note)
+		q.out.printBlocked(j, actions.Note)
 		return ok, Exitf(ExitBlocked, "%w; to go ahead anyway, add --override WHY (recorded)", actions.ErrBlocked)
 	}
 

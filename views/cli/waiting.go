@@ -57,10 +57,13 @@ func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
 	switch n := len(oldest.Output); {
 	case oldest.Unit == "bytes" && oldest.Total > 0:
 		line += ": " + human.Size(oldest.Done) + " of " + human.Size(oldest.Total)
-	case oldest.Unit == "bytes":
+	case oldest.Unit == "bytes" && oldest.Done > 0:
 		line += ": " + human.Size(oldest.Done)
 	case n > 0 && rec.Kind != hosts.RunID: // a command's output is printed at the end
 		line += ": " + oldest.Output[n-1]
+		if oldest.Saw != "" {
+			line += "; now: " + oldest.Saw
+		}
 	case oldest.Saw != "":
 		line += ": " + oldest.Saw
 	}

@@ -186,6 +186,60 @@ func TestEveryActionCanBeAdvised(t *testing.T) {
 	}
 }
 
+func TestASwitchInAFollowUpTakesNoValue(t *testing.T) {
+	t.Parallel()
+	registry := newApp(cli.Options{}).Actions
+	for _, action := range registry.All("") {
+		for _, arg := range action.Args {
+			if !arg.Flag || action.ID == changes.PreviewID {
+				continue
+			}
+
+			line := registry.Advise(actions.Next{Action: action.ID, Args: actions.Args{arg.Name: "true"}})
+			c, rest, _ := newRoot().Find(line.Argv())
+			if err := c.ParseFlags(rest); err != nil || c.Flags().NArg() > 0 || !c.Flags().Changed(arg.Name) {
+				t.Errorf("%s: got the operands %q and the error %v, want only --%s set", line, c.Flags().Args(), err, arg.Name)
+			}
+		}
+	}
+}
+
+// Views and backends also spell commands in plain text.
+func TestCommandsInMessagesHaveTheirFlags(t *testing.T) {
+	t.Parallel()
+	command := regexp.MustCompile(`(?:ringside|: %s)((?: [\w%./:=@\[\]-]+)+)`)
+	root, count := newRoot(), 0
+
+	inspectSources(t, []string{"backends", "views"}, func(at token.Position, n ast.Node) bool {
+		text, ok := n.(*ast.BasicLit)
+		if !ok {
+			return true
+		}
+		for _, found := range command.FindAllStringSubmatch(text.Value, -1) {
+			c, rest, err := root.Find(strings.Fields(found[1]))
+			if isProse := err != nil || c == root; isProse || c.Name() == "demo" {
+				continue
+			}
+
+			count++
+			for _, word := range rest {
+				if word == "--" {
+					break
+				}
+				name, isFlag := strings.CutPrefix(strings.TrimRight(word, ".:"), "--")
+				name, _, _ = strings.Cut(name, "=")
+				if isFlag && name != "help" && !strings.Contains(name, "%") && c.Flag(name) == nil {
+					t.Errorf("%s: %q: %s has no --%s", at, found[0], c.CommandPath(), name)
+				}
+			}
+		}
+		return true
+	})
+	if count < 25 {
+		t.Errorf("found only %d commands: the test does not see the program", count)
+	}
+}
+
 // advisedIn returns the command lines that the rows of JSON output recommend.
 func advisedIn(t *testing.T, out string) (lines []string) {
 	t.Helper()

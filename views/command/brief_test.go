@@ -26,7 +26,7 @@ func TestATerminalGetsItOnce(t *testing.T) {
 		{"check", "checks passed", "readable and writable"},
 		{"status", "", "VERSION"},
 		{"containers list", "shop-db-1", "PORTS"},
-		{"containers restart shop-db-1 --dry-run", "checks passed", "no target is on hold"},
+		{"containers restart shop-db-1 --dry-run", "is down while it restarts", "no target is on hold"},
 		{"containers restart shop-db-1 --yes --reason test", "/shop-db-1. Run ", "Checked:"},
 		{"handover", "2 successful runs", "shop-db-1"},
 	} {

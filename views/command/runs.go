@@ -31,9 +31,9 @@ func runsCommand(a *cli.App) *cobra.Command {
 func runsShow(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "show RUN", Short: "Show a run with its steps and their output", Args: cobra.ExactArgs(1), ValidArgsFunction: a.Complete.Runs,
 		Long: `Show a run with its steps and their output. --output json or yaml lists the steps.
-A run saves the last lines of the log of a build, and of a container that it removes.
---logs shows them below the step; JSON always includes them. RUN may be "last".`}
-	logs := c.Flags().Bool("logs", false, "show the saved logs of builds and removed containers")
+A run saves the last lines of the log of a build, a failed program or a removed container.
+--logs shows them; JSON always includes them. RUN may be "last".`}
+	logs := c.Flags().Bool("logs", false, "show the saved logs of builds, failed programs and removed containers")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 		defer cancel()

@@ -52,16 +52,9 @@ func (s shell) Spell(order actions.Order) []string {
 
 	c, _, _ := s.root().Find(strings.Fields(line.Command))
 	for _, arg := range action.Args {
-		value, given := args[arg.Name]
-		flag := cmp.Or(c.Annotations["--"+arg.Name], arg.Name)
-		switch {
-		case !given, value == arg.Default, arg.Flag && value != "true" && arg.Default != "true":
-		case arg.Flag && value == "true":
-			line = line.WithFlag(flag)
-		case arg.Flag:
-			line = line.WithFlag(flag + "=false")
-		default:
-			line = line.With(flag, value)
+		if value, given := args[arg.Name]; given && value != arg.Default {
+			arg.Name = cmp.Or(c.Annotations["--"+arg.Name], arg.Name)
+			line = arg.AddTo(line, value)
 		}
 	}
 

@@ -172,6 +172,9 @@ func newRig(t testing.TB, change ...func(*Options)) *rig {
 			p := &actions.Plan{Kind: "container." + verb, Title: verb, Targets: targets, Parallel: 4}
 			for _, t := range targets {
 				s := actions.Step{Target: t, Name: verb + " " + t.String(), Final: final}
+				if manner, ok := map[string]actions.Manner{"stop": "", "restart": actions.ByRestart}[verb]; ok {
+					s.Effects = actions.TakesDown.InManner(manner, t)
+				}
 				if undo {
 					s.Undo = func(context.Context, actions.Progress) error { return nil }
 				}

@@ -185,6 +185,7 @@ func TestArgumentsAreAskedFor(t *testing.T) {
 	if d := r.topPlan(); d.op.args["timeout"] != "30" {
 		t.Errorf("arguments %v", d.op.args)
 	}
+	r.press("ctrl+a")
 	r.sees("with timeout 30")
 }
 

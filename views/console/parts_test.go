@@ -267,19 +267,3 @@ func TestSplice(t *testing.T) {
 		t.Errorf("the style right of the dialog is lost: %q", got)
 	}
 }
-
-func TestGatheredFindings(t *testing.T) {
-	var in []actions.Finding
-	for _, name := range []string{"a", "b", "c", "d", "e"} {
-		in = append(in, actions.Finding{Level: actions.Note, Subject: name, Text: "is stopped already"})
-	}
-	in = append(in, actions.Finding{Level: actions.Warn, Subject: "a", Text: "is stopped already"}, actions.Finding{Level: actions.Note, Text: "all at once"})
-	var got []string
-	for _, f := range gathered(in) {
-		got = append(got, fmt.Sprint(f.Level, " ", f.Subject, ": ", f.Text))
-	}
-	want := []string{"note a, b, c and 2 more: is stopped already", "warn a: is stopped already", "note : all at once"}
-	if !slices.Equal(got, want) || in[0].Subject != "a" {
-		t.Errorf("%q, want %q", got, want)
-	}
-}

@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -178,7 +179,7 @@ func (d *planDialog) Refresh(s screen.Snapshot) tea.Cmd {
 			d.waves.Follow(r, &s)
 			if r.Status.Final() || !r.Alive {
 				d.phase, d.question, d.scrolled = ended, nil, true
-				d.top = 0
+				d.top, d.all = 0, false
 				if n, ok := d.op.next(r); ok && !d.readOnly {
 					d.next = &n
 				}
@@ -295,6 +296,10 @@ func (d *planDialog) key(key tea.KeyPressMsg) (cmd tea.Cmd, result any, done boo
 		switch {
 		case k == "enter":
 			return nil, nil, true
+		case k == "ctrl+a":
+			d.all = !d.all
+		case k == "l" && verdict.HasLog(&d.record):
+			return nil, screen.Go{Screen: "runs", Subject: d.run, Open: "logs"}, true
 		case k == "n" && d.next != nil:
 			return nil, screen.Act{Action: d.next.Action, Targets: d.next.Targets, Args: d.next.Args}, true
 		case k == "b" && d.canRollBack():
@@ -358,17 +363,18 @@ func (d *planDialog) runningKey(k string) tea.Cmd {
 	return func() tea.Msg { d.runner.Cancel(run); return nil }
 }
 
-func (d *planDialog) canResume() bool {
+func (d *planDialog) mayContinue() bool {
 	s := d.record.Status
 	return !d.readOnly && (s == actions.Failed || s == actions.Cancelled || s == actions.Interrupted)
 }
 
-// canRollBack reports whether the run did anything that can be undone.
+func (d *planDialog) canResume() bool { return d.mayContinue() && verdict.ContinuingHelps(&d.record) }
+
 func (d *planDialog) canRollBack() bool {
-	if !d.canResume() {
-		return false
+	if d.record.Back {
+		return d.canResume() && d.record.CanUndo()
 	}
-	return d.record.CanUndo()
+	return d.mayContinue() && verdict.UndoingHelps(&d.record)
 }
 
 // scroll handles a scrolling key and reports whether key was one.

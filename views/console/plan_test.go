@@ -83,6 +83,7 @@ func TestPlanDialog(t *testing.T) {
 	if len(r.runner.cancelled) != 1 {
 		t.Errorf("cancelled %v", r.runner.cancelled)
 	}
+	run.Targets, run.Steps[1].Notes = d.plan.Targets, actions.Notes{actions.NoteLastLines: run.Steps[1].Output}
 	run.Status, run.Ended, run.Error = actions.Failed, noon.Add(5*time.Second), "1 of 50 steps failed"
 	r.runner.runs = []actions.RunRecord{run}
 	r.tick()
@@ -105,6 +106,7 @@ func TestPlanDialogTellsOfWaves(t *testing.T) {
 	d.plan.Steps = append(d.plan.Steps, d.plan.Steps[0])
 	d.plan.Steps[1].Stage = 1
 	d.plan.Steps[1].Target.Name = "db"
+	r.press("ctrl+a")
 	if v := r.View().Content; !strings.Contains(v, "up to 20 at a time, 10 s between waves; stops at the first failure") {
 		t.Errorf("the pace is not told:\n%s", v)
 	}
@@ -247,7 +249,7 @@ func TestAFirmBlockOffersNoOverride(t *testing.T) {
 	}
 }
 
-func TestNotesGiveWayToSteps(t *testing.T) {
+func TestNotesFollowWarningsAndSteps(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.press("T")
@@ -258,7 +260,7 @@ func TestNotesGiveWayToSteps(t *testing.T) {
 	d.plan.Findings = append(d.plan.Findings, actions.ShowCommand("migrate"), actions.NewFinding("x", actions.Warn, "", "beware"))
 
 	frame := d.View(80, 22)
-	for _, want := range []string{"beware", "runs: migrate", "remark 0", "notes: ctrl+a", "Steps"} {
+	for _, want := range []string{"beware", "runs: migrate", "remark 0", d.plan.Steps[0].Name} {
 		if !strings.Contains(frame, want) {
 			t.Errorf("want %q in:\n%s", want, frame)
 		}

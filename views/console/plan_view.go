@@ -19,12 +19,10 @@ import (
 
 // Plan dialog dimensions.
 const (
-	planWidth = 92 // maximum columns
-	foldAfter = 12 // steps shown before the rest are collapsed
-	foldLeast = 3  // the same, when space is short
-	lastLines = 3  // lines of a step's output to show
-
-	stepsBeforeNotes = 5 // lines of steps for which notes are folded
+	planWidth  = 92 // maximum columns
+	fewTargets = 12 // whose output is shown whole
+	leastSteps = 6  // rows that a verdict leaves to the steps
+	lastLines  = 3  // lines of a step's output to show
 )
 
 // View draws the current phase: a scrolling part, a fixed part below it, and the keys.
@@ -70,7 +68,7 @@ type fixedLine struct {
 
 // verdictLines returns the verdict of a run that has ended, in at most the given number of rows.
 func (d *planDialog) verdictLines(w, rows int) (lines []fixedLine) {
-	for _, line := range verdict.Lines(&d.record) {
+	for _, line := range verdict.Brief(&d.record) {
 		for _, part := range kit.Wrap(line, w) {
 			lines = append(lines, fixedLine{text: part})
 		}
@@ -99,6 +97,11 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 		}
 		return d.planLines(w, h-len(fixed)), fixed, d.verdict()
 	}
+	if f := d.failure(); f != nil && !d.all {
+		scrolled, fixed = d.failureLines(f, w, h)
+		return scrolled, fixed, verdict.CountSteps(&d.record).Short()
+	}
+
 	count := verdict.CountSteps(&d.record)
 	elapsed := ""
 	if !d.record.Created.IsZero() {
@@ -136,7 +139,7 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 			fixed = append(fixed, fixedLine{text: t.Bad.Paint(l)})
 		}
 	}
-	fixed = append(fixed, d.verdictLines(w, h-len(fixed)-2*foldLeast)...)
+	fixed = append(fixed, d.verdictLines(w, h-len(fixed)-leastSteps)...)
 	if d.next != nil {
 		for _, l := range kit.Wrap(d.next.Why, w) {
 			fixed = append(fixed, fixedLine{text: t.Warn.Paint(l)})
@@ -266,6 +269,12 @@ func (d *planDialog) keys() []string {
 		if d.canRollBack() {
 			keys = append(keys, "b", "roll back")
 		}
+		if verdict.HasLog(&d.record) {
+			keys = append(keys, "l", "whole log")
+		}
+		if d.failure() != nil {
+			keys = append(keys, "ctrl+a", "steps")
+		}
 		return keys
 	}
 	return []string{"esc", "close"}
@@ -286,8 +295,8 @@ func (d *planDialog) reviewKeys() []string {
 	if d.op.edit != nil {
 		keys = append(keys, "ctrl+o", "arguments")
 	}
-	if len(d.plan.Steps) > foldLeast {
-		keys = append(keys, "ctrl+a", "all steps")
+	if d.op.command != "" {
+		keys = append(keys, "ctrl+y", "copy")
 	}
 	return keys
 }

@@ -2,17 +2,41 @@ package console
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/custom"
 	"ringside/actions/hosts"
 	"ringside/actions/services/oneoff"
-	"ringside/backends/fleet"
+	"ringside/actions/verdict"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/report"
 )
+
+// failure returns what takes the place of the steps of a run that has failed, or nil.
+func (d *planDialog) failure() *verdict.Failure {
+	f := verdict.FailureOf(&d.record)
+	if f == nil || d.showsWaves() || d.isForItsOutput() {
+		return nil
+	}
+	return f
+}
+
+func (d *planDialog) failureLines(f *verdict.Failure, w, rows int) (scrolled []string, fixed []fixedLine) {
+	fixed = []fixedLine{{}}
+	if d.next != nil {
+		for _, line := range kit.Wrap(d.next.Why, w) {
+			fixed = append(fixed, fixedLine{text: d.theme.Warn.Paint(line)})
+		}
+	}
+
+	var rest []string
+	for _, line := range f.Rest {
+		rest = append(rest, kit.Wrap(line, w)...)
+	}
+	return report.Paragraphs(d.pageOf(w).Failure(f, rows-len(fixed)), rest), fixed
+}
 
 // stepLines renders the run's steps.
 func (d *planDialog) stepLines(w int) []string {
@@ -45,6 +69,9 @@ func (d *planDialog) stepLines(w int) []string {
 			name = "undo: " + name
 		}
 		out = append(out, style.Paint(g)+" "+kit.Join(name, " "+right, w-2, t.Glyph.Ellipsis))
+		if wait := report.Wait(s, now); wait != "" {
+			out = append(out, "    "+t.Dim.Paint(kit.Cut(wait, w-4, t.Glyph.Ellipsis)))
+		}
 		if s.Error != "" {
 			for _, l := range kit.Wrap(s.Why(), w-4) {
 				out = append(out, "    "+t.Bad.Paint(l))
@@ -52,7 +79,7 @@ func (d *planDialog) stepLines(w int) []string {
 		}
 		if d.phase == ended && d.isForItsOutput() {
 			for _, line := range s.Output {
-				out = append(out, hanging(" ", line, w)...)
+				out = append(out, d.pageOf(w).Hang(" ", line)...)
 			}
 		} else if s.Status == actions.Running || s.Status == actions.Failed {
 			for _, l := range s.Output[max(0, len(s.Output)-lastLines):] {
@@ -73,7 +100,7 @@ func (d *planDialog) stepLines(w int) []string {
 func (d *planDialog) isForItsOutput() bool {
 	kind := d.record.Kind
 	isCommand := oneoff.Is(kind) || kind == hosts.RunID || kind == custom.IDs[d.record.Steps[0].Target.Kind]
-	return isCommand && len(d.record.Steps) <= foldAfter
+	return isCommand && len(d.record.Steps) <= fewTargets
 }
 
 func (d *planDialog) showsWaves() bool { return d.waves.Run != "" && !d.record.Back }
@@ -107,17 +134,4 @@ func took(d time.Duration) string {
 		return fmt.Sprintf("%.1fs", d.Seconds())
 	}
 	return kit.Age(d)
-}
-
-// wavesOf names the targets of each stage of a plan that takes turns.
-func wavesOf(p *actions.Plan) (out []string) {
-	steps := p.Steps[1:]
-	for len(steps) > 0 {
-		var names []string
-		for stage := steps[0].Stage; len(steps) > 0 && steps[0].Stage == stage; steps = steps[1:] {
-			names = append(names, steps[0].Target.Name)
-		}
-		out = append(out, fleet.Fold(slices.Compact(names)))
-	}
-	return out
 }

@@ -130,7 +130,9 @@ func (pl *planner) announceEnds() tea.Cmd {
 			pl.noteEnd(r)
 			bad := r.Status != actions.Succeeded && r.Status != actions.RolledBack
 			text := fmt.Sprintf("%s: %s", r.Title, r.Status)
-			if bad && r.Error != "" {
+			if f := verdict.FailureOf(&r); f != nil {
+				text += ", " + f.Causes[0].Why
+			} else if bad && r.Error != "" {
 				text += ", " + r.Error
 			}
 			cmds = append(cmds, pl.toasts.show(screen.Toast{Bad: bad, Text: text}))

@@ -51,13 +51,12 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	s.Press("2")
 	s.See("as typed")
 	s.Press("enter")
-	s.See("Steps")
-	s.See("live now", "to deploy")
+	s.See("Users stay on 1.")
 	confirm(s, "✓ gate") // the service's page shows the run: no dialog covers it
 	s.See("GREEN 2 ", " ready ", "s swaps to GREEN 2")
 
 	s.Press("s")
-	s.See("live now", "live after")
+	s.See("Users move from 1 to 2.")
 	confirm(s, "✓ switch")
 	live("be_web_green")
 	s.See("✓ keep", "Users are on GREEN 2. b rolls back to BLUE 1 until")
@@ -93,8 +92,8 @@ func TestAnIllReleaseFromHome(t *testing.T) {
 	s.Press("i", "l", "l")
 	s.See("as typed")
 	s.Press("enter")
-	s.See("Steps")
-	confirm(s, "It failed before the switch. Users are on BLUE 1.")
+	s.See("ctrl+a: ")
+	confirm(s, "Users of web are still on 1.")
 	s.See("is not healthy")
 	if got := l.Proxies("web")[0].Live("web.example"); got != "be_web_blue" {
 		t.Errorf("%s is live", got)

@@ -29,6 +29,7 @@ func TestPlanDialogHasSides(t *testing.T) {
 	d.plan.Findings = []actions.Finding{{Guard: "digest", Level: actions.Note, Subject: "web", Text: "users have blue 1.9.1"}, {Guard: "digest", Level: actions.Block, Subject: "web", Text: "the engines differ"}}
 	d.plan.Confirm = actions.Confirm{Kind: actions.TypeOut, Word: "web", Why: "production"}
 	d.form = newConfirmForm(d.plan, false, d.theme)
+	r.press("ctrl+a")
 	for _, size := range []struct {
 		name string
 		w, h int
@@ -47,7 +48,7 @@ func TestPlanDialogHasSides(t *testing.T) {
 		}
 	}
 	d.Restyle(kit.NewTheme(true, true))
-	if text := kittest.Plain(d.View(58, 14)); !strings.Contains(text, "version") || !strings.Contains(text, "type web") {
+	if text := kittest.Plain(d.View(58, 14)); !strings.Contains(text, "the engines differ") || !strings.Contains(text, "type web") {
 		t.Errorf("small:\n%s", text)
 	}
 }

@@ -60,6 +60,7 @@ func TestTypedChangeOpensItsPlan(t *testing.T) {
 	r := newRig(t, withShell)
 	r.write(":ringside halt db")
 	r.press("enter")
+	r.press("ctrl+a")
 	r.sees("$ ringside halt tokyo-1/db")
 	if len(r.dialogs.list) != 1 || r.runner.started != nil {
 		t.Fatalf("got %d dialogs and the runs %v, want only a plan", len(r.dialogs.list), r.runner.started)

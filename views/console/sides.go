@@ -10,9 +10,6 @@ import (
 // sidesName is the width of the label column in a side-by-side comparison.
 const sidesName = 9
 
-// sidesLeast is the number of rows shown when space is short.
-const sidesLeast = 3
-
 // sidesLines renders the current and planned states side by side. Unchanged rows are dimmed,
 // and digests wrap rather than truncate.
 func sidesLines(t *kit.Theme, s *actions.Sides, w int) []string {
@@ -37,28 +34,6 @@ func sidesLines(t *kit.Theme, s *actions.Sides, w int) []string {
 			name = ""
 		}
 	}
-	return append(out, "")
-}
-
-// shortSides gives each side one line with its first rows, which leaves room for the steps.
-func shortSides(t *kit.Theme, s *actions.Sides, w int) (out []string) {
-	if s == nil {
-		return nil
-	}
-	const shortDigest = 12
-
-	titleWidth := max(kit.Width(s.Titles[0]), kit.Width(s.Titles[1])) + 1
-	for side, title := range s.Titles {
-		var facts []string
-		for _, r := range s.Rows[:min(len(s.Rows), sidesLeast)] {
-			value := r.Values[side]
-			if r.Name == "sha256" && !strings.Contains(value, " ") {
-				value = kit.Cut(value, shortDigest, "")
-			}
-			facts = append(facts, t.Dim.Paint(r.Name)+" "+value)
-		}
-		out = append(out, kit.Wrap(t.Strong.Paint(kit.Fit(title, titleWidth, false, ""))+" "+strings.Join(facts, "  "), w)...)
-	}
 	return out
 }
 
@@ -74,17 +49,6 @@ func chunks(text string, w int) []string {
 		out = append(out, text[:size])
 	}
 	return append(out, text)
-}
-
-// unsaid returns a plan's findings, without the digest notes if the comparison already shows
-// them.
-func unsaid(p *actions.Plan) (out []actions.Finding) {
-	for _, f := range p.Findings {
-		if p.Sides == nil || f.Guard != "digest" || f.Level != actions.Note {
-			out = append(out, f)
-		}
-	}
-	return out
 }
 
 func nth(list []string, i int) string {

@@ -2,21 +2,38 @@ package runs
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/verdict"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/report"
 )
+
+// ruleWidth fits any terminal.
+const ruleWidth = 60
 
 // Describe renders all details of a run as lines, using the theme's styles and glyphs.
 func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []string {
 	x := row(r, now)
 	text, style := status(t, actions.Status(word(x)))
 	out := []string{t.Strong.Paint(r.Title)}
+	failure := verdict.FailureOf(&r)
+	if failure != nil {
+		out = append(out, report.Page{Theme: t, Width: ruleWidth, Unbroken: true}.Failure(failure, 0)...)
+		if verdict.HasLog(&r) {
+			out = append(out, t.Dim.Paint(how.log+" shows the whole log."))
+		}
+		out = append(out, "")
+		r.Error = ""
+	}
+
 	say := func(name, value string) {
 		if value != "" {
 			out = append(out, t.Dim.Paint(fmt.Sprintf("%-9s", name))+value)
@@ -49,11 +66,16 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 			out = append(out, "", t.Warn.Paint(t.Glyph.Warn+" "+nextStep(*q, how)))
 		}
 	}
+	if said := r.Consent.Summary; said != nil {
+		out = append(append(out, "", t.Strong.Paint("Plan")), sanitize.All(slices.Clone(said))...)
+	}
 	if verdict := verdict.Lines(&r); verdict != nil {
 		out = append(append(out, "", t.Strong.Paint("Verdict")), verdict...)
 	}
 	if changes := r.Paused(); changes != nil {
-		out = append(append(out, "", t.Strong.Paint("Changes since the plan")), changes...)
+		if failure == nil {
+			out = append(append(out, "", t.Strong.Paint("Changes since the plan")), changes...)
+		}
 		ways := how.resume + " resumes it"
 		if r.Back || r.CanUndo() {
 			ways += ", " + how.rollback + " rolls it back"
@@ -76,20 +98,36 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 	}
 	out = append(out, "", t.Strong.Paint("Steps"))
 	for i, s := range Steps(r, now) {
+		if isShownAbove := failure != nil && r.Status == actions.Failed && !r.Back; isShownAbove && r.Steps[i].Status == actions.Failed {
+			s.Error = ""
+		}
 		out = append(out, step(t, s, r.Steps[i].Shown())...)
 	}
-	return out
+	return append(out, failureLogs(t, r)...)
 }
 
 // Ways names the keys or the commands that act on a run.
-type Ways struct{ resume, rollback, approve, start, decline string }
+type Ways struct{ resume, rollback, approve, start, decline, log string }
 
-var keys = Ways{"u", "b", "A", "A", "x"}
+var keys = Ways{"u", "b", "A", "A", "x", "l"}
 
 // Commands returns the ways to act on a run from the command line.
 func Commands(id string) Ways {
 	line := func(verb string) string { return "`ringside runs " + verb + " " + id + "`" }
-	return Ways{line("resume"), line("rollback"), line("approve"), line("start"), line("decline")}
+	return Ways{line("resume"), line("rollback"), line("approve"), line("start"), line("decline"), "`" + LogCommand(id).String() + "`"}
+}
+
+// LogCommand returns the command that prints a run's saved logs.
+func LogCommand(id string) *advice.Advice { return advice.Command("runs show", id).WithFlag("logs") }
+
+// failureLogs renders the saved output of the programs that failed in a run.
+func failureLogs(t *kit.Theme, r actions.RunRecord) (out []string) {
+	for _, s := range r.Steps {
+		if source := s.Notes[actions.NoteLog]; len(source) > 0 && s.Log != nil {
+			out = append(append(out, "", t.Strong.Paint("Log of "+sanitize.Line(source[0]))), s.Log...)
+		}
+	}
+	return out
 }
 
 // nextStep says who has to do what with an open request.
@@ -151,7 +189,7 @@ func step(t *kit.Theme, s Step, rec actions.StepRecord) []string {
 	if s.Final != "" {
 		under(t.Dim, "cannot be undone: "+s.Final)
 	}
-	if s.Log != "" {
+	if s.Log != "" && rec.Notes[actions.NoteLog] == nil {
 		title := "  Saved log"
 		if rec.Target.Kind == fleet.KindBuild {
 			title = "  Build log"

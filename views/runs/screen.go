@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/approval"
+	"ringside/actions/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -188,10 +189,13 @@ func (s *Screen) takeLogs(run actions.RunRecord) tea.Cmd {
 		return nil
 	}
 	if !slices.ContainsFunc(run.Steps, func(r actions.StepRecord) bool { return len(r.Log) > 0 }) {
-		return screen.Notice("no saved logs: this run removed no container with a log")
+		return screen.Notice("this run has no saved logs")
 	}
 	s.logs = run
 	s.fill()
+	if verdict.HasLog(&run) { // it comes last
+		s.text.Jump(true)
+	}
 	return nil
 }
 
@@ -311,7 +315,7 @@ func (s *Screen) Looking() map[string][]string { return nil }
 
 // Show opens the run with the given ID, or the list if id is empty.
 func (s *Screen) Show(id string) tea.Cmd {
-	s.open = ""
+	s.open, s.logs = "", actions.RunRecord{}
 	if r, ok := s.run(id); ok {
 		s.open = id
 		s.list.Show(id)

@@ -7,6 +7,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 	"ringside/views/screen"
 )
 
@@ -22,8 +23,14 @@ func (s *Screen) deployAndSwap() tea.Cmd {
 	return screen.Send(screen.Act{Action: "service.deploy", Targets: targets, Args: actions.Args{"swap": "true"}})
 }
 
-// showLogs opens the log of the service's live release.
+// showLogs opens the log of the service's live release or, while its page shows a failure, of what failed.
 func (s *Screen) showLogs() tea.Cmd {
+	if s.detail != nil {
+		if r, f := s.detail.failure(); f != nil && verdict.HasLog(r) {
+			return screen.Send(screen.Go{Screen: "runs", Subject: r.ID, Open: "logs"})
+		}
+	}
+
 	it := s.current()
 	switch {
 	case it == nil:

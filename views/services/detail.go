@@ -9,6 +9,7 @@ import (
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/report"
 )
 
 // detail shows one service: its current run, both colours side by side, its proxies and its
@@ -123,6 +124,8 @@ func (d *detail) fill() {
 	s := kit.Sheet{Theme: t}
 	if d.it.going != nil {
 		s.Lines = append(runLines(t, d.it.going, d.s.snap.Now, d.pageWidth()), "")
+	} else if _, f := d.failure(); f != nil && (d.it.svc.InPlace || d.it.svc.Headless()) { // they have no stage
+		s.Lines = append(report.Page{Theme: t, Width: d.pageWidth()}.Failure(f, d.room()), "")
 	}
 	if d.it.svc.InPlace {
 		d.inPlace(&s, d.pageWidth())

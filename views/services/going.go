@@ -7,6 +7,7 @@ import (
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/releases"
+	"ringside/views/screen/report"
 )
 
 // runLines renders a run's steps at width w.
@@ -39,6 +40,9 @@ func runLines(t *kit.Theme, r *actions.RunRecord, now time.Time, w int) (out []s
 			for _, l := range kit.Wrap(s.Error, max(10, w-6)) {
 				out = append(out, "      "+t.Bad.Paint(l))
 			}
+		}
+		if wait := report.Wait(*s, now); wait != "" {
+			out = append(out, "      "+t.Dim.Paint(wait))
 		}
 		if n := len(s.Output); n > 0 { // its latest count or message
 			out = append(out, "      "+t.Dim.Paint(s.Output[n-1]))

@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -365,7 +366,9 @@ func (d *detail) timeline(s *kit.Sheet, w int) {
 	causes := map[string]string{}
 	for i := range d.s.snap.Runs {
 		watched[d.s.snap.Runs[i].ID] = releases.Watched(&d.s.snap.Runs[i])
-		causes[d.s.snap.Runs[i].ID] = findCause(&d.s.snap.Runs[i])
+		if f := verdict.FailureOf(&d.s.snap.Runs[i]); f != nil {
+			causes[d.s.snap.Runs[i].ID] = f.Causes[0].Why + ". " + f.State[0]
+		}
 	}
 	for _, e := range History(d.s.snap.Runs) {
 		if e.Service != d.it.Service {
@@ -387,8 +390,8 @@ func (d *detail) timeline(s *kit.Sheet, w int) {
 		s.Text(kit.Join(style.Paint(glyph)+" "+what, t.Dim.Paint(right), w, t.Glyph.Ellipsis))
 		switch {
 		case e.Error != "":
-			if cause := causes[e.Run]; cause != "" && d.it.svc.InPlace {
-				told(s, w, "    ", style, cause)
+			if cause := causes[e.Run]; cause != "" {
+				e.Error = cause
 			}
 			told(s, w, "    ", style, e.Error)
 		case e.Status != string(actions.Succeeded):

@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -34,10 +35,22 @@ func (d *detail) stage(w, h int) []string {
 	for i := range blue {
 		out = append(out, blue[i]+strings.Repeat(" ", w-2*side)+green[i])
 	}
+	if r, f := d.failure(); f != nil && (!moved(r) || verdict.HasLog(r)) { // otherwise the graph is the evidence
+		return d.failureStage(r, f, out[1:], w, h)
+	}
+
+	cause, style := kit.Wrap(d.cause(), w-2), t.Bad
+	if wait := d.describeWait(); wait != "" {
+		cause, style = []string{kit.Cut(wait, w-2, t.Glyph.Ellipsis)}, t.Dim
+	}
+	cause = cause[:min(len(cause), h-stageRest)]
 	out = append(out, " "+t.Dim.Paint("Requests per second"))
-	out = append(out, d.paper.draw(t, d.countedFrom(), w, max(1, h-stageRest), paperWide(w))...)
+	out = append(out, d.paper.draw(t, d.countedFrom(), w, max(1, h-stageRest-max(0, len(cause)-1)), paperWide(w))...)
 	left, right := d.counted()
-	out = append(out, kit.Join(" "+left, t.Dim.Paint(right+" "), w, t.Glyph.Ellipsis), " "+d.strip(w-2), " "+kit.Cut(d.sentence(), w-2, t.Glyph.Ellipsis), " "+t.Bad.Paint(kit.Cut(d.cause(), w-2, t.Glyph.Ellipsis)))
+	out = append(out, kit.Join(" "+left, t.Dim.Paint(right+" "), w, t.Glyph.Ellipsis), " "+d.strip(w-2), " "+kit.Cut(d.sentence(), w-2, t.Glyph.Ellipsis))
+	for _, line := range cause {
+		out = append(out, " "+style.Paint(line))
+	}
 	return strings.Split(strings.Join(kit.Lines(strings.Join(out, "\n"), w, h), "\n"), "\n")
 }
 
@@ -278,7 +291,7 @@ func turnedBack(r *actions.RunRecord) bool {
 // moved reports whether a run has started switching users.
 func moved(r *actions.RunRecord) bool {
 	for _, s := range r.Steps {
-		if (phases[s.Key] == phases[services.StepSwitch] || services.IsShare(s.Key)) && !s.Started.IsZero() {
+		if (services.PhaseOf(s.Key) == services.PhaseOf(services.StepSwitch) || services.IsShare(s.Key)) && !s.Started.IsZero() {
 			return true
 		}
 	}

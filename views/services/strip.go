@@ -7,24 +7,11 @@ import (
 	"time"
 
 	"ringside/actions"
-	syncs "ringside/actions/registries"
 	"ringside/actions/services"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/releases"
 )
-
-// phases maps step keys to their labels in the strip.
-var phases = map[string]string{
-	services.StepBuild: "build", services.StepPush: "build", syncs.StepCopy: "copy", services.StepPull: "pull",
-	services.StepDisarm: "start", services.StepCreate: "start", services.StepFiles: "start", services.StepStart: "start", services.StepHealthy: "start",
-	services.StepClaim: "gate", services.StepGate: "gate", services.StepUp: "gate", services.StepLegsBefore: "gate", services.StepStillLive: "gate",
-	services.StepSwitch: "switch", services.StepSwitchAgain: "switch", services.StepFollow: "switch",
-	services.StepLegsAfter: "watch", services.StepWatch: "watch", services.StepDrain: "drain", services.StepKeep: "keep",
-	services.StepRoutes: "proxy", services.StepProxyUp: "proxy", services.StepCertificate: "proxy",
-	services.StepJob: "job", services.StepNeed: "start", services.StepStopSingletons: "workers", services.StepStartSingletons: "workers", services.StepStartWorkers: "workers", services.StepStopWorkers: "drain",
-	services.StepStop: "remove", services.StepRemove: "remove",
-}
 
 // strip shows the run in one line, merging steps of the same kind.
 func (d *detail) strip(w int) string {
@@ -41,11 +28,8 @@ func (d *detail) strip(w int) string {
 	var parts []part
 	for _, i := range r.Order() {
 		s := &r.Steps[i]
-		key, rest, _ := strings.Cut(s.Key, "/") // a job's key ends with its name, a stage's with its share
-		word := phases[key]
-		if key == services.StepStage {
-			word = rest + " %"
-		}
+		key, _, _ := strings.Cut(s.Key, "/")
+		word := services.PhaseOf(s.Key)
 		status := s.Status
 		if wasDoneAlready := status == actions.Skipped && s.Error == ""; wasDoneAlready {
 			status = actions.Succeeded

@@ -39,6 +39,7 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 		ID:       p.Run,
 		Kind:     BackupID,
 		Title:    "back up " + s.Name,
+		Outcome:  "Ringside copies the data of " + s.Name + ", which keeps running.",
 		Params:   raw,
 		Targets:  []fleet.Target{dataOf(s)},
 		Steps:    steps,

@@ -241,9 +241,19 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 			plan.Steps[i].AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: s.Target(), Detail: &p})
 		}
 	}
+	services.Outline(plan, p.move(s))
 	p.addVerdict(s, plan.Steps)
 	lock.Yield(p.Run, plan.Steps)
 	return plan, nil
+}
+
+func (p params) move(s fleet.Service) actions.Move {
+	if p.Swap != nil {
+		return p.Swap.Move()
+	}
+	m := services.NewMove(s.Name, p.Was, p.Release)
+	m.Headless = p.Headless
+	return m
 }
 
 // Stages of a deploy.

@@ -212,6 +212,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	plan, err := d.plan(env, s, l.p)
 	if err == nil {
 		plan.Findings = l.LeadingFirst()
+		plan.Moves[0].WasDown = !l.p.Headless && len(l.st.Colour(l.st.Live).Serving()) == 0
 		if p := l.p; p.Swap == nil {
 			was, _ := l.st.Colour(l.st.Live).Release()
 			plan.Sides = services.Sides(services.Side{Title: "live now", Colour: l.st.Live, Release: was}, services.Side{Title: "to deploy", Colour: p.Colour, Release: p.Release})

@@ -188,6 +188,11 @@ func (l imageCheck) judgeImage(sync bool) error {
 func (l imageCheck) noteRelease() {
 	was, _ := l.st.Colour(l.st.Live).Release()
 	l.Lead("digest/release", l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
+
+	now := l.p.Release
+	if isSameTag := now.Version != "" && now.Version == was.Version; isSameTag && was.Digest != "" && now.Digest != was.Digest {
+		l.Lead("image/moved", l.s.Name, "the tag %s has moved: this is another image than the live one", now.Version)
+	}
 }
 
 // judgeRegistry checks that an engine's registry will serve the release.

@@ -143,7 +143,7 @@ func (o on) createJob() actions.Step {
 
 // unknown returns the error for a job whose container is gone.
 func (o on) unknown() error {
-	return errors.New("not run again: it may have run, but its container is gone; check its effect, then deploy again, with --skip-jobs if it is done")
+	return actions.Stale(errors.New("not run again: it may have run, but its container is gone; check its effect, then deploy again, with --skip-jobs if it is done"))
 }
 
 // Limits of a job's step.
@@ -176,7 +176,8 @@ func (o on) job() actions.Step {
 				return err
 			case c.State != docker.Exited || c.ExitCode != 0:
 				pr.Note(actions.Notes{actions.NoteExitCode: {strconv.Itoa(c.ExitCode)}})
-				return fmt.Errorf("it exited with code %d, so the release was not started; a resume does not run it again: fix the cause and deploy again", c.ExitCode)
+				o.KeepLog(ctx, o.name(), "the job "+o.place.Role.Name)
+				return actions.Stale(fmt.Errorf("it exited with code %d, so the release was not started; a resume does not run it again: fix the cause and deploy again", c.ExitCode))
 			}
 			return nil
 		}}

@@ -62,7 +62,7 @@ func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
 	case change.Run != r.Run:
 		return actions.NothingDone(advice.Errorf("the service has changed since this run; use %s", advice.Action(rollbackID, r.s.Target())))
 	case r.Migration && hasStarted && !restores:
-		return actions.NothingDone(r.offerData(fmt.Errorf("%s cannot run after the contract migration", called(r.Was))))
+		return actions.NothingDone(r.offerData(fmt.Errorf("%s cannot run after the contract migration", r.oldName())))
 	}
 
 	if wasOpen {
@@ -78,10 +78,10 @@ func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
 
 	err = r.reopen(ctx, pr, now.layoutOf(r.Was.Run))
 	if err != nil && wasOpen && r.bringUp(ctx, pr, launch{run: r, release: r.Will.Run, colour: r.To}) == nil {
-		return errors.Join(r.offerData(fmt.Errorf("users have %s again, since %s does not work: %w", called(r.Will), called(r.Was), err)), r.finish(ctx, pr))
+		return errors.Join(r.offerData(fmt.Errorf("users have %s again, since %s does not work: %w", r.newName(), r.oldName(), err)), r.finish(ctx, pr))
 	}
 	if err != nil {
-		err = fmt.Errorf("the site is down: %s does not work either: %w", called(r.Was), err)
+		err = fmt.Errorf("the site is down: %s does not work either: %w", r.oldName(), err)
 		if change.Saved != "" && !restores {
 			return r.offerData(err)
 		}
@@ -186,7 +186,7 @@ func (r *run) describeReturn(change record.Change, hasStarted, restored bool) st
 		return "There was no release before, so the site is down. The stopped containers have their logs."
 	}
 
-	text := fmt.Sprintf("Users are on %s, after %s of downtime.", called(r.Was), human.Span(time.Since(change.Since)))
+	text := fmt.Sprintf("Users are on %s, after %s of downtime.", r.oldName(), human.Span(time.Since(change.Since)))
 	switch {
 	case restored:
 		return text + " Its data is as it was before."
@@ -194,5 +194,5 @@ func (r *run) describeReturn(change record.Change, hasStarted, restored bool) st
 		return text
 	}
 	withData := advice.Action(rollbackID, r.s.Target()).WithFlag(withDataArg.Name)
-	return fmt.Sprintf("%s The data stays as %s left it; to put it back, run: %s", text, called(r.Will), withData)
+	return fmt.Sprintf("%s The data stays as %s left it; to put it back, run: %s", text, r.newName(), withData)
 }

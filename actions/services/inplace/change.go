@@ -235,7 +235,7 @@ func (r *run) shipNew(ctx context.Context, pr actions.Progress) error {
 		if err := r.restore(ctx, pr, saved); err != nil {
 			return err
 		}
-		pr.Note(actions.Notes{actions.NoteVerdict: {"The data is as " + called(r.Will) + " left it."}})
+		pr.Note(actions.Notes{actions.NoteVerdict: {"The data is as " + r.newName() + " left it."}})
 	}
 
 	if err := r.placeFiles(ctx, pr, now, to); err != nil {

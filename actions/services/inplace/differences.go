@@ -105,11 +105,11 @@ func (l *planner) judgeReturn(live *record.Layout) {
 		for _, at := range slices.Sorted(maps.Keys(m.Mounts)) {
 			if today := now.Mounts[at]; today != "" && today != m.Mounts[at] {
 				l.AddOnce("data/left", actions.Warn, l.s.Name, "%s uses %s, but today's data is in %s; to keep that, deploy the old version with today's Compose file",
-					called(l.p.Will), m.Mounts[at], today)
+					l.p.newName(), m.Mounts[at], today)
 			}
 		}
 		if m.Login != "" && now.Login != "" && m.Login != now.Login {
-			l.Add("data/password", actions.Warn, l.s.Name, "%s has an earlier password for %s, which may refuse it; deploy the old version with today's variables instead", called(l.p.Will), m.Name)
+			l.Add("data/password", actions.Warn, l.s.Name, "%s has an earlier password for %s, which may refuse it; deploy the old version with today's variables instead", l.p.newName(), m.Name)
 		}
 	}
 }

@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"ringside/actions"
 	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -212,5 +214,14 @@ func TestAnOldImageGoesUnlessOthersWantIt(t *testing.T) {
 		if image.Users = []*docker.Container{{}}; at.isOnlyFor(image, pinned) {
 			t.Errorf("also named %q: it goes despite a container", others)
 		}
+	}
+}
+
+func TestACopyIsNamedByItsAge(t *testing.T) {
+	saved := time.Date(2026, 6, 1, 12, 0, 0, 0, time.Local)
+	l := planner{env: &actions.Env{Now: func() time.Time { return saved.Add(72 * time.Hour) }}}
+	l.p.Restore = actions.NewID(saved)
+	if got, want := l.describeCopy(), "1 Jun 12:00 (3d ago)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

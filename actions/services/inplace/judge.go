@@ -129,6 +129,7 @@ func (l launch) awaitAnswer(ctx context.Context, ask func(context.Context) error
 			return err
 		}
 
+		actions.ReportWait(ctx, unready.Error())
 		mayBeStarting := false
 		for _, c := range parts {
 			patience[c.ID] = cmp.Or(patience[c.ID], new(health.Patience))

@@ -15,6 +15,7 @@ import (
 	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -190,6 +191,7 @@ func (l launch) runCompose(ctx context.Context, pr actions.Progress, doc compose
 
 	lines := strings.Split(strings.TrimSpace(redact.Text(sanitize.Lines(string(ended.Output)))), "\n")
 	if ended.Phase != ssh.Exited || ended.Code != 0 {
+		evidence.Keep(ctx, evidence.Output{Source: "docker compose up", Lines: lines})
 		return fmt.Errorf("docker compose up failed: %s", strings.TrimSpace(lines[len(lines)-1]))
 	}
 	pr.Detail("started %s", strings.Join(names, ", "))

@@ -66,6 +66,7 @@ func (l *planner) planDeploy(ctx context.Context) error {
 		}
 	}
 	l.ComposeNotes(l.s, d.Notes)
+	l.noteMovedTags(ctx, d, live)
 	l.judgeChanges(ctx, d, live)
 	l.followUpgrades(l.now.History, &d.Document)
 	l.judgeData(ctx, d)

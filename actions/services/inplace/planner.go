@@ -93,6 +93,9 @@ func (l *planner) findLive() error {
 	l.p.To = l.p.From.Other()
 
 	l.p.Was, _ = l.present.Colour(l.p.From).Release()
+	if r := l.now.Release(l.p.Was.Run); r != nil && !r.At.IsZero() { // a rollback makes its containers again
+		l.p.Was.At = r.At
+	}
 	if r := l.now.Release(recorded); change.IsUnfinished() || l.p.Was.Run == "" && r != nil && r.Kept {
 		l.p.Was = describe(r)
 	}
@@ -163,11 +166,11 @@ func (l *planner) planRollback(ctx context.Context) error {
 	switch {
 	case withData:
 		l.p.Restore = saved
-		l.Add("data/restored", actions.Warn, l.s.Name, "users lose what they have written since %s stopped; it is set aside on the server. Of a mount above 1 GiB, only SQLite files go back", called(l.p.Will))
+		l.Add("data/restored", actions.Warn, l.s.Name, "users lose what they have written since %s; it is set aside on the server. Of a mount above 1 GiB, only SQLite files go back", l.describeCopy())
 	case l.p.Ends && change.MayRestore():
 		l.Lead("data/restored", l.s.Name, "its data goes back too, unless the site has been open since it was saved")
 	default:
-		l.Lead("job/stays", l.s.Name, "the data stays as it is; if %s refuses it, users get %s again", called(l.p.Will), called(l.p.Was))
+		l.Lead("job/stays", l.s.Name, "the data stays as it is; if %s refuses it, users get %s again", l.p.newName(), l.p.oldName())
 		swap.Migrations(&l.Tell, l.present.Service, false, false)
 	}
 
@@ -179,7 +182,17 @@ func (l *planner) planRollback(ctx context.Context) error {
 	return nil
 }
 
-func called(r impact.Release) string { return cmp.Or(r.Version, r.Run, "nothing") }
+// describeCopy says when the data that the plan restores was saved.
+func (l *planner) describeCopy() string {
+	at, ok := actions.TimeOfID(l.p.Restore)
+	if !ok {
+		return "the end of " + l.p.newName()
+	}
+	return fmt.Sprintf("%s (%s ago)", at.Local().Format("2 Jan 15:04"), human.Rounded(l.env.Now().Sub(at)))
+}
+
+func (m move) oldName() string { return cmp.Or(services.NameBeside(m.Was, m.Will), "nothing") }
+func (m move) newName() string { return cmp.Or(services.NameBeside(m.Will, m.Was), "nothing") }
 
 func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
 	if l.p.movesUsers() {
@@ -193,6 +206,10 @@ func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
 	plan, err := newRun(l.server, l.p).plan(l.env)
 	if err == nil {
 		plan.Findings = l.LeadingFirst()
+		plan.Moves[0].WasDown = l.now.Change.IsUnfinished()
+		if l.p.Restore != "" {
+			plan.Outcome = "The data goes back to " + l.describeCopy() + ": users lose what they have written since."
+		}
 	}
 	return plan, err
 }
@@ -224,7 +241,7 @@ func (l *planner) planDowntime() {
 	}
 
 	slices.Sort(stopped)
-	l.Lead("in-place/downtime", l.s.Name, "is down while Ringside stops %s, saves the data, and starts and tests %s", human.Few(slices.Compact(stopped), 6), called(l.p.Will))
+	l.Lead("in-place/downtime", l.s.Name, "is down while Ringside stops %s, saves the data, and starts and tests %s", human.Few(slices.Compact(stopped), 6), l.p.newName())
 	if open != nil && !l.Back {
 		l.Add("in-place/open", actions.Note, l.s.Name, "users can reach %s before the test, so a failed release goes back without its data", human.Few(open, 4))
 	}

@@ -71,7 +71,7 @@ func (r *run) define(ctx context.Context) (*definition, error) {
 		return now.Sum == planned.Sum && (now.Named == planned.Named || planned.Image != "")
 	}
 	if !slices.EqualFunc(d.layout.Members, r.Layout.Members, isSame) {
-		return nil, fmt.Errorf("%s, a variable or a mounted file has changed since the plan was made: deploy again", r.s.Compose.File)
+		return nil, actions.Stale(fmt.Errorf("%s, a variable or a mounted file has changed since the plan was made: deploy again", r.s.Compose.File))
 	}
 	r.defined = d
 	return d, nil
@@ -194,7 +194,7 @@ func (r *run) stage(ctx context.Context, pr actions.Progress) error {
 	}
 
 	if !r.movesUsers() {
-		text := fmt.Sprintf("Ready: %s. Still live: %s. To switch, with a short downtime, run: %s", called(r.Will), called(r.Was), advice.Action(swapID, r.s.Target()))
+		text := fmt.Sprintf("Ready: %s. Still live: %s. To switch, with a short downtime, run: %s", r.newName(), r.oldName(), advice.Action(swapID, r.s.Target()))
 		pr.Note(actions.Notes{actions.NoteVerdict: {text}})
 	}
 	r.documents[r.Run] = d.Document

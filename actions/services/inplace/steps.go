@@ -1,6 +1,7 @@
 package inplace
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -45,6 +46,8 @@ const (
 	stepSave   = "save"
 	stepFinish = "finish"
 )
+
+var headings = map[string]string{stepClose: "close", stepSave: "save data", services.StepSwitch: "open"}
 
 // together names the steps from closing the site to the end of the watch.
 const together = "users"
@@ -99,19 +102,25 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 		WhyUncompared: "its own watch covers the site and every part",
 	}
 	plan.Recoveries = map[string]actions.Recovery{together: r.recover}
+
+	m := services.NewMove(r.Service, r.Was, r.Will)
+	m.InPlace = true
+	m.Back = r.isRollback()
+	m.OneWay = r.Migration
+	services.Outline(plan, m)
 	return plan, nil
 }
 
 func (r *run) title() string {
 	switch {
 	case r.isRollback():
-		return fmt.Sprintf("rollback %s from %s to %s, in place", r.Service, called(r.Was), called(r.Will))
+		return fmt.Sprintf("rollback %s from %s to %s, in place", r.Service, r.oldName(), r.newName())
 	case r.Kind == swapID:
-		return fmt.Sprintf("swap %s from %s to %s, in place", r.Service, called(r.Was), called(r.Will))
+		return fmt.Sprintf("swap %s from %s to %s, in place", r.Service, r.oldName(), r.newName())
 	case r.movesUsers():
-		return fmt.Sprintf("deploy and swap to %s %s, in place", r.Service, called(r.Will))
+		return fmt.Sprintf("deploy and swap to %s %s, in place", r.Service, r.newName())
 	}
-	return fmt.Sprintf("deploy %s %s, without starting it", r.Service, called(r.Will))
+	return fmt.Sprintf("deploy %s %s, without starting it", r.Service, r.newName())
 }
 
 func (r *run) hook(h fleet.Hook) []actions.Step {
@@ -125,6 +134,7 @@ func (r *run) hook(h fleet.Hook) []actions.Step {
 func (r *run) step(key, name string, shows func(state) bool, do func(context.Context, actions.Progress) error) actions.Step {
 	step := services.Repeatable(r.s, key, name, r.releasing(do))
 	step.Timeout = workLimit
+	step.Heading = headings[key]
 
 	succeeded := step.Done
 	step.Done = func(ctx context.Context) (bool, error) {
@@ -162,18 +172,18 @@ func (r *run) changingSteps() []actions.Step {
 		files = "put its files and its data in place"
 	}
 
-	start := r.step(services.StepStart, "start "+called(r.Will)+" with Compose", r.hasReached(record.Opened), r.startNew)
+	start := r.step(services.StepStart, "start "+cmp.Or(r.Will.Version, r.Will.Run)+" with Compose", r.hasReached(record.Opened), r.startNew)
 	start.Effects = slices.Concat(r.starts(), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
 
 	open := r.step(services.StepSwitch, "open the site", r.hasReached(record.Opened), r.openNew)
-	open.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: called(r.Will)}}
+	open.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: r.newName()}}
 
 	steps := []actions.Step{
 		r.closeStep(),
 		r.step(stepSave, "save its data on the server", r.hasReached(record.Saved), r.saveData),
 		r.step(services.StepFiles, files, r.hasReached(record.Shipped), r.shipNew),
 		start,
-		r.check(services.StepGate, "test "+called(r.Will), r.testNew),
+		r.check(services.StepGate, "test "+cmp.Or(r.Will.Version, r.Will.Run), r.testNew),
 		open,
 		r.check(services.StepWatch, "watch it for "+human.Span(r.s.Verify), r.watch),
 	}
@@ -198,7 +208,7 @@ func (r *run) changingSteps() []actions.Step {
 func (r *run) closeStep() actions.Step {
 	step := r.step(stepClose, "close the site, and stop what changes", r.hasReached(record.Closed), r.close)
 	step.Effects = slices.Concat(actions.TakesDown.InManner(actions.WithService, r.targets(r.Stops)...), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
-	step.UndoEffects = append(r.starts(), actions.Effect{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: called(r.Was)})
+	step.UndoEffects = append(r.starts(), actions.Effect{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: r.oldName()})
 
 	step.Undo = r.releasing(r.goBack)
 	step.Undone = func(ctx context.Context) (bool, error) {

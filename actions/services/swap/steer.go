@@ -132,8 +132,10 @@ func (p steered) plan(env *actions.Env, w services.World, kind string) (*actions
 	plan := &actions.Plan{Kind: kind, Urgent: kind == Abort, Targets: []fleet.Target{target}, Parallel: len(p.Proxies)}
 	if kind == Abort {
 		plan.Title, plan.Steps = fmt.Sprintf("abort the canary of %s: %s has %d %%", s.Name, p.Colour, p.Percent), m.abortSteps()
+		plan.Outcome = fmt.Sprintf("The %d %% of users on %s return to %s. No downtime.", p.Percent, p.Colour, p.Colour.Other())
 	} else {
 		plan.Title, plan.Steps = fmt.Sprintf("promote %s %s from %d %% to all users", s.Name, p.Colour, p.Percent), m.promoteSteps(p.Colour)
+		plan.Outcome = fmt.Sprintf("All users move to %s now. No downtime.", p.Colour)
 		DeclareWorkOn(env, s, plan.Steps)
 	}
 	plan.Params, err = json.Marshal(p)

@@ -453,9 +453,23 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 		lock.Yield(p.Run, more)
 	}
 
-	return &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: more,
+	plan := &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: more,
 		Title: fmt.Sprintf("%s %s from %s to %s", a.verb, s.Name, labelled(p.From, p.Was), labelled(p.To, p.Will)),
-		Mutex: lock, Compare: &actions.Comparing{}}, nil
+		Mutex: lock, Compare: &actions.Comparing{}}
+	services.Outline(plan, p.Move())
+	return plan, nil
+}
+
+// Move describes the swap for a plan's summary.
+func (p Params) Move() actions.Move {
+	m := services.NewMove(p.Service, p.Was, p.Will)
+	m.Back = p.Back
+	m.OneWay = p.Contract
+	m.Headless = p.Headless
+	if p.Canary != nil {
+		m.Shares = p.Canary.Shares
+	}
+	return m
 }
 
 // gate returns the check that the new colour must pass: the full gate for a swap, or a quick

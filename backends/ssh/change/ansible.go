@@ -81,6 +81,7 @@ type event struct {
 	Task, Module, Message, Path, Name, State, Diff string
 	Changed, Unchecked, Failed, Unreachable        bool
 	Mode                                           string // that the task gives its file
+	Output                                         string // the file with what a failed task printed
 	Packages                                       string // as the task names them
 	Reboots                                        bool   // it does if it runs
 	Ran                                            bool   // it has really changed something, in a dry run

@@ -120,6 +120,19 @@ def complaint_in(r):
     return str(r.get("msg", "")) + (" (exit code %s)" % r["rc"] if r.get("rc") else "")
 
 
+def save_output(host, r):
+    """Keeps the last megabyte of what a failed task printed, and returns the file's name. no_log leaves nothing."""
+    text = "\n".join(str(r[key]) for key in ("stdout", "module_stdout", "stderr", "module_stderr") if r.get(key))
+    if not text or not OURS or RULES.get("on_host") or context.CLIARGS.get("check"):
+        return ""
+    if len(text) > 1 << 20:
+        text = text[-(1 << 20):].partition("\n")[2]  # half a secret would not be recognised
+    name = "failed-" + hashlib.sha256(host.encode()).hexdigest()
+    with os.fdopen(os.open(os.path.join(OUT, name), os.O_WRONLY | os.O_TRUNC | os.O_CREAT, 0o600), "wb") as file:
+        file.write(text.encode(errors="replace"))
+    return name
+
+
 def failed_hosts(stats):
     return sorted(h for h in stats.processed if stats.summarize(h)["failures"] or stats.summarize(h)["unreachable"])
 
@@ -224,6 +237,7 @@ class CallbackModule(CallbackBase):
                 picked=picks and not passed_over,
                 failed=bool(failed and r.get("failed", not items)),
                 message=complaint_in(r) if failed else "",
+                output=save_output(host, r) if failed and r.get("failed", not items) else "",
                 path=path,
                 mode=mode_of(args),
                 tree=bool(tree or "censored" in r and not path and module_of(task) not in SERVICES + COMMANDS),

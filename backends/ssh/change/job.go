@@ -141,13 +141,15 @@ func (j localJob) Stop(ctx context.Context) error {
 	return nil
 }
 
-// redactOutput masks what an ended job has printed, which is kept only for people.
-func (j localJob) redactOutput() {
-	text, err := bound.File(j.path("output"), 8*maxReport)
+// redactFile masks the secrets in a file of the job that is complete, and returns its text.
+func (j localJob) redactFile(name string) string {
+	text, err := bound.File(j.path(name), 8*maxReport)
 	if err != nil {
-		return
+		return ""
 	}
-	if masked := strings.Join(redact.Lines(strings.Split(string(text), "\n")), "\n"); masked != string(text) {
-		_ = records.Save(j.path("output"), records.Text(masked)) // it is private either way
+	masked := strings.Join(redact.Lines(strings.Split(string(text), "\n")), "\n")
+	if masked != string(text) {
+		_ = records.Save(j.path(name), records.Text(masked)) // it is private either way
 	}
+	return masked
 }

@@ -5,9 +5,11 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"path/filepath"
 	"slices"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/evidence"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -17,6 +19,7 @@ type Result struct {
 	Effects []Effect
 	Users   []string // see Preview
 	Err     error
+	Output  []string // of the last task that failed
 }
 
 // ErrUnknown means that Ansible ended without a verdict.
@@ -99,7 +102,7 @@ func (s sortedReport) resultOf(host string) (r Result) {
 
 func (p Play) results(events []event, unread error, o Order, job ssh.JobState) map[string]Result {
 	if job.Phase == ssh.Exited && !o.Preview { // a preview's is removed
-		p.redactOutput()
+		p.redactFile("output")
 	}
 
 	report := p.sortReport(events, o)
@@ -112,6 +115,7 @@ func (p Play) results(events []event, unread error, o Order, job ssh.JobState) m
 			r.Effects, mine = report.local, isLocal
 		}
 
+		r.Output = p.readFailedTask(events, mine)
 		switch failed := verdict(events, mine); {
 		case !ended && job.Phase != ssh.Exited, !ended && job.Code > 128:
 			r.Err = ErrUnknown
@@ -137,6 +141,19 @@ func (p Play) results(events []event, unread error, o Order, job ssh.JobState) m
 		out[host] = r
 	}
 	return out
+}
+
+func (p Play) readFailedTask(events []event, mine func(host string) bool) (lines []string) {
+	for _, e := range events {
+		if !e.Failed || !mine(e.Host) {
+			continue
+		}
+		lines = nil // of a task that was rescued
+		if e.Output != "" {
+			lines = evidence.Split(p.redactFile(filepath.Base(e.Output)))
+		}
+	}
+	return lines
 }
 
 // Delegates returns the fleet's hosts that effects are delegated to, with those effects as each

@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/changes"
 	"ringside/actions/present"
+	"ringside/actions/summary"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/change"
@@ -300,8 +301,15 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 
 // printCourse says how a change would proceed, for those who are not shown its plan.
 func printCourse(ctx context.Context, a *cli.App, x chosenChange, store *watch.Store, args actions.Args) {
-	findings, _ := a.Changes.Course(ctx, a.Env(a.Fleet, store.State, "command"), x.Change.Name, args) // the plan itself reports an error
-	for _, f := range findings {
+	plan, err := a.Changes.Course(ctx, a.Env(a.Fleet, store.State, "command"), x.Change.Name, args)
+	if err != nil { // the plan itself reports it
+		return
+	}
+
+	if a.Flags.DryRun {
+		a.SayTof(a.Err, "%s\n", strings.Join(summary.Of(plan), "\n"))
+	}
+	for _, f := range plan.Findings {
 		if a.Flags.DryRun || f.Level == actions.Note {
 			a.Complain("%s: %s", f.Level, f.Line())
 		}

@@ -1,0 +1,41 @@
+package runner_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	"ringside/actions/verdict"
+	"ringside/backends/base/evidence"
+)
+
+func TestAFailureKeepsItsProgramsOutput(t *testing.T) {
+	w, r := newWorld(t, 3, 1)
+	w.From, w.To = 1, 3
+	p := w.plan()
+	p.Steps[2].Do = func(ctx context.Context, _ actions.Progress) error {
+		lines := append(slices.Repeat([]string{"noise"}, 500), "DB_PASSWORD=hunter2hunter2", "\x1b[31mKeyError")
+		evidence.Keep(ctx, evidence.Output{Source: "app", Lines: lines, Quoted: ": KeyError"})
+		evidence.Keep(ctx, evidence.Output{Source: "a bystander", Lines: []string{"fine"}})
+		return actions.NothingDone(errors.New("it exited: KeyError"))
+	}
+
+	rec, err := r.env.Ledger.Run(t.Context(), r.run(t, p).ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := verdict.FailureOf(&rec).Causes[0]
+	if strings.Contains(c.Why, "KeyError") || c.Source != "app" || len(c.LastLines) != evidence.ShownLines || len(rec.Steps[2].Log) != 502 {
+		t.Errorf("got %#v, and a log of %d lines", c, len(rec.Steps[2].Log))
+	}
+	if all := fmt.Sprint(rec); strings.Contains(all, "hunter2") || strings.Contains(all, "\x1b") {
+		t.Errorf("a secret or an escape was stored: %q", c.LastLines)
+	}
+	if verdict.UndoingHelps(&rec) {
+		t.Error("it offers to undo a run that has undone itself")
+	}
+}

@@ -1,0 +1,78 @@
+package services
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+)
+
+// phases maps the keys of steps to the phases that a plan's outline and a run's strip show.
+var phases = map[string]string{
+	StepBuild: "build", StepPush: "build", "copy": "copy", StepPull: "pull",
+	StepDisarm: "start", StepCreate: "start", StepFiles: "start", StepStart: "start", StepHealthy: "start", StepNeed: "start",
+	StepClaim: "gate", StepGate: "gate", StepUp: "gate", StepLegsBefore: "gate", StepStillLive: "gate",
+	StepSwitch: "switch", StepSwitchAgain: "switch", StepFollow: "switch",
+	StepLegsAfter: "watch", StepWatch: "watch", StepDrain: "drain", StepKeep: "keep",
+	StepRoutes: "proxy", StepProxyUp: "proxy", StepCertificate: "proxy",
+	StepJob: "job", StepStopSingletons: "workers", StepStartSingletons: "workers", StepStartWorkers: "workers", StepStopWorkers: "drain",
+	StepStop: "remove", StepRemove: "remove",
+}
+
+// PhaseOf returns the phase of the step with a key, or "" if it is too slight for one.
+func PhaseOf(key string) string {
+	key, rest, _ := strings.Cut(key, "/") // a job's key ends with its name, a stage's with its share
+	if key == StepStage {
+		return rest + " %"
+	}
+	return phases[key]
+}
+
+// minorSteps only prepare a phase, often long before it, or tidy up.
+var minorSteps = []string{StepDisarm, StepCreate, StepFiles, StepNeed, StepFollow, StepStop, StepRemove, StepDrain, StepStopWorkers, StepKeep}
+
+// Outline gives the plan of a release its move and its phases.
+func Outline(p *actions.Plan, m actions.Move) {
+	for i, s := range p.Steps {
+		switch key, name, _ := strings.Cut(s.Key, "/"); {
+		case s.Heading != "", slices.Contains(minorSteps, key):
+		case key == StepJob:
+			p.Steps[i].Heading = cmp.Or(name, key)
+			m.Jobs = append(m.Jobs, p.Steps[i].Heading)
+		case strings.HasPrefix(key, StepHook):
+			p.Steps[i].Heading = strings.TrimPrefix(key, StepHook+"-")
+		default:
+			p.Steps[i].Heading = PhaseOf(s.Key)
+		}
+	}
+	p.Moves = []actions.Move{m}
+}
+
+// NewMove names two releases so that a person can tell them apart.
+func NewMove(service string, from, to impact.Release) actions.Move {
+	return actions.Move{Service: service, From: NameBeside(from, to), To: cmp.Or(NameBeside(to, from), "the new release")}
+}
+
+// NameBeside returns a release's version, or "" if there is none. It adds the date of the deploy
+// to a tag that moves: one without a digit, or one that the other release has too.
+func NameBeside(r, other impact.Release) string {
+	name := cmp.Or(r.Version, Short(r.Digest), r.Run, r.Image)
+	isShared := r.Version == other.Version && r != other
+	if isMoving := r.Version != "" && (isShared || !strings.ContainsAny(name, "0123456789")); !isMoving {
+		return name
+	}
+
+	layout := "2 Jan 15:04"
+	switch apart := r.At.Sub(other.At).Abs(); {
+	case r.At.IsZero():
+		return name
+	case isShared && apart < time.Minute:
+		layout += ":05"
+	case !other.At.IsZero() && apart > 300*24*time.Hour:
+		layout = "2 Jan 2006"
+	}
+	return name + " (" + r.At.Local().Format(layout) + ")"
+}

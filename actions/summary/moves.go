@@ -1,0 +1,89 @@
+package summary
+
+import (
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/backends/base/human"
+)
+
+// describeMove says where a service's users go, and what happens if that fails.
+func describeMove(p *actions.Plan, m actions.Move) []string {
+	sendsUsers := func(e actions.Effect) bool { return e.Verb == actions.SendsUsers && e.Target.Name == m.Service }
+	who := "Users"
+	if m.Headless {
+		who = "Workers"
+	}
+	if len(p.Moves) > 1 {
+		who += " of " + m.Service
+	}
+
+	switch moves := slices.ContainsFunc(p.EffectsAhead(), sendsUsers); {
+	case p.Undo && !moves:
+		return []string{fmt.Sprintf("%s are not moved. Ringside undoes what it has prepared for %s.%s", who, m.To, describeJobs(m))}
+	case p.Undo && m.From == "":
+		return []string{fmt.Sprintf("%s lose %s, and there is no earlier release: the service goes down.", who, m.To)}
+	case p.Undo:
+		return []string{fmt.Sprintf("%s return from %s to %s.%s%s", who, m.To, m.From, describeDowntime(m), describeJobs(m))}
+	case moves:
+		return describeSwitch(who, m)
+	case slices.ContainsFunc(p.EffectsBehind(), sendsUsers):
+		return []string{fmt.Sprintf("%s have already moved to %s.", who, m.To)}
+	}
+
+	ready := fmt.Sprintf("Ringside prepares %s%s, for a later swap.%s", m.To, afterJobs(m), describeJobs(m))
+	if m.From == "" {
+		return []string{"No release is live yet.", ready}
+	}
+	return []string{fmt.Sprintf("%s stay on %s.", who, m.From), ready}
+}
+
+func describeSwitch(who string, m actions.Move) []string {
+	if m.From == "" {
+		return []string{fmt.Sprintf("%s get %s%s. There is no earlier release to return to.", who, m.To, afterJobs(m))}
+	}
+	if m.Back && m.InPlace && m.From == m.To { // only the data goes back
+		return []string{fmt.Sprintf("%s stay on %s. The site is down while it restarts.", who, m.To)}
+	}
+	if m.Back {
+		return []string{fmt.Sprintf("%s return from %s to %s.%s", who, m.From, m.To, describeDowntime(m))}
+	}
+
+	how := afterJobs(m)
+	if len(m.Shares) > 0 {
+		how += fmt.Sprintf(", %d %% of them first", m.Shares[0])
+	}
+	ifFailed := "If it fails, they return to " + m.From + "." + describeJobs(m)
+	if m.OneWay {
+		ifFailed = "Cannot be undone: " + m.From + " may not work after the contract migration."
+	}
+	return []string{fmt.Sprintf("%s move from %s to %s%s.%s", who, m.From, m.To, how, describeDowntime(m)), ifFailed}
+}
+
+func describeDowntime(m actions.Move) string {
+	switch {
+	case m.InPlace:
+		return " The site is down in between."
+	case m.WasDown, m.OneWay, m.Headless:
+		return ""
+	}
+	return " No downtime."
+}
+
+func afterJobs(m actions.Move) string {
+	switch len(m.Jobs) {
+	case 0:
+		return ""
+	case 1:
+		return ", after the job " + m.Jobs[0]
+	}
+	return ", after the jobs " + human.Few(m.Jobs, 3)
+}
+
+func describeJobs(m actions.Move) string {
+	if m.Jobs == nil {
+		return ""
+	}
+	return " Jobs are not undone."
+}

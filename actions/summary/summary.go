@@ -1,0 +1,139 @@
+// Package summary says what a plan will do to users and data, and which of its findings and steps
+// a person needs to see. It goes by effects, so every action and every view has the same words.
+package summary
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
+)
+
+// Of returns the sentences that open a plan: what users meet, what goes down together, and what
+// cannot be undone. There is at least one.
+func Of(p *actions.Plan) []string {
+	if isForReview := p.Request != nil && p.Origin == nil; isForReview { // it has no effects
+		if shown := p.Request.Run.Consent.Summary; shown != nil {
+			return sanitize.All(slices.Clone(shown))
+		}
+		return []string{sentence(p.Title)}
+	}
+
+	steps := stepsAhead(p)
+	if steps == nil {
+		return []string{"No step is left to run."}
+	}
+
+	var lines []string
+	for _, m := range p.Moves {
+		lines = append(lines, describeMove(p, m)...)
+	}
+	if p.Outcome != "" && !p.Undo {
+		lines = append(lines, p.Outcome)
+	}
+	if p.Moves == nil {
+		lines = append(lines, describeEffects(p, steps)...)
+	}
+	if lines == nil && p.Undo {
+		lines = []string{fmt.Sprintf("Ringside undoes %s of: %s.", human.Count(len(steps), "step"), p.Title)}
+	} else if lines == nil {
+		lines = []string{sentence(p.Title) + " That takes nothing down."}
+	}
+	return sanitize.All(slices.Concat(describeHarm(p, steps), lines, describePermanent(p, steps)))
+}
+
+// stepsAhead returns those that are still to act, in their order. In a rollback, their Effects are those of Undo.
+func stepsAhead(p *actions.Plan) (steps []actions.Step) {
+	for i, s := range p.Steps {
+		if p.PhaseOf(i) != actions.Ahead || s.Target == actions.Turns {
+			continue
+		}
+		if p.Undo {
+			s.Effects = s.UndoEffects
+		}
+		steps = append(steps, s)
+	}
+
+	slices.SortStableFunc(steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
+	if p.Undo {
+		slices.Reverse(steps)
+	}
+	return steps
+}
+
+// harms words what the guards have found for users, by the ID of the finding.
+var harms = []struct{ id, format string }{
+	{"services/outage", "Users of %s get no answer"},
+	{"dependents/sites", "Users of %s get no answer"},
+	{"partitions/unreadable", "Some data in %s cannot be read"},
+	{"partitions/doubtful", "Some data in %s may be unreadable"},
+	{"partitions/unarrived", "Some data in %s may be unreadable"},
+	{"partitions/quorum", "Some writes to %s may fail"},
+	{"services/reduced", "Users of %s have fewer servers"},
+	{"dependents/settings", "Users of %s may get errors"},
+}
+
+func describeHarm(p *actions.Plan, steps []actions.Step) []string {
+	end := " for a while."
+	if slices.ContainsFunc(findObjects(p, steps), func(o *object) bool { return o.fate.lasts() }) {
+		end = "."
+	}
+
+	var said []string
+	named := map[string]bool{} // each gets only its worst
+	for _, harm := range harms {
+		var victims []string
+		for _, f := range p.Findings {
+			names := []string{f.Subject}
+			if f.Guard == "dependents" { // its subject is the cause
+				names = f.Affects
+			}
+			for _, name := range names {
+				if f.ID() == harm.id && !named[name] {
+					named[name] = true
+					victims = append(victims, name)
+				}
+			}
+		}
+		if victims != nil {
+			said = append(said, fmt.Sprintf(harm.format, human.Few(victims, 3))+end)
+		}
+	}
+
+	if said == nil {
+		return nil
+	}
+	return []string{strings.Join(said, " ")}
+}
+
+// describePermanent leaves out starts, stops and commands, of which the summary has said enough.
+func describePermanent(p *actions.Plan, steps []actions.Step) []string {
+	isPlain := func(e actions.Effect) bool {
+		return e.Verb == actions.Starts || e.Verb == actions.TakesDown || e.Verb == actions.RunsCommand
+	}
+
+	var reasons []string
+	for _, s := range steps {
+		why := cmp.Or(s.Final, "this change is permanent")
+		isSaid := !p.Undo && slices.ContainsFunc(s.Effects, isPlain) && !slices.ContainsFunc(s.Effects, actions.Effect.LosesData)
+		isPermanent := s.Undo == nil && !s.Looks && !isSaid
+		if isPermanent && !slices.Contains(reasons, why) {
+			reasons = append(reasons, why)
+		}
+	}
+
+	if reasons == nil {
+		return nil
+	}
+	return []string{"Cannot be undone: " + strings.Join(reasons, "; ") + "."}
+}
+
+// sentence makes one of a title, which begins with a verb.
+func sentence(title string) string {
+	first := min(1, len(title))
+	return sanitize.Line(strings.ToUpper(title[:first]) + title[first:] + ".")
+}

@@ -1,0 +1,64 @@
+package verdict
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+)
+
+func TestOnlyWhatCanHelpIsOffered(t *testing.T) {
+	failedWith := func(note string) actions.StepRecord {
+		return actions.StepRecord{Status: actions.Failed, Acted: true, Undoing: true, Notes: actions.Notes{note: {"1"}}}
+	}
+	left := actions.StepRecord{Status: actions.NotStarted}
+
+	for name, c := range map[string]struct {
+		steps       []actions.StepRecord
+		back, helps bool
+	}{
+		"a lost connection":         {steps: []actions.StepRecord{failedWith("")}, helps: true},
+		"a failed migration":        {steps: []actions.StepRecord{failedWith(actions.NoteStale), left}},
+		"a failed command":          {steps: []actions.StepRecord{failedWith(actions.NoteExitCode)}},
+		"a command with hosts left": {steps: []actions.StepRecord{failedWith(actions.NoteExitCode), left}, helps: true},
+		"a rollback without backup": {steps: []actions.StepRecord{failedWith(actions.NoteStale)}, back: true},
+		"and a silent host":         {steps: []actions.StepRecord{failedWith(actions.NoteStale), failedWith("")}, back: true, helps: true},
+	} {
+		if got := ContinuingHelps(&actions.RunRecord{Steps: c.steps, Back: c.back}); got != c.helps {
+			t.Errorf("%s: got %t, want %t", name, got, c.helps)
+		}
+	}
+}
+
+func TestDowntimeIsNeverLeftOut(t *testing.T) {
+	closes := actions.TakesDown.InManner(actions.WithService, fleet.Target{Name: "app"})
+	opens := []actions.Effect{{Verb: actions.SendsUsers, Target: fleet.Target{Name: "web"}, Identity: "2"}}
+
+	for status, want := range map[actions.Status]string{
+		actions.NotStarted: "are still on 1.",
+		actions.RolledBack: "are back on 1, after a downtime.",
+		actions.Succeeded:  "may have no site",
+	} {
+		r := &actions.RunRecord{Consent: actions.Consent{Moves: []actions.Move{{Service: "web", From: "1", To: "2"}}}}
+		r.Steps = []actions.StepRecord{{Status: status, Acted: status != actions.NotStarted, Effects: closes}, {Status: actions.NotStarted, Effects: opens}}
+		if got := strings.Join(describeUsers(r), " "); !strings.Contains(got, want) {
+			t.Errorf("closing is %s: got %q, want %q", status, got, want)
+		}
+	}
+}
+
+func TestLimitsShareALineAndSilenceDoesNot(t *testing.T) {
+	limits := []string{"hanging requests, which only HAProxy shows", "the configuration"}
+	r := &actions.RunRecord{Ended: time.Now(), Consent: actions.Consent{Limits: limits, Unchecked: append(limits, "db1, which is silent")}}
+
+	want := []string{"Not checked: db1, which is silent.", "Not checked: hanging requests (and 1 more)."}
+	if got := Brief(r); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := Lines(r); len(got) != 3 {
+		t.Errorf("got %q, want all three", got)
+	}
+}

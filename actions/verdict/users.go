@@ -1,0 +1,100 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"ringside/actions"
+)
+
+// journey is how far a run has taken the users of a service.
+type journey struct {
+	planned      actions.Move // zero in the runs of earlier releases
+	to           string
+	incomplete   bool // a switch has not taken effect
+	mayHaveMoved bool // a switch or a share may be in effect
+	undone       bool // one was rolled back automatically
+}
+
+// describeUsers says where the users of each service are, as far as its switches agree.
+func describeUsers(r *actions.RunRecord) (lines []string) {
+	journeys := traceJourneys(r)
+	wasClosed, isClosed := traceClosing(r)
+
+	for _, service := range slices.Sorted(maps.Keys(journeys)) {
+		j, where := journeys[service], ""
+		hasFailedToPrepare := r.Status == actions.Failed && !r.Back && j.planned.To != ""
+
+		switch {
+		case j.planned.Headless, j.to == "" && !hasFailedToPrepare:
+			continue
+		case endedByTakeover(r):
+			lines = append(lines, fmt.Sprintf("The run that took over decides where the users of %s are.", service))
+			continue
+		case j.to != "" && !j.incomplete:
+			where = "are on " + j.to
+		case j.mayHaveMoved:
+			continue
+		case isClosed:
+			where = "may have no site: it was closed, and not opened again"
+		case j.planned.To != "" && j.planned.From == "":
+			where = "have no release yet"
+		case wasClosed:
+			where = "are back on " + cmp.Or(j.planned.From, "the release before") + ", after a downtime"
+		case j.planned.WasDown:
+			where = "may have no site, as before this run"
+		case j.undone:
+			where = "are back on " + cmp.Or(j.planned.From, "the old colour")
+		case j.planned.From != "" && r.Earlier == nil: // before a resume, another run may have moved them
+			where = "are still on " + j.planned.From
+		default:
+			where = "were not moved"
+		}
+		lines = append(lines, fmt.Sprintf("Users of %s %s.", service, where))
+	}
+	return lines
+}
+
+func traceJourneys(r *actions.RunRecord) map[string]journey {
+	journeys := map[string]journey{}
+	for _, m := range r.Consent.Moves {
+		journeys[m.Service] = journey{planned: m}
+	}
+
+	for _, i := range r.Order() {
+		now := standingAfter(r, r.Steps[i])
+		arrived := now == changed || now == unchanged
+		if r.Back {
+			arrived = now == rolledBack
+		}
+
+		for _, e := range r.Steps[i].Effects {
+			if e.Verb != actions.SendsUsers {
+				continue
+			}
+			j := journeys[e.Target.Name]
+			j.mayHaveMoved = j.mayHaveMoved || r.Back || (now != notStarted && now != rolledBack)
+			j.undone = j.undone || now == rolledBack
+			if e.Identity != "" {
+				j.to = e.Identity
+				j.incomplete = j.incomplete || !arrived
+			}
+			journeys[e.Target.Name] = j
+		}
+	}
+	return journeys
+}
+
+// traceClosing reports whether a deploy in place has stopped the old release, and whether it has left it so.
+func traceClosing(r *actions.RunRecord) (wasClosed, isClosed bool) {
+	closes := func(e actions.Effect) bool { return e.Verb == actions.TakesDown && e.Manner == actions.WithService }
+	for _, s := range r.Steps {
+		if slices.ContainsFunc(s.Effects, closes) {
+			wasClosed = wasClosed || s.Acted || s.Notes[actions.NoteReturned] != nil
+			isClosed = isClosed || s.Ran() || s.Status == actions.Skipped
+		}
+	}
+	return wasClosed, isClosed
+}

@@ -1,0 +1,46 @@
+package verdict
+
+import (
+	"slices"
+
+	"ringside/actions"
+)
+
+// ContinuingHelps reports whether a stopped run may get further in its direction, once the cause is fixed.
+func ContinuingHelps(r *actions.RunRecord) bool {
+	failures, hopeless := 0, 0
+	for _, s := range r.Steps {
+		if s.Status != actions.Failed || (r.Back && !s.Undoing) {
+			continue
+		}
+		if s.Notes[actions.NoteStale] != nil && !r.Back {
+			return false
+		}
+
+		failures++
+		if s.Notes[actions.NoteStale] != nil || s.Notes[actions.NoteSpent] != nil || s.Notes[actions.NoteExitCode] != nil {
+			hopeless++
+		}
+	}
+
+	count := CountSteps(r)
+	hasStepsLeft := count.NotStarted+count.Running+count.Paused > 0
+	return hasStepsLeft || failures > hopeless || hopeless+count.Stays == 0
+}
+
+// UndoingHelps reports whether a rollback has something to bring back. After an automatic one, that
+// takes another target that the run has changed.
+func UndoingHelps(r *actions.RunRecord) bool {
+	if r.Back || !r.CanUndo() {
+		return false
+	}
+
+	matters := func(e actions.Effect) bool { return e.Interrupts() || e.Verb == actions.SendsUsers }
+	stands := func(s actions.StepRecord) bool { return s.Ran() && slices.ContainsFunc(s.Effects, matters) }
+	return !hasReturned(r) || slices.ContainsFunc(r.Steps, stands)
+}
+
+// hasReturned reports whether the run has rolled its failure back by itself.
+func hasReturned(r *actions.RunRecord) bool {
+	return !r.Back && slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Notes[actions.NoteReturned] != nil })
+}

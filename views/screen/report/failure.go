@@ -1,0 +1,72 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/verdict"
+	"ringside/backends/base/sanitize"
+	"ringside/views/kit"
+)
+
+// Failure draws what failed, where users and data are, and the program's last lines; then any
+// other causes. Each gets as many last lines as fit in rows, or all if that is 0.
+func (pg Page) Failure(f *verdict.Failure, rows int) (lines []string) {
+	const mostWithLines = 3
+	t := pg.Theme
+
+	for i, c := range f.Causes {
+		var head []string
+		sign := t.Glyph.Bad
+		for _, line := range pg.wrap(sanitize.Line(c.String()), 2) {
+			head = append(head, t.Bad.Paint(sign+" "+line))
+			sign = " "
+		}
+		if i == 0 {
+			for _, sentence := range f.State {
+				head = append(head, pg.Hang(" ", sanitize.Line(sentence))...)
+			}
+		}
+
+		var last []string
+		if i < mostWithLines {
+			last = pg.lastLines(c)
+		}
+		if room := max(3, rows-len(head)-1); rows > 0 && len(last) > room {
+			last = slices.Delete(last, 1, 1+len(last)-room)
+		}
+		lines = Paragraphs(lines, head, last)
+	}
+	return lines
+}
+
+// lastLines begins with a rule that names the program.
+func (pg Page) lastLines(c verdict.Cause) []string {
+	if c.LastLines == nil {
+		return nil
+	}
+
+	t := pg.Theme
+	title := t.Glyph.H + " last lines of " + cmp.Or(sanitize.Line(c.Source), "its output") + " "
+	lines := []string{t.Dim.Paint(title + strings.Repeat(t.Glyph.H, max(1, pg.Width-kit.Width(title))))}
+	for _, line := range c.LastLines {
+		if line = sanitize.Line(line); kit.Width(line) <= pg.Width-2 { // wrapping would lose its indent
+			lines = append(lines, "  "+line)
+		} else {
+			lines = append(lines, pg.Hang(" ", line)...)
+		}
+	}
+	return lines
+}
+
+// Wait returns the last answer of what a step has been waiting for, once that takes long; otherwise "".
+func Wait(s actions.StepRecord, now time.Time) string {
+	const long = 3 * time.Second
+	if s.Status != actions.Running || s.Saw == "" || now.Sub(s.Started) < long {
+		return ""
+	}
+	return "waiting: " + s.Saw
+}

@@ -1,0 +1,32 @@
+package report
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	"ringside/actions/verdict"
+	"ringside/views/kit"
+)
+
+var page = Page{Theme: &kit.Theme{Glyph: kit.Unicode}, Width: 76}
+
+func TestAFindingOnManyTargetsIsOneLine(t *testing.T) {
+	p := &actions.Plan{}
+	for _, name := range strings.Fields("api cache db queue worker") {
+		p.Findings = append(p.Findings, actions.NewFinding("state", actions.Note, "tokyo/shop-"+name, "is off"))
+	}
+	got := strings.Join(page.Plan(p, 20, "more"), "\n")
+	if strings.Count(got, "is off") != 1 || !strings.Contains(got, "and 2 more: is off") {
+		t.Errorf("want one short line, got:\n%s", got)
+	}
+}
+
+func TestAFailureKeepsItsVeryLastLines(t *testing.T) {
+	cause := verdict.Cause{What: "start", Why: "it exited", LastLines: append(slices.Repeat([]string{"trace"}, 30), "KeyError")}
+	got := page.Failure(&verdict.Failure{Causes: []verdict.Cause{cause}, State: []string{"Users are on 1."}}, 10)
+	if len(got) != 10 || got[0] != "✗ start: it exited" || got[1] != "  Users are on 1." || got[9] != "  KeyError" {
+		t.Errorf("got:\n%s", strings.Join(got, "\n"))
+	}
+}

@@ -1,0 +1,55 @@
+package services
+
+import (
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/verdict"
+	"ringside/backends/fleet"
+	"ringside/views/kit"
+	"ringside/views/screen/report"
+)
+
+// failure returns why the service's recent run has failed, or nil.
+func (d *detail) failure() (*actions.RunRecord, *verdict.Failure) {
+	r, _ := d.run()
+	if r == nil {
+		return nil, nil
+	}
+	return r, verdict.FailureOf(r)
+}
+
+// failureStage draws the reason in place of the graph, above the two colours.
+func (d *detail) failureStage(r *actions.RunRecord, f *verdict.Failure, colours []string, w, h int) (out []string) {
+	t := d.s.look.Theme
+	hint := ""
+	if verdict.HasLog(r) {
+		hint = " " + t.Keys(w, "l", "whole log")
+	}
+	foot := append([]string{" " + kit.Join(d.strip(w-2-kit.Width(hint)), hint, w-2, t.Glyph.Ellipsis)}, colours...)
+
+	if live := fleet.Colour(d.it.Live); live != "" && servesNobody(d.it.svc.Colour(live)) { // the record cannot know
+		f.State = []string{"Users get no answer: " + upper(live) + " is not running."}
+	}
+
+	rows := h - len(foot)
+	reason := report.Page{Theme: t, Width: w - 2}.Failure(f, rows)
+	for _, line := range kit.Lines(strings.Join(reason, "\n"), w-2, rows) {
+		out = append(out, " "+line)
+	}
+	return kit.Lines(strings.Join(append(out, foot...), "\n"), w, h)
+}
+
+// describeWait returns the last answer that a slow step has got, or "".
+func (d *detail) describeWait() string {
+	r, _ := d.run()
+	if r == nil || !r.Alive || findCause(r) != "" {
+		return ""
+	}
+	for _, s := range r.Steps {
+		if wait := report.Wait(s, d.s.snap.Now); wait != "" {
+			return wait
+		}
+	}
+	return ""
+}
