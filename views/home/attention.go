@@ -72,7 +72,7 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if namesSuspect {
 			r.Effects = slices.Insert(r.Effects, 0, p.Before)
 		}
-		if hold := s.HoldOn(p.Subject); hold != "" && !strings.Contains(p.Text, "on hold") {
+		if hold := s.HoldOn(p.Subject); hold != "" && p.System != "bmc" { // those name their hold
 			r.Cells[1] += "; " + hold
 		}
 		out = append(out, r)
