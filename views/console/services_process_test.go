@@ -61,7 +61,7 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	live("be_web_green")
 	s.See("✓ keep", "Users are on GREEN 2. b rolls back to BLUE 1 until")
 	s.Press("b")
-	s.See("rollback web", "check that blue is up")
+	s.See("rollback web", "Users return from 2 to 1.")
 	confirm(s, "Users are on BLUE 1.")
 	live("be_web_blue")
 

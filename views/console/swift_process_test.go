@@ -32,7 +32,7 @@ func TestATestObjectFromTheScreen(t *testing.T) {
 	s.Press("H")
 	s.See("Policy for the test object", "archive")
 	s.Press("down", "enter")
-	s.See("write ringside-health-archive/check-", "read it back", "with policy archive", "press enter to run")
+	s.See("write ringside-health-archive/check-", "read it back", "press enter to run")
 	confirm(s, "succeeded", "enter close")
 	s.Press("esc")
 	s.Unsee("enter close")
