@@ -97,10 +97,23 @@ func (c *Cluster) newNode(p *place) *node {
 // watch polls the node until ctx is done.
 func (n *node) watch(ctx context.Context, report func(fleet.Reading)) {
 	back := retry.Backoff{Min: 2 * time.Second, Max: 30 * time.Second}
+	hasAnswered := false // at the last reading
 	for {
-		wait, err := n.read(ctx, report)
+		// A busy machine lets all nodes time out together, so only the second time-out is believed.
+		isDoubted := false
+		wait, err := n.read(ctx, func(r fleet.Reading) {
+			isDoubted = hasAnswered && timedOut(r.Err)
+			if !isDoubted {
+				report(r)
+			}
+		})
 		if ctx.Err() != nil {
 			return
+		}
+
+		hasAnswered = err == nil
+		if isDoubted {
+			continue
 		}
 		if err == nil {
 			back.Reset()
