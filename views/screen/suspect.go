@@ -112,7 +112,7 @@ func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Contai
 		when, isDeclared := sharing.Dependency(own, other)
 		_, isReplaced := other.Replaced()
 		isSibling := other.IsProjectMember() && other.Project == own.Project && other.Service != own.Service || isLongLivedPart(service, other)
-		isServer := sharing.ServerIn(other) != ""
+		isServer := sharing.RunsServer(other)
 		isMeantToRun := isServer || other.Policy == "always" || other.Policy == "unless-stopped" || other.ExitCode > 128
 		isNews := other.State != docker.Exited || s.Now.Sub(other.Finished) < time.Hour
 		mayBeNeeded := hasTrouble && isMeantToRun && (isNews || sharing.KeepsData(other))

@@ -24,7 +24,7 @@ var dataDirectory = lazyregexp.New(`^/(var/lib/(postgresql(/data)?|mysql)|data(/
 // ServerIn returns the database that a container's command starts, or "".
 func ServerIn(c *docker.Container) string {
 	words := strings.Fields(c.Command)
-	if len(words) > 1 && strings.Contains(words[0], "entrypoint") && strings.HasPrefix(words[1], "-") {
+	if hasOnlyOptions(words) {
 		return servers[serverImages[path.Base(c.Image)]]
 	}
 	for i, word := range words {
@@ -34,6 +34,29 @@ func ServerIn(c *docker.Container) string {
 		}
 	}
 	return ""
+}
+
+func hasOnlyOptions(command []string) bool {
+	return len(command) > 1 && strings.Contains(command[0], "entrypoint") && strings.HasPrefix(command[1], "-")
+}
+
+// launchers matches the words that may precede a container's program.
+var launchers = lazyregexp.New(`^(.*entrypoint.*|tini|dumb-init|(ba)?sh|exec|-e?c|--)$`)
+
+// RunsServer reports whether a container's own program is a database server. Unlike ServerIn, it is fit to
+// act on: a job's arguments may name a server too, as in "psql postgres://db/postgres".
+func RunsServer(c *docker.Container) bool {
+	words := strings.Fields(c.Command)
+	if hasOnlyOptions(words) {
+		return ServerIn(c) != ""
+	}
+
+	for _, word := range words {
+		if program := path.Base(strings.Trim(word, `'";`)); !launchers.MatchString(program) {
+			return servers[program] != ""
+		}
+	}
+	return false
 }
 
 // runAlike tells a second server from a backup or an exporter, which may mount the same files.
