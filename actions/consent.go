@@ -157,6 +157,9 @@ func (p *Plan) Consent(now time.Time) Consent {
 			c.Unchecked = append(c.Unchecked, s.Unchecked)
 			c.Limits = append(c.Limits, s.Unchecked)
 		}
+		if s.Unread != "" && !p.Undo {
+			c.Unchecked = append(c.Unchecked, s.Unread)
+		}
 	}
 	for _, check := range p.Checks {
 		if topic := check.Topic(); !doubted[topic] && !slices.Contains(c.Checked, topic) {

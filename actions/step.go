@@ -76,6 +76,8 @@ type Step struct {
 
 	// Unchecked says what the step should check, but cannot in this set-up. It goes into the verdict.
 	Unchecked string
+	// Unread is like Unchecked, for what should have answered. A verdict never shortens it.
+	Unread string
 
 	// Effects say what Do does, and UndoEffects what Undo does. Guards judge a plan by them. Unless
 	// it only Looks, a step also counts as a change to its target.

@@ -92,6 +92,7 @@ type Shown struct {
 	Parallel, StopAt int
 	Waves            bool
 	Pause            time.Duration
+	Outline          []string `json:",omitempty" redact:"text"`
 }
 
 // Open reports whether the request can still lead to a run.

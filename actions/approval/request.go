@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/identity"
+	"ringside/actions/summary"
 	"ringside/backends/fleet/advice"
 )
 
@@ -20,6 +21,7 @@ func NewRequest(ctx context.Context, env *actions.Env, r *actions.Registry, a ac
 	run.Findings = slices.DeleteFunc(slices.Clone(p.Findings), func(f actions.Finding) bool { return f.ID() == FindingNeeded })
 	q := actions.Request{ID: run.ID, Run: run, Resumes: p.Continues(), Undoes: p.Undo, State: actions.Waiting}
 	q.Shown = actions.Shown{Confirm: p.Confirm, Sides: p.Sides, Parallel: p.Parallel, StopAt: p.StopAt, Waves: p.Waves, Pause: p.Pause}
+	q.Shown.Outline = summary.Outline(p)
 
 	if q.Resumes {
 		q.ID = actions.NewID(env.Now())

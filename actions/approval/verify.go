@@ -50,8 +50,10 @@ func approvedConsent(q actions.Request) actions.Consent {
 	return actions.Consent{}.Accept(q.Run.Findings)
 }
 
-// Digest identifies all that the approver sees, and all that the plan is rebuilt from.
+// Digest identifies all that the approver sees, and all that the plan is rebuilt from. It leaves out
+// the summary and the phases: they follow from the rest, and a colleague with 0.6 does not read them.
 func Digest(q actions.Request) string {
+	q.Shown.Outline = nil
 	r := q.Run
 	text, _ := json.Marshal([]any{r.ID, r.Kind, r.Title, r.Params, r.Reason, r.Override, r.Targets, withoutAdvice(r.Findings), len(r.Earlier), q.Resumes, q.Places, q.Shown, outline(r.Steps)}) // plain data
 	if q.Undoes {

@@ -163,7 +163,7 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 		return actions.NothingDone(failed)
 	}
 	if failed != nil {
-		evidence.Keep(ctx, evidence.Output{Source: "the change on " + x.name(), Lines: evidence.Split(string(job.Output))})
+		evidence.Keep(ctx, evidence.Output{Source: "the change on " + x.name(), Lines: x.job().FailureLog(ctx, job)})
 	}
 	return x.check(ctx, progress, made, failed)
 }

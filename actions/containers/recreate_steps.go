@@ -408,7 +408,8 @@ func (x recreating) describeCrash(ctx context.Context, c *docker.Container) stri
 		text += ", and Docker keeps restarting it"
 	}
 
-	lines, _ := x.e.FailureLog(ctx, c.ID) // the run reports this error when it saves the log
+	log, _ := x.e.FailureLog(ctx, c.ID) // the run reports this error when it saves the log
+	lines := log.Lines
 	if len(lines) == 0 {
 		return text
 	}
@@ -420,7 +421,7 @@ func (x recreating) describeCrash(ctx context.Context, c *docker.Container) stri
 	}
 
 	quoted := fmt.Sprintf(" (its log: %.200s)", telling)
-	evidence.Keep(ctx, evidence.Output{Source: "the new " + x.Old.Name, Lines: lines, Quoted: quoted})
+	evidence.Keep(ctx, evidence.Output{Source: "the new " + x.Old.Name, Lines: lines, Quoted: quoted, More: log.More})
 	return text + quoted
 }
 

@@ -177,6 +177,7 @@ func containerThing(c *docker.Container) thing {
 		t.State, t.Says = failed, fmt.Sprint("has exited with code ", c.ExitCode)
 	}
 	t.AtBoot = t.Stays == always
+	t.StaysDown = c.State == docker.Exited && cmp.Or(c.Policy, "no") == "no"
 	t.GaveUp = c.State == docker.Exited && c.ExitCode < bySignal && c.Labels["com.docker.compose.project"] == ""
 	return t
 }

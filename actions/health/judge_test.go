@@ -161,3 +161,22 @@ func TestWhatCountsAsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestAContainerThatDockerLeavesDownGetsItsCommand(t *testing.T) {
+	for _, c := range []struct{ policy, engine, want string }{
+		{"no", "", "ringside hosts run web1 -- docker start by-hand"},
+		{"no", "e1", "ringside containers start e1/by-hand"},
+		{"always", "", ""},
+	} {
+		w := &placeWatch{}
+		follow(t, w, func(h *host) {
+			h.Containers.Items[2].State, h.Containers.Items[2].Policy = "exited", c.policy
+			h.Services.Items[3].Changed = time.Hour
+		})
+
+		w.lost[0].Engine = c.engine
+		if _, got, _ := strings.Cut(w.adviseStart(w.lost[0]), "To start it: "); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

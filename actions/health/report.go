@@ -13,6 +13,7 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
 )
 
@@ -29,7 +30,7 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 	defer cancel()
 
 	for i, t := range w.lost {
-		lines = append(lines, w.findingOf(t).Line())
+		lines = append(lines, w.findingOf(t).Line()+w.adviseStart(t))
 		if w.silent {
 			lines = append(lines, "  use the host's console: a rollback must log in too")
 		}
@@ -37,9 +38,11 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 			continue
 		}
 
-		log, err := c.lastLines(ctx, w, t)
+		output, err := c.lastLines(ctx, w, t)
+		log := output.Lines
 		if i == 0 && t.Kind != kindSite { // a site's log names its visitors
-			evidence.Keep(ctx, evidence.Output{Source: t.Name + " on " + w.place.Name, Lines: log})
+			output.Source = t.Name + " on " + w.place.Name
+			evidence.Keep(ctx, output)
 		}
 		if err != nil {
 			log = []string{"its log cannot be read: " + fleet.Reason(err)}
@@ -58,6 +61,19 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 	return lines
 }
 
+// adviseStart returns the cure for a container that a restart of Docker has left down, or "".
+func (w *placeWatch) adviseStart(t thing) string {
+	if !t.StaysDown || !w.endedWithEngine(t) {
+		return ""
+	}
+
+	command := advice.Command("containers start", t.Engine+"/"+t.Name).String()
+	if t.Engine == "" {
+		command = advice.Command("hosts run", w.place.Name).String() + " -- " + advice.Quote([]string{"docker", "start", t.Name})
+	}
+	return sanitize.Line("; it has no restart policy, so no rollback or resume starts it. To start it: " + command)
+}
+
 // aboutVisitor matches what nginx and Apache add to an error about the request that met it.
 var aboutVisitor = lazyregexp.New(`^[\d/]+ [\d:]+ |\d+#\d+: \*\d+ |, client: .*|\[client \S+\] |, referer: .*`)
 
@@ -69,23 +85,23 @@ func withoutVisitors(log []string) (lines []string) {
 	return slices.Compact(lines)
 }
 
-func (c Comparer) lastLines(ctx context.Context, w *placeWatch, t thing) (lines []string, err error) {
+func (c Comparer) lastLines(ctx context.Context, w *placeWatch, t thing) (log evidence.Output, err error) {
 	switch host, hasSSH := c.Host(w.place.Name); {
 	case t.Kind == kindContainer && t.Engine != "":
 		e, _ := c.Engines.Engine(t.Engine)
 		return e.FailureLog(ctx, t.ID)
 	case !hasSSH:
 	case t.Kind == kindContainer && t.ID != "":
-		return host.ContainerLog(ctx, t.ID, logLines)
+		log.Lines, err = host.ContainerLog(ctx, t.ID, logLines)
 	case t.Journal != "":
 		query := survey.JournalQuery{Unit: t.Journal, Lines: logLines, Bare: true}
 		if noted := cmp.Or(w.before.Since, w.before.At); !noted.IsZero() { // older lines are about something else
 			query.Since = time.Since(noted) + logTimeout
 			query.Lines = evidence.MaxLines
 		}
-		lines, _, err = host.Journal(ctx, query)
+		log.Lines, _, err = host.Journal(ctx, query)
 	}
-	return lines, err
+	return log, err
 }
 
 func (w *placeWatch) result() actions.Comparison {

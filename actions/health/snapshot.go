@@ -91,6 +91,7 @@ type thing struct {
 	Altered    bool          `json:"-"` // it is different in a way that somebody may intend, and has not crashed
 	Remark     string        `json:"-"` // a difference that is no loss
 	Rented     bool          `json:"-"` // a guest of OpenStack
+	StaysDown  bool          `json:"-"` // a container has exited, and has no restart policy
 	GaveUp     bool          `json:"-"` // a container outside any project has ended by itself, as a failing job does
 }
 

@@ -100,6 +100,29 @@ func (x *run) saveOutput(i int, o evidence.Output) {
 	if len(o.Lines) > 0 && (&progress{run: x, index: i}).SaveLog(o.Lines) == nil {
 		x.change(i, func(r *actions.StepRecord) { r.Notes = r.Notes.With(actions.NoteLog, sanitize.Line(o.Source)) })
 	}
+
+	if o.More != nil {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.partial = append(x.partial, stepOutput{i, o})
+	}
+}
+
+// completeLogs replaces the logs of which only the last lines had arrived. It waits for them only
+// once users are back, since otherwise somebody may be waiting to roll back.
+func (x *run) completeLogs() {
+	usersAreBack := x.returned && len(x.standing) == 0
+	for _, o := range x.partial {
+		if hasArrived := len(o.More) > 0; !hasArrived && !usersAreBack {
+			continue
+		}
+		select {
+		case lines := <-o.More:
+			x.saveOutput(o.step, evidence.Output{Source: o.Source, Lines: cleanLines(lines)})
+		case <-x.ctx.Done():
+		}
+	}
+	x.partial = nil
 }
 
 // concludeFailures completes the records of the steps that failed within a group, once all steps have ended.
@@ -112,6 +135,7 @@ func (x *run) concludeFailures() {
 		x.recordLater(o.step)
 	}
 	x.unsaved, x.outputs = nil, nil
+	x.completeLogs()
 }
 
 // ReportWait implements actions.Conductor.

@@ -39,3 +39,30 @@ func TestAFailureKeepsItsProgramsOutput(t *testing.T) {
 		t.Error("it offers to undo a run that has undone itself")
 	}
 }
+
+func TestASlowLogNeverHoldsUpTheWayBack(t *testing.T) {
+	for returns, want := range map[bool]int{true: 2, false: 1} {
+		w, r := newWorld(t, 3, 1)
+		if returns {
+			w.From, w.To = 1, 3
+		}
+		p := w.plan()
+		more, undo := make(chan []string, 1), p.Steps[1].Undo
+		p.Steps[1].Undo = func(ctx context.Context, pr actions.Progress) error {
+			more <- []string{"first", "DB_PASSWORD=hunter2hunter2"}
+			return undo(ctx, pr)
+		}
+		p.Steps[2].Do = func(ctx context.Context, _ actions.Progress) error {
+			evidence.Keep(ctx, evidence.Output{Source: "app", Lines: []string{"last"}, More: more})
+			return actions.NothingDone(errors.New("it exited"))
+		}
+
+		rec, err := r.env.Ledger.Run(t.Context(), r.run(t, p).ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if log := rec.Steps[2].Log; len(log) != want || strings.Contains(fmt.Sprint(log), "hunter2") {
+			t.Errorf("with a return %t: got %q, want %d redacted lines", returns, log, want)
+		}
+	}
+}

@@ -56,6 +56,7 @@ type run struct {
 	missedTurn error                     // why it gave up waiting for other runs
 	lost       error                     // why an urgent run is not, or is no longer, being recorded
 	outputs    map[int][]evidence.Output // of the running steps
+	partial    []stepOutput              // saved, while more is being read
 	unsaved    []stepOutput
 	absent     bool     // the run was never written to the ledger
 	standing   []string // steps whose automatic rollback failed

@@ -331,13 +331,14 @@ func LastWords(ctx context.Context, e *docker.Engine, name string) string {
 	const quotedLines = 4
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
 	defer cancel()
-	lines, err := e.FailureLog(ctx, name)
+	log, err := e.FailureLog(ctx, name)
+	lines := log.Lines
 	if err != nil || len(lines) == 0 {
 		return ""
 	}
 
 	quoted := "; last log lines: " + strings.Join(lines[max(0, len(lines)-quotedLines):], " | ")
-	evidence.Keep(ctx, evidence.Output{Source: "the container", Lines: lines, Quoted: quoted})
+	evidence.Keep(ctx, evidence.Output{Source: "the container", Lines: lines, Quoted: quoted, More: log.More})
 	return quoted
 }
 

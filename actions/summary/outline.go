@@ -11,6 +11,10 @@ import (
 
 // Outline returns the plan's phases or applications, or else its waves, or else its steps.
 func Outline(p *actions.Plan) (entries []string) {
+	if isForReview(p) && p.Request.Shown.Outline != nil {
+		return sanitize.All(slices.Clone(p.Request.Shown.Outline))
+	}
+
 	steps := stepsAhead(p)
 	switch {
 	case slices.ContainsFunc(steps, hasHeading):

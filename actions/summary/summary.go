@@ -16,7 +16,7 @@ import (
 // Of returns the sentences that open a plan: what users meet, what goes down together, and what
 // cannot be undone. There is at least one.
 func Of(p *actions.Plan) []string {
-	if isForReview := p.Request != nil && p.Origin == nil; isForReview { // it has no effects
+	if isForReview(p) {
 		if shown := p.Request.Run.Consent.Summary; shown != nil {
 			return sanitize.All(slices.Clone(shown))
 		}
@@ -45,6 +45,9 @@ func Of(p *actions.Plan) []string {
 	}
 	return sanitize.All(slices.Concat(describeHarm(p, steps), lines, describePermanent(p, steps)))
 }
+
+// isForReview reports whether a plan only shows a request. Its steps have no effects or headings.
+func isForReview(p *actions.Plan) bool { return p.Request != nil && p.Origin == nil }
 
 // stepsAhead returns those that are still to act, in their order. In a rollback, their Effects are those of Undo.
 func stepsAhead(p *actions.Plan) (steps []actions.Step) {

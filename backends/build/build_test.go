@@ -29,8 +29,13 @@ func TestLog(t *testing.T) {
 	for i := range 3 * keptLines {
 		fmt.Fprintln(out, "line", i)
 	}
-	if all := l.all(); len(all) != keptLines+1 || all[0] != "(4008 earlier lines left out)" || all[keptLines] != "line 5999" {
+	if all := l.all(); len(all) != keptLines+1 || all[0] != "(40008 earlier lines left out)" || all[keptLines] != "line 59999" {
 		t.Errorf("%d lines: %q", len(all), all[:2])
+	}
+
+	io.WriteString(out, strings.Repeat(strings.Repeat("x", 256)+"\n", 5000))
+	if kept, _ := l.raw(keptLines); len(kept) != 4096 {
+		t.Errorf("got %d lines of 256 bytes, want a megabyte", len(kept))
 	}
 }
 

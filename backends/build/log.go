@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
@@ -20,7 +21,7 @@ import (
 const (
 	longestLine = 16 << 10 // bytes; a longer line is omitted, because truncating it could split a secret
 	shownLine   = 500      // bytes kept per line after masking
-	keptLines   = 2000
+	keptLines   = evidence.MaxLines
 )
 
 // splitter passes whole lines to its "each" callback, which must not retain them.
@@ -54,33 +55,38 @@ func (s *splitter) flush() {
 	s.line, s.length = s.line[:0], 0
 }
 
-// log holds the last lines of a build's output. They are cleaned only when read, so a flood
+// log holds the last megabyte of a build's output. Lines are cleaned only when read, so a flood
 // of output costs little.
 type log struct {
 	packer  bool     // the lines are in Packer's machine-readable format
 	secrets []string // always masked; package secrets would skip a plain word or number
 
 	mu          sync.Mutex
-	ring        [keptLines][]byte
+	lines       []string
+	size        int // of lines, in bytes
 	total, read int
 }
 
 func (l *log) add(line []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.ring[l.total%keptLines] = append(l.ring[l.total%keptLines][:0], line...)
+	l.lines = append(l.lines, string(line))
+	l.size += len(line)
 	l.total++
+
+	for len(l.lines) > keptLines || l.size > evidence.MaxSize {
+		l.size -= len(l.lines[0])
+		l.lines[0] = "" // frees it
+		l.lines = l.lines[1:]
+	}
 }
 
 // raw returns the last n lines, and the number of lines before them.
 func (l *log) raw(n int) (lines []string, before int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	before = max(0, l.total-min(n, keptLines))
-	for i := before; i < l.total; i++ {
-		lines = append(lines, string(l.ring[i%keptLines]))
-	}
-	return lines, before
+	lines = slices.Clone(l.lines[max(0, len(l.lines)-n):])
+	return lines, l.total - len(lines)
 }
 
 // news returns the lines that arrived since the last call, or only the latest ones if there

@@ -135,34 +135,65 @@ func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]Log
 }
 
 // FailureLog returns the end of the log of a container that has failed. Users may be waiting, so it
-// settles for a few lines if a megabyte takes long.
-func (e *Engine) FailureLog(ctx context.Context, id string) (lines []string, err error) {
-	const fewLines, patience = 100, 2 * time.Second
+// returns a few lines if a megabyte takes long, and goes on reading.
+func (e *Engine) FailureLog(ctx context.Context, id string) (evidence.Output, error) {
+	const fewLines = 100
 
-	read, err := e.LastLog(ctx, id, fewLines, evidence.MaxSize)
-	if err == nil && len(read) == fewLines {
-		ctx, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
-		if more, err := e.LastLog(ctx, id, evidence.MaxLines, evidence.MaxSize); err == nil {
-			read = more
+	few, err := e.LastLog(ctx, id, fewLines, evidence.MaxSize)
+	c, unread := e.Get(ctx, id)
+	textOf := func(log []LogLine) (lines []string) {
+		if unread == nil {
+			log = upToCrash(log, c)
 		}
+		for _, l := range log {
+			lines = append(lines, l.Text)
+		}
+		return lines
+	}
+	if err != nil || len(few) < fewLines {
+		return evidence.Output{Lines: textOf(few)}, err
 	}
 
-	if c, unread := e.Get(ctx, id); unread == nil {
-		read = upToCrash(read, c)
+	return extendLog(ctx, textOf(few), func(ctx context.Context) []string {
+		more, err := e.LastLog(ctx, id, evidence.MaxLines, evidence.MaxSize)
+		if err != nil || len(more) < len(few) || more[len(more)-1].At.Before(few[len(few)-1].At) { // it lacks the end
+			return nil
+		}
+		return textOf(more)
+	}), nil
+}
+
+// extendLog replaces a few lines with those of readMore, now or through More.
+func extendLog(ctx context.Context, few []string, readMore func(context.Context) []string) evidence.Output {
+	const patience, limit = 2 * time.Second, 15 * time.Second
+
+	result := make(chan []string, 1)
+	safe.Go("read a failed container's log", func() {
+		defer close(result)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+		defer cancel()
+		result <- readMore(ctx)
+	})
+
+	select {
+	case more := <-result:
+		if more == nil {
+			return evidence.Output{Lines: few}
+		}
+		return evidence.Output{Lines: more}
+	case <-ctx.Done():
+	case <-time.After(patience):
 	}
-	for _, l := range read {
-		lines = append(lines, l.Text)
-	}
-	return lines, err
+	return evidence.Output{Lines: few, More: result}
 }
 
 // KeepLog passes a failed container's log on as evidence, if it can be read.
 func (e *Engine) KeepLog(ctx context.Context, id, source string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second) // the failure may be a timeout
 	defer cancel()
-	lines, _ := e.FailureLog(ctx, id)
-	evidence.Keep(ctx, evidence.Output{Source: source, Lines: lines})
+	log, _ := e.FailureLog(ctx, id)
+	log.Source = source
+	evidence.Keep(ctx, log)
 }
 
 // upToCrash leaves out what a container has printed since Docker restarted it a moment ago.

@@ -58,7 +58,8 @@ func Compare(a, b *Report, noReplay bool) (out []Difference) {
 			for _, d := range compareCertificates(a, b, was.Certificate, is.Certificate) {
 				add(is, d)
 			}
-			if !pair.is.At.Addr().IsLoopback() { // on loopback, timings reflect only CPU time
+			wasErrorPage := was.Status >= 400 && was.Status != is.Status // such as a proxy's, before the first release
+			if !wasErrorPage && !pair.is.At.Addr().IsLoopback() {        // on loopback, timings reflect only CPU time
 				before, after = append(before, was.FirstByte), append(after, is.FirstByte)
 			}
 		}

@@ -80,6 +80,11 @@ func TestCompare(t *testing.T) {
 				l.FirstByte = 90
 			}
 		}, false, "warning slower"},
+		{"slower than an error page", func(r *Report) {
+			for _, l := range r.Legs() {
+				l.Status, l.FirstByte = 502, 1
+			}
+		}, same, false, "note status"},
 	} {
 		var got []string
 		for _, d := range Compare(report(c.was), report(c.is), c.noReplay) {

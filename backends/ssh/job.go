@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringside/backends/base/evidence"
 )
 
 // Job is a command that runs detached on a host. It keeps running if the connection is lost
@@ -74,14 +76,14 @@ exec 4>&- 5<&-
 fi
 `
 
-// startJob keeps only the first 4 MB and the last 64 KB of the output, so that a chatty
+// startJob keeps only the first 4 MB and the last megabyte of the output, so that a chatty
 // command cannot fill the disk.
 const startJob = findJob + `[ -z "$d" ] || exit 0
 ` + receiveInput + `create "$2" || exit 0
 detach=nohup; command -v setsid >/dev/null && detach=setsid
 $detach sh -c 'echo $$ >"$0/pid"
 { sh "$0/command" <&3 3<&- 2>&1; echo $? >"$0/code.part"; mv "$0/code.part" "$0/code"; } |
-{ dd bs=512 count=8192 of="$0/output"; tail -c 65536 >"$0/tail"; }
+{ dd bs=512 count=8192 of="$0/output"; tail -c 1048576 >"$0/tail"; }
 : >"$0/closed"' "$d" </dev/null >/dev/null 2>&1 &
 find "$home" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -r {} + 2>/dev/null
 exit 0`
@@ -98,7 +100,7 @@ echo "ringside:exited $(cat "$d/code")"
 else
 echo ringside:vanished
 fi
-cat "$d/output" "$d/tail" 2>/dev/null | tail -c 65536`
+cat "$d/output" "$d/tail" 2>/dev/null | tail -c "$2"`
 
 //go:embed stop.sh
 var stopJob string
@@ -133,9 +135,31 @@ func (j Job) stop(ctx context.Context, grace time.Duration) error {
 	return err
 }
 
+// stateOutput is the most bytes of output in a JobState.
+const stateOutput = 64 << 10
+
 // State queries the host for the job's state.
-func (j Job) State(ctx context.Context) (s JobState, err error) {
-	out, err := j.Host.Answer(ctx, Script{Name: "state", Text: jobState, Args: []string{j.name()}})
+func (j Job) State(ctx context.Context) (JobState, error) { return j.readState(ctx, stateOutput) }
+
+// FailureLog returns the last megabyte of an ended job's output or, if that cannot be read, what its state has.
+func (j Job) FailureLog(ctx context.Context, ended JobState) []string {
+	output, isCut := string(ended.Output), len(ended.Output) >= stateOutput
+	if isCut {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
+		if more, err := j.readState(ctx, evidence.MaxSize); err == nil && len(more.Output) > len(output) {
+			output, isCut = string(more.Output), len(more.Output) >= evidence.MaxSize
+		}
+	}
+
+	if isCut { // half a secret would not be recognised
+		_, output, _ = strings.Cut(output, "\n")
+	}
+	return evidence.Split(output)
+}
+
+func (j Job) readState(ctx context.Context, outputSize int) (s JobState, err error) {
+	out, err := j.Host.Answer(ctx, Script{Name: "state", Text: jobState, Args: []string{j.name(), strconv.Itoa(outputSize)}, Limit: outputSize + DefaultLimit})
 	if err != nil {
 		return s, err
 	}

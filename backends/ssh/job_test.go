@@ -65,7 +65,15 @@ func testJobs(t *testing.T, spec fleet.Host) {
 	if s := await(t, chatty, Exited); len(s.Output) != 64<<10 || !strings.HasSuffix(string(s.Output), "the end\n") {
 		t.Errorf("%d bytes", len(s.Output))
 	}
-	sh(t, h, `d=$HOME/.ringside/jobs/`+chatty.name()+`; [ $(cat $d/* | wc -c) -lt 4300000 ] && rm -r $d`)
+	sh(t, h, `d=$HOME/.ringside/jobs/`+chatty.name()+`; [ $(cat $d/* | wc -c) -lt 5300000 ] && rm -r $d`)
+
+	failing := Job{h, id + "failing"}
+	failing.Start(t.Context(), "seq 10000001 10600000; exit 1", nil)
+	log := failing.FailureLog(t.Context(), await(t, failing, Exited))
+	if want := (1 << 20) / len("10600000\n"); len(log) != want || log[want-1] != "10600000" {
+		t.Errorf("got %d lines, want the last %d", len(log), want)
+	}
+	sh(t, h, failing.DiscardOutput())
 
 	testStop(t, h, "sh tree")
 }

@@ -75,6 +75,9 @@ func newJudge() judge {
 func (w *world) began(p *process, r actions.RunRecord) {
 	i := slices.IndexFunc(w.runs, func(x *run) bool { return x.id == r.ID })
 	if i < 0 {
+		if len(r.Consent.Summary) == 0 {
+			w.fail("summary", "the run of %s has no summary", r.Kind)
+		}
 		i, w.runs = len(w.runs), append(w.runs, &run{id: r.ID, kind: r.Kind, first: p})
 	}
 	p.run, p.session, p.ended = w.runs[i], r.Actor.Session, false

@@ -240,7 +240,7 @@ func TestPackerFails(t *testing.T) {
 func TestPackerHostile(t *testing.T) {
 	w := packerWorkshop(t)
 	w.env = append(w.env, "LICENCE=plum,tree-4711", "NPM_TOKEN=quince-0815-x")
-	const flood = "seq 2100" // TestPackerFloods tests the full size
+	const flood = "yes $(printf %015624d 0) | head -n 70" // TestPackerFloods tests the full size
 	w.write("src/hostile.sh", `read answer || echo no stdin; read answer </dev/tty || echo no terminal
 printf '\033]0;title\007\033[2Jcrimson\n'; echo "$LICENCE and $NPM_TOKEN, db_password=sloe-1234"; printf %s "$LICENCE" | base64`)
 	w.template(nullBuilder, shellLocal(flood+"; sh hostile.sh")+`, {"type": "breakpoint"}`)

@@ -189,7 +189,10 @@ func TestApplyStops(t *testing.T) {
 	b.write("files/run", shellChange(8, "restart swiftd", `[ ! -e fail ] || { echo no luck; exit 1; }; etc/init.d/swiftd restart`))
 	b.Write("h1", "fail", "")
 	b.SetDown("h6", true)
-	b.want(cli.ExitFailed, "apply c -y --reason test", "h6  connection lost", "apply on h1", ": no luck")
+	said := b.want(cli.ExitFailed, "apply c -y --reason test", "h6  connection lost", "apply on h1", ": no luck")
+	if strings.Count(said, "runs rollback") != 1 {
+		t.Errorf("want the rollback's command once, got:\n%s", said)
+	}
 	b.is("h2", "workers = 4 running") // the canary failed
 
 	b.Write("h3", "fail", "")

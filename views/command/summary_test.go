@@ -2,81 +2,66 @@ package command
 
 import (
 	"fmt"
-	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"ringside/actions"
+	"ringside/actions/summary"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/backends/lab"
 	"ringside/backends/lab/labtest"
-	"ringside/views/cli"
+	"ringside/backends/watch"
 	"ringside/views/kit"
+	"ringside/views/screen/report"
 )
 
-// unplannedInDemo lists the actions for which a fresh demo has no dry run, and what they need.
-var unplannedInDemo = map[string]string{
-	"a command of the user's":   "hosts.custom container.custom service.custom",
-	"an earlier run":            "container.rollback install.retry install.skip install.aside service.settle service.promote service.abort",
-	"a preview":                 "changes.preview changes.apply",
-	"Swift's builder":           "rings.add rings.drain rings.remove",
-	"a service with data":       "service.backup service.restore service.replace",
-	"a target in another state": "power.pin power.media instance.start sandbox.wake sandbox.reap",
-}
-
+// The simulation requires a summary of every run, and so covers needDatabases.
 func TestEveryPlanOpensWithItsSummary(t *testing.T) {
 	labtest.Slow(t)
-	t.Parallel()
-	l, err := lab.Start(lab.Options{Speed: 1, Seed: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	w := newDemoWorld(t)
+	larger := []string{"hosts.reboot sw20* wave=3", "hosts.maintain sw20* wave=4", "power.cycle sw02* wave=2", "units.restart sw02*",
+		"container.restart tokyo-test/shop-*", "service.deploy web image=1.9.3 swap=true", "service.swap web canary=5,25,100", "build.run web swap=true"}
 
-	dir, whole := t.TempDir(), l.Fleet()
-	b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) { *f = *whole }}
-	if _, b.builder, err = l.AddAll(whole); err != nil {
-		t.Fatal(err)
-	}
-	lines, err := os.ReadFile("testdata/demo-plans.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	covered := strings.Fields(strings.Join(slices.Collect(maps.Values(unplannedInDemo)), " "))
-	for line := range strings.Lines(string(lines)) {
-		r := b.run(t, slices.Insert(strings.Fields(line), 2, "--dry-run", "-o", "json")...)
-		if !strings.Contains(r.out, `"summary":"`) {
-			t.Errorf("no plan for %s%+v", line, r)
+	covered := slices.Clone(needDatabases)
+	for _, wish := range slices.Concat(wishes, larger) {
+		covered = append(covered, strings.Fields(wish)[0])
+		build, err := w.planner(t, strings.ReplaceAll(wish, "HOST", "sw003"))
+		if err != nil {
+			t.Fatalf("%s: %v", wish, err)
+		}
+		plan, err := build(func() *watch.State { return w.whole })
+		if err != nil {
+			t.Errorf("%s: %v", wish, err)
 			continue
 		}
-		first := decode(t, r.out)[0]
-		covered = append(covered, first["kind"].(string))
-
-		// At 80x24, the console's dialog has this much room above the longest confirmation.
-		const width, height = 72, 11
-		opening := first["summary"].(string)
-		if first["level"] == "block" || first["level"] == "warn" {
-			opening += fmt.Sprintf("\n\n%s: %s", first["target"], first["text"])
-		}
-		rows := 0
-		for paragraph := range strings.SplitSeq(opening, "\n") {
-			rows += max(1, len(kit.Wrap(paragraph, width)))
-		}
-		if first["summary"] == "" || rows > height {
-			t.Errorf("%swant a summary and the first objection in %d rows, got %d:\n%s", line, height, rows, opening)
-		}
+		checkOpening(t, wish, plan)
 	}
 
-	for _, action := range newApp(cli.Options{}).Actions.All("") {
-		hasLine := strings.Contains(string(lines), advice.Action(action.ID).Command+" ")
-		if !slices.Contains(covered, action.ID) && !hasLine {
-			t.Errorf("testdata/demo-plans.txt has no plan of %s", action.ID)
+	for _, action := range w.Actions.All("") {
+		if !slices.Contains(covered, action.ID) {
+			t.Errorf("no wish for the action %s", action.ID)
 		}
 	}
+}
+
+// checkOpening draws a plan as the console does, in the room that its dialog has at 80x24.
+func checkOpening(t *testing.T, wish string, plan *actions.Plan) {
+	const width, height = 72, 11
+	page := report.Page{Theme: kit.NewTheme(true, false), Width: width}
+	opening := page.Summary(plan)
+	if len(opening) == 0 || !slices.Equal(page.Plan(plan, height, "")[:len(opening)], opening) {
+		t.Errorf("%s: the plan does not open with its summary %q", wish, opening)
+	}
+
+	if findings := summary.Findings(plan); len(findings) > 0 && findings[0].Level > actions.Note {
+		opening = report.Paragraphs(opening, page.Finding(findings[0]))
+	}
+	if len(opening) > height {
+		t.Errorf("%s: want the summary and the first objection in %d rows, got:\n%s", wish, height, strings.Join(opening, "\n"))
+	}
+	t.Log(wish, summary.Of(plan))
 }
 
 func TestADeployHasOneSummaryEverywhere(t *testing.T) {
@@ -90,6 +75,9 @@ func TestADeployHasOneSummaryEverywhere(t *testing.T) {
 	}
 	if r := b.run(t, dryRun...); !strings.Contains(r.err, want) || !strings.Contains(r.out, "create") {
 		t.Errorf("want the summary and every step in a pipe, got %+v", r)
+	}
+	if r := b.run(t, append(dryRun, "-o", "json")...); !strings.Contains(r.out, `"summary":"`+want) {
+		t.Errorf("want the summary in JSON, got %+v", r)
 	}
 
 	b.run(t, strings.Fields("deploy web 2 --swap --yes --reason test")...)

@@ -63,7 +63,7 @@ func newConfirmForm(p *actions.Plan, resumed bool, t *kit.Theme) confirmForm {
 		add("word", "type "+f.word, "")
 	}
 	if p.Confirm.Kind == actions.TypeOut && !resumed && p.Request == nil { // a request has its reasons
-		add("reason", "reason", "recorded with the run")
+		add("reason", "reason", "optional")
 	}
 	if p.Blocked() && p.Request == nil {
 		add("override", "override reason", "required: a check blocks this plan")

@@ -287,7 +287,7 @@ func (d *planDialog) reviewKeys() []string {
 	case d.offers():
 		keys = append(keys, "enter", "keep the others")
 	case len(d.form.fields) > 1 && d.verb() == "run": // with a longer verb, 80 columns would not do
-		keys = append(keys, "enter", d.verb(), "tab", "next field")
+		keys = append(keys, "enter", d.verb(), "tab", "next")
 	default:
 		keys = append(keys, "enter", d.verb())
 	}

@@ -3,12 +3,14 @@
 package console_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 	"ringside/backends/traffic"
 	"ringside/views/console/ptytest"
 )
@@ -134,4 +136,24 @@ func failures(t *testing.T, l *lab.Lab) int64 {
 		t.Fatal("the service has no users")
 	}
 	return v.Blue.Errors + v.Green.Errors
+}
+
+func TestADeploysDialogIsShort(t *testing.T) {
+	labtest.Slow(t)
+	t.Parallel()
+	s := ptytest.Open(t, ptytest.Options{Env: state(t)}, binary(t), "demo")
+	s.See("blue 1.9.1 live", "no problems;")
+	s.Press(strings.Split(":deploy web 1.9.3 --swap", "")...)
+	s.See("1.9.3 --swap")
+	s.Press("enter")
+	s.See("Users move from 1.9.1 to 1.9.3.", "type web", "ctrl+y copy")
+
+	dialog := regexp.MustCompile(`(?s)┌─ deploy web.*?┘`).FindString(s.Screen())
+	words := strings.FieldsFunc(dialog, func(r rune) bool { return strings.ContainsRune(" \n┌─┐│└┘", r) })
+	if len(words) == 0 || len(words) > 60 {
+		t.Errorf("got %d words and signs, want at most 60:\n%s", len(words), s.Screen())
+	}
+	t.Log(len(words), "words and signs")
+	s.Press("ctrl+c")
+	s.Exit(time.Minute)
 }

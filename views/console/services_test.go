@@ -122,3 +122,19 @@ func TestAFailedChoiceIsNotPreselected(t *testing.T) {
 		t.Errorf("planned with %v", planned)
 	}
 }
+
+// TestEveryPlanOpensWithItsSummary in views/command counts on this room.
+func TestTheLongestConfirmationLeavesElevenRows(t *testing.T) {
+	r := newRig(t)
+	r.press("X")
+	d := r.topPlan()
+	row := strings.Repeat("x", 72)
+	d.plan.Outcome = strings.Repeat(row+" ", 20)
+	d.plan.Findings = []actions.Finding{{Guard: "hold", Level: actions.Block}}
+	d.plan.Confirm = actions.Confirm{Kind: actions.TypeOut, Word: "web"}
+	d.form, d.safe = newConfirmForm(d.plan, false, d.theme), d.plan.Targets
+
+	if text := kittest.Plain(d.View(78, 22)); strings.Count(text, row) < 11 || !strings.Contains(text, "override reason") {
+		t.Errorf("want 11 rows of the plan above the form, got:\n%s", text)
+	}
+}

@@ -65,6 +65,7 @@ type params struct {
 
 	Unapplied  []string `json:"unapplied,omitempty"`  // for the verdict, since --yes shows no notes
 	Unsearched []string `json:"unsearched,omitempty"` // paths of shared volumes that may hold a database
+	Unreadable []string `json:"unreadable,omitempty"` // likewise, where the search has failed
 
 	drafts map[string]*record.History // by engine; see on.draft
 }
@@ -275,6 +276,9 @@ func named(r impact.Release) string {
 func (p params) addVerdict(s fleet.Service, steps []actions.Step) {
 	if p.Unsearched != nil {
 		steps[0].Unchecked = "whether " + strings.Join(slices.Compact(p.Unsearched), ", ") + " holds a database"
+	}
+	if p.Unreadable != nil {
+		steps[0].Unread = "whether " + strings.Join(slices.Compact(p.Unreadable), ", ") + " holds a database, since it could not be read"
 	}
 
 	var lines []string

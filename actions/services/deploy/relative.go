@@ -58,7 +58,7 @@ func (l volumeCheck) judgeDatabaseIn(ctx context.Context, e *docker.Engine, old 
 		text := fmt.Sprintf("the %s files in %s may lose what is written, since each colour has a copy: add :ro, or %s", kind, dir.Target, cure)
 		l.ComposeNotes(l.s, []compose.Note{{Key: "copy-written", Text: text, Risk: compose.Harmful}})
 	case err != nil:
-		l.p.Unsearched = append(l.p.Unsearched, dir.Target)
+		l.p.noteUnsearched(dir.Target, err)
 	}
 }
 

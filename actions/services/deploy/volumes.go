@@ -171,7 +171,7 @@ func (l volumeCheck) mayShare(ctx context.Context, e *docker.Engine, old *docker
 	subject := e.Spec().Name + "/" + old.Name
 	kind, err := e.DatabaseIn(ctx, old.ID, m.Path)
 	if errors.Is(err, docker.ErrTooLarge) || docker.IsNotFound(err) {
-		l.p.Unsearched = append(l.p.Unsearched, m.Path)
+		l.p.noteUnsearched(m.Path, err)
 		l.Add("volume/unsearched", actions.Note, subject, "both colours write to %s, and it was not fully checked for a database: %s", m.Path, fleet.Reason(err))
 	} else if err != nil {
 		l.Unseen("volume/unsearched", actions.Warn, subject, "both colours write to %s, which may hold a database: %s", m.Path, fleet.Reason(err))
@@ -181,6 +181,15 @@ func (l volumeCheck) mayShare(ctx context.Context, e *docker.Engine, old *docker
 			"if two processes may share it, mount the volume %s there as an external one", m.Path, kind, m.Volume)
 	}
 	return kind == ""
+}
+
+// noteUnsearched tells a directory that is too large for any search from one whose search has failed.
+func (p *params) noteUnsearched(path string, why error) {
+	if errors.Is(why, docker.ErrTooLarge) {
+		p.Unsearched = append(p.Unsearched, path)
+	} else {
+		p.Unreadable = append(p.Unreadable, path)
+	}
 }
 
 // judgeVolumesElsewhere warns of unnamed volumes on engines that only the live colour runs on.

@@ -40,6 +40,7 @@ func define(ctx context.Context, s fleet.Service, on compose.Server, image strin
 
 	d := &definition{Rendering: rendering, files: listFiles(rendering)}
 	d.layout = record.Layout{Directory: s.Compose.DirectoryOf(d.Document.Name), Data: slices.Sorted(maps.Keys(d.Data)), Routes: s.Routes}
+	d.layout.Unset = d.Unset
 	d.layout.Untracked = d.Untracked[:min(len(d.Untracked), maxUntracked)]
 	if err := d.check(s); err != nil {
 		return nil, err

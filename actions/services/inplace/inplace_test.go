@@ -225,3 +225,28 @@ func TestACopyIsNamedByItsAge(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestOnlyANewlyUnsetVariableIsHarmful(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "compose.yaml")
+	text := `{name: shop, services: {app: {image: "a:1", environment: [A=$UNSET_BEFORE, B=$UNSET_NOW, C=x$hunter2]}}}`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := fleet.Service{Name: "shop", Engines: []string{"e"}, Compose: fleet.Compose{Service: "app", File: file}}
+	d, err := define(t.Context(), s, compose.Server{Unset: []string{"UNSET_BEFORE"}}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var risks []compose.Risk
+	for _, n := range d.Notes {
+		risks = append(risks, n.Risk)
+	}
+	if !slices.Equal(risks, []compose.Risk{compose.Harmless, compose.Harmful, compose.Harmful}) {
+		t.Errorf("got %v, want only the first of three harmless", d.Notes)
+	}
+	if want := []string{"UNSET_BEFORE", "UNSET_NOW"}; !slices.Equal(d.layout.Unset, want) {
+		t.Errorf("the record has %q, want %q", d.layout.Unset, want)
+	}
+}

@@ -45,7 +45,11 @@ func (l *planner) planDeploy(ctx context.Context) error {
 
 	live := cmp.Or(l.now.layoutOf(l.p.Was.Run), l.now.layoutOf(l.now.Change.To), &record.Layout{})
 	l.s.Compose.Directory = cmp.Or(l.s.Compose.Directory, live.Directory, l.findComposeDirectory())
-	d, err := define(ctx, l.s, compose.Server{Home: home, Data: live.Data}, image)
+	server := compose.Server{Home: home, Data: live.Data}
+	if working := l.now.layoutOf(l.p.Was.Run); working != nil {
+		server.Unset = working.Unset
+	}
+	d, err := define(ctx, l.s, server, image)
 	if err != nil {
 		return err
 	}

@@ -90,7 +90,7 @@ func TestPlace(t *testing.T) {
 		want   string
 	}{
 		{Server{}, "traefik new=true 127.0.0.1:19001 https://shop.example, 0 additions"},
-		{listens(19002, "java"), "127.0.0.1:19003 https://shop.example, 0 additions [port 19002 is left to java on a]"},
+		{listens(19002, "java"), "127.0.0.1:19003 https://shop.example, 0 additions []"},
 		{Server{Routes: "- url: http://127.0.0.1:19002\n"}, "127.0.0.1:19003"},
 		{runs(docker.Container{Labels: map[string]string{"ringside.idle-port": "19002"}}, 3000), "127.0.0.1:19003"},
 		{Server{Routes: "Host(`shop.example`)"}, "already has a route"},

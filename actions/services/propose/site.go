@@ -214,8 +214,7 @@ func (s *Site) checkLongLivedPorts() (err error) {
 // to a live colour's belongs to the idle one, even if nothing listens there.
 func (s *Site) findFreePorts(from, n int) int {
 	for port := from; port < from+n; port++ {
-		if owner := s.findOwner(port); owner != "" {
-			s.note("port %d is left to %s", port, owner)
+		if s.findOwner(port) != "" {
 			return s.findFreePorts(from+n, n)
 		}
 	}

@@ -237,6 +237,7 @@ func (app *App) ChooseData(ctx context.Context, parts []compose.Part, given map[
 			var err error
 			switch mounted[dir.Local] = true; {
 			case kinds[dir.Local] != "":
+			case dir.InHome && app.InPlace: // it is the server's own
 			case dir.IsData:
 				kinds[dir.Local] = Data
 			case dir.IsInDoubt(ctx):

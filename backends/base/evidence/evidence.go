@@ -25,6 +25,9 @@ type Output struct {
 	Lines   []string
 	Quoted  string // the part of the error's text that repeats some of them, if any
 	IsBuild bool
+
+	// More is set if a longer log is still being read. It gets that within seconds, or nil.
+	More <-chan []string
 }
 
 type keeperKey struct{}

@@ -341,9 +341,12 @@ func (c *conversion) check() {
 	}
 }
 
+// mayBeSecret reports whether a variable's name could be the end of a password that contains "$".
+func mayBeSecret(name string) bool { return name != strings.ToUpper(name) }
+
 // unset returns the error for a variable that has no value.
 func unset(name string) error {
-	if name != strings.ToUpper(name) { // it could be the end of a password that contains "$"
+	if mayBeSecret(name) {
 		return errors.New("a lowercase variable is not set, so it is empty; write a literal $ as $$")
 	}
 	return fmt.Errorf("the variable %s is not set, so it is empty; set it, or write ${%s:-}", name, name)

@@ -155,7 +155,9 @@ func (part *Part) readRelations(c *conversion) {
 
 		source := c.local(i, v)
 		if info, err := os.Stat(source); source != "" && (err != nil || info.IsDir()) {
-			part.Relatives = append(part.Relatives, c.describeRelative(source, v.Target))
+			dir := c.describeRelative(source, v.Target)
+			_, dir.InHome = c.cutHome(i)
+			part.Relatives = append(part.Relatives, dir)
 		}
 	}
 

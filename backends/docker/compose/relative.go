@@ -22,6 +22,7 @@ type Relative struct {
 	Local  string
 	Target string // in the container
 	IsData bool   // nothing in it is shipped
+	InHome bool   // its path begins with ~; set only in an outline
 }
 
 // gitLimit bounds the listing of a directory's tracked files.
@@ -51,6 +52,15 @@ func (r *reader) isDeclaredData(dir string) bool {
 
 func (r *reader) describeRelative(source, target string) Relative {
 	return Relative{Local: source, Target: path.Clean(target), IsData: r.isDeclaredData(source) || isEmpty(source)}
+}
+
+// cutHome returns the rest of the path of the ith mount, if that begins with ~.
+func (c *conversion) cutHome(i int) (rest string, found bool) {
+	p, err := c.written()
+	if err != nil || i >= len(p.Services[c.Service].Volumes) {
+		return "", false
+	}
+	return strings.CutPrefix(p.Services[c.Service].Volumes[i].Source, "~")
 }
 
 // isPlaceholder reports whether a file only makes Git keep its directory.

@@ -30,6 +30,7 @@ type Rendering struct {
 	Notes    []Note
 
 	Untracked []string // the shipped files that lie beside those of Git, and that another checkout lacks
+	Unset     []string // the variables without a value, as far as they may be named
 }
 
 // RenderedPart is one service of a Rendering.
@@ -43,8 +44,9 @@ type RenderedPart struct {
 
 // Server is what a Rendering needs to know of its destination.
 type Server struct {
-	Home string   // of the SSH user
-	Data []string // directories that hold data already
+	Home  string   // of the SSH user
+	Data  []string // directories that hold data already
+	Unset []string // of the live release
 }
 
 // Render reads what "docker compose up" would start. It rejects no key: Compose itself gets them all.
@@ -107,8 +109,8 @@ func (x *renderer) renderService(ctx context.Context, name string) {
 
 	s := x.remote.Services[name]
 	for i, v := range s.Volumes {
-		if inHome, ok := x.findInHome(name, i); ok {
-			s.Volumes[i].Source = inHome
+		if rest, inHome := c.cutHome(i); inHome {
+			s.Volumes[i].Source = path.Join(x.server.Home, rest)
 		} else if source := c.local(i, v); source != "" {
 			s.Volumes[i].Source = ship("volumes", source)
 		} else if device := x.local.Volumes[v.Source].DriverOpts["device"]; strings.HasPrefix(device, x.dir+string(filepath.Separator)) {
@@ -146,16 +148,6 @@ func (x *renderer) renderService(ctx context.Context, name string) {
 	x.remote.Services[name] = s
 	x.out.Parts = append(x.out.Parts, part)
 	x.errs = append(x.errs, c.errs...)
-}
-
-// findInHome resolves the ith mount of a service if it begins with ~, which means the server's user.
-func (x *renderer) findInHome(service string, i int) (source string, found bool) {
-	p, err := x.written()
-	if err != nil || i >= len(p.Services[service].Volumes) {
-		return "", false
-	}
-	rest, found := strings.CutPrefix(p.Services[service].Volumes[i].Source, "~")
-	return path.Join(x.server.Home, rest), found
 }
 
 // addVariable returns the name under which Compose gets the value of a secret or config.
@@ -235,8 +227,20 @@ func (x *renderer) noteVariables() {
 			return one.uses(name)
 		}
 		if slices.ContainsFunc(x.local.ServiceNames(), usesIt) || !slices.ContainsFunc(x.local.DisabledServiceNames(), usesIt) {
-			x.notes = append(x.notes, Note{"unset", unset(name).Error(), Harmful})
+			x.noteUnset(name)
 		}
+	}
+}
+
+func (x *renderer) noteUnset(name string) {
+	if !mayBeSecret(name) {
+		x.out.Unset = append(x.out.Unset, name)
+	}
+
+	if slices.Contains(x.server.Unset, name) {
+		x.notes = append(x.notes, Note{"still-unset", "the variable " + name + " is not set, as in the live release", Harmless})
+	} else {
+		x.notes = append(x.notes, Note{"unset", unset(name).Error(), Harmful})
 	}
 }
 

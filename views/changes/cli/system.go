@@ -229,7 +229,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 	}
 	reveal := c.Flags().Bool("reveal", false, "preview again, and show the diffs of private files without storing them")
 	c.PreRun = func(*cobra.Command, []string) { a.HostList.Wait = present.WaitAlways }
-	return changeCommand(a, c, func(ctx context.Context, x chosenChange) error {
+	return changeCommand(a, c, func(ctx context.Context, x chosenChange) (ending error) {
 		a.Planning = action.ID
 		args := actions.Args{}
 		for _, arg := range action.Args[1:] {
@@ -273,7 +273,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		}
 		suggestStamp(a, x)
 		if !ready || !a.Flags.DryRun {
-			defer suggestRollback(a, x)
+			defer func() { suggestRollback(a, x, ending) }()
 		}
 		if !ready {
 			suggestUnits(a, x)
@@ -344,10 +344,13 @@ func suggestStamp(a *cli.App, x chosenChange) {
 }
 
 // suggestRollback prints the commands that take back the runs that failed on a change's hosts.
-func suggestRollback(a *cli.App, x chosenChange) {
+// It leaves out the run that the command's ending is about, since that names its own ways on.
+func suggestRollback(a *cli.App, x chosenChange, ending error) {
 	var runs []string
 	for _, h := range x.hosts {
-		if r, _ := x.Record(h.Name); r.Failed+r.Lost != "" && r.Run != "" && !slices.Contains(runs, r.Run) {
+		r, _ := x.Record(h.Name)
+		isSaid := slices.Contains(runs, r.Run) || (ending != nil && strings.Contains(ending.Error(), r.Run))
+		if r.Failed+r.Lost != "" && r.Run != "" && !isSaid {
 			runs = append(runs, r.Run)
 			a.Complain("to go back:\n  %s", advice.Command("runs rollback", r.Run).Line(a.SameFleet()))
 		}

@@ -140,7 +140,7 @@ func Init(ctx context.Context, a *cli.App, config string, logins []string, envir
 	}
 	for _, file := range findUnusualFiles() {
 		if isForServers := strings.Contains(file, "prod") || strings.Contains(file, "deploy"); isForServers && o.files == nil && !strings.Contains(o.file, file) {
-			site.Notes = append(site.Notes, fmt.Sprintf("%s is not read; to merge it, use --compose %s --compose %[1]s", file, o.file))
+			site.Notes = append(site.Notes, o.adviseFile(ctx, file, outline))
 		}
 	}
 
@@ -173,6 +173,19 @@ func Init(ctx context.Context, a *cli.App, config string, logins []string, envir
 		return err
 	}
 	return writeSite(ctx, a, config, site)
+}
+
+// adviseFile says how to use a Compose file that init has not read. One that defines every part may stand alone.
+func (o *InitFlags) adviseFile(ctx context.Context, file string, read compose.Outline) string {
+	other, err := compose.ReadOutline(ctx, file, compose.StandIns(o.name, "latest"))
+	isLacking := func(part compose.Part) bool {
+		return !slices.ContainsFunc(other.Parts, func(p compose.Part) bool { return p.Name == part.Name && (p.Built || p.Image != "") })
+	}
+
+	if err != nil || slices.ContainsFunc(read.Parts, isLacking) {
+		return fmt.Sprintf("%s is not read; to merge it, use --compose %s --compose %[1]s", file, o.file)
+	}
+	return fmt.Sprintf("%s is not read, and defines every part; to take it instead of %s, use --compose %[1]s", file, o.file)
 }
 
 // relativeTo returns a path as a configuration file has to spell it.
