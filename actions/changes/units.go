@@ -75,7 +75,11 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 				return nil, err
 			}
 			p.Waves = pace(env, hosts, args, v == restart || v == stop)
-			return v.plan(set(), env, p, nil)
+			plan, err := v.plan(set(), env, p, nil)
+			if err == nil && v == stop {
+				plan.Findings = append(plan.Findings, findClosedSites(env.Fleet, targets)...)
+			}
+			return plan, err
 		},
 		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p unitParams

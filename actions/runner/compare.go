@@ -84,6 +84,11 @@ func (x *run) judgeBetweenSteps(places []actions.Place) {
 	}
 	if output := x.takeOutput(first, nil); output.Lines != nil && x.picture().Steps[first].Notes[actions.NoteLog] == nil {
 		output.Lines = cleanLines(output.Lines)
+		x.change(first, func(s *actions.StepRecord) {
+			if s.Status == actions.Failed { // it had only its own notes to show
+				s.Notes = s.Notes.With(actions.NoteLastLines, slices.Clone(lastLinesOf(output))...)
+			}
+		})
 		x.saveOutput(first, output)
 		x.recordLater(first)
 	}

@@ -3,11 +3,13 @@ package runner
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"ringside/actions"
 	"ringside/backends/base/evidence"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
@@ -48,7 +50,7 @@ func (x *run) noteFailure(i int, why error, o evidence.Output) {
 	s := x.plan.Steps[i]
 	o.Lines = cleanLines(o.Lines)
 	x.change(i, func(r *actions.StepRecord) {
-		last := o.Last()
+		last := lastLinesOf(o)
 		if last == nil {
 			last = redact.Lines(evidence.Output{Lines: r.Output}.Last())
 		}
@@ -75,6 +77,30 @@ func (x *run) noteFailure(i int, why error, o evidence.Output) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.unsaved = append(x.unsaved, stepOutput{i, o}) // users must not wait for the ledger
+}
+
+// stackFrame matches a line of a trace that follows its error, as in Node, Java and Ruby.
+var stackFrame = lazyregexp.New(`^\s+at \S.*[\d)]( \{| ~?\[.*\])?$|^\s*(from )?\S+:\d+:in .[^']*'$`)
+
+// lastLinesOf shortens each stack trace, which would push its error out of sight.
+func lastLinesOf(o evidence.Output) []string {
+	const shownFrames = 2
+
+	var lines []string
+	frames := 0
+	for _, line := range o.Lines {
+		if frames++; !stackFrame.MatchString(line) {
+			frames = 0
+		}
+		if frames > shownFrames+1 {
+			lines[len(lines)-1] = fmt.Sprintf("    (%d more frames)", frames-shownFrames)
+		} else {
+			lines = append(lines, line)
+		}
+	}
+
+	o.Lines = lines
+	return o.Last()
 }
 
 type stepOutput struct {

@@ -66,3 +66,19 @@ func TestASlowLogNeverHoldsUpTheWayBack(t *testing.T) {
 		}
 	}
 }
+
+func TestAStackTraceLeavesItsErrorInSight(t *testing.T) {
+	for _, frame := range []string{"    at Query.run (/app/query.js:1:25)", "\tat a.B.run(B.java:7)", "/app/db.rb:3:in 'exec'"} {
+		w, r := newWorld(t, 1, 1)
+		p := w.plan()
+		p.Steps[0].Do = func(ctx context.Context, _ actions.Progress) error {
+			evidence.Keep(ctx, evidence.Output{Lines: append([]string{"no such column"}, slices.Repeat([]string{frame}, 30)...)})
+			return actions.NothingDone(errors.New("it exited"))
+		}
+
+		got := r.run(t, p).Steps[0].Notes[actions.NoteLastLines]
+		if len(got) != 4 || got[0] != "no such column" || !strings.Contains(got[3], "28 more frames") {
+			t.Errorf("got %q, want the error, two frames and a count", got)
+		}
+	}
+}

@@ -19,7 +19,8 @@ func Outline(p *actions.Plan) (entries []string) {
 	switch {
 	case slices.ContainsFunc(steps, hasHeading):
 		for _, s := range steps {
-			if hasHeading(s) && !slices.Contains(entries, s.Heading) {
+			isJob := slices.ContainsFunc(p.Moves, func(m actions.Move) bool { return slices.Contains(m.Jobs, s.Heading) })
+			if stays := p.Undo && isJob; !stays && hasHeading(s) && !slices.Contains(entries, s.Heading) {
 				entries = append(entries, s.Heading)
 			}
 		}

@@ -71,6 +71,7 @@ func stepsAhead(p *actions.Plan) (steps []actions.Step) {
 // harms words what the guards have found for users, by the ID of the finding.
 var harms = []struct{ id, format string }{
 	{"services/outage", "Users of %s get no answer"},
+	{"site/no-proxy", "Users of %s get no answer"},
 	{"dependents/sites", "Users of %s get no answer"},
 	{"partitions/unreadable", "Some data in %s cannot be read"},
 	{"partitions/doubtful", "Some data in %s may be unreadable"},

@@ -56,7 +56,13 @@ func (a *App) reportFailure(j Job, rec actions.RunRecord, f *verdict.Failure) er
 			f.Rest = append(f.Rest, sanitize.Line("Left out "+r.Target+": "+r.Error+"."))
 		}
 	}
-	a.tell(strings.Join(report.Paragraphs(a.page().Failure(f, 0), f.Rest), "\n") + "\n")
+
+	const rowsBelow = 6 // the ways on, and the shell's prompt
+	rows := 0
+	if verdict.HasLog(&rec) {
+		rows = max(0, a.height()-rowsBelow)
+	}
+	a.tell(strings.Join(a.page().FailureWithin(f, rows), "\n") + "\n")
 	a.suggest(rec)
 
 	if rec.Paused() != nil {

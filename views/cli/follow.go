@@ -45,6 +45,7 @@ type follower struct {
 // newFollower returns a follower that leaves out the steps of an earlier execution.
 func newFollower(out *Output, r *runner.Runner, run string, earlier []actions.StepRecord) *follower {
 	f := &follower{out: out, runner: r, run: run, progress: progressLine{out: out}, stepEnds: map[int]time.Time{}, buildLines: map[int]string{}}
+	f.waits.isCut = out.IsBrief()
 	for _, s := range earlier {
 		f.stepEnds[s.Index] = s.Ended
 	}

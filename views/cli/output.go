@@ -140,6 +140,14 @@ func (w *Output) Width() int {
 	return w.widthOf(w.Out)
 }
 
+// height returns the terminal's rows, or 0 if they are unknown.
+func (w *Output) height() (rows int) {
+	if f, isFile := FileOf(w.Err); isFile {
+		_, rows, _ = term.GetSize(f.Fd())
+	}
+	return rows
+}
+
 func (w *Output) widthOf(stream any) int {
 	f, ok := FileOf(stream)
 	if !ok || !w.IsTerminal(stream) {

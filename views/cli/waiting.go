@@ -22,7 +22,10 @@ const (
 )
 
 // WaitLines keeps a long step from looking like a hang, in a terminal or in a job's log.
-type WaitLines struct{ told time.Time }
+type WaitLines struct {
+	told  time.Time
+	isCut bool // at the terminal's edge, so the last answer comes first
+}
 
 // Next returns a line about the step that has run longest, or "" if none is due.
 func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
@@ -50,6 +53,10 @@ func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
 		return ""
 	}
 	w.told = now
+	if w.isCut && oldest.Saw != "" && oldest.Unit != "bytes" {
+		return fmt.Sprintf("waiting %s: %s (%s)", kit.Age(now.Sub(oldest.Started)), oldest.Saw, oldest.Name)
+	}
+
 	line := fmt.Sprintf("%-9s %s  %s", actions.Running, oldest.Name, kit.Age(now.Sub(oldest.Started)))
 	if running > 1 {
 		line += fmt.Sprintf(" (and %d more)", running-1)

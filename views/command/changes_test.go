@@ -189,15 +189,15 @@ func TestApplyStops(t *testing.T) {
 	b.write("files/run", shellChange(8, "restart swiftd", `[ ! -e fail ] || { echo no luck; exit 1; }; etc/init.d/swiftd restart`))
 	b.Write("h1", "fail", "")
 	b.SetDown("h6", true)
-	said := b.want(cli.ExitFailed, "apply c -y --reason test", "h6  connection lost", "apply on h1", ": no luck")
-	if strings.Count(said, "runs rollback") != 1 {
-		t.Errorf("want the rollback's command once, got:\n%s", said)
-	}
+	b.want(cli.ExitFailed, "apply c -y --reason test", "h6  connection lost", "apply on h1", ": no luck")
 	b.is("h2", "workers = 4 running") // the canary failed
 
 	b.Write("h3", "fail", "")
 	b.Write("h4", "fail", "")
-	b.want(cli.ExitFailed, "apply c h[2-5] --wave 1 --max-failures 2 -y --reason test")
+	r := b.run(strings.Fields("apply c h[2-5] --wave 1 --max-failures 2 -y --reason test")...)
+	if r.code != cli.ExitFailed || strings.Count(r.err, "runs rollback") != 1 {
+		t.Errorf("want a failure that names its rollback once, got %+v", r)
+	}
 	b.is("h2", "workers = 8 running")
 	b.is("h5", "workers = 4 running") // the failure budget spans waves
 	b.want(cli.ExitFailed, "status", "failed or did not finish on h[1,3-4]", "has not reached h6")

@@ -61,7 +61,6 @@ func checkOpening(t *testing.T, wish string, plan *actions.Plan) {
 	if len(opening) > height {
 		t.Errorf("%s: want the summary and the first objection in %d rows, got:\n%s", wish, height, strings.Join(opening, "\n"))
 	}
-	t.Log(wish, summary.Of(plan))
 }
 
 func TestADeployHasOneSummaryEverywhere(t *testing.T) {

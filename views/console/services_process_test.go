@@ -142,7 +142,7 @@ func TestADeploysDialogIsShort(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 	s := ptytest.Open(t, ptytest.Options{Env: state(t)}, binary(t), "demo")
-	s.See("blue 1.9.1 live", "no problems;")
+	s.See("blue 1.9.1 live", "green 1.9.2 ready")
 	s.Press(strings.Split(":deploy web 1.9.3 --swap", "")...)
 	s.See("1.9.3 --swap")
 	s.Press("enter")
@@ -153,7 +153,9 @@ func TestADeploysDialogIsShort(t *testing.T) {
 	if len(words) == 0 || len(words) > 60 {
 		t.Errorf("got %d words and signs, want at most 60:\n%s", len(words), s.Screen())
 	}
-	t.Log(len(words), "words and signs")
+
+	s.Press("ctrl+c")
+	s.Unsee("type web")
 	s.Press("ctrl+c")
 	s.Exit(time.Minute)
 }

@@ -16,8 +16,8 @@ import (
 	"ringside/views/screen/report"
 )
 
-// ruleWidth fits any terminal.
-const ruleWidth = 60
+// A failure of this size fits any terminal.
+const ruleWidth, failureRows = 60, 14
 
 // Describe renders all details of a run as lines, using the theme's styles and glyphs.
 func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []string {
@@ -26,7 +26,11 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 	out := []string{t.Strong.Paint(r.Title)}
 	failure := verdict.FailureOf(&r)
 	if failure != nil {
-		out = append(out, report.Page{Theme: t, Width: ruleWidth, Unbroken: true}.Failure(failure, 0)...)
+		rows := 0
+		if isOnScreen := how == keys; isOnScreen && verdict.HasLog(&r) {
+			rows = failureRows
+		}
+		out = append(out, report.Page{Theme: t, Width: ruleWidth, Unbroken: true}.Failure(failure, rows)...)
 		if verdict.HasLog(&r) {
 			out = append(out, t.Dim.Paint(how.log+" shows the whole log."))
 		}

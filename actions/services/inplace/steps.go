@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -108,7 +109,24 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 	m.Back = r.isRollback()
 	m.OneWay = r.Migration
 	services.Outline(plan, m)
+	if runsJobs := r.movesUsers() && !r.isRollback() && !r.SkipJobs; runsJobs {
+		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + describeJobs(r.Layout))
+	}
 	return plan, nil
+}
+
+// describeJobs names what Compose runs within the start, and so has no step of its own.
+func describeJobs(layout record.Layout) string {
+	var jobs []string
+	for _, m := range layout.Members {
+		if m.Job {
+			jobs = append(jobs, m.Name)
+		}
+	}
+	if jobs == nil {
+		return ""
+	}
+	return "Its start runs " + human.Few(jobs, 3) + ", which may change the data."
 }
 
 func (r *run) title() string {

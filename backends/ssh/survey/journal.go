@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
@@ -25,7 +26,12 @@ type JournalQuery struct {
 }
 
 // journalScript leaves out -q, which would hide that the user may not read the system's journal.
-const journalScript = `echo ringside:; LC_ALL=C exec journalctl --no-pager --show-cursor "$@"`
+// unitSettings prints the variables of the unit in "$1", and its files of variables, as far as it may
+// read them. It is one line, like sudo's record of it.
+const unitSettings = `echo; [ "$1" = --system ] || systemctl show -p Environment -p EnvironmentFiles -- "${1#--unit=}" 2>/dev/null | ` +
+	`while read -r l; do case $l in EnvironmentFile*) l=${l#*=}; head -c 262144 "${l% (*}" 2>/dev/null; echo;; *) printf '%s\n' "$l";; esac; done | sed 's/^/ /'; `
+
+const journalScript = unitSettings + `echo ringside:; LC_ALL=C exec journalctl --no-pager --show-cursor "$@"`
 
 // Journal returns lines that are safe to show, and the cursor after them.
 func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cursor string, err error) {
@@ -59,7 +65,7 @@ func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cur
 	}
 
 	cursor = q.After
-	for _, line := range safeLines(r.Out) {
+	for _, line := range safeLines(maskSettings(r.Out)) {
 		if at, isCursor := strings.CutPrefix(line, "-- cursor: "); isCursor {
 			cursor = at
 		} else if strings.Contains(line, " sudo[") && strings.HasSuffix(line, " ringside-"+s.Name) {
@@ -72,6 +78,36 @@ func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cur
 		lines = lines[max(0, len(lines)-q.Lines):]
 	}
 	return lines, cursor, h.Check(s, r)
+}
+
+// assignment matches one variable of a unit's Environment, which has quotes if it has spaces.
+var assignment = lazyregexp.New(`"(\\.|[^"\\])*"|\S+`)
+
+// maskSettings takes the output of unitSettings off a journal, and masks its secrets in the rest.
+func maskSettings(out []byte) []byte {
+	settings, journal, _ := strings.Cut("\n"+string(out), "\nringside:\n")
+
+	var hidden []string
+	for line := range strings.Lines(settings) {
+		list, isList := strings.CutPrefix(strings.TrimSpace(line), "Environment=")
+		if !isList {
+			hidden = append(hidden, redact.InSettings(list)...)
+			continue
+		}
+		for _, variable := range assignment.FindAllString(list, -1) {
+			variable = strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\`, "", `"`, "").Replace(variable)
+			hidden = append(hidden, redact.InVariables([]string{variable})...)
+		}
+	}
+
+	mask, masked := secrets.Own(hidden), []byte("ringside:\n")
+	for line := range strings.Lines(journal) {
+		if !strings.HasPrefix(line, "-- cursor: ") {
+			line = mask(line)
+		}
+		masked = append(masked, line...)
+	}
+	return masked
 }
 
 // ContainerLog returns the last lines of a container on the host's own engine, with the secrets

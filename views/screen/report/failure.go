@@ -43,6 +43,24 @@ func (pg Page) Failure(f *verdict.Failure, rows int) (lines []string) {
 	return lines
 }
 
+// FailureWithin draws a failure and the rest of its verdict. It gives up last lines, down to a few,
+// until all of that fits in rows once the terminal has wrapped it. With 0 rows it keeps them all.
+func (pg Page) FailureWithin(f *verdict.Failure, rows int) []string {
+	const leastRows = 12
+	height := func(lines []string) (n int) {
+		for _, line := range lines {
+			n += max(1, len(kit.Wrap(line, pg.Width)))
+		}
+		return n
+	}
+
+	lines := Paragraphs(pg.Failure(f, 0), f.Rest)
+	for room := rows; room >= leastRows && height(lines) > rows; room-- {
+		lines = Paragraphs(pg.Failure(f, room), f.Rest)
+	}
+	return lines
+}
+
 // lastLines begins with a rule that names the program.
 func (pg Page) lastLines(c verdict.Cause) []string {
 	if c.LastLines == nil {

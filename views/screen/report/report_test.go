@@ -30,3 +30,12 @@ func TestAFailureKeepsItsVeryLastLines(t *testing.T) {
 		t.Errorf("got:\n%s", strings.Join(got, "\n"))
 	}
 }
+
+func TestAFailureLeavesRoomForItsVerdict(t *testing.T) {
+	cause := verdict.Cause{Why: strings.Repeat("long ", 20), LastLines: append(slices.Repeat([]string{"trace"}, 39), "KeyError")}
+	terminal := Page{Theme: page.Theme, Width: 80, Unbroken: true}
+	got := terminal.FailureWithin(&verdict.Failure{Causes: []verdict.Cause{cause}, Rest: []string{"Not checked."}}, 18)
+	if len(got) != 17 || got[14] != "  KeyError" {
+		t.Errorf("want 17 lines, of which the first takes two rows; got:\n%s", strings.Join(got, "\n"))
+	}
+}
