@@ -134,6 +134,7 @@ func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot
 		defer cancel()
 	}
 	state := watch.OnceOrTwice(reading, systems.Sources()...)
+	a.Env(f, func() *watch.State { return state }, "command") // the ledger needs it to recognise other accounts' hosts
 	ctx = actions.OneReading(ctx)
 	known := screen.Ledger{Runs: a.Stores.RecentRuns(ctx), Holds: a.Stores.Holds(ctx), Acks: a.Stores.Acks(ctx), Missed: a.Stores.MissedSwitches(ctx), Team: a.Stores.TeamState(ctx)}
 

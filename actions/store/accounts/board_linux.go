@@ -363,6 +363,9 @@ func readDir(dir *os.File, by account, size map[account]int64, past bool) (out [
 		if over == past && (!past || p.Run != "") {
 			out = append(out, p)
 		}
+		if strings.HasPrefix(file, ended) { // under the usual name, a dead run's lock would replace its changes of pools
+			continue
+		}
 		if path := filepath.Join(dir.Name(), file); over && p.account.ours() && p.Run != "" {
 			os.Rename(path, filepath.Join(filepath.Dir(path), ended+p.Run)) // its process died and may have changed any of its targets
 		} else if over && p.account.ours() {

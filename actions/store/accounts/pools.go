@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 
 	"ringside/actions"
 	"ringside/actions/identity"
@@ -96,12 +97,13 @@ func (l *Ledger) readPoolChanges(ctx context.Context) (runs []actions.RunRecord)
 	past, _ := l.board.past(ctx) // read errors are reported by Locks
 	active, _ := l.board.all(ctx)
 
+	known := sync.OnceValue(func() []identifiedHost { return identifyHosts(l.env()) })
 	for _, p := range past {
 		if p.Pools == nil {
 			continue
 		}
 		if _, err := l.Ledger.Run(ctx, p.Run); err != nil {
-			run := p.asPoolRun(l.env())
+			run := p.asPoolRun(known())
 			run.Alive = slices.ContainsFunc(active, func(o post) bool { return o.Run == p.Run })
 			runs = append(runs, run)
 		}
@@ -109,24 +111,38 @@ func (l *Ledger) readPoolChanges(ctx context.Context) (runs []actions.RunRecord)
 	return runs
 }
 
-// asPoolRun returns a run with just the steps that actions.LeftByRuns and its guard look for.
-func (p post) asPoolRun(env *actions.Env) actions.RunRecord {
-	run := actions.RunRecord{ID: p.Run, Title: p.Text, Actor: p.lock().Actor, Status: actions.Failed, Created: p.Since, IsPoolChange: true}
+type identifiedHost struct {
+	target fleet.Target
+	keys   actions.Keys
+}
+
+func identifyHosts(env *actions.Env) (hosts []identifiedHost) {
 	if env.Fleet == nil {
-		return run
+		return nil
 	}
+
+	for _, h := range env.Fleet.Hosts {
+		t := fleet.Target{Kind: fleet.KindHost, Name: h.Name, Site: h.Site, Environment: h.Environment}
+		hosts = append(hosts, identifiedHost{t, identity.KeysOf(env, t)})
+	}
+	return hosts
+}
+
+// asPoolRun returns a run with just the steps that actions.LeftByRuns and its guard look for.
+func (p post) asPoolRun(known []identifiedHost) actions.RunRecord {
+	run := actions.RunRecord{ID: p.Run, Title: p.Text, Actor: p.lock().Actor, Status: actions.Failed, Created: p.Since, IsPoolChange: true}
 
 	leaving := actions.Keys(slices.Sorted(slices.Values(p.Pools.Leaving)))
 	addSteps := func(hosts actions.Keys, key string, status actions.Status, effect actions.Effect) {
 		hosts = slices.Sorted(slices.Values(hosts))
-		for _, h := range env.Fleet.Hosts {
-			effect.Target = fleet.Target{Kind: fleet.KindHost, Name: h.Name, Site: h.Site, Environment: h.Environment}
-			if hosts == nil || !hosts.Meet(identity.KeysOf(env, effect.Target)) {
+		for _, h := range known {
+			effect.Target = h.target
+			if !hosts.Meet(h.keys) {
 				continue
 			}
 
 			status := status
-			if status == actions.Failed && leaving.Meet(identity.KeysOf(env, effect.Target)) {
+			if status == actions.Failed && leaving.Meet(h.keys) {
 				status = actions.Running
 			}
 

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/guards"
+	"ringside/actions/identity"
 	"ringside/actions/impact"
 	"ringside/backends/watch"
 )
@@ -86,5 +87,24 @@ func TestAnUnfinishedRunsDepooledHostCountsInOtherLedgers(t *testing.T) {
 		if err := first.End(t.Context(), run.ID, actions.Succeeded, "", time.Now()); err != nil || readLeft() != nil {
 			t.Errorf("after its success: got %+v (%v), want nothing left", readLeft(), err)
 		}
+	}
+}
+
+func TestADeadRunsLockDoesNotReplaceItsDrain(t *testing.T) {
+	l, env := here(t, place(t), "sw")
+	lock := post{Run: "0123456789abc", Keys: identity.KeysOf(env, host("sw001"))}
+	drain := lock
+	drain.Pools = &poolChanges{Depooled: lock.Keys}
+	if err := l.postEnd(t.Context(), drain); err != nil {
+		t.Fatal(err)
+	}
+	l.readPoolChanges(t.Context()) // as a console does while the run lives
+
+	if err := l.board.put(t.Context(), "run-"+lock.Run, lock); err != nil { // no process holds it
+		t.Fatal(err)
+	}
+	must(l.Locks(t.Context()))
+	if left := actions.LeftByRuns(l.readPoolChanges(t.Context())); len(left) != 1 {
+		t.Errorf("got %+v, want the depooled host", left)
 	}
 }
