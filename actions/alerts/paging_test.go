@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -203,6 +204,24 @@ func TestWhatIsNews(t *testing.T) {
 			s.set("down", 2*minute, www)
 			s.expect("critical ssh", "critical endpoint/api", "critical endpoint/www")
 		},
+		"a site that fails after the page for another host": func(s *shop) {
+			s.set("queue/failed", 100*time.Second, "ssh/web1")
+			s.expect("critical ssh")
+			s.set("status", 2*minute, www)
+			s.expect("critical endpoint/www")
+		},
+		"a site that fails long after the page for its own host": func(s *shop) {
+			s.set("queue/failed", 10*minute, "ssh/lb1")
+			s.set("status", 2*minute, www)
+			s.expect("critical ssh", "critical endpoint/www")
+		},
+		"a further member of a site's suspect, which does not resolve the site": func(s *shop) {
+			s.set("status", 40*time.Second, api)
+			s.set("app/failed", 4*minute, "ssh/web2")
+			s.expect("critical endpoint/api")
+			s.set("app/failed", 2*minute, "ssh/web1")
+			s.expect("critical ssh")
+		},
 		"a host that dies long after its engine": func(s *shop) {
 			s.set(silent, 10*minute, "docker/web1")
 			s.set(silent, 3*minute, "ssh/web1")
@@ -271,6 +290,22 @@ func TestAFailingSiteComesFirstWithItsSuspect(t *testing.T) {
 	}
 	if got, want := s.snap.Problems[1].Text, "Docker does not answer"; got[:len(want)] != want {
 		t.Errorf("an engine on a living host reads %q, want %q", got, want)
+	}
+}
+
+func TestASitesOwnHostIsSuspectedFirst(t *testing.T) {
+	s := newShop(t, 0)
+	s.set("haproxy/failed", 2*minute, "ssh/lb1")
+	s.set("queue/failed", 0, "ssh/web1")
+	s.set("status", 2*minute, www)
+	if got, want := s.snap.Problems[0].Before, "lb1: haproxy/failed"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+
+	s.known.Holds = []actions.Hold{{Target: impact.HostTarget(s.fleet.Hosts[0]), Why: "work"}}
+	s.set("", 2*minute, "ssh/web1")
+	if got, want := s.snap.Problems[0].Before, "lb1: haproxy/failed (on hold)"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -281,7 +281,9 @@ func (t *Tracker) takeOver(r *round, in, was *Incident, symptoms []symptom) {
 
 	sameRoute := in.Labels["severity"] == was.Labels["severity"] && in.Labels["environment"] == was.Labels["environment"]
 	bothAudible := whyQuiet(r.quiet, in.Labels) == "" && whyQuiet(r.quiet, was.Labels) == ""
-	if len(was.Members) > 0 && !(sameRoute && bothAudible) {
+	isAnotherSites := was.Labels["kind"] == fleet.KindEndpoint && was.Labels["subject"] != in.Labels["subject"] // its end would read as "the site is back"
+	speaksForAll := sameRoute && bothAudible && !isAnotherSites
+	if len(was.Members) > 0 && !speaksForAll {
 		return
 	}
 

@@ -53,7 +53,7 @@ func describeHold(h actions.Hold, now time.Time) string {
 // HiddenProblem is one that would be listed without the hold on a target.
 type HiddenProblem struct {
 	Held fleet.Target
-	Text string
+	Problem
 }
 
 // FindHidden compares the problems that are shown with all that there would be if nothing were quiet.
@@ -72,7 +72,7 @@ func FindHidden(w World, quiet map[string]string, shown, all []Problem) (hidden 
 		for _, p := range group.Singles() {
 			for _, held := range findQuietSubjects(w.Fleet, p, quiet) {
 				if !isListed[sighting{p.ID, held}] {
-					hidden = append(hidden, HiddenProblem{parseQuietName(w.Fleet, held), p.Text})
+					hidden = append(hidden, HiddenProblem{parseQuietName(w.Fleet, held), p})
 				}
 			}
 		}
@@ -80,7 +80,7 @@ func FindHidden(w World, quiet map[string]string, shown, all []Problem) (hidden 
 
 	for i := range w.Services {
 		for _, part := range w.Services[i].Held {
-			hidden = append(hidden, HiddenProblem{part.target(), w.Services[i].Name + "'s " + part.Part + " does not run"})
+			hidden = append(hidden, HiddenProblem{part.target(), Problem{Text: w.Services[i].Name + "'s " + part.Part + " does not run"}})
 		}
 	}
 	return hidden

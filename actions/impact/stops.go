@@ -89,7 +89,7 @@ func findStoppedUnits(w World, h *fleet.Host) (stops []Stop) {
 
 const (
 	listUnderUnits     = `list it under "units:"`
-	listUnderEndpoints = `list its site under "endpoints:"`
+	listUnderEndpoints = `its site must be under "endpoints:"`
 )
 
 // isManaged reports whether Ringside itself starts and stops c. Its service or sandbox reports on it.

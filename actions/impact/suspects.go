@@ -15,9 +15,12 @@ import (
 // How long before a site's failure something else may have begun, and still belong to it.
 const (
 	suspectWithin    = 24 * time.Hour
-	sharesWithin     = time.Hour
 	farSuspectWithin = time.Hour // on a host that only may be behind the site
-	farSharesWithin  = 5 * time.Minute
+	likelyWithin     = time.Hour
+
+	// A site that fails later than this is news, also to those who were paged for its suspect.
+	sharesWithin    = 5 * time.Minute
+	farSharesWithin = 35 * time.Second // until the site's next request
 )
 
 // clockSkew is how far the clocks of two machines may differ.
@@ -49,7 +52,7 @@ func NameSuspects(w World, problems []Problem, stops []Stop, now time.Time) {
 		}
 
 		if candidates := listCandidates(w, hosts, *site, all, now); candidates != nil {
-			site.blame(chooseSuspect(candidates), now)
+			site.blame(chooseSuspect(preferOwnHosts(candidates, *site, now)), now)
 		}
 
 		service, hasService := ServiceBehind(w.Fleet, site.probed.target)
@@ -135,10 +138,25 @@ func listFailures(w World, problems []Problem) (out []suspect) {
 			s.Since = earlier(cmp.Or(single.Since, p.Since), findUnitChange(w, single.Component()))
 			what, _, _ := strings.Cut(single.Text, "; ")
 			s.says = single.Subject.String() + ": " + what
+			if p.Planned != "" {
+				s.says = p.Planned
+				s.Do, s.Advice = "wait for that run, or ask whoever started it", nil
+			}
 			out = append(out, s)
 		}
 	}
 	return out
+}
+
+// AsStops returns the hidden problems that can take a site down. Like a stop, they share no alert.
+func AsStops(w World, hidden []HiddenProblem) (stops []Stop) {
+	for _, p := range hidden {
+		if c := p.Component(); c.Host != "" && canBreakSites(p.Problem) {
+			since := cmp.Or(findUnitChange(w, c), p.Since)
+			stops = append(stops, Stop{Target: parseQuietName(w.Fleet, c.Host), Host: c.Host, State: p.Text + " (on hold)", Since: since})
+		}
+	}
+	return stops
 }
 
 // findUnitChange returns when a unit failed, by its host's account, or the zero time.
@@ -232,13 +250,27 @@ func (s suspect) beganWithin(site Problem, now time.Time, limit, farLimit time.D
 	return lead >= -silentTogether && lead <= limit
 }
 
-// chooseSuspect returns the newest candidate. That a service is down counts last: it is a symptom too.
+// preferOwnHosts drops the suspects elsewhere, if something happened on the site's own hosts as it failed.
+func preferOwnHosts(candidates []suspect, site Problem, now time.Time) []suspect {
+	fits := func(s suspect) bool {
+		return !s.isFar && !s.Since.IsZero() && s.beganWithin(site, now, sharesWithin, 0)
+	}
+	if slices.ContainsFunc(candidates, fits) {
+		return slices.DeleteFunc(candidates, func(s suspect) bool { return s.isFar })
+	}
+	return candidates
+}
+
+// chooseSuspect returns the newest candidate. That a service is down counts last: it is a symptom too. So
+// does a mount's warning, which is dated only by when it was noticed.
 func chooseSuspect(candidates []suspect) suspect {
 	compare := func(a, b suspect) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Severity, b.Severity)) }
 	newest := slices.MaxFunc(candidates, compare)
 
 	deeper := slices.DeleteFunc(candidates, func(s suspect) bool {
-		return s.Component().Kind == fleet.KindService || s.Since.IsZero() || !BeganTogether(s.Problem, newest.Problem)
+		kind := s.Component().Kind
+		countsLast := kind == fleet.KindService || (kind == survey.KindDisk && s.Severity < Critical)
+		return countsLast || s.Since.IsZero() || !BeganTogether(s.Problem, newest.Problem)
 	})
 	if len(deeper) == 0 {
 		return newest
@@ -250,7 +282,7 @@ func chooseSuspect(candidates []suspect) suspect {
 func (p *Problem) blame(s suspect, now time.Time) {
 	p.Suspect = &s.Problem
 	p.Before = "likely cause: " + s.says
-	if s.isFar || s.Since.IsZero() || !s.beganWithin(*p, now, sharesWithin, 0) {
+	if s.isFar || s.Since.IsZero() || !s.beganWithin(*p, now, likelyWithin, 0) {
 		p.Before = "possible cause: " + s.says
 	}
 	if lead := p.Since.Sub(s.Since); !s.Since.IsZero() && lead >= time.Second {

@@ -34,7 +34,8 @@ type handoverRow struct {
 	Until   *time.Time `json:"until"`
 	Targets string     `json:"targets"` // of a run
 
-	action string // likewise
+	action    string // likewise
+	isPlanned bool
 }
 
 // handoverSections lists the sections of the notes, in order. An empty section is omitted
@@ -147,6 +148,7 @@ func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since tim
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	for _, p := range impact.Causes(snap.Problems) {
 		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: strings.Trim(cmp.Or(p.Planned, p.Acked)+"; "+p.Before, "; ")}
+		r.isPlanned = p.Planned != ""
 		if p.Since.Before(start) {
 			r.Since = timeOrNil(p.Since)
 		}
@@ -297,6 +299,8 @@ func (r handoverRow) markdown(now time.Time) string {
 		if by != "" {
 			line += ", " + by
 		}
+	case r.isPlanned:
+		line = fmt.Sprintf("**planned** %s: %s", subject, text)
 	case r.Kind == "problem" && r.Since == nil:
 		line = fmt.Sprintf("**%s** %s: %s (start unknown)", r.Status, subject, text)
 	case r.Kind == "problem":

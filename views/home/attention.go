@@ -155,3 +155,12 @@ func agree(rows []summary.Row, signs map[string]summary.Sign) {
 		}
 	}
 }
+
+// markHolds shows the holds of the targets that are otherwise well.
+func markHolds(rows []summary.Row, s *screen.Snapshot) {
+	for i, r := range rows {
+		if r.Sign == summary.Good && r.Run == "" && s.HoldOn(r.Target) != "" {
+			rows[i].Sign = summary.Held
+		}
+	}
+}

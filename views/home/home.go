@@ -160,6 +160,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	signs := snap.Signs()
 	for i, p := range s.all {
 		s.contents[i] = p.Read(snap)
+		markHolds(s.contents[i].Rows, &snap)
 		agree(s.contents[i].Rows, signs)
 		agree(s.contents[i].More, signs)
 		all = append(all, s.contents[i].Census)

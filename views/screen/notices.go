@@ -7,9 +7,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// listNotices takes a snapshot that has only the systems' own problems so far. It asks the systems again
+// findHidden takes a snapshot that has only the systems' own problems so far. It asks the systems again
 // without the holds, so that none can hide a problem uncounted.
-func (p *Painter) listNotices(s Snapshot, world impact.World) []impact.Notice {
+func (p *Painter) findHidden(s Snapshot, world impact.World) []impact.HiddenProblem {
 	var all []impact.Problem
 	if len(s.Quiet) > 0 {
 		unheld := s
@@ -18,8 +18,10 @@ func (p *Painter) listNotices(s Snapshot, world impact.World) []impact.Notice {
 			all = append(all, y.Problems(&unheld)...)
 		}
 	}
-	hidden := impact.FindHidden(world, s.Quiet, s.Problems, all)
+	return impact.FindHidden(world, s.Quiet, s.Problems, all)
+}
 
+func (s *Snapshot) listNotices(world impact.World, hidden []impact.HiddenProblem) []impact.Notice {
 	stops := slices.Clone(s.Stops)
 	for i, stop := range stops {
 		if hold := s.HoldOn(stop.Target); hold != "" {

@@ -103,7 +103,9 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		s.Problems = append(s.Problems, y.Problems(&s)...)
 		y.Read(&s, func(scope string) { read[scope] = true })
 	}
-	s.Notices = p.listNotices(s, world)
+	hidden := p.findHidden(s, world)
+	s.Notices = s.listNotices(world, hidden)
+
 	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), ofRuns, maintenance.Overdue(l.Runs, now), l.Own)
 	s.Problems = impact.AddRestores(s.Problems, s.Services, state, l.Runs, now)
 	p.onset.Fill(s.Problems, read, now)
@@ -120,9 +122,9 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	impact.JoinSilences(p.fleet, state, s.Problems)
 	s.Problems = impact.RateLeftovers(world, s.Problems, s.Quiet)
 	s.acknowledge()
-	impact.NameSuspects(world, s.Problems, s.Stops, now)
-	l.Memory.SetBefore(s.Moment())
 	alerts.MarkPlanned(s.Moment())
+	impact.NameSuspects(world, s.Problems, slices.Concat(s.Stops, impact.AsStops(world, hidden)), now)
+	l.Memory.SetBefore(s.Moment())
 	return s
 }
 

@@ -100,11 +100,11 @@ func (m mountFault) finding() Finding {
 	case mountReadOnly:
 		f.Text = m.at + " is read-only"
 		f.Detail = m.source + " mounts it writable"
-		f.Do = "look for disk errors with dmesg; if it is intended, add the option ro there"
+		f.Do = "look for disk errors with dmesg; if it is intended, add the option ro in " + m.source
 	case mountMissing:
 		f.Text = m.at + " is not mounted"
 		f.Detail = m.source + " mounts it at boot"
-		f.Do = "mount it; if it is intended, add the option noauto there"
+		f.Do = "mount it; if it is intended, add the option noauto in " + fstab
 		if m.source != fstab {
 			f.Do = "start that unit; if it is intended, disable the unit"
 		}
