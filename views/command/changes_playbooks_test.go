@@ -284,3 +284,15 @@ func TestPlaybookNeedsAnsiblesPrivateNames(t *testing.T) {
 		t.Errorf("got %+v and the log %q, want a refusal before any task", r, b.Read("h1", "log"))
 	}
 }
+
+func TestPlaybookMasksATasksEnvironment(t *testing.T) {
+	b := playbookBench(t, `
+- {hosts: db, vars: {word: hunter}, environment: {DB_PASSWORD: "{{ word }}1"}, tasks: [
+  {shell: "echo $STAGE refused $API_TOKEN $DB_PASSWORD; false", environment: {STAGE: staging, API_TOKEN: "{{ word }}2"}}]}`)
+
+	out := b.want(cli.ExitFailed, "apply c -y --reason test")
+	out += b.want(0, "runs show "+b.lastRun()+" --logs", "staging refused ******** ********")
+	if strings.Contains(out, "hunter") {
+		t.Errorf("a secret is shown:\n%s", out)
+	}
+}

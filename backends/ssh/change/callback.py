@@ -133,6 +133,18 @@ def save_output(host, r):
     return name
 
 
+def note_echoes(task, r):
+    """Lists the variables of a task's environment that its result repeats. Ringside masks the secret ones, and removes the list."""
+    if not OURS or RULES.get("on_host") or context.CLIARGS.get("check"):
+        return
+    text = "\n".join(str(r.get(key, "")) for key in ("stdout", "module_stdout", "stderr", "module_stderr"))
+    layers = task.environment if isinstance(task.environment, list) else [task.environment]
+    echoed = ["%s=%s\0" % (name, value) for layer in layers if isinstance(layer, dict) for name, value in layer.items() if str(value).strip() in text]
+    if echoed:
+        with os.fdopen(os.open(os.path.join(OUT, "echoed"), os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600), "wb") as file:
+            file.write("".join(echoed).encode(errors="replace"))
+
+
 def failed_hosts(stats):
     return sorted(h for h in stats.processed if stats.summarize(h)["failures"] or stats.summarize(h)["unreachable"])
 
@@ -222,6 +234,8 @@ class CallbackModule(CallbackBase):
             starts_again = not passed_over and self.starts_again(on or host, task, args)
             if task.check_mode and r.get("changed"):
                 self.note_install(task.delegate_to or host, task, args, path)
+            if failed or ignored:
+                note_echoes(task, r)
             write(
                 host=host,
                 on=on,

@@ -15,7 +15,6 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/records"
-	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/ssh"
@@ -139,17 +138,4 @@ func (j localJob) Stop(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// redactFile masks the secrets in a file of the job that is complete, and returns its text.
-func (j localJob) redactFile(name string) string {
-	text, err := bound.File(j.path(name), 8*maxReport)
-	if err != nil {
-		return ""
-	}
-	masked := strings.Join(redact.Lines(strings.Split(string(text), "\n")), "\n")
-	if masked != string(text) {
-		_ = records.Save(j.path(name), records.Text(masked)) // it is private either way
-	}
-	return masked
 }

@@ -102,7 +102,7 @@ func (s sortedReport) resultOf(host string) (r Result) {
 
 func (p Play) results(events []event, unread error, o Order, job ssh.JobState) map[string]Result {
 	if job.Phase == ssh.Exited && !o.Preview { // a preview's is removed
-		p.redactFile("output")
+		p.redactAll(events)
 	}
 
 	report := p.sortReport(events, o)
