@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/verdict"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -164,6 +165,9 @@ func TestUpdateEndsAtTheFirstFailure(t *testing.T) {
 	}
 	if n := l.Engine("tokyo-2").Calls()["POST /images/create"]; n > 0 {
 		t.Errorf("production got %d pulls, want none", n)
+	}
+	if verdict.UndoingHelps(&run) {
+		t.Errorf("it offers a rollback, though all is back: %+v", run.Steps)
 	}
 }
 

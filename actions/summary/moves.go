@@ -27,21 +27,21 @@ func describeMove(p *actions.Plan, m actions.Move) []string {
 	case p.Undo:
 		return []string{fmt.Sprintf("%s return from %s to %s.%s%s", who, m.To, m.From, describeDowntime(m), describeJobs(m))}
 	case moves:
-		return describeSwitch(who, m)
+		return describeSwitch(p, who, m)
 	case slices.ContainsFunc(p.EffectsBehind(), sendsUsers):
 		return []string{fmt.Sprintf("%s have already moved to %s.", who, m.To)}
 	}
 
-	ready := fmt.Sprintf("Ringside prepares %s%s, for a later swap.%s", m.To, afterJobs(m), describeJobs(m))
+	ready := fmt.Sprintf("Ringside prepares %s%s, for a later swap.%s", m.To, afterJobs(p, m), describeJobs(m))
 	if m.From == "" {
 		return []string{"No release is live yet.", ready}
 	}
 	return []string{fmt.Sprintf("%s stay on %s.", who, m.From), ready}
 }
 
-func describeSwitch(who string, m actions.Move) []string {
+func describeSwitch(p *actions.Plan, who string, m actions.Move) []string {
 	if m.From == "" {
-		return []string{fmt.Sprintf("%s get %s%s. There is no earlier release to return to.", who, m.To, afterJobs(m))}
+		return []string{fmt.Sprintf("%s get %s%s. There is no earlier release to return to.", who, m.To, afterJobs(p, m))}
 	}
 	if m.Back && m.InPlace && m.From == m.To { // only the data goes back
 		return []string{fmt.Sprintf("%s stay on %s. The site is down while it restarts.", who, m.To)}
@@ -50,7 +50,7 @@ func describeSwitch(who string, m actions.Move) []string {
 		return []string{fmt.Sprintf("%s return from %s to %s.%s", who, m.From, m.To, describeDowntime(m))}
 	}
 
-	how := afterJobs(m)
+	how := afterJobs(p, m)
 	if len(m.Shares) > 0 {
 		how += fmt.Sprintf(", %d %% of them first", m.Shares[0])
 	}
@@ -71,14 +71,20 @@ func describeDowntime(m actions.Move) string {
 	return " No downtime."
 }
 
-func afterJobs(m actions.Move) string {
-	switch len(m.Jobs) {
+// afterJobs leaves out those that a resumed run has behind it.
+func afterJobs(p *actions.Plan, m actions.Move) string {
+	jobs := slices.DeleteFunc(slices.Clone(m.Jobs), func(job string) bool {
+		runsIt := func(s actions.Step) bool { return s.Key == "job/"+job }
+		return slices.ContainsFunc(p.Steps, runsIt) && !slices.ContainsFunc(stepsAhead(p), runsIt)
+	})
+
+	switch len(jobs) {
 	case 0:
 		return ""
 	case 1:
-		return ", after the job " + m.Jobs[0]
+		return ", after the job " + jobs[0]
 	}
-	return ", after the jobs " + human.Few(m.Jobs, 3)
+	return ", after the jobs " + human.Few(jobs, 3)
 }
 
 func describeJobs(m actions.Move) string {

@@ -39,11 +39,22 @@ func Of(p *actions.Plan) []string {
 		lines = append(lines, describeEffects(p, steps)...)
 	}
 	if lines == nil && p.Undo {
-		lines = []string{fmt.Sprintf("Ringside undoes %s of: %s.", human.Count(len(steps), "step"), p.Title)}
+		lines = describeUndo(p, steps)
 	} else if lines == nil {
 		lines = []string{sentence(p.Title) + " That takes nothing down."}
 	}
 	return sanitize.All(slices.Concat(describeHarm(p, steps), lines, describePermanent(p, steps)))
+}
+
+// describeUndo is for a rollback whose effects say nothing.
+func describeUndo(p *actions.Plan, steps []actions.Step) []string {
+	lines := []string{fmt.Sprintf("Ringside undoes %s of the run.", human.Count(len(steps), "step"))}
+	for _, f := range p.Findings {
+		if f.ID() == "restore/reloads" && !slices.Contains(lines, sentence(f.Text)) {
+			lines = append(lines, sentence(f.Text))
+		}
+	}
+	return lines
 }
 
 // isForReview reports whether a plan only shows a request. Its steps have no effects or headings.

@@ -91,3 +91,14 @@ func TestOutlineHasALineForEachWave(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestARollbackNamesItsRestartsOnce(t *testing.T) {
+	p := afterFirstStep(&actions.Plan{Undo: true, Steps: []actions.Step{{Undo: undoNothing}}})
+	for _, host := range []string{"web1", "web2"} {
+		p.Findings = append(p.Findings, actions.NewFinding("restore/reloads", actions.Note, host, "it restarts nginx"))
+	}
+
+	if got, want := Of(p), []string{"Ringside undoes 1 step of the run.", "It restarts nginx."}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

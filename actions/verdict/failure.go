@@ -107,6 +107,9 @@ func findCauses(r *actions.RunRecord) (causes []Cause) {
 		} else if trial := trials[s.Key]; trial != "" && len(r.Consent.Moves) == 1 {
 			m := r.Consent.Moves[0]
 			c.What = m.Service + " " + m.To + " " + trial
+			if colour, rest, repeats := strings.Cut(c.Why, " "+trial+": "); repeats && !strings.Contains(colour, " ") {
+				c.Why = rest
+			}
 			if rest, isNamed := strings.CutPrefix(c.Why, s.Target.Name+" "); isNamed && s.Target.Kind == fleet.KindContainer {
 				c.Why = "its container on " + s.Target.Scope + " " + rest
 			}

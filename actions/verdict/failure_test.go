@@ -62,3 +62,12 @@ func TestLimitsShareALineAndSilenceDoesNot(t *testing.T) {
 		t.Errorf("got %q, want all three", got)
 	}
 }
+
+func TestAFailedWatchIsNamedOnce(t *testing.T) {
+	r := &actions.RunRecord{Consent: actions.Consent{Moves: []actions.Move{{Service: "web", To: "2"}}}}
+	r.Steps = []actions.StepRecord{{Key: "watch", Status: actions.Failed, Error: "blue failed after the switch: errors"}}
+
+	if got, want := findCauses(r)[0].String(), "web 2 failed after the switch: errors"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

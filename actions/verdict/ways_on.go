@@ -31,13 +31,25 @@ func ContinuingHelps(r *actions.RunRecord) bool {
 // UndoingHelps reports whether a rollback has something to bring back. After an automatic one, that
 // takes another target that the run has changed.
 func UndoingHelps(r *actions.RunRecord) bool {
-	if r.Back || !r.CanUndo() {
+	if r.Back || !r.CanUndo() || hasMovedForGood(r) {
 		return false
 	}
 
 	matters := func(e actions.Effect) bool { return e.Interrupts() || e.Verb == actions.SendsUsers }
-	stands := func(s actions.StepRecord) bool { return s.Ran() && slices.ContainsFunc(s.Effects, matters) }
+	stands := func(s actions.StepRecord) bool {
+		onlyPulls := s.Key == "pull" // it has the effects of the whole replacement
+		return s.Ran() && !onlyPulls && slices.ContainsFunc(s.Effects, matters)
+	}
 	return !hasReturned(r) || slices.ContainsFunc(r.Steps, stands)
+}
+
+// hasMovedForGood reports whether users are on a release with a contract migration, which blocks a rollback.
+func hasMovedForGood(r *actions.RunRecord) bool {
+	sendsUsers := func(e actions.Effect) bool { return e.Verb == actions.SendsUsers }
+	hasSent := func(s actions.StepRecord) bool {
+		return s.Status == actions.Succeeded && slices.ContainsFunc(s.Effects, sendsUsers)
+	}
+	return len(r.Consent.Moves) == 1 && r.Consent.Moves[0].OneWay && slices.ContainsFunc(r.Steps, hasSent)
 }
 
 // hasReturned reports whether the run has rolled its failure back by itself.

@@ -250,3 +250,12 @@ func TestOnlyANewlyUnsetVariableIsHarmful(t *testing.T) {
 		t.Errorf("the record has %q, want %q", d.layout.Unset, want)
 	}
 }
+
+func TestARestoreNamesWhatItsCopyLacks(t *testing.T) {
+	last := record.Change{Saved: "b", Unsaved: []string{"the database in DATABASE_URL"}}
+	for saved, want := range map[string]string{"a": "", "b": " Not saved, and so not put back: the database in DATABASE_URL."} {
+		if got := describeUnsaved(last, saved); got != want {
+			t.Errorf("copy %s: got %q, want %q", saved, got, want)
+		}
+	}
+}

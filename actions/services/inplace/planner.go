@@ -191,6 +191,14 @@ func (l *planner) describeCopy() string {
 	return fmt.Sprintf("%s (%s ago)", at.Local().Format("2 Jan 15:04"), human.Rounded(l.env.Now().Sub(at)))
 }
 
+// describeUnsaved says what a copy lacks. The record knows that only of the last change's copy.
+func describeUnsaved(last record.Change, saved string) string {
+	if last.Saved != saved || len(last.Unsaved) == 0 {
+		return ""
+	}
+	return " Not saved, and so not put back: " + human.Few(last.Unsaved, 4) + "."
+}
+
 func (m move) oldName() string { return cmp.Or(services.NameBeside(m.Was, m.Will), "nothing") }
 func (m move) newName() string { return cmp.Or(services.NameBeside(m.Will, m.Was), "nothing") }
 
@@ -208,7 +216,7 @@ func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
 		plan.Findings = l.LeadingFirst()
 		plan.Moves[0].WasDown = l.now.Change.IsUnfinished()
 		if l.p.Restore != "" {
-			plan.Outcome = "The data goes back to " + l.describeCopy() + ": users lose what they have written since."
+			plan.Outcome = "The data goes back to " + l.describeCopy() + ": users lose what they have written since." + describeUnsaved(l.now.Change, l.p.Restore)
 		}
 	}
 	return plan, err

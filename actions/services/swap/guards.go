@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/record"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -95,6 +96,7 @@ func (m move) checkDestination(ctx context.Context) actions.Answer {
 	}
 	if from, to := st.Colour(m.From), st.Colour(m.To); st.Live != m.To {
 		checkLeaving(m.From, m.Was)
+		m.warnOfOwnFailure(&t, st.Service)
 
 		mustBeRunning := !m.deploys && !m.Headless && m.LostWeb == "" && !m.Wakes // a deploy starts its colour
 		if _, why := to.Up(); mustBeRunning && stopped(to) && !stopped(from) {
@@ -104,6 +106,19 @@ func (m move) checkDestination(ctx context.Context) actions.Answer {
 		}
 	}
 	return actions.FoundIfAny(t.Findings)
+}
+
+// warnOfOwnFailure warns of a resume that sends users to a release that has failed them in this run.
+// A failed gate needs no warning, since it is repeated before users move.
+func (m move) warnOfOwnFailure(t *services.Tell, st impact.Service) {
+	if m.Back || m.plan.Origin == nil || m.plan.Underway() {
+		return
+	}
+
+	failure := st.History.Failure(m.Will.Run, m.Will.Digest)
+	if failure != nil && failure.Run == m.plan.ID && (failure.Trial == record.Watch || failure.Trial == record.Canary) {
+		t.FailedBefore(st, []actions.RunRecord{*m.plan.Origin}, m.Will)
+	}
 }
 
 // passedGate reports whether this execution has tested the new colour, so that no later step will.

@@ -15,7 +15,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/runner"
 	"ringside/actions/services"
+	"ringside/actions/summary"
 	"ringside/actions/verdict"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -466,5 +468,21 @@ func TestRetireRemovesReplacedWorkers(t *testing.T) {
 	work(t, l, "", "worker 3, worker 3")
 	if left := r.look(t).Green.Engines[0].Roles; len(left) != 1 {
 		t.Errorf("green has %d workers on one engine, want only the live one", len(left))
+	}
+}
+
+func TestResumeWarnsOfTheFailedWatch(t *testing.T) {
+	t.Parallel()
+	_, _, r := roleLab(t, roleOptions(shape{}), nil)
+	rec := r.act(t, "service.deploy", release("badworker"))
+	fails(t, rec, "the worker")
+
+	p, err := runner.Rebuild(t.Context(), r.env, r.reg, rec, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	finds(t, p, "watch/failed-before", actions.Warn)
+	if got := summary.Of(p)[0]; strings.Contains(got, "after the job") {
+		t.Errorf("%q announces a job that has run", got)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/verdict"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -233,7 +234,11 @@ func TestContractJob(t *testing.T) {
 		t.Errorf("without a swap: %v", err)
 	}
 	finds(t, r.build(t, "service.deploy", release("2", "contract-migration")), "migration/breaks-live", actions.Warn)
-	fails(t, r.act(t, "service.deploy", release("badworker", "contract-migration")), "NOT ROLLED BACK")
+	rec := r.act(t, "service.deploy", release("badworker", "contract-migration"))
+	fails(t, rec, "NOT ROLLED BACK")
+	if verdict.UndoingHelps(&rec) {
+		t.Error("it offers a rollback, which is blocked")
+	}
 	if st := r.look(t); st.Live != fleet.Green {
 		t.Errorf("users are on %s", st.Live)
 	}
