@@ -27,6 +27,7 @@ func TestAPausedMaintenanceSaysSoOnce(t *testing.T) {
 
 	var said strings.Builder
 	out := &Output{Err: &said, flags: &Flags{Output: "table"}, getenv: func(string) string { return "" }}
+	out.IsTerminal = func(any) bool { return false }
 	if newFollower(out, nil, run.ID, nil).printSteps(run); said.Len() > 0 {
 		t.Errorf("the pause is also printed as a step: %s", &said)
 	}
