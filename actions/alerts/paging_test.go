@@ -186,7 +186,9 @@ func TestWhatIsNews(t *testing.T) {
 			s.expect("critical ssh", "critical endpoint")
 		},
 		"a site whose suspect is put on hold": func(s *shop) {
-			s.set("app/failed", 2*minute, "ssh/lb1")
+			for len(s.snap.Problems) == 0 {
+				s.set("app/failed", 5*time.Second, "ssh/lb1")
+			}
 			s.set("status", 2*minute, www)
 			s.expect("critical ssh")
 			s.known.Holds = []actions.Hold{{Target: impact.HostTarget(s.fleet.Hosts[0]), Why: "work"}}
@@ -210,8 +212,8 @@ func TestWhatIsNews(t *testing.T) {
 			s.set("status", 2*minute, www)
 			s.expect("critical endpoint/www")
 		},
-		"a site that fails long after the page for its own host": func(s *shop) {
-			s.set("queue/failed", 10*minute, "ssh/lb1")
+		"a site that fails after the page for its own host": func(s *shop) {
+			s.set("queue/failed", 2*minute, "ssh/lb1")
 			s.set("status", 2*minute, www)
 			s.expect("critical ssh", "critical endpoint/www")
 		},

@@ -184,6 +184,10 @@ func (t *Tracker) joinEarlySigns(r *round, p impact.Problem) {
 	}
 }
 
+// siteLag is how long after its cause a site's failure may be noticed. A site that fails later is news:
+// the page for its suspect has gone out, and did not say that users are affected.
+const siteLag = 40 * time.Second
+
 // shareAlert brings a problem's partners into its incident, unless they have their own.
 func (t *Tracker) shareAlert(r *round, p impact.Problem) {
 	in := t.findIncident(r, r.symptomsOf(p)...)
@@ -193,8 +197,9 @@ func (t *Tracker) shareAlert(r *round, p impact.Problem) {
 
 	for _, partner := range r.partners[p.ID] {
 		symptoms := r.symptomsOf(partner)
+		isLaterOutage := partner.IsFailingSite() && partner.Since.Sub(in.Since) > siteLag
 		switch own := t.findIncident(r, symptoms...); {
-		case own == nil && in.reaches(r, symptoms[0]):
+		case own == nil && in.reaches(r, symptoms[0]) && !isLaterOutage:
 			t.join(in, symptoms...)
 			t.shareAlert(r, partner)
 		case own == in && r.Now.Sub(in.Since) < witnessTime: // its other hosts were only read later

@@ -252,8 +252,13 @@ func (s suspect) beganWithin(site Problem, now time.Time, limit, farLimit time.D
 
 // preferOwnHosts drops the suspects elsewhere, if something happened on the site's own hosts as it failed.
 func preferOwnHosts(candidates []suspect, site Problem, now time.Time) []suspect {
+	coincides := func(s suspect) bool {
+		return !s.Since.IsZero() && s.beganWithin(site, now, sharesWithin, farSharesWithin)
+	}
+	noneCoincides := !slices.ContainsFunc(candidates, coincides)
 	fits := func(s suspect) bool {
-		return !s.isFar && !s.Since.IsZero() && s.beganWithin(site, now, sharesWithin, 0)
+		isPaused := s.Since.IsZero() && s.Subject.Kind == fleet.KindContainer // Docker does not say since when
+		return !s.isFar && (coincides(s) || (isPaused && noneCoincides))
 	}
 	if slices.ContainsFunc(candidates, fits) {
 		return slices.DeleteFunc(candidates, func(s suspect) bool { return s.isFar })

@@ -16,6 +16,7 @@ func TestTheNewestStopIsTheSuspect(t *testing.T) {
 		return Stop{Target: fleet.Target{Kind: fleet.KindUnit, Scope: host, Name: unit}, Host: host, State: "stopped", Since: failed.Add(-before)}
 	}
 	nginx, app := stop("lb1", "nginx", 10*time.Second), stop("web1", "app", 5*time.Second)
+	paused := Stop{Target: fleet.Target{Kind: fleet.KindContainer, Scope: "lb1", Name: "db"}, Host: "lb1", State: "paused"}
 	const blamesNginx = "likely cause: nginx on lb1 stopped, 10 s earlier"
 
 	for name, c := range map[string]struct {
@@ -30,6 +31,7 @@ func TestTheNewestStopIsTheSuspect(t *testing.T) {
 		"nothing old":        {"down", 0, []Stop{stop("lb1", "cron", 48*time.Hour)}, ""},
 		"another host":       {"down", 0, []Stop{app}, ""},
 		"behind a proxy":     {"status", 502, []Stop{app}, "possible cause: app on web1 stopped, 5 s earlier"},
+		"a pause nearby":     {"status", 502, []Stop{stop("web1", "app", time.Minute), paused}, "possible cause: db on lb1 paused"},
 		"an old certificate": {"expired", 0, []Stop{nginx}, ""},
 	} {
 		store := watch.NewStore()
