@@ -34,6 +34,18 @@ func TestWavesStopAfter(t *testing.T) {
 		w.Fail = 1
 		p := w.waves(6, 2, 0)
 		p.StopAt = tt.stop
+
+		// No step starts after the limit is reached, so the failure waits for its neighbour.
+		succeed, fail, hasActed := p.Steps[0].Do, p.Steps[1].Do, make(chan struct{})
+		p.Steps[0].Do = func(ctx context.Context, pr actions.Progress) error {
+			defer close(hasActed)
+			return succeed(ctx, pr)
+		}
+		p.Steps[1].Do = func(ctx context.Context, pr actions.Progress) error {
+			<-hasActed
+			return fail(ctx, pr)
+		}
+
 		if rec := r.run(t, p); statuses(rec) != tt.want || rec.Status != actions.Failed {
 			t.Errorf("stop after %d: %s %s, want %s", tt.stop, rec.Status, statuses(rec), tt.want)
 		}
