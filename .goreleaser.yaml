@@ -7,7 +7,7 @@ project_name: ringside
 
 env:
   - CGO_ENABLED=0
-  # Plans and commands wait for servers. Without inlining there, the binary keeps its budget of 65 MB.
+  # Plans and commands wait for servers. Without inlining there, the binary is smaller.
   - >-
     GOFLAGS=-trimpath
     -gcflags=ringside/actions/services/...=-l
