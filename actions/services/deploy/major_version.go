@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -14,48 +13,12 @@ import (
 	"ringside/actions/services/data"
 	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/exits"
-	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 )
 
-// databases says how the official images show the version of their data's format.
-var databases = []struct {
-	name, variable string
-	image          *lazyregexp.Regexp
-	major          *lazyregexp.Regexp // in the variable or the tag
-}{
-	{"PostgreSQL", "PG_MAJOR", lazyregexp.New(`^(postgres(ql)?|postgis|pgvector)$`), lazyregexp.New(`(?:^|pg)([1-9]\d)\b`)},
-	{"MariaDB", "MARIADB_VERSION", lazyregexp.New(`^mariadb$`), twoNumbers},
-	{"MySQL", "MYSQL_VERSION", lazyregexp.New(`^mysql$`), twoNumbers},
-	{"MongoDB", "MONGO_VERSION", lazyregexp.New(`^mongo$`), twoNumbers},
-}
-
-var twoNumbers = lazyregexp.New(`^(?:\d:)?(\d+\.\d+)`)
-
-// majorVersionOf returns words such as "PostgreSQL 16", or "". The image's variables count before its tag.
-func majorVersionOf(ref string, env []string) string {
-	ref, _, _ = strings.Cut(ref, "@")
-	repository, tag, _ := strings.Cut(path.Base(ref), ":")
-	for _, d := range databases {
-		version := ""
-		if d.image.MatchString(repository) {
-			version = tag
-		}
-		for _, variable := range env {
-			if value, ok := strings.CutPrefix(variable, d.variable+"="); ok {
-				version = value
-			}
-		}
-
-		if m := d.major.FindStringSubmatch(version); m != nil {
-			return d.name + " " + m[1]
-		}
-	}
-	return ""
-}
-
-// isNewer reports whether the second of two results of majorVersionOf is a later version of the same product.
+// isNewer reports whether the second of two results of databases.MajorVersion is a later version of the same product.
 func isNewer(was, will string) bool {
 	product, old, _ := strings.Cut(was, " ")
 	number, isSame := strings.CutPrefix(will, product+" ")
@@ -93,7 +56,7 @@ func checkMajorVersion(ctx context.Context, e *docker.Engine, old *docker.Contai
 		}
 	}
 
-	was, will := majorVersionOf(old.Image+":"+old.Tag, had.Env), majorVersionOf(image, gets.Env)
+	was, will := databases.MajorVersion(old.Image+":"+old.Tag, had.Env), databases.MajorVersion(image, gets.Env)
 	if was == "" || will == "" || was == will || hasNeverStarted(ctx, e, old) || isReturnToFiles(ctx, e, old, will) {
 		return nil
 	}

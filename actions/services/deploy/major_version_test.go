@@ -1,6 +1,10 @@
 package deploy
 
-import "testing"
+import (
+	"testing"
+
+	"ringside/backends/base/databases"
+)
 
 func TestMajorVersionOf(t *testing.T) {
 	for _, c := range []struct{ image, variable, want string }{
@@ -12,7 +16,7 @@ func TestMajorVersionOf(t *testing.T) {
 		{"postgres:alpine", "", ""},
 		{"redis:7.2", "", ""},
 	} {
-		if got := majorVersionOf(c.image, []string{c.variable}); got != c.want {
+		if got := databases.MajorVersion(c.image, []string{c.variable}); got != c.want {
 			t.Errorf("%s with %q is %q, want %q", c.image, c.variable, got, c.want)
 		}
 	}

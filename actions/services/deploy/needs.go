@@ -114,8 +114,7 @@ func (l *look) judgeNeeds(ctx context.Context, start bool) error {
 // mayMigrate reports whether a deploy may alter the data of a long-lived part. A service without a job can
 // only migrate its SQL database as it starts, and many frameworks do.
 func (l *look) mayMigrate(c *docker.Container) bool {
-	isSQL := slices.ContainsFunc([]string{"postgres", "mysqld", "mariadbd", "mysql", "mariadb"}, func(program string) bool { return sharing.Runs(c, program) })
-	return sharing.KeepsData(c) && (isSQL || l.s.Has(fleet.Job))
+	return sharing.KeepsData(c) && (sharing.MayRunSQL(c) || l.s.Has(fleet.Job))
 }
 
 // declareMigrationAtStart makes the new release of a service without a job use its databases until it has

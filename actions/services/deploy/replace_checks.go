@@ -13,6 +13,7 @@ import (
 	"ringside/actions/services/data"
 	"ringside/actions/services/exposure"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -65,7 +66,7 @@ func (l *replaceCheck) judge(ctx context.Context, env *actions.Env, w services.W
 		versions = p.Part.followUpgrade(l.found.History, &l.in)
 	}
 
-	has, gets := majorVersionOf(l.old.Image+":"+l.old.Tag, nil), majorVersionOf(l.in.Image, nil)
+	has, gets := databases.MajorVersion(l.old.Image+":"+l.old.Tag, nil), databases.MajorVersion(l.in.Image, nil)
 	switch {
 	case versions != nil:
 		l.Refuse("replace/major", l.subject(), "%v", versions)

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/services/backup"
 	"ringside/actions/services/data"
 	"ringside/actions/services/record"
+	"ringside/backends/base/databases"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/docker/dump"
@@ -30,7 +31,7 @@ func (n *need) followUpgrade(h record.History, in *compose.Container) error {
 	named, _ := in.SourceAt(u.Path)
 	isInPlace := named == u.Named || h.SourceNow(n.Engine, named) == u.To
 	isElsewhere := !isInPlace && slices.ContainsFunc(in.Storage(), func(m docker.Storage) bool { return h.SourceNow(n.Engine, m.Source()) == u.To })
-	if version := majorVersionOf(in.Image, nil); isElsewhere || (version != "" && version != u.Version) {
+	if version := databases.MajorVersion(in.Image, nil); isElsewhere || (version != "" && version != u.Version) {
 		return fmt.Errorf("run %s has moved its data to %s, with the volume at %s; bring this checkout's Compose file up to date", u.Run, u.Version, u.Path)
 	}
 

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -102,7 +103,7 @@ func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.S
 			unread = err
 		}
 		switch {
-		case isNewer(majorVersionOf(part.Image, nil), majorVersionOf(c.Image+":"+c.Tag, nil)):
+		case isNewer(databases.MajorVersion(part.Image, nil), databases.MajorVersion(c.Image+":"+c.Tag, nil)):
 			lines = append(lines, part.Name+" stays on its newer major version: bring this checkout's Compose file up to date")
 		case changed:
 			lines = append(lines, part.Name+" keeps its old settings: to apply the Compose file's, "+replace)

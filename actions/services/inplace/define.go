@@ -15,6 +15,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -152,7 +153,7 @@ func (d *definition) addMember(s fleet.Service, part compose.RenderedPart) {
 	isWeb := part.Name == s.Compose.Service
 
 	m := record.Member{Name: part.Name, Named: part.Image, Job: part.Awaited || role.Kind == fleet.Job}
-	isServer := compose.IsDatabaseImage(part.Base) && !slices.ContainsFunc(part.Needs, func(other string) bool { return slices.Contains(part.Twins, other) })
+	isServer := databases.IsImage(part.Base) && !slices.ContainsFunc(part.Needs, func(other string) bool { return slices.Contains(part.Twins, other) })
 	m.Database = isServer && !isWeb && !m.Job
 
 	if isWeb && s.Traffic != nil {

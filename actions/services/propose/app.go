@@ -16,6 +16,7 @@ import (
 
 	"github.com/distribution/reference"
 
+	"ringside/backends/base/databases"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
@@ -285,7 +286,7 @@ func isTemplate(part compose.Part) bool {
 }
 
 func isBacking(p compose.Part) bool {
-	return compose.IsDatabaseImage(p.Base) || toolImage.MatchString(p.Base)
+	return databases.IsImage(p.Base) || toolImage.MatchString(p.Base)
 }
 
 func (app *App) findImage(parts []compose.Part) error {

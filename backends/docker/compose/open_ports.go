@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"ringside/backends/base/databases"
+
 	"github.com/compose-spec/compose-go/v2/types"
 )
 
@@ -14,7 +16,7 @@ var databasePorts = []int{1433, 3306, 5432, 5984, 6379, 6432, 9042, 9200, 11211,
 func findOpenDatabasePorts(s types.ServiceConfig) (ports []int) {
 	for _, p := range s.Ports {
 		address, _ := netip.ParseAddr(p.HostIP)
-		isDatabase := IsDatabaseImage(s.Image) || slices.Contains(databasePorts, int(p.Target))
+		isDatabase := databases.IsImage(s.Image) || slices.Contains(databasePorts, int(p.Target))
 		if isDatabase && IsOpenAddress(address) {
 			ports = append(ports, int(p.Target))
 		}

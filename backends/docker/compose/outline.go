@@ -16,6 +16,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"ringside/backends/base/databases"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -168,11 +169,6 @@ func (part *Part) readRelations(c *conversion) {
 	}
 }
 
-var databaseImage = lazyregexp.New(`(^|/)(postgres(ql)?|postgis|pgvector|pgvecto-rs|pgautoupgrade|timescaledb(-ha)?|mysql(-server)?|mariadb|percona(-server)?|mongo(db)?|redis(mod|-stack-server)?|valkey|memcached|rabbitmq|elasticsearch|opensearch|clickhouse(-server)?|azure-sql-edge)([:@]|$)`)
-
-// IsDatabaseImage reports whether an image is a well-known server that only keeps data for others.
-func IsDatabaseImage(image string) bool { return databaseImage.MatchString(image) }
-
 func sameBuildArgs(a, b *types.BuildConfig) bool {
 	return a == nil || b == nil || maps.Equal(a.Args.ToMapping(), b.Args.ToMapping())
 }
@@ -296,5 +292,5 @@ func SharesVersion(a, b string) bool {
 
 	sameMaker := makerA == makerB && makerA != "." && makerA != "library"
 	areRelated := sameMaker || strings.HasPrefix(nameB, nameA+"-") || strings.Count(tagA, ".") > 1
-	return a != "" && b != "" && nameA != nameB && tagA == tagB && areRelated && !IsDatabaseImage(b)
+	return a != "" && b != "" && nameA != nameB && tagA == tagB && areRelated && !databases.IsImage(b)
 }

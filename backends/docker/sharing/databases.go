@@ -6,18 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/base/databases"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 )
-
-// servers has the programs that allow no second process on their files.
-var servers = map[string]string{
-	"postgres": "PostgreSQL", "postmaster": "PostgreSQL", "mysqld": "MySQL", "mysqld_safe": "MySQL", "mariadbd": "MySQL",
-	"mongod": "MongoDB", "redis-server": "Redis", "valkey-server": "Redis",
-}
-
-// serverImages has the program that each official image runs if its command has only options.
-var serverImages = map[string]string{"postgres": "postgres", "mysql": "mysqld", "mariadb": "mariadbd", "mongo": "mongod", "redis": "redis-server"}
 
 var dataDirectory = lazyregexp.New(`^/(var/lib/(postgresql(/data)?|mysql)|data(/db)?)$`)
 
@@ -25,11 +17,11 @@ var dataDirectory = lazyregexp.New(`^/(var/lib/(postgresql(/data)?|mysql)|data(/
 func ServerIn(c *docker.Container) string {
 	words := strings.Fields(c.Command)
 	if hasOnlyOptions(words) {
-		return servers[serverImages[path.Base(c.Image)]]
+		return databases.ByOfficialImage(c.Image).Family
 	}
 	for i, word := range words {
 		isValue := i > 0 && strings.HasPrefix(words[i-1], "-") && words[i-1] != "-c" && words[i-1] != "--" // pg_dump -U postgres
-		if server := servers[path.Base(strings.Trim(word, `'";`))]; server != "" && !isValue {
+		if server := databases.ByProgram(strings.Trim(word, `'";`)).Family; server != "" && !isValue {
 			return server
 		}
 	}
@@ -43,20 +35,33 @@ func hasOnlyOptions(command []string) bool {
 // launchers matches the words that may precede a container's program.
 var launchers = lazyregexp.New(`^(.*entrypoint.*|tini|dumb-init|(ba)?sh|exec|-e?c|--)$`)
 
+// oneTimeOptions matches the options with which a server's program does one thing, and ends.
+var oneTimeOptions = lazyregexp.New(`^--(single|initialize(-insecure)?|bootstrap|repair|version|help)$`)
+
 // RunsServer reports whether a container's own program is a database server. Unlike ServerIn, it is fit to
 // act on: a job's arguments may name a server too, as in "psql postgres://db/postgres".
 func RunsServer(c *docker.Container) bool {
 	words := strings.Fields(c.Command)
+	if slices.ContainsFunc(words, oneTimeOptions.MatchString) {
+		return false
+	}
 	if hasOnlyOptions(words) {
 		return ServerIn(c) != ""
 	}
 
 	for _, word := range words {
 		if program := path.Base(strings.Trim(word, `'";`)); !launchers.MatchString(program) {
-			return servers[program] != ""
+			return databases.ByProgram(program).Family != ""
 		}
 	}
 	return false
+}
+
+// MayRunSQL reports whether a container's image or any word of its command names an SQL database.
+func MayRunSQL(c *docker.Container) bool {
+	return slices.ContainsFunc(databases.Products, func(p databases.Product) bool {
+		return p.IsSQL && (Runs(c, p.Official) || slices.ContainsFunc(p.Programs, func(program string) bool { return Runs(c, program) }))
+	})
 }
 
 // runAlike tells a second server from a backup or an exporter, which may mount the same files.

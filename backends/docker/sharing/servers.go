@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path"
 	"slices"
 	"strings"
 
+	"ringside/backends/base/databases"
 	"ringside/backends/docker"
 )
 
@@ -22,7 +22,7 @@ func ServerOf(ctx context.Context, e *docker.Engine, c *docker.Container) (kind 
 		}
 		for _, row := range running.Rows {
 			program, _, _ := strings.Cut(row[len(row)-1], " ")
-			kind = cmp.Or(kind, servers[path.Base(program)])
+			kind = cmp.Or(kind, databases.ByProgram(program).Family)
 		}
 	}
 	if kind == "" {

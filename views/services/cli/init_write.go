@@ -13,8 +13,8 @@ import (
 	"ringside/actions/services/inplace"
 	"ringside/actions/services/propose"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 )
@@ -82,7 +82,7 @@ func describeSite(ctx context.Context, a *cli.App, w io.Writer, site *propose.Si
 		switch {
 		case site.InPlace && (r.Awaited || r.Kind == fleet.Job):
 			row(r.Name, "runs in each release")
-		case site.InPlace && compose.IsDatabaseImage(r.Base):
+		case site.InPlace && databases.IsImage(r.Base):
 			row(r.Name, "keeps running, unless it changes")
 		case site.InPlace:
 			row(r.Name, "restarts with each release")
