@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -366,6 +367,20 @@ func TestCancelAndResume(t *testing.T) {
 	const least = (2 + 4*2) * 300 << 10
 	if sent := r.b.Counts().Up; sent > least+300<<10+100<<10 { // allow one extra layer, plus manifests
 		t.Errorf("%d bytes in all, and %d had to be sent", sent, least)
+	}
+}
+
+func TestTheLastGoodCopyIsNotDeleted(t *testing.T) {
+	for _, tags := range [][]string{nil, {"1"}} {
+		r := newRig(t, lab.Options{Name: "shanghai"}, func(s *fleet.Sync) { s.DeleteExtra, s.Tags = 2, tags })
+		r.b.Push("team/web", "1", r.push("team/web", "1"))
+		r.a.Refuse("manifest HEAD", http.StatusNotFound, 0, -1)
+		r.a.Refuse("manifest GET", http.StatusNotFound, 0, -1)
+
+		_, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"delete-extra": "true"})
+		if err == nil || !strings.Contains(err.Error(), "cannot serve") {
+			t.Errorf("tags %v: got %v, want no plan, and the tag named as unknown", tags, err)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -341,6 +342,9 @@ func (w *sweep) heads(ctx context.Context, r *Repository, tags []string, source,
 			var a, b seen
 			var errA, errB error
 			both(func() { a, errA = w.head(ctx, &w.from, r.Name, t, source) }, func() { b, errB = w.head(ctx, &w.to, r.Target, t, target) })
+			if a.err == nil && !a.there() {
+				a.err = w.checkUnlisted(ctx, r.Name, t, source, b)
+			}
 			out[i], here[i] = compare(t, a, b)
 			for _, err := range []error{errA, errB} {
 				if err != nil {
@@ -365,6 +369,18 @@ func (w *sweep) heads(ctx context.Context, r *Repository, tags []string, source,
 		}
 	}
 	return kept, nil
+}
+
+// checkUnlisted returns an error if the source still lists a tag for which it has no manifest. The
+// target may then have the last good copy. The same damage at the target needs only another copy.
+func (w *sweep) checkUnlisted(ctx context.Context, repository, tag string, source listing, target seen) error {
+	if source.has == nil && target.there() {
+		source = w.list(ctx, &w.from, repository)
+	}
+	if source.has[tag] {
+		return errors.New(w.from.spec.Name + " lists the tag, but cannot serve it; push it again, or delete it there")
+	}
+	return source.err
 }
 
 // head resolves one tag on one side. down is set if the whole registry is down.
