@@ -44,10 +44,13 @@ func (p *Patience) HasTime(ctx context.Context, e *docker.Engine, c *docker.Cont
 }
 
 var (
-	number    = lazyregexp.New(`[[:xdigit:]]*\d[[:xdigit:]]*`)
-	request   = lazyregexp.New(`\b(GET|HEAD|POST|PUT) /`)
-	migration = lazyregexp.New(`(?i)migrat|upgrading|applying`)
-	ending    = lazyregexp.New(`(?i)\b(done|complete|finish|succe|fail|error|fatal|crash|migrated|no(thing)?\b)`)
+	number       = lazyregexp.New(`[[:xdigit:]]*\d[[:xdigit:]]*`)
+	request      = lazyregexp.New(`\b(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)\s+"?(/|https?:)|["=\[](GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)(["\],]|\s+\w+=|$)|\bHTTP/\d`)
+	requestField = lazyregexp.New(`(?i)\b(ur[il]|route|request\w*)"?\s*[:=]\s*"?/|\b(req(uest)?[_.-]?id|user[_-]?agent|remote_?(addr|ip)|client_?ip)"?\s*[:=]|\bstatus(_?code)?"?\s*[:=]\s*"?[1-5]\d\d\b`)
+	failureWord  = lazyregexp.New(`(?i)error|exception|fail|not found|\b[45]\d\d\b`)
+	anyPath      = lazyregexp.New(`/[^\s"]*`)
+	migration    = lazyregexp.New(`(?i)migrat|upgrading|applying`)
+	ending       = lazyregexp.New(`(?i)\b(done|complete|finish|succe|fail|error|fatal|crash|migrated|no(thing)?\b)`)
 )
 
 // takeLog counts only new kinds of lines as progress, since a supervisor repeats itself for ever.
@@ -60,14 +63,22 @@ func (p *Patience) takeLog(lines []docker.LogLine, now time.Time) {
 	p.logRead = now
 
 	for _, line := range lines {
-		kind := number.ReplaceAllString(line.Text, "")
-		if p.said[kind] || request.MatchString(line.Text) {
+		kind := kindOfLine(line.Text)
+		if p.said[kind] || request.MatchString(line.Text) || requestField.MatchString(line.Text) {
 			continue
 		}
 		p.said[kind] = true
 		p.advanced = now
 		p.isMigrating = migration.MatchString(line.Text) && !ending.MatchString(line.Text)
 	}
+}
+
+// kindOfLine is the same for an error that visitors cause on different pages.
+func kindOfLine(text string) string {
+	if failureWord.MatchString(text) {
+		text = anyPath.ReplaceAllString(text, "/")
+	}
+	return number.ReplaceAllString(text, "")
 }
 
 func (p *Patience) allows(c *docker.Container, now time.Time) bool {

@@ -17,6 +17,13 @@ func TestHowLongAStartMayTake(t *testing.T) {
 	}{
 		{"supervisor: process 1N has exited", 0, usualStart},
 		{`"GET /WORD" 502`, 0, usualStart},
+		{`{"method":"GET","path":"/WORD"}`, 0, usualStart},
+		{`{"level":"error","path":"/WORD"}`, 0, usualStart},
+		{`msg=served uri=/migrations/WORD`, 0, usualStart},
+		{`request_id=WORD no such column`, 0, usualStart},
+		{"Internal Server Error: /WORD", 0, usualStart},
+		{"indexing path=/data/WORD", 0, longestStart},
+		{"DELETE FROM WORD", 0, longestStart},
 		{"no migrations to apply", 0, usualStart},
 		{"", time.Hour, time.Hour + usualStart},
 		{"Upgrading from 28.0", 0, longestStart},
