@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
@@ -54,6 +55,7 @@ func FailureOf(r *actions.RunRecord) *Failure {
 	if !hasReturned(r) {
 		f.State = slices.Concat(users, describeOutage(r), f.State)
 	}
+	f.State = append(describeDowntime(r), f.State...)
 	if len(r.Targets) > 1 || f.State == nil {
 		f.State = append(f.State, strings.Join(targets, " "))
 	}
@@ -158,6 +160,24 @@ func describeOutage(r *actions.RunRecord) []string {
 		return nil
 	}
 	return []string{listNames(slices.Collect(maps.Keys(down))) + " may be down."}
+}
+
+// describeDowntime names the containers that a failed update has stopped and brought back. The record of
+// such a stop lasts until its undo has ended.
+func describeDowntime(r *actions.RunRecord) []string {
+	var names []string
+	var longest time.Duration
+	for _, s := range r.Steps {
+		if s.Key == "stop" && s.Status == actions.RolledBack {
+			names = append(names, s.Target.String())
+			longest = max(longest, s.Ended.Sub(s.Started))
+		}
+	}
+
+	if r.Kind != "container.recreate" || r.Back || names == nil {
+		return nil
+	}
+	return []string{"Downtime of " + listNames(names) + ": up to " + human.Span(longest.Truncate(time.Second)+time.Second) + "."}
 }
 
 func listStartedJobs(r *actions.RunRecord) (jobs []string) {

@@ -228,12 +228,28 @@ func listNames(names []string) string {
 	return human.Few(slices.Compact(names), 3)
 }
 
-// linesFromSteps returns what the run's steps have added to its verdict.
+// linesFromSteps returns what the run's steps have added to its verdict. What gates say of several
+// targets alike is one line.
 func linesFromSteps(r *actions.RunRecord) (lines []string) {
+	const anyTarget = "\x00"
+	targets := map[string][]string{}
 	for _, s := range r.Steps {
-		if s.Status == actions.Succeeded && !r.Back {
-			lines = append(lines, s.Notes[actions.NoteVerdict]...)
+		if s.Status != actions.Succeeded || r.Back {
+			continue
 		}
+		for _, line := range s.Notes[actions.NoteVerdict] {
+			if s.Key == "gate" {
+				line = strings.Replace(line, " "+s.Target.String()+" ", anyTarget, 1)
+			}
+			if targets[line] == nil {
+				lines = append(lines, line)
+			}
+			targets[line] = append(targets[line], s.Target.String())
+		}
+	}
+
+	for i, line := range lines {
+		lines[i] = strings.Replace(line, anyTarget, " "+listNames(targets[line])+" ", 1)
 	}
 	return lines
 }

@@ -11,8 +11,10 @@ import (
 	"ringside/actions/hosts"
 	"ringside/actions/services/oneoff"
 	"ringside/actions/verdict"
+	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen/report"
 )
@@ -82,12 +84,27 @@ func (r resultRow) neededNoStep() bool {
 	return r.Status == string(actions.Skipped) && r.Error != "" && r.why == ""
 }
 
-// describeSkipped returns a line for each target that needed no step.
+// describeSkipped returns a line for each reason why targets needed no step.
 func describeSkipped(rows []resultRow) (lines []string) {
-	for _, r := range foldResults(rows) {
-		if r.neededNoStep() {
-			lines = append(lines, sanitize.Line("Skipped "+r.Target+": "+r.Error+"."))
+	var reasons []string
+	targets := map[string][]string{}
+	for _, r := range rows {
+		if !r.neededNoStep() {
+			continue
 		}
+		if targets[r.Error] == nil {
+			reasons = append(reasons, r.Error)
+		}
+		targets[r.Error] = append(targets[r.Error], r.Target)
+	}
+
+	const room = 60
+	for _, why := range reasons {
+		names := fleet.Fold(targets[why])
+		if len(names) > room {
+			names = human.Few(targets[why], 2)
+		}
+		lines = append(lines, sanitize.Line("Skipped "+names+": "+strings.TrimSuffix(why, "; skipped")+"."))
 	}
 	return lines
 }

@@ -181,7 +181,7 @@ func (d *planDialog) refusal(w int) []string {
 		lines = append(lines, kit.Wrap("what   "+held.Lock.Title, w)...)
 		return append(lines, kit.Wrap("who    "+held.Lock.Holder(), w)...)
 	case errors.Is(d.err, actions.ErrNothingToDo):
-		return append([]string{t.Good.Paint(t.Glyph.Good + " nothing to do"), ""}, kit.Wrap(sanitize.Line(d.err.Error()), w)...)
+		return append([]string{t.Good.Paint(t.Glyph.Good + " nothing to do"), ""}, kit.Wrap(sanitize.Lines(d.err.Error()), w)...)
 	}
 	return append([]string{t.Bad.Paint(t.Glyph.Bad + " nothing was started"), ""}, kit.Wrap(sanitize.Line(d.err.Error()), w)...)
 }
