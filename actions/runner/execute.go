@@ -69,7 +69,7 @@ type run struct {
 func newRun(r *Runner, a actions.Approval, rec actions.RunRecord) *run {
 	undo := a.Plan.Undo
 	rec.Steps, rec.Back = slices.Clone(rec.Steps), undo
-	if !undo {
+	if !undo && !r.opts.Concludes {
 		for i := range rec.Steps {
 			if s := &rec.Steps[i]; !s.Ran() {
 				s.Status, s.Error, s.Undoing, s.Acted, s.Saw = actions.Pending, "", false, false, ""

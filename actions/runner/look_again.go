@@ -100,12 +100,16 @@ func (x *run) lookAgain(places []actions.Place) {
 	}
 }
 
+// NoteReading is the key under which a step keeps a reading of its own for a resume. It is stored.
+const NoteReading = "reading"
+
 // forgetReadings drops the readings of a run that has succeeded, since they are large. The caller
 // must hold mu.
 func (x *run) forgetReadings() (changed []actions.StepRecord) {
 	for i := range x.rec.Steps {
-		if s := &x.rec.Steps[i]; s.Notes[actions.NotePassed] != nil {
+		if s := &x.rec.Steps[i]; s.Notes[actions.NotePassed] != nil || s.Notes[NoteReading] != nil {
 			s.Notes = maps.Clone(s.Notes)
+			delete(s.Notes, NoteReading)
 			delete(s.Notes, actions.NoteWorked)
 			delete(s.Notes, actions.NotePassed)
 			changed = append(changed, *s)

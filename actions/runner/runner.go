@@ -16,6 +16,10 @@ type Options struct {
 	ReadOnly bool
 	Parallel int    // maximum concurrent lanes for any plan; 0 means DefaultParallel
 	Changed  func() // called when a run's state changes; must not block
+
+	// Concludes makes a resume end the group that was in progress, forward or back, and begin no other.
+	// It suits plans that run one step at a time.
+	Concludes bool
 }
 
 // Runner runs plans in the background and records each step in the ledger before and after

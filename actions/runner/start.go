@@ -169,6 +169,10 @@ func (r *Runner) launch(ctx context.Context, a actions.Approval, record func() (
 		return "", x.refused
 	}
 
-	safe.Go("run "+x.id, x.execute)
+	work := x.execute
+	if r.opts.Concludes {
+		work = x.conclude
+	}
+	safe.Go("run "+x.id, work)
 	return x.id, nil
 }

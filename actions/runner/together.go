@@ -17,11 +17,15 @@ import (
 // predate the run are left in place, and so is a group that another run has taken over.
 func (x *run) takeBack() {
 	for _, group := range x.halfDone() {
-		if !x.runRecovery(group) {
-			_ = mover{x, group}.Back(func(actions.Step) bool { return true }) // the records have the errors
-		}
+		x.takeGroupBack(group)
 	}
 	x.awaitWriting()
+}
+
+func (x *run) takeGroupBack(group string) {
+	if !x.runRecovery(group) {
+		_ = mover{x, group}.Back(func(actions.Step) bool { return true }) // the records have the errors
+	}
 }
 
 func (x *run) awaitWriting() {

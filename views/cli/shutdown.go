@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -26,6 +27,8 @@ type Shutdown struct {
 	Closers []func() error
 	// AllRunners, if set before InsistOnSignals, takes the place of Runner in a process that has several.
 	AllRunners func() Runners
+	// Grace, if set before InsistOnSignals, takes the place of SafePoint.
+	Grace time.Duration
 
 	out       *Output
 	signalled context.Context // cancelled by a signal, once the command watches for signals
@@ -167,7 +170,7 @@ func (d *Shutdown) forceExit() {
 		runners = Runners{r}
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), SafePoint)
+	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(d.Grace, SafePoint))
 	defer cancel()
 	_ = runners.Interrupt(ctx) // the ledger records what did not finish
 	for _, r := range runners {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,9 @@ const (
 	round       = 5 * time.Second // between looks at the readings and the ledger
 	ledgerLimit = 10 * time.Second
 	closeLimit  = 2 * time.Second
+
+	// stopGrace is the time for runs to reach a safe point. With the clean-up, it fits the unit's TimeoutStopSec.
+	stopGrace = 75 * time.Second
 )
 
 // Command returns the command.
@@ -46,7 +50,13 @@ Prometheus, and /healthz answers while Ringside works. Nothing can be changed ov
 		Example: "  ringside serve\n  ringside serve --listen 10.0.0.5:9793 --read-only"}
 	listen := c.Flags().String("listen", "127.0.0.1:9793", "serve /metrics and /healthz on this `ADDRESS`")
 	_ = c.RegisterFlagCompletionFunc("listen", cobra.NoFileCompletions)
-	c.PreRun = func(*cobra.Command, []string) { a.Shutdown.Reloads = make(chan struct{}, 1) }
+
+	s := &server{log: a}
+	c.PreRun = func(*cobra.Command, []string) {
+		a.Shutdown.Reloads = make(chan struct{}, 1)
+		a.Shutdown.AllRunners = s.listRunners
+		a.Shutdown.Grace = stopGrace
+	}
 	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
 		if a.Flags.Override != "" {
 			return cli.Usagef("serve overrides no block: nobody would see what it overrides")
@@ -63,7 +73,7 @@ Prometheus, and /healthz answers while Ringside works. Nothing can be changed ov
 		if err != nil {
 			return cli.Usagef("cannot listen: %w; choose another address with --listen", err)
 		}
-		return serve(ctx, a, ln, lasting)
+		return s.serve(ctx, a, ln, lasting)
 	})
 	return c
 }
@@ -74,6 +84,7 @@ type server struct {
 	metrics *metrics
 	log     *cli.App
 	began   time.Time
+	runners sync.Map // the latest *runner.Runner of each job, by its name
 
 	next     *cli.App         // with the reloaded configuration, until it takes over
 	problems []impact.Problem // of the last reload
@@ -83,8 +94,8 @@ func (s *server) say(format string, args ...any) {
 	s.log.Complain("%s", sanitize.Line(fmt.Sprintf(format, args...)))
 }
 
-func serve(ctx context.Context, a *cli.App, ln net.Listener, lasting int) error {
-	s := &server{log: a, began: time.Now()}
+func (s *server) serve(ctx context.Context, a *cli.App, ln net.Listener, lasting int) error {
+	s.began = time.Now()
 	s.metrics = newMetrics(a.Release(), s.snap.Load)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", s.metrics.handler())
