@@ -109,7 +109,7 @@ func (x recreating) asShown(ctx context.Context, pr actions.Progress, old *docke
 	}
 	var unseen []string
 	for _, c := range old.Changes(next, x.Keep) {
-		if pr.Log("%s", says(c)); c.MovesData && !slices.Contains(x.Shown, c.What+" "+c.Name) {
+		if pr.Detail("%s", says(c)); c.MovesData && !slices.Contains(x.Shown, c.What+" "+c.Name) {
 			unseen = append(unseen, c.Name)
 		}
 	}
@@ -148,8 +148,12 @@ func (d *draft) describeChange() string {
 		return "keeps its image"
 	case was != will:
 		return was + " to " + will
-	case built == available, d.image.Built.IsZero(), d.image.Available.IsZero():
-		return was + ", another image"
+	case d.image.Built.IsZero() && d.image.Available.IsZero():
+		return was + ", another image; neither has a date"
+	case d.image.Available.IsZero():
+		return fmt.Sprintf("%s, %s to an image of unknown date", was, built)
+	case d.image.Built.IsZero(), built == available:
+		return fmt.Sprintf("%s, to another image of %s", was, available)
 	default:
 		return fmt.Sprintf("%s, %s to %s", was, built, available)
 	}

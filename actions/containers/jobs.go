@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"ringside/actions/impact"
 	"ringside/actions/schedule"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/records"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -25,8 +28,16 @@ func Jobs(engines []*docker.Engine) (jobs []schedule.Job) {
 			continue
 		}
 		if byWindow[window] == nil {
-			byWindow[window] = &nightly{planned: map[*docker.Engine]string{}}
-			jobs = append(jobs, schedule.Job{Name: "update/" + window, Reason: "its update window", Duty: schedule.Every(time.Minute), Plan: byWindow[window].plan})
+			n := &nightly{planned: map[*docker.Engine]string{}}
+			byWindow[window] = n
+			jobs = append(jobs, schedule.Job{
+				Name:       "update/" + window,
+				Reason:     "its update window",
+				Duty:       schedule.Every(time.Minute),
+				Plan:       n.plan,
+				Unfinished: n.findUnfinished,
+				Ended:      n.noteEnd,
+			})
 		}
 		byWindow[window].engines = append(byWindow[window].engines, e)
 	}
@@ -37,15 +48,66 @@ func Jobs(engines []*docker.Engine) (jobs []schedule.Job) {
 type nightly struct {
 	engines []*docker.Engine
 	planned map[*docker.Engine]string // the date of the last window in which it had its turn
+
+	due        []*docker.Engine // in the present attempt
+	hasUnknown bool             // a registry did not answer in it
+
+	window    string        // the date of the latest attempt's
+	pause     time.Duration // it doubles, since asking registries all night would use up their limits
+	notBefore time.Time
+}
+
+func (n *nightly) openedOn(at time.Time) string {
+	return n.engines[0].Spec().Updates.OpenedOn(at.Local())
+}
+
+// spentWindow is the last window in which an engine was updated. It is stored, to outlast a reload. With
+// other settings, the engine gets another turn.
+type spentWindow struct {
+	Date   string `json:"date"`
+	Window string `json:"window"`
+	Accept string `json:"accept,omitempty"`
+}
+
+func windowOf(e *docker.Engine, date string) spentWindow {
+	settings := e.Spec().Updates
+	return spentWindow{date, settings.Window, strings.Join(settings.Accept, ",")}
+}
+
+func windowFile(env *actions.Env, e *docker.Engine) string {
+	return filepath.Join(env.StateDir, "update-windows", url.QueryEscape(e.Spec().Name)+".json")
+}
+
+func (n *nightly) hasHadTurn(env *actions.Env, e *docker.Engine, date string) bool {
+	var spent spentWindow
+	if env.StateDir != "" {
+		_ = records.Load(windowFile(env, e), &spent) // without it, the update is repeated
+	}
+	return n.planned[e] == date || spent == windowOf(e, date)
+}
+
+func (n *nightly) endTurn(env *actions.Env, e *docker.Engine, date string) {
+	n.planned[e] = date
+	if env.StateDir != "" {
+		_ = records.Save(windowFile(env, e), windowOf(e, date)) // likewise
+	}
 }
 
 func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Registry, _ []impact.Service) (*actions.Plan, error) {
-	opened := n.engines[0].Spec().Updates.OpenedOn(env.Now().Local())
+	opened := n.openedOn(env.Now())
+	if opened != n.window {
+		n.window = opened
+		n.pause = 0
+	}
+	if opened == "" || (n.pause > 0 && env.Now().Before(n.notBefore)) {
+		return nil, actions.ErrNothingToDo
+	}
+
 	var due []*docker.Engine
 	var targets []fleet.Target
 	var silent error
 	for _, e := range n.engines {
-		if opened == "" || n.planned[e] == opened {
+		if n.hasHadTurn(env, e, opened) {
 			continue
 		}
 		limited, cancel := bound.Silence(ctx, prepareLimit)
@@ -70,7 +132,9 @@ func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Regis
 	}
 
 	p, err := schedule.PlanAndRemember(ctx, env, reg, actions.Order{Action: RecreateID, Targets: targets, Args: actions.Args{ArgSweep: "true"}}, rule)
-	if err != nil || !p.Blocked() { // a lock may be gone soon, but asking registries all night would use up their limits
+	n.hasUnknown = slices.ContainsFunc(rule.Skips, func(s actions.Skip) bool { return s.Finding.ID() == findingUnknownImage })
+	if err != nil || !p.Blocked() { // a lock may be gone soon
+		n.due = due
 		for _, e := range due {
 			n.planned[e] = opened
 		}
@@ -79,4 +143,85 @@ func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Regis
 		err = schedule.Idle{Why: err}
 	}
 	return p, err
+}
+
+// noteEnd implements schedule.Job.Ended. Once a container has failed, nothing is tried again: that would
+// reach the engines that the run has spared.
+func (n *nightly) noteEnd(env *actions.Env, run actions.RunRecord, err error) (outlook string) {
+	due := n.due
+	n.due = nil
+
+	hasFailed := slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Status == actions.Failed && s.Key != "pull" })
+	if hasFailed || run.Paused() != nil {
+		for _, e := range slices.Concat(due, n.enginesOf(run)) {
+			n.endTurn(env, e, cmp.Or(n.planned[e], n.openedOn(run.Created)))
+		}
+		return "no retry before the next window"
+	}
+
+	isComplete := err == nil && !n.hasUnknown && run.Status != actions.Interrupted
+	for _, e := range due {
+		if isComplete {
+			n.endTurn(env, e, n.window)
+		} else {
+			delete(n.planned, e)
+		}
+	}
+	if isComplete || due == nil {
+		return ""
+	}
+
+	n.pause = min(max(2*n.pause, 30*time.Second), 30*time.Minute)
+	n.notBefore = env.Now().Add(n.pause)
+	if n.openedOn(n.notBefore) == "" {
+		return "no retry before the next window"
+	}
+	return "retrying after " + n.notBefore.Local().Format(time.TimeOnly)
+}
+
+func (n *nightly) enginesOf(run actions.RunRecord) []*docker.Engine {
+	return slices.DeleteFunc(slices.Clone(n.engines), func(e *docker.Engine) bool {
+		return !slices.ContainsFunc(run.Targets, func(t fleet.Target) bool { return t.Scope == e.Spec().Name })
+	})
+}
+
+// mostConclusions is how often serve takes up one run. After that it needs a person.
+const mostConclusions = 5
+
+// findUnfinished returns the job's own runs that were cut short. One that has paused waits for a person.
+func (n *nightly) findUnfinished(ctx context.Context, env *actions.Env) (own []actions.RunRecord, _ error) {
+	ctx, cancel := bound.Silence(ctx, prepareLimit)
+	defer cancel()
+
+	runs, err := env.Ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Kind: RecreateID})
+	for _, run := range runs {
+		isOwn := run.Actor.Console == env.Actor.Console && run.Elsewhere == "" && run.Unfinished()
+		needsPerson := run.Paused() != nil || len(run.Earlier) >= mostConclusions
+		e := n.lastEngineOf(run)
+		if !isOwn || needsPerson || e == nil {
+			continue
+		}
+
+		if _, _, silent := e.Ping(ctx); silent != nil { // it may still be booting
+			err = errors.Join(err, silent)
+		} else {
+			own = append(own, run)
+		}
+	}
+	return own, err
+}
+
+// lastEngineOf returns the engine at which a run has stopped, or nil if that is another job's.
+func (n *nightly) lastEngineOf(run actions.RunRecord) *docker.Engine {
+	var name string
+	for i, s := range run.Steps {
+		if i == 0 || s.Acted {
+			name = s.Target.Scope
+		}
+	}
+
+	if i := slices.IndexFunc(n.engines, func(e *docker.Engine) bool { return e.Spec().Name == name }); i >= 0 {
+		return n.engines[i]
+	}
+	return nil
 }

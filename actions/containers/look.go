@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -139,6 +140,9 @@ func leadingNote(id, subject, text string) actions.Finding {
 func nothing(verb string, findings []actions.Finding) error {
 	var why []string
 	for _, f := range findings {
+		if len(f.About) > 3 {
+			f.Subject = "each of " + human.Count(len(f.About), "container")
+		}
 		why = append(why, strings.TrimSpace(f.Subject+" "+f.Text))
 	}
 	err := actions.ErrNothingToDo
@@ -146,6 +150,9 @@ func nothing(verb string, findings []actions.Finding) error {
 		if f.Level > actions.Note {
 			err = errors.New("not possible; nothing was changed")
 		}
+	}
+	if len(why) > 2 {
+		return fmt.Errorf("%s: %w:\n  %s", verb, err, strings.Join(why, "\n  "))
 	}
 	return fmt.Errorf("%s: %w: %s", verb, err, strings.Join(why, "; "))
 }

@@ -95,11 +95,27 @@ func (s *server) prints(script string, want any) {
 }
 
 func TestSevenNights(t *testing.T) {
+	if _, err := os.Stat("/usr/lib/rabbitmq/bin/rabbitmq-server"); err != nil {
+		t.Skip("needs Debian's rabbitmq-server")
+	}
 	s := newServer(t)
 	if s == nil {
 		return
 	}
-	s.must("start_projects")
+	s.must("start_projects; start_applications")
+
+	applications := []struct {
+		evening         string
+		store, mail, mq int
+	}{
+		{"publish_store 1 200; publish_mail 1; publish mq 1", 1, 1, 1},
+		{"publish_store 2 500", 1, 1, 1},
+		{"publish_store 3 200", 3, 1, 1},
+		{"publish_mail 4", 3, 4, 1},
+		{":", 3, 4, 1},
+		{"publish mq 6", 3, 4, 6},
+		{"publish_store 7 200", 7, 4, 6},
+	}
 
 	const nightly = "ringside containers recreate --all --verify 2s --keep 1s --yes --accept none --reason nightly"
 	for i, n := range []struct {
@@ -109,14 +125,19 @@ func TestSevenNights(t *testing.T) {
 		skipped              string
 	}{
 		{`publish shop 1; publish blog 1; publish db 1; publish wiki 1 "$(migrating 0)"`, 0, 1, 1, 1, 1, ""},
-		{`publish shop 2; publish blog bad 'echo tried >>/data/tries; echo FATAL: no such table; exit 1'`, 3, 2, 1, 1, 1, "blog-web-1"},
+		{`publish shop 2; publish blog bad 'echo tried >>/data/tries; echo FATAL: no such table; exit 1'`, 3, 2, 1, 1, 1, "blog-web-1 store-web-1"},
 		{`publish db 3; publish shop 3 'echo only its supervisor runs'; publish wiki 3 "$(migrating 0)"`, 3, 2, 1, 3, 3, "blog-web-1 shop-web-1"},
 		{`publish shop 4; publish wiki 4 "$(migrating 45)"`, 0, 4, 1, 4, 3, "blog-web-1"},
 		{`publish edge 5; publish wiki 5 "$(migrating 0)"; compose blog stop`, 3, 4, 1, 4, 3, "blog-web-1 edge-web-1 wiki-web-1"},
 		{`publish blog 6`, 0, 4, 6, 5, 3, ""},
 		{`publish shop 7; publish db 7`, 0, 7, 6, 5, 7, ""},
 	} {
-		night := i + 1
+		night, apps := i+1, applications[i]
+		if night == 7 {
+			s.says(0, "stop_serve_in_rollback", "Rolled back automatically")
+			s.prints("store_releases", "store 3")
+		}
+		s.must("send_message; " + apps.evening)
 		s.must(fmt.Sprintf("redis rpush rows %d; free_an_address %[1]d; %s", night, n.evening))
 		t.Log("night", night, s.exits(n.code, nightly))
 		s.prints(`ringside status | grep 'not updated' | grep -oE 'e/[a-z]+-[a-z]+-1' | cut -c3- | sort -u | xargs`, n.skipped)
@@ -130,14 +151,16 @@ func TestSevenNights(t *testing.T) {
 		check := func() {
 			s.prints("page shop; page blog; page wiki; page wiki secret", fmt.Sprintf("shop %d\nblog %d\nwiki %d\n401", n.shop, n.blog, n.wiki))
 			s.prints("docker exec shop-db-1 cat /www/release; redis llen rows", fmt.Sprintf("db %d\n%d", n.db, night))
-			s.prints("docker ps -q | wc -l", 5+7-night)
+			s.prints("store_releases; docker exec mail-server-1 cat /data/schema", fmt.Sprintf("store %d\nmail %d", apps.store, apps.mail))
+			s.prints("docker ps -q | wc -l", 12+7-night)
 		}
 		check()
-		if images := strings.Fields(s.must("docker images -aq")); len(images) > 11 {
-			t.Errorf("night %d: got %d images, want at most 6 in use, and 5 kept or bad ones", night, len(images))
+		s.prints("docker exec mq-broker-1 cat /www/release; count_messages", fmt.Sprintf("mq %d\n%d", apps.mq, night))
+		if images := strings.Fields(s.must("docker images -aq")); len(images) > 18 {
+			t.Errorf("night %d: got %d images, want at most 10 in use, and 8 kept or bad ones", night, len(images))
 		}
 
-		s.must("for p in shop blog wiki edge; do compose $p restart; done")
+		s.must("for p in shop blog wiki edge mail; do compose $p restart; done")
 		if night == 2 || night == 3 {
 			s.must("docker system prune -f")
 		}
@@ -146,7 +169,7 @@ func TestSevenNights(t *testing.T) {
 
 	s.prints("docker exec blog-web-1 cat /data/tries", "tried")
 	s.must("ringside containers recreate --all --yes --accept none --reason nightly")
-	s.prints("docker ps -aq | wc -l; docker images -aq | wc -l", "5\n6")
+	s.prints("docker ps -aq | wc -l; docker images -aq | wc -l", "12\n10")
 }
 
 func TestProxiesFollow(t *testing.T) {
@@ -235,7 +258,7 @@ func TestFilesThatBothSidesChange(t *testing.T) {
 	s.must(`for c in fixed edited own; do docker run -d --name $c --network none $registry/$c; done
 echo fix >conf; touch -d 2001-01-01 conf; docker cp conf fixed:/etc/conf; docker cp conf own:/etc/group
 docker exec edited sh -c 'echo edit >/etc/conf'
-docker exec own sh -c 'busybox mkdir -p /tmp/rows; echo row >/tmp/rows/0.log; busybox chown -R 7 /tmp/rows /www; : >/closed'`)
+docker exec own sh -c 'busybox mkdir -p /tmp/rows; echo row >/tmp/rows/0.log; busybox chown -R 7 /tmp/rows /www; : >/closed; busybox touch -d 2040-01-01 /closed /tmp/rows/0.log'`) // long after its start
 
 	const confs = "for c in fixed edited own; do docker exec $c cat /etc/conf; done | xargs"
 	s.says(3, "set 2; "+publish+"; "+update, "would lose its own /etc/conf")
@@ -246,6 +269,27 @@ docker exec own sh -c 'busybox mkdir -p /tmp/rows; echo row >/tmp/rows/0.log; bu
 	s.says(4, update, "data/conflict")
 	s.must(update + " --accept data/conflict")
 	s.prints(confs+"; ringside status | grep -c 'not updated'", "2 2 2 started\n0")
+}
+
+func TestWhatAStartWroteStaysBehind(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	const yes = " --yes --reason test"
+	const update = "ringside containers recreate --all --verify 1s --keep 1s" + yes
+	s.must(`install_into mail; publish_mail 1
+		echo "services: {server: {image: $registry/mail, network_mode: none, volumes: [/data]}}" >mail.yaml; compose mail up -d`)
+	hostname := s.must("docker exec mail-server-1 cat /etc/hostname")
+
+	s.says(1, "publish_mail 2; ringside projects recreate mail --dry-run", "/SET_UP (0 bytes)")
+	s.must(update + "; ringside projects rollback mail" + yes)
+	s.prints("docker exec mail-server-1 cat /www/release /data/schema /etc/hostname", "mail 1\nmail 2\n"+hostname)
+
+	s.says(4, "docker exec mail-server-1 sh -c 'echo 1234 >/secret.key'; publish_mail 3; "+update+" --accept none", "data/key")
+	s.must(update + " --accept data/key")
+	s.prints("docker exec mail-server-1 cat /data/schema", "mail 3")
+	s.says(0, "sleep 1; "+update, "no other container has its /secret.key")
 }
 
 func TestAProxyIsTestedAsItWouldStart(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/containers/remains"
 	"ringside/actions/containers/updates"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -59,6 +60,8 @@ type recreation struct {
 	HandsOver bool     `json:"hands_over,omitempty"` // the new container gets the old one's files
 	HasFiles  bool     `json:"has_files,omitempty"`  // there were some when the plan was made
 	Yields    []string `json:"yields,omitempty"`     // those that it gives up for the new image's
+
+	StartFiles remains.StartFiles `json:"start_files,omitzero"` // those that stay in the old container
 
 	Gated       bool          `json:"gated,omitempty"` // its group has a groupGate
 	WasHealthy  bool          `json:"was_healthy,omitempty"`
@@ -220,6 +223,10 @@ func (b *recreateBuilder) buildOne(ctx context.Context, t fleet.Target) (*action
 		return nil, err
 	}
 	b.judgeReach(d, reaches[c.ID])
+	b.findings = append(b.findings, b.judgeGateway(c)...)
+	if err := b.nameSiblings(ctx, d); err != nil {
+		return nil, err
+	}
 	d.Frees = b.findExpired(ctx, []*docker.Container{c})
 
 	p, err := d.plan(b.env, b.engines)
@@ -229,6 +236,21 @@ func (b *recreateBuilder) buildOne(ctx context.Context, t fleet.Target) (*action
 	sides, image := d.sides()
 	p.Findings, p.Sides = append([]actions.Finding{image}, b.findings...), sides
 	return p, nil
+}
+
+// nameSiblings says so if the recreate of one container leaves the rest of its application behind.
+func (b *recreateBuilder) nameSiblings(ctx context.Context, d *draft) error {
+	siblings, err := readSiblings(ctx, b.engines, d.c)
+	if len(siblings) == 0 || d.Offered == "" {
+		return err
+	}
+
+	var names []string
+	for _, c := range siblings {
+		names = append(names, c.Name)
+	}
+	b.findings = append(b.findings, leadingNote("update/siblings", d.Old.String(), "leaves "+fleet.Fold(names)+" on the old image; name them too, to move them together"))
+	return nil
 }
 
 // draft is a recreation while it is being planned.

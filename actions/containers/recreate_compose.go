@@ -246,6 +246,9 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	}
 
 	spec := original.Successor(old.ImageID, nil)
+	if spec.IsNamedAfter(old.ID) { // a copy that 0.6 has made lacks the original's host name
+		spec.Config.Hostname = fmt.Sprintf("%.12s", x.Old.ID)
+	}
 	spec.SetLabel(docker.LabelCopyOf, x.Old.ID)
 	spec.SetLabel(labelCopies, strconv.Itoa(timesCopied(old)+1))
 	if isHidden(old) {
@@ -279,7 +282,7 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	if err := x.e.Attach(ctx, made, spec); err != nil {
 		return err
 	}
-	return remains.CopyWhole(ctx, x.e, old.ID, id)
+	return remains.CopyWhole(ctx, x.e, old, id, x.StartFiles)
 }
 
 // namesID reports whether ref is an image's ID, or the beginning of it.

@@ -27,6 +27,7 @@ func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
 	b.findings = append(b.findings, legacy.Findings...)
 	d.HandsOver = legacy.CanHandOver
 	d.HasFiles = legacy.HasFiles
+	d.StartFiles = legacy.StartFiles
 
 	for _, a := range b.history {
 		if a.Old.ID == d.Old.ID && a.Offered == d.Offered && d.HasFiles {
@@ -92,6 +93,7 @@ const keyRegenerated = "regenerated"
 func (x recreating) fileChecks() (before, after actions.Step) {
 	const key, note = "compare-files", "regenerated"
 	var regenerated []string
+	var hasCompared bool
 
 	before = checkStep(key, "compare its files with the new image", func(ctx context.Context, pr actions.Progress) error {
 		h, err := x.readHandover(ctx, pr)
@@ -103,11 +105,15 @@ func (x recreating) fileChecks() (before, after actions.Step) {
 		if h != nil {
 			regenerated = h.Regenerated
 		}
+		hasCompared = true
 		pr.Note(actions.Notes{note: regenerated})
 		return nil
 	})
 
 	after = checkStep(keyRegenerated, "check that the new container lacks none of its files", func(ctx context.Context, pr actions.Progress) error {
+		if !hasCompared {
+			regenerated = actions.ByTarget(x.p.Recorded, key)[x.Old.Name].Notes[note]
+		}
 		if regenerated == nil {
 			return nil
 		}
@@ -139,7 +145,7 @@ func (x recreating) handingOverFirst(rename actions.Step) actions.Step {
 	rename.Do = func(ctx context.Context, pr actions.Progress) error {
 		h, err := x.readHandover(ctx, pr)
 		if err == nil && h != nil {
-			err = h.Copy(ctx)
+			err = h.Copy(ctx, x.StartFiles)
 		}
 		if err != nil {
 			return actions.NothingDone(err)

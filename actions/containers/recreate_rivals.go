@@ -15,25 +15,39 @@ import (
 // halfRecreated returns a finding if an earlier recreate of the container was interrupted. That run may
 // have stopped it and turned off its restart policy, and a new one would take both for its settings.
 func (r recreation) halfRecreated(ctx context.Context, env *actions.Env, e *docker.Engine) []actions.Finding {
-	block := func(text string) []actions.Finding {
-		return []actions.Finding{actions.NewFinding("state/half-recreated", actions.Block, r.Old.String(),
-			"would lose its running state or restart policy: "+text+"; resume that run or roll it back")}
-	}
-	if env.Ledger != nil {
-		runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Kind: RecreateID, Target: r.Old.Key()}) // the guards report ledger errors
-		for _, run := range runs {
-			if slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
-				inEffect := s.Acted && s.Status != actions.RolledBack
-				return inEffect && s.Key != "pull" && s.Target.ID == r.Old.ID
-			}) {
-				return block("run " + run.ID + " did not finish recreating it")
-			}
-		}
+	if found := findUnfinishedUpdate(ctx, env, r.Old); found != nil {
+		return found
 	}
 	if _, err := e.Get(ctx, r.staged()); err == nil { // the run may be another account's
-		return block("a recreate has not finished, and left " + r.staged())
+		return blockHalfRecreated(r.Old, "a recreate has not finished, and left "+r.staged())
 	} else if !docker.IsNotFound(err) {
 		return []actions.Finding{actions.NotChecked("state/rival-unread", r.Old.String(), "whether an earlier recreate has finished: "+fleet.Reason(err))}
+	}
+	return nil
+}
+
+func blockHalfRecreated(t fleet.Target, why string) []actions.Finding {
+	return []actions.Finding{actions.NewFinding("state/half-recreated", actions.Block, t.String(),
+		"would lose its running state or restart policy: "+why+"; resume that run or roll it back")}
+}
+
+// findUnfinishedUpdate also goes by the name, which the run may have given to its new container.
+func findUnfinishedUpdate(ctx context.Context, env *actions.Env, t fleet.Target) []actions.Finding {
+	if env.Ledger == nil {
+		return nil
+	}
+	hasTouched := func(s actions.StepRecord) bool {
+		inEffect := s.Acted && s.Status != actions.RolledBack && s.Key != "pull"
+		return inEffect && (s.Target.ID == t.ID || s.Target.String() == t.String())
+	}
+
+	for _, kind := range []string{RecreateID, rollbackID} {
+		runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Kind: kind}) // the guards report ledger errors
+		for _, run := range runs {
+			if slices.ContainsFunc(run.Steps, hasTouched) {
+				return blockHalfRecreated(t, "run "+run.ID+" did not finish recreating it")
+			}
+		}
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/health"
+	"ringside/actions/summary"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
@@ -75,7 +76,10 @@ func (x recreating) phases(group string) (s phases) {
 			step.Unbroken = group
 		}
 		if !step.Looks {
-			step.AddEffectsBothWays(actions.Effect{Verb: actions.TakesDown, Target: x.Old, Manner: actions.ByReplacement})
+			step.AddEffectsBothWays(actions.Effect{Verb: actions.TakesDown, Target: x.Old, Manner: actions.ByReplacement, Detail: x.turnName})
+		}
+		if phase == &s.pull { // its undo does nothing
+			step.UndoEffects = nil
 		}
 		*phase = append(*phase, step)
 	}
@@ -141,6 +145,7 @@ type recreating struct {
 	p *actions.Plan
 
 	peers      []member // of its group, in an update
+	turnName   summary.Turn
 	neighbours *following
 }
 

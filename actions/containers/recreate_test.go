@@ -199,7 +199,7 @@ func TestRealRecreateAndAttach(t *testing.T) {
 	source := func(a, b docker.Mount) bool {
 		return a.Source == b.Source && a.Target == b.Target && a.ReadOnly == b.ReadOnly
 	}
-	if run.Status != actions.Succeeded || !slices.EqualFunc(after.MountList, before.MountList, source) || after.Limits != before.Limits || after.Hostname == before.Hostname ||
+	if run.Status != actions.Succeeded || !slices.EqualFunc(after.MountList, before.MountList, source) || after.Limits != before.Limits || after.Hostname != before.Hostname ||
 		!slices.Equal(after.Networks, before.Networks) || !slices.Contains(after.NetworkList[0].Aliases, "db") || after.NetworkList[0].MAC != "02:11:22:33:44:55" || after.Cmd[1] != "50ms" || after.Labels["own"]+after.Labels["version"] != "12" ||
 		!slices.Contains(after.Env, docker.EnvVar{Name: "VERSION", Value: "2"}) || !slices.Contains(after.Env, docker.EnvVar{Name: "OWN", Value: "1"}) {
 		t.Errorf("%+v\n%s", run, after.Raw)

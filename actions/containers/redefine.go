@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -81,6 +82,12 @@ func (x recreating) createFromDefinition(ctx context.Context, pr actions.Progres
 		return actions.NothingDone(err)
 	}
 
+	original, err := x.e.Original(ctx, old.ID)
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+	keepGeneratedHostname(&spec, original.Settings())
+
 	spec.SetLabel(labelReplaces, old.Labels[labelReplaces])
 	c, err := x.fresh(ctx)
 	if c == nil && err == nil {
@@ -90,6 +97,16 @@ func (x recreating) createFromDefinition(ctx context.Context, pr actions.Progres
 		return err
 	}
 	return x.e.Attach(ctx, c, spec)
+}
+
+var generatedHostname = lazyregexp.New(`^[0-9a-f]{12}$`)
+
+// keepGeneratedHostname is for a definition without one. The data in its volumes may be filed under the old one.
+func keepGeneratedHostname(spec *docker.Spec, old docker.Spec) {
+	isShared := spec.Host.NetworkMode.IsContainer() || spec.Host.NetworkMode == "host" || spec.Host.UTSMode.IsHost()
+	if spec.Config.Hostname == "" && !isShared && generatedHostname.MatchString(old.Config.Hostname) {
+		spec.Config.Hostname = old.Config.Hostname
+	}
 }
 
 // copyDefinedFiles is repeated by a resume, unless the container has started since.

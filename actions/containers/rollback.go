@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/containers/updates"
 	"ringside/actions/impact"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -119,6 +120,35 @@ func (b *recreateBuilder) findLatestUpdates(ctx context.Context, targets []fleet
 	if chosen == nil {
 		return nil, fmt.Errorf("nothing to roll back; %w: no recorded update has made %s; outside a team, only the account that ran an update has its record", actions.ErrNoWay, subject(targets, "container"))
 	}
+	return b.addSiblings(ctx, chosen, made)
+}
+
+// addSiblings adds the containers that have gone from the same image to the same image, in whichever run
+// or group. made has the chosen ones, by their tokens.
+func (b *recreateBuilder) addSiblings(ctx context.Context, chosen []attempt, made map[string]*docker.Container) ([]attempt, error) {
+	seen := map[string]bool{}
+	for _, a := range slices.Clone(chosen) {
+		siblings, err := readSiblings(ctx, b.engines, made[a.Token])
+		if err != nil {
+			return nil, err
+		}
+
+		for _, c := range siblings {
+			hasMadeIt := func(o attempt) bool { return o.group != nil && o.Token == c.Labels[labelRecreated] }
+			if a.Offered == "" || seen[c.ID] || slices.ContainsFunc(chosen, hasMadeIt) {
+				continue
+			}
+			seen[c.ID] = true
+
+			subject := c.Engine + "/" + c.Name
+			b.findings = slices.DeleteFunc(b.findings, func(f actions.Finding) bool { return f.ID() == "rollback/earlier" && f.Subject == subject })
+			if i := slices.IndexFunc(b.history, hasMadeIt); i >= 0 && (b.history[i].run == a.run || b.history[i].OldImage == a.OldImage) {
+				chosen = append(chosen, b.history[i])
+			} else {
+				b.findings = append(b.findings, leadingNote("rollback/siblings", subject, "stays on the new image: no update has kept a container of the old one for it"))
+			}
+		}
+	}
 	return chosen, nil
 }
 
@@ -170,10 +200,11 @@ func (b *recreateBuilder) addToReversal(ctx context.Context, r *reversal, a atte
 			m.Recreates.reach = reaches[c.ID]
 			m.Recreates.Running = m.Recreates.Running || (lives(c) && !m.Recreates.Job)
 		case isDependent && c.State == docker.Running:
-			m = member{Restarts: &seen{Target: impact.ContainerTarget(c), position: g.positions(present, present)[c], reach: reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}}
+			m = member{turn: m.turn, Restarts: &seen{Target: impact.ContainerTarget(c), position: g.positions(present, present)[c], reach: reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}}
 		default:
 			continue
 		}
+		b.findings = append(b.findings, b.judgeGateway(c)...)
 		members = append(members, m)
 		r.Present[m.target().ID] = impact.ContainerTarget(c)
 	}
@@ -192,7 +223,11 @@ func (b *recreateBuilder) findWayBack(ctx context.Context, r *recreation, c *doc
 		return nil, err
 	}
 
-	b.tellerFor(r.Old)("digest/image", actions.Note, fmt.Sprintf("goes back to %s (%.19s); updates then skip its present image", docker.ShortImage(r.OldRef), r.OldImage))
+	which := fmt.Sprintf("%.19s", r.OldImage)
+	if image, err := e.LineageOf(ctx, r.OldImage); err == nil && !image.Built.IsZero() {
+		which = "built " + updates.Date(image.Built)
+	}
+	b.tellerFor(r.Old)("digest/image", actions.Note, fmt.Sprintf("goes back to %s (%s); updates then skip its present image", docker.ShortImage(r.OldRef), which))
 
 	const loses = "loses what it has written outside volumes since the update: "
 	switch files, isData, err := remains.FindWrittenSince(ctx, e, old, c); {

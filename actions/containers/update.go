@@ -18,6 +18,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // buildUpdate plans a recreate of those among the targets that are out of date.
@@ -58,19 +59,22 @@ func (s *sweep) draftGroups(ctx context.Context) (groups [][]member, _ error) {
 	positions := s.positions(planned, s.chosen)
 
 	var kept []string
-	for _, group := range groupByDependency(s.graph, planned) {
+	for _, group := range s.groupApplications(planned) {
 		slices.SortStableFunc(group, func(a, b *docker.Container) int { return positions[a].Depth - positions[b].Depth })
+		turns := s.sortIntoTurns(group)
 
 		var members []member
 		for _, c := range group {
 			image, replaced := outdated[c]
 			earlier := len(s.findings)
+			s.findings = append(s.findings, s.judgeGateway(c)...)
 			if !replaced {
+				s.findings = append(s.findings, findUnfinishedUpdate(ctx, s.env, impact.ContainerTarget(c))...)
 				s.findings = append(s.findings, s.reaches[c.ID].judgeProxies(c, nil)...)
 				if found := findObstacle(ctx, c, s.findings[earlier:], nil); found != nil {
 					return nil, found
 				}
-				members = append(members, member{Healthy: c.Health == docker.Healthy,
+				members = append(members, member{turn: turns[c], Healthy: c.Health == docker.Healthy,
 					Restarts: &seen{Target: impact.ContainerTarget(c), position: positions[c], reach: s.reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}})
 				continue
 			}
@@ -81,7 +85,7 @@ func (s *sweep) draftGroups(ctx context.Context) (groups [][]member, _ error) {
 			}
 			r.position = positions[c]
 			r.Reruns = r.Job && (r.Running || slices.ContainsFunc(s.awaitingExit(c, s.chosen), lives))
-			members, kept = append(members, member{Recreates: r}), append(kept, r.Keep...)
+			members, kept = append(members, member{turn: turns[c], Recreates: r}), append(kept, r.Keep...)
 		}
 		groups = append(groups, members)
 	}
@@ -100,6 +104,8 @@ func (b *recreateBuilder) readCandidates(ctx context.Context, targets []fleet.Ta
 		case r.err != nil:
 			b.findings = append(b.findings, r.trouble(t))
 		case !updates.Concerns(r.c), isSpare(r.c), r.c.IsOneOff():
+		case r.c.Labels[fleet.LabelService] != "": // one text for all, so that they fold
+			b.tellerFor(t)("state/managed", actions.Note, "belongs to a service: deploy that instead; skipped")
 		case managed(r.c) != "":
 			b.tellerFor(t)("state/managed", actions.Note, managed(r.c)+"; skipped")
 		default:
@@ -132,9 +138,9 @@ func (b *recreateBuilder) findOutdated(ctx context.Context, chosen []*docker.Con
 		case r.Outdated(), r.Status == updates.Older && b.args["image"] != "":
 			outdated[r.Container] = r
 		case r.Status == updates.Older:
-			b.tellerFor(t)("image/older", actions.Note, "keeps its image: "+r.Ref+" is older, "+r.Dates())
+			b.reportOlder(ctx, r, chosen)
 		case r.Status == updates.Unknown:
-			b.leaveOut(ctx, t, actions.NotChecked("image/unknown", t.String(), "may have a newer image: "+fleet.Reason(r.Err)))
+			b.leaveOut(ctx, t, actions.NotChecked(findingUnknownImage, t.String(), "may have a newer image: "+fleet.Reason(r.Err)))
 		default:
 			unchanged[r.Status]++
 		}
@@ -148,6 +154,33 @@ func (b *recreateBuilder) findOutdated(ctx context.Context, chosen []*docker.Con
 		b.findings = append(b.findings, actions.NewFinding("image/unchanged", actions.Note, "", "no newer image: "+strings.Join(counts, ", ")))
 	}
 	return outdated, nil
+}
+
+const (
+	findingUnknownImage = "image/unknown"
+	findingOlder        = "image/older"
+)
+
+// reportOlder makes a problem of a tag that has moved back, as when its publisher withdraws a release.
+func (b *recreateBuilder) reportOlder(ctx context.Context, r updates.Result, chosen []*docker.Container) {
+	t := impact.ContainerTarget(r.Container)
+	f := leadingNote(findingOlder, t.String(), "has a tag that now names an older image, "+r.Dates())
+	if optOutOf(r.Container) == "" {
+		f = actions.UnattendedIn(ctx).Skip(t, f)
+	}
+	b.findings = append(b.findings, f.Advise("; to follow the tag, run ", adviseImage(r.Container, chosen, r.Ref)))
+}
+
+// adviseImage returns the command that puts a container on an image, with the rest of its release.
+func adviseImage(c *docker.Container, all []*docker.Container, ref string) *actions.Advice {
+	names := []string{c.Engine + "/" + c.Name}
+	for _, o := range all {
+		if o.ID != c.ID && isSameRelease(c, o) && o.IsProjectMember() {
+			names = append(names, o.Engine+"/"+o.Name)
+		}
+	}
+	slices.Sort(names)
+	return advice.Command("containers recreate", names...).With("image", ref)
 }
 
 // checkImages compares the containers with their tags, or with --image those of its repository.
@@ -195,32 +228,6 @@ func withDependents(g graph, chosen []*docker.Container, outdated map[*docker.Co
 		}
 	}
 	return planned
-}
-
-// groupByDependency splits containers into groups that do not depend on each other, and keeps their order.
-func groupByDependency(g graph, planned []*docker.Container) (groups [][]*docker.Container) {
-	neighbours := graph{needs: map[*docker.Container][]*docker.Container{}}
-	for _, c := range planned {
-		for _, need := range g.below(c) {
-			if slices.Contains(planned, need) {
-				neighbours.needs[c] = append(neighbours.needs[c], need)
-				neighbours.needs[need] = append(neighbours.needs[need], c)
-			}
-		}
-	}
-
-	grouped := map[*docker.Container]bool{}
-	for _, c := range planned {
-		if grouped[c] {
-			continue
-		}
-		group := append([]*docker.Container{c}, neighbours.below(c)...)
-		for _, m := range group {
-			grouped[m] = true
-		}
-		groups = append(groups, group)
-	}
-	return groups
 }
 
 func (b *recreateBuilder) prepareMember(ctx context.Context, c *docker.Container, image updates.Result, r reach) (*recreation, error) {

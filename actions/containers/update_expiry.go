@@ -40,6 +40,8 @@ type expired struct {
 	HandedOver bool   `json:"handed_over,omitempty"` // that one got its files, and may have changed them since
 	Serves     bool   `json:"serves,omitempty"`      // that one must be working
 	Image      string `json:"image,omitempty"`       // the ID of an image
+
+	StartFiles remains.StartFiles `json:"start_files,omitzero"`
 }
 
 // findExpired returns what can go of the chosen containers' predecessors. Only a run that has stated a
@@ -121,7 +123,7 @@ func (b *recreateBuilder) isDisposable(ctx context.Context, e *docker.Engine, c 
 	}
 
 	a := due[i]
-	x = expired{Target: t, Successor: a.Old.Name, Serves: a.Running && !a.Job}
+	x = expired{Target: t, Successor: a.Old.Name, Serves: a.Running && !a.Job, StartFiles: a.StartFiles}
 	x.HandedOver = a.HandsOver && a.Yields == nil && c.Started.Before(a.ended)
 	err := x.checkUnneeded(ctx, e, c)
 	if err != nil {
@@ -141,9 +143,9 @@ func (x expired) checkUnneeded(ctx context.Context, e *docker.Engine, c *docker.
 	case x.Serves && !works(successor):
 		return errors.New(x.Successor + " does not work")
 	case x.HandedOver && isHeir:
-		return nil
+		return remains.CheckNoKeyLost(ctx, e, c.ID, successor.ID, x.StartFiles)
 	}
-	return remains.CheckNothingLost(ctx, e, c.ID, successor.ID)
+	return remains.CheckNothingLost(ctx, e, c, successor.ID, x.StartFiles)
 }
 
 // hasOwnTag reports whether somebody other than Ringside has given an image a name.

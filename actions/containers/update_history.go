@@ -44,6 +44,11 @@ func blamingImage(step actions.Step, e *docker.Engine) actions.Step {
 	return step
 }
 
+// isBadStart allows for an undo that was cut short, after which the step no longer shows as failed.
+func isBadStart(s actions.StepRecord) bool {
+	return s.Notes[noteBadStart] != nil && (s.Status == actions.Failed || s.Undoing)
+}
+
 // outcome is what became of one container in a run.
 type outcome int
 
@@ -156,7 +161,7 @@ func lastStepOf(run actions.RunRecord, m member) (last actions.StepRecord) {
 // hasFailedGate blames the image whose rollback made the group work, and those that cannot be told from it.
 func hasFailedGate(run actions.RunRecord, m member, group []member) bool {
 	gateFailed := slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
-		return s.Status == actions.Failed && s.Notes[noteBadStart] != nil && stepsOf(group, keyGate)(actions.Step{Key: s.Key, Target: s.Target})
+		return isBadStart(s) && stepsOf(group, keyGate)(actions.Step{Key: s.Key, Target: s.Target})
 	})
 	deepest := slices.IndexFunc(group, func(o member) bool { return o.hasNewImage() && lastStepOf(run, o).Status == actions.RolledBack })
 	return gateFailed && deepest >= 0 && m.movesWith(group[deepest])
@@ -167,7 +172,7 @@ func outcomeOf(run actions.RunRecord, m member, group []member) outcome {
 	last := lastStepOf(run, m)
 	failed := func(other member) bool {
 		return slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
-			return s.Key != keyGate && s.Target.ID == other.target().ID && s.Status == actions.Failed && s.Notes[noteBadStart] != nil
+			return s.Key != keyGate && s.Target.ID == other.target().ID && isBadStart(s)
 		})
 	}
 	brokeDependent := slices.ContainsFunc(group, func(other member) bool {
@@ -222,6 +227,13 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []im
 		if c == nil || c.ImageID != a.OldImage {
 			continue
 		}
+
+		release := c.Engine + "/" + cmp.Or(c.Project, c.ID) + "@" + a.Offered
+		if told[release] {
+			continue
+		}
+		told[release] = a.isRejected()
+
 		if !a.isRejected() {
 			why := "run " + a.run + " failed before its update was complete"
 			if a.conflicts != nil {
@@ -233,7 +245,7 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []im
 
 		p := impact.Problem{ID: "docker/rejected-image/" + a.Old.String(), Severity: impact.Warning, System: "docker", Subject: impact.ContainerTarget(c), Since: a.ended,
 			Text: "not updated: its new image " + a.fate(), Why: fmt.Sprintf("updates skip %s (%.19s)", docker.ShortImage(a.Ref), a.Offered)}
-		p.Advise("publish a fixed image, or try this one again: %s", advice.Command("containers recreate", a.Old.String(), "--image", a.Ref))
+		p.Advise("publish a fixed image, or try this one again: %s", adviseImage(c, facts.Containers, a.Ref))
 		problems = append(problems, p)
 	}
 	return problems
@@ -250,6 +262,9 @@ func AddSkipped(problems []impact.Problem, skips []actions.Skip, state *watch.St
 
 		if c := sharing.Of(facts).Named(s.Target.Name); c != nil && c.ID == s.Target.ID {
 			p := problemOfSkip(c, s.Finding.Text+" ["+actions.SpellKey(s.Finding.ID())+"]", s.Since)
+			if s.Finding.ID() == findingOlder {
+				p.Advise("if its release was withdrawn, follow the tag: %s", adviseImage(c, facts.Containers, c.Image+":"+c.Tag))
+			}
 			problems = append(slices.DeleteFunc(problems, func(o impact.Problem) bool { return o.ID == p.ID }), p)
 		}
 	}

@@ -3,7 +3,6 @@ package containers
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -76,7 +75,8 @@ func (g *groupGate) noteListeners(ctx context.Context) {
 }
 
 func (g *groupGate) compareListeners(ctx context.Context) error {
-	for _, name := range slices.Sorted(maps.Keys(g.listeners)) {
+	for _, m := range g.members {
+		name := m.target().Name
 		if g.listeners[name] == nil {
 			continue
 		}
@@ -88,7 +88,7 @@ func (g *groupGate) compareListeners(ctx context.Context) error {
 		now, known := readListeners(ctx, g.e, c.ID)
 		isProxied := func(port int) bool { return isLabelledPort(c, port) || g.isUpstreamPort(ctx, c, port) }
 		if port := g.listeners[name].findLost(now, c, isProxied); port > 0 && (known || c.State != docker.Running) {
-			return fmt.Errorf("%s no longer listens on port %d", name, port)
+			return memberError{name, fmt.Sprint("no longer listens on port ", port)}
 		}
 	}
 	return nil
@@ -115,8 +115,7 @@ func (g *groupGate) isPublishedApplication(ctx context.Context, name string) boo
 	return err != nil || (sharing.ServerIn(c) == "" && slices.ContainsFunc(c.Ports, func(p docker.Port) bool { return p.Public != 0 }))
 }
 
-// isBehindPath reports whether the front pages, which are all that the gate asks for, may pass a container by.
-// A request for any other path could set something off, as one for a webhook does.
+// isBehindPath reports whether the sites' front pages may pass a container by.
 func (g *groupGate) isBehindPath(ctx context.Context, name string) bool {
 	c, err := g.e.Get(ctx, name)
 	if err != nil {

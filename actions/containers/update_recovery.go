@@ -153,7 +153,7 @@ func (g *groupGate) awaitOld(ctx context.Context, limit time.Duration) (still ac
 		}
 	}
 
-	still, err := g.awaitUsers(ctx, func() {})
+	still, err := g.awaitUsers(ctx, 1, func() {})
 	if err == nil || g.isBeyondTheGroup(still) {
 		return still, err
 	}

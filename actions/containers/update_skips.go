@@ -54,9 +54,11 @@ func (s *sweep) planGroups(ctx context.Context) (_ [][]member, err error) {
 	if s.reaches, err = readReach(ctx, s.env, s.engines, affected); err != nil {
 		return nil, err
 	}
+	wanted := maps.Clone(s.outdated)
 	s.skipUnwanted(ctx, affected)
 
 	for {
+		s.skipSiblings(ctx, wanted)
 		earlier := len(s.findings)
 		groups, err := s.draftGroups(ctx)
 		found, isObstacle := errors.AsType[*obstacle](err)
@@ -82,16 +84,40 @@ func (s *sweep) skipFor(ctx context.Context, o *obstacle) {
 	_, wasOutdated := s.outdated[o.c]
 	delete(s.outdated, o.c)
 
-	mustStayUp := !wasOutdated || o.finding.ID() == findingUnloadable
+	mustStayUp := !wasOutdated || o.finding.ID() == findingUnloadable || o.finding.ID() == findingGateway
 	for _, c := range s.chosen {
-		isSameRelease := c.Project != "" && c.Project == o.c.Project && c.Engine == o.c.Engine && c.ImageID == o.c.ImageID
 		wouldDisturb := slices.Contains(s.below(o.c), c) && (mustStayUp || sharing.IsTiedTo(o.c, c))
-		if _, isOutdated := s.outdated[c]; isOutdated && (isSameRelease || wouldDisturb) {
+		if _, isOutdated := s.outdated[c]; isOutdated && (isSameRelease(c, o.c) || wouldDisturb) {
 			s.leaveOut(ctx, impact.ContainerTarget(c), leadingNote("update/tied", c.Engine+"/"+c.Name, "can only be updated with "+o.c.Name))
 			delete(s.outdated, c)
 		}
 	}
 	s.skipOwnersOf(o.c)
+}
+
+// skipSiblings keeps an application on one release if a part of it has been skipped.
+func (s *sweep) skipSiblings(ctx context.Context, wanted map[*docker.Container]updates.Result) {
+	for _, skipped := range s.chosen {
+		if _, moves := s.outdated[skipped]; moves || wanted[skipped].Ref == "" {
+			continue
+		}
+		for _, c := range s.chosen {
+			if isSameRelease(c, skipped) && s.outdated[c].Ref == wanted[skipped].Ref {
+				s.skipFor(ctx, &obstacle{c, leadingNote("update/tied", c.Engine+"/"+c.Name, "can only be updated with "+skipped.Name)})
+			}
+		}
+	}
+}
+
+const findingGateway = "update/gateway"
+
+// judgeGateway blocks the stop of a container without which the run could go neither on nor back.
+func (b *recreateBuilder) judgeGateway(c *docker.Container) []actions.Finding {
+	if e, _ := b.engines.Engine(c.Engine); !e.IsReachedThrough(c) {
+		return nil
+	}
+	return []actions.Finding{actions.NewFinding(findingGateway, actions.Block, c.Engine+"/"+c.Name,
+		"carries Ringside's connection to the engine, so nothing could start it again; update it on its host")}
 }
 
 func (s *sweep) skip(c *docker.Container, id, why string) {
@@ -168,7 +194,7 @@ func findObstacle(ctx context.Context, c *docker.Container, findings []actions.F
 		mayLoseSettings := f.Unchecked && f.Guard == "data"
 		lacksItsKey := NeedsItsKey(f.ID()) && !rule.Names(t, f)
 		switch {
-		case f.ID() == findingVisible:
+		case f.ID() == findingVisible, f.ID() == findingGateway:
 			return &obstacle{c, leadingNote(f.ID(), f.Subject, f.Text)}
 		case mayLoseSettings, lacksItsKey, f.Level == actions.Block, rule.Refuses(t, f):
 			f.Level = actions.Warn

@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/health"
+	"ringside/actions/summary"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -18,7 +19,7 @@ import (
 // update holds the parameters of a recreate of several containers.
 type update struct {
 	// Groups are changed one after another, and each is all-or-nothing. The members of a group depend
-	// on each other, and are in the order in which they start.
+	// on each other or have one image, and are in the order in which they start.
 	Groups  [][]member `json:"groups"`
 	Project string     `json:"project,omitempty"`
 	Expired []expired  `json:"expired,omitempty"`
@@ -29,6 +30,7 @@ type member struct {
 	Recreates *recreation `json:"recreates,omitempty"`
 	Restarts  *seen       `json:"restarts,omitempty"`
 	Healthy   bool        `json:"healthy,omitempty"` // it must be so again after the restart
+	turn
 }
 
 func (m member) target() fleet.Target {
@@ -46,9 +48,10 @@ func (u update) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 		return nil, err
 	}
 	p := &actions.Plan{Kind: RecreateID, Params: raw, Parallel: 1, ProductionLast: true,
-		Restored: "That container and those stopped with it are as before. The tag still names the new image, so `docker compose up` would install it."}
-	if len(u.Groups) > 1 {
-		p.Restored += " Any others that were updated stay so until you roll back the run."
+		Restored: "That container and those stopped with it are as before."}
+	isByHand := func(m member) bool { return m.Recreates != nil && !m.Recreates.Compose }
+	if !slices.ContainsFunc(slices.Concat(u.Groups...), isByHand) {
+		p.Restored += " The tag still names the new image, so `docker compose up` would install it."
 	}
 
 	var replaced []fleet.Target
@@ -86,15 +89,24 @@ func (u update) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 	return p, nil
 }
 
-// describeGroup says in one line what happens to the containers that go down together.
+// describeGroup says in one line what happens to an application.
 func describeGroup(group []member) string {
-	var parts []string
+	var changes []string
+	names := map[string][]string{}
 	for _, m := range group {
 		change := "restarts"
 		if m.Recreates != nil {
 			change = cmp.Or(m.Recreates.Change, docker.ShortImage(m.Recreates.Ref))
 		}
-		parts = append(parts, m.target().Name+": "+change)
+		if names[change] == nil {
+			changes = append(changes, change)
+		}
+		names[change] = append(names[change], m.target().Name)
+	}
+
+	var parts []string
+	for _, change := range changes {
+		parts = append(parts, fleet.Fold(names[change])+": "+change)
 	}
 	return group[0].target().Scope + "/" + strings.Join(parts, "; ")
 }
@@ -117,17 +129,15 @@ func (g *groupGate) planSteps() ([]actions.Step, error) {
 
 	var all phases
 	var recreates []recreating
-	for _, m := range g.members {
-		if m.Recreates == nil {
-			g.neighbours.add(g.e, m.target(), m.Restarts.reach)
-			all.add(m.restartPhases(g.p, g.e, g.name, g.neighbours))
-			continue
+	turns := splitTurns(g.members)
+	for i, members := range turns {
+		steps, own := g.planTurn(members)
+		isJudged := slices.ContainsFunc(own, func(x recreating) bool { return x.Gated && x.Running })
+		if isJudged && i < len(turns)-1 {
+			steps.start = append(steps.start, g.turnStep(members, own))
 		}
-
-		g.neighbours.add(g.e, m.target(), m.Recreates.reach)
-		x := recreating{recreation: *m.Recreates, e: g.e, p: g.p, peers: g.members, neighbours: g.neighbours}
-		recreates = append(recreates, x)
-		all.add(x.phases(g.name).naming(m.target()))
+		all.addTurn(steps)
+		recreates = append(recreates, own...)
 	}
 
 	g.addTo(&all, recreates)
@@ -137,6 +147,33 @@ func (g *groupGate) planSteps() ([]actions.Step, error) {
 		}
 	}
 	return all.inOrder(), nil
+}
+
+// planTurn returns the steps of the members that are down together.
+func (g *groupGate) planTurn(members []member) (steps phases, recreates []recreating) {
+	for _, m := range members {
+		if m.Recreates == nil {
+			g.neighbours.add(g.e, m.target(), m.Restarts.reach)
+			steps.add(m.restartPhases(g.p, g.e, g.name, g.neighbours))
+			continue
+		}
+
+		g.neighbours.add(g.e, m.target(), m.Recreates.reach)
+		x := recreating{recreation: *m.Recreates, e: g.e, p: g.p, peers: g.members, neighbours: g.neighbours}
+		x.turnName = summary.Turn(fmt.Sprint(g.name, "/", m.Turn))
+		recreates = append(recreates, x)
+		steps.add(x.phases(g.name).naming(m.target()))
+	}
+	return steps, recreates
+}
+
+// addTurn takes the steps of containers that stop only when the earlier ones run again.
+func (s *phases) addTurn(next phases) {
+	if slices.ContainsFunc(s.stop, func(step actions.Step) bool { return step.Key == "stop" }) {
+		next.start = slices.Concat(next.stop, next.start)
+		next.stop = nil
+	}
+	s.add(next)
 }
 
 // areUnrelated reports whether a group may be updated after another has failed: they have no image in

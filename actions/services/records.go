@@ -204,6 +204,9 @@ func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 		return part, err
 	}
 	spec := original.Successor(pinnedImage(c.Container), nil)
+	if spec.IsNamedAfter(c.ID) {
+		spec.Config.Hostname = "" // it is no setting of the release
+	}
 	for name, value := range c.Labels {
 		if strings.HasPrefix(name, "ringside.") {
 			spec.SetLabel(name, value)

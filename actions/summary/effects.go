@@ -96,6 +96,10 @@ type object struct {
 	turn string
 }
 
+// Turn, as the Detail of an effect, names the objects that are down together, where those are only a part
+// of an all-or-nothing group.
+type Turn string
+
 func findObjects(p *actions.Plan, steps []actions.Step) (objects []*object) {
 	byName := map[string]*object{}
 	for _, s := range steps {
@@ -120,7 +124,8 @@ func findObjects(p *actions.Plan, steps []actions.Step) (objects []*object) {
 			if e.Verb == actions.TakesDown && e.Awaited {
 				o.turn = fmt.Sprint("wave ", s.Stage)
 			} else if e.Verb == actions.TakesDown && p.Parallel <= 1 {
-				o.turn = s.Together
+				turn, _ := e.Detail.(Turn)
+				o.turn = cmp.Or(string(turn), s.Together)
 			}
 		}
 	}

@@ -82,8 +82,13 @@ func DialOutside(ctx context.Context, address string, port int) (net.Conn, error
 }
 
 // Ask gets a site's front page. It does not follow a redirect to another machine.
-func (v Visitor) Ask(ctx context.Context, site Site) Answer {
-	trail := redirects.From(site.frontPage(v.Address))
+func (v Visitor) Ask(ctx context.Context, site Site) Answer { return v.AskFor(ctx, site, "/") }
+
+// AskFor is Ask for any path.
+func (v Visitor) AskFor(ctx context.Context, site Site, path string) Answer {
+	page := site.frontPage(v.Address)
+	page.Path = path
+	trail := redirects.From(page)
 	first, header := v.getPatiently(ctx, site, trail)
 
 	last := first

@@ -3,7 +3,6 @@ package docker
 import (
 	"context"
 	"path"
-	"time"
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/mount"
@@ -77,14 +76,17 @@ func (e *Engine) Left(ctx context.Context, id string) (Left, error) {
 	return out, nil
 }
 
-// ModifiedAt returns when a container's file was last written. Unlike an archive, it has fractions of a second.
-func (e *Engine) ModifiedAt(ctx context.Context, id, file string) (at time.Time, err error) {
+// FileInfo describes a container's file. Unlike in an archive, its time has fractions of a second.
+type FileInfo = container.PathStat
+
+// StatFile does not follow a link.
+func (e *Engine) StatFile(ctx context.Context, id, file string) (info FileInfo, err error) {
 	err = e.act(id, "read the files of", func(cl *client.Client) error {
 		r, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: file})
-		at = r.Stat.Mtime
+		info = r.Stat
 		return err
 	})
-	return at, err
+	return info, err
 }
 
 // VolumeSizes returns the size in bytes of each volume, by name. Volumes of unknown size are

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"net/url"
+	"slices"
 	"strconv"
 )
 
@@ -49,6 +51,26 @@ func (e *Engine) RouteTo(address netip.AddrPort) (Route, error) {
 		return Route{Dial: dial, Close: host.Close, Distant: e.isDistant()}, nil
 	}
 	return Route{Dial: netDial("tcp", to), Close: func() {}}, nil
+}
+
+// CanReachInside reports whether RouteTo leads to a container's own address. Without ssh, that takes a
+// network of this machine: elsewhere the address may be a stranger's.
+func (e *Engine) CanReachInside(address netip.Addr) bool {
+	u, err := url.Parse(Address(e.spec))
+	switch {
+	case err != nil:
+		return false
+	case u.Scheme == "ssh":
+		return true
+	case u.Scheme != "unix" && !isLoopback(u.Hostname()):
+		return false
+	}
+
+	own, _ := net.InterfaceAddrs() // then none is known
+	return slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, err := netip.ParsePrefix(a.String())
+		return err == nil && network.Contains(address)
+	})
 }
 
 func isLoopback(host string) bool {

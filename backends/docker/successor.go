@@ -106,14 +106,14 @@ func (o *Original) own(keep []string) container.Config {
 // Successor returns the spec for a container like o, but created from a different image. It
 // has the same settings, ports, networks and volumes, including anonymous volumes. Settings
 // that o inherited from its image come from the new image instead, except for the variables
-// in keep.
+// in keep. Even a host name that the engine chose stays, since RabbitMQ and others file their data under it.
 func (o *Original) Successor(image string, keep []string) Spec {
 	old := o.in
 	s := Spec{Config: o.own(keep), Host: *old.HostConfig}
 	s.Config.Image, s.Host.Binds, s.Host.Mounts = image, slices.Clone(s.Host.Binds), slices.Clone(s.Host.Mounts)
 	mode := s.Host.NetworkMode
-	if name := s.Config.Hostname; strings.HasPrefix(old.ID, name) && len(name) == 12 || mode.IsContainer() || s.Host.UTSMode.IsHost() || name == o.hostname {
-		s.Config.Hostname = "" // the engine chose the old host name
+	if mode.IsContainer() || s.Host.UTSMode.IsHost() || s.Config.Hostname == o.hostname {
+		s.Config.Hostname = "" // it belongs to the network's owner, or to the host
 	}
 	if mode.IsContainer() {
 		s.Config.ExposedPorts, s.Config.Domainname = nil, "" // they belong to the network's owner
@@ -145,6 +145,11 @@ func (o *Original) Successor(image string, keep []string) Spec {
 		ep.MacAddress = o.fixedMAC(name, name == s.firstNetwork())
 	}
 	return s
+}
+
+// IsNamedAfter reports whether the host name is the one that an engine gives to the container with that ID.
+func (s Spec) IsNamedAfter(id string) bool {
+	return len(s.Config.Hostname) == 12 && strings.HasPrefix(id, s.Config.Hostname)
 }
 
 // fixedMAC returns the address that the container must keep on a network, or nil. Where the

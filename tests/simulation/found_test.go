@@ -331,6 +331,8 @@ var found = map[string]string{
 	"a killed recreate is resumed after its new container was replaced": `
 		ben$ ringside containers recreate e1/db --image postgres:16.4 # kill-after 18
 		ben$ ringside containers recreate e1/db --image redis:8
+		it says did not finish recreating it
+		ben$ ringside containers recreate e1/db --image redis:8 --override urgent
 		aoi$ ringside containers rename e1/db spare
 		ben$ ringside runs resume EARLIER
 		it says spare is running; stop it, and resume or roll back this run

@@ -7,6 +7,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // Legacy is what a container has outside volumes.
@@ -16,6 +17,7 @@ type Legacy struct {
 
 	CanHandOver bool // a Handover can list its files
 	HasFiles    bool // other than logs and caches
+	StartFiles  StartFiles
 }
 
 // Behind reads the files of a container whose successor does not get them.
@@ -41,14 +43,28 @@ func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Le
 		l.Findings = append(l.Findings, f)
 	}
 
-	own, err := selectFiles(left, isWorthHandingOver)
+	labels := labelsOf(c)
+	if labels.invalid != nil {
+		tell("data/label", actions.Warn, "its labels "+labelCarry+" and "+labelLeave+" take absolute paths, separated by commas; check "+human.Few(labels.invalid, 3))
+	}
+
+	own, err := selectFiles(left, labels.wants)
 	l.CanHandOver = err == nil
 	l.HasFiles = err == nil && own.roots != nil
-	switch {
-	case err != nil:
+	if err != nil {
 		tell("data/layer", actions.Warn, "the new container would lack "+human.Few(own.roots, 3)+": "+err.Error())
-	case l.HasFiles:
-		tell("data/copied", actions.Note, "the new container gets its files outside volumes: "+human.Few(own.roots, 3))
+	} else if s, err := surveyFiles(ctx, e, c, own); err != nil {
+		l.Findings = append(l.Findings, actions.NotChecked("data/start-unknown", c.Engine+"/"+c.Name, "which files its start wrote; the new container gets them all: "+fleet.Reason(err)))
+	} else {
+		l.StartFiles = s.start
+		s.report(left.Written, tell)
+	}
+
+	unwanted, _ := selectFiles(left, func(name string) bool { return isWorthHandingOver(name) && !labels.wants(name) }) // they are only named
+	if unwanted.roots != nil {
+		tell("data/left", actions.Note, "its label leaves files in the old container: "+human.Few(unwanted.roots, 3))
+		keys := slices.DeleteFunc(unwanted.leaves(), func(name string) bool { return !looksLikeKey(name, nil) })
+		l.StartFiles.Keys = append(l.StartFiles.Keys, keys[:min(len(keys), mostSurveyed)]...)
 	}
 
 	if deleted := slices.DeleteFunc(left.Deleted, func(name string) bool { return !isWorthHandingOver(name) }); len(deleted) > 0 {

@@ -14,12 +14,14 @@ import (
 )
 
 // CopyWhole copies what a stopped container has written outside volumes into another one of the same image.
-func CopyWhole(ctx context.Context, e *docker.Engine, from, to string) error {
-	all, err := readSelection(ctx, e, from, isWorthKeeping)
+func CopyWhole(ctx context.Context, e *docker.Engine, from *docker.Container, to string, start StartFiles) error {
+	labels := labelsOf(from)
+	all, err := readSelection(ctx, e, from.ID, func(name string) bool { return isWorthKeeping(name) || labels.carries(name) })
 	if err != nil {
 		return err
 	}
-	return all.copy(ctx, e, from, to)
+	all.ofStart = start.Times
+	return all.copy(ctx, e, from.ID, to)
 }
 
 // Handover is what a container of another image gets of its predecessor's files. A file that only the old
@@ -37,12 +39,12 @@ type Handover struct {
 // ReadHandover compares the old container's files with those of both images. fresh must not have run.
 func ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *docker.Container) (h Handover, _ error) {
 	h = Handover{e: e, old: old, fresh: fresh}
-	own, err := readSelection(ctx, e, old.ID, isWorthHandingOver)
+	own, err := readSelection(ctx, e, old.ID, labelsOf(old).wants)
 	if err != nil || own.roots == nil {
 		return h, err
 	}
 
-	copied, err := readSelection(ctx, e, fresh.ID, isWorthHandingOver) // by an attempt that was cut short
+	copied, err := readSelection(ctx, e, fresh.ID, labelsOf(old).wants) // by an attempt that was cut short
 	if err != nil {
 		return h, err
 	}
@@ -61,7 +63,7 @@ func ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *docker.Cont
 	for _, name := range slices.Sorted(maps.Keys(contested)) {
 		switch sum := contested[name]; {
 		case sum == inNewImage[name], sum == inOldImage[name]: // at most its owner or mode has changed
-		case seemsWrittenByStart(ctx, e, old, name):
+		case !labelsOf(old).carries(name) && isStartFile(ctx, e, old, name):
 			h.Regenerated = append(h.Regenerated, name)
 		default:
 			h.Conflicts = append(h.Conflicts, name)
@@ -86,16 +88,19 @@ func (h Handover) readOldImage(ctx context.Context, files selection) (sums map[s
 	return sums, err
 }
 
-// seemsWrittenByStart goes by the file's time. One from "docker cp" or Compose has a time in whole seconds.
-func seemsWrittenByStart(ctx context.Context, e *docker.Engine, c *docker.Container, name string) bool {
-	at, err := e.ModifiedAt(ctx, c.ID, name)
-	follows := func(start time.Time) bool { return at.Sub(start).Abs() < 2*time.Minute }
-	return err == nil && at.Nanosecond() != 0 && (follows(c.Started) || follows(c.Created))
-}
+// Copy needs the old container to be stopped. A start's file that has changed since the plan is copied too.
+func (h Handover) Copy(ctx context.Context, start StartFiles) error {
+	now, err := statFiles(ctx, h.e, h.old.ID, slices.Collect(maps.Keys(start.Times)))
+	if err != nil {
+		return err
+	}
 
-// Copy needs the old container to be stopped.
-func (h Handover) Copy(ctx context.Context) error {
-	return h.files.copy(ctx, h.e, h.old.ID, h.fresh.ID)
+	staysBehind := func(name string) bool {
+		info, isPlanned := now[name]
+		hasRestarted := !h.old.Started.Equal(start.Started)
+		return isPlanned && (info.Mtime.Equal(start.Times[name]) || (hasRestarted && seemsWrittenByStart(h.old, info.Mtime)))
+	}
+	return h.files.without(staysBehind).copy(ctx, h.e, h.old.ID, h.fresh.ID)
 }
 
 // FindUnwritten returns those of some files that a container has as they are in its image.
@@ -105,13 +110,30 @@ func FindUnwritten(ctx context.Context, e *docker.Engine, id string, names []str
 }
 
 // CheckNothingLost returns an error unless the successor has the very files that the old container
-// wrote outside volumes, apart from logs and caches.
-func CheckNothingLost(ctx context.Context, e *docker.Engine, old, successor string) error {
-	files, err := readSelection(ctx, e, old, isWorthHandingOver)
+// wrote outside volumes, apart from logs, caches and what was meant to stay behind.
+func CheckNothingLost(ctx context.Context, e *docker.Engine, old *docker.Container, successor string, start StartFiles) error {
+	if err := CheckNoKeyLost(ctx, e, old.ID, successor, start); err != nil {
+		return err
+	}
+	files, err := readSelection(ctx, e, old.ID, labelsOf(old).wants)
+	if err != nil {
+		return err
+	}
+	now, err := statFiles(ctx, e, old.ID, slices.Collect(maps.Keys(start.Times)))
 	if err != nil {
 		return err
 	}
 
+	isUnchanged := func(name string) bool { return start.has(name) && now[name].Mtime.Unix() == start.Times[name].Unix() }
+	return checkBothHave(ctx, e, old.ID, successor, files.without(isUnchanged))
+}
+
+// CheckNoKeyLost returns an error if the old container has the only copy of a key.
+func CheckNoKeyLost(ctx context.Context, e *docker.Engine, old, successor string, start StartFiles) error {
+	return checkBothHave(ctx, e, old, successor, selectNamed(start.Keys))
+}
+
+func checkBothHave(ctx context.Context, e *docker.Engine, old, successor string, files selection) error {
 	own, unread := files.readSums(ctx, e, old)
 	others, err := files.readSums(ctx, e, successor)
 	if err := cmp.Or(unread, err); err != nil {
@@ -145,7 +167,7 @@ func FindWrittenSince(ctx context.Context, e *docker.Engine, old, successor *doc
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		if own[name] != sumOfDirectory && own[name] != earlier[name] {
 			names = append(names, name)
-			isData = isData || !seemsWrittenByStart(ctx, e, successor, name)
+			isData = isData || !isStartFile(ctx, e, successor, name)
 		}
 	}
 	return names, isData, nil
@@ -156,9 +178,5 @@ const compareLimit = 20 * time.Second
 
 // CopyNamed copies single files, for the runs of releases that listed them in the plan.
 func CopyNamed(ctx context.Context, e *docker.Engine, from, to string, names []string) error {
-	files := selection{added: map[string]bool{}, roots: names}
-	for _, name := range names {
-		files.added[name] = true
-	}
-	return files.copy(ctx, e, from, to)
+	return selectNamed(names).copy(ctx, e, from, to)
 }

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/safe"
@@ -39,6 +41,16 @@ const mostRoots = 200
 type selection struct {
 	added map[string]bool // by path, for each entry: whether the image lacks it
 	roots []string        // the files and directories whose archives have all entries
+
+	ofStart map[string]time.Time // the entries whose copies get startMark, if they still have these times
+}
+
+func selectNamed(names []string) selection {
+	files := selection{added: map[string]bool{}, roots: names}
+	for _, name := range names {
+		files.added[name] = true
+	}
+	return files
 }
 
 func readSelection(ctx context.Context, e *docker.Engine, id string, isWanted func(string) bool) (selection, error) {
@@ -126,6 +138,26 @@ func (s selection) only(matches func(name string) bool) selection {
 	return part
 }
 
+// leaves returns the files and the empty directories, sorted.
+func (s selection) leaves() []string {
+	isParent := map[string]bool{}
+	for name := range s.added {
+		isParent[path.Dir(name)] = true
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.added)), func(name string) bool { return isParent[name] })
+}
+
+// without drops some leaves, and the directories that have no others. A directory can be a marker too.
+func (s selection) without(isDropped func(name string) bool) selection {
+	isNeeded := map[string]bool{}
+	for _, name := range slices.DeleteFunc(s.leaves(), isDropped) {
+		for ; !isNeeded[name]; name = path.Dir(name) {
+			isNeeded[name] = true
+		}
+	}
+	return s.only(func(name string) bool { return isNeeded[name] })
+}
+
 // walk visits the entries that a container has. The paths in their headers are relative to its root.
 func (s selection) walk(ctx context.Context, e *docker.Engine, id string, visit func(name string, h *tar.Header, content io.Reader) error) (absent []string, _ error) {
 	for _, root := range s.roots {
@@ -187,7 +219,10 @@ func (s selection) copy(ctx context.Context, e *docker.Engine, from, to string) 
 }
 
 func (s selection) pack(ctx context.Context, e *docker.Engine, id string, archive *tar.Writer) error {
-	absent, err := s.walk(ctx, e, id, func(_ string, h *tar.Header, content io.Reader) error {
+	absent, err := s.walk(ctx, e, id, func(name string, h *tar.Header, content io.Reader) error {
+		if at, isListed := s.ofStart[name]; isListed && at.Sub(h.ModTime).Abs() < time.Second {
+			h.ModTime = time.Unix(at.Unix(), startMark)
+		}
 		h.Format = tar.FormatPAX // the path has grown
 		if err := archive.WriteHeader(h); err != nil {
 			return err

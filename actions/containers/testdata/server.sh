@@ -104,3 +104,82 @@ start_haproxy() {
 	publish balancer 0
 	docker run -d --name balancer --network front --ip 10.9.0.81 $registry/balancer haproxy -W -db -f /haproxy.cfg
 }
+
+# start_applications adds three replicas and their worker behind a path, a broker without a host name, and
+# an image that sets itself up once. The broker is this machine's RabbitMQ, which keeps its images small.
+start_applications() {
+	local name inner='networks: {default: {name: inner, external: true}}'
+	for name in store mail mq; do install_into $name; done
+	install_into door nginx
+	echo 'user root; events {} http { server { location /store/ { proxy_pass http://web/; } } }' >root/door/nginx.conf
+	mkdir -p root/mq/{etc/rabbitmq,tmp} root/store/www/cgi-bin
+	echo '[rabbitmq_stomp].' >root/mq/etc/rabbitmq/enabled_plugins
+	echo 'loopback_users = none' >root/mq/etc/rabbitmq/rabbitmq.conf
+	publish_store 0 200
+	publish_mail 0
+	publish mq 0
+	publish door 0
+
+	docker network create --subnet 10.9.1.0/24 inner
+	cat >store.yaml <<-END
+		services:
+		  web: {image: $registry/store, deploy: {replicas: 3}}
+		  worker: {image: $registry/store, environment: {ROLE: worker}}
+		$inner
+	END
+	cat >mq.yaml <<-END
+		services:
+		  broker:
+		    image: $registry/mq
+		    command: /usr/lib/rabbitmq/bin/rabbitmq-server
+		    environment: {HOME: /var/lib/rabbitmq, LANG: C.UTF-8, ERL_FLAGS: +S 1 +sbwt none}
+		    volumes: [/var/lib/rabbitmq, "/usr:/usr:ro"]
+		    ports: ["61613:61613"]
+		$inner
+	END
+	echo "{services: {server: {image: $registry/mail, volumes: [/data]}}, $inner}" >mail.yaml
+	for name in mq store mail; do compose $name up -d; done
+	docker run -d --name door --network inner --ip 10.9.1.80 $registry/door nginx -c /nginx.conf -g 'daemon off;'
+}
+
+# publish_store RELEASE STATUS [WORKER'S SCRIPT]
+publish_store() {
+	printf '#!/bin/sh\nprintf "Status: %s X\\r\\n\\r\\n"; cat /www/release\n' "$2" >root/store/www/cgi-bin/index.cgi
+	chmod +x root/store/www/cgi-bin/index.cgi
+	publish store "$1" "if [ \"\$ROLE\" ]; then ${3:-:}; else httpd -h /www; fi"
+}
+
+publish_mail() { publish mail "$1" '[ -e /SET_UP ] || { cat /www/release >/data/schema; : >/SET_UP; }'; }
+
+# store_releases prints each release that answers, or that the worker has.
+store_releases() {
+	{
+		for _ in {1..6}; do curl -sf -m 2 --noproxy '*' 10.9.1.80/store/ || echo failed; done
+		docker exec store-worker-1 cat /www/release
+	} | sort -u
+}
+
+send_message() {
+	timeout 180 sh -c 'until docker exec mq-broker-1 busybox netstat -ltn | grep -q :61613; do sleep 1; done'
+	exec 3<>/dev/tcp/127.0.0.1/61613
+	printf 'CONNECT\nlogin:guest\npasscode:guest\n\n\0SEND\ndestination:/queue/orders\npersistent:true\nreceipt:1\n\norder\0' >&3
+	timeout 60 grep -aq RECEIPT <&3
+}
+
+count_messages() { docker exec mq-broker-1 /usr/lib/rabbitmq/bin/rabbitmqctl -s list_queues messages; }
+
+# stop_serve_in_rollback sends SIGTERM when the last replica has gone back, and the others have not.
+stop_serve_in_rollback() {
+	local window pid release
+	window=$(date -d '-5 min' +%H:%M)-$(date -d '+1 hour' +%H:%M)
+	sed "s/name: e,/& keep_replaced: 1s, update_window: '$window',/" ringside.yaml >serve.yaml
+	publish_store bad 200 'exit 1'
+	RINGSIDE_CONFIG=serve.yaml ringside serve &
+	pid=$!
+
+	for release in bad '[0-9]'; do
+		timeout 300 sh -c "until docker exec store-web-3 cat /www/release 2>&1 | grep -q '^store $release'; do sleep 0.5; done" || { kill $pid; return 1; }
+	done
+	kill $pid
+	wait $pid
+}
