@@ -117,6 +117,11 @@ type Env struct {
 	// If it is nil, State is all that there is.
 	Read func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State
 
+	// ReadPeers is like Read, for hosts, the hosts that may stand in for them, and their fronts.
+	ReadPeers func(ctx context.Context, hosts []string, known *watch.State) *watch.State
+	// RecordedFaults returns what is known to be wrong with a host's hardware, without a request. It may be nil.
+	RecordedFaults func(host string) []string
+
 	Comparer Comparer  // nil compares nothing
 	Arbiter  Arbiter   // nil lets all runs go ahead
 	Actions  *Registry // set while a guard is asked

@@ -73,3 +73,6 @@ func PutBrokenFirst[H any](ctx context.Context, l Ledger, hosts []H, nameOf func
 	slices.SortStableFunc(hosts, func(a, b H) int { return len(losses[nameOf(b)]) - len(losses[nameOf(a)]) })
 	return err
 }
+
+// LostHardware begins the name of a lost thing that is a part of the machine. Its host may still serve.
+const LostHardware = "hardware"

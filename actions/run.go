@@ -148,7 +148,7 @@ const (
 	NoteExitCode   = "exit-code"   // of a command that failed
 	NoteStarted    = "started"     // units that run despite a hold
 	NoteOwed       = "owed"        // units that still use their old configuration
-	NoteDown       = "down"        // units that a rollback found stopped
+	NoteDown       = "down"        // units that a rollback or a failed step found stopped
 	NoteTakenOver  = "taken-over"  // why the step's target is no longer the run's
 	NotePaused     = "paused"      // what had changed when the run paused before the step
 	NoteBroke      = "broke"       // the run paused because something no longer works
@@ -166,12 +166,15 @@ const (
 
 // Keys of the notes that the runner adds to a step that has failed, or has broken something.
 const (
-	NoteReason    = "reason"     // its error, less what that quotes from NoteLastLines
-	NoteLastLines = "last-lines" // of the program that failed
-	NoteLog       = "log"        // the name of that program, if its output is saved with the run
-	NoteStale     = "stale"      // the run cannot get past the step
-	NoteSpent     = "spent"      // a resume does not repeat the step
-	NoteReturned  = "returned"   // its group was rolled back automatically
+	NoteReason        = "reason"          // its error, less what that quotes from NoteLastLines
+	NoteLastLines     = "last-lines"      // of the program that failed
+	NoteLog           = "log"             // the name of that program, if its output is saved with the run
+	NoteUndoneInUse   = "undone-in-use"   // units that still run the configuration that a rollback has undone
+	NoteNothingToUndo = "nothing-to-undo" // the failed step has done nothing that a rollback restores
+
+	NoteStale    = "stale"    // the run cannot get past the step
+	NoteSpent    = "spent"    // a resume does not repeat the step
+	NoteReturned = "returned" // its group was rolled back automatically
 )
 
 // Why returns the step's error without its name.

@@ -8,9 +8,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// undoesFinishedRun reports whether the plan begins the rollback of a run that came to its end.
+// undoesFinishedRun reports whether the plan begins the rollback of a run that came to its end. One
+// that has left a host drained has not, whatever its status.
 func undoesFinishedRun(p *actions.Plan) bool {
-	return p.Undo && p.Origin != nil && p.Origin.Status.Final() && !p.Origin.Back
+	if !p.Undo || p.Origin == nil || p.Origin.Back {
+		return false
+	}
+	return p.Origin.Status.Final() && !slices.ContainsFunc(actions.LeftBy(p.Origin), actions.Left.IsOutOfPool)
 }
 
 type effectClass struct {

@@ -40,3 +40,13 @@ func TestRulesForPowerCoverRebootsAndRecoveries(t *testing.T) {
 		}
 	}
 }
+
+func TestARunThatLeftAHostDrainedIsUnfinished(t *testing.T) {
+	host := fleet.Target{Kind: fleet.KindHost, Name: "h1"}
+	for key, want := range map[string]bool{actions.StepDepool: false, "other": true} {
+		steps := []actions.StepRecord{{Key: key, Target: host, Status: actions.Succeeded, Acted: true}, {Target: host, Status: actions.Failed}}
+		if got := undoesFinishedRun(&actions.Plan{Undo: true, Origin: &actions.RunRecord{Status: actions.Failed, Steps: steps}}); got != want {
+			t.Errorf("after the step %s: finished is %v, want %v", key, got, want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/ssh/change"
@@ -25,7 +26,7 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 	}
 	x.running = r.Running
 
-	taskFailed := x.play != 0 && errors.As(failed, new(change.Stopped))
+	taskFailed := (x.play != 0 || x.run.Change.Ansible != "") && errors.As(failed, new(change.Stopped))
 	if failed == nil && x.run.Change.Script == "" { // a script does not report what it did
 		failed = x.agrees(progress, made)
 	}
@@ -63,22 +64,37 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 		return err
 	}
 
-	o.log(progress, nil)
+	o.stale = x.dropOwedBefore(o.stale)
+	var stopped []string
+	if errors.As(failed, new(change.Stopped)) {
+		stopped = o.findStoppedBy(made, x.store.Units[x.name()])
+		o.nothingToRestore = !slices.ContainsFunc(made, func(e change.Effect) bool { return e.Kind != change.Stop })
+	}
+	if failed != nil && onlyRestartsDocker(slices.Concat(x.effects, made)) {
+		o.nothingToRestore = true
+	}
+	o.log(progress, stopped)
 	switch {
 	case o.started != nil:
 		return actions.Halt(errors.New(change.Record{Started: o.started}.Trouble(change.Situation{})))
 	case o.disturbed != "":
 		return actions.Halt(failed)
 	case taskFailed: // a resume would only read the same report
-		return actions.Stale(errors.New(why(failed) + "; fix that and apply the change again, or roll the run back"))
+		return actions.Stale(errors.New(why(failed) + "; fix that and apply the change again"))
 	case isBreakage(failed):
 		return failed
 	case failed != nil:
 		return errors.New(why(failed))
-	case o.stale != nil:
+	case len(o.stale) > 0:
 		return owed{errors.New("applied, " + change.Owes(o.stale))}
 	}
 	return elsewhere
+}
+
+// onlyRestartsDocker reports whether a rollback could only repeat what has left containers down.
+func onlyRestartsDocker(effects []change.Effect) bool {
+	isOther := func(e change.Effect) bool { return e.Kind != change.Restart || !impact.IsEngineUnit(e.Name) }
+	return len(effects) > 0 && !slices.ContainsFunc(effects, isOther)
 }
 
 func isBreakage(err error) bool { return errors.As(err, new(*actions.BrokenError)) }

@@ -16,13 +16,15 @@ import (
 // outcome is what only a change can know of a host's units: whether it has kept their holds, and
 // whether they have loaded its files.
 type outcome struct {
-	started, stale []string
-	held           []string // the stale units that are on hold
-	reloadable     []string // the stale units that the change only reloads
-	down           []string // the units that were up before, and are stopped without a hold
-	disturbed      string   // a unit that was restarted or stopped despite a hold
-	broken         error
-	facts          *survey.Facts
+	started, stale   []string
+	held             []string // the stale units that are on hold
+	reloadable       []string // the stale units that the change only reloads
+	down             []string // the units that were up before, and are stopped without a hold
+	disturbed        string   // a unit that was restarted or stopped despite a hold
+	undoneInUse      []string // see findUndoneInUse
+	nothingToRestore bool     // the change failed before it wrote a file
+	broken           error
+	facts            *survey.Facts
 }
 
 // inspect reads the units. A daemon may need a moment to reload, so one that appears broken is read
@@ -120,5 +122,10 @@ func (o outcome) log(progress actions.Progress, down []string) {
 	for _, unit := range down {
 		progress.Log("still stopped: %s", unit)
 	}
-	progress.Note(actions.Notes{actions.NoteStarted: o.started, actions.NoteOwed: owed, actions.NoteReload: o.reloadable, actions.NoteDown: down})
+
+	notes := actions.Notes{actions.NoteStarted: o.started, actions.NoteOwed: owed, actions.NoteReload: o.reloadable, actions.NoteDown: down, actions.NoteUndoneInUse: o.undoneInUse}
+	if o.nothingToRestore {
+		notes = notes.With(actions.NoteNothingToUndo, "yes")
+	}
+	progress.Note(notes)
 }

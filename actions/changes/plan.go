@@ -12,6 +12,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/health"
 	"ringside/actions/impact"
+	"ringside/actions/peers"
+	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -50,6 +52,9 @@ type params struct {
 	Plays   []string       `json:"plays,omitempty"`  // their names
 	Shares  bool           `json:"shares,omitempty"` // hosts may read what others have gathered or set
 
+	Owed map[string][]string `json:"owed,omitempty"` // by host: the units that needed a restart before the run, and that it leaves alone
+
+	peers       peers.Groups
 	broken      []string // the hosts that earlier runs have broken
 	brokeClient bool     // an earlier execution of the run has
 	nested      bool     // the steps run within a step of another run, so the runner does not judge them
@@ -175,6 +180,11 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 		return nil, fmt.Errorf("no host is ready for %s: a host needs a preview that shows changes and is less than %s old", name, human.Span(change.Fresh))
 	}
 
+	if len(ready) > 1 {
+		p.peers = present.Peers(ctx, env, ready, env.State())
+	}
+	owed := p.noteOwedRestarts(b, f, namesOf(hosts))
+
 	var order []actions.Finding
 	if b.Change.Playbook == "" {
 		order = p.planWaves(env, among(hosts, ready), args)
@@ -186,7 +196,7 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 		return nil, err
 	}
 
-	order = slices.Concat(order, p.checkBroken(f, hosts, ready, at.Holds), p.checkReboots(env.Fleet))
+	order = slices.Concat(order, p.checkBroken(f, hosts, ready, at.Holds), owed)
 	if why := s.unverified(ctx, f); why != "" {
 		order = append(order, actions.NewFinding("verification", actions.Block, name, why))
 	} else if b.Change.NoStaging && fleet.IsProduction(b.Change.Environment) {
@@ -202,11 +212,13 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 // Course returns a plan with only the findings that its preview does not show: in which order and as whom
 // the change would run, and what stands in its way.
 func (s *Set) Course(ctx context.Context, env *actions.Env, name string, args actions.Args) (*actions.Plan, error) {
-	plan, err := s.build(ctx, env, name, args)
+	p := &params{}
+	plan, err := s.buildOn(ctx, env, name, args, p)
 	if err != nil {
 		return nil, err
 	}
 	plan.Fleet = env.Fleet
+	plan.Findings = append(plan.Findings, p.peers.Warn(plan.EffectsByWave())...)
 	plan.Findings = slices.DeleteFunc(plan.Findings, func(f actions.Finding) bool {
 		return f.Guard == "preview" || (f.Guard == "restore" && f.Key != "files")
 	})
@@ -268,7 +280,7 @@ func (p *params) addPreviews(b *change.Store, groups []change.Group) (ready []st
 			say("unchanged", actions.Note, g, g.Says)
 			p.LeftOut = append(p.LeftOut, g.Hosts...)
 		case change.Owing:
-			say("left-out", actions.Warn, g, "nothing to change; "+g.Says)
+			say("left-out", actions.Note, g, "nothing to change; "+g.Says)
 		default:
 			say("left-out", actions.Warn, g, "left out: "+g.Says)
 			p.LeftOut = append(p.LeftOut, g.Hosts...)
@@ -428,6 +440,9 @@ func next(rec actions.RunRecord) (actions.Next, bool) {
 		{actions.NoteOwed, RestartID, "the old configuration is still in use by %s"},
 	} {
 		n := actions.Next{Action: x.action, Args: actions.Args{}}
+		if x.note == actions.NoteDown && !rec.Back {
+			n.Action, x.why = startID, "the failed change left %s stopped; no rollback starts that"
+		}
 		needsRestart := func(s actions.StepRecord) bool { return !slices.Equal(s.Notes[x.note], s.Notes[actions.NoteReload]) }
 		if x.note == actions.NoteOwed && !slices.ContainsFunc(rec.Steps, needsRestart) {
 			n.Action = reloadID

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/peers"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
 	"ringside/backends/watch"
@@ -26,8 +27,15 @@ func TestRebootsLeaveARoleAHost(t *testing.T) {
 		{change.Effect{Reboot: true}, actions.Args{"wave": "5"}, "[[db] [lb1 lb2]] 1"},
 	} {
 		p := &params{Groups: []foreseen{{namesOf(f.Hosts), []change.Effect{c.effect}}}}
+		p.peers = peers.NewView(f, nil).Groups()
 		p.planWaves(env, f.Hosts, c.args)
-		if got := fmt.Sprint(p.Waves, len(p.checkReboots(f))); got != c.want {
+		var last []actions.Effect
+		for _, host := range p.Waves[len(p.Waves)-1] {
+			if c.effect.Reboot {
+				last = append(last, actions.TakesDown.On(fleet.Target{Kind: fleet.KindHost, Name: host})...)
+			}
+		}
+		if got := fmt.Sprint(p.Waves, len(p.peers.Warn([][]actions.Effect{last}))); got != c.want {
 			t.Errorf("%+v with %v: waves and warnings are %s, want %s", c.effect, c.args, got, c.want)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/hosts"
 	"ringside/actions/impact"
+	"ringside/actions/peers"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -32,9 +33,10 @@ type hostStep struct {
 	was     actions.StepRecord // the step's record before the run was resumed
 
 	settle      time.Duration
-	nested      bool // see params
-	brokeClient bool // likewise
-	strict      bool // the result must agree with the preview
+	nested      bool     // see params
+	brokeClient bool     // likewise
+	owedBefore  []string // see params.Owed
+	strict      bool     // the result must agree with the preview
 
 	// These are only for a playbook.
 	wave       *wave
@@ -59,7 +61,7 @@ func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host str
 
 	run := NewRun(b, h.Host, p.Revision, p.ID, p.effects(host)) // the first play may touch the files of any
 	run.Change = p.Change
-	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, nested: p.nested, brokeClient: p.brokeClient, restored: new(atomic.Bool)}, nil
+	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, owedBefore: p.Owed[host], nested: p.nested, brokeClient: p.brokeClient, restored: new(atomic.Bool)}, nil
 }
 
 // step returns x as the runner sees it.
@@ -120,6 +122,9 @@ func (s *Set) declareEffects(b *change.Store, host string, effects []change.Effe
 			effect.Manner = actions.ByRestart
 		} else if !mayMatter {
 			effect.Manner = actions.WhileIdle
+		}
+		if e.Reload {
+			effect.Detail = peers.Reload{}
 		}
 		declared = append(declared, effect)
 	}

@@ -205,6 +205,7 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 	if err != nil {
 		return err
 	}
+	o.undoneInUse = x.dropOwedBefore(o.findUndoneInUse(r.Before))
 	o.addFailed(holds.Free(x.name(), x.running))
 	if o.disturbed != "" {
 		progress.Log("the change restarted or stopped %s despite a hold", o.disturbed)

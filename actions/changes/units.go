@@ -12,6 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/actions/peers"
+	"ringside/actions/present"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
@@ -74,7 +76,7 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 			if err := actions.PutBrokenFirst(ctx, env.Ledger, hosts, func(h fleet.Host) string { return h.Name }); err != nil {
 				return nil, err
 			}
-			p.Waves = pace(env, hosts, args, v == restart || v == stop)
+			p.Waves = v.planWaves(ctx, env, hosts, p.Units, args)
 			plan, err := v.plan(set(), env, p, nil)
 			if err == nil && v == stop {
 				plan.Findings = append(plan.Findings, findClosedSites(env.Fleet, targets)...)
@@ -92,6 +94,44 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 			}
 			return v.plan(set(), env, &p, earlier)
 		}}
+}
+
+// planWaves begins a restart where its daemon is down, so that this host can stand in for the next.
+func (v unitVerb) planWaves(ctx context.Context, env *actions.Env, hosts []fleet.Host, units map[string][]string, args actions.Args) [][]string {
+	goesDown := func(host string) bool { return slices.ContainsFunc(units[host], peers.MayServe) }
+	if v != restart || len(hosts) < 2 || !slices.ContainsFunc(namesOf(hosts), goesDown) {
+		return pace(env, hosts, args, v == restart || v == stop)
+	}
+
+	groups := present.Peers(ctx, env, namesOf(hosts), env.State())
+	var down, others []fleet.Host
+	for _, h := range hosts {
+		isRestarted := func(daemon string) bool { return slices.Contains(units[h.Name], daemon) }
+		if slices.ContainsFunc(groups, func(g peers.Group) bool { return slices.ContainsFunc(g.Out[h.Name].Daemons, isRestarted) }) {
+			down = append(down, h)
+		} else {
+			others = append(others, h)
+		}
+	}
+	return partPeers(groups, pace(env, append(down, others...), args, true), args, goesDown)
+}
+
+// noteDown tells the verdict which units are known to be down after a failure.
+func (s *Set) noteDown(ctx context.Context, host string, units []fleet.Unit, progress actions.Progress) {
+	facts, err := s.readUnits(ctx, host, units)
+	if err != nil {
+		return
+	}
+
+	var down []string
+	for _, u := range facts.Units {
+		if u.State == survey.Stopped {
+			down = append(down, u.Name)
+		}
+	}
+	if down != nil {
+		progress.Note(actions.Notes{actions.NoteDown: down})
+	}
 }
 
 func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
@@ -184,6 +224,7 @@ func (v unitVerb) do(ctx context.Context, s *Set, tried attempts, units []fleet.
 		return err
 	}
 	if now.Phase != ssh.Exited || now.Code != 0 {
+		s.noteDown(ctx, spec.Name, units, progress)
 		return s.withJournal(ctx, spec.Name, units, began, progress, commandFailure(string(now.Output)))
 	}
 	after, err := v.await(ctx, s, spec.Name, units)
@@ -194,6 +235,7 @@ func (v unitVerb) do(ctx context.Context, s *Set, tried attempts, units []fleet.
 		err = s.checkWorkersReplaced(ctx, spec.Name, units, facts.Units)
 	}
 	if err != nil {
+		s.noteDown(ctx, spec.Name, units, progress)
 		return s.withJournal(ctx, spec.Name, units, began, progress, err)
 	}
 

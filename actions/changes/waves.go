@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/peers"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
@@ -17,7 +18,7 @@ import (
 
 // pacing lists the arguments that all actions share.
 var pacing = []actions.Arg{
-	{Name: "wave", Help: "hosts per wave after the canaries (default: 10, or fewer if Swift requires it)", Check: positive},
+	{Name: "wave", Help: "hosts per wave after the canaries (default: 10, or fewer if Swift or peers require it)", Check: positive},
 	{Name: "max-failures", Default: "3", OnlyIfGiven: true, Help: "stop after this many hosts have failed; unless it is given, the first broken host pauses the run", Check: positive},
 }
 
@@ -41,12 +42,19 @@ func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, stopsDaemons 
 }
 
 // paceByPreview returns waves that begin with the canaries, one by one. A host is a canary if an earlier
-// run broke it, or if no host before it has one of its kinds of effects.
+// run broke it, or if no host before it has one of its kinds of effects. A peer that is out of service for
+// another reason would prove nothing.
 func (p *params) paceByPreview(env *actions.Env, hosts []fleet.Host, args actions.Args, effectsOn func(host string) []change.Effect) (waves [][]string, canaries int) {
 	isBroken := func(h fleet.Host) bool { return slices.Contains(p.broken, h.Name) }
+	hasSoundCanary := slices.ContainsFunc(hosts, func(h fleet.Host) bool { return !p.peers.IsOut(h.Name) && len(effectsOn(h.Name)) > 0 })
 	var rest []fleet.Host
 	tried := map[string]bool{}
 	for _, h := range append(among(hosts, p.broken), slices.DeleteFunc(slices.Clone(hosts), isBroken)...) {
+		if hasSoundCanary && p.peers.IsOut(h.Name) && !isBroken(h) {
+			rest = append(rest, h)
+			continue
+		}
+
 		known, kinds := len(tried), kindsOf(effectsOn(h.Name), h.Name)
 		for _, kind := range kinds {
 			tried[kind] = true
@@ -67,9 +75,27 @@ func (p *params) paceByPreview(env *actions.Env, hosts []fleet.Host, args action
 	}
 	tooLarge := func(wave []string) bool {
 		unsure := having(wave, mayReboot)
-		return len(having(wave, reboots)) > 1 || rolesWithin(env.Fleet, unsure) != nil || harmsSwift(env, append(having(wave, takesDown), unsure...))
+		return len(having(wave, reboots)) > 1 || harmsSwift(env, append(having(wave, takesDown), unsure...))
 	}
-	return append(waves, paceRest(rest, args, tooLarge)...), len(waves)
+	goesDown := func(host string) bool { return slices.ContainsFunc(effectsOn(host), interrupts) }
+	return append(waves, partPeers(p.peers, paceRest(rest, args, tooLarge), args, goesDown)...), len(waves)
+}
+
+// partPeers leaves half of each group of peers up, unless the user has chosen the waves.
+func partPeers(groups peers.Groups, waves [][]string, args actions.Args, goesDown func(host string) bool) [][]string {
+	if args["wave"] != "" {
+		return waves
+	}
+	return groups.Part(waves, goesDown)
+}
+
+func reboots(e change.Effect) bool   { return e.Reboot && e.Host == "" }
+func mayReboot(e change.Effect) bool { return reboots(e) || e.MayReboot }
+
+// interrupts reports whether an effect may keep its host from serving.
+func interrupts(e change.Effect) bool {
+	stopsDaemon := takesDown(e) && !e.Reload && e.Host == ""
+	return mayReboot(e) || (stopsDaemon && peers.MayServe(e.Name))
 }
 
 func takesDown(e change.Effect) bool { return e.Kind == change.Restart || e.Kind == change.Stop }

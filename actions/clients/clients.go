@@ -130,8 +130,12 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 		return s.reader.ReadAround(ctx, f, targets, known)
 	}
 
+	if s.BMCs != nil {
+		env.RecordedFaults = s.BMCs.ListRecordedFaults
+	}
+
 	env.StateDir, env.SharedDir = s.records, s.shared
-	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH, Proxies: s.Traffic, Memory: &health.Memory{Dir: s.records}, Monitored: map[string]bool{}}
+	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH, BMCs: s.BMCs, Proxies: s.Traffic, Memory: &health.Memory{Dir: s.records}, Monitored: map[string]bool{}}
 	if machines == Simulated {
 		comparer.Asked = nil
 		comparer.LongestSettle = 200 * time.Millisecond
@@ -139,6 +143,7 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 
 	hosts := s.Survey
 	if hosts != nil {
+		env.ReadPeers = (&present.PeerReader{Fleet: f, Survey: hosts, ReadsFronts: machines == Real}).Read
 		for _, h := range hosts.Watched() {
 			comparer.Monitored[h.Spec().Name] = true
 		}

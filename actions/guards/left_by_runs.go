@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/peers"
 	"ringside/actions/present"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -34,27 +36,20 @@ func readLastingRuns(ctx context.Context, env *actions.Env, p *actions.Plan) ([]
 	return r.runs, r.err
 }
 
-// checkLeftByRuns counts the hosts that other runs have left drained, down or broken as out of service,
-// and objects to a plan that takes out the last of their peers.
-func checkLeftByRuns(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	goesBack := p.Undo || p.Urgent
-	picksItsWaves := p.TakesTurns() && p.Underway() // from the same reading
-	canRead := env.Ledger != nil && env.Fleet != nil && len(env.Fleet.Hosts) > 1
-	if goesBack || picksItsWaves || !canRead || !slices.ContainsFunc(p.EffectsAhead(), actions.Effect.Interrupts) {
-		return actions.DoesNotApply
+// readLeftHosts returns what other runs have left of hosts and their daemons, going by the records.
+func readLeftHosts(ctx context.Context, env *actions.Env, p *actions.Plan) (left []actions.Left, _ error) {
+	if env.Ledger == nil {
+		return nil, nil
 	}
 
 	runs, err := readLastingRuns(ctx, env, p)
-	if err != nil {
-		return actions.Found(actions.NotChecked("left/unread", "", fmt.Sprintf("cannot read what earlier runs have left: %v", err)))
+	for _, l := range actions.LeftByRuns(runs) {
+		l.Broken = slices.DeleteFunc(l.Broken, func(thing string) bool { return strings.HasPrefix(thing, actions.LostHardware) })
+		if l.Run.ID != p.ID && hostOf(l.Target) != "" && !l.IsOver() {
+			left = append(left, l)
+		}
 	}
-	left := slices.DeleteFunc(actions.LeftByRuns(runs), func(l actions.Left) bool { return l.Run.ID == p.ID || hostOf(l.Target) == "" })
-
-	// The hosts are read only if the records alone show a harm.
-	if len(left) == 0 || findEmptiedPools(env, p, left) == nil {
-		return actions.DoesNotApply
-	}
-	return actions.FoundIfAny(findEmptiedPools(env, p, confirmLeft(ctx, env, left)))
+	return left, err
 }
 
 // hostOf returns the name of a host, or that of a daemon's host.
@@ -92,14 +87,14 @@ func confirmLeft(ctx context.Context, env *actions.Env, left []actions.Left) (st
 }
 
 // findEmptiedPools follows the plan wave by wave, since an early wave may put right what was left.
-func findEmptiedPools(env *actions.Env, p *actions.Plan, left []actions.Left) (found []actions.Finding) {
+func findEmptiedPools(env *actions.Env, p *actions.Plan, groups peers.Groups, left []actions.Left) (found []actions.Finding) {
 	left = dropMended(left, p.EffectsBehind())
 
 	var staysDown []actions.Effect
 	for _, wave := range p.EffectsByWave() {
 		down := slices.Concat(staysDown, slices.DeleteFunc(slices.Clone(wave), func(e actions.Effect) bool { return !e.Interrupts() }))
 		if len(down) > len(staysDown) {
-			for _, f := range judgeWave(env, p, down, left) {
+			for _, f := range judgeWave(env, p, groups, down, left) {
 				found = keepWorst(found, f)
 			}
 		}
@@ -132,7 +127,7 @@ func dropMended(left []actions.Left, effects []actions.Effect) (rest []actions.L
 }
 
 // judgeWave reports the pools in which effects take out the last hosts that serve.
-func judgeWave(env *actions.Env, p *actions.Plan, down []actions.Effect, left []actions.Left) (found []actions.Finding) {
+func judgeWave(env *actions.Env, p *actions.Plan, groups peers.Groups, down []actions.Effect, left []actions.Left) (found []actions.Finding) {
 	out := map[string]bool{}
 	for _, l := range left {
 		out[hostOf(l.Target)] = true
@@ -149,7 +144,7 @@ func judgeWave(env *actions.Env, p *actions.Plan, down []actions.Effect, left []
 	}
 
 	for _, l := range left {
-		pool, level := findEmptiedPool(env, p, l, out)
+		pool, level := findEmptiedPool(env, p, groups, l, out)
 		last := slices.DeleteFunc(pool, func(host string) bool { return taken[host] == 0 })
 		if len(last) == 0 {
 			continue
@@ -194,18 +189,19 @@ func findHostOutOfService(env *actions.Env, e actions.Effect) (host string, _ ac
 }
 
 // findEmptiedPool returns the hosts that share the users of a left host, if all are out, and how sure that is.
-func findEmptiedPool(env *actions.Env, p *actions.Plan, l actions.Left, out map[string]bool) ([]string, actions.Level) {
+func findEmptiedPool(env *actions.Env, p *actions.Plan, groups peers.Groups, l actions.Left, out map[string]bool) ([]string, actions.Level) {
 	host, _ := env.Fleet.Host(hostOf(l.Target))
 	isEmptied := func(pool []string) bool {
 		return !slices.ContainsFunc(pool, func(name string) bool { return !out[name] })
 	}
 
-	role := impact.FindEmptiedRole(env.Fleet, host.Name, out)
-	switch {
+	switch g := groups.FindEmptied(host.Name, out); {
+	case g != nil && l.IsOutOfPool() && g.Service == "":
+		return slices.Clone(g.Hosts), actions.Block
+	case g != nil:
+		return slices.Clone(g.Hosts), actions.Warn
 	case !l.IsOutOfPool(): // the guard of losses sees it in the readings of services and Swift
-		return role, actions.Warn
-	case role != nil:
-		return role, actions.Block
+		return nil, 0
 	}
 
 	placed := env.Fleet.WithEnginesPlaced()
@@ -231,7 +227,8 @@ func findEmptiedPool(env *actions.Env, p *actions.Plan, l actions.Left, out map[
 	}) {
 		pool = append(pool, t.Name)
 	}
-	if host.Role == "" && isEmptied(pool) {
+	hasPeers := slices.ContainsFunc(groups, func(g peers.Group) bool { return g.Has(host.Name) })
+	if host.Role == "" && !hasPeers && isEmptied(pool) {
 		return pool, actions.Warn
 	}
 	return nil, 0

@@ -216,6 +216,9 @@ func (w *placeWatch) visit(ctx context.Context, visitor answers.Visitor, t thing
 	}
 
 	h := w.hear(t)
+	if answer.Content.IsSlowerThan(t.Answer.Content) && w.asking.at.Before(w.deadlineOf(t)) {
+		h.owed = max(h.owed, 2)
+	}
 	h.denied = answer.IsDenial() && h.hasFailed()
 	return h
 }

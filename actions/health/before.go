@@ -53,6 +53,7 @@ func (c Comparer) Note(ctx context.Context, env *actions.Env, p *actions.Plan, p
 		case c.Asked != nil:
 			around().noteUsers(ctx, p, *place, w)
 		}
+		c.noteHardware(ctx, w)
 		if env.Fleet.NoProbes {
 			w.before.Unknown = append(w.before.Unknown, actions.LimitNoProbes)
 		}
@@ -91,6 +92,10 @@ func (n *neighbourhood) noteUsers(ctx context.Context, p *actions.Plan, place ac
 	}
 	wg.Wait()
 	s.Unknown = append(s.Unknown, unknown...)
+
+	if s.facts != nil && !w.back && len(s.facts.LastingPorts()) > 0 {
+		n.noteServers(ctx, w.place, s)
+	}
 }
 
 // noteUse adds the evidence of a host's use, and returns the hosts that have connected to it.
@@ -155,7 +160,7 @@ func recall(state *watch.State, lastKnown *dependents, w *placeWatch) snapshot {
 // takeAnswers adds the ports and sites that another snapshot has asked, and its evidence.
 func (s *snapshot) takeAnswers(other snapshot) {
 	for _, t := range other.Things {
-		if t.isAsked() || t.isEvidence() {
+		if t.isAsked() || t.isEvidence() || t.Kind == kindServer {
 			s.add(t)
 			s.markRead(t.Kind)
 		}

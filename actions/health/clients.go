@@ -67,7 +67,7 @@ func (n *neighbourhood) noteClient(ctx context.Context, p *actions.Plan, name st
 			s.addConnections(ctx, m) // only to choose the way to its sites
 			s.Unknown = told
 
-			turns := min(len(n.hostsAmong(m.upstreams)), mostTurns)
+			turns := min(len(n.hostsAmong(m.pools)), mostTurns)
 			firstVisit{machine: m, visits: n.Memory.visitsTo(place, p), pause: answers.Pause / 2, turns: turns}.addSites(ctx, &s)
 		}
 	}
@@ -162,7 +162,7 @@ func (w *placeWatch) addClientResult(c *actions.Comparison) {
 	for _, name := range asked {
 		c.Asked = append(c.Asked, name+" on "+w.place.Name)
 	}
-	if w.balances() {
+	if w.balances() && !w.server.before.hasServerOn(w.place.Name) {
 		c.Uncompared = append(c.Uncompared, "errors that its front "+w.place.Name+" hides by trying another server")
 	}
 	c.Remarks = append(c.Remarks, w.remarks...)

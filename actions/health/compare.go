@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
+	"ringside/backends/bmc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -34,6 +35,7 @@ type Comparer struct {
 	// ReadGuests, if set, reads the clouds that have guests on hosts.
 	ReadGuests func(context.Context, []fleet.Target) *watch.State
 
+	BMCs      *bmc.Set        // may be nil
 	Proxies   *traffic.Set    // may be nil
 	Monitored map[string]bool // the hosts that may be read as clients, although no plan names them
 	Memory    *Memory         // nil remembers nothing
@@ -60,6 +62,7 @@ func (c Comparer) Glance(ctx context.Context, env *actions.Env, p *actions.Plan,
 			some[i].judge(now)
 		}
 	}
+	c.judgeHardware(ctx, watches)
 	for _, w := range watches {
 		results = append(results, w.result())
 	}
@@ -72,6 +75,8 @@ func (c Comparer) Compare(ctx context.Context, env *actions.Env, p *actions.Plan
 	if c.follow(ctx, env, p, watches, consent) != nil || c.follow(ctx, env, p, clientsToJudge(watches), consent) != nil {
 		return nil
 	}
+
+	c.judgeHardware(ctx, watches)
 
 	results := make([]actions.Comparison, len(watches))
 	var wg safe.Group
@@ -203,6 +208,7 @@ func (c Comparer) readAll(ctx context.Context, env *actions.Env, p *actions.Plan
 		if s.login().State == works {
 			c.readEvidence(ctx, w, s)
 			c.askAgain(ctx, w, s)
+			c.readServers(ctx, w, s)
 		}
 	})
 	wg.Wait()

@@ -185,8 +185,9 @@ func (w *placeWatch) readTraffic(ctx context.Context, h answers.Shell, due []*in
 func (w *placeWatch) judgeTraffic(q *inquiry, r answers.LogReading) {
 	is := &q.is
 	is.Says = fmt.Sprintf("has server errors: %d of %s for pages that worked before", r.Errors, human.Count(r.Total, "request"))
-	if r.AreOftenRefused() {
-		is.Remark = "has many answers with 403, 404 or 503 for pages that worked before"
+	is.Altered = r.Refused > r.Errors // pages may be closed on purpose
+	if is.Altered {
+		is.Says = fmt.Sprintf("shows visitors turned away: 4xx or 503 for %d of %s for pages that worked before", r.Refused, human.Count(r.Total+r.Refused, "request"))
 	}
 	isDeciding := !q.deciding.IsZero()
 

@@ -310,6 +310,8 @@ func (w *placeWatch) deadlineOf(was thing) time.Time {
 	switch {
 	case w.boots() && (was.Vital || was.AtBoot || was.Kind == kindAccess):
 		deadline = w.began.Add(w.Patience)
+	case was.Kind == kindServer: // it takes some good checks to come back
+		deadline = deadline.Add(3 * was.Member.Lag)
 	case was.Kind == kindSite && deadline.Sub(from) < sitePatience:
 		deadline = from.Add(sitePatience)
 	}

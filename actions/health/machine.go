@@ -31,11 +31,11 @@ type machine struct {
 	address string // where users reach it from here; "" if they cannot
 	inside  func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 
-	ports     map[int]string // those for other machines, each with the key of what has bound it
-	sites     []answers.Site
-	upstreams []string
-	logs      []string
-	unknown   []string
+	ports   map[int]string // those for other machines, each with the key of what has bound it
+	sites   []answers.Site
+	pools   []answers.Pool
+	logs    []string
+	unknown []string
 }
 
 // findMachine returns nil if the place has nothing that could be asked.
@@ -199,7 +199,7 @@ func (m *machine) addServer(ctx context.Context, server answers.Server, s *snaps
 		m.unknown = append(m.unknown, "the sites of "+cmp.Or(server.Container, server.Program)+": "+fleet.Reason(err))
 	}
 	m.sites = append(m.sites, setup.Sites...)
-	m.upstreams = append(m.upstreams, setup.Upstreams...)
+	m.pools = append(m.pools, setup.Pools...)
 	m.logs = append(m.logs, setup.Logs...)
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/answers"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
@@ -30,7 +31,7 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 	defer cancel()
 
 	for i, t := range w.lost {
-		lines = append(lines, w.findingOf(t).Line()+w.adviseStart(t))
+		lines = append(lines, w.findingOf(t).Line()+w.adviseStart(t)+w.adviseFailingPaths(t))
 		if w.silent {
 			lines = append(lines, "  use the host's console: a rollback must log in too")
 		}
@@ -72,6 +73,14 @@ func (w *placeWatch) adviseStart(t thing) string {
 		command = advice.Command("hosts run", w.place.Name).String() + " -- " + advice.Quote([]string{"docker", "start", t.Name})
 	}
 	return sanitize.Line("; it has no restart policy, so no rollback or resume starts it. To start it: " + command)
+}
+
+// adviseFailingPaths offers a command, since Ringside itself takes only counts from an access log.
+func (w *placeWatch) adviseFailingPaths(t thing) string {
+	if t.Kind != kindTraffic {
+		return ""
+	}
+	return ". To see the paths: " + advice.Command("hosts run", w.place.Name).String() + " -- " + advice.Quote([]string{answers.ListFailingPaths(t.Name)})
 }
 
 // aboutVisitor matches what nginx and Apache add to an error about the request that met it.
@@ -117,12 +126,18 @@ func (w *placeWatch) result() actions.Comparison {
 	}
 	for _, kind := range w.before.Read {
 		switch topic := strings.Replace(kind+"s", "Swifts", "Swift", 1); {
-		case slices.Contains([]string{kindAccess, kindAddress, kindConnection, kindSite, kindPage, kindTraffic, kindWork}, kind):
+		case slices.Contains([]string{kindAccess, kindAddress, kindConnection, kindSite, kindServer, kindPage, kindTraffic, kindWork}, kind):
 		case w.now.hasRead(kind):
 			c.Compared = append(c.Compared, topic)
 		case w.now.Unknown == nil:
 			c.Uncompared = append(c.Uncompared, topic+", which could not be read afterwards")
 		}
+	}
+	if w.now.sorted(func(t thing) bool { return t.Kind == kindServer && t.State != unread }) != nil {
+		c.Compared = append(c.Compared, "load balancers")
+	}
+	if w.now.hasRead(kindHardware) {
+		c.Compared = append(c.Compared, "hardware")
 	}
 	if !w.again && (w.hasJudgedTraffic() || slices.ContainsFunc(w.clients, (*placeWatch).hasJudgedTraffic)) {
 		c.Compared = append(c.Compared, "visitors' requests")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/answers"
 	"ringside/backends/docker"
 	"ringside/backends/ssh/survey"
@@ -25,6 +26,8 @@ type snapshot struct {
 	Since   time.Time            `json:"since,omitzero"`    // when the place was first noted, if that was before At
 	Clients map[string]*snapshot `json:"clients,omitempty"` // by host: those that connect or proxy to it
 
+	Hardware *hardware `json:"hardware,omitempty"` // only before a restart
+
 	// What the reading found, for asking the place.
 	facts      *survey.Facts
 	containers []*docker.Container
@@ -41,6 +44,8 @@ const (
 	kindPort       = "port"
 	kindConnection = "connection to" // a port, from outside
 	kindSite       = "site"
+	kindServer     = "server" // the host, as its load balancer sees it
+	kindHardware   = actions.LostHardware
 	kindTraffic    = "traffic in" // an access log
 	kindWork       = "work of"    // a unit that holds connections
 	kindGuest      = "guest"
@@ -50,7 +55,7 @@ const (
 	kindEndpoint   = "endpoint"
 )
 
-var kinds = []string{kindAccess, kindMount, kindAddress, kindUnit, kindContainer, kindPort, kindConnection, kindSite, kindTraffic, kindWork, kindGuest, kindSwift, kindService, kindPage, kindEndpoint}
+var kinds = []string{kindAccess, kindMount, kindAddress, kindUnit, kindContainer, kindPort, kindConnection, kindSite, kindServer, kindTraffic, kindWork, kindGuest, kindSwift, kindService, kindPage, kindEndpoint}
 
 // thing is something that works or does not.
 type thing struct {
@@ -82,6 +87,7 @@ type thing struct {
 	Inside bool           `json:"inside,omitempty"` // it is asked through SSH or its engine
 	Turns  int            `json:"turns,omitempty"`  // how many requests in a row reach all servers behind it
 
+	Member   poolMember      `json:"member,omitzero"`          // of a server
 	Evidence trafficEvidence `json:"trafficEvidence,omitzero"` // of traffic and work
 
 	Says       string        `json:"-"` // how it is, unless it works fully: "has failed"

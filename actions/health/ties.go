@@ -1,17 +1,16 @@
 package health
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/present"
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -31,6 +30,7 @@ type ties struct {
 	host     string
 	connects map[string][]int // by host: the ports
 	proxies  map[string]bool
+	front    answers.Front
 	unread   bool
 }
 
@@ -86,25 +86,13 @@ func (n *neighbourhood) search(ctx context.Context, place fleet.Target) []ties {
 				targets = append(targets, h)
 			}
 		}
-		hosts := append(mixKinds(others), mixKinds(targets)...)
+		hosts := append(present.MixKinds(others), present.MixKinds(targets)...)
 
 		found := make([]ties, min(len(hosts), mostSearched))
 		safe.Each("read whom a host uses", hosts[:len(found)], safe.AllAtOnce, func(i int, h fleet.Host) { found[i] = n.readTies(ctx, h) })
 		return found
 	}))
 	return once.(func() []ties)()
-}
-
-// mixKinds puts web1 and lb1 before web2, so that a bounded sample has hosts of every kind.
-func mixKinds(hosts []fleet.Host) []fleet.Host {
-	count, rank := map[string]int{}, map[string]int{}
-	for _, h := range hosts {
-		kind := h.Site + " " + h.Name[:strings.IndexAny(h.Name+"0", "0123456789")]
-		rank[h.Name] = count[kind]
-		count[kind]++
-	}
-	slices.SortStableFunc(hosts, func(a, b fleet.Host) int { return rank[a.Name] - rank[b.Name] })
-	return hosts
 }
 
 func (n *neighbourhood) readTies(ctx context.Context, host fleet.Host) ties {
@@ -122,23 +110,19 @@ func (n *neighbourhood) readTies(ctx context.Context, host fleet.Host) ties {
 	}
 
 	// What this login may not read is left to the connections.
-	var upstreams []string
-	servers, _ := answers.ServersOn(ctx, h)
-	for _, server := range servers {
-		setup, _ := server.ReadSetup(ctx)
-		upstreams = append(upstreams, setup.Upstreams...)
-	}
-	t.proxies = n.hostsAmong(upstreams)
+	t.front = answers.FindFront(ctx, h)
+	t.proxies = n.hostsAmong(t.front.Pools)
 	t.unread = ctx.Err() != nil
 	return t
 }
 
-func (n *neighbourhood) hostsAmong(upstreams []string) map[string]bool {
+func (n *neighbourhood) hostsAmong(pools []answers.Pool) map[string]bool {
 	hosts := map[string]bool{}
-	for _, name := range upstreams {
-		short, _, _ := strings.Cut(name, ".")
-		if host := cmp.Or(n.hostAt[name], n.hostAt[short]); host != "" && !fleet.IsLocalhost(name) {
-			hosts[host] = true
+	for _, pool := range pools {
+		for _, m := range pool.Members {
+			if host := m.HostIn(n.hostAt); host != "" {
+				hosts[host] = true
+			}
 		}
 	}
 	return hosts
@@ -173,5 +157,5 @@ func (n *neighbourhood) findClients(ctx context.Context, place fleet.Target, fac
 			clients = append(clients, h)
 		}
 	}
-	return mixKinds(clients), unread
+	return present.MixKinds(clients), unread
 }

@@ -4,8 +4,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"ringside/actions"
+	"ringside/actions/peers"
 	"ringside/backends/fleet"
 )
 
@@ -53,6 +55,7 @@ func DescribeLeft(left []actions.Left) string {
 // RateLeftovers makes the problem of each run name what it has still left, with the severity of that harm.
 // It drops those that the world shows mended.
 func RateLeftovers(w World, problems []Problem, quiet map[string]string) []Problem {
+	groups := sync.OnceValue(func() peers.Groups { return peers.NewView(w.Fleet, w.State).Groups() })
 	out := map[string]bool{} // of their pools
 	for i := range problems {
 		p := &problems[i]
@@ -65,7 +68,7 @@ func RateLeftovers(w World, problems []Problem, quiet map[string]string) []Probl
 	for i := range problems {
 		p := &problems[i]
 		for _, l := range p.left {
-			harmsUsers := l.Down || w.showsBroken(l) || (out[l.Target.Name] && FindEmptiedRole(w.Fleet, l.Target.Name, out) != nil)
+			harmsUsers := l.Down || w.showsBroken(l) || (out[l.Target.Name] && groups().FindEmptied(l.Target.Name, out) != nil)
 			if harmsUsers && quiet[l.Target.Name] == "" {
 				p.Severity = max(p.Severity, rateLoss(l.Target, problems))
 			}
@@ -97,34 +100,6 @@ func findStillLeft(w World, p Problem, all []Problem) (standing []actions.Left) 
 		}
 	}
 	return standing
-}
-
-// FindEmptiedRole returns the hosts that do one host's job at its site, if they are several and all out.
-// A role with one host at each site spans the sites.
-func FindEmptiedRole(f *fleet.Fleet, host string, out map[string]bool) (pool []string) {
-	own, _ := f.Host(host)
-	if own.Role == "" {
-		return nil
-	}
-
-	var everywhere []string
-	for _, h := range f.Hosts {
-		if h.Role != own.Role || h.Environment != own.Environment {
-			continue
-		}
-		everywhere = append(everywhere, h.Name)
-		if h.Site == own.Site {
-			pool = append(pool, h.Name)
-		}
-	}
-	if len(pool) < 2 {
-		pool = everywhere
-	}
-
-	if len(pool) < 2 || slices.ContainsFunc(pool, func(name string) bool { return !out[name] }) {
-		return nil
-	}
-	return pool
 }
 
 func rateLoss(t fleet.Target, problems []Problem) Severity {

@@ -12,7 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/alerts"
 	"ringside/actions/impact"
-	"ringside/actions/maintenance/waves"
+	"ringside/actions/peers/waves"
 	"ringside/actions/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -95,7 +95,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	}
 	if len(s.later) > 0 {
 		offer, options := b.offerDeadDisks(now, s)
-		text := fmt.Sprintf("the run will pause for %s%s%s", s.later, now.down()+o.describeDrained(now), offer)
+		text := fmt.Sprintf("the run will pause for %s%s%s", s.later, now.down()+r.describeAbsent()+o.describeDrained(now), offer)
 		b.findings = append(b.findings, actions.NewFinding("maintenance/waits", actions.Warn, "", text).Offering(options...))
 	}
 	r.Waves = s.Waves
@@ -135,6 +135,13 @@ func (b *builder) scheduleAfterRepool(now *picture, o others, s *schedule) {
 	if len(s.later) == 0 || !slices.ContainsFunc(o.left, isPutBack) {
 		return
 	}
+
+	for name, hosts := range b.absent {
+		b.absent[name] = slices.DeleteFunc(hosts, func(h string) bool {
+			return slices.ContainsFunc(o.left, func(l actions.Left) bool { return l.Target.Name == h && isPutBack(l) })
+		})
+	}
+	maps.DeleteFunc(b.absent, func(_ string, hosts []string) bool { return len(hosts) == 0 })
 
 	o.left = slices.DeleteFunc(slices.Clone(o.left), isPutBack)
 	rest := b.schedule(now, o, slices.Sorted(maps.Keys(s.later)), nil, nil, false)

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -33,7 +34,15 @@ func (h *host) depool(ctx context.Context, pr actions.Progress) error {
 	if err := h.mayGo(ctx, pr, h.name(), false); err != nil {
 		return actions.NothingDone(err)
 	}
-	return h.runHook(ctx, "depool", h.Depool)
+
+	findFailing := h.watchSharedSites(ctx)
+	if err := h.runHook(ctx, "depool", h.Depool); err != nil {
+		return err
+	}
+	if site := findFailing(ctx); site != "" {
+		return describeReturn(site, errors.Join(h.repool(ctx, pr), h.undrain(ctx, pr)))
+	}
+	return nil
 }
 
 func (h *host) repool(ctx context.Context, _ actions.Progress) error {

@@ -18,7 +18,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/clients"
-	"ringside/actions/maintenance/waves"
+	"ringside/actions/peers"
+	"ringside/actions/peers/waves"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
@@ -30,10 +31,10 @@ const ID = "hosts.maintain"
 
 // params holds everything needed to rebuild the plan.
 type params struct {
-	ID    string     `json:"id"`
-	Hosts []member   `json:"hosts"`
-	Waves [][]string `json:"waves"` // as first planned; a host that had to wait is in none
-	Peers []peers    `json:"peers,omitempty"`
+	ID    string       `json:"id"`
+	Hosts []member     `json:"hosts"`
+	Waves [][]string   `json:"waves"` // as first planned; a host that had to wait is in none
+	Peers peers.Groups `json:"peers,omitempty"`
 
 	Rule        waves.Rule `json:"rule"`
 	PerWave     int        `json:"per_wave,omitempty"`

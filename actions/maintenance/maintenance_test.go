@@ -13,7 +13,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/impact"
-	"ringside/actions/maintenance/waves"
+	"ringside/actions/peers/waves"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )

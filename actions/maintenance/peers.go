@@ -5,97 +5,91 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
+	"time"
 
 	"ringside/actions"
-	"ringside/actions/maintenance/waves"
+	"ringside/actions/peers"
+	"ringside/actions/peers/waves"
+	"ringside/actions/present"
 	"ringside/backends/fleet"
-	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
 )
 
-// peers are hosts that seem to do the same job, so one of them stays up.
-type peers struct {
-	Name    string   `json:"name"`
-	Service string   `json:"service,omitempty"` // see networkServices; "" for a role
-	Hosts   []string `json:"hosts"`
+// readPeers returns known with a reading of the hosts and of those around them.
+func (r *round) readPeers(ctx context.Context, hosts []string, known *watch.State) *watch.State {
+	if r.env.ReadPeers == nil {
+		return known
+	}
+	return known.With(r.env.ReadPeers(ctx, hosts, known))
 }
 
-// networkServices returns what a host offers to others. Ports tell the containers of an engine apart.
-func networkServices(f *survey.Facts) (services []string) {
-	for _, p := range f.LastingPorts() {
-		if !p.Local {
-			services = append(services, strings.TrimPrefix(cmp.Or(p.Unit, p.Process)+" on port "+p.String(), " on "))
-		}
-	}
-	if f.RunsSwiftProxy() {
-		services = append(services, "the Swift proxy")
-	}
-	return slices.Compact(services)
-}
-
-// findPeers groups the members by role and by network service: in each environment, and in each of its sites.
+// findPeers keeps the groups that the run has a part in, each with those other hosts that are seen to work.
 func (b *builder) findPeers(ctx context.Context) {
-	type job struct{ name, service, environment, site string }
-	var jobs []job
-	hosts := map[job][]string{}
-	join := func(h fleet.Host, name, service string) {
-		for _, site := range slices.Compact([]string{"", h.Site}) {
-			j := job{name, service, h.Environment, site}
-			if hosts[j] == nil {
-				jobs = append(jobs, j)
-			}
-			hosts[j] = append(hosts[j], h.Name)
-		}
+	store := watch.NewStore()
+	for _, host := range b.names() {
+		store.Put(fleet.Reading{Source: b.shells[host].Source, At: time.Now(), Facts: b.facts[host]})
 	}
+	state := b.readPeers(ctx, b.names(), store.State())
 
-	for _, h := range b.env.Fleet.Hosts {
-		if h.Role != "" && h.SSH != nil {
-			join(h, "role "+h.Role, "")
-		}
-		if b.has(h.Name) {
-			for _, service := range networkServices(b.facts[h.Name]) {
-				join(h, service, service)
-			}
-		}
-	}
-
-	seen := map[string]bool{}
-	for _, j := range jobs {
-		key := j.name + strings.Join(hosts[j], " ")
-		if seen[key] || len(hosts[j]) < 2 {
+	b.absent = map[string][]string{}
+	warned := map[string]bool{}
+	for _, g := range peers.NewView(b.env.Fleet, state).Groups() {
+		own := slices.DeleteFunc(slices.Clone(g.Hosts), func(h string) bool { return !b.has(h) })
+		others := slices.DeleteFunc(slices.Clone(g.Hosts), func(h string) bool { return b.has(h) || b.shells[h] == nil })
+		if len(own) == 0 || (len(own) == 1 && b.members[own[0]].Storage) { // the rings judge a lone storage node
 			continue
 		}
-		seen[key] = true
 
-		p := peers{Name: strings.TrimSuffix(j.name+" in "+j.site, " in "), Service: j.service, Hosts: hosts[j]}
-		if p.Hosts = b.keepAnswering(ctx, p); len(p.Hosts) > 1 {
-			b.Peers = append(b.Peers, p)
+		spares := slices.DeleteFunc(slices.Clone(others), func(h string) bool { return !b.isSpare(g, h, state) })
+		isLast := len(others) > 0 && !g.IsOut(own[0])
+		switch g.Hosts = slices.Concat(own, spares); {
+		case len(g.Hosts) > 1:
+			b.Peers = append(b.Peers, g)
+			b.noteAbsent(g, slices.DeleteFunc(own, func(h string) bool { return !g.IsOut(h) }))
+		case isLast && !warned[own[0]]:
+			warned[own[0]] = true
+			level := actions.Block
+			if g.Service != "" { // that they are peers is a guess
+				level = actions.Warn
+			}
+			b.say("last-of-role", level, own[0], "it may be the last of %s that works; %s", g.Name, cmp.Or(g.DescribeOut(), "no answer from "+fleet.Fold(others)))
 		}
 	}
 }
 
-// keepAnswering returns the peers that are in the run, and a few others that answer. The rings judge
-// a lone storage node.
-func (b *builder) keepAnswering(ctx context.Context, p peers) []string {
-	const mostAsked = 8
-	kept := slices.DeleteFunc(slices.Clone(p.Hosts), func(h string) bool { return !b.has(h) })
-	if len(kept) == 0 || (len(kept) == 1 && b.members[kept[0]].Storage) {
-		return nil
-	}
+// isSpare takes a reading: of the host itself, or of its front.
+func (r *round) isSpare(g peers.Group, host string, state *watch.State) bool {
+	_, isFrontRead := state.Entry(peers.FrontSource(g.Front))
+	return !g.IsOut(host) && (isFrontRead || present.Host(r.env.Fleet, state, host).Status == present.Read)
+}
 
-	others := slices.DeleteFunc(slices.Clone(p.Hosts), b.has)
-	others = others[:min(len(others), mostAsked)]
-	_, errs := b.factsOf(ctx, others)
-	for i, h := range others {
-		if errs[i] == nil {
-			kept = append(kept, h)
+// noteAbsent reports whether one of the hosts is news.
+func (r *round) noteAbsent(g peers.Group, hosts []string) (isNews bool) {
+	for _, h := range hosts {
+		if !slices.Contains(r.absent[g.Name], h) {
+			r.absent[g.Name] = append(r.absent[g.Name], h)
+			isNews = true
 		}
 	}
+	return isNews
+}
 
-	if len(kept) == 1 {
-		b.say("last-of-role", actions.Block, kept[0], "it may be the last of %s that works; no answer from %s", p.Name, fleet.Fold(others))
+// putBrokenFirst begins with the peers that do not work, so that they can stand in afterwards.
+func (r *round) putBrokenFirst(planned [][]string, singleFirst bool) [][]string {
+	absent := slices.Concat(slices.Collect(maps.Values(r.absent))...)
+	for i, wave := range planned {
+		at := slices.IndexFunc(wave, func(h string) bool { return slices.Contains(absent, h) })
+		if at < 0 {
+			continue
+		}
+
+		first := [][]string{wave}
+		if singleFirst && len(wave) > 1 {
+			first = [][]string{{wave[at]}, slices.Concat(wave[:at], wave[at+1:])}
+		}
+		return slices.Concat(first, planned[:i], planned[i+1:])
 	}
-	return kept
+	return planned
 }
 
 // peerGroups returns the limits for the hosts that are to be scheduled.
@@ -115,29 +109,36 @@ func (r *round) peerGroups(hosts []string) (groups []waves.Group) {
 // confirmStandIns looks for a working peer outside a wave, for each job that the wave has a part in.
 // It reports false if the wave has to be planned again.
 func (r *round) confirmStandIns(ctx context.Context, wave, down []string) bool {
-	read := map[string]*survey.Facts{}
-	works := func(p peers, host string) bool {
-		f, asked := read[host]
-		if !asked {
-			f, _ = r.facts(ctx, host)
-			read[host] = f
-		}
-		return f != nil && (p.Service == "" || slices.Contains(networkServices(f), p.Service))
-	}
-
-	for _, p := range r.Peers {
-		if !slices.ContainsFunc(wave, func(h string) bool { return slices.Contains(p.Hosts, h) }) {
-			continue
-		}
-
-		out := slices.Concat(wave, down, r.absent[p.Name])
-		others := slices.DeleteFunc(slices.Clone(p.Hosts), func(h string) bool { return slices.Contains(out, h) })
-		if len(others) > 0 && !slices.ContainsFunc(others, func(h string) bool { return works(p, h) }) {
-			r.absent[p.Name] = append(r.absent[p.Name], others...)
-			return false
+	const mostAsked = 8 // of each group, besides the wave
+	var groups peers.Groups
+	var asked []string
+	for _, g := range r.Peers {
+		own := slices.DeleteFunc(slices.Clone(wave), func(h string) bool { return !g.Has(h) })
+		out := slices.Concat(wave, down, r.absent[g.Name])
+		others := slices.DeleteFunc(slices.Clone(g.Hosts), func(h string) bool { return slices.Contains(out, h) })
+		if len(own) > 0 && len(others) > 0 {
+			g.Hosts = append(own, others[:min(len(others), mostAsked)]...)
+			groups = append(groups, g)
+			asked = append(asked, g.Hosts...)
 		}
 	}
-	return true
+	if groups == nil {
+		return true
+	}
+
+	state := r.readPeers(ctx, asked, watch.NewStore().State())
+	view, stands := peers.NewView(r.env.Fleet, state), true
+	for _, g := range groups {
+		g = view.Assess(g)
+		counts := func(h string) bool {
+			isUnreadOwn := slices.Contains(wave, h) && present.Host(r.env.Fleet, state, h).Status != present.Read // it has just answered
+			return isUnreadOwn || r.isSpare(g, h, state)
+		}
+		if r.noteAbsent(g, slices.DeleteFunc(g.Hosts, counts)) {
+			stands = false
+		}
+	}
+	return stands
 }
 
 func (r *round) describeAbsent() (text string) {

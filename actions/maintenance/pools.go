@@ -140,7 +140,15 @@ func (h *host) drain(ctx context.Context, pr actions.Progress) error {
 	if err := h.mayGo(ctx, pr, h.name(), false); err != nil {
 		return actions.NothingDone(err)
 	}
-	return h.takeOut(ctx, pr)
+
+	findFailing := h.watchSharedSites(ctx)
+	if err := h.takeOut(ctx, pr); err != nil {
+		return err
+	}
+	if site := findFailing(ctx); site != "" {
+		return describeReturn(site, h.undrain(ctx, pr))
+	}
+	return nil
 }
 
 // takeOut takes the host out of its load balancers, and lets its requests finish.

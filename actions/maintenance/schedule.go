@@ -11,7 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/identity"
 	"ringside/actions/impact"
-	"ringside/actions/maintenance/waves"
+	"ringside/actions/peers/waves"
 	"ringside/actions/present"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -163,6 +163,9 @@ func (r *round) schedule(now *picture, o others, hosts, down, out []string, sing
 	in.Groups = append(in.Groups, r.peerGroups(in.Hosts)...)
 
 	s.input, s.Schedule = in, waves.Plan(in)
+	if out == nil { // otherwise the wave has been picked
+		s.Waves = r.putBrokenFirst(s.Waves, singleFirst)
+	}
 	for _, b := range s.Blocked {
 		if b.Always && (b.Cause == waves.ByRing || r.alone(now, b)) {
 			s.never[b.Host] = b.String() + r.explainUnmatched(now, b)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -240,11 +241,8 @@ const surgeOf = 20
 // inrush adds a note when many hosts start at once. Their power supplies draw several times
 // the normal current, and a tripped breaker takes down a rack.
 func inrush(a act, p params) []actions.Finding {
-	size := len(p.Targets)
-	if p.Wave > 0 {
-		size = min(size, p.Wave)
-	}
-	if size = min(size, most); !a.surge || size <= surgeOf {
+	size := min(slices.Max(p.listWaveSizes()), most)
+	if !a.surge || size <= surgeOf {
 		return nil
 	}
 	return []actions.Finding{{Guard: "inrush", Level: actions.Note,

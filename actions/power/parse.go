@@ -21,13 +21,17 @@ const usualStopAfter = "3"
 
 // waveArgs returns the arguments common to all multi-host actions. Actions that start hosts
 // use waves by default, to limit inrush current.
-func waveArgs(surge bool) []actions.Arg {
+func (a act) waveArgs() []actions.Arg {
 	wave, pause := "", ""
-	if surge {
+	if a.surge {
 		wave, pause = strconv.Itoa(surgeOf), "10s"
 	}
+	help := "hosts per wave; empty: no waves"
+	if a.restarts() {
+		help += "; unless it is given, half of each group of peers stays up"
+	}
 	return []actions.Arg{
-		{Name: "wave", Default: wave, Check: checkCount, Help: "hosts per wave; empty: no waves"},
+		{Name: "wave", Default: wave, OnlyIfGiven: a.restarts(), Check: checkCount, Help: help},
 		{Name: "pause", Default: pause, Check: checkPause, Help: "pause between waves, such as 30s; empty: none"},
 		{Name: "stop-after", Default: usualStopAfter, OnlyIfGiven: true, Check: checkCount, Help: "stop after this many failures; empty: at the first"},
 	}
@@ -40,6 +44,9 @@ func (a act) parseAll(args actions.Args, p *params) error {
 		return err
 	}
 
+	if _, isChosen := args["wave"]; !isChosen && a.restarts() && a.surge {
+		p.Wave = surgeOf
+	}
 	stopAfter, chosen := args["stop-after"]
 	if p.Tolerant = chosen; !chosen && !a.single {
 		stopAfter = usualStopAfter

@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -115,6 +116,7 @@ type act struct {
 type params struct {
 	Targets   []seen        `json:"targets"`
 	Wave      int           `json:"wave,omitempty"`     // hosts per wave; 0 for no waves
+	Sizes     []int         `json:"sizes,omitempty"`    // of each wave, if peers have set them
 	Pause     time.Duration `json:"pause,omitempty"`    // nanoseconds, between waves
 	StopAfter int           `json:"stop_after"`         // failures
 	Tolerant  bool          `json:"tolerant,omitempty"` // the user has chosen StopAfter
@@ -169,7 +171,7 @@ func (a act) id() string { return cmp.Or(a.noun, "power") + "." + a.verb }
 func (a act) action(c Controllers) actions.Action {
 	args := a.args
 	if !a.single {
-		args = slices.Concat(args, waveArgs(a.surge))
+		args = slices.Concat(args, a.waveArgs())
 	}
 
 	a.menu.Group = cmp.Or(a.menu.Group, actions.GroupHardware)
@@ -183,6 +185,8 @@ func (a act) action(c Controllers) actions.Action {
 			if err := a.parseAll(args, &p); err != nil {
 				return nil, &actions.ArgumentError{Err: fmt.Errorf("%s: %w", a.verb, err)}
 			}
+			groups := a.findPeers(ctx, env, targets)
+			p.awaitPeers(groups, names(targets), args)
 			findings, err := a.look(ctx, env, c, targets, &p)
 			if err != nil {
 				return nil, err
@@ -193,6 +197,9 @@ func (a act) action(c Controllers) actions.Action {
 				}
 			}
 
+			if _, isChosen := args["wave"]; !isChosen && len(groups) > 0 {
+				p.partPeers(groups)
+			}
 			plan, err := a.plan(env, c, p, nil)
 			if err != nil {
 				return nil, err
@@ -227,11 +234,16 @@ func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool
 	if err != nil {
 		return nil, err
 	}
-	size := len(p.Targets)
-	if p.Wave > 0 {
-		size = min(size, p.Wave)
+	sizes := p.listWaveSizes()
+	var stages []int
+	for stage, size := range sizes {
+		stages = append(stages, slices.Repeat([]int{stage}, max(0, min(size, len(p.Targets))))...)
 	}
-	plan := &actions.Plan{Kind: a.id(), Params: raw, Waves: true, Pause: p.Pause, Parallel: min(size, most), StopAt: p.StopAfter}
+	if len(stages) != len(p.Targets) || stages == nil {
+		return nil, errors.New("its waves do not match its hosts")
+	}
+
+	plan := &actions.Plan{Kind: a.id(), Params: raw, Waves: true, Pause: p.Pause, Parallel: min(slices.Max(sizes), most), StopAt: p.StopAfter}
 	for i, s := range p.Targets {
 		j := newJob(env, c, s, p)
 		if j.Controller == nil && (s.BootID == "" || s.Ways != nil) {
@@ -243,7 +255,7 @@ func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool
 
 		j.plan, j.foundOff = plan, off[s.Name]
 		for _, step := range a.steps(j) {
-			step.Stage = i / size
+			step.Stage = stages[i]
 			step.Expects = actions.Expectation{Unjudged: s.Carried == nil, WasDown: s.Carried != nil && !s.Carried.Answered}
 			plan.Steps = append(plan.Steps, step)
 		}
@@ -260,7 +272,7 @@ func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool
 	if a.text != nil {
 		plan.Title += a.text(p)
 	}
-	if n := (len(p.Targets) + size - 1) / size; n > 1 {
+	if n := len(sizes); n > 1 {
 		plan.Title += fmt.Sprintf(" in %d waves", n)
 	}
 	return plan, nil

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -155,11 +154,33 @@ func describeOutage(r *actions.RunRecord) []string {
 		}
 	}
 
-	maps.DeleteFunc(down, func(_ string, isDown bool) bool { return !isDown })
-	if len(down) == 0 {
-		return nil
+	var known, possible []string
+	for name, mayBeDown := range down {
+		switch {
+		case isSeenDown(r, name):
+			known = append(known, name)
+		case mayBeDown:
+			possible = append(possible, name)
+		}
 	}
-	return []string{listNames(slices.Collect(maps.Keys(down))) + " may be down."}
+
+	var lines []string
+	if known != nil {
+		lines = append(lines, "Down: "+listNames(known)+".")
+	}
+	if possible != nil {
+		lines = append(lines, listNames(possible)+" may be down.")
+	}
+	return lines
+}
+
+// isSeenDown reports whether a step or the judge has found a unit, named as HOST/UNIT, stopped or failed.
+func isSeenDown(r *actions.RunRecord, name string) bool {
+	host, unit, _ := strings.Cut(strings.TrimSuffix(name, ".service"), "/")
+	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
+		isNamed := slices.Contains(s.Notes[actions.NoteDown], unit) || slices.Contains(s.Notes[actions.NoteLost], "unit "+unit)
+		return s.Target.Name == host && isNamed
+	})
 }
 
 // describeDowntime names the containers that a failed update has stopped and brought back. The record of

@@ -71,3 +71,16 @@ func TestAFailedWatchIsNamedOnce(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAStoppedUnitIsDownAndNeedsNoRollback(t *testing.T) {
+	r := &actions.RunRecord{Status: actions.Failed, Steps: []actions.StepRecord{{
+		Target:  fleet.Target{Kind: fleet.KindHost, Name: "web1"},
+		Status:  actions.Failed,
+		Acted:   true,
+		Effects: actions.TakesDown.On(fleet.Target{Kind: fleet.KindUnit, Scope: "web1", Name: "app"}),
+		Notes:   actions.Notes{actions.NoteDown: {"app"}, actions.NoteNothingToUndo: {"yes"}},
+	}}}
+	if got := FailureOf(r).State[0]; got != "Down: web1/app." || UndoingHelps(r) {
+		t.Errorf("got %q and a rollback: %v, want it down and none", got, UndoingHelps(r))
+	}
+}

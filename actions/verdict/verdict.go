@@ -25,7 +25,7 @@ func describe(r *actions.RunRecord, listChecks bool) []string {
 	}
 
 	compared, uncompared, limits := describeComparison(r, listChecks)
-	lines := slices.Concat(describeTargets(r), describeUsers(r), linesFromSteps(r), compared)
+	lines := slices.Concat(describeTargets(r), describeUsers(r), DescribeUndoneInUse(r), linesFromSteps(r), compared)
 	if listChecks && r.Consent.Checked != nil {
 		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
 	}
@@ -258,4 +258,19 @@ func endedByTakeover(r *actions.RunRecord) bool {
 	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
 		return s.Status == actions.Failed && s.Notes[actions.NoteGaveWay] != nil
 	})
+}
+
+// DescribeUndoneInUse names the daemons that still run what a rollback has undone. It is nil if there are none.
+func DescribeUndoneInUse(r *actions.RunRecord) []string {
+	var units []string
+	for _, s := range r.Steps {
+		for _, unit := range s.Notes[actions.NoteUndoneInUse] {
+			units = append(units, s.Target.Name+"/"+unit)
+		}
+	}
+
+	if units == nil || !r.Back {
+		return nil
+	}
+	return []string{"Still running the undone configuration: " + listNames(units) + "."}
 }

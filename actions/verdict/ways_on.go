@@ -31,7 +31,10 @@ func ContinuingHelps(r *actions.RunRecord) bool {
 // UndoingHelps reports whether a rollback has something to bring back. After an automatic one, that
 // takes another target that the run has changed.
 func UndoingHelps(r *actions.RunRecord) bool {
-	if r.Back || !r.CanUndo() || hasMovedForGood(r) {
+	isRestorable := func(s actions.StepRecord) bool {
+		return s.Ran() && s.Final == "" && s.Notes[actions.NoteNothingToUndo] == nil
+	}
+	if r.Back || !slices.ContainsFunc(r.Steps, isRestorable) || hasMovedForGood(r) {
 		return false
 	}
 

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math"
 	"strings"
+
+	"ringside/backends/fleet/advice"
 )
 
 // Mark is a place in a log. Runs store it.
@@ -30,12 +32,16 @@ type LogReading struct {
 	Requests
 }
 
-// Requests counts those for pages that worked before. Errors are the statuses from 500 on, but for 503.
+// Requests counts those for pages that worked before. Any status from 400 on is a failure: a refusal
+// if it is below 500 or is 503, and otherwise an error.
 type Requests struct {
 	Earlier, EarlierErrors int
 	Total, Errors          int
 	SinceError             int // the good ones at the end
-	Refused                int // with 403, 404 or 503, on pages where that was rare; they are not in Total
+
+	Refused      int // on pages where that was rare; they are not in Total
+	SinceRefusal int
+	OnDeadPage   int // the refusals of one busy page that has not worked since
 }
 
 //go:embed access_log.sh
@@ -51,7 +57,7 @@ func ReadLogs(ctx context.Context, h Shell, queries []LogQuery) (readings []LogR
 
 	for line := range strings.Lines(out) {
 		var r LogReading
-		if _, err := fmt.Sscan(line, &r.End.Inode, &r.End.Size, &r.Earlier, &r.EarlierErrors, &r.Total, &r.Errors, &r.SinceError, &r.Refused); err != nil {
+		if _, err := fmt.Sscan(line, &r.End.Inode, &r.End.Size, &r.Earlier, &r.EarlierErrors, &r.Total, &r.Errors, &r.SinceError, &r.Refused, &r.SinceRefusal, &r.OnDeadPage); err != nil {
 			r = LogReading{Denied: line == "denied\n"}
 		}
 		readings = append(readings, r)
@@ -66,24 +72,46 @@ func ReadLogs(ctx context.Context, h Shell, queries []LogQuery) (readings []LogR
 const fewest = 10
 
 // AreTooFew reports whether the requests allow no judgement.
-func (r Requests) AreTooFew() bool { return r.Total < fewest }
+func (r Requests) AreTooFew() bool { return r.Total+r.Refused < fewest }
 
 func (r Requests) share() float64 { return float64(r.Errors) / float64(max(1, r.Total)) }
 
-// AreSuspect reports whether the share of errors has risen by five points. A burst that has ended does
-// not count: that takes enough good requests for five more errors to have been due.
+// AreSuspect reports whether the requests are worth watching for longer.
 func (r Requests) AreSuspect() bool {
+	return r.haveMoreErrors() || r.areOftenRefused() || r.OnDeadPage > 0
+}
+
+// haveMoreErrors reports whether the share of errors has risen by five points. A burst that has ended does
+// not count: that takes enough good requests for five more errors to have been due.
+func (r Requests) haveMoreErrors() bool {
 	hasRisen := r.share() >= float64(r.EarlierErrors)/float64(max(1, r.Earlier))+0.05
 	hasEnded := r.SinceError >= fewest && float64(r.SinceError)*r.share() >= 5
 	return hasRisen && !hasEnded
 }
 
-// AreOftenRefused is worth a remark, but no pause: crawlers and rate limits cause it too.
-func (r Requests) AreOftenRefused() bool { return r.Refused >= 5 && r.Refused*4 >= r.Total }
+// areOftenRefused takes a quarter of the requests, since crawlers and rate limits cause some refusals.
+func (r Requests) areOftenRefused() bool {
+	share := float64(r.Refused) / float64(max(1, r.Total+r.Refused))
+	hasEnded := r.SinceRefusal >= fewest && float64(r.SinceRefusal)*share >= 5
+	return share >= 0.25 && !hasEnded
+}
 
-// AreWorse reports whether that rise is beyond chance.
+// AreTurnedAway reports whether the refusals alone are a loss.
+func (r Requests) AreTurnedAway() bool {
+	const enough = 5
+	return (r.areOftenRefused() && r.Refused >= enough) || r.OnDeadPage >= enough
+}
+
+// AreWorse reports whether the failures are beyond chance.
 func (r Requests) AreWorse() bool {
-	return r.AreSuspect() && !r.AreTooFew() && r.Errors >= 3 && r.chance() < 0.01
+	hasErrors := r.haveMoreErrors() && r.Errors >= 3 && r.chance() < 0.01
+	return !r.AreTooFew() && (hasErrors || r.AreTurnedAway())
+}
+
+// ListFailingPaths returns a shell command that counts the latest failures in a log by path, without queries.
+func ListFailingPaths(file string) string {
+	const failures, paths = `(\" |status\w*\W+|/[0-9]+ )[45][0-9]{2}\b`, `(\"[A-Z]+ |(ur.|path)\W+)/[^ ?\"]*`
+	return `tail -n 2000 ` + advice.Quote([]string{file}) + ` | grep -E "` + failures + `" | grep -oE "` + paths + `" | sort | uniq -c | sort -rn | head`
 }
 
 // chance is the one-sided p of Fisher's exact test.

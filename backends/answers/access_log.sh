@@ -20,7 +20,9 @@ between() {
 }
 
 # A page has worked if it still has credit: a good answer gives that, and each failure uses some up.
-# The earlier share is that of the last minute, or of 30 requests. 503 is what rate limits send.
+# The earlier share is that of the last minute, or of 30 requests.
+# Any status from 400 on is a failure. Those that crawlers and rate limits cause too are counted apart, as
+# refusals, and only on pages where they were rare.
 count() {
 	awk '
 	function found(pattern) {
@@ -40,29 +42,35 @@ count() {
 		if (!found("\"[A-Z]+ [^ ?\"]+") && !found("\"(uri|request_uri|path|url)\": *\"[^?\"]+")) next
 		page = hit
 		gsub(/[0-9a-f-]*[0-9][0-9a-f-]*/, "0", page)
-		failed = status >= 500
+		failed = status >= 400
 	}
-	status == 503 || (status >= 400 && status < 500) {
-		if (!after) refusals[page]++
-		else if (status ~ /403|404|503/ && credit[page] > 0 && refusals[page] * 5 < served[page]) refused++
+	failed && (status < 500 || status == 503) {
+		if (!after) { refusals[page]++; goodInRow[page] = 0 }
+		else if (credit[page] > 0 && refusals[page] * 5 < served[page]) { refused++; refusedOn[page]++; sinceRefusal = 0 }
 		next
 	}
 	!after {
 		n++; served[page]++; pages[n] = page; failures[n] = failed
+		if (++goodInRow[page] >= 12) { refusals[page] = 0; served[page] = 12 } # those refusals have ended
 		if (found("\"ts\":[0-9]+")) seconds[n] = substr(hit, 6) % 86400
 		else if (found("[:T ][0-9][0-9]:[0-9][0-9]:[0-9][0-9]")) seconds[n] = substr(hit, 2, 2) * 3600 + substr(hit, 5, 2) * 60 + substr(hit, 8, 2)
 		if (!failed) credit[page] = credit[page] > 0 ? 3 : 1
 		else credit[page]--
 		next
 	}
-	credit[page] > 0 { total++; errors += failed; since = failed ? 0 : since + 1 }
+	credit[page] > 0 { total++; errors += failed; since = failed ? 0 : since + 1; sinceRefusal++; stillWorks[page] += !failed }
 	END {
 		for (i = n; i > 0 && (earlier < 30 || (seconds[n] - seconds[i] + 86410) % 86400 <= 70); i--)
-			if (credit[pages[i]] > 0) { earlier++; earlierErrors += failures[i]; if (!earlierErrors) clean++ }
+			if (credit[pages[i]] > 0) { earlier++; visits[pages[i]]++; earlierErrors += failures[i]; if (!earlierErrors) clean++ }
+		for (page in refusedOn) {
+			isBusy = visits[page] >= 3 && visits[page] * 50 >= earlier && refusedOn[page] * 20 >= total + refused
+			isScanned = page ~ /\/\.|wp-login|wp-admin|xmlrpc|phpmyadmin/
+			if (isBusy && !isScanned && !stillWorks[page] && refusedOn[page] > dead) dead = refusedOn[page]
+		}
 		# An outage that had ended is no baseline: it was severe, or ten more errors were due since.
 		wasSevere = earlierErrors * 4 > earlier && clean >= 12
 		if (wasSevere || clean * earlierErrors > 10 * earlier) { earlier = clean; earlierErrors = 0 }
-		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0, refused + 0
+		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0, refused + 0, sinceRefusal + 0, dead + 0
 	}'
 }
 

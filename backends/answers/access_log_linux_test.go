@@ -61,7 +61,7 @@ func TestOnlyPagesThatWorkedAreCounted(t *testing.T) {
 			visit(3, "/item/4", 500, "ringside")
 			visit(2, "/item/5", 200, "curl")
 
-			want := Requests{Earlier: 41, EarlierErrors: 1, Total: 6, Errors: 4, SinceError: 2, Refused: 3}
+			want := Requests{Earlier: 41, EarlierErrors: 1, Total: 6, Errors: 4, SinceError: 2, Refused: 3, SinceRefusal: 2}
 			if got := read(mark).Requests; got != want {
 				t.Errorf("%s after %s: got %+v, want %+v", name, rotate, got, want)
 			}
@@ -89,6 +89,59 @@ func TestAnOutageThatHasEndedIsNoBaseline(t *testing.T) {
 		got, err := ReadLogs(t.Context(), &thisMachine{}, []LogQuery{{file, ends[0].End, ends[0].End}})
 		if err != nil || got[0].Requests != want {
 			t.Errorf("got %+v (%v), want %+v", got[0].Requests, err, want)
+		}
+	}
+}
+
+func TestVisitorsWhoAreTurnedAway(t *testing.T) {
+	visits := func(times int, page string, status int) string {
+		return strings.Repeat(fmt.Sprintf(logFormats["combined"]+"\n", page, status, "curl"), times)
+	}
+	round := func(cart, api, scan int) string {
+		return visits(4, "/", 200) + visits(4, "/cart", cart) + visits(1, "/api", api) + visits(1, "/.env", scan)
+	}
+	well := round(200, 200, 200)
+
+	for name, c := range map[string]struct {
+		earlier, after string
+		lost           bool
+	}{
+		"a lost fallback":         {well, round(404, 200, 404), true},
+		"a limit for everybody":   {well, visits(1, "/", 200) + visits(1, "/", 429), true},
+		"a dead API":              {well, round(200, 400, 200), true},
+		"again, after a rollback": {round(200, 400, 200), round(200, 400, 200), true},
+		"scanners are denied":     {well, round(200, 200, 403), false},
+		"a crawler":               {well, well + visits(30, "/old", 404), false},
+		"a mild limit":            {well, well + visits(1, "/", 429), false},
+	} {
+		file := filepath.Join(t.TempDir(), "access.log")
+		read := func(log string, mark Mark) LogReading {
+			if err := os.WriteFile(file, []byte(log), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			readings, _ := ReadLogs(t.Context(), &thisMachine{}, []LogQuery{{file, mark, mark}})
+			return readings[0]
+		}
+
+		before := strings.Repeat(c.earlier, 30) + strings.Repeat(well, 15)
+		got := read(before+strings.Repeat(c.after, 10), read(before, Mark{}).End)
+		if got.AreWorse() != c.lost || got.AreSuspect() != c.lost {
+			t.Errorf("%s: got %+v, want a loss: %v", name, got.Requests, c.lost)
+		}
+	}
+}
+
+func TestTheOfferedCommandListsFailingPaths(t *testing.T) {
+	for name, format := range logFormats {
+		file := filepath.Join(t.TempDir(), "access log")
+		log := fmt.Sprintf(format+"\n", "/good", 200, "curl") + fmt.Sprintf(format+"\n", "/cart?token=secret", 404, "curl")
+		if err := os.WriteFile(file, []byte(log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		out, err := new(thisMachine).Output(t.Context(), ssh.Script{Text: ListFailingPaths(file)})
+		if got := string(out); !strings.HasSuffix(got, "/cart\n") || strings.Contains(got, "good") {
+			t.Errorf("%s: got %q (%v), want only /cart", name, got, err)
 		}
 	}
 }

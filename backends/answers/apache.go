@@ -11,7 +11,8 @@ import (
 type apache struct {
 	*config
 	root        string
-	conditional int // how many <If…> are open
+	balancer    string // of the latest <Proxy>
+	conditional int    // how many <If…> are open
 
 	main  virtualHost
 	open  *virtualHost // main, outside a <VirtualHost>
@@ -98,6 +99,22 @@ func (a *apache) apply(directive string, args []string) {
 		for _, arg := range args {
 			name, _, _ := strings.Cut(path.Base(arg), ":")
 			a.open.names = append(a.open.names, name)
+		}
+	case "customlog", "transferlog":
+		a.logs = append(a.logs, args[0])
+	case "<proxy":
+		a.balancer = path.Base(strings.TrimSuffix(args[0], ">"))
+	case "balancermember":
+		if strings.HasPrefix(args[0], "balancer://") && len(args) > 1 {
+			a.addAddress(path.Base(args[0]), args[1])
+		} else {
+			a.addAddress(a.balancer, args[0])
+		}
+	case "proxypass", "proxypassmatch":
+		for _, arg := range args {
+			if strings.Contains(arg, "://") && !strings.HasPrefix(arg, "balancer:") {
+				a.addAddress(arg, arg)
+			}
 		}
 	case "sslengine":
 		a.open.encrypted = strings.EqualFold(args[0], "on")

@@ -56,6 +56,7 @@ type Answer struct {
 	Page        string       `json:"page,omitempty"`      // a digest, if the front page itself has content
 	Stock       bool         `json:"stock,omitempty"`     // the page is one that comes with a web server
 	Certificate *Certificate `json:"certificate,omitempty"`
+	Content     Content      `json:"content,omitzero"` // of the final page
 
 	Why     string `json:"-"` // there is no status
 	bounces bool   // it redirects to itself in spite of that header
@@ -102,7 +103,7 @@ func (v Visitor) AskFor(ctx context.Context, site Site, path string) Answer {
 		}
 
 		last, header = v.getPatiently(ctx, site, trail)
-		last = Answer{Status: last.Status, Why: last.Why, Redirected: true, Certificate: first.Certificate}
+		last = Answer{Status: last.Status, Why: last.Why, Content: last.Content, Redirected: true, Certificate: first.Certificate}
 		last.Forwarded = !isHere
 	}
 
@@ -168,6 +169,7 @@ func (v Visitor) get(ctx context.Context, site Site, trail *redirects.Trail) (an
 	if page.Scheme == "https" && !site.TLS {
 		request.Header.Set("X-Forwarded-Proto", "https")
 	}
+	asked := time.Now()
 	if err := request.Write(conn); err != nil {
 		return silence(err), nil
 	}
@@ -178,7 +180,9 @@ func (v Visitor) get(ctx context.Context, site Site, trail *redirects.Trail) (an
 
 	answer.Status = response.StatusCode
 	if answer.IsPage() {
-		if body := bound.Start(response.Body, pageBytes); len(body) > 0 {
+		body := bound.Start(response.Body, pageBytes)
+		answer.Content = describeContent(body, response.Header, time.Since(asked))
+		if len(body) > 0 {
 			answer.Page = fmt.Sprintf("%.8x", sha256.Sum256(body))
 			answer.Stock = stockPage.MatchString(string(body[:min(len(body), 2<<10)]))
 		}

@@ -34,6 +34,7 @@ type caddyfile struct {
 	ports         map[string]string // by scheme
 	bind          string
 	proxyProtocol bool
+	pool          string // of the latest reverse_proxy
 
 	sites []Site
 	open  int // where the sites of the current block begin
@@ -42,6 +43,7 @@ type caddyfile struct {
 func (f *caddyfile) parse(text string) {
 	depth := 0
 	for _, words := range splitLines(text) {
+		f.notePoolsAndLogs(words)
 		last := words[len(words)-1]
 		switch {
 		case words[0] == "}":
@@ -64,6 +66,23 @@ func (f *caddyfile) parse(text string) {
 		}
 		if last == "{" {
 			depth++
+		}
+	}
+}
+
+func (f *caddyfile) notePoolsAndLogs(words []string) {
+	switch words[0] {
+	case "output":
+		f.logs = append(f.logs, wordAfter(words, "file"))
+	case "reverse_proxy", "php_fastcgi", "to":
+		if words[0] != "to" {
+			f.pool = strconv.Itoa(len(f.pools) + 1)
+		}
+		for _, address := range words[1:] {
+			if m, ok := parseMember(address); ok {
+				m.plainHTTP = m.plainHTTP || (words[0] == "reverse_proxy" && !strings.Contains(address, "://"))
+				f.addMember(f.pool, m)
+			}
 		}
 	}
 }
@@ -123,6 +142,9 @@ type caddyServer struct {
 	Routes []struct{ Match []struct{ Host []string } }
 }
 
+// caddyUpstreams finds the pools, in routes of any depth.
+var caddyUpstreams = lazyregexp.New(`"upstreams"\s*:\s*(\[(?:"[^"]*"|[^"\]])*\])`)
+
 func readCaddyJSON(c *config, text string) (sites []Site) {
 	var file struct {
 		Apps struct {
@@ -135,6 +157,14 @@ func readCaddyJSON(c *config, text string) (sites []Site) {
 	}
 	if json.Unmarshal([]byte(text), &file) != nil {
 		c.err = cmp.Or(c.err, errors.New("its configuration is not understood"))
+	}
+
+	for i, list := range caddyUpstreams.FindAllStringSubmatch(text, mostSites) {
+		var upstreams []struct{ Dial string }
+		_ = json.Unmarshal([]byte(list[1]), &upstreams) // another module may use the key
+		for _, u := range upstreams {
+			c.addAddress(strconv.Itoa(i+1), u.Dial)
+		}
 	}
 
 	app := file.Apps.HTTP

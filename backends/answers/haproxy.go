@@ -3,9 +3,12 @@ package answers
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/sanitize"
 )
 
 // haproxySection is a "defaults", a "frontend", a "listen" or any other.
@@ -14,10 +17,14 @@ type haproxySection struct {
 	proxyProtocol bool
 	listeners     []Site
 	names         []string
+
+	backend        string     // its name, if it may have servers
+	servers        [][]string // each with the default options in front of its own
+	serverDefaults []string
 }
 
 // otherHAProxySections serve no users, though some of them bind a port.
-var otherHAProxySections = []string{"global", "backend", "peers", "log-forward", "resolvers", "userlist", "mailers", "cache", "ring", "program", "http-errors"}
+var otherHAProxySections = []string{"global", "peers", "log-forward", "resolvers", "userlist", "mailers", "cache", "ring", "program", "http-errors"}
 
 func readHAProxy(c *config) (sites []Site) {
 	var texts []string
@@ -28,11 +35,12 @@ func readHAProxy(c *config) (sites []Site) {
 		c.err = cmp.Or(c.err, errNoConfiguration)
 	}
 
-	var frontends []*haproxySection
+	var proxies []*haproxySection
 	section := &haproxySection{}
 	defaults := map[string]*haproxySection{} // by name; the latest also under ""
 	inherit := func(name string) *haproxySection {
-		return &haproxySection{mode: cmp.Or(defaults[name], &haproxySection{}).mode}
+		parent := cmp.Or(defaults[name], &haproxySection{})
+		return &haproxySection{mode: parent.mode, serverDefaults: parent.serverDefaults}
 	}
 	for _, words := range splitLines(strings.Join(texts, "\n")) {
 		switch keyword := words[0]; {
@@ -43,9 +51,12 @@ func readHAProxy(c *config) (sites []Site) {
 			}
 			defaults[""] = section
 			defaults[wordAfter(words, keyword)] = section
-		case keyword == "frontend", keyword == "listen":
+		case keyword == "frontend", keyword == "listen", keyword == "backend":
 			section = inherit(wordAfter(words, "from"))
-			frontends = append(frontends, section)
+			section.backend = wordAfter(words, keyword)
+			proxies = append(proxies, section)
+		case keyword == "stats" && wordAfter(words, keyword) == "socket":
+			c.sockets = append(c.sockets, wordAfter(words, "socket"))
 		case slices.Contains(otherHAProxySections, keyword):
 			section = &haproxySection{}
 		case len(words) > 1:
@@ -53,7 +64,8 @@ func readHAProxy(c *config) (sites []Site) {
 		}
 	}
 
-	for _, f := range frontends {
+	for _, f := range proxies {
+		f.addServersTo(c)
 		if f.mode == "http" && !f.proxyProtocol {
 			sites = slices.Concat(sites, withNames(f.listeners, f.names), f.listeners) // the bare address reaches its default backend
 		}
@@ -67,6 +79,10 @@ func (s *haproxySection) apply(words []string) {
 	switch {
 	case words[0] == "mode":
 		s.mode = words[1]
+	case words[0] == "default-server":
+		s.serverDefaults = slices.Concat(s.serverDefaults, words[1:])
+	case words[0] == "server" && len(words) > 2:
+		s.servers = append(s.servers, slices.Concat(words[1:3], s.serverDefaults, words[3:]))
 	case slices.Contains(words, "expect-proxy"):
 		s.proxyProtocol = true
 	case words[0] == "bind" && !slices.Contains(words, "accept-proxy") && wordAfter(words, "proto") != "h2":
@@ -81,6 +97,43 @@ func (s *haproxySection) apply(words []string) {
 		for _, match := range hostTest.FindAllStringSubmatch(strings.Join(words, " "), -1) {
 			s.names = append(s.names, strings.Fields(match[2])...)
 		}
+	}
+}
+
+func (s *haproxySection) addServersTo(c *config) {
+	for _, words := range s.servers {
+		if m, ok := parseMember(words[1]); ok {
+			m.Name = sanitize.Line(s.backend + "/" + words[0])
+			m.plainHTTP = s.mode == "http"
+			m.applyHAProxyOptions(words[2:])
+			c.addMember(s.backend, m)
+		}
+	}
+}
+
+// applyHAProxyOptions lets the last of each option win.
+func (m *Member) applyHAProxyOptions(options []string) {
+	isChecked, interval := false, 2*time.Second
+	m.Fall = 3
+	for i, option := range options {
+		switch value := wordAfter(options[i:], option); {
+		case option == "check", option == "no-check":
+			isChecked = option == "check"
+		case option == "disabled", option == "enabled":
+			m.Off = option == "disabled"
+		case option == "fall":
+			m.Fall, _ = strconv.Atoi(value)
+		case option == "inter":
+			withUnit, _ := time.ParseDuration(value)
+			bare, _ := time.ParseDuration(value + "ms")
+			interval = cmp.Or(withUnit, bare, interval)
+		case option == "ssl", option == "proto", strings.HasPrefix(option, "send-proxy"):
+			m.plainHTTP = false
+		}
+	}
+
+	if isChecked {
+		m.Interval = interval
 	}
 }
 

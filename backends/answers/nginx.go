@@ -1,6 +1,7 @@
 package answers
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -19,6 +20,9 @@ type nginx struct {
 	listeners []Site
 	names     []string
 
+	upstream string   // the name of the latest upstream block
+	passes   []string // the arguments of proxy_pass and its like
+
 	sites []Site
 	// An option of one "listen" holds for every server on that port.
 	encrypted, notPlainHTTP map[int]bool
@@ -28,6 +32,7 @@ func readNginx(c *config) []Site {
 	file, text := c.readMain("-c", "/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf", "/usr/local/openresty/nginx/conf/nginx.conf")
 	n := &nginx{config: c, dir: path.Dir(file), encrypted: map[int]bool{}, notPlainHTTP: map[int]bool{}}
 	n.parse(text)
+	n.resolvePasses()
 
 	for i, site := range n.sites {
 		n.sites[i].TLS = n.encrypted[site.Port]
@@ -43,6 +48,9 @@ func (n *nginx) parse(text string) {
 		switch token[0] {
 		case '#':
 		case '{':
+			if len(words) == 2 && words[0] == "upstream" {
+				n.upstream = words[1]
+			}
 			n.blocks = append(n.blocks, append(words, "")[0])
 			words = nil
 		case '}':
@@ -63,10 +71,21 @@ func (n *nginx) isInServer() bool { return slices.Equal(n.blocks, []string{"http
 
 func (n *nginx) apply(directive string, args []string) {
 	mayAddSites := len(n.blocks) == 0 || slices.Equal(n.blocks, []string{"http"}) || n.isInServer()
+	mayAddPools := slices.Contains(n.blocks, "upstream") || slices.Contains(n.blocks, "stream")
 	switch {
-	case directive == "include" && mayAddSites && path.Base(args[0]) != "mime.types":
+	case directive == "include" && (mayAddSites || mayAddPools) && path.Base(args[0]) != "mime.types":
 		for _, text := range n.read(n.dir, args[0]) {
 			n.parse(text)
+		}
+	case directive == "access_log":
+		n.logs = append(n.logs, args[0])
+	case strings.HasSuffix(directive, "_pass"):
+		n.passes = append(n.passes, args[0])
+	case directive == "server" && slices.Contains(n.blocks, "upstream"):
+		if m, ok := parseMember(args[0]); ok {
+			m.Port = cmp.Or(m.Port, 80)
+			m.Off = slices.Contains(args, "down")
+			n.addMember(n.upstream, m)
 		}
 	case !n.isInServer():
 	case directive == "server_name":
@@ -106,4 +125,22 @@ func (n *nginx) closeBlock() {
 		n.listens, n.listeners, n.names = false, nil, nil
 	}
 	n.blocks = n.blocks[:max(0, len(n.blocks)-1)]
+}
+
+// resolvePasses comes last, since an upstream may be defined after its use.
+func (n *nginx) resolvePasses() {
+	for _, target := range n.passes {
+		m, _ := parseMember(target)
+		at := slices.IndexFunc(n.pools, func(p Pool) bool { return strings.EqualFold(p.Name, m.Host) })
+		if at < 0 || m.Port != 0 {
+			n.addAddress(target, target)
+			continue
+		}
+
+		if m.plainHTTP {
+			for i := range n.pools[at].Members {
+				n.pools[at].Members[i].plainHTTP = true
+			}
+		}
+	}
 }

@@ -32,7 +32,7 @@ type Published struct {
 // Files returns the contents of the files that match a pattern. No match is no error.
 type Files func(ctx context.Context, pattern string) ([]string, error)
 
-// These read only where a server speaks HTTP, and under which names. The servers' own commands for
+// Each kind of server has one reader, for its sites, pools and logs. The servers' own commands for
 // that need root, or a shell in their container.
 var readers = map[string]func(*config) []Site{
 	"nginx": readNginx, "openresty": readNginx,
@@ -55,9 +55,11 @@ func ProgramIn(command, image string) string {
 
 // Setup is what a server's configuration says.
 type Setup struct {
-	Sites     []Site
-	Upstreams []string // the names and addresses that it may pass requests to
-	Logs      []string // where its access logs may be; none for a container
+	Sites []Site
+	Logs  []string // where its access logs may be; none for a container
+
+	Pools   []Pool
+	Sockets []string // where HAProxy reports on its pools
 
 	LocalPorts []int // those of its own machine to which it speaks plain HTTP
 }
@@ -66,7 +68,7 @@ type Setup struct {
 func (s Server) ReadSetup(ctx context.Context) (Setup, error) {
 	c := &config{Server: s, ctx: ctx, known: map[string][]string{}}
 	sites, err := c.findSites()
-	return Setup{Sites: sites, Upstreams: c.findUpstreams(), Logs: c.findLogs(), LocalPorts: c.findLocalPorts()}, err
+	return Setup{Sites: sites, Logs: c.findLogs(), Pools: c.pools, Sockets: c.sockets, LocalPorts: c.listLocalPorts()}, err
 }
 
 func (c *config) findSites() (sites []Site, _ error) {
@@ -107,6 +109,10 @@ type config struct {
 	known    map[string][]string
 	includes int
 	err      error // the first
+
+	// What the reader has found besides sites.
+	pools         []Pool
+	logs, sockets []string
 }
 
 // read returns the files that match a pattern, which may be relative to dir.

@@ -24,6 +24,13 @@ func readTraefik(c *config) (sites []Site) {
 		c.err = cmp.Or(c.err, errors.New("its entry points were not found"))
 	}
 
+	for _, service := range s.namesUnder("http.services.") {
+		servers := "http.services." + service + ".loadbalancer.servers"
+		for _, address := range serverURL.FindAllString(s[servers]+","+s[servers+".url"], -1) {
+			c.addAddress(service, address)
+		}
+	}
+
 	for _, router := range s.namesUnder("http.routers.") {
 		router = "http.routers." + router
 		for _, name := range entryPoints {
@@ -73,6 +80,7 @@ func readTraefikSettings(c *config) settings {
 }
 
 var (
+	serverURL = lazyregexp.New(`\w+://[^\s,}]+`)
 	tomlTable = lazyregexp.New(`^\s*\[+([^\]]+)\]`)
 	tomlPair  = lazyregexp.New(`^\s*([\w.-]+)\s*=\s*(.*?)\s*(?:\s#.*)?$`)
 )
@@ -90,7 +98,12 @@ func (s settings) addFile(text string) {
 			table = match[1] + "."
 			s[strings.ToLower(match[1])] = ""
 		} else if match := tomlPair.FindStringSubmatch(strings.TrimSpace(line)); match != nil {
-			s[strings.ToLower(table+match[1])] = strings.NewReplacer(`"`, "", "'", "").Replace(strings.Trim(match[2], "[]"))
+			key := strings.ToLower(table + match[1])
+			value := strings.NewReplacer(`"`, "", "'", "").Replace(strings.Trim(match[2], "[]"))
+			if strings.HasSuffix(key, ".servers.url") { // each server has a table of that name
+				value = s[key] + "," + value
+			}
+			s[key] = value
 		}
 	}
 }
@@ -106,6 +119,9 @@ func (s settings) addTree(prefix string, tree map[string]any) {
 			}
 		case []any:
 			for _, item := range value {
+				if server, isTable := item.(map[string]any); isTable {
+					item = server["url"]
+				}
 				name, _ := item.(string)
 				s[key] += name + ","
 			}

@@ -56,6 +56,9 @@ func Steady(first, second Answer) (agreed Answer, ok bool) {
 	if first.Page != second.Page {
 		second.Page = ""
 	}
+	second.Content = second.Content.agreeWith(first.Content)
+	first.Content = second.Content
+
 	alike := first.WorseThan(second) == "" && second.WorseThan(first) == ""
 	limited := first.ProvesNothing() || second.ProvesNothing()
 	return second, alike && !limited && !second.IsBroken()
@@ -81,5 +84,5 @@ func (a Answer) WorseThan(was Answer) string {
 	case had.Trusted && !is.Trusted:
 		return "has a certificate that is no longer trusted"
 	}
-	return ""
+	return a.Content.describeLoss(was.Content)
 }

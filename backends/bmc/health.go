@@ -206,3 +206,13 @@ func (c *Controller) takePartsTurn() bool {
 	c.partsDue = now.Add(c.schedule.partsEvery - rand.N(partsEvery/10))
 	return true
 }
+
+// ListRecordedFaults returns the faults in a host's record of parts. It sends no request.
+func (s *Set) ListRecordedFaults(host string) []string {
+	c, hasBMC := s.Controller(host)
+	if !hasBMC {
+		return nil
+	}
+	known := c.loadRecord()
+	return known.summarise().Faults
+}

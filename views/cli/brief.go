@@ -28,13 +28,14 @@ func (w *Output) page() report.Page {
 	return report.Page{Theme: w.Theme(), Width: cmp.Or(w.Width(), 80), Unbroken: true, NamesLevels: true}
 }
 
-func (w *Output) printBriefPlan(stream io.Writer, j Job) {
+// PrintBriefPlan prints a plan as a terminal shows it.
+func (w *Output) PrintBriefPlan(stream io.Writer, j Job) {
 	const rows = 21 // with the title and the question, a small terminal
 	lines := w.page().Plan(j.Plan, rows, "--verbose")
 	if title := sanitize.Line(j.title()); !strings.Contains(strings.ToLower(lines[0]), strings.ToLower(title)) {
 		lines = slices.Insert(lines, 0, w.Theme().Dim.Paint(title))
 	}
-	w.SayTof(stream, "%s\n", strings.Join(lines, "\n"))
+	w.SayTof(stream, "%s\n", strings.Join(report.Paragraphs(lines, j.Diff), "\n"))
 }
 
 // briefFailure returns what takes the place of the failed steps and of the table of results, or nil.

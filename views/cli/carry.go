@@ -29,6 +29,8 @@ type Job struct {
 	Undo  bool
 	Was   []actions.StepRecord // that run's steps before this attempt
 
+	Diff []string // shown below the plan on a terminal
+
 	warningsAccepted bool // by --accept, so they need no reason
 }
 
@@ -196,6 +198,8 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: %s", rec.ID, advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Failed:
 		return Exitf(ExitFailed, "run %s failed: %s%s", rec.ID, rec.Error, describeWaysOn(rec))
+	case verdict.DescribeUndoneInUse(&rec) != nil:
+		return Exitf(ExitFailed, "the rollback of run %s takes effect only once those daemons are restarted", rec.ID)
 	}
 	return nil
 }
@@ -248,7 +252,7 @@ func describeWaysFromPause(rec actions.RunRecord) string {
 	ways += advice.Command("runs resume", rec.ID).String()
 	if rec.Back {
 		ways = "to review that and continue: " + advice.Command("runs rollback", rec.ID).String()
-	} else if rec.CanUndo() {
+	} else if verdict.UndoingHelps(&rec) {
 		ways += "\nto undo it: " + advice.Command("runs rollback", rec.ID).String()
 	}
 	return ways + offerLog(rec)

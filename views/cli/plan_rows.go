@@ -205,7 +205,7 @@ func (w *Output) printDryRun(j Job) error {
 	case w.flags.Output != "table":
 		return Emit(w, planRows(j), nil)
 	case w.IsBrief():
-		w.printBriefPlan(w.Out, j)
+		w.PrintBriefPlan(w.Out, j)
 		return nil
 	}
 	w.printSummary(j.Plan)
@@ -221,7 +221,7 @@ func (w *Output) printSummary(p *actions.Plan) {
 // printPlan prints a plan to stderr; stdout is reserved for the result.
 func (w *Output) printPlan(j Job) {
 	if w.IsBrief() {
-		w.printBriefPlan(w.Err, j)
+		w.PrintBriefPlan(w.Err, j)
 		w.tell("")
 		return
 	}

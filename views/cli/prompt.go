@@ -51,7 +51,11 @@ func (q *Prompt) confirm(ctx context.Context, j Job) (actions.Approval, error) {
 		needed = p.ConfirmWithoutWarnings()
 	}
 	if q.flags.Yes {
-		q.out.printFindings(p, actions.Warn)
+		if j.Diff != nil {
+			q.out.printPlan(j)
+		} else {
+			q.out.printFindings(p, actions.Warn)
+		}
 		for _, f := range p.Findings {
 			if q.flags.Override == "" && f.Guard == "lock" && f.Subject != "" && f.Level == actions.Warn { // the ledger would refuse the run, and no user is present to wait
 				return ok, Exitf(ExitBlocked, "%s: locked by another run; nothing was started", j.title())

@@ -15,7 +15,7 @@ func TestRollbackKeepsLaterEdits(t *testing.T) {
 
 	b.in("h1", "echo key >>etc/swiftd.conf")
 	b.want(cli.ExitPlanned, "runs rollback "+run+" --dry-run", "swiftd.conf changed since the run", "rolls back /proc/self/cwd/etc/swiftd.conf")
-	b.want(0, "runs rollback "+run+" -y --reason test", "h1: later edits are undone too", "is kept as")
+	b.want(cli.ExitFailed, "runs rollback "+run+" -y --reason test", "h1: later edits are undone too", "is kept as")
 	b.is("h1", "workers = 4 running")
 	b.has("h1", ".ringside/kept/*/proc/self/cwd/etc/swiftd.conf", "workers = 8 key")
 	b.has("h2", ".ringside/kept/*/proc/self/cwd/etc/swiftd.conf", "workers = 8")
@@ -111,4 +111,14 @@ echo '{status: changed, transaction_completed: true, resource_statuses: {a: {eve
 	if left := b.in("h1", "test -d .ringside/jobs; grep -rl private-line .ringside || true"); left != "" {
 		t.Errorf("got the diff in %s, want it nowhere", left)
 	}
+}
+
+func TestARestartThatWasOwedIsOnlyANote(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.write("files/run", shellChange(8, "", ""))
+	b.want(cli.ExitFailed, "apply c -y --reason test", "applied, needs a restart")
+
+	b.write("files/run", "#!/bin/sh\ncd\n[ \"$1\" != -n ] || exec echo write /proc/self/cwd/etc/motd\necho hello >etc/motd\n")
+	b.want(0, "apply c -y --reason test --accept none", "already needs a restart")
+	b.want(0, "changes show c", "h1  needs a restart")
 }

@@ -296,3 +296,27 @@ func TestPlaybookMasksATasksEnvironment(t *testing.T) {
 		t.Errorf("a secret is shown:\n%s", out)
 	}
 }
+
+func TestPlaybookWritesNoSecretToItsFiles(t *testing.T) {
+	b := playbookBench(t, `
+- {hosts: db, vars: {db_password: hunter1, db: {url: "postgres://app:hunter2@db/app"}}, tasks: [
+  {fail: {msg: "refused {{ db_password }} and {{ db.url | urlsplit('password') }}"}, when: not ansible_check_mode}, {LOG(ran)}]}`)
+
+	out := b.want(cli.ExitFailed, "apply c -y --reason test", "refused ******** and ********")
+	for _, name := range []string{"output", "report"} {
+		text, _ := os.ReadFile(b.attemptFile(name))
+		if !strings.Contains(string(text), "refused") || strings.Contains(out+string(text), "hunter") {
+			t.Errorf("got %s\nand in %s: %s\nwant the message without its secrets", out, name, text)
+		}
+	}
+}
+
+func TestRollbackRestoresADirectorysMode(t *testing.T) {
+	b := playbookBench(t, `- {hosts: h1, tasks: [{file: {path: "{{ farm }}/h1/uploads", state: directory, mode: "2750"}},
+  {file: {path: "{{ farm }}/h1/tree", state: directory, mode: "0700", recurse: true}}]}`)
+	b.in("h1", "mkdir -m 755 uploads tree")
+	b.want(0, "apply c h1 -y", "tree (no rollback)")
+	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+anyway, "no backup of")
+	b.in("h1", "stat -c %a uploads >mode")
+	b.has("h1", "mode", "755")
+}

@@ -135,7 +135,7 @@ func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string
 	documented(b.t, "changes show", decode(b.t, b.want(0, "changes show c -o json")))
 	b.is(held, "workers = 16 stopped")
 
-	b.want(0, "runs rollback "+run+" -y --reason test", "ringside units restart "+normal+"/swiftd")
+	b.want(cli.ExitFailed, "runs rollback "+run+" -y --reason test", "Still running the undone configuration", "ringside units restart "+normal+"/swiftd")
 	b.is(normal, "workers = 8 running")
 	b.is(held, after)
 	if files := b.in(wrong, "find .ringside root/.ringside 2>/dev/null || true"); files != "" {

@@ -25,7 +25,10 @@ var (
 	//go:embed batches.py
 	batchesSource string
 
-	plugin = callbackSource + guardSource + batchesSource
+	//go:embed masking.py
+	maskingSource string
+
+	plugin = callbackSource + maskingSource + guardSource + batchesSource
 )
 
 // rules tells guard.py what a playbook may do. Hosts go by any name that Ansible may use.
@@ -86,7 +89,7 @@ type event struct {
 	Reboots                                        bool   // it does if it runs
 	Ran                                            bool   // it has really changed something, in a dry run
 	Tree, Once, Become                             bool
-	Blind, New                                     bool // see Effect
+	Blind, New, Existed                            bool // see Effect
 	Step                                           int  // the task's number
 	Picked                                         bool // it ran here, under a condition that may exclude other hosts
 
@@ -138,6 +141,7 @@ func (e event) effect() (x Effect, ok bool) {
 		x.Reload = e.State == "reloaded"
 	case path.IsAbs(e.Path):
 		x.Kind, x.Name, x.Lost, x.Bare = File, e.Path, e.Tree, e.Module == "file" && e.State == "directory"
+		x.Existed = x.Bare && e.Existed
 	default:
 		x.Lost = e.Tree || e.Path != ""
 		if x.Diff == nil && e.Packages != "" {

@@ -18,9 +18,16 @@ state() { if [ -h "$1" ]; then readlink "$1"; elif [ -e "$1" ]; then owner "$1";
 `
 
 // keepFile saves a file as N and its path as N.path. If the file does not exist yet, it
-// writes only N.path. A file that a run has saved before keeps its first backup.
+// writes only N.path. A file that a run has saved before keeps its first backup. Of a directory, N.dir has
+// the path, and N.mode the owner and mode.
 const keepFile = ssh.CopyWhole + `n=0
+keepDirectory() {
+! grep -qsxF -e "$1" "$out"/*.dir || return 0
+n=$((n + 1)); while [ -e "$out/$n.dir" ]; do n=$((n + 1)); done
+` + ownerAndMode + ` "$1" >"$out/$n.mode" && printf '%s\n' "$1" >"$out/$n.dir" || exit
+}
 keep() {
+[ ! -d "$1" ] || [ -h "$1" ] || { keepDirectory "$1"; return; }
 [ ! -h "$1" ] || { to=$(readlink -f "$1") && keep "$to"; }
 [ -f "$1" ] || [ -h "$1" ] || [ ! -e "$1" ] || return 0
 ! grep -qsxF -e "$1" "$out"/*.path || return 0
@@ -29,12 +36,22 @@ n=$((n + 1)); while [ -e "$out/$n.path" ]; do n=$((n + 1)); done
 }
 `
 
+const ownerAndMode = `stat -c '%u:%g %a'`
+
+// eachDirectory begins a loop over the saved directories $f. $was and $is are their owner and mode.
+const eachDirectory = `for p in "$out"/*.dir; do
+f=$(cat "$p" 2>/dev/null) && [ -d "$f" ] && [ ! -h "$f" ] || continue
+was=$(cat "${p%.dir}.mode") is=$(` + ownerAndMode + ` "$f")
+`
+
 // forgetUnchanged drops the backups of unchanged files, so a rollback restores only what
 // this run changed. For the others, it writes the state in which the run left them to N.left.
 const forgetUnchanged = `for p in "$out"/*.path; do
 f=$(cat "$p" 2>/dev/null) || continue
 if same "$f" "${p%.path}" || [ ! -e "$f" -a ! -e "${p%.path}" -a ! -h "${p%.path}" ]; then rm -f "$p" "${p%.path}"
 elif [ ! -e "${p%.path}.left" ]; then state "$f" >"${p%.path}.left"; fi
+done
+` + eachDirectory + `if [ "$is" = "$was" ]; then rm -f "$p"; elif [ ! -e "$p.left" ]; then echo "$is" >"$p.left"; fi
 done
 `
 
@@ -80,6 +97,7 @@ find "$base" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -rf {} +
 
 // restorable tests whether this user could put a file back.
 const restorable = `restorable() {
+if [ -d "$1" ] && [ ! -h "$1" ]; then [ "$(id -u)" = 0 ] || [ -O "$1" ]; return; fi
 d=${1%/*}; while [ -n "$d" ] && [ ! -e "$d" ]; do d=${d%/*}; done
 [ -w "${d:-/}" ] && { [ ! -f "$1" ] || [ "$(id -u)" = 0 ] || [ -r "$1" -a -O "$1" ]; }
 }
@@ -106,9 +124,10 @@ func (r Run) MarkUnsavable(ctx context.Context, effects []Effect) ([]Effect, err
 
 	effects = slices.Clone(effects)
 	for i, e := range effects {
-		if e.Kind == File && e.Host == "" && !e.Bare && slices.Contains(unsavable, e.Name) {
+		if e.Kind == File && e.Host == "" && !e.isNewDirectory() && slices.Contains(unsavable, e.Name) {
 			isSpelledOut := slices.ContainsFunc(r.Keep, func(file string) bool { return strings.HasPrefix(path.Clean(file), path.Clean(e.Name)+"/") })
-			effects[i].Bare, effects[i].Lost = isSpelledOut, !isSpelledOut
+			effects[i].Bare = isSpelledOut || e.Existed
+			effects[i].Lost = !isSpelledOut || e.Existed
 		}
 	}
 	return effects, err
@@ -146,6 +165,9 @@ func (r Run) Drift(ctx context.Context) (d Drift, _ error) {
 elif [ "$(state "$f")" = "$(cat "$old.left")" ]; then echo "ringside:untouched $f"
 else echo "ringside:edited $f"; fi
 done
+`+eachDirectory+`[ "$is" != "$was" ] || continue
+if [ -e "$p.left" ] && [ "$is" != "$(cat "$p.left")" ]; then echo "ringside:edited $f"; else echo "ringside:untouched $f"; fi
+done
 `)
 
 	lists := map[string]*[]string{"unknown": &d.Unknown, "untouched": &d.Untouched, "edited": &d.Edited}
@@ -177,6 +199,10 @@ else
 rm -f "$f" || exit
 fi
 echo "ringside:$f${kept:+ (what was there is kept as $kept)}"
+done
+`+eachDirectory+`[ "$is" != "$was" ] || continue
+chown -h "${was% *}" "$f" && chmod "00${was#* }" "$f" || exit # without the zeros, chmod keeps a setgid bit
+echo "ringside:the owner and mode of $f (they were $is)"
 done
 true >"$out/restored"
 `)

@@ -318,6 +318,8 @@ if OURS:
         from ansible.executor.playbook_executor import PlaybookExecutor
         from ansible.executor.process.worker import WorkerProcess
         from ansible.executor.task_executor import TaskExecutor
+        from ansible.executor.task_queue_manager import TaskQueueManager
+        from ansible.utils.display import Display
         from ansible.vars.hostvars import HostVars, HostVarsVars
         from ansible.vars.manager import VariableManager
 
@@ -327,6 +329,9 @@ if OURS:
         require(PRIVATE_NAMES)
         run = wrap(ActionBase, "run", guarded_run)
         execute_module = wrap(ActionBase, "_execute_module", foresee_new_service)
+        plain_variables = wrap(VariableManager, "get_vars", learning_variables)
+        plain_callback = wrap(TaskQueueManager, "send_callback", learning_callback)
+        plain_display = wrap(Display, "display", masking_display)
         if not RULES.get("on_host"):
             require(PRIVATE_NAMES_OF_CONTROL)
             if not {"task", "task_vars"}.issubset(inspect.signature(WorkerProcess.__init__).parameters):

@@ -1,5 +1,5 @@
 # An Ansible callback plugin that writes one line of JSON per result to the file "report" in
-# $RINGSIDE_OUT. guard.py and batches.py are appended to it.
+# $RINGSIDE_OUT. masking.py, guard.py and batches.py are appended to it.
 import functools
 import hashlib
 import json
@@ -87,6 +87,12 @@ def reboots(task):
     return module_of(task) == "reboot" or bool(REBOOT.search(command))
 
 
+def existed(r):
+    """Reports whether the result of the file module is about something that was there before."""
+    before = r["diff"].get("before") if hasattr(r.get("diff"), "get") else None
+    return hasattr(before, "get") and before.get("state") != "absent"
+
+
 def written(module, args, r):
     """Returns the path that a task writes, and whether it may write any file beneath it."""
     path = str(r.get("dest") or args.get("dest") or args.get("path") or args.get("destfile") or module in NAMED_FILES and args.get("name") or "")
@@ -97,7 +103,7 @@ def written(module, args, r):
     if module == "file":
         path = path or str(r.get("path") or "")
         was = [d["before"].get("state") for d in diffs if isinstance(d.get("before"), dict)]
-        return path, args.get("state") == "absent" and "directory" in was
+        return path, args.get("state") == "absent" and "directory" in was or is_set(args.get("recurse")) and existed(r)
     if module in ("copy", "template") and not r.get("dest"):  # a dry run does not look into directories
         for d in diffs:
             if str(d.get("before_header", "")).startswith(path.rstrip("/") + "/"):
@@ -117,12 +123,12 @@ def is_set(value):
 
 
 def complaint_in(r):
-    return str(r.get("msg", "")) + (" (exit code %s)" % r["rc"] if r.get("rc") else "")
+    return mask(str(r.get("msg", ""))) + (" (exit code %s)" % r["rc"] if r.get("rc") else "")
 
 
 def save_output(host, r):
     """Keeps the last megabyte of what a failed task printed, and returns the file's name. no_log leaves nothing."""
-    text = "\n".join(str(r[key]) for key in ("stdout", "module_stdout", "stderr", "module_stderr") if r.get(key))
+    text = "\n".join(mask(str(r[key])) for key in ("stdout", "module_stdout", "stderr", "module_stderr") if r.get(key))
     if not text or not OURS or RULES.get("on_host") or context.CLIARGS.get("check"):
         return ""
     if len(text) > 1 << 20:
@@ -134,10 +140,10 @@ def save_output(host, r):
 
 
 def note_echoes(task, r):
-    """Lists the variables of a task's environment that its result repeats. Ringside masks the secret ones, and removes the list."""
+    """Lists the variables of a task's environment that its masked result still repeats. Ringside masks the secret ones, and removes the list."""
     if not OURS or RULES.get("on_host") or context.CLIARGS.get("check"):
         return
-    text = "\n".join(str(r.get(key, "")) for key in ("stdout", "module_stdout", "stderr", "module_stderr"))
+    text = "\n".join(mask(str(r.get(key, ""))) for key in ("msg", "stdout", "module_stdout", "stderr", "module_stderr"))
     layers = task.environment if isinstance(task.environment, list) else [task.environment]
     echoed = ["%s=%s\0" % (name, value) for layer in layers if isinstance(layer, dict) for name, value in layer.items() if str(value).strip() in text]
     if echoed:
@@ -247,6 +253,7 @@ class CallbackModule(CallbackBase):
                 unchecked=unchecked,
                 blind=bool(ignored and excused or self.is_blind(host, task, args, r, passed_over)),
                 new=bool(r.get("new_service")),
+                existed=existed(r),
                 step=step,
                 picked=picks and not passed_over,
                 failed=bool(failed and r.get("failed", not items)),
@@ -276,7 +283,7 @@ class CallbackModule(CallbackBase):
 
     def v2_runner_on_unreachable(self, result):
         host, task, values = parts_of(result)
-        write(host=host, task=task.get_name(), unreachable=True, message=str(values.get("msg", "")))
+        write(host=host, task=task.get_name(), unreachable=True, message=complaint_in(values))
 
     def v2_playbook_on_start(self, playbook):
         self.plays += tuple(playbook.get_plays())

@@ -30,7 +30,7 @@ func labels(effects []Effect, pick func(Effect) bool) (out []string) {
 func Lasting(effects []Effect, units []fleet.Unit) (files, others []string) {
 	return labels(effects, func(e Effect) bool { return e.Lost }), labels(effects, func(e Effect) bool {
 		isChecked := (e.Kind == Restart && e.Host == "") || slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, Start, Stop) })
-		return !e.Lost && (e.Bare || e.Kind != File) && !isChecked
+		return !e.Lost && (e.isNewDirectory() || e.Kind != File) && !isChecked
 	})
 }
 
@@ -41,7 +41,7 @@ func (r Run) Lasting(previewed, made []Effect, unreadable []string) []Effect {
 	for _, e := range made {
 		saved := slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind == File && p.Label() == e.Label() && !p.Lost }) ||
 			e.Host == "" && slices.ContainsFunc(r.Patterns, func(pattern string) bool { ok, _ := path.Match(pattern, e.Name); return ok })
-		if e.Kind == File && !e.Bare && (!saved || slices.Contains(unreadable, e.Label())) {
+		if e.Kind == File && !e.isNewDirectory() && (!saved || slices.Contains(unreadable, e.Label())) {
 			e.Lost = true
 		}
 		if exact || e.Kind == File { // outside a dry run, Puppet's report may know a file only by its title
@@ -92,3 +92,5 @@ func TasksThatRan(effects []Effect) (tasks []string) {
 	}
 	return tasks
 }
+
+func (e Effect) isNewDirectory() bool { return e.Bare && !e.Existed }

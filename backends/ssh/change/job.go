@@ -37,7 +37,7 @@ func (j localJob) start(work string, env, args []string) error {
 	}
 	defer lock.Close()
 	// The umask is the user's own, since the playbook may write files here.
-	const script = `echo $$ >"$0/pid"; "$@" </dev/null >"$0/output" 2>&1; echo $? >"$0/code.part"; mv "$0/code.part" "$0/code"`
+	const script = `echo $$ >"$0/pid"; (umask 077; : >"$0/output"); "$@" </dev/null >"$0/output" 2>&1; echo $? >"$0/code.part"; mv "$0/code.part" "$0/code"`
 	cmd := proc.Command(context.Background(), "sh", append([]string{"-c", script, j.dir}, args...)...)
 	cmd.Dir, cmd.Env = work, env
 	if err := detach(cmd, lock); err != nil {

@@ -276,7 +276,7 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 		case slices.ContainsFunc(p.Effects, func(e Effect) bool { return e.New && e.On(u, Start, Restart) }): // nobody has stopped it
 		case stopped && has(Start, Restart):
 			g.Warnings = append(g.Warnings, "starts "+u.Name+", which is stopped and not on hold")
-		case !stopped && !has(Restart, Stop) && (has(File) || p.Units[u.Name] == survey.Stale && (b.Change.Units == nil || slices.Contains(b.Change.Units, u.Name))):
+		case !stopped && !has(Restart, Stop) && has(File):
 			g.Warnings = append(g.Warnings, u.Name+" is not restarted, so it keeps the old configuration")
 		case b.Change.Puppet == "" && startsEarly(u, p.Effects): // Puppet's report does not include the order
 			g.Warnings = append(g.Warnings, u.Name+" is restarted before its files change, so it keeps the old configuration")

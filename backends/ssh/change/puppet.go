@@ -96,7 +96,7 @@ func puppetCommand(r Run) string {
 	environment += "chosen=" + ssh.Quote(name) + "\nsettings() { " + ssh.Quote(settings...) + ` "$@"; }` + "\n"
 
 	// Puppet prints the diffs of private files too, and a job's output stays on the host.
-	output := ` >"$out/printed" </dev/null; code=$?; grep '^Error:' "$out/printed"; (exit $code)`
+	output := ` >"$out/printed" </dev/null; code=$?; grep '^Error:' "$out/printed"; rm -f "$out/printed"; (exit $code)`
 	if r.isByHand || !r.Preview {
 		output = ""
 	}
@@ -205,6 +205,9 @@ func parsePuppet(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 			rest.Kind, rest.Name = File, path.Clean(file)
 			rest.Lost = has(func(e puppetEvent) bool { return e.Previous == "directory" }) // removed or replaced, with all that is in it
 			rest.Bare = !rest.Lost && (known.Directory || has(func(e puppetEvent) bool { return e.Name == "directory_created" }))
+			rest.Existed = rest.Bare && has(func(e puppetEvent) bool {
+				return slices.Contains([]string{"owner_changed", "group_changed", "mode_changed"}, e.Name)
+			})
 			if resource.Type != "File" && rest.Diff != nil {
 				rest.Diff[0] = key + ": " + rest.Diff[0]
 				rest.Quoted = len(rest.Diff)

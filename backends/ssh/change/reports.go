@@ -25,15 +25,16 @@ type Effect struct {
 	Quoted int  `json:"-"` // how many lines at the start of Diff are from inside a file
 	Closed bool `json:"-"` // the tool gives the file a mode that keeps others out
 
-	Host   string `json:"on,omitempty"`             // where a delegated task acts
-	Lost   bool   `json:"not_restorable,omitempty"` // it changes files that a rollback cannot restore
-	Bare   bool   `json:"directory,omitempty"`      // the file is a directory, which a rollback leaves
-	Once   bool   `json:"run_once,omitempty"`       // Ansible does it once in each batch, for all its hosts
-	Become bool   `json:"become,omitempty"`
-	Blind  bool   `json:"not_previewed,omitempty"` // the dry run cannot tell whether it changes anything
-	Reload bool   `json:"reload,omitempty"`        // the Restart is only a reload
-	New    bool   `json:"new,omitempty"`           // the change itself installs the service
-	Play   int    `json:"play,omitempty"`          // counted from 1; 0 if it may be any
+	Host    string `json:"on,omitempty"`             // where a delegated task acts
+	Lost    bool   `json:"not_restorable,omitempty"` // it changes files that a rollback cannot restore
+	Bare    bool   `json:"directory,omitempty"`      // the file is a directory, which a rollback leaves
+	Existed bool   `json:"existed,omitempty"`        // that directory was there before, so a rollback restores its owner and mode
+	Once    bool   `json:"run_once,omitempty"`       // Ansible does it once in each batch, for all its hosts
+	Become  bool   `json:"become,omitempty"`
+	Blind   bool   `json:"not_previewed,omitempty"` // the dry run cannot tell whether it changes anything
+	Reload  bool   `json:"reload,omitempty"`        // the Restart is only a reload
+	New     bool   `json:"new,omitempty"`           // the change itself installs the service
+	Play    int    `json:"play,omitempty"`          // counted from 1; 0 if it may be any
 
 	RanAs    string   `json:"ran_in_preview,omitempty"` // the task by which the dry run has really made this change
 	Readings []string `json:"other_readings,omitempty"` // what else a script's line may name, if the path has spaces

@@ -86,7 +86,7 @@ func (s sortedReport) resultOf(host string) (r Result) {
 		there := s.named[e.On]
 		if e.On != "" && there.Name != host {
 			x.Host = cmp.Or(there.Name, e.On)
-			x.Lost = x.Lost || x.Kind == File && !x.Bare && there.SSH == nil
+			x.Lost = x.Lost || x.Kind == File && !x.isNewDirectory() && there.SSH == nil
 		}
 		machine := cmp.Or(x.Host, host)
 		x.Become = x.Become || s.root[machine]

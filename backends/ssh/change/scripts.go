@@ -96,6 +96,14 @@ func (r Run) Stage(ctx context.Context, b Bundle) error {
 	return cmp.Or(err, r.Host.Check(s, result))
 }
 
+// discardUnread removes a preview's report, which may quote private files, if nobody fetches it: at once
+// when the preview is stopped, and otherwise a minute after it has ended.
+const discardUnread = `trap 'rm -rf "$out"; exit 143' TERM HUP
+(cd / && $(command -v setsid) sh -c 'left=60
+while [ -d "$0" ] && [ $left -gt 0 ]; do sleep 1; kill -0 "$1" || left=$((left - 1)); done
+rm -rf "$0"' "$out" $$ &) </dev/null >/dev/null 2>&1
+`
+
 // Command returns the script that runs the tool on the host. Its exit code is the tool's.
 func (r Run) Command() string {
 	var held []string
@@ -105,6 +113,8 @@ func (r Run) Command() string {
 	verb, keep, forget := "preview", "", ""
 	if !r.Preview {
 		verb, keep, forget = "apply", sameFile+keepFile+r.keeping("keep"), forgetUnchanged
+	} else if r.Change.Script == "" && !r.isByHand {
+		keep = discardUnread
 	}
 	return fmt.Sprintf("# %s %s\n", verb, r.Change.Name) + asRoot(r.Change.Sudo, r.checkMarker()+r.places()+
 		fmt.Sprintf("export RINGSIDE_HOLDS=%s RINGSIDE_ENVIRONMENT=%s\n", ssh.Quote(strings.Join(held, " ")), ssh.Quote(r.Change.Environment))+

@@ -15,6 +15,7 @@ import (
 	plans "ringside/actions/changes"
 	"ringside/actions/present"
 	"ringside/actions/summary"
+	"ringside/actions/verdict"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/change"
@@ -259,21 +260,25 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		if err != nil {
 			return err
 		}
+		ready := groups[0].State == change.Ready
 		var outcome error
 		for _, g := range groups {
-			if !slices.Contains([]change.State{change.Ready, change.Current, change.Held}, g.State) {
+			wasOwedBefore := ready && g.State == change.Owing
+			if !wasOwedBefore && !slices.Contains([]change.State{change.Ready, change.Current, change.Held}, g.State) {
 				outcome = cli.ExitQuietly(cli.ExitFailed)
 			}
 		}
-		ready := groups[0].State == change.Ready
-		if a.Flags.Output == "table" || a.Flags.DryRun || !ready { // otherwise the run's result is the only output
+
+		opensWithPlan := ready && a.IsBrief() && !a.HandsOver()
+		showsGroups := a.Flags.Output == "table" || a.Flags.DryRun || !ready // otherwise the run's result is the only output
+		if showsGroups && !opensWithPlan {
 			if err := printGroups(a, groups); err != nil {
 				return err
 			}
 		}
 		suggestStamp(a, x)
 		if !ready || !a.Flags.DryRun {
-			defer func() { suggestRollback(a, x, ending) }()
+			defer func() { suggestRollback(ctx, a, x, ending) }()
 		}
 		if !ready {
 			suggestUnits(a, x)
@@ -282,6 +287,13 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 
 		store := watch.NewStore()
 		a.Reader().ReadClusters(ctx, a.Swift.All(), store)
+		if opensWithPlan {
+			if err := applyOnTerminal(ctx, a, x, a.Env(a.Fleet, store.State, "command"), args, groups); err != nil || !a.Flags.DryRun {
+				return cmp.Or(err, outcome)
+			}
+			return cmp.Or(outcome, cli.ExitQuietly(cli.ExitPlanned))
+		}
+
 		if a.Flags.Output == "table" && (a.Flags.DryRun || a.Flags.Yes) {
 			printCourse(ctx, a, x, store, args)
 		}
@@ -297,6 +309,22 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		}
 		return cmp.Or(a.Act(ctx, action, []fleet.Target{x.Target()}, store.State(), args), outcome)
 	})
+}
+
+// applyOnTerminal shows the plan with the diff below it and, unless this is a dry run, carries it out.
+func applyOnTerminal(ctx context.Context, a *cli.App, x chosenChange, env *actions.Env, args actions.Args, groups []change.Group) error {
+	targets := []fleet.Target{x.Target()}
+	plan, err := a.Actions.Build(ctx, env, plans.ApplyID, targets, args)
+	if err != nil {
+		return errors.Join(printGroups(a, groups), err)
+	}
+
+	j := cli.Job{Plan: plan, Asked: targets, Diff: changes.Picture(a.Theme(), groups)}
+	if a.Flags.DryRun {
+		a.PrintBriefPlan(a.Out, j)
+		return a.CheckAccepted(plan)
+	}
+	return a.CarryOut(ctx, env, j)
 }
 
 // printCourse says how a change would proceed, for those who are not shown its plan.
@@ -316,11 +344,19 @@ func printCourse(ctx context.Context, a *cli.App, x chosenChange, store *watch.S
 	}
 }
 
+const slowPreview = 10 * time.Second
+
 // preview runs the preview, if any host needs one, and updates x. Errors on individual
 // hosts are not returned; they are shown with the hosts' results.
 func preview(ctx context.Context, a *cli.App, x *chosenChange, hosts string) error {
 	env := a.Stores.LatestEnv
-	err := plans.Preview(ctx, env, a.Actions, a.NewRunner(env, nil), x.Target(), hosts, !a.Flags.DryRun && !x.reveals, a.Flags.Reason, a.Complain)
+	say := a.Complain
+	if a.IsBrief() { // the plan comes first, unless it is a long time coming
+		say = func(string, ...any) {}
+		defer time.AfterFunc(slowPreview, func() { a.Complain("still previewing %s on %s", x.Change.Name, hosts) }).Stop()
+	}
+
+	err := plans.Preview(ctx, env, a.Actions, a.NewRunner(env, nil), x.Target(), hosts, !a.Flags.DryRun && !x.reveals, a.Flags.Reason, say)
 	if errors.Is(err, plans.ErrPreviewCancelled) {
 		return cli.Exitf(cli.ExitCancelled, "%w", err)
 	} else if err != nil {
@@ -345,13 +381,16 @@ func suggestStamp(a *cli.App, x chosenChange) {
 
 // suggestRollback prints the commands that take back the runs that failed on a change's hosts.
 // It leaves out the run that the command's ending is about, since that names its own ways on.
-func suggestRollback(a *cli.App, x chosenChange, ending error) {
+func suggestRollback(ctx context.Context, a *cli.App, x chosenChange, ending error) {
 	var runs []string
 	for _, h := range x.hosts {
 		r, _ := x.Record(h.Name)
 		isSaid := slices.Contains(runs, r.Run) || (ending != nil && strings.Contains(ending.Error(), r.Run))
 		if r.Failed+r.Lost != "" && r.Run != "" && !isSaid {
 			runs = append(runs, r.Run)
+			if run, err := a.Stores.Ledger().Run(ctx, r.Run); err == nil && !run.Back && !verdict.UndoingHelps(&run) {
+				continue
+			}
 			a.Complain("to go back:\n  %s", advice.Command("runs rollback", r.Run).Line(a.SameFleet()))
 		}
 	}

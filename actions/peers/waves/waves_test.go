@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"ringside/actions/maintenance/waves"
+	"ringside/actions/peers/waves"
 	"ringside/backends/lab/labtest"
 	lab "ringside/backends/lab/swift"
 	"ringside/backends/swift/ring"

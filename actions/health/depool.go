@@ -1,0 +1,126 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+
+	"ringside/actions"
+	"ringside/backends/answers"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
+)
+
+// sharedSite is something that users get from a host and from its peers alike.
+type sharedSite struct {
+	name  string
+	works func(context.Context) bool
+}
+
+// WatchSharedSites notes what users get through a host's fronts and endpoints. Call findFailing once the
+// host is out of its pools: it names a site that has stopped working, or returns "".
+func (c Comparer) WatchSharedSites(ctx context.Context, env *actions.Env, host fleet.Target) (findFailing func(context.Context) string) {
+	c.Memory = cmp.Or(c.Memory, &Memory{})
+	sites := findSharedEndpoints(env.Fleet, host)
+	if c.Asked != nil {
+		p := &actions.Plan{} // it has a budget of requests of its own
+		sites = append(sites, c.newNeighbourhood(env.Fleet.WithEnginesPlaced(), p, nil).findFrontSites(ctx, p, host)...)
+	}
+	sites, _ = askSharedSites(ctx, sites)
+
+	pause := cmp.Or(c.LongestSettle, answers.Pause)
+	return func(ctx context.Context) string {
+		const looks, failuresInRow = 2, 3
+		for range looks {
+			failing := sites
+			for try := 0; try < failuresInRow && failing != nil; try++ {
+				if retry.Sleep(ctx, pause) != nil {
+					return ""
+				}
+				_, failing = askSharedSites(ctx, failing)
+			}
+			if failing != nil && ctx.Err() == nil {
+				return failing[0].name
+			}
+		}
+		return ""
+	}
+}
+
+func askSharedSites(ctx context.Context, sites []sharedSite) (working, failing []sharedSite) {
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	results := make([]bool, len(sites))
+	safe.Each("ask a site", sites, safe.AllAtOnce, func(i int, s sharedSite) { results[i] = s.works(ctx) })
+
+	for i, s := range sites {
+		if results[i] {
+			working = append(working, s)
+		} else {
+			failing = append(failing, s)
+		}
+	}
+	return working, failing
+}
+
+// findSharedEndpoints passes over the host's own addresses, which a depool may close.
+func findSharedEndpoints(f *fleet.Fleet, host fleet.Target) (sites []sharedSite) {
+	d := &dependents{fleet: f.WithEnginesPlaced(), hostAt: f.Addresses()}
+	for _, e := range endpoint.Of(f) {
+		if !d.mayServe(&placeWatch{place: host}, e) {
+			continue
+		}
+
+		e.Skip = func(_ netip.AddrPort, p endpoint.Protocol) bool { return p != endpoint.HTTP1 }
+		sites = append(sites, sharedSite{kindEndpoint + " " + e.Name, func(ctx context.Context) bool {
+			report, _ := endpoint.Probe(ctx, e) // without a report, it does not work
+			for _, address := range cmp.Or(report, &endpoint.Report{}).Addresses {
+				if d.hostAt[address.At.Addr().String()] != host.Name && legThing(address.Legs[0]).Full {
+					return true
+				}
+			}
+			return false
+		}})
+	}
+	return sites
+}
+
+func (n *neighbourhood) findFrontSites(ctx context.Context, p *actions.Plan, host fleet.Target) (sites []sharedSite) {
+	fronts := slices.DeleteFunc(slices.Clone(n.search(ctx, host)), func(t ties) bool { return !t.proxies[host.Name] || t.host == host.Name })
+	for _, t := range fronts[:min(len(fronts), mostClients)] {
+		sites = append(sites, n.findSharedPools(t, host.Name)...)
+
+		place := fleet.Target{Kind: fleet.KindHost, Name: t.host}
+		noted := n.noteClient(ctx, p, t.host)
+		m, visits := n.findMachine(ctx, place, &noted), n.Memory.visitsTo(place, p)
+		if m == nil {
+			continue
+		}
+		for _, was := range noted.sorted(func(t thing) bool { return t.Kind == kindSite && !t.Answer.IsDenial() }) {
+			sites = append(sites, sharedSite{was.key() + " on " + t.host, func(ctx context.Context) bool {
+				visitor := m.visitor(visits, func(answers.Site) bool { return was.Inside })
+				return visits.ask(ctx, visitor, was.Site).WorseThan(was.Answer) == ""
+			}})
+		}
+	}
+	return sites
+}
+
+// findSharedPools covers what does not speak HTTP. A pool fails if it is seen to have no server left.
+func (n *neighbourhood) findSharedPools(t ties, host string) (sites []sharedSite) {
+	for _, pool := range t.front.Pools {
+		hosts := n.hostsAmong([]answers.Pool{pool})
+		if !hosts[host] || len(hosts) < 2 || pool.Members[0].Name == "" {
+			continue
+		}
+
+		sites = append(sites, sharedSite{"pool " + pool.Name + " on " + t.host, func(ctx context.Context) bool {
+			states, err := n.readPoolStates(ctx, t.host, t.front.Sockets)
+			return err != nil || slices.ContainsFunc(pool.Members, func(m answers.Member) bool { return states.Of(m.Name) == answers.Up })
+		}})
+	}
+	return sites
+}

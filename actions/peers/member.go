@@ -1,0 +1,119 @@
+package peers
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+// member is what one reading says of a host, without SSH and agents.
+type member struct {
+	fleet.Host
+	facts  *survey.Facts // nil if it was never read
+	absent string        // why it does nothing at all
+
+	offers  map[string]offer // by Group.Service
+	running map[string]bool  // see Group.daemons
+	down    []string         // daemons that are meant to run
+}
+
+// offer is a port that other hosts can reach.
+type offer struct {
+	daemon string
+	port   int
+}
+
+func (m *member) isOffering(service string) bool {
+	_, offers := m.offers[service]
+	return offers
+}
+
+func (m *member) listensOn(port int) bool {
+	return m.facts != nil && slices.ContainsFunc(m.facts.Ports.Items, func(p survey.Port) bool { return p.Number == port })
+}
+
+func (m *member) hasKnownPorts() bool { return m.facts != nil && m.facts.Ports.Known }
+
+const silent = "no answer over SSH"
+
+func newMember(h fleet.Host, state *watch.State) *member {
+	m := &member{Host: h}
+	entry, _ := state.Entry(survey.Name + "/" + h.Name)
+	m.facts, _ = entry.Facts.(*survey.Facts)
+	controller, _ := state.Entry("bmc/" + h.Name)
+	power, _ := controller.Facts.(*bmc.Facts)
+	onlyRefusesLogin := slices.Contains([]fleet.Trouble{ssh.Denied, ssh.UnknownKey, ssh.ChangedKey}, fleet.TroubleOf(entry.Err))
+
+	switch answered := m.facts != nil && entry.Err == nil; {
+	case !answered && power != nil && power.Power == bmc.Off:
+		m.absent = "off"
+	case entry.Err != nil && !onlyRefusesLogin:
+		m.absent = silent
+	case answered && m.facts.Marker.Conflict(h) != "":
+		m.absent = "another machine answers at its address"
+	}
+
+	if m.facts != nil {
+		m.noteUnits()
+		m.notePorts()
+	}
+	return m
+}
+
+// behindSockets matches the application servers that usually have a Unix socket in place of a port.
+var behindSockets = lazyregexp.New(`fpm|uwsgi|unicorn|uvicorn|puma`)
+
+func (m *member) noteUnits() {
+	m.running = map[string]bool{}
+	note := func(name string, runs, isDown bool) {
+		switch {
+		case isAgent(name):
+		case isDown:
+			m.down = append(m.down, name)
+		case runs:
+			m.running[name] = behindSockets.MatchString(name)
+		}
+	}
+
+	for _, s := range m.facts.Services.Items {
+		if s.Nature != survey.Job {
+			note(s.Name, s.Runs(), s.Failed())
+		}
+	}
+	for _, u := range m.facts.Units {
+		note(u.Name, u.Life() != 0, u.State == survey.Stopped || u.State == survey.Frozen)
+	}
+	for _, u := range m.facts.Inactive.Items {
+		note(u.Name, false, true)
+	}
+}
+
+func (m *member) notePorts() {
+	m.offers = map[string]offer{}
+	for _, p := range m.facts.LastingPorts() {
+		daemon := cmp.Or(p.Unit, p.Process)
+		if isAgent(daemon) || slices.Contains(agentPorts, p.Number) {
+			delete(m.running, daemon)
+			continue
+		}
+
+		m.running[daemon] = true
+		if s, _ := m.facts.Service(daemon); s.Listed != "" {
+			m.running[s.Listed] = true
+		}
+		if !p.Local {
+			m.offers[strings.TrimPrefix(daemon+" on port "+p.String(), " on ")] = offer{daemon, p.Number}
+		}
+	}
+
+	if m.facts.RunsSwiftProxy() {
+		m.offers["the Swift proxy"] = offer{}
+	}
+}

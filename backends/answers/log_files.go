@@ -1,0 +1,27 @@
+package answers
+
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
+// usualLogs are those that a configuration need not name.
+var usualLogs = map[string][]string{"nginx": {"/var/log/nginx/access.log"}, "haproxy": {"/var/log/haproxy.log"}}
+
+func (c *config) findLogs() (files []string) {
+	if c.Container != "" {
+		return nil
+	}
+
+	for _, file := range append(c.logs, usualLogs[c.Program]...) {
+		file = strings.Replace(file, "${APACHE_LOG_DIR}", "/var/log/apache2", 1)
+		if name, isRelative := strings.CutPrefix(file, "logs/"); isRelative {
+			file = path.Join("/var/log", c.Program, name)
+		}
+		if path.IsAbs(file) && !strings.HasPrefix(file, "/dev/") && !slices.Contains(files, file) {
+			files = append(files, file)
+		}
+	}
+	return files
+}

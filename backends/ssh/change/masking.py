@@ -1,0 +1,57 @@
+
+
+# This part masks secrets before Ansible prints them, so that no file has them in clear. Only Ansible knows
+# the values of a playbook's variables.
+from collections.abc import Mapping
+from urllib.parse import unquote
+
+SECRET_NAME = re.compile(r"(?i)(pass(word|wd|phrase)|secret|token|credentials?|apikey|key_base|requirepass|(^|[_-])pass|[_-](pwd?|key|salt|psk))$")
+URL_PASSWORD = re.compile(r"://[^/\s:@]*:([^/\s]+)@")
+SHORTEST_SECRET = 6  # a shorter one would mask parts of plain words
+OF_ANSIBLE = ("hostvars", "vars", "groups", "ansible_facts")
+known_secrets = set()
+
+
+def learn_secrets(name, value, depth=4):
+    if isinstance(value, (Mapping, list)):
+        children = value.items() if isinstance(value, Mapping) else ((name, item) for item in value[:100])
+        for key, child in children if depth else ():
+            if key not in OF_ANSIBLE:
+                learn_secrets(str(key), child, depth - 1)
+        return
+
+    is_secret = SECRET_NAME.search(name) and "public" not in name.lower()
+    try:
+        text = str(value).strip() if is_secret or isinstance(value, str) else ""
+    except Exception:  # it is in a vault that this run cannot open, so no task can print it
+        return
+    found = [form for password in URL_PASSWORD.findall(text) for form in (password, unquote(password))]
+    if is_secret and not text.startswith("/"):
+        found += text.splitlines()
+    for secret in found:
+        if len(secret) >= SHORTEST_SECRET and "{{" not in secret:
+            known_secrets.update((secret, json.dumps(secret)[1:-1], json.dumps(secret, ensure_ascii=False)[1:-1]))
+
+
+def mask(text):
+    for secret in sorted(known_secrets, key=len, reverse=True):  # one may begin with another
+        text = text.replace(secret, "********")
+    return text
+
+
+def learning_variables(self, *args, **more):
+    variables = plain_variables(self, *args, **more)
+    learn_secrets("", variables)
+    return variables
+
+
+def learning_callback(self, *args, **more):
+    """A result has its task with the templates filled in. It passes here before any plugin prints it."""
+    for result in args:
+        task = getattr(result, "task", None) or getattr(result, "_task", None)
+        learn_secrets("", getattr(task, "environment", None))
+    return plain_callback(self, *args, **more)
+
+
+def masking_display(self, msg, *args, **more):
+    return plain_display(self, mask(msg) if isinstance(msg, str) else msg, *args, **more)
