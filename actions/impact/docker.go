@@ -10,6 +10,7 @@ import (
 	"ringside/backends/base/exits"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -211,6 +212,7 @@ func container(c *docker.Container, now time.Time) (Problem, bool) {
 		if r.holds(c, now) {
 			p := Problem{ID: "docker/" + r.name + "/" + c.ID, Severity: r.severity, System: "docker",
 				Subject: ContainerTarget(c), Text: r.text(c), Why: r.why, Do: r.do, Since: r.since(c), LacksMemory: c.OOM && (r.name == "oom" || r.name == "loop")}
+			p.MayBeJob = c.State == docker.Exited && sharing.MayBeJob(c)
 			if r.why == "" {
 				p.Why = c.StartError
 			}

@@ -50,6 +50,8 @@ type Problem struct {
 	Parts []bmc.Fault
 	// LacksMemory is set if a container's problem comes from an OOM kill.
 	LacksMemory bool
+	// MayBeJob is set if starting its container may repeat a job.
+	MayBeJob bool
 	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see RateLeftovers.
 	OnlyIfLeft bool
 

@@ -157,7 +157,7 @@ func TestCuresOfContainers(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 	b := startBench(t, lab.Options{Seed: 1, Speed: 20, Engines: []lab.EngineOptions{engine("e", "production",
-		lab.ContainerSpec{Name: "crashed", State: "exited", ExitCode: 1, Policy: "on-failure:3"},
+		lab.ContainerSpec{Name: "crashed", State: "exited", ExitCode: 1, Policy: "unless-stopped"},
 		lab.ContainerSpec{Name: "dead", State: "dead"},
 		lab.ContainerSpec{Name: "ill", Health: &lab.HealthSpec{Status: "unhealthy"}},
 		lab.ContainerSpec{Name: "starved", State: "exited", ExitCode: 137, OOM: true, Memory: 16 << 20})}})

@@ -57,7 +57,7 @@ func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
 	}
 
 	for _, cure := range cures {
-		if strings.HasPrefix(p.ID, cure.problem) {
+		if strings.HasPrefix(p.ID, cure.problem) && !p.MayBeJob {
 			return NextStep{cure.does, Act{Action: cure.action, Targets: []fleet.Target{p.Subject}}}
 		}
 	}
