@@ -166,19 +166,32 @@ func (p *player) confirm() (run string) {
 	return run
 }
 
+// lateStart is how long a skipped scene waits for the run that it has confirmed.
+const lateStart = 15 * time.Second
+
 func (p *player) start(plan *actions.Plan) (run string) {
 	before := p.Runner.Live()
 	p.press(map[actions.ConfirmKind]string{actions.TypeOut: plan.Confirm.Word, actions.Yes: "yes"}[plan.Confirm.Kind])
-	p.enter()
+	if p.enter(); p.err != nil {
+		return ""
+	}
 
-	p.until("the run to start", func(tour.Sight) bool {
+	hasStarted := func() bool {
 		for _, r := range p.Runner.Live() {
 			if r.Kind == plan.Kind && !slices.ContainsFunc(before, func(b actions.RunRecord) bool { return b.ID == r.ID }) {
 				run = r.ID
 			}
 		}
 		return run != ""
-	})
+	}
+	p.until("the run to start", func(tour.Sight) bool { return hasStarted() })
+
+	if p.ctx.Err() != nil { // a skip does not take the confirmation back
+		ctx, cancel := context.WithTimeout(context.Background(), lateStart)
+		defer cancel()
+		(&player{ctx: ctx}).wait("the run to start", hasStarted)
+	}
+	p.left.run = run
 	return run
 }
 

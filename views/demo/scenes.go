@@ -110,6 +110,7 @@ func maintain(p *player) {
 	p.say("W", "reboots forty hosts. Ringside picks the waves from Swift's rings.")
 	if resetServer(p); p.err == nil { // a node of another zone that is down would pause the run
 		p.err = p.Faults.Hurry(true)
+		p.left.rebooted = slices.DeleteFunc(slices.Clone(p.Faults.Patched), func(host string) bool { return !p.nodeUp(host) })
 	}
 	p.send(screen.Act{Action: "hosts.maintain", Targets: hosts, Args: actions.Args{"wave": "14", "single-first": "false", "error-suppression": "0s"}})
 	run := p.confirm()
@@ -155,41 +156,62 @@ func resetWeb(p *player) {
 		case svc.Live != fleet.Blue || !right(fleet.Blue):
 			p.backstage("service.swap", p.service(), nil)
 		default:
-			p.releaseKept()
+			p.releaseHolds(isKeptColour)
 			return
 		}
 	}
 }
 
-// releaseKept ends the holds that swaps leave on the old colour.
-func (p *player) releaseKept() {
+// isKeptColour reports whether a swap has left the hold on web's old colour.
+func isKeptColour(h actions.Hold) bool {
+	return h.Target.Kind == fleet.KindContainer && strings.Contains(h.Target.Name, "web-") && !h.Until.IsZero()
+}
+
+func (p *player) releaseHolds(matches func(actions.Hold) bool) {
+	if p.err != nil {
+		return
+	}
+
 	var holds []actions.Hold
 	holds, p.err = p.Env.Ledger.Holds(p.ctx)
 	for _, h := range holds {
-		if p.err == nil && h.Target.Kind == fleet.KindContainer && strings.Contains(h.Target.Name, "web-") && !h.Until.IsZero() {
+		if p.err == nil && matches(h) {
 			p.err = p.Env.Ledger.Release(p.ctx, h, p.Env.Actor.User)
 		}
 	}
 }
 
-// resetServer powers the server on, and waits until its Swift node is up again.
 func resetServer(p *player) {
 	p.idle(p.host(unplugged))
-	p.backstage("power.on", p.host(unplugged), nil)
-	p.wait(unplugged+" to boot", func() bool {
-		if p.nodeUp(unplugged) {
+	p.bringBack(unplugged)
+}
+
+// bringBack powers a server on, and waits until its Swift node is up again.
+func (p *player) bringBack(host string) {
+	p.backstage("power.on", p.host(host), nil)
+	p.wait(host+" to boot", func() bool {
+		if p.nodeUp(host) {
 			return true
 		}
-		p.reread(unplugged)
+		p.reread(host)
 		p.rest(time.Second)
 		return false
 	})
 }
 
-// resetRacks waits until the reboots are over, and makes them due again.
+// resetRacks waits for the hosts that were rebooting, and makes their reboots due again.
 func resetRacks(p *player) {
 	resetDaemon(p)
-	if p.idle(p.host(p.Faults.Patched[0])); p.err == nil {
+	p.idle(p.host(p.Faults.Patched[0]))
+	p.releaseHolds(func(h actions.Hold) bool { return h.Purpose == actions.InWave(p.left.run) })
+	for _, host := range p.left.rebooted {
+		if !p.nodeUp(host) {
+			p.bringBack(host)
+		}
+	}
+
+	if p.err == nil {
+		p.left.rebooted = nil
 		p.err = p.Faults.Hurry(false)
 	}
 }

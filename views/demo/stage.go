@@ -1,14 +1,12 @@
 package demo
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/views/console"
 	"ringside/views/console/tour"
@@ -37,6 +35,7 @@ type Faults struct {
 // newScript returns the tour for a console. Its last scene calls changeFleet, and ends the console.
 func newScript(o *console.Options, faults Faults, healthy bool, changeFleet func()) *tour.Script {
 	var own sync.Map
+	var left leftovers
 	s := &tour.Script{Owns: func(run string) bool { _, ok := own.Load(run); return ok }}
 	for _, x := range script {
 		s.Scenes = append(s.Scenes, tour.Scene{Key: x.Key, Title: x.Title, Promise: x.Promise})
@@ -54,7 +53,7 @@ func newScript(o *console.Options, faults Faults, healthy bool, changeFleet func
 			return
 		}
 
-		t := &stage{Console: c, own: &own, Faults: faults, Env: o.Env, Registry: o.Registry, Runner: o.Runner, unattended: chosen == nil}
+		t := &stage{Console: c, own: &own, left: &left, Faults: faults, Env: o.Env, Registry: o.Registry, Runner: o.Runner, unattended: chosen == nil}
 		var scenes []scene
 		for _, x := range chosen {
 			if x != other {
@@ -76,6 +75,7 @@ func newScript(o *console.Options, faults Faults, healthy bool, changeFleet func
 type stage struct {
 	Console  tour.Console
 	own      *sync.Map // the IDs of the runs that reset the fleet
+	left     *leftovers
 	Faults   Faults
 	Env      *actions.Env
 	Registry *actions.Registry
@@ -84,39 +84,51 @@ type stage struct {
 	unattended bool
 }
 
-// Play plays the scenes in order and resets what they changed. The reset runs in the
-// background, during the next scene or while the card is shown.
-func (t *stage) Play(ctx context.Context, scenes []scene) (err error) {
-	resets := map[*set]*reset{}
-	for i, s := range scenes {
-		if resets[s.set] == nil {
-			resets[s.set] = t.startReset(ctx, s.set, nil)
-		}
+// leftovers is what scenes have changed, and no reset has restored. It outlasts a tour that is stopped.
+type leftovers struct {
+	sync.Mutex // held by the tour that plays
 
-		var skipped bool
-		caption := tour.Caption{Title: s.Title, At: i + 1, Of: len(scenes)}
-		if skipped, err = t.playScene(ctx, s, caption, resets[s.set]); err != nil {
-			break
-		}
-
-		last := i == len(scenes)-1
-		if last {
-			t.Console.End()
-		}
-		if last || skipped || scenes[i+1].set != s.set {
-			resets[s.set] = t.startReset(ctx, s.set, resets[s.set])
-		}
-	}
-
-	for _, r := range resets {
-		<-r.done
-		err = cmp.Or(err, r.err)
-	}
-	return err
+	sets     []*set
+	run      string   // the last one that a scene has started
+	rebooted []string // the hosts that were up when their reboots began
 }
 
-// playScene plays a scene once its set is ready. The presenter can skip it at any moment.
-func (t *stage) playScene(whole context.Context, s scene, caption tour.Caption, ready *reset) (skipped bool, err error) {
+// Play plays the scenes in order. Resets run between them, and behind the card at the end.
+func (t *stage) Play(ctx context.Context, scenes []scene) (err error) {
+	t.left.Lock()
+	defer t.left.Unlock()
+
+	wasCutShort := true // an earlier tour may have been
+	for i, s := range scenes {
+		var due []*set
+		if wasCutShort {
+			due = slices.Clone(t.left.sets)
+		}
+		if continues := !wasCutShort && scenes[i-1].set == s.set; !continues {
+			due = withSet(due, s.set)
+		}
+
+		caption := tour.Caption{Title: s.Title, At: i + 1, Of: len(scenes)}
+		if wasCutShort, err = t.playScene(ctx, s, caption, due); err != nil {
+			return err
+		}
+	}
+
+	t.Console.End()
+	crew := &player{stage: t, ctx: ctx}
+	crew.reset(slices.Clone(t.left.sets))
+	return crew.err
+}
+
+func withSet(sets []*set, s *set) []*set {
+	if slices.Contains(sets, s) {
+		return sets
+	}
+	return append(sets, s)
+}
+
+// playScene plays a scene once the due sets are reset. The presenter can skip it at any moment.
+func (t *stage) playScene(whole context.Context, s scene, caption tour.Caption, due []*set) (skipped bool, err error) {
 	ctx, skip := context.WithCancel(whole)
 	defer skip()
 	p := &player{stage: t, ctx: ctx, caption: caption}
@@ -126,13 +138,10 @@ func (t *stage) playScene(whole context.Context, s scene, caption tour.Caption, 
 	caption.Text = "Preparing the fleet."
 	t.Console.Say(caption)
 
-	select {
-	case <-ctx.Done():
-	case <-ready.done:
-		if p.err = ready.err; p.err == nil {
-			s.play(p)
-			p.pause()
-		}
+	if p.reset(due); p.err == nil {
+		t.left.sets = withSet(t.left.sets, s.set)
+		s.play(p)
+		p.pause()
 	}
 
 	if ctx.Err() != nil {
@@ -141,26 +150,29 @@ func (t *stage) playScene(whole context.Context, s scene, caption tour.Caption, 
 	return false, p.err
 }
 
-// reset is the restoring of a set.
-type reset struct {
-	done chan struct{}
-	err  error // set before done is closed
-}
+// reset ends the run of an earlier scene, and restores the sets.
+func (p *player) reset(sets []*set) {
+	for _, s := range sets {
+		p.left.sets = withSet(p.left.sets, s)
+	}
 
-// startReset restores a set in the background, after an earlier reset if there is one.
-func (t *stage) startReset(ctx context.Context, s *set, earlier *reset) *reset {
-	r := &reset{done: make(chan struct{})}
-	safe.Go("tour reset", func() {
-		defer close(r.done)
-		if earlier != nil {
-			<-earlier.done
+	p.wait("the scene's run to end", func() bool {
+		hasEnded := true
+		for _, r := range p.Runner.Live() {
+			if !r.Status.Final() && r.ID == p.left.run {
+				p.Runner.Cancel(r.ID)
+				hasEnded = false
+			}
 		}
-
-		crew := &player{stage: t, ctx: ctx}
-		s.reset(crew)
-		r.err = crew.err
+		return hasEnded
 	})
-	return r
+
+	for _, s := range sets {
+		if s.reset(p); p.err != nil {
+			return
+		}
+		p.left.sets = slices.DeleteFunc(p.left.sets, func(other *set) bool { return other == s })
+	}
 }
 
 // Loop plays every scene repeatedly until ctx is done, for example at a meetup booth. If a
